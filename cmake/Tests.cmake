@@ -15,6 +15,8 @@ find_package(GTest REQUIRED)
 include(GoogleTest)
 # Debian's Python has the packages that tests import; PATH may begin with another.
 find_program(FIRN_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
+string(JOIN : FIRN_PYTHON_PATH ${PROJECT_SOURCE_DIR}/clients/python
+  ${PROJECT_BINARY_DIR}/proto/python ${PROJECT_SOURCE_DIR}/tests/harness)
 
 add_custom_target(concurrent_tests)
 # These Python tests also run against a server that is built with ThreadSanitizer.
@@ -78,7 +80,7 @@ function(firn_test name)
 endfunction()
 
 # firn_python_test(NAME LABEL (PYTEST | SCRIPT) ARGUMENT… [ENVIRONMENT …]): a Python test with
-# access to the program, the client package and the generated messages.
+# access to the program, the client package, the generated messages and tests/harness.
 function(firn_python_test name label)
   cmake_parse_arguments(TEST "" "" "PYTEST;SCRIPT;ENVIRONMENT" ${ARGN})
   if(TEST_PYTEST)
@@ -95,7 +97,7 @@ function(firn_python_test name label)
   # on events of a closed socket that the child still holds.
   set_property(TEST ${name} PROPERTY ENVIRONMENT GRPC_ENABLE_FORK_SUPPORT=0 GRPC_POLL_STRATEGY=poll
     PYTHONDONTWRITEBYTECODE=1 FIRN_PROGRAM=${PROJECT_BINARY_DIR}/bin/firn
-    PYTHONPATH=${PROJECT_SOURCE_DIR}/clients/python:${PROJECT_BINARY_DIR}/proto/python
+    PYTHONPATH=${FIRN_PYTHON_PATH}
     ${TEST_ENVIRONMENT})
   set_tests_properties(${name} PROPERTIES LABELS ${label} COST 2)
 endfunction()

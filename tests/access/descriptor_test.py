@@ -20,8 +20,7 @@ NOBODY = Caller()
 
 
 class FirnWithFewFiles(Firn):
-    def _start(self, words):
-        super()._start(["prlimit", f"--nofile={OPEN_FILES}", "--", *words])
+    wrapper = ("prlimit", f"--nofile={OPEN_FILES}", "--")
 
 
 def grpc_client(address):

@@ -111,7 +111,8 @@ def test_logs_denials_and_user_changes_without_secrets(start_guarded):
     NOBODY.call(guarded.own, OWN_CLUSTER + "RemoveMember", {"node_id": 1})
     log_in(guarded, "former", "a wrong guess")
     guarded.must(AUTH + "UserGrantRole", user="plain", role="root")
-    _, log = guarded.nodes[0].stop()
+    guarded.nodes[0].stop()
+    log = guarded.nodes[0].log()
     for words in (("reader", "KV/Put"), ("writer", "StorageService/Backup"),
                   ("ClusterService/RemoveMember",), ("failed", "former"),
                   ("root", "UserGrantRole", "plain")):

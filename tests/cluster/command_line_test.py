@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from cluster import PROGRAM
+from servers import PROGRAM
 
 SECONDS_MAX = 60
 SUCCESS, NO_MATCH, USAGE_ERROR, REFUSED = 0, 1, 2, 4

@@ -18,7 +18,7 @@ import os
 import shutil
 import subprocess
 
-from cluster import die_with_the_test
+from servers import KILL_WITH_PARENT
 
 CLONE_NEWNET = 0x40000000
 SECONDS_MAX = 20
@@ -43,30 +43,22 @@ def _run(*words):
         raise Unavailable(f"{' '.join(words)}: {done.stderr.strip() or done.returncode}")
 
 
-def _unshare_network():
-    die_with_the_test()
-    _call(_LIBC.unshare, CLONE_NEWNET)
-
-
 class Host:
-    """A network namespace for one node, whose process enters it before exec."""
+    """A network namespace for one node. A command that follows `wrapper` runs in it."""
 
     def __init__(self, number):
         self.number = number
         client, peer = f"10.77.0.{number}", f"10.78.0.{number}"
         self.addresses = {"client": f"{client}:0", "peer": f"{peer}:0", "http": ""}
         # This process keeps the namespace alive, and signals on the pipe once it exists.
-        self._keeper = subprocess.Popen(["sh", "-c", "echo; exec cat"], stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, preexec_fn=_unshare_network)
+        self._keeper = subprocess.Popen(
+            [*KILL_WITH_PARENT, "unshare", "--net", "sh", "-c", "echo; exec cat"],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self._keeper.stdout.readline()
-        self._namespace = os.open(f"/proc/{self._keeper.pid}/ns/net", os.O_RDONLY)
+        self.wrapper = ["nsenter", f"--net=/proc/{self._keeper.pid}/ns/net"]
         self._inside("ip", "link", "set", "lo", "up")
         self._join(CLIENTS, client)
         self._join(PEERS, peer)
-
-    def enter(self):
-        """Moves the calling process to this host."""
-        _call(_LIBC.setns, self._namespace, CLONE_NEWNET)
 
     def link(self, bridge):
         """The bridge's end of a link. The host's end is named after the bridge."""
@@ -80,7 +72,7 @@ class Host:
         self._inside("ip", "link", "set", bridge, "up")
 
     def _inside(self, *words):
-        _run("nsenter", f"--net=/proc/{self._keeper.pid}/ns/net", *words)
+        _run(*self.wrapper, *words)
 
     def unplug(self, *bridges):
         for bridge in bridges or (PEERS,):
@@ -109,7 +101,6 @@ class Host:
 
     def end(self):
         """The namespace and its links disappear when its last process exits."""
-        os.close(self._namespace)
         self._keeper.kill()
         self._keeper.communicate(timeout=SECONDS_MAX)
 

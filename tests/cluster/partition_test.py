@@ -12,8 +12,9 @@ import pytest_asyncio
 
 import firn
 import network
-from cluster import PROGRAM, Cluster
+from cluster import Cluster
 from history import Workload
+from servers import PROGRAM
 
 NODES = 5
 WRITES = 300  # Acknowledged writes required before, during and after a partition.

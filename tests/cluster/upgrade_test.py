@@ -66,7 +66,7 @@ class Writer:
 def state(node):
     """Returns the node's progress and its state checksum."""
     url = f"http://{node.addresses['http']}/api/v1/status"
-    with urllib.request.urlopen(url, timeout=processes.READY_SECONDS_MAX) as answer:
+    with urllib.request.urlopen(url, timeout=processes.SECONDS_MAX) as answer:
         status = json.load(answer)
     return status["applied"], status["checksum"]
 
@@ -92,7 +92,7 @@ async def restart(node, program, writer):
 async def replace_nodes(cluster, old, token=""):
     """Upgrades nodes one by one while a client writes. With a token, the caller upgrades the first
     node, because an old release's tokens become invalid once its last member is gone."""
-    async with cluster.client(timeout=processes.READY_SECONDS_MAX, token=token) as client:
+    async with cluster.client(timeout=processes.SECONDS_MAX, token=token) as client:
         writer = Writer(client)
         first, second, third = cluster.nodes
         await restart(third, processes.PROGRAM, writer)
@@ -109,7 +109,7 @@ async def replace_nodes(cluster, old, token=""):
 
 
 async def all_agree(cluster):
-    async with asyncio.timeout(processes.READY_SECONDS_MAX):
+    async with asyncio.timeout(processes.SECONDS_MAX):
         while len({state(node) for node in cluster.nodes}) > 1:
             await asyncio.sleep(processes.POLL_SECONDS)
 
@@ -126,7 +126,7 @@ def post(node, path, fields):
     """Posts to the etcd API."""
     request = urllib.request.Request(f"http://{node.addresses['etcd']}/v3/auth/{path}",
                                      json.dumps(fields).encode())
-    with urllib.request.urlopen(request, timeout=processes.READY_SECONDS_MAX) as answer:
+    with urllib.request.urlopen(request, timeout=processes.SECONDS_MAX) as answer:
         return json.load(answer)
 
 
@@ -171,7 +171,7 @@ async def test_commands_carry_their_users_once_all_nodes_are_replaced(grown):
         last.program = processes.PROGRAM
         last.start()
         await last.ready()
-        async with asyncio.timeout(processes.READY_SECONDS_MAX):
+        async with asyncio.timeout(processes.SECONDS_MAX):
             while not any("every member supports" in node.log() for node in cluster.nodes):
                 await asyncio.sleep(processes.POLL_SECONDS)
         leader = await cluster.leader()

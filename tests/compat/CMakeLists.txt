@@ -10,6 +10,5 @@ target_link_libraries(write_sample PRIVATE firn_build_flags firn_db)
 firn_python_test(compat.c_api quick PYTEST c_api_test.py)
 
 if(FIRN_SERVER)
-  firn_python_test(compat.server quick SCRIPT server_test.py
-    ENVIRONMENT PYTHONPATH=${PROJECT_BINARY_DIR}/proto/python:${PROJECT_SOURCE_DIR}/tests/smoke)
+  firn_python_test(compat.server quick PYTEST server_test.py)
 endif()

@@ -10,14 +10,14 @@ import re
 import subprocess
 import tarfile
 import tempfile
-import unittest
 import urllib.error
 import urllib.request
 
 import grpc
+import pytest
 
 from firn.v1 import kv_pb2
-from serve_test import PROGRAM, Server, clean_environment
+from servers import PROGRAM, FirnWithStubs, clean_environment
 
 FOLDER = pathlib.Path(__file__).parent
 # One line for each version of a format, and its archive beside this file.
@@ -56,7 +56,7 @@ def unpack(name, directory):
 
 
 def ask(server, method, **fields):
-    request = urllib.request.Request(f"http://{server.ready['etcd']}/v3/{method}",
+    request = urllib.request.Request(f"http://{server.addresses['etcd']}/v3/{method}",
                                      json.dumps(fields).encode())
     with urllib.request.urlopen(request, timeout=60) as answer:
         return json.load(answer)
@@ -69,78 +69,78 @@ def firn(*words, text=None):
 
 def digest_after_a_start(directory):
     """Hashes the firn.v1 keys and the current etcd keys, read from the store without a login."""
-    with Server(directory, "--etcd-listen", "127.0.0.1:0") as server:
-        urllib.request.urlopen(f"http://{server.ready['etcd']}/readyz", timeout=60).close()
-        assert server.stop() == 0, server.report()
+    with FirnWithStubs(directory, "--etcd-listen", "127.0.0.1:0") as server:
+        urllib.request.urlopen(f"http://{server.addresses['etcd']}/readyz", timeout=60).close()
+        assert server.stop() == 0, server.log()
     lines = firn("open", f"{directory}/data/store-1", "--read-only", text=b'scan "" 100000\n')
     return hashlib.sha256(re.sub(rb"(?m)^(\\xff){4}(?!ek).*\n", b"", lines)).hexdigest()[:16]
 
 
-class Stored(unittest.TestCase):
-    def test_it_is_served_whole_and_goes_on(self):
-        for name in STORED:
-            with self.subTest(stored=name), tempfile.TemporaryDirectory() as directory:
-                unpack(name, directory)
-                expected = sample()
-                for turn in (b"first", b"second"):
-                    with Server(directory) as server:
-                        self.assertEqual(server.get(b"last").value, expected[b"last"])
-                        self.assertTrue(everything(server) == expected, "other entries than stored")
-                        server.put(b"last", turn)
-                        expected[b"last"] = turn
-                        self.assertEqual(server.stop(), 0, server.report())
+class TestStored:
+    @pytest.mark.parametrize("name", STORED)
+    def test_it_is_served_whole_and_goes_on(self, name):
+        with tempfile.TemporaryDirectory() as directory:
+            unpack(name, directory)
+            expected = sample()
+            for turn in (b"first", b"second"):
+                with FirnWithStubs(directory) as server:
+                    assert server.get(b"last").value == expected[b"last"]
+                    assert everything(server) == expected, "other entries than stored"
+                    server.put(b"last", turn)
+                    expected[b"last"] = turn
+                    assert server.stop() == 0, server.log()
 
     def test_clients_of_etcd_find_keys_their_past_and_leases(self):
         key = base64.b64encode(b"etcd").decode()
         with tempfile.TemporaryDirectory() as directory:
             unpack("server-132bacc", directory)
-            with Server(directory, "--etcd-listen", "127.0.0.1:0") as server:
+            with FirnWithStubs(directory, "--etcd-listen", "127.0.0.1:0") as server:
                 for revision in range(20, 42):
                     found, = ask(server, "kv/range", key=key, revision=revision)["kvs"]
-                    self.assertEqual(base64.b64decode(found["value"]), b"%d" % revision)
-                with self.assertRaises(urllib.error.HTTPError):
+                    assert base64.b64decode(found["value"]) == b"%d" % revision
+                with pytest.raises(urllib.error.HTTPError):
                     ask(server, "kv/range", key=key, revision=19)
-                self.assertEqual(ask(server, "lease/timetolive", ID=7, keys=True)["keys"],
-                                 [base64.b64encode(b"leased").decode()])
-                self.assertEqual(ask(server, "auth/role/list")["roles"], ["reader"])
-                self.assertEqual(ask(server, "kv/put", key=key)["header"]["revision"], "43")
+                assert ask(server, "lease/timetolive", ID=7, keys=True)["keys"] == [
+                    base64.b64encode(b"leased").decode()]
+                assert ask(server, "auth/role/list")["roles"] == ["reader"]
+                assert ask(server, "kv/put", key=key)["header"]["revision"] == "43"
 
     def test_wide_groups_and_a_revision_floor_are_read(self) -> None:
         every_key = {"key": "AA==", "range_end": "AA=="}
         with tempfile.TemporaryDirectory() as directory:
             unpack("server-9ed090d", directory)
-            with Server(directory, "--etcd-listen", "127.0.0.1:0") as server:
+            with FirnWithStubs(directory, "--etcd-listen", "127.0.0.1:0") as server:
                 counts = [ask(server, "kv/range", **every_key, revision=revision,
                               count_only=True)["count"] for revision in range(260, 264)]
-                self.assertEqual(counts, ["33001", "1", "2", "1"])
+                assert counts == ["33001", "1", "2", "1"]
                 kept, = ask(server, "kv/range", **every_key)["kvs"]
-                self.assertEqual(base64.b64decode(kept["value"]), b"second")
-                self.assertEqual(ask(server, "kv/put", key="AA==")["header"]["revision"], "265")
+                assert base64.b64decode(kept["value"]) == b"second"
+                assert ask(server, "kv/put", key="AA==")["header"]["revision"] == "265"
 
     def test_peer_urls_and_alarms_are_read(self):
         with tempfile.TemporaryDirectory() as directory:
             unpack("server-1acd71b", directory)
-            with Server(directory, "--etcd-listen", "127.0.0.1:0") as server:
+            with FirnWithStubs(directory, "--etcd-listen", "127.0.0.1:0") as server:
                 members = ask(server, "cluster/member/list")["members"]
-                self.assertIn(["http://127.0.0.1:1"], [member["peerURLs"] for member in members])
+                assert ["http://127.0.0.1:1"] in [member["peerURLs"] for member in members]
                 alarms = ask(server, "maintenance/alarm")["alarms"]
-                self.assertEqual({alarm["alarm"] for alarm in alarms}, {"NOSPACE", "CORRUPT"})
-                self.assertEqual(ask(server, "kv/range", key="YQ==")["kvs"][0]["value"], "Yg==")
+                assert {alarm["alarm"] for alarm in alarms} == {"NOSPACE", "CORRUPT"}
+                assert ask(server, "kv/range", key="YQ==")["kvs"][0]["value"] == "Yg=="
 
     def test_users_log_in_and_their_sessions_are_theirs(self):
         with tempfile.TemporaryDirectory() as directory:
             unpack("server-15c4ed8", directory)
-            with Server(directory, "--etcd-listen", "127.0.0.1:0") as server:
+            with FirnWithStubs(directory, "--etcd-listen", "127.0.0.1:0") as server:
                 root, ann = ([("token", ask(server, "auth/authenticate", name=name,
                                             password=password)["token"])]
                              for name, password in (("root", "correct horse"),
                                                     ("ann", "battery staple")))
                 found = server.kv.Get(kv_pb2.GetRequest(key=b"last"), timeout=60, metadata=root)
-                self.assertEqual(found.value, b"tail")
+                assert found.value == b"tail"
                 put = kv_pb2.PutRequest(key=b"user:00007", value=b"back", request_id={
                     "session": 917504, "sequence": 9})
                 for caller in (None, root):
-                    with self.assertRaises(grpc.RpcError):
+                    with pytest.raises(grpc.RpcError):
                         server.kv.Put(put, timeout=60, metadata=caller)
                 server.kv.Put(put, timeout=60, metadata=ann)
 
@@ -148,13 +148,9 @@ class Stored(unittest.TestCase):
         """The program of that release computed the digests."""
         with tempfile.TemporaryDirectory() as directory:
             unpack("server-3a37f27", directory)
-            self.assertEqual(digest_after_a_start(directory), "89cff4e155ebefcb")
+            assert digest_after_a_start(directory) == "89cff4e155ebefcb"
         with tempfile.TemporaryDirectory() as directory:
             backup = pathlib.Path(directory, "backup.firn")
             backup.write_bytes(lzma.decompress((FOLDER / "backup-3a37f27.firn.xz").read_bytes()))
             firn("restore", backup, "--data", f"{directory}/data")
-            self.assertEqual(digest_after_a_start(directory), "9627118634d0f0c7")
-
-
-if __name__ == "__main__":
-    unittest.main()
+            assert digest_after_a_start(directory) == "9627118634d0f0c7"

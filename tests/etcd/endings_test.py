@@ -52,7 +52,7 @@ def test_node_stops_while_clients_keep_watching():
         watcher = threading.Thread(target=watch, args=[wire])
         watcher.start()
         assert has_begun.wait(60)
-        exit_code, log = server.stop()
+        exit_code, log = server.stop(), server.log()
         watcher.join()
         assert exit_code == 0
         assert "forcing exit" not in log
@@ -90,5 +90,5 @@ def test_stalled_client_blocks_neither_others_nor_shutdown():
         status = pathlib.Path(f"/proc/{server.pid}/status").read_text()
         assert int(re.search(r"VmHWM:\s*(\d+)", status)[1]) < 1 << 20  # KiB, with sanitizers.
         assert len(stalled.recv(10_000, socket.MSG_WAITALL)) == 10_000  # Responses are flowing.
-        exit_code, log = server.stop()
+        exit_code, log = server.stop(), server.log()
         assert exit_code == 0 and "forcing exit" not in log, log

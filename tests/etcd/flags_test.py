@@ -13,7 +13,7 @@ import subprocess
 import grpc
 import pytest
 
-from servers import PROGRAM, FirnAsEtcd, _free_port, until
+from servers import PROGRAM, FirnAsEtcd, free_port, until
 from wire import Wire
 
 Path = pathlib.Path
@@ -156,7 +156,7 @@ def test_the_flags_of_kubeadm_protect_every_data_port(pki: Path) -> None:
         assert ports == {*both, server.addresses["peer"], native}
         for address in ports:
             assert_rejected(address, client())
-        assert server.stop()[0] == -signal.SIGTERM
+        assert server.stop() == -signal.SIGTERM
         with socket.create_server(("127.0.0.1", int(native.removeprefix("127.0.0.1:")))):
             server.start()
         assert server.address == both[0]
@@ -208,7 +208,7 @@ def test_each_url_serves_only_its_own_protocols() -> None:
 
 
 def test_members_connect_with_generated_certificates_and_exit_when_removed() -> None:
-    urls = {name: f"https://127.0.0.1:{_free_port()}" for name in "ab"}
+    urls = {name: f"https://127.0.0.1:{free_port()}" for name in "ab"}
 
     def start(name: str) -> FirnAsEtcd:
         return FirnAsEtcd(f"--name={name}", "--peer-auto-tls", f"--listen-peer-urls={urls[name]}",

@@ -14,39 +14,30 @@ from typing import Any
 import grpc
 import pytest
 
-from servers import PROGRAM, NotReady, Server, until
+from servers import FirnServer, NotReady, until
 from wire import message_of
 
 pytestmark = pytest.mark.skipif(not shutil.which("etcdctl"), reason="needs etcd-client")
 
 
-class Member(Server):
+class Member(FirnServer):
     """A node that the others can reach only on its peer port."""
 
     def __init__(self, cluster: "Cluster", name: str) -> None:
         super().__init__()
         self.cluster, self.name, self.url = cluster, name, cluster.new_url()
-        self.ready_file = self.directory / "ready"
 
     def start(self, members: list["Member"], state: str = "new", **more: object) -> "Member":
-        self.ready_file.unlink(missing_ok=True)
-        settings = {"data": self.directory / "data", "ready_file": self.ready_file,
-                    "listen": "127.0.0.1:0", "advertise": self.cluster.new_url().split("//")[1],
-                    "http_listen": "", "etcd_listen": "127.0.0.1:0", "memory": "64MiB",
+        self.serve({"advertise": self.cluster.new_url().split("//")[1],
+                    "etcd_listen": "127.0.0.1:0", "memory": "64MiB",
                     "peer_listen": self.url.split("//")[1], "name": self.name,
                     "initial_cluster": ",".join(f"{each.name}={each.url}" for each in members),
-                    "initial_cluster_state": state, **self.cluster.settings, **more}
-        self._start([PROGRAM, "serve", *(word for name, value in settings.items()
-                                         for word in ("--" + name.replace("_", "-"), value))])
+                    "initial_cluster_state": state, **self.cluster.settings, **more})
         return self
 
     def ready(self) -> "Member":
-        self._await(self.ready_file.exists)
-        self.address = json.loads(self.ready_file.read_text())["etcd"]
+        self.await_ready()
         return self
-
-    def logs(self, text: str) -> None:
-        self._await(lambda: text in self.log())
 
     def lose_disk(self) -> None:
         self.kill()
@@ -76,10 +67,10 @@ class Member(Server):
         until(lambda: self.run("put", "k", "v").returncode == 0, self.log())
 
     def end(self) -> None:
-        if self._process is not None:
+        if self.process is not None:
             self.kill()
             print(self.name, self.log())
-        self._parent.cleanup()
+        super().end()
 
 
 class Cluster(contextlib.ExitStack):
@@ -156,7 +147,7 @@ def test_grows_and_shrinks_through_any_member(cluster: Cluster, tmp_path: pathli
     assert c.start([a, b, c], "existing").ready().id() == "3"
     remover = a if guards == "none" else c
     assert [each["name"] for each in remover.ctl("member", "remove", "1")["members"]] == ["b", "c"]
-    a.logs("was removed")
+    a.await_log("was removed")
     assert c.ctl("get", "first")["count"] == 1
     b.takes_writes()
 
@@ -164,7 +155,7 @@ def test_grows_and_shrinks_through_any_member(cluster: Cluster, tmp_path: pathli
 @pytest.mark.parametrize("order", ["abc", "cba", "cab"])
 def test_any_majority_creates_the_cluster(cluster: Cluster, order: str) -> None:
     first, second, third = nodes = cluster.nodes(order)
-    first.start(nodes).logs("joining a cluster")
+    first.start(nodes).await_log("joining a cluster")
     first.kill()
     first.start(nodes)
     listed = second.start(nodes[::-1]).ready().members()
@@ -197,7 +188,7 @@ def test_wiped_first_member_does_not_create_a_second_cluster(cluster: Cluster) -
     a.start([a]).ready().add(b)
     b.start([a, b], "existing").ready()
     a.lose_disk()
-    a.start([a]).logs("refusing to create a new cluster")
+    a.start([a]).await_log("refusing to create a new cluster")
     assert not a.ready_file.exists()
 
 
@@ -206,7 +197,7 @@ def test_join_survives_crashes_between_its_steps(cluster: Cluster) -> None:
     a.start([a]).ready().add(b)
     a.ctl("put", "first", "v")  # The announced voter is not part of the quorum.
     a.kill()
-    b.start([a, b], "existing").logs("joining a cluster")
+    b.start([a, b], "existing").await_log("joining a cluster")
     data = b.directory / "data"
     join = (data / "JOIN").read_bytes()
     b.kill()
@@ -217,7 +208,7 @@ def test_join_survives_crashes_between_its_steps(cluster: Cluster) -> None:
         b.start([a, b], "existing").ready()
     obstacle.rmdir()
     assert (data / "JOIN").read_bytes().split()[1] == join.split()[1]
-    b.start([a, b], "existing").logs("catching up")
+    b.start([a, b], "existing").await_log("catching up")
     b.kill()
     a.kill()
     b.start([a, b], "existing")
@@ -232,7 +223,7 @@ def test_update_outlasts_restarts_and_moves_the_member(cluster: Cluster) -> None
     b.ctl("member", "update", "2", "--peer-urls", ",".join(urls))
     for b.url in (b.url, urls[0]):
         a.takes_writes()
-        assert b.stop()[0] == 0
+        assert b.stop() == 0
         b.start(nodes).ready().takes_writes()
         assert b.members()[urls[0]]["peerURLs"] == urls
 

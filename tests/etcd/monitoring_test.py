@@ -143,7 +143,7 @@ def test_an_https_port_requires_the_client_certificate(tmp_path: pathlib.Path) -
             urllib.request.urlopen(url, timeout=60, context=context)
         context.load_cert_chain(tmp_path / "client.pem", tmp_path / "client.key")
         assert urllib.request.urlopen(url, timeout=60, context=context).read() == b"ok\n"
-        assert node.stop()[0] == 0
+        assert node.stop() == 0
 
 
 def test_unusable_urls_are_rejected() -> None:

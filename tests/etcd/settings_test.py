@@ -76,7 +76,8 @@ def test_log_records_logins_and_auth_changes_but_no_secrets():
         for password in ("guess-1", "guess-2"):
             with pytest.raises(urllib.error.HTTPError):
                 log_in(server, password=password)
-        _, log = server.stop()
+        server.stop()
+        log = server.log()
         lines = log.splitlines()
         assert sum("login failed user=root" in line for line in lines) == 2
         assert any(" login user=root" in line for line in lines)

@@ -67,7 +67,7 @@ def node(request, tmp_path):
     with Firn(**settings) as server:
         server.authority = [tmp_path / "ca.pem"] if settings else []
         yield server
-        assert server.stop()[0] == 0, server.log()
+        assert server.stop() == 0, server.log()
 
 
 @contextlib.contextmanager

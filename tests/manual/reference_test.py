@@ -12,10 +12,11 @@ from collections.abc import Iterator
 import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / folder) for folder in ("docs/reference", "packaging", "tests/cluster")]
+sys.path += [str(ROOT / folder) for folder in ("docs/reference", "packaging")]
 
 import generate
-from cluster import POLL_SECONDS, PROGRAM, READY_SECONDS_MAX, Cluster, Node
+from cluster import Cluster, Node
+from servers import POLL_SECONDS, PROGRAM, SECONDS_MAX
 
 PAGES = ROOT / "docs/reference"
 REGIONS = {
@@ -25,7 +26,7 @@ REGIONS = {
 
 
 def fetch(address: str, path: str, body: str | None = None) -> tuple[int, str]:
-    with contextlib.closing(http.client.HTTPConnection(address, timeout=READY_SECONDS_MAX)) as node:
+    with contextlib.closing(http.client.HTTPConnection(address, timeout=SECONDS_MAX)) as node:
         node.request("POST" if body else "GET", path, body)
         response = node.getresponse()
         return response.status, response.read().decode()
@@ -47,7 +48,7 @@ async def scrape_every_metric(address: str) -> str:
     """Raises an alarm, which a new cluster may refuse at first, and waits for all series."""
     metrics = generate.declared_metrics()
     clock = asyncio.get_running_loop().time
-    deadline = clock() + READY_SECONDS_MAX
+    deadline = clock() + SECONDS_MAX
     alarm = '{"action": "ACTIVATE", "memberID": 1, "alarm": "NOSPACE"}'
     while True:
         status, problem = fetch(address, "/v3/maintenance/alarm", alarm)

@@ -4,19 +4,19 @@ import contextlib
 import json
 import pathlib
 import shutil
-import signal
 import socket
 import subprocess
 import tempfile
 import time
-import unittest
 import urllib.request
+from collections.abc import Iterator
 from typing import Any
 
 import grpc
+import pytest
 
 from firn_process import run
-from serve_test import ANY_PORT, SECONDS_MAX, Server
+from servers import ANY_PORT, SECONDS_MAX, FirnWithStubs
 
 BROWSER = shutil.which("chromium")
 KEY_CODES = {"Tab": 9, "Enter": 13, "Home": 36}
@@ -92,27 +92,30 @@ class Browser:
         return sorted(self.each(selector, "e.offsetWidth / e.parentNode.offsetWidth"))
 
 
-@unittest.skipUnless(BROWSER, "chromium is not installed: apt-get install chromium")
-class Pages(unittest.TestCase):
-    browser: Browser
+@pytest.fixture(name="browser", scope="module")
+def _browser() -> Iterator[Browser]:
+    with (tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as profile,
+          contextlib.closing(Browser(profile)) as browser):
+        yield browser
 
-    @classmethod
-    def setUpClass(cls) -> None:
-        profile = cls.enterClassContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
-        cls.browser = cls.enterClassContext(contextlib.closing(Browser(profile)))
 
-    def setUp(self) -> None:
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.browser.call("Page.navigate", url="about:blank")
-        self.browser.emulate("light")
+@pytest.mark.skipif(not BROWSER, reason="chromium is not installed: apt-get install chromium")
+class TestPages:
+    @pytest.fixture(autouse=True)
+    def _blank_page(self, browser: Browser, directory: str) -> Iterator[None]:
+        self.browser, self.folder = browser, pathlib.Path(directory)
+        browser.call("Page.navigate", url="about:blank")
+        browser.emulate("light")
+        with contextlib.ExitStack() as self.servers:
+            yield
 
-    def launch(self, *arguments: str, http: str = ANY_PORT) -> Server:
-        return Server(tempfile.mkdtemp(dir=self.folder), "--etcd-listen", ANY_PORT, *arguments,
-                      http=http, tick="100ms")
+    def launch(self, *arguments: str, http: str = ANY_PORT) -> FirnWithStubs:
+        return FirnWithStubs(tempfile.mkdtemp(dir=self.folder), "--etcd-listen", ANY_PORT,
+                             *arguments, http=http, tick="100ms")
 
-    def open_node(self, *arguments: str) -> Server:
-        node = self.enterContext(self.launch(*arguments))
-        self.browser.call("Page.navigate", url=f"http://{node.ready['http']}/")
+    def open_node(self, *arguments: str) -> FirnWithStubs:
+        node = self.servers.enter_context(self.launch(*arguments))
+        self.browser.call("Page.navigate", url=f"http://{node.addresses['http']}/")
         self.browser.expect("#members", "Leader")
         return node
 
@@ -123,36 +126,36 @@ class Pages(unittest.TestCase):
     def test_node_page_shows_requests_disk_and_levels(self) -> None:
         node, page = self.open_node("--auto-compaction", "false"), self.browser
         self.expect_ready()
-        client = ("--node", node.ready["client"])
+        client = ("--node", node.addresses["client"])
         for keys in (range(999), [999]):
             lines = "".join(f"put secret{i:03} v\n" for i in keys)
-            self.assertEqual(run("batch", *client, input=lines).returncode, 0)
-            self.assertEqual(run("flush", *client).returncode, 0)
-        with grpc.insecure_channel(node.ready["etcd"]) as etcd:
+            assert run("batch", *client, input=lines).returncode == 0
+            assert run("flush", *client).returncode == 0
+        with grpc.insecure_channel(node.addresses["etcd"]) as etcd:
             for _ in range(7):
                 node.get(b"secret000")
                 etcd.unary_unary("/etcdserverpb.KV/Range")(b"\n\6secret", timeout=SECONDS_MAX)
-        urllib.request.urlopen(f"http://{node.ready['etcd']}/v3/kv/range", b'{"key": "YQ=="}',
+        urllib.request.urlopen(f"http://{node.addresses['etcd']}/v3/kv/range", b'{"key": "YQ=="}',
                                timeout=SECONDS_MAX).close()
-        url = f"http://{node.ready['http']}/api/v1/status?charts=true"
+        url = f"http://{node.addresses['http']}/api/v1/status?charts=true"
         with urllib.request.urlopen(url, timeout=SECONDS_MAX) as response:
             text = response.read().decode()
-        self.assertNotIn("secret", text)
+        assert "secret" not in text
         for kind, count in {"get": 7, "write": 2, "etcd range": 8}.items():
-            self.assertEqual(json.loads(text)["recent"]["requests"][kind]["count"], count)
+            assert json.loads(text)["recent"]["requests"][kind]["count"] == count
             page.expect("#requests tr", rf"^{kind}\t[\d.]+\t0\t[\d.]+ m?s\t[\d.]+ m?s")
         page.expect("#stalls", "No write stalls")
         disk = shutil.disk_usage(self.folder)
-        self.assertAlmostEqual(page.widths("#disk-chart i")[0], disk.used / (disk.used + disk.free),
-                               delta=0.02)
+        assert page.widths("#disk-chart i")[0] == pytest.approx(
+            disk.used / (disk.used + disk.free), abs=0.02)
         page.expect("#levels", rf"^L0\t{json.loads(text)['levels'][0]['tables']}\t")
         small, large = page.widths("#levels td:last-child i")
-        self.assertLess(small, 0.02)
-        self.assertGreater(large, 0.99)
+        assert small < 0.02
+        assert large > 0.99
 
     def test_node_page_formats_figures_and_keeps_text_as_text(self) -> None:
         node, page = self.open_node(), self.browser
-        url = f"http://{node.ready['http']}/api/v1/status?charts=true"
+        url = f"http://{node.addresses['http']}/api/v1/status?charts=true"
         with urllib.request.urlopen(url, timeout=SECONDS_MAX) as response:
             status = json.load(response)
         status["members"][0]["client_address"] = "<u>db1</u>"
@@ -164,7 +167,7 @@ class Pages(unittest.TestCase):
         page.expect("#requests", r"^get\t1,500\t3\t0.25 ms\t1.2 s")
         page.expect("#stalls", r"level 0 compaction \(20% of the time")
         page.expect("#members", "<u>db1</u>")
-        self.assertEqual(page.each("u", "e.innerText"), [])
+        assert page.each("u", "e.innerText") == []
 
     def test_node_page_supports_themes_keyboard_and_phones(self) -> None:
         self.open_node()
@@ -173,57 +176,52 @@ class Pages(unittest.TestCase):
         light = page.evaluate(background)
         page.emulate("dark", width=360)
         page.expect("#theme", "Light theme")
-        self.assertNotEqual(page.evaluate(background), light)
-        self.assertLessEqual(page.evaluate("document.documentElement.scrollWidth"), 360)
+        assert page.evaluate(background) != light
+        assert page.evaluate("document.documentElement.scrollWidth") <= 360
         page.press("Tab", "Enter")
         page.expect("#state", "Paused")
         page.press("Enter", "Tab", "Enter", "Tab")
-        self.assertEqual(page.evaluate(background), light)
+        assert page.evaluate(background) == light
         self.expect_ready()
-        self.assertEqual(page.evaluate("document.activeElement.ariaLabel"), "Requests")
+        assert page.evaluate("document.activeElement.ariaLabel") == "Requests"
 
     def test_node_page_follows_an_outage(self) -> None:
         leader, page = self.open_node(), self.browser
-        second, third = (self.enterContext(self.launch("--join", leader.ready["client"]))
-                         for _ in range(2))
+        join = ("--join", leader.addresses["client"])
+        second, third = (self.servers.enter_context(self.launch(*join)) for _ in range(2))
         page.expect("#members", r"2\tVoter\tUp to date.*\n3\tVoter\tUp to date")
-        third.process.send_signal(signal.SIGSTOP)
+        third.pause()
         for _ in range(20):
             leader.put(b"key", b"value")
         page.expect("#health", r"^Degraded[^]*Node 3 is not responding.\s+Check that it is running")
         page.expect("#members", r"3\tVoter\tNot responding\t2\d\t")
-        third.process.send_signal(signal.SIGCONT)
+        third.resume()
         page.expect("#members", r"3\tVoter\tUp to date\t0\t")
         for follower in (second, third):
-            follower.process.send_signal(signal.SIGSTOP)
+            follower.pause()
         page.expect("#health", "^No quorum[^]*firn status")
-        leader.process.send_signal(signal.SIGSTOP)
+        leader.pause()
         page.expect("#state", "Stale")
-        leader.process.kill()
-        leader.process.wait(SECONDS_MAX)
+        leader.kill()
         page.expect("#state", "Unreachable")
         page.expect("#panels.stale", "Members")
-        joining = self.launch("--join", second.ready["client"], http=leader.ready["http"])
-        self.addCleanup(joining.__exit__)
+        joining = self.launch("--join", second.addresses["client"], http=leader.addresses["http"])
+        self.servers.callback(joining.end)
         page.expect("#state", "Starting")
-        self.assertEqual(page.each("#panels", "e.hidden"), [True])
+        assert page.each("#panels", "e.hidden") == [True]
 
     def test_levels_are_drawn_to_scale(self) -> None:
         lines = "".join(f"put k{i:03} v\n" for i in range(999)) + "flush\nput <b> 2\nflush\n"
-        self.assertEqual(run("open", self.folder / "db", "--create", input=lines).returncode, 0)
+        assert run("open", self.folder / "db", "--create", input=lines).returncode == 0
         file, page = self.folder / "levels.html", self.browser
-        self.assertEqual(run("levels", self.folder / "db", "--html", file).returncode, 0)
+        assert run("levels", self.folder / "db", "--html", file).returncode == 0
         page.call("Page.navigate", url=file.as_uri())
         page.expect(".lane", "Level 0: 2 tables,")
         small, large = page.widths(".table")
-        self.assertLess(small, 0.01)
-        self.assertAlmostEqual(large, 0.999, delta=0.001)
+        assert small < 0.01
+        assert large == pytest.approx(0.999, abs=0.001)
         page.press("Tab", "Tab", "Tab")
         page.expect("#about", r"^L0_\d+.sst, level 0:.* 1 entry,.* keys <b> to <b>$")
         page.each("#step", "e.focus()")
         page.press("Home")
         page.expect(".lane", "Level 0: 1 table,")
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

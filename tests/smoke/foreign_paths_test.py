@@ -10,7 +10,7 @@ import shutil
 import pytest
 
 from firn_process import run
-from serve_test import Server
+from servers import FirnWithStubs
 
 PORTS = "--listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 --http-listen="
 # Each command, and the kinds that it is meant for. NEW is a path that does not exist.
@@ -71,9 +71,10 @@ def state_of(root):
 @pytest.fixture(name="root", scope="module")
 def _root(tmp_path_factory):
     root = tmp_path_factory.mktemp("kinds")
-    with Server(root, "--log-segment", "1MiB") as server:
+    with FirnWithStubs(root, "--log-segment", "1MiB") as server:
         server.put(b"k", b"v")
-        assert run("backup", root / "backup", "--endpoints", server.ready["client"]).returncode == 0
+        endpoint = server.addresses["client"]
+        assert run("backup", root / "backup", "--endpoints", endpoint).returncode == 0
         assert server.stop() == 0
     (root / "data").rename(root / "node")
     assert run("open", root / "database", "--create", input="put k v\nflush\n").returncode == 0
@@ -141,6 +142,6 @@ def test_a_node_leaves_hidden_files_alone(tmp_path):
     write(hidden / "config")
     os.chmod(hidden / "config", 0o644)
     before = state_of(hidden)
-    with Server(tmp_path) as server:
+    with FirnWithStubs(tmp_path) as server:
         assert server.stop() == 0
     assert state_of(hidden) == before

@@ -8,7 +8,7 @@ import urllib.request
 import pytest
 
 from firn_process import PROGRAM, SECONDS_MAX, run
-from serve_test import ANY_PORT, Server
+from servers import ANY_PORT, FirnWithStubs, NotReady
 
 
 def ways_to_save(text):
@@ -17,21 +17,22 @@ def ways_to_save(text):
 
 @pytest.fixture(name="server", scope="module")
 def _server(tmp_path_factory):
-    with Server(tmp_path_factory.mktemp("node"), "--etcd-listen", ANY_PORT) as server:
+    with FirnWithStubs(tmp_path_factory.mktemp("node"), "--etcd-listen", ANY_PORT) as server:
         server.put(b"key", b"value")
         for path, fields in (("user/add", {"name": "root", "password": "pw é"}),
                              ("user/add", {"name": "odd", "password": "pw\r"}),
                              ("role/add", {"name": "root"}),
                              ("user/grant", {"user": "root", "role": "root"}), ("enable", {})):
-            urllib.request.urlopen(f"http://{server.ready['etcd']}/v3/auth/{path}",
+            urllib.request.urlopen(f"http://{server.addresses['etcd']}/v3/auth/{path}",
                                    json.dumps(fields).encode(), timeout=SECONDS_MAX).close()
         server.token = log_in(server, "root:pw é\r").stdout.decode().strip()
         yield server
 
 
 def log_in(server, user, typed=b""):
-    return subprocess.run([PROGRAM, "etcd", "token", "--endpoint", server.ready["etcd"], "--user",
-                           user], input=typed, capture_output=True, timeout=SECONDS_MAX, check=False)
+    return subprocess.run([PROGRAM, "etcd", "token", "--endpoint", server.addresses["etcd"],
+                           "--user", user], input=typed, capture_output=True, timeout=SECONDS_MAX,
+                          check=False)
 
 
 def test_passwords(server):
@@ -43,7 +44,7 @@ def test_passwords(server):
 
 def test_client_tokens(server):
     def get(token):
-        return run("get", "key", "--endpoints", server.ready["client"],
+        return run("get", "key", "--endpoints", server.addresses["client"],
                    env={**os.environ, "FIRN_CLIENT_TOKEN": token})
     assert get(f"\ufeff{server.token}\r\n").stdout == "value\n"
     refused = get(f"{server.token}\nmore")
@@ -51,12 +52,12 @@ def test_client_tokens(server):
 
 
 def test_join_tokens(server, tmp_path):
-    join = ["--join", server.ready["client"], "--learner"]
-    with pytest.raises(AssertionError, match="join-token: the token must be one line"):
-        Server(tmp_path, *join, FIRN_JOIN_TOKEN="a\nb").__enter__()
+    join = ["--join", server.addresses["client"], "--learner"]
+    with pytest.raises(NotReady, match="join-token: the token must be one line"):
+        FirnWithStubs(tmp_path, *join, FIRN_JOIN_TOKEN="a\nb").__enter__()
     (tmp_path / "token").write_bytes(ways_to_save(server.token)[-1])
-    with Server(tmp_path, *join, "--join-token-file", tmp_path / "token") as joined:
-        assert joined.ready["cluster"] == server.ready["cluster"]
+    with FirnWithStubs(tmp_path, *join, "--join-token-file", tmp_path / "token") as joined:
+        assert joined.addresses["cluster"] == server.addresses["cluster"]
 
 
 def test_certificates_and_keys(tmp_path):
@@ -67,7 +68,7 @@ def test_certificates_and_keys(tmp_path):
              f"--peer-tls-certificate {tmp_path}/node-1.pem --peer-tls-key {tmp_path}/node-1.key "
              f"--peer-tls-ca {tmp_path}/ca.pem --tls-client-ca {tmp_path}/ca.pem "
              "--tls-client-certificates required")
-    with Server(tmp_path, *flags.split()) as server:
-        done = run("put", "k", "v", "--endpoints", server.ready["client"], "--tls-ca", "ca.pem",
+    with FirnWithStubs(tmp_path, *flags.split()) as server:
+        done = run("put", "k", "v", "--endpoints", server.addresses["client"], "--tls-ca", "ca.pem",
                    "--tls-cert", "client.pem", "--tls-key", "client.key", cwd=tmp_path)
         assert done.returncode == 0, done.stderr

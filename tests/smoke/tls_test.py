@@ -6,16 +6,16 @@ import re
 import socket
 import ssl
 import subprocess
-import tempfile
-import time
-import unittest
 
-from serve_test import POLL_SECONDS, PROGRAM, SECONDS_MAX, Server, clean_environment
+import pytest
+
+from servers import PROGRAM, SECONDS_MAX, FirnWithStubs, NotReady, clean_environment
 
 
-class CertificatesTest(unittest.TestCase):
-    def setUp(self):
-        self.directory = self.enterContext(tempfile.TemporaryDirectory(prefix="firn-tls-"))
+class TestCertificates:
+    @pytest.fixture(autouse=True)
+    def _use_directory(self, directory):
+        self.directory = directory
 
     def authority(self, name):
         """Creates a CA. Returns the folder with its certificate and a node's."""
@@ -27,67 +27,57 @@ class CertificatesTest(unittest.TestCase):
     def server(self, node, clients, peers, *arguments):
         """Takes the server's folder, the CA for its client port, and the CA for its peers."""
         os.makedirs(os.path.join(self.directory, node), exist_ok=True)
-        return Server(os.path.join(self.directory, node),
-                      "--tls-certificate", f"{clients}/node-1.pem",
-                      "--tls-key", f"{clients}/node-1.key",
-                      "--peer-tls-certificate", f"{peers}/node-1.pem",
-                      "--peer-tls-key", f"{peers}/node-1.key",
-                      "--peer-tls-ca", f"{peers}/ca.pem", *arguments)
-
-    def until(self, is_done, server):
-        deadline = time.monotonic() + SECONDS_MAX
-        while not is_done():
-            self.assertLess(time.monotonic(), deadline, server.report())
-            time.sleep(POLL_SECONDS)
+        return FirnWithStubs(os.path.join(self.directory, node),
+                             "--tls-certificate", f"{clients}/node-1.pem",
+                             "--tls-key", f"{clients}/node-1.key",
+                             "--peer-tls-certificate", f"{peers}/node-1.pem",
+                             "--peer-tls-key", f"{peers}/node-1.key",
+                             "--peer-tls-ca", f"{peers}/ca.pem", *arguments)
 
     def test_rotates_the_certificate_without_a_restart(self):
         old, new = self.authority("old"), self.authority("new")
         with self.server("node", old, old) as server:
-            host, port = server.ready["client"].rsplit(":", 1)
+            host, port = server.addresses["client"].rsplit(":", 1)
 
             def shown():
                 return ssl.get_server_certificate((host, int(port)))
 
             with open(f"{old}/node-1.pem", encoding="ascii") as file:
-                self.assertIn(shown().strip(), file.read())
+                assert shown().strip() in file.read()
             with open(f"{new}/node-1.pem", encoding="ascii") as file:
                 replacement = file.read()
             for kind in ("pem", "key"):
                 os.replace(f"{new}/node-1.{kind}", f"{old}/node-1.{kind}")
-            self.until(lambda: shown().strip() in replacement, server)
-            ask = subprocess.run([PROGRAM, "put", "--endpoints", server.ready["client"],
+            server.await_condition(lambda: shown().strip() in replacement)
+            ask = subprocess.run([PROGRAM, "put", "--endpoints", server.addresses["client"],
                                   "--tls-ca", f"{new}/ca.pem", "key", "value"],
                                  env=clean_environment(), capture_output=True, check=False,
                                  timeout=SECONDS_MAX)
-            self.assertEqual(ask.returncode, 0, ask.stderr)
+            assert ask.returncode == 0, ask.stderr
 
     def test_failed_start_does_not_bootstrap_a_cluster(self):
         """Otherwise a corrected start would keep that cluster instead of joining another."""
         one, other = self.authority("one"), self.authority("other")
         os.replace(f"{other}/node-1.key", f"{one}/node-1.key")
-        with self.assertRaisesRegex(AssertionError, "are not a matching PEM certificate and key"):
+        with pytest.raises(NotReady, match="are not a matching PEM certificate and key"):
             with self.server("node", one, other):
                 pass
-        self.assertFalse(os.path.exists(os.path.join(self.directory, "node", "data", "IDENTITY")))
+        assert not os.path.exists(os.path.join(self.directory, "node", "data", "IDENTITY"))
 
     def test_grpc_logs_to_the_server_log(self):
         authority = self.authority("authority")
         with self.server("node", authority, authority) as server:
-            host, port = server.ready["client"].rsplit(":", 1)
+            host, port = server.addresses["client"].rsplit(":", 1)
             with socket.create_connection((host, int(port)), timeout=SECONDS_MAX) as stranger:
                 stranger.sendall(b"GET / HTTP/1.1\r\n\r\n" * 10)
                 stranger.recv(1)
             line = re.compile(r"^\S+Z (info|warning) grpc what=.*andshake", re.MULTILINE)
-            self.until(lambda: line.search(server.report()), server)
+            server.await_condition(lambda: line.search(server.log()))
 
     def test_joining_node_verifies_servers_against_tls_ca(self):
         clients, peers = self.authority("clients"), self.authority("peers")
         with self.server("first", clients, peers) as first:
-            join = ("--join", first.ready["client"])
+            join = ("--join", first.addresses["client"])
             with self.server("second", clients, peers, *join, "--tls-ca",
                              f"{clients}/ca.pem") as second:
-                self.assertEqual(second.ready["cluster"], first.ready["cluster"])
-
-
-if __name__ == "__main__":
-    unittest.main()
+                assert second.addresses["cluster"] == first.addresses["cluster"]

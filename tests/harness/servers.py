@@ -1,0 +1,281 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs Firn and Debian's etcd as child processes, for every test that needs a server. Each wait has
+a timeout, and the kernel kills a server that outlives the thread that started it. FIRN_PROGRAM is
+the path to Firn."""
+import json
+import os
+import pathlib
+import shutil
+import signal
+import socket
+import subprocess
+import tempfile
+import time
+
+import grpc
+
+from firn.v1 import cluster_pb2_grpc, kv_pb2, kv_pb2_grpc
+from wire import Wire
+
+PROGRAM = os.environ.get("FIRN_PROGRAM", "build/dev/bin/firn")
+ETCD = shutil.which("etcd")
+ANY_PORT = "127.0.0.1:0"
+SECONDS_MAX = 60
+KILLED_SECONDS_MAX = 180  # A busy kernel can be slow to tear down a process.
+POLL_SECONDS = 0.02
+# Avoids preexec_fn, which could deadlock in the child on a lock held by a gRPC thread.
+KILL_WITH_PARENT = ["setpriv", "--pdeathsig", "KILL", "--"]
+
+
+def in_network_namespace(*words):
+    """Wraps the command of a suite that uses fixed ports. Whatever it starts ends with it. Needs
+    root."""
+    return ["unshare", "--net", "--pid", "--kill-child", "--mount-proc",
+            "sh", "-c", 'ip link set lo up && "$@"; exit', "sh", *words]
+
+
+def clean_environment(**more):
+    """Omits the tests' variables, which a server would read as settings."""
+    kept = {name: value for name, value in os.environ.items()
+            if not name.startswith(("FIRN_", "ETCD", "GRPC_"))}
+    return {**kept, **more}
+
+
+def free_port():
+    with socket.socket() as listening:
+        listening.bind(("127.0.0.1", 0))
+        return listening.getsockname()[1]
+
+
+def until(holds, what, *servers):
+    """Polls until the condition holds. Fails on timeout, with the logs of these servers."""
+    deadline = time.monotonic() + SECONDS_MAX
+    while not holds():
+        assert time.monotonic() < deadline, "\n".join(
+            [f"timed out after {SECONDS_MAX} s: {what}", *(server.log() for server in servers)])
+        time.sleep(POLL_SECONDS)
+
+
+class NotReady(Exception):
+    """A server exited or did not become ready in time. The message contains its log."""
+
+
+class Server:
+    """A server process, which can be restarted. Without a directory it has a temporary one."""
+
+    wrapper = ()  # A command that prepares the process and then execs its remaining arguments.
+
+    def __init__(self, directory=None):
+        self._temporary = None if directory else tempfile.TemporaryDirectory(prefix="firn-server-")
+        self.directory = pathlib.Path(directory or self._temporary.name)
+        self.address = None  # Of the etcd API.
+        self.addresses = {}  # Firn's ready file: client, peer, http, etcd, cluster, node.
+        self.process = None
+        self.clear_log()
+
+    def launch(self, words, **environment):
+        """Starts the process without waiting for it."""
+        self.process = subprocess.Popen(
+            [*KILL_WITH_PARENT, *self.wrapper, *map(str, words)], stdin=subprocess.DEVNULL,
+            stdout=self._log, stderr=self._log, env=clean_environment(**environment))
+
+    def clear_log(self):
+        self._log = tempfile.TemporaryFile()
+
+    def log(self):
+        """Both output streams, of all runs. A plain read would move the server's file offset."""
+        descriptor = self._log.fileno()
+        return os.pread(descriptor, os.fstat(descriptor).st_size, 0).decode(errors="replace")
+
+    @property
+    def is_running(self):
+        return self.process is not None and self.process.poll() is None
+
+    @property
+    def pid(self):
+        return self.process.pid
+
+    def check_alive(self):
+        if not self.is_running:
+            raise NotReady(f"{type(self).__name__} ended with {self.process.returncode}:\n"
+                           + self.log())
+
+    def await_condition(self, holds):
+        """Raises NotReady if the process exits first."""
+        deadline = time.monotonic() + SECONDS_MAX
+        while not holds():
+            self.check_alive()
+            if time.monotonic() > deadline:
+                raise NotReady(f"timed out after {SECONDS_MAX} s:\n{self.log()}")
+            time.sleep(POLL_SECONDS)
+
+    def await_log(self, text):
+        self.await_condition(lambda: text in self.log())
+
+    def _answers(self):
+        try:
+            with Wire(self.address) as wire:
+                wire.call("KV/Range", {"key": b"x"}, timeout=1)
+            return True
+        except grpc.RpcError as error:
+            return "user name is empty" in error.details()  # Users are enabled.
+
+    def signal(self, number):
+        self.process.send_signal(number)
+
+    def pause(self):
+        self.signal(signal.SIGSTOP)
+
+    def resume(self):
+        self.signal(signal.SIGCONT)
+
+    def wait(self):
+        """Returns the exit code of a process that is already exiting."""
+        return self.process.wait(SECONDS_MAX)
+
+    def stop(self, number=None):
+        """Sends SIGTERM or the given signal, and returns the exit code."""
+        self.signal(number or signal.SIGTERM)
+        return self.wait()
+
+    def kill(self):
+        """Sends SIGKILL and waits for the process, if any, to exit."""
+        if self.process is not None:
+            self.process.kill()
+            self.process.wait(KILLED_SECONDS_MAX)
+
+    def end(self):
+        self.kill()
+        if self._temporary:
+            self._temporary.cleanup()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.end()
+
+
+class FirnServer(Server):
+    """`firn serve`, with its data in data/."""
+
+    program = PROGRAM
+
+    @property
+    def ready_file(self):
+        return self.directory / "ready"
+
+    def serve(self, settings, *arguments, **environment):
+        """Starts the node without waiting for it. Settings are flags, with _ or -, and True is a
+        flag without a value. By default the ports are ephemeral, and a restart reuses them."""
+        assert not self.is_running
+        self.ready_file.unlink(missing_ok=True)
+        flags = {"data": self.directory / "data", "ready-file": self.ready_file,
+                 "listen": ANY_PORT, "peer-listen": ANY_PORT, "http-listen": "",
+                 **{name.replace("_", "-"): value for name, value in settings.items()}}
+        words = [word for name, value in flags.items()
+                 for word in ([f"--{name}"] if value is True else [f"--{name}", value])]
+        self.launch([self.program, "serve", *words, *arguments], **environment)
+
+    def await_ready(self):
+        self.await_condition(self.ready_file.exists)
+        self.addresses.update(json.loads(self.ready_file.read_text()))
+        self.address = self.addresses.get("etcd")
+
+
+class Firn(FirnServer):
+    """A running node with the etcd API. Keyword arguments are its settings."""
+
+    def __init__(self, **settings):
+        super().__init__()
+        self._settings = {"etcd_listen": ANY_PORT, **settings}
+        self.start()
+
+    def start(self, has_quorum=True):
+        self.serve(self._settings)
+        self.await_ready()
+        if has_quorum and "tls_certificate" not in self._settings:  # Wire does not support TLS.
+            self.await_condition(self._answers)
+
+
+class FirnWithStubs(FirnServer):
+    """A node in `directory`, with blocking stubs for firn.v1. Entering it waits until it serves."""
+
+    def __init__(self, directory, *arguments, http="", tick="10ms", **environment):
+        super().__init__(directory)
+        self._channel = None
+        self.serve({"http_listen": http, "tick": tick}, *arguments, **environment)
+
+    def __enter__(self):
+        try:
+            self.await_ready()
+        except NotReady:
+            self.end()
+            raise
+        self._channel = grpc.insecure_channel(self.addresses["client"])
+        self.kv = kv_pb2_grpc.KVServiceStub(self._channel)
+        self.cluster = cluster_pb2_grpc.ClusterServiceStub(self._channel)
+        return self
+
+    def end(self):
+        if self._channel:
+            self._channel.close()
+        super().end()
+
+    def put(self, key, value):
+        return self._once_there_is_a_leader(self.kv.Put, kv_pb2.PutRequest(key=key, value=value))
+
+    def get(self, key):
+        return self._once_there_is_a_leader(self.kv.Get, kv_pb2.GetRequest(key=key))
+
+    @staticmethod
+    def _once_there_is_a_leader(method, request):
+        deadline = time.monotonic() + SECONDS_MAX
+        while True:
+            try:
+                return method(request, timeout=SECONDS_MAX)
+            except grpc.RpcError as error:
+                reason = dict(error.trailing_metadata()).get("firn-reason")
+                if reason != "NO_LEADER" or time.monotonic() > deadline:
+                    raise
+                time.sleep(POLL_SECONDS)
+
+
+class FirnAsEtcd(FirnServer):
+    """Firn under the name `etcd`, with etcd's flags. It listens on free ports by default."""
+
+    def __init__(self, *flags, waits=True):
+        super().__init__()
+        (self.directory / "etcd").symlink_to(os.path.abspath(PROGRAM))
+        self._words = [self.directory / "etcd", f"--data-dir={self.directory}/lib/etcd",
+                       f"--firn-ready-file={self.ready_file}",
+                       *(f"--{flag}-urls=http://{ANY_PORT}"
+                         for flag in ("listen-client", "listen-peer", "initial-advertise-peer")),
+                       *flags]
+        self.start(waits)
+
+    def start(self, waits=True):
+        self.ready_file.unlink(missing_ok=True)
+        self.clear_log()
+        self.launch(self._words)
+        if waits:
+            self.await_ready()
+
+    def await_ready(self):
+        self.await_log("ready to serve client requests")
+        super().await_ready()
+
+
+class Etcd(Server):
+    """A single-member etcd cluster, optionally with existing data or another binary."""
+
+    def __init__(self, data=None, program=ETCD):
+        super().__init__()
+        self.address = f"127.0.0.1:{free_port()}"
+        client, peer = f"http://{self.address}", f"http://127.0.0.1:{free_port()}"
+        self.launch([program, "--data-dir", data or self.directory / "data",
+                     "--listen-client-urls", client,
+                     "--advertise-client-urls", client, "--listen-peer-urls", peer,
+                     "--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}",
+                     "--unsafe-no-fsync", "--log-level", "error", "--logger", "zap"])
+        self.await_condition(self._answers)
