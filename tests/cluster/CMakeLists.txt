@@ -5,6 +5,7 @@ function(firn_cluster_test name file label)
     FIRN_HISTORY_CHECK=$<TARGET_FILE:history_check> FIRN_RELEASES=${PROJECT_BINARY_DIR}/releases)
 endfunction()
 
+firn_cluster_test(failover failover quick)
 firn_cluster_test(specification.1 specification slow --nodes 1)
 firn_cluster_test(specification.5 specification slow --nodes 5)
 foreach(file command_line survival)
