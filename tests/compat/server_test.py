@@ -67,10 +67,18 @@ def firn(*words, text=None):
                           env=clean_environment()).stdout
 
 
+def has_a_leader(server):
+    try:
+        urllib.request.urlopen(f"http://{server.addresses['etcd']}/readyz", timeout=60).close()
+    except urllib.error.HTTPError:
+        return False
+    return True
+
+
 def digest_after_a_start(directory):
     """Hashes the firn.v1 keys and the current etcd keys, read from the store without a login."""
     with FirnWithStubs(directory, "--etcd-listen", "127.0.0.1:0") as server:
-        urllib.request.urlopen(f"http://{server.addresses['etcd']}/readyz", timeout=60).close()
+        server.await_condition(lambda: has_a_leader(server))
         assert server.stop() == 0, server.log()
     lines = firn("open", f"{directory}/data/store-1", "--read-only", text=b'scan "" 100000\n')
     return hashlib.sha256(re.sub(rb"(?m)^(\\xff){4}(?!ek).*\n", b"", lines)).hexdigest()[:16]
