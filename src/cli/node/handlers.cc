@@ -238,10 +238,10 @@ Result<Reply> LookUp(Engine& engine, const Request& request) {
   FIRN_TRY_ASSIGN(const std::shared_ptr<const Table> table, file->Open());
   // Read after taking the view, so that none of its tables holds a newer sequence.
   const SequenceNumber latest = engine.LatestSequence();
-  ReadContext scope;
-  scope.SetOwner(view.get());
+  ReadContext context;
+  context.SetOwner(view.get());
   TableReadTrace trace;
-  FIRN_TRY_ASSIGN(const Found found, table->Find(Lookup(key, latest), scope, trace));
+  FIRN_TRY_ASSIGN(const Found found, table->Find(Lookup(key, latest), context, trace));
   const bool exists = found && found->kind == firn::Kind::kPut;
   return Reply{{"found", exists},
                {"value", exists ? Reply(found->value) : Reply()},
