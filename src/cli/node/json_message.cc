@@ -15,6 +15,7 @@
 
 #include "base/printable.h"
 #include "base/utf8.h"
+#include "cli/node/request.h"
 
 namespace firn::node {
 
