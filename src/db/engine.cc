@@ -12,7 +12,7 @@
 #include "base/epoch.h"
 #include "db/compaction/damage.h"
 #include "db/directory.h"
-#include "db/open.h"
+#include "db/option_table.h"
 #include "db/read_set.h"
 #include "db/shared_resources.h"
 #include "db/view.h"
@@ -349,19 +349,14 @@ Error Engine::ClosedError() const {
 Result<void> Engine::SetOptions(const MutableOptions& changed) {
   FIRN_TRY(CheckOpen());
   Options options = setup_.options;
-  options.memory_budget_bytes = changed.memory_budget_bytes.value_or(memory_->budget());
-  options.memtable_bytes = changed.memtable_bytes.value_or(memory_->memtable_bytes());
-  options.durability = changed.durability.value_or(setup_.live->durability);
+  options.memory_budget_bytes = memory_->budget();
+  options.memtable_bytes = memory_->memtable_bytes();
+  ApplyChanges(changed, options);
   FIRN_TRY(CheckOptions(options));
   if (changed.memory_budget_bytes || changed.memtable_bytes) {
     memory_->Resize(options.memory_budget_bytes, options.memtable_bytes);
   }
-  setup_.live->durability = options.durability;
-  setup_.live->auto_compaction = changed.auto_compaction.value_or(setup_.live->auto_compaction);
-  setup_.live->compact_when_idle =
-      changed.compact_when_idle.value_or(setup_.live->compact_when_idle);
-  setup_.live->background_bytes_per_second =
-      changed.background_bytes_per_second.value_or(setup_.live->background_bytes_per_second);
+  ApplyChanges(changed, *setup_.live);
   compactor_.Schedule();
   return {};
 }

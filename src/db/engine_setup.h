@@ -47,14 +47,8 @@ struct Environment {
   bool holds_reserve = false;  // Preallocates the files of the SpaceReserve.
 };
 
-// Options that may change while the database is open.
+// Options that may change while the database is open. option_table.cc sets them.
 struct LiveOptions {
-  explicit LiveOptions(const Options& options)
-      : durability(options.durability),
-        auto_compaction(options.auto_compaction),
-        compact_when_idle(options.compact_when_idle),
-        background_bytes_per_second(options.background_bytes_per_second) {}
-
   std::atomic<Durability> durability;
   std::atomic<bool> auto_compaction;
   std::atomic<bool> compact_when_idle;
@@ -67,7 +61,7 @@ struct EngineSetup {
   Options options;
   LevelLimits limits;  // Derived from the options.
   std::shared_ptr<KeyspaceCodecs> codecs = std::make_shared<KeyspaceCodecs>();
-  std::shared_ptr<LiveOptions> live = std::make_shared<LiveOptions>(options);
+  std::shared_ptr<LiveOptions> live{};
   // Null if the program has no merge function.
   std::shared_ptr<MergeRegistry> merges =
       MergeRegistry::Create(options.callbacks.merge, environment.merge_operators);

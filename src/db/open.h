@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Validates options and opens a database. Each step can safely be repeated after a crash:
+// Opens a database. Each step can safely be repeated after a crash:
 //   1. Take LOCK, unless read-only.
 //   2. Read SUPER and its manifest, or create both if the directory has no database files.
 //   3. Check that every live table exists.
@@ -16,22 +16,11 @@
 
 #include <memory>
 
-#include "db/compaction/picker.h"
 #include "db/engine.h"
-#include "firn/options.h"
-#include "firn/result.h"
 
 namespace firn {
 
 // An engine that never starts: it has no files or threads, and fails every call with kClosed.
 std::shared_ptr<Engine> MakeClosedEngine(Environment environment);
-
-// --- Option validation.
-
-// kInvalidArgument that names the first option which is out of range or contradicts another.
-Result<void> CheckOptions(const Options& options);
-
-// Derives the level sizes from the options.
-LevelLimits LimitsOf(const Options& options);
 
 }  // namespace firn

@@ -15,7 +15,7 @@
 #include "base/check.h"
 #include "base/printable.h"
 #include "db/directory.h"
-#include "db/open.h"
+#include "db/level_sizing.h"
 #include "db/version/manifest.h"
 #include "db/version/version_edit.h"
 #include "db/version/version_set.h"

@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "base/duration.h"
-#include "db/open.h"
+#include "db/option_table.h"
 #include "firn/limits.h"
 #include "net/socket.h"
 #include "replica/command.h"

@@ -18,7 +18,6 @@
 #include <map>
 
 #include "base/printable.h"
-#include "db/open.h"
 #include "engine/test_engine.h"
 #include "golden/golden.h"
 

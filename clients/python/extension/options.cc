@@ -4,11 +4,14 @@
 #include <chrono>
 #include <cmath>
 #include <cstddef>
-#include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
-#include <utility>
+#include <type_traits>
+#include <variant>
+
+#include "db/option_table.h"
 
 namespace firn::python {
 namespace {
@@ -30,32 +33,20 @@ void Parse(const py::handle& value, std::chrono::duration<Count, Unit>& field) {
   field = std::chrono::duration<Count, Unit>(static_cast<Count>(count));
 }
 
-template <typename T, std::size_t Size>
-T ParseEnum(const py::handle& value, const std::pair<std::string_view, T> (&names)[Size]) {
+template <typename T>
+  requires std::is_enum_v<T>
+void Parse(const py::handle& value, T& field) {
   const auto name = value.cast<std::string>();
+  const std::span<const std::string_view> names = EnumeratorNames(field);
   std::string known;
-  for (const auto& [each, enumerator] : names) {
-    if (name == each) {
-      return enumerator;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (name == names[i]) {
+      field = static_cast<T>(i);
+      return;
     }
-    known.append(known.empty() ? "" : ", ").append(each);
+    known.append(known.empty() ? "" : ", ").append(names[i]);
   }
   throw Failure({ErrorCode::kInvalidArgument, "'" + name + "' is not one of " + known});
-}
-
-void Parse(const py::handle& value, Compression& field) {
-  using enum Compression;
-  field = ParseEnum<Compression>(value, {{"none", kNone}, {"lz4", kLz4}, {"zstd", kZstd}});
-}
-
-void Parse(const py::handle& value, Durability& field) {
-  using enum Durability;
-  field = ParseEnum<Durability>(value, {{"process", kProcess}, {"disk", kDisk}});
-}
-
-void Parse(const py::handle& value, WalAppend& field) {
-  using enum WalAppend;
-  field = ParseEnum<WalAppend>(value, {{"auto", kAuto}, {"write", kWrite}, {"mapped", kMapped}});
 }
 
 template <typename T>
@@ -66,28 +57,20 @@ void Parse(const py::handle& value, std::optional<T>& field) {
   }
 }
 
-template <typename Options>
-using Setter = void (*)(Options&, const py::handle&);
-
-template <typename Options, auto Member>
-void Set(Options& options, const py::handle& value) {
-  Parse(value, options.*Member);
-}
-
-template <typename Options>
-Options Read(const std::map<std::string_view, Setter<Options>>& known,
-             const py::kwargs& arguments) {
-  Options options;
-  for (const auto& [name, value] : arguments) {
-    const auto text = py::cast<std::string>(name);
-    const auto setter = known.find(text);
-    if (setter == known.end()) {
-      throw py::type_error("unknown option '" + text + "'");
+template <typename Struct>
+Struct ParseOptions(const py::kwargs& arguments) {
+  Struct options;
+  for (const auto& argument : arguments) {
+    const auto name = py::cast<std::string>(argument.first);
+    const py::handle value = argument.second;
+    const std::optional<OptionField> field = FindOption(options, name);
+    if (!field) {
+      throw py::type_error("unknown option '" + name + "'");
     }
     try {
-      setter->second(options, value);
+      std::visit([value](auto* each) { Parse(value, *each); }, *field);
     } catch (const py::cast_error&) {
-      throw py::type_error("option " + text + " cannot be " +
+      throw py::type_error("option " + name + " cannot be " +
                            py::cast<std::string>(py::repr(value)));
     }
   }
@@ -97,64 +80,22 @@ Options Read(const std::map<std::string_view, Setter<Options>>& known,
 }  // namespace
 
 Options OptionsOf(const py::kwargs& arguments) {
-  static const std::map<std::string_view, Setter<Options>> known = {
-      {"create_if_missing", Set<Options, &Options::create_if_missing>},
-      {"error_if_exists", Set<Options, &Options::error_if_exists>},
-      {"in_memory", Set<Options, &Options::in_memory>},
-      {"read_only", Set<Options, &Options::read_only>},
-      {"memory_budget_bytes", Set<Options, &Options::memory_budget_bytes>},
-      {"memtable_bytes", Set<Options, &Options::memtable_bytes>},
-      {"durability", Set<Options, &Options::durability>},
-      {"sync_interval", Set<Options, &Options::sync_interval>},
-      {"wal", Set<Options, &Options::wal>},
-      {"wal_append", Set<Options, &Options::wal_append>},
-      {"compression", Set<Options, &Options::compression>},
-      {"block_bytes", Set<Options, &Options::block_bytes>},
-      {"bloom_bits_per_key", Set<Options, &Options::bloom_bits_per_key>},
-      {"table_bytes", Set<Options, &Options::table_bytes>},
-      {"level0_tables_max", Set<Options, &Options::level0_tables_max>},
-      {"level0_bytes_max", Set<Options, &Options::level0_bytes_max>},
-      {"level1_bytes_max", Set<Options, &Options::level1_bytes_max>},
-      {"level_ratio", Set<Options, &Options::level_ratio>},
-      {"auto_compaction", Set<Options, &Options::auto_compaction>},
-      {"compact_when_idle", Set<Options, &Options::compact_when_idle>},
-      {"background_bytes_per_second", Set<Options, &Options::background_bytes_per_second>},
-      {"change_retention", Set<Options, &Options::keep_changes_for>},
-      {"keep_changes_for", Set<Options, &Options::keep_changes_for>},
-  };
   if (arguments.contains("change_retention") && arguments.contains("keep_changes_for")) {
     throw py::type_error("keep_changes_for is an alias of change_retention: pass only one");
   }
-  return Read(known, arguments);
+  return ParseOptions<Options>(arguments);
 }
 
 MutableOptions MutableOptionsOf(const py::kwargs& arguments) {
-  using Mutable = MutableOptions;
-  static const std::map<std::string_view, Setter<Mutable>> known = {
-      {"memory_budget_bytes", Set<Mutable, &Mutable::memory_budget_bytes>},
-      {"memtable_bytes", Set<Mutable, &Mutable::memtable_bytes>},
-      {"durability", Set<Mutable, &Mutable::durability>},
-      {"auto_compaction", Set<Mutable, &Mutable::auto_compaction>},
-      {"compact_when_idle", Set<Mutable, &Mutable::compact_when_idle>},
-      {"background_bytes_per_second", Set<Mutable, &Mutable::background_bytes_per_second>},
-  };
-  return Read(known, arguments);
+  return ParseOptions<MutableOptions>(arguments);
 }
 
 ScrubOptions ScrubOptionsOf(const py::kwargs& arguments) {
-  static const std::map<std::string_view, Setter<ScrubOptions>> known = {
-      {"bytes_per_second", Set<ScrubOptions, &ScrubOptions::bytes_per_second>},
-      {"pause", Set<ScrubOptions, &ScrubOptions::pause>},
-  };
-  return Read(known, arguments);
+  return ParseOptions<ScrubOptions>(arguments);
 }
 
 KeyspaceOptions KeyspaceOptionsOf(const py::kwargs& arguments) {
-  static const std::map<std::string_view, Setter<KeyspaceOptions>> known = {
-      {"compression", Set<KeyspaceOptions, &KeyspaceOptions::compression>},
-      {"expire_after", Set<KeyspaceOptions, &KeyspaceOptions::expire_after>},
-  };
-  return Read(known, arguments);
+  return ParseOptions<KeyspaceOptions>(arguments);
 }
 
 WriteOptions WriteOptionsOf(const py::handle& durability, const py::handle& expire_after) {

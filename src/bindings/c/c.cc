@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,6 +14,7 @@
 #include <variant>
 
 #include "base/printable.h"
+#include "db/option_table.h"
 #include "firn/c.h"
 #include "firn/database.h"
 #include "firn/resources.h"
@@ -346,9 +348,11 @@ bool Assign(T& field, std::uint64_t value) {
     }
     field = std::chrono::ceil<T>(std::chrono::milliseconds(value));
   } else {
-    constexpr std::uint64_t kLastEnumerator = std::is_same_v<T, Durability> ? 1 : 2;
-    if ((std::is_enum_v<T> && value > kLastEnumerator) ||
-        (std::is_same_v<T, unsigned> && !std::in_range<unsigned>(value))) {
+    if constexpr (std::is_enum_v<T>) {
+      if (value >= EnumeratorNames(field).size()) {
+        return false;
+      }
+    } else if (std::is_same_v<T, unsigned> && !std::in_range<unsigned>(value)) {
       return false;
     }
     field = static_cast<T>(value);
@@ -363,29 +367,20 @@ bool Assign(std::optional<T>& field, std::uint64_t value) {
   return fits;
 }
 
-// Assigns the value to the field that matches the name.
-class OptionSetter {
- public:
-  OptionSetter(const char* name, std::uint64_t value) : name_(name), value_(value) {}
-
-  template <typename T>
-  OptionSetter& Field(std::string_view name, T& field) {
-    if (name == name_) {
-      problem_ = Assign(field, value_) ? "" : "is out of range: " + std::to_string(value_);
+// Assigns the value to each of the fields that FindOption has found for the name.
+firn_error* SetOption(const char* name, std::uint64_t value,
+                      std::initializer_list<std::optional<OptionField>> fields) {
+  std::string problem = "is unknown";
+  for (const std::optional<OptionField>& field : fields) {
+    if (field) {
+      const bool fits = std::visit([value](auto* each) { return Assign(*each, value); }, *field);
+      problem = fits ? "" : "is out of range: " + std::to_string(value);
     }
-    return *this;
   }
-  firn_error* Finish() const {
-    return problem_.empty()
-               ? nullptr
-               : ErrorOf({ErrorCode::kInvalidArgument, "option \"" + name_ + "\" " + problem_});
-  }
-
- private:
-  const std::string name_;
-  const std::uint64_t value_;
-  std::string problem_ = "is unknown";
-};
+  return problem.empty() ? nullptr
+                         : ErrorOf({ErrorCode::kInvalidArgument,
+                                    "option \"" + std::string(name) + "\" " + problem});
+}
 
 }  // namespace
 }  // namespace firn::c
@@ -393,33 +388,8 @@ class OptionSetter {
 firn_options* firn_options_new(void) { return new firn_options; }
 void firn_options_free(firn_options* options) { delete options; }
 firn_error* firn_options_set(firn_options* options, const char* name, uint64_t value) {
-  return OptionSetter(name, value)
-      .Field("create_if_missing", options->options.create_if_missing)
-      .Field("error_if_exists", options->options.error_if_exists)
-      .Field("in_memory", options->options.in_memory)
-      .Field("read_only", options->options.read_only)
-      .Field("memory_budget_bytes", options->options.memory_budget_bytes)
-      .Field("memtable_bytes", options->options.memtable_bytes)
-      .Field("durability", options->options.durability)
-      .Field("sync_interval", options->options.sync_interval)
-      .Field("wal", options->options.wal)
-      .Field("wal_append", options->options.wal_append)
-      .Field("compression", options->options.compression)
-      .Field("block_bytes", options->options.block_bytes)
-      .Field("bloom_bits_per_key", options->options.bloom_bits_per_key)
-      .Field("table_bytes", options->options.table_bytes)
-      .Field("level0_tables_max", options->options.level0_tables_max)
-      .Field("level0_bytes_max", options->options.level0_bytes_max)
-      .Field("level1_bytes_max", options->options.level1_bytes_max)
-      .Field("level_ratio", options->options.level_ratio)
-      .Field("auto_compaction", options->options.auto_compaction)
-      .Field("compact_when_idle", options->options.compact_when_idle)
-      .Field("background_bytes_per_second", options->options.background_bytes_per_second)
-      .Field("change_retention", options->options.change_retention())
-      .Field("keep_changes_for", options->options.keep_changes_for)
-      .Field("compression", options->keyspace.compression)
-      .Field("expire_after", options->keyspace.expire_after)
-      .Finish();
+  return SetOption(name, value,
+                   {FindOption(options->options, name), FindOption(options->keyspace, name)});
 }
 
 firn_resources* firn_resources_new(size_t memory_budget_bytes) {
@@ -469,24 +439,12 @@ void firn_options_set_event(firn_options* options, firn_event_function function,
 firn_write_options* firn_write_options_new(void) { return new firn_write_options; }
 void firn_write_options_free(firn_write_options* options) { delete options; }
 firn_error* firn_write_options_set(firn_write_options* options, const char* name, uint64_t value) {
-  return OptionSetter(name, value)
-      .Field("durability", options->options.durability)
-      .Field("expire_after", options->options.expire_after)
-      .Field("applied_index", options->options.applied_index)
-      .Finish();
+  return SetOption(name, value, {FindOption(options->options, name)});
 }
 
 firn_error* firn_set_option(firn_database* database, const char* name, uint64_t value) {
   MutableOptions changed;
-  firn_error* const error =
-      OptionSetter(name, value)
-          .Field("memory_budget_bytes", changed.memory_budget_bytes)
-          .Field("memtable_bytes", changed.memtable_bytes)
-          .Field("durability", changed.durability)
-          .Field("auto_compaction", changed.auto_compaction)
-          .Field("compact_when_idle", changed.compact_when_idle)
-          .Field("background_bytes_per_second", changed.background_bytes_per_second)
-          .Finish();
+  firn_error* const error = SetOption(name, value, {FindOption(changed, name)});
   return error != nullptr ? error : ErrorOf(database->database.SetOptions(changed));
 }
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/open.h"
+#include "db/level_sizing.h"
 
 #include <gtest/gtest.h>
 
-#include <type_traits>
+#include <cstdint>
 
-namespace firn::options_check_test {
+namespace firn::level_sizing_test {
 namespace {
 
 constexpr std::uint64_t kMebi = std::uint64_t{1} << 20;
@@ -38,13 +38,5 @@ TEST(LimitsOf, LevelOneIsConfigurable) {
   EXPECT_EQ(LimitsOf(options).MaxBytes(2), 70 * kMebi);
 }
 
-TEST(OptionNames, OldAndNewAreInterchangeable) {
-  static_assert(std::is_same_v<MutableOptions, ChangedOptions>);
-  Options options{.keep_changes_for = std::chrono::hours(1)};
-  EXPECT_EQ(options.change_retention(), std::chrono::hours(1));
-  options.change_retention() = std::chrono::hours(2);
-  EXPECT_EQ(options.keep_changes_for, std::chrono::hours(2));
-}
-
 }  // namespace
-}  // namespace firn::options_check_test
+}  // namespace firn::level_sizing_test
