@@ -13,8 +13,11 @@
 #include <utility>
 
 #include "database.h"
+#include "failure.h"
 #include "firn/bulk_load.h"
 #include "firn/change_stream.h"
+#include "gil.h"
+#include "options.h"
 #include "values.h"
 
 namespace firn::python {

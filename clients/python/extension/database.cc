@@ -12,6 +12,8 @@
 #include <vector>
 
 #include "firn/statistics.h"
+#include "gil.h"
+#include "options.h"
 #include "values.h"
 
 namespace firn::python {

@@ -14,7 +14,9 @@
 #include <utility>
 #include <vector>
 
+#include "failure.h"
 #include "firn/database.h"
+#include "gil.h"
 #include "values.h"
 
 namespace firn::python {

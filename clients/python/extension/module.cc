@@ -7,6 +7,7 @@
 #include <string>
 
 #include "database.h"
+#include "failure.h"
 
 namespace firn::python {
 namespace {
@@ -58,7 +59,7 @@ PYBIND11_MODULE(_engine, module) {
   firn::python::DefineSnapshot(module, database);
   firn::python::DefineChanges(module, database);
   firn::python::DisablePickling(module);
-  // Import eagerly: an import runs Python code, which may terminate a daemon thread (values.h).
+  // Import eagerly: an import runs Python code, which may terminate a daemon thread (gil.h).
   for (const char* const used : {"firn.change", "firn.errors", "firn.views"}) {
     pybind11::module_::import(used);
   }

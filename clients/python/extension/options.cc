@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "values.h"
+#include "options.h"
 
 #include <chrono>
 #include <cmath>
@@ -12,6 +12,8 @@
 #include <variant>
 
 #include "db/option_table.h"
+#include "failure.h"
+#include "gil.h"
 
 namespace firn::python {
 namespace {

@@ -13,6 +13,9 @@
 #include <vector>
 
 #include "database.h"
+#include "failure.h"
+#include "gil.h"
+#include "options.h"
 
 namespace firn::python {
 namespace {

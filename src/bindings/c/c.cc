@@ -19,8 +19,6 @@
 #include "firn/database.h"
 #include "firn/resources.h"
 
-// --- Opaque types and conversions.
-
 struct firn_error {
   int code;
   std::string text;
@@ -126,8 +124,6 @@ firn_entry EntryOf(const BatchEntry& entry, std::uint64_t sequence) {
 }
 
 }  // namespace firn::c
-
-// --- Errors, values and databases.
 
 using namespace firn;
 using namespace firn::c;
@@ -312,8 +308,6 @@ uint64_t firn_applied_index(const firn_database* database) {
 
 namespace firn::c {
 
-// --- Options and callbacks.
-
 namespace {
 
 // Copies and frees a buffer allocated by a callback.
@@ -448,8 +442,6 @@ firn_error* firn_set_option(firn_database* database, const char* name, uint64_t 
   return error != nullptr ? error : ErrorOf(database->database.SetOptions(changed));
 }
 
-// --- Batches, change streams and bulk loads.
-
 firn_batch* firn_batch_new(void) { return new firn_batch; }
 void firn_batch_free(firn_batch* batch) { delete batch; }
 void firn_batch_clear(firn_batch* batch) { batch->batch.Clear(); }
@@ -520,8 +512,6 @@ firn_error* firn_bulk_load_put(firn_bulk_load* load, const char* key, size_t key
 }
 firn_error* firn_bulk_load_finish(firn_bulk_load* load) { return ErrorOf(load->load.Finish()); }
 void firn_bulk_load_free(firn_bulk_load* load) { delete load; }
-
-// --- Iterators and transactions.
 
 firn_iterator* firn_iterator_new(const firn_database* database, const char* lower,
                                  size_t lower_size, const char* upper, size_t upper_size,

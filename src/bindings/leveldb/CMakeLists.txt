@@ -8,7 +8,7 @@ find_library(SNAPPY_LIBRARY snappy)
 if(NOT LEVELDB_HEADERS OR NOT LEVELDB_ARCHIVE OR NOT SNAPPY_LIBRARY)
   return()
 endif()
-add_library(firn_leveldb SHARED leveldb.cc)
+add_library(firn_leveldb SHARED interface_destructors.cc leveldb.cc)
 set_target_properties(firn_leveldb PROPERTIES OUTPUT_NAME firn-leveldb
   LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/lib"
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Implements LevelDB's API (leveldb/db.h from Debian's libleveldb-dev) on a Firn database.
-// CMakeLists.txt explains how existing programs load it.
+// Batches and the C interface remain LevelDB's own code. CMakeLists.txt explains how existing
+// programs load the library.
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
@@ -21,11 +22,9 @@
 #include "db/leveldb_guard.h"
 #include "env/posix_file_system.h"
 #include "firn/database.h"
-#include "leveldb/cache.h"
 #include "leveldb/comparator.h"
 #include "leveldb/db.h"
 #include "leveldb/env.h"
-#include "leveldb/filter_policy.h"
 #include "leveldb/helpers/memenv.h"
 #include "leveldb/iterator.h"
 #include "leveldb/options.h"
@@ -34,8 +33,6 @@
 #include "leveldb/write_batch.h"
 
 namespace leveldb {
-
-// --- Database.
 
 // Converts a Firn error to a Status, prefixing the message with `place`.
 Status StatusOf(const firn::Error& error, const std::string& place = "") {
@@ -233,10 +230,6 @@ class FirnDatabase final : public DB {
       FIRN_GUARDED_BY(snapshots_mutex_);
 };
 
-// --- Open, destroy and repair.
-//
-// The rest of the API, such as batches and the C interface, is LevelDB's own code.
-
 namespace {
 
 // Environment variable: comma-separated names of comparators that the user declares to be bytewise.
@@ -429,37 +422,6 @@ Status RepairDB(const std::string& name, const Options& options) {
     return Status::NotFound(name, "No such file or directory");  // Programs match on this message.
   }
   return opened ? Status::OK() : StatusOf(opened.error(), name);
-}
-
-// --- Interface destructors.
-//
-// Defining these makes the compiler emit the RTTI that programs link against. Debian's static
-// library was built without it.
-
-Cache::~Cache() = default;
-Comparator::~Comparator() = default;
-DB::~DB() = default;
-Env::~Env() = default;
-EnvWrapper::~EnvWrapper() = default;
-FileLock::~FileLock() = default;
-FilterPolicy::~FilterPolicy() = default;
-Logger::~Logger() = default;
-RandomAccessFile::~RandomAccessFile() = default;
-SequentialFile::~SequentialFile() = default;
-Snapshot::~Snapshot() = default;
-WritableFile::~WritableFile() = default;
-WriteBatch::Handler::~Handler() = default;
-
-// Runs the registered cleanup functions. The first node is stored inline.
-Iterator::~Iterator() {
-  if (cleanup_head_.IsEmpty()) {
-    return;
-  }
-  cleanup_head_.Run();
-  for (std::unique_ptr<CleanupNode> node(cleanup_head_.next); node != nullptr;
-       node.reset(node->next)) {
-    node->Run();
-  }
 }
 
 }  // namespace leveldb

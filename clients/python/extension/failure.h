@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns a failed Result into an exception.
+#pragma once
+
+#include <exception>
+#include <type_traits>
+#include <utility>
+
+#include "firn/result.h"
+
+namespace firn::python {
+
+// Translated to the matching exception of firn/errors.py (see module.cc).
+class Failure : public std::exception {
+ public:
+  explicit Failure(Error error) : error_(std::move(error)) {}
+  const Error& error() const { return error_; }
+
+ private:
+  Error error_;
+};
+
+template <typename T>
+T Value(Result<T> result) {
+  if (!result) {
+    throw Failure(std::move(result).error());
+  }
+  if constexpr (!std::is_void_v<T>) {
+    return *std::move(result);
+  }
+}
+
+}  // namespace firn::python
