@@ -4,6 +4,7 @@ and the service's config file are generated from it."""
 import dataclasses
 import re
 import subprocess
+from collections.abc import Iterator, Sequence
 
 COLUMN = 30  # The column where descriptions start in --help.
 # The left column: "--level UINT:INT in [0 - 5]=0 Excludes: --all", "KEY TEXT REQUIRED".
@@ -18,17 +19,17 @@ PARTS = re.compile(
 @dataclasses.dataclass
 class Entry:
     """An option, an argument or a verb: a line of --help."""
-    names: list  # "-h", "--help"
+    names: list[str]  # "-h", "--help"
     value: str  # The value's placeholder, such as "FILE"; empty if it takes none.
     about: str
-    excludes: list = dataclasses.field(default_factory=list)  # Conflicting options.
+    excludes: list[str] = dataclasses.field(default_factory=list)  # Conflicting options.
 
     @property
-    def name(self):
+    def name(self) -> str:
         return self.names[-1]
 
     @property
-    def takes_value(self):
+    def takes_value(self) -> bool:
         """Whether it always consumes the next word as its value."""
         return self.value not in ("", "[true|false]")
 
@@ -36,22 +37,23 @@ class Entry:
 @dataclasses.dataclass
 class Verb:
     """The parsed output of `firn WORDS --help`."""
-    words: list  # ["config", "show"]; [] is the program.
+    words: list[str]  # ["config", "show"]; [] is the program.
     about: str
     usage: str
-    footer: list  # Lines of examples, then notes.
-    arguments: list = dataclasses.field(default_factory=list)
-    options: list = dataclasses.field(default_factory=list)
-    verbs: list = dataclasses.field(default_factory=list)
+    footer: list[str]  # Lines of examples, then notes.
+    arguments: list[Entry] = dataclasses.field(default_factory=list)
+    options: list[Entry] = dataclasses.field(default_factory=list)
+    subcommands: list[Entry] = dataclasses.field(default_factory=list)  # As this page lists them.
+    verbs: list["Verb"] = dataclasses.field(default_factory=list)  # Their pages, from read_verb.
 
-    def tree(self):
+    def tree(self) -> Iterator["Verb"]:
         """This verb and its descendants."""
         yield self
         for verb in self.verbs:
             yield from verb.tree()
 
 
-def read_entry(left, about):
+def read_entry(left: str, about: str) -> Entry:
     parts = PARTS.fullmatch(left.strip())
     if parts is None:
         raise ValueError(f"--help has a line that is not understood: {left}")
@@ -65,7 +67,7 @@ def read_entry(left, about):
                  excludes=(parts["excludes"] or "").split())
 
 
-def read_entries(lines):
+def read_entries(lines: list[str]) -> list[Entry]:
     """Parses a two-column section of --help. A long first column takes a whole line."""
     entries = []
     rows = [line.encode() for line in lines]  # Columns are counted in bytes.
@@ -78,19 +80,20 @@ def read_entries(lines):
     return entries
 
 
-def read_help(text, words):
-    """Parses one --help page. Subcommands are left as entries."""
+def read_help(text: str, words: list[str]) -> Verb:
+    """Parses one --help page."""
     lines = text.splitlines()
     usage = next(i for i, line in enumerate(lines) if line.startswith("Usage: "))
     verb = Verb(words=words, about=" ".join(lines[:usage]), usage=lines[usage][len("Usage: "):],
                 footer=[])
-    sections = {"Positionals:": "arguments", "Options:": "options", "Subcommands:": "verbs"}
+    sections = {"Positionals:": verb.arguments, "Options:": verb.options,
+                "Subcommands:": verb.subcommands}
     rest = lines[usage + 1:]
     while rest:
         title = rest.pop(0)
         if title in sections:
             end = rest.index("") if "" in rest else len(rest)
-            setattr(verb, sections[title], read_entries(rest[:end]))
+            sections[title][:] = read_entries(rest[:end])
             rest = rest[end:]
         elif title:
             verb.footer = [title, *rest]
@@ -98,20 +101,20 @@ def read_help(text, words):
     return verb
 
 
-def read_verb(program, words=()):
+def read_verb(program: str, words: Sequence[str] = ()) -> Verb | None:
     """Reads the help of a verb and its descendants. Returns None if the verb has no help."""
     done = subprocess.run([program, *words, "--help"], capture_output=True, encoding="utf-8",
                           check=False)
     if done.returncode != 0:
         return None
     verb = read_help(done.stdout, list(words))
-    below = [read_verb(program, (*words, entry.name)) for entry in verb.verbs]
+    below = [read_verb(program, (*words, entry.name)) for entry in verb.subcommands]
     # `firn bench` has no help without the benchmark program, which is not installed.
     verb.verbs = [each for each in below if each is not None]
     return verb
 
 
-def read_program(program):
+def read_program(program: str) -> Verb:
     """Reads the whole verb tree."""
     whole = read_verb(program)
     if whole is None or not whole.verbs:

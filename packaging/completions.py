@@ -2,6 +2,8 @@
 """Completion of verbs and options for bash, zsh and fish."""
 import re
 
+from command_line import Verb
+
 HEAD = "# Completion of firn(1), made from the program's own help.\n"
 
 BASH = HEAD + """\
@@ -43,11 +45,11 @@ complete -c firn -f
 """
 
 
-def takes_files(verb):
+def takes_files(verb: Verb) -> bool:
     return any(argument.name in ("FILE", "DIR") for argument in verb.arguments)
 
 
-def bash(whole):
+def bash(whole: Verb) -> str:
     paths, cases = [], []
     for verb in whole.tree():
         words = " ".join(verb.words)
@@ -63,11 +65,11 @@ def bash(whole):
     return BASH % {"paths": " | ".join(paths), "cases": "\n".join(cases)}
 
 
-def zsh_text(text):
+def zsh_text(text: str) -> str:
     return re.sub(r"([\[\]:\\])", r"\\\1", text).replace("'", "'\\''")
 
 
-def zsh_function(verb):
+def zsh_function(verb: Verb) -> list[str]:
     """Generates the function that completes a verb's arguments."""
     name = "-".join(["_firn", *verb.words])
     lines = [f"{name}() {{", "  local state", "  _arguments -C \\"]
@@ -87,16 +89,16 @@ def zsh_function(verb):
                     "  esac", "}"]
 
 
-def zsh(whole):
+def zsh(whole: Verb) -> str:
     lines = [line for verb in whole.tree() for line in zsh_function(verb)]
     return "#compdef firn\n" + HEAD + "\n".join(lines) + '\n_firn "$@"\n'
 
 
-def fish_text(text):
+def fish_text(text: str) -> str:
     return text.replace("\\", "\\\\").replace("'", "\\'")
 
 
-def fish(whole):
+def fish(whole: Verb) -> str:
     lines = []
     for verb in whole.tree():
         words = " ".join(verb.words)

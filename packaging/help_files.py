@@ -12,7 +12,7 @@ import completions
 import manual_pages
 
 
-def main():
+def main() -> None:
     program, version, share = sys.argv[1:]
     whole = command_line.read_program(program)
     files = {f"man/man1/{name}.1.gz": text

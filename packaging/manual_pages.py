@@ -2,6 +2,8 @@
 """Manual pages: firn(1), and one for each verb, such as firn-serve(1)."""
 import re
 
+from command_line import Entry, Verb
+
 FILES = [
     ("/etc/firn/firn.toml", "Settings of the service, each with what it is about."),
     ("/var/lib/firn", "Data of the service."),
@@ -12,19 +14,19 @@ MARKS = [("\\", "\\e"), ("-", "\\-"), ("`", "\\(ga"), ("'", "\\(aq"), ("^", "\\(
          ("~", "\\(ti")]
 
 
-def escape(text):
+def escape(text: str) -> str:
     """Escapes text for any position in a roff line."""
     for mark, name in MARKS:
         text = text.replace(mark, name)
     return "\\&" + text if text.startswith(".") else text
 
 
-def paragraphs(lines):
+def paragraphs(lines: list[str]) -> list[list[str]]:
     text = "\n".join(lines).strip("\n")
     return [block.split("\n") for block in re.split(r"\n\n+", text) if block]
 
 
-def parts_of(footer):
+def parts_of(footer: list[str]) -> tuple[list[str], list[list[str]], list[str]]:
     """Splits the footer into examples, notes and exit codes."""
     examples, remarks, codes = [], [], []
     for block in paragraphs(footer):
@@ -41,7 +43,7 @@ def parts_of(footer):
     return examples, remarks, codes
 
 
-def option_entry(option):
+def option_entry(option: Entry) -> list[str]:
     names = ", ".join(f"\\fB{escape(name)}\\fR" for name in option.names)
     value = f" \\fI{escape(option.value)}\\fR" if option.value else ""
     about = option.about
@@ -50,7 +52,7 @@ def option_entry(option):
     return [".TP", names + value, escape(about)]
 
 
-def body(verb, title):
+def body(verb: Verb, title: str) -> list[str]:
     """Renders one verb's sections, with a subsection for each subcommand."""
     examples, remarks, codes = parts_of(verb.footer)
     lines = []
@@ -72,18 +74,18 @@ def body(verb, title):
     return lines
 
 
-def head(name, version, about):
+def head(name: str, version: str, about: str) -> list[str]:
     return [f'.TH {escape(name.upper())} 1 "" "firn {version}" "User Commands"',
             ".nh",  # Hyphenation would split the names of commands and flags.
             ".SH NAME", f"{escape(name)} \\- {escape(about[0].lower() + about[1:])}"]
 
 
-def see_also(names):
+def see_also(names: list[str]) -> list[str]:
     return [".SH SEE ALSO", *[f".BR {escape(name)} (1)," for name in names[:-1]],
             f".BR {escape(names[-1])} (1)"]
 
 
-def page_of_verb(verb, version):
+def page_of_verb(verb: Verb, version: str) -> list[str]:
     name = "-".join(["firn", *verb.words])
     lines = head(name, version, verb.about) + [".SH SYNOPSIS"]
     for each in verb.verbs or [verb]:
@@ -97,7 +99,7 @@ def page_of_verb(verb, version):
     return lines + see_also(["firn"])
 
 
-def page_of_program(whole, version):
+def page_of_program(whole: Verb, version: str) -> list[str]:
     lines = head("firn", version, whole.about.removeprefix("Firn, "))
     lines += [".SH SYNOPSIS", f"\\fB{escape('firn')}\\fR \\fIVERB\\fR [\\fIOPTIONS\\fR] …",
               ".SH VERBS", "Each has a page of its own:", "\\fBman firn serve\\fR."]
@@ -109,7 +111,7 @@ def page_of_program(whole, version):
     return lines + see_also([f"firn-{verb.words[0]}" for verb in whole.verbs])
 
 
-def pages(whole, version):
+def pages(whole: Verb, version: str) -> dict[str, str]:
     """Maps each page's name to its text."""
     texts = {f"firn-{verb.words[0]}": page_of_verb(verb, version) for verb in whole.verbs}
     texts["firn"] = page_of_program(whole, version)

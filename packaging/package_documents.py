@@ -22,7 +22,7 @@ What follows are the notices of others whose code is compiled in, as Debian's pa
 """
 
 
-def copyright_text(others):
+def copyright_text(others: list[str]) -> str:
     text = LICENCE + (OTHERS if others else "")
     for package in others:
         notice = pathlib.Path("/usr/share/doc", package, "copyright").read_text(encoding="utf-8")
@@ -30,13 +30,13 @@ def copyright_text(others):
     return text
 
 
-def changelog(package, version, maintainer):
+def changelog(package: str, version: str, maintainer: str) -> str:
     seconds = int(os.environ.get("SOURCE_DATE_EPOCH", time.time()))
     return (f"{package} ({version}) unstable; urgency=medium\n\n  * Firn {version}.\n\n"
             f" -- {maintainer}  {email.utils.formatdate(seconds)}\n")
 
 
-def main():
+def main() -> None:
     folder, package, version, maintainer, *others = sys.argv[1:]
     place = pathlib.Path(folder, package)
     place.mkdir(parents=True, exist_ok=True)

@@ -19,23 +19,26 @@ PLACES = {"data": "/var/lib/firn"}
 NO_SETTINGS = ("help", "config")
 
 
-def assignment(name, value, kind):
+def assignment(name: str, value: str, kind: str) -> str:
     bare = kind in ("[true|false]", "N")
     return f"{name} = {value}" if bare else f'{name} = "{value}"'
 
 
-def lines_of(option):
+def lines_of(option: command_line.Entry) -> list[str]:
     name = option.name.removeprefix("--")
-    about, default = re.fullmatch(r"(.*?)(?: \[([^]]*)\])?", option.about).groups()
+    with_default = re.fullmatch(r"(.*?) \[([^]]*)\]", option.about)
+    about, default = with_default.groups() if with_default else (option.about, "")
     comment = textwrap.wrap(about + ".", 96, initial_indent="# ", subsequent_indent="# ")
     if name in PLACES:
         return ["", *comment, assignment(name, PLACES[name], option.value)]
-    return ["", *comment, "#" + assignment(name, default or "", option.value)]
+    return ["", *comment, "#" + assignment(name, default, option.value)]
 
 
-def main():
+def main() -> None:
     program, path = sys.argv[1:]
     serve = command_line.read_verb(program, ("serve",))
+    if serve is None:
+        raise ValueError(f"{program} serve --help failed")
     lines = [line for option in serve.options
              if option.name.removeprefix("--") not in NO_SETTINGS for line in lines_of(option)]
     pathlib.Path(path).parent.mkdir(parents=True, exist_ok=True)

@@ -28,9 +28,10 @@ foreach(name kv storage cluster)
   set(source firn/v1/${name}.proto)
   set(python ${PROTO_PYTHON}/firn/v1/${name})
   add_custom_command(
-    OUTPUT ${python}_pb2.py ${python}_pb2_grpc.py
+    OUTPUT ${python}_pb2.py ${python}_pb2.pyi ${python}_pb2_grpc.py
     COMMAND protobuf::protoc --proto_path=${CMAKE_CURRENT_SOURCE_DIR} --python_out=${PROTO_PYTHON}
-      --grpc_out=${PROTO_PYTHON} --plugin=protoc-gen-grpc=${GRPC_PYTHON_PLUGIN} ${source}
+      --pyi_out=${PROTO_PYTHON} --grpc_out=${PROTO_PYTHON}
+      --plugin=protoc-gen-grpc=${GRPC_PYTHON_PLUGIN} ${source}
     DEPENDS ${source} VERBATIM)
   list(APPEND PROTO_MODULES ${python}_pb2.py ${python}_pb2_grpc.py)
 endforeach()

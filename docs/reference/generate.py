@@ -104,7 +104,7 @@ class Reference:
 
     def verbs(self, *words: str) -> Iterator[command_line.Verb]:
         yield (verb := command_line.read_help(self.run(*words, "--help"), list(words)))
-        for entry in verb.verbs:
+        for entry in verb.subcommands:
             if entry.name != "bench":  # A separate program, which few builds have.
                 yield from self.verbs(*words, entry.name)
 
@@ -162,7 +162,7 @@ class Reference:
             text += block(verb.usage, footer.replace(notes, "")) + flags(verb.arguments + own)
             text += table("command | description", (
                 [f"[{each.name}](#{name.replace(' ', '-')}-{each.name})", each.about]
-                for each in verb.verbs))
+                for each in verb.subcommands))
         return text + "## Client flags and exit codes\n\n" + flags(shared) + block(notes)
 
     def exit_codes(self, old: str) -> str:

@@ -46,7 +46,7 @@ __all__ = ["AlreadyExists", "BackOff", "Batch", "BulkLoad", "Busy", "Change", "C
            "find_leader", "open", "parse_tuple_key", "restore", "tuple_key", "tuple_range"]
 
 
-def __getattr__(name: str) -> typing.Any:
+def _import_lazily(name: str) -> object:
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     try:
@@ -56,6 +56,10 @@ def __getattr__(name: str) -> typing.Any:
         raise ImportError(f"firn.{name} needs {error.name}: pip install {needed}") from error
     globals()[name] = value
     return value
+
+
+if not typing.TYPE_CHECKING:  # A type checker would accept every misspelled name.
+    __getattr__ = _import_lazily
 
 
 def __dir__() -> list[str]:

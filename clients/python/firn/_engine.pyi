@@ -7,6 +7,7 @@ import typing
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from firn.change import Change
+from firn.reports import LevelInfo, ScrubStatus, Statistics
 from firn.views import Items, Keys, Values
 
 _Text = bytes | bytearray | memoryview | str
@@ -14,6 +15,7 @@ _Path = str | bytes | os.PathLike[str] | os.PathLike[bytes]
 _Time = float | datetime.timedelta
 _Durability = typing.Literal["process", "disk"]
 _Compression = typing.Literal["none", "lz4", "zstd"]
+_Key = typing.TypeVar("_Key", bound=_Text)  # A Mapping is invariant in its keys.
 _Yielded = typing.TypeVar("_Yielded")
 _Result = typing.TypeVar("_Result")
 
@@ -59,9 +61,13 @@ class Database(Reader):
     def popitem(self) -> tuple[bytes, bytes]:
         """Removes and returns the entry with the smallest key."""
     def setdefault(self, key: _Text, default: _Text = "") -> bytes: ...
-    def update(self, entries: Mapping[typing.Any, _Text] | Iterable[tuple[_Text, _Text]] = ...,
-               /, **named: _Text) -> None:
+    @typing.overload
+    def update(self, entries: Mapping[_Text, _Text], /, **named: _Text) -> None:
         """Writes all entries atomically."""
+    @typing.overload
+    def update(self, entries: Mapping[_Key, _Text], /, **named: _Text) -> None: ...
+    @typing.overload
+    def update(self, entries: Iterable[tuple[_Text, _Text]] = ..., /, **named: _Text) -> None: ...
     def clear(self) -> None: ...
     def __enter__(self) -> Database: ...
     def __exit__(self, *exception: object) -> None: ...
@@ -103,11 +109,10 @@ class Database(Reader):
     def verify(self) -> int: ...
     def set_scrub(self, *, bytes_per_second: int = ..., pause: _Time = ...) -> None:
         """Starts or changes the background search for damage. A rate of 0 stops it."""
-    def scrub_status(self) -> dict[str, typing.Any]:
-        """Returns `passes`, `bytes_read`, and the first known `damage` as text or None."""
+    def scrub_status(self) -> ScrubStatus: ...
     def estimate(self, lower: _Text = "", upper: _Text | None = None) -> dict[str, int]: ...
-    def levels(self) -> list[dict[str, typing.Any]]: ...
-    def statistics(self) -> dict[str, typing.Any]: ...
+    def levels(self) -> list[LevelInfo]: ...
+    def statistics(self) -> Statistics: ...
     def set_options(self, *, memory_budget_bytes: int = ..., memtable_bytes: int = ...,
                     durability: _Durability = ..., auto_compaction: bool = ...,
                     compact_when_idle: bool = ...,

@@ -9,13 +9,17 @@ import collections
 import dataclasses
 import time
 import typing
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from random import random as fraction
 
 import grpc
+from google.protobuf.message import Message
 
 from firn import failures
 from firn.diagnosis import AttemptFailed, Diagnosis, Remedy, diagnose
 from firn.methods import METHODS, Method, Repeat
+from firn.options import Options
+from firn.v1 import kv_pb2
 
 # Maximum leader redirects without backoff, since two nodes may redirect to each other.
 HOPS_AT_ONCE_MAX = 3
@@ -33,31 +37,46 @@ DOUBLINGS_MAX = 10
 # retries, although the nodes are not the bottleneck.
 ATTEMPTS_AT_ONCE_MAX = 1_000
 
+_Write = typing.Union[kv_pb2.PutRequest, kv_pb2.DeleteRequest, kv_pb2.BatchWriteRequest,
+                      kv_pb2.CompareAndSetRequest]
+
+
+class Transport(typing.Protocol):
+    """Makes single attempts, which raise AttemptFailed."""
+
+    async def send(self, endpoint: str, method: Method, request: Message, *, timeout: float,
+                   may_forward: bool) -> Message: ...
+
+    def stream(self, endpoint: str, method: Method, request: Message, *,
+               timeout: float) -> AsyncIterator[Message]: ...
+
+    async def close(self) -> None: ...
+
 
 @dataclasses.dataclass
 class World:
     """Dependencies that tests replace."""
-    transport: typing.Any
-    clock: typing.Callable[[], float] = time.monotonic
-    sleep: typing.Any = asyncio.sleep
-    random: typing.Callable[[], float] = fraction
+    transport: Transport
+    clock: Callable[[], float] = time.monotonic
+    sleep: Callable[[float], Awaitable[None]] = asyncio.sleep
+    random: Callable[[], float] = fraction
 
 
 class Endpoints:
     """Picks the next node to try: the presumed leader, or round robin if there is none."""
 
-    def __init__(self, addresses):
+    def __init__(self, addresses: Iterable[str]) -> None:
         self.addresses = list(addresses)
         self.turn = 0
         self.leader = ""
 
-    def next(self):
+    def next(self) -> str:
         return self.leader or self.addresses[self.turn]
 
-    def on_success(self, address):
+    def on_success(self, address: str) -> None:
         self.leader = self.leader or address
 
-    def on_failure(self, address):
+    def on_failure(self, address: str) -> None:
         """Advances only if the failed node is the current one, so that many calls failing together
         advance by a single node."""
         if address == self.leader:
@@ -69,13 +88,13 @@ class Endpoints:
 class Session:
     """Allocates one session's request ids, within WINDOW of the oldest id in flight."""
 
-    def __init__(self, number):
+    def __init__(self, number: int) -> None:
         self.number = number
         self._last = 0
-        self._in_use = {}  # An ordered set of sequences.
+        self._in_use: dict[int, None] = {}  # An ordered set of sequences.
         self._released = asyncio.Event()
 
-    async def acquire(self):
+    async def acquire(self) -> int:
         while self._in_use and self._last - next(iter(self._in_use)) + 1 >= WINDOW:
             self._released.clear()
             await self._released.wait()
@@ -83,7 +102,7 @@ class Session:
         self._in_use[self._last] = None
         return self._last
 
-    def release(self, sequence):
+    def release(self, sequence: int) -> None:
         self._in_use.pop(sequence, None)
         self._released.set()
 
@@ -92,7 +111,7 @@ class Session:
 class Progress:
     """The retry state of one call."""
     method: Method
-    request: typing.Any
+    request: Message
     endpoint: str  # Empty means the leader.
     started: float
     deadline: float
@@ -107,24 +126,30 @@ class Progress:
     waits: int = 0
     target: str = ""  # Target of the last attempt.
 
+    @property
+    def request_id(self) -> kv_pb2.RequestId:
+        """Only the requests of Repeat.WITH_REQUEST_ID methods have one."""
+        return typing.cast(_Write, self.request).request_id
+
 
 class Caller:
-    def __init__(self, endpoints, options, world):
+    def __init__(self, endpoints: Iterable[str], options: Options, world: World) -> None:
         self.endpoints = Endpoints(endpoints)
         self.options = options
         self.world = world
         # Keyed by endpoint, or "" for the leader. A call pinned to one node must not depend on
         # another for its id.
-        self._sessions = {}
-        self._opening = collections.defaultdict(asyncio.Lock)
+        self._sessions: dict[str, Session] = {}
+        self._opening = collections.defaultdict[str, asyncio.Lock](asyncio.Lock)
         self._closed = asyncio.Event()
         self._slots = asyncio.Semaphore(ATTEMPTS_AT_ONCE_MAX)
 
-    def close(self):
+    def close(self) -> None:
         """Makes calls fail at their next attempt or backoff."""
         self._closed.set()
 
-    async def call(self, name, request, *, timeout=None, endpoint=""):
+    async def call(self, name: str, request: Message, *, timeout: float | None = None,
+                   endpoint: str = "") -> tuple[Message, str]:
         """Returns the response and the address of the responding node."""
         method = METHODS[name]
         started = self.world.clock()
@@ -142,12 +167,12 @@ class Caller:
         finally:
             self._release(call)
 
-    def _release(self, call):
+    def _release(self, call: Progress) -> None:
         if call.session is not None:
-            call.session.release(call.request.request_id.sequence)
+            call.session.release(call.request_id.sequence)
             call.session = None
 
-    async def _assign_request_id(self, call):
+    async def _assign_request_id(self, call: Progress) -> None:
         """Assigns a request id. Opening a session uses a single attempt's timeout, so that a call
         with a short deadline is not stuck behind one with a long deadline."""
         session = None
@@ -159,17 +184,18 @@ class Caller:
                 await self._await_leader(call)
         sequence = await session.acquire()
         call.session = session
-        call.request.request_id.session = session.number
-        call.request.request_id.sequence = sequence
+        call.request_id.session = session.number
+        call.request_id.sequence = sequence
 
-    async def _open_session(self, call):
+    async def _open_session(self, call: Progress) -> Session:
         async with self._opening[call.endpoint]:
             if call.endpoint not in self._sessions:
                 remaining = max(call.deadline - self.world.clock(), 0.001)
                 response, _ = await self.call("OpenSession", METHODS["OpenSession"].request(),
                                               timeout=min(remaining, self.options.attempt_timeout),
                                               endpoint=call.endpoint)
-                self._sessions[call.endpoint] = Session(response.session)
+                opened = typing.cast(kv_pb2.OpenSessionResponse, response)
+                self._sessions[call.endpoint] = Session(opened.session)
             return self._sessions[call.endpoint]
 
     def _attempt_timeout(self, call: Progress) -> float:
@@ -181,12 +207,12 @@ class Caller:
             return remaining
         may_retry = call.method.repeat is Repeat.FREELY or call.session is not None
         is_short = call.may_forward and may_retry
-        share = (self.options.attempt_timeout / (4 if is_short else 1)
-                 + call.request.ByteSize() / BYTES_PER_SECOND)
+        share: float = (self.options.attempt_timeout / (4 if is_short else 1)
+                        + call.request.ByteSize() / BYTES_PER_SECOND)
         doublings = call.attempts // ATTEMPTS_A_ROUND - 1 if is_short else call.timeouts
-        return min(remaining, share * 2 ** min(doublings, DOUBLINGS_MAX))
+        return min(remaining, share * 2.0 ** min(doublings, DOUBLINGS_MAX))
 
-    async def _attempt(self, call):
+    async def _attempt(self, call: Progress) -> Message:
         # Without a timeout, wait_for starts no task.
         timeout = call.deadline - self.world.clock() if self._slots.locked() else None
         try:
@@ -198,7 +224,7 @@ class Caller:
         finally:
             self._slots.release()
 
-    async def _send(self, call):
+    async def _send(self, call: Progress) -> Message:
         if self._closed.is_set():
             call.problem = "the client is closed"
         if call.deadline <= self.world.clock() or self._closed.is_set():
@@ -213,7 +239,7 @@ class Caller:
             self.endpoints.on_success(call.target)
         return response
 
-    async def _handle_failure(self, call, failed):
+    async def _handle_failure(self, call: Progress, failed: AttemptFailed) -> None:
         """Returns when the next attempt is due, or raises the call's final error."""
         diagnosis = diagnose(failed)
         self._describe(call, failed, diagnosis)
@@ -251,7 +277,7 @@ class Caller:
         elif call.overload_reason:
             call.problem += f"; before that, {call.overload_reason}"
 
-    def _expire(self, call):
+    def _expire(self, call: Progress) -> None:
         if self._sessions.get(call.endpoint) is call.session:
             del self._sessions[call.endpoint]
         if call.perhaps_done or call.session is None:
@@ -264,7 +290,7 @@ class Caller:
             last = min(last, ELECTION_WAIT_MAX)
         await self._wait(call, 0, last)
 
-    async def _wait(self, call, least, last):
+    async def _wait(self, call: Progress, least: float, last: float) -> None:
         """Sleeps for `least` seconds plus a random backoff of at most `last`, or until closed."""
         bound = min(self.options.back_off.first * 2 ** min(call.waits, 20), last)
         call.waits += 1
@@ -280,8 +306,8 @@ class Caller:
             for task in tasks:
                 task.cancel()
 
-    def _failure(self, call: Progress, kind: type) -> failures.FirnError:
+    def _failure(self, call: Progress, kind: type[failures.FirnError]) -> failures.FirnError:
         """An earlier attempt may have been applied, regardless of how the last one failed."""
         is_unknown = (call.perhaps_done and call.method.repeat is not Repeat.FREELY
                       and kind is not failures.ServerFailure)
-        return (failures.UnknownOutcome if is_unknown else kind)(call.problem)
+        return failures.UnknownOutcome(call.problem) if is_unknown else kind(call.problem)

@@ -7,33 +7,61 @@ import os
 import pathlib
 import tempfile
 import typing
+from collections.abc import AsyncGenerator, Iterable, Sequence
+from typing import Unpack
+
+from google.protobuf.message import Message
 
 from firn import failures
 from firn.caller import Caller, World
 from firn.diagnosis import AttemptFailed, diagnose
 from firn.endpoint_text import read_endpoint
 from firn.methods import METHODS
-from firn.options import Options
+from firn.options import CallOptions, Options, Overrides
 from firn.token_text import read_token
 from firn.transport import GrpcTransport
 from firn.v1 import cluster_pb2, kv_pb2, storage_pb2
+from firn.views import Text
+
+Operation = (tuple[typing.Literal["put"], Text, Text] | tuple[typing.Literal["delete"], Text]
+             | kv_pb2.Operation)
+_Response = typing.TypeVar("_Response", bound=Message)
+_Self = typing.TypeVar("_Self", bound="Client")
 
 
-def _bytes(text):
+class ScanFields(typing.TypedDict, total=False):
+    """The keyword arguments that describe a scan. `prefix` replaces `start` and `end`."""
+    start: Text
+    end: Text
+    prefix: Text | None
+    limit: int
+    reverse: bool
+    keys_only: bool
+    page_token: bytes
+    stale_ms: int | None
+
+
+class HasEndpoints(typing.Protocol):
+    @property
+    def endpoints(self) -> Iterable[str]: ...
+
+
+def _bytes(text: Text) -> bytes:
     """Accepts only str and buffers; plain bytes(7) would give seven zeros."""
     return text.encode() if isinstance(text, str) else bytes(memoryview(text))
 
 
-def _consistency(stale_ms):
+def _consistency(stale_ms: int | None) -> kv_pb2.Consistency | None:
     """None means linearizable. Otherwise the maximum staleness, with 0 for unbounded."""
     return None if stale_ms is None else kv_pb2.Consistency(stale={"max_age_ms": stale_ms})
 
 
-def _operation(operation):
+def _operation(operation: Operation) -> kv_pb2.Operation:
     """Accepts ("put", key, value), ("delete", key) or an Operation message."""
     if isinstance(operation, kv_pb2.Operation):
         return operation
-    match tuple(operation):
+    parts: Sequence[Text] = tuple(operation)
+    match parts:
         case ("put", key, value):
             return kv_pb2.Operation(put={"key": _bytes(key), "value": _bytes(value)})
         case ("delete", key):
@@ -41,14 +69,15 @@ def _operation(operation):
     raise ValueError('an operation must be ("put", key, value) or ("delete", key)')
 
 
-def _prefix_end(prefix):
+def _prefix_end(prefix: bytes) -> bytes:
     """Returns the exclusive upper bound of a prefix, or empty bytes if there is none."""
     stripped = prefix.rstrip(b"\xff")
     return stripped[:-1] + bytes([stripped[-1] + 1]) if stripped else b""
 
 
-def _scan_request(*, start=b"", end=b"", prefix=None, limit=0, reverse=False, keys_only=False,
-                  page_token=b"", stale_ms=None):
+def _scan_request(*, start: Text = b"", end: Text = b"", prefix: Text | None = None, limit: int = 0,
+                  reverse: bool = False, keys_only: bool = False, page_token: bytes = b"",
+                  stale_ms: int | None = None) -> kv_pb2.ScanRequest:
     if prefix is not None:
         start = _bytes(prefix)
         end = _prefix_end(start)
@@ -82,7 +111,8 @@ class Client:
     exceptions in firn.failures. Any number of calls may run concurrently on one event loop.
     """
 
-    def __init__(self, endpoints, options=None, *, world=None, **overrides):
+    def __init__(self, endpoints: str | Iterable[str], options: Options | None = None, *,
+                 world: World | None = None, **overrides: Unpack[Overrides]) -> None:
         endpoints = [endpoints] if isinstance(endpoints, str) else list(endpoints)
         if not endpoints:
             raise ValueError("endpoints must be a non-empty list of host:port")
@@ -93,43 +123,53 @@ class Client:
         self._world = world or World(transport=GrpcTransport(self.options.tls, token))
         self._caller = Caller(endpoints, self.options, self._world)
 
-    async def __aenter__(self):
+    async def __aenter__(self: _Self) -> _Self:
         return self
 
-    async def __aexit__(self, *unused):
+    async def __aexit__(self, *unused: object) -> None:
         await self.close()
 
-    async def close(self):
+    async def close(self) -> None:
         """Fails every call in flight as if it had timed out."""
         self._caller.close()
         await self._world.transport.close()
 
     @property
-    def leader(self):
+    def leader(self) -> str:
         """The address of the node that calls go to; empty while none is known."""
         return self._caller.endpoints.leader
 
-    async def _call(self, name, kwargs, **fields):
+    async def _call(self, answer: type[_Response], kwargs: CallOptions,
+                    **fields: object) -> _Response:
+        """Calls the method that responds with an `answer`."""
+        name = answer.__name__.removesuffix("Response")
         response, _ = await self._caller.call(name, METHODS[name].request(**fields), **kwargs)
-        return response
+        return typing.cast(_Response, response)
 
     # Keys.
 
-    async def Get(self, *, key, stale_ms=None, **kwargs):
-        return await self._call("Get", kwargs, key=_bytes(key), consistency=_consistency(stale_ms))
+    async def Get(self, *, key: Text, stale_ms: int | None = None,
+                  **kwargs: Unpack[CallOptions]) -> kv_pb2.GetResponse:
+        return await self._call(kv_pb2.GetResponse, kwargs, key=_bytes(key),
+                                consistency=_consistency(stale_ms))
 
-    async def Put(self, *, key, value, **kwargs):
-        return await self._call("Put", kwargs, key=_bytes(key), value=_bytes(value))
+    async def Put(self, *, key: Text, value: Text,
+                  **kwargs: Unpack[CallOptions]) -> kv_pb2.PutResponse:
+        return await self._call(kv_pb2.PutResponse, kwargs, key=_bytes(key), value=_bytes(value))
 
-    async def Delete(self, *, key, **kwargs):
-        return await self._call("Delete", kwargs, key=_bytes(key))
+    async def Delete(self, *, key: Text, **kwargs: Unpack[CallOptions]) -> kv_pb2.DeleteResponse:
+        return await self._call(kv_pb2.DeleteResponse, kwargs, key=_bytes(key))
 
-    async def BatchWrite(self, *, operations, **kwargs):
+    async def BatchWrite(self, *, operations: Iterable[Operation],
+                         **kwargs: Unpack[CallOptions]) -> kv_pb2.BatchWriteResponse:
         """Atomically applies ("put", key, value) and ("delete", key) operations."""
-        return await self._call("BatchWrite", kwargs, operations=list(map(_operation, operations)))
+        return await self._call(kv_pb2.BatchWriteResponse, kwargs,
+                                operations=list(map(_operation, operations)))
 
-    async def CompareAndSet(self, *, key, absent=False, value=None, revision=None, new_value=None,
-                            delete=False, **kwargs):
+    async def CompareAndSet(self, *, key: Text, absent: bool = False, value: Text | None = None,
+                            revision: int | None = None, new_value: Text | None = None,
+                            delete: bool = False,
+                            **kwargs: Unpack[CallOptions]) -> kv_pb2.CompareAndSetResponse:
         """Pass exactly one condition (`absent`, `value` or `revision`) and one action (`new_value`
         or `delete`). The response says whether the action was applied."""
         if absent + (value is not None) + (revision is not None) != 1:
@@ -137,23 +177,29 @@ class Client:
         if (new_value is not None) == delete:
             raise ValueError("pass either new_value or delete")
         return await self._call(  # None leaves a field unset.
-            "CompareAndSet", kwargs, key=_bytes(key), absent=True if absent else None,
+            kv_pb2.CompareAndSetResponse, kwargs, key=_bytes(key), absent=True if absent else None,
             value=None if value is None else _bytes(value), revision=revision,
-            new_value=None if delete else _bytes(new_value), delete=True if delete else None)
+            new_value=None if new_value is None else _bytes(new_value),
+            delete=True if delete else None)
 
-    async def Scan(self, *, endpoint="", timeout=None, **scan):
+    async def Scan(self, *, endpoint: str = "", timeout: float | None = None,
+                   **scan: Unpack[ScanFields]) -> kv_pb2.ScanResponse:
         """Returns one page. Takes start, end or prefix, limit, reverse, keys_only, page_token and
         stale_ms. Later pages must be requested from the same node; `scan` does that for you."""
-        request = _scan_request(**scan)
-        return (await self._caller.call("Scan", request, timeout=timeout, endpoint=endpoint))[0]
+        return (await self._scan_page(_scan_request(**scan), endpoint, timeout))[0]
 
-    async def scan(self, *, endpoint="", timeout=None, **scan):
+    async def _scan_page(self, request: kv_pb2.ScanRequest, endpoint: str,
+                         timeout: float | None) -> tuple[kv_pb2.ScanResponse, str]:
+        page, node = await self._caller.call("Scan", request, timeout=timeout, endpoint=endpoint)
+        return typing.cast(kv_pb2.ScanResponse, page), node
+
+    async def scan(self, *, endpoint: str = "", timeout: float | None = None,
+                   **scan: Unpack[ScanFields]) -> AsyncGenerator[kv_pb2.KeyValue, None]:
         """Yields every entry from one snapshot. `timeout` applies to each page."""
         request = _scan_request(**scan)
         remaining = request.limit or None
         while True:
-            page, endpoint = await self._caller.call("Scan", request, timeout=timeout,
-                                                     endpoint=endpoint)
+            page, endpoint = await self._scan_page(request, endpoint, timeout)
             for entry in page.entries[:remaining]:
                 yield entry
             if remaining is not None:
@@ -162,13 +208,15 @@ class Client:
                 return
             request.page_token = page.next_page_token
 
-    async def ScanStream(self, *, endpoint="", timeout=None, **scan):
+    async def ScanStream(self, *, endpoint: str = "", timeout: float | None = None,
+                         **scan: Unpack[ScanFields]) -> AsyncGenerator[kv_pb2.ScanResponse, None]:
         """Yields pages as fast as they are consumed, each within `timeout`. A broken stream is not
         restarted, because it would read a different snapshot."""
         async for page in self._stream("ScanStream", _scan_request(**scan), endpoint, timeout):
-            yield page
+            yield typing.cast(kv_pb2.ScanResponse, page)
 
-    async def _stream(self, name, request, endpoint, timeout):
+    async def _stream(self, name: str, request: Message, endpoint: str,
+                      timeout: float | None) -> AsyncGenerator[Message, None]:
         if not (endpoint or self.leader):
             await self.GetStatus()  # Finds a node that answers.
         stream = self._world.transport.stream(endpoint or self.leader, METHODS[name], request,
@@ -181,27 +229,33 @@ class Client:
 
     # Storage of one node: the leader, or `endpoint` if given.
 
-    async def FlushMemTable(self, **kwargs):
-        return await self._call("FlushMemTable", kwargs)
+    async def FlushMemTable(self,
+                            **kwargs: Unpack[CallOptions]) -> storage_pb2.FlushMemTableResponse:
+        return await self._call(storage_pb2.FlushMemTableResponse, kwargs)
 
-    async def TriggerCompaction(self, *, level=0, all=False, **kwargs):
-        return await self._call("TriggerCompaction", kwargs, level=level, all=all)
+    async def TriggerCompaction(self, *, level: int = 0, all: bool = False,
+                                **kwargs: Unpack[CallOptions]
+                                ) -> storage_pb2.TriggerCompactionResponse:
+        return await self._call(storage_pb2.TriggerCompactionResponse, kwargs, level=level, all=all)
 
-    async def GetLevels(self, **kwargs):
-        return await self._call("GetLevels", kwargs)
+    async def GetLevels(self, **kwargs: Unpack[CallOptions]) -> storage_pb2.GetLevelsResponse:
+        return await self._call(storage_pb2.GetLevelsResponse, kwargs)
 
-    async def GetStorageStats(self, **kwargs):
-        return await self._call("GetStorageStats", kwargs)
+    async def GetStorageStats(self,
+                              **kwargs: Unpack[CallOptions]) -> storage_pb2.GetStorageStatsResponse:
+        return await self._call(storage_pb2.GetStorageStatsResponse, kwargs)
 
-    async def Backup(self, *, endpoint="", timeout=120):
+    async def Backup(self, *, endpoint: str = "",
+                     timeout: float | None = 120) -> AsyncGenerator[bytes, None]:
         """Yields a backup of all acknowledged writes in chunks, each within `timeout`. The backup
         is complete if no exception is raised."""
         async for response in self._stream("Backup", storage_pb2.BackupRequest(), endpoint,
                                            timeout):
-            if response.part:
-                yield response.part
+            if part := typing.cast(storage_pb2.BackupResponse, response).part:
+                yield part
 
-    async def backup(self, path, *, replace=False, **kwargs):
+    async def backup(self, path: str | os.PathLike[str], *, replace: bool = False,
+                     **kwargs: Unpack[CallOptions]) -> None:
         """Writes a backup file for `firn restore`. The file is renamed into place once it is
         complete. An existing file is overwritten only if `replace` is set."""
         path = pathlib.Path(path)
@@ -218,23 +272,31 @@ class Client:
 
     # The cluster.
 
-    async def GetStatus(self, **kwargs):
-        return await self._call("GetStatus", kwargs)
+    async def GetStatus(self, **kwargs: Unpack[CallOptions]) -> cluster_pb2.GetStatusResponse:
+        return await self._call(cluster_pb2.GetStatusResponse, kwargs)
 
-    async def AddMember(self, *, peer_address, client_address, directory_id, node_id=0, **kwargs):
-        return await self._call("AddMember", kwargs, node_id=node_id, peer_address=peer_address,
-                                client_address=client_address, directory_id=directory_id)
+    async def AddMember(self, *, peer_address: str, client_address: str, directory_id: str,
+                        node_id: int = 0,
+                        **kwargs: Unpack[CallOptions]) -> cluster_pb2.AddMemberResponse:
+        return await self._call(cluster_pb2.AddMemberResponse, kwargs, node_id=node_id,
+                                peer_address=peer_address, client_address=client_address,
+                                directory_id=directory_id)
 
-    async def PromoteMember(self, *, node_id, replaces=0, **kwargs):
-        return await self._call("PromoteMember", kwargs, node_id=node_id, replaces=replaces)
+    async def PromoteMember(self, *, node_id: int, replaces: int = 0,
+                            **kwargs: Unpack[CallOptions]) -> cluster_pb2.PromoteMemberResponse:
+        return await self._call(cluster_pb2.PromoteMemberResponse, kwargs, node_id=node_id,
+                                replaces=replaces)
 
-    async def RemoveMember(self, *, node_id, **kwargs):
-        return await self._call("RemoveMember", kwargs, node_id=node_id)
+    async def RemoveMember(self, *, node_id: int,
+                           **kwargs: Unpack[CallOptions]) -> cluster_pb2.RemoveMemberResponse:
+        return await self._call(cluster_pb2.RemoveMemberResponse, kwargs, node_id=node_id)
 
-    async def TransferLeadership(self, *, node_id=0, **kwargs):
-        return await self._call("TransferLeadership", kwargs, node_id=node_id)
+    async def TransferLeadership(self, *, node_id: int = 0,
+                                 **kwargs: Unpack[CallOptions]
+                                 ) -> cluster_pb2.TransferLeadershipResponse:
+        return await self._call(cluster_pb2.TransferLeadershipResponse, kwargs, node_id=node_id)
 
-    async def follow_leader(self, timeout=None):
+    async def follow_leader(self: _Self, timeout: float | None = None) -> _Self:
         """Waits until a leader is found and directs later calls to it. Raises Unavailable on
         timeout."""
         world, back_off = self._world, self.options.back_off
@@ -248,9 +310,9 @@ class Client:
             await world.sleep(wait)
         return self
 
-    async def _probe_leader(self):
+    async def _probe_leader(self) -> bool:
         """Queries the endpoints and follows their leader hints. Returns whether one is leader."""
-        asked = set()
+        asked: set[str] = set()
         nodes = list(self.endpoints)
         while nodes:
             endpoint = nodes.pop(0)
@@ -270,10 +332,12 @@ class Client:
         return False
 
 
-async def find_leader(endpoints, options=None, **overrides):
+async def find_leader(endpoints: str | Iterable[str] | HasEndpoints, options: Options | None = None,
+                      **overrides: Unpack[Overrides]) -> Client:
     """Returns a client whose calls go to the leader. `endpoints` is a list of host:port, or an
     object with such a list as its `endpoints` attribute."""
-    client = Client(getattr(endpoints, "endpoints", endpoints), options, **overrides)
+    addresses = typing.cast(Iterable[str], getattr(endpoints, "endpoints", endpoints))
+    client = Client(addresses, options, **overrides)
     try:
         return await client.follow_leader()
     except BaseException:

@@ -35,10 +35,10 @@ class AttemptFailed(Exception):
 class Diagnosis:
     remedy: Remedy
     perhaps_done: bool = False
-    failure: type = failures.Unavailable
+    failure: type[failures.FirnError] = failures.Unavailable
 
 
-_BY_REASON = {
+_BY_REASON: dict[int, Diagnosis] = {
     Reason.NOT_LEADER: Diagnosis(Remedy.ASK_LEADER),
     Reason.NO_LEADER: Diagnosis(Remedy.ASK_OTHER),
     Reason.DRAINING: Diagnosis(Remedy.ASK_OTHER),
@@ -76,7 +76,7 @@ _BY_CODE = {
 }
 
 
-def diagnose(failed):
+def diagnose(failed: AttemptFailed) -> Diagnosis:
     """Classifies an AttemptFailed. Reasons from newer versions fall back to the status code."""
     if not failed.was_sent:
         return Diagnosis(Remedy.ASK_OTHER)

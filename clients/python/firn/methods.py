@@ -2,6 +2,9 @@
 """The path and retry policy of each RPC in proto/firn/v1."""
 import dataclasses
 import enum
+import types
+
+from google.protobuf.message import Message
 
 from firn.v1 import cluster_pb2, kv_pb2, storage_pb2
 
@@ -15,15 +18,16 @@ class Repeat(enum.Enum):
 @dataclasses.dataclass(frozen=True)
 class Method:
     path: str
-    request: type
-    response: type
+    request: type[Message]
+    response: type[Message]
     repeat: Repeat = Repeat.FREELY
     is_slow: bool = False  # One attempt may use the whole call's timeout.
 
 
-def _methods(service, module, names, **policy):
+def _methods(service: str, module: types.ModuleType, names: list[str],
+             repeat: Repeat = Repeat.FREELY, is_slow: bool = False) -> dict[str, Method]:
     return {name: Method(f"/firn.v1.{service}/{name}", getattr(module, name + "Request"),
-                         getattr(module, name + "Response"), **policy) for name in names}
+                         getattr(module, name + "Response"), repeat, is_slow) for name in names}
 
 
 METHODS = {

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Client options. Durations are in seconds."""
 import dataclasses
+import typing
 
 
 @dataclasses.dataclass(frozen=True)
@@ -27,4 +28,20 @@ class Options:
     # response is lost raises UnknownOutcome immediately.
     request_ids: bool = True
     tls: Tls | None = None
-    token: str = ""  # Auth token from `firn etcd token`, if authentication is enabled.
+    token: str | bytes = ""  # Auth token from `firn etcd token`, if authentication is enabled.
+
+
+class Overrides(typing.TypedDict, total=False):
+    """The fields of Options, as keyword arguments of Client."""
+    timeout: float
+    attempt_timeout: float
+    back_off: BackOff
+    request_ids: bool
+    tls: Tls | None
+    token: str | bytes
+
+
+class CallOptions(typing.TypedDict, total=False):
+    """The keyword arguments that every call accepts."""
+    timeout: float | None  # Replaces Options.timeout.
+    endpoint: str  # Pins the call to one node.

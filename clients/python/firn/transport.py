@@ -2,11 +2,15 @@
 """Makes single attempts over grpc.aio. Channels are opened on first use."""
 import asyncio
 import contextlib
+from collections.abc import AsyncIterator, Iterator
 
 import grpc
 import grpc.aio
+from google.protobuf.message import Message
 
 from firn.diagnosis import AttemptFailed, Reason
+from firn.methods import Method
+from firn.options import Tls
 
 # Reconnect to a restarted node within a second, and ignore proxies set in the environment. The node
 # limits the response size.
@@ -25,7 +29,7 @@ _CHANNEL_OPTIONS = (
 _NOT_SENT = ("failed to connect to all addresses", "DNS resolution failed")
 
 
-def _number(text):
+def _number(text: str) -> int:
     return int(text) if text.isascii() and text.isdigit() else 0
 
 
@@ -44,7 +48,7 @@ def _add_hint(failed: AttemptFailed) -> AttemptFailed:
     return failed
 
 
-def failure_of(error):
+def failure_of(error: grpc.aio.AioRpcError) -> AttemptFailed:
     """Converts a grpc.aio.AioRpcError to an AttemptFailed."""
     trailers = {name: value for name, value in (error.trailing_metadata() or ())
                 if isinstance(value, str)}
@@ -60,18 +64,19 @@ def failure_of(error):
 
 
 class GrpcTransport:
-    def __init__(self, tls=None, token=""):
+    def __init__(self, tls: Tls | None = None, token: str = "") -> None:
         self._token = (("token", token),) if token else ()
         self._credentials = tls and grpc.ssl_channel_credentials(tls.authorities, tls.key,
                                                                  tls.certificate)
-        self._channels = {}
-        self._calls = set()  # Calls in flight. Closing a channel does not cancel them all.
+        self._channels: dict[str, grpc.aio.Channel] = {}
+        # Calls in flight. Closing a channel does not cancel them all.
+        self._calls: set[grpc.aio.Call] = set()
         self._is_closed = False
 
-    def _metadata(self, may_forward):
+    def _metadata(self, may_forward: bool) -> tuple[tuple[str, str], ...]:
         return self._token + (() if may_forward else (("firn-forward", "no"),))
 
-    def _channel(self, endpoint):
+    def _channel(self, endpoint: str) -> grpc.aio.Channel:
         if endpoint not in self._channels:
             self._channels[endpoint] = (
                 grpc.aio.secure_channel(endpoint, self._credentials, options=_CHANNEL_OPTIONS)
@@ -79,17 +84,19 @@ class GrpcTransport:
                 grpc.aio.insecure_channel(endpoint, options=_CHANNEL_OPTIONS))
         return self._channels[endpoint]
 
-    async def send(self, endpoint, method, request, *, timeout, may_forward):
+    async def send(self, endpoint: str, method: Method, request: Message, *, timeout: float,
+                   may_forward: bool) -> Message:
         """Returns the response or raises AttemptFailed."""
-        call = self._channel(endpoint).unary_unary(
+        stub = self._channel(endpoint).unary_unary(
             method.path, request_serializer=type(request).SerializeToString,
             response_deserializer=method.response.FromString)
-        call = call(request, timeout=timeout, metadata=self._metadata(may_forward))
+        call = stub(request, timeout=timeout, metadata=self._metadata(may_forward))
         with self._track(call), self._translate_errors():
-            return await call
+            response: Message = await call
+        return response
 
     @contextlib.contextmanager
-    def _track(self, call):
+    def _track(self, call: grpc.aio.Call) -> Iterator[None]:
         self._calls.add(call)
         try:
             yield
@@ -98,7 +105,7 @@ class GrpcTransport:
             call.cancel()  # A no-op if the call has finished.
 
     @contextlib.contextmanager
-    def _translate_errors(self):
+    def _translate_errors(self) -> Iterator[None]:
         """Converts every call failure to AttemptFailed. This includes a closed channel, which gRPC
         reports as if the caller's task had been cancelled."""
         try:
@@ -106,14 +113,16 @@ class GrpcTransport:
         except grpc.aio.AioRpcError as error:
             raise failure_of(error) from error
         except asyncio.CancelledError as error:
-            if not self._is_closed or asyncio.current_task().cancelling():
+            task = asyncio.current_task()
+            if not self._is_closed or (task is not None and task.cancelling()):
                 raise
             raise AttemptFailed(grpc.StatusCode.CANCELLED, "the client was closed") from error
         except (asyncio.TimeoutError, TimeoutError) as error:
             raise AttemptFailed(grpc.StatusCode.DEADLINE_EXCEEDED,
                                 "the stream timed out") from error
 
-    async def stream(self, endpoint, method, request, *, timeout):
+    async def stream(self, endpoint: str, method: Method, request: Message, *,
+                     timeout: float) -> AsyncIterator[Message]:
         """Yields responses as they arrive, each within the timeout. Raises AttemptFailed if the
         stream breaks."""
         stub = self._channel(endpoint).unary_stream(
@@ -128,7 +137,7 @@ class GrpcTransport:
                     return
                 yield response
 
-    async def close(self):
+    async def close(self) -> None:
         self._is_closed = True
         for call in list(self._calls):
             call.cancel()

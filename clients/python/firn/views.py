@@ -11,15 +11,16 @@ if typing.TYPE_CHECKING:
     from firn._engine import Reader, Scan
 
 Text = bytes | bytearray | memoryview | str
+_Item = typing.TypeVar("_Item")
 
 
-def _bytes_of(text: typing.Any) -> bytes | None:
+def _bytes_of(text: object) -> bytes | None:
     if isinstance(text, str):
         return text.encode("utf-8", "surrogatepass")
     return bytes(text) if isinstance(text, (bytes, bytearray, memoryview)) else None
 
 
-class _View:
+class _View(typing.Generic[_Item]):
     """A range of keys, whose entries a subclass reads."""
     _method = "scan"
 
@@ -29,18 +30,18 @@ class _View:
         self._range = (lower, upper)
         self._prefix = prefix
         self._reverse = reverse
-        self._iterator: "Scan[typing.Any] | None" = None
+        self._iterator: "Scan[_Item] | None" = None
 
-    def _read(self, reverse: bool) -> "Scan[typing.Any]":
-        return getattr(self._mapping, self._method)(*self._range, prefix=self._prefix,
-                                                    reverse=reverse)
+    def _read(self, reverse: bool) -> "Scan[_Item]":
+        read: "collections.abc.Callable[..., Scan[_Item]]" = getattr(self._mapping, self._method)
+        return read(*self._range, prefix=self._prefix, reverse=reverse)
 
     def _in_range(self, key: bytes) -> bool:
         lower, upper = map(_bytes_of, self._range)
         return ((lower is None or lower <= key) and (upper is None or key < upper)
                 and key.startswith(_bytes_of(self._prefix) or b""))
 
-    def _value(self, key: typing.Any) -> bytes | None:
+    def _value(self, key: object) -> bytes | None:
         """Returns None if the key is not in the view, whatever its type."""
         text = _bytes_of(key)
         return None if text is None or not self._in_range(text) else self._mapping.get(text)
@@ -48,26 +49,26 @@ class _View:
     def __len__(self) -> int:
         return self._mapping._count(*self._range, self._prefix)  # pylint: disable=protected-access
 
-    def __iter__(self) -> "Scan[typing.Any]":
+    def __iter__(self) -> "Scan[_Item]":
         return self._read(self._reverse) if self._iterator is None else self._iterator
 
-    def __reversed__(self) -> "Scan[typing.Any]":
+    def __reversed__(self) -> "Scan[_Item]":
         return self._read(not self._reverse)
 
-    def __next__(self) -> typing.Any:
+    def __next__(self) -> _Item:
         if self._iterator is None:
             self._iterator = self._read(self._reverse)
         return next(self._iterator)
 
 
-class Keys(_View, collections.abc.KeysView):
+class Keys(_View[bytes], collections.abc.KeysView[bytes]):
     _method = "_scan_keys"
 
     def __contains__(self, key: object) -> bool:
         return self._value(key) is not None
 
 
-class Items(_View, collections.abc.ItemsView):
+class Items(_View[tuple[bytes, bytes]], collections.abc.ItemsView[bytes, bytes]):
     def __contains__(self, item: object) -> bool:
         if not isinstance(item, tuple) or len(item) != 2:
             return False
@@ -75,7 +76,7 @@ class Items(_View, collections.abc.ItemsView):
         return value is not None and value == _bytes_of(item[1])
 
 
-class Values(_View, collections.abc.ValuesView):
+class Values(_View[bytes], collections.abc.ValuesView[bytes]):
     _method = "_scan_values"
 
     def __contains__(self, value: object) -> bool:
@@ -88,7 +89,7 @@ def are_equal(reader: "Reader", other: object) -> bool:
     if reader is other:
         return True
     if not isinstance(other, collections.abc.Mapping):
-        return NotImplemented
+        return typing.cast(bool, NotImplemented)  # As __eq__ is declared.
     count = 0
     for key, value in reader.scan():
         if other.get(key) != value:

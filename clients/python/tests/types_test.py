@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks the package's types, and that the engine's stub matches the extension."""
+"""Checks the types that a user's program sees. `./dev lint` checks the package itself."""
 import pathlib
+import shutil
 import subprocess
 import sys
 
-PACKAGE = pathlib.Path(__file__).parents[1] / "firn"
-SETTINGS = ["--config-file", str(PACKAGE.parents[2] / "pyproject.toml")]
+import firn
+from firn import options, reports
+from firn.v1 import kv_pb2
+
+USER_PROGRAM = pathlib.Path(__file__).with_name("typed_program.py")
 # Bound classes have pybind11's metaclass and marker attribute, and no public constructor.
 PYBIND11_ALLOWLIST = r"firn\._engine\.\w+(\.__(init|pybind11_module_local_\w+)__)?"
 
@@ -16,12 +20,34 @@ def run(*words):
     assert ended.returncode == 0, ended.stdout + ended.stderr
 
 
-def test_mypy_passes(tmp_path):
-    run("mypy", "--cache-dir", str(tmp_path), *SETTINGS, str(PACKAGE))
+def test_a_users_program_checks_and_its_wrong_calls_are_refused(tmp_path, monkeypatch):
+    installed = tmp_path / "site/firn"  # Laid out as in the wheel.
+    shutil.copytree(pathlib.Path(firn.__file__).parent, installed)
+    shutil.copytree(pathlib.Path(kv_pb2.__file__).parent, installed / "v1")
+    monkeypatch.setenv("PYTHONPATH", str(installed.parent))
+    monkeypatch.chdir(tmp_path)
+    run("mypy", "--strict", "--enable-incomplete-feature=Unpack", str(USER_PROGRAM))
 
 
-def test_pyflakes_passes():
-    run("pyflakes", str(PACKAGE), str(PACKAGE.parent / "tests"))
+def test_overrides_are_the_fields_of_options():
+    assert options.Overrides.__annotations__ == options.Options.__annotations__
+
+
+def test_reports_have_the_declared_fields(tmp_path):
+    def fields(report):
+        return {name: type(value).__name__ for name, value in report.items()}
+
+    def declared(kind):
+        return {name: each.__name__ for name, each in kind.__annotations__.items()}
+
+    with firn.open(tmp_path / "db") as database:
+        database["key"] = "value"
+        database.flush()
+        level = database.levels()[0]
+        assert fields(database.statistics()) == declared(reports.Statistics)
+        assert fields(level) == declared(reports.LevelInfo)
+        assert fields(level["tables"][0]) == declared(reports.TableInfo)
+        assert database.scrub_status().keys() == reports.ScrubStatus.__annotations__.keys()
 
 
 def test_stub_matches_the_extension(tmp_path, monkeypatch):

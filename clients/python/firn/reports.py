@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The dicts in which a Database describes itself. firn/statistics.h explains their fields."""
+import typing
+
+
+class TableInfo(typing.TypedDict):
+    name: str
+    size_bytes: int
+    entries: int
+    min_key: bytes
+    max_key: bytes
+
+
+class LevelInfo(typing.TypedDict):
+    level: int
+    tables: list[TableInfo]
+    total_bytes: int
+    max_bytes: int
+    sorted: bool
+
+
+class ScrubStatus(typing.TypedDict):
+    passes: int
+    bytes_read: int
+    damage: str | None  # The first known damage.
+
+
+class Statistics(typing.TypedDict):
+    """The delays are in seconds."""
+    writes: int
+    user_bytes: int
+    wal_bytes: int
+    wal_syncs: int
+    memtable_bytes: int
+    write_delays: int
+    flushes: int
+    flush_bytes_written: int
+    compactions: int
+    compactions_pending: int
+    compaction_bytes_read: int
+    compaction_bytes_written: int
+    compaction_entries_dropped: int
+    gets: int
+    gets_found: int
+    memtable_hits: int
+    filter_checks: int
+    filter_useful: int
+    filter_false_positives: int
+    blocks_consulted: int
+    cache_hits: int
+    cache_misses: int
+    cache_bytes: int
+    table_bytes_read: int
+    damaged_tables: int
+    tables_to_delete: int
+    delay_memtables: float
+    delay_level0: float
+    delay_debt: float

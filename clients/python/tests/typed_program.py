@@ -1,0 +1,38 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A user's program, which types_test.py type-checks and never runs. In strict mode an ignore
+comment is an error unless the line has the named mistake, so each one asserts a refusal."""
+from typing import assert_type
+
+import firn
+from firn.v1 import kv_pb2
+
+
+def embedded(names: dict[str, str]) -> None:
+    with firn.open("my.db", compression="zstd") as database:
+        database.update(names)
+        database.update({"text": b"bytes", b"bytes": "text"})
+        assert_type(database.get("key"), bytes | None)
+        assert_type(list(database.items(prefix="user:")), list[tuple[bytes, bytes]])
+        assert_type(database.statistics()["writes"], int)
+        assert_type(database.levels()[0]["tables"][0]["min_key"], bytes)
+
+        database.put("key", 7)  # type: ignore[arg-type]
+        database.set_options(wal=False)  # type: ignore[call-arg]
+    firn.open("my.db", compression="snappy")  # type: ignore[arg-type]
+    firn.opne("my.db")  # type: ignore[attr-defined]
+
+
+async def cluster() -> None:
+    async with await firn.find_leader(["db1:7101"], tls=firn.Tls(), timeout=5) as client:
+        assert_type(await client.Put(key="key", value=b"value", timeout=1), kv_pb2.PutResponse)
+        assert_type((await client.Get(key="key")).value, bytes)
+        assert_type((await client.GetStatus(endpoint="db2:7101")).version, str)
+        await client.BatchWrite(operations=[("put", "a", "1"), ("delete", "b")])
+        async for entry in client.scan(prefix="user:", reverse=True):
+            assert_type(entry.key, bytes)
+
+        await client.Put(key="key", value=7)  # type: ignore[arg-type]
+        await client.Put(key="key")  # type: ignore[call-arg]
+        await client.Get(key="key", timeuot=1)  # type: ignore[call-arg]
+        await client.BatchWrite(operations=[("add", "a", "1")])  # type: ignore[list-item]
+    firn.Client("db1:7101", tls="ca.pem")  # type: ignore[arg-type]
