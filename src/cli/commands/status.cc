@@ -112,8 +112,14 @@ std::string StatusText(const v1::GetStatusResponse& first, const std::vector<Nod
   for (const NodeStatus& node : nodes) {
     if (!node.status) {
       text += "node " + std::to_string(node.node) + ": " + node.status.error().Describe() + "\n";
-    } else if (!node.status->failure().empty()) {
+      continue;
+    }
+    if (!node.status->failure().empty()) {
       text += "node " + std::to_string(node.node) + " stopped: " + node.status->failure() + "\n";
+    }
+    if (node.status->version() != first.version()) {
+      text +=
+          "node " + std::to_string(node.node) + " runs version " + node.status->version() + "\n";
     }
   }
   return text;
