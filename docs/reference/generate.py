@@ -71,6 +71,18 @@ def option(statement: str, comment: str) -> list[str]:
     return [code(name), code(re.sub("std::|chrono::", "", kind)), default, comment]
 
 
+def option_table() -> dict[str, tuple[str, str, bool]]:
+    """Maps each row of the table of options to its member, its range, and whether it is mutable."""
+    def limit(text: str) -> str:
+        number, _, shift = re.sub("ULL|'", "", text).partition(" << ")
+        return f"{number} {' KMGT'[int(shift) // 10]}iB" if shift else f"{int(number):,}"
+
+    rows = re.findall(r'Option\("(\w+)",\s*&Options::(\w+)\)(?:\s*\.Range\((.+?),\s*(.+?)\))?'
+                      r"(\s*\.Mutable)?", source("src/db/option_table.cc"))
+    return {name: (member, f"{limit(low)} to {limit(high)}" if low else "", bool(mutable))
+            for name, member, low, high, mutable in rows}
+
+
 def declared_metrics() -> dict[str, str]:
     """Maps every metric in the sources to its help, whether or not a node exports it now."""
     calls = re.findall(r'\.(?:Counter|Gauge|Histogram|Latency)\(\s*"(\w+)",\s*' + LITERALS,
@@ -119,7 +131,12 @@ class Reference:
                 row[-1] = row[-1] or known.get(row[0], MISSING)
                 known.setdefault(row[0], f"See [{name}](#{name.lower()}).")
             text += f"## {name}\n\n{comments[f'struct {name} {{']}".strip() + "\n\n"
-            text += table("option | type | default | description", rows)
+            if name == "Options":
+                ranges = {code(each): row[1] for each, row in option_table().items()}
+                text += table("option | type | default | range | description",
+                              ([*row[:3], ranges.get(row[0], ""), row[3]] for row in rows))
+            else:
+                text += table("option | type | default | description", rows)
         for line, name, body in re.findall(r"(?ms)^(enum class (\w+) .*?)$(.*?)^\};", header):
             text += f"## {name}\n\n{comments[line]}".strip() + "\n\n" + table(
                 "value | description",

@@ -14,6 +14,7 @@ _Text = bytes | bytearray | memoryview | str
 _Path = str | bytes | os.PathLike[str] | os.PathLike[bytes]
 _Time = float | datetime.timedelta
 _Durability = typing.Literal["process", "disk"]
+_WalAppend = typing.Literal["auto", "write", "mapped"]
 _Compression = typing.Literal["none", "lz4", "zstd"]
 _Key = typing.TypeVar("_Key", bound=_Text)  # A Mapping is invariant in its keys.
 _Yielded = typing.TypeVar("_Yielded")
@@ -181,7 +182,7 @@ def open(directory: _Path, *, create_if_missing: bool = True, error_if_exists: b
          in_memory: bool = False, read_only: bool = False, memory_budget_bytes: int = ...,
          memtable_bytes: int = ..., durability: _Durability = "process",
          sync_interval: _Time = 0.1, wal: bool = True,
-         wal_append: typing.Literal["auto", "write", "mapped"] = "auto",
+         wal_append: _WalAppend = "auto",
          compression: _Compression = "lz4", block_bytes: int = ..., bloom_bits_per_key: int = 10,
          table_bytes: int = ..., level0_tables_max: int = ..., level0_bytes_max: int = ...,
          level1_bytes_max: int = ..., level_ratio: int = ..., auto_compaction: bool = True,
