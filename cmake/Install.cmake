@@ -23,12 +23,8 @@ endif()
 set(FIRN_PACKAGE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/Firn)
 install(EXPORT FirnTargets NAMESPACE firn:: DESTINATION ${FIRN_PACKAGE_DIR}
   COMPONENT development)
-if(PROJECT_VERSION_MAJOR EQUAL 0)
-  set(compatibility SameMinorVersion)
-else()
-  set(compatibility SameMajorVersion)
-endif()
-write_basic_package_version_file(FirnConfigVersion.cmake COMPATIBILITY ${compatibility})
+# Programs keep compiling, so this release also satisfies a request for an earlier one.
+write_basic_package_version_file(FirnConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${PROJECT_SOURCE_DIR}/cmake/FirnConfig.cmake
   ${CMAKE_CURRENT_BINARY_DIR}/FirnConfigVersion.cmake DESTINATION ${FIRN_PACKAGE_DIR}
   COMPONENT development)

@@ -22,12 +22,9 @@ if(FIRN_INSTALL AND CMAKE_INTERPROCEDURAL_OPTIMIZATION)
   set(FIRN_ENGINE_OBJECTS ${FIRN_WHOLE_OBJECT})
 endif()
 
-# Before 1.0, a minor version may break the ABI.
-if(PROJECT_VERSION_MAJOR EQUAL 0)
-  set(FIRN_COMPATIBLE_VERSION 0.${PROJECT_VERSION_MINOR})
-else()
-  set(FIRN_COMPATIBLE_VERSION ${PROJECT_VERSION_MAJOR})
-endif()
+# The SONAME names the oldest release whose programs can load this library. It changes only with a
+# break of the ABI, which tests/compat forbids.
+set(FIRN_COMPATIBLE_VERSION 0.2)
 
 function(firn_library name kind)
   add_library(${name} ${kind} ${FIRN_ENGINE_OBJECTS})
@@ -51,10 +48,10 @@ target_sources(firn PUBLIC FILE_SET HEADERS
 # `cmake --build … --target all_verify_interface_header_sets` compiles each public header alone.
 set_target_properties(firn PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)
 firn_library(firn_shared SHARED)
+set(FIRN_EXPORTS ${PROJECT_SOURCE_DIR}/cmake/firn.map)
+target_link_options(firn_shared PRIVATE -Wl,--version-script=${FIRN_EXPORTS})
+set_target_properties(firn_shared PROPERTIES LINK_DEPENDS ${FIRN_EXPORTS})
 # Sanitized libraries leave the sanitizer's own symbols to the program.
 if(NOT FIRN_SANITIZE)
-  set(FIRN_EXPORTS ${PROJECT_SOURCE_DIR}/cmake/firn.map)
-  target_link_options(firn_shared PRIVATE
-    -Wl,--no-undefined -Wl,--version-script=${FIRN_EXPORTS})
-  set_target_properties(firn_shared PROPERTIES LINK_DEPENDS ${FIRN_EXPORTS})
+  target_link_options(firn_shared PRIVATE -Wl,--no-undefined)
 endif()

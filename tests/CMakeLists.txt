@@ -1,4 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
+# For tests that build and run outside programs against this build's library, sanitized or not.
+set(flags ${CMAKE_CXX_FLAGS})
+if(FIRN_SANITIZE)
+  string(APPEND flags " -fsanitize=${FIRN_SANITIZE}")
+endif()
+set(FIRN_CONSUMER_ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR} CXX=${CMAKE_CXX_COMPILER}
+  "CXXFLAGS=${flags}" FIRN_PRELOAD=${FIRN_SANITIZER_RUNTIME})
+
 add_library(firn_golden STATIC golden/golden.cc)
 target_include_directories(firn_golden PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(firn_golden PRIVATE firn_build_flags PUBLIC GTest::gtest)

@@ -370,7 +370,7 @@ class Opener {
     return versions_->StartManifest();
   }
 
-  // Checkpoints and backups of release 3a37f27 may record a last sequence below the range
+  // Checkpoints and backups of release 0.2.0-pre may record a last sequence below the range
   // tombstones that their tables have applied. Returns whether this is one.
   bool SkipAppliedRangeDeletes() {
     const SequenceNumber recorded = last_sequence_;

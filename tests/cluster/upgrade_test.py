@@ -15,21 +15,22 @@ import cluster as processes
 from firn.v1 import kv_pb2, kv_pb2_grpc
 
 SOURCE = pathlib.Path(__file__).parents[2]
-RELEASES = ("5de2ecf", "3a37f27", "f98201e5")
-WITH_USERS = "3a37f27"  # The first of these releases with authentication.
+RELEASES = {"0.1.0": "5de2ecf9", "0.2.0-pre": "3a37f279", "0.2.0": "f98201e5"}
+WITH_USERS = "0.2.0-pre"  # The first of these releases with authentication.
 USERS = ("root", "ann")
 # The log is so short that a restarted node needs a snapshot from the leader.
 SETTINGS = {"memtable": "64KiB", "log_segment": "1MiB", "log_kept": "1MiB"}
 
 
 def build(release):
-    """Builds the program at a commit."""
+    """Builds the program of a release."""
     folder = pathlib.Path(os.environ["FIRN_RELEASES"], release)
     folder.mkdir(parents=True, exist_ok=True)
     if not (folder / "dev").exists():
-        archive = subprocess.run(["git", "-C", SOURCE, "archive", release], capture_output=True)
+        archive = subprocess.run(["git", "-C", SOURCE, "archive", RELEASES[release]],
+                                 capture_output=True)
         if archive.returncode != 0:
-            pytest.skip(f"this clone does not have the commit {release}")
+            pytest.skip(f"this clone does not have the commit {RELEASES[release]}")
         subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
     subprocess.run(["cmake", "--preset", "dev"], cwd=folder, check=True)
     subprocess.run(["cmake", "--build", "build/dev", "--target", "bin/firn"], cwd=folder,

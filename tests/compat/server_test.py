@@ -22,7 +22,7 @@ from servers import PROGRAM, FirnWithStubs, clean_environment
 FOLDER = pathlib.Path(__file__).parent
 # One line for each version of a format, and its archive beside this file.
 STORED = (
-    "server-5de2ecf",
+    "server-0.1.0",
     "server-132bacc",
     "server-e3138ce",
     "server-c73dd6d",
@@ -152,13 +152,35 @@ class TestStored:
                         server.kv.Put(put, timeout=60, metadata=caller)
                 server.kv.Put(put, timeout=60, metadata=ann)
 
-    def test_a_directory_and_a_backup_of_3a37f27_read_as_in_that_release(self):
+    def test_a_directory_and_a_backup_of_0_2_0_pre_read_as_in_that_release(self):
         """The program of that release computed the digests."""
         with tempfile.TemporaryDirectory() as directory:
-            unpack("server-3a37f27", directory)
+            unpack("server-0.2.0-pre", directory)
             assert digest_after_a_start(directory) == "89cff4e155ebefcb"
         with tempfile.TemporaryDirectory() as directory:
             backup = pathlib.Path(directory, "backup.firn")
-            backup.write_bytes(lzma.decompress((FOLDER / "backup-3a37f27.firn.xz").read_bytes()))
+            backup.write_bytes(lzma.decompress((FOLDER / "backup-0.2.0-pre.firn.xz").read_bytes()))
             firn("restore", backup, "--data", f"{directory}/data")
             assert digest_after_a_start(directory) == "9627118634d0f0c7"
+
+    def test_a_directory_of_0_2_0_reads_as_in_that_release(self):
+        """The program of that release gave these answers. Round 3 is only in the Raft log."""
+        def entries(prefix, turn):
+            return {prefix + b"%d" % pod: b'{"pod":%d,"round":%d}' % (pod, turn) * (1 + 97 * pod)
+                    for pod in range(12)}
+
+        with tempfile.TemporaryDirectory() as directory:
+            unpack("server-0.2.0", directory)
+            assert digest_after_a_start(directory) == "6ff83fd41ebfa616"
+            with FirnWithStubs(directory, "--etcd-listen", "127.0.0.1:0") as server:
+                for turn in (1, 2, 3):
+                    found = ask(server, "kv/range", key="AA==", range_end="AA==",
+                                revision=1 + 12 * turn)["kvs"]
+                    assert {base64.b64decode(each["key"]): base64.b64decode(each["value"])
+                            for each in found} == entries(b"/registry/pods/", turn)
+                assert everything(server) == entries(b"own/", 3)
+                with pytest.raises(urllib.error.HTTPError):
+                    ask(server, "kv/range", key="AA==", revision=2)  # Compacted.
+                lease = ask(server, "lease/timetolive", ID=7631662600368636795, keys=True)
+                assert lease["keys"] == [base64.b64encode(b"held").decode()]
+                assert ask(server, "kv/put", key="AA==")["header"]["revision"] == "40"

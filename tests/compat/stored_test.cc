@@ -4,6 +4,7 @@
 // there.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <cstdlib>
 #include <optional>
@@ -21,7 +22,7 @@ namespace {
 
 // One line for each version of a format, and its archive beside this file.
 constexpr const char* kStored[] = {
-    "engine-5de2ecf",
+    "engine-0.1.0",
 };
 
 void Unpack(const std::string& name, const std::string& directory) {
@@ -84,7 +85,7 @@ TEST_P(Stored, OpensWholeAndGoesOn) {
 
 INSTANTIATE_TEST_SUITE_P(Archives, Stored, testing::ValuesIn(kStored), [](const auto& stored) {
   std::string name = stored.param;
-  name.replace(name.find('-'), 1, "_");
+  std::ranges::replace_if(name, [](char each) { return each == '-' || each == '.'; }, '_');
   return name;
 });
 
@@ -155,10 +156,10 @@ std::string Digest(const std::string& directory, bool compacts) {
   return std::to_string(count) + " " + std::to_string(hash);
 }
 
-// The library of 3a37f27 computed these digests. No entry expires before 2066.
-TEST(StoredBy3a37f27, ReadsAsInThatRelease) {
+// The library of 0.2.0-pre computed these digests. No entry expires before 2066.
+TEST(StoredBy020Pre, ReadsAsInThatRelease) {
   const TemporaryDirectory directory;
-  ASSERT_NO_FATAL_FAILURE(Unpack("engine-3a37f27", directory.path()));
+  ASSERT_NO_FATAL_FAILURE(Unpack("engine-0.2.0-pre", directory.path()));
   const std::string root = directory.path() + "/";
   Database::Restore(root + "backups/000001", root + "first").value();
   Database::Restore(root + "backups/000002", root + "second").value();
@@ -167,6 +168,16 @@ TEST(StoredBy3a37f27, ReadsAsInThatRelease) {
     EXPECT_EQ(Digest(root + "replica", compacts), "90 10544244372858949761");
     EXPECT_EQ(Digest(root + "first", compacts), "3177 1942865787305774999");
     EXPECT_EQ(Digest(root + "second", compacts), "3076 16643090467076933367");
+  }
+}
+
+// The library of 0.2.0 computed this digest. Puts, range deletes and a merge operand are
+// still in the log.
+TEST(StoredBy020, ReadsAsInThatRelease) {
+  const TemporaryDirectory directory;
+  ASSERT_NO_FATAL_FAILURE(Unpack("engine-0.2.0", directory.path()));
+  for (const bool compacts : {false, true, false}) {
+    EXPECT_EQ(Digest(directory.path(), compacts), "736 11851652636343952518");
   }
 }
 

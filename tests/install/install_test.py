@@ -95,7 +95,7 @@ class Installed(unittest.TestCase):
         self.assertTrue(lists)
         for path in lists:
             with self.subTest(symbols=path.name):
-                promised = set(path.read_text("utf-8").split())
+                promised = set(re.sub("@.*", "", path.read_text("utf-8")).split())
                 self.assertTrue(promised)
                 self.assertEqual(sorted(promised - names), [])
 

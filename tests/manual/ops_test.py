@@ -20,7 +20,7 @@ TOOLS = ("curl", "etcdctl", "jq", "prometheus", "promtool", "strace", "systemd-a
 pytestmark = pytest.mark.skipif(not all(map(shutil.which, TOOLS)), reason=f"needs {TOOLS}")
 
 PROGRAM = pathlib.Path(os.environ.get("FIRN_PROGRAM", "build/dev/bin/firn")).absolute()
-PREVIOUS_RELEASE = "3a37f27"
+OLD_RELEASE = "0.2.0-pre"  # The last one without cluster level 1.
 NODES = (1, 2, 3)
 ENDPOINTS = "db1:7101,db2:7101,db3:7101"
 SYSTEMCTL = r"""
@@ -165,9 +165,9 @@ def _hosts(tmp_path: pathlib.Path) -> Iterator[Hosts]:
 
 @pytest.fixture(name="old")
 def _old() -> pathlib.Path:
-    program = pathlib.Path(os.environ["FIRN_RELEASES"], PREVIOUS_RELEASE, "build/dev/bin/firn")
+    program = pathlib.Path(os.environ["FIRN_RELEASES"], OLD_RELEASE, "build/dev/bin/firn")
     if not program.exists():
-        pytest.skip("run cluster.upgrade first, which builds the previous release")
+        pytest.skip("run cluster.upgrade first, which builds the old release")
     return program
 
 

@@ -18,7 +18,7 @@ std::string FromHex(std::string text) {
   return bytes;
 }
 
-// Recorded from the core of release 3a37f27: an election, a write, a read, a new learner with its
+// Recorded from the core of release 0.2.0-pre: an election, a write, a read, a new learner with its
 // snapshot, and a transfer.
 constexpr const char* kReleased[] = {
     "08111002180120022801300140004a0a12080a0228001000180050005800",

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
 project(consumer CXX)
-find_package(Firn CONFIG REQUIRED)
+find_package(Firn 0.2 CONFIG REQUIRED)  # Later releases must satisfy this too.
 add_executable(consumer main.cc)
 target_link_libraries(consumer PRIVATE firn::firn)
 add_executable(consumer_shared main.cc)

@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The packages, the manual and the fixtures agree about the versions of releases."""
+import json
+import pathlib
+import re
+
+HERE = pathlib.Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
+VERSION = re.search(r"project\(firn VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
+LATEST, *EARLIER = re.findall(r"(?m)^\| (\d\S+) \| ([^|]+) \|",
+                              (ROOT / "docs/releases.md").read_text())
+
+
+def test_every_copy_of_the_version_is_current():
+    assert LATEST == (VERSION, "this tree")
+    assert json.loads((ROOT / "clients/node/package.json").read_text())["version"] == VERSION
+    assert f"version {VERSION}" in (ROOT / "README.md").read_text()
+
+
+def test_every_earlier_release_has_fixtures_and_an_upgrade_test():
+    upgrades = (ROOT / "tests/cluster/upgrade_test.py").read_text()
+    assert EARLIER
+    for version, commit in EARLIER:
+        for kind, reader in (("engine", "stored_test.cc"), ("server", "server_test.py")):
+            assert (HERE / f"{kind}-{version}.tar.xz").exists()
+            assert f'"{kind}-{version}"' in (HERE / reader).read_text()
+        assert f'"{version}": "{commit}"' in upgrades
