@@ -16,6 +16,7 @@
 #include "compat/sample_of_kinds.h"
 #include "compat/sample_of_merges.h"
 #include "env/testing/temporary_directory.h"
+#include "firn/database.h"
 
 namespace firn::compat {
 namespace {

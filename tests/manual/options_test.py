@@ -36,7 +36,8 @@ def members(struct):
 def keywords(function):
     """Maps each keyword argument in the stub to its type, without None."""
     found, = (node for node in ast.walk(ast.parse(STUB))
-              if isinstance(node, ast.FunctionDef) and node.name == function and node.args.kwonlyargs)
+              if isinstance(node, ast.FunctionDef) and node.name == function
+              and node.args.kwonlyargs)
     return {each.arg: ast.unparse(each.annotation).removesuffix(" | None")
             for each in found.args.kwonlyargs}
 
