@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "etcd/bolt.h"
+#include "etcd/bolt_reader.h"
 
 namespace {
 

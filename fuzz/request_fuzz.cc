@@ -18,6 +18,7 @@
 
 #include "base/check.h"
 #include "engine/test_engine.h"
+#include "etcd/range.h"
 #include "firn/v1/cluster.pb.h"
 #include "firn/v1/kv.pb.h"
 #include "firn/v1/storage.pb.h"

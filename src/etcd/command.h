@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Encodes and applies the etcd commands in the replicated log, including imports, and encodes their
-// results for the node serving the client. The replication layer treats both as opaque bytes.
+// The etcd commands in the replicated log: how each is encoded, what it does, and the result for
+// the node that serves the client. The replication layer treats commands and results as opaque
+// bytes.
 #pragma once
 
 #include <cstdint>
@@ -11,52 +12,13 @@
 #include <variant>
 #include <vector>
 
-#include "base/coding.h"
 #include "etcd/auth.h"
+#include "etcd/import.h"
 #include "etcd/store.h"
 #include "etcd/txn.h"
 #include "firn/result.h"
 
 namespace firn::etcd {
-
-// --- Import.
-//
-// Copies another store's keys into an empty store, preserving revisions. Each command carries a
-// batch of revisions in order.
-
-struct ImportedKey {
-  bool is_delete = false;
-  std::string_view key;
-  std::uint64_t create_revision = 0;
-  std::uint64_t version = 0;
-  std::uint64_t lease = 0;
-  std::string_view value{};
-
-  friend bool operator==(const ImportedKey&, const ImportedKey&) = default;
-};
-
-struct Import {
-  struct Revision {
-    std::uint64_t number = 0;  // Must exceed the store's revision.
-    std::vector<ImportedKey> keys;
-
-    friend bool operator==(const Revision&, const Revision&) = default;
-  };
-  bool begins = false;  // First command of an import: the store must be empty.
-  std::vector<Revision> revisions;
-  // Compaction revision to set after applying `revisions`, or 0 for none.
-  std::uint64_t compacted = 0;
-
-  friend bool operator==(const Import&, const Import&) = default;
-};
-void Encode(std::string& out, const Import& import);
-Result<Import> DecodeImport(Decoder& in);
-
-// Refuses with kRevisionExists or kTooManyKeys, changing nothing. Returns an Error only for storage
-// failures.
-Result<TxnError> Run(const Import& import, RowStore& rows, StoreState& state);
-
-// --- Commands.
 
 struct Grant {
   std::uint64_t lease = 0;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "etcd/txn.h"
+#include "etcd/range.h"
 
 #include <gtest/gtest.h>
 
@@ -7,6 +7,7 @@
 
 #include "etcd/store.h"
 #include "etcd/testing_rows.h"
+#include "etcd/txn.h"
 
 namespace firn::etcd::range_test {
 namespace {

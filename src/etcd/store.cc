@@ -37,8 +37,6 @@ std::uint64_t NumberOf(const KeyRow& row, Compare::Target target) {
 
 }  // namespace
 
-// --- Choosing branches. Every comparison sees the state before the whole command.
-
 Result<bool> Store::CompareKey(const Compare& compare, std::string_view key,
                                const KeyRow& row) const {
   if (compare.target != Compare::Target::kValue) {
@@ -56,6 +54,7 @@ Result<bool> Store::CompareKey(const Compare& compare, std::string_view key,
 }
 
 // A missing key compares as zeros, but fails every value comparison.
+// Every comparison sees the state before the whole command.
 Result<bool> Store::ApplyCompare(const Compare& compare) const {
   bool is_any = false;
   bool holds = true;
@@ -91,8 +90,6 @@ Result<void> Store::Choose(const Txn& txn, std::vector<bool>& successes, Path& p
   }
   return {};
 }
-
-// --- Validation. One invalid operation rejects the whole command.
 
 bool Store::Budget::Deduct(const Budget& cost) {
   if (cost.rows > rows || cost.bytes > bytes) {
@@ -146,6 +143,7 @@ TxnError CheckRevision(std::uint64_t revision, const StoreState& state) {
 }
 
 // Write errors take precedence, so that a request with two errors gets the same one as in etcd.
+// One invalid operation rejects the whole command.
 Result<TxnError> Store::CheckAll(const Path& path) const {
   Budget room{.rows = RoomForKeys(), .bytes = rows_.byte_budget().per_command};
   TxnError read_error = TxnError::kNone;
@@ -164,8 +162,6 @@ Result<TxnError> Store::CheckAll(const Path& path) const {
   }
   return read_error;
 }
-
-// --- Execution.
 
 void Store::RecordChange(bool is_delete, std::string_view key) {
   changes_.push_back({.is_delete = is_delete,

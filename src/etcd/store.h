@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "etcd/row_reader.h"
 #include "etcd/rows.h"
 #include "etcd/txn.h"
 #include "firn/result.h"

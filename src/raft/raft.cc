@@ -109,8 +109,6 @@ Raft::Raft(const RaftConfig& config, const RecoveredState& recovered, RaftStorag
   }
 }
 
-// --- Messages.
-
 void Raft::Step(const RaftMessage& message) {
   if (message.kind == kReadIndex) {  // It has no term.
     return OnReadRequest(message.from, ReadContextOf(message));
@@ -207,8 +205,6 @@ void Raft::Deliver(const RaftMessage& message) {
   message.to == id() ? Step(message) : Send(message);
 }
 
-// --- Storage.
-
 // For a message that promises something about the term, the vote or the log (I-R14).
 void Raft::SendAfterWrite(const RaftMessage& message) {
   std::vector<RaftMessage>& held = log_.open_write().messages;
@@ -267,8 +263,6 @@ void Raft::ReportDisk(bool is_stalled) {
     StepDown();
   }
 }
-
-// --- Roles and time.
 
 void Raft::ChangeRole(RaftRole role, Term new_term) {
   if (new_term != term()) {
@@ -339,8 +333,6 @@ void Raft::TickLeader() {
   BroadcastHeartbeat();
 }
 
-// --- Elections (§3.4).
-
 // A candidate counts votes by its applied membership, which must be the last committed one.
 bool Raft::MayCampaign() const {
   return membership_.HasVoter(id()) && !is_disk_stalled_ && log_.PendingSnapshot() == nullptr &&
@@ -348,6 +340,7 @@ bool Raft::MayCampaign() const {
          (LastChangeUpTo(commit()) == applied_ || Has(PlantedDefect::kCampaignWithUnappliedChange));
 }
 
+// §3.4
 void Raft::Campaign() {
   if (!is_leader() && MayCampaign()) {
     config_.pre_vote ? RequestPreVotes() : RequestVotes({});
@@ -489,8 +482,7 @@ void Raft::TransferLeadership(NodeId to) {
   }
 }
 
-// --- Replication: the follower (§3.5).
-
+// §3.5
 void Raft::OnAppend(const RaftMessage& message) {
   if (message.index < commit()) {
     return Acknowledge(message.from, commit());
@@ -542,8 +534,6 @@ void Raft::Acknowledge(NodeId leader, LogIndex index) {
 }
 
 void Raft::CommitUpTo(LogIndex index) { state_.hard.commit = std::max(commit(), index); }
-
-// --- Replication: the leader.
 
 ProposalStatus Raft::CheckLeadership() const {
   if (!is_leader()) {
@@ -759,10 +749,9 @@ void Raft::ReportSnapshot(NodeId peer_id, bool is_installed) {
   }
 }
 
-// --- Recovery from damage (I-R32, I-R33).
-
-// Reports the doubt, with an id that the leader echoes. The echo was sent after this node started,
-// so the leader's log then held all that this node has acknowledged and that can still matter.
+// Reports the doubt, with an id that the leader echoes (I-R32, I-R33). The echo was sent after this
+// node started, so the leader's log then held all that this node has acknowledged and that can
+// still matter.
 void Raft::OnHeartbeatInDoubt(const RaftMessage& message) {
   if (message.hint.value == doubt_id_) {
     loss_.bound = std::min(loss_.bound, LogPosition{message.log_term, message.index});
@@ -846,9 +835,8 @@ void Raft::OnRestored(LogIndex applied, Membership membership) {
   }
 }
 
-// --- Reads (§6.4). The leader numbers its heartbeat rounds itself. A request that the network
-// repeats gets a new round, so old replies never confirm a new read.
-
+// §6.4. The leader numbers its heartbeat rounds itself. A request that the network repeats gets a
+// new round, so old replies never confirm a new read.
 void Raft::ReadIndex(std::string_view context) {
   if (is_leader()) {
     OnReadRequest(id(), context);
@@ -908,8 +896,7 @@ void Raft::SendWithContext(const RaftMessage& message, std::string_view context)
   host_.Send(writer.Finish());
 }
 
-// --- Membership (chapter 4).
-
+// Chapter 4.
 ProposalStatus Raft::ProposeChange(const MembershipChange& change) {
   if (const ProposalStatus status = CheckLeadership(); status != ProposalStatus::kAppended) {
     return status;

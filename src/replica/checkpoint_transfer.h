@@ -14,7 +14,6 @@
 
 #include "env/file_system.h"
 #include "firn/result.h"
-#include "raft/raft.h"
 #include "replica/driver_context.h"
 #include "replica/lanes.h"
 #include "replica/node_directory.h"

@@ -11,7 +11,6 @@
 #include <variant>
 #include <vector>
 
-#include "raft/raft.h"
 #include "replica/requests.h"
 #include "replica/state_machine.h"
 

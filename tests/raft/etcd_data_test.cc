@@ -18,8 +18,6 @@ namespace {
 using enum RaftMessageKind;
 using Transition = MembershipChange::Transition;
 
-// --- The file format.
-
 std::vector<std::string> Split(const std::string& text, char separator) {
   std::vector<std::string> parts;
   std::istringstream in(text);
@@ -104,8 +102,6 @@ MembershipChange ParseSteps(const std::string& input) {
   }
   return change;
 }
-
-// --- The notation.
 
 std::string Indent(const std::string& text) {
   std::string indented;
@@ -199,8 +195,7 @@ std::string ShowProgress(const TestNode& node) {
   return lines;
 }
 
-// --- quorum/
-
+// Runs the files of quorum/testdata.
 class QuorumRunner {
  public:
   static std::string Run(const Case& given) {
@@ -229,8 +224,7 @@ class QuorumRunner {
   }
 };
 
-// --- confchange/
-
+// Runs the files of confchange/testdata.
 class ChangeRunner {
  public:
   std::string Run(const Case& given) {
@@ -279,8 +273,7 @@ class ChangeRunner {
   TestNode node_{{.id = {99}}, {}, {1}};
 };
 
-// --- interaction/: presents our three flows as etcd's Ready.
-
+// Runs the files of testdata. Presents our three flows as etcd's Ready.
 class InteractionRunner {
  public:
   std::string Run(const Case& given) {

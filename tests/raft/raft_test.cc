@@ -115,8 +115,6 @@ TEST_F(RaftTest, ReplicatesAnEntryAboveAllLimits) {
   EXPECT_EQ(third.entries, first.entries);
 }
 
-// --- Disks.
-
 TEST_F(RaftTest, FollowersCommitWithoutTheLeadersDiskButTheLeaderDoesNotApply) {
   stuck = &first;
   Write(1, 1);
@@ -193,8 +191,6 @@ TEST_F(RaftTest, NoticesThatItsLogWasSetBack) {
   EXPECT_TRUE(third.raft->has_log_regressed());
 }
 
-// --- Flow control.
-
 TEST_F(RaftTest, BoundsTheBytesInFlightToASlowFollower) {
   HoldAppendsToThird();
   Write(30, 3 * kMessageBytes);
@@ -248,8 +244,6 @@ TEST_F(RaftTest, BoundsTheReadsThatWait) {
   EXPECT_EQ(first.reads.size(), 1'024U);
 }
 
-// --- Unusual messages.
-
 TEST_F(RaftTest, CommitsOnlyWhatAnAppendHasCompared) {
   leader.Propose("never committed");
   first.Step(BytesOf(
@@ -282,8 +276,6 @@ TEST_F(RaftTest, InstallsOnlyASnapshotThatListsIt) {
   EXPECT_EQ(third.raft->log().last(), (LogPosition{{2}, {9}}));
   EXPECT_EQ(third.raft->log().TermAt({2}), Term{}) << "hidden before the write has finished";
 }
-
-// --- Cost.
 
 thread_local std::size_t allocations = 0;
 

@@ -181,8 +181,6 @@ RandomCluster::RandomCluster(const Options& options) : options_(options), random
   }
 }
 
-// --- The schedule.
-
 Schedule RandomCluster::Explore(std::size_t steps) {
   const std::uint64_t calm_steps = std::uint64_t{30} << random_.Below(5);
   Schedule schedule;
@@ -258,8 +256,6 @@ Action RandomCluster::Choose() {
   }
   return action;
 }
-
-// --- Actions.
 
 bool RandomCluster::Run(const Action& action) {
   TestNode& node = NodeOf(action.node);
@@ -363,8 +359,6 @@ std::string RandomCluster::Read(Raft& raft) {
   raft.ReadIndex(context);
   return "read " + context;
 }
-
-// --- Checks.
 
 std::string RandomCluster::Check(const TestNode& node) {
   const Raft& raft = *node.raft;

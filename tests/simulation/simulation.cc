@@ -114,8 +114,6 @@ class World {
     }
   }
 
-  // --- Fault injection.
-
   void ChangeWeather() {
     cluster_.weather = {.loss = static_cast<unsigned>(random_.Below(25)),
                         .duplication = static_cast<unsigned>(random_.Below(50)),
@@ -237,8 +235,7 @@ class World {
     }
   }
 
-  // --- Membership. One change at a time, sent to the current leader.
-
+  // One change at a time, sent to the current leader.
   void MaybeChangeMembership() {
     TestReplica* leader = cluster_.Leader();
     if (leader == nullptr || is_changing_ || !random_.OneIn(80)) {
@@ -302,8 +299,6 @@ class World {
       }
     }
   }
-
-  // --- Checks.
 
   // Skipped around membership changes, when the quorum may be that of the old membership.
   void CheckMajority(LogIndex index, const std::string& what) {

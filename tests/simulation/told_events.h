@@ -10,7 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "etcd/watch_hub.h"
+#include "etcd/event_reader.h"
+#include "etcd/import.h"
 
 namespace firn::simulation {
 

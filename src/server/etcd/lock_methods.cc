@@ -16,7 +16,6 @@
 #include "etcd/election.pb.h"
 #include "etcd/lock.pb.h"
 #include "etcd/txn.h"
-#include "etcd/watch_hub.h"
 #include "replica/etcd_rows.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"

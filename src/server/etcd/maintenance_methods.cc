@@ -16,7 +16,7 @@
 #include "base/descriptor_shortage.h"
 #include "etcd/auth.h"
 #include "etcd/auth.pb.h"
-#include "etcd/bolt.h"
+#include "etcd/bolt_writer.h"
 #include "etcd/import.pb.h"
 #include "etcd/lease.pb.h"
 #include "etcd/rows.h"

@@ -9,8 +9,10 @@
 #include "base/coding.h"
 #include "base/random.h"
 #include "etcd/bolt.h"
+#include "etcd/bolt_reader.h"
+#include "etcd/bolt_writer.h"
 
-namespace firn::etcd::bolt_test {
+namespace firn::etcd::bolt_round_trip_test {
 namespace {
 
 class TextFile final : public ReadableFile {
@@ -126,4 +128,4 @@ TEST(BoltFile, RejectsPageReferencedTwice) {
 }
 
 }  // namespace
-}  // namespace firn::etcd::bolt_test
+}  // namespace firn::etcd::bolt_round_trip_test

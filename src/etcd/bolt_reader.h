@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads a bbolt file (bolt.h), one bucket at a time. The file is untrusted: out-of-bounds
+// references and cycles return kCorruption. Not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "env/file_system.h"
+#include "firn/result.h"
+
+namespace firn::etcd {
+
+class BoltReader {
+ public:
+  // Returns kCorruption if the file is corrupt or not a bbolt file.
+  static Result<BoltReader> Open(std::shared_ptr<const ReadableFile> file);
+
+  using Visit = std::function<Result<void>(std::string_view key, std::string_view value)>;
+  // Visits a bucket's keys in order; a missing bucket is empty. Views are valid during the visit.
+  Result<void> VisitBucket(std::string_view name, const Visit& visit) const;
+
+ private:
+  struct Meta {
+    std::uint64_t page_bytes = 0;
+    std::uint64_t root = 0;
+    std::uint64_t pages = 0;
+    std::uint64_t txid = 0;
+  };
+  using VisitElement = std::function<Result<void>(std::uint32_t flags, std::string_view key,
+                                                  std::string_view value)>;
+
+  BoltReader(std::shared_ptr<const ReadableFile> file, const Meta& meta)
+      : file_(std::move(file)), meta_(meta) {}
+
+  static Result<Meta> ReadMeta(const ReadableFile& file, std::uint64_t offset);
+  // `seen` marks the pages read so far. A valid tree references each page once.
+  Result<std::string> ReadPage(std::uint64_t id, std::vector<bool>& seen) const;
+  Result<void> VisitPage(std::string_view page, int depth, std::vector<bool>& seen,
+                         const VisitElement& visit) const;
+
+  std::shared_ptr<const ReadableFile> file_;
+  Meta meta_;
+};
+
+}  // namespace firn::etcd

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A watcher: what a client has asked to watch, and how far it has been served. WatchHub delivers
+// its events.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "etcd/rows.h"
+
+namespace firn::etcd {
+
+// Encoded once and shared by all recipients.
+using SharedEvent = std::shared_ptr<const std::string>;
+
+// One notification for a watcher.
+struct WatchNotification {
+  std::int64_t watch = 0;             // Watch ID, or kAllWatches.
+  std::uint64_t revision = 0;         // Store revision at delivery.
+  std::vector<SharedEvent> events{};  // Empty in a progress notification.
+  std::uint64_t compacted = 0;        // If nonzero, the watch ends: its events were compacted.
+  std::uint64_t question = 0;         // The AskProgress call that this answers.
+  std::string failure{};              // If not empty, the watch ends: its events are unreadable.
+};
+inline constexpr std::int64_t kAllWatches = -1;
+
+// A client's stream. Thread-safe.
+class WatchReceiver {
+ public:
+  virtual ~WatchReceiver() = default;
+  // Must not block or drop the notification.
+  virtual void Take(WatchNotification notification) = 0;
+  // While false, the receiver's watchers fall behind. WatchHub::NoteRoom resumes them.
+  virtual bool HasRoom() const = 0;
+};
+
+struct WatchRequest {
+  std::int64_t id = 0;
+  std::string key;
+  std::string end{};
+  std::uint64_t start = 0;  // The first revision of interest.
+  bool wants_puts = true;
+  bool wants_deletes = true;
+  bool wants_previous = false;
+  bool wants_progress = false;  // Requests periodic notifications while idle.
+
+  KeyInterval keys() const { return {.key = key, .end = end}; }
+};
+
+struct Watcher : std::enable_shared_from_this<Watcher> {
+  Watcher(std::shared_ptr<WatchReceiver> to, WatchRequest watch)
+      : receiver(std::move(to)), request(std::move(watch)), next(request.start) {}
+
+  // Moves the pending events into a notification.
+  WatchNotification Drain(std::uint64_t revision, std::chrono::nanoseconds now) {
+    notified_at = now;
+    return {.watch = request.id, .revision = revision, .events = std::exchange(pending, {})};
+  }
+
+  const std::shared_ptr<WatchReceiver> receiver;
+  const WatchRequest request;
+  std::atomic<bool> is_removed{false};
+
+  // Only the task that currently owns the watcher may access the fields below.
+  std::uint64_t next;      // The first undelivered revision.
+  bool is_synced = false;  // Served by the feed task.
+  std::vector<SharedEvent> pending{};
+  std::uint64_t pending_from = 0;  // The revision of the first pending event.
+  std::chrono::nanoseconds notified_at{0};
+};
+using WatcherPointer = std::shared_ptr<Watcher>;
+
+}  // namespace firn::etcd
