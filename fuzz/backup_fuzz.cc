@@ -12,6 +12,8 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "replica/backup/backup_format.h"
+#include "replica/backup/backup_reader.h"
+#include "replica/backup/backup_writer.h"
 
 namespace {
 

@@ -17,7 +17,6 @@
 #include "replica/forwarder.h"
 #include "replica/identity.h"
 #include "replica/raft_log.h"
-#include "replica/state_machine.h"
 #include "replica/vote_file.h"
 
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "replica/proposals.h"
+#include "replica/adaptive_batcher.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A client of a simulated cluster (replica_testing.h) that records its requests and their replies.
+// A client of a simulated cluster (cluster_testing.h) that records its requests and their replies.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "replica/cluster_testing.h"
 #include "replica/replica_testing.h"
 #include "wal/operations.h"
 

@@ -15,8 +15,8 @@
 #include <string_view>
 
 #include "replica/driver_context.h"
+#include "replica/lane_task.h"
 #include "replica/lanes.h"
-#include "replica/requests.h"
 #include "replica/state_machine.h"
 
 namespace firn {

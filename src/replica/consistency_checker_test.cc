@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// What does and does not affect the row hash. state_snapshot_test.cc tests that a diverged node
-// stops.
 #include "replica/consistency_checker.h"
 
 #include <gtest/gtest.h>
 
 #include "engine/test_engine.h"
+#include "replica/elected_cluster_testing.h"
 
 namespace firn::consistency_checker_test {
 namespace {
@@ -84,5 +83,39 @@ TEST(HashRows, IgnoresChangesAfterItWasPrepared) {
   EXPECT_NE(store.Hash(), before);
 }
 
+TEST(ConsistencyChecker, ANodeWhoseRowsHaveChangedStopsItself) {
+  ElectedCluster cluster(3);
+  cluster.Fill(20, 10, "x");
+  const NodeId bad{cluster.leader().id().value % 3 + 1};
+  TestReplica& node = cluster.world.node(bad.value);
+  // Behind the back of the log: a value under an old revision of its own.
+  std::string operations;
+  EncodePut(operations, "key0", "flipped");
+  const std::string state = Encode(node.machine().state());
+  const ReplicaWrite replica{.first_sequence = {(node.driver().applied().value << 16) + 60'000},
+                             .state = state};
+  CommitRequest request;
+  request.operations = operations;
+  request.replica = &replica;
+  request.may_wait = false;
+  WriteOptions options;
+  options.applied_index = node.driver().applied().value;
+  node.machine().engine().Write(request, options).value();
+  std::optional<std::pair<NodeId, Error>> stopped;
+  cluster.world.on_error = [&](TestReplica& ended, const Error& error) {
+    stopped = {ended.id(), error};
+    ended.Stop();
+  };
+  for (int i = 0; i < 130 && !stopped; ++i) {
+    cluster.Put("more" + std::to_string(i), "v");
+  }
+  ASSERT_TRUE(stopped.has_value());
+  EXPECT_EQ(stopped->first, bad);
+  EXPECT_EQ(stopped->second.code, ErrorCode::kCorruption);
+  EXPECT_NE(stopped->second.context.find("rows at index"), std::string::npos)
+      << stopped->second.context;
+}
+
 }  // namespace
+
 }  // namespace firn::consistency_checker_test

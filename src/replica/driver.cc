@@ -117,8 +117,6 @@ Driver::~Driver() {
   LaneTask<bool>(context_, kTransferLane).Start([] { return true; });
 }
 
-// --- Inputs.
-
 Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   ++ticks_;
   FIRN_TRY(machine().engine().CheckWritable());
@@ -275,8 +273,6 @@ CommandWaiter& Driver::OnceAppliedHere(CommandWaiter& waiter) {
     });
   });
 }
-
-// --- etcd leases. Only the leader tracks deadlines.
 
 // Confirms leadership first, because a newer leader would not know about the renewal.
 void Driver::ServeLeaseRequest(const etcd::AskLease& question, CommandWaiter& waiter) {
@@ -466,8 +462,6 @@ void Driver::NoteProgress() {
   }
 }
 
-// --- The turn.
-
 Result<void> Driver::Turn() {
   if (raft_->has_log_regressed()) {
     return Error{ErrorCode::kCorruption,
@@ -525,8 +519,6 @@ void Driver::ProposeGroup() {
   }
   proposals_.OnProposed(status);
 }
-
-// --- Writing.
 
 // A fetched snapshot is stepped right before a write begins, so that write has no entries.
 void Driver::BeginWrite() {
@@ -617,8 +609,6 @@ Result<void> Driver::FinishWrite(Result<RaftLog::Places> written) {
   NoteState();
   return {};
 }
-
-// --- Applying.
 
 bool Driver::MayApply() const {
   return applied() < raft_->AppliableIndex() && machine().HasRoom() && !is_store_broken_ &&
@@ -735,8 +725,6 @@ Result<void> Driver::ApplyChange(const LogEntry& entry) {
   }
   return {};
 }
-
-// --- Snapshots and log compaction.
 
 std::optional<StateSnapshot> Driver::Snapshot() {
   if (store_damage_) {
@@ -865,8 +853,6 @@ void Driver::SweepRetired() {
   }
 }
 
-// --- Damage (docs/internals/repair.md).
-
 void Driver::ReceiveFetch(NodeId from, const FetchRequest& request) {
   const std::optional<LogIndex> index_min = repair_.Receive(from, request);
   if (!index_min) {
@@ -983,8 +969,6 @@ void Driver::HandOverIfUnfit() {
     }
   }
 }
-
-// --- The health of the disk.
 
 bool Driver::IsFull() const {
   return log_is_full_ || (!machine().HasRoom() && machine().engine().lacks_space());

@@ -29,6 +29,8 @@
 #include "db/lanes.h"
 #include "firn/result.h"
 #include "raft/raft.h"
+#include "replica/checkpoint_fetcher.h"
+#include "replica/checkpoint_source.h"
 #include "replica/checkpoint_transfer.h"
 #include "replica/consistency_checker.h"
 #include "replica/driver_context.h"

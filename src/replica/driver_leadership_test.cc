@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "replica/client_testing.h"
+#include "replica/elected_cluster_testing.h"
 
 namespace firn::driver_leadership_test {
 namespace {
@@ -236,5 +237,21 @@ TEST(Election, SucceedsOnADiskThatIsSlowerThanItsTimeout) {
   }));
 }
 
+TEST(DiskWatchdog, ALeaderWithAStuckDiskHandsOver) {
+  ElectedCluster cluster(3);
+  TestReplica& stuck = cluster.leader();
+  stuck.disk_is_stuck = true;
+  cluster.client.Put(stuck, "a", "1");
+  const bool handed_over = cluster.world.StepUntil(
+      [&] {
+        TestReplica* now = cluster.world.Leader();
+        return now != nullptr && now->id() != stuck.id();
+      },
+      200);  // Two seconds: two election timeouts, and an election.
+  EXPECT_TRUE(handed_over);
+  EXPECT_EQ(cluster.Put("b", "2").status, CommandStatus::kDone);
+}
+
 }  // namespace
+
 }  // namespace firn::driver_leadership_test

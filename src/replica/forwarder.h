@@ -17,6 +17,7 @@
 
 #include "raft/types.h"
 #include "replica/command.h"
+#include "replica/peer_message.h"
 #include "replica/requests.h"
 
 namespace firn {

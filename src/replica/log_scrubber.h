@@ -10,6 +10,7 @@
 
 #include "firn/result.h"
 #include "replica/driver_context.h"
+#include "replica/lane_task.h"
 #include "replica/lanes.h"
 #include "replica/node_directory.h"
 

@@ -11,8 +11,10 @@
 #include <variant>
 #include <vector>
 
+#include "raft/membership.h"
+#include "raft/progress.h"
+#include "replica/replica_state.h"
 #include "replica/requests.h"
-#include "replica/state_machine.h"
 
 namespace firn {
 

@@ -7,7 +7,7 @@
 // the active store along with the term and vote, so one slot write switches the store, the hard
 // state and the log, which is reset if it does not continue from the store. Opening the node
 // removes older stores and checkpoints (checkpoint-…/). A newer store is an interrupted fetch, and
-// is left for the next one to reuse (checkpoint_transfer.h).
+// is left for the next one to reuse (checkpoint_fetcher.h).
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,6 @@
 #include <string_view>
 #include <vector>
 
-#include "db/engine.h"
 #include "env/file_system.h"
 #include "firn/options.h"
 #include "firn/result.h"
@@ -110,22 +109,5 @@ bool IsIgnoredEntry(std::string_view name);
 
 // Removes a directory that has only files in it.
 Result<void> RemoveDirectory(FileSystem& files, const std::string& path);
-
-// --- Unsynced marker.
-//
-// A node at process durability keeps an empty file UNSYNCED-<boot id>, naming the boot whose page
-// cache may hold unsynced writes. Within that boot it has no effect, since a process crash loses
-// nothing. After a reboot, acknowledged entries may be gone, and the node's vote could undo a
-// commit, so it starts in doubt (I-R20).
-//
-// It is removed once everything is synced: by a clean stop, or a start at disk durability.
-
-inline constexpr std::string_view kUnsyncedMarkPrefix = "UNSYNCED-";
-
-// Returns the marked boot ids: at most one, or two after an interrupted start.
-Result<std::vector<std::string>> ReadUnsyncedMarks(FileSystem& files, const std::string& directory);
-// Marks this boot, unless `boot_id` is empty, and unmarks all others. Durable once it returns.
-Result<void> MarkUnsynced(FileSystem& files, const std::string& directory,
-                          const std::string& boot_id);
 
 }  // namespace firn

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "env/volatile_file_system.h"
 #include "replica/log_loss.h"
+#include "replica/unsynced_marker.h"
 
 namespace firn {
 namespace {

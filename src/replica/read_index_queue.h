@@ -20,8 +20,8 @@
 #include <vector>
 
 #include "raft/raft.h"
+#include "replica/adaptive_batcher.h"
 #include "replica/driver_context.h"
-#include "replica/proposals.h"
 #include "replica/requests.h"
 
 namespace firn {

@@ -6,7 +6,7 @@
 #include "db/lanes.h"
 #include "replica/client_testing.h"
 #include "replica/damage_testing.h"
-#include "replica/etcd_rows.h"
+#include "replica/historical_reader.h"
 
 namespace firn::repair_test {
 namespace {

@@ -17,7 +17,7 @@
 
 #include "base/mutex.h"
 #include "etcd/watch_hub.h"
-#include "replica/backup.h"
+#include "replica/backup_source.h"
 #include "replica/driver.h"
 #include "replica/node_directory.h"
 

@@ -11,6 +11,7 @@
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"
 #include "replica/node_directory.h"
+#include "replica/unsynced_marker.h"
 #include "wal/operations.h"
 
 namespace firn::replica_test {

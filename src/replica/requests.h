@@ -1,47 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-// A replica's vocabulary: members, requests and replies, and messages between peers.
+//
+// What clients can ask of a replica, with its replies.
 #pragma once
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 
-#include "firn/result.h"
-#include "raft/raft.h"
 #include "raft/types.h"
+#include "replica/member.h"
 #include "replica/session_table.h"
 
 namespace firn {
-
-// --- Members.
-
-// "node 3"
-inline std::string NodeLabel(NodeId id) { return "node " + std::to_string(id.value); }
-
-struct Member {
-  std::string directory;       // Random data directory id, so a wiped node counts as a new one.
-  std::string peer_address;    // Where peers reach it, "host:port".
-  std::string client_address;  // Where clients reach it.
-  // The rest is set only for members that are managed by their peer URLs (docs/etcd/members.md).
-  std::string peer_urls{};  // Comma-separated, as given. The first one holds `peer_address`.
-  std::string name{};       // From the initial cluster, until the member publishes its own.
-  bool wants_vote = false;  // Announced as a voter, so it requests its own promotion.
-
-  // Whether the member is announced, and no directory has taken its place yet.
-  bool is_unstarted() const { return directory.empty() && !peer_urls.empty(); }
-
-  friend bool operator==(const Member&, const Member&) = default;
-};
-
-// Encode and decode the context of a membership change. kCorruption if malformed.
-std::string Encode(const Member& member);
-Result<Member> DecodeMember(std::string_view bytes);
-
-// --- Requests.
 
 // The numeric values are sent between nodes and must never change (docs/protocol/peer.md,
 // "Forwarding").
@@ -132,43 +105,6 @@ struct MembershipReply {
   NodeId node{};         // kDone: the affected node.
   std::string reason{};  // kRefused: why, and what to do.
   MembershipError refusal = MembershipError::kOther;
-};
-
-// --- Peer messages.
-//
-// Messages between nodes, and the interface to the transport. It may lose, delay, duplicate and
-// reorder them, so its users must retry.
-
-enum class PeerMessageKind : std::uint8_t {
-  kRaft = 1,          // A RaftMessage's bytes.
-  kForward = 2,       // A client's command, for the leader (forwarder.h).
-  kForwardReply = 3,  // The leader's reply.
-  kFetch = 4,         // Requests a checkpoint chunk (checkpoint_transfer.h).
-  kChunk = 5,         // That chunk.
-  kInstalled = 6,     // Whether the checkpoint was installed.
-  kAudit = 7,         // A node's checksum at an index (consistency_checker.h).
-  kPing = 8,          // Measures the round-trip time. The transport handles it.
-};
-
-struct PeerMessage {
-  PeerMessageKind kind = PeerMessageKind::kRaft;
-  NodeId to;
-  std::string bytes;
-};
-
-inline Error MalformedMessage(std::string_view what, std::string_view bytes) {
-  return {ErrorCode::kCorruption,
-          "malformed " + std::string(what) + " (" + std::to_string(bytes.size()) + " bytes)"};
-}
-
-// Called only on the node's task. Must not block.
-class PeerSender {
- public:
-  virtual ~PeerSender() = default;
-  virtual void Send(const RaftMessage& message) = 0;
-  virtual void Send(const PeerMessage& message) = 0;
-  // `members` includes this node.
-  virtual void SetMembers(const std::map<NodeId, Member>& members) = 0;
 };
 
 }  // namespace firn

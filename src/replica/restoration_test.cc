@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Backs up and restores a node of a simulated cluster.
-#include "replica/backup.h"
+#include "replica/restoration.h"
 
 #include <gtest/gtest.h>
 
+#include "replica/backup_source.h"
 #include "replica/client_testing.h"
-#include "replica/etcd_rows.h"
+#include "replica/historical_reader.h"
 #include "replica/node_opener.h"
 
 namespace firn::restoration_test {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Finds a healthy member whose store can replace this node's damaged one. The node asks one member
 // at a time for an offer, which is a Raft snapshot message that need not come from a leader. The
-// fetch is that of any snapshot (checkpoint_transfer.h). Requests also tell the others that this
+// fetch is that of any snapshot (checkpoint_fetcher.h). Requests also tell the others that this
 // node is damaged, so that they do not hand it the leadership. Not thread-safe.
 #pragma once
 

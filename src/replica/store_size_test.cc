@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The reported size of an etcd store, and how compacted revisions are reclaimed.
+#include "replica/store_size.h"
+
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -7,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "replica/etcd_rows.h"
+#include "replica/historical_reader.h"
 #include "replica/state_machine_testing.h"
 
 namespace firn::store_size_test {

@@ -14,7 +14,6 @@
 #include "firn/result.h"
 #include "firn/v1/cluster.pb.h"
 #include "raft/types.h"
-#include "replica/requests.h"
 #include "server/local_node.h"
 #include "server/services/node_key.h"
 

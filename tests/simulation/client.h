@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "replica/cluster_testing.h"
 #include "replica/replica_testing.h"
 #include "simulation/history.h"
 

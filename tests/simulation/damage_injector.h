@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/random.h"
+#include "replica/cluster_testing.h"
 #include "replica/replica_testing.h"
 
 namespace firn::simulation {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "replica/etcd_rows.h"
+#include "replica/historical_reader.h"
 
 namespace firn::simulation {
 namespace {

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <utility>
 
-#include "replica/etcd_rows.h"
+#include "replica/historical_reader.h"
 
 namespace firn::simulation {
 namespace {

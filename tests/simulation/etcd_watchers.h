@@ -15,6 +15,7 @@
 #include "base/random.h"
 #include "env/testing/stepped_scheduler.h"
 #include "etcd/watch_hub.h"
+#include "replica/cluster_testing.h"
 #include "replica/replica_testing.h"
 #include "simulation/told_events.h"
 

@@ -12,6 +12,7 @@
 
 #include "base/random.h"
 #include "etcd/auth.h"
+#include "replica/cluster_testing.h"
 #include "replica/replica_testing.h"
 
 namespace firn::simulation {

@@ -8,6 +8,8 @@
 #include "base/crc.h"
 #include "golden/golden.h"
 #include "replica/backup/backup_format.h"
+#include "replica/backup/backup_reader.h"
+#include "replica/backup/backup_writer.h"
 
 namespace firn {
 namespace {

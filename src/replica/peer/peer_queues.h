@@ -11,7 +11,9 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "replica/requests.h"
+#include "db/engine_setup.h"
+#include "raft/types.h"
+#include "replica/peer_message.h"
 
 namespace firn {
 

@@ -13,6 +13,7 @@
 #include "firn/result.h"
 #include "raft/types.h"
 #include "replica/identity.h"
+#include "replica/peer_message.h"
 #include "replica/requests.h"
 
 namespace firn {

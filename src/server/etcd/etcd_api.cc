@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "net/log.h"
-#include "replica/etcd_rows.h"
+#include "replica/historical_reader.h"
 #include "server/etcd/etcd_node.h"
 
 namespace firn::server {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "net/log.h"
-#include "replica/etcd_rows.h"
+#include "replica/store_size.h"
 
 namespace firn::server {
 

@@ -20,7 +20,7 @@
 #include "etcd/store.h"
 #include "etcd/txn.h"
 #include "firn/result.h"
-#include "replica/etcd_rows.h"
+#include "replica/historical_reader.h"
 #include "replica/replica.h"
 #include "rpc/wire_format.h"
 #include "server/etcd/etcd_error.h"

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "replica/etcd_rows.h"
+#include "replica/historical_reader.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/method_table.h"

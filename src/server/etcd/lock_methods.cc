@@ -16,7 +16,7 @@
 #include "etcd/election.pb.h"
 #include "etcd/lock.pb.h"
 #include "etcd/txn.h"
-#include "replica/etcd_rows.h"
+#include "replica/historical_reader.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/method_table.h"

@@ -3,6 +3,7 @@
 
 #include <sys/resource.h>
 #include <unistd.h>
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <array>
@@ -10,7 +11,6 @@
 #include <cstdlib>
 #include <fstream>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <set>
 #include <sstream>
@@ -18,8 +18,8 @@
 
 #include "base/check.h"
 #include "net/log.h"
-#include "replica/etcd_rows.h"
 #include "replica/peer/peer_transport.h"
+#include "replica/store_size.h"
 #include "replica/timings.h"
 #include "server/status/node_pages.h"
 

@@ -12,7 +12,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "replica/etcd_rows.h"
+#include "replica/historical_reader.h"
 #include "rpc/http/http_message.h"
 
 namespace firn::server {

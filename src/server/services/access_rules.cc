@@ -9,7 +9,7 @@
 #include "etcd/lock.pb.h"
 #include "etcd/rpc.pb.h"
 #include "firn/v1/kv.pb.h"
-#include "replica/etcd_rows.h"
+#include "replica/historical_reader.h"
 
 namespace firn::server {
 namespace {

@@ -3,8 +3,9 @@
 
 #include "base/random.h"
 #include "env/posix_file_system.h"
-#include "replica/backup.h"
-#include "replica/backup/backup_format.h"
+#include "replica/backup/backup_reader.h"
+#include "replica/backup_source.h"
+#include "replica/restoration.h"
 #include "server/server_testing.h"
 
 namespace firn::server::backup_call_test {

@@ -12,7 +12,7 @@
 
 #include "db/version/version_edit.h"
 #include "firn/v1/storage.pb.h"
-#include "replica/backup.h"
+#include "replica/backup_source.h"
 #include "server/services/calls.h"
 #include "server/services/validation.h"
 
@@ -21,8 +21,8 @@ namespace {
 
 // --- Backup call.
 //
-// Streams a backup (replica/backup.h), holding one part in memory until the client has read it. A
-// slow client does not stall the node, because the remaining data stays on disk.
+// Streams a backup (replica/backup_source.h), holding one part in memory until the client has read
+// it. A slow client does not stall the node, because the remaining data stays on disk.
 
 class BackupCall final : public StreamCall {
  public:

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The files of a checkpoint, as transfers and backups read them.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "env/file_system.h"
+#include "firn/result.h"
+
+namespace firn {
+
+// A file's mark covers this many trailing bytes, which include a table's footer and random id.
+inline constexpr std::uint64_t kMarkBytes = 4 << 10;
+
+// A checkpoint file. Files with the same name, size and mark are identical, even across nodes.
+struct ListedFile {
+  std::string name;
+  std::uint64_t size = 0;
+  std::uint32_t mark = 0;  // CRC-32C of the last kMarkBytes.
+
+  friend bool operator==(const ListedFile&, const ListedFile&) = default;
+};
+// Fails with kIo.
+Result<std::vector<ListedFile>> ListFiles(FileSystem& files, const std::string& directory);
+// Reads `length` bytes at `offset`, or fewer at the end of the file. kIo.
+Result<std::string> ReadPart(const ReadableFile& file, std::uint64_t offset, std::uint64_t length);
+
+// Verifies every block if the file is a table. Tables are copied verbatim, so backups and restores
+// would otherwise propagate corruption. kCorruption names the block.
+Result<void> CheckTable(FileSystem& files, const std::string& directory, const std::string& name);
+
+}  // namespace firn

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/forwarder.h"
+
+#include <gtest/gtest.h>
+
+#include "replica/client_testing.h"
+#include "replica/elected_cluster_testing.h"
+
+namespace firn::forwarder_test {
+namespace {
+
+TEST(Forwarding, FollowerForwardsWritesToTheLeader) {
+  ElectedCluster cluster(3);
+  cluster.client.forwards = true;
+  TestReplica& follower = cluster.world.node(cluster.leader().id().value % 3 + 1);
+  cluster.world.weather.duplication = 50;
+  for (int i = 0; i < 50; ++i) {
+    Write& write = cluster.client.Put(follower, "k" + std::to_string(i), "v");
+    ASSERT_TRUE(cluster.world.StepUntil([&] { return write.reply.has_value(); }));
+    EXPECT_EQ(write.reply->status, CommandStatus::kDone);
+    EXPECT_EQ(ValueAt(cluster.leader(), write.key), "v");
+  }
+  // Each write was applied once, despite duplicate messages.
+  const std::uint64_t last = cluster.client.writes().back().reply->outcome.revision;
+  const std::uint64_t first = cluster.client.writes().front().reply->outcome.revision;
+  EXPECT_EQ((last >> kOrdinalBits) - (first >> kOrdinalBits), 49u);
+}
+
+TEST(Forwarding, StatusIsUnknownWithoutAReply) {
+  ElectedCluster cluster(3);
+  cluster.client.forwards = true;
+  TestReplica& follower = cluster.world.node(cluster.leader().id().value % 3 + 1);
+  cluster.world.weather.loss = 100;
+  Write& write = cluster.client.Put(follower, "k", "v");
+  ASSERT_TRUE(cluster.world.StepUntil([&] { return write.reply.has_value(); }));
+  EXPECT_EQ(write.reply->status, CommandStatus::kUnknown);
+}
+
+class SentMessages final : public PeerSender {
+ public:
+  void Send(const RaftMessage&) override {}
+  void Send(const PeerMessage& message) override { messages.push_back(message); }
+  void SetMembers(const std::map<NodeId, Member>&) override {}
+
+  // The status of the last reply sent, if any.
+  std::optional<CommandStatus> LastStatus() {
+    if (messages.empty()) {
+      return std::nullopt;
+    }
+    const ForwardedReply answer = DecodeForwardedReply(messages.back().bytes).value();
+    messages.clear();
+    return answer.reply.status;
+  }
+
+  std::vector<PeerMessage> messages;
+};
+
+TEST(Forwarding, DelayedDuplicateNeverReportsAnAcceptedCommandAsRejected) {
+  std::string operations;
+  EncodePut(operations, "k", "v");
+  SentMessages to_leader;
+  Forwarder follower(to_leader, 1, Term{});
+  follower.Send({.operations = operations}, Term{2}, NodeId{2},
+                NewWaiter([](const CommandReply&) {}));
+  const std::string copy = to_leader.messages.front().bytes;
+
+  SentMessages answers;
+  Forwarder leader(answers, 2, Term{1});
+  EXPECT_TRUE(leader.Receive({1}, copy, Term{2}));
+  EXPECT_FALSE(leader.Receive({1}, copy, Term{}));
+  EXPECT_FALSE(leader.Receive({1}, copy, Term{3}));
+  EXPECT_EQ(answers.LastStatus(), std::nullopt) << "the first copy is answered when it ends";
+
+  Forwarder reborn(answers, 3, Term{2});
+  EXPECT_FALSE(reborn.Receive({1}, copy, Term{}));
+  EXPECT_EQ(answers.LastStatus(), CommandStatus::kUnknown) << "an earlier life may have taken it";
+  Forwarder other(answers, 4, Term{1});
+  EXPECT_FALSE(other.Receive({1}, copy, Term{}));
+  EXPECT_EQ(answers.LastStatus(), CommandStatus::kNotLeader);
+}
+
+}  // namespace
+
+}  // namespace firn::forwarder_test

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Membership changes in a simulated cluster.
+
+#include <gtest/gtest.h>
+
+#include "replica/client_testing.h"
+#include "replica/elected_cluster_testing.h"
+
+namespace firn::membership_change_test {
+namespace {
+
+class Replacement : public testing::Test {
+ protected:
+  Replacement() {
+    cluster.Fill(10, 100, "x");
+    cluster.world.AddNode(4);
+    cluster.Add(4);
+    cluster.ExpectSame(4);
+    cluster.world.Steps(30);
+  }
+  void RaiseLevel() {
+    Execute(cluster.world, leader, {.operations = EncodeClusterLevel(kLevelOfJointChanges)});
+  }
+  static MembershipRequest Replace(NodeId voter) {
+    return {
+        .kind = MembershipRequest::Kind::kPromote, .node = {4}, .member = {}, .replaces = voter};
+  }
+
+  ElectedCluster cluster{3};
+  TestReplica& leader = cluster.leader();
+  TestReplica& old = cluster.world.node(leader.id().value % 3 + 1);
+};
+
+TEST_F(Replacement, SwapsALostVoterInOneStep) {
+  EXPECT_NE(cluster.Change(Replace(old.id())).reason.find("older release"), std::string::npos);
+  RaiseLevel();
+  old.Stop();
+  cluster.world.Steps(100);
+  EXPECT_EQ(cluster.Change(Replace({9})).status, CommandStatus::kRefused);
+  EXPECT_EQ(cluster.Change(Replace({4})).status, CommandStatus::kRefused);
+  EXPECT_EQ(cluster.Change(Replace(old.id())).status, CommandStatus::kDone);
+  const ReplicaState& state = leader.machine().state();
+  EXPECT_EQ(state.membership.AllMembers(), state.membership.voters);
+  EXPECT_TRUE(state.members.size() == 3 && !state.members.contains(old.id()));
+  EXPECT_EQ(cluster.Change(Replace(old.id())).status, CommandStatus::kDone) << "a retry";
+  EXPECT_EQ(cluster.Change(Replace(leader.id())).status, CommandStatus::kRefused);
+}
+
+TEST_F(Replacement, IsCompletedByTheNextLeader) {
+  RaiseLevel();
+  leader.driver().ChangeMembership(Replace(old.id()), [](const MembershipReply&) {});
+  ASSERT_TRUE(
+      cluster.world.StepUntil([&] { return leader.machine().state().membership.is_joint(); }));
+  const Membership joint = leader.machine().state().membership;
+  leader.machine().engine().Flush().value();
+  cluster.world.isolated = {leader.id()};
+  leader.Kill();
+  leader.Start();
+  EXPECT_EQ(leader.machine().state().membership, joint);
+  EXPECT_TRUE(cluster.world.StepUntil([&] {
+    return cluster.world.node(4).machine().state().membership == Membership{.voters = joint.voters};
+  }));
+  cluster.world.Steps(100);
+  EXPECT_EQ(cluster.Put("after", "1").status, CommandStatus::kDone);
+}
+
+TEST(ChangeMembership, RejectsInvalidChangesWithAReason) {
+  ElectedCluster cluster(1);
+  EXPECT_EQ(cluster.Promote(9).reason, "node 9 is not a member");
+  EXPECT_EQ(cluster.Remove(9).reason, "node 9 is not a member");
+  EXPECT_EQ(cluster.Remove(1).reason, "node 1 is the only voter and cannot be removed");
+  EXPECT_EQ(
+      cluster.Change({.kind = MembershipRequest::Kind::kAdd, .node = {}, .member = {}}).reason,
+      "a joining node needs a directory id and a peer address");
+  EXPECT_EQ(cluster.Add(2).status, CommandStatus::kDone);
+  EXPECT_EQ(cluster.Add(2).status, CommandStatus::kDone) << "asked again, answered the same";
+  EXPECT_EQ(cluster.Promote(2).reason, "node 2 is not responding; start it, then retry");
+  EXPECT_EQ(cluster.Remove(2).status, CommandStatus::kDone);
+  EXPECT_EQ(cluster.Add(2).reason,
+            "node 2 was used before, and ids are never reused: choose 3 or above");
+  EXPECT_EQ(cluster.Add(0).node, NodeId{3});
+}
+
+TEST(ChangeMembership, LeaderTransfersLeadershipBeforeItsRemoval) {
+  ElectedCluster cluster(3);
+  const NodeId leader = cluster.leader().id();
+  EXPECT_EQ(cluster.Remove(leader.value).status, CommandStatus::kNotLeader);
+  ASSERT_TRUE(cluster.world.StepUntil([&] {
+    TestReplica* now = cluster.world.Leader();
+    return now != nullptr && now->id() != leader &&
+           !cluster.world.node(leader.value).driver().is_leader();
+  }));
+  cluster.world.Steps(30);
+  EXPECT_EQ(cluster.Remove(leader.value).status, CommandStatus::kDone);
+  EXPECT_EQ(cluster.Put("k", "v").status, CommandStatus::kDone);
+}
+
+}  // namespace
+
+}  // namespace firn::membership_change_test
