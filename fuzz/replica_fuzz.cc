@@ -98,7 +98,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       RoundTrip(bytes, firn::DecodeForwardedCommand);
       RoundTrip(bytes, firn::DecodeForwardedReply);
       break;
-    default: RoundTrip(bytes, firn::DecodeAuditSum); break;
+    default: RoundTrip(bytes, firn::DecodeChecksumReport); break;
   }
   return 0;
 }

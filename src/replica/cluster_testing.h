@@ -27,7 +27,7 @@ inline constexpr std::uint64_t kTickMs = 50;
 inline constexpr std::chrono::milliseconds kStep{10};  // Simulated time per step.
 
 // Fault rates, in percent.
-struct Weather {
+struct FaultRates {
   unsigned loss = 0;
   unsigned duplication = 0;
   std::uint64_t delay_max = 1;  // Maximum message delay, in steps.
@@ -70,7 +70,7 @@ class TestCluster {
     return node(id);
   }
 
-  Weather weather;
+  FaultRates fault_rates;
   std::vector<NodeId> isolated;
   std::set<std::pair<NodeId, NodeId>> cut;  // Blocked (from, to) links.
 
@@ -106,7 +106,7 @@ class TestCluster {
         continue;
       }
       for (int task = 0; task < 4 && !node->disk_is_stuck &&
-                         random_.Below(100) >= std::max(weather.disk_idle, node->disk_idle);
+                         random_.Below(100) >= std::max(fault_rates.disk_idle, node->disk_idle);
            ++task) {
         node->scheduler().RunOne();
       }
@@ -193,12 +193,12 @@ class TestCluster {
   bool IsIsolated(NodeId id) const { return std::ranges::find(isolated, id) != isolated.end(); }
 
   void Post(NodeId from, const PeerMessage& message) {
-    if (random_.Below(100) < weather.loss) {
+    if (random_.Below(100) < fault_rates.loss) {
       return;
     }
-    wire_.emplace(now_ + 1 + random_.Below(weather.delay_max), Letter{from, message});
-    if (random_.Below(100) < weather.duplication) {
-      wire_.emplace(now_ + 1 + random_.Below(4 * weather.delay_max), Letter{from, message});
+    wire_.emplace(now_ + 1 + random_.Below(fault_rates.delay_max), Letter{from, message});
+    if (random_.Below(100) < fault_rates.duplication) {
+      wire_.emplace(now_ + 1 + random_.Below(4 * fault_rates.delay_max), Letter{from, message});
     }
   }
 

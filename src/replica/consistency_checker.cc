@@ -20,7 +20,7 @@ constexpr std::size_t kPointsMax = 64;
 
 }  // namespace
 
-std::string Encode(const AuditSum& sum) {
+std::string Encode(const ChecksumReport& sum) {
   std::string out;
   out.push_back(static_cast<char>(sum.kind));
   PutVarint(out, sum.index.value);
@@ -28,12 +28,12 @@ std::string Encode(const AuditSum& sum) {
   return out;
 }
 
-Result<AuditSum> DecodeAuditSum(std::string_view bytes) {
+Result<ChecksumReport> DecodeChecksumReport(std::string_view bytes) {
   Decoder in(bytes);
-  const auto kind = static_cast<AuditSum::Kind>(in.Little<std::uint8_t>());
-  const AuditSum sum{.kind = kind, .index = {in.Varint()}, .sum = in.Little<std::uint64_t>()};
+  const auto kind = static_cast<ChecksumReport::Kind>(in.Little<std::uint8_t>());
+  const ChecksumReport sum{.kind = kind, .index = {in.Varint()}, .sum = in.Little<std::uint64_t>()};
   if (!in.ok() || !in.done() ||
-      (kind != AuditSum::Kind::kHistory && kind != AuditSum::Kind::kRows)) {
+      (kind != ChecksumReport::Kind::kHistory && kind != ChecksumReport::Kind::kRows)) {
     return MalformedMessage("checksum message", bytes);
   }
   return sum;
@@ -60,17 +60,17 @@ std::function<Result<std::uint64_t>()> PrepareRowHash(const Engine& engine, Rete
 
 void ConsistencyChecker::NoteApplied(const StateMachine& machine) {
   const ReplicaState& state = machine.state();
-  if (state.index.value % context_.config.audit_history_interval == 0) {
-    Announce({AuditSum::Kind::kHistory, state.index, state.checksum}, state.membership);
+  if (state.index.value % context_.config.history_checksum_interval == 0) {
+    Announce({ChecksumReport::Kind::kHistory, state.index, state.checksum}, state.membership);
   }
-  if (state.index.value % context_.config.audit_rows_interval == 0 && !hash_.is_in_flight()) {
+  if (state.index.value % context_.config.row_checksum_interval == 0 && !hash_.is_in_flight()) {
     hashing_ = state.index;
     hash_.Start([engine = machine.shared_engine(),
                  hash = PrepareRowHash(machine.engine(), RetentionOf(state))] { return hash(); });
   }
 }
 
-void ConsistencyChecker::Receive(NodeId from, const AuditSum& sum) {
+void ConsistencyChecker::Receive(NodeId from, const ChecksumReport& sum) {
   sums_[{sum.index, sum.kind}][from] = sum.sum;
   has_new_sums_ = true;
   while (sums_.size() > kPointsMax) {
@@ -78,11 +78,11 @@ void ConsistencyChecker::Receive(NodeId from, const AuditSum& sum) {
   }
 }
 
-void ConsistencyChecker::Announce(const AuditSum& sum, const Membership& membership) {
+void ConsistencyChecker::Announce(const ChecksumReport& sum, const Membership& membership) {
   Receive(context_.config.id, sum);
   for (const NodeId node : membership.AllMembers()) {
     if (node != context_.config.id) {
-      context_.peers.Send({.kind = PeerMessageKind::kAudit, .to = node, .bytes = Encode(sum)});
+      context_.peers.Send({.kind = PeerMessageKind::kChecksum, .to = node, .bytes = Encode(sum)});
     }
   }
 }
@@ -90,7 +90,7 @@ void ConsistencyChecker::Announce(const AuditSum& sum, const Membership& members
 Result<void> ConsistencyChecker::Turn(const Membership& membership) {
   // A failed scan is not fatal: reads of the bad rows report the error, and others still work.
   if (const auto hash = hash_.Take(); hash && *hash) {
-    Announce({AuditSum::Kind::kRows, hashing_, **hash}, membership);
+    Announce({ChecksumReport::Kind::kRows, hashing_, **hash}, membership);
   }
   if (std::exchange(has_new_sums_, false)) {
     for (const auto& [key, sums] : sums_) {
@@ -123,8 +123,8 @@ Result<void> ConsistencyChecker::Compare(const Key& key,
     return {};
   }
   std::string text = std::string("this node has diverged from its peers: the checksum of the ") +
-                     (key.second == AuditSum::Kind::kRows ? "rows" : "history") + " at index " +
-                     std::to_string(key.first.value) + " is";
+                     (key.second == ChecksumReport::Kind::kRows ? "rows" : "history") +
+                     " at index " + std::to_string(key.first.value) + " is";
   for (const auto& [node, sum] : sums) {
     text += (node == sums.begin()->first ? " " : ", ") + FormatId(sum) + " on node " +
             std::to_string(node.value);

@@ -21,18 +21,18 @@
 
 namespace firn {
 
-struct AuditSum {
+struct ChecksumReport {
   enum class Kind : std::uint8_t { kHistory = 1, kRows = 2 };
 
   Kind kind = Kind::kHistory;
   LogIndex index;
   std::uint64_t sum = 0;
 
-  friend bool operator==(const AuditSum&, const AuditSum&) = default;
+  friend bool operator==(const ChecksumReport&, const ChecksumReport&) = default;
 };
-std::string Encode(const AuditSum& sum);
+std::string Encode(const ChecksumReport& sum);
 // kCorruption.
-Result<AuditSum> DecodeAuditSum(std::string_view bytes);
+Result<ChecksumReport> DecodeChecksumReport(std::string_view bytes);
 
 // Opens a scan now and returns a function that hashes all keys, values and revisions on any thread.
 // Revisions are included because conditional writes depend on them; compaction preserves them. Rows
@@ -48,14 +48,14 @@ class ConsistencyChecker {
 
   // Call after applying each entry.
   void NoteApplied(const StateMachine& machine);
-  void Receive(NodeId from, const AuditSum& sum);
+  void Receive(NodeId from, const ChecksumReport& sum);
   // Compares the checksums. On kCorruption this node must stop; the message lists each node's sum.
   Result<void> Turn(const Membership& membership);
 
  private:
-  using Key = std::pair<LogIndex, AuditSum::Kind>;
+  using Key = std::pair<LogIndex, ChecksumReport::Kind>;
 
-  void Announce(const AuditSum& sum, const Membership& membership);
+  void Announce(const ChecksumReport& sum, const Membership& membership);
   Result<void> Compare(const Key& key, const std::map<NodeId, std::uint64_t>& sums,
                        const Membership& membership) const;
 

@@ -183,8 +183,8 @@ void Driver::Receive(NodeId from, PeerMessageKind kind, std::string_view bytes) 
       }
       return;
     case PeerMessageKind::kPing: return;
-    case PeerMessageKind::kAudit:
-      if (const Result<AuditSum> sum = DecodeAuditSum(bytes)) {
+    case PeerMessageKind::kChecksum:
+      if (const Result<ChecksumReport> sum = DecodeChecksumReport(bytes)) {
         checker_.Receive(from, *sum);
       }
       return;

@@ -28,10 +28,10 @@ struct DriverConfig {
   std::uint64_t apply_backlog_bytes_max = std::uint64_t{64} << 20;
   // Under load, delay commands and reads to batch them. The owner bounds the delay (StopBatching).
   bool delays_batches = false;
-  std::uint64_t disk_timeout_ticks = 600;        // A write that takes longer stops the node.
-  std::uint64_t audit_history_interval = 1'024;  // Entries between checksum comparisons.
-  std::uint64_t audit_rows_interval = std::uint64_t{1} << 20;  // Entries between row hashes.
-  std::uint64_t scrub_round_ticks = 200;                       // See LogScrubber.
+  std::uint64_t disk_timeout_ticks = 600;           // A write that takes longer stops the node.
+  std::uint64_t history_checksum_interval = 1'024;  // Entries between checksum comparisons.
+  std::uint64_t row_checksum_interval = std::uint64_t{1} << 20;  // Entries between row hashes.
+  std::uint64_t scrub_round_ticks = 200;                         // See LogScrubber.
   std::uint64_t scrub_rounds_per_reread = 5;
   ReplicaTimings* timings = nullptr;            // Optional. Must outlive the driver.
   PlantedDefect defect = PlantedDefect::kNone;  // For tests only.

@@ -83,7 +83,7 @@ TEST(DriverLog, ThrottledLargeWritesEventuallySucceed) {
   TestCluster cluster(3, 3);
   TestReplica& leader = ElectLeader(cluster);
   cluster.Steps(20);
-  cluster.weather.disk_idle = 100;
+  cluster.fault_rates.disk_idle = 100;
   Client client;
   for (int i = 0; i < 70; ++i) {
     client.Put(leader, "large" + std::to_string(i), std::string(200'000, 'x'));
@@ -92,7 +92,7 @@ TEST(DriverLog, ThrottledLargeWritesEventuallySucceed) {
     }
   }
   Write& small = client.Put(leader, "small", "1");
-  cluster.weather.disk_idle = 0;
+  cluster.fault_rates.disk_idle = 0;
   ASSERT_TRUE(cluster.StepUntil([&] { return small.reply.has_value(); }, 20'000));
   for (const Write& write : client.writes()) {
     ASSERT_TRUE(write.reply.has_value());

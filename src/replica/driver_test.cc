@@ -23,12 +23,12 @@ TEST(Driver, NothingIsAcknowledgedBeforeItsEntryIsSynced) {
   cluster.StepUntil([&] { return leader.driver().applied() == leader.driver().durable_last(); });
   Client client;
   Write& write = client.Put(leader, "a", "1");
-  cluster.weather.disk_idle = 100;
+  cluster.fault_rates.disk_idle = 100;
   cluster.Steps(20);
   EXPECT_FALSE(write.reply.has_value());
   EXPECT_FALSE(ValueAt(leader, "a")) << "not visible before it is durable";
   EXPECT_GT(leader.driver().write_overdue_ticks(), 2u);
-  cluster.weather.disk_idle = 0;
+  cluster.fault_rates.disk_idle = 0;
   EXPECT_TRUE(cluster.StepUntil([&] { return write.reply.has_value(); }));
 }
 
@@ -332,7 +332,7 @@ class Storm {
   }
 
   void CalmAndCheck() {
-    cluster_.weather = {};
+    cluster_.fault_rates = {};
     cluster_.isolated.clear();
     Restart(true);
     bool is_done = false;
@@ -359,10 +359,10 @@ class Storm {
   }
 
   void Change() {
-    cluster_.weather = {.loss = static_cast<unsigned>(random_.Below(30)),
-                        .duplication = static_cast<unsigned>(random_.Below(20)),
-                        .delay_max = 1 + random_.Below(12),
-                        .disk_idle = static_cast<unsigned>(random_.Below(95))};
+    cluster_.fault_rates = {.loss = static_cast<unsigned>(random_.Below(30)),
+                            .duplication = static_cast<unsigned>(random_.Below(20)),
+                            .delay_max = 1 + random_.Below(12),
+                            .disk_idle = static_cast<unsigned>(random_.Below(95))};
     cluster_.isolated.clear();
     if (random_.OneIn(2)) {
       cluster_.isolated.push_back({1 + random_.Below(cluster_.size())});

@@ -13,7 +13,7 @@ TEST(Forwarding, FollowerForwardsWritesToTheLeader) {
   ElectedCluster cluster(3);
   cluster.client.forwards = true;
   TestReplica& follower = cluster.world.node(cluster.leader().id().value % 3 + 1);
-  cluster.world.weather.duplication = 50;
+  cluster.world.fault_rates.duplication = 50;
   for (int i = 0; i < 50; ++i) {
     Write& write = cluster.client.Put(follower, "k" + std::to_string(i), "v");
     ASSERT_TRUE(cluster.world.StepUntil([&] { return write.reply.has_value(); }));
@@ -30,7 +30,7 @@ TEST(Forwarding, StatusIsUnknownWithoutAReply) {
   ElectedCluster cluster(3);
   cluster.client.forwards = true;
   TestReplica& follower = cluster.world.node(cluster.leader().id().value % 3 + 1);
-  cluster.world.weather.loss = 100;
+  cluster.world.fault_rates.loss = 100;
   Write& write = cluster.client.Put(follower, "k", "v");
   ASSERT_TRUE(cluster.world.StepUntil([&] { return write.reply.has_value(); }));
   EXPECT_EQ(write.reply->status, CommandStatus::kUnknown);

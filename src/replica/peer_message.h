@@ -23,7 +23,7 @@ enum class PeerMessageKind : std::uint8_t {
   kFetch = 4,         // Requests a checkpoint chunk (checkpoint_transfer.h).
   kChunk = 5,         // That chunk.
   kInstalled = 6,     // Whether the checkpoint was installed.
-  kAudit = 7,         // A node's checksum at an index (consistency_checker.h).
+  kChecksum = 7,      // A node's checksum at an index (consistency_checker.h).
   kPing = 8,          // Measures the round-trip time. The transport handles it.
 };
 

@@ -75,7 +75,7 @@ class TestReplica : private DriverHost {
   // The clock advances, but the node does not run and messages queue up. Calling its driver
   // simulates a request that arrives just as it resumes.
   bool is_paused = false;
-  unsigned disk_idle = 0;         // Overrides Weather::disk_idle if higher.
+  unsigned disk_idle = 0;         // Overrides FaultRates::disk_idle if higher.
   std::function<void()> on_stop;  // Called before any stop or crash. May be null.
   std::vector<std::string> Listing() { return memory_->List(kNodeDirectory).value(); }
   MemoryFileSystem& disk() { return *memory_; }  // Also while it is down.
@@ -134,8 +134,8 @@ class TestReplica : private DriverHost {
     config.log_bytes_kept = log_bytes_kept;
     config.apply_backlog_bytes_max = kApplyBacklogBytes;
     config.defect = setup_.defect;
-    config.audit_history_interval = 16;
-    config.audit_rows_interval = 64;
+    config.history_checksum_interval = 16;
+    config.row_checksum_interval = 64;
     if (setup_.scrubs_often) {
       config.scrub_round_ticks = 20;
       config.scrub_rounds_per_reread = 1;

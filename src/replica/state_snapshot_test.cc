@@ -102,14 +102,14 @@ TEST(StateSnapshot, InstallationSurvivesCrashesAtAnyPoint) {
     cluster.world.isolated = {away.id()};
     cluster.Fill(500, 1000, "new");
     cluster.world.isolated.clear();
-    cluster.world.weather = {.loss = 10, .duplication = 10, .delay_max = 4, .disk_idle = 50};
+    cluster.world.fault_rates = {.loss = 10, .duplication = 10, .delay_max = 4, .disk_idle = 50};
     for (int crash = 0; crash < 12; ++crash) {
       cluster.world.Steps(static_cast<int>(random.Below(60)));
       away.LosePower(random);
       cluster.world.Steps(5);
       away.Start();
     }
-    cluster.world.weather = {};
+    cluster.world.fault_rates = {};
     cluster.ExpectSame(away.id().value);
     if (testing::Test::HasFailure()) {
       return;

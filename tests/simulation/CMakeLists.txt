@@ -13,6 +13,6 @@ target_link_libraries(history_check
   PRIVATE firn_build_flags firn_history nlohmann_json::nlohmann_json)
 
 add_library(firn_simulation STATIC client.cc damage_injector.cc etcd_clients.cc etcd_watchers.cc
-  simulation.cc told_events.cc users.cc)
+  simulation.cc delivered_events.cc users.cc)
 target_link_libraries(firn_simulation
   PRIVATE firn_build_flags PUBLIC firn_history firn_replica firn_env_testing GTest::gtest)

@@ -50,9 +50,9 @@ void DamageInjector::DamageFile(TestReplica& node, Victim& victim) {
     FlipBit(node, path, offset, static_cast<int>(random_.Below(8)));
   }
   ++counts_[kind + " " + way];
-  story_ += "\n  " + NodeLabel(node.id()) + ": " + path + " " + way + " @" +
-            std::to_string(offset) + " in step " + std::to_string(cluster_.now()) +
-            (node.is_up() ? "" : ", while down");
+  description_ += "\n  " + NodeLabel(node.id()) + ": " + path + " " + way + " @" +
+                  std::to_string(offset) + " in step " + std::to_string(cluster_.now()) +
+                  (node.is_up() ? "" : ", while down");
 }
 
 std::size_t DamageInjector::CountVictims() {
@@ -60,7 +60,7 @@ std::size_t DamageInjector::CountVictims() {
     TestReplica& node = cluster_.node(victim.first.value);
     node.may_be_damaged = !node.IsIntact();
     if (!node.may_be_damaged) {
-      story_ +=
+      description_ +=
           "\n  " + NodeLabel(node.id()) + " is intact in step " + std::to_string(cluster_.now());
     }
     return !node.may_be_damaged;

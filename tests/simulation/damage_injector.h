@@ -26,7 +26,7 @@ class DamageInjector {
   // How many files were damaged, by kind and way: ".wal truncated".
   const std::map<std::string, std::uint64_t>& counts() const { return counts_; }
   // What was damaged and when the nodes healed, a line each.
-  const std::string& story() const { return story_; }
+  const std::string& description() const { return description_; }
 
  private:
   struct Victim {
@@ -40,7 +40,7 @@ class DamageInjector {
   Random random_;
   std::map<NodeId, Victim> victims_;
   std::map<std::string, std::uint64_t> counts_;
-  std::string story_;
+  std::string description_;
 };
 
 }  // namespace firn::simulation

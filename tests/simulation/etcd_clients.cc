@@ -64,8 +64,8 @@ class EtcdClients::Writer : public std::enable_shared_from_this<Writer> {
   void Compact() {
     const std::uint64_t revision =
         owner_.acknowledged_ - std::min(owner_.acknowledged_, owner_.random_.Below(kRevisionsKept));
-    if (revision > owner_.told_.compacted()) {
-      owner_.told_.NoteCompaction(revision);
+    if (revision > owner_.delivered_.compacted()) {
+      owner_.delivered_.NoteCompaction(revision);
       Send(etcd::Compact{.revision = static_cast<std::int64_t>(revision)}, {});
     }
   }
@@ -92,7 +92,7 @@ class EtcdClients::Writer : public std::enable_shared_from_this<Writer> {
     }
     owner_.acknowledged_ = std::max(owner_.acknowledged_, result.revision);
     if (!puts.empty()) {
-      owner_.told_.NoteAcknowledged(result.revision, puts);
+      owner_.delivered_.NoteAcknowledged(result.revision, puts);
     }
   }
 
@@ -152,7 +152,7 @@ class EtcdClients::LeaseHolder : public std::enable_shared_from_this<LeaseHolder
       if (IsAuthChanged(outcome)) {
         lease_ = 0;
       } else {
-        Hold();
+        ExtendExpectedLifetime();
       }
     });
   }
@@ -176,7 +176,7 @@ class EtcdClients::LeaseHolder : public std::enable_shared_from_this<LeaseHolder
   void Renew() {
     Ask(etcd::AskLease{.lease = lease_, .renews = true}, [this](const Outcome& outcome) {
       if (etcd::DecodeLeaseAnswer(outcome.details).value().exists) {
-        Hold();
+        ExtendExpectedLifetime();
       } else {
         CheckItsTime("was gone");
         lease_ = 0;
@@ -187,7 +187,9 @@ class EtcdClients::LeaseHolder : public std::enable_shared_from_this<LeaseHolder
   static bool IsAuthChanged(const Outcome& outcome) {
     return etcd::DecodeResult(outcome.details).value().refusal == etcd::TxnError::kAuthChanged;
   }
-  void Hold() { held_until_ = std::max(held_until_, asked_at_ + seconds_ * kStepsPerSecond); }
+  void ExtendExpectedLifetime() {
+    held_until_ = std::max(held_until_, asked_at_ + seconds_ * kStepsPerSecond);
+  }
 
   void Ask(const etcd::Command& command, std::function<void(const Outcome&)> take) {
     asked_at_ = now();
@@ -222,12 +224,12 @@ EtcdClients::EtcdClients(TestCluster& cluster, EtcdClientsSetup setup)
     : cluster_(cluster),
       setup_(std::move(setup)),
       random_(setup_.seed),
-      told_(setup_.violation),
-      watchers_(cluster, told_,
+      delivered_(setup_.violation),
+      watchers_(cluster, delivered_,
                 {.seed = random_.Next(),
                  .defect = setup_.defect,
                  .violation = setup_.violation,
-                 .on_event = [this](const ToldEvents::Event& event, LogIndex applied) {
+                 .on_event = [this](const DeliveredEvents::Event& event, LogIndex applied) {
                    NoteEvent(event, applied);
                  }}) {
   for (int i = 0; i < kWriters; ++i) {
@@ -238,8 +240,8 @@ EtcdClients::EtcdClients(TestCluster& cluster, EtcdClientsSetup setup)
   }
 }
 
-void EtcdClients::NoteEvent(const ToldEvents::Event& event, LogIndex applied) {
-  setup_.on_told(applied);
+void EtcdClients::NoteEvent(const DeliveredEvents::Event& event, LogIndex applied) {
+  setup_.on_delivered(applied);
   if (event.is_delete) {
     for (const std::shared_ptr<LeaseHolder>& holder : holders_) {
       holder->NoteDeleted(event.key);
@@ -282,7 +284,7 @@ std::string EtcdClients::Unrest(TestReplica& leader) const {
     return "a client of etcd's API waits for an answer";
   }
   if (!watchers_.HaveHeard(leader.machine().state().etcd.revision)) {
-    return "a watcher was not told of the last revisions";
+    return "a watcher did not receive the last revisions";
   }
   const bool has_leases = OpenRows(leader.machine().engine(), etcd::LeaseRows())->valid();
   return has_leases ? "a lease does not end" : "";

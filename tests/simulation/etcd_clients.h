@@ -14,8 +14,8 @@
 #include "base/random.h"
 #include "etcd/command.h"
 #include "replica/replica_testing.h"
+#include "simulation/delivered_events.h"
 #include "simulation/etcd_watchers.h"
-#include "simulation/told_events.h"
 
 namespace firn::simulation {
 
@@ -23,7 +23,7 @@ struct EtcdClientsSetup {
   std::uint64_t seed = 0;
   PlantedDefect defect = PlantedDefect::kNone;
   std::function<void(const std::string&)> violation;
-  std::function<void(LogIndex)> on_told;  // A watcher has seen this entry's effects.
+  std::function<void(LogIndex)> on_delivered;  // A watcher has seen this entry's effects.
 };
 
 class EtcdClients {
@@ -35,7 +35,7 @@ class EtcdClients {
   // Describes what is still pending (replies, watch events or leases); empty if nothing is.
   std::string Unrest(TestReplica& leader) const;
   // Call once nothing is pending.
-  void CheckHistory() const { told_.Check(); }
+  void CheckHistory() const { delivered_.Check(); }
   // Call before destroying the cluster.
   void End() { watchers_.End(); }
 
@@ -46,12 +46,12 @@ class EtcdClients {
 
   // Sends to a random node. Returns whether a reply is pending.
   bool Send(const etcd::Command& command, Take take);
-  void NoteEvent(const ToldEvents::Event& event, LogIndex applied);
+  void NoteEvent(const DeliveredEvents::Event& event, LogIndex applied);
 
   TestCluster& cluster_;
   const EtcdClientsSetup setup_;
   Random random_;
-  ToldEvents told_;
+  DeliveredEvents delivered_;
   std::uint64_t acknowledged_ = 1;  // The highest revision acknowledged to a client.
   std::uint64_t values_ = 0;        // Counter for unique values and lease ids.
   std::vector<std::shared_ptr<Writer>> writers_;

@@ -26,7 +26,7 @@ class EtcdWatchers::Watcher final : public etcd::WatchReceiver {
       return;  // A progress reply for an earlier watch.
     }
     if (!watcher_) {
-      Violation("was told something after its end");
+      Violation("received a notification after its end");
     } else if (!news.failure.empty()) {  // The hub has reported the error.
       Leave();
     } else if (news.compacted != 0) {
@@ -99,23 +99,23 @@ class EtcdWatchers::Watcher final : public etcd::WatchReceiver {
   }
 
   void TakeEvents(const std::vector<etcd::SharedEvent>& events) {
-    std::map<std::uint64_t, std::vector<ToldEvents::Event>> revisions;
+    std::map<std::uint64_t, std::vector<DeliveredEvents::Event>> revisions;
     for (const etcd::SharedEvent& encoded : events) {
-      const ToldEvents::Event event = ToldEvents::Decode(*encoded);
+      const DeliveredEvents::Event event = DeliveredEvents::Decode(*encoded);
       if (!revisions.empty() && event.revision < revisions.rbegin()->first) {
-        Violation("was told of revisions out of order");
+        Violation("received revisions out of order");
       }
       revisions[event.revision].push_back(event);
     }
     const LogIndex applied = owner_.cluster_.node(node_.value).driver().applied();
     for (const auto& [revision, of_revision] : revisions) {
       if (revision != next_) {
-        Violation((revision < next_ ? "was told again of " : "was told next of ") +
+        Violation((revision < next_ ? "received a duplicate of " : "skipped ahead to ") +
                   std::to_string(revision));
       }
       next_ = revision + 1;
-      if (owner_.told_.Note(revision, of_revision)) {
-        for (const ToldEvents::Event& event : of_revision) {
+      if (owner_.delivered_.Note(revision, of_revision)) {
+        for (const DeliveredEvents::Event& event : of_revision) {
           owner_.setup_.on_event(event, applied);
         }
       }
@@ -124,12 +124,12 @@ class EtcdWatchers::Watcher final : public etcd::WatchReceiver {
 
   void TakeProgress(std::uint64_t revision) {
     if (revision != next_ - 1) {
-      Violation("was told that it knows all up to " + std::to_string(revision));
+      Violation("received a false progress notification for " + std::to_string(revision));
     }
   }
 
   void TakeCompaction(std::uint64_t compacted) {
-    if (compacted <= next_ || compacted > owner_.told_.compacted()) {
+    if (compacted <= next_ || compacted > owner_.delivered_.compacted()) {
       Violation("has ended, since " + std::to_string(compacted) + " was compacted");
     }
     next_ = std::max(next_, compacted);
@@ -145,8 +145,9 @@ class EtcdWatchers::Watcher final : public etcd::WatchReceiver {
   std::uint64_t next_ = 2;  // Revision 1 has no writes.
 };
 
-EtcdWatchers::EtcdWatchers(TestCluster& cluster, ToldEvents& told, EtcdWatchersSetup setup)
-    : cluster_(cluster), told_(told), setup_(std::move(setup)), random_(setup_.seed) {
+EtcdWatchers::EtcdWatchers(TestCluster& cluster, DeliveredEvents& delivered,
+                           EtcdWatchersSetup setup)
+    : cluster_(cluster), delivered_(delivered), setup_(std::move(setup)), random_(setup_.seed) {
   for (int i = 0; i < kWatchers; ++i) {
     watchers_.push_back(std::make_shared<Watcher>(*this));
     watchers_.back()->SetSelf(watchers_.back());
@@ -173,7 +174,7 @@ void EtcdWatchers::BeginHub(TestReplica& node) {
                 .history = std::make_shared<EtcdHistory>(node.machine().shared_engine()),
                 .state = node.machine().state().etcd};
           },
-      .encode = &ToldEvents::Encode,
+      .encode = &DeliveredEvents::Encode,
       .progress_interval = kProgressInterval,
       .on_error =
           [this, &node](const Error& error) {

@@ -17,7 +17,7 @@
 #include "etcd/watch_hub.h"
 #include "replica/cluster_testing.h"
 #include "replica/replica_testing.h"
-#include "simulation/told_events.h"
+#include "simulation/delivered_events.h"
 
 namespace firn::simulation {
 
@@ -26,12 +26,12 @@ struct EtcdWatchersSetup {
   PlantedDefect defect = PlantedDefect::kNone;
   std::function<void(const std::string&)> violation;
   // Called on an event's first delivery, with the delivering node's applied index.
-  std::function<void(const ToldEvents::Event&, LogIndex applied)> on_event;
+  std::function<void(const DeliveredEvents::Event&, LogIndex applied)> on_event;
 };
 
 class EtcdWatchers {
  public:
-  EtcdWatchers(TestCluster& cluster, ToldEvents& told, EtcdWatchersSetup setup);
+  EtcdWatchers(TestCluster& cluster, DeliveredEvents& delivered, EtcdWatchersSetup setup);
   ~EtcdWatchers();
   EtcdWatchers(const EtcdWatchers&) = delete;
   EtcdWatchers& operator=(const EtcdWatchers&) = delete;
@@ -56,7 +56,7 @@ class EtcdWatchers {
   void EndHub(NodeId node);
 
   TestCluster& cluster_;
-  ToldEvents& told_;
+  DeliveredEvents& delivered_;
   const EtcdWatchersSetup setup_;
   Random random_;
   std::map<NodeId, NodeHub> hubs_;

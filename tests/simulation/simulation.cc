@@ -52,7 +52,8 @@ class World {
             .seed = setup.seed,
             .defect = setup.defect,
             .violation = [this](const std::string& text) { Violation(text); },
-            .on_told = [this](LogIndex applied) { CheckMajority(applied, "told to a watcher"); }});
+            .on_delivered =
+                [this](LogIndex applied) { CheckMajority(applied, "delivered to a watcher"); }});
   }
   ~World() { etcd_clients_->End(); }
   World(const World&) = delete;
@@ -61,7 +62,7 @@ class World {
   SimulationReport Run() {
     for (int step = 0; step < setup_.steps && !IsOver(); ++step) {
       if (step % 100 == 0) {
-        ChangeWeather();
+        ChangeFaults();
       }
       MaybeCrash();
       MaybeSpoilDisk();
@@ -80,7 +81,9 @@ class World {
 
  private:
   bool IsOver() const { return !report_.violations.empty() || !seen_.violations.empty(); }
-  void Violation(const std::string& text) { seen_.violations.push_back(text + damage_.story()); }
+  void Violation(const std::string& text) {
+    seen_.violations.push_back(text + damage_.description());
+  }
 
   void StepAll(bool is_ending) {
     NoteMembership();
@@ -114,11 +117,11 @@ class World {
     }
   }
 
-  void ChangeWeather() {
-    cluster_.weather = {.loss = static_cast<unsigned>(random_.Below(25)),
-                        .duplication = static_cast<unsigned>(random_.Below(50)),
-                        .delay_max = 1 + random_.Below(random_.OneIn(6) ? 300 : 5),
-                        .disk_idle = static_cast<unsigned>(random_.Below(90))};
+  void ChangeFaults() {
+    cluster_.fault_rates = {.loss = static_cast<unsigned>(random_.Below(25)),
+                            .duplication = static_cast<unsigned>(random_.Below(50)),
+                            .delay_max = 1 + random_.Below(random_.OneIn(6) ? 300 : 5),
+                            .disk_idle = static_cast<unsigned>(random_.Below(90))};
     cluster_.isolated.clear();
     cluster_.cut.clear();
     for (std::uint64_t id = 1; id <= cluster_.size(); ++id) {
@@ -204,7 +207,7 @@ class World {
     damage_.Strike(node, has_five ? 2 : 1);
   }
 
-  // Stalls a disk during a snapshot installation, until the next ChangeWeather.
+  // Stalls a disk during a snapshot installation, until the next ChangeFaults.
   void MaybeHoldInstallation() {
     for (std::uint64_t id = 1; id <= cluster_.size(); ++id) {
       TestReplica& node = cluster_.node(id);
@@ -322,7 +325,7 @@ class World {
   // Clears all faults and restarts all nodes. Clients continue while one node with a slow disk is
   // isolated and catches up. Then the cluster must converge.
   void Calm() {
-    cluster_.weather = {};
+    cluster_.fault_rates = {};
     cluster_.isolated.clear();
     cluster_.cut.clear();
     std::vector<std::uint64_t> installs;

@@ -24,6 +24,7 @@ GLOSSARY = {
     "WaitingRoom": "PreJoinService", "MembershipCare": "MembershipReconciler",
     "Encounter": "ProbeResult", "CausesOfSlowness": "DiagnoseLatency",
     "ProtocolSorter": "ConnectionMux", "DraftFile": "AtomicFile", "Arrival": "StartKind",
+    "AuditSum": "ChecksumReport", "ToldEvents": "DeliveredEvents", "Weather": "FaultRates",
     "Refusal": "RpcError, HandshakeError, TxnError or MembershipError",
 }
 FORMER_NAME = re.compile(rf"\b({'|'.join(GLOSSARY)})\b")

@@ -36,10 +36,10 @@ TEST(FrameDecoder, RoundTripsMessages) {
   const std::string large(100'000, 'x');
   const std::string stream = EncodeFrame(PeerMessageKind::kRaft, "vote") + EncodeHeartbeat() +
                              EncodeFrame(PeerMessageKind::kChunk, large) +
-                             EncodeFrame(PeerMessageKind::kAudit, "");
+                             EncodeFrame(PeerMessageKind::kChecksum, "");
   EXPECT_EQ(Decode(decoder, stream).value(), (Messages{{PeerMessageKind::kRaft, "vote"},
                                                        {PeerMessageKind::kChunk, large},
-                                                       {PeerMessageKind::kAudit, ""}}));
+                                                       {PeerMessageKind::kChecksum, ""}}));
   EXPECT_TRUE(decoder.is_between_frames());
 }
 

@@ -205,7 +205,7 @@ TEST(PeerFrames, MalformedFrameClosesTheConnection) {
            {damaged, "its checksum does not match"},
            {std::string(64, '\xff'), "frame of kind 255"}}) {
     const RawSocket socket = ConnectAs(2, one);
-    EXPECT_TRUE(socket.Write(EncodeFrame(PeerMessageKind::kAudit, "good") + bytes));
+    EXPECT_TRUE(socket.Write(EncodeFrame(PeerMessageKind::kChecksum, "good") + bytes));
     EXPECT_EQ(one.Take().bytes, "good");
     socket.AwaitEnd();
     one.AwaitLog(reason);

@@ -100,9 +100,9 @@ std::string ListingOf(const golden::Command& command) {
 }
 
 std::string AuditOf(const golden::Command& command) {
-  return Encode(AuditSum{.kind = static_cast<AuditSum::Kind>(Number(command, "kind")),
-                         .index = {Number(command, "index")},
-                         .sum = Number(command, "sum")});
+  return Encode(ChecksumReport{.kind = static_cast<ChecksumReport::Kind>(Number(command, "kind")),
+                               .index = {Number(command, "index")},
+                               .sum = Number(command, "sum")});
 }
 
 // Lists the statuses that a reply can carry, by number.

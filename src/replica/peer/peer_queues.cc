@@ -78,7 +78,7 @@ SendClass ClassOf(PeerMessageKind kind) {
     case PeerMessageKind::kFetch:
     case PeerMessageKind::kInstalled:
     case PeerMessageKind::kPing:
-    case PeerMessageKind::kAudit: return SendClass::kUrgent;
+    case PeerMessageKind::kChecksum: return SendClass::kUrgent;
     case PeerMessageKind::kForward:
     case PeerMessageKind::kForwardReply:
     case PeerMessageKind::kChunk: return SendClass::kBulk;

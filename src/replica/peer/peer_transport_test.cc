@@ -62,10 +62,10 @@ TEST(PeerTransport, QueuesMessagesUntilConnected) {
   TestNode two(config);
   auto late = PeerTransport::Listen(TestNode::Config(1)).value();
   late->SetMembers({{kTwo, two.member()}});
-  late->Send(PeerMessage{.kind = PeerMessageKind::kAudit, .to = kTwo, .bytes = "early"});
+  late->Send(PeerMessage{.kind = PeerMessageKind::kChecksum, .to = kTwo, .bytes = "early"});
   late->Start({.receive = [](NodeId, PeerMessageKind, const std::string&) {},
                .unreachable = [](NodeId) {}});
-  EXPECT_EQ(two.Take(), (Received{kOne, PeerMessageKind::kAudit, "early"}));
+  EXPECT_EQ(two.Take(), (Received{kOne, PeerMessageKind::kChecksum, "early"}));
 }
 
 TEST(PeerTransport, ReconnectsToARestartedPeer) {

@@ -15,9 +15,9 @@
 
 namespace firn::simulation {
 
-class ToldEvents {
+class DeliveredEvents {
  public:
-  explicit ToldEvents(std::function<void(const std::string&)> violation)
+  explicit DeliveredEvents(std::function<void(const std::string&)> violation)
       : violation_(std::move(violation)) {}
 
   struct Event {
@@ -54,7 +54,7 @@ class ToldEvents {
   void CheckAcknowledged() const;
 
   const std::function<void(const std::string&)> violation_;
-  std::map<std::uint64_t, Revision> told_;
+  std::map<std::uint64_t, Revision> delivered_;
   std::map<std::uint64_t, std::map<std::string, std::string>> acknowledged_;
   std::set<std::uint64_t> compactions_;
 };

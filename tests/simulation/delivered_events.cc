@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "simulation/told_events.h"
-
 #include <sstream>
+
+#include "db/version/manifest.h"
+#include "simulation/delivered_events.h"
 
 namespace firn::simulation {
 namespace {
@@ -12,7 +13,7 @@ std::string Named(std::uint64_t revision) { return "revision " + std::to_string(
 
 }  // namespace
 
-std::string ToldEvents::Encode(const etcd::Event& event) {
+std::string DeliveredEvents::Encode(const etcd::Event& event) {
   std::ostringstream text;
   text << event.key.row.mod_revision << (event.is_delete ? " delete " : " put ") << event.key.key
        << ' ' << (event.is_delete ? kNothing : event.key.value) << ' '
@@ -20,7 +21,7 @@ std::string ToldEvents::Encode(const etcd::Event& event) {
   return text.str();
 }
 
-ToldEvents::Event ToldEvents::Decode(const std::string& text) {
+DeliveredEvents::Event DeliveredEvents::Decode(const std::string& text) {
   std::istringstream in(text);
   Event event;
   std::string kind;
@@ -29,16 +30,16 @@ ToldEvents::Event ToldEvents::Decode(const std::string& text) {
   return event;
 }
 
-bool ToldEvents::Note(std::uint64_t revision, const std::vector<Event>& events) {
-  Revision told;
+bool DeliveredEvents::Note(std::uint64_t revision, const std::vector<Event>& events) {
+  Revision delivered;
   for (const Event& event : events) {
-    told[event.key] = event;
+    delivered[event.key] = event;
   }
-  const auto [known, is_new] = told_.emplace(revision, told);
-  bool is_same = known->second.size() == told.size();
+  const auto [known, is_new] = delivered_.emplace(revision, delivered);
+  bool is_same = known->second.size() == delivered.size();
   for (auto& [key, event] : known->second) {
-    const auto other = told.find(key);
-    is_same = is_same && other != told.end() && other->second.is_delete == event.is_delete &&
+    const auto other = delivered.find(key);
+    is_same = is_same && other != delivered.end() && other->second.is_delete == event.is_delete &&
               other->second.value == event.value;
     if (is_same && event.previous == kNothing) {
       event.previous = other->second.previous;
@@ -50,10 +51,10 @@ bool ToldEvents::Note(std::uint64_t revision, const std::vector<Event>& events) 
   return is_new;
 }
 
-void ToldEvents::CheckPrevious() const {
+void DeliveredEvents::CheckPrevious() const {
   std::map<std::string, std::string> values;
   std::uint64_t next = 2;  // The first revision with events.
-  for (const auto& [revision, events] : told_) {
+  for (const auto& [revision, events] : delivered_) {
     if (revision != next++) {
       return;  // No watcher saw the revisions in between.
     }
@@ -73,17 +74,17 @@ void ToldEvents::CheckPrevious() const {
   }
 }
 
-void ToldEvents::CheckAcknowledged() const {
+void DeliveredEvents::CheckAcknowledged() const {
   for (const auto& [revision, puts] : acknowledged_) {
-    const auto told = told_.find(revision);
-    if (told == told_.end()) {
+    const auto delivered = delivered_.find(revision);
+    if (delivered == delivered_.end()) {
       if (revision >= compacted()) {
-        violation_(Named(revision) + " was acknowledged, and no watcher was told of it");
+        violation_(Named(revision) + " was acknowledged, and no watcher received it");
       }
       continue;
     }
     std::map<std::string, std::string> values;
-    for (const auto& [key, event] : told->second) {
+    for (const auto& [key, event] : delivered->second) {
       values[key] = event.value;
     }
     if (values != puts) {
