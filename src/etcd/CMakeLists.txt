@@ -5,7 +5,6 @@ firn_part(etcd
     range.cc row_reader.cc rows.cc store.cc txn.cc watch_hub.cc watcher_index.cc
   USES env base)
 if(FIRN_TESTS)
-  target_compile_definitions(firn_etcd PUBLIC FIRN_PLANTED_DEFECTS)
   firn_test(etcd_test
     SOURCES auth_test.cc bolt_round_trip_test.cc lessor_test.cc range_test.cc store_test.cc
       txn_test.cc watch_hub_test.cc

@@ -130,11 +130,6 @@ void WatchHub::NotifySynced(const WatchedStore& store) {
         watcher->receiver->Take(watcher->Drain(store.state.revision, now));
       } else {
         watcher->next = watcher->pending_from;
-        if (Has(PlantedDefect::kWatchSkipsRevision)) {
-          watcher->next = *reached + 1;
-        } else if (Has(PlantedDefect::kWatchRepeatsRevision)) {
-          watcher->next -= 1;
-        }
         unsynced.push_back(watcher->shared_from_this());
       }
     }
@@ -188,7 +183,7 @@ void WatchHub::SendProgress(const ProgressRequest& question) const {
       std::ranges::all_of(question.watchers, [this](const WatcherPointer& watcher) {
         return watcher->is_removed || (watcher->is_synced && watcher->next <= position_ + 1);
       });
-  if (all_synced || Has(PlantedDefect::kProgressOfStore)) {
+  if (all_synced) {
     question.receiver->Take(
         {.watch = kAllWatches, .revision = position_, .question = question.number});
   }
@@ -253,10 +248,6 @@ void WatchHub::SyncWatchers(const WatchedStore& store, std::vector<WatcherPointe
       static_cast<std::uint64_t>(std::max<std::int64_t>(store.state.compacted, 0));
   std::erase_if(watchers, [&](const WatcherPointer& watcher) {
     if (watcher->next >= compacted) {
-      return false;
-    }
-    if (Has(PlantedDefect::kCompactionNotTold)) {
-      watcher->next = compacted;
       return false;
     }
     EndWatch(*watcher, {.compacted = compacted}, store);

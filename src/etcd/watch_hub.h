@@ -16,7 +16,6 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "base/planted_defect.h"
 #include "env/repeating_task.h"
 #include "env/scheduler.h"
 #include "etcd/event_reader.h"
@@ -32,7 +31,6 @@ class WatchHub {
     EncodeEvent encode;
     std::chrono::nanoseconds progress_interval = std::chrono::minutes(10);
     std::function<void(const Error&)> on_error{};  // Reports errors that end a watch. May be null.
-    PlantedDefect defect = PlantedDefect::kNone;   // For tests only.
   };
 
   explicit WatchHub(Setup setup);
@@ -82,7 +80,6 @@ class WatchHub {
   void EndWatch(Watcher& watcher, WatchNotification why, const WatchedStore& store);
 
   std::chrono::nanoseconds Now() const { return setup_.scheduler->clock().Now(); }
-  bool Has(PlantedDefect defect) const { return IsPlanted(setup_.defect, defect); }
   void HandToFeed(std::vector<WatcherPointer> watchers) FIRN_EXCLUDES(mutex_);
   void HandToCatchUp(std::vector<WatcherPointer> watchers) FIRN_EXCLUDES(mutex_);
 

@@ -104,7 +104,7 @@ Raft::Raft(const RaftConfig& config, const RecoveredState& recovered, RaftStorag
   // The commit index on disk lags, but a change in the log proves the one before it committed.
   // Without this, the node could campaign with a membership that is two changes old (I-R3).
   const LogIndex last_change = LastChangeUpTo(log_.LastIndex());
-  if (last_change > applied_ && !Has(PlantedDefect::kChangesForgottenAtStart)) {
+  if (last_change > applied_) {
     CommitUpTo(LastChangeUpTo(Previous(last_change)));
   }
 }
@@ -208,11 +208,7 @@ void Raft::Deliver(const RaftMessage& message) {
 // For a message that promises something about the term, the vote or the log (I-R14).
 void Raft::SendAfterWrite(const RaftMessage& message) {
   std::vector<RaftMessage>& held = log_.open_write().messages;
-  if (message.kind == kAppendReply &&
-      Has(message.to == id() ? PlantedDefect::kOwnEntryCountedBeforeSync
-                             : PlantedDefect::kReplyBeforeSync)) {
-    Deliver(message);
-  } else if (message.to == id() || held.size() < kHeldMessagesMax) {
+  if (message.to == id() || held.size() < kHeldMessagesMax) {
     held.push_back(message);
   }
 }
@@ -230,9 +226,6 @@ LogWrite& Raft::BeginWrite() {
   write.loss = loss_;
   written_term_ = term();
   written_loss_ = loss_.kind;
-  if (Has(PlantedDefect::kVoteNotPersisted)) {
-    write.hard.vote = {};
-  }
   return write;
 }
 
@@ -336,8 +329,7 @@ void Raft::TickLeader() {
 // A candidate counts votes by its applied membership, which must be the last committed one.
 bool Raft::MayCampaign() const {
   return membership_.HasVoter(id()) && !is_disk_stalled_ && log_.PendingSnapshot() == nullptr &&
-         Judge(log_.last()) > Ballot::kPending &&
-         (LastChangeUpTo(commit()) == applied_ || Has(PlantedDefect::kCampaignWithUnappliedChange));
+         Judge(log_.last()) > Ballot::kPending && LastChangeUpTo(commit()) == applied_;
 }
 
 // §3.4
@@ -376,7 +368,7 @@ void Raft::RequestVotes(std::string_view context) {
     if (!peer.is_learner && peer.id != id()) {
       RaftMessage request = VoteRequest(peer.id, kVote);
       request.context = context;
-      Has(PlantedDefect::kVoteRequestBeforeSync) ? Send(request) : SendAfterWrite(request);
+      SendAfterWrite(request);
     }
   }
   SendAfterWrite(WithBallot(MessageTo(id(), kVoteReply), Judge(log_.last())));
@@ -384,11 +376,10 @@ void Raft::RequestVotes(std::string_view context) {
 
 // §3.6.1. A node in doubt vouches only for a log that has all that it may have acknowledged.
 Ballot Raft::Judge(LogPosition candidate) const {
-  if (Has(PlantedDefect::kLongerLogWins) ? candidate.index < log_.LastIndex()
-                                         : candidate < log_.last()) {
+  if (candidate < log_.last()) {
     return Ballot::kRejected;
   }
-  if (loss_.IsRepairedAt(candidate) || Has(PlantedDefect::kLossIgnoredInVotes)) {
+  if (loss_.IsRepairedAt(candidate)) {
     return Ballot::kGranted;
   }
   return loss_.kind == PossibleLoss::Kind::kTail ? Ballot::kGrantedInDoubt : Ballot::kDamaged;
@@ -396,7 +387,7 @@ Ballot Raft::Judge(LogPosition candidate) const {
 
 // Learners answer too: they may not know of their promotion yet.
 void Raft::OnVoteRequest(const RaftMessage& request) {
-  const NodeId vote = Has(PlantedDefect::kVotesTwice) ? NodeId{} : state_.hard.vote;
+  const NodeId vote = state_.hard.vote;
   const bool is_free_now = vote == NodeId{} ? state_.leader == NodeId{} : vote == request.from;
   const bool is_free = request.term == term() ? is_free_now : request.term > term();
   const Ballot ballot = is_free ? Judge({request.log_term, request.index}) : Ballot::kRejected;
@@ -487,9 +478,7 @@ void Raft::OnAppend(const RaftMessage& message) {
   if (message.index < commit()) {
     return Acknowledge(message.from, commit());
   }
-  const LogPosition previous{
-      Has(PlantedDefect::kPreviousTermIgnored) ? log_.TermAt(message.index) : message.log_term,
-      message.index};
+  const LogPosition previous{message.log_term, message.index};
   if (!log_.Contains(previous)) {
     RaftMessage reply = MessageTo(message.from, kAppendReply);
     reply.is_rejection = true;
@@ -500,8 +489,7 @@ void Raft::OnAppend(const RaftMessage& message) {
   }
   LogIndex last = message.index;
   for (EntryReader entries(message); const std::optional<EntryView> entry = entries.Next();) {
-    if (!log_.Contains({entry->term, entry->index}) ||
-        Has(PlantedDefect::kRepeatedAppendTruncates)) {
+    if (!log_.Contains({entry->term, entry->index})) {
       log_.Append({entry->term, entry->index, entry->kind, std::string(entry->data)});
     }
     last = entry->index;
@@ -582,8 +570,7 @@ void Raft::BroadcastHeartbeat() {
       continue;
     }
     RaftMessage heartbeat = MessageTo(peer.id, kHeartbeat);
-    heartbeat.commit = peer.sent_commit =
-        Has(PlantedDefect::kCommitBeyondMatch) ? commit() : std::min(commit(), peer.match);
+    heartbeat.commit = peer.sent_commit = std::min(commit(), peer.match);
     if (has_rounds && read_round_ > 0) {
       heartbeat.context = {round.data(), round.size()};
     }
@@ -712,8 +699,7 @@ void Raft::OnHeartbeatReply(PeerProgress& peer, const RaftMessage& reply) {
     }
   }
   if (const std::uint64_t answered = RoundOf(reply); answered != 0) {
-    const auto round = Has(PlantedDefect::kOldHeartbeatConfirmsRead) ? read_round_ : answered;
-    peer.read_round = std::clamp(round, peer.read_round, read_round_);
+    peer.read_round = std::clamp(answered, peer.read_round, read_round_);
     peer.seen_round = std::max(peer.seen_round, peer.read_round);
     ReleaseReads();
   }
@@ -722,7 +708,7 @@ void Raft::OnHeartbeatReply(PeerProgress& peer, const RaftMessage& reply) {
 // Only entries of the leader's own term are committed by counting replicas (§3.6.2).
 bool Raft::AdvanceCommit() {
   const LogIndex index{Quorum([](const PeerProgress& peer) { return peer.match.value; })};
-  if (index <= commit() || (index < term_start_ && !Has(PlantedDefect::kOlderTermCounted))) {
+  if (index <= commit() || index < term_start_) {
     return false;
   }
   CommitUpTo(index);
@@ -854,7 +840,7 @@ void Raft::OnReadRequest(NodeId from, std::string_view context) {
   }
   reads_.push_back({.from = from, .index = {}, .round = 0, .context_size = context.size()});
   read_contexts_ += context;
-  if (commit() >= term_start_ || Has(PlantedDefect::kReadBeforeOwnCommit)) {
+  if (commit() >= term_start_) {
     StartReadRounds();
   }
 }
@@ -901,7 +887,7 @@ ProposalStatus Raft::ProposeChange(const MembershipChange& change) {
   if (const ProposalStatus status = CheckLeadership(); status != ProposalStatus::kAppended) {
     return status;
   }
-  if (last_change_ > applied_ && !Has(PlantedDefect::kOverlappingChanges)) {
+  if (last_change_ > applied_) {
     return ProposalStatus::kChangePending;
   }
   if (!ApplyMembershipChange(membership_, change)) {
@@ -972,10 +958,6 @@ PeerProgress* Raft::FindPeer(NodeId peer_id) {
 
 std::uint64_t Raft::Quorum(std::uint64_t (*value_of)(const PeerProgress&)) {
   const auto value_by_id = [&](NodeId member) { return value_of(*FindPeer(member)); };
-  if (Has(membership_.is_joint() ? PlantedDefect::kJointQuorumCountedAsOne
-                                 : PlantedDefect::kLearnersCounted)) {
-    return MajorityValue(membership_.AllMembers(), value_by_id);
-  }
   return QuorumValue(membership_, value_by_id);
 }
 

@@ -22,7 +22,6 @@
 #include <string_view>
 #include <vector>
 
-#include "base/planted_defect.h"
 #include "base/random.h"
 #include "firn/result.h"
 #include "raft/log_overlay.h"
@@ -64,8 +63,6 @@ struct RaftConfig {
   // An unanswered probe is repeated after so many ticks. With 0 every heartbeat reply triggers an
   // append, and each read causes a heartbeat (I-R25).
   std::uint64_t probe_retry_ticks = 5;
-
-  PlantedDefect defect = PlantedDefect::kNone;
 };
 
 // What a node finds on its disk at a start, besides the log.
@@ -236,7 +233,6 @@ class Raft {
   void LeaveJointWhenDue();
   PeerProgress* FindPeer(NodeId peer_id);
   std::uint64_t Quorum(std::uint64_t (*value_of)(const PeerProgress&));
-  bool Has(PlantedDefect defect) const { return IsPlanted(config_.defect, defect); }
 
   const RaftConfig config_;
   RaftHost& host_;

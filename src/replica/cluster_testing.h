@@ -38,7 +38,6 @@ struct ClusterSetup {
   std::uint64_t nodes = 1;
   std::uint64_t seed = 0;
   std::uint64_t log_bytes_kept = 100 << 10;
-  PlantedDefect defect = PlantedDefect::kNone;
   // Called on a safety violation, such as two leaders in a term or divergence. If null, aborts.
   std::function<void(const std::string&)> violation;
   bool scrubs_often = false;  // Every two seconds.
@@ -47,11 +46,8 @@ struct ClusterSetup {
 class TestCluster {
  public:
   TestCluster(std::uint64_t count, std::uint64_t seed)
-      : TestCluster(ClusterSetup{.nodes = count,
-                                 .seed = seed,
-                                 .log_bytes_kept = 100 << 10,
-                                 .defect = PlantedDefect::kNone,
-                                 .violation = {}}) {}
+      : TestCluster(ClusterSetup{
+            .nodes = count, .seed = seed, .log_bytes_kept = 100 << 10, .violation = {}}) {}
   explicit TestCluster(ClusterSetup setup) : setup_(std::move(setup)), random_(setup_.seed) {
     if (!setup_.violation) {
       setup_.violation = [](const std::string& text) { FIRN_CHECK(false, text); };
@@ -185,7 +181,6 @@ class TestCluster {
                                                          .membership = membership,
                                                          .seed = random_.Next(),
                                                          .log_bytes_kept = setup_.log_bytes_kept,
-                                                         .defect = setup_.defect,
                                                          .violation = setup_.violation,
                                                          .scrubs_often = setup_.scrubs_often},
                                       *senders_[id]);

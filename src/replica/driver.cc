@@ -77,10 +77,6 @@ bool ConsumesSpace(const Command& command) {
 
 Result<std::unique_ptr<Driver>> Driver::Start(const DriverContext& context, NodeParts& node) {
   std::unique_ptr<Driver> driver(new Driver(context, node));
-  node.machine->Plant(context.config.defect);
-  if (IsPlanted(context.config.defect, PlantedDefect::kCommittedTruncated)) {
-    node.log->ForgetLast();
-  }
   FIRN_TRY(driver->StartRaft());
   context.peers.SetMembers(driver->replica_state().members);
   return driver;
@@ -97,8 +93,7 @@ Result<void> Driver::StartRaft() {
   const RaftConfig raft{.id = config_.id,
                         .seed = config_.seed ^ (ticks_ << 32),
                         .election_ticks = config_.election_ticks,
-                        .message_bytes_max = config_.group_bytes_max,
-                        .defect = config_.defect};
+                        .message_bytes_max = config_.group_bytes_max};
   FIRN_TRY_ASSIGN(
       raft_,
       Raft::Start(raft, {hard, state.index, state.membership, durable_vote_.loss}, log(), *this));
@@ -287,11 +282,7 @@ void Driver::ServeLeaseRequest(const etcd::AskLease& question, CommandWaiter& wa
     }
     waiter.OnReply({.status = status, .outcome = outcome});
   };
-  if (Has(PlantedDefect::kRenewalWithoutQuorum)) {
-    answer(CommandStatus::kDone);
-  } else {
-    Read(answer);
-  }
+  Read(answer);
 }
 
 // Time during which the node was paused or could not apply does not count, since clients could not
@@ -322,12 +313,7 @@ void Driver::RevokeExpired() {
   }
 }
 
-void Driver::Read(ReadCallback reply) {
-  if (Has(PlantedDefect::kReadWithoutQuorum)) {
-    return reply(CommandStatus::kDone);
-  }
-  reads_.Add(std::move(reply));
-}
+void Driver::Read(ReadCallback reply) { reads_.Add(std::move(reply)); }
 
 void Driver::ChangeMembership(const MembershipRequest& request,
                               std::function<void(const MembershipReply&)> reply) {
@@ -386,10 +372,8 @@ void Driver::NoteState() {
   }
   if (begins) {
     inherited_change_ = raft_->LastChangeUpTo(raft_->log().LastIndex());
-    if (!Has(PlantedDefect::kLeasesNotExtended)) {
-      AdvanceLeaseClock();
-      machine().lessor().BeginToLead();
-    }
+    AdvanceLeaseClock();
+    machine().lessor().BeginToLead();
     NoteProgress();
   }
 }
@@ -550,10 +534,8 @@ void Driver::StartWrite() {
 // Runs on the log lane.
 Result<RaftLog::Places> Driver::Write(LogIndex durable_last, bool has_other_voters) const {
   VoteRecord record = node_.vote_file->record();
-  if (!Has(PlantedDefect::kVoteNotWritten)) {
-    record.term = writing_->hard.term;
-    record.vote = writing_->hard.vote;
-  }
+  record.term = writing_->hard.term;
+  record.vote = writing_->hard.vote;
   record.loss = writing_->loss;
   record.has_other_voters = has_other_voters || record.loss;
   if (writing_->snapshot) {
@@ -657,7 +639,7 @@ Result<void> Driver::Apply(const LogEntry& entry) {
 // An entry cannot be skipped, so one that needs a damaged table waits for another member's store.
 Result<void> Driver::OnApplyFailed(const LogEntry& entry, const Error& error) {
   store_damage_ = machine().engine().damage();
-  if (!store_damage_ || applied() >= entry.index || Has(PlantedDefect::kStoreDamageIgnored)) {
+  if (!store_damage_ || applied() >= entry.index) {
     return error;
   }
   if (raft_->peers().size() < 2) {
@@ -730,12 +712,10 @@ std::optional<StateSnapshot> Driver::Snapshot() {
   if (store_damage_) {
     return std::nullopt;
   }
-  const LogIndex change =
-      Has(PlantedDefect::kSnapshotOlderThanLearner) ? LogIndex{} : newest_change_;
   // The peer must be able to continue from the log, so the snapshot covers unreadable entries too.
   const LogIndex trimmed{log().FirstIndex().value - 1};
   const LogIndex unreadable = std::min(log().last_unreadable(), applied());
-  return source_.Get(machine().shared_engine(), std::max({trimmed, unreadable, change}));
+  return source_.Get(machine().shared_engine(), std::max({trimmed, unreadable, newest_change_}));
 }
 
 // Runs on the log lane. Writing the vote record is the commit point: before it, a restart uses the
@@ -769,10 +749,6 @@ void Driver::SwitchStore() {
   node_.store_damage = store_damage_ = std::nullopt;
   is_store_broken_ = is_replacing_ = false;
   node_.machine = std::move(fetched_->machine);
-  machine().Plant(config_.defect);
-  if (Has(PlantedDefect::kSessionsNotInSnapshot)) {
-    machine().ForgetSessions();
-  }
   newest_change_ = std::max(newest_change_, applied());
   context_.host.OnStoreChanged(machine());
   context_.peers.SetMembers(replica_state().members);
@@ -804,8 +780,7 @@ Result<void> Driver::TrimLog() {
     FIRN_TRY(machine().FlushSoon());
   }
   LogIndex point = std::min(log().TrimPoint(is_low ? 0 : config_.log_bytes_kept), flushed.index);
-  if (const std::optional<LogIndex> pinned = source_.pinned();
-      pinned && !Has(PlantedDefect::kTrimmedUnderTransfer)) {
+  if (const std::optional<LogIndex> pinned = source_.pinned()) {
     point = std::min(point, *pinned);
   }
   // Keep entries for responsive peers: a snapshot costs more, and needs space for a second store.
@@ -882,7 +857,7 @@ void Driver::WatchStore() {
   repair_.Tick();
   const bool has_applied = std::exchange(applied_at_tick_, applied()) != applied();
   apply_stall_ticks_ = has_applied || applied() >= raft_->commit() ? 0 : apply_stall_ticks_ + 1;
-  if (!is_store_broken_ && !Has(PlantedDefect::kStoreDamageIgnored)) {
+  if (!is_store_broken_) {
     store_damage_ = machine().engine().damage();
   }
   if (store_damage_ && !is_fetching()) {

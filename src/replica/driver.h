@@ -24,7 +24,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/planted_defect.h"
 #include "db/engine.h"
 #include "db/lanes.h"
 #include "firn/result.h"
@@ -157,7 +156,6 @@ class Driver final : private RaftHost {
   // unreachable since.
   bool IsActive(NodeId peer) const;
 
-  bool Has(PlantedDefect defect) const { return IsPlanted(config_.defect, defect); }
   // After each call that may change Raft's role or term.
   void NoteState();
   // Replies to the pending membership change, if any.

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <string>
 
-#include "base/planted_defect.h"
 #include "env/scheduler.h"
 #include "replica/lanes.h"
 #include "replica/node_directory.h"
@@ -33,8 +32,7 @@ struct DriverConfig {
   std::uint64_t row_checksum_interval = std::uint64_t{1} << 20;  // Entries between row hashes.
   std::uint64_t scrub_round_ticks = 200;                         // See LogScrubber.
   std::uint64_t scrub_rounds_per_reread = 5;
-  ReplicaTimings* timings = nullptr;            // Optional. Must outlive the driver.
-  PlantedDefect defect = PlantedDefect::kNone;  // For tests only.
+  ReplicaTimings* timings = nullptr;  // Optional. Must outlive the driver.
 };
 
 // The driver's owner: a Replica, or a simulated node in tests.

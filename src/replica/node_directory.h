@@ -49,7 +49,6 @@ struct NodeSetup {
   std::size_t log_reserve_files = 0;  // See LogReserve.
   // Told of damage that the node has repaired by itself. Called on any thread.
   std::function<void(const std::string&)> warn = [](const std::string&) {};
-  PlantedDefect defect = PlantedDefect::kNone;  // For tests only.
 };
 
 // A node's open on-disk state. Members are destroyed in reverse order.

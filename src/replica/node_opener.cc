@@ -117,9 +117,7 @@ Result<void> NodeOpener::ReadVote() {
   is_vote_lost_ = !opened && opened.error().code == ErrorCode::kCorruption;
   if (is_vote_lost_) {
     parts_.vote_file = VoteFile::Replacement(files_, LogPath(setup_), {});
-    if (!IsPlanted(setup_.defect, PlantedDefect::kLostVoteIgnored)) {
-      AddLoss({LossKind::kVote, PossibleLoss::kAnyPosition}, opened.error().context);
-    }
+    AddLoss({LossKind::kVote, PossibleLoss::kAnyPosition}, opened.error().context);
   } else {
     FIRN_TRY_ASSIGN(parts_.vote_file, std::move(opened));
     record_ = parts_.vote_file->record();
@@ -183,8 +181,7 @@ Result<void> NodeOpener::InspectLog(const ReplicaState& flushed, LogIndex last) 
   found.loss.bound.index = std::min(found.loss.bound.index, last);
   if (found.loss.kind == LossKind::kLog && found.loss.IsRepairedAt(end)) {
     setup_.warn(found.reason + "; no entry is lost, but check the disk");
-  } else if (!found.loss.IsRepairedAt(end) &&
-             !IsPlanted(setup_.defect, PlantedDefect::kLostTailIgnored)) {
+  } else if (!found.loss.IsRepairedAt(end)) {
     AddLoss(found.loss, found.reason);
   }
   const bool is_damaged = record_.loss.kind >= LossKind::kLog;

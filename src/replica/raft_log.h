@@ -126,9 +126,6 @@ class RaftLog final : public RaftStorage {
   // next call retries failed deletions.
   Result<void> ReleaseSegments(WalNumber min_live) { return log_->Release(min_live); }
 
-  // Drops the last entry as if recovery had missed it. For a planted defect.
-  void ForgetLast() { Truncate(LastIndex()); }
-
   // Durably restarts the log after `start`, when a snapshot replaces all entries. No Write may be
   // in flight.
   Result<void> Reset(const LogStart& start);

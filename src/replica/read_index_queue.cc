@@ -50,8 +50,7 @@ std::optional<std::string> ReadIndexQueue::StartRound(Term term, NodeId leader) 
   std::string context;
   PutLittle(context, context_.config.id.value);
   PutLittle(context, context_.config.boot);
-  PutLittle(context,
-            IsPlanted(context_.config.defect, PlantedDefect::kReadContextReused) ? 1 : ++contexts_);
+  PutLittle(context, ++contexts_);
   round_ = {.context = context,
             .term = term,
             .leader = leader,

@@ -30,7 +30,6 @@ class TestReplica : private DriverHost {
     Membership membership;  // Empty for a node that joins.
     std::uint64_t seed = 0;
     std::uint64_t log_bytes_kept = 100 << 10;
-    PlantedDefect defect = PlantedDefect::kNone;
     std::function<void(const std::string&)> violation;
     bool scrubs_often = false;
   };
@@ -133,7 +132,6 @@ class TestReplica : private DriverHost {
     config.seed = setup_.seed * 31 + boots_;
     config.log_bytes_kept = log_bytes_kept;
     config.apply_backlog_bytes_max = kApplyBacklogBytes;
-    config.defect = setup_.defect;
     config.history_checksum_interval = 16;
     config.row_checksum_interval = 64;
     if (setup_.scrubs_often) {
@@ -200,8 +198,7 @@ class TestReplica : private DriverHost {
         .boot_id = "boot",
         .log_segment_bytes = 64 << 10,
         .log_cache_bytes = 16 << 10,
-        .warn = [this](const std::string& text) { warnings.push_back(text); },
-        .defect = setup_.defect};
+        .warn = [this](const std::string& text) { warnings.push_back(text); }};
   }
 
   static constexpr const char* kNodeDirectory = "/node";

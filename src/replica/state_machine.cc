@@ -78,13 +78,13 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
 }
 
 Result<void> StateMachine::FlushSoon() {
-  FIRN_TRY(engine_->NoteApplied({.index = state_.index.value, .state = EncodeState()}));
+  FIRN_TRY(NoteApplied());
   return engine_->FlushSoon();
 }
 
 Result<void> StateMachine::FlushWithMinLogSegment(WalNumber segment) {
   state_.min_log_segment = segment;
-  FIRN_TRY(engine_->NoteApplied({.index = state_.index.value, .state = Encode(state_)}));
+  FIRN_TRY(NoteApplied());
   FIRN_TRY(engine_->Flush());
   return {};
 }
@@ -92,10 +92,8 @@ Result<void> StateMachine::FlushWithMinLogSegment(WalNumber segment) {
 Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
   FIRN_CHECK(entry.index == state_.index.Next(), entry.index, state_.index);
   Applied applied;
-  const std::uint64_t shift =
-      IsPlanted(defect_, PlantedDefect::kLocalRevisions) ? applied_since_start_ % 8 : 0;
   Group group;
-  group.first_revision = FirstRevisionAfter(state_) + shift;
+  group.first_revision = FirstRevisionAfter(state_);
   if (!entry.data.empty()) {
     std::vector<Command> commands;
     FIRN_TRY_ASSIGN(const GroupHeader header, DecodeGroup(entry.data, commands));
@@ -106,12 +104,8 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
     group.is_wide = header.is_wide;
     state_.clock_ms += std::min(header.elapsed_ms, kElapsedMax);
     applied.outcomes.resize(commands.size());
-    const bool repeats =
-        IsPlanted(defect_, PlantedDefect::kAppliedTwice) && applied_since_start_ == 0;
-    for (int pass = repeats ? 2 : 1; pass > 0; --pass) {
-      for (std::size_t i = 0; i < commands.size(); ++i) {
-        FIRN_TRY_ASSIGN(applied.outcomes[i], Run(commands[i], group));
-      }
+    for (std::size_t i = 0; i < commands.size(); ++i) {
+      FIRN_TRY_ASSIGN(applied.outcomes[i], Run(commands[i], group));
     }
     group.count += sessions_.Expire(state_.clock_ms, group.operations);
   }
@@ -127,10 +121,10 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
 
 // Hands the group's writes and the resulting state to the engine.
 Result<void> StateMachine::Commit(const Group& group) {
-  const std::string state = EncodeState();
   if (group.count == 0) {
-    return engine_->NoteApplied({.index = state_.index.value, .state = state});
+    return NoteApplied();
   }
+  const std::string state = Encode(state_);
   const ReplicaWrite replica{.first_sequence = {group.first_revision}, .state = state};
   CommitRequest request;
   request.operations = group.operations;
@@ -172,9 +166,6 @@ Result<Outcome> StateMachine::Run(const Command& command, Group& group) {
 // A command has no author if the submitting member saw authentication as disabled, or had not yet
 // applied kLevelOfAuthors.
 bool StateMachine::IsPermittedNow(const Author& author) const {
-  if (IsPlanted(defect_, PlantedDefect::kAuthorIgnored)) {
-    return true;
-  }
   if (author.auth_revision == 0) {
     return !state_.etcd.auth_enabled || cluster_level_ < kLevelOfAuthors;
   }
@@ -184,10 +175,7 @@ bool StateMachine::IsPermittedNow(const Author& author) const {
 Result<Outcome> StateMachine::RunWrite(const Command& command, Group& group) {
   if (command.tag.session != 0) {
     FIRN_TRY_ASSIGN(const std::optional<Outcome> known, sessions_.Check(command.tag));
-    if (IsPlanted(defect_, PlantedDefect::kSessionRecreated) &&
-        known == Outcome{.code = Outcome::Code::kUnknownSession}) {
-      group.count += sessions_.Open(command.tag.session, UseBy(command.author), group.operations);
-    } else if (known) {
+    if (known) {
       return *known;
     }
   }
@@ -295,7 +283,7 @@ Result<void> StateMachine::ApplyChange(const LogEntry& entry, const MembershipCh
   std::erase_if(state_.members,
                 [this](const auto& member) { return !state_.membership.HasMember(member.first); });
   Advance(entry, {});
-  return engine_->NoteApplied({.index = entry.index.value, .state = EncodeState()});
+  return NoteApplied();
 }
 
 Result<void> StateMachine::Replay(const LogEntry& entry) {
@@ -307,24 +295,8 @@ Result<void> StateMachine::Replay(const LogEntry& entry) {
   return ApplyChange(entry, change);
 }
 
-std::string StateMachine::EncodeState() const {
-  if (!IsPlanted(defect_, PlantedDefect::kMembershipNotFlushed)) {
-    return Encode(state_);
-  }
-  ReplicaState state = state_;
-  state.membership = membership_at_start_;
-  return Encode(state);
-}
-
-void StateMachine::Plant(PlantedDefect defect) {
-  defect_ = defect;
-  membership_at_start_ = state_.membership;
-  if (IsPlanted(defect, PlantedDefect::kRetentionForgotten)) {
-    engine_->SetRetention({});
-  }
-  if (IsPlanted(defect, PlantedDefect::kLeasesForgotten)) {
-    lessor_ = {};
-  }
+Result<void> StateMachine::NoteApplied() {
+  return engine_->NoteApplied({.index = state_.index.value, .state = Encode(state_)});
 }
 
 // Nodes that applied the same entries with the same outcomes have the same checksum, and nearly
@@ -346,7 +318,6 @@ void StateMachine::Advance(const LogEntry& entry, const Applied& applied) {
   if (state_.revision_floor <= entry.index.Next().value << kOrdinalBits) {
     state_.revision_floor = 0;
   }
-  ++applied_since_start_;
 }
 
 }  // namespace firn

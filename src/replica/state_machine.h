@@ -13,7 +13,6 @@
 #include <string>
 #include <vector>
 
-#include "base/planted_defect.h"
 #include "db/engine.h"
 #include "etcd/lessor.h"
 #include "etcd/store.h"
@@ -46,9 +45,6 @@ class StateMachine {
   // After a failed Apply, makes the etcd state match the engine again. Reads remain possible, but
   // nothing may be applied any more.
   void AbandonEntry(const etcd::StoreState& before) { state_.etcd = before; }
-
-  void Plant(PlantedDefect defect);
-  void ForgetSessions() { sessions_ = SessionTable(*engine_); }  // For a planted defect.
 
   // False while the memtables are full. Entries then wait in the log for a flush.
   bool HasRoom() const { return engine_->HasRoom(); }
@@ -92,8 +88,8 @@ class StateMachine {
   Result<Outcome> RunEtcd(const Command& command, Group& group);
   Result<void> Commit(const Group& group);
   void Advance(const LogEntry& entry, const Applied& applied);
-  // The state to persist with the writes so far.
-  std::string EncodeState() const;
+  // Hands the state to the engine without a write. The next flush persists it.
+  Result<void> NoteApplied();
 
   std::shared_ptr<Engine> engine_;
   SessionTable sessions_;
@@ -101,11 +97,6 @@ class StateMachine {
   ReplicaTimings* timings_ = nullptr;
   ReplicaState state_;
   std::uint64_t cluster_level_;  // Cached from its row.
-
-  PlantedDefect defect_ = PlantedDefect::kNone;
-  // For planted defects only.
-  std::uint64_t applied_since_start_ = 0;  // Entries.
-  Membership membership_at_start_;
 };
 
 }  // namespace firn

@@ -150,8 +150,7 @@ RandomCluster::RandomCluster(const Options& options) : options_(options), random
                     .check_quorum = !random_.OneIn(3),
                     .rejections_carry_commit = !options.has_twin,
                     .in_flight_messages_max = 1 + random_.Below(8),
-                    .probe_retry_ticks = options.has_twin ? 0 : random_.Below(6),
-                    .defect = options.defect};
+                    .probe_retry_ticks = options.has_twin ? 0 : random_.Below(6)};
   if (random_.OneIn(2)) {  // etcd's Raft counts the framing too, so sizes between would differ.
     config.message_bytes_max = options.has_twin ? 0 : 8 * random_.Below(2);
     config.in_flight_bytes_max = 1 + random_.Below(30);

@@ -51,8 +51,7 @@ class RandomCluster {
   static constexpr std::uint64_t kNodes = 5;
   struct Options {
     std::uint64_t seed = 0;  // Also chooses the settings and the first voters.
-    PlantedDefect defect = PlantedDefect::kNone;
-    bool has_twin = false;  // Records a transcript, and stays within what etcd's Raft does alike.
+    bool has_twin = false;   // Records a transcript, and stays within what etcd's Raft does alike.
   };
   // A command for twin/main.go, and the line that it must answer.
   struct Exchange {

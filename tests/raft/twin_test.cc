@@ -16,13 +16,19 @@ namespace {
 
 constexpr std::size_t kStepsPerSeed = 2'500;
 
-// The schedule up to the first difference; empty if there is none.
-std::string Compare(const RandomCluster::Options& options, const Schedule& schedule) {
+using Transcript = std::vector<RandomCluster::Exchange>;
+
+Transcript TranscriptOf(const RandomCluster::Options& options, const Schedule& schedule) {
   RandomCluster cluster(options);
   cluster.Replay(schedule);
+  return cluster.transcript();
+}
+
+// The transcript up to the first answer that the twin gives differently; empty if there is none.
+std::string Compare(const Transcript& transcript) {
   const TemporaryDirectory folder;
   std::ofstream commands(folder / "in");
-  for (const RandomCluster::Exchange& exchange : cluster.transcript()) {
+  for (const RandomCluster::Exchange& exchange : transcript) {
     commands << exchange.command << "\n";
   }
   commands.close();
@@ -30,7 +36,7 @@ std::string Compare(const RandomCluster::Options& options, const Schedule& sched
       std::system(Cat("cd '", folder.path(), "' && \"$RAFT_TWIN\" <in >out 2>&1").c_str());
   std::ifstream answers(folder / "out");
   std::string report;
-  for (const RandomCluster::Exchange& exchange : cluster.transcript()) {
+  for (const RandomCluster::Exchange& exchange : transcript) {
     std::string answer;
     std::getline(answers, answer);
     report += Cat(exchange.command, "\n  Firn: ", exchange.answer, "\n");
@@ -58,17 +64,23 @@ TEST_F(Twin, AgreesAfterEveryStep) {
     RandomCluster cluster(options);
     const Schedule schedule = cluster.Explore(kStepsPerSeed);
     ASSERT_EQ(cluster.violation(), "") << HowToReproduce(seed);
-    const auto differs = [&](const Schedule& some) { return !Compare(options, some).empty(); };
+    const auto differs = [&](const Schedule& some) {
+      return !Compare(TranscriptOf(options, some)).empty();
+    };
     ASSERT_FALSE(differs(schedule))
-        << Compare(options, Shrink(schedule, differs)) << HowToReproduce(seed);
+        << Compare(TranscriptOf(options, Shrink(schedule, differs))) << HowToReproduce(seed);
   }
 }
 
-TEST_F(Twin, NoticesAPlantedDefect) {
-  const RandomCluster::Options options{
-      .seed = 1, .defect = PlantedDefect::kReplyBeforeSync, .has_twin = true};
-  EXPECT_NE(Compare(options, RandomCluster(options).Explore(kStepsPerSeed)).find("etcd: role"),
-            std::string::npos);
+TEST_F(Twin, NoticesWhenOnlyOneCoreGetsTheMessages) {
+  const RandomCluster::Options options{.seed = 1, .has_twin = true};
+  Transcript transcript = TranscriptOf(options, RandomCluster(options).Explore(kStepsPerSeed));
+  for (RandomCluster::Exchange& exchange : transcript) {
+    if (const std::size_t at = exchange.command.find(" step "); at != std::string::npos) {
+      exchange.command = exchange.command.substr(0, at) + " drop";
+    }
+  }
+  EXPECT_NE(Compare(transcript).find("etcd: role"), std::string::npos);
 }
 
 }  // namespace

@@ -227,7 +227,6 @@ EtcdClients::EtcdClients(TestCluster& cluster, EtcdClientsSetup setup)
       delivered_(setup_.violation),
       watchers_(cluster, delivered_,
                 {.seed = random_.Next(),
-                 .defect = setup_.defect,
                  .violation = setup_.violation,
                  .on_event = [this](const DeliveredEvents::Event& event, LogIndex applied) {
                    NoteEvent(event, applied);

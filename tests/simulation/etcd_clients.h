@@ -21,7 +21,6 @@ namespace firn::simulation {
 
 struct EtcdClientsSetup {
   std::uint64_t seed = 0;
-  PlantedDefect defect = PlantedDefect::kNone;
   std::function<void(const std::string&)> violation;
   std::function<void(LogIndex)> on_delivered;  // A watcher has seen this entry's effects.
 };

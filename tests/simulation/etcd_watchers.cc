@@ -181,8 +181,7 @@ void EtcdWatchers::BeginHub(TestReplica& node) {
             if (!node.may_be_damaged) {
               setup_.violation(NodeLabel(node.id()) + " cannot read events: " + error.Describe());
             }
-          },
-      .defect = setup_.defect});
+          }});
 }
 
 void EtcdWatchers::EndHub(NodeId node) {

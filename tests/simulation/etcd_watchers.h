@@ -23,7 +23,6 @@ namespace firn::simulation {
 
 struct EtcdWatchersSetup {
   std::uint64_t seed = 0;
-  PlantedDefect defect = PlantedDefect::kNone;
   std::function<void(const std::string&)> violation;
   // Called on an event's first delivery, with the delivering node's applied index.
   std::function<void(const DeliveredEvents::Event&, LogIndex applied)> on_event;

@@ -31,7 +31,6 @@ class World {
         cluster_({.nodes = kFirstNodes,
                   .seed = setup.seed,
                   .log_bytes_kept = 1 << 10,
-                  .defect = setup.defect,
                   .violation = [this](const std::string& text) { Violation(text); },
                   .scrubs_often = setup.damages_files}) {
     cluster_.on_error = [this](TestReplica& node, const Error& error) { OnError(node, error); };
@@ -50,7 +49,6 @@ class World {
         cluster_,
         EtcdClientsSetup{
             .seed = setup.seed,
-            .defect = setup.defect,
             .violation = [this](const std::string& text) { Violation(text); },
             .on_delivered =
                 [this](LogIndex applied) { CheckMajority(applied, "delivered to a watcher"); }});

@@ -14,13 +14,10 @@
 #include <string>
 #include <vector>
 
-#include "base/planted_defect.h"
-
 namespace firn::simulation {
 
 struct SimulationSetup {
   std::uint64_t seed = 0;
-  PlantedDefect defect = PlantedDefect::kNone;
   int steps = 2'000;  // 10 ms each, with faults. A fault-free phase follows.
   bool damages_files = true;
 };

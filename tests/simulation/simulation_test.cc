@@ -31,8 +31,7 @@ Seeds SeedsOr(const Seeds& usual) {
 void RunSeeds(const Seeds& seeds) {
   SimulationReport sum;
   for (std::uint64_t seed = seeds.first; seed <= seeds.last; ++seed) {
-    const SimulationReport report =
-        Simulate({.seed = seed, .defect = PlantedDefect::kNone, .steps = 2'000});
+    const SimulationReport report = Simulate({.seed = seed, .steps = 2'000});
     for (const std::string& violation : report.violations) {
       ADD_FAILURE() << "seed " << seed << ": " << violation
                     << "\nreproduce: FIRN_SIMULATION_SEEDS=" << seed
