@@ -21,9 +21,6 @@ constexpr std::uint64_t kProgressTicks = 4;
 
 constexpr std::uint64_t kChangeTimeout = 10;  // Election timeouts.
 
-// Expired leases per log entry: few enough to apply in a millisecond or two.
-constexpr std::size_t kRevokedAtOnce = 100;
-
 // A turn applies about this much, so that ticks and messages never wait for a long backlog.
 constexpr std::uint64_t kAppliedBytesPerTurn = std::uint64_t{1} << 20;
 
@@ -126,7 +123,7 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   HandOverIfUnfit();
   NoteState();
   proposals_.Tick(elapsed_ms);
-  AdvanceLeaseClock();
+  leases_.AdvanceClock();
   reads_.Tick();
   forwarder_.Tick();
   fetcher_.Tick();
@@ -240,7 +237,7 @@ void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
   if (!FitsOneEntry(command).value_or(false)) {
     waiter.OnReply({.status = CommandStatus::kRefused});
   } else if (question) {
-    ServeLeaseRequest(*question, waiter);
+    leases_.Answer(*question, waiter);
   } else if (is_leader() && (IsFull() || (IsLowOnSpace() && ConsumesSpace(command)))) {
     const bool lacks_descriptors = route == Route::kForwarded && RanOutOfDescriptorsRecently();
     waiter.OnReply(
@@ -267,50 +264,6 @@ CommandWaiter& Driver::OnceAppliedHere(CommandWaiter& waiter) {
       waiter.OnReply({.status = status, .outcome = given.outcome});
     });
   });
-}
-
-// Confirms leadership first, because a newer leader would not know about the renewal.
-void Driver::ServeLeaseRequest(const etcd::AskLease& question, CommandWaiter& waiter) {
-  const auto answer = [this, question, term = state_.hard.term, &waiter](CommandStatus status) {
-    if (status == CommandStatus::kDone && (!is_leader() || state_.hard.term != term)) {
-      status = CommandStatus::kUnknown;
-    }
-    Outcome outcome;
-    if (status == CommandStatus::kDone) {
-      AdvanceLeaseClock();
-      outcome.details = etcd::Encode(machine().lessor().Answer(question));
-    }
-    waiter.OnReply({.status = status, .outcome = outcome});
-  };
-  Read(answer);
-}
-
-// Time during which the node was paused or could not apply does not count, since clients could not
-// renew.
-void Driver::AdvanceLeaseClock() {
-  constexpr std::chrono::nanoseconds kStepMax = std::chrono::milliseconds(kElapsedMax);
-  const std::chrono::nanoseconds now = clock_.Now();
-  const std::chrono::nanoseconds passed = now - std::exchange(lease_clock_, now);
-  if (apply_stall_ticks_ == 0) {
-    machine().lessor().Pass(std::min(passed, kStepMax));
-  }
-}
-
-// The next batch is proposed when the last one is applied, so a writer never queues behind more
-// than one entry of revocations. Without wide groups each revocation needs an entry of its own.
-void Driver::RevokeExpired() {
-  if (!is_leader() || revocations_in_flight_ > 0 || IsFull() || is_store_broken_) {
-    return;
-  }
-  const bool is_wide = allows_wide_groups();
-  for (const std::uint64_t lease : machine().lessor().TakeExpired(is_wide ? kRevokedAtOnce : 1)) {
-    const std::uint64_t sequence = is_wide ? FirstRevisionAfter(replica_state()) - 1 : 0;
-    const auto command = std::make_shared<const std::string>(
-        etcd::Encode(etcd::Revoke{.lease = lease, .has_expired = true, .expired_at = sequence}));
-    ++revocations_in_flight_;
-    proposals_.Add({.kind = Command::Kind::kEtcd, .operations = *command},
-                   NewWaiter([this, command](const CommandReply&) { --revocations_in_flight_; }));
-  }
 }
 
 void Driver::Read(ReadCallback reply) { reads_.Add(std::move(reply)); }
@@ -372,8 +325,7 @@ void Driver::NoteState() {
   }
   if (begins) {
     inherited_change_ = raft_->LastChangeUpTo(raft_->log().LastIndex());
-    AdvanceLeaseClock();
-    machine().lessor().BeginToLead();
+    leases_.BeginToLead();
     NoteProgress();
   }
 }
@@ -468,7 +420,9 @@ Result<void> Driver::Turn() {
     raft_->ReadIndex(*context);
   }
   FIRN_TRY(ApplyCommitted());
-  RevokeExpired();
+  if (is_leader() && !IsFull() && !is_store_broken_) {
+    leases_.RevokeExpired();
+  }
   ProposeGroup();
   BeginWrite();
   reads_.CompleteApplied(applied());
@@ -493,7 +447,7 @@ void Driver::ProposeGroup() {
     return;
   }
   throttled_until_.reset();
-  std::string group = proposals_.BuildGroup(allows_wide_groups());
+  std::string group = proposals_.BuildGroup(machine().allows_wide_groups());
   const std::size_t bytes = group.size();
   const ProposalStatus status = raft_->Propose(std::move(group));
   if (status == ProposalStatus::kAppended) {
@@ -669,7 +623,7 @@ void Driver::CountStall() {
 
 Result<void> Driver::ApplyGroup(const LogEntry& entry) {
   machine().set_timings(config_.timings);  // A snapshot may have replaced the machine.
-  AdvanceLeaseClock();
+  leases_.AdvanceClock();
   const etcd::StoreState before = replica_state().etcd;
   const std::uint64_t level_before = machine().cluster_level();
   const std::chrono::nanoseconds start = clock_.Now();
@@ -857,6 +811,7 @@ void Driver::WatchStore() {
   repair_.Tick();
   const bool has_applied = std::exchange(applied_at_tick_, applied()) != applied();
   apply_stall_ticks_ = has_applied || applied() >= raft_->commit() ? 0 : apply_stall_ticks_ + 1;
+  leases_.SetPaused(apply_stall_ticks_ > 0);
   if (!is_store_broken_) {
     store_damage_ = machine().engine().damage();
   }

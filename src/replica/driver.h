@@ -35,6 +35,7 @@
 #include "replica/driver_context.h"
 #include "replica/forwarder.h"
 #include "replica/lanes.h"
+#include "replica/lease_keeper.h"
 #include "replica/log_scrubber.h"
 #include "replica/node_opener.h"
 #include "replica/proposals.h"
@@ -138,7 +139,6 @@ class Driver final : private RaftHost {
   Driver(const DriverContext& context, NodeParts& node) : context_(context), node_(node) {}
 
   StateMachine& machine() const { return *node_.machine; }
-  bool allows_wide_groups() const { return machine().cluster_level() >= kLevelOfWideGroups; }
   RaftLog& log() const { return *node_.log; }
 
   // RaftHost.
@@ -150,6 +150,7 @@ class Driver final : private RaftHost {
 
   Result<void> StartRaft();
   void ReceiveRaft(NodeId from, std::string_view bytes);
+  CommandWaiter& OnceAppliedHere(CommandWaiter& waiter);
   void ProposeGroup();
   void SuspectLeader();
   // Whether the peer sent a Raft message within the last election timeout and has not been reported
@@ -174,12 +175,6 @@ class Driver final : private RaftHost {
   void CountStall();
   Result<void> ApplyGroup(const LogEntry& entry);
   Result<void> ApplyChange(const LogEntry& entry);
-
-  // etcd leases.
-  void ServeLeaseRequest(const etcd::AskLease& question, CommandWaiter& waiter);
-  void AdvanceLeaseClock();
-  void RevokeExpired();
-  CommandWaiter& OnceAppliedHere(CommandWaiter& waiter);
 
   // State snapshots.
   Result<RaftLog::Places> WriteInstall(const VoteRecord& record) const;
@@ -220,8 +215,6 @@ class Driver final : private RaftHost {
   std::vector<PeerProgress> progress_;
   std::optional<std::chrono::nanoseconds> stall_counted_to_;  // Set while applying is stalled.
   std::optional<std::chrono::nanoseconds> throttled_until_;   // No proposals before this time.
-  std::chrono::nanoseconds lease_clock_ = clock_.Now();       // As last read.
-  std::size_t revocations_in_flight_ = 0;
 
   LogWrite* writing_ = nullptr;                 // From Raft::BeginWrite to FinishWrite.
   std::uint64_t write_ticks_ = 0;               // Age of the write in flight.
@@ -251,6 +244,7 @@ class Driver final : private RaftHost {
 
   Proposals proposals_{config_};
   ReadIndexQueue reads_{context_};
+  LeaseKeeper leases_{{clock_, state_, node_.machine, proposals_, reads_}};
   Forwarder forwarder_{context_.peers, config_.boot, durable_vote_.term};
   ConsistencyChecker checker_{context_};
   CheckpointSource source_{context_};

@@ -63,6 +63,7 @@ class StateMachine {
   const std::shared_ptr<Engine>& shared_engine() const { return engine_; }
   const SessionTable& sessions() const { return sessions_; }
   std::uint64_t cluster_level() const { return cluster_level_; }
+  bool allows_wide_groups() const { return cluster_level_ >= kLevelOfWideGroups; }
   etcd::Lessor& lessor() { return lessor_; }
   // Where to count etcd commands, or null.
   void set_timings(ReplicaTimings* timings) { timings_ = timings; }
