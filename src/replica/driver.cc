@@ -37,10 +37,6 @@ constexpr std::uint64_t kApplyStallTimeout = 8;
 // Election timeouts between an unfit leader's attempts to hand over. Each one pauses writes.
 constexpr std::uint64_t kHandOverInterval = 6;
 
-// Election timeouts between those of a leader that is low on space. It still serves deletes, and
-// the disks of a cluster tend to fill together.
-constexpr std::uint64_t kLowSpaceHandOverInterval = 120;
-
 // Half of an entry's revisions are reserved for session rows.
 Result<bool> FitsOneEntry(const Command& command) {
   if (command.kind == Command::Kind::kEtcd ||  // Its size is checked when it is applied.
@@ -238,7 +234,7 @@ void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
     waiter.OnReply({.status = CommandStatus::kRefused});
   } else if (question) {
     leases_.Answer(*question, waiter);
-  } else if (is_leader() && (IsFull() || (IsLowOnSpace() && ConsumesSpace(command)))) {
+  } else if (is_leader() && (disk_.IsFull() || (disk_.IsLowOnSpace() && ConsumesSpace(command)))) {
     const bool lacks_descriptors = route == Route::kForwarded && RanOutOfDescriptorsRecently();
     waiter.OnReply(
         {.status = lacks_descriptors ? CommandStatus::kOverloaded : CommandStatus::kFull});
@@ -420,7 +416,7 @@ Result<void> Driver::Turn() {
     raft_->ReadIndex(*context);
   }
   FIRN_TRY(ApplyCommitted());
-  if (is_leader() && !IsFull() && !is_store_broken_) {
+  if (is_leader() && !disk_.IsFull() && !is_store_broken_) {
     leases_.RevokeExpired();
   }
   ProposeGroup();
@@ -521,9 +517,9 @@ Result<RaftLog::Places> Driver::WriteEntries(LogIndex durable_last) const {
 }
 
 Result<void> Driver::FinishWrite(Result<RaftLog::Places> written) {
-  write_ticks_ = 0;
-  retry_write_ = log_is_full_ = !written && written.error().code == ErrorCode::kNoSpace;
-  if (log_is_full_) {
+  retry_write_ = !written && written.error().code == ErrorCode::kNoSpace;
+  disk_.NoteWriteEnded(retry_write_);
+  if (retry_write_) {
     // The log has priority over a fetch, which could not be installed before this write anyway.
     if (!is_installing() && !switch_.is_in_flight()) {
       fetcher_.FreeDiskSpace();
@@ -728,7 +724,7 @@ Result<void> Driver::TrimLog() {
     FIRN_TRY(machine().engine().FlushSoon());
   }
   // A node that is low on space keeps no entries in stock, and flushes to release their segments.
-  const bool is_low = IsLowOnSpace() && !is_store_broken_;
+  const bool is_low = disk_.IsLowOnSpace() && !is_store_broken_;
   if (is_low && (flushed.min_log_segment < replica_state().min_log_segment ||
                  log().BytesOf(flushed.index.Next(), applied().Next()) > kAppliedBytesPerTurn)) {
     FIRN_TRY(machine().FlushSoon());
@@ -871,8 +867,8 @@ Result<void> Driver::WatchLog() {
   const bool may_hand_over =
       is_leader() && has_other_voters() && log_damage_ticks_ < 2 * config_.election_ticks;
   if (!log_damage() || may_hand_over || writing_ != nullptr || raft_->HasWrite() || fetched_ ||
-      scrubber_.is_busy() || refill_.is_in_flight() || release_.is_in_flight() ||
-      sync_.is_in_flight() || !machine().HasRoom()) {
+      scrubber_.is_busy() || disk_.is_busy() || release_.is_in_flight() || sync_.is_in_flight() ||
+      !machine().HasRoom()) {
     return {};
   }
   context_.node.warn(log_damage()->context + "; reopening the log");
@@ -884,7 +880,7 @@ Result<void> Driver::WatchLog() {
 }
 
 bool Driver::is_apply_stuck() const {
-  return is_store_broken_ || (has_other_voters() && !IsFull() &&
+  return is_store_broken_ || (has_other_voters() && !disk_.IsFull() &&
                               apply_stall_ticks_ >= kApplyStallTimeout * config_.election_ticks);
 }
 
@@ -898,14 +894,6 @@ void Driver::HandOverIfUnfit() {
       next_hand_over_ = ticks_ + kHandOverInterval * config_.election_ticks;
     }
   }
-}
-
-bool Driver::IsFull() const {
-  return log_is_full_ || (!machine().HasRoom() && machine().engine().lacks_space());
-}
-
-bool Driver::IsLowOnSpace() const {
-  return !node_.reserve->is_complete() || machine().engine().is_low_on_space();
 }
 
 // Runs concurrently with writes. A power failure loses at most two ticks plus one sync.
@@ -927,35 +915,16 @@ Result<void> Driver::SyncLogPeriodically() {
   return {};
 }
 
-// A leader with a stalled or full disk prevents the election of a healthy one, so it first
-// transfers leadership and, failing that, steps down. A lasting stall stops the node; a full disk
-// does not, since space may be freed.
 Result<void> Driver::WatchDisk() {
-  write_ticks_ = write_.is_in_flight() ? write_ticks_ + 1 : 0;
-  full_ticks_ = IsFull() ? full_ticks_ + 1 : 0;
-  const std::uint64_t overdue_ticks = std::max(write_ticks_, full_ticks_);
-  raft_->ReportDisk(overdue_ticks >= 2 * config_.election_ticks);
-  low_ticks_ = IsLowOnSpace() && is_leader() ? low_ticks_ + 1 : 0;
-  if (overdue_ticks == config_.election_ticks ||
-      (low_ticks_ == config_.election_ticks && ticks_ >= next_low_space_hand_over_)) {
-    next_low_space_hand_over_ = ticks_ + kLowSpaceHandOverInterval * config_.election_ticks;
+  const DiskHealth::Activity activity{.is_leader = is_leader(),
+                                      .is_writing = write_.is_in_flight(),
+                                      .is_log_damaged = log_damage().has_value()};
+  FIRN_TRY_ASSIGN(const DiskHealth::Verdict verdict, disk_.Tick(activity));
+  raft_->ReportDisk(verdict.is_stalled);
+  if (verdict.should_hand_over) {
     TransferLeadership({});
   }
-  low_ticks_ %= config_.election_ticks;
-  // The store's reserve comes first: a compaction may be about to use the free space.
-  static_cast<void>(refill_.Take());
-  if (!node_.reserve->is_complete() && !machine().engine().is_low_on_space() && !log_damage() &&
-      !refill_.is_in_flight()) {
-    refill_.Start([this] {
-      node_.reserve->Refill();
-      return true;
-    });
-  }
-  if (write_ticks_ <= config_.disk_timeout_ticks) {
-    return {};
-  }
-  return Error{ErrorCode::kIo, context_.node.directory + ": a log write has been stalled for " +
-                                   std::to_string(write_ticks_) + " ticks"};
+  return {};
 }
 
 }  // namespace firn

@@ -32,6 +32,7 @@
 #include "replica/checkpoint_source.h"
 #include "replica/checkpoint_transfer.h"
 #include "replica/consistency_checker.h"
+#include "replica/disk_health.h"
 #include "replica/driver_context.h"
 #include "replica/forwarder.h"
 #include "replica/lanes.h"
@@ -111,9 +112,11 @@ class Driver final : private RaftHost {
   // Whether another store is on its way, or waits to be installed.
   bool is_fetching() const { return fetched_ || fetcher_.is_fetching(); }
   // Age of the write in flight.
-  std::uint64_t write_overdue_ticks() const { return write_ticks_; }
+  std::uint64_t write_overdue_ticks() const { return disk_.write_ticks(); }
   // Whether the node lacks disk space for its log, its tables or an incoming snapshot.
-  bool needs_space() const { return IsFull() || IsLowOnSpace() || fetcher_.lacks_space(); }
+  bool needs_space() const {
+    return disk_.IsFull() || disk_.IsLowOnSpace() || fetcher_.lacks_space();
+  }
   // Damage that awaits repair, if any: it names the file.
   const std::optional<Error>& store_damage() const { return store_damage_; }
   const std::optional<Error>& log_damage() const { return scrubber_.damage(); }
@@ -198,10 +201,6 @@ class Driver final : private RaftHost {
   Result<void> WatchDisk();
   // Syncs the log periodically at process durability.
   Result<void> SyncLogPeriodically();
-  // Whether a full disk blocks writing or applying.
-  bool IsFull() const;
-  // Whether the node lives on its reserves, which are for deletes.
-  bool IsLowOnSpace() const;
   void NoteProgress();
 
   const DriverContext context_;
@@ -216,13 +215,8 @@ class Driver final : private RaftHost {
   std::optional<std::chrono::nanoseconds> stall_counted_to_;  // Set while applying is stalled.
   std::optional<std::chrono::nanoseconds> throttled_until_;   // No proposals before this time.
 
-  LogWrite* writing_ = nullptr;                 // From Raft::BeginWrite to FinishWrite.
-  std::uint64_t write_ticks_ = 0;               // Age of the write in flight.
-  std::uint64_t low_ticks_ = 0;                 // As a leader that is low on space; wraps.
-  std::uint64_t next_low_space_hand_over_ = 0;  // A tick.
-  std::uint64_t full_ticks_ = 0;                // How long the disk has been full.
-  bool log_is_full_ = false;                    // The last write failed with kNoSpace.
-  bool retry_write_ = false;                    // The disk was full; retry at the next tick.
+  LogWrite* writing_ = nullptr;  // From Raft::BeginWrite to FinishWrite.
+  bool retry_write_ = false;     // The disk was full; retry at the next tick.
   VoteRecord durable_vote_ = node_.vote_file->record();
   bool is_unsynced_ = false;  // Entries were written since SyncLogPeriodically last started a sync.
   WalNumber released_;        // Segments of the log below this one are deleted, or being deleted.
@@ -251,10 +245,10 @@ class Driver final : private RaftHost {
   CheckpointFetcher fetcher_{context_, durable_vote_.store + 1};
   StoreRepair repair_{context_};
   LogScrubber scrubber_{context_, node_};
+  DiskHealth disk_{context_, node_};
   // Declared last: their destructors wait for tasks that use the members above.
   LaneTask<Result<RaftLog::Places>> write_{context_, kRaftLogLane};
   LaneTask<Result<bool>> switch_{context_, kRaftLogLane};  // To the replacement store.
-  LaneTask<bool> refill_{context_, kRaftLogLane};
   LaneTask<Result<void>> release_{context_, kFlushLane};
   LaneTask<Result<void>> sync_{context_, kLogSyncLane};
 };

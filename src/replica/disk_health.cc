@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/disk_health.h"
+
+#include <algorithm>
+#include <string>
+
+namespace firn {
+namespace {
+
+// Election timeouts between attempts to hand over by a leader that is low on space. It still serves
+// deletes, and the disks of a cluster tend to fill together.
+constexpr std::uint64_t kLowSpaceHandOverInterval = 120;
+
+}  // namespace
+
+bool DiskHealth::IsFull() const {
+  return is_log_full_ || (!node_.machine->HasRoom() && node_.machine->engine().lacks_space());
+}
+
+bool DiskHealth::IsLowOnSpace() const {
+  return !node_.reserve->is_complete() || node_.machine->engine().is_low_on_space();
+}
+
+Result<DiskHealth::Verdict> DiskHealth::Tick(const Activity& activity) {
+  ++ticks_;
+  write_ticks_ = activity.is_writing ? write_ticks_ + 1 : 0;
+  if (write_ticks_ > context_.config.disk_timeout_ticks) {
+    return Error{ErrorCode::kIo, context_.node.directory + ": a log write has been stalled for " +
+                                     std::to_string(write_ticks_) + " ticks"};
+  }
+  full_ticks_ = IsFull() ? full_ticks_ + 1 : 0;
+  low_ticks_ = IsLowOnSpace() && activity.is_leader ? low_ticks_ + 1 : 0;
+  const std::uint64_t timeout = context_.config.election_ticks;
+  const std::uint64_t overdue_ticks = std::max(write_ticks_, full_ticks_);
+  const bool should_hand_over =
+      overdue_ticks == timeout || (low_ticks_ == timeout && ticks_ >= next_low_space_hand_over_);
+  if (should_hand_over) {
+    next_low_space_hand_over_ = ticks_ + kLowSpaceHandOverInterval * timeout;
+  }
+  low_ticks_ %= timeout;
+  RefillReserve(activity.is_log_damaged);
+  return Verdict{.is_stalled = overdue_ticks >= 2 * timeout, .should_hand_over = should_hand_over};
+}
+
+// The store's reserve comes first: a compaction may be about to use the free space.
+void DiskHealth::RefillReserve(bool is_log_damaged) {
+  static_cast<void>(refill_.Take());
+  if (!node_.reserve->is_complete() && !node_.machine->engine().is_low_on_space() &&
+      !is_log_damaged && !refill_.is_in_flight()) {
+    refill_.Start([this] {
+      node_.reserve->Refill();
+      return true;
+    });
+  }
+}
+
+}  // namespace firn

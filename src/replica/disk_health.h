@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Judges a node's disk: stalled, full, or low on space. A leader with a stalled or full disk
+// prevents the election of a healthy one, so it first transfers leadership and, failing that, steps
+// down. A lasting stall stops the node; a full disk does not, since space may be freed.
+//
+// Runs on the driver's thread. The log's reserve is refilled on the log lane.
+#pragma once
+
+#include <cstdint>
+
+#include "firn/result.h"
+#include "replica/driver_context.h"
+#include "replica/lane_task.h"
+#include "replica/lanes.h"
+#include "replica/node_directory.h"
+
+namespace firn {
+
+class DiskHealth {
+ public:
+  DiskHealth(const DriverContext& context, const NodeParts& node)
+      : context_(context), node_(node) {}
+
+  struct Activity {
+    bool is_leader = false;
+    bool is_writing = false;      // A write to the log is in flight.
+    bool is_log_damaged = false;  // It is about to be reopened, so no task may start on it.
+  };
+  struct Verdict {
+    bool is_stalled = false;  // For Raft::ReportDisk.
+    bool should_hand_over = false;
+  };
+  // kIo once a write has been in flight for DriverConfig::disk_timeout_ticks.
+  Result<Verdict> Tick(const Activity& activity);
+  void NoteWriteEnded(bool found_disk_full) {
+    write_ticks_ = 0;
+    is_log_full_ = found_disk_full;
+  }
+
+  // Whether a full disk blocks writing or applying.
+  bool IsFull() const;
+  // Whether the node lives on its reserves, which are for deletes.
+  bool IsLowOnSpace() const;
+  // Age of the write in flight.
+  std::uint64_t write_ticks() const { return write_ticks_; }
+  // Whether a task is using the log's directory.
+  bool is_busy() const { return refill_.is_in_flight(); }
+
+ private:
+  void RefillReserve(bool is_log_damaged);
+
+  const DriverContext& context_;
+  const NodeParts& node_;
+  std::uint64_t ticks_ = 0;
+  std::uint64_t write_ticks_ = 0;
+  std::uint64_t full_ticks_ = 0;                // How long the disk has been full.
+  std::uint64_t low_ticks_ = 0;                 // As a leader that is low on space; wraps.
+  std::uint64_t next_low_space_hand_over_ = 0;  // A tick.
+  bool is_log_full_ = false;                    // The last write failed with kNoSpace.
+  LaneTask<bool> refill_{context_, kRaftLogLane};
+};
+
+}  // namespace firn
