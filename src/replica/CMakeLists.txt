@@ -3,10 +3,10 @@ firn_part(replica
   SOURCES backup_source.cc checkpoint_fetcher.cc checkpoint_files.cc checkpoint_source.cc
     checkpoint_transfer.cc command.cc consistency_checker.cc disk_health.cc driver.cc
     etcd_rows.cc forwarder.cc historical_reader.cc identity.cc lease_keeper.cc log_loss.cc
-    log_reserve.cc log_scrubber.cc member.cc membership_rules.cc node_directory.cc node_opener.cc
-    proposals.cc raft_log.cc read_index_queue.cc recovery.cc replica.cc replica_state.cc
-    restoration.cc session_table.cc state_machine.cc store_repair.cc store_size.cc
-    unfinished_node.cc unsynced_marker.cc vote_file.cc
+    log_reserve.cc log_scrubber.cc log_trimmer.cc member.cc membership_rules.cc node_directory.cc
+    node_opener.cc proposals.cc raft_log.cc read_index_queue.cc recovery.cc replica.cc
+    replica_state.cc restoration.cc session_table.cc state_machine.cc store_repair.cc
+    store_size.cc unfinished_node.cc unsynced_marker.cc vote_file.cc
   USES etcd db version wal raft backup env base)
 if(FIRN_TESTS)
   firn_test(replica_test SHARDS 3

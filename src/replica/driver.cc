@@ -27,10 +27,6 @@ constexpr std::uint64_t kAppliedBytesPerTurn = std::uint64_t{1} << 20;
 // Sync interval at process durability: 100 ms at the server's tick rate.
 constexpr std::uint64_t kSyncTicks = 2;
 
-// Log retention for a peer that responds but lags (for example, on a full disk), as a multiple of
-// log_bytes_kept.
-constexpr std::uint64_t kKeptForLaggingPeers = 4;
-
 // Election timeouts for which a leader may apply nothing before it hands over: longer than a flush
 // takes on a busy disk.
 constexpr std::uint64_t kApplyStallTimeout = 8;
@@ -141,7 +137,7 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   }
   SweepRetired();
   FIRN_TRY(SyncLogPeriodically());
-  return TrimLog();
+  return MaintainLog();
 }
 
 void Driver::Receive(NodeId from, PeerMessageKind kind, std::string_view bytes) {
@@ -706,51 +702,24 @@ void Driver::SwitchStore() {
   fetched_.reset();
 }
 
-// The flushed state records the oldest segment that recovery needs, as of the start of the flush.
-// Trimmed entries are therefore deleted only after the next flush.
-Result<void> Driver::TrimLog() {
-  static_cast<void>(release_.Take());
-  if (node_.store_damage) {
+Result<void> Driver::MaintainLog() {
+  if (node_.store_damage) {  // The log is blank, and only in memory.
     return {};
   }
   FIRN_TRY_ASSIGN(const ReplicaState flushed, machine().Flushed());
   FIRN_TRY(scrubber_.Tick(flushed.min_log_segment));
-  // Entries that write nothing, such as failed transactions, never fill a memtable. A node that
-  // loses its log must still know from its store that it is not alone.
-  if (log().BytesOf(flushed.index.Next(), applied().Next()) >
-          config_.log_bytes_kept + context_.node.engine.memtable_bytes ||
-      (flushed.index < newest_change_ && flushed.membership.IsSoleVoter(config_.id) &&
-       has_other_voters())) {
+  // A node that loses its log must still know from its store that it is not alone.
+  if (flushed.index < newest_change_ && flushed.membership.IsSoleVoter(config_.id) &&
+      has_other_voters()) {
     FIRN_TRY(machine().engine().FlushSoon());
   }
-  // A node that is low on space keeps no entries in stock, and flushes to release their segments.
-  const bool is_low = disk_.IsLowOnSpace() && !is_store_broken_;
-  if (is_low && (flushed.min_log_segment < replica_state().min_log_segment ||
-                 log().BytesOf(flushed.index.Next(), applied().Next()) > kAppliedBytesPerTurn)) {
-    FIRN_TRY(machine().FlushSoon());
-  }
-  LogIndex point = std::min(log().TrimPoint(is_low ? 0 : config_.log_bytes_kept), flushed.index);
-  if (const std::optional<LogIndex> pinned = source_.pinned()) {
-    point = std::min(point, *pinned);
-  }
-  // Keep entries for responsive peers: a snapshot costs more, and needs space for a second store.
-  const LogIndex oldest = log().TrimPoint(kKeptForLaggingPeers * config_.log_bytes_kept);
-  for (const PeerProgress& peer : progress_) {
-    if (peer.recently_active && peer.match >= oldest) {
-      point = std::min(point, peer.match);
-    }
-  }
   // A replacement store may need the entries since it was offered.
-  const bool awaits_store = store_damage_ && is_fetching();
-  if (point >= log().FirstIndex() && !is_installing() && !is_replacing_ && !awaits_store) {
-    log().Trim(point);
-    machine().SetMinLogSegment(log().min_live_segment());
-  }
-  if (flushed.min_log_segment > released_ && !release_.is_in_flight() && !scrubber_.is_busy()) {
-    released_ = flushed.min_log_segment;
-    release_.Start([&log = log(), min_live = released_] { return log.ReleaseSegments(min_live); });
-  }
-  return {};
+  const bool awaits_store = is_replacing_ || (store_damage_ && is_fetching());
+  return trimmer_.Tick(flushed, {.peers = progress_,
+                                 .pinned = source_.pinned(),
+                                 .needs_all_entries = is_installing() || awaits_store,
+                                 .needs_all_segments = scrubber_.is_busy(),
+                                 .needs_space = disk_.IsLowOnSpace() && !is_store_broken_});
 }
 
 void Driver::DropFetched() {
@@ -867,7 +836,7 @@ Result<void> Driver::WatchLog() {
   const bool may_hand_over =
       is_leader() && has_other_voters() && log_damage_ticks_ < 2 * config_.election_ticks;
   if (!log_damage() || may_hand_over || writing_ != nullptr || raft_->HasWrite() || fetched_ ||
-      scrubber_.is_busy() || disk_.is_busy() || release_.is_in_flight() || sync_.is_in_flight() ||
+      scrubber_.is_busy() || disk_.is_busy() || trimmer_.is_busy() || sync_.is_in_flight() ||
       !machine().HasRoom()) {
     return {};
   }

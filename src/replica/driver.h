@@ -25,7 +25,6 @@
 #include <vector>
 
 #include "db/engine.h"
-#include "db/lanes.h"
 #include "firn/result.h"
 #include "raft/raft.h"
 #include "replica/checkpoint_fetcher.h"
@@ -38,6 +37,7 @@
 #include "replica/lanes.h"
 #include "replica/lease_keeper.h"
 #include "replica/log_scrubber.h"
+#include "replica/log_trimmer.h"
 #include "replica/node_opener.h"
 #include "replica/proposals.h"
 #include "replica/read_index_queue.h"
@@ -195,9 +195,8 @@ class Driver final : private RaftHost {
   void HandOverIfUnfit();
   bool has_other_voters() const { return !raft_->membership().IsSoleVoter(config_.id); }
 
-  // Trims flushed entries that no peer is likely to need, and deletes the segments that the flushed
-  // state no longer refers to.
-  Result<void> TrimLog();
+  // Scrubs and trims the log.
+  Result<void> MaintainLog();
   Result<void> WatchDisk();
   // Syncs the log periodically at process durability.
   Result<void> SyncLogPeriodically();
@@ -219,7 +218,6 @@ class Driver final : private RaftHost {
   bool retry_write_ = false;     // The disk was full; retry at the next tick.
   VoteRecord durable_vote_ = node_.vote_file->record();
   bool is_unsynced_ = false;  // Entries were written since SyncLogPeriodically last started a sync.
-  WalNumber released_;        // Segments of the log below this one are deleted, or being deleted.
   LogIndex newest_change_;    // The last membership change applied in this run.
   LogIndex inherited_change_;  // The last one in the log when this node became the leader.
   std::optional<PendingChange> change_;
@@ -246,10 +244,10 @@ class Driver final : private RaftHost {
   StoreRepair repair_{context_};
   LogScrubber scrubber_{context_, node_};
   DiskHealth disk_{context_, node_};
+  LogTrimmer trimmer_{context_, node_};
   // Declared last: their destructors wait for tasks that use the members above.
   LaneTask<Result<RaftLog::Places>> write_{context_, kRaftLogLane};
   LaneTask<Result<bool>> switch_{context_, kRaftLogLane};  // To the replacement store.
-  LaneTask<Result<void>> release_{context_, kFlushLane};
   LaneTask<Result<void>> sync_{context_, kLogSyncLane};
 };
 

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Keeps the Raft log short. It trims flushed entries that no peer is likely to need, and deletes
+// the segments that the flushed state no longer refers to. That state records the oldest segment
+// that recovery needs as of the start of its flush, so trimmed entries are deleted only after the
+// next flush.
+//
+// Runs on the driver's thread. Segments are deleted on the flush lane.
+#pragma once
+
+#include <optional>
+#include <span>
+
+#include "db/lanes.h"
+#include "firn/result.h"
+#include "raft/progress.h"
+#include "replica/driver_context.h"
+#include "replica/lane_task.h"
+#include "replica/node_directory.h"
+#include "replica/replica_state.h"
+
+namespace firn {
+
+class LogTrimmer {
+ public:
+  LogTrimmer(const DriverContext& context, const NodeParts& node)
+      : context_(context), node_(node) {}
+
+  // What else depends on the log at this moment.
+  struct Demands {
+    std::span<const PeerProgress> peers;  // Empty unless this node leads.
+    std::optional<LogIndex> pinned;       // A peer that gets a checkpoint needs the later entries.
+    bool needs_all_entries = false;       // Another store is to continue from this log.
+    bool needs_all_segments = false;      // They are being read.
+    bool needs_space = false;             // No entries are kept in stock.
+  };
+  // `flushed` is the store's state as of its last flush. Fails if a flush cannot start.
+  Result<void> Tick(const ReplicaState& flushed, const Demands& demands);
+
+  // Whether segments are being deleted.
+  bool is_busy() const { return release_.is_in_flight(); }
+
+ private:
+  Result<void> FlushIfDue(const ReplicaState& flushed, bool needs_space) const;
+  LogIndex LastUnneeded(LogIndex flushed, const Demands& demands) const;
+
+  const DriverContext& context_;
+  const NodeParts& node_;
+  WalNumber released_;  // Segments below this one are deleted, or being deleted.
+  LaneTask<Result<void>> release_{context_, kFlushLane};
+};
+
+}  // namespace firn
