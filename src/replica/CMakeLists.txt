@@ -6,7 +6,7 @@ firn_part(replica
     log_reserve.cc log_scrubber.cc log_trimmer.cc member.cc membership_rules.cc node_directory.cc
     node_opener.cc proposals.cc raft_log.cc read_index_queue.cc recovery.cc replica.cc
     replica_state.cc restoration.cc session_table.cc state_machine.cc store_repair.cc
-    store_size.cc unfinished_node.cc unsynced_marker.cc vote_file.cc
+    store_replacer.cc store_size.cc unfinished_node.cc unsynced_marker.cc vote_file.cc
   USES etcd db version wal raft backup env base)
 if(FIRN_TESTS)
   firn_test(replica_test SHARDS 3

@@ -21,9 +21,6 @@ constexpr std::uint64_t kProgressTicks = 4;
 
 constexpr std::uint64_t kChangeTimeout = 10;  // Election timeouts.
 
-// A turn applies about this much, so that ticks and messages never wait for a long backlog.
-constexpr std::uint64_t kAppliedBytesPerTurn = std::uint64_t{1} << 20;
-
 // Sync interval at process durability: 100 ms at the server's tick rate.
 constexpr std::uint64_t kSyncTicks = 2;
 
@@ -118,7 +115,7 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   leases_.AdvanceClock();
   reads_.Tick();
   forwarder_.Tick();
-  fetcher_.Tick();
+  replacer_.Tick();
   for (const NodeId peer : source_.Tick()) {
     raft_->ReportSnapshot(peer, false);
   }
@@ -135,7 +132,7 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   if (std::exchange(retry_write_, false)) {
     StartWrite();
   }
-  SweepRetired();
+  replacer_.SweepRetired();
   FIRN_TRY(SyncLogPeriodically());
   return MaintainLog();
 }
@@ -190,8 +187,8 @@ void Driver::ReceiveRaft(NodeId from, std::string_view bytes) {
   if (message->kind == RaftMessageKind::kSnapshot) {
     if (const StateSnapshot snapshot = SnapshotOf(*message); snapshot.index > raft_->commit()) {
       // A fetched one is installed first, and without its vote the node would ignore this one.
-      if (!fetched_ && raft_->loss().kind != PossibleLoss::Kind::kVote) {
-        fetcher_.Begin(from, message->term, std::string(bytes), snapshot);
+      if (!replacer_.has_fetched() && raft_->loss().kind != PossibleLoss::Kind::kVote) {
+        replacer_.Fetch(from, message->term, std::string(bytes), snapshot);
       }
       return;
     }
@@ -403,10 +400,12 @@ Result<void> Driver::Turn() {
     FIRN_TRY(FinishWrite(*std::move(written)));
   }
   source_.Turn();
-  if (std::optional<CheckpointFetcher::Fetched> fetched = fetcher_.Turn()) {
-    fetched_ = std::move(fetched);
+  FIRN_TRY_ASSIGN(const bool has_caught_up, replacer_.Turn(raft_->AppliableIndex()));
+  if (has_caught_up) {
+    SwitchStore();
+    raft_->OnRestored(applied(), replica_state().membership);
+    NoteState();
   }
-  FIRN_TRY(ReplaceStore());
   BeginWrite();  // The disk works while entries are applied.
   if (const auto context = reads_.StartRound(state_.hard.term, state_.leader)) {
     raft_->ReadIndex(*context);
@@ -455,8 +454,8 @@ void Driver::BeginWrite() {
   if (writing_ != nullptr) {
     return;
   }
-  if (fetched_ && !is_replacing_) {
-    StepFetched();
+  if (const CheckpointFetcher::Fetched* fetched = replacer_.undecided()) {
+    StepFetched(*fetched);
   }
   if (!raft_->HasWrite()) {
     return;
@@ -484,13 +483,14 @@ Result<RaftLog::Places> Driver::Write(LogIndex durable_last, bool has_other_vote
   record.vote = writing_->hard.vote;
   record.loss = writing_->loss;
   record.has_other_voters = has_other_voters || record.loss;
+  RaftLog::Places places;
   if (writing_->snapshot) {
-    record.store = fetched_->store;
+    FIRN_TRY_ASSIGN(const LogPlace start, replacer_.WriteInstall(record, *writing_->snapshot));
+    places.push_back(start);
   } else {
     FIRN_TRY(node_.vote_file->Write(record));
+    FIRN_TRY_ASSIGN(places, WriteEntries(durable_last));
   }
-  FIRN_TRY_ASSIGN(RaftLog::Places places,
-                  writing_->snapshot ? WriteInstall(record) : WriteEntries(durable_last));
   if (log().end().segment != record.log_end.segment) {  // Or its loss would leave no trace.
     FIRN_TRY(RecordLogEnd(node_));
   }
@@ -517,9 +517,8 @@ Result<void> Driver::FinishWrite(Result<RaftLog::Places> written) {
   disk_.NoteWriteEnded(retry_write_);
   if (retry_write_) {
     // The log has priority over a fetch, which could not be installed before this write anyway.
-    if (!is_installing() && !switch_.is_in_flight()) {
-      fetcher_.FreeDiskSpace();
-      DropFetched();
+    if (!is_installing()) {
+      replacer_.FreeDiskSpace();
     }
     return {};
   }
@@ -540,7 +539,7 @@ Result<void> Driver::FinishWrite(Result<RaftLog::Places> written) {
 
 bool Driver::MayApply() const {
   return applied() < raft_->AppliableIndex() && machine().HasRoom() && !is_store_broken_ &&
-         !switch_.is_in_flight();
+         !replacer_.is_switching();
 }
 
 Result<void> Driver::ApplyCommitted() {
@@ -664,42 +663,25 @@ std::optional<StateSnapshot> Driver::Snapshot() {
   return source_.Get(machine().shared_engine(), std::max({trimmed, unreadable, newest_change_}));
 }
 
-// Runs on the log lane. Writing the vote record is the commit point: before it, a restart uses the
-// old store and log; after it, the new store, discarding a log that does not continue from it. The
-// fetched state refers to the sender's log segments, so it is first updated to refer to ours.
-Result<RaftLog::Places> Driver::WriteInstall(const VoteRecord& record) const {
-  FIRN_TRY_ASSIGN(const WalNumber segment, log().BeginSegment());
-  FIRN_TRY(fetched_->machine->FlushWithMinLogSegment(segment));
-  FIRN_TRY(node_.vote_file->Write(record));
-  const StateSnapshot& snapshot = *writing_->snapshot;
-  FIRN_TRY_ASSIGN(const LogPlace start, log().WriteStart({snapshot.index, snapshot.term}));
-  return RaftLog::Places{start};
-}
-
 // A store that Raft does not need can still replace a damaged one.
-void Driver::StepFetched() {
-  const RaftMessage message = DecodeRaftMessage(fetched_->message).value();
+void Driver::StepFetched(const CheckpointFetcher::Fetched& fetched) {
+  const RaftMessage message = DecodeRaftMessage(fetched.message).value();
   StoreRepair::IsOffer(message) ? raft_->Restore(SnapshotOf(message)) : raft_->Step(message);
   NoteState();
   if (is_installing()) {
     return;
   }
-  const ReplicaState& state = fetched_->machine->state();
-  is_replacing_ = store_damage_ && state.index <= raft_->commit() &&
-                  raft_->log().Contains({state.term, state.index});
-  is_replacing_ ? context_.host.Wake() : DropFetched();
+  const ReplicaState& state = fetched.machine->state();
+  const bool is_replacement = store_damage_ && state.index <= raft_->commit() &&
+                              raft_->log().Contains({state.term, state.index});
+  is_replacement ? replacer_.CatchUp() : replacer_.Drop();
 }
 
 void Driver::SwitchStore() {
-  retired_.push_back({std::exchange(store_, fetched_->store), machine().shared_engine()});
-  node_.store_damage = store_damage_ = std::nullopt;
-  is_store_broken_ = is_replacing_ = false;
-  node_.machine = std::move(fetched_->machine);
+  store_damage_.reset();
+  is_store_broken_ = false;
+  replacer_.Switch();
   newest_change_ = std::max(newest_change_, applied());
-  context_.host.OnStoreChanged(machine());
-  context_.peers.SetMembers(replica_state().members);
-  fetcher_.Report(fetched_->from, fetched_->checkpoint, true);
-  fetched_.reset();
 }
 
 Result<void> Driver::MaintainLog() {
@@ -714,37 +696,12 @@ Result<void> Driver::MaintainLog() {
     FIRN_TRY(machine().engine().FlushSoon());
   }
   // A replacement store may need the entries since it was offered.
-  const bool awaits_store = is_replacing_ || (store_damage_ && is_fetching());
+  const bool awaits_store = replacer_.is_catching_up() || (store_damage_ && is_fetching());
   return trimmer_.Tick(flushed, {.peers = progress_,
                                  .pinned = source_.pinned(),
                                  .needs_all_entries = is_installing() || awaits_store,
                                  .needs_all_segments = scrubber_.is_busy(),
                                  .needs_space = disk_.IsLowOnSpace() && !is_store_broken_});
-}
-
-void Driver::DropFetched() {
-  is_replacing_ = false;
-  if (const auto fetched = std::exchange(fetched_, std::nullopt)) {
-    fetcher_.Report(fetched->from, fetched->checkpoint, false);
-    retired_.push_back({fetched->store, fetched->machine->shared_engine()});
-  }
-}
-
-// Closing waits for compactions, so it uses a lane. Files are deleted after the last reader is
-// done.
-void Driver::SweepRetired() {
-  for (RetiredStore& store : std::exchange(retired_, {})) {
-    if (store.to_close != nullptr) {
-      context_.scheduler.Submit(kTransferLane, [engine = std::move(store.to_close)] {
-        static_cast<void>(engine->Close());
-      });
-    }
-    if (store.engine.expired()) {
-      context_.RemoveInBackground(StorePath(context_.node, store.number));
-    } else {
-      retired_.push_back(std::move(store));
-    }
-  }
 }
 
 void Driver::ReceiveFetch(NodeId from, const FetchRequest& request) {
@@ -766,9 +723,9 @@ void Driver::ReceiveFetch(NodeId from, const FetchRequest& request) {
 void Driver::ReceiveChunk(NodeId from, const Chunk& chunk) {
   const std::optional<RaftMessage> offer = repair_.OfferIn(from, chunk);
   if (!offer) {
-    fetcher_.Receive(from, chunk);
+    replacer_.Receive(from, chunk);
   } else if (store_damage_ && !is_fetching() && offer->term <= durable_vote_.term) {
-    fetcher_.Begin(from, offer->term, chunk.bytes, SnapshotOf(*offer));
+    replacer_.Fetch(from, offer->term, chunk.bytes, SnapshotOf(*offer));
   }
 }
 
@@ -785,48 +742,6 @@ void Driver::WatchStore() {
   }
 }
 
-// Applies the log to the fetched store until it has caught up with the damaged one, which serves
-// meanwhile. One write to VOTE then switches them, and the log stays (I-R9, I-R34).
-Result<void> Driver::ReplaceStore() {
-  if (const std::optional<Result<bool>> switched = switch_.Take()) {
-    FIRN_TRY(*switched);
-    **switched ? SwitchStore() : DropFetched();
-    if (**switched) {
-      raft_->OnRestored(applied(), replica_state().membership);
-      NoteState();
-    }
-  }
-  if (!is_replacing_ || switch_.is_in_flight()) {
-    return {};
-  }
-  StateMachine& next = *fetched_->machine;
-  for (std::uint64_t bytes = 0; next.state().index < applied();) {
-    if (bytes >= 2 * kAppliedBytesPerTurn || !next.HasRoom()) {
-      return {};
-    }
-    const Result<LogEntry> entry = log().Read(next.state().index.Next());
-    if (!entry || !next.Replay(*entry)) {
-      scrubber_.Hurry();
-      DropFetched();
-      return {};
-    }
-    bytes += entry->data.size();
-  }
-  if (next.state().index <= raft_->AppliableIndex()) {
-    switch_.Start([this, &next, store = fetched_->store,
-                   segment = log().min_live_segment()]() -> Result<bool> {
-      if (!next.FlushWithMinLogSegment(segment)) {
-        return false;
-      }
-      VoteRecord record = node_.vote_file->record();
-      record.store = store;
-      FIRN_TRY(node_.vote_file->Write(record));
-      return true;
-    });
-  }
-  return {};
-}
-
 // A damaged log is reopened as at a start, once it is idle and the leadership is handed over.
 Result<void> Driver::WatchLog() {
   if (std::exchange(unreadable_seen_, log().last_unreadable()) < log().last_unreadable()) {
@@ -835,9 +750,9 @@ Result<void> Driver::WatchLog() {
   log_damage_ticks_ = log_damage() ? log_damage_ticks_ + 1 : 0;
   const bool may_hand_over =
       is_leader() && has_other_voters() && log_damage_ticks_ < 2 * config_.election_ticks;
-  if (!log_damage() || may_hand_over || writing_ != nullptr || raft_->HasWrite() || fetched_ ||
-      scrubber_.is_busy() || disk_.is_busy() || trimmer_.is_busy() || sync_.is_in_flight() ||
-      !machine().HasRoom()) {
+  if (!log_damage() || may_hand_over || writing_ != nullptr || raft_->HasWrite() ||
+      replacer_.has_fetched() || scrubber_.is_busy() || disk_.is_busy() || trimmer_.is_busy() ||
+      sync_.is_in_flight() || !machine().HasRoom()) {
     return {};
   }
   context_.node.warn(log_damage()->context + "; reopening the log");

@@ -8,6 +8,9 @@
 //          next entry, so batches grow with the load and with the latency of the disk.
 //   apply  Committed entries go to the state machine while its memtables have room.
 //
+// Leases, log trimming, store replacement and the health of the disk each have a class of their
+// own. Only the driver calls Raft.
+//
 // A command is answered once its entry is applied here, a read once its read index is.
 //
 // Not thread-safe. Timeouts count ticks; leases and the age of reads use the clock. Rules are
@@ -34,6 +37,7 @@
 #include "replica/disk_health.h"
 #include "replica/driver_context.h"
 #include "replica/forwarder.h"
+#include "replica/lane_task.h"
 #include "replica/lanes.h"
 #include "replica/lease_keeper.h"
 #include "replica/log_scrubber.h"
@@ -43,6 +47,7 @@
 #include "replica/read_index_queue.h"
 #include "replica/requests.h"
 #include "replica/store_repair.h"
+#include "replica/store_replacer.h"
 
 namespace firn {
 
@@ -110,12 +115,12 @@ class Driver final : private RaftHost {
   // Whether a snapshot is being installed.
   bool is_installing() const { return raft_->log().PendingSnapshot() != nullptr; }
   // Whether another store is on its way, or waits to be installed.
-  bool is_fetching() const { return fetched_ || fetcher_.is_fetching(); }
+  bool is_fetching() const { return replacer_.is_fetching(); }
   // Age of the write in flight.
   std::uint64_t write_overdue_ticks() const { return disk_.write_ticks(); }
   // Whether the node lacks disk space for its log, its tables or an incoming snapshot.
   bool needs_space() const {
-    return disk_.IsFull() || disk_.IsLowOnSpace() || fetcher_.lacks_space();
+    return disk_.IsFull() || disk_.IsLowOnSpace() || replacer_.lacks_space();
   }
   // Damage that awaits repair, if any: it names the file.
   const std::optional<Error>& store_damage() const { return store_damage_; }
@@ -126,12 +131,6 @@ class Driver final : private RaftHost {
   bool is_apply_stuck() const;
 
  private:
-  // A store that a snapshot replaced, or that was fetched but not installed.
-  struct RetiredStore {
-    std::uint64_t number = 0;
-    std::shared_ptr<Engine> to_close;
-    std::weak_ptr<Engine> engine = to_close;
-  };
   struct PendingChange {
     NodeId node;
     LogIndex index;  // The reply waits for this entry.
@@ -180,17 +179,13 @@ class Driver final : private RaftHost {
   Result<void> ApplyChange(const LogEntry& entry);
 
   // State snapshots.
-  Result<RaftLog::Places> WriteInstall(const VoteRecord& record) const;
-  void StepFetched();
+  void StepFetched(const CheckpointFetcher::Fetched& fetched);
   void SwitchStore();
-  void DropFetched();
-  void SweepRetired();
 
-  // Damage.
+  // Damage (docs/internals/repair.md).
   void ReceiveFetch(NodeId from, const FetchRequest& request);
   void ReceiveChunk(NodeId from, const Chunk& chunk);
   void WatchStore();
-  Result<void> ReplaceStore();
   Result<void> WatchLog();
   void HandOverIfUnfit();
   bool has_other_voters() const { return !raft_->membership().IsSoleVoter(config_.id); }
@@ -221,15 +216,11 @@ class Driver final : private RaftHost {
   LogIndex newest_change_;    // The last membership change applied in this run.
   LogIndex inherited_change_;  // The last one in the log when this node became the leader.
   std::optional<PendingChange> change_;
-  std::optional<CheckpointFetcher::Fetched> fetched_;  // To be installed.
-  std::vector<RetiredStore> retired_;
-  std::uint64_t store_ = durable_vote_.store;  // The number of the one in use.
 
   std::optional<Error> store_damage_ = node_.store_damage;
   bool is_store_broken_ = store_damage_.has_value();  // It cannot apply the next entry.
-  bool is_replacing_ = false;           // `fetched_` catches up from the log, which is kept.
-  std::uint64_t log_damage_ticks_ = 0;  // Since the log was found damaged.
-  LogIndex unreadable_seen_;            // RaftLog::last_unreadable at the last tick.
+  std::uint64_t log_damage_ticks_ = 0;                // Since the log was found damaged.
+  LogIndex unreadable_seen_;                          // RaftLog::last_unreadable at the last tick.
   LogIndex applied_at_tick_;
   std::uint64_t apply_stall_ticks_ = 0;  // Since committed entries were last applied.
   std::uint64_t next_hand_over_ = 0;     // A tick.
@@ -240,14 +231,13 @@ class Driver final : private RaftHost {
   Forwarder forwarder_{context_.peers, config_.boot, durable_vote_.term};
   ConsistencyChecker checker_{context_};
   CheckpointSource source_{context_};
-  CheckpointFetcher fetcher_{context_, durable_vote_.store + 1};
   StoreRepair repair_{context_};
   LogScrubber scrubber_{context_, node_};
+  StoreReplacer replacer_{context_, node_, scrubber_};
   DiskHealth disk_{context_, node_};
   LogTrimmer trimmer_{context_, node_};
   // Declared last: their destructors wait for tasks that use the members above.
   LaneTask<Result<RaftLog::Places>> write_{context_, kRaftLogLane};
-  LaneTask<Result<bool>> switch_{context_, kRaftLogLane};  // To the replacement store.
   LaneTask<Result<void>> sync_{context_, kLogSyncLane};
 };
 

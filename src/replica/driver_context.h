@@ -14,6 +14,9 @@
 
 namespace firn {
 
+// A turn applies about this much, so that ticks and messages never wait for a long backlog.
+inline constexpr std::uint64_t kAppliedBytesPerTurn = std::uint64_t{1} << 20;
+
 struct DriverConfig {
   NodeId id{};
   std::uint64_t seed = 0;

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Replaces a node's store by another member's, from the fetch to the removal of the old one. A
+// fetched store takes one of three ways, which the driver chooses once Raft has seen its message:
+//
+//   install   It is ahead of the log, which restarts behind it: WriteInstall, then Switch.
+//   catch up  It replaces a damaged store, and the log stays: CatchUp, Turn until true, Switch.
+//   drop      It is not needed.
+//
+// Runs on the driver's thread, except where noted.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "db/engine.h"
+#include "firn/result.h"
+#include "raft/message.h"
+#include "replica/checkpoint_fetcher.h"
+#include "replica/checkpoint_transfer.h"
+#include "replica/driver_context.h"
+#include "replica/lane_task.h"
+#include "replica/lanes.h"
+#include "replica/log_scrubber.h"
+#include "replica/node_directory.h"
+#include "replica/raft_log.h"
+#include "replica/replica_state.h"
+#include "replica/vote_file.h"
+
+namespace firn {
+
+class StoreReplacer {
+ public:
+  // `scrubber` is told when the log cannot be replayed.
+  StoreReplacer(const DriverContext& context, NodeParts& node, LogScrubber& scrubber)
+      : context_(context), node_(node), scrubber_(scrubber) {}
+
+  // See CheckpointFetcher::Begin.
+  void Fetch(NodeId from, Term term, std::string message, const StateSnapshot& state) {
+    fetcher_.Begin(from, term, std::move(message), state);
+  }
+  void Receive(NodeId from, const Chunk& chunk) { fetcher_.Receive(from, chunk); }
+  void Tick() { fetcher_.Tick(); }
+  // Collects a finished fetch, and lets a store catch up, at most to `appliable`. Returns true once
+  // VOTE names that store; call Switch then. Errors are fatal.
+  Result<bool> Turn(LogIndex appliable);
+
+  // The fetched store that awaits a decision or is being installed, or null.
+  const CheckpointFetcher::Fetched* undecided() const {
+    return fetched_ && !is_catching_up_ ? &*fetched_ : nullptr;
+  }
+  // Makes the fetched store durable in place of the current store and log, with `record` as the
+  // vote. Runs on the log lane. Returns the place of the log's new start.
+  Result<LogPlace> WriteInstall(VoteRecord record, const StateSnapshot& snapshot) const;
+  void CatchUp();
+  void Drop();
+  // Puts the fetched store into the node, and tells the host, the transport and the sender.
+  void Switch();
+
+  // Gives up a fetch or a fetched store, unless VOTE is about to name it. Not during an install.
+  void FreeDiskSpace();
+  // Closes the stores that are no longer in use, and deletes those that have no reader left.
+  void SweepRetired();
+
+  bool has_fetched() const { return fetched_.has_value(); }
+  // Whether another store is on its way, or waits to be installed.
+  bool is_fetching() const { return fetched_ || fetcher_.is_fetching(); }
+  // The log must not be trimmed meanwhile.
+  bool is_catching_up() const { return is_catching_up_; }
+  // Nothing may be applied to the current store meanwhile.
+  bool is_switching() const { return switch_.is_in_flight(); }
+  // Whether the offered store is too large for the free disk space.
+  bool lacks_space() const { return fetcher_.lacks_space(); }
+
+ private:
+  // A store that was replaced, or that was fetched but not installed.
+  struct RetiredStore {
+    std::uint64_t number = 0;
+    std::shared_ptr<Engine> to_close;
+    std::weak_ptr<Engine> engine = to_close;
+  };
+
+  // Returns whether the fetched store has caught up.
+  bool ReplayLog();
+  void StartSwitch();
+
+  const DriverContext& context_;
+  NodeParts& node_;
+  LogScrubber& scrubber_;
+  std::uint64_t store_ = node_.vote_file->record().store;  // The number of the one in use.
+  std::optional<CheckpointFetcher::Fetched> fetched_;
+  bool is_catching_up_ = false;
+  std::vector<RetiredStore> retired_;
+  CheckpointFetcher fetcher_{context_, store_ + 1};
+  LaneTask<Result<bool>> switch_{context_, kRaftLogLane};  // Last: its job uses `fetched_`.
+};
+
+}  // namespace firn
