@@ -2,9 +2,10 @@
 //
 // Runs the data files of etcd's Raft (github.com/etcd-io/raft, Apache-2.0) against our core, and
 // compares everything but the lines of its logger. docs/internals/consensus.md explains the
-// deviations.
+// deviations. etcd_module_test.py downloads the files and enables these tests.
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -660,12 +661,9 @@ void RunFile(const std::filesystem::path& path) {
 
 template <typename Runner>
 void RunFolder(const char* name, int count) {
-  const char* chosen = std::getenv("RAFT_TEST_DATA");
-  const auto folder =
-      std::filesystem::path(chosen != nullptr ? chosen : FIRN_SOURCE_ROOT "/../shared/raft") / name;
-  if (!std::filesystem::exists(folder)) {
-    GTEST_SKIP() << folder << " is missing: set RAFT_TEST_DATA to the data files of etcd's Raft";
-  }
+  const char* root = std::getenv("ETCD_RAFT_MODULE");
+  ASSERT_NE(root, nullptr) << "etcd_module_test.py runs this test";
+  const auto folder = std::filesystem::path(root) / name;
   int files = 0;
   for (const auto& file : std::filesystem::directory_iterator(folder)) {
     RunFile<Runner>(file);
@@ -674,9 +672,11 @@ void RunFolder(const char* name, int count) {
   EXPECT_EQ(files, count);
 }
 
-TEST(EtcdData, QuorumsAgree) { RunFolder<QuorumRunner>("quorum", 4); }
-TEST(EtcdData, MembershipChangesAgree) { RunFolder<ChangeRunner>("confchange", 9); }
-TEST(EtcdData, InteractionsAgree) { RunFolder<InteractionRunner>("interaction", 28); }
+TEST(DISABLED_EtcdData, QuorumsAgree) { RunFolder<QuorumRunner>("quorum/testdata", 4); }
+TEST(DISABLED_EtcdData, MembershipChangesAgree) {
+  RunFolder<ChangeRunner>("confchange/testdata", 9);
+}
+TEST(DISABLED_EtcdData, InteractionsAgree) { RunFolder<InteractionRunner>("testdata", 28); }
 
 }  // namespace
 }  // namespace firn::etcd_data_test

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs random schedules through our core and through etcd's Raft, and compares state, progress and
-// messages after every step. twin_test.py builds twin/main.go and starts this test.
+// messages after every step. etcd_module_test.py builds twin/main.go and enables these tests.
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -47,15 +47,7 @@ std::string Compare(const Transcript& transcript) {
   return status == 0 ? "" : "the twin has failed";
 }
 
-class Twin : public testing::Test {
-  void SetUp() override {
-    if (std::getenv("RAFT_TWIN") == nullptr) {
-      GTEST_SKIP() << "twin_test.py runs this test";
-    }
-  }
-};
-
-TEST_F(Twin, AgreesAfterEveryStep) {
+TEST(DISABLED_Twin, AgreesAfterEveryStep) {
   const std::uint64_t first = NumberFromEnvironment("FIRN_SEED").value_or(1);
   const std::uint64_t seeds =
       NumberFromEnvironment("RAFT_TWIN_STEPS").value_or(kStepsPerSeed) / kStepsPerSeed;
@@ -72,7 +64,7 @@ TEST_F(Twin, AgreesAfterEveryStep) {
   }
 }
 
-TEST_F(Twin, NoticesWhenOnlyOneCoreGetsTheMessages) {
+TEST(DISABLED_Twin, NoticesWhenOnlyOneCoreGetsTheMessages) {
   const RandomCluster::Options options{.seed = 1, .has_twin = true};
   Transcript transcript = TranscriptOf(options, RandomCluster(options).Explore(kStepsPerSeed));
   for (RandomCluster::Exchange& exchange : transcript) {
