@@ -4,8 +4,11 @@
 // messages after every step. etcd_module_test.py builds twin/main.go and enables these tests.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <fstream>
+#include <string>
+#include <vector>
 
 #include "engine/test_run.h"
 #include "env/testing/temporary_directory.h"
@@ -64,14 +67,16 @@ TEST(DISABLED_Twin, AgreesAfterEveryStep) {
   }
 }
 
-TEST(DISABLED_Twin, NoticesWhenOnlyOneCoreGetsTheMessages) {
+TEST(DISABLED_Twin, NoticesAMessageThatOnlyOurCoreAnswers) {
   const RandomCluster::Options options{.seed = 1, .has_twin = true};
   Transcript transcript = TranscriptOf(options, RandomCluster(options).Explore(kStepsPerSeed));
-  for (RandomCluster::Exchange& exchange : transcript) {
-    if (const std::size_t at = exchange.command.find(" step "); at != std::string::npos) {
-      exchange.command = exchange.command.substr(0, at) + " drop";
-    }
-  }
+  const auto answered = std::ranges::find_if(transcript, [](const RandomCluster::Exchange& one) {
+    return one.command.find(" step ") != std::string::npos &&
+           one.answer.find(" | to ") != std::string::npos;
+  });
+  ASSERT_TRUE(answered != transcript.end());
+  answered->command = answered->command.substr(0, answered->command.find(' ')) + " drop";
+  transcript.erase(answered + 1, transcript.end());
   EXPECT_NE(Compare(transcript).find("etcd: role"), std::string::npos);
 }
 
