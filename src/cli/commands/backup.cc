@@ -14,6 +14,7 @@
 #include "cli/private_files.h"
 #include "cli/progress_line.h"
 #include "replica/backup/backup_format.h"
+#include "replica/backup/backup_reader.h"
 
 namespace firn::cli {
 

@@ -16,10 +16,12 @@
 #include "env/posix_file_system.h"
 #include "etcd/auth.pb.h"
 #include "etcd/bolt.h"
+#include "etcd/bolt_reader.h"
 #include "etcd/command.h"
 #include "etcd/import.pb.h"
 #include "etcd/kv.pb.h"
 #include "etcd/lease.pb.h"
+#include "etcd/range.h"
 #include "firn/result.h"
 
 namespace firn::cli {
