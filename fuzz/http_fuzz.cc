@@ -19,6 +19,7 @@
 #include "base/clock.h"
 #include "rpc/http/http_message.h"
 #include "rpc/http/http_server.h"
+#include "rpc/http/request_parser.h"
 
 namespace {
 

@@ -12,7 +12,8 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/crc.h"
-#include "replica/peer/wire.h"
+#include "replica/peer/frame.h"
+#include "replica/peer/handshake.h"
 
 namespace {
 

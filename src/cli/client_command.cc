@@ -12,7 +12,8 @@
 #include "base/check.h"
 #include "base/saved_text.h"
 #include "cli/input.h"
-#include "net/tls/certificates.h"
+#include "client/endpoint_text.h"
+#include "net/tls/pem_pair.h"
 
 namespace firn::cli {
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Tests how backup streams start and fail, using scripted nodes and virtual time.
-#include "client/streams.h"
+#include "client/backup_stream.h"
 
 #include <gtest/gtest.h>
 

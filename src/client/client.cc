@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/client.h"
 
-#include <charconv>
 #include <utility>
 
 #include "base/check.h"
 #include "base/random.h"
+#include "client/endpoint_text.h"
 #include "client/grpc_transport.h"
 #include "client/metadata.h"
 
@@ -84,60 +84,6 @@ Reply<std::uint64_t> Client::Delete(std::string_view key) {
   request.set_key(std::string(key));
   FIRN_TRY_ASSIGN(const v1::DeleteResponse response, Call(request));
   return response.revision();
-}
-
-// --- Endpoint parsing.
-
-namespace {
-
-std::string_view Trim(std::string_view text, std::string_view characters) {
-  const std::size_t start = text.find_first_not_of(characters);
-  return start == std::string_view::npos
-             ? std::string_view()
-             : text.substr(start, text.find_last_not_of(characters) + 1 - start);
-}
-
-bool IsPort(std::string_view text) {
-  unsigned port = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
-  return error == std::errc() && end == text.data() + text.size() && port > 0 && port <= 65'535;
-}
-
-bool IsHost(std::string_view text) {
-  if (text.starts_with('[') && text.ends_with(']')) {
-    text = text.substr(1, text.size() - 2);
-  } else if (text.find(':') != std::string_view::npos) {
-    return false;
-  }
-  return !text.empty() && text.find_first_of(" \t\r\n/\\@'\"[]?#,;=") == std::string_view::npos;
-}
-
-}  // namespace
-
-Result<std::string> ReadEndpoint(std::string_view text, bool has_tls) {
-  const auto invalid = [text](const std::string& what) {
-    return Error{ErrorCode::kInvalidArgument, "endpoint '" + std::string(text) + "' " + what};
-  };
-  std::string_view address = Trim(text, " \t\r\n'\"");
-  if (const std::size_t scheme_end = address.find("://"); scheme_end != std::string_view::npos) {
-    const std::string_view scheme = address.substr(0, scheme_end);
-    if (scheme == "https" && !has_tls) {
-      return invalid("requires TLS, but TLS is not enabled");
-    }
-    if (scheme != "http" && scheme != "https" && scheme != "grpc") {
-      return invalid("is not host:port");
-    }
-    address.remove_prefix(scheme_end + 3);
-  }
-  while (address.ends_with('/')) {
-    address.remove_suffix(1);
-  }
-  const std::size_t colon = address.rfind(':');
-  if (colon == std::string_view::npos || !IsHost(address.substr(0, colon)) ||
-      !IsPort(address.substr(colon + 1))) {
-    return invalid("is not host:port");
-  }
-  return std::string(address);
 }
 
 }  // namespace firn::client

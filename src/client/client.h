@@ -18,12 +18,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
+#include "client/backup_stream.h"
 #include "client/caller.h"
 #include "client/failure.h"
 #include "client/options.h"
-#include "client/streams.h"
+#include "client/scan_stream.h"
 #include "firn/result.h"
 
 namespace firn::client {
@@ -126,14 +126,5 @@ void Client::Start(Request request, const CallOptions& options,
                    done(Parse<ResponseTo<Request>>(answer));
                  });
 }
-
-// --- Endpoint parsing.
-//
-// Accepts addresses as people type or paste them: with a scheme and a trailing slash
-// ("http://db1:7101/"), or surrounded by whitespace or quotes.
-
-// Returns "host:port", with an IPv6 host in brackets. Fails with kInvalidArgument if the text is
-// malformed, or if its scheme requires TLS and `has_tls` is false.
-Result<std::string> ReadEndpoint(std::string_view text, bool has_tls);
 
 }  // namespace firn::client

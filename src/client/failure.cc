@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/failure.h"
 
-#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 
@@ -25,78 +24,6 @@ std::string Failure::Describe() const { return std::string(Name(kind)) + ": " + 
 void internal::AbortOnBadReplyAccess(const Failure& failure) {
   std::fprintf(stderr, "firn: value of a failed reply was read: %s\n", failure.Describe().c_str());
   std::abort();
-}
-
-// --- Retry policy.
-
-namespace {
-
-// Handles a status without a reason from the node. Errors from gRPC itself, such as a broken
-// connection or memory exhaustion, do not reveal what the node did. Only errors that blame the
-// request or the client guarantee that nothing was applied.
-Diagnosis DiagnoseBareStatus(StatusCode code) {
-  switch (code) {
-    case StatusCode::UNAVAILABLE:
-    case StatusCode::DEADLINE_EXCEEDED:
-    case StatusCode::CANCELLED:
-    case StatusCode::INTERNAL:  // Includes stream resets.
-    case StatusCode::UNKNOWN:
-      return {
-          .remedy = Remedy::kTryNextNode, .maybe_applied = true, .kind = FailureKind::kUnavailable};
-    case StatusCode::INVALID_ARGUMENT:
-    case StatusCode::OUT_OF_RANGE:
-    case StatusCode::UNIMPLEMENTED: return {.kind = FailureKind::kInvalid};
-    case StatusCode::RESOURCE_EXHAUSTED:
-      return {.remedy = Remedy::kRetrySameNode,
-              .maybe_applied = true,
-              .kind = FailureKind::kUnavailable};
-    case StatusCode::PERMISSION_DENIED:
-    case StatusCode::UNAUTHENTICATED: return {.kind = FailureKind::kRefused};
-    case StatusCode::FAILED_PRECONDITION:
-    case StatusCode::NOT_FOUND:
-    case StatusCode::ALREADY_EXISTS: return {.maybe_applied = true, .kind = FailureKind::kRefused};
-    case StatusCode::ABORTED: return {.kind = FailureKind::kScanExpired};
-    default: return {.maybe_applied = true, .kind = FailureKind::kServer};
-  }
-}
-
-}  // namespace
-
-Diagnosis Diagnose(const Attempt& attempt) {
-  if (!attempt.was_sent) {
-    return {.remedy = Remedy::kTryNextNode, .kind = FailureKind::kUnavailable};
-  }
-  switch (attempt.detail.reason()) {
-    case v1::ErrorDetail::NOT_LEADER:
-      return {.remedy = attempt.detail.leader_address().empty() ? Remedy::kTryNextNode
-                                                                : Remedy::kFollowRedirect,
-              .kind = FailureKind::kUnavailable};
-    case v1::ErrorDetail::NO_LEADER:
-    case v1::ErrorDetail::DRAINING:
-    case v1::ErrorDetail::TOO_STALE:
-      return {.remedy = Remedy::kTryNextNode, .kind = FailureKind::kUnavailable};
-    case v1::ErrorDetail::OVERLOADED:
-      return {.remedy = Remedy::kRetrySameNode, .kind = FailureKind::kUnavailable};
-    case v1::ErrorDetail::OUTCOME_UNKNOWN:
-    case v1::ErrorDetail::NODE_STOPPED:
-      return {
-          .remedy = Remedy::kTryNextNode, .maybe_applied = true, .kind = FailureKind::kUnavailable};
-    case v1::ErrorDetail::SESSION_EXPIRED:
-      return {.remedy = Remedy::kRenewSession, .kind = FailureKind::kUnavailable};
-    case v1::ErrorDetail::RESULT_FORGOTTEN:
-      return {.maybe_applied = true, .kind = FailureKind::kUnknownOutcome};
-    case v1::ErrorDetail::SCAN_EXPIRED: return {.kind = FailureKind::kScanExpired};
-    case v1::ErrorDetail::REFUSED: return {.kind = FailureKind::kRefused};
-    default: return DiagnoseBareStatus(attempt.code);  // Includes reasons from newer versions.
-  }
-}
-
-std::chrono::milliseconds BackOff(const BackOffLimits& limits, int attempts_before,
-                                  Random& random) {
-  const int doublings = std::clamp(attempts_before, 0, 20);
-  const std::int64_t bound = std::min(limits.first.count() << doublings, limits.last.count());
-  return std::chrono::milliseconds(
-      random.Below(static_cast<std::uint64_t>(std::max<std::int64_t>(bound, 0)) + 1));
 }
 
 }  // namespace firn::client

@@ -34,8 +34,6 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// --- Conversions.
-
 std::string_view TrailerOf(const grpc::ClientContext& context, const char* name) {
   const auto& trailers = context.GetServerTrailingMetadata();
   const auto found = trailers.find(name);
@@ -103,8 +101,6 @@ Attempt ReadResponse(const grpc::ByteBuffer& buffer) {
   return attempt;
 }
 
-// --- Calls in flight.
-//
 // A gRPC channel must not be destroyed on a gRPC callback thread. Its destructor waits for those
 // threads, and a thread that waits for itself goes on to use a freed queue. A call's context
 // references its channel, so the transport, whose thread may block, must release the channel last.
@@ -152,8 +148,6 @@ class CallContext {
   std::shared_ptr<grpc::GenericStub> stub_;
 };
 
-// --- Streaming calls.
-//
 // A server-streaming call whose responses are read on demand.
 // The call lives until OnDone, whether the reader drains or abandons it. Reads start outside gRPC's
 // reactions, so a hold keeps gRPC from finishing the call. The hold is released at the end of the
@@ -305,8 +299,6 @@ class GrpcStream final : public ResponseStream {
  private:
   const std::shared_ptr<StreamCall> call_;
 };
-
-// --- Unary calls, transport and alarms.
 
 // Owns itself until OnDone.
 class UnaryCall final : public grpc::ClientUnaryReactor {

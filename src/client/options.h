@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/failure.h"
+#include "client/retry_policy.h"
 
 namespace firn::client {
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Tests how scan streams start, resume and fail, using scripted nodes and virtual time.
-#include "client/streams.h"
+#include "client/scan_stream.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/caller.h"
+#include "client/sessions.h"
 
 #include <gtest/gtest.h>
 

@@ -3,11 +3,13 @@
 find_package(OpenSSL REQUIRED)
 pkg_check_modules(spdlog REQUIRED IMPORTED_TARGET spdlog)
 firn_part(net
-  SOURCES descriptor_budget.cc event_loop.cc listener.cc log.cc socket.cc worker_pool.cc
+  SOURCES accepted_socket.cc client_listener.cc descriptor_budget.cc event_loop.cc log.cc
+    network_address.cc port_reservation.cc socket_address.cc stream_socket.cc tls_reloader.cc
+    worker_pool.cc
   USES tls env base LINKS OpenSSL::SSL PkgConfig::spdlog)
 if(FIRN_TESTS)
   firn_test(net_test
-    SOURCES connection_mux_test.cc connection_table_test.cc descriptor_budget_test.cc
+    SOURCES connection_table_test.cc descriptor_budget_test.cc network_address_test.cc
     LINKS firn_net
     CONCURRENT *)
 endif()

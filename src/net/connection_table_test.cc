@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "net/socket.h"
-
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 
 #include <array>
 #include <cerrno>
+
+#include "net/accepted_socket.h"
+#include "net/socket_address.h"
 
 namespace firn::server::connection_table_test {
 namespace {

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "rpc/wire_format.h"
+#include "rpc/rpc_status.h"
 
 namespace google::protobuf {
 class Descriptor;

@@ -11,73 +11,18 @@
 #include <functional>
 #include <list>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "rpc/frame_counter.h"
+#include "rpc/header_validator.h"
 #include "rpc/server_call.h"
 
 struct nghttp2_session;
 
 namespace firn::server {
-
-// --- Frame counter.
-//
-// Counts the HTTP/2 frames in a client's input. nghttp2 has no callback for frames of unknown types
-// or closed streams, so a flood of them would go unnoticed.
-
-class FrameCounter {
- public:
-  // Takes the next piece of the input, which may end anywhere.
-  std::int64_t CountShorterThan(std::size_t limit, std::string_view bytes) {
-    std::int64_t count = 0;
-    while (offset_ < bytes.size()) {
-      length_ = length_ << 8 | static_cast<unsigned char>(bytes[offset_++]);
-      if (++length_bytes_ % kLengthBytes == 0) {
-        count += length_ < limit ? 1 : 0;
-        offset_ += kRestOfHeaderBytes + std::exchange(length_, 0);
-      }
-    }
-    offset_ -= bytes.size();
-    return count;
-  }
-
- private:
-  static constexpr std::size_t kPrefaceBytes = 24;
-  static constexpr std::size_t kLengthBytes = 3;
-  static constexpr std::size_t kRestOfHeaderBytes = 6;
-
-  std::size_t offset_ = kPrefaceBytes;  // Position of the next frame-length byte.
-  std::size_t length_ = 0;
-  std::size_t length_bytes_ = 0;
-};
-
-// --- Header validator.
-//
-// Checks one header block of a request against RFC 9113, section 8. nghttp2 can do this itself, but
-// it also rejects the URLs that etcd's clients send as :authority.
-
-class HeaderValidator {
- public:
-  void Add(std::string_view name, std::string_view value);
-
-  bool IsValidRequest() const;
-  bool IsValidTrailer() const { return !is_malformed_ && pseudo_headers_ == 0; }
-  std::optional<std::uint64_t> content_length() const { return content_length_; }
-
- private:
-  bool AddPseudoHeader(std::string_view name, std::string_view value);
-  bool AddRegularHeader(std::string_view name, std::string_view value);
-
-  unsigned pseudo_headers_ = 0;  // One bit for each that was seen.
-  bool has_regular_header_ = false;
-  bool is_malformed_ = false;
-  std::optional<std::uint64_t> content_length_;
-};
-
-// --- Session.
 
 struct SessionOptions {
   MethodMap methods{};

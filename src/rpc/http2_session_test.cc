@@ -243,8 +243,6 @@ TEST_F(Http2, AnOldConnectionFinishesItsCallsBeforeItCloses) {
   EXPECT_TRUE(client_.IsOver());
 }
 
-// --- The cost of a request.
-
 TEST_F(Http2, ALargeMessageIsNeitherReservedNorExpandedUntilItsCallerIsKnown) {
   const std::string small(kAnonymousMessageBytesMax, 'x');
   const std::string gzip = Field("grpc-encoding", "gzip");
@@ -291,8 +289,6 @@ TEST_F(Http2, ParsedFieldsCountAgainstTheBudgetUntilTheCallEnds) {
   client.Read();
   EXPECT_EQ(budget.used, 0U);
 }
-
-// --- Backpressure.
 
 TEST_F(Http2, AFullQueueSlowsAStreamAndNeverEndsIt) {
   const std::size_t stream = client_.Open("/t/Queue");
@@ -397,8 +393,6 @@ TEST_F(Http2, StalledReaderDoesNotBlockShutdown) {
   client_.server.TakeOutput(0);  // The socket is full, too.
   EXPECT_EQ(budget_.used, 0U);
 }
-
-// --- Floods.
 
 TEST_F(Http2, RapidResetEndsTheConnection) {
   EXPECT_LE(client_.Flood([this] { client_.Cancel(client_.Call("/t/Hold")); }), 10'000U);

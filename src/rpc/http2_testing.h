@@ -12,8 +12,9 @@
 #include <vector>
 
 #include "base/check.h"
+#include "rpc/health_service.h"
 #include "rpc/http2_session.h"
-#include "rpc/rpc_server.h"
+#include "rpc/reflection_service.h"
 
 namespace firn::server {
 

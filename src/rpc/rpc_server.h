@@ -9,7 +9,6 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
-#include <set>
 #include <string>
 #include <unordered_set>
 #include <utility>
@@ -18,9 +17,10 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "firn/result.h"
+#include "net/accepted_socket.h"
 #include "net/event_loop.h"
-#include "net/socket.h"
-#include "net/tls/certificates.h"
+#include "net/tls/tls_settings.h"
+#include "net/tls_reloader.h"
 #include "rpc/http2_session.h"
 #include "rpc/server_call.h"
 
@@ -80,36 +80,5 @@ class RpcServer {
   std::size_t connection_count_ FIRN_GUARDED_BY(mutex_) = 0;
   std::vector<std::unique_ptr<Loop>> loops_;
 };
-
-// --- Standard services.
-//
-// The standard gRPC health and reflection services.
-
-// --- Health service.
-//
-// Implements grpc.health.v1. All services on a port share one status. Thread-safe.
-
-class HealthService {
- public:
-  // The empty name, the server as a whole, is always known.
-  explicit HealthService(std::set<std::string> services = {}) : services_(std::move(services)) {}
-
-  // The service must outlive the server.
-  void AddMethods(MethodMap& methods);
-  void SetServing(bool serving) FIRN_EXCLUDES(mutex_);
-
- private:
-  class Call;
-
-  const std::set<std::string> services_;
-  std::atomic<bool> is_serving_{false};
-  Mutex mutex_;
-  std::set<Call*> watchers_ FIRN_GUARDED_BY(mutex_);
-};
-
-// --- Reflection service.
-
-// Adds grpc.reflection, v1 and v1alpha, which describes the services that are in `methods`.
-void AddReflectionMethods(MethodMap& methods);
 
 }  // namespace firn::server

@@ -40,8 +40,6 @@ void ServerCall::RunWhenWritable(std::function<void()> task) {
   }
 }
 
-// --- Requests.
-
 // Parses complete messages in place and copies only the remainder.
 void ServerCall::ReceiveData(std::string_view bytes) {
   if (input_.empty()) {
@@ -196,8 +194,6 @@ std::optional<std::size_t> ServerCall::Parse(std::string_view bytes,
   }
   return bytes.size() + objects;
 }
-
-// --- Responses.
 
 bool ServerCall::Compresses(std::size_t bytes) const {
   constexpr std::size_t kCompressedBytesMin = 512;

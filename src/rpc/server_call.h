@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One gRPC call and its memory budget. Services derive from ServerCall, which splits the request
+// One gRPC call. Services derive from ServerCall, which splits the request
 // into messages and buffers the response; Http2Session moves the bytes.
 //
 // A call belongs to the event loop of its connection, and nothing in it may block. The session
 // holds a reference until the stream closes. A handler that works asynchronously holds one too.
 #pragma once
 
-#include <algorithm>
-#include <array>
-#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -17,15 +14,14 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 
-#include "base/clock.h"
-#include "base/histogram.h"
-#include "base/striped_counters.h"
 #include "net/event_loop.h"
+#include "rpc/call_metrics.h"
 #include "rpc/field_count.h"
+#include "rpc/request_budget.h"
+#include "rpc/rope.h"
 #include "rpc/wire_format.h"
 
 namespace google::protobuf {
@@ -34,115 +30,6 @@ class MessageLite;
 }  // namespace google::protobuf
 
 namespace firn::server {
-
-// --- Request budget.
-//
-// Accounts for the memory of calls in progress: their requests, their state and their unsent
-// responses. Above the budget new requests are refused; accepted ones always complete. Thread-safe.
-
-// Shared by all ports of a node.
-struct RequestBudget {
-  const std::size_t limit;
-  std::atomic<std::size_t> used{0};
-};
-
-// One connection's share of the budget, or one JSON request's.
-class ConnectionBudget {
- public:
-  // Each connection may always use this much, so that others cannot lock it out.
-  static constexpr std::size_t kGuaranteedBytes = std::size_t{16} << 10;
-  static constexpr std::size_t kBacklogBytesMax = std::size_t{16} << 20;
-
-  explicit ConnectionBudget(RequestBudget& total) : total_(total) {}
-
-  std::size_t total_limit() const { return total_.limit; }
-  // How many more bytes fit. A connection gets at most half of the budget.
-  std::size_t Room() const {
-    const auto left = [](std::size_t limit, std::size_t used) {
-      return limit - std::min(limit, used);
-    };
-    const std::size_t used = used_;
-    return std::max(left(kGuaranteedBytes, used),
-                    std::min(left(total_.limit / 2, used), left(total_.limit, total_.used)));
-  }
-  bool HasRoomFor(std::size_t bytes) const {
-    return used_ + bytes <= kGuaranteedBytes || bytes <= Room();
-  }
-  void Charge(std::size_t bytes) {
-    used_ += bytes;
-    total_.used += bytes;
-  }
-  void Release(std::size_t bytes) {
-    used_ -= bytes;
-    total_.used -= bytes;
-  }
-
-  // The backlog is the unary responses that the client has not taken yet. While it is large, the
-  // connection's other unary calls wait instead of building more responses.
-  void AddBacklog(std::size_t bytes) { backlog_ += bytes; }
-  void RemoveBacklog(std::size_t bytes) { backlog_ -= bytes; }
-  bool IsBacklogged() const {
-    const std::size_t backlog = backlog_;
-    return backlog > kBacklogBytesMax || (backlog > kGuaranteedBytes && total_.used > total_.limit);
-  }
-
- private:
-  RequestBudget& total_;
-  std::atomic<std::size_t> used_{0};
-  std::atomic<std::size_t> backlog_{0};
-};
-
-// --- Call metrics.
-//
-// Counts one method's calls, messages and bytes. Thread-safe and lock-free.
-
-class CallMetrics {
- public:
-  static constexpr std::uint8_t kCodeCount = 17;
-  // The lower values count ended calls by RpcCode.
-  enum class Counter : std::uint8_t {
-    kStarted = kCodeCount,
-    kReceived,
-    kReceivedBytes,
-    kSent,
-    kSentBytes,
-    kCount
-  };
-
-  explicit CallMetrics(const Clock& clock) : clock_(clock) {}
-
-  void NoteStarted() { counters_.Add(Counter::kStarted); }
-  void NoteReceived(std::size_t bytes) {
-    counters_.Add(Counter::kReceived);
-    counters_.Add(Counter::kReceivedBytes, bytes);
-  }
-  void NoteSent(std::size_t bytes) {
-    counters_.Add(Counter::kSent);
-    counters_.Add(Counter::kSentBytes, bytes);
-  }
-  void NoteEnded(RpcCode code, std::chrono::nanoseconds started_at) {
-    const bool is_known = static_cast<std::uint8_t>(code) < kCodeCount;
-    counters_.Add(static_cast<Counter>(is_known ? code : RpcCode::kUnknown));
-    latency_.Add(
-        static_cast<std::uint64_t>((clock_.Now() - started_at) / std::chrono::microseconds(1)));
-  }
-
-  std::uint64_t Sum(Counter counter) const { return counters_.Sum(counter); }
-  std::uint64_t EndedWith(RpcCode code) const { return Sum(static_cast<Counter>(code)); }
-  Histogram::Values latency() const { return latency_.Get(); }
-
- private:
-  // Prometheus' default buckets, in microseconds.
-  static constexpr std::array<std::uint64_t, 11> kBuckets = {
-      5'000,   10'000,    25'000,    50'000,    100'000,   250'000,
-      500'000, 1'000'000, 2'500'000, 5'000'000, 10'000'000};
-
-  StripedCounters<Counter> counters_;
-  const Clock& clock_;
-  Histogram latency_{kBuckets};
-};
-
-// --- Server call.
 
 class Http2Session;
 class ServerCall;

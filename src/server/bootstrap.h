@@ -11,7 +11,7 @@
 #include <string>
 
 #include "firn/result.h"
-#include "net/listener.h"
+#include "net/client_listener.h"
 #include "replica/identity.h"
 #include "replica/node_directory.h"
 #include "replica/peer/peer_transport.h"

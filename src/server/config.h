@@ -11,7 +11,7 @@
 #include "firn/options.h"
 #include "firn/result.h"
 #include "net/log.h"
-#include "net/tls/certificates.h"
+#include "net/tls/tls_settings.h"
 #include "server/etcd/auto_compaction.h"
 #include "server/services/limits.h"
 

@@ -13,8 +13,6 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "net/listener.h"
-#include "net/socket.h"
 #include "server/server_testing.h"
 
 namespace firn::server::connection_flood_test {

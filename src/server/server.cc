@@ -12,10 +12,11 @@
 
 #include "base/check.h"
 #include "base/descriptor_shortage.h"
+#include "base/list_items.h"
 #include "base/random.h"
 #include "env/posix_file_system.h"
 #include "net/log.h"
-#include "net/socket.h"
+#include "net/port_reservation.h"
 #include "replica/membership_rules.h"
 #include "replica/peer/peer_transport.h"
 #include "server/addresses_file.h"

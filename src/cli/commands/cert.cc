@@ -14,7 +14,8 @@
 #include "cli/path_kind.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
-#include "net/tls/certificates.h"
+#include "net/tls/certificate_authority.h"
+#include "net/tls/certificate_names.h"
 
 namespace firn::cli {
 namespace {

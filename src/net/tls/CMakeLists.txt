@@ -1,8 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 find_package(OpenSSL REQUIRED)
 firn_part(tls
-  SOURCES certificates.cc
-  USES raft base LINKS OpenSSL::SSL OpenSSL::Crypto)
+  SOURCES certificate_authority.cc certificate_names.cc certificate_verifier.cc
+    certified_signature.cc openssl.cc pem_pair.cc tls_context.cc
+  USES env base LINKS OpenSSL::SSL OpenSSL::Crypto)
 if(FIRN_TESTS)
-  firn_test(tls_test SOURCES certificates_test.cc certified_signature_test.cc LINKS firn_tls)
+  firn_test(tls_test
+    SOURCES certificate_authority_test.cc certificate_names_test.cc certified_signature_test.cc
+      pem_pair_test.cc
+    LINKS firn_tls)
 endif()

@@ -1,46 +1,44 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "net/tls/certificates.h"
+#include "net/tls/certified_signature.h"
 
 #include <gtest/gtest.h>
+
+#include "net/tls/certificate_names.h"
+#include "net/tls/certificates_testing.h"
 
 namespace firn::certified_signature_test {
 namespace {
 
-const PemPair& Signers() {
-  static const PemPair authority = MakeCertificateAuthority("firn test authority").value();
-  return authority;
-}
-
 TEST(CertifiedSignature, IdentifiesTheSigner) {
-  const PemPair node = IssueNodeCertificate(Signers(), {3}, {}).value();
+  const PemPair node = IssueNodeCertificate(TestAuthority(), {3}, {}).value();
   const CertifiedSignature made = SignWithCertificate(node, "let me in").value();
-  const auto signer = CheckSignature(Signers().certificate, made, "let me in").value();
+  const auto signer = CheckSignature(TestAuthority().certificate, made, "let me in").value();
   EXPECT_TRUE(NamesNode(*signer, {3}, "elsewhere:1"));
   EXPECT_FALSE(NamesNode(*signer, {4}, "elsewhere:1"));
 }
 
 TEST(CertifiedSignature, IsValidOnlyForItsMessageAndAuthority) {
-  const PemPair node = IssueNodeCertificate(Signers(), {3}, {}).value();
+  const PemPair node = IssueNodeCertificate(TestAuthority(), {3}, {}).value();
   CertifiedSignature made = SignWithCertificate(node, "let me in").value();
-  EXPECT_FALSE(CheckSignature(Signers().certificate, made, "let me out"));
+  EXPECT_FALSE(CheckSignature(TestAuthority().certificate, made, "let me out"));
   const PemPair other = MakeCertificateAuthority("somebody else").value();
   EXPECT_FALSE(CheckSignature(other.certificate, made, "let me in"));
   EXPECT_FALSE(CheckSignature("", made, "let me in"));
   const PemPair foreign = IssueNodeCertificate(other, {3}, {}).value();
   const CertifiedSignature by_foreign = SignWithCertificate(foreign, "let me in").value();
-  EXPECT_FALSE(CheckSignature(Signers().certificate, by_foreign, "let me in"));
+  EXPECT_FALSE(CheckSignature(TestAuthority().certificate, by_foreign, "let me in"));
   made.signature = by_foreign.signature;
-  EXPECT_FALSE(CheckSignature(Signers().certificate, made, "let me in"));
+  EXPECT_FALSE(CheckSignature(TestAuthority().certificate, made, "let me in"));
 }
 
 TEST(CertifiedSignature, GarbageIsRefused) {
   const CertifiedSignature made =
-      SignWithCertificate(IssueNodeCertificate(Signers(), {3}, {}).value(), "text").value();
+      SignWithCertificate(IssueNodeCertificate(TestAuthority(), {3}, {}).value(), "text").value();
   for (const std::vector<std::string>& chain : {std::vector<std::string>{},
                                                 {""},
                                                 {"garbage"},
                                                 std::vector<std::string>(9, made.chain[0])}) {
-    EXPECT_FALSE(CheckSignature(Signers().certificate,
+    EXPECT_FALSE(CheckSignature(TestAuthority().certificate,
                                 {.chain = chain, .signature = made.signature}, "text"));
   }
   EXPECT_FALSE(SignWithCertificate({.certificate = "no", .key = "PEM"}, "text"));

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// OpenSSL wrappers shared by certificates and node keys, defined in certificates.cc. Thread-safe.
+// Owning wrappers of OpenSSL's objects, with their basic operations. Thread-safe.
 #pragma once
 
 #include <openssl/evp.h>
 #include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 #include <memory>
 #include <string>
 #include <string_view>
 
 #include "firn/result.h"
+#include "net/tls/pem_pair.h"
 
 namespace firn::openssl {
 
@@ -26,10 +28,14 @@ using Bio = std::unique_ptr<BIO, FreeWith<BIO_free_all>>;
 using Certificate = std::unique_ptr<X509, FreeWith<X509_free>>;
 using DigestContext = std::unique_ptr<EVP_MD_CTX, FreeWith<EVP_MD_CTX_free>>;
 using Key = std::unique_ptr<EVP_PKEY, FreeWith<EVP_PKEY_free>>;
+using Names = std::unique_ptr<GENERAL_NAMES, FreeWith<GENERAL_NAMES_free>>;
 
 inline const unsigned char* Bytes(std::string_view text) {
   return reinterpret_cast<const unsigned char*>(text.data());
 }
+
+// The bytes in a memory BIO.
+std::string Contents(BIO& bio);
 
 // Returns kIo with OpenSSL's reason, and clears its error queue.
 Error OpenSslFailed(const char* doing);
@@ -37,5 +43,12 @@ Error OpenSslFailed(const char* doing);
 Result<std::string> PrivateKeyToPem(EVP_PKEY& key);
 Result<std::string> Sign(EVP_PKEY& key, std::string_view message);
 bool Verify(EVP_PKEY& key, std::string_view message, std::string_view signature);
+
+struct Signer {
+  Certificate certificate;
+  Key key;
+};
+// Fails with kInvalidArgument unless the key matches the certificate.
+Result<Signer> FromPem(const PemPair& pair);
 
 }  // namespace firn::openssl

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "replica/peer/wire.h"
+#include "replica/peer/handshake.h"
 
 #include <gtest/gtest.h>
 

@@ -6,6 +6,7 @@
 
 #include "base/coding.h"
 #include "base/crc.h"
+#include "replica/peer/frame.h"
 #include "replica/peer/peer_testing.h"
 
 namespace firn::peer_hostile_test {

@@ -15,7 +15,8 @@
 #include "replica/checkpoint_transfer.h"
 #include "replica/consistency_checker.h"
 #include "replica/forwarder.h"
-#include "replica/peer/wire.h"
+#include "replica/peer/frame.h"
+#include "replica/peer/handshake.h"
 #include "wal/operations.h"
 
 namespace firn::peer_protocol_test {

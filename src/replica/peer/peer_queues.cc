@@ -5,8 +5,6 @@
 
 namespace firn {
 
-// --- Peer queues.
-
 void PeerQueues::SetMembers(std::set<NodeId> members) {
   MutexLock lock(mutex_);
   members_ = std::move(members);
@@ -68,54 +66,6 @@ std::size_t PeerQueues::Clear(NodeId peer) {
   MutexLock lock(mutex_);
   const auto found = peers_.find(peer);
   return found == peers_.end() ? 0 : found->second.queue.Clear();
-}
-
-// --- Send queue.
-
-SendClass ClassOf(PeerMessageKind kind) {
-  switch (kind) {
-    case PeerMessageKind::kRaft:
-    case PeerMessageKind::kFetch:
-    case PeerMessageKind::kInstalled:
-    case PeerMessageKind::kPing:
-    case PeerMessageKind::kChecksum: return SendClass::kUrgent;
-    case PeerMessageKind::kForward:
-    case PeerMessageKind::kForwardReply:
-    case PeerMessageKind::kChunk: return SendClass::kBulk;
-  }
-  return SendClass::kBulk;
-}
-
-bool SendQueue::Push(SendClass send_class, std::string frame) {
-  const bool is_urgent = send_class == SendClass::kUrgent;
-  Part& part = is_urgent ? urgent_ : bulk_;
-  const std::size_t limit = is_urgent ? limits_.urgent_bytes_max : limits_.bulk_bytes_max;
-  if (!part.frames.empty() && part.bytes + frame.size() > limit) {
-    return false;
-  }
-  part.bytes += frame.size();
-  part.frames.push_back(std::move(frame));
-  return true;
-}
-
-std::size_t SendQueue::Take(std::size_t bytes, std::deque<std::string>& frames) {
-  std::size_t taken = 0;
-  for (Part* part : {&urgent_, &bulk_}) {
-    while (taken < bytes && !part->frames.empty()) {
-      taken += part->frames.front().size();
-      part->bytes -= part->frames.front().size();
-      frames.push_back(std::move(part->frames.front()));
-      part->frames.pop_front();
-    }
-  }
-  return taken;
-}
-
-std::size_t SendQueue::Clear() {
-  const std::size_t count = urgent_.frames.size() + bulk_.frames.size();
-  urgent_ = {};
-  bulk_ = {};
-  return count;
 }
 
 }  // namespace firn

@@ -9,7 +9,7 @@
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"
-#include "net/tls/certificates.h"
+#include "net/tls/certificate_authority.h"
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
 #include "wal/operations.h"

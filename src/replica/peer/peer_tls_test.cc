@@ -8,7 +8,7 @@
 #include <memory>
 
 #include "env/testing/temporary_directory.h"
-#include "net/tls/certificates.h"
+#include "net/tls/certificate_authority.h"
 #include "replica/peer/peer_testing.h"
 
 namespace firn::peer_tls_test {

@@ -14,10 +14,11 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/coding.h"
-#include "replica/peer/incoming.h"
-#include "replica/peer/outgoing.h"
-#include "replica/peer/stream.h"
-#include "replica/peer/wire.h"
+#include "replica/peer/frame.h"
+#include "replica/peer/peer_acceptor.h"
+#include "replica/peer/peer_link.h"
+#include "replica/peer/peer_tls.h"
+#include "replica/peer/send_queue.h"
 
 namespace firn {
 
@@ -54,63 +55,7 @@ Result<void> Check(const PeerTransportConfig& config) {
   return {};
 }
 
-class OutgoingCall final : public PeerStream {
- public:
-  OutgoingCall(TransportCore& core, std::string address)
-      : PeerStream(core, asio::ip::tcp::socket(core.io)), address_(std::move(address)) {}
-
-  Result<std::string> Run(const std::string& request, std::chrono::milliseconds timeout) {
-    SetTimer(timeout, [this] { Refuse(HandshakeError::kTimeout, "no reply in time"); });
-    Connect(address_, [this, &request] {
-      if (!CertificateNames({}, address_)) {
-        return Refuse(HandshakeError::kCertificate, "its certificate does not name that host");
-      }
-      WriteHandshake(EncodeCall(request),
-                     HandshakeStep("send request", [this](std::size_t) { ReadReply(); }));
-    });
-    core_.io.run();
-    return reply_;
-  }
-
-  void Refuse(HandshakeError, const std::string& text) override {
-    reply_ = Error{ErrorCode::kIo, address_ + ": " + text};
-    Shutdown();
-  }
-
- private:
-  void ReadReply() {
-    ReadPreamble([this](const Preamble& preamble) {
-      ReadHandshake(preamble.body_bytes, [this, preamble] {
-        const Result<std::string_view> payload = DecodeCall(preamble, input_);
-        if (!payload) {
-          return Refuse(HandshakeError::kNotAPeer, payload.error().context);
-        }
-        reply_ = std::string(*payload);
-        Shutdown();
-      });
-    });
-  }
-
-  const std::string address_;
-  Result<std::string> reply_ = std::string();
-};
-
 }  // namespace
-
-Result<std::string> CallPeer(const std::string& address, const server::TlsFiles& tls,
-                             const std::string& request, std::chrono::milliseconds timeout) {
-  PeerTransportConfig config;
-  config.tls = tls;
-  try {
-    TransportCore core(std::move(config));
-    if (tls.is_on()) {
-      FIRN_TRY(ConfigureTls(core.tls.emplace(asio::ssl::context::tlsv13), core));
-    }
-    return std::make_shared<OutgoingCall>(core, address)->Run(request, timeout);
-  } catch (const std::exception& error) {  // As in Listen.
-    return Error{ErrorCode::kIo, address + ": " + error.what()};
-  }
-}
 
 PeerTransport::PeerTransport(PeerTransportConfig config)
     : core_(std::make_unique<TransportCore>(std::move(config))),
@@ -343,31 +288,5 @@ void PeerTransport::ReconcileLinks() {
 
 PeerTransportStatistics PeerTransport::Statistics() const { return core_->stats.Snapshot(); }
 PeerReach PeerTransport::ReachOf(NodeId peer) const { return core_->reach.Of(peer); }
-
-// --- Peer statistics.
-
-std::string_view Name(DropCause cause) {
-  switch (cause) {
-    case DropCause::kUnknownPeer: return "unknown_peer";
-    case DropCause::kTooLarge: return "too_large";
-    case DropCause::kUrgentFull: return "urgent_full";
-    case DropCause::kBulkFull: return "bulk_full";
-    case DropCause::kUnreachable: return "unreachable";
-  }
-  return "unknown";
-}
-
-std::string_view Name(LossCause cause) {
-  switch (cause) {
-    case LossCause::kClosed: return "closed";
-    case LossCause::kSilent: return "silent";
-    case LossCause::kStalled: return "stalled";
-    case LossCause::kMalformed: return "malformed";
-    case LossCause::kReplaced: return "replaced";
-    case LossCause::kCrowdedOut: return "crowded_out";
-    case LossCause::kNotNeeded: return "not_needed";
-  }
-  return "unknown";
-}
 
 }  // namespace firn

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-// The transport between cluster nodes, and its statistics: framed messages over TCP, with optional
-// mutual TLS (docs/protocol/peer.md). Each node dials every other member, sends on the connections
-// it dialled, and reads from those it accepted. Messages to an unreachable or slow peer are
-// dropped. Each peer's queue is bounded in bytes, so a stalled peer delays no other.
+//
+// The transport between cluster nodes: framed messages over TCP, with optional mutual TLS
+// (docs/protocol/peer.md). Each node dials every other member, sends on the connections it dialled,
+// and reads from those it accepted. Messages to an unreachable or slow peer are dropped. Each
+// peer's queue is bounded in bytes, so a stalled peer delays no other.
 //
 // Thread-safe. All I/O runs on one dedicated thread. Send costs a copy, a checksum and a brief
 // lock.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstddef>
@@ -20,85 +20,17 @@
 #include <string_view>
 
 #include "firn/result.h"
-#include "net/tls/certificates.h"
+#include "net/tls/tls_settings.h"
 #include "net/worker_pool.h"
 #include "raft/types.h"
 #include "replica/identity.h"
-#include "replica/peer/wire.h"
+#include "replica/peer/peer_call.h"
+#include "replica/peer/peer_statistics.h"
 #include "replica/requests.h"
-#include "replica/timings.h"
 
 namespace firn {
 
-// --- Statistics, for metrics.
-
-// Why a message was dropped. Raft and other senders retry as needed.
-enum class DropCause : std::uint8_t {
-  kUnknownPeer,  // No member has this id and an address.
-  kTooLarge,     // Exceeds the frame size limit.
-  kUrgentFull,   // The peer is not keeping up.
-  kBulkFull,
-  kUnreachable,  // Queued for a connection that failed.
-};
-inline constexpr std::size_t kDropCauseCount = 5;
-std::string_view Name(DropCause cause);
-
-// Why an open connection ended.
-enum class LossCause : std::uint8_t {
-  kClosed,      // By the other side, or by the network.
-  kSilent,      // Nothing was received for too long.
-  kStalled,     // The other side did not read for too long.
-  kMalformed,   // An invalid frame arrived.
-  kReplaced,    // The peer reconnected.
-  kCrowdedOut,  // A non-member was evicted to make room for a member.
-  kNotNeeded,   // The peer was removed or has moved, or this node is stopping.
-};
-inline constexpr std::size_t kLossCauseCount = 7;
-std::string_view Name(LossCause cause);
-
-struct PeerTraffic {
-  std::uint64_t bytes_sent = 0;
-  std::uint64_t bytes_received = 0;
-  std::uint64_t send_failures = 0;     // Failed dials, lost connections and queue overflows.
-  std::uint64_t receive_failures = 0;  // Lost connections.
-  Histogram::Values round_trips{.bounds = kRoundTripBuckets};
-};
-
-struct PeerTransportStatistics {
-  // Gauges.
-  std::uint64_t outgoing_open = 0;
-  std::uint64_t incoming_open = 0;
-  std::uint64_t incoming_handshakes = 0;  // Accepted, handshake pending.
-
-  std::uint64_t dials = 0;
-  std::uint64_t accepted = 0;
-  std::uint64_t accept_failures = 0;  // For example, out of file descriptors.
-  std::uint64_t frames_sent = 0;      // Excludes heartbeats.
-  std::uint64_t bytes_sent = 0;       // Frames as on the wire, before TLS.
-  std::uint64_t frames_received = 0;
-  std::uint64_t bytes_received = 0;
-
-  std::array<std::uint64_t, kDropCauseCount> drops{};
-  std::array<std::uint64_t, kLossCauseCount> losses{};
-  // Failed handshakes, indexed by HandshakeError minus one.
-  std::array<std::uint64_t, kHandshakeErrorCount> refused_incoming{};
-  std::array<std::uint64_t, kHandshakeErrorCount> refused_outgoing{};
-  std::map<NodeId, PeerTraffic> by_peer{};
-
-  std::uint64_t& Of(DropCause cause) { return drops.at(static_cast<std::size_t>(cause)); }
-  std::uint64_t& Of(LossCause cause) { return losses.at(static_cast<std::size_t>(cause)); }
-  std::uint64_t& Incoming(HandshakeError why) {
-    return refused_incoming.at(static_cast<std::size_t>(why) - 1);
-  }
-  std::uint64_t& Outgoing(HandshakeError why) {
-    return refused_outgoing.at(static_cast<std::size_t>(why) - 1);
-  }
-};
-
-// --- Reachability.
-//
-// Whether and where the transport can reach each peer.
-
+// Whether and where the transport can reach a peer.
 struct PeerReach {
   // The peer has a verified, open connection to this node.
   bool has_incoming = false;
@@ -107,8 +39,6 @@ struct PeerReach {
 
   bool is_connected() const { return has_incoming || !address.empty(); }
 };
-
-// --- Peer transport.
 
 struct PeerTransportConfig {
   std::string listen = "127.0.0.1:0";  // "host:port", "[::1]:port"; port 0 takes a free one.
@@ -141,19 +71,6 @@ struct PeerTransportConfig {
   // transport's thread or from Listen; must be quick.
   std::function<void(const std::string& line, bool is_refusal)> log;
 };
-
-// A request on a connection of its own. Only `reply` may be used after the handler returns.
-struct PeerCall {
-  std::string_view request;
-  // Whether the caller's certificate names that node. Always true without TLS.
-  std::function<bool(NodeId, const std::string& address)> is_from;
-  // Call at most once, from any thread, while the transport exists.
-  std::function<void(const std::string&)> reply;
-};
-
-// Sends a request to the peer port at `address` and blocks for the reply. kIo if there is none.
-Result<std::string> CallPeer(const std::string& address, const server::TlsFiles& tls,
-                             const std::string& request, std::chrono::milliseconds timeout);
 
 // Called on the transport's thread; must be quick.
 struct PeerEvents {

@@ -3,12 +3,12 @@
 add_subdirectory(llhttp)
 
 firn_part(http
-  SOURCES http_message.cc http_server.cc
+  SOURCES cross_origin.cc http_server.cc request_parser.cc response_writer.cc
   USES rpc net tls env base
   LINKS llhttp)
 if(FIRN_TESTS)
   firn_test(http_test
-    SOURCES http_server_test.cc http_tls_test.cc request_parser_test.cc
-    LINKS firn_http firn_peer
+    SOURCES cross_origin_test.cc http_server_test.cc http_tls_test.cc request_parser_test.cc
+    LINKS firn_http
     CONCURRENT *)
 endif()

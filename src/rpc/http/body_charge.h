@@ -6,7 +6,7 @@
 
 #include <cstddef>
 
-#include "rpc/server_call.h"
+#include "rpc/request_budget.h"
 
 namespace firn::server {
 

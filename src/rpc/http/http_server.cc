@@ -17,7 +17,10 @@
 #include <utility>
 
 #include "base/check.h"
+#include "net/socket_address.h"
+#include "net/stream_socket.h"
 #include "rpc/http/body_charge.h"
+#include "rpc/http/request_parser.h"
 
 namespace firn::server {
 

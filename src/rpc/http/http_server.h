@@ -18,11 +18,14 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "firn/result.h"
+#include "net/accepted_socket.h"
 #include "net/event_loop.h"
-#include "net/socket.h"
-#include "net/tls/certificates.h"
+#include "net/tls/tls_settings.h"
+#include "net/tls_reloader.h"
+#include "rpc/http/http_limits.h"
 #include "rpc/http/http_message.h"
-#include "rpc/server_call.h"
+#include "rpc/http/response_writer.h"
+#include "rpc/request_budget.h"
 
 namespace firn::server {
 

@@ -13,9 +13,8 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
-#include "net/listener.h"
-#include "net/socket.h"
-#include "replica/peer/peer_testing.h"
+#include "net/client_listener.h"
+#include "net/socket_testing.h"
 #include "rpc/http/http_server.h"
 
 namespace firn::server {

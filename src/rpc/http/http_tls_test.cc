@@ -7,7 +7,7 @@
 #include <string>
 
 #include "env/testing/temporary_directory.h"
-#include "net/tls/certificates.h"
+#include "net/tls/certificates_testing.h"
 #include "rpc/http/http_testing.h"
 
 namespace firn::server::http_tls_test {
@@ -15,18 +15,13 @@ namespace {
 
 const std::string kRequest = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
 
-const PemPair& Authority() {
-  static const PemPair authority = MakeCertificateAuthority("firn test authority").value();
-  return authority;
-}
-
 class HttpTlsTest : public testing::Test {
  protected:
   void SetUp() override {
-    WritePem(directory_ / "ca", Authority()).value();
-    WritePem(directory_ / "node", IssueNodeCertificate(Authority(), {}, {}).value()).value();
+    WritePem(directory_ / "ca", TestAuthority()).value();
+    WritePem(directory_ / "node", IssueNodeCertificate(TestAuthority(), {}, {}).value()).value();
     for (const char* name : {"ann", "root"}) {
-      WritePem(directory_ / name, IssueClientCertificate(Authority(), name).value()).value();
+      WritePem(directory_ / name, IssueClientCertificate(TestAuthority(), name).value()).value();
     }
     const PemPair other = MakeCertificateAuthority("other").value();
     WritePem(directory_ / "stranger", IssueClientCertificate(other, "root").value()).value();
@@ -101,7 +96,7 @@ TEST_F(HttpTlsTest, ReloadsReplacedCertificate) {
   EXPECT_NE(Ask(server), "") << "while it is replaced";
   EXPECT_EQ(serial_, first);
   std::filesystem::remove(directory_ / "node.key");
-  WritePem(directory_ / "node", IssueNodeCertificate(Authority(), {}, {}).value()).value();
+  WritePem(directory_ / "node", IssueNodeCertificate(TestAuthority(), {}, {}).value()).value();
   EXPECT_NE(Ask(server), "");
   EXPECT_NE(serial_, first);
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "rpc/http/http_message.h"
+#include "rpc/http/request_parser.h"
 
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <initializer_list>
 #include <string>
 
+#include "rpc/http/http_message.h"
 #include "rpc/http/http_server.h"
 
 namespace firn::server::request_parser_test {
@@ -133,21 +133,6 @@ TEST(RequestParser, SplitsTargetIntoPathAndQuery) {
   EXPECT_EQ(asked("/a?u=http://y/z"), "/a u=http://y/z");
 }
 
-TEST(Origin, DetectsCrossOriginRequests) {
-  const auto is_other = [](const std::string& origin, const std::string& host) {
-    return IsFromAnotherOrigin({.headers = {{"host", host}, {"origin", origin}}});
-  };
-  EXPECT_FALSE(is_other("http://db:2379", "db:2379"));
-  EXPECT_FALSE(is_other("http://DB", "db:80"));
-  EXPECT_FALSE(is_other("https://db", "db"));
-  EXPECT_TRUE(is_other("http://evil.example", "db:2379"));
-  EXPECT_TRUE(is_other("http://db:8080", "db:2379"));
-  EXPECT_TRUE(is_other("null", "db:2379"));
-  EXPECT_TRUE(is_other("http://", ""));
-  EXPECT_FALSE(IsFromAnotherOrigin({.headers = {{"host", "db"}}})) << "as programs ask";
-  EXPECT_TRUE(IsFromAnotherOrigin({.headers = {{"host", "db"}, {"sec-fetch-site", "cross-site"}}}));
-}
-
 constexpr HttpLimits kFew{
     .connections_max = 3, .connections_per_address_max = 2, .spare_connections = 1};
 
@@ -192,4 +177,5 @@ TEST(ConnectionQuota, KeepsSparesForMonitoringWhenAllAreBusy) {
 }
 
 }  // namespace
+
 }  // namespace firn::server::request_parser_test

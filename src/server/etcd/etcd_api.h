@@ -12,7 +12,7 @@
 #include "env/scheduler.h"
 #include "etcd/watch_hub.h"
 #include "firn/result.h"
-#include "net/listener.h"
+#include "rpc/connection_mux.h"
 #include "rpc/http/http_server.h"
 #include "server/etcd/auto_compaction.h"
 #include "server/etcd/etcd_node.h"

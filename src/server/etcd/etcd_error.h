@@ -9,7 +9,8 @@
 #include "etcd/store.h"
 #include "firn/result.h"
 #include "replica/requests.h"
-#include "rpc/wire_format.h"
+#include "rpc/rope.h"
+#include "rpc/rpc_status.h"
 #include "server/services/access_control.h"
 
 namespace firn::server {

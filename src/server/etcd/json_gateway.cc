@@ -3,11 +3,11 @@
 
 #include <google/protobuf/message.h>
 #include <google/protobuf/util/json_util.h>
+#include <nlohmann/json.hpp>
 
 #include <atomic>
 #include <chrono>
 #include <deque>
-#include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,8 +15,8 @@
 #include "replica/etcd_rows.h"
 #include "rpc/field_count.h"
 #include "rpc/http/body_charge.h"
+#include "rpc/http/cross_origin.h"
 #include "rpc/http/http_message.h"
-#include "rpc/wire_format.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
 

@@ -22,7 +22,6 @@
 #include "firn/result.h"
 #include "replica/historical_reader.h"
 #include "replica/replica.h"
-#include "rpc/wire_format.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/method_table.h"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/etcd/monitoring.h"
 
+#include <nlohmann/json.hpp>
 #include <sys/resource.h>
 #include <unistd.h>
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <array>
@@ -18,7 +18,6 @@
 
 #include "base/check.h"
 #include "net/log.h"
-#include "replica/peer/peer_transport.h"
 #include "replica/store_size.h"
 #include "replica/timings.h"
 #include "server/status/node_pages.h"

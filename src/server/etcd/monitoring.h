@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "firn/result.h"
+#include "net/client_listener.h"
 #include "net/event_loop.h"
-#include "net/listener.h"
 #include "net/worker_pool.h"
 #include "rpc/http/http_server.h"
 #include "rpc/rpc_server.h"

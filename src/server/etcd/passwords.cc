@@ -15,7 +15,7 @@
 #include "base/coding.h"
 #include "base/hash.h"
 #include "base/random.h"
-#include "net/socket.h"
+#include "net/socket_address.h"
 #include "server/etcd/etcd_error.h"
 
 namespace firn::server {

@@ -18,7 +18,7 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "net/worker_pool.h"
-#include "rpc/wire_format.h"
+#include "rpc/rpc_status.h"
 
 namespace firn::server {
 

@@ -10,7 +10,6 @@
 #include <filesystem>
 
 #include "etcd/rpc.pb.h"
-#include "net/listener.h"
 #include "server/server_testing.h"
 
 namespace firn::server::access_control_test {

@@ -23,7 +23,6 @@
 #include "net/log.h"
 #include "net/worker_pool.h"
 #include "replica/replica.h"
-#include "rpc/wire_format.h"
 #include "server/services/access_control.h"
 #include "server/services/access_rules.h"
 #include "server/services/call_context.h"

@@ -14,7 +14,7 @@
 
 #include "base/mutex.h"
 #include "net/worker_pool.h"
-#include "rpc/wire_format.h"
+#include "rpc/rope.h"
 #include "server/services/access_control.h"
 #include "server/services/rpc_counts.h"
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "rpc/reflection_service.h"
 #include "rpc/rpc_server.h"
 #include "server/services/rpc_error.h"
 

@@ -9,7 +9,8 @@
 #include <string>
 
 #include "firn/result.h"
-#include "net/listener.h"
+#include "net/client_listener.h"
+#include "rpc/health_service.h"
 #include "rpc/rpc_server.h"
 #include "server/services/limits.h"
 

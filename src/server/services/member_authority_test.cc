@@ -4,7 +4,8 @@
 #include <gtest/gtest.h>
 #include <openssl/x509.h>
 
-#include "net/tls/certificates.h"
+#include "net/tls/certificate_authority.h"
+#include "net/tls/certified_signature.h"
 
 namespace firn::server::member_authority_test {
 namespace {

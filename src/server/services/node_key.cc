@@ -21,6 +21,8 @@
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
 #include "net/log.h"
+#include "net/tls/certificate_names.h"
+#include "net/tls/certified_signature.h"
 #include "net/tls/openssl.h"
 #include "server/services/cluster_level.h"
 #include "wal/operations.h"

@@ -8,7 +8,7 @@
 
 #include "env/testing/temporary_directory.h"
 #include "firn/v1/cluster.pb.h"
-#include "net/tls/certificates.h"
+#include "net/tls/certificate_authority.h"
 
 namespace firn::server::node_proof_test {
 namespace {

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "rpc/wire_format.h"
+#include "rpc/rpc_status.h"
 #include "server/status/node_report.h"
 
 namespace firn::server {

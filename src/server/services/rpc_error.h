@@ -15,7 +15,7 @@
 #include "firn/result.h"
 #include "firn/v1/kv.pb.h"
 #include "replica/requests.h"
-#include "rpc/wire_format.h"
+#include "rpc/rpc_status.h"
 
 namespace firn::server {
 

@@ -11,7 +11,7 @@
 
 #include "base/clock.h"
 #include "firn/result.h"
-#include "net/listener.h"
+#include "net/client_listener.h"
 #include "net/worker_pool.h"
 #include "rpc/http/http_server.h"
 #include "server/status/node_report.h"

@@ -3,15 +3,16 @@
 
 #include <gtest/gtest.h>
 #include <sys/wait.h>
+#include <nlohmann/json.hpp>
 
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
-#include <nlohmann/json.hpp>
 #include <thread>
 
 #include "env/testing/temporary_directory.h"
-#include "replica/peer/peer_testing.h"
+#include "net/network_address.h"
+#include "net/socket_testing.h"
 
 namespace firn::server::node_pages_test {
 namespace {

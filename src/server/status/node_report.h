@@ -20,7 +20,7 @@
 #include "base/mutex.h"
 #include "firn/statistics.h"
 #include "replica/identity.h"
-#include "replica/peer/peer_transport.h"
+#include "replica/peer/peer_statistics.h"
 #include "replica/replica.h"
 #include "replica/timings.h"
 

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The path and retry policy of each unary RPC in proto/firn/v1. MethodOf<Request> looks up an RPC
+// by its request type.
+#pragma once
+
+#include <cstdint>
+
+#include "firn/v1/cluster.pb.h"
+#include "firn/v1/kv.pb.h"
+#include "firn/v1/storage.pb.h"
+
+namespace firn::client {
+
+enum class RetryPolicy : std::uint8_t {
+  kAlways,         // Idempotent.
+  kWithRequestId,  // Idempotent because it carries a request id.
+  kIfNotApplied,   // Retried only if the previous attempt certainly had no effect.
+};
+
+struct MethodInfo {
+  const char* path;
+  RetryPolicy retry = RetryPolicy::kAlways;
+  bool is_slow = false;  // One attempt may use the whole call's timeout.
+};
+
+template <typename Request>
+struct MethodOf;
+
+#define FIRN_CLIENT_METHOD(service, name, retry, is_slow)                                 \
+  template <>                                                                             \
+  struct MethodOf<v1::name##Request> {                                                    \
+    using Response = v1::name##Response;                                                  \
+    static constexpr MethodInfo kInfo{"/firn.v1." #service "/" #name, RetryPolicy::retry, \
+                                      is_slow};                                           \
+  }
+
+FIRN_CLIENT_METHOD(KVService, Get, kAlways, false);
+FIRN_CLIENT_METHOD(KVService, Put, kWithRequestId, false);
+FIRN_CLIENT_METHOD(KVService, Delete, kWithRequestId, false);
+FIRN_CLIENT_METHOD(KVService, Scan, kAlways, false);
+FIRN_CLIENT_METHOD(KVService, BatchWrite, kWithRequestId, false);
+FIRN_CLIENT_METHOD(KVService, CompareAndSet, kWithRequestId, false);
+FIRN_CLIENT_METHOD(KVService, OpenSession, kAlways, false);
+FIRN_CLIENT_METHOD(KVService, CloseSession, kAlways, false);
+FIRN_CLIENT_METHOD(StorageService, FlushMemTable, kAlways, true);
+FIRN_CLIENT_METHOD(StorageService, TriggerCompaction, kAlways, true);
+FIRN_CLIENT_METHOD(StorageService, GetLevels, kAlways, false);
+FIRN_CLIENT_METHOD(StorageService, GetStorageStats, kAlways, false);
+FIRN_CLIENT_METHOD(ClusterService, GetStatus, kAlways, false);
+FIRN_CLIENT_METHOD(ClusterService, AddMember, kAlways, true);
+FIRN_CLIENT_METHOD(ClusterService, PromoteMember, kIfNotApplied, true);
+FIRN_CLIENT_METHOD(ClusterService, RemoveMember, kIfNotApplied, true);
+FIRN_CLIENT_METHOD(ClusterService, TransferLeadership, kIfNotApplied, true);
+
+#undef FIRN_CLIENT_METHOD
+
+template <typename Request>
+using ResponseTo = typename MethodOf<Request>::Response;
+
+}  // namespace firn::client

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Allocates request ids. A session is opened on the first write and reopened after it expires. The
+// cluster keeps the results of a session's last 1,024 sequences, so a request waits if its id would
+// be too far ahead of the oldest one in flight.
+//
+// Thread-safe. Callbacks run outside the lock, in the call that made the id available.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <set>
+#include <vector>
+
+#include "base/mutex.h"
+#include "client/failure.h"
+
+namespace firn::client {
+
+struct RequestTag {
+  std::uint64_t session = 0;  // 0 means no id.
+  std::uint64_t sequence = 0;
+
+  friend bool operator==(const RequestTag&, const RequestTag&) = default;
+};
+
+class Sessions {
+ public:
+  static constexpr std::uint64_t kWindow = 768;  // Safely below the 1,024 results a session keeps.
+
+  // Receives an id, or the reason why no session could be opened.
+  using Callback = std::function<void(const Reply<RequestTag>&)>;
+
+  // `open` starts opening a session and must lead to a call of Opened. It runs outside the lock,
+  // and at most one is in flight.
+  explicit Sessions(std::function<void()> open) : open_(std::move(open)) {}
+
+  void Take(Callback callback) FIRN_EXCLUDES(mutex_);
+  // Releases the id of a finished request, which must not be retried.
+  void Return(const RequestTag& tag) FIRN_EXCLUDES(mutex_);
+  // A failure is reported to all waiters.
+  void Opened(const Reply<std::uint64_t>& session) FIRN_EXCLUDES(mutex_);
+  // Records that the cluster has dropped this session.
+  void Expired(std::uint64_t session) FIRN_EXCLUDES(mutex_);
+  // Returns the open session, or 0.
+  std::uint64_t current() const FIRN_EXCLUDES(mutex_);
+
+ private:
+  struct Grant {
+    Callback callback;
+    Reply<RequestTag> tag;
+  };
+  // Grants ids to waiters as the window allows. Returns whether a session must be opened.
+  bool Serve(std::vector<Grant>& grants) FIRN_REQUIRES(mutex_);
+  void Deliver(const std::vector<Grant>& grants, bool must_open) FIRN_EXCLUDES(mutex_);
+
+  const std::function<void()> open_;
+  mutable Mutex mutex_;
+  std::uint64_t session_ FIRN_GUARDED_BY(mutex_) = 0;
+  bool is_opening_ FIRN_GUARDED_BY(mutex_) = false;
+  std::uint64_t last_sequence_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::set<std::uint64_t> in_use_ FIRN_GUARDED_BY(mutex_);
+  std::deque<Callback> waiting_ FIRN_GUARDED_BY(mutex_);
+};
+
+}  // namespace firn::client

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Accepts on its own thread from Start to Stop, and resets connections above the limit. If the
+// process runs out of descriptors, it uses a reserved one to accept and reset, so no client is left
+// waiting and accepting resumes as soon as connections close.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "env/posix_descriptor.h"
+#include "firn/result.h"
+#include "net/accepted_socket.h"
+#include "net/socket_address.h"
+#include "net/worker_pool.h"
+
+namespace firn::server {
+
+class ClientListener {
+ public:
+  struct Statistics {
+    std::uint64_t accepted = 0;
+    std::uint64_t refused = 0;  // Over the limit, or out of descriptors.
+  };
+
+  // Listens on every address that "host:port" resolves to; port 0 picks a free port. Fails like
+  // Resolve and BindTo, with an error that names the address and the reason.
+  //
+  // Behind a ConnectionMux, both arguments are comma-separated lists. An entry that begins with
+  // "http://" is served without TLS, and port 0 after the first entry means that entry's port. If
+  // there are `http_addresses`, they serve only HTTP/1.1 and the others only gRPC.
+  static Result<std::unique_ptr<ClientListener>> Bind(const std::string& addresses,
+                                                      const std::string& http_addresses = "");
+  ~ClientListener();  // Calls Stop.
+  ClientListener(const ClientListener&) = delete;
+  ClientListener& operator=(const ClientListener&) = delete;
+
+  // The first bound address, with the actual port.
+  const std::string& address() const { return address_; }
+
+  // Call before Start. Without it, only the connection limits apply.
+  void SetDescriptors(PortDescriptors descriptors) { descriptors_ = std::move(descriptors); }
+  // Call once. `take` runs on the listener's thread.
+  void Start(const Clock& clock, const ConnectionLimits& limits, SocketHandler take);
+  // Closes the listening sockets. `take` is not called after this returns.
+  void Stop();
+
+  // Thread-safe.
+  Statistics GetStatistics() const;
+
+ private:
+  ClientListener() = default;
+
+  Result<void> BindList(const std::string& addresses, AllowedProtocols protocols);
+  // Returns the port.
+  Result<std::uint16_t> BindOne(const std::string& address, AllowedProtocols protocols);
+  void Run();
+  // Accepts one socket's pending connections. Returns false if the caller should back off.
+  bool AcceptAll(std::size_t socket);
+  bool ListenAgain(std::size_t socket);
+  void Take(posix::Descriptor connection, AllowedProtocols protocols);
+  void Refuse(int connection);
+  bool RefuseWithReserve(int listener);
+
+  // Constant after Start.
+  std::string address_;
+  std::vector<posix::Descriptor> sockets_;
+  std::vector<SocketAddress> bound_;         // Parallel to sockets_.
+  std::vector<AllowedProtocols> protocols_;  // Parallel to sockets_.
+  posix::Descriptor wake_read_;
+  posix::Descriptor wake_write_;
+  PortDescriptors descriptors_;
+  SocketHandler take_;
+  std::shared_ptr<ConnectionTable> connections_;
+
+  // Owned by the listener's thread.
+  posix::Descriptor reserve_;
+
+  std::atomic<std::uint64_t> accepted_{0};
+  std::atomic<std::uint64_t> refused_{0};
+  std::unique_ptr<WorkerPool> thread_;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "net/tls/openssl.h"
+
+#include <openssl/bio.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+
+#include <cstddef>
+
+namespace firn::openssl {
+
+namespace {
+
+// Ed25519 and Ed448 have a built-in digest.
+const EVP_MD* DigestFor(const EVP_PKEY& key) {
+  const int kind = EVP_PKEY_get_base_id(&key);
+  return kind == EVP_PKEY_ED25519 || kind == EVP_PKEY_ED448 ? nullptr : EVP_sha256();
+}
+
+}  // namespace
+
+std::string Contents(BIO& bio) {
+  char* data = nullptr;
+  const long length = BIO_get_mem_data(&bio, &data);
+  return {data, static_cast<std::size_t>(length)};
+}
+
+Error OpenSslFailed(const char* doing) {
+  char text[256] = "no reason given";
+  if (const unsigned long code = ERR_get_error(); code != 0) {
+    ERR_error_string_n(code, text, sizeof text);
+  }
+  ERR_clear_error();
+  return {ErrorCode::kIo, std::string(doing) + ": " + text};
+}
+
+Result<std::string> PrivateKeyToPem(EVP_PKEY& key) {
+  const Bio text(BIO_new(BIO_s_mem()));
+  if (text == nullptr ||
+      PEM_write_bio_PKCS8PrivateKey(text.get(), &key, nullptr, nullptr, 0, nullptr, nullptr) != 1) {
+    return OpenSslFailed("encode a private key as PEM");
+  }
+  return Contents(*text);
+}
+
+Result<std::string> Sign(EVP_PKEY& key, std::string_view message) {
+  const DigestContext context(EVP_MD_CTX_new());
+  auto length = static_cast<std::size_t>(EVP_PKEY_get_size(&key));  // An upper bound.
+  std::string signature(length, '\0');
+  if (context == nullptr ||
+      EVP_DigestSignInit(context.get(), nullptr, DigestFor(key), nullptr, &key) != 1 ||
+      EVP_DigestSign(context.get(), reinterpret_cast<unsigned char*>(signature.data()), &length,
+                     Bytes(message), message.size()) != 1) {
+    return OpenSslFailed("sign");
+  }
+  signature.resize(length);
+  return signature;
+}
+
+bool Verify(EVP_PKEY& key, std::string_view message, std::string_view signature) {
+  const DigestContext context(EVP_MD_CTX_new());
+  const bool is_valid =
+      context != nullptr &&
+      EVP_DigestVerifyInit(context.get(), nullptr, DigestFor(key), nullptr, &key) == 1 &&
+      EVP_DigestVerify(context.get(), Bytes(signature), signature.size(), Bytes(message),
+                       message.size()) == 1;
+  ERR_clear_error();
+  return is_valid;
+}
+
+Result<Signer> FromPem(const PemPair& pair) {
+  const auto open = [](const std::string& text) {
+    return Bio(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
+  };
+  Signer signer{
+      .certificate =
+          Certificate(PEM_read_bio_X509(open(pair.certificate).get(), nullptr, nullptr, nullptr)),
+      .key = Key(PEM_read_bio_PrivateKey(open(pair.key).get(), nullptr, nullptr, nullptr))};
+  if (signer.certificate == nullptr || signer.key == nullptr ||
+      X509_check_private_key(signer.certificate.get(), signer.key.get()) != 1) {
+    ERR_clear_error();
+    return Error{ErrorCode::kInvalidArgument,
+                 "certificate authority: expected a PEM certificate and its matching key"};
+  }
+  return signer;
+}
+
+}  // namespace firn::openssl

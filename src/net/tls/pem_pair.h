@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A certificate with its private key, in PEM.
+#pragma once
+
+#include <string>
+
+#include "firn/result.h"
+
+namespace firn {
+
+struct PemPair {
+  std::string certificate;
+  std::string key;
+};
+
+// Whether the key matches the certificate, or the first one in a chain.
+bool KeyMatchesCertificate(const PemPair& pair);
+
+// Writes STEM.pem and the owner-only STEM.key. If either exists, returns kAlreadyExists and changes
+// nothing.
+Result<void> WritePem(const std::string& stem, const PemPair& pair);
+
+}  // namespace firn

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Accepts connections and bounds their number. In a flood, the oldest pending handshake is evicted,
+// so a real peer, which needs only a round trip, still gets through. A peer that reconnects
+// replaces its old connection, and members evict non-members. Runs on the transport's thread,
+// except for Listen and address.
+#pragma once
+
+#include <asio/ip/tcp.hpp>
+#include <asio/steady_timer.hpp>
+
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "firn/result.h"
+#include "replica/peer/handshake.h"
+#include "replica/peer/incoming_connection.h"
+#include "replica/peer/outgoing_connection.h"
+
+namespace firn {
+
+class PeerAcceptor {
+ public:
+  // `on_change` is called asynchronously when a peer connects or disconnects.
+  PeerAcceptor(TransportCore& core, std::function<void(NodeId)> on_change);
+
+  Result<void> Listen();
+  std::string address() const { return address_; }
+
+  void Accept();
+  // Closes connections that contradict the new membership.
+  void OnMembersChanged();
+  // Connected peers that are not in the local membership, but consider this node a member and have
+  // advertised an address.
+  std::map<NodeId, PeerToDial> UnknownPeers() const;
+  bool IsOpen(NodeId peer) const { return open_.contains(peer); }
+  void Close();
+
+ private:
+  friend class IncomingConnection;
+  using Connection = std::shared_ptr<IncomingConnection>;
+
+  asio::error_code ListenOn(const asio::ip::tcp::endpoint& wanted);
+  void StartHandshake(asio::ip::tcp::socket socket);
+  void PauseAccepting();
+  // Admits or refuses the peer. An admitted connection counts as open.
+  std::optional<Refused> Admit(IncomingConnection& connection);
+  std::optional<Refused> CheckDuplicate(const Hello& hello, const Hello& older) const;
+  bool MakeRoomFor(NodeId peer);
+  void Remove(IncomingConnection& connection);
+  void AnnounceChange(NodeId peer);
+  void Report(HandshakeError why, const std::string& text);
+
+  TransportCore& core_;
+  const std::function<void(NodeId)> on_change_;
+  asio::ip::tcp::acceptor acceptor_;
+  asio::steady_timer timer_;
+  std::string address_;
+  bool is_closed_ = false;
+  std::list<Connection> handshakes_;  // Oldest first.
+  std::map<NodeId, Connection> open_;
+};
+
+}  // namespace firn

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Lets gRPC and HTTP/1.1 share a port by peeking at each connection's first bytes. Plaintext HTTP/2
+// starts with "PRI"; a TLS client lists its protocols through ALPN.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "net/accepted_socket.h"
+#include "net/event_loop.h"
+
+namespace firn::server {
+
+enum class ClientProtocol : std::uint8_t { kGrpc, kHttp };
+
+// Detects the protocol from a connection's first bytes. Returns nullopt if it needs more.
+std::optional<ClientProtocol> ProtocolOf(std::string_view begin, bool has_tls);
+
+class ConnectionMux {
+ public:
+  struct Setup {
+    EventLoop& loop;  // Must outlive the mux.
+    bool has_tls = false;
+    SocketHandler take_grpc;  // Both run on the loop.
+    SocketHandler take_http;
+    std::chrono::milliseconds patience{5'000};  // Timeout for detecting the protocol.
+  };
+  explicit ConnectionMux(Setup setup);
+  ~ConnectionMux();  // Stops routing; pending connections close by their timeout.
+  ConnectionMux(const ConnectionMux&) = delete;
+  ConnectionMux& operator=(const ConnectionMux&) = delete;
+
+  // Thread-safe.
+  void Add(std::shared_ptr<AcceptedSocket> socket);
+
+ private:
+  class PendingConnection;
+  struct State;
+
+  const std::shared_ptr<State> state_;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Accounts for the memory of calls in progress: their requests, their state and their unsent
+// responses. Above the budget new requests are refused; accepted ones always complete. Thread-safe.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstddef>
+
+namespace firn::server {
+
+// Shared by all ports of a node.
+struct RequestBudget {
+  const std::size_t limit;
+  std::atomic<std::size_t> used{0};
+};
+
+// One connection's share of the budget, or one JSON request's.
+class ConnectionBudget {
+ public:
+  // Each connection may always use this much, so that others cannot lock it out.
+  static constexpr std::size_t kGuaranteedBytes = std::size_t{16} << 10;
+  static constexpr std::size_t kBacklogBytesMax = std::size_t{16} << 20;
+
+  explicit ConnectionBudget(RequestBudget& total) : total_(total) {}
+
+  std::size_t total_limit() const { return total_.limit; }
+  // How many more bytes fit. A connection gets at most half of the budget.
+  std::size_t Room() const {
+    const auto left = [](std::size_t limit, std::size_t used) {
+      return limit - std::min(limit, used);
+    };
+    const std::size_t used = used_;
+    return std::max(left(kGuaranteedBytes, used),
+                    std::min(left(total_.limit / 2, used), left(total_.limit, total_.used)));
+  }
+  bool HasRoomFor(std::size_t bytes) const {
+    return used_ + bytes <= kGuaranteedBytes || bytes <= Room();
+  }
+  void Charge(std::size_t bytes) {
+    used_ += bytes;
+    total_.used += bytes;
+  }
+  void Release(std::size_t bytes) {
+    used_ -= bytes;
+    total_.used -= bytes;
+  }
+
+  // The backlog is the unary responses that the client has not taken yet. While it is large, the
+  // connection's other unary calls wait instead of building more responses.
+  void AddBacklog(std::size_t bytes) { backlog_ += bytes; }
+  void RemoveBacklog(std::size_t bytes) { backlog_ -= bytes; }
+  bool IsBacklogged() const {
+    const std::size_t backlog = backlog_;
+    return backlog > kBacklogBytesMax || (backlog > kGuaranteedBytes && total_.used > total_.limit);
+  }
+
+ private:
+  RequestBudget& total_;
+  std::atomic<std::size_t> used_{0};
+  std::atomic<std::size_t> backlog_{0};
+};
+
+}  // namespace firn::server

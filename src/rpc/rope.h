@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A queue of bytes on their way to a client. Large pieces can be shared between ropes, so an event
+// that goes to thousands of watchers is in memory once. Not thread-safe.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <list>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace firn::server {
+
+class Rope {
+ public:
+  Rope() = default;
+  explicit Rope(std::string bytes) : tail_(std::move(bytes)), size_(tail_.size()) {}
+
+  std::size_t size() const { return size_; }
+  bool empty() const { return size_ == 0; }
+
+  void Append(std::string_view bytes) {
+    if (pieces_.empty() && read_ > 0) {
+      SealTail();  // Otherwise what was read would never be freed.
+    }
+    tail_.append(bytes);
+    size_ += bytes.size();
+  }
+
+  void AppendShared(std::shared_ptr<const std::string> bytes) {
+    SealTail();
+    size_ += bytes->size();
+    pieces_.push_back(std::move(bytes));
+  }
+
+  // Requires that nothing was read from `other`.
+  void Append(Rope other) {
+    if (empty()) {
+      *this = std::move(other);
+      return;
+    }
+    for (auto& piece : other.pieces_) {
+      AppendShared(std::move(piece));
+    }
+    Append(other.tail_);
+  }
+
+  // Moves bytes from the front into `out`, and returns how many.
+  std::size_t Read(std::span<char> out) {
+    const std::size_t count = std::min(out.size(), size_);
+    for (std::size_t done = 0; done < count;) {
+      const std::string& front = pieces_.empty() ? tail_ : *pieces_.front();
+      const std::size_t copied = front.copy(out.data() + done, count - done, read_);
+      done += copied;
+      read_ += copied;
+      if (read_ == front.size()) {
+        pieces_.empty() ? std::string().swap(tail_) : pieces_.pop_front();
+        read_ = 0;
+      }
+    }
+    size_ -= count;
+    return count;
+  }
+
+  std::string ReadAll() {
+    std::string all(size_, '\0');
+    Read(all);
+    return all;
+  }
+
+ private:
+  void SealTail() {
+    if (!tail_.empty()) {
+      pieces_.push_back(std::make_shared<const std::string>(std::exchange(tail_, {})));
+    }
+  }
+
+  std::list<std::shared_ptr<const std::string>> pieces_;  // These come before the tail.
+  std::string tail_;
+  std::size_t size_ = 0;
+  std::size_t read_ = 0;  // Offset into the first piece, or into the tail if there is none.
+};
+
+}  // namespace firn::server
