@@ -5,15 +5,21 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <openssl/ssl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <cerrno>
+#include <csignal>
 #include <cstddef>
+#include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "base/check.h"
 #include "net/network_address.h"
+#include "net/tls/tls_settings.h"
 
 namespace firn {
 
@@ -102,6 +108,55 @@ class RawSocket {
   }
 
   int descriptor_;
+};
+
+// A blocking TLS client that verifies nothing.
+class RawTls {
+ public:
+  // Sends no certificate if `tls` names none. `protocols` is an ALPN list in wire format.
+  RawTls(RawSocket socket, const server::TlsFiles& tls, const std::string& protocols = "")
+      : socket_(std::move(socket)) {
+    std::signal(SIGPIPE, SIG_IGN);  // OpenSSL may write to a closed connection.
+    if (!tls.certificate.empty()) {
+      SSL_CTX_use_certificate_chain_file(context_.get(), tls.certificate.c_str());
+      SSL_CTX_use_PrivateKey_file(context_.get(), tls.key.c_str(), SSL_FILETYPE_PEM);
+    }
+    ssl_.reset(SSL_new(context_.get()));
+    SSL_set_alpn_protos(ssl_.get(), reinterpret_cast<const unsigned char*>(protocols.data()),
+                        static_cast<unsigned>(protocols.size()));
+    SSL_set_fd(ssl_.get(), socket_.descriptor());
+    is_connected_ = SSL_connect(ssl_.get()) == 1;
+  }
+
+  bool is_connected() const { return is_connected_; }
+  // The serial number of the server's certificate. Requires a connection.
+  std::string ServerSerial() const {
+    const ASN1_INTEGER* serial = X509_get0_serialNumber(SSL_get0_peer_certificate(ssl_.get()));
+    return {reinterpret_cast<const char*>(ASN1_STRING_get0_data(serial)),
+            static_cast<std::size_t>(ASN1_STRING_length(serial))};
+  }
+  bool Write(const std::string& bytes) {
+    return SSL_write(ssl_.get(), bytes.data(), static_cast<int>(bytes.size())) > 0;
+  }
+  // As many bytes as asked for, or fewer at the end of the stream.
+  std::string Read(std::size_t length) {
+    std::string bytes(length, '\0');
+    std::size_t have = 0;
+    int got = 1;
+    while (have < length && got > 0) {
+      got = SSL_read(ssl_.get(), bytes.data() + have, static_cast<int>(length - have));
+      have += got > 0 ? static_cast<std::size_t>(got) : 0;
+    }
+    bytes.resize(have);
+    return bytes;
+  }
+
+ private:
+  RawSocket socket_;
+  std::unique_ptr<SSL_CTX, void (*)(SSL_CTX*)> context_{SSL_CTX_new(TLS_client_method()),
+                                                        SSL_CTX_free};
+  std::unique_ptr<SSL, void (*)(SSL*)> ssl_{nullptr, SSL_free};
+  bool is_connected_ = false;
 };
 
 }  // namespace firn

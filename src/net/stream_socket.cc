@@ -13,7 +13,6 @@
 #include <utility>
 
 #include "net/tls/certificate_names.h"
-#include "net/tls/tls_context.h"
 
 namespace firn::server {
 
@@ -84,9 +83,8 @@ std::string StreamSocket::CertificateName() const {
   if (!tls_ || SSL_get_verify_result(tls_.get()) != X509_V_OK) {
     return {};
   }
-  const TlsPolicy* policy = TlsPolicyOf(*SSL_get_SSL_CTX(tls_.get()));
   const X509* certificate = SSL_get0_peer_certificate(tls_.get());
-  const bool names_users = policy == nullptr || policy->names_users;
+  const bool names_users = TlsPolicyOf(*SSL_get_SSL_CTX(tls_.get())).names_users;
   return certificate != nullptr && names_users ? CommonNameOf(*certificate) : "";
 }
 

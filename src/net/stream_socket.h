@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "net/accepted_socket.h"
-#include "net/tls_reloader.h"
+#include "net/tls/tls_context.h"
 
 namespace firn::server {
 

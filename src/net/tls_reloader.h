@@ -1,46 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reloads the certificate when its files change, so renewing it does not drop connections.
+// Holds the TLS context for a port's next connection, and rebuilds it from renewed files. Open
+// connections keep their context, so a renewal drops none. While the files are unusable, for
+// example halfway through a renewal, the previous context stays. Thread-safe.
 #pragma once
 
-#include <openssl/ssl.h>
-
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "base/mutex.h"
 #include "firn/result.h"
-#include "net/tls/tls_settings.h"
+#include "net/tls/tls_context.h"
 
 namespace firn::server {
 
-using TlsContext = std::shared_ptr<SSL_CTX>;
-
-// Checks that a server could start with the files. The error names the one that is unusable.
-Result<void> CheckTlsFiles(const TlsFiles& tls);
-
-class ServerTls {
+class TlsReloader {
  public:
-  struct Setup {
-    TlsFiles files{};  // If TLS is off, Get returns null.
-    ClientCertificates client_certificates = ClientCertificates::kIgnored;
-    std::string protocol{};  // The only ALPN protocol accepted, such as "http/1.1".
-  };
-  // Fails with kInvalidArgument, naming the unusable file.
-  static Result<std::unique_ptr<ServerTls>> Load(Setup setup);
+  // May reject a new context, as if its files were unusable.
+  using ContextCheck = std::function<Result<void>(const ssl_ctx_st&)>;
 
-  // Rereads the files and returns the context for the next connection. Keeps the previous context
-  // while they are unusable, for example halfway through a renewal. Not thread-safe.
-  TlsContext Get();
+  // Fails like MakeTlsContext or `check`. If TLS is off, the context is always null.
+  static Result<std::unique_ptr<TlsReloader>> Load(TlsSetup setup, ContextCheck check = nullptr);
+
+  TlsContext context() const FIRN_EXCLUDES(mutex_);
+  // Fails like Load.
+  Result<void> Reload() FIRN_EXCLUDES(mutex_);
+  // Reloads if the files have changed, logs a failure, and returns the context.
+  TlsContext Refresh() FIRN_EXCLUDES(mutex_);
 
  private:
-  explicit ServerTls(Setup setup) : setup_(std::move(setup)) {}
-  std::string ReadFiles() const;
-  Result<TlsContext> MakeContext() const;
+  TlsReloader(TlsSetup setup, ContextCheck check)
+      : setup_(std::move(setup)), check_(std::move(check)) {}
 
-  const Setup setup_;
-  std::string read_;  // The files' contents at the last check.
-  TlsContext context_;
+  // Returns whether the files have changed since the last call.
+  bool PollFiles() FIRN_EXCLUDES(mutex_);
+
+  const TlsSetup setup_;
+  const ContextCheck check_;
+  mutable Mutex mutex_;
+  std::string contents_ FIRN_GUARDED_BY(mutex_);
+  TlsContext context_ FIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace firn::server

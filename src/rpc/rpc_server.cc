@@ -19,7 +19,9 @@ namespace firn::server {
 class RpcServer::Connection final : public EventLoop::Connection, private Http2Session::Transport {
  public:
   Connection(RpcServer& server, Loop& loop, const std::shared_ptr<AcceptedSocket>& accepted)
-      : loop_(loop), socket_(accepted, loop.tls->Get()), state_(server.NewConnectionState(loop)) {
+      : loop_(loop),
+        socket_(accepted, loop.tls->Refresh()),
+        state_(server.NewConnectionState(loop)) {
     session_.emplace(server.options_.session, state_, static_cast<Transport&>(*this));
     loop_.connections.insert(this);
   }
@@ -160,9 +162,9 @@ Result<std::unique_ptr<RpcServer>> RpcServer::Start(Options options) {
   const Options& used = server->options_;
   for (std::size_t i = 0; i < used.loops; ++i) {
     auto loop = std::make_unique<Loop>();
-    FIRN_TRY_ASSIGN(loop->tls, ServerTls::Load({.files = used.tls,
-                                                .client_certificates = used.client_certificates,
-                                                .protocol = "h2"}));
+    FIRN_TRY_ASSIGN(loop->tls, TlsReloader::Load({.files = used.tls,
+                                                  .client_certificates = used.client_certificates,
+                                                  .protocol = "h2"}));
     FIRN_TRY_ASSIGN(loop->events, EventLoop::Start("firn-calls", used.clock));
     server->loops_.push_back(std::move(loop));
   }

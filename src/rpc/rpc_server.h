@@ -60,7 +60,7 @@ class RpcServer {
  private:
   class Connection;
   struct Loop {
-    std::unique_ptr<ServerTls> tls;
+    std::unique_ptr<TlsReloader> tls;
     std::unordered_set<Connection*> connections;
     std::string output;  // Scratch space for the connection that is being flushed.
     std::chrono::nanoseconds next_log_at{0};

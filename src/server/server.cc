@@ -17,6 +17,7 @@
 #include "env/posix_file_system.h"
 #include "net/log.h"
 #include "net/port_reservation.h"
+#include "net/tls/tls_context.h"
 #include "replica/membership_rules.h"
 #include "replica/peer/peer_transport.h"
 #include "server/addresses_file.h"

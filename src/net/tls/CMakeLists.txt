@@ -7,6 +7,6 @@ firn_part(tls
 if(FIRN_TESTS)
   firn_test(tls_test
     SOURCES certificate_authority_test.cc certificate_names_test.cc certified_signature_test.cc
-      pem_pair_test.cc
+      pem_pair_test.cc tls_context_test.cc
     LINKS firn_tls)
 endif()

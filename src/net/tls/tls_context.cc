@@ -1,33 +1,49 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "net/tls/tls_context.h"
 
+#include <openssl/err.h>
 #include <openssl/ssl.h>
-#include <openssl/x509_vfy.h>
 
-#include <memory>
+#include <cstring>
+#include <string_view>
 
 #include "base/check.h"
 #include "base/list_items.h"
+#include "env/posix_file_system.h"
 #include "net/tls/certificate_verifier.h"
 #include "net/tls/openssl.h"
+#include "net/tls/pem_pair.h"
 
 namespace firn::server {
-
 namespace {
 
-using openssl::OpenSslFailed;
+// The slot in which a context owns a copy of its setup, which its callbacks read.
+int SetupSlot() {
+  constexpr auto kFree = [](void*, void* setup, CRYPTO_EX_DATA*, int, long, void*) {
+    const std::unique_ptr<TlsSetup> owned(static_cast<TlsSetup*>(setup));
+  };
+  static const int slot = SSL_CTX_get_ex_new_index(0, nullptr, nullptr, nullptr, kFree);
+  return slot;
+}
 
 int VerifyWithPolicy(X509_STORE_CTX* store, void* policy) {
   return VerifyCertificate(*store, *static_cast<const TlsPolicy*>(policy)) ? 1 : 0;
 }
 
-// The slot in which a context owns its policy.
-int PolicySlot() {
-  constexpr auto kFree = [](void*, void* policy, CRYPTO_EX_DATA*, int, long, void*) {
-    const std::unique_ptr<TlsPolicy> owned(static_cast<TlsPolicy*>(policy));
-  };
-  static const int slot = SSL_CTX_get_ex_new_index(0, nullptr, nullptr, nullptr, kFree);
-  return slot;
+// `protocol` points to a std::string. Rejects clients that offer only others, per RFC 7301.
+// NOLINTNEXTLINE(readability-function-size): as OpenSSL calls it.
+int ChooseProtocol(SSL*, const unsigned char** chosen, unsigned char* size,
+                   const unsigned char* offered, unsigned int offered_size, void* protocol) {
+  const auto& name = *static_cast<const std::string*>(protocol);
+  for (unsigned int i = 0; i < offered_size; i += 1U + offered[i]) {
+    const std::string_view each(reinterpret_cast<const char*>(offered) + i + 1, offered[i]);
+    if (each == name) {
+      *chosen = offered + i + 1;
+      *size = offered[i];
+      return SSL_TLSEXT_ERR_OK;
+    }
+  }
+  return SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
 // Returns the TLS 1.2 suites among `names`, in OpenSSL's syntax.
@@ -48,12 +64,11 @@ Result<std::string> CipherListOf(const std::string& names) {
   return list;
 }
 
-}  // namespace
-
-Result<void> ApplyTlsPolicy(ssl_ctx_st& context, const TlsPolicy& policy) {
+// Never lowers the minimum version.
+Result<void> SelectVersionsAndCiphers(SSL_CTX& context, const TlsPolicy& policy) {
   FIRN_TRY_ASSIGN(const std::string ciphers, CipherListOf(policy.ciphers));
   if (!ciphers.empty() && SSL_CTX_set_cipher_list(&context, ciphers.c_str()) != 1) {
-    return OpenSslFailed("select the cipher suites");
+    return openssl::OpenSslFailed("select the cipher suites");
   }
   if (policy.version_min == TlsVersion::k13 || ciphers.empty() != policy.ciphers.empty()) {
     if (policy.version_max == TlsVersion::k12) {
@@ -64,17 +79,118 @@ Result<void> ApplyTlsPolicy(ssl_ctx_st& context, const TlsPolicy& policy) {
   } else if (policy.version_max == TlsVersion::k12) {
     SSL_CTX_set_max_proto_version(&context, TLS1_2_VERSION);
   }
-  FIRN_TRY(CheckRevocationList(policy));
-  auto copy = std::make_unique<TlsPolicy>(policy);
-  if (SSL_CTX_set_ex_data(&context, PolicySlot(), copy.get()) != 1) {
-    return OpenSslFailed("store the TLS policy");
-  }
-  SSL_CTX_set_cert_verify_callback(&context, VerifyWithPolicy, copy.release());
   return {};
 }
 
-const TlsPolicy* TlsPolicyOf(const ssl_ctx_st& context) {
-  return static_cast<const TlsPolicy*>(SSL_CTX_get_ex_data(&context, PolicySlot()));
+// Sets up everything but the certificates.
+Result<TlsContext> MakeBareContext(const TlsSetup& setup) {
+  TlsContext context(SSL_CTX_new(TLS_method()), SSL_CTX_free);
+  auto copy = std::make_unique<TlsSetup>(setup);
+  if (context == nullptr || SSL_CTX_set_ex_data(context.get(), SetupSlot(), copy.get()) != 1) {
+    return openssl::OpenSslFailed("create a TLS context");
+  }
+  TlsSetup& owned = *copy.release();
+  const int version_min = setup.role == TlsRole::kPeer ? TLS1_3_VERSION : TLS1_2_VERSION;
+  SSL_CTX_set_min_proto_version(context.get(), version_min);
+  FIRN_TRY(SelectVersionsAndCiphers(*context, setup.files.policy));
+  FIRN_TRY(CheckRevocationList(setup.files.policy));
+  SSL_CTX_set_cert_verify_callback(context.get(), VerifyWithPolicy, &owned.files.policy);
+  if (setup.client_certificates != ClientCertificates::kIgnored) {
+    const bool is_required = setup.client_certificates == ClientCertificates::kRequired;
+    SSL_CTX_set_verify(context.get(),
+                       SSL_VERIFY_PEER | (is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
+                       nullptr);
+  }
+  if (!setup.protocol.empty()) {
+    SSL_CTX_set_alpn_select_cb(context.get(), ChooseProtocol, &owned.protocol);
+  }
+  // Disables session resumption, so that every connection's certificate is verified.
+  SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
+  SSL_CTX_set_session_cache_mode(context.get(), SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_num_tickets(context.get(), 0);
+  SSL_CTX_set_mode(context.get(), SSL_MODE_ENABLE_PARTIAL_WRITE |
+                                      SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
+                                      SSL_MODE_RELEASE_BUFFERS);
+  return context;
+}
+
+// Describes the first error in OpenSSL's queue, and clears the queue.
+std::string TakeOpenSslReason() {
+  const unsigned long code = ERR_get_error();
+  ERR_clear_error();
+  if (ERR_SYSTEM_ERROR(code)) {
+    return std::strerror(ERR_GET_REASON(code));
+  }
+  const char* reason = ERR_reason_error_string(code);
+  const char* library = ERR_lib_error_string(code);
+  if (reason == nullptr) {
+    return "no reason given";
+  }
+  return library == nullptr ? reason : std::string(reason) + " (" + library + ")";
+}
+
+// Operators know the peer port's files by other names than the client port's.
+Result<void> LoadFiles(SSL_CTX& context, const TlsSetup& setup) {
+  const TlsFiles& files = setup.files;
+  const auto unusable = [&](const std::string& peer_file, const std::string& server_text) {
+    const std::string reason = TakeOpenSslReason();
+    return setup.role == TlsRole::kPeer ? Error{ErrorCode::kIo, peer_file + ": " + reason}
+                                        : Error{ErrorCode::kInvalidArgument, server_text};
+  };
+  const std::string mismatch =
+      files.certificate + " and " + files.key + " are not a matching certificate and key";
+  const bool needs_authority =
+      setup.client_certificates != ClientCertificates::kIgnored && !files.policy.trusts_any_issuer;
+  ERR_clear_error();
+  if (SSL_CTX_use_certificate_chain_file(&context, files.certificate.c_str()) != 1) {
+    return unusable("peer certificate " + files.certificate, mismatch);
+  }
+  if (SSL_CTX_use_PrivateKey_file(&context, files.key.c_str(), SSL_FILETYPE_PEM) != 1) {
+    return unusable("peer key " + files.key, mismatch);
+  }
+  if (needs_authority &&
+      SSL_CTX_load_verify_locations(&context, files.authority.c_str(), nullptr) != 1) {
+    return unusable("peer CA " + files.authority, files.authority + " contains no certificate");
+  }
+  return {};
+}
+
+Result<std::string> ReadPem(const std::string& path) {
+  FIRN_TRY_ASSIGN(std::string text, ReadWholeFile(*PosixFileSystem(), path));
+  if (text.find("-----BEGIN ") == std::string::npos) {
+    return Error{ErrorCode::kInvalidArgument, path + " is not a PEM file"};
+  }
+  return text;
+}
+
+}  // namespace
+
+Result<TlsContext> MakeTlsContext(const TlsSetup& setup) {
+  FIRN_TRY_ASSIGN(TlsContext context, MakeBareContext(setup));
+  FIRN_TRY(LoadFiles(*context, setup));
+  return context;
+}
+
+const TlsPolicy& TlsPolicyOf(const ssl_ctx_st& context) {
+  return static_cast<const TlsSetup*>(SSL_CTX_get_ex_data(&context, SetupSlot()))->files.policy;
+}
+
+Result<void> CheckTlsFiles(const TlsFiles& tls) {
+  if (!tls.is_on()) {
+    return {};
+  }
+  PemPair pair;
+  FIRN_TRY_ASSIGN(pair.key, ReadPem(tls.key));
+  FIRN_TRY_ASSIGN(pair.certificate, ReadPem(tls.certificate));
+  if (!KeyMatchesCertificate(pair)) {
+    return Error{ErrorCode::kInvalidArgument, tls.certificate + " and " + tls.key +
+                                                  " are not a matching PEM certificate and key"};
+  }
+  if (!tls.authority.empty()) {
+    FIRN_TRY(ReadPem(tls.authority));
+  }
+  FIRN_TRY(MakeBareContext({.files = tls}));
+  return {};
 }
 
 }  // namespace firn::server

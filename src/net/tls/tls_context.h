@@ -1,7 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Applies a TLS policy to OpenSSL's contexts.
+// Builds the OpenSSL context of every TLS connection that a node accepts or dials: versions,
+// ciphers, certificates and ALPN. VerifyCertificate decides whom it trusts. Thread-safe.
 #pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
 
 #include "firn/result.h"
 #include "net/tls/tls_settings.h"
@@ -10,10 +15,30 @@ struct ssl_ctx_st;  // OpenSSL's SSL_CTX.
 
 namespace firn::server {
 
-// Copies the policy into the context, whose minimum version it never lowers. Fails for an unknown
-// cipher suite, an empty version range or an unreadable revocation list.
-Result<void> ApplyTlsPolicy(ssl_ctx_st& context, const TlsPolicy& policy);
-// Null unless a policy was applied.
-const TlsPolicy* TlsPolicyOf(const ssl_ctx_st& context);
+using TlsContext = std::shared_ptr<ssl_ctx_st>;
+
+enum class TlsRole : std::uint8_t {
+  kServer,  // Accepts clients, with TLS 1.2 or later.
+  kPeer,    // Dials and accepts other nodes, with TLS 1.3.
+};
+
+struct TlsSetup {
+  TlsRole role = TlsRole::kServer;
+  TlsFiles files{};
+  // Unless they are ignored, a context that dials verifies the acceptor's certificate too.
+  ClientCertificates client_certificates = ClientCertificates::kIgnored;
+  std::string protocol{};  // The only ALPN protocol accepted, such as "http/1.1". Empty: no ALPN.
+};
+
+// Reads the files. The error names an unusable one: kInvalidArgument for a server, kIo for a peer.
+// An unknown cipher suite, an empty version range or an unreadable revocation list is
+// kInvalidArgument for both.
+Result<TlsContext> MakeTlsContext(const TlsSetup& setup);
+
+// Requires a context from MakeTlsContext.
+const TlsPolicy& TlsPolicyOf(const ssl_ctx_st& context);
+
+// Checks that a node could start with the files. The error names the one that is unusable.
+Result<void> CheckTlsFiles(const TlsFiles& tls);
 
 }  // namespace firn::server

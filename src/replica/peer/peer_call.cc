@@ -59,15 +59,11 @@ class OutgoingCall final : public PeerStream {
 
 Result<std::string> CallPeer(const std::string& address, const server::TlsFiles& tls,
                              const std::string& request, std::chrono::milliseconds timeout) {
-  PeerTransportConfig config;
-  config.tls = tls;
   try {
-    TransportCore core(std::move(config));
-    if (tls.is_on()) {
-      FIRN_TRY(ConfigureTls(core.tls.emplace(asio::ssl::context::tlsv13), core));
-    }
+    TransportCore core{PeerTransportConfig()};
+    FIRN_TRY_ASSIGN(core.tls, LoadPeerTls(tls, {}, ""));
     return std::make_shared<OutgoingCall>(core, address)->Run(request, timeout);
-  } catch (const std::exception& error) {  // As in Listen.
+  } catch (const std::exception& error) {  // Asio throws if it cannot get a file descriptor.
     return Error{ErrorCode::kIo, address + ": " + error.what()};
   }
 }

@@ -11,6 +11,7 @@
 #include <asio/connect.hpp>
 #include <asio/ip/address.hpp>
 #include <asio/read.hpp>
+#include <asio/ssl/context.hpp>
 #include <asio/ssl/error.hpp>
 #include <asio/write.hpp>
 
@@ -24,8 +25,10 @@ namespace firn {
 
 PeerStream::PeerStream(TransportCore& core, asio::ip::tcp::socket socket)
     : core_(core), socket_(std::move(socket)), timer_(core.io) {
-  if (core.tls) {
-    tls_.emplace(socket_, *core.tls);
+  if (const server::TlsContext native = core.tls->context()) {
+    SSL_CTX_up_ref(native.get());  // Asio's context takes over one reference.
+    asio::ssl::context context(native.get());
+    tls_.emplace(socket_, context);  // The stream holds a reference of its own.
   }
 }
 

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Which certificates a transport accepts, and how it reports the others.
 #include <gtest/gtest.h>
-#include <openssl/ssl.h>
 
-#include <csignal>
 #include <fstream>
 #include <memory>
 
 #include "env/testing/temporary_directory.h"
+#include "net/socket_testing.h"
 #include "net/tls/certificate_authority.h"
 #include "replica/peer/peer_testing.h"
 
@@ -17,7 +16,6 @@ namespace {
 class PeerTlsTest : public testing::Test {
  protected:
   PeerTlsTest() : authority_(MakeCertificateAuthority("cluster").value()) {
-    std::signal(SIGPIPE, SIG_IGN);  // RawTls may write to a closed connection.
     WritePem(directory_ / "ca", authority_).value();
   }
 
@@ -40,46 +38,6 @@ class PeerTlsTest : public testing::Test {
 
   TemporaryDirectory directory_;
   PemPair authority_;
-};
-
-// A bare TLS client.
-class RawTls {
- public:
-  // Sends no certificate if `tls` names none.
-  RawTls(const std::string& address, const server::TlsFiles& tls)
-      : socket_(RawSocket::Connect(address)),
-        context_(SSL_CTX_new(TLS_client_method()), &SSL_CTX_free),
-        ssl_(nullptr, &SSL_free) {
-    if (!tls.certificate.empty()) {
-      SSL_CTX_use_certificate_chain_file(context_.get(), tls.certificate.c_str());
-      SSL_CTX_use_PrivateKey_file(context_.get(), tls.key.c_str(), SSL_FILETYPE_PEM);
-    }
-    ssl_.reset(SSL_new(context_.get()));
-    SSL_set_fd(ssl_.get(), socket_.descriptor());
-    is_connected_ = SSL_connect(ssl_.get()) == 1;
-  }
-
-  bool is_connected() const { return is_connected_; }
-  bool Write(const std::string& bytes) {
-    return SSL_write(ssl_.get(), bytes.data(), static_cast<int>(bytes.size())) > 0;
-  }
-  std::string Read(std::size_t length) {
-    std::string bytes(length, '\0');
-    std::size_t have = 0;
-    int got = 1;
-    while (have < length && got > 0) {
-      got = SSL_read(ssl_.get(), bytes.data() + have, static_cast<int>(length - have));
-      have += got > 0 ? static_cast<std::size_t>(got) : 0;
-    }
-    bytes.resize(have);
-    return bytes;
-  }
-
- private:
-  RawSocket socket_;
-  std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)> context_;
-  std::unique_ptr<SSL, decltype(&SSL_free)> ssl_;
-  bool is_connected_ = false;
 };
 
 TEST_F(PeerTlsTest, NodesWithTheSameCaConnect) {
@@ -167,7 +125,7 @@ TEST_F(PeerTlsTest, DiallerRejectsAnotherNodesCertificate) {
 
 TEST_F(PeerTlsTest, AcceptorRejectsAnotherNodesCertificate) {
   TestNode one(Config(1, Files("node-1", Pair(1))));
-  RawTls three(one.transport().address(), Files("node-3", Pair(3)));
+  RawTls three(RawSocket::Connect(one.transport().address()), Files("node-3", Pair(3)));
   ASSERT_TRUE(three.is_connected());
   EXPECT_TRUE(three.Write(Encode(TestHello(2, 1))));
   const Preamble preamble = DecodePreamble(three.Read(kPreambleBytes)).value();
@@ -179,7 +137,7 @@ TEST_F(PeerTlsTest, AcceptorRejectsAnotherNodesCertificate) {
 
 TEST_F(PeerTlsTest, RejectsAClientCertificate) {
   TestNode one(Config(1, Files("node-1", Pair(1))));
-  RawTls client(one.transport().address(),
+  RawTls client(RawSocket::Connect(one.transport().address()),
                 Files("client", IssueClientCertificate(authority_, "client").value()));
   client.Write(Encode(TestHello(2, 1)));
   const Preamble preamble = DecodePreamble(client.Read(kPreambleBytes)).value();
@@ -189,7 +147,7 @@ TEST_F(PeerTlsTest, RejectsAClientCertificate) {
 
 TEST_F(PeerTlsTest, RequiresACertificate) {
   TestNode one(Config(1, Files("node-1", Pair(1))));
-  RawTls nobody(one.transport().address(), {});
+  RawTls nobody(RawSocket::Connect(one.transport().address()), {});
   nobody.Write(Encode(TestHello(2, 1)));
   EXPECT_EQ(nobody.Read(1), "");
   one.AwaitLog("peer did not return a certificate");

@@ -70,9 +70,7 @@ Result<std::unique_ptr<PeerTransport>> PeerTransport::Listen(PeerTransportConfig
     FIRN_TRY(transport->acceptor_->Listen());
     TransportCore& core = *transport->core_;
     core.advertised = core.config.advertise.empty() ? transport->address() : core.config.advertise;
-    if (core.config.tls.is_on()) {
-      FIRN_TRY(ConfigureTls(core.tls.emplace(asio::ssl::context::tlsv13), core));
-    }
+    FIRN_TRY_ASSIGN(core.tls, LoadPeerTls(core.config.tls, core.config.identity, core.advertised));
     return transport;
   } catch (const std::exception& error) {  // Asio throws if it cannot get a file descriptor.
     return Error{ErrorCode::kIo, std::string("peer transport: ") + error.what()};
@@ -220,15 +218,7 @@ bool PeerTransport::IsPeer(NodeId id, const Member& member) const {
          !member.is_unstarted();
 }
 
-Result<void> PeerTransport::ReadCertificates() {
-  if (!core_->config.tls.is_on()) {
-    return {};
-  }
-  const auto context = std::make_shared<asio::ssl::context>(asio::ssl::context::tlsv13);
-  FIRN_TRY(ConfigureTls(*context, *core_));
-  asio::post(core_->io, [this, context] { core_->tls = std::move(*context); });
-  return {};
-}
+Result<void> PeerTransport::ReadCertificates() { return core_->tls->Reload(); }
 
 void PeerTransport::Suggest(NodeId member, const std::string& address) {
   if (has_stopped_.load(std::memory_order_relaxed)) {

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// State shared by a transport's connections. Except for `stats`, `reach` and `queues`, it is used
-// only on the thread that runs `io`.
+// State shared by a transport's connections. Except for `stats`, `reach`, `queues` and `tls`, it is
+// used only on the thread that runs `io`.
 #pragma once
 
 #include <asio/io_context.hpp>
-#include <asio/ssl/context.hpp>
 
 #include <map>
-#include <optional>
+#include <memory>
 #include <string>
 #include <utility>
 
 #include "base/mutex.h"
 #include "base/random.h"
+#include "net/tls_reloader.h"
 #include "raft/types.h"
 #include "replica/peer/peer_queues.h"
 #include "replica/peer/peer_transport.h"
@@ -84,7 +84,7 @@ struct TransportCore {
   // Addresses that members advertised or Suggest supplied. Tried only if the registered address
   // fails, and verified in the same way.
   std::map<NodeId, std::string> fallback_addresses;
-  std::optional<asio::ssl::context> tls;
+  std::unique_ptr<server::TlsReloader> tls;  // Set before the first connection.
   asio::io_context io{1};  // Declared last: destroying its pending handlers may use the rest.
 };
 

@@ -511,10 +511,10 @@ void EnableKeepAlive(int socket) {
 }  // namespace
 
 Result<std::unique_ptr<HttpServer>> HttpServer::Start(Setup setup) {
-  FIRN_TRY_ASSIGN(std::unique_ptr<ServerTls> tls,
-                  ServerTls::Load({.files = setup.tls,
-                                   .client_certificates = setup.client_certificates,
-                                   .protocol = "http/1.1"}));
+  FIRN_TRY_ASSIGN(std::unique_ptr<TlsReloader> tls,
+                  TlsReloader::Load({.files = setup.tls,
+                                     .client_certificates = setup.client_certificates,
+                                     .protocol = "http/1.1"}));
   return std::unique_ptr<HttpServer>(new HttpServer(std::move(setup), std::move(tls)));
 }
 
@@ -553,7 +553,7 @@ void HttpServer::AddConnection(const std::shared_ptr<AcceptedSocket>& accepted) 
     return;
   }
   EnableKeepAlive(accepted->descriptor());
-  StreamSocket socket(accepted, tls_->Get());
+  StreamSocket socket(accepted, tls_->Refresh());
   const ConnectionQuota::Id id = next_id_++;
   const ConnectionQuota::Admission admission =
       quota_.Admit(id, socket.address(), accepted->is_spare());

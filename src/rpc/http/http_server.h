@@ -110,14 +110,14 @@ class HttpServer {
  private:
   friend class HttpConnection;
 
-  HttpServer(Setup setup, std::unique_ptr<ServerTls> tls)
+  HttpServer(Setup setup, std::unique_ptr<TlsReloader> tls)
       : setup_(std::move(setup)), tls_(std::move(tls)) {}
 
   void AddConnection(const std::shared_ptr<AcceptedSocket>& accepted);
   void CountOpen() FIRN_EXCLUDES(mutex_);
 
   const Setup setup_;
-  const std::unique_ptr<ServerTls> tls_;
+  const std::unique_ptr<TlsReloader> tls_;
 
   // Loop thread only.
   ConnectionQuota quota_{setup_.limits};

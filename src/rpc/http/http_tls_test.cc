@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gtest/gtest.h>
-#include <openssl/ssl.h>
 
+#include <algorithm>
 #include <filesystem>
-#include <memory>
 #include <string>
 
 #include "env/testing/temporary_directory.h"
@@ -13,7 +12,7 @@
 namespace firn::server::http_tls_test {
 namespace {
 
-const std::string kRequest = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
+const std::string kRequest = "GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
 
 class HttpTlsTest : public testing::Test {
  protected:
@@ -35,31 +34,16 @@ class HttpTlsTest : public testing::Test {
   // Returns the response body, or "" if TLS fails. `name` selects a client certificate.
   std::string Ask(TestHttpServer& server, const std::string& name = "",
                   const std::string& protocols = "") {
-    const RawSocket socket = server.Connect();
-    const std::unique_ptr<SSL_CTX, void (*)(SSL_CTX*)> context(SSL_CTX_new(TLS_client_method()),
-                                                               SSL_CTX_free);
+    TlsFiles own;
     if (!name.empty()) {
-      SSL_CTX_use_certificate_file(context.get(), (directory_ / (name + ".pem")).c_str(),
-                                   SSL_FILETYPE_PEM);
-      SSL_CTX_use_PrivateKey_file(context.get(), (directory_ / (name + ".key")).c_str(),
-                                  SSL_FILETYPE_PEM);
+      own = {.certificate = directory_ / (name + ".pem"), .key = directory_ / (name + ".key")};
     }
-    const std::unique_ptr<SSL, void (*)(SSL*)> tls(SSL_new(context.get()), SSL_free);
-    SSL_set_alpn_protos(tls.get(), reinterpret_cast<const unsigned char*>(protocols.data()),
-                        static_cast<unsigned>(protocols.size()));
-    SSL_set_fd(tls.get(), socket.descriptor());
-    if (SSL_connect(tls.get()) != 1 ||
-        SSL_write(tls.get(), kRequest.data(), static_cast<int>(kRequest.size())) <= 0) {
+    RawTls client(server.Connect(), own, protocols);
+    if (!client.is_connected() || !client.Write(kRequest)) {
       return "";
     }
-    const std::unique_ptr<X509, void (*)(X509*)> shown(SSL_get1_peer_certificate(tls.get()),
-                                                       X509_free);
-    const ASN1_INTEGER* serial = X509_get0_serialNumber(shown.get());
-    serial_.assign(reinterpret_cast<const char*>(ASN1_STRING_get0_data(serial)),
-                   static_cast<std::size_t>(ASN1_STRING_length(serial)));
-    std::string answer(4096, '\0');
-    const int size = SSL_read(tls.get(), answer.data(), static_cast<int>(answer.size()));
-    answer.resize(size < 0 ? 0 : static_cast<std::size_t>(size));
+    serial_ = client.ServerSerial();
+    const std::string answer = client.Read(4096);
     return answer.substr(std::min(answer.size(), answer.find("\r\n\r\n") + 4));
   }
 

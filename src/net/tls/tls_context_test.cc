@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "net/tls/tls_context.h"
+
+#include <gtest/gtest.h>
+#include <openssl/ssl.h>
+
+#include <string>
+
+#include "env/testing/temporary_directory.h"
+#include "net/tls/certificates_testing.h"
+
+namespace firn::server::tls_context_test {
+namespace {
+
+class TlsContextTest : public testing::Test {
+ protected:
+  TlsContextTest() {
+    WritePem(directory_ / "ca", TestAuthority()).value();
+    WritePem(directory_ / "node", IssueNodeCertificate(TestAuthority(), {}, {}).value()).value();
+  }
+  Result<TlsContext> Make(TlsRole role) const {
+    return MakeTlsContext(
+        {.role = role, .files = files_, .client_certificates = ClientCertificates::kRequired});
+  }
+
+  const TemporaryDirectory directory_;
+  TlsFiles files_{.certificate = directory_ / "node.pem",
+                  .key = directory_ / "node.key",
+                  .authority = directory_ / "ca.pem"};
+};
+
+TEST_F(TlsContextTest, OnlyClientsMayUseTls12) {
+  const TlsContext for_clients = Make(TlsRole::kServer).value();
+  const TlsContext for_peers = Make(TlsRole::kPeer).value();
+  EXPECT_EQ(SSL_CTX_get_min_proto_version(for_clients.get()), TLS1_2_VERSION);
+  EXPECT_EQ(SSL_CTX_get_min_proto_version(for_peers.get()), TLS1_3_VERSION);
+}
+
+TEST_F(TlsContextTest, ErrorsNameTheUnusableFile) {
+  files_.authority = directory_ / "missing.pem";
+  EXPECT_EQ(Make(TlsRole::kServer).error().context, files_.authority + " contains no certificate");
+  EXPECT_EQ(Make(TlsRole::kPeer).error().context,
+            "peer CA " + files_.authority + ": No such file or directory");
+  files_.key = directory_ / "ca.key";
+  EXPECT_EQ(Make(TlsRole::kServer).error().context,
+            files_.certificate + " and " + files_.key + " are not a matching certificate and key");
+  EXPECT_EQ(Make(TlsRole::kPeer).error().context,
+            "peer key " + files_.key + ": key values mismatch (x509 certificate routines)");
+}
+
+TEST_F(TlsContextTest, NeedsNoAuthorityToTrustAnyIssuer) {
+  files_.authority.clear();
+  EXPECT_FALSE(Make(TlsRole::kPeer));
+  files_.policy.trusts_any_issuer = true;
+  EXPECT_TRUE(Make(TlsRole::kPeer));
+}
+
+}  // namespace
+}  // namespace firn::server::tls_context_test
