@@ -37,8 +37,7 @@ bool IsShortage(int error) {
 
 // Skips addresses that this machine lacks, such as ::1 with IPv6 disabled, as long as one binds.
 // Fails if the port is in use on any address.
-Result<std::uint16_t> ClientListener::BindOne(const std::string& address,
-                                              AllowedProtocols protocols) {
+Result<std::uint16_t> ClientListener::BindOne(const std::string& address, AddressOptions options) {
   FIRN_TRY_ASSIGN(std::vector<SocketAddress> resolved, Resolve(address));
   std::uint16_t port = 0;
   for (SocketAddress& at : resolved) {
@@ -46,9 +45,9 @@ Result<std::uint16_t> ClientListener::BindOne(const std::string& address,
       at.SetPort(port);
     }
     const auto same = static_cast<std::size_t>(std::ranges::find(bound_, at) - bound_.begin());
-    if (same < bound_.size() && protocols_[same].grpc == protocols.grpc) {  // Listed twice.
-      protocols_[same].tls |= protocols.tls;
-      protocols_[same].plaintext |= protocols.plaintext;
+    if (same < bound_.size() && options_[same].list == options.list) {  // Listed twice.
+      options_[same].tls |= options.tls;
+      options_[same].plaintext |= options.plaintext;
       port = PortOf(sockets_[same]);
       continue;
     }
@@ -66,19 +65,19 @@ Result<std::uint16_t> ClientListener::BindOne(const std::string& address,
     at.SetPort(port);
     sockets_.push_back(std::move(socket));
     bound_.push_back(at);
-    protocols_.push_back(protocols);
+    options_.push_back(options);
   }
   return port;
 }
 
-Result<void> ClientListener::BindList(const std::string& addresses, AllowedProtocols protocols) {
+Result<void> ClientListener::BindList(const std::string& addresses, AddressOptions options) {
   std::uint16_t first_port = 0;
   for (const std::string& entry : ListItems(addresses)) {
     const std::string address =
         StripHttpScheme(entry.ends_with(":0") ? WithPort(entry, first_port) : entry);
-    protocols.plaintext = entry.starts_with("http://");
-    protocols.tls = !protocols.plaintext;
-    FIRN_TRY_ASSIGN(const std::uint16_t port, BindOne(address, protocols));
+    options.plaintext = entry.starts_with("http://");
+    options.tls = !options.plaintext;
+    FIRN_TRY_ASSIGN(const std::uint16_t port, BindOne(address, options));
     first_port = first_port == 0 ? port : first_port;
     if (address_.empty()) {
       address_ = WithPort(address, port);
@@ -88,13 +87,14 @@ Result<void> ClientListener::BindList(const std::string& addresses, AllowedProto
 }
 
 Result<std::unique_ptr<ClientListener>> ClientListener::Bind(const std::string& addresses,
-                                                             const std::string& http_addresses) {
+                                                             const std::string& second_addresses) {
   std::unique_ptr<ClientListener> listener(new ClientListener);
-  FIRN_TRY(listener->BindList(addresses, {.http = http_addresses.empty()}));
+  const AddressList first = second_addresses.empty() ? AddressList::kOnly : AddressList::kFirst;
+  FIRN_TRY(listener->BindList(addresses, {.list = first}));
   if (listener->sockets_.empty()) {
     return Error{ErrorCode::kInvalidArgument, "listen on " + addresses + ": expected host:port"};
   }
-  FIRN_TRY(listener->BindList(http_addresses, {.grpc = false}));
+  FIRN_TRY(listener->BindList(second_addresses, {.list = AddressList::kSecond}));
   std::array<int, 2> pipe{};
   if (::pipe2(pipe.data(), O_CLOEXEC | O_NONBLOCK) != 0) {
     return posix::SystemError("create a pipe for", addresses, errno);
@@ -108,7 +108,11 @@ Result<std::unique_ptr<ClientListener>> ClientListener::Bind(const std::string& 
 ClientListener::~ClientListener() { Stop(); }
 
 void ClientListener::Start(const Clock& clock, const ConnectionLimits& limits, SocketHandler take) {
-  connections_ = std::make_shared<ConnectionTable>(clock, limits, descriptors_);
+  limiter_ = std::make_shared<ConnectionLimiter>(ConnectionLimiter::Policy{
+      .total = limits.total,
+      .per_client = limits.per_client != 0 ? limits.per_client : limits.total - limits.total / 10,
+      .grace = ConnectionLimiter::Grace{.clock = clock, .period = limits.first_request_timeout},
+      .descriptors = descriptors_});
   take_ = std::move(take);
   thread_ = std::make_unique<WorkerPool>("firn-accept", 1);
   thread_->Post([this] { Run(); });
@@ -164,7 +168,7 @@ bool ClientListener::AcceptAll(std::size_t socket) {
     posix::Descriptor connection(
         ::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (connection.valid()) {
-      Take(std::move(connection), protocols_[socket]);
+      Take(std::move(connection), options_[socket]);
       continue;
     }
     if (errno == EAGAIN || errno == EWOULDBLOCK) {
@@ -191,13 +195,19 @@ bool ClientListener::ListenAgain(std::size_t socket) {
   return true;
 }
 
-void ClientListener::Take(posix::Descriptor connection, AllowedProtocols protocols) {
+void ClientListener::Take(posix::Descriptor connection, AddressOptions options) {
   const int descriptor = connection.get();
-  auto socket = std::make_shared<AcceptedSocket>(std::move(connection));
-  socket->protocols() = protocols;
-  if (!connections_->Admit(*socket)) {
+  auto socket = std::make_shared<AcceptedSocket>(std::move(connection), options);
+  const auto evict = [weak = std::weak_ptr<AcceptedSocket>(socket)] {
+    if (const std::shared_ptr<AcceptedSocket> evicted = weak.lock()) {
+      ::shutdown(evicted->descriptor(), SHUT_RDWR);  // Its owner sees it hang up and closes it.
+    }
+  };
+  auto slot = limiter_->Admit({.address = socket->address(), .evict = evict});
+  if (slot == nullptr) {
     return Refuse(descriptor);
   }
+  socket->SetSlot(std::move(slot));
   const int on = 1;
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_USER_TIMEOUT, &kUserTimeoutMs, sizeof kUserTimeoutMs);

@@ -1,24 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Accepts on its own thread from Start to Stop, and resets connections above the limit. If the
-// process runs out of descriptors, it uses a reserved one to accept and reset, so no client is left
-// waiting and accepting resumes as soon as connections close.
+// Accepts clients on its own thread from Start to Stop, and resets connections above the limit. If
+// the process runs out of descriptors, it uses a reserved one to accept and reset, so no client is
+// left waiting and accepting resumes as soon as connections close.
 #pragma once
 
 #include <atomic>
+#include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "env/posix_descriptor.h"
 #include "firn/result.h"
 #include "net/accepted_socket.h"
+#include "net/connection_limiter.h"
 #include "net/socket_address.h"
 #include "net/worker_pool.h"
 
 namespace firn::server {
+
+// At a limit, the listener evicts the connections that have made no request in time.
+struct ConnectionLimits {
+  std::size_t total = 1'000;
+  std::size_t per_client = 0;  // 0 means nine tenths of the total.
+  std::chrono::nanoseconds first_request_timeout = std::chrono::seconds(5);
+};
 
 class ClientListener {
  public:
@@ -30,11 +41,11 @@ class ClientListener {
   // Listens on every address that "host:port" resolves to; port 0 picks a free port. Fails like
   // Resolve and BindTo, with an error that names the address and the reason.
   //
-  // Behind a ConnectionMux, both arguments are comma-separated lists. An entry that begins with
-  // "http://" is served without TLS, and port 0 after the first entry means that entry's port. If
-  // there are `http_addresses`, they serve only HTTP/1.1 and the others only gRPC.
+  // Both arguments are comma-separated lists. An entry that begins with "http://" is served without
+  // TLS, and port 0 after the first entry means that entry's port. Each accepted socket tells which
+  // list its address is in, so that a server can give the lists different protocols.
   static Result<std::unique_ptr<ClientListener>> Bind(const std::string& addresses,
-                                                      const std::string& http_addresses = "");
+                                                      const std::string& second_addresses = "");
   ~ClientListener();  // Calls Stop.
   ClientListener(const ClientListener&) = delete;
   ClientListener& operator=(const ClientListener&) = delete;
@@ -55,27 +66,27 @@ class ClientListener {
  private:
   ClientListener() = default;
 
-  Result<void> BindList(const std::string& addresses, AllowedProtocols protocols);
+  Result<void> BindList(const std::string& addresses, AddressOptions options);
   // Returns the port.
-  Result<std::uint16_t> BindOne(const std::string& address, AllowedProtocols protocols);
+  Result<std::uint16_t> BindOne(const std::string& address, AddressOptions options);
   void Run();
   // Accepts one socket's pending connections. Returns false if the caller should back off.
   bool AcceptAll(std::size_t socket);
   bool ListenAgain(std::size_t socket);
-  void Take(posix::Descriptor connection, AllowedProtocols protocols);
+  void Take(posix::Descriptor connection, AddressOptions options);
   void Refuse(int connection);
   bool RefuseWithReserve(int listener);
 
   // Constant after Start.
   std::string address_;
   std::vector<posix::Descriptor> sockets_;
-  std::vector<SocketAddress> bound_;         // Parallel to sockets_.
-  std::vector<AllowedProtocols> protocols_;  // Parallel to sockets_.
+  std::vector<SocketAddress> bound_;     // Parallel to sockets_.
+  std::vector<AddressOptions> options_;  // Parallel to sockets_.
   posix::Descriptor wake_read_;
   posix::Descriptor wake_write_;
   PortDescriptors descriptors_;
   SocketHandler take_;
-  std::shared_ptr<ConnectionTable> connections_;
+  std::shared_ptr<ConnectionLimiter> limiter_;
 
   // Owned by the listener's thread.
   posix::Descriptor reserve_;

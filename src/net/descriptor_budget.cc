@@ -24,11 +24,14 @@ DescriptorBudget::DescriptorBudget(std::size_t limit, std::size_t ports) {
   common_ = std::make_shared<DescriptorPool>(common_size_);
 }
 
-PortDescriptors DescriptorBudget::ForPort(Protocol protocol) const {
-  return {.own = std::make_shared<DescriptorPool>(own_size_),
-          .common = common_,
-          .spare = protocol == Protocol::kHttp ? std::make_shared<DescriptorPool>(spare_size_)
-                                               : nullptr};
+PortDescriptors DescriptorBudget::ForPort() const {
+  return {.own = std::make_shared<DescriptorPool>(own_size_), .common = common_};
+}
+
+PortDescriptors DescriptorBudget::ForPortWithSpares() const {
+  PortDescriptors descriptors = ForPort();
+  descriptors.spare = std::make_shared<DescriptorPool>(spare_size_);
+  return descriptors;
 }
 
 }  // namespace firn::server

@@ -33,7 +33,7 @@ struct PortDescriptors {
 
 class DescriptorBudget {
  public:
-  // `limit` is the process's limit on open files. ForPort is called at most for `ports` ports.
+  // `limit` is the process's limit on open files. At most `ports` ports ask for a share.
   DescriptorBudget(std::size_t limit, std::size_t ports);
 
   // For incoming and outgoing connections together.
@@ -41,8 +41,9 @@ class DescriptorBudget {
   // The most connections that one port can have, without spares.
   std::size_t port_capacity() const { return own_size_ + common_size_; }
 
-  enum class Protocol : bool { kGrpc, kHttp };  // Only ports that serve HTTP have spares.
-  PortDescriptors ForPort(Protocol protocol) const;
+  PortDescriptors ForPort() const;
+  // For a port that serves health probes or metrics.
+  PortDescriptors ForPortWithSpares() const;
 
  private:
   std::size_t for_peers_ = 0;

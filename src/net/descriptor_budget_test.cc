@@ -20,7 +20,7 @@ TEST(DescriptorBudget, PortsAndPeersTogetherLeaveHalfToStorageAndEachPortHasItsO
       const DescriptorBudget budget(limit, ports);
       std::size_t taken = budget.for_peers();
       for (std::size_t i = 0; i < ports; ++i) {
-        const PortDescriptors port = budget.ForPort(DescriptorBudget::Protocol::kHttp);
+        const PortDescriptors port = budget.ForPortWithSpares();
         const std::size_t own = Drain(*port.own);
         const std::size_t spare = Drain(*port.spare);
         EXPECT_TRUE(own > 0 && spare > 0) << limit;

@@ -26,7 +26,7 @@ int LengthOf(std::size_t size) {
 
 StreamSocket::StreamSocket(std::shared_ptr<AcceptedSocket> socket, const TlsContext& tls)
     : socket_(std::move(socket)) {
-  if (tls && !socket_->protocols().plaintext) {
+  if (tls && !socket_->options().plaintext) {
     tls_.reset(SSL_new(tls.get()));
     SSL_set_fd(tls_.get(), descriptor());
     SSL_set_accept_state(tls_.get());

@@ -94,7 +94,7 @@ class ConnectionMux::PendingConnection final : public EventLoop::Connection {
     const ssize_t size = posix::RetryOnEintr(
         [&] { return ::recv(descriptor(), begin.data(), begin.size(), MSG_PEEK); });
     const Setup& setup = state_->setup;
-    AllowedProtocols& allowed = socket_->protocols();
+    AddressOptions& allowed = socket_->options();
     if (size > 0 && allowed.tls && begin[0] == kTlsHandshakeRecord) {
       allowed.plaintext = false;
     }
@@ -106,8 +106,9 @@ class ConnectionMux::PendingConnection final : public EventLoop::Connection {
     const std::optional<ClientProtocol> protocol =
         ProtocolOf({begin.data(), static_cast<std::size_t>(size)}, has_tls);
     is_over_ = protocol.has_value();
-    const bool serves_grpc = allowed.grpc && !socket_->is_spare();
-    if (protocol && (protocol == ClientProtocol::kGrpc ? serves_grpc : allowed.http)) {
+    const bool serves_grpc = allowed.list != AddressList::kSecond && !socket_->is_spare();
+    const bool serves_http = allowed.list != AddressList::kFirst;
+    if (protocol && (protocol == ClientProtocol::kGrpc ? serves_grpc : serves_http)) {
       setup.loop.StopWatching(*this);
       (protocol == ClientProtocol::kGrpc ? setup.take_grpc : setup.take_http)(std::move(socket_));
     }

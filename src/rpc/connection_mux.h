@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Lets gRPC and HTTP/1.1 share a port by peeking at each connection's first bytes. Plaintext HTTP/2
-// starts with "PRI"; a TLS client lists its protocols through ALPN.
+// starts with "PRI"; a TLS client lists its protocols through ALPN. If the listener has two lists
+// of addresses, the first serves only gRPC and the second only HTTP/1.1.
 #pragma once
 
 #include <chrono>

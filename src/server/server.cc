@@ -188,8 +188,7 @@ Result<void> Server::Open() {
   FIRN_TRY_ASSIGN(auto listener,
                   ExplainBindError("listen", BindNativePort(config_, former.client)));
   addresses_.client = listener->address();
-  const PortDescriptors native_descriptors =
-      descriptors_.ForPort(DescriptorBudget::Protocol::kGrpc);
+  const PortDescriptors native_descriptors = descriptors_.ForPort();
   listener->SetDescriptors(native_descriptors);
   std::unique_ptr<ClientListener> etcd_listener;
   if (!config_.etcd_listen.empty()) {
@@ -398,7 +397,7 @@ Result<void> Server::StartEtcd(std::unique_ptr<ClientListener> listener) {
   if (!listener) {
     return {};
   }
-  listener->SetDescriptors(descriptors_.ForPort(DescriptorBudget::Protocol::kHttp));
+  listener->SetDescriptors(descriptors_.ForPortWithSpares());
   const std::string scheme = config_.tls.is_on() ? "https://" : "http://";
   const std::string& urls =
       config_.etcd_advertise.empty() ? config_.etcd_listen : config_.etcd_advertise;
@@ -430,7 +429,7 @@ Result<void> Server::StartPages(const std::string& listen) {
     return {};
   }
   FIRN_TRY_ASSIGN(auto listener, ExplainBindError("http-listen", ClientListener::Bind(listen)));
-  listener->SetDescriptors(descriptors_.ForPort(DescriptorBudget::Protocol::kHttp));
+  listener->SetDescriptors(descriptors_.ForPortWithSpares());
   FIRN_TRY_ASSIGN(http_,
                   NodePages::Start(std::move(listener), clock_, [this] { return Report(); }));
   addresses_.http = http_->address();

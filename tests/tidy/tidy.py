@@ -25,6 +25,8 @@ GLOSSARY = {
     "Encounter": "ProbeResult", "CausesOfSlowness": "DiagnoseLatency",
     "ProtocolSorter": "ConnectionMux", "DraftFile": "AtomicFile", "Arrival": "StartKind",
     "AuditSum": "ChecksumReport", "ToldEvents": "DeliveredEvents", "Weather": "FaultRates",
+    "ConnectionTable": "ConnectionLimiter", "ConnectionQuota": "ConnectionLimiter",
+    "ServerTls": "TlsReloader", "AllowedProtocols": "AddressOptions",
     "Refusal": "RpcError, HandshakeError, TxnError or MembershipError",
 }
 FORMER_NAME = re.compile(rf"\b({'|'.join(GLOSSARY)})\b")

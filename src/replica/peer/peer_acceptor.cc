@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <asio/post.hpp>
 
-#include <algorithm>
 #include <bit>
 #include <utility>
 #include <vector>
@@ -14,11 +13,24 @@
 #include "net/network_address.h"
 
 namespace firn {
+namespace {
 
 using asio::ip::tcp;
 
+std::shared_ptr<server::ConnectionLimiter> LimiterFor(std::size_t total) {
+  return std::make_shared<server::ConnectionLimiter>(
+      server::ConnectionLimiter::Policy{.total = total});
+}
+
+}  // namespace
+
 PeerAcceptor::PeerAcceptor(TransportCore& core, std::function<void(NodeId)> on_change)
-    : core_(core), on_change_(std::move(on_change)), acceptor_(core.io), timer_(core.io) {}
+    : core_(core),
+      on_change_(std::move(on_change)),
+      acceptor_(core.io),
+      timer_(core.io),
+      handshake_limiter_(LimiterFor(core.config.handshakes_max)),
+      open_limiter_(LimiterFor(core.config.connections_max)) {}
 
 // Binds to the first available address. A name may also resolve to others, such as ::1 without
 // IPv6.
@@ -91,29 +103,37 @@ void PeerAcceptor::PauseAccepting() {
 }
 
 void PeerAcceptor::StartHandshake(tcp::socket socket) {
-  if (handshakes_.size() >= core_.config.handshakes_max) {
-    const Connection oldest = handshakes_.front();
-    oldest->Refuse(HandshakeError::kTooMany, "too many pending handshakes");
-  }
-  handshakes_.push_back(std::make_shared<IncomingConnection>(core_, std::move(socket), *this));
-  handshakes_.back()->Start();
+  const auto connection = std::make_shared<IncomingConnection>(core_, std::move(socket), *this);
+  const auto evict = [connection] {
+    connection->Refuse(HandshakeError::kTooMany, "too many pending handshakes");
+  };
+  auto slot = handshake_limiter_->Admit({.evict = evict});
+  FIRN_CHECK(slot != nullptr);  // Any pending handshake may be evicted.
+  handshakes_.push_back({connection, std::move(slot)});
+  connection->Start();
 }
 
 std::optional<Refused> PeerAcceptor::Admit(IncomingConnection& connection) {
   const NodeId peer = connection.hello().from;
-  const auto older = open_.find(peer);
-  if (older != open_.end()) {
-    if (std::optional<Refused> duplicate =
-            CheckDuplicate(connection.hello(), older->second->hello())) {
+  if (const auto older = open_.find(peer); older != open_.end()) {
+    const Connection replaced = older->second.connection;
+    if (std::optional<Refused> duplicate = CheckDuplicate(connection.hello(), replaced->hello())) {
       return duplicate;
     }
-    const Connection replaced = older->second;
     replaced->Disconnect(LossCause::kReplaced, "the peer reconnected");
-  } else if (!MakeRoomFor(peer)) {
+  }
+  const auto shared = std::static_pointer_cast<IncomingConnection>(connection.shared_from_this());
+  const auto evict = [shared] {
+    shared->Disconnect(LossCause::kCrowdedOut, "evicted to make room for a member");
+  };
+  auto slot = open_limiter_->Admit(
+      {.evict = evict, .rank = peer.value, .may_evict = core_.members.contains(peer)});
+  if (slot == nullptr) {
     return Refused{HandshakeError::kTooMany, "all " + std::to_string(core_.config.connections_max) +
                                                  " peer connections are in use"};
   }
-  open_[peer] = std::static_pointer_cast<IncomingConnection>(connection.shared_from_this());
+  open_[peer] = {shared, std::move(slot)};
+  ProtectIfMember(peer);
   const std::string& address = connection.hello().address;
   core_.reach.Update(peer, [&](PeerReach& reach) {
     reach.has_incoming = true;
@@ -122,7 +142,8 @@ std::optional<Refused> PeerAcceptor::Admit(IncomingConnection& connection) {
   if (!address.empty()) {
     core_.fallback_addresses[peer] = address;
   }
-  std::erase_if(handshakes_, [&](const Connection& other) { return other.get() == &connection; });
+  std::erase_if(handshakes_,
+                [&](const Admitted& other) { return other.connection.get() == &connection; });
   AnnounceChange(peer);
   return std::nullopt;
 }
@@ -139,23 +160,16 @@ std::optional<Refused> PeerAcceptor::CheckDuplicate(const Hello& hello, const He
                      " has the same id: two nodes have a copy of the same directory; stop one"};
 }
 
-bool PeerAcceptor::MakeRoomFor(NodeId peer) {
-  if (open_.size() < core_.config.connections_max) {
-    return true;
-  }
-  const auto non_member = std::ranges::find_if(
-      open_, [&](const auto& entry) { return !core_.members.contains(entry.first); });
-  if (!core_.members.contains(peer) || non_member == open_.end()) {
-    return false;
-  }
-  const Connection crowded_out = non_member->second;
-  crowded_out->Disconnect(LossCause::kCrowdedOut, "evicted to make room for a member");
-  return true;
+void PeerAcceptor::ProtectIfMember(NodeId peer) {
+  server::ConnectionLimiter::Slot& slot = *open_.at(peer).slot;
+  core_.members.contains(peer) ? slot.MarkBusy() : slot.MarkIdle();
 }
 
 void PeerAcceptor::Remove(IncomingConnection& connection) {
-  std::erase_if(handshakes_, [&](const Connection& other) { return other.get() == &connection; });
-  if (std::erase_if(open_, [&](const auto& entry) { return entry.second.get() == &connection; })) {
+  std::erase_if(handshakes_,
+                [&](const Admitted& other) { return other.connection.get() == &connection; });
+  if (std::erase_if(
+          open_, [&](const auto& entry) { return entry.second.connection.get() == &connection; })) {
     const NodeId peer = connection.hello().from;
     core_.reach.Update(peer, [](PeerReach& reach) { reach.has_incoming = false; });
     AnnounceChange(peer);
@@ -173,8 +187,8 @@ void PeerAcceptor::AnnounceChange(NodeId peer) {
 
 std::map<NodeId, PeerToDial> PeerAcceptor::UnknownPeers() const {
   std::map<NodeId, PeerToDial> non_members;
-  for (const auto& [id, connection] : open_) {
-    const Hello& hello = connection->hello();
+  for (const auto& [id, admitted] : open_) {
+    const Hello& hello = admitted.connection->hello();
     if (!core_.members.contains(id) && hello.to_member && !hello.address.empty()) {
       non_members[id] = {.id = id, .directory = hello.directory, .address = hello.address};
     }
@@ -184,11 +198,12 @@ std::map<NodeId, PeerToDial> PeerAcceptor::UnknownPeers() const {
 
 void PeerAcceptor::OnMembersChanged() {
   std::vector<Connection> wrong;
-  for (const auto& [id, connection] : open_) {
+  for (const auto& [id, admitted] : open_) {
+    ProtectIfMember(id);
     const auto member = core_.members.find(id);
     if (member != core_.members.end() && !member->second.directory.empty() &&
-        member->second.directory != connection->hello().directory) {
-      wrong.push_back(connection);
+        member->second.directory != admitted.connection->hello().directory) {
+      wrong.push_back(admitted.connection);
     }
   }
   for (const Connection& connection : wrong) {
@@ -202,11 +217,11 @@ void PeerAcceptor::Close() {
   acceptor_.close(ignored);
   timer_.cancel();
   while (!handshakes_.empty()) {
-    const Connection connection = handshakes_.front();
+    const Connection connection = handshakes_.front().connection;
     connection->Refuse(HandshakeError::kUnreachable, "this node is stopping");
   }
   while (!open_.empty()) {
-    const Connection connection = open_.begin()->second;
+    const Connection connection = open_.begin()->second.connection;
     connection->Disconnect(LossCause::kNotNeeded, "this node is stopping");
   }
 }

@@ -17,6 +17,7 @@
 #include <string>
 
 #include "firn/result.h"
+#include "net/connection_limiter.h"
 #include "replica/peer/handshake.h"
 #include "replica/peer/incoming_connection.h"
 #include "replica/peer/outgoing_connection.h"
@@ -40,20 +41,26 @@ class PeerAcceptor {
   bool IsOpen(NodeId peer) const { return open_.contains(peer); }
   void Close();
 
+  // For its connections.
+
+  // Admits or refuses the peer. An admitted connection counts as open.
+  std::optional<Refused> Admit(IncomingConnection& connection);
+  void Remove(IncomingConnection& connection);
+  void Report(HandshakeError why, const std::string& text);
+
  private:
-  friend class IncomingConnection;
   using Connection = std::shared_ptr<IncomingConnection>;
+  struct Admitted {
+    Connection connection;
+    std::unique_ptr<server::ConnectionLimiter::Slot> slot;
+  };
 
   asio::error_code ListenOn(const asio::ip::tcp::endpoint& wanted);
   void StartHandshake(asio::ip::tcp::socket socket);
   void PauseAccepting();
-  // Admits or refuses the peer. An admitted connection counts as open.
-  std::optional<Refused> Admit(IncomingConnection& connection);
   std::optional<Refused> CheckDuplicate(const Hello& hello, const Hello& older) const;
-  bool MakeRoomFor(NodeId peer);
-  void Remove(IncomingConnection& connection);
+  void ProtectIfMember(NodeId peer);
   void AnnounceChange(NodeId peer);
-  void Report(HandshakeError why, const std::string& text);
 
   TransportCore& core_;
   const std::function<void(NodeId)> on_change_;
@@ -61,8 +68,10 @@ class PeerAcceptor {
   asio::steady_timer timer_;
   std::string address_;
   bool is_closed_ = false;
-  std::list<Connection> handshakes_;  // Oldest first.
-  std::map<NodeId, Connection> open_;
+  const std::shared_ptr<server::ConnectionLimiter> handshake_limiter_;  // All are idle.
+  const std::shared_ptr<server::ConnectionLimiter> open_limiter_;       // Non-members are idle.
+  std::list<Admitted> handshakes_;
+  std::map<NodeId, Admitted> open_;
 };
 
 }  // namespace firn

@@ -178,6 +178,19 @@ TEST(PeerHandshake, PrefersMembersAtTheConnectionLimit) {
   EXPECT_EQ(one.statistics().incoming_open, 2u);
 }
 
+TEST(PeerHandshake, EvictsByTheCurrentMembership) {
+  auto config = TestNode::Config(1);
+  config.connections_max = 2;
+  TestNode one(config);
+  one.transport().SetMembers({{NodeId{8}, {}}});
+  const RawSocket added = ConnectAs(7, one);
+  const RawSocket removed = ConnectAs(8, one);
+  one.transport().SetMembers({{kTwo, {}}, {NodeId{7}, {}}});
+  const RawSocket member = ConnectAs(2, one);
+  removed.AwaitEnd();
+  EXPECT_TRUE(one.transport().ReachOf(NodeId{7}).has_incoming);
+}
+
 TEST(PeerHandshake, ReconnectReplacesTheOldConnection) {
   TestNode one(1);
   const RawSocket older = ConnectAs(2, one);

@@ -30,12 +30,12 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void RedialNow();
   void Close();
 
- private:
-  friend class OutgoingConnection;
-
-  std::string NextAddress() const;
+  // For its connection.
   void OnOpened();
   void OnEnded(const std::string& reason, bool is_refusal);
+
+ private:
+  std::string NextAddress() const;
   void NoteEnd();
   void DialLater();
   void Report(const std::string& what, bool is_refusal = false);

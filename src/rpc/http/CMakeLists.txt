@@ -3,7 +3,7 @@
 add_subdirectory(llhttp)
 
 firn_part(http
-  SOURCES cross_origin.cc http_server.cc request_parser.cc response_writer.cc
+  SOURCES cross_origin.cc http_server.cc http_connection.cc request_parser.cc response_writer.cc
   USES rpc net tls env base
   LINKS llhttp)
 if(FIRN_TESTS)

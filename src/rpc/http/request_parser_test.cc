@@ -3,11 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include <initializer_list>
 #include <string>
-
-#include "rpc/http/http_message.h"
-#include "rpc/http/http_server.h"
 
 namespace firn::server::request_parser_test {
 namespace {
@@ -131,49 +127,6 @@ TEST(RequestParser, SplitsTargetIntoPathAndQuery) {
   EXPECT_EQ(asked("http://x:1/a?b"), "/a b");
   EXPECT_EQ(asked("http://x"), "/ ");
   EXPECT_EQ(asked("/a?u=http://y/z"), "/a u=http://y/z");
-}
-
-constexpr HttpLimits kFew{
-    .connections_max = 3, .connections_per_address_max = 2, .spare_connections = 1};
-
-TEST(ConnectionQuota, EvictsLongestWaitingConnection) {
-  ConnectionQuota quota(kFew);
-  EXPECT_TRUE(quota.Admit(1, "a").is_admitted);
-  EXPECT_TRUE(quota.Admit(2, "b").is_admitted);
-  EXPECT_EQ(quota.Admit(3, "c").evicted, std::nullopt);
-  quota.BeginResponse(1);
-  quota.EndResponse(1);
-  const ConnectionQuota::Admission admission = quota.Admit(4, "d");
-  EXPECT_TRUE(admission.is_admitted && !admission.is_spare);
-  EXPECT_EQ(admission.evicted, 2);
-}
-
-TEST(ConnectionQuota, LimitsEachNetworkSeparately) {
-  ConnectionQuota quota(kFew);
-  for (const ConnectionQuota::Id id : std::initializer_list<ConnectionQuota::Id>{1, 2}) {
-    quota.Admit(id, "2001:db8::" + std::to_string(id));
-  }
-  EXPECT_EQ(quota.Admit(3, "2001:db8::3").evicted, 1) << "they are of one network";
-  EXPECT_EQ(quota.Admit(4, "2001:db8:0:1::1").evicted, std::nullopt);
-}
-
-TEST(ConnectionQuota, KeepsSparesForMonitoringWhenAllAreBusy) {
-  ConnectionQuota quota(kFew);
-  for (const ConnectionQuota::Id id : std::initializer_list<ConnectionQuota::Id>{1, 2, 3}) {
-    quota.Admit(id, std::to_string(id));
-    quota.BeginResponse(id);
-  }
-  EXPECT_TRUE(quota.Admit(4, "d").is_spare);
-  const ConnectionQuota::Admission next = quota.Admit(5, "e");
-  EXPECT_TRUE(next.is_admitted && next.is_spare);
-  EXPECT_EQ(next.evicted, 4) << "it has not asked yet";
-  quota.BeginResponse(5);
-  EXPECT_FALSE(quota.Admit(6, "f").is_admitted);
-  quota.Remove(5);
-  EXPECT_TRUE(quota.Admit(7, "g").is_spare);
-  quota.Remove(1);
-  quota.Remove(7);
-  EXPECT_FALSE(quota.Admit(8, "h").is_spare);
 }
 
 }  // namespace

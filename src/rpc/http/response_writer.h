@@ -36,8 +36,7 @@ class ResponseWriter {
   // Whether the caller should write more now. A part may exceed the remaining space.
   bool HasRoom() FIRN_EXCLUDES(mutex_);
 
- private:
-  friend class HttpConnection;
+  // The rest is for the connection, not for handlers.
 
   // Output since the last Take.
   struct Output {
@@ -58,6 +57,7 @@ class ResponseWriter {
   // Discards pending and future output.
   void Close() FIRN_EXCLUDES(mutex_);
 
+ private:
   void Finish(bool was_dropped) FIRN_EXCLUDES(mutex_);
   bool Wakes() FIRN_REQUIRES(mutex_) { return !is_closed_ && !std::exchange(is_woken_, true); }
 

@@ -478,7 +478,7 @@ Result<std::unique_ptr<MetricsPorts>> MetricsPorts::Bind(const std::vector<std::
   auto bound = std::make_unique<MetricsPorts>();
   for (const std::string& url : urls) {
     FIRN_TRY_ASSIGN(auto listener, ClientListener::Bind(url.substr(url.rfind('/') + 1)));
-    listener->SetDescriptors(descriptors.ForPort(DescriptorBudget::Protocol::kHttp));
+    listener->SetDescriptors(descriptors.ForPortWithSpares());
     bound->ports_.push_back(
         {.has_tls = url.starts_with("https:"), .listener = std::move(listener)});
   }
