@@ -61,7 +61,7 @@ Parsed Parse(std::string_view bytes, std::size_t piece) {
       was_continued = true;
       parsed.answers.emplace_back("100");
     } else if (parser.state() == State::kRefused) {
-      parsed.answers.push_back(std::to_string(parser.refusal().status));
+      parsed.answers.push_back(std::to_string(parser.error().status));
       break;
     } else if (parser.state() == State::kComplete) {
       keeps_alive = parser.keeps_alive();

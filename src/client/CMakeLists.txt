@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(client
-  SOURCES backup_stream.cc caller.cc client.cc endpoint_text.cc failure.cc grpc_transport.cc
+  SOURCES backup_stream.cc retry_loop.cc client.cc endpoint_text.cc failure.cc grpc_transport.cc
     metadata.cc retry_policy.cc scan_stream.cc sessions.cc
   USES proto base PRECOMPILED rpc)
 if(FIRN_TESTS)
   firn_test(client_test
-    SOURCES backup_stream_test.cc caller_test.cc client_test.cc concurrent_test.cc
+    SOURCES backup_stream_test.cc retry_loop_test.cc client_test.cc concurrent_test.cc
       endpoint_text_test.cc endpoints_test.cc metadata_test.cc retry_policy_test.cc
       scan_stream_test.cc sessions_test.cc
     LINKS firn_client

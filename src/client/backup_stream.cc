@@ -40,7 +40,7 @@ Reply<std::string> BackupStream::Take() {
   if (has_begun_ && options.timeout.count() == 0) {
     options.timeout = kPartTimeout;
   }
-  const Reply<Caller::Answer> answer = caller_->Await(
+  const Reply<RetryLoop::Answer> answer = retry_loop_->Await(
       {.method = {.path = "/firn.v1.StorageService/Backup", .is_slow = has_begun_},
        .encode = [](const RequestTag&) { return v1::BackupRequest().SerializeAsString(); },
        .options = options,
@@ -61,7 +61,7 @@ Reply<std::string> BackupStream::Take() {
 void BackupStream::Read(const OutgoingRequest& outgoing, std::function<void(Attempt)> done) {
   if (stream_ == nullptr) {
     endpoint_ = outgoing.endpoint;
-    stream_ = caller_->transport().Open(outgoing);
+    stream_ = retry_loop_->transport().Open(outgoing);
   }
   stream_->Read(outgoing.timeout, [this, done = std::move(done)](Attempt attempt) {
     if (attempt.code == StatusCode::UNIMPLEMENTED) {
@@ -80,7 +80,7 @@ void BackupStream::Read(const OutgoingRequest& outgoing, std::function<void(Atte
 
 // Makes a mid-stream failure final, even if another call would retry it.
 Attempt BackupStream::OnStreamError(Attempt attempt) {
-  if (!caller_->is_closing()) {
+  if (!retry_loop_->is_closing()) {
     failure_ = Failure{Diagnose(attempt).kind,
                        endpoint_ + ": the backup was interrupted: " + attempt.text};
     attempt.code = StatusCode::DATA_LOSS;  // Never retried.

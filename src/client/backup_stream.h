@@ -15,15 +15,15 @@
 #include <optional>
 #include <string>
 
-#include "client/caller.h"
+#include "client/retry_loop.h"
 
 namespace firn::client {
 
 class BackupStream {
  public:
   // Once the backup has started, `timeout` applies to each chunk; 0 means two minutes.
-  BackupStream(std::shared_ptr<Caller> caller, CallOptions options)
-      : caller_(std::move(caller)), options_(std::move(options)) {}
+  BackupStream(std::shared_ptr<RetryLoop> retry_loop, CallOptions options)
+      : retry_loop_(std::move(retry_loop)), options_(std::move(options)) {}
   BackupStream(const BackupStream&) = delete;
   BackupStream& operator=(const BackupStream&) = delete;
 
@@ -38,7 +38,7 @@ class BackupStream {
   void Read(const OutgoingRequest& outgoing, std::function<void(Attempt)> done);
   Attempt OnStreamError(Attempt attempt);
 
-  const std::shared_ptr<Caller> caller_;
+  const std::shared_ptr<RetryLoop> retry_loop_;
   const CallOptions options_;
   // Used by the reader's thread and the transport's thread, never concurrently.
   std::unique_ptr<ResponseStream> stream_;

@@ -55,13 +55,13 @@ Result<std::unique_ptr<Client>> Client::Make(ClientOptions options) {
 Result<std::unique_ptr<Client>> Client::Make(ClientOptions options, Dependencies dependencies) {
   FIRN_TRY(Check(options));
   return std::unique_ptr<Client>(
-      new Client(std::make_shared<Caller>(std::move(options), std::move(dependencies))));
+      new Client(std::make_shared<RetryLoop>(std::move(options), std::move(dependencies))));
 }
 
-Client::~Client() { caller_->Close(); }
+Client::~Client() { retry_loop_->Close(); }
 
 class ScanStream Client::ScanStream(v1::ScanRequest request, const StreamOptions& options) {
-  return {caller_, std::move(request), options};
+  return {retry_loop_, std::move(request), options};
 }
 
 Reply<std::optional<std::string>> Client::Get(std::string_view key) {

@@ -20,9 +20,9 @@
 #include <string_view>
 
 #include "client/backup_stream.h"
-#include "client/caller.h"
 #include "client/failure.h"
 #include "client/options.h"
+#include "client/retry_loop.h"
 #include "client/scan_stream.h"
 #include "firn/result.h"
 
@@ -53,7 +53,7 @@ class Client {
   // sent before the first Next.
   class ScanStream ScanStream(v1::ScanRequest request, const StreamOptions& options = {});
   // The backup contains every write acknowledged before the first Next.
-  BackupStream Backup(const CallOptions& options = {}) { return {caller_, options}; }
+  BackupStream Backup(const CallOptions& options = {}) { return {retry_loop_, options}; }
 
   // Returns nullopt if the key does not exist.
   Reply<std::optional<std::string>> Get(std::string_view key);
@@ -63,20 +63,20 @@ class Client {
 
   // Fails all current and future calls and streams with kClosed, and waits for their callbacks.
   // Must not be called from such a callback.
-  void Close() { caller_->Close(); }
+  void Close() { retry_loop_->Close(); }
 
   // Returns the presumed leader's address, or "" if unknown.
-  std::string leader() const { return caller_->leader(); }
+  std::string leader() const { return retry_loop_->leader(); }
 
  private:
-  explicit Client(std::shared_ptr<Caller> caller) : caller_(std::move(caller)) {}
+  explicit Client(std::shared_ptr<RetryLoop> retry_loop) : retry_loop_(std::move(retry_loop)) {}
 
   template <typename Request>
   static CallSpec MakeSpec(Request request, const CallOptions& options);
   template <typename Response>
-  static Reply<Response> Parse(const Reply<Caller::Answer>& answer);
+  static Reply<Response> Parse(const Reply<RetryLoop::Answer>& answer);
 
-  const std::shared_ptr<Caller> caller_;  // Shared with the streams.
+  const std::shared_ptr<RetryLoop> retry_loop_;  // Shared with the streams.
 };
 
 template <typename Request>
@@ -97,7 +97,7 @@ CallSpec Client::MakeSpec(Request request, const CallOptions& options) {
 }
 
 template <typename Response>
-Reply<Response> Client::Parse(const Reply<Caller::Answer>& answer) {
+Reply<Response> Client::Parse(const Reply<RetryLoop::Answer>& answer) {
   if (!answer) {
     return answer.error();
   }
@@ -111,7 +111,7 @@ Reply<Response> Client::Parse(const Reply<Caller::Answer>& answer) {
 template <typename Request>
 Reply<ResponseTo<Request>> Client::Call(const Request& request, const CallOptions& options,
                                         std::string* answered_by) {
-  const Reply<Caller::Answer> answer = caller_->Await(MakeSpec(request, options));
+  const Reply<RetryLoop::Answer> answer = retry_loop_->Await(MakeSpec(request, options));
   if (answer && answered_by != nullptr) {
     *answered_by = answer->endpoint;
   }
@@ -121,10 +121,10 @@ Reply<ResponseTo<Request>> Client::Call(const Request& request, const CallOption
 template <typename Request>
 void Client::Start(Request request, const CallOptions& options,
                    std::function<void(Reply<ResponseTo<Request>>)> done) {
-  caller_->Start(MakeSpec(std::move(request), options),
-                 [done = std::move(done)](const Reply<Caller::Answer>& answer) {
-                   done(Parse<ResponseTo<Request>>(answer));
-                 });
+  retry_loop_->Start(MakeSpec(std::move(request), options),
+                     [done = std::move(done)](const Reply<RetryLoop::Answer>& answer) {
+                       done(Parse<ResponseTo<Request>>(answer));
+                     });
 }
 
 }  // namespace firn::client

@@ -104,7 +104,7 @@ Attempt ReadResponse(const grpc::ByteBuffer& buffer) {
 // A gRPC channel must not be destroyed on a gRPC callback thread. Its destructor waits for those
 // threads, and a thread that waits for itself goes on to use a freed queue. A call's context
 // references its channel, so the transport, whose thread may block, must release the channel last.
-// It therefore waits for every CallContext first.
+// It therefore waits for every TrackedContext first.
 
 struct CallsInFlight {
   Mutex mutex;
@@ -115,9 +115,9 @@ struct CallsInFlight {
 };
 
 // Owns one call's context and stub, and releases them together.
-class CallContext {
+class TrackedContext {
  public:
-  CallContext(std::shared_ptr<CallsInFlight> calls, std::shared_ptr<grpc::GenericStub> stub)
+  TrackedContext(std::shared_ptr<CallsInFlight> calls, std::shared_ptr<grpc::GenericStub> stub)
       : calls_(std::move(calls)), stub_(std::move(stub)) {
     const MutexLock lock(calls_->mutex);
     ++calls_->count;
@@ -127,7 +127,7 @@ class CallContext {
     }
   }
 
-  ~CallContext() {
+  ~TrackedContext() {
     {
       const MutexLock lock(calls_->mutex);
       calls_->contexts.erase(&*context_);
@@ -153,12 +153,11 @@ class CallContext {
 // reactions, so a hold keeps gRPC from finishing the call. The hold is released at the end of the
 // stream or when the stream is abandoned.
 
-using Reactor = grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>;
+using BidiReactor = grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>;
 
-class StreamCall final : public Reactor, public std::enable_shared_from_this<StreamCall> {
+class StreamReactor final : public BidiReactor, public std::enable_shared_from_this<StreamReactor> {
  public:
-  explicit StreamCall(std::unique_ptr<CallContext> call_context)
-      : call_context_(std::move(call_context)) {}
+  explicit StreamReactor(std::unique_ptr<TrackedContext> tracked) : tracked_(std::move(tracked)) {}
 
   void Begin(const OutgoingRequest& outgoing) FIRN_EXCLUDES(mutex_) {
     const grpc::Slice slice(outgoing.request);
@@ -166,8 +165,8 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
     {
       const MutexLock lock(mutex_);
       self_ = shared_from_this();
-      call_context_->stub().PrepareBidiStreamingCall(&call_context_->context(), outgoing.path,
-                                                     grpc::StubOptions(), this);
+      tracked_->stub().PrepareBidiStreamingCall(&tracked_->context(), outgoing.path,
+                                                grpc::StubOptions(), this);
     }
     AddHold();
     StartWriteLast(&request_, grpc::WriteOptions());
@@ -195,8 +194,8 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
   void Abandon() FIRN_EXCLUDES(mutex_) {
     {
       const MutexLock lock(mutex_);
-      if (call_context_) {
-        call_context_->context().TryCancel();
+      if (tracked_) {
+        tracked_->context().TryCancel();
       }
     }
     ReleaseHold();
@@ -213,17 +212,17 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
 
   // gRPC's final callback.
   void OnDone(const grpc::Status& status) override FIRN_EXCLUDES(mutex_) {
-    std::shared_ptr<StreamCall> self;
-    std::unique_ptr<CallContext> call_context;
+    std::shared_ptr<StreamReactor> self;
+    std::unique_ptr<TrackedContext> tracked;
     bool timed_out = false;
     {
       const MutexLock lock(mutex_);
       self = std::move(self_);
-      call_context = std::move(call_context_);
+      tracked = std::move(tracked_);
       timed_out = timed_out_;
     }
-    Attempt end = AttemptOf(status, call_context->context());
-    call_context.reset();  // The callback may destroy the transport.
+    Attempt end = AttemptOf(status, tracked->context());
+    tracked.reset();  // The callback may destroy the transport.
     end.is_end = status.ok();
     if (timed_out && !status.ok()) {
       end = {.code = StatusCode::DEADLINE_EXCEEDED, .text = "timed out reading from the stream"};
@@ -258,9 +257,9 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
 
   void OnReadTimeout(std::uint64_t read_id) FIRN_EXCLUDES(mutex_) {
     const MutexLock lock(mutex_);
-    if (read_id == read_id_ && call_context_) {
+    if (read_id == read_id_ && tracked_) {
       timed_out_ = true;
-      call_context_->context().TryCancel();
+      tracked_->context().TryCancel();
     }
   }
 
@@ -278,8 +277,9 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
   grpc::ByteBuffer request_;
   grpc::ByteBuffer response_;
   Mutex mutex_;
-  std::shared_ptr<StreamCall> self_ FIRN_GUARDED_BY(mutex_);  // Keeps the call alive until OnDone.
-  std::unique_ptr<CallContext> call_context_ FIRN_GUARDED_BY(mutex_);  // Null after OnDone.
+  std::shared_ptr<StreamReactor> self_
+      FIRN_GUARDED_BY(mutex_);  // Keeps the call alive until OnDone.
+  std::unique_ptr<TrackedContext> tracked_ FIRN_GUARDED_BY(mutex_);  // Null after OnDone.
   std::function<void(Attempt)> done_ FIRN_GUARDED_BY(mutex_);
   std::shared_ptr<grpc::Alarm> alarm_ FIRN_GUARDED_BY(mutex_);  // Times out the current read.
   std::uint64_t read_id_ FIRN_GUARDED_BY(mutex_) = 0;
@@ -290,45 +290,45 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
 
 class GrpcStream final : public ResponseStream {
  public:
-  explicit GrpcStream(std::shared_ptr<StreamCall> call) : call_(std::move(call)) {}
+  explicit GrpcStream(std::shared_ptr<StreamReactor> call) : call_(std::move(call)) {}
   ~GrpcStream() override { call_->Abandon(); }
   void Read(milliseconds timeout, std::function<void(Attempt)> done) override {
     call_->Read(timeout, done);
   }
 
  private:
-  const std::shared_ptr<StreamCall> call_;
+  const std::shared_ptr<StreamReactor> call_;
 };
 
 // Owns itself until OnDone.
-class UnaryCall final : public grpc::ClientUnaryReactor {
+class UnaryReactor final : public grpc::ClientUnaryReactor {
  public:
-  UnaryCall(std::unique_ptr<CallContext> call_context, std::function<void(Attempt)> done)
-      : call_context_(std::move(call_context)), done_(std::move(done)) {}
+  UnaryReactor(std::unique_ptr<TrackedContext> tracked, std::function<void(Attempt)> done)
+      : tracked_(std::move(tracked)), done_(std::move(done)) {}
 
-  static void Begin(std::unique_ptr<UnaryCall> call, const OutgoingRequest& outgoing) {
-    grpc::ClientContext& context = call->call_context_->context();
+  static void Begin(std::unique_ptr<UnaryReactor> call, const OutgoingRequest& outgoing) {
+    grpc::ClientContext& context = call->tracked_->context();
     context.set_deadline(DeadlineAfter(outgoing.timeout));
     const grpc::Slice slice(outgoing.request);
     call->request_ = grpc::ByteBuffer(&slice, 1);
-    call->call_context_->stub().PrepareUnaryCall(&context, outgoing.path, grpc::StubOptions(),
-                                                 &call->request_, &call->response_, call.get());
+    call->tracked_->stub().PrepareUnaryCall(&context, outgoing.path, grpc::StubOptions(),
+                                            &call->request_, &call->response_, call.get());
     call.release()->StartCall();  // OnDone deletes it.
   }
 
   void OnReadInitialMetadataDone(bool has_begun) override { has_begun_ = has_begun; }
 
   void OnDone(const grpc::Status& status) override {
-    const std::unique_ptr<UnaryCall> self(this);
+    const std::unique_ptr<UnaryReactor> self(this);
     Attempt attempt =
-        status.ok() ? ReadResponse(response_) : AttemptOf(status, call_context_->context());
+        status.ok() ? ReadResponse(response_) : AttemptOf(status, tracked_->context());
     attempt.has_begun = has_begun_;
-    call_context_.reset();  // The callback may destroy the transport.
+    tracked_.reset();  // The callback may destroy the transport.
     done_(std::move(attempt));
   }
 
  private:
-  std::unique_ptr<CallContext> call_context_;
+  std::unique_ptr<TrackedContext> tracked_;
   const std::function<void(Attempt)> done_;
   grpc::ByteBuffer request_;
   grpc::ByteBuffer response_;
@@ -374,11 +374,12 @@ class GrpcTransport final : public Transport {
   }
 
   void Send(OutgoingRequest outgoing, std::function<void(Attempt)> done) override {
-    UnaryCall::Begin(std::make_unique<UnaryCall>(Prepare(outgoing), std::move(done)), outgoing);
+    UnaryReactor::Begin(std::make_unique<UnaryReactor>(Prepare(outgoing), std::move(done)),
+                        outgoing);
   }
 
   std::unique_ptr<ResponseStream> Open(OutgoingRequest outgoing) override {
-    auto call = std::make_shared<StreamCall>(Prepare(outgoing));
+    auto call = std::make_shared<StreamReactor>(Prepare(outgoing));
     call->Begin(outgoing);
     return std::make_unique<GrpcStream>(std::move(call));
   }
@@ -399,18 +400,18 @@ class GrpcTransport final : public Transport {
     std::size_t turn = 0;
   };
 
-  std::unique_ptr<CallContext> Prepare(const OutgoingRequest& outgoing) {
-    auto call_context = std::make_unique<CallContext>(calls_, StubFor(outgoing.endpoint));
+  std::unique_ptr<TrackedContext> Prepare(const OutgoingRequest& outgoing) {
+    auto tracked = std::make_unique<TrackedContext>(calls_, StubFor(outgoing.endpoint));
     if (!outgoing.may_forward) {
-      call_context->context().AddMetadata("firn-forward", "no");
+      tracked->context().AddMetadata("firn-forward", "no");
     }
     if (!token_.empty()) {
-      call_context->context().AddMetadata("token", token_);
+      tracked->context().AddMetadata("token", token_);
     }
     for (const auto& [name, value] : outgoing.metadata) {
-      call_context->context().AddMetadata(name, value);
+      tracked->context().AddMetadata(name, value);
     }
-    return call_context;
+    return tracked;
   }
 
   std::shared_ptr<grpc::GenericStub> StubFor(const std::string& endpoint) FIRN_EXCLUDES(mutex_) {

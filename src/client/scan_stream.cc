@@ -31,7 +31,7 @@ Reply<v1::ScanResponse> ScanStream::FetchPage() {
       .options = {.timeout = options_.timeout, .endpoint = options_.endpoint},
       .send = [this](const OutgoingRequest& outgoing,
                      std::function<void(Attempt)> done) { Read(outgoing, std::move(done)); }};
-  FIRN_TRY_ASSIGN(const Caller::Answer answer, caller_->Await(std::move(spec)));
+  FIRN_TRY_ASSIGN(const RetryLoop::Answer answer, retry_loop_->Await(std::move(spec)));
   v1::ScanResponse page;
   if (!page.ParseFromString(answer.response)) {
     stream_.reset();
@@ -58,7 +58,7 @@ void ScanStream::Read(const OutgoingRequest& outgoing, std::function<void(Attemp
     endpoint_ = outgoing.endpoint;
     OutgoingRequest opening = outgoing;
     opening.request = request_.SerializeAsString();
-    stream_ = caller_->transport().Open(std::move(opening));
+    stream_ = retry_loop_->transport().Open(std::move(opening));
   }
   stream_->Read(outgoing.timeout, [this, done = std::move(done)](Attempt attempt) {
     if (attempt.code != StatusCode::OK) {
@@ -76,7 +76,7 @@ void ScanStream::Read(const OutgoingRequest& outgoing, std::function<void(Attemp
 // Leaves non-retryable errors unchanged. A closing client reports its own error.
 Attempt ScanStream::OnStreamError(Attempt attempt) const {
   const bool unchanged = !has_begun_ || options_.may_change_state ||
-                         Diagnose(attempt).remedy == Remedy::kGiveUp || caller_->is_closing();
+                         Diagnose(attempt).remedy == Remedy::kGiveUp || retry_loop_->is_closing();
   return unchanged ? std::move(attempt) : Broken(attempt.text);
 }
 

@@ -18,18 +18,20 @@
 #include <optional>
 #include <string>
 
-#include "client/caller.h"
+#include "client/retry_loop.h"
 
 namespace firn::client {
 
 class ScanStream {
  public:
-  ScanStream(std::shared_ptr<Caller> caller, v1::ScanRequest request, StreamOptions options)
-      : caller_(std::move(caller)), request_(std::move(request)), options_(std::move(options)) {}
+  ScanStream(std::shared_ptr<RetryLoop> retry_loop, v1::ScanRequest request, StreamOptions options)
+      : retry_loop_(std::move(retry_loop)),
+        request_(std::move(request)),
+        options_(std::move(options)) {}
   ScanStream(ScanStream&&) noexcept = default;
   ScanStream& operator=(ScanStream&&) noexcept = default;
   // Cancels the rest of the scan. The transport's destructor waits for open streams, so stream_
-  // must be released before caller_, both here and on assignment.
+  // must be released before retry_loop_, both here and on assignment.
   ~ScanStream() { stream_.reset(); }
 
   // Returns the next entry, or nullopt at the end. May block. After kUnavailable it may be called
@@ -47,7 +49,7 @@ class ScanStream {
 
   // The transport's thread uses these only while the reader is blocked in Next.
   std::unique_ptr<ResponseStream> stream_;
-  std::shared_ptr<Caller> caller_;
+  std::shared_ptr<RetryLoop> retry_loop_;
   v1::ScanRequest request_;  // Covers the remaining range.
   StreamOptions options_;
   std::string endpoint_;  // The node serving stream_.

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "client/caller.h"
+#include "client/retry_loop.h"
 
 namespace firn::client {
 

@@ -64,8 +64,8 @@ std::string Shown(const std::string& directory) {
 
 }  // namespace
 
-std::string_view Name(HandshakeError refusal) {
-  switch (refusal) {
+std::string_view Name(HandshakeError error) {
+  switch (error) {
     case HandshakeError::kOtherCluster: return "other_cluster";
     case HandshakeError::kOtherNode: return "other_node";
     case HandshakeError::kOtherDirectory: return "other_directory";

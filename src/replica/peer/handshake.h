@@ -36,13 +36,13 @@ enum class HandshakeError : std::uint8_t {
 inline constexpr std::size_t kHandshakeErrorCount = 12;
 
 // Whether an operator must fix the error, as opposed to a transient one.
-constexpr bool NeedsOperator(HandshakeError refusal) {
-  return refusal != HandshakeError::kUnreachable && refusal != HandshakeError::kTimeout &&
-         refusal != HandshakeError::kTooMany;
+constexpr bool NeedsOperator(HandshakeError error) {
+  return error != HandshakeError::kUnreachable && error != HandshakeError::kTimeout &&
+         error != HandshakeError::kTooMany;
 }
 
 // The metric label, such as "other_cluster".
-std::string_view Name(HandshakeError refusal);
+std::string_view Name(HandshakeError error);
 
 struct Refused {
   HandshakeError why{};

@@ -154,7 +154,7 @@ void HttpConnection::NoteProgress(RequestParser::State before) {
   switch (parser_.state()) {
     case RequestParser::State::kHeaders: return;
     case RequestParser::State::kRefused:
-      return Refuse(parser_.refusal().status, parser_.refusal().reason);
+      return Refuse(parser_.error().status, parser_.error().reason);
     case RequestParser::State::kComplete: return Handle();
     case RequestParser::State::kBody: break;
   }

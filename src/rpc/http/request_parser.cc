@@ -116,12 +116,12 @@ std::size_t RequestParser::Feed(std::string_view bytes) {
 }
 
 std::size_t RequestParser::Execute(std::string_view bytes) {
-  const llhttp_errno_t error = llhttp_execute(&parser_, bytes.data(), bytes.size());
-  if (error == HPE_OK) {
+  const llhttp_errno_t result = llhttp_execute(&parser_, bytes.data(), bytes.size());
+  if (result == HPE_OK) {
     return bytes.size();
   }
   const char* stopped = llhttp_get_error_pos(&parser_);
-  if (error == HPE_PAUSED) {
+  if (result == HPE_PAUSED) {
     llhttp_resume(&parser_);
   } else if (state_ != State::kRefused) {
     Refuse(400, llhttp_get_error_reason(&parser_));
@@ -231,7 +231,7 @@ void RequestParser::SplitTarget() {
 void RequestParser::Refuse(int status, std::string reason) {
   if (state_ != State::kRefused) {
     state_ = State::kRefused;
-    refusal_ = {.status = status, .reason = std::move(reason)};
+    error_ = {.status = status, .reason = std::move(reason)};
   }
 }
 

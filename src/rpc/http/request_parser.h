@@ -22,7 +22,7 @@ class RequestParser {
     kHeaders,   // Needs more bytes for the request line and headers.
     kBody,      // Has the headers, and needs more bytes for the body.
     kComplete,  // TakeRequest has a request.
-    kRefused,   // Terminal; see refusal().
+    kRefused,   // Terminal; see error().
   };
   struct ParseError {
     int status = 400;
@@ -38,7 +38,7 @@ class RequestParser {
   std::size_t Feed(std::string_view bytes);
 
   State state() const { return state_; }
-  const ParseError& refusal() const { return refusal_; }
+  const ParseError& error() const { return error_; }
   // Whether any byte of the request has arrived.
   bool has_begun() const { return header_bytes_ > 0; }
   // In kBody, whether the client expects 100 Continue.
@@ -66,7 +66,7 @@ class RequestParser {
   const HttpLimits& limits_;
   llhttp_t parser_{};
   State state_ = State::kHeaders;
-  ParseError refusal_;
+  ParseError error_;
 
   // State of the current request.
   HttpRequest request_;

@@ -23,7 +23,7 @@ std::string ParseInPieces(std::string_view bytes, std::size_t piece) {
       result += request.method + " " + request.path + " [" + request.body + "] / ";
     }
   }
-  return result + (parser.state() == State::kRefused ? std::to_string(parser.refusal().status)
+  return result + (parser.state() == State::kRefused ? std::to_string(parser.error().status)
                    : parser.state() == State::kBody  ? "more body"
                    : parser.has_begun()              ? "more headers"
                                                      : "end");

@@ -2,7 +2,7 @@
 //
 // A call is kept alive by its pending callback in Sessions, Transport or Alarms. Only one is
 // outstanding at a time, so its members need no lock.
-#include "client/caller.h"
+#include "client/retry_loop.h"
 
 #include <algorithm>
 #include <optional>
@@ -31,13 +31,13 @@ constexpr int kDoublingsMax = 10;
 
 }  // namespace
 
-class Caller::Call : public std::enable_shared_from_this<Call> {
+class RetryLoop::Call : public std::enable_shared_from_this<Call> {
  public:
-  Call(Caller& caller, CallSpec spec, Done done)
-      : caller_(caller), spec_(std::move(spec)), done_(std::move(done)) {
+  Call(RetryLoop& retry_loop, CallSpec spec, Done done)
+      : retry_loop_(retry_loop), spec_(std::move(spec)), done_(std::move(done)) {
     const milliseconds timeout =
-        spec_.options.timeout.count() > 0 ? spec_.options.timeout : caller_.options_.timeout;
-    began_ = caller_.deps_.clock->Now();
+        spec_.options.timeout.count() > 0 ? spec_.options.timeout : retry_loop_.options_.timeout;
+    began_ = retry_loop_.deps_.clock->Now();
     deadline_ = began_ + timeout;
   }
 
@@ -48,18 +48,18 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
       }
     }
     const bool needs_id =
-        caller_.options_.has_request_ids && spec_.method.retry == RetryPolicy::kWithRequestId;
+        retry_loop_.options_.has_request_ids && spec_.method.retry == RetryPolicy::kWithRequestId;
     if (!needs_id || tag_.session != 0) {
       return Send();
     }
-    caller_.SessionsAt(spec_.options.endpoint)
+    retry_loop_.SessionsAt(spec_.options.endpoint)
         .Take(
             [self = shared_from_this()](const Reply<RequestTag>& tag) { self->OnRequestId(tag); });
   }
 
  private:
   milliseconds Remaining() const {
-    return std::chrono::duration_cast<milliseconds>(deadline_ - caller_.deps_.clock->Now());
+    return std::chrono::duration_cast<milliseconds>(deadline_ - retry_loop_.deps_.clock->Now());
   }
 
   // Returns the next attempt's timeout. The link may be slower than assumed, so the timeout doubles
@@ -72,7 +72,7 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
       return remaining;
     }
     const bool is_brief = may_forward_ && MayRetry();
-    const milliseconds time = caller_.options_.attempt_timeout / (is_brief ? 4 : 1) +
+    const milliseconds time = retry_loop_.options_.attempt_timeout / (is_brief ? 4 : 1) +
                               milliseconds(request_.size() / kBytesPerMillisecond);
     const int doublings = is_brief ? attempts_ / kForwardInterval - 1 : timeouts_;
     return std::min(remaining, time * (1 << std::min(doublings, kDoublingsMax)));
@@ -90,14 +90,14 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
     if (tag.error().kind != FailureKind::kUnavailable) {
       return Fail(tag.error().kind, last_error_);
     }
-    if (caller_.AllUnreachable(spec_.options.endpoint)) {
+    if (retry_loop_.AllUnreachable(spec_.options.endpoint)) {
       return TimeOut();
     }
     AwaitLeader();
   }
 
   void Send() {
-    if (caller_.is_closing()) {
+    if (retry_loop_.is_closing()) {
       return Fail(FailureKind::kClosed, "the client was closed");
     }
     if (Remaining().count() <= 0) {
@@ -110,8 +110,8 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
         .path = spec_.method.path, .endpoint = spec_.options.endpoint, .request = request_};
     outgoing.metadata = spec_.options.metadata;
     if (outgoing.endpoint.empty()) {
-      const MutexLock lock(caller_.mutex_);
-      outgoing.endpoint = caller_.endpoints_.Next();
+      const MutexLock lock(retry_loop_.mutex_);
+      outgoing.endpoint = retry_loop_.endpoints_.Next();
     }
     may_forward_ = ++attempts_ % kForwardInterval == 0;
     outgoing.may_forward = may_forward_;
@@ -123,7 +123,7 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
     if (spec_.send) {
       return spec_.send(std::move(outgoing), std::move(done));
     }
-    caller_.deps_.transport->Send(std::move(outgoing), std::move(done));
+    retry_loop_.deps_.transport->Send(std::move(outgoing), std::move(done));
   }
 
   void OnAttemptDone(Attempt attempt) {
@@ -133,8 +133,8 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
     RecordAttempt(attempt);
     if (attempt.code == StatusCode::OK) {
       if (spec_.options.endpoint.empty()) {
-        const MutexLock lock(caller_.mutex_);
-        caller_.endpoints_.OnSuccess(endpoint_);
+        const MutexLock lock(retry_loop_.mutex_);
+        retry_loop_.endpoints_.OnSuccess(endpoint_);
       }
       return Finish(Answer{.response = std::move(attempt.response), .endpoint = endpoint_});
     }
@@ -147,7 +147,7 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
     if (maybe_applied_ && !MayRetry()) {
       return Fail(FailureKind::kUnknownOutcome, last_error_);
     }
-    if (!attempt.was_sent && caller_.AllUnreachable(spec_.options.endpoint)) {
+    if (!attempt.was_sent && retry_loop_.AllUnreachable(spec_.options.endpoint)) {
       return TimeOut();
     }
     ApplyRemedy(diagnosis.remedy, attempt.detail);
@@ -169,11 +169,11 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
     const bool timed_out = attempt.code == StatusCode::DEADLINE_EXCEEDED;
     timeouts_ += timed_out && !may_forward_ ? 1 : 0;
     answer_is_slow_ = timed_out && attempt.has_begun;
-    const MutexLock lock(caller_.mutex_);
+    const MutexLock lock(retry_loop_.mutex_);
     if (attempt.was_sent) {
-      caller_.endpoints_.MarkReachable();
+      retry_loop_.endpoints_.MarkReachable();
     } else {
-      caller_.endpoints_.MarkUnreachable(endpoint_, caller_.deps_.clock->Now());
+      retry_loop_.endpoints_.MarkUnreachable(endpoint_, retry_loop_.deps_.clock->Now());
     }
   }
 
@@ -194,8 +194,8 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
       return Fail(FailureKind::kRefused, last_error_);
     }
     {
-      const MutexLock lock(caller_.mutex_);
-      caller_.endpoints_.SetLeader(leader);
+      const MutexLock lock(retry_loop_.mutex_);
+      retry_loop_.endpoints_.SetLeader(leader);
     }
     if (leader != endpoint_ && immediate_redirects_++ < kImmediateRedirectsMax) {
       return Send();
@@ -205,22 +205,22 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
 
   void TryNextNode() {
     {
-      const MutexLock lock(caller_.mutex_);
-      caller_.endpoints_.OnFailure(endpoint_);
+      const MutexLock lock(retry_loop_.mutex_);
+      retry_loop_.endpoints_.OnFailure(endpoint_);
     }
     AwaitLeader();
   }
 
   void AwaitLeader() {
-    BackOffLimits limits = caller_.options_.back_off;
-    if (caller_.deps_.clock->Now() - began_ < kElectionTime) {
+    BackOffLimits limits = retry_loop_.options_.back_off;
+    if (retry_loop_.deps_.clock->Now() - began_ < kElectionTime) {
       limits.last = std::min(limits.last, kElectionWaitMax);
     }
     Wait(milliseconds(0), limits);
   }
 
   void RenewSession() {
-    caller_.SessionsAt(spec_.options.endpoint).Expired(tag_.session);
+    retry_loop_.SessionsAt(spec_.options.endpoint).Expired(tag_.session);
     if (maybe_applied_ || tag_.session == 0) {
       return Fail(FailureKind::kUnknownOutcome, last_error_);
     }
@@ -232,15 +232,15 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
   }
 
   // Schedules the next attempt after a backoff of at least `least`.
-  void Wait(milliseconds least) { Wait(least, caller_.options_.back_off); }
+  void Wait(milliseconds least) { Wait(least, retry_loop_.options_.back_off); }
   void Wait(milliseconds least, const BackOffLimits& limits) {
     immediate_redirects_ = 0;
     milliseconds wait = least;
     bool is_closing = false;
     {
-      const MutexLock lock(caller_.mutex_);
-      wait += BackOff(limits, waits_++, caller_.random_);
-      is_closing = caller_.is_closing_;
+      const MutexLock lock(retry_loop_.mutex_);
+      wait += BackOff(limits, waits_++, retry_loop_.random_);
+      is_closing = retry_loop_.is_closing_;
     }
     if (is_closing) {
       return Fail(FailureKind::kClosed, last_error_);
@@ -248,7 +248,7 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
     if (wait >= Remaining()) {
       return TimeOut();
     }
-    caller_.deps_.alarms->After(wait, [self = shared_from_this()] { self->Prepare(); });
+    retry_loop_.deps_.alarms->After(wait, [self = shared_from_this()] { self->Prepare(); });
   }
 
   void TimeOut() {
@@ -265,13 +265,13 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
 
   void Finish(Reply<Answer> reply) {
     if (tag_.session != 0) {
-      caller_.SessionsAt(spec_.options.endpoint).Return(tag_);
+      retry_loop_.SessionsAt(spec_.options.endpoint).Return(tag_);
     }
     done_(std::move(reply));
-    caller_.OnCallFinished();
+    retry_loop_.OnCallFinished();
   }
 
-  Caller& caller_;  // Outlives every call.
+  RetryLoop& retry_loop_;  // Outlives every call.
   const CallSpec spec_;
   const Done done_;
   std::chrono::nanoseconds began_{0};
@@ -291,15 +291,15 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
   int waits_ = 0;
 };
 
-Caller::Caller(ClientOptions options, Dependencies dependencies)
+RetryLoop::RetryLoop(ClientOptions options, Dependencies dependencies)
     : options_(std::move(options)),
       deps_(std::move(dependencies)),
       endpoints_(options_.endpoints),
       random_(deps_.seed) {}
 
-Caller::~Caller() { Close(); }
+RetryLoop::~RetryLoop() { Close(); }
 
-void Caller::Close() {
+void RetryLoop::Close() {
   {
     const MutexLock lock(mutex_);
     is_closing_ = true;
@@ -312,7 +312,7 @@ void Caller::Close() {
   }
 }
 
-void Caller::Start(CallSpec spec, Done done) {
+void RetryLoop::Start(CallSpec spec, Done done) {
   {
     const MutexLock lock(mutex_);
     ++calls_;
@@ -321,7 +321,7 @@ void Caller::Start(CallSpec spec, Done done) {
 }
 
 // The state is shared because the callback may still be running when the waiter returns.
-Reply<Caller::Answer> Caller::Await(CallSpec spec) {
+Reply<RetryLoop::Answer> RetryLoop::Await(CallSpec spec) {
   struct Waiter {
     Mutex mutex;
     ConditionVariable done;
@@ -342,7 +342,7 @@ Reply<Caller::Answer> Caller::Await(CallSpec spec) {
 
 // Uses a single attempt's timeout, so that a write with a short deadline is not stuck behind one
 // with a long deadline. Each write retries on its own.
-void Caller::OpenSession(const std::string& endpoint) {
+void RetryLoop::OpenSession(const std::string& endpoint) {
   CallSpec spec{.method = MethodOf<v1::OpenSessionRequest>::kInfo,
                 .encode = [](const RequestTag&) { return std::string(); },
                 .options = {.timeout = options_.attempt_timeout, .endpoint = endpoint}};
@@ -359,7 +359,7 @@ void Caller::OpenSession(const std::string& endpoint) {
   });
 }
 
-Sessions& Caller::SessionsAt(const std::string& endpoint) {
+Sessions& RetryLoop::SessionsAt(const std::string& endpoint) {
   const MutexLock lock(mutex_);
   std::unique_ptr<Sessions>& sessions = sessions_[endpoint];
   if (!sessions) {
@@ -368,24 +368,24 @@ Sessions& Caller::SessionsAt(const std::string& endpoint) {
   return *sessions;
 }
 
-bool Caller::AllUnreachable(const std::string& endpoint) const {
+bool RetryLoop::AllUnreachable(const std::string& endpoint) const {
   const MutexLock lock(mutex_);
   return options_.absence_timeout.count() > 0 &&
          endpoints_.UnreachableFor(endpoint, deps_.clock->Now()) >= options_.absence_timeout;
 }
 
-void Caller::OnCallFinished() {
+void RetryLoop::OnCallFinished() {
   const MutexLock lock(mutex_);
   --calls_;
   call_ended_.NotifyAll();
 }
 
-bool Caller::is_closing() const {
+bool RetryLoop::is_closing() const {
   const MutexLock lock(mutex_);
   return is_closing_;
 }
 
-std::string Caller::leader() const {
+std::string RetryLoop::leader() const {
   const MutexLock lock(mutex_);
   return endpoints_.leader();
 }

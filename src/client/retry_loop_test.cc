@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Tests how the client handles each kind of node failure, using scripted nodes and virtual time.
-#include "client/caller.h"
+#include "client/retry_loop.h"
 
 #include <gtest/gtest.h>
 
@@ -10,7 +10,7 @@
 #include "client/client.h"
 #include "client/testing_transport.h"
 
-namespace firn::client::caller_test {
+namespace firn::client::retry_loop_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -403,4 +403,4 @@ TEST_F(CallerTest, RejectsInvalidOptions) {
 }
 
 }  // namespace
-}  // namespace firn::client::caller_test
+}  // namespace firn::client::retry_loop_test

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The client's retry loop, with endpoint selection and request ids. Caller sends a request,
-// classifies the result (failure.h) and retries until the call succeeds, fails permanently or times
-// out. It works on method paths and bytes; client.h adds the message types.
+// The client's retry loop. It sends a request, classifies the result (retry_policy.h) and retries
+// until the call succeeds, fails permanently or times out. It works on method paths and bytes;
+// client.h adds the message types.
 //
-// Caller is thread-safe and holds no lock while sending or running callbacks.
+// Thread-safe. It holds no lock while sending or running callbacks.
 #pragma once
 
 #include <cstdint>
@@ -42,7 +42,7 @@ struct Dependencies {
   std::uint64_t seed = 0;
 };
 
-class Caller {
+class RetryLoop {
  public:
   // A response, and the node that it came from.
   struct Answer {
@@ -51,11 +51,11 @@ class Caller {
   };
   using Done = std::function<void(Reply<Answer>)>;
 
-  Caller(ClientOptions options, Dependencies dependencies);
+  RetryLoop(ClientOptions options, Dependencies dependencies);
   // Calls Close.
-  ~Caller();
-  Caller(const Caller&) = delete;
-  Caller& operator=(const Caller&) = delete;
+  ~RetryLoop();
+  RetryLoop(const RetryLoop&) = delete;
+  RetryLoop& operator=(const RetryLoop&) = delete;
 
   // `done` is called exactly once and must be quick, because it runs on a transport thread.
   void Start(CallSpec spec, Done done) FIRN_EXCLUDES(mutex_);
