@@ -29,8 +29,30 @@
 #include "base/mutex.h"
 #include "client/transport.h"
 
+#if defined(__SANITIZE_THREAD__)
+#define FIRN_THREAD_SANITIZER
+#elif defined(__has_feature)
+#if __has_feature(thread_sanitizer)
+#define FIRN_THREAD_SANITIZER
+#endif
+#endif
+
+#ifdef FIRN_THREAD_SANITIZER
+#include <sanitizer/tsan_interface.h>
+#endif
+
 namespace firn::client {
 namespace {
+
+// gRPC's libraries are not instrumented, so ThreadSanitizer cannot see them pass an object between
+// threads. These tell it that what precedes the handover happens before what follows the takeover.
+#ifdef FIRN_THREAD_SANITIZER
+void AnnotateHandover(void* object) { __tsan_release(object); }
+void AnnotateTakeover(void* object) { __tsan_acquire(object); }
+#else
+void AnnotateHandover(void*) {}
+void AnnotateTakeover(void*) {}
+#endif
 
 using std::chrono::milliseconds;
 
@@ -212,6 +234,7 @@ class StreamReactor final : public BidiReactor, public std::enable_shared_from_t
 
   // gRPC's final callback.
   void OnDone(const grpc::Status& status) override FIRN_EXCLUDES(mutex_) {
+    AnnotateTakeover(this);
     std::shared_ptr<StreamReactor> self;
     std::unique_ptr<TrackedContext> tracked;
     bool timed_out = false;
@@ -270,6 +293,7 @@ class StreamReactor final : public BidiReactor, public std::enable_shared_from_t
       is_first = !std::exchange(is_released_, true);
     }
     if (is_first) {
+      AnnotateHandover(this);  // Without the hold, gRPC may run OnDone on a thread of its own.
       RemoveHold();
     }
   }
