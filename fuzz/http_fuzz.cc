@@ -32,6 +32,7 @@ constexpr firn::server::HttpLimits kLimits{
 struct Parsed {
   std::vector<std::string> requests;  // In canonical form.
   std::vector<std::string> answers;   // Status codes, with a suffix for HEAD.
+  std::string_view refused;           // The input from the start of the refused request, if any.
 
   friend bool operator==(const Parsed&, const Parsed&) = default;
 };
@@ -53,6 +54,7 @@ Parsed Parse(std::string_view bytes, std::size_t piece) {
   Parsed parsed;
   bool keeps_alive = true;
   bool was_continued = false;
+  std::string_view from_request = bytes;
   while (!bytes.empty() && keeps_alive) {
     const std::size_t taken = parser.Feed(bytes.substr(0, piece));
     FIRN_CHECK(taken > 0 || parser.state() != State::kHeaders, bytes);
@@ -62,10 +64,12 @@ Parsed Parse(std::string_view bytes, std::size_t piece) {
       parsed.answers.emplace_back("100");
     } else if (parser.state() == State::kRefused) {
       parsed.answers.push_back(std::to_string(parser.error().status));
+      parsed.refused = from_request;
       break;
     } else if (parser.state() == State::kComplete) {
       keeps_alive = parser.keeps_alive();
       was_continued = false;
+      from_request = bytes;
       const HttpRequest request = parser.TakeRequest();
       FIRN_CHECK(request.body.size() <= kLimits.body_bytes_max, request.body.size());
       parsed.requests.push_back(WriteOut(request));
@@ -75,9 +79,23 @@ Parsed Parse(std::string_view bytes, std::size_t piece) {
   return parsed;
 }
 
-// One header too many that is also malformed gets 431 or 400, depending on where a read ends.
+// Whether the request at the start of `bytes` has too many header lines, and would be refused as
+// malformed even if any number were allowed.
+bool IsTooLargeAndMalformed(std::string_view bytes) {
+  firn::server::HttpLimits any_number = kLimits;
+  any_number.headers_max = SIZE_MAX;
+  firn::server::RequestParser parser(any_number);
+  const std::string_view head = bytes.substr(0, parser.Feed(bytes));
+  const auto lines = static_cast<std::size_t>(std::ranges::count(head, '\n'));
+  return lines > kLimits.headers_max && parser.state() == State::kRefused &&
+         parser.error().status == 400;
+}
+
+// A request with both faults gets 431 or 400, depending on where a read ends.
 Parsed Coarse(Parsed parsed) {
-  std::ranges::replace(parsed.answers, std::string("431"), std::string("400"));
+  if (IsTooLargeAndMalformed(parsed.refused) && parsed.answers.back() == "431") {
+    parsed.answers.back() = "400";
+  }
   return parsed;
 }
 
