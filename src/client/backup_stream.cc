@@ -2,7 +2,6 @@
 //
 // Each chunk is one call of the retry loop, whose attempts read from the open stream or open a new
 // one. Only mid-stream failures are handled here.
-
 #include "client/backup_stream.h"
 
 #include <chrono>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "client/endpoint_text.h"
 
 #include <charconv>

@@ -171,6 +171,7 @@ class TrackedContext {
 };
 
 // A server-streaming call whose responses are read on demand.
+//
 // The call lives until OnDone, whether the reader drains or abandons it. Reads start outside gRPC's
 // reactions, so a hold keeps gRPC from finishing the call. The hold is released at the end of the
 // stream or when the stream is abandoned.

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "net/client_listener.h"
 
 #include <fcntl.h>

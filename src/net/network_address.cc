@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "net/network_address.h"
 
 #include <charconv>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "net/port_reservation.h"
 
 #include <utility>

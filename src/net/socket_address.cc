@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "net/socket_address.h"
 
 #include <arpa/inet.h>

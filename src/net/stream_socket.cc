@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "net/stream_socket.h"
 
 #include <openssl/err.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "rpc/connection_mux.h"
 
 #include <openssl/ssl.h>

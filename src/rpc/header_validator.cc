@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "rpc/header_validator.h"
 
 #include <nghttp2/nghttp2.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "rpc/health_service.h"
 
 #include "grpc/health/v1/health.pb.h"

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "rpc/reflection_service.h"
 
 #include <google/protobuf/descriptor.pb.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "net/tls/pem_pair.h"
 
 #include <gtest/gtest.h>

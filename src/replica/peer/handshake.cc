@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The preamble must never change, or nodes could not report a version mismatch to each other.
-
 #include "replica/peer/handshake.h"
 
 #include <utility>

@@ -3,7 +3,6 @@
 // The peer sends nothing after its answer, so reading only detects a closed connection. The kernel
 // detects a dead peer (TCP_USER_TIMEOUT on the heartbeats), and OnHeartbeat detects a live one that
 // has stopped reading.
-
 #include "replica/peer/outgoing_connection.h"
 
 #include <asio/post.hpp>

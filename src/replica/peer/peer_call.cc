@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "replica/peer/peer_call.h"
 
 #include <exception>

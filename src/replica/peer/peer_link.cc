@@ -2,7 +2,6 @@
 //
 // A connection is stable once it outlasts the maximum backoff. If connecting alone reset the
 // backoff, two processes with the same identity would evict each other in a tight loop.
-
 #include "replica/peer/peer_link.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "replica/peer/send_queue.h"
 
 #include <gtest/gtest.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "rpc/http/cross_origin.h"
 
 #include <gtest/gtest.h>

@@ -3,7 +3,6 @@
 // llhttp tokenizes in strict mode, but accepts some input that the RFC leaves open or that proxies
 // interpret differently: folded lines, codings other than chunked, and empty field names. We reject
 // those here.
-
 #include "rpc/http/request_parser.h"
 
 #include <algorithm>

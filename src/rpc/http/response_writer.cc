@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "rpc/http/response_writer.h"
 
 #include <utility>
