@@ -98,8 +98,8 @@ struct Http2Session::Callbacks {
                     const std::uint8_t* bytes, std::size_t size, void* session) {
     nghttp2_session_consume_connection(handle, size);
     if (ServerCall* call = Self(session).FindCall(stream_id)) {
-      call->received_bytes_ += size;
-      if (call->received_bytes_ > call->content_length_.value_or(UINT64_MAX)) {
+      call->http2().received_bytes += size;
+      if (call->http2().received_bytes > call->http2().content_length.value_or(UINT64_MAX)) {
         Self(session).ResetStream(stream_id, NGHTTP2_PROTOCOL_ERROR);
         return 0;
       }
@@ -127,18 +127,18 @@ struct Http2Session::Callbacks {
       }
     } else if (head.type == NGHTTP2_RST_STREAM) {
       const ServerCall* call = self.FindCall(head.stream_id);
-      if (call != nullptr &&
-          (call->has_sent_headers_ || self.now() - call->progress_at_ >= kRapidResetTime)) {
+      if (call != nullptr && (call->http2().has_sent_headers ||
+                              self.now() - call->http2().progress_at >= kRapidResetTime)) {
         self.Refund();
       }
     } else if (EndsStream(head)) {
       if (ServerCall* call = self.FindCall(head.stream_id)) {
-        if (call->received_bytes_ < call->content_length_.value_or(0)) {
+        if (call->http2().received_bytes < call->http2().content_length.value_or(0)) {
           self.ResetStream(head.stream_id, NGHTTP2_PROTOCOL_ERROR);
           return 0;
         }
         self.Refund();
-        call->is_half_closed_ = true;
+        call->http2().is_half_closed = true;
         self.FeedCall(*call, {});
       }
     }
@@ -183,21 +183,20 @@ struct Http2Session::Callbacks {
                               void* session) {
     Http2Session& self = Self(session);
     ServerCall* const found = self.FindCall(stream_id);
-    if (found == nullptr || found->output_.empty()) {
+    if (found == nullptr || !found->has_pending_output()) {
       return NGHTTP2_ERR_DEFERRED;
     }
     ServerCall& call = *found;
     const bool had_room = call.HasRoom();
-    const std::size_t count = call.output_.Read({reinterpret_cast<char*>(out), size});
-    call.ReleaseOutput(count);
+    const std::size_t count = call.ReadOutput({reinterpret_cast<char*>(out), size});
     self.NoteProgress(call, count);
     self.AddCredit(count >= kMessagePrefixBytes ? kCreditPerDataFrame : 0);
     if (!had_room && call.HasRoom()) {
       self.writable_.push_back(stream_id);
     }
-    if (call.output_.empty() && call.status_) {
+    if (!call.has_pending_output() && call.final_status()) {
       *flags |= NGHTTP2_DATA_FLAG_EOF;
-      if (call.is_grpc_) {
+      if (call.http2().is_grpc) {
         *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
         self.SubmitTrailers(call);
       }
@@ -374,31 +373,25 @@ void Http2Session::StartCall(std::int32_t stream_id) {
   ServerCall& call = *calls_.emplace_back(
       admission.ok() && is_grpc ? (*head_.factory)()
                                 : std::make_shared<ServerCall>(ServerCall::Shape::kUnary));
-  call.connection_ = state_;
-  call.session_ = this;
-  call.stream_id_ = stream_id;
-  call.index_ = calls_.size() - 1;
-  call.started_at_ = call.progress_at_ = busy_at_ = now();
-  if (is_grpc && head_.factory != nullptr && head_.factory->metrics != nullptr) {
-    call.metrics_ = head_.factory->metrics;
-    call.metrics_->NoteStarted();
-  }
+  const CallFactory* factory = is_grpc ? head_.factory : nullptr;
+  call.AttachTo(*this, state_, factory != nullptr ? factory->metrics : nullptr);
+  Http2Stream& stream = call.http2();
+  stream.id = stream_id;
+  stream.index = calls_.size() - 1;
+  busy_at_ = stream.progress_at;
   nghttp2_session_set_stream_user_data(session_, stream_id, &call);
   if (!admission.ok()) {
     return call.Finish(std::move(admission));
   }
-  call.state_bytes_ = kCallStateBytes + head_.bytes;
-  state_->budget.Charge(call.state_bytes_);
-  call.is_grpc_ = is_grpc;
-  call.list_limit_ = is_grpc ? &head_.factory->list_limit : nullptr;
-  call.content_length_ = head_.validator.content_length();
-  call.metadata_ = std::move(head_.metadata);
-  call.encoding_ = is_grpc ? head_.encoding : MessageEncoding::kIdentity;
-  // Most clients accept gzip by default. Only those that also send it want to pay for it.
-  call.sends_gzip_ = call.encoding_ == MessageEncoding::kGzip && head_.accepts_gzip;
-  call.deadline_ = head_.deadline;
-  next_timer_ = std::min(next_timer_, call.deadline_);
-  call.OnStart();
+  stream.is_grpc = is_grpc;
+  stream.content_length = head_.validator.content_length();
+  stream.deadline = head_.deadline;
+  next_timer_ = std::min(next_timer_, stream.deadline);
+  call.BeginRequest({.metadata = std::move(head_.metadata),
+                     .encoding = is_grpc ? head_.encoding : MessageEncoding::kIdentity,
+                     .accepts_gzip = head_.accepts_gzip,
+                     .list_limit = factory != nullptr ? &factory->list_limit : nullptr,
+                     .state_bytes = kCallStateBytes + head_.bytes});
 }
 
 ServerCall* Http2Session::FindCall(std::int32_t stream_id) const {
@@ -407,29 +400,29 @@ ServerCall* Http2Session::FindCall(std::int32_t stream_id) const {
 
 void Http2Session::FeedCall(ServerCall& call, std::string_view bytes) {
   if (call.WantsInput()) {
-    if (call.input_.empty() && !bytes.empty()) {
-      call.progress_at_ = now();  // A message begins.
+    if (!call.has_pending_input() && !bytes.empty()) {
+      call.http2().progress_at = now();  // A message begins.
     }
     NoteProgress(call, bytes.size());
-    if (call.is_grpc_) {
+    if (call.http2().is_grpc) {
       call.ReceiveData(bytes);
-    } else if (call.is_half_closed_) {
+    } else if (call.http2().is_half_closed) {
       call.SendFramed(Rope("this port serves only gRPC over HTTP/2\n"));
       call.Finish({});
     }
   }
-  call.unacknowledged_bytes_ += bytes.size();
+  call.http2().unacknowledged_bytes += bytes.size();
   if (call.WantsInput() && !call.IsInputPaused()) {
-    nghttp2_session_consume_stream(session_, call.stream_id_,
-                                   std::exchange(call.unacknowledged_bytes_, 0));
+    nghttp2_session_consume_stream(session_, call.http2().id,
+                                   std::exchange(call.http2().unacknowledged_bytes, 0));
   }
 }
 
 void Http2Session::NoteProgress(ServerCall& call, std::size_t bytes) const {
-  call.bytes_since_progress_ += bytes;
-  if (call.bytes_since_progress_ >= kFrameBytes) {
-    call.bytes_since_progress_ = 0;
-    call.progress_at_ = now();
+  call.http2().bytes_since_progress += bytes;
+  if (call.http2().bytes_since_progress >= kFrameBytes) {
+    call.http2().bytes_since_progress = 0;
+    call.http2().progress_at = now();
   }
 }
 
@@ -443,21 +436,21 @@ void Http2Session::ResetStream(std::int32_t stream_id, std::uint32_t error_code)
 }
 
 void Http2Session::CloseCall(ServerCall& call) {
-  calls_.back()->index_ = call.index_;
-  std::swap(calls_[call.index_], calls_.back());
+  calls_.back()->http2().index = call.http2().index;
+  std::swap(calls_[call.http2().index], calls_.back());
   call.Close();
   calls_.pop_back();
 }
 
 void Http2Session::Schedule(ServerCall& call) {
-  if (!std::exchange(call.is_scheduled_, true)) {
-    scheduled_.push_back(call.stream_id_);
+  if (!std::exchange(call.http2().is_scheduled, true)) {
+    scheduled_.push_back(call.http2().id);
     transport_.RequestFlush();
   }
 }
 
 void Http2Session::Resume(const ServerCall& call) {
-  writable_.push_back(call.stream_id_);
+  writable_.push_back(call.http2().id);
   transport_.RequestFlush();
 }
 
@@ -496,9 +489,7 @@ void Http2Session::ResumeProducers() {
   for (std::size_t i = 0; i < writable_.size(); ++i) {  // A call may resume its input meanwhile.
     if (ServerCall* call = FindCall(writable_[i]); call != nullptr && call->is_open()) {
       FeedCall(*call, {});
-      if (call->HasRoom()) {
-        call->OnWritable();
-      }
+      call->NotifyIfWritable();
     }
   }
   writable_.clear();
@@ -508,7 +499,7 @@ void Http2Session::ResumeProducers() {
   }
   for (std::size_t i = 0; i < scheduled_.size(); ++i) {  // Closing a call may schedule others.
     if (ServerCall* call = FindCall(scheduled_[i])) {
-      call->is_scheduled_ = false;
+      call->http2().is_scheduled = false;
       Submit(*call);
     }
   }
@@ -516,42 +507,43 @@ void Http2Session::ResumeProducers() {
 }
 
 void Http2Session::Submit(ServerCall& call) {
-  if (call.is_reset_) {
+  if (call.http2().is_reset) {
     // Clients report REFUSED_STREAM as kUnavailable and resume a watch elsewhere. They also retry
     // calls that have no response headers, so never send it for a unary call, which may be a write.
-    const bool is_resumable = is_draining_ && call.shape_ != ServerCall::Shape::kUnary;
-    ResetStream(call.stream_id_, is_resumable ? NGHTTP2_REFUSED_STREAM : NGHTTP2_CANCEL);
-  } else if (call.output_.empty() && call.status_) {
+    const bool is_resumable = is_draining_ && call.shape() != ServerCall::Shape::kUnary;
+    ResetStream(call.http2().id, is_resumable ? NGHTTP2_REFUSED_STREAM : NGHTTP2_CANCEL);
+  } else if (!call.has_pending_output() && call.final_status()) {
     SubmitTrailers(call);  // They need no flow-control window.
-  } else if (std::exchange(call.has_sent_headers_, true)) {
-    nghttp2_session_resume_data(session_, call.stream_id_);
+  } else if (std::exchange(call.http2().has_sent_headers, true)) {
+    nghttp2_session_resume_data(session_, call.http2().id);
   } else {
     const std::array headers = {
-        StaticHeader(":status", call.is_grpc_ ? "200" : "415"),
-        StaticHeader("content-type", call.is_grpc_ ? "application/grpc" : "text/plain"),
+        StaticHeader(":status", call.http2().is_grpc ? "200" : "415"),
+        StaticHeader("content-type", call.http2().is_grpc ? "application/grpc" : "text/plain"),
         StaticHeader("grpc-encoding", "gzip")};
     const nghttp2_data_provider body{.source = {.ptr = nullptr},
                                      .read_callback = Callbacks::ReadResponse};
-    nghttp2_submit_response(session_, call.stream_id_, headers.data(), call.sends_gzip_ ? 3 : 2,
+    nghttp2_submit_response(session_, call.http2().id, headers.data(), call.sends_gzip() ? 3 : 2,
                             &body);
   }
 }
 
 void Http2Session::SubmitTrailers(const ServerCall& call) {
-  if (call.has_sent_headers_ && call.status_->ok() && call.status_->trailers.empty()) [[likely]] {
+  if (call.http2().has_sent_headers && call.final_status()->ok() &&
+      call.final_status()->trailers.empty()) [[likely]] {
     const nghttp2_nv ok = StaticHeader("grpc-status", "0");
-    nghttp2_submit_trailer(session_, call.stream_id_, &ok, 1);
+    nghttp2_submit_trailer(session_, call.http2().id, &ok, 1);
     return;
   }
   std::vector<nghttp2_nv> headers;
-  if (!call.has_sent_headers_) {
+  if (!call.http2().has_sent_headers) {
     headers = {StaticHeader(":status", "200"), StaticHeader("content-type", "application/grpc")};
   }
-  const MetadataList trailers = EncodeTrailers(*call.status_);
+  const MetadataList trailers = EncodeTrailers(*call.final_status());
   for (const auto& [name, value] : trailers) {
     headers.push_back(Header(name, value));
   }
-  nghttp2_submit_headers(session_, NGHTTP2_FLAG_END_STREAM, call.stream_id_, nullptr,
+  nghttp2_submit_headers(session_, NGHTTP2_FLAG_END_STREAM, call.http2().id, nullptr,
                          headers.data(), headers.size(), nullptr);
 }
 
@@ -564,17 +556,17 @@ void Http2Session::OnTimer() {
 }
 
 void Http2Session::CheckCall(ServerCall& call) {
-  if (call.deadline_ <= now()) {
+  if (call.http2().deadline <= now()) {
     return call.Abort({RpcCode::kDeadlineExceeded, "Deadline Exceeded"});
   }
-  next_timer_ = std::min(next_timer_, call.deadline_);
-  const auto stalled = now() - call.progress_at_;
+  next_timer_ = std::min(next_timer_, call.http2().deadline);
+  const auto stalled = now() - call.http2().progress_at;
   // Streams may wait for their clients for as long as their services allow.
-  const bool awaits_reader = call.shape_ == ServerCall::Shape::kUnary && !call.output_.empty();
+  const bool awaits_reader = call.shape() == ServerCall::Shape::kUnary && call.has_pending_output();
   const bool awaits_writer =
       call.WantsInput() && !call.IsInputPaused() &&
-      (call.shape_ != ServerCall::Shape::kBidirectional || !call.input_.empty());
-  if (is_draining_ && !call.output_.empty() && stalled >= kStallTimeoutInDrain) {
+      (call.shape() != ServerCall::Shape::kBidirectional || call.has_pending_input());
+  if (is_draining_ && call.has_pending_output() && stalled >= kStallTimeoutInDrain) {
     call.Abort({RpcCode::kUnavailable, "the node is stopping"});
   } else if ((awaits_reader || awaits_writer) && stalled >= kStallTimeout) {
     call.Abort({RpcCode::kUnavailable, "the request did not arrive in time: send it again"});

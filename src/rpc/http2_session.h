@@ -78,8 +78,17 @@ class Http2Session {
   bool has_failed() const { return has_failed_; }
   bool has_seen_request() const { return has_seen_request_; }
 
+  // These are for its calls.
+  const SessionOptions& options() const { return options_; }
+  std::chrono::nanoseconds now() const { return transport_.Now(); }
+  // The call has something to submit.
+  void Schedule(ServerCall& call);
+  // The call takes input again.
+  void Resume(const ServerCall& call);
+  // Runs the task once the backlog has shrunk.
+  void Park(std::function<void()> task);
+
  private:
-  friend class ServerCall;
   struct Callbacks;
 
   // The header block being received. HTTP/2 does not interleave them.
@@ -95,12 +104,6 @@ class Http2Session {
     std::size_t bytes = 0;
     HeaderValidator validator{};
   };
-
-  const SessionOptions& options() const { return options_; }
-  std::chrono::nanoseconds now() const { return transport_.Now(); }
-  void Schedule(ServerCall& call);
-  void Resume(const ServerCall& call);
-  void Park(std::function<void()> task);
 
   bool MayHaveHeaders(std::int32_t stream_id);
   void AddHeader(std::string_view name, std::string_view value);

@@ -22,6 +22,28 @@ ServerCall::~ServerCall() {
   }
 }
 
+void ServerCall::AttachTo(Http2Session& session, std::shared_ptr<ConnectionState> state,
+                          CallMetrics* metrics) {
+  session_ = &session;
+  connection_ = std::move(state);
+  metrics_ = metrics;
+  started_at_ = http2_.progress_at = session.now();
+  if (metrics_ != nullptr) {
+    metrics_->NoteStarted();
+  }
+}
+
+void ServerCall::BeginRequest(RequestHeaders headers) {
+  state_bytes_ = headers.state_bytes;
+  connection_->budget.Charge(state_bytes_);
+  list_limit_ = headers.list_limit;
+  metadata_ = std::move(headers.metadata);
+  encoding_ = headers.encoding;
+  // Most clients accept gzip by default. Only those that also send it want to pay for it.
+  sends_gzip_ = encoding_ == MessageEncoding::kGzip && headers.accepts_gzip;
+  OnStart();
+}
+
 std::string_view ServerCall::FindMetadata(std::string_view name) const {
   const auto found = std::ranges::find(metadata_, name, &MetadataList::value_type::first);
   return found == metadata_.end() ? std::string_view() : found->second;
@@ -49,7 +71,7 @@ void ServerCall::ReceiveData(std::string_view bytes) {
   }
   if (!WantsInput() || !ReserveInput(input_.size())) {
     std::string().swap(input_);
-  } else if (is_half_closed_ && (input_.empty() || !IsInputPaused())) {
+  } else if (http2_.is_half_closed && (input_.empty() || !IsInputPaused())) {
     has_all_input_ = true;
     if (shape_ == Shape::kBidirectional && input_.empty()) {
       OnHalfClose();
@@ -130,7 +152,7 @@ std::optional<std::string> ServerCall::Decompress(std::string_view message) {
 // A stream stays charged for the input behind the message.
 void ServerCall::Deliver(std::string_view message, std::size_t bytes_behind) {
   has_all_input_ = shape_ != Shape::kBidirectional;
-  progress_at_ = session_->now();
+  http2_.progress_at = session_->now();
   if (metrics_ != nullptr) {
     metrics_->NoteReceived(message.size());
   }
@@ -155,7 +177,7 @@ void ServerCall::NoteQueue(std::size_t bytes, bool is_full) {
 
 void ServerCall::ResumeInput() {
   if (WantsInput()) {
-    progress_at_ = session_->now();  // The pause was not the client's fault.
+    http2_.progress_at = session_->now();  // The pause was not the client's fault.
     session_->Resume(*this);
   }
 }
@@ -257,7 +279,7 @@ void ServerCall::AppendOutput(Rope bytes) {
     return;
   }
   if (output_.empty()) {
-    progress_at_ = session_->now();
+    http2_.progress_at = session_->now();
   }
   connection_->budget.Charge(bytes.size());
   if (shape_ == Shape::kUnary) {
@@ -284,10 +306,22 @@ void ServerCall::CountEnd(RpcCode code) {
 void ServerCall::Abort(RpcStatus status) {
   if (session_ != nullptr && !output_.empty()) {
     ReleaseOutput(std::exchange(output_, {}).size());
-    is_reset_ = has_sent_headers_;  // Trailers cannot follow half a message.
+    http2_.is_reset = http2_.has_sent_headers;  // Trailers cannot follow half a message.
     status_.reset();
   }
   Finish(std::move(status));
+}
+
+std::size_t ServerCall::ReadOutput(std::span<char> out) {
+  const std::size_t count = output_.Read(out);
+  ReleaseOutput(count);
+  return count;
+}
+
+void ServerCall::NotifyIfWritable() {
+  if (HasRoom()) {
+    OnWritable();
+  }
 }
 
 void ServerCall::ReleaseOutput(std::size_t bytes) {

@@ -20,6 +20,7 @@
 #include "net/event_loop.h"
 #include "rpc/call_metrics.h"
 #include "rpc/field_count.h"
+#include "rpc/http2_stream.h"
 #include "rpc/request_budget.h"
 #include "rpc/rope.h"
 #include "rpc/wire_format.h"
@@ -77,7 +78,7 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   // Serializes a response for SendFramed.
   Rope Frame(const google::protobuf::MessageLite& message) const;
 
-  // The rest belongs to the loop. Sending to a call that has ended does nothing.
+  // These belong to the loop. Sending to a call that has ended does nothing.
 
   void SendFramed(Rope framed);
   void SendSerialized(Rope message);
@@ -92,6 +93,39 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   bool HasRoom() const { return output_.size() < kOutputBytes; }
   bool is_open() const { return session_ != nullptr && !status_; }
 
+  // These are for the session, not for services.
+
+  // What the headers of an admitted request say.
+  struct RequestHeaders {
+    MetadataList metadata;
+    MessageEncoding encoding = MessageEncoding::kIdentity;
+    bool accepts_gzip = false;
+    const ListLimit* list_limit = nullptr;
+    std::size_t state_bytes = 0;  // Charged to the budget for as long as the call exists.
+  };
+  // Comes first. `metrics` may be null.
+  void AttachTo(Http2Session& session, std::shared_ptr<ConnectionState> state,
+                CallMetrics* metrics);
+  // Calls OnStart. The session finishes a rejected call instead.
+  void BeginRequest(RequestHeaders headers);
+  void ReceiveData(std::string_view bytes);
+  // Moves response bytes into `out`, and returns how many.
+  std::size_t ReadOutput(std::span<char> out);
+  void NotifyIfWritable();
+  void Close();
+
+  Http2Stream& http2() { return http2_; }
+  const Http2Stream& http2() const { return http2_; }
+  Shape shape() const { return shape_; }
+  bool WantsInput() const { return is_open() && !has_all_input_; }
+  bool IsInputPaused() const {
+    return !HasRoom() || is_throttled_ || large_messages_ == LargeMessages::kAsked;
+  }
+  bool sends_gzip() const { return sends_gzip_; }
+  bool has_pending_input() const { return !input_.empty(); }
+  bool has_pending_output() const { return !output_.empty(); }
+  const std::optional<RpcStatus>& final_status() const { return status_; }
+
  protected:
   // Counts the fields, charges them to the budget, and only then parses. Returns the memory that
   // the request takes. Finishes the call and returns nullopt if it is invalid or above a limit.
@@ -105,7 +139,6 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   RpcCode outcome() const { return status_ ? status_->code : RpcCode::kCancelled; }
 
  private:
-  friend class Http2Session;
   static constexpr std::size_t kOutputBytes = std::size_t{64} << 10;
 
   enum class LargeMessages : std::uint8_t { kUnasked, kAsked, kAccepted };
@@ -122,22 +155,16 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   // The stream has closed, with or without a response. Nothing is called after this.
   virtual void OnClose() {}
 
-  void ReceiveData(std::string_view bytes);
   std::size_t DeliverMessages(std::string_view bytes);
   bool MayExpandLargeMessage();
   std::optional<std::string> Decompress(std::string_view message);
   void Deliver(std::string_view message, std::size_t bytes_behind);
   bool ReserveInput(std::size_t bytes);
-  bool WantsInput() const { return is_open() && !has_all_input_; }
-  bool IsInputPaused() const {
-    return !HasRoom() || is_throttled_ || large_messages_ == LargeMessages::kAsked;
-  }
   void ResumeInput();
   bool Compresses(std::size_t bytes) const;
   void AppendOutput(Rope bytes);
   void CountEnd(RpcCode code);
   void ReleaseOutput(std::size_t bytes);
-  void Close();
 
   const Shape shape_;
   std::shared_ptr<ConnectionState> connection_;
@@ -152,28 +179,16 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   Http2Session* session_ = nullptr;  // Null once the stream has closed.
   CallMetrics* metrics_ = nullptr;   // Null once the call has ended.
   std::chrono::nanoseconds started_at_{0};
-  std::int32_t stream_id_ = 0;
-  std::size_t index_ = 0;  // In the session's list of calls.
-  std::chrono::nanoseconds deadline_ = EventLoop::kNever;
-  std::chrono::nanoseconds progress_at_{0};
-  std::size_t bytes_since_progress_ = 0;
+  Http2Stream http2_;
 
   std::string input_;  // A partial message, or messages held back while the input is paused.
   std::size_t input_bytes_ = 0;
-  std::optional<std::uint64_t> content_length_;
-  std::uint64_t received_bytes_ = 0;
-  std::size_t unacknowledged_bytes_ = 0;  // Not yet returned to the stream's flow-control window.
   LargeMessages large_messages_ = LargeMessages::kUnasked;
   bool is_throttled_ = false;
-  bool is_half_closed_ = false;
   bool has_all_input_ = false;
 
   Rope output_;
   std::optional<RpcStatus> status_;
-  bool is_grpc_ = true;
-  bool is_scheduled_ = false;
-  bool has_sent_headers_ = false;
-  bool is_reset_ = false;
 };
 
 }  // namespace firn::server

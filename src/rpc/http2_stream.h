@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The state of the HTTP/2 stream that carries a call. Http2Session maintains it. The call stores
+// it, which saves an allocation, and notes there what the session has to act on.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "net/event_loop.h"
+
+namespace firn::server {
+
+struct Http2Stream {
+  std::int32_t id = 0;
+  std::size_t index = 0;  // In the session's list of calls.
+  std::chrono::nanoseconds deadline = EventLoop::kNever;
+  std::chrono::nanoseconds progress_at{0};
+  std::size_t bytes_since_progress = 0;
+
+  std::optional<std::uint64_t> content_length{};
+  std::uint64_t received_bytes = 0;
+  std::size_t unacknowledged_bytes = 0;  // Not yet returned to the flow-control window.
+  bool is_half_closed = false;
+
+  bool is_grpc = true;
+  bool is_scheduled = false;
+  bool has_sent_headers = false;
+  bool is_reset = false;
+};
+
+}  // namespace firn::server
