@@ -7,9 +7,9 @@
 #include <string_view>
 
 #include "base/check.h"
+#include "base/list_items.h"
 #include "cli/go_flag_values.h"
-#include "net/socket.h"
-#include "net/tls/certificates.h"
+#include "net/socket_address.h"
 #include "server/setting_values.h"
 #include "server/settings.h"
 
@@ -50,7 +50,7 @@ Result<std::string> AsDurability(const std::string& skips_sync) {
 }
 
 Result<std::string> AsUrls(const std::string& text) {
-  for (const std::string& url : server::ListItems(text)) {
+  for (const std::string& url : ListItems(text)) {
     if (url.starts_with("unix")) {
       return BadFlag("Unix sockets are not supported: use a loopback address instead of " + url);
     }

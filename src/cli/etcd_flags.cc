@@ -17,7 +17,9 @@
 #include "cli/etcd_flag_table.h"
 #include "cli/go_flag_values.h"
 #include "env/file_system.h"
-#include "net/tls/certificates.h"
+#include "net/tls/certificate_authority.h"
+#include "net/tls/certificate_names.h"
+#include "net/tls/pem_pair.h"
 
 namespace firn::cli {
 

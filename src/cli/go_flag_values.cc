@@ -8,14 +8,14 @@
 #include <string_view>
 
 #include "base/duration.h"
-#include "net/tls/certificates.h"
+#include "base/list_items.h"
 
 namespace firn::cli {
 
 Error BadFlag(const std::string& why) { return {ErrorCode::kInvalidArgument, why}; }
 
 bool IsAmong(const std::string& word, std::string_view words) {
-  return std::ranges::count(server::ListItems(words, ' '), word) > 0;
+  return std::ranges::count(ListItems(words, ' '), word) > 0;
 }
 
 Result<std::int64_t> ParseGoInteger(const std::string& text) {

@@ -5,9 +5,10 @@
 
 #include "base/check.h"
 #include "base/duration.h"
+#include "base/list_items.h"
 #include "db/option_table.h"
 #include "firn/limits.h"
-#include "net/socket.h"
+#include "net/socket_address.h"
 #include "replica/command.h"
 #include "server/config.h"
 #include "server/setting_values.h"

@@ -2,7 +2,8 @@
 #include "server/exposed_ports.h"
 
 #include "base/check.h"
-#include "net/socket.h"
+#include "base/list_items.h"
+#include "net/socket_address.h"
 #include "replica/membership_rules.h"
 #include "server/config.h"
 

@@ -11,7 +11,7 @@
 
 #include "base/clock.h"
 #include "firn/result.h"
-#include "net/listener.h"
+#include "net/client_listener.h"
 #include "rpc/rpc_server.h"
 #include "server/config.h"
 #include "server/services/client_port.h"

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/duration.h"
 #include "base/list_items.h"
+#include "net/socket_address.h"
 #include "replica/membership_rules.h"
 #include "replica/requests.h"
 #include "server/config.h"
