@@ -9,11 +9,11 @@
 #include <string_view>
 #include <vector>
 
+#include "base/node_id.h"
 #include "base/strong_id.h"
 
 namespace firn {
 
-using NodeId = StrongId<struct NodeTag>;        // 0 means none. Never reused once removed.
 using Term = StrongId<struct TermTag>;          // 0 is before the first.
 using LogIndex = StrongId<struct LogIndexTag>;  // The first entry that is ever written has index 2.
 
