@@ -26,7 +26,7 @@
 #include "replica/identity.h"
 #include "replica/peer/peer_call.h"
 #include "replica/peer/peer_statistics.h"
-#include "replica/requests.h"
+#include "replica/peer_message.h"
 
 namespace firn {
 
