@@ -206,7 +206,7 @@ class Reference:
 
     def statuses(self, old: str) -> str:
         names, = parse(r'(?s)kStatusNames = \{\s*"OK",(.*?)\}',
-                       source("src/server/services/rpc_counts.cc"))
+                       source("src/server/service/rpc_counts.cc"))
         return annotated(old, "status | outcome and remedy",
                          ([code(name)] for name in sorted(re.findall(r"\w+", names))))
 
@@ -243,7 +243,7 @@ class Reference:
         return annotated(old, "path | response", ([code(path)] for path in paths))
 
     def probe_routes(self, old: str) -> str:
-        text = source("src/server/etcd/monitoring.cc")
+        text = source("src/server/etcd/etcd_monitor.cc")
         paths = set(re.findall(r'"(/(?!proc/)\w[\w/]*)"', text))
         return annotated(old, "path | response", ([code(path)] for path in sorted(paths)))
 

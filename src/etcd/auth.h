@@ -6,7 +6,7 @@
 //   'a' 'u' name -> a user        'a' 'r' name -> a role        'a' 's' -> a nonce
 //
 // Enabling auth generates the nonce, which invalidates earlier tokens. It is secret only if some
-// members run a release that predates node keys (server/services/access_control.h).
+// members run a release that predates node keys (server/access/access_control.h).
 //
 // Each change increments the auth revision, after which permissions are checked again.
 #pragma once

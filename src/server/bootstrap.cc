@@ -21,7 +21,7 @@
 #include "server/join_file.h"
 #include "server/peer_calls.h"
 #include "server/pre_join_service.h"
-#include "server/services/client_port.h"
+#include "server/service/client_port.h"
 
 namespace firn::server {
 

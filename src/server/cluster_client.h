@@ -2,7 +2,7 @@
 //
 // A node's client for other servers: probes their status and requests membership changes. A joining
 // node authenticates with its peer certificate or a root token, and a member with its own key
-// (server/services/node_key.h). All calls block.
+// (server/access/node_keys.h). All calls block.
 #pragma once
 
 #include <memory>
@@ -14,8 +14,8 @@
 #include "firn/result.h"
 #include "firn/v1/cluster.pb.h"
 #include "raft/types.h"
+#include "server/access/node_keys.h"
 #include "server/local_node.h"
-#include "server/services/node_key.h"
 
 namespace grpc {
 class ChannelCredentials;

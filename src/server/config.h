@@ -13,7 +13,7 @@
 #include "net/log.h"
 #include "net/tls/tls_settings.h"
 #include "server/etcd/auto_compaction.h"
-#include "server/services/limits.h"
+#include "server/service/limits.h"
 
 namespace firn::server {
 

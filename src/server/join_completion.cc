@@ -11,7 +11,7 @@
 #include "server/initial_cluster.h"
 #include "server/join_file.h"
 #include "server/peer_calls.h"
-#include "server/services/service_context.h"
+#include "server/service/service_context.h"
 
 namespace firn::server {
 

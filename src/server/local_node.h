@@ -9,8 +9,8 @@
 #include "env/scheduler.h"
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
+#include "server/access/node_keys.h"
 #include "server/config.h"
-#include "server/services/node_key.h"
 
 namespace firn::server {
 

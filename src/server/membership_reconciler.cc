@@ -10,7 +10,7 @@
 #include "replica/membership_rules.h"
 #include "server/join_file.h"
 #include "server/peer_calls.h"
-#include "server/services/service_context.h"
+#include "server/service/service_context.h"
 
 namespace firn::server {
 

@@ -7,10 +7,10 @@
 #include "base/check.h"
 #include "firn/v1/cluster.pb.h"
 #include "replica/identity.h"
+#include "server/member/rpc_error.h"
 #include "server/rpc_options.h"
-#include "server/services/client_port.h"
-#include "server/services/rpc_counts.h"
-#include "server/services/rpc_error.h"
+#include "server/service/client_port.h"
+#include "server/service/rpc_counts.h"
 
 namespace firn::server {
 

@@ -14,7 +14,7 @@
 #include "net/client_listener.h"
 #include "rpc/rpc_server.h"
 #include "server/config.h"
-#include "server/services/client_port.h"
+#include "server/service/client_port.h"
 
 namespace firn::server {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "server/process_limits.h"
-#include "server/services/client_port.h"
+#include "server/service/client_port.h"
 
 namespace firn::server {
 

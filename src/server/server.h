@@ -18,7 +18,7 @@
 #include "replica/identity.h"
 #include "server/bootstrap.h"
 #include "server/config.h"
-#include "server/services/service_context.h"
+#include "server/service/service_context.h"
 
 namespace firn::server {
 

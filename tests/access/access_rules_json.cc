@@ -3,7 +3,7 @@
 // Prints the access rules as JSON, for the tests in this folder.
 #include <cstdio>
 
-#include "server/services/access_rules.h"
+#include "server/access/access_rules.h"
 
 int main() {
   const char* separator = "[";

@@ -33,9 +33,9 @@ class Method(typing.NamedTuple):
 
 
 def _paths_by_enumerator():
-    header = (SOURCES / "server/services/rpc_counts.h").read_text()
+    header = (SOURCES / "server/service/rpc_counts.h").read_text()
     names = re.search(r"enum class Method[^{]*\{(.*?)\}", header, re.S)[1]
-    paths = re.findall(r'"(/[\w.]+/\w+)"', (SOURCES / "server/services/rpc_counts.cc").read_text())
+    paths = re.findall(r'"(/[\w.]+/\w+)"', (SOURCES / "server/service/rpc_counts.cc").read_text())
     return dict(zip(re.findall(r"k\w+", names), paths, strict=True))
 
 

@@ -2,14 +2,14 @@
 # etcd's API, version 3: proto/etcd over src/etcd.
 find_package(nlohmann_json REQUIRED)
 firn_part(etcd_api
-  SOURCES auth_methods.cc auto_compaction.cc cluster_methods.cc etcd_api.cc etcd_error.cc
-    etcd_node.cc json_gateway.cc kv_methods.cc lease_methods.cc lock_methods.cc
-    maintenance_methods.cc method_table.cc monitoring.cc passwords.cc watch_stream.cc
+  SOURCES auth_service.cc auto_compaction.cc cluster_service.cc etcd_api.cc etcd_error.cc
+    etcd_monitor.cc etcd_node.cc json_gateway.cc kv_service.cc lease_service.cc lock_service.cc
+    maintenance_service.cc method_table.cc passwords.cc watch_service.cc
   USES services status http rpc etcd replica db env base
   LINKS firn_etcd_messages crypt nlohmann_json::nlohmann_json)
 if(FIRN_TESTS)
   firn_test(etcd_api_test
-    SOURCES auto_compaction_test.cc catch_up_gate_test.cc login_throttle_test.cc password_test.cc
+    SOURCES auto_compaction_test.cc catch_up_gate_test.cc login_throttle_test.cc passwords_test.cc
     LINKS firn_etcd_api
     CONCURRENT *)
 endif()

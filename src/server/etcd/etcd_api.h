@@ -18,8 +18,8 @@
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/json_gateway.h"
 #include "server/etcd/method_table.h"
-#include "server/services/client_port.h"
-#include "server/services/service_context.h"
+#include "server/service/client_port.h"
+#include "server/service/service_context.h"
 
 namespace firn::server {
 

@@ -23,11 +23,11 @@
 #include "etcd/kv.pb.h"
 #include "etcd/rpc.pb.h"
 #include "etcd/watch_hub.h"
+#include "server/access/access_control.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/passwords.h"
-#include "server/services/access_control.h"
-#include "server/services/call_context.h"
-#include "server/services/service_context.h"
+#include "server/service/call_context.h"
+#include "server/service/service_context.h"
 
 namespace firn::server {
 

@@ -15,7 +15,7 @@
 
 #include "rpc/server_call.h"
 #include "server/etcd/etcd_node.h"
-#include "server/services/guarded_stream.h"
+#include "server/service/guarded_stream.h"
 
 namespace firn::server {
 

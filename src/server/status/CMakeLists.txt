@@ -10,7 +10,7 @@ firn_part(status
 firn_literal(node_page.html firn_status)
 if(FIRN_TESTS)
   firn_test(status_test
-    SOURCES node_pages_test.cc slowness_test.cc
+    SOURCES latency_diagnosis_test.cc node_pages_test.cc
     LINKS firn_status
     CONCURRENT *)
 endif()

@@ -1,0 +1,457 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A signature covers the context, cluster and node as well as the caller's bytes, so it cannot be
+// replayed for another purpose or cluster.
+#include "server/access/node_keys.h"
+
+#include <fcntl.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdio>
+#include <map>
+#include <utility>
+
+#include "base/check.h"
+#include "base/coding.h"
+#include "env/posix_descriptor.h"
+#include "env/posix_file_system.h"
+#include "net/log.h"
+#include "net/tls/certificate_names.h"
+#include "net/tls/certified_signature.h"
+#include "net/tls/openssl.h"
+#include "server/member/cluster_level.h"
+#include "wal/operations.h"
+
+namespace firn::server {
+
+// --- Node key.
+
+namespace {
+
+constexpr char kRowKind = 'k';
+constexpr std::uint8_t kRowVersion = 1;
+constexpr std::size_t kPublicKeyBytes = 32;
+constexpr mode_t kPrivateMode = 0600;
+constexpr std::chrono::seconds kPublishMax{5};
+
+using openssl::Key;
+using openssl::OpenSslFailed;
+
+Result<std::string> PublicKeyOf(const EVP_PKEY& key) {
+  std::array<unsigned char, kPublicKeyBytes> bytes{};
+  std::size_t length = bytes.size();
+  if (EVP_PKEY_get_raw_public_key(&key, bytes.data(), &length) != 1 || length != bytes.size()) {
+    return OpenSslFailed("read a public key");
+  }
+  return std::string(bytes.begin(), bytes.end());
+}
+
+Result<Key> FromPem(const std::string& path, const std::string& pem) {
+  const openssl::Bio text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+  constexpr auto kNoPassword = [](char*, int, int, void*) { return -1; };
+  Key key(text == nullptr ? nullptr
+                          : PEM_read_bio_PrivateKey(text.get(), nullptr, kNoPassword, nullptr));
+  ERR_clear_error();
+  if (key == nullptr || EVP_PKEY_get_id(key.get()) != EVP_PKEY_ED25519) {
+    return Error{ErrorCode::kCorruption,
+                 path +
+                     ": not an Ed25519 key; a new one replaces it, which revokes the tokens "
+                     "that this node issued"};
+  }
+  return key;
+}
+
+// Creates the file with its final mode, so it is never exposed, and renames it once complete.
+Result<void> WritePrivate(const std::string& path, const std::string& content) {
+  const std::string draft = path + ".new";
+  if (::unlink(draft.c_str()) != 0 && errno != ENOENT) {
+    return posix::SystemError("delete", draft, errno);
+  }
+  {
+    const posix::Descriptor file(
+        ::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kPrivateMode));
+    if (!file.valid()) {
+      return posix::SystemError("create", draft, errno);
+    }
+    FIRN_TRY(posix::WriteAt(file.get(), draft, 0, content));
+    FIRN_TRY(posix::SyncData(file.get(), draft));
+  }
+  if (std::rename(draft.c_str(), path.c_str()) != 0) {
+    return posix::SystemError("rename to", path, errno);
+  }
+  return posix::SyncDirectoryAt(posix::ParentOf(path));
+}
+
+Result<Key> ReadOrMakeKey(const std::string& path) {
+  const Result<std::string> text = ReadWholeFile(*PosixFileSystem(), path);
+  if (text) {
+    Result<Key> stored = FromPem(path, *text);
+    if (stored) {
+      return stored;
+    }
+    Log(LogLevel::kWarning, "damage", {{"what", stored.error().context}});
+  } else if (text.error().code != ErrorCode::kNotFound) {
+    return text.error();
+  }
+  Key key(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"));
+  if (key == nullptr) {
+    return OpenSslFailed("generate the node key");
+  }
+  FIRN_TRY_ASSIGN(const std::string pem, openssl::PrivateKeyToPem(*key));
+  FIRN_TRY(WritePrivate(path, pem));
+  return key;
+}
+
+std::string RowOf(NodeId node) {
+  std::string name(kReservedPrefix);
+  name += kRowKind;
+  for (int shift = 56; shift >= 0; shift -= 8) {
+    name += static_cast<char>(node.value >> shift);
+  }
+  return name;
+}
+
+std::string EncodeRow(const std::string& directory, const std::string& public_key) {
+  std::string row(1, static_cast<char>(kRowVersion));
+  PutString(row, directory);
+  PutString(row, public_key);
+  return row;
+}
+
+// The public key, if the row belongs to this data directory. Without a directory, any will do.
+std::optional<std::string> PublicKeyIn(std::string_view row,
+                                       std::optional<std::string_view> directory) {
+  Decoder in(row);
+  const bool is_known = in.Little<std::uint8_t>() == kRowVersion;
+  const bool is_its_own = in.String() == directory || !directory;
+  const std::string_view public_key = in.String();
+  return in.ok() && is_known && is_its_own && public_key.size() == kPublicKeyBytes
+             ? std::optional<std::string>(public_key)
+             : std::nullopt;
+}
+
+// With auth enabled, every write needs an author. The node itself has no user name.
+Author AuthorNow(const Replica& replica) {
+  const etcd::StoreState state = replica.etcd().state;
+  return {.user = {}, .auth_revision = state.auth_enabled ? state.auth_revision : 0};
+}
+
+Result<void> PublishRow(Replica& replica, Scheduler& scheduler, const std::string& row,
+                        const std::string& value) {
+  constexpr int kAttempts = 5;
+  const BlockingReplica blocking{replica, scheduler, kPublishMax};
+  std::string operations;
+  EncodePut(operations, row, value);
+  CommandReply reply;
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    reply = blocking.Write(
+        {.kind = Command::Kind::kWrite, .operations = operations, .author = AuthorNow(replica)});
+    if (reply.status != CommandStatus::kDone || reply.outcome.code != Outcome::Code::kAuthChanged) {
+      break;
+    }
+  }
+  const bool is_done = reply.status == CommandStatus::kDone;
+  if (is_done && reply.outcome.code == Outcome::Code::kApplied) {
+    return {};
+  }
+  const std::string why(is_done ? "users and roles keep changing" : Name(reply.status));
+  return Error{ErrorCode::kBusy, "cannot publish this node's public key: " + why + "; try again"};
+}
+
+}  // namespace
+
+struct NodeKeys::OwnKey {
+  Key key;
+};
+
+struct NodeKeys::Peers {
+  std::map<NodeId, std::string> public_keys;
+  std::uint64_t generation = 0;
+  std::chrono::nanoseconds read_at{0};
+
+  bool Verify(NodeId node, std::string_view message, std::string_view signature) const {
+    const auto found = public_keys.find(node);
+    if (found == public_keys.end()) {
+      return false;
+    }
+    const Key key(EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr,
+                                              openssl::Bytes(found->second), found->second.size()));
+    return key != nullptr && openssl::Verify(*key, message, signature);
+  }
+};
+
+NodeKeys::Cluster NodeKeys::ClusterOf(Replica& replica, Scheduler& scheduler) {
+  return {.identity = replica.identity(),
+          .members = [&replica] { return replica.Status().members; },
+          .read = [&replica](const std::string& row) -> Result<std::optional<std::string>> {
+            FIRN_TRY_ASSIGN(TracedRead read, replica.engine()->Get(row, {}));
+            return std::move(read.value);
+          },
+          .write = std::bind_front(PublishRow, std::ref(replica), std::ref(scheduler))};
+}
+
+NodeKeys::NodeKeys(Cluster cluster, const std::string& directory, const Clock& clock)
+    : cluster_(std::move(cluster)), path_(JoinPath(directory, kNodeKeyFileName)), clock_(clock) {}
+
+std::string NodeKeys::Message(NodeId node, std::string_view context, std::string_view bytes) const {
+  std::string message;
+  PutString(message, context);
+  PutLittle(message, cluster_.identity.cluster);
+  PutLittle(message, node.value);
+  message += bytes;
+  return message;
+}
+
+Result<std::string> NodeKeys::Sign(std::string_view context, std::string_view bytes) {
+  FIRN_TRY_ASSIGN(const std::shared_ptr<const OwnKey> own, GetOwnKey());
+  return openssl::Sign(*own->key, Message(cluster_.identity.node, context, bytes));
+}
+
+// One caller prepares the key, without the mutex; others wait for it.
+Result<std::shared_ptr<const NodeKeys::OwnKey>> NodeKeys::GetOwnKey() {
+  {
+    MutexLock lock(own_mutex_);
+    while (is_preparing_) {
+      own_changed_.Wait(own_mutex_);
+    }
+    if (own_ != nullptr) {
+      return own_;
+    }
+    is_preparing_ = true;
+  }
+  Result<std::shared_ptr<const OwnKey>> prepared = PrepareOwnKey();
+  MutexLock lock(own_mutex_);
+  is_preparing_ = false;
+  own_changed_.NotifyAll();
+  if (prepared) {
+    own_ = *prepared;
+  }
+  return prepared;
+}
+
+Result<std::shared_ptr<const NodeKeys::OwnKey>> NodeKeys::PrepareOwnKey() const {
+  FIRN_TRY_ASSIGN(Key key, ReadOrMakeKey(path_));
+  FIRN_TRY_ASSIGN(const std::string public_key, PublicKeyOf(*key));
+  const std::string name = RowOf(cluster_.identity.node);
+  const std::string row = EncodeRow(FormatId(cluster_.identity.directory), public_key);
+  FIRN_TRY_ASSIGN(const std::optional<std::string> published, cluster_.read(name));
+  if (published != row) {
+    FIRN_TRY(cluster_.write(name, row));
+  }
+  return std::make_shared<const OwnKey>(OwnKey{.key = std::move(key)});
+}
+
+Result<bool> NodeKeys::Verify(NodeId node, std::string_view context, std::string_view bytes,
+                              std::string_view signature) {
+  const std::string message = Message(node, context, bytes);
+  FIRN_TRY_ASSIGN(const std::shared_ptr<const Peers> known, GetPeers());
+  if (known->Verify(node, message, signature)) {
+    return true;
+  }
+  // The node may have just joined or changed its key.
+  FIRN_TRY_ASSIGN(const std::shared_ptr<const Peers> now, RefreshPeers());
+  return now->generation != known->generation && now->Verify(node, message, signature);
+}
+
+Result<bool> NodeKeys::VerifyEvenIfRemoved(NodeId node, std::string_view context,
+                                           std::string_view bytes,
+                                           std::string_view signature) const {
+  FIRN_TRY_ASSIGN(const std::optional<std::string> row, cluster_.read(RowOf(node)));
+  const std::optional<std::string> key = row ? PublicKeyIn(*row, std::nullopt) : std::nullopt;
+  return key && Peers{.public_keys = {{node, *key}}}.Verify(node, Message(node, context, bytes),
+                                                            signature);
+}
+
+Result<std::uint64_t> NodeKeys::Generation() {
+  FIRN_TRY_ASSIGN(const std::shared_ptr<const Peers> peers, GetPeers());
+  return peers->generation;
+}
+
+std::optional<std::uint64_t> NodeKeys::GenerationInMemory() const {
+  const std::shared_ptr<const Peers> peers = PeersInMemory();
+  return peers == nullptr ? std::nullopt : std::optional(peers->generation);
+}
+
+// Returns null if the cache has expired.
+std::shared_ptr<const NodeKeys::Peers> NodeKeys::PeersInMemory() const {
+  MutexLock lock(peers_mutex_);
+  const bool is_fresh = peers_ != nullptr && clock_.Now() - peers_->read_at < kRefreshInterval;
+  return is_fresh ? peers_ : nullptr;
+}
+
+Result<std::shared_ptr<const NodeKeys::Peers>> NodeKeys::GetPeers() {
+  std::shared_ptr<const Peers> peers = PeersInMemory();
+  return peers == nullptr ? RefreshPeers() : peers;
+}
+
+Result<std::shared_ptr<const NodeKeys::Peers>> NodeKeys::RefreshPeers() {
+  const auto peers = std::make_shared<Peers>();
+  peers->read_at = clock_.Now();
+  for (const MemberStatus& member : cluster_.members()) {
+    FIRN_TRY_ASSIGN(const std::optional<std::string> row, cluster_.read(RowOf(member.id)));
+    if (const auto key = row ? PublicKeyIn(*row, member.member.directory) : std::nullopt) {
+      peers->public_keys[member.id] = *key;
+    }
+  }
+  MutexLock lock(peers_mutex_);
+  if (peers_ != nullptr) {
+    peers->generation = peers_->generation + (peers->public_keys == peers_->public_keys ? 0 : 1);
+  }
+  peers_ = peers;
+  return peers_;
+}
+
+// --- Node proof.
+
+namespace {
+
+using google::protobuf::Message;
+using std::chrono::milliseconds;
+
+// Separates proofs from other signatures.
+constexpr std::string_view kContext = "firn change of members";
+
+enum class Signer : std::uint8_t { kMember = 1, kCertificate = 2 };
+
+// Signed together with the cluster id and the request.
+struct Statement {
+  Signer signer{};
+  ProofFor purpose{};
+  std::uint64_t signed_at = 0;  // Milliseconds since 1970.
+};
+
+std::string Encode(const Statement& statement) {
+  std::string bytes;
+  PutLittle(bytes, static_cast<std::uint8_t>(statement.signer));
+  PutLittle(bytes, static_cast<std::uint8_t>(statement.purpose));
+  PutLittle(bytes, statement.signed_at);
+  return bytes;
+}
+
+// The request type identifies the method.
+std::string SignedBytes(const Statement& statement, const Message& request) {
+  std::string bytes = Encode(statement);
+  PutString(bytes, request.GetTypeName());
+  PutString(bytes, request.SerializeAsString());
+  return bytes;
+}
+
+// Only needed for certificates: NodeKeys::Sign adds the cluster id itself.
+std::string WithCluster(std::uint64_t cluster, const std::string& signed_bytes) {
+  std::string bytes(kContext);
+  PutLittle(bytes, cluster);
+  return bytes + signed_bytes;
+}
+
+Error InvalidInput(const std::string& why) { return {ErrorCode::kInvalidArgument, why}; }
+
+Result<Statement> DecodeStatement(Decoder& in) {
+  const auto signer = in.Little<std::uint8_t>();
+  const auto purpose = in.Little<std::uint8_t>();
+  const auto signed_at = in.Little<std::uint64_t>();
+  if (!in.ok() || (signer != 1 && signer != 2) || purpose > 1) {
+    return InvalidInput("malformed node proof");
+  }
+  return Statement{.signer = static_cast<Signer>(signer),
+                   .purpose = static_cast<ProofFor>(purpose),
+                   .signed_at = signed_at};
+}
+
+Result<void> CheckTime(std::uint64_t signed_at, const Clock& clock) {
+  const auto now = static_cast<std::uint64_t>(clock.UnixNow().count());
+  const std::uint64_t apart = std::max(now, signed_at) - std::min(now, signed_at);
+  constexpr auto kMax = static_cast<std::uint64_t>(milliseconds(NodeProofs::kToleranceMax).count());
+  if (apart > kMax) {
+    return InvalidInput("the node proof is dated " + std::to_string(apart / 1'000) + " s " +
+                        (now > signed_at ? "ago" : "from now") +
+                        ": synchronize the clocks of both machines");
+  }
+  return {};
+}
+
+}  // namespace
+
+bool NodeProof::IsSignedBy(NodeId member, const std::string& address) const {
+  return certificate_ == nullptr ? member == member_ : NamesNode(*certificate_, member, address);
+}
+
+bool NodeProof::HasCertificateFor(const std::string& address) const {
+  return certificate_ != nullptr && IsNodeCertificate(*certificate_, address);
+}
+
+std::string NodeProof::name() const {
+  return certificate_ == nullptr ? "node " + std::to_string(member_.value) : "a node's certificate";
+}
+
+Result<std::string> ProveWithCertificate(const TlsFiles& peer_tls, std::uint64_t cluster,
+                                         const Message& request, const Clock& clock) {
+  if (!peer_tls.is_on()) {
+    return std::string();
+  }
+  PemPair signer;
+  FIRN_TRY_ASSIGN(signer.certificate, ReadWholeFile(*PosixFileSystem(), peer_tls.certificate));
+  FIRN_TRY_ASSIGN(signer.key, ReadWholeFile(*PosixFileSystem(), peer_tls.key));
+  const Statement statement{.signer = Signer::kCertificate,
+                            .purpose = ProofFor::kItself,
+                            .signed_at = static_cast<std::uint64_t>(clock.UnixNow().count())};
+  FIRN_TRY_ASSIGN(
+      const CertifiedSignature made,
+      SignWithCertificate(signer, WithCluster(cluster, SignedBytes(statement, request))));
+  std::string proof = Encode(statement);
+  PutString(proof, made.signature);
+  for (const std::string& certificate : made.chain) {
+    PutString(proof, certificate);
+  }
+  return proof;
+}
+
+Result<std::string> NodeProofs::Prove(const Message& request, ProofFor purpose) const {
+  const Statement statement{.signer = Signer::kMember,
+                            .purpose = purpose,
+                            .signed_at = static_cast<std::uint64_t>(clock_.UnixNow().count())};
+  FIRN_TRY_ASSIGN(const std::string signature,
+                  keys_.Sign(kContext, SignedBytes(statement, request)));
+  std::string proof = Encode(statement);
+  PutString(proof, signature);
+  PutLittle(proof, identity_.node.value);
+  return proof;
+}
+
+Result<std::shared_ptr<const NodeProof>> NodeProofs::Check(const Message& request,
+                                                           std::string_view proof) const {
+  Decoder in(proof);
+  FIRN_TRY_ASSIGN(const Statement statement, DecodeStatement(in));
+  FIRN_TRY(CheckTime(statement.signed_at, clock_));
+  const std::string signature(in.String());
+  const std::string signed_bytes = SignedBytes(statement, request);
+  if (statement.signer == Signer::kMember) {
+    const NodeId member{in.Little<std::uint64_t>()};
+    FIRN_TRY_ASSIGN(const bool is_valid, keys_.Verify(member, kContext, signed_bytes, signature));
+    if (!in.ok() || !is_valid) {
+      return InvalidInput("node " + std::to_string(member.value) + " has not signed this request");
+    }
+    return std::make_shared<const NodeProof>(member, statement.purpose);
+  }
+  if (peer_tls_.authority.empty() || statement.purpose != ProofFor::kItself) {
+    return InvalidInput(
+        "this cluster does not accept peer certificates: join with a root token "
+        "(--join-token-file)");
+  }
+  CertifiedSignature made{.chain = {}, .signature = signature};
+  while (in.ok() && !in.done()) {
+    made.chain.emplace_back(in.String());
+  }
+  FIRN_TRY_ASSIGN(const std::string authorities,
+                  ReadWholeFile(*PosixFileSystem(), peer_tls_.authority));
+  FIRN_TRY_ASSIGN(std::shared_ptr<const x509_st> signer,
+                  CheckSignature(authorities, made, WithCluster(identity_.cluster, signed_bytes),
+                                 peer_tls_.policy));
+  return std::make_shared<const NodeProof>(std::move(signer));
+}
+
+}  // namespace firn::server

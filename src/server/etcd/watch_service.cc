@@ -1,0 +1,337 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// etcd's Watch service: the client creates and cancels watches, and the server streams events. All
+// responses share one outbox, so a watch is confirmed before its first event and a progress
+// notification never overtakes an event. Thread-safe.
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/coding.h"
+#include "base/mutex.h"
+#include "server/etcd/etcd_error.h"
+#include "server/etcd/etcd_node.h"
+#include "server/etcd/method_table.h"
+#include "server/service/guarded_stream.h"
+
+namespace firn::server {
+namespace {
+
+using etcdserverpb::WatchCreateRequest;
+using etcdserverpb::WatchResponse;
+
+// Larger responses are fragmented if the client asks for it, as in etcd.
+constexpr std::size_t kFragmentBytesMax = std::size_t{2} << 20;
+// Smaller events are copied; larger ones are shared by all streams that send them.
+constexpr std::size_t kSharedBytesMin = std::size_t{4} << 10;
+// Each progress request holds a list of the stream's watchers until the hub has handled it.
+constexpr int kProgressRequestsMax = 4;
+// The tag of WatchResponse.events: field 11, length-delimited.
+constexpr char kEventsTag = 11 << 3 | 2;
+
+bool Wants(const WatchCreateRequest& request, WatchCreateRequest::FilterType unwanted) {
+  return std::ranges::find(request.filters(), unwanted) == request.filters().end();
+}
+
+// An empty key means the smallest key.
+etcd::WatchRequest RequestOf(const WatchCreateRequest& request, std::int64_t id,
+                             std::uint64_t revision) {
+  return {.id = id,
+          .key = request.key().empty() ? std::string(1, '\0') : request.key(),
+          .end = request.range_end(),
+          .start = request.start_revision() > 0
+                       ? static_cast<std::uint64_t>(request.start_revision())
+                       : revision + 1,
+          .wants_puts = Wants(request, WatchCreateRequest::NOPUT),
+          .wants_deletes = Wants(request, WatchCreateRequest::NODELETE),
+          .wants_previous = request.prev_kv(),
+          .wants_progress = request.progress_notify()};
+}
+
+bool IsEmpty(const etcd::WatchRequest& request) {
+  const std::string_view end = request.end;
+  return !end.empty() && end != etcd::kOpenEnd && request.key >= end;
+}
+
+// A watch keeps only the fields that later checks and responses need.
+std::shared_ptr<const etcdserverpb::WatchRequest> KeptPartOf(const WatchCreateRequest& request) {
+  auto kept = std::make_shared<etcdserverpb::WatchRequest>();
+  WatchCreateRequest& create = *kept->mutable_create_request();
+  create.set_key(request.key());
+  create.set_range_end(request.range_end());
+  create.set_fragment(request.fragment());
+  return kept;
+}
+
+// Builds a response from a header and shared, pre-encoded events.
+Rope EncodeEvents(const WatchResponse& head, std::span<const etcd::SharedEvent> events) {
+  Rope message;
+  std::string bytes = head.SerializeAsString();
+  for (const etcd::SharedEvent& event : events) {
+    bytes.push_back(kEventsTag);
+    PutVarint(bytes, event->size());
+    if (event->size() < kSharedBytesMin) {
+      bytes += *event;
+    } else {
+      message.Append(Rope(std::exchange(bytes, {})));
+      message.AppendShared(event);
+    }
+  }
+  message.Append(Rope(std::move(bytes)));
+  return message;
+}
+
+class WatchStream final : public StreamHandler,
+                          public etcd::WatchReceiver,
+                          public std::enable_shared_from_this<WatchStream> {
+ public:
+  WatchStream(EtcdNode& node, Credentials credentials, std::shared_ptr<Outbox> outbox)
+      : node_(node), credentials_(std::move(credentials)), outbox_(std::move(outbox)) {}
+
+  void Receive(const google::protobuf::Message& request, const Access& access) override;
+  bool IsBusy() const override { return progress_requests_ >= kProgressRequestsMax; }
+  bool ReceiveRefused(const RpcStatus& status) override;
+  void Leave() override FIRN_EXCLUDES(mutex_);
+  void HasRoomAgain() override { node_.hub.NoteRoom(); }
+
+  void Take(etcd::WatchNotification notification) override FIRN_EXCLUDES(mutex_);
+  bool HasRoom() const override { return outbox_->HasRoom(); }
+
+ private:
+  struct Watch {
+    etcd::WatcherPointer watcher{};  // Null until added to the hub.
+    std::shared_ptr<const etcdserverpb::WatchRequest> request{};
+    std::uint64_t permitted_at = 0;  // Auth revision of the last check.
+  };
+
+  void Create(const etcdserverpb::WatchRequest& request, std::uint64_t auth_revision)
+      FIRN_EXCLUDES(mutex_);
+  std::optional<std::int64_t> ReserveId(const etcdserverpb::WatchRequest& request,
+                                        std::uint64_t auth_revision) FIRN_EXCLUDES(mutex_);
+  bool IsStillPermitted(Watch& watch) const FIRN_REQUIRES(mutex_);
+  void Refuse(const std::string& why);
+  void Cancel(std::int64_t id, const std::string& why = {}) FIRN_REQUIRES(mutex_);
+  void AskProgress() FIRN_EXCLUDES(mutex_);
+
+  EtcdNode& node_;
+  const Credentials credentials_;
+  const std::shared_ptr<Outbox> outbox_;
+  std::atomic<int> progress_requests_{0};  // In the hub.
+
+  Mutex mutex_;
+  std::int64_t next_id_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::map<std::int64_t, Watch> watches_ FIRN_GUARDED_BY(mutex_);
+  std::uint64_t created_count_ FIRN_GUARDED_BY(mutex_) = 0;
+  bool has_left_ FIRN_GUARDED_BY(mutex_) = false;
+};
+
+void WatchStream::Receive(const google::protobuf::Message& message, const Access& access) {
+  const auto& request = static_cast<const etcdserverpb::WatchRequest&>(message);
+  if (request.has_create_request()) {
+    Create(request, access.revision());
+  } else if (request.has_cancel_request()) {
+    MutexLock lock(mutex_);
+    Cancel(request.cancel_request().watch_id());
+  } else if (request.has_progress_request()) {
+    AskProgress();
+  }
+}
+
+// Formats a status as Go does. The Go client matches this text to decide whether to log in again.
+std::string FormatAsGoError(const RpcStatus& status) {
+  const auto code = [&status] {
+    switch (status.code) {
+      case RpcCode::kUnauthenticated: return "Unauthenticated";
+      case RpcCode::kPermissionDenied: return "PermissionDenied";
+      case RpcCode::kInvalidArgument: return "InvalidArgument";
+      case RpcCode::kFailedPrecondition: return "FailedPrecondition";
+      default: return "Unknown";
+    }
+  };
+  return std::string("rpc error: code = ") + code() + " desc = " + status.message;
+}
+
+// Rejects one watch and keeps the stream open.
+bool WatchStream::ReceiveRefused(const RpcStatus& status) {
+  Refuse(FormatAsGoError(status));
+  return true;
+}
+
+void WatchStream::Refuse(const std::string& why) {
+  WatchResponse response;
+  node_.FillHeader(*response.mutable_header());
+  response.set_watch_id(etcd::kAllWatches);
+  response.set_created(true);
+  response.set_canceled(true);
+  response.set_cancel_reason(why);
+  outbox_->Put(Encode(response));
+}
+
+// The server picks the ID if the request's is 0. Returns nullopt for a duplicate ID.
+std::optional<std::int64_t> WatchStream::ReserveId(const etcdserverpb::WatchRequest& request,
+                                                   std::uint64_t auth_revision) {
+  MutexLock lock(mutex_);
+  std::int64_t id = request.create_request().watch_id();
+  if (id == 0) {
+    while (watches_.contains(next_id_)) {
+      ++next_id_;
+    }
+    id = next_id_++;
+  }
+  ++created_count_;
+  const bool is_new = watches_
+                          .try_emplace(id, Watch{.request = KeptPartOf(request.create_request()),
+                                                 .permitted_at = auth_revision})
+                          .second;
+  return is_new ? std::optional(id) : std::nullopt;
+}
+
+void WatchStream::Create(const etcdserverpb::WatchRequest& message, std::uint64_t auth_revision) {
+  const WatchCreateRequest& request = message.create_request();
+  const std::uint64_t revision = node_.server.replica.etcd().state.revision;
+  if (IsEmpty(RequestOf(request, 0, revision))) {
+    return Refuse("mvcc: watcher range is empty");
+  }
+  if (request.start_revision() < 0) {
+    return Refuse(StatusOf(etcd::TxnError::kCompacted).message);
+  }
+  const std::optional<std::int64_t> id = ReserveId(message, auth_revision);
+  if (!id) {
+    return Refuse("mvcc: duplicate watch ID provided on the WatchStream");
+  }
+  WatchResponse response;
+  node_.FillHeader(*response.mutable_header(), revision);
+  response.set_watch_id(*id);
+  response.set_created(true);
+  outbox_->Put(Encode(response));
+  etcd::WatcherPointer watcher =
+      node_.hub.Add(shared_from_this(), RequestOf(request, *id, revision));
+  MutexLock lock(mutex_);
+  const auto watch = watches_.find(*id);
+  if (has_left_ || watch == watches_.end()) {
+    node_.hub.Remove(*watcher);
+  } else {
+    watch->second.watcher = std::move(watcher);
+  }
+}
+
+void WatchStream::Cancel(std::int64_t id, const std::string& why) {
+  const auto watch = watches_.extract(id);
+  if (watch.empty()) {
+    return;
+  }
+  if (watch.mapped().watcher != nullptr) {
+    node_.hub.Remove(*watch.mapped().watcher);
+  }
+  WatchResponse response;
+  node_.FillHeader(*response.mutable_header());
+  response.set_watch_id(id);
+  response.set_canceled(true);
+  response.set_cancel_reason(why);
+  outbox_->Put(Encode(response));
+}
+
+// Users and roles may have changed since the watch was made.
+bool WatchStream::IsStillPermitted(Watch& watch) const {
+  const AccessGuard& guard = node_.server.guard;
+  const std::uint64_t revision = guard.revision();
+  if (revision != watch.permitted_at && !guard
+                                             .CheckNow({.method = Method::kEtcdWatch,
+                                                        .credentials = credentials_,
+                                                        .request = *watch.request,
+                                                        .is_admitted = watch.permitted_at != 0})
+                                             .ok()) {
+    return false;
+  }
+  watch.permitted_at = revision;
+  return true;
+}
+
+void WatchStream::AskProgress() {
+  std::vector<etcd::WatcherPointer> watchers;
+  std::uint64_t created = 0;
+  {
+    MutexLock lock(mutex_);
+    created = created_count_;
+    for (const auto& [id, watch] : watches_) {
+      watchers.push_back(watch.watcher);
+    }
+  }
+  // The hub may drop a request without an answer, but it always drops this reference.
+  ++progress_requests_;
+  const auto on_handled = [self = shared_from_this()](WatchStream*) {
+    --self->progress_requests_;
+    self->outbox_->WakeSender();
+  };
+  node_.hub.AskProgress(std::shared_ptr<WatchStream>(this, on_handled), std::move(watchers),
+                        created);
+}
+
+void WatchStream::Leave() {
+  MutexLock lock(mutex_);
+  has_left_ = true;
+  for (const auto& [id, watch] : std::exchange(watches_, {})) {
+    if (watch.watcher != nullptr) {
+      node_.hub.Remove(*watch.watcher);
+    }
+  }
+}
+
+// The mutex prevents events after a watch's cancel response. Clients apply a progress response to
+// all their watches, so it is dropped if a watch was created after the request.
+void WatchStream::Take(etcd::WatchNotification notification) {
+  WatchResponse head;
+  node_.FillHeader(*head.mutable_header(), notification.revision);
+  head.set_watch_id(notification.watch);
+  MutexLock lock(mutex_);
+  const auto watch = watches_.find(notification.watch);
+  if (notification.watch == etcd::kAllWatches ? notification.question != created_count_
+                                              : watch == watches_.end()) {
+    return;
+  }
+  if (notification.watch != etcd::kAllWatches && !IsStillPermitted(watch->second)) {
+    // Cancel before unlocking, so that no later event or progress response can hide the gap.
+    return Cancel(notification.watch, FormatAsGoError(kErrDenied));
+  }
+  if (!notification.failure.empty()) {
+    return Cancel(notification.watch, "this member cannot read the events; watch on another one");
+  }
+  if (notification.compacted != 0) {
+    head.mutable_header()->clear_revision();  // Matches etcd.
+    head.set_canceled(true);
+    head.set_compact_revision(static_cast<std::int64_t>(notification.compacted));
+    watches_.erase(watch);
+    return outbox_->Put(Encode(head));
+  }
+  if (notification.events.empty()) {
+    return outbox_->Put(Encode(head));
+  }
+  const bool may_fragment = watch->second.request->create_request().fragment();
+  for (std::span<const etcd::SharedEvent> rest = notification.events; !rest.empty();) {
+    std::size_t count = may_fragment ? 1 : rest.size();
+    std::size_t bytes = rest.front()->size();
+    while (count < rest.size() && bytes + rest[count]->size() < kFragmentBytesMax) {
+      bytes += rest[count++]->size();
+    }
+    head.set_fragment(count < rest.size());
+    outbox_->Put(EncodeEvents(head, rest.first(count)));
+    rest = rest.subspan(count);
+  }
+}
+
+}  // namespace
+
+void RegisterWatchService(MethodTable& table) {
+  using namespace etcdserverpb;
+  table.AddStreams<WatchRequest, WatchResponse>(Method::kEtcdWatch, {"/watch"},
+                                                MakeStream<WatchStream>);
+}
+
+}  // namespace firn::server

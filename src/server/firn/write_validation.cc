@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/firn/write_validation.h"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "db/version/version_edit.h"
+#include "replica/session_table.h"
+#include "wal/operations.h"
+
+namespace firn::server {
+
+// --- Client writes.
+
+namespace {
+
+std::optional<RpcError> CheckValue(std::string_view value, const Limits& limits) {
+  if (value.size() > limits.value_bytes_max) {
+    return InvalidRequest("value of " + std::to_string(value.size()) +
+                          " bytes exceeds the limit of " + std::to_string(limits.value_bytes_max) +
+                          "; split it");
+  }
+  return std::nullopt;
+}
+
+// Deduplication needs both session and sequence, so setting only one is an error.
+WriteOrError WithRequestId(const v1::RequestId& id, ValidatedWrite validated) {
+  if ((id.session() == 0) != (id.sequence() == 0)) {
+    return InvalidRequest("request id with session " + std::to_string(id.session()) +
+                          " and sequence " + std::to_string(id.sequence()) +
+                          ": set both to nonzero values, or omit the id");
+  }
+  validated.tag = {.session = id.session(), .sequence = id.sequence()};
+  return validated;
+}
+
+std::optional<RpcError> AddPut(std::string_view key, std::string_view value, const Limits& limits,
+                               std::string& operations) {
+  if (auto error = CheckKey(key, limits)) {
+    return error;
+  }
+  if (auto error = CheckValue(value, limits)) {
+    return error;
+  }
+  EncodePut(operations, key, value);
+  return std::nullopt;
+}
+
+std::optional<RpcError> AddDelete(std::string_view key, const Limits& limits,
+                                  std::string& operations) {
+  if (auto error = CheckKey(key, limits)) {
+    return error;
+  }
+  EncodeDelete(operations, key);
+  return std::nullopt;
+}
+
+std::optional<RpcError> AddOperation(const v1::Operation& operation, const Limits& limits,
+                                     std::string& operations) {
+  switch (operation.operation_case()) {
+    case v1::Operation::kPut:
+      return AddPut(operation.put().key(), operation.put().value(), limits, operations);
+    case v1::Operation::kDelete: return AddDelete(operation.delete_().key(), limits, operations);
+    case v1::Operation::OPERATION_NOT_SET: break;
+  }
+  return InvalidRequest("neither a put nor a delete: set one");
+}
+
+std::variant<Condition, RpcError> ConditionOf(const v1::CompareAndSetRequest& request,
+                                              const Limits& limits) {
+  switch (request.expected_case()) {
+    case v1::CompareAndSetRequest::kAbsent:
+      if (!request.absent()) {
+        return InvalidRequest("expected.absent is false: expect a value or a revision instead");
+      }
+      return Condition{.kind = Condition::Kind::kAbsent, .key = request.key()};
+    case v1::CompareAndSetRequest::kValue:
+      if (auto error = CheckValue(request.value(), limits)) {
+        return *std::move(error);
+      }
+      return Condition{
+          .kind = Condition::Kind::kValue, .key = request.key(), .value = request.value()};
+    case v1::CompareAndSetRequest::kRevision:
+      if (request.revision() == 0) {
+        return InvalidRequest(
+            "expected.revision is 0: revisions start at 1; use absent for a missing key");
+      }
+      return Condition{
+          .kind = Condition::Kind::kRevision, .key = request.key(), .revision = request.revision()};
+    case v1::CompareAndSetRequest::EXPECTED_NOT_SET: break;
+  }
+  return InvalidRequest("no condition: set absent, value or revision, or use Put");
+}
+
+}  // namespace
+
+std::optional<RpcError> CheckKey(std::string_view key, const Limits& limits) {
+  if (key.empty()) {
+    return InvalidRequest("the key is empty: use at least one byte");
+  }
+  if (key.size() > limits.key_bytes_max) {
+    return InvalidRequest("key of " + std::to_string(key.size()) + " bytes exceeds the limit of " +
+                          std::to_string(limits.key_bytes_max));
+  }
+  if (key.starts_with(kReservedPrefix)) {
+    return InvalidRequest("the key prefix ff ff ff ff is reserved: choose another key");
+  }
+  return std::nullopt;
+}
+
+WriteOrError Validate(const v1::PutRequest& request, const Limits& limits) {
+  ValidatedWrite validated;
+  if (auto error = AddPut(request.key(), request.value(), limits, validated.operations)) {
+    return *std::move(error);
+  }
+  return WithRequestId(request.request_id(), std::move(validated));
+}
+
+WriteOrError Validate(const v1::DeleteRequest& request, const Limits& limits) {
+  ValidatedWrite validated;
+  if (auto error = AddDelete(request.key(), limits, validated.operations)) {
+    return *std::move(error);
+  }
+  return WithRequestId(request.request_id(), std::move(validated));
+}
+
+WriteOrError Validate(const v1::BatchWriteRequest& request, const Limits& limits) {
+  const auto count = static_cast<std::size_t>(request.operations_size());
+  if (count == 0) {
+    return InvalidRequest("the batch is empty: add at least one operation");
+  }
+  if (count > limits.batch_operations_max) {
+    return InvalidRequest("batch of " + std::to_string(count) +
+                          " operations exceeds the limit of " +
+                          std::to_string(limits.batch_operations_max) + "; split it");
+  }
+  const std::size_t bytes = request.ByteSizeLong();
+  if (bytes > limits.batch_bytes_max) {
+    return InvalidRequest("batch of " + std::to_string(bytes) + " bytes exceeds the limit of " +
+                          std::to_string(limits.batch_bytes_max) + "; split it");
+  }
+  ValidatedWrite validated;
+  validated.operations.reserve(bytes);
+  for (std::size_t i = 0; i < count; ++i) {
+    if (auto error =
+            AddOperation(request.operations(static_cast<int>(i)), limits, validated.operations)) {
+      error->text = "operation " + std::to_string(i) + ": " + error->text;
+      return *std::move(error);
+    }
+  }
+  return WithRequestId(request.request_id(), std::move(validated));
+}
+
+WriteOrError Validate(const v1::CompareAndSetRequest& request, const Limits& limits) {
+  if (auto error = CheckKey(request.key(), limits)) {
+    return *std::move(error);
+  }
+  auto condition = ConditionOf(request, limits);
+  if (auto* error = std::get_if<RpcError>(&condition)) {
+    return std::move(*error);
+  }
+  ValidatedWrite validated;
+  validated.condition = std::get<Condition>(condition);
+  switch (request.update_case()) {
+    case v1::CompareAndSetRequest::kNewValue:
+      if (auto error = AddPut(request.key(), request.new_value(), limits, validated.operations)) {
+        return *std::move(error);
+      }
+      break;
+    case v1::CompareAndSetRequest::kDelete:
+      if (!request.delete_()) {
+        return InvalidRequest("update.delete is false: set new_value instead");
+      }
+      EncodeDelete(validated.operations, request.key());
+      break;
+    case v1::CompareAndSetRequest::UPDATE_NOT_SET:
+      return InvalidRequest("no update: set new_value or delete");
+  }
+  return WithRequestId(request.request_id(), std::move(validated));
+}
+
+WriteOrError Validate(const v1::OpenSessionRequest&, const Limits&) {
+  return ValidatedWrite{.kind = Command::Kind::kOpenSession};
+}
+
+WriteOrError Validate(const v1::CloseSessionRequest& request, const Limits&) {
+  if (request.session() == 0) {
+    return InvalidRequest("session 0 is invalid: pass the id that OpenSession returned");
+  }
+  return ValidatedWrite{.kind = Command::Kind::kCloseSession,
+                        .tag = {.session = request.session()}};
+}
+
+// --- Operator requests.
+
+namespace {
+
+// Checks the "host:port" syntax only, not reachability.
+bool IsAddress(std::string_view address) {
+  const std::size_t colon = address.rfind(':');
+  if (colon == std::string_view::npos || colon == 0 || colon + 1 == address.size()) {
+    return false;
+  }
+  const std::string_view port = address.substr(colon + 1);
+  return port.size() <= 5 &&
+         std::all_of(port.begin(), port.end(), [](char c) { return c >= '0' && c <= '9'; }) &&
+         std::all_of(address.begin(), address.end(), [](char c) { return c > ' ' && c < 127; });
+}
+
+bool IsDirectoryId(std::string_view id) {
+  return id.size() == 16 && id.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
+
+MembershipOrError ChangeOfNode(MembershipRequest::Kind kind, std::uint64_t node,
+                               NodeId replaces = {}) {
+  if (node == 0) {
+    return InvalidRequest("node id 0 is invalid: specify a member");
+  }
+  return MembershipRequest{.kind = kind, .node = {node}, .member = {}, .replaces = replaces};
+}
+
+}  // namespace
+
+MembershipOrError Validate(const v1::AddMemberRequest& request, const Limits& limits) {
+  for (const std::string& address : {request.peer_address(), request.client_address()}) {
+    if (address.size() > limits.address_bytes_max || !IsAddress(address)) {
+      return InvalidRequest("peer_address and client_address must be host:port, at most " +
+                            std::to_string(limits.address_bytes_max) + " characters");
+    }
+  }
+  if (!IsDirectoryId(request.directory_id())) {
+    return InvalidRequest("directory_id must be 16 lower-case hexadecimal digits");
+  }
+  return MembershipRequest{.kind = MembershipRequest::Kind::kAdd,
+                           .node = {request.node_id()},
+                           .member = {.directory = request.directory_id(),
+                                      .peer_address = request.peer_address(),
+                                      .client_address = request.client_address()}};
+}
+
+MembershipOrError Validate(const v1::PromoteMemberRequest& request) {
+  return ChangeOfNode(MembershipRequest::Kind::kPromote, request.node_id(), {request.replaces()});
+}
+
+MembershipOrError Validate(const v1::RemoveMemberRequest& request) {
+  return ChangeOfNode(MembershipRequest::Kind::kRemove, request.node_id());
+}
+
+std::variant<LevelsToCompact, RpcError> Validate(const v1::TriggerCompactionRequest& request) {
+  constexpr auto kLevelMax = static_cast<std::uint32_t>(kLevelCount - 2);
+  if (request.level() > kLevelMax) {
+    return InvalidRequest("level " + std::to_string(request.level()) +
+                          " cannot be compacted: choose a level from 0 to " +
+                          std::to_string(kLevelMax));
+  }
+  return LevelsToCompact{.all = request.all(), .level = static_cast<int>(request.level())};
+}
+
+}  // namespace firn::server

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Validates client writes and operator requests, converts them to commands, and converts outcomes
+// to responses. Invalid requests are rejected before anything is proposed. Pure, thread-safe
+// functions over untrusted input.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "firn/v1/cluster.pb.h"
+#include "firn/v1/kv.pb.h"
+#include "firn/v1/storage.pb.h"
+#include "replica/command.h"
+#include "replica/requests.h"
+#include "server/member/rpc_error.h"
+#include "server/service/limits.h"
+
+namespace firn::server {
+
+// --- Client writes.
+
+// Owns its operations. The condition points into the request, which must outlive it.
+struct ValidatedWrite {
+  Command::Kind kind = Command::Kind::kWrite;
+  RequestTag tag{};
+  Condition condition{};
+  std::string operations{};
+
+  // The result points into this object and the author's name.
+  Command AsCommand(const Author& author) const {
+    return {.kind = kind,
+            .tag = tag,
+            .condition = condition,
+            .operations = operations,
+            .author = author};
+  }
+};
+
+using WriteOrError = std::variant<ValidatedWrite, RpcError>;
+
+// Returns nullopt if clients may use the key.
+std::optional<RpcError> CheckKey(std::string_view key, const Limits& limits);
+
+WriteOrError Validate(const v1::PutRequest& request, const Limits& limits);
+WriteOrError Validate(const v1::DeleteRequest& request, const Limits& limits);
+WriteOrError Validate(const v1::BatchWriteRequest& request, const Limits& limits);
+WriteOrError Validate(const v1::CompareAndSetRequest& request, const Limits& limits);
+WriteOrError Validate(const v1::OpenSessionRequest& request, const Limits& limits);
+WriteOrError Validate(const v1::CloseSessionRequest& request, const Limits& limits);
+
+// Fills in the response to any of these requests, or returns an error.
+template <typename Response>
+std::optional<RpcError> Answer(const Outcome& outcome, Response& response) {
+  if constexpr (requires { response.applied(); }) {
+    response.set_applied(outcome.code == Outcome::Code::kApplied);
+  } else if (outcome.code == Outcome::Code::kConditionFailed) {
+    // Reusing a request id for another kind of request yields the original request's outcome.
+    return InvalidRequest(
+        "the request id belongs to a failed CompareAndSet; use a new sequence for each request");
+  }
+  if constexpr (requires { response.session(); }) {
+    response.set_session(outcome.revision);
+  } else if constexpr (requires { response.revision(); }) {
+    response.set_revision(outcome.revision);
+  }
+  return RpcErrorOf(outcome);
+}
+
+// --- Operator requests: membership changes and compactions.
+
+using MembershipOrError = std::variant<MembershipRequest, RpcError>;
+
+MembershipOrError Validate(const v1::AddMemberRequest& request, const Limits& limits);
+MembershipOrError Validate(const v1::PromoteMemberRequest& request);
+MembershipOrError Validate(const v1::RemoveMemberRequest& request);
+
+struct LevelsToCompact {
+  bool all = false;
+  int level = 0;  // Compacted into the next level. Ignored if `all`.
+};
+
+std::variant<LevelsToCompact, RpcError> Validate(const v1::TriggerCompactionRequest& request);
+
+}  // namespace firn::server

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Uses one real voter and a learner whose replies the test fakes.
+#include "server/member/cluster_level.h"
+
+#include <gtest/gtest.h>
+
+#include <future>
+
+#include "base/random.h"
+#include "env/posix_file_system.h"
+#include "env/testing/temporary_directory.h"
+#include "env/thread_scheduler.h"
+
+namespace firn::server::cluster_level_test {
+namespace {
+
+class NoPeers final : public PeerSender {
+ public:
+  void Send(const RaftMessage& message) override { static_cast<void>(message); }
+  void Send(const PeerMessage& message) override { static_cast<void>(message); }
+  void SetMembers(const std::map<NodeId, Member>& members) override { static_cast<void>(members); }
+};
+
+class ClusterLevelTest : public testing::Test {
+ protected:
+  ClusterLevelTest() {
+    ReplicaState initial;
+    initial.index = {1};
+    initial.term = {1};
+    initial.membership = {.voters = {{1}}, .learners = {}};
+    initial.members[{1}] = {.directory = "one", .peer_address = "p:1", .client_address = "c:1"};
+    CreateNode(SetupNow().node, {.cluster = 7, .node = {1}, .directory = 1}, initial).value();
+    Start();
+    const MembershipRequest add{
+        .kind = MembershipRequest::Kind::kAdd,
+        .node = {2},
+        .member = {.directory = "two", .peer_address = "p:2", .client_address = "c:2"}};
+    for (bool is_added = false; !is_added;) {  // Retry until the node is leader.
+      std::promise<bool> done;
+      replica_->ChangeMembership(add, [&done](const MembershipReply& reply) {
+        done.set_value(reply.status == CommandStatus::kDone);
+      });
+      is_added = done.get_future().get();
+    }
+  }
+
+  ReplicaSetup SetupNow() {
+    ReplicaSetup setup;
+    scheduler_ = MakeThreadScheduler();
+    setup.node.environment = {.files = PosixFileSystem(),
+                              .scheduler = scheduler_,
+                              .seed = EntropySeed(),
+                              .manifest_bytes_max = VersionSet::kRollOverBytes};
+    setup.node.directory = directory_ / "node";
+    setup.node.engine.memtable_bytes = std::size_t{1} << 20;
+    setup.node.engine.memory_budget_bytes = std::size_t{16} << 20;
+    setup.peers = &peers_;
+    setup.tick = std::chrono::milliseconds(10);
+    return setup;
+  }
+  void Start() {
+    level_.reset();
+    replica_.reset();
+    replica_ = Replica::Start(SetupNow()).value();
+    level_.emplace(ClusterLevel::Setup{.replica = *replica_,
+                                       .scheduler = *scheduler_,
+                                       .clock = clock_,
+                                       .workers = workers_,
+                                       .ask =
+                                           [this](const MemberStatus& member) {
+                                             asked_.push_back(member.id);
+                                             return answer_;
+                                           },
+                                       .is_stopping = [] { return false; }});
+  }
+
+  TemporaryDirectory directory_;
+  NoPeers peers_;
+  ManualClock clock_;
+  std::shared_ptr<Scheduler> scheduler_;
+  std::unique_ptr<Replica> replica_;
+  std::optional<ClusterLevel> level_;
+  WorkerPool workers_{"test", 1};
+  Result<std::uint64_t> answer_ = std::uint64_t{0};
+  std::vector<NodeId> asked_;
+};
+
+TEST_F(ClusterLevelTest, RisesOnceEveryMemberSupportsIt) {
+  EXPECT_FALSE(level_->Raise());
+  EXPECT_FALSE(level_->is_raised());
+  answer_ = Error{ErrorCode::kIo, "nobody answers"};
+  clock_.Advance(std::chrono::minutes(1));
+  EXPECT_FALSE(level_->Raise());
+  answer_ = kClusterLevel;
+  EXPECT_FALSE(level_->Raise()) << "it has just been refused";
+  EXPECT_EQ(asked_, (std::vector<NodeId>{{2}, {2}})) << "others alone, and not at once again";
+  clock_.Advance(std::chrono::minutes(1));
+  EXPECT_TRUE(level_->Raise());
+  EXPECT_TRUE(level_->is_raised());
+}
+
+TEST_F(ClusterLevelTest, StaysRaisedThroughARestart) {
+  answer_ = kClusterLevel;
+  ASSERT_TRUE(level_->Raise());
+  asked_.clear();
+  Start();
+  EXPECT_TRUE(level_->Raise());
+  EXPECT_TRUE(level_->is_raised());
+  EXPECT_TRUE(asked_.empty());
+}
+
+TEST_F(ClusterLevelTest, IsNotRaisedWhileEtcdApiIsUnused) {
+  answer_ = kClusterLevel;
+  level_->MaybeRaiseInBackground();
+  std::promise<void> ended;
+  workers_.Post([&ended] { ended.set_value(); });
+  ended.get_future().get();
+  EXPECT_FALSE(level_->is_raised());
+  EXPECT_TRUE(asked_.empty());
+}
+
+}  // namespace
+}  // namespace firn::server::cluster_level_test

@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/member/rpc_error.h"
+
+#include <google/protobuf/any.pb.h>
+#include <google/protobuf/unknown_field_set.h>
+
+#include "base/descriptor_shortage.h"
+
+namespace firn::server {
+namespace {
+
+using Reason = v1::ErrorDetail;
+
+// Roughly how long an election, a group commit or a flush takes to change the outcome.
+constexpr std::uint64_t kElectionRetryMs = 100;
+constexpr std::uint64_t kOverloadRetryMs = 50;
+// Another node may lead by then.
+constexpr std::uint64_t kFullRetryMs = 200;
+
+RpcError NotLeader(const LeaderHint& leader) {
+  if (leader.node.value == 0) {
+    return {
+        .code = RpcCode::kUnavailable,
+        .reason = Reason::NO_LEADER,
+        .text = "no leader is known; the request had no effect, retry shortly or try another node",
+        .retry_after_ms = kElectionRetryMs};
+  }
+  return {.code = RpcCode::kFailedPrecondition,
+          .reason = Reason::NOT_LEADER,
+          .text = "this node is not the leader; the request had no effect, send it to node " +
+                  std::to_string(leader.node.value) + " at " + leader.address,
+          .leader = leader.node,
+          .leader_address = leader.address};
+}
+
+// Reads have no side effects, so they are always safe to retry.
+RpcError Unknown(RequestKind kind, const LeaderHint& leader) {
+  if (kind == RequestKind::kRead) {
+    return {.code = RpcCode::kUnavailable,
+            .reason = Reason::NO_LEADER,
+            .text = "no leader confirmed the read in time; retry",
+            .leader = leader.node,
+            .leader_address = leader.address,
+            .retry_after_ms = kElectionRetryMs};
+  }
+  return {
+      .code = RpcCode::kUnknown,
+      .reason = Reason::OUTCOME_UNKNOWN,
+      .text = kind == RequestKind::kWrite
+                  ? "the leader changed or its reply was lost; the write may have been applied, "
+                    "retry with the same request id"
+                  : "the leader changed or its reply was lost; check the member list, then retry",
+      .leader = leader.node,
+      .leader_address = leader.address};
+}
+
+// The gRPC code for an engine error, and what the client should do.
+std::pair<RpcCode, const char*> CodeAndAdvice(ErrorCode code) {
+  switch (code) {
+    case ErrorCode::kInvalidArgument: return {RpcCode::kInvalidArgument, "change the request"};
+    case ErrorCode::kNotFound: return {RpcCode::kNotFound, "check the name"};
+    case ErrorCode::kAlreadyExists: return {RpcCode::kAlreadyExists, "choose another name"};
+    case ErrorCode::kBusy: return {RpcCode::kUnavailable, "retry shortly"};
+    case ErrorCode::kCorruption:
+      return {RpcCode::kDataLoss, "try another node, and replace this one's data"};
+    case ErrorCode::kIo:
+      return {RpcCode::kInternal, "try another node, and check this one's system log"};
+    case ErrorCode::kNoSpace:
+      return {RpcCode::kResourceExhausted, "free space on the node's disk, then retry"};
+    case ErrorCode::kReadOnly:
+      return {RpcCode::kInternal, "try another node, and restart this one"};
+    case ErrorCode::kUnsupported:
+      return {RpcCode::kUnimplemented, "try a node that runs a newer version"};
+    case ErrorCode::kClosed: return {RpcCode::kUnavailable, "try another node"};
+    case ErrorCode::kConflict: return {RpcCode::kAborted, "retry"};
+  }
+  return {RpcCode::kInternal, "try another node"};
+}
+
+}  // namespace
+
+RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& leader,
+                    std::string_view reason) {
+  switch (status) {
+    case CommandStatus::kNotLeader: return NotLeader(leader);
+    case CommandStatus::kOverloaded:
+      return Overloaded("too many requests are waiting for the disk or for a quorum",
+                        kOverloadRetryMs);
+    case CommandStatus::kStopped:
+      return {.code = RpcCode::kUnavailable,
+              .reason = Reason::NODE_STOPPED,
+              .text = kind == RequestKind::kRead
+                          ? "the node has stopped; try another node"
+                          : "the node has stopped; the request may have been applied, retry on "
+                            "another node with the same request id"};
+    case CommandStatus::kTooStale:
+      return {
+          .code = RpcCode::kUnavailable,
+          .reason = Reason::TOO_STALE,
+          .text =
+              "this node cannot meet the staleness bound; try another node, or allow older data",
+          .leader = leader.node,
+          .leader_address = leader.address};
+    case CommandStatus::kRefused:
+      return {.code = RpcCode::kFailedPrecondition,
+              .reason = Reason::REFUSED,
+              .text = std::string(reason)};
+    case CommandStatus::kFull:
+      return Overloaded(RanOutOfDescriptorsRecently()
+                            ? kDescriptorShortage
+                            : "the leader's disk is full: free space on it",
+                        kFullRetryMs);
+    case CommandStatus::kUnknown:
+    case CommandStatus::kDone: break;
+  }
+  return Unknown(kind, leader);
+}
+
+std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {
+  switch (outcome.code) {
+    case Outcome::Code::kApplied:
+    case Outcome::Code::kConditionFailed: return std::nullopt;
+    case Outcome::Code::kUnknownSession:
+      return RpcError{.code = RpcCode::kFailedPrecondition,
+                      .reason = Reason::SESSION_EXPIRED,
+                      .text =
+                          "the session is closed, expired or unknown; open a new one, and check "
+                          "whether the write was applied before retrying"};
+    case Outcome::Code::kForgotten:
+      return RpcError{.code = RpcCode::kFailedPrecondition,
+                      .reason = Reason::RESULT_FORGOTTEN,
+                      .text =
+                          "the session no longer has this request's result; check whether it was "
+                          "applied before retrying with a new sequence"};
+    case Outcome::Code::kAuthChanged:
+      return RpcError{
+          .code = RpcCode::kUnavailable,
+          .text = "users or roles changed concurrently; the request had no effect, retry"};
+  }
+  return std::nullopt;
+}
+
+RpcError RpcErrorOf(const Error& error) {
+  const auto [code, advice] = CodeAndAdvice(error.code);
+  return {.code = code,
+          .text = error.Describe() + "; " +
+                  (IsOutOfDescriptors(error)
+                       ? "try another node, and raise this one's open file limit (ulimit -n)"
+                       : advice)};
+}
+
+RpcError InvalidRequest(std::string text) {
+  return {.code = RpcCode::kInvalidArgument, .text = std::move(text)};
+}
+
+RpcError Overloaded(std::string text, std::uint64_t retry_after_ms) {
+  return {.code = RpcCode::kResourceExhausted,
+          .reason = Reason::OVERLOADED,
+          .text = std::move(text) + "; the request had no effect, retry after " +
+                  std::to_string(retry_after_ms) + " ms",
+          .retry_after_ms = retry_after_ms};
+}
+
+RpcError ScanExpired(std::string text) {
+  return {.code = RpcCode::kAborted,
+          .reason = Reason::SCAN_EXPIRED,
+          .text = std::move(text) + "; restart the scan"};
+}
+
+RpcError Draining() {
+  return {.code = RpcCode::kUnavailable,
+          .reason = Reason::DRAINING,
+          .text = "the node is shutting down; the request had no effect, try another node"};
+}
+
+RpcError Claimed(const std::string& by) {
+  return {.code = RpcCode::kUnavailable,
+          .reason = Reason::DRAINING,
+          .text = by + " claims this node as a member of its cluster, so this node " +
+                  "probably has the wrong data; the request had no effect, try another node"};
+}
+
+RpcError NotJoinedYet(const std::string& why) {
+  return {.code = RpcCode::kUnavailable,
+          .reason = Reason::NO_LEADER,
+          .text = "this node has not joined a cluster yet: " + why +
+                  "; the request had no effect, try another node",
+          .retry_after_ms = kElectionRetryMs};
+}
+
+RpcError Cancelled() {
+  return {.code = RpcCode::kCancelled, .text = "the client disconnected or its deadline expired"};
+}
+
+namespace {
+
+// Encodes a google.rpc.Status: code = 1, message = 2, details = 3.
+std::string DetailsOf(const RpcError& error) {
+  v1::ErrorDetail detail;
+  detail.set_reason(error.reason);
+  detail.set_leader_id(error.leader.value);
+  detail.set_leader_address(error.leader_address);
+  detail.set_retry_after_ms(error.retry_after_ms);
+  google::protobuf::Any any;
+  any.PackFrom(detail);
+  google::protobuf::UnknownFieldSet status;
+  status.AddVarint(1, static_cast<std::uint64_t>(error.code));
+  status.AddLengthDelimited(2, error.text);
+  status.AddLengthDelimited(3, any.SerializeAsString());
+  std::string details;
+  status.SerializeToString(&details);
+  return details;
+}
+
+}  // namespace
+
+RpcStatus StatusOf(const RpcError& error) {
+  MetadataList metadata;
+  if (error.reason != Reason::REASON_UNSPECIFIED) {
+    metadata.emplace_back("grpc-status-details-bin", DetailsOf(error));
+    metadata.emplace_back("firn-reason", v1::ErrorDetail::Reason_Name(error.reason));
+  }
+  if (error.leader.value != 0) {
+    metadata.emplace_back("firn-leader-id", std::to_string(error.leader.value));
+    metadata.emplace_back("firn-leader", error.leader_address);
+  }
+  if (error.retry_after_ms != 0) {
+    metadata.emplace_back("firn-retry-after-ms", std::to_string(error.retry_after_ms));
+  }
+  return {error.code, error.text, std::move(metadata)};
+}
+
+}  // namespace firn::server

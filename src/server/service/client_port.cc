@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/service/client_port.h"
+
+#include <utility>
+
+#include "base/check.h"
+#include "rpc/reflection_service.h"
+#include "rpc/rpc_server.h"
+#include "server/member/rpc_error.h"
+
+namespace firn::server {
+
+SessionOptions SessionOptionsFor(const Limits& limits, MethodMap methods) {
+  constexpr std::uint64_t kBudgetRetryMs = 50;
+  return {.methods = std::move(methods),
+          .message_bytes_max = limits.MessageBytesMax(),
+          .metadata_bytes_max = limits.metadata_bytes_max,
+          .streams_max = static_cast<std::uint32_t>(limits.streams_max),
+          .handshake_timeout = limits.handshake_max,
+          .overloaded = StatusOf(
+              Overloaded("in-flight calls have used up --request-memory", kBudgetRetryMs))};
+}
+
+ClientPort::ClientPort(Setup& setup)
+    : clock_(setup.server.clock), health_(setup.health_of), listener_(std::move(setup.listener)) {}
+
+Result<std::unique_ptr<ClientPort>> ClientPort::Create(Setup setup) {
+  std::unique_ptr<ClientPort> port(new ClientPort(setup));
+  port->health_.AddMethods(setup.server.session.methods);
+  if (setup.reflection) {
+    AddReflectionMethods(setup.server.session.methods);
+  }
+  FIRN_TRY_ASSIGN(port->server_, RpcServer::Start(std::move(setup.server)));
+  return port;
+}
+
+void ClientPort::Listen(const Limits& limits, SocketHandler take) {
+  listener_->Start(clock_,
+                   {.total = static_cast<std::size_t>(limits.connections_max),
+                    .per_client = static_cast<std::size_t>(limits.connections_per_client_max),
+                    .first_request_timeout = limits.handshake_max},
+                   take ? std::move(take) : std::bind_front(&RpcServer::Serve, server_.get()));
+}
+
+}  // namespace firn::server

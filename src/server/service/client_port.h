@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A port that serves gRPC to clients: the listener, the transport with the node's limits, health
+// and reflection.
+#pragma once
+
+#include <memory>
+#include <set>
+#include <string>
+
+#include "firn/result.h"
+#include "net/client_listener.h"
+#include "rpc/health_service.h"
+#include "rpc/rpc_server.h"
+#include "server/service/limits.h"
+
+namespace firn::server {
+
+// The transport's settings for firn.v1.
+SessionOptions SessionOptionsFor(const Limits& limits, MethodMap methods);
+
+class ClientPort {
+ public:
+  struct Setup {
+    std::unique_ptr<ClientListener> listener;  // Bound, not started.
+    RpcServer::Options server;
+    // The services that the health service knows, besides the server as a whole.
+    std::set<std::string> health_of = {"firn.v1.KVService", "firn.v1.StorageService",
+                                       "firn.v1.ClusterService"};
+    bool reflection = false;
+  };
+  // Health reports NOT_SERVING at first. Fails like RpcServer::Start.
+  static Result<std::unique_ptr<ClientPort>> Create(Setup setup);
+
+  // Starts accepting. Connections go to `take` if there is one, and otherwise to the server.
+  void Listen(const Limits& limits, SocketHandler take = nullptr);
+
+  HealthService& health() { return health_; }
+  RpcServer& server() { return *server_; }
+  ClientListener& listener() { return *listener_; }
+
+ private:
+  explicit ClientPort(Setup& setup);
+
+  const Clock& clock_;
+  HealthService health_;
+  std::unique_ptr<RpcServer> server_;
+  const std::unique_ptr<ClientListener> listener_;  // Last, so that it stops first.
+};
+
+}  // namespace firn::server
