@@ -23,6 +23,7 @@
 #include "firn/v1/kv.pb.h"
 #include "firn/v1/storage.pb.h"
 #include "replica/state_machine.h"
+#include "server/firn/operator_validation.h"
 #include "server/firn/scan_plan.h"
 #include "server/firn/write_validation.h"
 #include "wal/operations.h"

@@ -10,7 +10,7 @@ firn_part(net
 if(FIRN_TESTS)
   firn_test(net_test
     SOURCES client_listener_test.cc connection_limiter_test.cc descriptor_budget_test.cc
-      network_address_test.cc
+      network_address_test.cc worker_pool_test.cc
     LINKS firn_net
     CONCURRENT *)
 endif()

@@ -12,7 +12,7 @@
 #include "firn/result.h"
 #include "replica/peer/peer_transport.h"
 #include "server/local_node.h"
-#include "server/service/service_context.h"
+#include "server/member/availability.h"
 
 namespace firn::server {
 

@@ -15,7 +15,7 @@
 #include "env/posix_file_system.h"
 #include "firn/v1/cluster.grpc.pb.h"
 #include "net/log.h"
-#include "server/access/access_control.h"
+#include "server/access/credentials.h"
 
 namespace firn::server {
 

@@ -14,7 +14,6 @@
 #include "firn/result.h"
 #include "firn/v1/cluster.pb.h"
 #include "raft/types.h"
-#include "server/access/node_keys.h"
 #include "server/local_node.h"
 
 namespace grpc {

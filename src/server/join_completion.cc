@@ -10,8 +10,8 @@
 #include "net/log.h"
 #include "server/initial_cluster.h"
 #include "server/join_file.h"
+#include "server/member/status_queries.h"
 #include "server/peer_calls.h"
-#include "server/service/service_context.h"
 
 namespace firn::server {
 

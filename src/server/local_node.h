@@ -9,7 +9,7 @@
 #include "env/scheduler.h"
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
-#include "server/access/node_keys.h"
+#include "server/access/node_proof.h"
 #include "server/config.h"
 
 namespace firn::server {

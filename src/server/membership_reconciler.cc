@@ -9,8 +9,8 @@
 #include "net/log.h"
 #include "replica/membership_rules.h"
 #include "server/join_file.h"
+#include "server/member/status_queries.h"
 #include "server/peer_calls.h"
-#include "server/service/service_context.h"
 
 namespace firn::server {
 

@@ -11,8 +11,8 @@
 #include "base/coding.h"
 #include "base/mutex.h"
 #include "server/cluster_client.h"
-#include "server/member/cluster_level.h"
-#include "server/service/service_context.h"
+#include "server/member/blocking_replica.h"
+#include "server/member/status_queries.h"
 
 namespace firn::server {
 namespace {

@@ -19,6 +19,7 @@
 #include "server/bootstrap.h"
 #include "server/config.h"
 #include "server/service/service_context.h"
+#include "server/status/node_report.h"
 
 namespace firn::server {
 

@@ -20,7 +20,7 @@
 #include "cli/paths.h"
 #include "cli/setting_flags.h"
 #include "net/log.h"
-#include "server/etcd/etcd_node.h"
+#include "server/etcd/etcd_version.h"
 
 namespace firn::cli {
 

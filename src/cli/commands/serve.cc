@@ -28,7 +28,7 @@
 #include "net/log.h"
 #include "server/bootstrap.h"
 #include "server/config.h"
-#include "server/etcd/etcd_node.h"
+#include "server/etcd/etcd_version.h"
 #include "server/process_limits.h"
 #include "server/server.h"
 #include "server/service_manager.h"

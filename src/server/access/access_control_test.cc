@@ -10,6 +10,7 @@
 #include <filesystem>
 
 #include "etcd/rpc.pb.h"
+#include "server/access/user_token.h"
 #include "server/server_testing.h"
 
 namespace firn::server::access_control_test {

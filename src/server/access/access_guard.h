@@ -7,93 +7,20 @@
 
 #include <google/protobuf/message.h>
 
-#include <array>
-#include <chrono>
-#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
-#include <string>
-#include <string_view>
-#include <utility>
 
-#include "base/clock.h"
-#include "base/mutex.h"
-#include "net/log.h"
 #include "net/worker_pool.h"
 #include "replica/replica.h"
 #include "server/access/access_control.h"
-#include "server/access/access_rules.h"
-#include "server/access/node_keys.h"
+#include "server/access/access_log.h"
 #include "server/member/cluster_level.h"
 #include "server/service/call_context.h"
 #include "server/service/rpc_counts.h"
-#include "server/status/node_report.h"
 
 namespace firn::server {
-
-// --- Access log.
-//
-// Logs denials, logins and changes to users and roles, with the user, client address, method and
-// reason, and keeps counters for the metrics page. Never logs a password, token, key or value.
-// Thread-safe.
-
-// The metrics page lists these from startup. Callers may pass other reasons, but only
-// constants, never client input.
-namespace refusal_reason {
-inline constexpr std::string_view kNoIdentity = "no_identity";
-inline constexpr std::string_view kInvalidToken = "invalid_token";
-inline constexpr std::string_view kInvalidProof = "invalid_proof";
-inline constexpr std::string_view kPermissionDenied = "permission_denied";
-inline constexpr std::string_view kOverloaded = "overloaded";
-inline constexpr std::string_view kTooManyFailedLogins = "too_many_failed_logins";
-}  // namespace refusal_reason
-
-class AccessLog {
- public:
-  // Receives lines formatted by FormatEvent.
-  using Sink = std::function<void(LogLevel level, const std::string& line)>;
-  // Rate limit per kind of line. Excess lines are counted and summarized in one line.
-  static constexpr std::uint64_t kLinesPerSecond = 20;
-
-  explicit AccessLog(const Clock& clock)
-      : AccessLog(clock, [](LogLevel level, const std::string& line) { Log(level, line); }) {}
-  AccessLog(const Clock& clock, Sink sink);
-
-  // `user` is empty for an unauthenticated caller.
-  void NoteRefusal(Method method, const std::string& user, const std::string& address,
-                   std::string_view reason) FIRN_EXCLUDES(mutex_);
-  void NoteLogin(const std::string& user, const std::string& address, bool succeeded)
-      FIRN_EXCLUDES(mutex_);
-  // Logs a committed auth change. `what` names the affected user or role.
-  void NoteChange(Method method, const std::string& user, const std::string& address,
-                  const std::string& what) FIRN_EXCLUDES(mutex_);
-
-  // Reports the lines suppressed in expired windows. Call about once a second.
-  void ReportOmitted() FIRN_EXCLUDES(mutex_);
-
-  AccessCounters counters() const FIRN_EXCLUDES(mutex_);
-
- private:
-  enum Kind : std::uint8_t { kRefusal, kFailedLogin, kLogin, kChange };
-  // A one-second rate limit window for one kind of line.
-  struct Window {
-    std::chrono::nanoseconds began{0};
-    std::uint64_t lines = 0;  // Written or suppressed.
-  };
-
-  void Write(Kind kind, std::initializer_list<LogField> fields) FIRN_EXCLUDES(mutex_);
-  void EndWindow(Kind kind) FIRN_EXCLUDES(mutex_);
-
-  const Clock& clock_;
-  const Sink sink_;
-  mutable Mutex mutex_;
-  std::array<Window, kChange + 1> windows_ FIRN_GUARDED_BY(mutex_);
-  AccessCounters counters_ FIRN_GUARDED_BY(mutex_);
-};
-
-// --- Access guard.
 
 class AccessGuard {
  public:

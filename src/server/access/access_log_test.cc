@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/access/access_guard.h"
+#include "server/access/access_log.h"
 
 #include <gtest/gtest.h>
 

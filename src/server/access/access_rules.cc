@@ -10,6 +10,7 @@
 #include "etcd/rpc.pb.h"
 #include "firn/v1/kv.pb.h"
 #include "replica/historical_reader.h"
+#include "replica/peer/handshake.h"
 
 namespace firn::server {
 namespace {

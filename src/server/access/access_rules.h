@@ -13,7 +13,7 @@
 
 #include "etcd/auth.h"
 #include "etcd/rpc.pb.h"
-#include "server/access/access_control.h"
+#include "server/access/access.h"
 #include "server/service/rpc_counts.h"
 
 namespace firn::server {

@@ -28,8 +28,6 @@ struct SignMethod {
 
 namespace {
 
-// --- Encodings.
-
 unsigned char* MutableBytes(std::string& text) {
   return reinterpret_cast<unsigned char*>(text.data());
 }
@@ -100,8 +98,6 @@ std::string TextClaim(const nlohmann::json& claims, const char* name) {
   const auto claim = claims.find(name);
   return claim != claims.end() && claim->is_string() ? claim->get<std::string>() : std::string();
 }
-
-// --- Configuration.
 
 constexpr SignMethod kSignMethods[] = {
     {"HS256", EVP_PKEY_HMAC, "SHA256"},    {"HS384", EVP_PKEY_HMAC, "SHA384"},
@@ -191,8 +187,6 @@ Result<openssl::Key> LoadJwtKey(const SignMethod& method, const std::string& pat
 
 }  // namespace
 
-// --- Signatures (RFC 7518).
-
 class JwtCodec::Signer {
  public:
   Signer(const SignMethod& method, openssl::Key key, bool is_private)
@@ -256,8 +250,6 @@ class JwtCodec::Signer {
   const openssl::Key key_;
   const bool is_private_;
 };
-
-// --- Tokens.
 
 Result<std::optional<JwtCodec>> JwtCodec::FromSetting(std::string_view setting) {
   const std::string type(setting.substr(0, setting.find(',')));

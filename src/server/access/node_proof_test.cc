@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/access/node_keys.h"
+#include "server/access/node_proof.h"
 
 #include <gtest/gtest.h>
 
@@ -9,6 +9,7 @@
 #include "env/testing/temporary_directory.h"
 #include "firn/v1/cluster.pb.h"
 #include "net/tls/certificate_authority.h"
+#include "server/access/node_keys.h"
 
 namespace firn::server::node_proof_test {
 namespace {

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/access/access_control.h"
+#include "server/access/user_token.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
+
+#include "etcd/auth.h"
 
 namespace firn::server::user_token_test {
 namespace {

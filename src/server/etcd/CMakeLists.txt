@@ -2,14 +2,16 @@
 # etcd's API, version 3: proto/etcd over src/etcd.
 find_package(nlohmann_json REQUIRED)
 firn_part(etcd_api
-  SOURCES auth_service.cc auto_compaction.cc cluster_service.cc etcd_api.cc etcd_error.cc
-    etcd_monitor.cc etcd_node.cc json_gateway.cc kv_service.cc lease_service.cc lock_service.cc
-    maintenance_service.cc method_table.cc passwords.cc watch_service.cc
+  SOURCES auth_service.cc auto_compaction.cc catch_up_gate.cc cluster_service.cc etcd_api.cc
+    etcd_error.cc etcd_monitor.cc etcd_node.cc json_gateway.cc kv_service.cc lease_service.cc
+    lock_service.cc login_throttle.cc maintenance_service.cc method_table.cc metrics_ports.cc
+    open_streams.cc password_workers.cc passwords.cc quota.cc watch_service.cc
   USES services status http rpc etcd replica db env base
   LINKS firn_etcd_messages crypt nlohmann_json::nlohmann_json)
 if(FIRN_TESTS)
   firn_test(etcd_api_test
-    SOURCES auto_compaction_test.cc catch_up_gate_test.cc login_throttle_test.cc passwords_test.cc
+    SOURCES auto_compaction_test.cc catch_up_gate_test.cc login_throttle_test.cc
+      password_workers_test.cc passwords_test.cc
     LINKS firn_etcd_api
     CONCURRENT *)
 endif()

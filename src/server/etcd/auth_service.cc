@@ -9,9 +9,11 @@
 #include <string_view>
 #include <utility>
 
+#include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/method_table.h"
 #include "server/etcd/passwords.h"
+#include "server/etcd/proto_conversion.h"
 
 namespace firn::server {
 namespace {

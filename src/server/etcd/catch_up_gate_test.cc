@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/etcd/etcd_node.h"
+#include "server/etcd/catch_up_gate.h"
 
 #include <gtest/gtest.h>
 

@@ -11,8 +11,10 @@
 #include "base/check.h"
 #include "replica/etcd_rows.h"
 #include "replica/membership_rules.h"
+#include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/method_table.h"
+#include "server/member/status_queries.h"
 
 namespace firn::server {
 namespace {

@@ -7,7 +7,9 @@
 #include "base/check.h"
 #include "net/log.h"
 #include "replica/historical_reader.h"
+#include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
+#include "server/etcd/proto_conversion.h"
 
 namespace firn::server {
 namespace {

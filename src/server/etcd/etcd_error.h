@@ -11,7 +11,7 @@
 #include "replica/requests.h"
 #include "rpc/rope.h"
 #include "rpc/rpc_status.h"
-#include "server/access/access_control.h"
+#include "server/access/access.h"
 
 namespace firn::server {
 

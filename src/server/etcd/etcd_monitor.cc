@@ -16,13 +16,13 @@
 #include <sstream>
 #include <string_view>
 
-#include "base/check.h"
-#include "net/log.h"
 #include "replica/store_size.h"
 #include "replica/timings.h"
-#include "server/status/node_pages.h"
+#include "server/etcd/etcd_error.h"
+#include "server/etcd/etcd_version.h"
 
 namespace firn::server {
+
 namespace {
 
 // Returns the active alarms as pairs of a type, such as "NOSPACE", and a member.
@@ -471,42 +471,6 @@ void EtcdMonitor::Respond(const HttpRequest& request,
   } else if (!ServeChecks(node_, request, writer)) {
     writer->Send(PlainResponse(404, "404 page not found\n"));
   }
-}
-
-Result<std::unique_ptr<MetricsPorts>> MetricsPorts::Bind(const std::vector<std::string>& urls,
-                                                         const DescriptorBudget& descriptors) {
-  auto bound = std::make_unique<MetricsPorts>();
-  for (const std::string& url : urls) {
-    FIRN_TRY_ASSIGN(auto listener, ClientListener::Bind(url.substr(url.rfind('/') + 1)));
-    listener->SetDescriptors(descriptors.ForPortWithSpares());
-    bound->ports_.push_back(
-        {.has_tls = url.starts_with("https:"), .listener = std::move(listener)});
-  }
-  return bound;
-}
-
-Result<void> MetricsPorts::Start(EtcdMonitor& monitor, const RpcServer::Options& client_port) {
-  if (ports_.empty()) {
-    return {};
-  }
-  FIRN_TRY_ASSIGN(loop_, EventLoop::Start("firn-monitor", client_port.clock));
-  for (Port& port : ports_) {
-    HttpServer::Setup setup{.loop = *loop_,
-                            .clock = client_port.clock,
-                            .handle = std::bind_front(&EtcdMonitor::Handle, &monitor),
-                            .limits = kPageLimits};
-    if (port.has_tls) {
-      setup.tls = client_port.tls;
-      setup.client_certificates = client_port.client_certificates;
-    }
-    FIRN_TRY_ASSIGN(port.server, HttpServer::Start(std::move(setup)));
-    const std::size_t limit = 2 * kPageLimits.connections_max;  // The server evicts before this.
-    port.listener->Start(client_port.clock, {.total = limit, .per_client = limit},
-                         std::bind_front(&HttpServer::Serve, port.server.get()));
-    Log(LogLevel::kInfo, "serving etcd metrics",
-        {{"url", (port.has_tls ? "https://" : "http://") + port.listener->address()}});
-  }
-  return {};
 }
 
 }  // namespace firn::server

@@ -8,14 +8,10 @@
 #include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
-#include "firn/result.h"
-#include "net/client_listener.h"
-#include "net/event_loop.h"
 #include "net/worker_pool.h"
-#include "rpc/http/http_server.h"
-#include "rpc/rpc_server.h"
+#include "rpc/http/http_message.h"
+#include "rpc/http/response_writer.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/method_table.h"
 
@@ -40,26 +36,6 @@ class EtcdMonitor {
   // Separate threads, so that neither calls nor scrapes can starve the probes.
   WorkerPool probes_{"firn-health", 1};
   WorkerPool scrapes_{"firn-metrics", WorkerPool::OnDemand{.threads_max = 1}};
-};
-
-// The ports of --etcd-metrics-listen, which serve only the monitor.
-class MetricsPorts {
- public:
-  // Each URL is http://host:port or https://host:port. Fails like ClientListener::Bind.
-  static Result<std::unique_ptr<MetricsPorts>> Bind(const std::vector<std::string>& urls,
-                                                    const DescriptorBudget& descriptors);
-  // The https ports use the client port's certificates. Fails like HttpServer::Start.
-  Result<void> Start(EtcdMonitor& monitor, const RpcServer::Options& client_port);
-
- private:
-  struct Port {
-    bool has_tls = false;
-    std::unique_ptr<HttpServer> server{};
-    std::unique_ptr<ClientListener> listener;  // Last, so that it stops first.
-  };
-
-  std::unique_ptr<EventLoop> loop_;
-  std::vector<Port> ports_;
 };
 
 }  // namespace firn::server

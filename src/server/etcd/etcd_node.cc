@@ -7,39 +7,10 @@
 #include <utility>
 
 #include "net/log.h"
-#include "replica/store_size.h"
+#include "server/etcd/etcd_error.h"
+#include "server/member/status_queries.h"
 
 namespace firn::server {
-
-// --- Catch-up gate.
-
-void CatchUpGate::Enter(Then then) {
-  const MutexLock lock(mutex_);
-  if (state_ == State::kHolding && waiting_.size() < kWaitingMax) {
-    waiting_.push_back({.then = std::move(then), .deadline = clock_.Now() + kTimeout});
-  } else {
-    then(state_ == State::kOpen);
-  }
-}
-
-void CatchUpGate::Poll(bool has_caught_up) {
-  MoveTo(has_caught_up ? State::kOpen : State::kHolding);
-}
-
-void CatchUpGate::Abandon() { MoveTo(State::kAbandoned); }
-
-void CatchUpGate::MoveTo(State state) {
-  const MutexLock lock(mutex_);
-  if (state_ != State::kHolding) {
-    return;
-  }
-  state_ = state;
-  while (!waiting_.empty() &&
-         (state != State::kHolding || waiting_.front().deadline <= clock_.Now())) {
-    waiting_.front().then(state == State::kOpen);
-    waiting_.pop_front();
-  }
-}
 
 // --- Command submission.
 
@@ -242,82 +213,6 @@ std::vector<etcd::Alarm> ActiveAlarms(const ServiceContext& server) {
     alarms.push_back(full_disk);
   }
   return alarms;
-}
-
-bool Quota::Admit(const ServiceContext& server, std::uint64_t bytes, bool confirm) {
-  constexpr std::chrono::milliseconds kMeasureInterval{100};
-  const std::uint64_t limit = server.limits.etcd_quota_bytes;
-  const std::chrono::nanoseconds now = server.clock.Now();
-  MutexLock lock(mutex_);
-  if (now >= stale_at_ || (confirm && used_ + bytes > limit)) {
-    used_ = StoreSizeOf(*server.replica.engine()).total;
-    stale_at_ = now + kMeasureInterval;
-  }
-  if (used_ + bytes > limit) {
-    return false;
-  }
-  used_ += bytes;
-  return true;
-}
-
-// --- Open streams.
-
-namespace {
-
-// Three typical election timeouts. Reopening a stream costs a client more than waiting.
-constexpr std::chrono::milliseconds kLeaderlessTimeout{1'500};
-constexpr std::size_t kSweptMin = 64;
-
-}  // namespace
-
-// Sweeps out finished streams whenever the list has doubled.
-void OpenStreams::Add(const std::shared_ptr<Outbox>& stream, bool needs_leader) {
-  MutexLock lock(mutex_);
-  if (streams_.size() >= std::max(kSweptMin, 2 * swept_)) {
-    std::erase_if(streams_, [](const Stream& each) { return each.outbox.expired(); });
-    swept_ = streams_.size();
-  }
-  streams_.push_back({.outbox = stream, .needs_leader = needs_leader});
-}
-
-void OpenStreams::EndAll(const RpcStatus& status) {
-  std::vector<Stream> streams;
-  {
-    MutexLock lock(mutex_);
-    streams = std::exchange(streams_, {});
-  }
-  for (const Stream& stream : streams) {
-    if (const std::shared_ptr<Outbox> outbox = stream.outbox.lock()) {
-      outbox->End(status);
-    }
-  }
-}
-
-void OpenStreams::NoteLeader(bool has_leader) {
-  std::vector<std::weak_ptr<Outbox>> ended;
-  {
-    MutexLock lock(mutex_);
-    if (has_leader) {
-      has_had_leader_ = true;
-      leaderless_since_.reset();
-      return;
-    }
-    leaderless_since_ = leaderless_since_.value_or(clock_.Now());
-    if (clock_.Now() - *leaderless_since_ < kLeaderlessTimeout) {
-      return;
-    }
-    std::erase_if(streams_, [&ended](const Stream& stream) {
-      if (stream.needs_leader) {
-        ended.push_back(stream.outbox);
-      }
-      return stream.needs_leader;
-    });
-  }
-  for (const std::weak_ptr<Outbox>& stream : ended) {
-    if (const std::shared_ptr<Outbox> outbox = stream.lock()) {
-      outbox->End(kErrNoLeader);
-    }
-  }
 }
 
 }  // namespace firn::server

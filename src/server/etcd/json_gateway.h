@@ -12,6 +12,7 @@
 #include "base/mutex.h"
 #include "net/worker_pool.h"
 #include "rpc/http/http_message.h"
+#include "server/etcd/catch_up_gate.h"
 #include "server/etcd/etcd_monitor.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/method_table.h"

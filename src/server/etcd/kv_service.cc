@@ -22,9 +22,11 @@
 #include "firn/result.h"
 #include "replica/historical_reader.h"
 #include "replica/replica.h"
+#include "server/access/access_rules.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/method_table.h"
+#include "server/etcd/proto_conversion.h"
 
 namespace firn::server {
 namespace {

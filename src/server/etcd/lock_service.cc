@@ -20,6 +20,7 @@
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/method_table.h"
+#include "server/etcd/proto_conversion.h"
 #include "server/service/guarded_stream.h"
 
 namespace firn::server {

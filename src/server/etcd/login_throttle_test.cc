@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/etcd/passwords.h"
+#include "server/etcd/login_throttle.h"
 
 #include <gtest/gtest.h>
+
+#include <vector>
 
 namespace firn::server::login_throttle_test {
 namespace {

@@ -14,7 +14,6 @@
 #include "base/check.h"
 #include "base/crc.h"
 #include "base/descriptor_shortage.h"
-#include "etcd/auth.h"
 #include "etcd/auth.pb.h"
 #include "etcd/bolt_writer.h"
 #include "etcd/import.pb.h"
@@ -29,7 +28,10 @@
 #include "server/access/access_guard.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
+#include "server/etcd/etcd_version.h"
 #include "server/etcd/method_table.h"
+#include "server/etcd/proto_conversion.h"
+#include "server/member/status_queries.h"
 
 namespace firn::server {
 namespace {

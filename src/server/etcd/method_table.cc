@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/etcd/method_table.h"
 
+#include "server/etcd/etcd_error.h"
 #include "server/service/calls.h"
 
 namespace firn::server {

@@ -3,11 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include <atomic>
-#include <future>
 #include <string>
-#include <thread>
-#include <vector>
 
 namespace firn::server::passwords_test {
 namespace {
@@ -28,71 +24,6 @@ TEST(Password, IsUnusableIfBcryptWouldTruncateIt) {
   EXPECT_EQ(ValidatePassword(std::string("ab\0cd", 5)), "password contains a zero byte");
 }
 
-class PasswordWorkTest : public testing::Test {
- protected:
-  // Keeps the only thread busy until `go_on_`.
-  void Occupy() {
-    std::promise<void> begun;
-    work_.Run([&](const RpcStatus&) {
-      begun.set_value();
-      go_on_.get_future().wait();
-    });
-    begun.get_future().wait();
-  }
-
-  ManualClock clock_;
-  std::promise<void> go_on_;
-  PasswordWorkers work_{clock_, 1};
-};
-
-TEST_F(PasswordWorkTest, RejectsTasksImmediatelyWhenQueueIsFull) {
-  Occupy();
-  std::atomic<std::size_t> done = 0;
-  for (std::size_t i = 0; i < PasswordWorkers::kQueuedMax; ++i) {
-    work_.Run([&done](const RpcStatus& status) { done += status.ok() ? 1 : 0; });
-  }
-  RpcCode code = RpcCode::kOk;
-  work_.Run([&code](const RpcStatus& status) { code = status.code; });
-  EXPECT_EQ(code, RpcCode::kResourceExhausted);
-  go_on_.set_value();
-  std::promise<void> last;
-  // The queue has room again, at the latest when its tasks are done.
-  while (done < PasswordWorkers::kQueuedMax) {
-    std::this_thread::yield();
-  }
-  work_.Run([&last](const RpcStatus& status) {
-    EXPECT_TRUE(status.ok());
-    last.set_value();
-  });
-  last.get_future().wait();
-}
-
-TEST_F(PasswordWorkTest, ADelayedTaskRunsWhenItIsDue) {
-  std::promise<RpcCode> ran;
-  std::future<RpcCode> code = ran.get_future();
-  work_.RunAfter(std::chrono::seconds(2),
-                 [&ran](const RpcStatus& status) { ran.set_value(status.code); });
-  clock_.Advance(std::chrono::seconds(1));
-  work_.Poll();
-  EXPECT_EQ(code.wait_for(std::chrono::seconds(0)), std::future_status::timeout);
-  clock_.Advance(std::chrono::seconds(1));
-  work_.Poll();
-  EXPECT_EQ(code.get(), RpcCode::kOk);
-}
-
-TEST_F(PasswordWorkTest, StopRejectsWaitingTasks) {
-  std::vector<RpcCode> codes;
-  const auto note = [&codes](const RpcStatus& status) { codes.push_back(status.code); };
-  work_.RunAfter(std::chrono::seconds(2), note);
-  Occupy();
-  std::promise<RpcCode> queued;
-  work_.Run([&queued](const RpcStatus& status) { queued.set_value(status.code); });
-  work_.Stop();
-  work_.RunAfter(std::chrono::seconds(2), note);
-  EXPECT_EQ(codes, (std::vector<RpcCode>{RpcCode::kUnavailable, RpcCode::kUnavailable}));
-  go_on_.set_value();
-  EXPECT_EQ(queued.get_future().get(), RpcCode::kUnavailable);
-}
-
 }  // namespace
+
 }  // namespace firn::server::passwords_test

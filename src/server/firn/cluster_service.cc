@@ -2,21 +2,19 @@
 #include "server/firn/cluster_service.h"
 
 #include <algorithm>
-#include <map>
 #include <string>
 #include <type_traits>
-#include <utility>
 
 #include "firn/v1/cluster.pb.h"
 #include "net/log.h"
-#include "replica/membership_rules.h"
 #include "replica/requests.h"
+#include "server/firn/address_conflict.h"
+#include "server/firn/member_authority.h"
+#include "server/firn/operator_validation.h"
 #include "server/firn/write_validation.h"
 #include "server/service/calls.h"
 
 namespace firn::server {
-
-// --- Cluster service.
 
 namespace {
 
@@ -336,95 +334,6 @@ void AddClusterService(MethodMap& methods, const ServiceContext& node, const Nod
   AddMethod<PromoteCall>(methods, node, Method::kPromoteMember);
   AddMethod<RemoveCall>(methods, node, Method::kRemoveMember);
   AddMethod<TransferCall>(methods, node, Method::kTransferLeadership);
-}
-
-// --- Member authority.
-
-namespace {
-
-RpcError Denied(const std::string& why) {
-  return {.code = RpcCode::kPermissionDenied, .text = "permission denied: " + why};
-}
-
-std::optional<RpcError> CheckAddition(const Member& newcomer, const NodeProof& proof,
-                                      const std::vector<MemberStatus>& members) {
-  const auto known = std::ranges::find(
-      members, newcomer.directory, [](const MemberStatus& each) { return each.member.directory; });
-  if (known != members.end()) {
-    const bool is_unchanged = known->member.peer_address == newcomer.peer_address &&
-                              known->member.client_address == newcomer.client_address;
-    return is_unchanged || proof.IsSignedBy(known->id, known->member.peer_address)
-               ? std::nullopt
-               : std::optional(Denied(proof.name() + " cannot change the addresses of " +
-                                      NodeLabel(known->id) + ": only that node or root can"));
-  }
-  const auto occupant =
-      std::ranges::find(members, newcomer.peer_address,
-                        [](const MemberStatus& each) { return each.member.peer_address; });
-  if (occupant != members.end() && !proof.IsSignedBy(occupant->id, newcomer.peer_address)) {
-    return Denied(proof.name() + " cannot replace " + NodeLabel(occupant->id) + " at " +
-                  newcomer.peer_address +
-                  ": this requires a certificate for that address, or root");
-  }
-  return proof.HasCertificateFor(newcomer.peer_address)
-             ? std::nullopt
-             : std::optional(Denied(proof.name() + " cannot add a node at " +
-                                    newcomer.peer_address +
-                                    ": this requires a certificate for that address, or root"));
-}
-
-}  // namespace
-
-std::optional<RpcError> CheckAuthority(const MembershipRequest& request, const NodeProof& proof,
-                                       const std::vector<MemberStatus>& members) {
-  switch (request.kind) {
-    case MembershipRequest::Kind::kAdd: return CheckAddition(request.member, proof, members);
-    case MembershipRequest::Kind::kPromote: {
-      if (request.replaces != NodeId{}) {
-        break;
-      }
-      const auto member = std::ranges::find(members, request.node, &MemberStatus::id);
-      const std::string address = member == members.end() ? "" : member->member.peer_address;
-      return proof.IsSignedBy(request.node, address)
-                 ? std::nullopt
-                 : std::optional(Denied("only " + NodeLabel(request.node) +
-                                        " itself or root can request its promotion"));
-    }
-    default: break;
-  }
-  return Denied("only root can remove members");
-}
-
-// --- Address conflict.
-
-AddressConflict FindAddressConflict(const Member& newcomer,
-                                    const std::vector<MemberStatus>& members,
-                                    const std::function<PeerReach(NodeId)>& reach_of) {
-  std::map<NodeId, Member> known;
-  for (const MemberStatus& member : members) {
-    known[member.id] = member.member;
-    const PeerReach reach = reach_of(member.id);
-    if (member.member.directory == newcomer.directory && reach.has_incoming &&
-        reach.advertised != newcomer.peer_address) {
-      return {.refusal = Overloaded(NodeLabel(member.id) + " is at " + reach.advertised +
-                                        ", not at " + newcomer.peer_address +
-                                        ": two nodes have a copy of the same directory, stop one",
-                                    kRetryMs),
-              .lost = {}};
-    }
-  }
-  const NodeId occupant = MemberAt(known, newcomer);
-  if (occupant == NodeId{}) {
-    return {};
-  }
-  if (reach_of(occupant).is_connected()) {
-    return {
-        .refusal = Overloaded(NodeLabel(occupant) + " is at " + newcomer.peer_address +
-                                  " and is still running: give the new node a different address",
-                              kRetryMs),
-        .lost = {}};
-  }
-  return {.refusal = {}, .lost = occupant};
 }
 
 }  // namespace firn::server

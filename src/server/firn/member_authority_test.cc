@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/firn/cluster_service.h"
+#include "server/firn/member_authority.h"
 
 #include <gtest/gtest.h>
 #include <openssl/x509.h>

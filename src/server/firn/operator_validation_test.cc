@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/firn/write_validation.h"
+#include "server/firn/operator_validation.h"
 
 #include <gtest/gtest.h>
 

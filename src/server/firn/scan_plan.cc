@@ -1,24 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/firn/scan_plan.h"
 
-#include <openssl/crypto.h>
-#include <openssl/evp.h>
-#include <openssl/hmac.h>
-
 #include <algorithm>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "base/check.h"
-#include "base/coding.h"
 #include "base/hash.h"
-#include "base/random.h"
 #include "replica/session_table.h"
 
 namespace firn::server {
-
-// --- Reading pages.
 
 namespace {
 
@@ -118,134 +109,6 @@ Result<bool> FillPage(Iterator& iterator, const ScanPlan& plan, std::size_t byte
   }
   FIRN_TRY(iterator.status());
   return false;
-}
-
-// --- Page token.
-//
-// The seal is an HMAC-SHA256 of all other fields, truncated to 16 bytes.
-
-namespace {
-
-constexpr char kVersion = 1;
-constexpr std::size_t kHeadBytes = 1 + 4 * sizeof(std::uint64_t);
-
-}  // namespace
-
-PageTokenSeal::PageTokenSeal() : key_{EntropySeed(), EntropySeed(), EntropySeed(), EntropySeed()} {}
-
-PageTokenSeal::Mac PageTokenSeal::MacOf(std::string_view head, std::string_view last_key) const {
-  std::string sealed(head);  // Fixed length, so the concatenation is unambiguous.
-  sealed.append(last_key);
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest;
-  unsigned int length = 0;
-  const unsigned char* made = HMAC(EVP_sha256(), key_.data(), static_cast<int>(sizeof key_),
-                                   reinterpret_cast<const unsigned char*>(sealed.data()),
-                                   sealed.size(), digest.data(), &length);
-  FIRN_CHECK(made != nullptr && length >= kMacBytes, length);
-  Mac mac;
-  std::copy_n(digest.begin(), kMacBytes, mac.begin());
-  return mac;
-}
-
-std::string PageTokenSeal::Seal(const PageToken& token) const {
-  std::string bytes(1, kVersion);
-  PutLittle(bytes, token.node.value);
-  PutLittle(bytes, token.pin);
-  PutLittle(bytes, token.revision);
-  PutLittle(bytes, token.query);
-  const Mac mac = MacOf(bytes, token.last_key);
-  bytes.append(reinterpret_cast<const char*>(mac.data()), mac.size());
-  return bytes += token.last_key;
-}
-
-PageTokenSeal::Opened PageTokenSeal::Open(std::string_view bytes) const {
-  if (bytes.size() < kHeadBytes + kMacBytes || bytes.front() != kVersion) {
-    return {};
-  }
-  const std::string_view last_key = bytes.substr(kHeadBytes + kMacBytes);
-  Decoder decoder(bytes.substr(1, kHeadBytes - 1));
-  PageToken token;
-  token.node = {decoder.Little<std::uint64_t>()};
-  token.pin = decoder.Little<std::uint64_t>();
-  token.revision = decoder.Little<std::uint64_t>();
-  token.query = decoder.Little<std::uint64_t>();
-  const Mac mac = MacOf(bytes.substr(0, kHeadBytes), last_key);
-  Opened opened{.is_token = true, .node = token.node, .token = std::nullopt};
-  if (CRYPTO_memcmp(mac.data(), bytes.data() + kHeadBytes, kMacBytes) == 0) {
-    token.last_key = last_key;
-    opened.token = std::move(token);
-  }
-  return opened;
-}
-
-// --- Scan pins.
-//
-// Releasing a snapshot may close files, so pins are destroyed outside the mutex. There are few
-// enough for linear scans.
-
-namespace {
-
-constexpr std::chrono::nanoseconds kFinishedPinLinger = std::chrono::seconds(5);
-
-}  // namespace
-
-std::uint64_t ScanPins::Add(const PinnedState& state) {
-  std::optional<Pin> displaced;
-  const std::chrono::nanoseconds due = clock_.Now() + bounds_.idle_max;
-  MutexLock lock(mutex_);
-  if (pins_.size() >= bounds_.count_max && !pins_.empty()) {
-    const auto oldest =
-        std::min_element(pins_.begin(), pins_.end(),
-                         [](const auto& a, const auto& b) { return a.second.due < b.second.due; });
-    displaced = std::move(oldest->second);
-    pins_.erase(oldest);
-  }
-  pins_.emplace(++last_pin_, Pin{.state = state, .due = due});
-  return last_pin_;
-}
-
-std::optional<PinnedState> ScanPins::Use(std::uint64_t pin) {
-  const std::chrono::nanoseconds now = clock_.Now();
-  MutexLock lock(mutex_);
-  const auto found = pins_.find(pin);
-  if (found == pins_.end() || found->second.due < now) {
-    return std::nullopt;
-  }
-  found->second.due = now + bounds_.idle_max;
-  return found->second.state;
-}
-
-void ScanPins::Finish(std::uint64_t pin) {
-  const std::chrono::nanoseconds due = clock_.Now() + kFinishedPinLinger;
-  MutexLock lock(mutex_);
-  if (const auto found = pins_.find(pin); found != pins_.end()) {
-    found->second.due = std::min(found->second.due, due);
-  }
-}
-
-void ScanPins::Sweep() {
-  std::vector<Pin> dropped;
-  const std::chrono::nanoseconds now = clock_.Now();
-  MutexLock lock(mutex_);
-  for (auto pin = pins_.begin(); pin != pins_.end();) {
-    if (pin->second.due < now) {
-      dropped.push_back(std::move(pin->second));
-      pin = pins_.erase(pin);
-    } else {
-      ++pin;
-    }
-  }
-}
-
-void ScanPins::Clear() {
-  std::map<std::uint64_t, Pin> dropped;
-  MutexLock lock(mutex_);
-  std::swap(dropped, pins_);
-}
-
-std::size_t ScanPins::size() const {
-  MutexLock lock(mutex_);
-  return pins_.size();
 }
 
 }  // namespace firn::server

@@ -10,9 +10,9 @@
 #include <memory>
 #include <utility>
 
-#include "db/version/version_edit.h"
 #include "firn/v1/storage.pb.h"
 #include "replica/backup_source.h"
+#include "server/firn/operator_validation.h"
 #include "server/firn/write_validation.h"
 #include "server/service/calls.h"
 

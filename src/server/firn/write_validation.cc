@@ -1,18 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/firn/write_validation.h"
 
-#include <algorithm>
 #include <string>
 #include <string_view>
 #include <utility>
 
-#include "db/version/version_edit.h"
 #include "replica/session_table.h"
 #include "wal/operations.h"
 
 namespace firn::server {
-
-// --- Client writes.
 
 namespace {
 
@@ -191,71 +187,6 @@ WriteOrError Validate(const v1::CloseSessionRequest& request, const Limits&) {
   }
   return ValidatedWrite{.kind = Command::Kind::kCloseSession,
                         .tag = {.session = request.session()}};
-}
-
-// --- Operator requests.
-
-namespace {
-
-// Checks the "host:port" syntax only, not reachability.
-bool IsAddress(std::string_view address) {
-  const std::size_t colon = address.rfind(':');
-  if (colon == std::string_view::npos || colon == 0 || colon + 1 == address.size()) {
-    return false;
-  }
-  const std::string_view port = address.substr(colon + 1);
-  return port.size() <= 5 &&
-         std::all_of(port.begin(), port.end(), [](char c) { return c >= '0' && c <= '9'; }) &&
-         std::all_of(address.begin(), address.end(), [](char c) { return c > ' ' && c < 127; });
-}
-
-bool IsDirectoryId(std::string_view id) {
-  return id.size() == 16 && id.find_first_not_of("0123456789abcdef") == std::string_view::npos;
-}
-
-MembershipOrError ChangeOfNode(MembershipRequest::Kind kind, std::uint64_t node,
-                               NodeId replaces = {}) {
-  if (node == 0) {
-    return InvalidRequest("node id 0 is invalid: specify a member");
-  }
-  return MembershipRequest{.kind = kind, .node = {node}, .member = {}, .replaces = replaces};
-}
-
-}  // namespace
-
-MembershipOrError Validate(const v1::AddMemberRequest& request, const Limits& limits) {
-  for (const std::string& address : {request.peer_address(), request.client_address()}) {
-    if (address.size() > limits.address_bytes_max || !IsAddress(address)) {
-      return InvalidRequest("peer_address and client_address must be host:port, at most " +
-                            std::to_string(limits.address_bytes_max) + " characters");
-    }
-  }
-  if (!IsDirectoryId(request.directory_id())) {
-    return InvalidRequest("directory_id must be 16 lower-case hexadecimal digits");
-  }
-  return MembershipRequest{.kind = MembershipRequest::Kind::kAdd,
-                           .node = {request.node_id()},
-                           .member = {.directory = request.directory_id(),
-                                      .peer_address = request.peer_address(),
-                                      .client_address = request.client_address()}};
-}
-
-MembershipOrError Validate(const v1::PromoteMemberRequest& request) {
-  return ChangeOfNode(MembershipRequest::Kind::kPromote, request.node_id(), {request.replaces()});
-}
-
-MembershipOrError Validate(const v1::RemoveMemberRequest& request) {
-  return ChangeOfNode(MembershipRequest::Kind::kRemove, request.node_id());
-}
-
-std::variant<LevelsToCompact, RpcError> Validate(const v1::TriggerCompactionRequest& request) {
-  constexpr auto kLevelMax = static_cast<std::uint32_t>(kLevelCount - 2);
-  if (request.level() > kLevelMax) {
-    return InvalidRequest("level " + std::to_string(request.level()) +
-                          " cannot be compacted: choose a level from 0 to " +
-                          std::to_string(kLevelMax));
-  }
-  return LevelsToCompact{.all = request.all(), .level = static_cast<int>(request.level())};
 }
 
 }  // namespace firn::server

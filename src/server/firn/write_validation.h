@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Validates client writes and operator requests, converts them to commands, and converts outcomes
-// to responses. Invalid requests are rejected before anything is proposed. Pure, thread-safe
-// functions over untrusted input.
+// Translates between client writes and commands. Invalid requests are rejected before anything is
+// proposed. Pure, thread-safe functions over untrusted input.
 #pragma once
 
 #include <optional>
@@ -10,17 +9,12 @@
 #include <string_view>
 #include <variant>
 
-#include "firn/v1/cluster.pb.h"
 #include "firn/v1/kv.pb.h"
-#include "firn/v1/storage.pb.h"
 #include "replica/command.h"
-#include "replica/requests.h"
 #include "server/member/rpc_error.h"
 #include "server/service/limits.h"
 
 namespace firn::server {
-
-// --- Client writes.
 
 // Owns its operations. The condition points into the request, which must outlive it.
 struct ValidatedWrite {
@@ -68,20 +62,5 @@ std::optional<RpcError> Answer(const Outcome& outcome, Response& response) {
   }
   return RpcErrorOf(outcome);
 }
-
-// --- Operator requests: membership changes and compactions.
-
-using MembershipOrError = std::variant<MembershipRequest, RpcError>;
-
-MembershipOrError Validate(const v1::AddMemberRequest& request, const Limits& limits);
-MembershipOrError Validate(const v1::PromoteMemberRequest& request);
-MembershipOrError Validate(const v1::RemoveMemberRequest& request);
-
-struct LevelsToCompact {
-  bool all = false;
-  int level = 0;  // Compacted into the next level. Ignored if `all`.
-};
-
-std::variant<LevelsToCompact, RpcError> Validate(const v1::TriggerCompactionRequest& request);
 
 }  // namespace firn::server

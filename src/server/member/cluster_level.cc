@@ -1,68 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/member/cluster_level.h"
 
-#include <memory>
-#include <optional>
 #include <utility>
 
 #include "net/log.h"
+#include "server/member/blocking_replica.h"
 
 namespace firn::server {
+
 namespace {
 
 constexpr std::chrono::seconds kRetryDelay{5};
 // Timeout for the leader's reply: about two elections.
 constexpr std::chrono::seconds kReplyTimeout{3};
-constexpr std::chrono::milliseconds kPollInterval{50};
-
 constexpr const char* kNoLeader = "timed out waiting for a leader";
 
-// A request to the replica. The reply may arrive after the waiter has given up.
-struct PendingRequest {
-  void Complete(const CommandReply& given) {
-    MutexLock lock(mutex);
-    reply = given;
-    completed.NotifyAll();
-  }
-  CommandReply Await(const BlockingReplica& waiter) {
-    Scheduler& scheduler = waiter.scheduler;
-    const std::chrono::nanoseconds deadline = scheduler.clock().Now() + waiter.timeout;
-    MutexLock lock(mutex);
-    while (!scheduler.WaitFor(mutex, completed, kPollInterval,
-                              [this]() FIRN_REQUIRES(mutex) { return reply.has_value(); })) {
-      if (waiter.is_stopping() || scheduler.clock().Now() >= deadline) {
-        return {.status = CommandStatus::kUnknown, .outcome = {}};
-      }
-    }
-    return *reply;
-  }
-
-  std::string operations;
-  Mutex mutex;
-  ConditionVariable completed;
-  std::optional<CommandReply> reply FIRN_GUARDED_BY(mutex);
-};
-
 }  // namespace
-
-CommandStatus BlockingReplica::CatchUp() const {
-  const auto request = std::make_shared<PendingRequest>();
-  replica.Read(
-      [request](CommandStatus status) { request->Complete({.status = status, .outcome = {}}); });
-  return request->Await(*this).status;
-}
-
-CommandReply BlockingReplica::Write(Command command) const {
-  const auto request = std::make_shared<PendingRequest>();
-  request->operations = command.operations;
-  command.operations = request->operations;
-  replica.Submit(command, true, [request](const CommandReply& given) { request->Complete(given); });
-  CommandReply reply = request->Await(*this);
-  if (reply.status == CommandStatus::kDone) {  // A follower may not have applied it yet.
-    reply.status = CatchUp();
-  }
-  return reply;
-}
 
 bool ClusterLevel::RaiseFor(Trigger trigger) {
   if (is_raised()) {

@@ -15,6 +15,7 @@
 #include "rpc/server_call.h"
 #include "server/access/access_guard.h"
 #include "server/member/rpc_error.h"
+#include "server/member/status_queries.h"
 #include "server/service/call_context.h"
 #include "server/service/service_context.h"
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/service/guarded_stream.h"
 
+#include "server/access/access_rules.h"
+
 namespace firn::server {
 namespace {
 

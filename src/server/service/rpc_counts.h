@@ -14,8 +14,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/histogram.h"
 #include "rpc/rpc_status.h"
-#include "server/status/node_report.h"
+#include "server/status/activity_tracker.h"
 
 namespace firn::server {
 

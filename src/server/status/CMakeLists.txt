@@ -4,13 +4,15 @@ find_package(nlohmann_json REQUIRED)
 pkg_check_modules(prometheus REQUIRED IMPORTED_TARGET prometheus-cpp-core)
 
 firn_part(status
-  SOURCES node_pages.cc node_report.cc
+  SOURCES activity_tracker.cc health_diagnosis.cc latency_diagnosis.cc metrics_page.cc
+    node_pages.cc node_report.cc status_page.cc
   USES http rpc peer net tls replica env base
   LINKS nlohmann_json::nlohmann_json PkgConfig::prometheus)
 firn_literal(node_page.html firn_status)
 if(FIRN_TESTS)
   firn_test(status_test
-    SOURCES latency_diagnosis_test.cc node_pages_test.cc
+    SOURCES activity_tracker_test.cc health_diagnosis_test.cc latency_diagnosis_test.cc
+      metrics_page_test.cc node_pages_test.cc status_page_test.cc
     LINKS firn_status
     CONCURRENT *)
 endif()

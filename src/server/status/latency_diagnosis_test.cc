@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/status/node_report.h"
+#include "server/status/latency_diagnosis.h"
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/service/call_context.h"
+
+#include "server/service/outbox.h"
 
 #include <utility>
 
 namespace firn::server {
+
 namespace {
 
 constexpr std::size_t kBytesMax = std::size_t{1} << 20;

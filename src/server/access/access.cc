@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/access/access.h"
+
+#include <utility>
+
+namespace firn::server {
+
+Access::Access(std::shared_ptr<const NodeProof> node)
+    : denial_(node->is_for_administrator() ? Denial::kNone : Denial::kDenied),
+      user_(node->name()),
+      node_(std::move(node)) {}
+
+const etcd::User* Access::FindUser() const {
+  const auto user = state_->users.find(user_);
+  return user == state_->users.end() ? nullptr : &user->second;
+}
+
+Access::Denial Access::May(etcd::Permission::Kind kind, const etcd::KeyInterval& keys) const {
+  if (state_ == nullptr) {
+    return denial_;
+  }
+  const etcd::User* user = FindUser();
+  return user != nullptr && state_->Permits(*user, kind, keys) ? Denial::kNone : Denial::kDenied;
+}
+
+Access::Denial Access::MayAdminister() const {
+  return state_ == nullptr || HasRole(etcd::kRootName) ? denial_ : Denial::kDenied;
+}
+
+bool Access::HasRole(std::string_view role) const {
+  const etcd::User* user = state_ == nullptr ? nullptr : FindUser();
+  return user != nullptr && user->HasRole(role);
+}
+
+}  // namespace firn::server

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A caller's identity and permissions at one auth revision.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "etcd/auth.h"
+#include "server/access/node_proof.h"
+
+namespace firn::server {
+
+class Access {
+ public:
+  enum class Denial : std::uint8_t {
+    kNone,
+    kNobody,       // The caller is unauthenticated.
+    kBadToken,     // The token is invalid, has expired or predates a password change.
+    kOldRevision,  // The token's auth revision is out of date.
+    kDenied,
+  };
+
+  Access() = default;  // Auth is disabled: permits everything.
+  explicit Access(Denial denial) : denial_(denial) {}
+  Access(std::shared_ptr<const etcd::AuthState> state, std::uint64_t revision, std::string user)
+      : state_(std::move(state)), revision_(revision), user_(std::move(user)) {}
+  // A node may only make the membership changes that its proof allows.
+  explicit Access(std::shared_ptr<const NodeProof> node);
+
+  std::uint64_t revision() const { return revision_; }
+  const std::string& user() const { return user_; }
+  // Null unless the caller is a node.
+  const NodeProof* node() const { return node_.get(); }
+  Denial May(etcd::Permission::Kind kind, const etcd::KeyInterval& keys) const;
+  Denial MayAdminister() const;
+  // Returns kNone if the caller is authenticated.
+  Denial IsKnown() const { return denial_; }
+  bool HasRole(std::string_view role) const;
+
+ private:
+  const etcd::User* FindUser() const;
+
+  Denial denial_ = Denial::kNone;
+  std::shared_ptr<const etcd::AuthState> state_;  // If null, denial_ decides every check.
+  std::uint64_t revision_ = 0;
+  std::string user_;
+  std::shared_ptr<const NodeProof> node_;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a caller presents to prove who it is.
+#pragma once
+
+#include <string>
+
+namespace firn::server {
+
+// Metadata key for a node proof, in requests and responses.
+inline constexpr const char* kNodeProofMetadata = "firn-node-proof-bin";
+
+// Only the transport fills this in. The certificate name comes from the TLS session, never from
+// client-supplied text. Tokens are verified by their signature.
+struct Credentials {
+  std::string token;             // Metadata or header `token`, or `authorization: Bearer TOKEN`.
+  std::string certificate_name;  // Common name of the verified client certificate; empty: none.
+  std::string address;           // Client address, without the port.
+  std::string node_proof{};      // Verified by its signature (node_proof.h).
+};
+
+// Either value may include the scheme (RFC 6750) or be a bare token, as etcd clients send it.
+std::string TokenFrom(const std::string& token, const std::string& authorization);
+
+}  // namespace firn::server

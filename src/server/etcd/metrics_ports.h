@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The ports of --etcd-metrics-listen, which serve only the monitor.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "firn/result.h"
+#include "net/client_listener.h"
+#include "net/event_loop.h"
+#include "rpc/http/http_server.h"
+#include "rpc/rpc_server.h"
+#include "server/etcd/etcd_monitor.h"
+
+namespace firn::server {
+
+class MetricsPorts {
+ public:
+  // Each URL is http://host:port or https://host:port. Fails like ClientListener::Bind.
+  static Result<std::unique_ptr<MetricsPorts>> Bind(const std::vector<std::string>& urls,
+                                                    const DescriptorBudget& descriptors);
+  // The https ports use the client port's certificates. Fails like HttpServer::Start.
+  Result<void> Start(EtcdMonitor& monitor, const RpcServer::Options& client_port);
+
+ private:
+  struct Port {
+    bool has_tls = false;
+    std::unique_ptr<HttpServer> server{};
+    std::unique_ptr<ClientListener> listener;  // Last, so that it stops first.
+  };
+
+  std::unique_ptr<EventLoop> loop_;
+  std::vector<Port> ports_;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/etcd/password_workers.h"
+
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "server/etcd/etcd_error.h"
+
+namespace firn::server {
+
+namespace {
+
+RpcStatus TooManyPasswords() {
+  return {RpcCode::kResourceExhausted,
+          "etcdserver: too many requests: other passwords are being checked; try again later"};
+}
+
+}  // namespace
+
+PasswordWorkers::PasswordWorkers(const Clock& clock, std::size_t threads_max)
+    : clock_(clock), threads_("firn-password", WorkerPool::OnDemand{.threads_max = threads_max}) {}
+
+void PasswordWorkers::Run(Task task) {
+  const auto shared = std::make_shared<const Task>(std::move(task));
+  const auto run = [this, shared] { (*shared)(is_stopping_ ? kErrStopped : RpcStatus{}); };
+  if (!threads_.PostUnlessBusy(kQueuedMax, run)) {
+    (*shared)(TooManyPasswords());
+  }
+}
+
+void PasswordWorkers::RunAfter(std::chrono::nanoseconds delay, Task task) {
+  RpcStatus refusal = TooManyPasswords();
+  {
+    MutexLock lock(mutex_);
+    if (is_stopping_) {
+      refusal = kErrStopped;
+    } else if (delayed_.size() < kDelayedMax) {
+      delayed_.emplace(clock_.Now() + delay, std::move(task));
+      return;
+    }
+  }
+  task(refusal);
+}
+
+void PasswordWorkers::Poll() {
+  std::vector<Task> due;
+  {
+    MutexLock lock(mutex_);
+    const auto end = delayed_.upper_bound(clock_.Now());
+    for (auto each = delayed_.begin(); each != end; ++each) {
+      due.push_back(std::move(each->second));
+    }
+    delayed_.erase(delayed_.begin(), end);
+  }
+  for (Task& task : due) {
+    Run(std::move(task));
+  }
+}
+
+void PasswordWorkers::Stop() {
+  std::multimap<std::chrono::nanoseconds, Task> delayed;
+  {
+    MutexLock lock(mutex_);
+    is_stopping_ = true;
+    delayed.swap(delayed_);
+  }
+  for (const auto& [due, task] : delayed) {
+    task(kErrStopped);
+  }
+}
+
+}  // namespace firn::server

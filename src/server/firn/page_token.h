@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Records where a scan resumes: the node, the pinned snapshot and the last key. Tokens are opaque
+// and sealed with a key chosen at startup, so neither a forged token nor one from an earlier run
+// can reach another scan's pin.
+//
+// version:u8=1 node:u64le pin:u64le revision:u64le query:u64le mac:byte[16] last_key:byte[…]
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/node_id.h"
+
+namespace firn::server {
+
+struct PageToken {
+  NodeId node;
+  std::uint64_t pin = 0;
+  std::uint64_t revision = 0;  // The pinned snapshot's sequence.
+  std::uint64_t query = 0;     // Hash of the request fields that must not change.
+  std::string last_key;        // The next page starts after this key.
+
+  friend bool operator==(const PageToken&, const PageToken&) = default;
+};
+
+// Thread-safe: constant after construction.
+class PageTokenSeal {
+ public:
+  // Gets a random key from the operating system.
+  PageTokenSeal();
+
+  std::string Seal(const PageToken& token) const;
+
+  struct Opened {
+    bool is_token = false;           // False if the bytes are malformed.
+    NodeId node;                     // The claimed issuer.
+    std::optional<PageToken> token;  // Empty unless this run of this node sealed it.
+  };
+  Opened Open(std::string_view bytes) const;
+
+ private:
+  static constexpr std::size_t kMacBytes = 16;
+  using Mac = std::array<unsigned char, kMacBytes>;
+
+  Mac MacOf(std::string_view head, std::string_view last_key) const;
+
+  std::array<std::uint64_t, 4> key_;
+};
+
+}  // namespace firn::server

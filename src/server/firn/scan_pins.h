@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Pins one snapshot per open scan, so its pages are consistent. Pins keep compaction from dropping
+// old versions, so their number and idle time are bounded. At the limit, the least recently used
+// pin is evicted and its scan must restart. Thread-safe.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "base/clock.h"
+#include "base/mutex.h"
+#include "db/engine.h"
+#include "firn/database.h"
+
+namespace firn::server {
+
+// Also holds the engine, because installing a Raft snapshot replaces the node's engine.
+struct PinnedState {
+  std::shared_ptr<const Engine> engine;
+  Snapshot snapshot;
+};
+
+class ScanPins {
+ public:
+  struct Bounds {
+    std::size_t count_max = 0;
+    std::chrono::nanoseconds idle_max{0};
+  };
+
+  // `clock` outlives the pins.
+  ScanPins(const Clock& clock, const Bounds& bounds) : clock_(clock), bounds_(bounds) {}
+
+  // Returns the pin's id, which is never 0.
+  std::uint64_t Add(const PinnedState& state) FIRN_EXCLUDES(mutex_);
+  // Resets the pin's idle timeout. Returns nullopt if the pin is gone.
+  std::optional<PinnedState> Use(std::uint64_t pin) FIRN_EXCLUDES(mutex_);
+  // Call after the last page. The pin lingers briefly in case the client retries.
+  void Finish(std::uint64_t pin) FIRN_EXCLUDES(mutex_);
+  // Drops expired pins. Call periodically.
+  void Sweep() FIRN_EXCLUDES(mutex_);
+  void Clear() FIRN_EXCLUDES(mutex_);
+
+  std::size_t size() const FIRN_EXCLUDES(mutex_);
+
+ private:
+  struct Pin {
+    PinnedState state;
+    std::chrono::nanoseconds due{0};  // Expiry time, extended by Use.
+  };
+
+  const Clock& clock_;
+  const Bounds bounds_;
+  mutable Mutex mutex_;
+  std::uint64_t last_pin_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::map<std::uint64_t, Pin> pins_ FIRN_GUARDED_BY(mutex_);
+};
+
+}  // namespace firn::server

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/member/status_queries.h"
+
+#include <algorithm>
+
+#include "base/descriptor_shortage.h"
+
+namespace firn::server {
+
+LeaderHint LeaderOf(const Replica& replica) {
+  const ReplicaStatus status = replica.Status();
+  const NodeId leader = status.raft.leader;
+  if (leader == replica.identity().node) {
+    return {};  // This node became leader after rejecting the call, so a hint is useless.
+  }
+  const MemberStatus* member = FindMember(status, leader);
+  return {.node = leader, .address = member == nullptr ? "" : member->member.client_address};
+}
+
+const MemberStatus* FindMember(const ReplicaStatus& status, NodeId id) {
+  const auto found = std::ranges::find(status.members, id, &MemberStatus::id);
+  return found == status.members.end() ? nullptr : &*found;
+}
+
+bool IsVoter(const ReplicaStatus& status, NodeId id) {
+  const MemberStatus* member = FindMember(status, id);
+  return member != nullptr && !member->is_learner;
+}
+
+bool IsDiskFull(const ReplicaStatus& status) {
+  return status.needs_space && !RanOutOfDescriptorsRecently();
+}
+
+}  // namespace firn::server

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/status/health_diagnosis.h"
+
+#include <algorithm>
+#include <system_error>
+
+#include "server/status/node_report.h"
+
+namespace firn::server {
+
+std::optional<HealthProblem> RepairProblem(const ReplicaStatus& status) {
+  if (!status.store_damage.empty()) {
+    return HealthProblem{"degraded", "the store is damaged: " + status.store_damage,
+                         "check the disk; the node copies the store of a healthy member by itself; "
+                         "if there is none, restore a backup"};
+  }
+  if (!status.doubt.empty()) {
+    return HealthProblem{
+        "degraded", "the node may have lost writes that it acknowledged: " + status.doubt,
+        "a leader refills its log: start all other members; if they elect no leader even then, no "
+        "intact copy remains: restore a backup, or use `firn recover`"};
+  }
+  return std::nullopt;
+}
+
+std::optional<HealthProblem> ReadinessProblem(const NodeReport& report) {
+  if (report.replica.failure) {
+    return HealthProblem{"failed", "the node has failed: " + report.replica.failure->Describe(),
+                         "check its log and its disk, then restart it"};
+  }
+  if (!report.startup_status.empty()) {
+    return HealthProblem{"starting", report.startup_status,
+                         "if this persists, check the node's log"};
+  }
+  const auto is_this = [&](const MemberStatus& member) {
+    return member.id == report.identity.node;
+  };
+  if (const auto& members = report.replica.members;
+      report.was_removed || (!members.empty() && std::ranges::none_of(members, is_this))) {
+    return HealthProblem{
+        "unavailable",
+        "the node was removed from its cluster: delete its data, and start it with --join",
+        "point clients at the remaining members"};
+  }
+  if (!report.claimed_by.empty()) {
+    return HealthProblem{"unavailable",
+                         report.claimed_by + " considers this node a member; see this node's log",
+                         "check that --data and --join are correct"};
+  }
+  if (report.is_draining) {
+    return HealthProblem{"draining", "the node is draining", "point clients at the other members"};
+  }
+  if (report.replica.is_apply_stuck) {
+    return HealthProblem{"unavailable", "the node cannot apply writes to its store",
+                         "check its disk and its log, and point clients at the other members"};
+  }
+  if (report.replica.raft.leader == NodeId{}) {
+    return HealthProblem{"no_quorum", "no leader is known",
+                         "run `firn status`, and restart or reconnect members until a majority is "
+                         "up; if a majority is permanently lost, use `firn recover`"};
+  }
+  if (report.replica.is_catching_up) {
+    return HealthProblem{"starting", "the node is catching up with its cluster",
+                         "follow its progress with `firn members`"};
+  }
+  return std::nullopt;
+}
+
+namespace {
+
+constexpr std::string_view kDegraded = "degraded";
+constexpr std::uint64_t kStalledWriteTicks = 10;  // One election timeout.
+
+void DiagnoseStorage(const NodeReport& report, std::vector<HealthProblem>& problems) {
+  if (report.replica.needs_space) {
+    problems.push_back({kDegraded, "the disk is full",
+                        "free up space or grow the volume; the node resumes automatically"});
+  } else if (report.disk && report.disk->free_bytes < report.disk->used_bytes / 19) {
+    problems.push_back(
+        {kDegraded, "the disk is over 95% full", "free up space or grow the volume"});
+  }
+  if (report.replica.write_overdue_ticks >= kStalledWriteTicks && !report.replica.needs_space) {
+    problems.push_back(
+        {kDegraded, "a Raft log write is stalled", "check the disk for errors and competing I/O"});
+  }
+  for (const etcd::Alarm& alarm : report.alarms) {
+    problems.push_back({kDegraded, "the " + std::string(alarm.name()) + " alarm blocks etcd writes",
+                        alarm.type == etcd::Alarm::Type::kNoSpace
+                            ? "run etcdctl compact, defrag and alarm disarm, or raise the quota"
+                            : "find out why it was raised, then run etcdctl alarm disarm"});
+  }
+  if (std::optional<HealthProblem> repair = RepairProblem(report.replica)) {
+    problems.push_back(*std::move(repair));
+  }
+}
+
+void DiagnoseMembers(const Activity& activity, std::vector<HealthProblem>& problems) {
+  for (const auto& [id, state] : activity.members) {
+    const std::string node = "node " + std::to_string(id.value);
+    if (state == Replication::kUnreachable) {
+      problems.push_back({kDegraded, node + " is not responding",
+                          "check that it is running and that its peer address is reachable"});
+    } else if (state == Replication::kLagging) {
+      problems.push_back({kDegraded, node + " is lagging", "check its disk and its network"});
+    } else if (state == Replication::kSnapshot) {
+      problems.push_back({kDegraded, node + " is catching up from a snapshot",
+                          "let it finish before you restart another member"});
+    }
+  }
+}
+
+void DiagnoseRequests(const NodeReport& report, std::vector<HealthProblem>& problems) {
+  for (const OperationTotals& kind : report.activity.recent.requests) {
+    if (kind.errors >= 10 && kind.errors * 20 >= kind.count) {
+      problems.push_back(
+          {kDegraded,
+           std::to_string(kind.errors) + " of the last " + std::to_string(kind.count) + " " +
+               std::string(kind.kind) + " requests failed",
+           "check the node's log, and the status codes in `firn_client_calls_total`"});
+    }
+  }
+  // DiagnoseLatency lists a full disk first, and ends every other cause with a clause of advice.
+  for (std::size_t i = report.replica.needs_space ? 1 : 0; i < report.slow_because.size(); ++i) {
+    const std::string& cause = report.slow_because[i];
+    const std::size_t end = std::min(cause.find_last_of(":;"), cause.size());
+    problems.push_back(
+        {kDegraded, cause.substr(0, end), cause.substr(std::min(end + 2, cause.size()))});
+  }
+}
+
+}  // namespace
+
+std::string WhyNotReady(const NodeReport& report) {
+  return ReadinessProblem(report).value_or(HealthProblem{}).reason;
+}
+
+std::vector<HealthProblem> DiagnoseHealth(const NodeReport& report) {
+  std::vector<HealthProblem> problems;
+  if (std::optional<HealthProblem> problem = ReadinessProblem(report)) {
+    problems.push_back(std::move(*problem));
+  }
+  DiagnoseStorage(report, problems);
+  DiagnoseMembers(report.activity, problems);
+  DiagnoseRequests(report, problems);
+  return problems;
+}
+
+}  // namespace firn::server

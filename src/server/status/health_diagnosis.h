@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Names what is wrong with a node, with the operator's next step. Pure functions.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replica/replica.h"
+#include "server/status/node_report.h"
+
+namespace firn::server {
+
+struct HealthProblem {
+  // "starting", "draining", "no_quorum", "unavailable", "failed", or "degraded" if still ready.
+  std::string_view state;
+  std::string reason;
+  std::string next_step;
+};
+// The damage that the node is waiting to have repaired, if any.
+std::optional<HealthProblem> RepairProblem(const ReplicaStatus& status);
+// Returns nothing if the node is ready for requests.
+std::optional<HealthProblem> ReadinessProblem(const NodeReport& report);
+// Returns "" if the node is ready for requests.
+std::string WhyNotReady(const NodeReport& report);
+// Returns the most urgent problem first, or none if the node is healthy.
+std::vector<HealthProblem> DiagnoseHealth(const NodeReport& report);
+
+}  // namespace firn::server

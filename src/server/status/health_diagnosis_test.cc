@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/status/health_diagnosis.h"
+
+#include <gtest/gtest.h>
+
+#include "server/status/report_testing.h"
+
+namespace firn::server::health_diagnosis_test {
+namespace {
+
+using std::chrono::seconds;
+
+TEST(NodeHealth, ListsTheMostUrgentProblemFirst) {
+  NodeReport report = ReportOfALeader();
+  report.disk = DiskUsage{.used_bytes = 940, .free_bytes = 60};
+  report.activity.recent.requests = {{.kind = "get", .count = 1'000, .errors = 49}};
+  EXPECT_EQ(ChartsOf(report)["health"]["state"], "healthy");
+  const auto first = [&] { return DiagnoseHealth(report).at(0); };
+  report.slow_because = DiagnoseLatency({.write_stalls = seconds(9)}, seconds(30));
+  EXPECT_EQ(first().state, "degraded");
+  EXPECT_EQ(first().next_step, "reduce the write rate, or use a faster disk");
+  report.activity.recent.requests[0].errors = 50;
+  EXPECT_EQ(first().reason, "50 of the last 1000 get requests failed");
+  report.activity.members[{2}] = Replication::kLagging;
+  EXPECT_EQ(first().reason, "node 2 is lagging");
+  report.replica.store_damage = "L0_001.sst: missing";
+  EXPECT_EQ(first().reason, "the store is damaged: L0_001.sst: missing");
+  report.alarms = {{.member = 1, .type = etcd::Alarm::Type::kNoSpace}};
+  EXPECT_EQ(first().reason, "the NOSPACE alarm blocks etcd writes");
+  report.disk->free_bytes = 40;
+  EXPECT_EQ(first().reason, "the disk is over 95% full");
+  report.replica.raft.leader = {};
+  EXPECT_EQ(first().state, "no_quorum");
+  report.replica.failure = Error{ErrorCode::kIo, "sync failed"};
+  EXPECT_EQ(first().state, "failed");
+}
+
+}  // namespace
+
+}  // namespace firn::server::health_diagnosis_test

@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/status/status_page.h"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+
+#include "db/version/key_scale.h"
+#include "server/status/health_diagnosis.h"
+
+namespace firn::server {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+Json HealthJson(const NodeReport& report) {
+  const std::vector<HealthProblem> problems = DiagnoseHealth(report);
+  Json list = Json::array();
+  for (const HealthProblem& problem : problems) {
+    list.push_back({{"reason", problem.reason}, {"next_step", problem.next_step}});
+  }
+  return {{"state", problems.empty() ? "healthy" : problems.front().state}, {"problems", list}};
+}
+
+Json MembersJson(const NodeReport& report) {
+  constexpr std::array kReplicationNames = {"current", "lagging", "snapshot", "unreachable"};
+  const RaftState& raft = report.replica.raft;
+  Json members = Json::array();
+  for (const MemberStatus& member : report.replica.members) {
+    members.push_back({{"id", member.id.value},
+                       {"directory", member.member.directory},
+                       {"peer_address", member.member.peer_address},
+                       {"client_address", member.member.client_address},
+                       {"is_learner", member.is_learner}});
+    if (raft.role == RaftRole::kLeader) {
+      members.back()["match"] = member.match.value;
+      members.back()["is_active"] = member.is_active;
+      members.back()["gets_snapshot"] = member.gets_snapshot;
+      members.back()["lag"] = std::max(raft.hard.commit, member.match).value - member.match.value;
+      if (const auto state = report.activity.members.find(member.id);
+          state != report.activity.members.end()) {
+        members.back()["replication"] = kReplicationNames[static_cast<std::size_t>(state->second)];
+      }
+    }
+  }
+  return members;
+}
+
+// Groups neighbors in a large level to bound the response. Positions derive from keys, which this
+// page must not reveal, so they are no more precise than the drawing needs.
+Json SpansJson(const LevelInfo& level, const KeyScale& scale) {
+  constexpr std::size_t kSpansMax = 128;
+  const std::size_t group = level.sorted ? (level.tables.size() + kSpansMax - 1) / kSpansMax : 1;
+  Json spans = Json::array();
+  for (std::size_t begin = 0; begin < level.tables.size(); begin += group) {
+    if (group == 1 && level.tables[begin].entries == 0) {
+      continue;
+    }
+    const std::size_t end = std::min(begin + group, level.tables.size());
+    std::uint64_t bytes = 0;
+    for (std::size_t i = begin; i < end; ++i) {
+      bytes += level.tables[i].size_bytes;
+    }
+    const KeyScale::Span span =
+        scale.SpanOf(level.tables[begin].min_key, level.tables[end - 1].max_key);
+    spans.push_back({{"left", std::round(span.left * 1000) / 1000},
+                     {"right", std::round(span.right * 1000) / 1000},
+                     {"tables", end - begin},
+                     {"bytes", bytes}});
+  }
+  return spans;
+}
+
+Json LevelsJson(const std::vector<LevelInfo>& levels, bool with_spans) {
+  Json json = Json::array();
+  std::vector<KeyScale::Range> ranges;
+  for (const LevelInfo& level : levels) {
+    json.push_back({{"level", level.level},
+                    {"tables", level.tables.size()},
+                    {"total_bytes", level.total_bytes},
+                    {"max_bytes", level.max_bytes}});
+    for (const TableInfo& table : level.tables) {
+      ranges.push_back({table.min_key, table.max_key, table.entries});
+    }
+  }
+  if (with_spans) {
+    const KeyScale scale(ranges);
+    for (std::size_t i = 0; i < levels.size(); ++i) {
+      json[i]["spans"] = SpansJson(levels[i], scale);
+    }
+  }
+  return json;
+}
+
+Json OperationsJson(const std::vector<OperationTotals>& operations) {
+  Json json = Json::object();
+  for (const OperationTotals& operation : operations) {
+    if (operation.count == 0) {
+      continue;
+    }
+    Json& row = json[std::string(operation.kind)];
+    row = {{"count", operation.count}, {"errors", operation.errors}};
+    if (operation.latency.count() > 0) {
+      row["p50_us"] = operation.latency.Quantile(0.5);
+      row["p99_us"] = operation.latency.Quantile(0.99);
+    }
+  }
+  return json;
+}
+
+Json ActivityJson(const ActivitySample& sample) {
+  return {{"seconds", Seconds(sample.time)},
+          {"requests", OperationsJson(sample.requests)},
+          {"stages", OperationsJson(sample.stages)},
+          {"stall_seconds",
+           {{"memtables", Seconds(sample.stalls[0])},
+            {"level0", Seconds(sample.stalls[1])},
+            {"debt", Seconds(sample.stalls[2])}}},
+          {"written_bytes", sample.written_bytes}};
+}
+
+}  // namespace
+
+std::string RenderStatus(const NodeReport& report, bool with_charts) {
+  const ReplicaStatus& replica = report.replica;
+  const Statistics& engine = report.engine;
+  const Json delays = {
+      {{"cause", "flushes are behind"}, {"seconds", Seconds(engine.delay_memtables)}},
+      {{"cause", "level 0 is behind"}, {"seconds", Seconds(engine.delay_level0)}},
+      {{"cause", "deeper levels are behind"}, {"seconds", Seconds(engine.delay_debt)}}};
+  std::string causes;
+  for (const std::string& cause : report.slow_because) {
+    causes += (causes.empty() ? "" : "; ") + cause;
+  }
+  const std::string reason = WhyNotReady(report);
+  Json status = {{"version", report.version},
+                 {"cluster", FormatId(report.identity.cluster)},
+                 {"node", report.identity.node.value},
+                 {"directory", FormatId(report.identity.directory)},
+                 {"durability", report.durability},
+                 {"uptime_seconds", report.uptime.count()},
+                 {"is_ready", reason.empty()},
+                 {"reason", reason},
+                 {"slow_because", causes},
+                 {"role", Name(replica.raft.role)},
+                 {"term", replica.raft.hard.term.value},
+                 {"leader", replica.raft.leader.value},
+                 {"commit", replica.raft.hard.commit.value},
+                 {"durable", replica.durable.value},
+                 {"applied", replica.applied.value},
+                 {"checksum", FormatId(replica.checksum)},
+                 {"waiting_bytes", replica.waiting_bytes},
+                 {"failure", replica.failure ? Json(replica.failure->Describe()) : Json()},
+                 {"members", MembersJson(report)},
+                 {"levels", LevelsJson(report.levels, with_charts)},
+                 {"written_bytes", engine.user_bytes},
+                 {"delays", delays},
+                 {"write_amplification", engine.WriteAmplification()},
+                 {"read_amplification", engine.ReadAmplification()},
+                 {"memtable_bytes", engine.memtable_bytes},
+                 {"disk", nullptr},
+                 {"health", HealthJson(report)},
+                 {"recent", ActivityJson(report.activity.recent)}};
+  if (report.disk) {
+    status["disk"] = {{"used_bytes", report.disk->used_bytes},
+                      {"free_bytes", report.disk->free_bytes}};
+  }
+  if (with_charts) {
+    Json& history = status["history"] = Json::array();
+    for (const auto& step : report.activity.history) {
+      history.push_back(ActivityJson(*step));
+    }
+  }
+  // Paths in error messages may not be valid UTF-8, on which the default handler throws.
+  return status.dump(with_charts ? -1 : 2, ' ', false, Json::error_handler_t::replace) + "\n";
+}
+
+}  // namespace firn::server
