@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "rpc/http2_testing.h"
+#include "server/service/standard_services.h"
 
 namespace {
 
@@ -31,9 +32,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   static const google::protobuf::LogSilencer silencer;
   std::string_view input(reinterpret_cast<const char*>(data), size);
   firn::server::RequestBudget budget{100'000};
+  firn::server::SessionOptions options{
+      .message_bytes_max = 60'000, .metadata_bytes_max = 500, .streams_max = 8};
+  firn::server::StandardServices services(options.methods, {}, true);
   {
-    TestSession server(budget,
-                       {.message_bytes_max = 60'000, .metadata_bytes_max = 500, .streams_max = 8});
+    TestSession server(budget, options);
     server.session().Receive("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
     for (;;) {
       const std::string_view piece = input.substr(0, input.find("\xfe\xfe"));

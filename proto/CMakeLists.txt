@@ -36,7 +36,7 @@ foreach(name kv storage cluster)
   list(APPEND PROTO_MODULES ${python}_pb2.py ${python}_pb2_grpc.py)
 endforeach()
 
-# Messages only: src/server/etcd/method_table.cc registers the etcd services.
+# Messages only: the services in src/server/etcd list their methods themselves.
 foreach(name auth election import kv lease lock rpc)
   set(cpp ${PROTO_CPP}/etcd/${name})
   set(python ${PROTO_PYTHON}/etcd/${name})

@@ -85,7 +85,7 @@ def option_table() -> dict[str, tuple[str, str, bool]]:
 
 def declared_metrics() -> dict[str, str]:
     """Maps every metric in the sources to its help, whether or not a node exports it now."""
-    calls = re.findall(r'\.(?:Counter|Gauge|Histogram|Latency)\(\s*"(\w+)",\s*' + LITERALS,
+    calls = re.findall(r'\.(?:Counter|Gauge|Histogram)\(\s*"(\w+)",\s*' + LITERALS,
                        source("src/**/*.cc"))
     return {name: unquote(about) for name, about in calls}
 
@@ -206,7 +206,7 @@ class Reference:
 
     def statuses(self, old: str) -> str:
         names, = parse(r'(?s)kStatusNames = \{\s*"OK",(.*?)\}',
-                       source("src/server/service/rpc_counts.cc"))
+                       source("src/server/member/rpc_error.cc"))
         return annotated(old, "status | outcome and remedy",
                          ([code(name)] for name in sorted(re.findall(r"\w+", names))))
 
@@ -244,11 +244,11 @@ class Reference:
 
     def probe_routes(self, old: str) -> str:
         text = source("src/server/etcd/etcd_monitor.cc")
-        paths = set(re.findall(r'"(/(?!proc/)\w[\w/]*)"', text))
+        paths = set(re.findall(r'"(/\w[\w/]*)"', text))
         return annotated(old, "path | response", ([code(path)] for path in sorted(paths)))
 
     def json_routes(self, old: str) -> str:
-        routes = re.findall(r'Method::kEtcd(\w+),\s*\{\s*("/.*?)\}',
+        routes = re.findall(r'\.path = "[^"]*/(\w+)",[^{}]*\.json_paths = \{(.*?)\}',
                             source("src/server/etcd/*.cc"), re.DOTALL)
         return table("path | etcd method", sorted(
             [code(*("/v3" + path for path in paths.split('"')[1::2])), code(method)]

@@ -3,8 +3,8 @@
 find_package(ZLIB REQUIRED)
 pkg_check_modules(nghttp2 REQUIRED IMPORTED_TARGET libnghttp2)
 firn_part(rpc
-  SOURCES connection_mux.cc field_count.cc header_validator.cc health_service.cc http2_session.cc
-    reflection_service.cc rpc_server.cc server_call.cc wire_format.cc
+  SOURCES connection_mux.cc field_count.cc header_validator.cc http2_session.cc rpc_server.cc
+    server_call.cc wire_format.cc
   USES net tls env base LINKS firn_messages PkgConfig::nghttp2 ZLIB::ZLIB)
 target_compile_definitions(firn_rpc PRIVATE ZLIB_CONST)
 if(FIRN_TESTS)

@@ -178,8 +178,7 @@ TEST_F(Http2, ABadRequestEndsOnlyItsCall) {
             RpcCode::kResourceExhausted);
   EXPECT_EQ(code(Message(""), Field("grpc-encoding", "lzma")), RpcCode::kUnimplemented);
   EXPECT_EQ(client_.Code(client_.Call("/t/Unknown")), RpcCode::kUnimplemented);
-  EXPECT_EQ(client_.Code(client_.Call("/grpc.health.v1.Health/Check", Message("\xff"))),
-            RpcCode::kInternal);
+  EXPECT_EQ(client_.Code(client_.Call("/t/Parse", Message("\xff"))), RpcCode::kInternal);
   EXPECT_EQ(client_.server.handled(), 0U);
   EXPECT_EQ(code(Message("")), RpcCode::kOk);
   EXPECT_EQ(budget_.used, 0U);
@@ -260,17 +259,6 @@ TEST_F(Http2, ALargeMessageIsNeitherReservedNorExpandedUntilItsCallerIsKnown) {
   EXPECT_EQ(client_.streams[plain].data, Message(small + "x"));
   EXPECT_EQ(client_.streams[compressed].data, Message(small + "x"));
   EXPECT_GT(budget_.used, 4U << 20);
-}
-
-TEST_F(Http2, HealthAndReflectionTakeOnlySmallMessages) {
-  for (const char* path : {"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch",
-                           "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"}) {
-    const std::string large(kAnonymousMessageBytesMax + 1, 'x');
-    EXPECT_EQ(client_.Code(client_.Call(path, Message(large))), RpcCode::kResourceExhausted);
-    EXPECT_EQ(client_.Code(
-                  client_.Call(path, Message(Gzip(large), true), Field("grpc-encoding", "gzip"))),
-              RpcCode::kResourceExhausted);
-  }
 }
 
 TEST_F(Http2, ParsedFieldsCountAgainstTheBudgetUntilTheCallEnds) {

@@ -12,9 +12,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "rpc/health_service.h"
 #include "rpc/http2_session.h"
-#include "rpc/reflection_service.h"
 
 namespace firn::server {
 
@@ -30,8 +28,6 @@ class TestSession final : public Http2Session::Transport {
                              "/t/Guarded", "/t/Parse", "/t/Queue"}) {
       options_.methods[path] = [this, path] { return std::make_shared<Call>(*this, path); };
     }
-    health_.AddMethods(options_.methods);
-    AddReflectionMethods(options_.methods);
     session_.emplace(options_, state_, *this);
   }
   ~TestSession() {
@@ -131,7 +127,6 @@ class TestSession final : public Http2Session::Transport {
   void RequestFlush() override {}
 
   SessionOptions options_;
-  HealthService health_;
   const std::shared_ptr<ConnectionState> state_;
   std::chrono::nanoseconds now_{0};
   std::size_t handled_ = 0;

@@ -6,7 +6,8 @@ firn_part(server
     join_file.cc membership_reconciler.cc peer_calls.cc pre_join_service.cc process_limits.cc
     rpc_options.cc server.cc server_addresses.cc service_manager.cc setting_values.cc settings.cc
     stop_signals.cc
-  USES client etcd_api services rpc status http peer net tls replica db env base PRECOMPILED rpc)
+  USES client etcd_api firn_api service status access member rpc http peer net tls replica db env
+    base PRECOMPILED rpc)
 set_target_properties(firn_server PROPERTIES UNITY_BUILD_BATCH_SIZE 0)  # Parses gRPC once.
 target_compile_definitions(firn_server PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 if(FIRN_TESTS)

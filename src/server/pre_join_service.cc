@@ -7,10 +7,10 @@
 #include "base/check.h"
 #include "firn/v1/cluster.pb.h"
 #include "replica/identity.h"
+#include "server/firn/cluster_service.h"
 #include "server/member/rpc_error.h"
 #include "server/rpc_options.h"
 #include "server/service/client_port.h"
-#include "server/service/rpc_counts.h"
 
 namespace firn::server {
 
@@ -45,7 +45,7 @@ Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config, const Clo
   const auto reply = [&status](const RpcStatus& outcome) {
     return [outcome, status] { return std::make_shared<FixedReply>(outcome, status); };
   };
-  const MethodMap methods = {{PathOf(Method::kGetStatus), reply({})},
+  const MethodMap methods = {{kGetStatusPath, reply({})},
                              {"", reply(StatusOf(NotJoinedYet(node.why)))}};
   FIRN_TRY_ASSIGN(std::unique_ptr<ClientPort> port,
                   ClientPort::Create({.listener = std::move(node.listener),

@@ -2,8 +2,7 @@
 //
 // Order matters. Startup binds the client port first, to fail early if it is in use. It then starts
 // the status pages, which report progress, reserves the peer port before advertising it, and starts
-// the replica before the services. Shutdown destroys the calls, then their worker threads, then the
-// replica, then the transport that it sends on.
+// the replica before the services. Shutdown follows the order of the fields in server.h.
 #include "server/server.h"
 
 #include <algorithm>
@@ -24,9 +23,9 @@
 #include "server/addresses_file.h"
 #include "server/claims.h"
 #include "server/etcd/etcd_api.h"
-#include "server/etcd/etcd_error.h"
+#include "server/etcd/etcd_services.h"
 #include "server/etcd/metrics_ports.h"
-#include "server/firn/cluster_service.h"
+#include "server/firn/firn_services.h"
 #include "server/join_completion.h"
 #include "server/join_file.h"
 #include "server/member/status_queries.h"
@@ -34,9 +33,8 @@
 #include "server/peer_calls.h"
 #include "server/process_limits.h"
 #include "server/rpc_options.h"
+#include "server/service/call_counts.h"
 #include "server/service/client_port.h"
-#include "server/service/service_context.h"
-#include "server/status/health_diagnosis.h"
 #include "server/status/metrics_page.h"
 #include "server/status/node_pages.h"
 
@@ -45,12 +43,10 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds kWatchInterval{50};
+constexpr milliseconds kStatusInterval{50};
 constexpr milliseconds kSweepInterval{1'000};
 constexpr milliseconds kPeerCertificateInterval{10'000};
 constexpr milliseconds kStepDownTimeout{2'000};
-// A full disk intermittently has free space, until a compaction fills it again.
-constexpr std::chrono::seconds kDiskRecoveryDelay{10};
 constexpr milliseconds kPollInterval{5};
 // Grace period for clients to read the last responses and notice the shutdown.
 constexpr milliseconds kShutdownGrace{250};
@@ -137,19 +133,51 @@ Result<std::unique_ptr<ClientListener>> BindNativePort(const Config& config,
 
 }  // namespace
 
+// What the status pages report, besides the replica's status.
+struct Server::Measurements {
+  const Clock& clock;
+  NodeTimings timings{};
+  CallCounts counts{clock, timings};
+  AccessLog access_log{clock};
+  LatencyWindow latency_window{};
+  ActivityTracker activity{};
+};
+
+// Identifies callers, for the guards of both APIs.
+struct Server::Authentication {
+  NodeKeys keys;
+  std::optional<NodeProofs> proofs{};
+  std::optional<ClusterLevel> level{};
+  std::optional<AccessControl> control{};
+};
+
+// Each pool runs its remaining tasks when it is destroyed, and those may post to a pool above it.
+struct Server::ThreadPools {
+  WorkerPool copying{"firn-backup", 1};
+  WorkerPool maintenance{"firn-maint", 1};
+  WorkerPool workers;
+  std::optional<PasswordWorkers> passwords{};  // For the etcd API.
+};
+
+// The replica sends on the transport, which delivers to the replica until it is stopped.
+Server::ConnectedReplica::~ConnectedReplica() {
+  if (transport) {
+    transport->Stop();
+  }
+}
+
 Server::Server(const Config& config, Events events)
     : config_(config),
       events_(std::move(events)),
       clock_(scheduler_->clock()),
       started_(clock_.Now()),
       descriptors_(DescriptorBudgetOf(config)),
-      pins_(clock_,
-            {.count_max = config.limits.scans_max, .idle_max = config.limits.scan_idle_max}),
       streams_(clock_,
                {.count_max = config.limits.scans_max, .idle_max = config.limits.scan_idle_max}),
-      backups_(clock_, {.count_max = config.limits.backups_max,
-                        .idle_max = config.limits.backup_idle_max}) {}
+      measured_(new Measurements{.clock = clock_}),
+      conditions_(clock_, config.data, DescriptorLimit) {}
 
+// Ends what waits for the timers, because the ports wait for their calls.
 Server::~Server() {
   stopping_.store(true);
   availability_.Drain();
@@ -160,19 +188,6 @@ Server::~Server() {
   if (status_watch_) {
     status_watch_->End();
   }
-  http_.reset();
-  metrics_ports_.reset();
-  port_.reset();
-  published_etcd_ = nullptr;
-  etcd_.reset();
-  workers_.reset();
-  maintenance_.reset();
-  backup_pool_.reset();
-  pins_.Clear();
-  if (transport_) {
-    transport_->Stop();
-  }
-  replica_.reset();
 }
 
 Result<std::unique_ptr<Server>> Server::Start(const Config& config, Events events) {
@@ -188,7 +203,8 @@ Result<void> Server::Open() {
   // Check before founding a cluster, which would persist after the mistake is corrected.
   FIRN_TRY(CheckTlsFiles(config_.tls));
   FIRN_TRY(CheckTlsFiles(config_.peer_tls));
-  FIRN_TRY_ASSIGN(jwt_, JwtCodec::FromSetting(config_.etcd_auth_token));
+  FIRN_TRY_ASSIGN(const std::optional<JwtCodec> jwt,
+                  JwtCodec::FromSetting(config_.etcd_auth_token));
   FIRN_TRY_ASSIGN(const ServerAddresses former, FormerAddresses(config_.data));
   FIRN_TRY_ASSIGN(auto listener,
                   ExplainBindError("listen", BindNativePort(config_, former.client)));
@@ -232,7 +248,9 @@ Result<void> Server::Open() {
     FIRN_TRY(RecheckClaim(local, PeerConfigFor(peer_port.address()), availability_));
     FIRN_TRY(StartReplica(setup, peer_port.address()));
   }
-  FIRN_TRY(StartServices(std::move(listener)));
+  PrepareServices(jwt);
+  FIRN_TRY(StartFirn(std::move(listener)));
+  StartTimers();
   SetStartupStatus("catching up with the other members");
   FIRN_TRY(FinishJoining(AsMember(), events_.is_stopping));
   FIRN_TRY(StartEtcd(std::move(etcd_listener)));
@@ -244,7 +262,7 @@ Result<void> Server::Open() {
   if (config_.learner) {  // Without JOIN, the reconciler does not request promotion.
     FIRN_TRY(DeleteJoinFile(config_.data));
   }
-  reconciler_ = std::make_unique<MembershipReconciler>(AsMember(), *transport_, advertised_,
+  reconciler_ = std::make_unique<MembershipReconciler>(AsMember(), *node_.transport, advertised_,
                                                        [this] { OnRemoved(); });
   return {};
 }
@@ -255,8 +273,12 @@ void Server::SetStartupStatus(const std::string& why) {
 }
 
 LocalNode Server::AsMember() const {
-  return {config_,        *scheduler_, [this] { return stopping_.load(); },
-          replica_.get(), &*proofs_,   transport_.get()};
+  return {config_,
+          *scheduler_,
+          [this] { return stopping_.load(); },
+          node_.replica.get(),
+          &*auth_->proofs,
+          node_.transport.get()};
 }
 
 // Client ports reload their certificates for each connection, so those are only checked here.
@@ -265,7 +287,7 @@ Result<void> Server::ReadCertificates() {
     return Error{fit.error().code,
                  fit.error().context + "; clients still get the previous certificate"};
   }
-  return transport_->ReadCertificates();
+  return node_.transport->ReadCertificates();
 }
 
 PeerTransportConfig Server::PeerConfigFor(const std::string& peer_address) const {
@@ -285,117 +307,139 @@ PeerTransportConfig Server::PeerConfigFor(const std::string& peer_address) const
 }
 
 Result<void> Server::StartReplica(const NodeSetup& setup, const std::string& peer_address) {
-  FIRN_TRY_ASSIGN(transport_, PeerTransport::Listen(PeerConfigFor(peer_address)));
-  addresses_.peer = transport_->address();
+  FIRN_TRY_ASSIGN(node_.transport, PeerTransport::Listen(PeerConfigFor(peer_address)));
+  addresses_.peer = node_.transport->address();
 
   ReplicaSetup replica;
   replica.node = setup;
-  replica.peers = transport_.get();
+  replica.peers = node_.transport.get();
   replica.tick = config_.tick;
   replica.driver.election_ticks = config_.election_ticks;
   replica.driver.log_bytes_kept = config_.log_kept_bytes;
   replica.on_failure = events_.on_failure;
-  replica.driver.timings = &timings_.replica;
-  FIRN_TRY_ASSIGN(replica_, Replica::Start(std::move(replica)));
-  if (!replica_->notice().empty()) {
-    Log(LogLevel::kWarning, "log recovery", {{"what", replica_->notice()}});
+  replica.driver.timings = &measured_->timings.replica;
+  FIRN_TRY_ASSIGN(node_.replica, Replica::Start(std::move(replica)));
+  if (!node_.replica->notice().empty()) {
+    Log(LogLevel::kWarning, "log recovery", {{"what", node_.replica->notice()}});
   }
-  transport_->Start(
-      {.receive = [this](NodeId from, PeerMessageKind kind,
-                         std::string bytes) { replica_->Receive(from, kind, std::move(bytes)); },
-       .unreachable = [this](NodeId peer) { replica_->PeerUnreachable(peer); },
+  node_.transport->Start(
+      {.receive = [this](
+                      NodeId from, PeerMessageKind kind,
+                      std::string bytes) { node_.replica->Receive(from, kind, std::move(bytes)); },
+       .unreachable = [this](NodeId peer) { node_.replica->PeerUnreachable(peer); },
        .claimed = [this](const std::string& by) { OnClaim(by); },
-       .call = std::bind_front(AnswerPeerCall, std::ref(*replica_), std::cref(*transport_))});
+       .call =
+           std::bind_front(AnswerPeerCall, std::ref(*node_.replica), std::cref(*node_.transport))});
   return {};
 }
 
-void Server::StartAccessControl() {
-  keys_.emplace(NodeKeys::ClusterOf(*replica_, *scheduler_), config_.data, clock_);
-  proofs_.emplace(*keys_, identity(), config_.peer_tls, clock_);
-  level_.emplace(ClusterLevel::Setup{.replica = *replica_,
-                                     .scheduler = *scheduler_,
-                                     .clock = clock_,
-                                     .workers = *workers_,
-                                     .ask = std::bind_front(ProbeLevel, AsMember()),
-                                     .is_stopping = [this] { return stopping_.load(); },
-                                     .serves_etcd = !config_.etcd_listen.empty()});
-  access_.emplace(*replica_, *keys_, *level_,
-                  AccessControl::TokenOptions{clock_, jwt_, config_.etcd_token_ttl});
-  guard_.emplace(AccessGuard::Setup{
-      .replica = *replica_,
-      .control = *access_,
-      .proofs = *proofs_,
-      .workers = *workers_,
-      .level = *level_,
-      .log = access_log_,
-      .etcd_status_of_denial = [](Access::Denial denial) { return StatusOf(denial); },
-      .etcd_status_of_command = EtcdStatusOf});
-}
-
-Result<void> Server::StartServices(std::unique_ptr<ClientListener> listener) {
+// Creates what the services of both APIs share.
+void Server::PrepareServices(const std::optional<JwtCodec>& jwt) {
   const std::size_t worker_count =
       config_.workers != 0 ? config_.workers : std::max(kWorkersMin, 2 * ProcessorCount());
-  workers_ = std::make_unique<WorkerPool>("firn-worker", worker_count);
-  maintenance_ = std::make_unique<WorkerPool>("firn-maint", 1);
-  backup_pool_ = std::make_unique<WorkerPool>("firn-backup", 1);
-  status_watch_.emplace(*replica_, clock_);
-  StartAccessControl();
-  context_.emplace(ServiceContext{.replica = *replica_,
-                                  .limits = config_.limits,
-                                  .workers = *workers_,
-                                  .maintenance = *maintenance_,
-                                  .copying = *backup_pool_,
-                                  .pins = pins_,
-                                  .streams = streams_,
-                                  .backups = backups_,
-                                  .status_watch = *status_watch_,
-                                  .seal = seal_,
-                                  .counts = counts_,
-                                  .clock = clock_,
-                                  .timings = timings_,
-                                  .past = latency_window_,
-                                  .availability = availability_,
-                                  .access = *access_,
-                                  .proofs = *proofs_,
-                                  .guard = *guard_,
-                                  .access_log = access_log_,
-                                  .keys = *keys_,
-                                  .level = *level_,
-                                  .peers = *transport_,
-                                  .peer_address = advertised_.peer});
+  pools_.reset(new ThreadPools{.workers = WorkerPool("firn-worker", worker_count)});
+  status_watch_.emplace(*node_.replica, clock_);
+  auth_.reset(new Authentication{
+      .keys = NodeKeys(NodeKeys::ClusterOf(*node_.replica, *scheduler_), config_.data, clock_)});
+  auth_->proofs.emplace(auth_->keys, identity(), config_.peer_tls, clock_);
+  auth_->level.emplace(ClusterLevel::Setup{.replica = *node_.replica,
+                                           .scheduler = *scheduler_,
+                                           .clock = clock_,
+                                           .workers = pools_->workers,
+                                           .ask = std::bind_front(ProbeLevel, AsMember()),
+                                           .is_stopping = [this] { return stopping_.load(); },
+                                           .serves_etcd = !config_.etcd_listen.empty()});
+  auth_->control.emplace(*node_.replica, auth_->keys, *auth_->level,
+                         AccessControl::TokenOptions{clock_, jwt, config_.etcd_token_ttl});
+}
+
+AccessGuard::Setup Server::GuardSetup() const {
+  return {.replica = *node_.replica,
+          .control = *auth_->control,
+          .proofs = *auth_->proofs,
+          .workers = pools_->workers,
+          .level = *auth_->level,
+          .log = measured_->access_log};
+}
+
+Result<void> Server::StartFirn(std::unique_ptr<ClientListener> listener) {
+  firn_services_ =
+      std::make_unique<FirnServices>(FirnServices::Setup{.replica = *node_.replica,
+                                                         .peers = *node_.transport,
+                                                         .clock = clock_,
+                                                         .limits = config_.limits,
+                                                         .availability = availability_,
+                                                         .status_watch = *status_watch_,
+                                                         .level = *auth_->level,
+                                                         .guard = GuardSetup(),
+                                                         .workers = pools_->workers,
+                                                         .maintenance = pools_->maintenance,
+                                                         .copying = pools_->copying,
+                                                         .streams = streams_,
+                                                         .counts = measured_->counts,
+                                                         .timings = measured_->timings,
+                                                         .past = measured_->latency_window,
+                                                         .facts = {.version = FIRN_VERSION,
+                                                                   .durability = DurabilityName(),
+                                                                   .peer_address = advertised_.peer,
+                                                                   .started = started_}});
   MethodMap methods;
-  AddKvService(methods, *context_);
-  AddStorageService(methods, *context_);
-  AddClusterService(methods, *context_,
-                    {.version = FIRN_VERSION, .durability = DurabilityName(), .started = started_});
+  firn_services_->table().AddTo(methods);
   FIRN_TRY_ASSIGN(port_, ClientPort::Create(
                              {.listener = std::move(listener),
                               .server = RpcOptionsOf(config_, clock_, budget_, std::move(methods)),
                               .reflection = config_.reflection}));
   port_->Listen(FitConnections(config_.limits, descriptors_));
+  return {};
+}
+
+void Server::StartTimers() {
   PollStatus();
-  timers_.push_back(scheduler_->Every(kWatchInterval, [this] { PollStatus(); }));
+  timers_.push_back(scheduler_->Every(kStatusInterval, [this] { PollStatus(); }));
   timers_.push_back(scheduler_->Every(LatencyWindow::kStep, [this] {
-    activity_.Note(ActivityTotals());
-    latency_window_.Note(Measure(timings_, replica_->engine()->GetStatistics()));
+    measured_->activity.Note(ActivityTotals());
+    measured_->latency_window.Note(
+        Measure(measured_->timings, node_.replica->engine()->GetStatistics()));
   }));
   if (config_.acts_as_etcd) {  // Its operators renew certificates without sending a signal.
     timers_.push_back(scheduler_->Every(kPeerCertificateInterval, [this] {
-      if (const Result<void> read = transport_->ReadCertificates(); !read) {
+      if (const Result<void> read = node_.transport->ReadCertificates(); !read) {
         Log(LogLevel::kWarning, "failed to reload certificates", {{"why", read.error().context}});
       }
     }));
   }
   timers_.push_back(scheduler_->Every(kSweepInterval, [this] {
-    pins_.Sweep();
+    firn_services_->Sweep();
     streams_.Sweep();
-    backups_.Sweep();
-    access_log_.ReportOmitted();
-    if (replica_->cluster_level() >= kLevelOfPings) {
-      transport_->Ping();
+    measured_->access_log.ReportOmitted();
+    if (node_.replica->cluster_level() >= kLevelOfPings) {
+      node_.transport->Ping();
     }
   }));
-  return {};
+}
+
+void Server::CreateEtcdServices(std::size_t password_threads) {
+  hub_ = NewWatchHub(*node_.replica, scheduler_, config_.etcd_progress);
+  pools_->passwords.emplace(clock_, password_threads);
+  etcd_services_ = std::make_unique<EtcdServices>(
+      EtcdServices::Setup{.replica = *node_.replica,
+                          .peers = *node_.transport,
+                          .clock = clock_,
+                          .limits = config_.limits,
+                          .availability = availability_,
+                          .status_watch = *status_watch_,
+                          .level = *auth_->level,
+                          .guard = GuardSetup(),
+                          .workers = pools_->workers,
+                          .copying = pools_->copying,
+                          .passwords = *pools_->passwords,
+                          .hub = *hub_,
+                          .streams = streams_,
+                          .counts = measured_->counts,
+                          .measurements = measured_->timings.replica.etcd,
+                          .directory = config_.data,
+                          .seed = EntropySeed(),
+                          .change_at_leader = std::bind_front(ChangeAtLeader, AsMember())});
 }
 
 Result<void> Server::StartEtcd(std::unique_ptr<ClientListener> listener) {
@@ -406,9 +450,19 @@ Result<void> Server::StartEtcd(std::unique_ptr<ClientListener> listener) {
   const std::string scheme = config_.tls.is_on() ? "https://" : "http://";
   const std::string& urls =
       config_.etcd_advertise.empty() ? config_.etcd_listen : config_.etcd_advertise;
+  const RpcServer::Options options = RpcOptionsOf(config_, clock_, budget_, {});
+  CreateEtcdServices(options.loops);
+  const auto render_metrics = [this] {
+    return RenderMetrics(Report()) + etcd_services_->RenderMetrics();
+  };
   FIRN_TRY_ASSIGN(
       etcd_,
-      EtcdApi::Start({.node = *context_,
+      EtcdApi::Start({.services = *etcd_services_,
+                      .replica = *node_.replica,
+                      .limits = config_.limits,
+                      .availability = availability_,
+                      .hub = *hub_,
+                      .passwords = *pools_->passwords,
                       .directory = config_.data,
                       .scheduler = scheduler_,
                       .listener = std::move(listener),
@@ -417,13 +471,10 @@ Result<void> Server::StartEtcd(std::unique_ptr<ClientListener> listener) {
                       .client_url = CompleteAddresses(urls, addresses_.etcd, scheme),
                       .serves_json = config_.etcd_gateway,
                       .streams_max = config_.etcd_streams_max,
-                      .server = RpcOptionsOf(config_, clock_, budget_, {}),
-                      .seed = EntropySeed(),
+                      .server = options,
                       .retention = config_.etcd_retention,
-                      .progress_interval = config_.etcd_progress,
-                      .change_at_leader = std::bind_front(ChangeAtLeader, AsMember()),
-                      .render_metrics = [this] { return RenderMetrics(Report()); }}));
-  FIRN_TRY(metrics_ports_->Start(etcd_->monitor(), RpcOptionsOf(config_, clock_, budget_, {})));
+                      .render_metrics = render_metrics}));
+  FIRN_TRY(metrics_ports_->Start(etcd_->monitor(), options));
   published_etcd_ = etcd_.get();
   PollStatus();
   return {};
@@ -442,8 +493,8 @@ Result<void> Server::StartPages(const std::string& listen) {
 }
 
 ActivitySample Server::ActivityTotals() const {
-  return SampleActivity(clock_.Now() - started_, counts_.ByKind(), timings_.replica,
-                        replica_->engine()->GetStatistics());
+  return SampleActivity(clock_.Now() - started_, measured_->counts.ByGroup(),
+                        measured_->timings.replica, node_.replica->engine()->GetStatistics());
 }
 
 NodeReport Server::Report() const {
@@ -451,13 +502,13 @@ NodeReport Server::Report() const {
     return {
         .version = FIRN_VERSION, .durability = DurabilityName(), .startup_status = startup_status_};
   }
-  const std::shared_ptr<Engine> engine = replica_->engine();
+  const std::shared_ptr<Engine> engine = node_.replica->engine();
   const ClientListener::Statistics connections = port_->listener().GetStatistics();
-  const Measured times = Measure(timings_, engine->GetStatistics());
-  ReplicaStatus replica = replica_->Status();
+  const Measured times = Measure(measured_->timings, engine->GetStatistics());
+  ReplicaStatus replica = node_.replica->Status();
   replica.needs_space = IsDiskFull(replica);
-  std::vector<std::string> causes =
-      DiagnoseLatency(latency_window_.Since(times), LatencyWindow::kLength, replica.needs_space);
+  std::vector<std::string> causes = DiagnoseLatency(measured_->latency_window.Since(times),
+                                                    LatencyWindow::kLength, replica.needs_space);
   if (RanOutOfDescriptorsRecently()) {
     causes.emplace_back(kDescriptorShortage);
   }
@@ -469,23 +520,23 @@ NodeReport Server::Report() const {
           .claimed_by = availability_.claimed_by(),
           .was_removed = availability_.was_removed(),
           .replica = std::move(replica),
-          .alarms = replica_->etcd().state.alarms,
+          .alarms = node_.replica->etcd().state.alarms,
           .engine = engine->GetStatistics(),
           .levels = engine->Levels(),
           .disk = DiskUsageOf(config_.data),
-          .activity = activity_.Get(ActivityTotals()),
-          .peers = transport_->Statistics(),
-          .rpc = {.calls = counts_.All(),
+          .activity = measured_->activity.Get(ActivityTotals()),
+          .peers = node_.transport->Statistics(),
+          .rpc = {.calls = measured_->counts.All(),
                   .connections_accepted = connections.accepted,
                   .connections_refused = connections.refused,
-                  .access = access_log_.counters()},
+                  .access = measured_->access_log.counters()},
           .times = times,
           .slow_because = std::move(causes)};
 }
 
 // A multi-node cluster ignores claims.
 void Server::OnClaim(const std::string& by) {
-  if (replica_->Status().members.size() == 1) {
+  if (node_.replica->Status().members.size() == 1) {
     RecordClaim(config_.data, by, availability_);
   }
 }
@@ -502,9 +553,9 @@ void Server::OnRemoved() {
 }
 
 void Server::PollStatus() {
-  const MutexLock lock(watch_mutex_);
-  const ReplicaStatus status = replica_->Status();
-  activity_.NoteMembers(status, clock_.Now(), config_.tick);
+  const MutexLock lock(poll_mutex_);
+  const ReplicaStatus status = node_.replica->Status();
+  measured_->activity.NoteMembers(status, clock_.Now(), config_.tick);
   const bool serves = !stopping_.load() && availability_.is_open() &&
                       status.raft.leader.value != 0 && !status.failure && !status.is_catching_up &&
                       !status.is_apply_stuck;
@@ -518,51 +569,13 @@ void Server::PollStatus() {
       events_.on_etcd_ready();
     }
   }
-  LogFullDisk(IsDiskFull(status));
-  LogDescriptorShortage();
-  LogRepair(status);
+  conditions_.Note(status);
   status_watch_->Poll();
-  level_->MaybeRaiseInBackground();
-}
-
-void Server::LogFullDisk(bool is_full) {
-  const std::chrono::nanoseconds now = clock_.Now();
-  if (is_full) {
-    if (!disk_full_at_) {
-      Log(LogLevel::kWarning, "the disk is full: writes resume once space is freed",
-          {{"data", config_.data}});
-    }
-    disk_full_at_ = now;
-  } else if (disk_full_at_ && now - *disk_full_at_ >= kDiskRecoveryDelay) {
-    Log(LogLevel::kInfo, "the disk has space again");
-    disk_full_at_.reset();
-  }
-}
-
-void Server::LogDescriptorShortage() {
-  const bool lacks = RanOutOfDescriptorsRecently();
-  if (std::exchange(lacks_descriptors_, lacks) != lacks) {
-    Log(lacks ? LogLevel::kWarning : LogLevel::kInfo,
-        lacks ? kDescriptorShortage : "file descriptors are available again",
-        {{"open_files", std::to_string(DescriptorLimit())}});
-  }
-}
-
-void Server::LogRepair(const ReplicaStatus& status) {
-  const std::optional<HealthProblem> problem = RepairProblem(status);
-  const std::string what = problem ? problem->reason : "";
-  if (std::exchange(logged_repair_, what) == what) {
-    return;
-  }
-  if (problem) {
-    Log(LogLevel::kWarning, "repair needed", {{"what", what}, {"advice", problem->next_step}});
-  } else {
-    Log(LogLevel::kInfo, "repair finished");
-  }
+  auth_->level->MaybeRaiseInBackground();
 }
 
 void Server::StepDown() {
-  const ReplicaStatus status = replica_->Status();
+  const ReplicaStatus status = node_.replica->Status();
   const NodeId self = identity().node;
   const bool has_successor = std::ranges::any_of(status.members, [&](const MemberStatus& member) {
     return member.id != self && !member.is_learner && member.is_active;
@@ -571,7 +584,7 @@ void Server::StepDown() {
     return;
   }
   const bool has_moved = status_watch_->WaitFor(
-      *scheduler_, [this] { replica_->TransferLeadership({}); },
+      *scheduler_, [this] { node_.replica->TransferLeadership({}); },
       [self](const ReplicaStatus& now) {
         return now.raft.leader != self && now.raft.leader.value != 0;
       },
@@ -584,15 +597,15 @@ void Server::StepDown() {
 // take minutes; closing the store ends it.
 void Server::AwaitCalls() {
   const std::chrono::nanoseconds limit = clock_.Now() + config_.drain;
-  while (counts_.in_flight() > 0 && clock_.Now() < limit) {
+  while (measured_->counts.in_flight() > 0 && clock_.Now() < limit) {
     scheduler_->Pause(kPollInterval);
   }
-  if (counts_.in_flight() > 0) {
+  if (measured_->counts.in_flight() > 0) {
     Log(LogLevel::kWarning, "drain timed out: in-flight calls are cut short",
-        {{"under_way", std::to_string(counts_.in_flight())}});
-    replica_->GiveUpWaiting();
-    static_cast<void>(replica_->engine()->Flush());
-    static_cast<void>(replica_->engine()->Close());
+        {{"under_way", std::to_string(measured_->counts.in_flight())}});
+    node_.replica->GiveUpWaiting();
+    static_cast<void>(node_.replica->engine()->Flush());
+    static_cast<void>(node_.replica->engine()->Close());
   }
 }
 
@@ -606,7 +619,7 @@ Result<void> Server::Drain() {
   }
   StepDown();
   availability_.Drain();
-  pins_.Clear();
+  firn_services_->DropPins();
   if (etcd_) {
     const MutexLock lock(etcd_shutdown_mutex_);
     etcd_->Shutdown(kStreamShutdownGrace);
@@ -614,7 +627,7 @@ Result<void> Server::Drain() {
   port_->server().BeginDrain();
   AwaitCalls();
   port_->server().Shutdown(kShutdownGrace);
-  const Result<FlushResult> flushed = replica_->engine()->Flush();
+  const Result<FlushResult> flushed = node_.replica->engine()->Flush();
   if (!flushed && flushed.error().code != ErrorCode::kClosed) {
     return flushed.error();
   }

@@ -13,18 +13,28 @@
 
 #include "base/mutex.h"
 #include "env/thread_scheduler.h"
+#include "etcd/watch_hub.h"
 #include "firn/result.h"
 #include "net/descriptor_budget.h"
 #include "replica/identity.h"
+#include "replica/peer/peer_transport.h"
+#include "replica/replica.h"
+#include "rpc/request_budget.h"
+#include "server/access/access_guard.h"
 #include "server/bootstrap.h"
 #include "server/config.h"
-#include "server/service/service_context.h"
+#include "server/member/availability.h"
+#include "server/member/status_watch.h"
+#include "server/service/stream_watch.h"
+#include "server/status/condition_log.h"
 #include "server/status/node_report.h"
 
 namespace firn::server {
 
 class ClientPort;
 class EtcdApi;
+class EtcdServices;
+class FirnServices;
 class MembershipReconciler;
 class MetricsPorts;
 class NodePages;
@@ -62,13 +72,26 @@ class Server {
   Result<void> Drain();
 
  private:
+  struct Authentication;
+  struct Measurements;
+  struct ThreadPools;
+  struct ConnectedReplica {
+    ~ConnectedReplica();
+
+    std::unique_ptr<PeerTransport> transport;
+    std::unique_ptr<Replica> replica;
+  };
+
   Server(const Config& config, Events events);
 
   Result<void> Open();
   PeerTransportConfig PeerConfigFor(const std::string& peer_address) const;
   Result<void> StartReplica(const NodeSetup& setup, const std::string& peer_address);
-  void StartAccessControl();
-  Result<void> StartServices(std::unique_ptr<ClientListener> listener);
+  void PrepareServices(const std::optional<JwtCodec>& jwt);
+  AccessGuard::Setup GuardSetup() const;
+  Result<void> StartFirn(std::unique_ptr<ClientListener> listener);
+  void StartTimers();
+  void CreateEtcdServices(std::size_t password_threads);
   Result<void> StartEtcd(std::unique_ptr<ClientListener> listener);
   LocalNode AsMember() const;
   void SetStartupStatus(const std::string& why) FIRN_EXCLUDES(startup_mutex_);
@@ -78,9 +101,6 @@ class Server {
   void OnClaim(const std::string& by);
   void OnRemoved();
   void PollStatus();
-  void LogFullDisk(bool is_full);
-  void LogDescriptorShortage();
-  void LogRepair(const ReplicaStatus& status);
   void StepDown();
   void AwaitCalls();
   const char* DurabilityName() const {
@@ -99,46 +119,39 @@ class Server {
   mutable Mutex startup_mutex_;
   // What startup is waiting for; empty once the node is serving.
   std::string startup_status_ FIRN_GUARDED_BY(startup_mutex_) = "the node is starting";
-  Mutex etcd_shutdown_mutex_;  // Serializes shutdown of the etcd API.
-  PageTokenSeal seal_;
-  ScanPins pins_;
-  StreamWatch streams_;
-  StreamWatch backups_;
-  RpcCounts counts_;
-  AccessLog access_log_{clock_};
-  NodeTimings timings_;
-  LatencyWindow latency_window_;
-  ActivityTracker activity_;
+  Mutex etcd_shutdown_mutex_;          // Serializes shutdown of the etcd API.
   std::atomic<bool> stopping_{false};  // Reported by health checks.
   Availability availability_;
   RequestBudget budget_{config_.limits.RequestBudgetBytes()};
-  std::unique_ptr<PeerTransport> transport_;
-  std::unique_ptr<Replica> replica_;
+  StreamWatch streams_;  // The streaming scans of both APIs.
+  const std::unique_ptr<Measurements> measured_;
+
+  // Startup fills these in as it proceeds. They are destroyed from the last group to the first.
+  // The replica's last callbacks use these:
   std::optional<StatusWatch> status_watch_;
-  std::optional<NodeKeys> keys_;
-  std::optional<NodeProofs> proofs_;
-  std::optional<ClusterLevel> level_;
-  std::optional<JwtCodec> jwt_;
-  std::optional<AccessControl> access_;
-  std::optional<AccessGuard> guard_;
-  std::unique_ptr<WorkerPool> maintenance_;
-  std::unique_ptr<WorkerPool> backup_pool_;
-  std::unique_ptr<WorkerPool> workers_;
-  std::optional<ServiceContext> context_;
+  std::unique_ptr<Authentication> auth_;
+  std::unique_ptr<EtcdServices> etcd_services_;  // Null unless enabled, as are hub_ and etcd_.
+  ConnectedReplica node_;
+  // These pin the replica's store:
+  std::unique_ptr<etcd::WatchHub> hub_;
+  std::unique_ptr<FirnServices> firn_services_;
+  // Tasks use everything above:
+  std::unique_ptr<ThreadPools> pools_;
+  // Each port waits for its calls. Those that report use port_.
   std::unique_ptr<ClientPort> port_;
-  std::unique_ptr<EtcdApi> etcd_;                  // Null unless enabled.
-  std::atomic<EtcdApi*> published_etcd_{nullptr};  // etcd_, published to the timer thread.
+  std::unique_ptr<EtcdApi> etcd_;
   std::unique_ptr<MetricsPorts> metrics_ports_;
   std::unique_ptr<NodePages> http_;
+  // The destructor stops these itself:
   std::unique_ptr<MembershipReconciler> reconciler_;
   std::vector<TimerId> timers_;
-  // Used by the timer thread.
-  Mutex watch_mutex_;  // Startup calls Watch while its timer is running.
+
+  // Used by PollStatus, which startup also calls while its timer is running.
+  Mutex poll_mutex_;
+  std::atomic<EtcdApi*> published_etcd_{nullptr};  // etcd_, published to the timer thread.
   bool is_etcd_ready_ = false;
-  bool lacks_descriptors_ = false;
-  std::optional<bool> health_;                            // Last reported value.
-  std::optional<std::chrono::nanoseconds> disk_full_at_;  // Last seen full; reset on recovery.
-  std::string logged_repair_;
+  std::optional<bool> health_;  // Last reported value.
+  ConditionLog conditions_;
 };
 
 }  // namespace firn::server

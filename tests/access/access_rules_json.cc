@@ -1,18 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Prints the access rules as JSON, for the tests in this folder.
-#include <cstdio>
+// Prints the server's method table as JSON, for the tests in this folder.
+#include <iostream>
 
-#include "server/access/access_rules.h"
+#include "server/etcd/etcd_services.h"
+#include "server/firn/firn_services.h"
 
 int main() {
+  using namespace firn::server;
   const char* separator = "[";
-  for (const firn::server::AccessRule& rule : firn::server::AccessRules()) {
-    const std::string_view who = firn::server::Name(rule.who);
-    std::printf("%s{\"method\": \"%s\", \"who\": \"%.*s\"}", separator,
-                firn::server::PathOf(rule.method), static_cast<int>(who.size()), who.data());
+  for (const Method& method : MethodsOf<FirnServices, EtcdServices>()) {
+    const MethodHandler& handler = method.handler;
+    std::cout << separator << R"({"method": ")" << method.path << R"(", "who": ")"
+              << Name(method.rule.who) << R"(", "request": ")" << handler.request().GetTypeName()
+              << R"(", "response": ")" << handler.response().GetTypeName() << R"(", "json_path": ")"
+              << method.json_paths[0] << R"(", "streams": )"
+              << (handler.new_stream != nullptr ? "true" : "false") << "}";
     separator = ",\n ";
   }
-  std::printf("]\n");
+  std::cout << "]\n";
   return 0;
 }

@@ -1,19 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Lists every served method with its messages, JSON path and access rule, taken from the .proto
-files and the server's tables.
+files and the server's method table.
 
-FIRN_ACCESS_RULES in the environment names the program that prints the rules."""
+FIRN_ACCESS_RULES in the environment names the program that prints that table."""
 import json
 import os
-import pathlib
-import re
 import subprocess
 import typing
 
 from etcd import election_pb2, import_pb2, lock_pb2, rpc_pb2
 from firn.v1 import cluster_pb2, kv_pb2, storage_pb2
 
-SOURCES = pathlib.Path(__file__).parents[2] / "src"
 OWN_SERVICES = (kv_pb2, storage_pb2, cluster_pb2)
 ETCDS_MESSAGES = {"etcdserverpb": rpc_pb2, "v3lockpb": lock_pb2, "v3electionpb": election_pb2,
                   "firn.v1": import_pb2}
@@ -32,23 +29,15 @@ class Method(typing.NamedTuple):
         return not self.path.startswith("/firn.v1") or "EtcdService" in self.path
 
 
-def _paths_by_enumerator():
-    header = (SOURCES / "server/service/rpc_counts.h").read_text()
-    names = re.search(r"enum class Method[^{]*\{(.*?)\}", header, re.S)[1]
-    paths = re.findall(r'"(/[\w.]+/\w+)"', (SOURCES / "server/service/rpc_counts.cc").read_text())
-    return dict(zip(re.findall(r"k\w+", names), paths, strict=True))
-
-
-def _etcd_methods(path_of):
-    """Reads the server's method table, because the etcd .proto files define no services."""
-    table = "".join(file.read_text() for file in sorted((SOURCES / "server/etcd").glob("*.cc")))
-    for streams, request, response, enumerator, json_paths in re.findall(
-            r"\bAdd(Streams)?<([\w:]+),\s*([\w:]+)>\(\s*Method::(\w+),\s*\{([^}]*)\}", table):
-        path = path_of[enumerator]
-        module = ETCDS_MESSAGES[path[1:].rsplit(".", 1)[0]]
-        messages = [getattr(module, name.rsplit("::", 1)[-1]) for name in (request, response)]
-        yield Method(path, *messages, bool(streams),
-                     next(iter(re.findall(r'"([^"]+)"', json_paths)), ""))
+def _etcd_methods(rows):
+    """Takes them from the server's table, because the etcd .proto files define no services."""
+    for row in rows:
+        package, request = row["request"].rsplit(".", 1)
+        module = ETCDS_MESSAGES[package]
+        if hasattr(module, request):  # firn.v1 also has the messages of OWN_SERVICES.
+            yield Method(row["method"], getattr(module, request),
+                         getattr(module, row["response"].rsplit(".", 1)[1]), row["streams"],
+                         row["json_path"])
 
 
 def _firn_methods():
@@ -61,12 +50,7 @@ def _firn_methods():
                              method.name in ("ScanStream", "Backup"), "")
 
 
-def _rules():
-    printed = subprocess.run([os.environ["FIRN_ACCESS_RULES"]], capture_output=True, text=True,
-                             check=True).stdout
-    return {rule["method"]: rule["who"] for rule in json.loads(printed)}
-
-
-METHODS = {method.path: method
-           for method in (*_etcd_methods(_paths_by_enumerator()), *_firn_methods())}
-RULES = _rules()
+_ROWS = json.loads(subprocess.run([os.environ["FIRN_ACCESS_RULES"]], capture_output=True, text=True,
+                                  check=True).stdout)
+METHODS = {method.path: method for method in (*_etcd_methods(_ROWS), *_firn_methods())}
+RULES = {row["method"]: row["who"] for row in _ROWS}

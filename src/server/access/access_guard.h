@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Authorizes calls and stream requests before their handlers run. Waits until the auth state is as
-// fresh as the rule requires (access_rules.h), identifies the caller, checks the request, and
+// fresh as the rule requires (access_rule.h), identifies the caller, checks the request, and
 // records denials in the access log. Costs one load while auth is disabled. Thread-safe.
 #pragma once
 
@@ -11,16 +11,29 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string_view>
 
 #include "net/worker_pool.h"
 #include "replica/replica.h"
+#include "rpc/rpc_status.h"
 #include "server/access/access_control.h"
 #include "server/access/access_log.h"
+#include "server/access/access_rule.h"
+#include "server/access/task_runner.h"
 #include "server/member/cluster_level.h"
-#include "server/service/call_context.h"
-#include "server/service/rpc_counts.h"
 
 namespace firn::server {
+
+struct GuardedMethod {
+  std::string_view name;  // "etcdserverpb.KV/Range"
+  AccessRule rule;
+};
+
+struct Verdict {
+  RpcStatus status{};     // Not OK if the call is rejected.
+  Access access{};        // The permissions that authorized it.
+  bool is_fresh = false;  // The store has every write acknowledged before the call.
+};
 
 class AccessGuard {
  public:
@@ -32,30 +45,26 @@ class AccessGuard {
     WorkerPool& workers;
     const ClusterLevel& level;
     AccessLog& log;
-    // These return the exact errors that etcd clients match on.
-    RpcStatus (*etcd_status_of_denial)(Access::Denial);
-    RpcStatus (*etcd_status_of_command)(CommandStatus);
   };
-  explicit AccessGuard(const Setup& setup) : setup_(setup) {}
+  // What differs between the APIs, each of which has a guard of its own.
+  struct Dialect {
+    RpcStatus (*status_of_denial)(const GuardedMethod&, const Access&, Access::Denial);
+    RpcStatus (*status_of_failed_read)(CommandStatus, const Replica&);
+    // Whether members on older releases also check the auth revision when they apply a command.
+    bool is_checked_by_every_release;
+  };
+  AccessGuard(const Setup& setup, const Dialect& dialect) : setup_(setup), dialect_(dialect) {}
 
+  // Runs the checks that may block.
+  WorkerPool& workers() const { return setup_.workers; }
   bool is_on() const { return setup_.control.is_on(); }
   // Returns the local auth revision, or 0 if auth is disabled. Permissions must be rechecked when
   // it changes.
   std::uint64_t revision() const { return is_on() ? setup_.replica.etcd().state.auth_revision : 0; }
 
-  // Runs `handler` if the call is authorized, and otherwise ends the call. Call it on the
-  // CallContext's thread, where the handler also runs.
-  void Run(Method method, CallContext& call, const google::protobuf::Message& request,
-           std::function<void()> handler) const;
-
-  struct Verdict {
-    RpcStatus status;       // Not OK if the call is rejected.
-    Access access{};        // The permissions that authorized it.
-    bool is_fresh = false;  // The store has every write acknowledged before the call.
-  };
   using Then = std::function<void(const Verdict&)>;
   struct Question {
-    Method method;
+    const GuardedMethod& method;
     Credentials credentials;
     const google::protobuf::Message& request;  // Must live until the verdict.
     // Whether the auth state has changed since an earlier check passed.
@@ -63,15 +72,14 @@ class AccessGuard {
     // Whether this stream has passed an earlier check with auth enabled.
     bool is_admitted = false;
   };
-  // Like Run, without a CallContext. Call it on the runner's thread, where `then` also runs.
+  // Passes the verdict to `then`. Call it on the runner's thread, where `then` also runs.
   void Admit(Question question, TaskRunner& runner, Then then) const;
 
   // Checks against the local auth state. May block on disk I/O.
   Verdict DecideNow(const Question& question) const;
-  RpcStatus CheckNow(const Question& question) const { return DecideNow(question).status; }
 
   struct Sender {
-    Method method;
+    const GuardedMethod& method;
     Credentials credentials;
     bool is_admitted = false;  // As in Question.
   };
@@ -80,10 +88,8 @@ class AccessGuard {
   void AdmitLargeMessage(Sender sender, std::function<void(const RpcStatus&)> then) const;
 
  private:
-  friend class CallContext;
   struct Pending;
 
-  void Ask(CallContext& call, bool has_changed) const;
   void Decide(const std::shared_ptr<const Pending>& pending, bool is_fresh) const;
   // Returns nullopt if deciding could block and `may_wait` is false.
   std::optional<Verdict> TryToDecide(const Question& question, bool may_wait) const;
@@ -91,11 +97,11 @@ class AccessGuard {
   Verdict DecideByProof(const Question& question) const;
   bool IsKnown(const Sender& sender) const;
   RpcStatus CheckIdentity(const Sender& sender) const;
-  Verdict Refuse(Method method, const Credentials& credentials, const Access& access,
+  Verdict Refuse(const GuardedMethod& method, const Credentials& credentials, const Access& access,
                  Access::Denial denial) const;
-  Verdict Refuse(const Question& question, CommandStatus status) const;
 
   const Setup setup_;
+  const Dialect dialect_;
 };
 
 }  // namespace firn::server

@@ -33,15 +33,15 @@ AccessLog::AccessLog(const Clock& clock, Sink sink) : clock_(clock), sink_(std::
   }
 }
 
-void AccessLog::NoteRefusal(Method method, const std::string& user, const std::string& address,
-                            std::string_view reason) {
+void AccessLog::NoteRefusal(std::string_view method, const std::string& user,
+                            const std::string& address, std::string_view reason) {
   {
     MutexLock lock(mutex_);
     ++counters_.refusals[std::string(reason)];
   }
   Write(kRefusal, {{"user", Truncate(user)},
                    {"address", address},
-                   {"method", std::string(Name(method))},
+                   {"method", std::string(method)},
                    {"reason", std::string(reason)}});
 }
 
@@ -53,11 +53,11 @@ void AccessLog::NoteLogin(const std::string& user, const std::string& address, b
   Write(succeeded ? kLogin : kFailedLogin, {{"user", Truncate(user)}, {"address", address}});
 }
 
-void AccessLog::NoteChange(Method method, const std::string& user, const std::string& address,
-                           const std::string& what) {
+void AccessLog::NoteChange(std::string_view method, const std::string& user,
+                           const std::string& address, const std::string& what) {
   Write(kChange, {{"user", Truncate(user)},
                   {"address", address},
-                  {"method", std::string(Name(method))},
+                  {"method", std::string(method)},
                   {"what", Truncate(what)}});
 }
 

@@ -16,7 +16,6 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "net/log.h"
-#include "server/service/rpc_counts.h"
 
 namespace firn::server {
 
@@ -50,12 +49,12 @@ class AccessLog {
   AccessLog(const Clock& clock, Sink sink);
 
   // `user` is empty for an unauthenticated caller.
-  void NoteRefusal(Method method, const std::string& user, const std::string& address,
+  void NoteRefusal(std::string_view method, const std::string& user, const std::string& address,
                    std::string_view reason) FIRN_EXCLUDES(mutex_);
   void NoteLogin(const std::string& user, const std::string& address, bool succeeded)
       FIRN_EXCLUDES(mutex_);
   // Logs a committed auth change. `what` names the affected user or role.
-  void NoteChange(Method method, const std::string& user, const std::string& address,
+  void NoteChange(std::string_view method, const std::string& user, const std::string& address,
                   const std::string& what) FIRN_EXCLUDES(mutex_);
 
   // Reports the lines suppressed in expired windows. Call about once a second.

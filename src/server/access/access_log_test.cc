@@ -17,11 +17,11 @@ class AccessLogTest : public testing::Test {
 };
 
 TEST_F(AccessLogTest, LogsUserAddressMethodAndReason) {
-  log_.NoteRefusal(Method::kEtcdRange, "ann", "10.0.0.7", refusal_reason::kPermissionDenied);
-  log_.NoteRefusal(Method::kGet, "", "10.0.0.8", refusal_reason::kNoIdentity);
+  log_.NoteRefusal("etcdserverpb.KV/Range", "ann", "10.0.0.7", refusal_reason::kPermissionDenied);
+  log_.NoteRefusal("firn.v1.KVService/Get", "", "10.0.0.8", refusal_reason::kNoIdentity);
   log_.NoteLogin("ann", "10.0.0.7", false);
   log_.NoteLogin("ann", "10.0.0.7", true);
-  log_.NoteChange(Method::kEtcdUserGrantRole, "root", "10.0.0.1", "ann: readers");
+  log_.NoteChange("etcdserverpb.Auth/UserGrantRole", "root", "10.0.0.1", "ann: readers");
   EXPECT_EQ(lines_,
             (std::vector<std::string>{
                 "access refused user=ann address=10.0.0.7 method=etcdserverpb.KV/Range "
@@ -43,7 +43,7 @@ TEST_F(AccessLogTest, EscapesAndTruncatesClientInput) {
 
 TEST_F(AccessLogTest, RateLimitsEachKindOfLineSeparately) {
   for (int i = 0; i < 1'000; ++i) {
-    log_.NoteRefusal(Method::kGet, "eve", "10.0.0.9", refusal_reason::kPermissionDenied);
+    log_.NoteRefusal("firn.v1.KVService/Get", "eve", "10.0.0.9", refusal_reason::kPermissionDenied);
   }
   EXPECT_EQ(lines_.size(), AccessLog::kLinesPerSecond);
   log_.NoteLogin("ann", "10.0.0.7", true);
@@ -55,17 +55,17 @@ TEST_F(AccessLogTest, RateLimitsEachKindOfLineSeparately) {
   EXPECT_EQ(lines_.back(), "access refused, lines suppressed count=980");
   log_.ReportOmitted();
   EXPECT_EQ(lines_.size(), AccessLog::kLinesPerSecond + 2);
-  log_.NoteRefusal(Method::kGet, "eve", "10.0.0.9", refusal_reason::kPermissionDenied);
+  log_.NoteRefusal("firn.v1.KVService/Get", "eve", "10.0.0.9", refusal_reason::kPermissionDenied);
   EXPECT_EQ(lines_.size(), AccessLog::kLinesPerSecond + 3);
 }
 
 TEST_F(AccessLogTest, CountersIncludeSuppressedLines) {
   for (int i = 0; i < 100; ++i) {
-    log_.NoteRefusal(Method::kGet, "eve", "10.0.0.9", refusal_reason::kPermissionDenied);
+    log_.NoteRefusal("firn.v1.KVService/Get", "eve", "10.0.0.9", refusal_reason::kPermissionDenied);
     log_.NoteLogin("eve", "10.0.0.9", false);
   }
   log_.NoteLogin("ann", "10.0.0.7", true);
-  log_.NoteRefusal(Method::kGet, "eve", "10.0.0.9", "another");
+  log_.NoteRefusal("firn.v1.KVService/Get", "eve", "10.0.0.9", "another");
   const AccessCounters counters = log_.counters();
   EXPECT_EQ(counters.refusals,
             (std::map<std::string, std::uint64_t, std::less<>>{{"another", 1},

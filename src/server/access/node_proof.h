@@ -16,6 +16,7 @@
 
 #include "base/clock.h"
 #include "firn/result.h"
+#include "net/tls/certified_signature.h"
 #include "net/tls/tls_settings.h"
 #include "replica/identity.h"
 #include "server/access/node_keys.h"

@@ -3,10 +3,12 @@
 find_package(nlohmann_json REQUIRED)
 firn_part(etcd_api
   SOURCES auth_service.cc auto_compaction.cc catch_up_gate.cc cluster_service.cc etcd_api.cc
-    etcd_error.cc etcd_monitor.cc etcd_node.cc json_gateway.cc kv_service.cc lease_service.cc
-    lock_service.cc login_throttle.cc maintenance_service.cc method_table.cc metrics_ports.cc
-    open_streams.cc password_workers.cc passwords.cc quota.cc watch_service.cc
-  USES services status http rpc etcd replica db env base
+    etcd_error.cc etcd_metrics.cc etcd_monitor.cc etcd_node.cc etcd_services.cc import_service.cc
+    json_encoding.cc json_gateway.cc kv_conversion.cc kv_service.cc kv_validation.cc
+    lease_service.cc lock_service.cc lock_waiter.cc login_throttle.cc maintenance_service.cc
+    metrics_ports.cc open_streams.cc password_workers.cc passwords.cc quota.cc range_sender.cc
+    response_builder.cc snapshot_export.cc watch_service.cc
+  USES service status access member peer http rpc etcd replica db env base
   LINKS firn_etcd_messages crypt nlohmann_json::nlohmann_json)
 if(FIRN_TESTS)
   firn_test(etcd_api_test

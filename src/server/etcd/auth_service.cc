@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// etcd's Auth service: manages users and roles, and exchanges passwords for tokens. AccessControl
-// enforces the permissions.
+#include "server/etcd/auth_service.h"
+
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -9,35 +8,30 @@
 #include <string_view>
 #include <utility>
 
+#include "etcd/rpc.pb.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
-#include "server/etcd/method_table.h"
 #include "server/etcd/passwords.h"
 #include "server/etcd/proto_conversion.h"
+#include "server/service/handlers.h"
 
 namespace firn::server {
 namespace {
 
+using Denial = Access::Denial;
+
+Denial AuthorizeUserGet(const AccessQuery& query, const etcdserverpb::AuthUserGetRequest& request) {
+  return query.access().user() == request.name() ? query.access().IsKnown()
+                                                 : query.access().MayAdminister();
+}
+
+Denial AuthorizeRoleGet(const AccessQuery& query, const etcdserverpb::AuthRoleGetRequest& request) {
+  return query.access().HasRole(request.role()) ? Denial::kNone : query.access().MayAdminister();
+}
+
 using Kind = etcd::ChangeAuth::Kind;
 
 constexpr std::size_t kNonceBytes = 32;
-
-Method MethodOf(Kind kind) {
-  switch (kind) {
-    case Kind::kEnable: return Method::kEtcdAuthEnable;
-    case Kind::kDisable: return Method::kEtcdAuthDisable;
-    case Kind::kAddUser: return Method::kEtcdUserAdd;
-    case Kind::kDeleteUser: return Method::kEtcdUserDelete;
-    case Kind::kChangePassword: return Method::kEtcdUserChangePassword;
-    case Kind::kGrantRole: return Method::kEtcdUserGrantRole;
-    case Kind::kRevokeRole: return Method::kEtcdUserRevokeRole;
-    case Kind::kAddRole: return Method::kEtcdRoleAdd;
-    case Kind::kDeleteRole: return Method::kEtcdRoleDelete;
-    case Kind::kGrantPermission: return Method::kEtcdRoleGrantPermission;
-    case Kind::kRevokePermission: return Method::kEtcdRoleRevokePermission;
-  }
-  return Method::kEtcdAuthStatus;
-}
 
 // The affected user or role, for the access log.
 std::string SubjectOf(const etcd::ChangeAuth& change) {
@@ -49,29 +43,30 @@ std::string SubjectOf(const etcd::ChangeAuth& change) {
 // was authorized, by default the one at which the call was admitted.
 template <typename Response>
 // NOLINTNEXTLINE(readability-function-size): the last two parameters are optional.
-void Change(EtcdNode& node, CallContext& call, const etcd::ChangeAuth& change, Response& response,
-            const std::shared_ptr<const std::string>& storage = nullptr,
+void Change(EtcdAuthService& service, CallContext& call, const etcd::ChangeAuth& change,
+            Response& response, const std::shared_ptr<const std::string>& storage = nullptr,
             std::optional<std::uint64_t> revision = std::nullopt) {
-  Submit(node, call, change, revision.value_or(call.access().revision()),
-         [&node, &call, &response, storage, method = MethodOf(change.kind),
-          subject = SubjectOf(change)](const EtcdOutcome& outcome) {
-           if (outcome.result.refusal == etcd::TxnError::kAuthChanged) {
-             return call.Restart();
-           }
-           node.FillHeader(*response.mutable_header(), outcome.result.revision);
-           if (outcome.status.ok()) {
-             node.server.access_log.NoteChange(method, call.access().user(),
-                                               call.GetCredentials().address, subject);
-           }
-           call.End(outcome.status);
-         });
+  service.node.Submit(
+      call, change, revision.value_or(call.access().revision()),
+      [&service, &call, &response, storage,
+       subject = SubjectOf(change)](const EtcdOutcome& outcome) {
+        if (outcome.result.refusal == etcd::TxnError::kAuthChanged) {
+          return call.Restart();
+        }
+        service.node.FillHeader(*response.mutable_header(), outcome.result.revision);
+        if (outcome.status.ok()) {
+          service.access_log.NoteChange(call.method().row.name(), call.access().user(),
+                                        call.GetCredentials().address, subject);
+        }
+        call.End(outcome.status);
+      });
 }
 
 // Runs `task` on a password thread after a linearizable read, so users and roles are current.
-void RunWhenFresh(EtcdNode& node, CallContext& call, PasswordWorkers::Task task) {
-  node.server.replica.Read([&node, &call, task = std::move(task)](CommandStatus read) {
-    call.Post([&node, &call, task, read] {
-      read == CommandStatus::kDone ? node.passwords.Run(task) : call.End(EtcdStatusOf(read));
+void RunWhenFresh(EtcdAuthService& service, CallContext& call, PasswordWorkers::Task task) {
+  service.replica.Read([&service, &call, task = std::move(task)](CommandStatus read) {
+    call.Post([&service, &call, task, read] {
+      read == CommandStatus::kDone ? service.passwords.Run(task) : call.End(EtcdStatusOf(read));
     });
   });
 }
@@ -94,32 +89,31 @@ std::string HashFor(const etcd::ChangeAuth& change, const etcd::AuthState& state
 // `change.text` is the password. Users may change during hashing, so the caller is authorized again
 // afterwards.
 template <typename Response>
-void ChangePassword(EtcdNode& node, CallContext& call, const etcd::ChangeAuth& change,
+void ChangePassword(EtcdAuthService& service, CallContext& call, const etcd::ChangeAuth& change,
                     Response& response) {
   if (const std::string_view why = ValidatePassword(change.text); !why.empty()) {
     return call.End({RpcCode::kInvalidArgument, "etcdserver: " + std::string(why)});
   }
-  RunWhenFresh(node, call, [&node, &call, change, &response](const RpcStatus& status) {
-    const auto state = node.server.access.State();
+  RunWhenFresh(service, call, [&service, &call, change, &response](const RpcStatus& status) {
+    const auto state = service.access.State();
     if (!status.ok() || !state) {
       return call.End(status.ok() ? EtcdStatusOf(state.error()) : status);
     }
     const auto hash = std::make_shared<const std::string>(HashFor(change, **state));
-    const Result<Access> access = node.server.access.Identify(call.GetCredentials());
+    const Result<Access> access = service.access.Identify(call.GetCredentials());
     if (!access || access->MayAdminister() != Access::Denial::kNone) {
       return call.Post([&call] { call.Restart(); });  // Reports the denial.
     }
-    Change(node, call, {.kind = change.kind, .name = change.name, .text = *hash}, response, hash,
+    Change(service, call, {.kind = change.kind, .name = change.name, .text = *hash}, response, hash,
            access->revision());
   });
 }
 
-// --- Logging in.
-
 // Runs on a password thread.
-void LogIn(EtcdNode& node, CallContext& call, const etcdserverpb::AuthenticateRequest& request,
+void LogIn(EtcdAuthService& service, CallContext& call,
+           const etcdserverpb::AuthenticateRequest& request,
            etcdserverpb::AuthenticateResponse& response) {
-  const auto state = node.server.access.State();
+  const auto state = service.access.State();
   if (!state) {
     return call.End(EtcdStatusOf(state.error()));
   }
@@ -128,51 +122,52 @@ void LogIn(EtcdNode& node, CallContext& call, const etcdserverpb::AuthenticateRe
   const bool is_known = user != (*state)->users.end();
   const std::string hash = is_known ? user->second.password_hash : "";
   if (!CheckPassword(request.password(), hash)) {
-    node.throttle.NoteFailure(request.name(), address);
-    node.server.access_log.NoteLogin(request.name(), address, false);
+    service.throttle.NoteFailure(request.name(), address);
+    service.access_log.NoteLogin(request.name(), address, false);
     return call.End(is_known && hash.empty() ? kErrNoPasswordUser : kErrAuthFailed);
   }
-  const Result<std::string> token = node.server.access.IssueToken(**state, request.name());
+  const Result<std::string> token = service.access.IssueToken(**state, request.name());
   if (!token) {
     const bool is_verify_only = token.error().code == ErrorCode::kUnsupported;
     return call.End(is_verify_only ? RpcStatus{RpcCode::kUnknown, token.error().context}
                                    : EtcdStatusOf(token.error()));
   }
-  node.throttle.NoteSuccess(request.name(), address);
-  node.server.access_log.NoteLogin(request.name(), address, true);
-  node.FillHeader(*response.mutable_header());
+  service.throttle.NoteSuccess(request.name(), address);
+  service.access_log.NoteLogin(request.name(), address, true);
+  service.node.FillHeader(*response.mutable_header());
   response.set_token(*token);
   call.End(RpcStatus{});
 }
 
 // Also runs on a password thread, so that the first failures of a burst throttle the rest.
-void LogInWhenDue(EtcdNode& node, CallContext& call,
+void LogInWhenDue(EtcdAuthService& service, CallContext& call,
                   const etcdserverpb::AuthenticateRequest& request,
                   etcdserverpb::AuthenticateResponse& response) {
   const std::string address = call.GetCredentials().address;
   const std::optional<std::chrono::nanoseconds> delay =
-      node.throttle.Reserve(request.name(), address);
+      service.throttle.Reserve(request.name(), address);
   if (!delay) {
-    node.server.access_log.NoteRefusal(Method::kEtcdAuthenticate, request.name(), address,
-                                       refusal_reason::kTooManyFailedLogins);
+    service.access_log.NoteRefusal(call.method().row.name(), request.name(), address,
+                                   refusal_reason::kTooManyFailedLogins);
     return call.End({RpcCode::kResourceExhausted,
                      "etcdserver: too many requests: logins from this address are throttled "
                      "after repeated failures; try again later"});
   }
   if (delay->count() == 0) {
-    return LogIn(node, call, request, response);
+    return LogIn(service, call, request, response);
   }
-  node.passwords.RunAfter(*delay, [&node, &call, &request, &response](const RpcStatus& status) {
-    status.ok() ? LogIn(node, call, request, response) : call.End(status);
-  });
+  service.passwords.RunAfter(
+      *delay, [&service, &call, &request, &response](const RpcStatus& status) {
+        status.ok() ? LogIn(service, call, request, response) : call.End(status);
+      });
 }
 
 // Responds from a linearizable read of users and roles.
 template <typename Response>
-void ReadAuthAndEnd(EtcdNode& node, CallContext& call, Response& response,
+void ReadAuthAndEnd(EtcdAuthService& service, CallContext& call, Response& response,
                     const std::function<RpcStatus(const etcd::AuthState&)>& build) {
-  ReadAndEnd(node, call, *response.mutable_header(), [&node, build] {
-    const auto state = node.server.access.State();
+  service.node.ReadAndEnd(call, *response.mutable_header(), [&service, build] {
+    const auto state = service.access.State();
     return state ? build(**state) : EtcdStatusOf(state.error());
   });
 }
@@ -182,75 +177,76 @@ bool IsRange(std::string_view key, std::string_view end) {
   return !key.empty() && (end.empty() || end == etcd::kOpenEnd || key < end);
 }
 
-void AnswerAuthEnable(EtcdNode& node, CallContext& call, const etcdserverpb::AuthEnableRequest&,
+void AnswerAuthEnable(EtcdAuthService& service, CallContext& call,
+                      const etcdserverpb::AuthEnableRequest&,
                       etcdserverpb::AuthEnableResponse& response) {
-  node.server.workers.Post([&node, &call, &response] {
-    node.server.level.Raise();  // Signs even the first tokens, if all members support it.
+  service.workers.Post([&service, &call, &response] {
+    service.level.Raise();  // Signs even the first tokens, if all members support it.
     const auto nonce = std::make_shared<const std::string>(
-        RandomBytes(kNonceBytes) + etcd::BigEndian(node.server.replica.etcd().state.auth_revision));
-    Change(node, call, {.kind = Kind::kEnable, .text = *nonce}, response, nonce);
+        RandomBytes(kNonceBytes) + etcd::BigEndian(service.replica.etcd().state.auth_revision));
+    Change(service, call, {.kind = Kind::kEnable, .text = *nonce}, response, nonce);
   });
 }
 
-void AnswerAuthDisable(EtcdNode& node, CallContext& call, const etcdserverpb::AuthDisableRequest&,
+void AnswerAuthDisable(EtcdAuthService& service, CallContext& call,
+                       const etcdserverpb::AuthDisableRequest&,
                        etcdserverpb::AuthDisableResponse& response) {
-  Change(node, call, {.kind = Kind::kDisable}, response);
+  Change(service, call, {.kind = Kind::kDisable}, response);
 }
 
-void AnswerAuthStatus(EtcdNode& node, CallContext& call, const etcdserverpb::AuthStatusRequest&,
+void AnswerAuthStatus(EtcdAuthService& service, CallContext& call,
+                      const etcdserverpb::AuthStatusRequest&,
                       etcdserverpb::AuthStatusResponse& response) {
-  CatchUpIfPossible(node, call, [&node, &call, &response] {
-    const etcd::StoreState state = node.server.replica.etcd().state;
-    node.FillHeader(*response.mutable_header(), state.revision);
+  service.node.CatchUpIfPossible(call, [&service, &call, &response] {
+    const etcd::StoreState state = service.replica.etcd().state;
+    service.node.FillHeader(*response.mutable_header(), state.revision);
     response.set_enabled(state.auth_enabled);
     response.set_authrevision(state.auth_revision);
     call.End(RpcStatus{});
   });
 }
 
-void AnswerAuthenticate(EtcdNode& node, CallContext& call,
+void AnswerAuthenticate(EtcdAuthService& service, CallContext& call,
                         const etcdserverpb::AuthenticateRequest& request,
                         etcdserverpb::AuthenticateResponse& response) {
-  RunWhenFresh(node, call, [&node, &call, &request, &response](const RpcStatus& status) {
+  RunWhenFresh(service, call, [&service, &call, &request, &response](const RpcStatus& status) {
     if (status.ok()) {
-      return node.server.access.is_on() ? LogInWhenDue(node, call, request, response)
-                                        : call.End(kErrAuthNotEnabled);
+      return service.access.is_on() ? LogInWhenDue(service, call, request, response)
+                                    : call.End(kErrAuthNotEnabled);
     }
-    node.server.access_log.NoteRefusal(Method::kEtcdAuthenticate, request.name(),
-                                       call.GetCredentials().address, refusal_reason::kOverloaded);
+    service.access_log.NoteRefusal(call.method().row.name(), request.name(),
+                                   call.GetCredentials().address, refusal_reason::kOverloaded);
     call.End(status);
   });
 }
 
-// --- Users.
-
-void AnswerUserAdd(EtcdNode& node, CallContext& call,
+void AnswerUserAdd(EtcdAuthService& service, CallContext& call,
                    const etcdserverpb::AuthUserAddRequest& request,
                    etcdserverpb::AuthUserAddResponse& response) {
   if (request.name().empty()) {
     return call.End(kErrEmptyUser);
   }
   if (request.options().no_password()) {
-    return Change(node, call, {.kind = Kind::kAddUser, .name = request.name()}, response);
+    return Change(service, call, {.kind = Kind::kAddUser, .name = request.name()}, response);
   }
-  ChangePassword(node, call,
+  ChangePassword(service, call,
                  {.kind = Kind::kAddUser, .name = request.name(), .text = request.password()},
                  response);
 }
 
-void AnswerUserChangePassword(EtcdNode& node, CallContext& call,
+void AnswerUserChangePassword(EtcdAuthService& service, CallContext& call,
                               const etcdserverpb::AuthUserChangePasswordRequest& request,
                               etcdserverpb::AuthUserChangePasswordResponse& response) {
   ChangePassword(
-      node, call,
+      service, call,
       {.kind = Kind::kChangePassword, .name = request.name(), .text = request.password()},
       response);
 }
 
-void AnswerUserGet(EtcdNode& node, CallContext& call,
+void AnswerUserGet(EtcdAuthService& service, CallContext& call,
                    const etcdserverpb::AuthUserGetRequest& request,
                    etcdserverpb::AuthUserGetResponse& response) {
-  ReadAuthAndEnd(node, call, response, [&request, &response](const etcd::AuthState& state) {
+  ReadAuthAndEnd(service, call, response, [&request, &response](const etcd::AuthState& state) {
     const auto user = state.users.find(request.name());
     if (user == state.users.end()) {
       return StatusOf(etcd::TxnError::kUserNotFound);
@@ -260,9 +256,10 @@ void AnswerUserGet(EtcdNode& node, CallContext& call,
   });
 }
 
-void AnswerUserList(EtcdNode& node, CallContext& call, const etcdserverpb::AuthUserListRequest&,
+void AnswerUserList(EtcdAuthService& service, CallContext& call,
+                    const etcdserverpb::AuthUserListRequest&,
                     etcdserverpb::AuthUserListResponse& response) {
-  ReadAuthAndEnd(node, call, response, [&response](const etcd::AuthState& state) {
+  ReadAuthAndEnd(service, call, response, [&response](const etcd::AuthState& state) {
     for (const auto& [name, user] : state.users) {
       response.add_users(name);
     }
@@ -270,41 +267,39 @@ void AnswerUserList(EtcdNode& node, CallContext& call, const etcdserverpb::AuthU
   });
 }
 
-void AnswerUserDelete(EtcdNode& node, CallContext& call,
+void AnswerUserDelete(EtcdAuthService& service, CallContext& call,
                       const etcdserverpb::AuthUserDeleteRequest& request,
                       etcdserverpb::AuthUserDeleteResponse& response) {
-  Change(node, call, {.kind = Kind::kDeleteUser, .name = request.name()}, response);
+  Change(service, call, {.kind = Kind::kDeleteUser, .name = request.name()}, response);
 }
 
-void AnswerUserGrantRole(EtcdNode& node, CallContext& call,
+void AnswerUserGrantRole(EtcdAuthService& service, CallContext& call,
                          const etcdserverpb::AuthUserGrantRoleRequest& request,
                          etcdserverpb::AuthUserGrantRoleResponse& response) {
-  Change(node, call, {.kind = Kind::kGrantRole, .name = request.user(), .text = request.role()},
+  Change(service, call, {.kind = Kind::kGrantRole, .name = request.user(), .text = request.role()},
          response);
 }
 
-void AnswerUserRevokeRole(EtcdNode& node, CallContext& call,
+void AnswerUserRevokeRole(EtcdAuthService& service, CallContext& call,
                           const etcdserverpb::AuthUserRevokeRoleRequest& request,
                           etcdserverpb::AuthUserRevokeRoleResponse& response) {
-  Change(node, call, {.kind = Kind::kRevokeRole, .name = request.name(), .text = request.role()},
+  Change(service, call, {.kind = Kind::kRevokeRole, .name = request.name(), .text = request.role()},
          response);
 }
 
-// --- Roles.
-
-void AnswerRoleAdd(EtcdNode& node, CallContext& call,
+void AnswerRoleAdd(EtcdAuthService& service, CallContext& call,
                    const etcdserverpb::AuthRoleAddRequest& request,
                    etcdserverpb::AuthRoleAddResponse& response) {
   if (request.name().empty()) {
     return call.End(kErrEmptyRole);
   }
-  Change(node, call, {.kind = Kind::kAddRole, .name = request.name()}, response);
+  Change(service, call, {.kind = Kind::kAddRole, .name = request.name()}, response);
 }
 
-void AnswerRoleGet(EtcdNode& node, CallContext& call,
+void AnswerRoleGet(EtcdAuthService& service, CallContext& call,
                    const etcdserverpb::AuthRoleGetRequest& request,
                    etcdserverpb::AuthRoleGetResponse& response) {
-  ReadAuthAndEnd(node, call, response, [&request, &response](const etcd::AuthState& state) {
+  ReadAuthAndEnd(service, call, response, [&request, &response](const etcd::AuthState& state) {
     const auto role = state.roles.find(request.role());
     if (role == state.roles.end()) {
       return StatusOf(etcd::TxnError::kRoleNotFound);
@@ -321,9 +316,10 @@ void AnswerRoleGet(EtcdNode& node, CallContext& call,
   });
 }
 
-void AnswerRoleList(EtcdNode& node, CallContext& call, const etcdserverpb::AuthRoleListRequest&,
+void AnswerRoleList(EtcdAuthService& service, CallContext& call,
+                    const etcdserverpb::AuthRoleListRequest&,
                     etcdserverpb::AuthRoleListResponse& response) {
-  ReadAuthAndEnd(node, call, response, [&response](const etcd::AuthState& state) {
+  ReadAuthAndEnd(service, call, response, [&response](const etcd::AuthState& state) {
     for (const auto& [name, role] : state.roles) {
       response.add_roles(name);
     }
@@ -331,13 +327,13 @@ void AnswerRoleList(EtcdNode& node, CallContext& call, const etcdserverpb::AuthR
   });
 }
 
-void AnswerRoleDelete(EtcdNode& node, CallContext& call,
+void AnswerRoleDelete(EtcdAuthService& service, CallContext& call,
                       const etcdserverpb::AuthRoleDeleteRequest& request,
                       etcdserverpb::AuthRoleDeleteResponse& response) {
-  Change(node, call, {.kind = Kind::kDeleteRole, .name = request.role()}, response);
+  Change(service, call, {.kind = Kind::kDeleteRole, .name = request.role()}, response);
 }
 
-void AnswerRoleGrantPermission(EtcdNode& node, CallContext& call,
+void AnswerRoleGrantPermission(EtcdAuthService& service, CallContext& call,
                                const etcdserverpb::AuthRoleGrantPermissionRequest& request,
                                etcdserverpb::AuthRoleGrantPermissionResponse& response) {
   const authpb::Permission& permission = request.perm();
@@ -347,7 +343,7 @@ void AnswerRoleGrantPermission(EtcdNode& node, CallContext& call,
   if (!IsRange(permission.key(), permission.range_end())) {
     return call.End(StatusOf(etcd::TxnError::kInvalidAuthChange));
   }
-  Change(node, call,
+  Change(service, call,
          {.kind = Kind::kGrantPermission,
           .name = request.name(),
           .keys = {.key = permission.key(), .end = permission.range_end()},
@@ -355,10 +351,10 @@ void AnswerRoleGrantPermission(EtcdNode& node, CallContext& call,
          response);
 }
 
-void AnswerRoleRevokePermission(EtcdNode& node, CallContext& call,
+void AnswerRoleRevokePermission(EtcdAuthService& service, CallContext& call,
                                 const etcdserverpb::AuthRoleRevokePermissionRequest& request,
                                 etcdserverpb::AuthRoleRevokePermissionResponse& response) {
-  Change(node, call,
+  Change(service, call,
          {.kind = Kind::kRevokePermission,
           .name = request.role(),
           .keys = {.key = request.key(), .end = request.range_end()}},
@@ -367,42 +363,78 @@ void AnswerRoleRevokePermission(EtcdNode& node, CallContext& call,
 
 }  // namespace
 
-void RegisterAuthService(MethodTable& table) {
-  using namespace etcdserverpb;
-  table.Add<AuthEnableRequest, AuthEnableResponse>(Method::kEtcdAuthEnable, {"/auth/enable"},
-                                                   AnswerAuthEnable);
-  table.Add<AuthDisableRequest, AuthDisableResponse>(Method::kEtcdAuthDisable, {"/auth/disable"},
-                                                     AnswerAuthDisable);
-  table.Add<AuthStatusRequest, AuthStatusResponse>(Method::kEtcdAuthStatus, {"/auth/status"},
-                                                   AnswerAuthStatus);
-  table.Add<AuthenticateRequest, AuthenticateResponse>(Method::kEtcdAuthenticate,
-                                                       {"/auth/authenticate"}, AnswerAuthenticate);
-  table.Add<AuthUserAddRequest, AuthUserAddResponse>(Method::kEtcdUserAdd, {"/auth/user/add"},
-                                                     AnswerUserAdd);
-  table.Add<AuthUserGetRequest, AuthUserGetResponse>(Method::kEtcdUserGet, {"/auth/user/get"},
-                                                     AnswerUserGet);
-  table.Add<AuthUserListRequest, AuthUserListResponse>(Method::kEtcdUserList, {"/auth/user/list"},
-                                                       AnswerUserList);
-  table.Add<AuthUserDeleteRequest, AuthUserDeleteResponse>(Method::kEtcdUserDelete,
-                                                           {"/auth/user/delete"}, AnswerUserDelete);
-  table.Add<AuthUserChangePasswordRequest, AuthUserChangePasswordResponse>(
-      Method::kEtcdUserChangePassword, {"/auth/user/changepw"}, AnswerUserChangePassword);
-  table.Add<AuthUserGrantRoleRequest, AuthUserGrantRoleResponse>(
-      Method::kEtcdUserGrantRole, {"/auth/user/grant"}, AnswerUserGrantRole);
-  table.Add<AuthUserRevokeRoleRequest, AuthUserRevokeRoleResponse>(
-      Method::kEtcdUserRevokeRole, {"/auth/user/revoke"}, AnswerUserRevokeRole);
-  table.Add<AuthRoleAddRequest, AuthRoleAddResponse>(Method::kEtcdRoleAdd, {"/auth/role/add"},
-                                                     AnswerRoleAdd);
-  table.Add<AuthRoleGetRequest, AuthRoleGetResponse>(Method::kEtcdRoleGet, {"/auth/role/get"},
-                                                     AnswerRoleGet);
-  table.Add<AuthRoleListRequest, AuthRoleListResponse>(Method::kEtcdRoleList, {"/auth/role/list"},
-                                                       AnswerRoleList);
-  table.Add<AuthRoleDeleteRequest, AuthRoleDeleteResponse>(Method::kEtcdRoleDelete,
-                                                           {"/auth/role/delete"}, AnswerRoleDelete);
-  table.Add<AuthRoleGrantPermissionRequest, AuthRoleGrantPermissionResponse>(
-      Method::kEtcdRoleGrantPermission, {"/auth/role/grant"}, AnswerRoleGrantPermission);
-  table.Add<AuthRoleRevokePermissionRequest, AuthRoleRevokePermissionResponse>(
-      Method::kEtcdRoleRevokePermission, {"/auth/role/revoke"}, AnswerRoleRevokePermission);
+std::span<const Method> EtcdAuthService::Methods() {
+  static constexpr Method kMethods[] = {
+      {.path = "/etcdserverpb.Auth/AuthEnable",
+       .rule = LoggedAdministrator(),
+       .handler = Unary<AnswerAuthEnable>(),
+       .json_paths = {"/auth/enable"}},
+      {.path = "/etcdserverpb.Auth/AuthDisable",
+       .rule = LoggedAdministrator(),
+       .handler = Unary<AnswerAuthDisable>(),
+       .json_paths = {"/auth/disable"}},
+      {.path = "/etcdserverpb.Auth/AuthStatus",
+       .rule = Everybody(),  // An external token issuer needs the auth revision.
+       .handler = Unary<AnswerAuthStatus>(),
+       .json_paths = {"/auth/status"}},
+      {.path = "/etcdserverpb.Auth/Authenticate",
+       .rule = Everybody(),
+       .handler = Unary<AnswerAuthenticate>(),
+       .json_paths = {"/auth/authenticate"}},
+      {.path = "/etcdserverpb.Auth/UserAdd",
+       .rule = LoggedAdministrator(),
+       .handler = Unary<AnswerUserAdd>(),
+       .json_paths = {"/auth/user/add"}},
+      {.path = "/etcdserverpb.Auth/UserGet",
+       .rule = ByRequest<AuthorizeUserGet>("that user's login or the root role"),
+       .handler = Unary<AnswerUserGet>(),
+       .json_paths = {"/auth/user/get"}},
+      {.path = "/etcdserverpb.Auth/UserList",
+       .rule = Administrator(),
+       .handler = Unary<AnswerUserList>(),
+       .json_paths = {"/auth/user/list"}},
+      {.path = "/etcdserverpb.Auth/UserDelete",
+       .rule = LoggedAdministrator(),
+       .handler = Unary<AnswerUserDelete>(),
+       .json_paths = {"/auth/user/delete"}},
+      {.path = "/etcdserverpb.Auth/UserChangePassword",
+       .rule = LoggedAdministrator(),
+       .handler = Unary<AnswerUserChangePassword>(),
+       .json_paths = {"/auth/user/changepw"}},
+      {.path = "/etcdserverpb.Auth/UserGrantRole",
+       .rule = LoggedAdministrator(),
+       .handler = Unary<AnswerUserGrantRole>(),
+       .json_paths = {"/auth/user/grant"}},
+      {.path = "/etcdserverpb.Auth/UserRevokeRole",
+       .rule = LoggedAdministrator(),
+       .handler = Unary<AnswerUserRevokeRole>(),
+       .json_paths = {"/auth/user/revoke"}},
+      {.path = "/etcdserverpb.Auth/RoleAdd",
+       .rule = LoggedAdministrator(),
+       .handler = Unary<AnswerRoleAdd>(),
+       .json_paths = {"/auth/role/add"}},
+      {.path = "/etcdserverpb.Auth/RoleGet",
+       .rule = ByRequest<AuthorizeRoleGet>("that role or the root role"),
+       .handler = Unary<AnswerRoleGet>(),
+       .json_paths = {"/auth/role/get"}},
+      {.path = "/etcdserverpb.Auth/RoleList",
+       .rule = Administrator(),
+       .handler = Unary<AnswerRoleList>(),
+       .json_paths = {"/auth/role/list"}},
+      {.path = "/etcdserverpb.Auth/RoleDelete",
+       .rule = LoggedAdministrator(),
+       .handler = Unary<AnswerRoleDelete>(),
+       .json_paths = {"/auth/role/delete"}},
+      {.path = "/etcdserverpb.Auth/RoleGrantPermission",
+       .rule = LoggedAdministrator(),
+       .handler = Unary<AnswerRoleGrantPermission>(),
+       .json_paths = {"/auth/role/grant"}},
+      {.path = "/etcdserverpb.Auth/RoleRevokePermission",
+       .rule = LoggedAdministrator(),
+       .handler = Unary<AnswerRoleRevokePermission>(),
+       .json_paths = {"/auth/role/revoke"}},
+  };
+  return kMethods;
 }
 
 }  // namespace firn::server

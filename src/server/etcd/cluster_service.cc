@@ -1,20 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// etcd's Cluster service (docs/etcd/members.md).
-#include <algorithm>
+#include "server/etcd/cluster_service.h"
+
 #include <chrono>
-#include <memory>
 #include <string>
 #include <type_traits>
 #include <vector>
 
 #include "base/check.h"
-#include "replica/etcd_rows.h"
+#include "etcd/rpc.pb.h"
 #include "replica/membership_rules.h"
 #include "server/etcd/etcd_error.h"
-#include "server/etcd/etcd_node.h"
-#include "server/etcd/method_table.h"
 #include "server/member/status_queries.h"
+#include "server/service/handlers.h"
 
 namespace firn::server {
 namespace {
@@ -33,7 +30,8 @@ bool IsListedAsLearner(const MemberStatus& member) {
   return member.is_learner && !member.member.wants_vote;
 }
 
-Result<void> FillMember(EtcdNode& node, const MemberStatus& status, etcdserverpb::Member& proto) {
+Result<void> FillMember(EtcdClusterService& service, const MemberStatus& status,
+                        etcdserverpb::Member& proto) {
   const Member& member = status.member;
   proto.set_id(status.id.value);
   proto.set_name(member.name);
@@ -42,11 +40,10 @@ Result<void> FillMember(EtcdNode& node, const MemberStatus& status, etcdserverpb
     proto.add_peerurls(url);
   }
   if (member.peer_urls.empty()) {
-    proto.add_peerurls((node.server.peers.has_tls() ? "https://" : "http://") +
-                       member.peer_address);
+    proto.add_peerurls((service.peers.has_tls() ? "https://" : "http://") + member.peer_address);
   }
   FIRN_TRY_ASSIGN(const TracedRead row,
-                  node.server.replica.engine()->Get(etcd::MemberRowName(status.id.value), {}));
+                  service.replica.engine()->Get(etcd::MemberRowName(status.id.value), {}));
   if (row.value && !member.is_unstarted()) {
     FIRN_TRY_ASSIGN(const etcd::MemberRow known, etcd::DecodeMemberRow(*row.value));
     proto.set_name(std::string(known.name));
@@ -58,11 +55,12 @@ Result<void> FillMember(EtcdNode& node, const MemberStatus& status, etcdserverpb
 }
 
 template <typename Response>
-RpcStatus List(EtcdNode& node, const std::vector<MemberStatus>& members, Response& response) {
-  node.FillHeader(*response.mutable_header());
+RpcStatus List(EtcdClusterService& service, const std::vector<MemberStatus>& members,
+               Response& response) {
+  service.node.FillHeader(*response.mutable_header());
   response.mutable_header()->clear_revision();
   for (const MemberStatus& member : members) {
-    if (const Result<void> filled = FillMember(node, member, *response.add_members()); !filled) {
+    if (const Result<void> filled = FillMember(service, member, *response.add_members()); !filled) {
       return EtcdStatusOf(filled.error());
     }
   }
@@ -89,15 +87,16 @@ RpcStatus ErrorOf(const MembershipReply& reply) {
 
 // Blocks. This node may lag behind the change, and never applies its own removal.
 template <typename Response>
-RpcStatus ChangeAndList(EtcdNode& node, const MembershipRequest& request, Response& response) {
+RpcStatus ChangeAndList(EtcdClusterService& service, const MembershipRequest& request,
+                        Response& response) {
   if (!request.member.peer_urls.empty()) {
-    node.server.level.Raise();  // If that fails, the change is refused.
+    service.level.Raise();  // If that fails, the change is refused.
   }
-  const MembershipReply reply = node.change_at_leader(request);
+  const MembershipReply reply = service.change_at_leader(request);
   if (reply.status != CommandStatus::kDone) {
     return ErrorOf(reply);
   }
-  std::vector<MemberStatus> members = node.server.replica.Status().members;
+  std::vector<MemberStatus> members = service.replica.Status().members;
   const auto is_affected = [&](const MemberStatus& member) { return member.id == reply.node; };
   if (request.kind == MembershipRequest::Kind::kRemove ||
       request.kind == MembershipRequest::Kind::kAnnounce) {
@@ -106,18 +105,19 @@ RpcStatus ChangeAndList(EtcdNode& node, const MembershipRequest& request, Respon
   if constexpr (std::is_same_v<Response, etcdserverpb::MemberAddResponse>) {
     members.push_back(
         {.id = reply.node, .member = request.member, .is_learner = true, .match = {}});
-    if (const auto filled = FillMember(node, members.back(), *response.mutable_member()); !filled) {
+    if (const auto filled = FillMember(service, members.back(), *response.mutable_member());
+        !filled) {
       return EtcdStatusOf(filled.error());
     }
   }
-  return List(node, members, response);
+  return List(service, members, response);
 }
 
 template <typename Response>
-void Change(EtcdNode& node, CallContext& call, const MembershipRequest& request,
+void Change(EtcdClusterService& service, CallContext& call, const MembershipRequest& request,
             Response& response) {
-  AwaitLinearizable(node, call, [&node, &call, request, &response] {
-    const ReplicaStatus status = node.server.replica.Status();
+  service.node.AwaitLinearizable(call, [&service, &call, request, &response] {
+    const ReplicaStatus status = service.replica.Status();
     const MemberStatus* member = FindMember(status, request.node);
     if (member == nullptr && request.kind != MembershipRequest::Kind::kAnnounce) {
       return call.End(kErrMemberNotFound);
@@ -125,13 +125,14 @@ void Change(EtcdNode& node, CallContext& call, const MembershipRequest& request,
     if (request.kind == MembershipRequest::Kind::kPromote && !IsListedAsLearner(*member)) {
       return call.End(kErrMemberNotLearner);
     }
-    node.server.workers.Post(
-        [&node, &call, request, &response] { call.End(ChangeAndList(node, request, response)); });
+    service.workers.Post([&service, &call, request, &response] {
+      call.End(ChangeAndList(service, request, response));
+    });
   });
 }
 
 template <typename Response>
-void ChangeWithUrls(EtcdNode& node, CallContext& call, MembershipRequest request,
+void ChangeWithUrls(EtcdClusterService& service, CallContext& call, MembershipRequest request,
                     const google::protobuf::RepeatedPtrField<std::string>& urls,
                     Response& response) {
   std::string& joined = request.member.peer_urls;
@@ -141,73 +142,85 @@ void ChangeWithUrls(EtcdNode& node, CallContext& call, MembershipRequest request
   if (urls.empty() || std::ssize(AddressesOfUrls(joined)) != urls.size()) {
     return call.End(kErrBadPeerUrls);
   }
-  Change(node, call, request, response);
+  Change(service, call, request, response);
 }
 
 // A node that has just joined waits briefly to learn the membership.
-void AnswerMemberList(EtcdNode& node, CallContext& call,
+void AnswerMemberList(EtcdClusterService& service, CallContext& call,
                       const etcdserverpb::MemberListRequest& request,
                       etcdserverpb::MemberListResponse& response) {
-  const auto end = [&node, &call, &response] {
-    node.server.workers.Post([&node, &call, &response] {
-      call.End(List(node, node.server.replica.Status().members, response));
+  const auto end = [&service, &call, &response] {
+    service.workers.Post([&service, &call, &response] {
+      call.End(List(service, service.replica.Status().members, response));
     });
   };
-  const auto is_member = [self = node.server.id()](const ReplicaStatus& status) {
+  const auto is_member = [self = service.node.id()](const ReplicaStatus& status) {
     return FindMember(status, self) != nullptr;
   };
   if (request.linearizable()) {
-    AwaitLinearizable(node, call, end);
-  } else if (is_member(node.server.replica.Status())) {
+    service.node.AwaitLinearizable(call, end);
+  } else if (is_member(service.replica.Status())) {
     end();
   } else {
-    node.server.status_watch.Await({.holds = is_member,
-                                    .limit = kMembershipTimeout,
-                                    .done = [end](bool, const ReplicaStatus&) { end(); }});
+    service.status_watch.Await({.holds = is_member,
+                                .limit = kMembershipTimeout,
+                                .done = [end](bool, const ReplicaStatus&) { end(); }});
   }
 }
 
-void AnswerMemberAdd(EtcdNode& node, CallContext& call,
+void AnswerMemberAdd(EtcdClusterService& service, CallContext& call,
                      const etcdserverpb::MemberAddRequest& request,
                      etcdserverpb::MemberAddResponse& response) {
   MembershipRequest change{MembershipRequest::Kind::kAnnounce, {}, {}};
   change.member.wants_vote = !request.islearner();
-  ChangeWithUrls(node, call, change, request.peerurls(), response);
+  ChangeWithUrls(service, call, change, request.peerurls(), response);
 }
 
-void AnswerMemberUpdate(EtcdNode& node, CallContext& call,
+void AnswerMemberUpdate(EtcdClusterService& service, CallContext& call,
                         const etcdserverpb::MemberUpdateRequest& request,
                         etcdserverpb::MemberUpdateResponse& response) {
-  ChangeWithUrls(node, call, {MembershipRequest::Kind::kUpdate, {request.id()}, {}},
+  ChangeWithUrls(service, call, {MembershipRequest::Kind::kUpdate, {request.id()}, {}},
                  request.peerurls(), response);
 }
 
-void AnswerMemberRemove(EtcdNode& node, CallContext& call,
+void AnswerMemberRemove(EtcdClusterService& service, CallContext& call,
                         const etcdserverpb::MemberRemoveRequest& request,
                         etcdserverpb::MemberRemoveResponse& response) {
-  Change(node, call, {MembershipRequest::Kind::kRemove, {request.id()}, {}}, response);
+  Change(service, call, {MembershipRequest::Kind::kRemove, {request.id()}, {}}, response);
 }
 
-void AnswerMemberPromote(EtcdNode& node, CallContext& call,
+void AnswerMemberPromote(EtcdClusterService& service, CallContext& call,
                          const etcdserverpb::MemberPromoteRequest& request,
                          etcdserverpb::MemberPromoteResponse& response) {
-  Change(node, call, {MembershipRequest::Kind::kPromote, {request.id()}, {}}, response);
+  Change(service, call, {MembershipRequest::Kind::kPromote, {request.id()}, {}}, response);
 }
 
 }  // namespace
 
-void RegisterClusterService(MethodTable& table) {
-  using namespace etcdserverpb;
-  table.Add<MemberAddRequest, MemberAddResponse>(Method::kEtcdMemberAdd, {"/cluster/member/add"},
-                                                 AnswerMemberAdd);
-  table.Add<MemberRemoveRequest, MemberRemoveResponse>(
-      Method::kEtcdMemberRemove, {"/cluster/member/remove"}, AnswerMemberRemove);
-  table.Add<MemberUpdateRequest, MemberUpdateResponse>(
-      Method::kEtcdMemberUpdate, {"/cluster/member/update"}, AnswerMemberUpdate);
-  table.Add<MemberListRequest, MemberListResponse>(Method::kEtcdMemberList,
-                                                   {"/cluster/member/list"}, AnswerMemberList);
-  table.Add<MemberPromoteRequest, MemberPromoteResponse>(
-      Method::kEtcdMemberPromote, {"/cluster/member/promote"}, AnswerMemberPromote);
+std::span<const Method> EtcdClusterService::Methods() {
+  static constexpr Method kMethods[] = {
+      {.path = "/etcdserverpb.Cluster/MemberAdd",
+       .rule = Administrator(),
+       .handler = Unary<AnswerMemberAdd>(),
+       .json_paths = {"/cluster/member/add"}},
+      {.path = "/etcdserverpb.Cluster/MemberRemove",
+       .rule = Administrator(),
+       .handler = Unary<AnswerMemberRemove>(),
+       .json_paths = {"/cluster/member/remove"}},
+      {.path = "/etcdserverpb.Cluster/MemberUpdate",
+       .rule = Administrator(),
+       .handler = Unary<AnswerMemberUpdate>(),
+       .json_paths = {"/cluster/member/update"}},
+      {.path = "/etcdserverpb.Cluster/MemberList",
+       .rule = AnyUser(),
+       .handler = Unary<AnswerMemberList>(),
+       .json_paths = {"/cluster/member/list"}},
+      {.path = "/etcdserverpb.Cluster/MemberPromote",
+       .rule = Administrator(),
+       .handler = Unary<AnswerMemberPromote>(),
+       .json_paths = {"/cluster/member/promote"}},
+  };
+  return kMethods;
 }
 
 }  // namespace firn::server

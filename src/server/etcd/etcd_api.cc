@@ -5,11 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "net/log.h"
-#include "replica/historical_reader.h"
 #include "server/etcd/etcd_error.h"
-#include "server/etcd/etcd_node.h"
-#include "server/etcd/proto_conversion.h"
 
 namespace firn::server {
 namespace {
@@ -30,51 +26,28 @@ constexpr std::size_t JsonBytesMax(std::size_t request) {
   return std::max(std::size_t{8} << 20, request / 3 * 4 + kFramingBytes);
 }
 
-etcd::WatchHub::Setup HubOf(const EtcdApi::Setup& setup) {
-  return {.scheduler = setup.scheduler,
-          .store =
-              [&replica = setup.node.replica] {
-                EtcdNow now = replica.etcd();
-                return etcd::WatchedStore{
-                    .history = std::make_shared<const EtcdHistory>(std::move(now.engine)),
-                    .state = now.state};
-              },
-          .encode = EncodeWatchEvent,
-          .progress_interval = setup.progress_interval,
-          .on_error =
-              [](const Error& error) {
-                Log(LogLevel::kError, "failed to read events for a watch",
-                    {{"what", error.Describe()}});
-              }};
-}
-
 }  // namespace
 
 EtcdApi::EtcdApi(Setup setup)
     : setup_(std::move(setup)),
       compaction_(setup_.retention),
-      node_{.server = setup_.node,
-            .change_at_leader = setup_.change_at_leader,
-            .snapshot_directory = setup_.directory,
-            .hub = etcd::WatchHub(HubOf(setup_)),
-            .ids = LeaseIds(setup_.seed),
-            .streams = OpenStreams(setup_.node.clock),
-            .throttle = LoginThrottle(setup_.node.clock),
-            .passwords = PasswordWorkers(setup_.node.clock, setup_.server.loops)},
-      methods_(node_),
-      gateway_(node_, methods_, gate_, setup_.render_metrics) {}
+      monitor_({.node = setup_.services.node(),
+                .replica = setup_.replica,
+                .availability = setup_.availability,
+                .render_metrics = setup_.render_metrics}),
+      gateway_(setup_.services.table(), gate_) {}
 
 Result<std::unique_ptr<EtcdApi>> EtcdApi::Start(Setup setup) {
   std::unique_ptr<EtcdApi> api(new EtcdApi(std::move(setup)));
   api->DeleteStaleSnapshots();
-  api->setup_.node.replica.SetWatchHub(&api->node_.hub);
+  api->setup_.replica.SetWatchHub(&api->setup_.hub);
   FIRN_TRY(api->Listen());
   return api;
 }
 
 // Deletes snapshot files left behind by a crash.
 void EtcdApi::DeleteStaleSnapshots() const {
-  const std::shared_ptr<FileSystem> files = setup_.node.replica.engine()->files();
+  const std::shared_ptr<FileSystem> files = setup_.replica.engine()->files();
   const Result<std::vector<std::string>> names = files->List(setup_.directory);
   for (const std::string& name : names ? *names : std::vector<std::string>()) {
     if (name.starts_with(kSnapshotPrefix)) {
@@ -85,8 +58,9 @@ void EtcdApi::DeleteStaleSnapshots() const {
 
 Result<void> EtcdApi::Listen() {
   RpcServer::Options server = setup_.server;
-  server.session = SessionOptionsFor(setup_.node.limits, methods_.grpc_methods());
-  server.session.message_bytes_max = setup_.node.limits.etcd_request_bytes_max + kFramingBytes;
+  server.session = SessionOptionsFor(setup_.limits, {});
+  setup_.services.table().AddTo(server.session.methods);
+  server.session.message_bytes_max = setup_.limits.etcd_request_bytes_max + kFramingBytes;
   server.session.streams_max = kStreamsMax;
   if (setup_.streams_max != 0) {
     server.session.streams_max = setup_.streams_max;
@@ -102,15 +76,18 @@ Result<void> EtcdApi::Listen() {
       http_,
       HttpServer::Start(
           {.loop = loop,
-           .clock = setup_.node.clock,
+           .clock = setup_.server.clock,
            .handle =
                [this](HttpRequest request, std::shared_ptr<ResponseWriter> writer) {
-                 if (!setup_.serves_json && request.path.starts_with("/v3")) {
+                 if (!request.path.starts_with("/v3")) {
+                   return monitor_.Handle(std::move(request), writer);
+                 }
+                 if (!setup_.serves_json) {
                    return writer->Send({404, "text/plain", "the JSON gateway is disabled\n"});
                  }
                  gateway_.Handle(std::move(request), std::move(writer));
                },
-           .limits = {.body_bytes_max = JsonBytesMax(setup_.node.limits.etcd_request_bytes_max)},
+           .limits = {.body_bytes_max = JsonBytesMax(setup_.limits.etcd_request_bytes_max)},
            .budget = &setup_.server.budget,
            .tls = setup_.server.tls,
            .client_certificates = setup_.server.client_certificates}));
@@ -119,7 +96,7 @@ Result<void> EtcdApi::Listen() {
                            .has_tls = setup_.server.tls.is_on(),
                            .take_grpc = std::bind_front(&EtcdApi::ServeGrpc, this),
                            .take_http = std::bind_front(&HttpServer::Serve, http_.get())});
-  Limits limits = setup_.node.limits;
+  Limits limits = setup_.limits;
   limits.connections_max = kConnectionsMax + kHttpReserve;
   port_->Listen(limits, std::bind_front(&ConnectionMux::Add, mux_.get()));
   return {};
@@ -137,9 +114,9 @@ void EtcdApi::ServeGrpc(std::shared_ptr<AcceptedSocket> socket) {
 // Stops notifications first, then the listener, the mux and the servers, in that order.
 EtcdApi::~EtcdApi() {
   gate_.Abandon();
-  setup_.node.replica.SetWatchHub(nullptr);
-  node_.hub.Stop();
-  node_.passwords.Stop();
+  setup_.replica.SetWatchHub(nullptr);
+  setup_.hub.Stop();
+  setup_.passwords.Stop();
   if (port_) {
     port_->listener().Stop();
   }
@@ -151,23 +128,23 @@ EtcdApi::~EtcdApi() {
 void EtcdApi::StopAccepting() {
   gate_.Abandon();
   port_->listener().Stop();
-  node_.passwords.Stop();
+  setup_.passwords.Stop();
 }
 
 // Sends GOAWAY before ending streams. Otherwise clients would reopen their streams on the same
 // connection and be cancelled permanently.
 void EtcdApi::Shutdown(std::chrono::milliseconds drain) {
-  const TimerId ending =
-      setup_.scheduler->Every(kGoAwayDelay, [this] { node_.streams.EndAll(kErrStopped); });
+  const TimerId ending = setup_.scheduler->Every(
+      kGoAwayDelay, [this] { setup_.services.open_streams().EndAll(kErrStopped); });
   port_->server().Shutdown(drain);
   setup_.scheduler->Cancel(ending);
 }
 
 void EtcdApi::Poll(bool serves) {
   port_->health().SetServing(serves);
-  gate_.Poll(serves || !setup_.node.replica.Status().is_catching_up);
-  node_.passwords.Poll();
-  node_.streams.NoteLeader(setup_.node.replica.etcd().leader.value != 0);
+  gate_.Poll(serves || !setup_.replica.Status().is_catching_up);
+  setup_.passwords.Poll();
+  setup_.services.open_streams().NoteLeader(setup_.replica.etcd().leader.value != 0);
   CompactWhenDue();
   if (serves && !is_published_ && !is_publishing_.exchange(true)) {
     Publish();
@@ -175,28 +152,28 @@ void EtcdApi::Poll(bool serves) {
 }
 
 void EtcdApi::CompactWhenDue() {
-  const EtcdNow now = setup_.node.replica.etcd();
+  const EtcdNow now = setup_.replica.etcd();
   const std::optional<std::uint64_t> revision =
-      compaction_.Next(setup_.node.clock.Now(), now.state.revision, now.state.compacted);
-  if (!revision || now.leader != setup_.node.id()) {
+      compaction_.Next(setup_.server.clock.Now(), now.state.revision, now.state.compacted);
+  if (!revision || now.leader != setup_.replica.identity().node) {
     return;
   }
   const auto command = std::make_shared<const std::string>(etcd::Encode(
       etcd::Compact{.revision = static_cast<std::int64_t>(*revision)}, now.state.auth_revision));
-  setup_.node.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, false,
-                             [command](const CommandReply&) {});
+  setup_.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, false,
+                        [command](const CommandReply&) {});
 }
 
 // Runs on every start, because the name or URL may have changed.
 void EtcdApi::Publish() {
   const auto command = std::make_shared<const std::string>(etcd::Encode(
-      etcd::Introduce{.node = setup_.node.id().value,
+      etcd::Introduce{.node = setup_.replica.identity().node.value,
                       .member = {.name = setup_.name, .client_url = setup_.client_url}}));
-  setup_.node.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
-                             [this, command](const CommandReply& reply) {
-                               is_published_ = reply.status == CommandStatus::kDone;
-                               is_publishing_ = false;
-                             });
+  setup_.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
+                        [this, command](const CommandReply& reply) {
+                          is_published_ = reply.status == CommandStatus::kDone;
+                          is_publishing_ = false;
+                        });
 }
 
 }  // namespace firn::server

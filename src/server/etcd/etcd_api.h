@@ -15,18 +15,24 @@
 #include "rpc/connection_mux.h"
 #include "rpc/http/http_server.h"
 #include "server/etcd/auto_compaction.h"
-#include "server/etcd/etcd_node.h"
+#include "server/etcd/etcd_monitor.h"
+#include "server/etcd/etcd_services.h"
 #include "server/etcd/json_gateway.h"
-#include "server/etcd/method_table.h"
+#include "server/etcd/password_workers.h"
 #include "server/service/client_port.h"
-#include "server/service/service_context.h"
 
 namespace firn::server {
 
 class EtcdApi {
  public:
   struct Setup {
-    const ServiceContext& node;
+    // These must outlive the port, which also polls and stops the last two.
+    EtcdServices& services;
+    Replica& replica;
+    const Limits& limits;
+    const Availability& availability;
+    etcd::WatchHub& hub;
+    PasswordWorkers& passwords;
     std::string directory;  // For temporary files.
     std::shared_ptr<Scheduler> scheduler;
     std::unique_ptr<ClientListener> listener;  // Bound, not started.
@@ -35,11 +41,8 @@ class EtcdApi {
     bool serves_json = true;
     std::uint32_t streams_max = 0;  // Per connection; 0 means no limit.
     RpcServer::Options server;      // Its session options are ignored.
-    std::uint64_t seed = 0;
     EtcdRetention retention{};
-    std::chrono::milliseconds progress_interval{std::chrono::minutes(10)};      // For idle watches.
-    std::function<MembershipReply(const MembershipRequest&)> change_at_leader;  // As in EtcdNode.
-    std::function<std::string()> render_metrics;                                // For Prometheus.
+    std::function<std::string()> render_metrics;  // For Prometheus.
   };
   // Fails like RpcServer::Start.
   static Result<std::unique_ptr<EtcdApi>> Start(Setup setup);
@@ -56,7 +59,7 @@ class EtcdApi {
   void StopAccepting();
   void Shutdown(std::chrono::milliseconds drain);
   const std::string& address() const { return port_->listener().address(); }
-  EtcdMonitor& monitor() { return gateway_.monitor(); }
+  EtcdMonitor& monitor() { return monitor_; }
 
  private:
   explicit EtcdApi(Setup setup);
@@ -68,9 +71,8 @@ class EtcdApi {
 
   Setup setup_;
   AutoCompaction compaction_;  // Used only by Poll.
-  EtcdNode node_;
-  MethodTable methods_;
-  CatchUpGate gate_{setup_.node.clock};
+  CatchUpGate gate_{setup_.server.clock};
+  EtcdMonitor monitor_;
   JsonGateway gateway_;
   std::unique_ptr<ClientPort> port_;
   std::unique_ptr<HttpServer> http_;

@@ -4,12 +4,9 @@
 // the text is part of the interface.
 #pragma once
 
-#include <google/protobuf/message_lite.h>
-
 #include "etcd/store.h"
 #include "firn/result.h"
 #include "replica/requests.h"
-#include "rpc/rope.h"
 #include "rpc/rpc_status.h"
 #include "server/access/access.h"
 
@@ -88,9 +85,5 @@ RpcStatus EtcdStatusOf(CommandStatus status);
 RpcStatus EtcdStatusOf(const Error& error);
 // For etcd features that Firn lacks. `what` should suggest an alternative.
 RpcStatus NotImplemented(const char* what);
-
-inline Rope Encode(const google::protobuf::MessageLite& message) {
-  return Rope(message.SerializeAsString());
-}
 
 }  // namespace firn::server

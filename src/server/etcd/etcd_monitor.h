@@ -10,19 +10,24 @@
 #include <utility>
 
 #include "net/worker_pool.h"
+#include "replica/replica.h"
 #include "rpc/http/http_message.h"
 #include "rpc/http/response_writer.h"
 #include "server/etcd/etcd_node.h"
-#include "server/etcd/method_table.h"
+#include "server/member/availability.h"
 
 namespace firn::server {
 
 class EtcdMonitor {
  public:
-  // The arguments must outlive the monitor, which must outlive its HTTP servers.
-  EtcdMonitor(const EtcdNode& node, const MethodTable& methods,
-              std::function<std::string()> render_firn_metrics)
-      : node_(node), methods_(methods), render_firn_metrics_(std::move(render_firn_metrics)) {}
+  // The referenced objects must outlive the monitor, which must outlive its HTTP servers.
+  struct Setup {
+    const EtcdNode& node;
+    Replica& replica;
+    const Availability& availability;
+    std::function<std::string()> render_metrics;
+  };
+  explicit EtcdMonitor(Setup setup) : setup_(std::move(setup)) {}
 
   // Thread-safe. Does not block.
   void Handle(HttpRequest request, const std::shared_ptr<ResponseWriter>& writer);
@@ -30,9 +35,7 @@ class EtcdMonitor {
  private:
   void Respond(const HttpRequest& request, const std::shared_ptr<ResponseWriter>& writer) const;
 
-  const EtcdNode& node_;
-  const MethodTable& methods_;
-  const std::function<std::string()> render_firn_metrics_;
+  const Setup setup_;
   // Separate threads, so that neither calls nor scrapes can starve the probes.
   WorkerPool probes_{"firn-health", 1};
   WorkerPool scrapes_{"firn-metrics", WorkerPool::OnDemand{.threads_max = 1}};

@@ -12,8 +12,6 @@
 
 namespace firn::server {
 
-// --- Command submission.
-
 namespace {
 
 // etcd's default request timeout, which allows for two elections.
@@ -25,13 +23,13 @@ class Submission : public std::enable_shared_from_this<Submission> {
  public:
   using Then = std::function<void(const EtcdOutcome&)>;
 
-  Submission(EtcdNode& node, TaskRunner& runner, std::string command, Then then)
-      : node_(node.server),
+  Submission(const EtcdNode::Setup& node, TaskRunner& runner, std::string command, Then then)
+      : node_(node),
         runner_(runner),
         command_(std::move(command)),
         then_(std::move(then)),
         began_(node_.clock.Now()) {
-    node_.timings.replica.etcd.NoteProposalStarted();
+    node_.measurements.NoteProposalStarted();
   }
 
   void Start() {
@@ -68,7 +66,7 @@ class Submission : public std::enable_shared_from_this<Submission> {
   }
 
   void End(const CommandReply& reply) {
-    node_.timings.replica.etcd.NoteProposalEnded(reply.status == CommandStatus::kDone);
+    node_.measurements.NoteProposalEnded(reply.status == CommandStatus::kDone);
     if (reply.status != CommandStatus::kDone) {
       return then_({.status = EtcdStatusOf(reply.status)});
     }
@@ -79,46 +77,46 @@ class Submission : public std::enable_shared_from_this<Submission> {
     then_({.status = StatusOf(result->refusal), .result = *std::move(result)});
   }
 
-  const ServiceContext& node_;
+  const EtcdNode::Setup& node_;
   TaskRunner& runner_;
   const std::string command_;
   const Then then_;
   const std::chrono::nanoseconds began_;
 };
 
+}  // namespace
+
 // Fails a write that exceeds the quota, once its client can see the alarm.
-void RaiseNoSpace(EtcdNode& node, TaskRunner& runner, std::uint64_t auth_revision,
-                  Submission::Then then) {
+void EtcdNode::RaiseNoSpace(TaskRunner& runner, std::uint64_t auth_revision,
+                            std::function<void(const EtcdOutcome&)> then) {
   Log(LogLevel::kWarning, "etcd quota exceeded: raising the NOSPACE alarm",
-      {{"quota", std::to_string(node.server.limits.etcd_quota_bytes)},
+      {{"quota", std::to_string(setup_.limits.etcd_quota_bytes)},
        {"advice", "compact and defragment, or raise the quota, then run `etcdctl alarm disarm`"}});
-  const etcd::Alarm alarm{.member = node.server.id().value, .type = etcd::Alarm::Type::kNoSpace};
-  Submit(node, runner, etcd::SetAlarm{.alarm = alarm}, auth_revision,
+  const etcd::Alarm alarm{.member = id().value, .type = etcd::Alarm::Type::kNoSpace};
+  Submit(runner, etcd::SetAlarm{.alarm = alarm}, auth_revision,
          [then = std::move(then)](const EtcdOutcome&) {
            then({.status = StatusOf(etcd::TxnError::kNoSpace)});
          });
 }
 
-}  // namespace
-
 void EtcdNode::FillHeader(etcdserverpb::ResponseHeader& header, std::uint64_t revision) const {
-  header.set_cluster_id(server.replica.identity().cluster);
-  header.set_member_id(server.id().value);
+  header.set_cluster_id(setup_.replica.identity().cluster);
+  header.set_member_id(id().value);
   header.set_revision(static_cast<std::int64_t>(revision));
-  header.set_raft_term(server.replica.etcd().term.value);
+  header.set_raft_term(setup_.replica.etcd().term.value);
 }
 
 void EtcdNode::FillHeader(etcdserverpb::ResponseHeader& header) const {
-  FillHeader(header, server.replica.etcd().state.revision);
+  FillHeader(header, setup_.replica.etcd().state.revision);
 }
 
-void Submit(EtcdNode& node, TaskRunner& runner, const etcd::Command& command,
-            std::uint64_t auth_revision, std::function<void(const EtcdOutcome&)> then) {
+void EtcdNode::Submit(TaskRunner& runner, const etcd::Command& command, std::uint64_t auth_revision,
+                      std::function<void(const EtcdOutcome&)> then) {
   std::string bytes = etcd::Encode(command, auth_revision);
-  if (!node.server.availability.is_open()) {
+  if (!setup_.availability.is_open()) {
     return then({.status = kErrStopped});
   }
-  if (bytes.size() > node.server.limits.etcd_request_bytes_max) {
+  if (bytes.size() > setup_.limits.etcd_request_bytes_max) {
     return then({.status = kErrRequestTooLarge});
   }
   if (const std::size_t longest = etcd::LongestStoredKey(command);
@@ -128,20 +126,20 @@ void Submit(EtcdNode& node, TaskRunner& runner, const etcd::Command& command,
                                 " bytes is too long: use at most " +
                                 std::to_string(etcd::kEtcdKeyBytesMax)}});
   }
-  if (node.server.limits.etcd_quota_bytes != 0 && etcd::ConsumesSpace(command)) {
-    const bool may_raise = node.server.level.is_raised() &&
-                           !node.server.replica.etcd().state.HasAlarm(etcd::Alarm::Type::kNoSpace);
-    if (!node.quota.Admit(node.server, bytes.size(), may_raise)) {
-      return may_raise ? RaiseNoSpace(node, runner, auth_revision, std::move(then))
+  if (setup_.limits.etcd_quota_bytes != 0 && etcd::ConsumesSpace(command)) {
+    const bool may_raise = setup_.level.is_raised() &&
+                           !setup_.replica.etcd().state.HasAlarm(etcd::Alarm::Type::kNoSpace);
+    if (!quota_.Admit(bytes.size(), may_raise)) {
+      return may_raise ? RaiseNoSpace(runner, auth_revision, std::move(then))
                        : then({.status = StatusOf(etcd::TxnError::kNoSpace)});
     }
   }
-  std::make_shared<Submission>(node, runner, std::move(bytes), std::move(then))->Start();
+  std::make_shared<Submission>(setup_, runner, std::move(bytes), std::move(then))->Start();
 }
 
-void Submit(EtcdNode& node, CallContext& call, const etcd::Command& command,
-            std::function<void(const EtcdOutcome&)> then) {
-  Submit(node, call, command, call.access().revision(),
+void EtcdNode::Submit(CallContext& call, const etcd::Command& command,
+                      std::function<void(const EtcdOutcome&)> then) {
+  Submit(call, command, call.access().revision(),
          [&call, then = std::move(then)](const EtcdOutcome& outcome) {
            if (outcome.result.refusal == etcd::TxnError::kAuthChanged) {
              return call.Restart();
@@ -150,19 +148,19 @@ void Submit(EtcdNode& node, CallContext& call, const etcd::Command& command,
          });
 }
 
-void SubmitAndEnd(EtcdNode& node, CallContext& call, const etcd::Command& command,
-                  etcdserverpb::ResponseHeader& header) {
-  Submit(node, call, command, [&node, &call, &header](const EtcdOutcome& outcome) {
-    node.FillHeader(header, outcome.result.revision);
+void EtcdNode::SubmitAndEnd(CallContext& call, const etcd::Command& command,
+                            etcdserverpb::ResponseHeader& header) {
+  Submit(call, command, [this, &call, &header](const EtcdOutcome& outcome) {
+    FillHeader(header, outcome.result.revision);
     call.End(outcome.status);
   });
 }
 
-void AwaitLinearizable(EtcdNode& node, CallContext& call, std::function<void()> then) {
+void EtcdNode::AwaitLinearizable(CallContext& call, std::function<void()> then) const {
   if (call.is_fresh()) {
     return then();
   }
-  node.server.replica.Read([&call, then = std::move(then)](CommandStatus status) {
+  setup_.replica.Read([&call, then = std::move(then)](CommandStatus status) {
     call.Post([&call, then, status] {
       if (call.NeedsRestart()) {
         return call.Restart();
@@ -172,45 +170,51 @@ void AwaitLinearizable(EtcdNode& node, CallContext& call, std::function<void()> 
   });
 }
 
-void ReadAndEnd(EtcdNode& node, CallContext& call, etcdserverpb::ResponseHeader& header,
-                std::function<RpcStatus()> read) {
-  AwaitLinearizable(node, call, [&node, &call, &header, read = std::move(read)] {
-    node.server.workers.Post([&node, &call, &header, read] {
-      node.FillHeader(header);
+void EtcdNode::ReadAndEnd(CallContext& call, etcdserverpb::ResponseHeader& header,
+                          std::function<RpcStatus()> read) const {
+  AwaitLinearizable(call, [this, &call, &header, read = std::move(read)] {
+    setup_.workers.Post([this, &call, &header, read] {
+      FillHeader(header);
       call.End(read());
     });
   });
 }
 
-void CatchUpIfPossible(EtcdNode& node, CallContext& call, std::function<void()> then) {
-  Replica& replica = node.server.replica;
+void EtcdNode::CatchUpIfPossible(CallContext& call, std::function<void()> then) const {
+  Replica& replica = setup_.replica;
   if (call.is_fresh() || replica.etcd().leader == NodeId{} || replica.Status().needs_space) {
     return then();
   }
   replica.Read([&call, then = std::move(then)](CommandStatus) { call.Post(then); });
 }
 
-void AskLease(EtcdNode& node, const etcd::AskLease& question,
-              std::function<void(CommandStatus, const etcd::LeaseAnswer&)> then) {
+void EtcdNode::AskLease(const etcd::AskLease& question,
+                        std::function<void(CommandStatus, const etcd::LeaseAnswer&)> then) const {
   const auto command = std::make_shared<const std::string>(etcd::Encode(question));
-  node.server.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
-                             [command, then = std::move(then)](const CommandReply& reply) {
-                               const Result<etcd::LeaseAnswer> answer =
-                                   reply.status == CommandStatus::kDone
-                                       ? etcd::DecodeLeaseAnswer(reply.outcome.details)
-                                       : Result<etcd::LeaseAnswer>(etcd::LeaseAnswer());
-                               then(answer ? reply.status : CommandStatus::kUnknown,
-                                    answer ? *answer : etcd::LeaseAnswer());
-                             });
+  setup_.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
+                        [command, then = std::move(then)](const CommandReply& reply) {
+                          const Result<etcd::LeaseAnswer> answer =
+                              reply.status == CommandStatus::kDone
+                                  ? etcd::DecodeLeaseAnswer(reply.outcome.details)
+                                  : Result<etcd::LeaseAnswer>(etcd::LeaseAnswer());
+                          then(answer ? reply.status : CommandStatus::kUnknown,
+                               answer ? *answer : etcd::LeaseAnswer());
+                        });
 }
 
-// --- Alarms and quota.
-
-std::vector<etcd::Alarm> ActiveAlarms(const ServiceContext& server) {
-  std::vector<etcd::Alarm> alarms = server.replica.etcd().state.alarms;
-  const etcd::Alarm full_disk{.member = server.id().value, .type = etcd::Alarm::Type::kNoSpace};
-  if (IsDiskFull(server.replica.Status()) && std::ranges::count(alarms, full_disk) == 0) {
+std::vector<etcd::Alarm> EtcdNode::ActiveAlarms() const {
+  std::vector<etcd::Alarm> alarms = setup_.replica.etcd().state.alarms;
+  const etcd::Alarm full_disk{.member = id().value, .type = etcd::Alarm::Type::kNoSpace};
+  if (IsDiskFull(setup_.replica.Status()) && std::ranges::count(alarms, full_disk) == 0) {
     alarms.push_back(full_disk);
+  }
+  return alarms;
+}
+
+std::set<std::pair<std::string, NodeId>> NamedAlarms(const EtcdNode& node) {
+  std::set<std::pair<std::string, NodeId>> alarms;
+  for (const etcd::Alarm& alarm : node.ActiveAlarms()) {
+    alarms.emplace(alarm.name(), NodeId{alarm.member});
   }
   return alarms;
 }

@@ -1,92 +1,97 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// State and helpers shared by the etcd services. The state is thread-safe and outlives all calls.
+// This node as etcd's handlers use it: it takes their commands to the log, and tells them when they
+// may read. Thread-safe. Must outlive the replica, which answers commands until it is destroyed.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
-#include <memory>
+#include <set>
 #include <string>
-#include <string_view>
+#include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "etcd/command.h"
 #include "etcd/rpc.pb.h"
-#include "etcd/watch_hub.h"
-#include "server/etcd/lease_ids.h"
-#include "server/etcd/login_throttle.h"
-#include "server/etcd/open_streams.h"
-#include "server/etcd/page_counts.h"
-#include "server/etcd/password_workers.h"
+#include "net/worker_pool.h"
+#include "replica/replica.h"
+#include "replica/timings.h"
+#include "server/access/task_runner.h"
 #include "server/etcd/quota.h"
+#include "server/member/availability.h"
+#include "server/member/cluster_level.h"
+#include "server/member/status_watch.h"
 #include "server/service/call_context.h"
-#include "server/service/service_context.h"
+#include "server/service/limits.h"
 
 namespace firn::server {
-
-// --- Shared state.
-
-// Name prefix of temporary snapshot files.
-inline constexpr std::string_view kSnapshotPrefix = "etcd-snapshot-";
-
-// --- Alarms and quota.
-
-// The replicated alarms, plus NOSPACE for this member while its disk is full.
-std::vector<etcd::Alarm> ActiveAlarms(const ServiceContext& server);
-
-// --- Shared state and command submission.
-
-struct EtcdNode {
-  const ServiceContext& server;
-  // Forwards a membership change to the leader. Blocks.
-  const std::function<MembershipReply(const MembershipRequest&)> change_at_leader;
-  const std::string snapshot_directory;  // Where snapshots are written before they are sent.
-  etcd::WatchHub hub;
-  LeaseIds ids;
-  OpenStreams streams;
-  PageCounts counts{};
-  Quota quota{};
-  const std::shared_ptr<std::atomic<int>> renewals_in_flight = std::make_shared<std::atomic<int>>();
-  LoginThrottle throttle;
-  PasswordWorkers passwords;  // Destroyed first: its threads use the members above.
-
-  // Sets the cluster ID, member ID, term and the given revision.
-  void FillHeader(etcdserverpb::ResponseHeader& header, std::uint64_t revision) const;
-  // Uses the current revision.
-  void FillHeader(etcdserverpb::ResponseHeader& header) const;
-};
 
 struct EtcdOutcome {
   RpcStatus status;          // Covers both replication failures and `result.refusal`.
   etcd::TxnResult result{};  // Set if this node has applied the command.
 };
 
-// Proposes a command authorized at `auth_revision` and calls `then` on `runner`, which must live
-// until then. Retries while there is no leader, because etcd clients do not retry writes.
-void Submit(EtcdNode& node, TaskRunner& runner, const etcd::Command& command,
-            std::uint64_t auth_revision, std::function<void(const EtcdOutcome&)> then);
-// As above, but restarts the call if permissions have changed.
-void Submit(EtcdNode& node, CallContext& call, const etcd::Command& command,
-            std::function<void(const EtcdOutcome&)> then);
+class EtcdNode {
+ public:
+  struct Setup {
+    Replica& replica;
+    const Limits& limits;
+    const Availability& availability;
+    StatusWatch& status_watch;
+    const ClusterLevel& level;
+    WorkerPool& workers;
+    const Clock& clock;
+    EtcdMeasurements& measurements;
+  };
+  explicit EtcdNode(const Setup& setup)
+      : setup_(setup), quota_(setup.replica, setup.clock, setup.limits.etcd_quota_bytes) {}
 
-// As above, then fills `header` and ends the call with the command's status.
-void SubmitAndEnd(EtcdNode& node, CallContext& call, const etcd::Command& command,
-                  etcdserverpb::ResponseHeader& header);
+  NodeId id() const { return setup_.replica.identity().node; }
+  // Sets the cluster ID, member ID, term and the given revision.
+  void FillHeader(etcdserverpb::ResponseHeader& header, std::uint64_t revision) const;
+  // Uses the current revision.
+  void FillHeader(etcdserverpb::ResponseHeader& header) const;
+  // The replicated alarms, plus NOSPACE for this member while its disk is full.
+  std::vector<etcd::Alarm> ActiveAlarms() const;
 
-// Calls `then` on the call's thread once this node has applied all previously acknowledged writes.
-// Restarts the call instead if permissions have changed, and ends it if there is no quorum.
-void AwaitLinearizable(EtcdNode& node, CallContext& call, std::function<void()> then);
-// As above, then runs `read` on a worker and ends the call with its status.
-void ReadAndEnd(EtcdNode& node, CallContext& call, etcdserverpb::ResponseHeader& header,
-                std::function<RpcStatus()> read);
+  // Proposes a command authorized at `auth_revision` and calls `then` on `runner`, which must live
+  // until then. Retries while there is no leader, because etcd clients do not retry writes.
+  void Submit(TaskRunner& runner, const etcd::Command& command, std::uint64_t auth_revision,
+              std::function<void(const EtcdOutcome&)> then);
+  // As above, but restarts the call if permissions have changed.
+  void Submit(CallContext& call, const etcd::Command& command,
+              std::function<void(const EtcdOutcome&)> then);
 
-// Calls `then` on the call's thread after a linearizable read, or without one if there is no
-// quorum.
-void CatchUpIfPossible(EtcdNode& node, CallContext& call, std::function<void()> then);
+  // As above, then fills `header` and ends the call with the command's status.
+  void SubmitAndEnd(CallContext& call, const etcd::Command& command,
+                    etcdserverpb::ResponseHeader& header);
 
-// Queries the leader about a lease. Thread-safe.
-void AskLease(EtcdNode& node, const etcd::AskLease& question,
-              std::function<void(CommandStatus, const etcd::LeaseAnswer&)> then);
+  // Calls `then` on the call's thread once this node has applied all previously acknowledged
+  // writes. Restarts the call instead if permissions have changed, and ends it if there is no
+  // quorum.
+  void AwaitLinearizable(CallContext& call, std::function<void()> then) const;
+  // As above, then runs `read` on a worker and ends the call with its status.
+  void ReadAndEnd(CallContext& call, etcdserverpb::ResponseHeader& header,
+                  std::function<RpcStatus()> read) const;
+
+  // Calls `then` on the call's thread after a linearizable read, or without one if there is no
+  // quorum.
+  void CatchUpIfPossible(CallContext& call, std::function<void()> then) const;
+
+  // Queries the leader about a lease. Thread-safe.
+  void AskLease(const etcd::AskLease& question,
+                std::function<void(CommandStatus, const etcd::LeaseAnswer&)> then) const;
+
+ private:
+  void RaiseNoSpace(TaskRunner& runner, std::uint64_t auth_revision,
+                    std::function<void(const EtcdOutcome&)> then);
+
+  const Setup setup_;
+  Quota quota_;
+};
+
+// Returns the active alarms as pairs of a type, such as "NOSPACE", and a member.
+std::set<std::pair<std::string, NodeId>> NamedAlarms(const EtcdNode& node);
 
 }  // namespace firn::server

@@ -1,39 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Serves the etcd API as JSON over HTTP/1.1, like etcd's gateway: methods under paths such as
-// /v3/kv/put, plus the monitoring endpoints. Thread-safe.
+// /v3/kv/put. Thread-safe.
 #pragma once
 
 #include <cstddef>
-#include <functional>
 #include <memory>
-#include <string>
 
 #include "base/mutex.h"
 #include "net/worker_pool.h"
 #include "rpc/http/http_message.h"
+#include "rpc/http/response_writer.h"
 #include "server/etcd/catch_up_gate.h"
-#include "server/etcd/etcd_monitor.h"
-#include "server/etcd/etcd_node.h"
-#include "server/etcd/method_table.h"
+#include "server/service/method_table.h"
 
 namespace firn::server {
 
 class JsonGateway {
  public:
   // The arguments must outlive the gateway, which must outlive its HTTP server.
-  JsonGateway(EtcdNode& node, const MethodTable& methods, CatchUpGate& gate,
-              std::function<std::string()> render_metrics)
-      : node_(node),
-        methods_(methods),
-        gate_(gate),
-        monitor_(node, methods, std::move(render_metrics)) {}
+  JsonGateway(const MethodTable& methods, CatchUpGate& gate) : methods_(methods), gate_(gate) {}
   // Waits for all calls to end. Destroying the HTTP server cancels the streams.
   ~JsonGateway();
 
   // Does not block: other threads do the work.
   void Handle(HttpRequest request, std::shared_ptr<ResponseWriter> writer);
-  EtcdMonitor& monitor() { return monitor_; }
 
  private:
   template <typename Interface>
@@ -41,10 +32,8 @@ class JsonGateway {
   class Unary;
   class Stream;
 
-  EtcdNode& node_;
   const MethodTable& methods_;
   CatchUpGate& gate_;
-  EtcdMonitor monitor_;
   Mutex mutex_;
   ConditionVariable idle_;
   std::size_t open_calls_ FIRN_GUARDED_BY(mutex_) = 0;

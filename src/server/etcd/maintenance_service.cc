@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// etcd's Maintenance service, with snapshot export and import.
+#include "server/etcd/maintenance_service.h"
+
 #include <openssl/evp.h>
 
 #include <algorithm>
@@ -9,214 +9,41 @@
 #include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/check.h"
 #include "base/crc.h"
 #include "base/descriptor_shortage.h"
-#include "etcd/auth.pb.h"
-#include "etcd/bolt_writer.h"
-#include "etcd/import.pb.h"
-#include "etcd/lease.pb.h"
 #include "etcd/rows.h"
+#include "etcd/rpc.pb.h"
 #include "etcd/txn.h"
 #include "firn/result.h"
 #include "net/log.h"
 #include "replica/historical_reader.h"
 #include "replica/replica.h"
 #include "replica/store_size.h"
-#include "server/access/access_guard.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/etcd_version.h"
-#include "server/etcd/method_table.h"
 #include "server/etcd/proto_conversion.h"
+#include "server/etcd/snapshot_export.h"
 #include "server/member/status_queries.h"
+#include "server/service/handlers.h"
 
 namespace firn::server {
 namespace {
 
-// --- Snapshot export.
-//
-// Writes a file that etcd can restore: every revision since the last compaction, plus leases, users
-// and roles.
+using Denial = Access::Denial;
 
-// Pins a store's history against concurrent compactions.
-struct PinnedStore {
-  EtcdNow now;
-  std::unique_ptr<HistoricalReader> first{};   // At the last compaction; null if empty.
-  std::unique_ptr<etcd::RowCursor> changes{};  // The history rows since then.
-};
-
-using etcd::BigEndian;
-
-// Encodes a key for the "key" bucket.
-std::string RevisionKey(std::uint64_t revision, std::uint64_t change) {
-  return BigEndian(revision) + "_" + BigEndian(change);
+Denial AuthorizeAlarm(const AccessQuery& query, const etcdserverpb::AlarmRequest& request) {
+  return request.action() == etcdserverpb::AlarmRequest::GET ? query.access().IsKnown()
+                                                             : query.access().MayAdminister();
 }
-
-Result<void> ExportAuth(const etcd::AuthState& auth, const etcd::StoreState& state,
-                        etcd::BoltWriter& writer) {
-  FIRN_TRY(writer.BeginBucket("auth"));
-  FIRN_TRY(writer.Add("authEnabled", std::string(1, state.auth_enabled ? '\1' : '\0')));
-  FIRN_TRY(writer.Add("authRevision", BigEndian(state.auth_revision)));
-  FIRN_TRY(writer.BeginBucket("authRoles"));
-  for (const auto& [name, role] : auth.roles) {
-    authpb::Role proto;
-    proto.set_name(name);
-    for (const etcd::Permission& permission : role.permissions) {
-      FillPermission(permission, *proto.add_keypermission());
-    }
-    FIRN_TRY(writer.Add(name, proto.SerializeAsString()));
-  }
-  FIRN_TRY(writer.BeginBucket("authUsers"));
-  for (const auto& [name, user] : auth.users) {
-    authpb::User proto;
-    proto.set_name(name);
-    proto.set_password(user.password_hash);
-    proto.mutable_roles()->Assign(user.roles.begin(), user.roles.end());
-    proto.mutable_options()->set_no_password(user.password_hash.empty());
-    FIRN_TRY(writer.Add(name, proto.SerializeAsString()));
-  }
-  return {};
-}
-
-Result<std::string> KeyAt(const etcd::RowReader& rows, std::string_view key) {
-  mvccpb::KeyValue proto;
-  FIRN_TRY(etcd::ReadRange(rows, {.key = key}, {},
-                           [&proto](const etcd::KeyValue& kv) { FillKey(kv, proto); }));
-  return proto.SerializeAsString();
-}
-
-// Exports the keys at one sequence in revision order, as etcd stores them.
-Result<void> ExportKeys(const HistoricalReader& rows, etcd::BoltWriter& writer) {
-  std::vector<std::pair<std::uint64_t, std::string>> keys;
-  FIRN_TRY(etcd::ReadRange(
-      rows, etcd::kAllKeys, {.keys_only = true},
-      [&keys](const etcd::KeyValue& kv) { keys.emplace_back(kv.row.mod_revision, kv.key); }));
-  std::ranges::sort(keys);
-  std::uint64_t revision = 0;
-  std::uint64_t change = 0;
-  for (const auto& [modified, key] : keys) {
-    change = modified == revision ? change + 1 : 0;
-    revision = modified;
-    FIRN_TRY_ASSIGN(const std::string proto, KeyAt(rows, key));
-    FIRN_TRY(writer.Add(RevisionKey(revision, change), proto));
-  }
-  return {};
-}
-
-// Exports the changes listed in one history row.
-Result<void> ExportRevision(const EtcdNow& now, std::uint64_t revision, const etcd::RowCursor& row,
-                            etcd::BoltWriter& writer) {
-  FIRN_TRY_ASSIGN(const std::vector<etcd::Change> changes, etcd::DecodeChanges(row.value()));
-  std::uint64_t number = 0;
-  for (const etcd::Change& change : changes) {
-    const std::string name = RevisionKey(revision, number++);
-    if (change.is_delete) {
-      mvccpb::KeyValue proto;
-      proto.set_key(change.key.data(), change.key.size());
-      FIRN_TRY(writer.Add(name + "t", proto.SerializeAsString()));
-      continue;
-    }
-    const auto rows = RowsAt(now.engine, change.sequence != 0 ? change.sequence : row.sequence());
-    if (rows == nullptr) {
-      return Error{ErrorCode::kCorruption, "etcd row: a pinned revision is missing"};
-    }
-    FIRN_TRY_ASSIGN(const std::string proto, KeyAt(*rows, change.key));
-    FIRN_TRY(writer.Add(name, proto));
-  }
-  return {};
-}
-
-// The revision that is exported in full. Later ones are exported as changes.
-std::uint64_t FirstRevision(const etcd::StoreState& state) {
-  return static_cast<std::uint64_t>(std::max<std::int64_t>(1, state.compacted));
-}
-
-Result<void> ExportHistory(const PinnedStore& store, etcd::BoltWriter& writer) {
-  if (store.first == nullptr) {
-    return {};
-  }
-  FIRN_TRY(ExportKeys(*store.first, writer));
-  etcd::RowCursor& row = *store.changes;
-  for (std::uint64_t revision = FirstRevision(store.now.state) + 1;
-       revision <= store.now.state.revision; ++revision, row.Next()) {
-    if (!row.valid() || row.name() != etcd::HistoryRowName(revision)) {
-      FIRN_TRY(row.status());
-      return Error{ErrorCode::kCorruption,
-                   "etcd row: revision " + std::to_string(revision) + " is missing"};
-    }
-    FIRN_TRY(ExportRevision(store.now, revision, row, writer));
-  }
-  return {};
-}
-
-Result<void> ExportLeases(const HistoricalReader& rows, etcd::BoltWriter& writer) {
-  FIRN_TRY(writer.BeginBucket("lease"));
-  return rows.Scan(
-      etcd::LeaseRows(), [&writer](std::string_view name, std::string_view value) -> Result<bool> {
-        FIRN_TRY_ASSIGN(const std::uint64_t seconds, etcd::DecodeLeaseRow(value));
-        leasepb::Lease proto;
-        proto.set_id(static_cast<std::int64_t>(etcd::LeaseOfRow(name)));
-        proto.set_ttl(static_cast<std::int64_t>(seconds));
-        FIRN_TRY(writer.Add(BigEndian(etcd::LeaseOfRow(name)), proto.SerializeAsString()));
-        return true;
-      });
-}
-
-// Returns kBusy if every attempt races with a compaction.
-Result<PinnedStore> PinStore(const Replica& replica) {
-  constexpr int kTriesMax = 100;
-  for (int tries = 0; tries < kTriesMax; ++tries) {
-    PinnedStore store{.now = replica.etcd()};
-    const etcd::StoreState& state = store.now.state;
-    if (state.revision == 1) {
-      return store;
-    }
-    store.first = RowsAt(store.now.engine, state.compacted_sequence);
-    const std::unique_ptr<HistoricalReader> last = RowsAt(store.now.engine, state.sequence);
-    if (store.first == nullptr || last == nullptr) {
-      continue;
-    }
-    // The cursor pins its rows, but a compaction may have dropped them before it was opened.
-    store.changes = last->Open({.from = etcd::HistoryRowName(FirstRevision(state) + 1),
-                                .to = etcd::HistoryRowName(state.revision + 1)});
-    if (replica.etcd().state.compacted == state.compacted) {
-      return store;
-    }
-  }
-  return Error{ErrorCode::kBusy,
-               "concurrent compactions kept the snapshot from starting; try again"};
-}
-
-// Holds the name and revision of every key live at the last compaction in memory. Returns the file
-// header (bolt.h).
-Result<std::string> ExportSnapshot(const PinnedStore& store, etcd::BoltWriter::Append append) {
-  const EtcdNow& now = store.now;
-  const HistoricalReader rows(now.engine, now.engine->TakeSnapshot());
-  etcd::BoltWriter writer(std::move(append));
-  FIRN_TRY_ASSIGN(const etcd::AuthState auth, etcd::ReadAuth(rows));
-  FIRN_TRY(ExportAuth(auth, now.state, writer));
-  FIRN_TRY(writer.BeginBucket("key"));
-  FIRN_TRY(ExportHistory(store, writer));
-  FIRN_TRY(ExportLeases(rows, writer));
-  FIRN_TRY(writer.BeginBucket("meta"));
-  if (now.state.compacted > 0) {
-    const std::string compacted = RevisionKey(static_cast<std::uint64_t>(now.state.compacted), 0);
-    FIRN_TRY(writer.Add("finishedCompactRev", compacted));
-    FIRN_TRY(writer.Add("scheduledCompactRev", compacted));
-  }
-  return writer.Finish();
-}
-
-// --- Status and administration.
 
 constexpr std::chrono::seconds kTransferTimeout{5};
 // The leader of a new cluster raises the level in the background.
 constexpr std::chrono::seconds kClusterLevelTimeout{3};
 
-// Hashes all keys at a revision, identically on every node. An empty store's hash is nonzero,
+// Hashes all keys at a revision, identically on every service. An empty store's hash is nonzero,
 // because clients treat 0 as missing.
 Result<std::uint32_t> HashAt(const EtcdNow& now, std::uint64_t revision) {
   std::uint32_t hash = Crc32c(etcd::kRowPrefix);
@@ -241,10 +68,10 @@ Result<std::uint32_t> HashAt(const EtcdNow& now, std::uint64_t revision) {
 }
 
 template <typename Response>
-void HashAndEnd(EtcdNode& node, CallContext& call, std::int64_t revision, Response& response,
-                const std::function<void(const etcd::StoreState&)>& fill) {
-  node.server.workers.Post([&node, &call, revision, &response, fill] {
-    const EtcdNow now = node.server.replica.etcd();
+void HashAndEnd(EtcdMaintenanceService& service, CallContext& call, std::int64_t revision,
+                Response& response, const std::function<void(const etcd::StoreState&)>& fill) {
+  service.workers.Post([&service, &call, revision, &response, fill] {
+    const EtcdNow now = service.replica.etcd();
     const std::uint64_t chosen =
         revision <= 0 ? now.state.revision : static_cast<std::uint64_t>(revision);
     if (const RpcStatus status = StatusOf(etcd::CheckRevision(chosen, now.state)); !status.ok()) {
@@ -256,30 +83,30 @@ void HashAndEnd(EtcdNode& node, CallContext& call, std::int64_t revision, Respon
                           ? StatusOf(etcd::TxnError::kCompacted)
                           : EtcdStatusOf(hash.error()));
     }
-    node.FillHeader(*response.mutable_header(), now.state.revision);
+    service.node.FillHeader(*response.mutable_header(), now.state.revision);
     response.set_hash(*hash);
     fill(now.state);
     call.End(RpcStatus{});
   });
 }
 
-void AnswerStatus(EtcdNode& node, CallContext& call, const etcdserverpb::StatusRequest&,
-                  etcdserverpb::StatusResponse& response) {
-  node.server.workers.Post([&node, &call, &response] {
-    const ReplicaStatus status = node.server.replica.Status();
-    const StoreSize size = StoreSizeOf(*node.server.replica.engine());
-    node.FillHeader(*response.mutable_header());
+void AnswerStatus(EtcdMaintenanceService& service, CallContext& call,
+                  const etcdserverpb::StatusRequest&, etcdserverpb::StatusResponse& response) {
+  service.workers.Post([&service, &call, &response] {
+    const ReplicaStatus status = service.replica.Status();
+    const StoreSize size = StoreSizeOf(*service.replica.engine());
+    service.node.FillHeader(*response.mutable_header());
     response.set_version(kEtcdVersion);
     response.set_storageversion(kEtcdClusterVersion);
     response.set_dbsize(static_cast<std::int64_t>(size.total));
     response.set_dbsizeinuse(static_cast<std::int64_t>(size.in_use));
-    response.set_dbsizequota(static_cast<std::int64_t>(node.server.limits.etcd_quota_bytes));
+    response.set_dbsizequota(static_cast<std::int64_t>(service.limits.etcd_quota_bytes));
     response.mutable_downgradeinfo();
     response.set_leader(status.raft.leader.value);
     response.set_raftindex(status.raft.hard.commit.value);
     response.set_raftterm(status.raft.hard.term.value);
     response.set_raftappliedindex(status.applied.value);
-    const MemberStatus* self = FindMember(status, node.server.id());
+    const MemberStatus* self = FindMember(status, service.node.id());
     response.set_islearner(self == nullptr || self->is_learner);
     if (status.raft.leader.value == 0) {
       response.add_errors("etcdserver: no leader");
@@ -287,7 +114,7 @@ void AnswerStatus(EtcdNode& node, CallContext& call, const etcdserverpb::StatusR
     if (status.needs_space) {
       response.add_errors(IsDiskFull(status) ? "the disk is full" : kDescriptorShortage);
     }
-    for (const etcd::Alarm& alarm : ActiveAlarms(node.server)) {
+    for (const etcd::Alarm& alarm : service.node.ActiveAlarms()) {
       response.add_errors("memberID:" + std::to_string(alarm.member) + " alarm:" + alarm.name());
     }
     call.End(RpcStatus{});
@@ -300,85 +127,88 @@ void AddAlarm(const etcd::Alarm& alarm, etcdserverpb::AlarmResponse& response) {
   added.set_alarm(static_cast<etcdserverpb::AlarmType>(alarm.type));
 }
 
-void ListAlarms(EtcdNode& node, CallContext& call, etcdserverpb::AlarmType type,
+void ListAlarms(EtcdMaintenanceService& service, CallContext& call, etcdserverpb::AlarmType type,
                 etcdserverpb::AlarmResponse& response) {
-  CatchUpIfPossible(node, call, [&node, &call, type, &response] {
-    for (const etcd::Alarm& alarm : ActiveAlarms(node.server)) {
+  service.node.CatchUpIfPossible(call, [&service, &call, type, &response] {
+    for (const etcd::Alarm& alarm : service.node.ActiveAlarms()) {
       if (type == etcdserverpb::NONE || alarm.type == static_cast<etcd::Alarm::Type>(type)) {
         AddAlarm(alarm, response);
       }
     }
-    node.FillHeader(*response.mutable_header());
+    service.node.FillHeader(*response.mutable_header());
     call.End(RpcStatus{});
   });
 }
 
-void SubmitAlarm(EtcdNode& node, CallContext& call, const etcd::SetAlarm& change,
+void SubmitAlarm(EtcdMaintenanceService& service, CallContext& call, const etcd::SetAlarm& change,
                  etcdserverpb::AlarmResponse& response) {
-  if (!node.server.level.is_raised()) {
+  if (!service.level.is_raised()) {
     return call.End({RpcCode::kFailedPrecondition,
                      "etcdserver: not capable: alarms need every member's support; upgrade all "
                      "members, and start or remove those that are down"});
   }
-  Submit(node, call, change, [&node, &call, change, &response](const EtcdOutcome& outcome) {
-    if (outcome.status.ok() && outcome.result.refusal == etcd::TxnError::kNone) {
-      AddAlarm(change.alarm, response);
-      Log(LogLevel::kWarning, change.is_active ? "alarm raised" : "alarm disarmed",
-          {{"alarm", change.alarm.name()},
-           {"member", std::to_string(change.alarm.member)},
-           {"user", call.access().user()}});
-    }
-    node.FillHeader(*response.mutable_header());
-    call.End(outcome.status);
-  });
+  service.node.Submit(
+      call, change, [&service, &call, change, &response](const EtcdOutcome& outcome) {
+        if (outcome.status.ok() && outcome.result.refusal == etcd::TxnError::kNone) {
+          AddAlarm(change.alarm, response);
+          Log(LogLevel::kWarning, change.is_active ? "alarm raised" : "alarm disarmed",
+              {{"alarm", change.alarm.name()},
+               {"member", std::to_string(change.alarm.member)},
+               {"user", call.access().user()}});
+        }
+        service.node.FillHeader(*response.mutable_header());
+        call.End(outcome.status);
+      });
 }
 
-void AnswerAlarm(EtcdNode& node, CallContext& call, const etcdserverpb::AlarmRequest& request,
-                 etcdserverpb::AlarmResponse& response) {
+void AnswerAlarm(EtcdMaintenanceService& service, CallContext& call,
+                 const etcdserverpb::AlarmRequest& request, etcdserverpb::AlarmResponse& response) {
   using etcdserverpb::AlarmRequest;
   if (!AlarmRequest::AlarmAction_IsValid(request.action()) ||
       !etcdserverpb::AlarmType_IsValid(request.alarm())) {
     return call.End({RpcCode::kInvalidArgument, "etcdserver: unknown alarm type or action"});
   }
   if (request.action() == AlarmRequest::GET) {
-    return ListAlarms(node, call, request.alarm(), response);
+    return ListAlarms(service, call, request.alarm(), response);
   }
   if (request.alarm() == etcdserverpb::NONE) {
-    node.FillHeader(*response.mutable_header());
+    service.node.FillHeader(*response.mutable_header());
     return call.End(RpcStatus{});
   }
   const etcd::SetAlarm change{.alarm = {.member = request.memberid(),
                                         .type = static_cast<etcd::Alarm::Type>(request.alarm())},
                               .is_active = request.action() == AlarmRequest::ACTIVATE};
-  const auto submit = [&node, &call, change, &response] {
-    SubmitAlarm(node, call, change, response);
+  const auto submit = [&service, &call, change, &response] {
+    SubmitAlarm(service, call, change, response);
   };
-  if (node.server.level.is_raised()) {
+  if (service.level.is_raised()) {
     return submit();
   }
-  node.server.status_watch.Await(
-      {.holds = [&node](const ReplicaStatus&) { return node.server.level.is_raised(); },
+  service.status_watch.Await(
+      {.holds = [&service](const ReplicaStatus&) { return service.level.is_raised(); },
        .limit = kClusterLevelTimeout,
        .done = [&call, submit](bool, const ReplicaStatus&) { call.Post(submit); }});
 }
 
-void AnswerDefragment(EtcdNode& node, CallContext& call, const etcdserverpb::DefragmentRequest&,
+void AnswerDefragment(EtcdMaintenanceService& service, CallContext& call,
+                      const etcdserverpb::DefragmentRequest&,
                       etcdserverpb::DefragmentResponse& response) {
-  node.server.workers.Post([&node, &call, &response] {
-    const Result<void> done = Defragment(*node.server.replica.engine());
-    node.FillHeader(*response.mutable_header());
+  service.workers.Post([&service, &call, &response] {
+    const Result<void> done = Defragment(*service.replica.engine());
+    service.node.FillHeader(*response.mutable_header());
     call.End(done ? RpcStatus{} : EtcdStatusOf(done.error()));
   });
 }
 
-void AnswerHash(EtcdNode& node, CallContext& call, const etcdserverpb::HashRequest&,
-                etcdserverpb::HashResponse& response) {
-  HashAndEnd(node, call, 0, response, [](const etcd::StoreState&) {});
+void AnswerHash(EtcdMaintenanceService& service, CallContext& call,
+                const etcdserverpb::HashRequest&, etcdserverpb::HashResponse& response) {
+  HashAndEnd(service, call, 0, response, [](const etcd::StoreState&) {});
 }
 
-void AnswerHashKV(EtcdNode& node, CallContext& call, const etcdserverpb::HashKVRequest& request,
+void AnswerHashKV(EtcdMaintenanceService& service, CallContext& call,
+                  const etcdserverpb::HashKVRequest& request,
                   etcdserverpb::HashKVResponse& response) {
-  HashAndEnd(node, call, request.revision(), response,
+  HashAndEnd(service, call, request.revision(), response,
              [&request, &response](const etcd::StoreState& state) {
                response.set_compact_revision(state.compacted);
                response.set_hash_revision(request.revision() > 0
@@ -387,10 +217,10 @@ void AnswerHashKV(EtcdNode& node, CallContext& call, const etcdserverpb::HashKVR
              });
 }
 
-void AnswerMoveLeader(EtcdNode& node, CallContext& call,
+void AnswerMoveLeader(EtcdMaintenanceService& service, CallContext& call,
                       const etcdserverpb::MoveLeaderRequest& request,
                       etcdserverpb::MoveLeaderResponse& response) {
-  const ReplicaStatus status = node.server.replica.Status();
+  const ReplicaStatus status = service.replica.Status();
   const NodeId to{request.targetid()};
   const MemberStatus* transferee = FindMember(status, to);
   if (status.raft.role != RaftRole::kLeader) {
@@ -399,17 +229,17 @@ void AnswerMoveLeader(EtcdNode& node, CallContext& call,
   if (transferee == nullptr || transferee->is_learner) {
     return call.End(kErrBadTransferee);
   }
-  node.server.status_watch.Await(
+  service.status_watch.Await(
       {.holds = [to](const ReplicaStatus& now) { return now.raft.leader == to; },
        .limit = kTransferTimeout,
        .done =
-           [&node, &call, &response](bool holds, const ReplicaStatus&) {
-             call.Post([&node, &call, &response, holds] {
-               node.FillHeader(*response.mutable_header());
+           [&service, &call, &response](bool holds, const ReplicaStatus&) {
+             call.Post([&service, &call, &response, holds] {
+               service.node.FillHeader(*response.mutable_header());
                call.End(holds ? RpcStatus{} : kErrTimeout);
              });
            }});
-  node.server.replica.TransferLeadership(to);
+  service.replica.TransferLeadership(to);
 }
 
 // Whether `text` is MAJOR.MINOR or MAJOR.MINOR.PATCH.
@@ -419,12 +249,12 @@ bool IsVersion(const std::string& text) {
          ("." + text + ".").find("..") == std::string::npos;
 }
 
-void AnswerDowngrade(EtcdNode& node, CallContext& call,
+void AnswerDowngrade(EtcdMaintenanceService& service, CallContext& call,
                      const etcdserverpb::DowngradeRequest& request,
                      etcdserverpb::DowngradeResponse& response) {
   if (request.action() == etcdserverpb::DowngradeRequest::CANCEL) {
     const std::string version = kEtcdClusterVersion;
-    node.FillHeader(*response.mutable_header());
+    service.node.FillHeader(*response.mutable_header());
     response.set_version(version.substr(0, version.rfind('.')));
     return call.End(RpcStatus{});
   }
@@ -437,11 +267,6 @@ void AnswerDowngrade(EtcdNode& node, CallContext& call,
   }
   call.End(NotImplemented("downgrade: `firn etcd export` writes a file that etcd can restore"));
 }
-
-// --- Snapshot and import handlers.
-//
-// Maintenance.Snapshot sends a file that etcd can restore. firn.v1.EtcdService/Import receives the
-// data that `firn etcd import` reads from such a file.
 
 constexpr std::size_t kChunkBytes = std::size_t{32} << 10;  // etcd's chunk size.
 
@@ -460,24 +285,26 @@ class Sha256 {
                                                                     EVP_MD_CTX_free};
 };
 
-// Spools the snapshot to disk, because its header is known last, then streams it with backpressure.
-class SnapshotSender final : public StreamHandler,
-                             public std::enable_shared_from_this<SnapshotSender> {
+// Sends a file that etcd can restore. Spools it to disk, because its header is known last,
+// then streams it with backpressure.
+class SnapshotSender final
+    : public TypedStream<EtcdMaintenanceService, etcdserverpb::SnapshotRequest,
+                         etcdserverpb::SnapshotResponse>,
+      public std::enable_shared_from_this<SnapshotSender> {
  public:
-  SnapshotSender(EtcdNode& node, const Credentials&, std::shared_ptr<Outbox> outbox)
-      : node_(node), outbox_(std::move(outbox)) {}
+  using TypedStream::TypedStream;
   ~SnapshotSender() override {
     if (!path_.empty()) {
       static_cast<void>(files_->Delete(path_));
     }
   }
 
-  void Receive(const google::protobuf::Message&, const Access&) override {
+  void Receive(const etcdserverpb::SnapshotRequest&, const Verdict&) override {
     if (std::exchange(has_begun_, true)) {
       return outbox_->End(
           {RpcCode::kInvalidArgument, "Snapshot accepts only one request per call"});
     }
-    node_.server.copying.Post([self = shared_from_this()] {
+    service_.copying.Post([self = shared_from_this()] {
       if (const Result<void> written = self->WriteFile(); !written) {
         return self->outbox_->End(EtcdStatusOf(written.error()));
       }
@@ -490,18 +317,19 @@ class SnapshotSender final : public StreamHandler,
     }
   }
   void HasRoomAgain() override {
-    node_.server.copying.Post([self = shared_from_this()] { self->SendSome(); });
+    service_.copying.Post([self = shared_from_this()] { self->SendSome(); });
   }
   void Leave() override { has_left_ = true; }
 
  private:
   Result<void> WriteFile() {
-    FIRN_TRY_ASSIGN(const PinnedStore store, PinStore(node_.server.replica));
+    FIRN_TRY_ASSIGN(const PinnedStore store, PinStore(service_.replica));
     now_ = store.now;
     files_ = now_.engine->files();
-    const std::string path = JoinPath(
-        node_.snapshot_directory, std::string(kSnapshotPrefix) +
-                                      std::to_string(static_cast<std::uint64_t>(node_.ids.Next())));
+    const std::string path =
+        JoinPath(service_.snapshot_directory,
+                 std::string(kSnapshotPrefix) +
+                     std::to_string(static_cast<std::uint64_t>(service_.ids.Next())));
     FIRN_TRY_ASSIGN(const std::unique_ptr<AppendableFile> file, files_->CreateAppendable(path));
     path_ = path;
     FIRN_TRY_ASSIGN(
@@ -527,7 +355,7 @@ class SnapshotSender final : public StreamHandler,
 
   void Send(const std::string& part, std::uint64_t remaining) {
     etcdserverpb::SnapshotResponse response;
-    node_.FillHeader(*response.mutable_header(), now_.state.revision);
+    service_.node.FillHeader(*response.mutable_header(), now_.state.revision);
     response.set_remaining_bytes(remaining);
     response.set_blob(part);
     response.set_version(kEtcdClusterVersion);
@@ -552,8 +380,6 @@ class SnapshotSender final : public StreamHandler,
     }
   }
 
-  EtcdNode& node_;
-  const std::shared_ptr<Outbox> outbox_;
   bool has_begun_ = false;
   std::atomic<bool> has_left_{false};
   // Owned by the copying task.
@@ -567,47 +393,45 @@ class SnapshotSender final : public StreamHandler,
   Sha256 sum_;
 };
 
-// What `firn etcd import` sends.
-bool IsImportCommand(const etcd::Command& command) {
-  return std::holds_alternative<etcd::Import>(command) ||
-         std::holds_alternative<etcd::Grant>(command) ||
-         std::holds_alternative<etcd::ChangeAuth>(command);
-}
-
-void AnswerImport(EtcdNode& node, CallContext& call, const v1::ImportRequest& request,
-                  v1::ImportResponse& response) {
-  const Result<etcd::Request> decoded = etcd::DecodeRequest(request.command());
-  if (!decoded || !IsImportCommand(decoded->command)) {
-    return call.End({RpcCode::kInvalidArgument, "invalid import command: use `firn etcd import`"});
-  }
-  Submit(node, call, decoded->command, [&call, &response](const EtcdOutcome& outcome) {
-    if (outcome.result.refusal != etcd::TxnError::kNone) {
-      response.set_refusal(outcome.status.message);
-      return call.End(RpcStatus{});
-    }
-    call.End(outcome.status);
-  });
-}
-
 }  // namespace
 
-void RegisterMaintenanceService(MethodTable& table) {
-  using namespace etcdserverpb;
-  table.Add<AlarmRequest, AlarmResponse>(Method::kEtcdAlarm, {"/maintenance/alarm"}, AnswerAlarm);
-  table.Add<StatusRequest, StatusResponse>(Method::kEtcdStatus, {"/maintenance/status"},
-                                           AnswerStatus);
-  table.Add<DefragmentRequest, DefragmentResponse>(Method::kEtcdDefragment,
-                                                   {"/maintenance/defragment"}, AnswerDefragment);
-  table.Add<HashRequest, HashResponse>(Method::kEtcdHash, {"/maintenance/hash"}, AnswerHash);
-  table.Add<HashKVRequest, HashKVResponse>(Method::kEtcdHashKV, {"/maintenance/hashkv"},
-                                           AnswerHashKV);
-  table.Add<MoveLeaderRequest, MoveLeaderResponse>(
-      Method::kEtcdMoveLeader, {"/maintenance/transfer-leadership"}, AnswerMoveLeader);
-  table.AddStreams<SnapshotRequest, SnapshotResponse>(
-      Method::kEtcdSnapshot, {"/maintenance/snapshot"}, MakeStream<SnapshotSender>);
-  table.Add<v1::ImportRequest, v1::ImportResponse>(Method::kEtcdImport, {}, AnswerImport);
-  table.Add<DowngradeRequest, DowngradeResponse>(Method::kEtcdDowngrade, {"/maintenance/downgrade"},
-                                                 AnswerDowngrade);
+std::span<const Method> EtcdMaintenanceService::Methods() {
+  static constexpr Method kMethods[] = {
+      {.path = "/etcdserverpb.Maintenance/Alarm",
+       .rule = ByRequest<AuthorizeAlarm>("a login (and the root role to change alarms)",
+                                         AuthFreshness::kQuorumIfAny),
+       .handler = Unary<AnswerAlarm>(),
+       .json_paths = {"/maintenance/alarm"}},
+      {.path = "/etcdserverpb.Maintenance/Status",
+       .rule = AnyUser(),
+       .handler = Unary<AnswerStatus>(),
+       .json_paths = {"/maintenance/status"}},
+      {.path = "/etcdserverpb.Maintenance/Defragment",
+       .rule = Administrator(),
+       .handler = Unary<AnswerDefragment>(),
+       .json_paths = {"/maintenance/defragment"}},
+      {.path = "/etcdserverpb.Maintenance/Hash",
+       .rule = Administrator(),
+       .handler = Unary<AnswerHash>(),
+       .json_paths = {"/maintenance/hash"}},
+      {.path = "/etcdserverpb.Maintenance/HashKV",
+       .rule = Administrator(),
+       .handler = Unary<AnswerHashKV>(),
+       .json_paths = {"/maintenance/hashkv"}},
+      {.path = "/etcdserverpb.Maintenance/Snapshot",
+       .rule = Administrator(),
+       .handler = DuplexStream<SnapshotSender>(RpcType::kServerStream),
+       .json_paths = {"/maintenance/snapshot"}},
+      {.path = "/etcdserverpb.Maintenance/MoveLeader",
+       .rule = Administrator(),
+       .handler = Unary<AnswerMoveLeader>(),
+       .json_paths = {"/maintenance/transfer-leadership"}},
+      {.path = "/etcdserverpb.Maintenance/Downgrade",
+       .rule = Administrator(),
+       .handler = Unary<AnswerDowngrade>(),
+       .json_paths = {"/maintenance/downgrade"}},
+  };
+  return kMethods;
 }
 
 }  // namespace firn::server

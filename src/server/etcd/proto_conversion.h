@@ -7,6 +7,7 @@
 #include <string>
 
 #include "etcd/auth.h"
+#include "etcd/event_reader.h"
 #include "etcd/kv.pb.h"
 #include "etcd/range.h"
 #include "etcd/rpc.pb.h"

@@ -8,16 +8,15 @@
 
 namespace firn::server {
 
-bool Quota::Admit(const ServiceContext& server, std::uint64_t bytes, bool confirm) {
+bool Quota::Admit(std::uint64_t bytes, bool confirm) {
   constexpr std::chrono::milliseconds kMeasureInterval{100};
-  const std::uint64_t limit = server.limits.etcd_quota_bytes;
-  const std::chrono::nanoseconds now = server.clock.Now();
+  const std::chrono::nanoseconds now = clock_.Now();
   MutexLock lock(mutex_);
-  if (now >= stale_at_ || (confirm && used_ + bytes > limit)) {
-    used_ = StoreSizeOf(*server.replica.engine()).total;
+  if (now >= stale_at_ || (confirm && used_ + bytes > limit_)) {
+    used_ = StoreSizeOf(*replica_.engine()).total;
     stale_at_ = now + kMeasureInterval;
   }
-  if (used_ + bytes > limit) {
+  if (used_ + bytes > limit_) {
     return false;
   }
   used_ += bytes;

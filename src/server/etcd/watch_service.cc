@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// etcd's Watch service: the client creates and cancels watches, and the server streams events. All
-// responses share one outbox, so a watch is confirmed before its first event and a progress
-// notification never overtakes an event. Thread-safe.
+#include "server/etcd/watch_service.h"
+
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
@@ -16,13 +14,26 @@
 
 #include "base/coding.h"
 #include "base/mutex.h"
+#include "etcd/rpc.pb.h"
+#include "net/log.h"
+#include "replica/historical_reader.h"
 #include "server/etcd/etcd_error.h"
-#include "server/etcd/etcd_node.h"
-#include "server/etcd/method_table.h"
-#include "server/service/guarded_stream.h"
+#include "server/etcd/proto_conversion.h"
+#include "server/service/handlers.h"
 
 namespace firn::server {
 namespace {
+
+using Denial = Access::Denial;
+
+Denial AuthorizeWatch(const AccessQuery& query, const etcdserverpb::WatchRequest& request) {
+  if (!request.has_create_request()) {  // Only affects the caller's own watches.
+    return query.access().IsKnown();
+  }
+  const etcdserverpb::WatchCreateRequest& create = request.create_request();
+  return query.MayRead(
+      {.key = create.key().empty() ? etcd::kOpenEnd : create.key(), .end = create.range_end()});
+}
 
 using etcdserverpb::WatchCreateRequest;
 using etcdserverpb::WatchResponse;
@@ -88,18 +99,18 @@ Rope EncodeEvents(const WatchResponse& head, std::span<const etcd::SharedEvent> 
   return message;
 }
 
-class WatchStream final : public StreamHandler,
-                          public etcd::WatchReceiver,
-                          public std::enable_shared_from_this<WatchStream> {
+class WatchStream final
+    : public TypedStream<EtcdWatchService, etcdserverpb::WatchRequest, WatchResponse>,
+      public etcd::WatchReceiver,
+      public std::enable_shared_from_this<WatchStream> {
  public:
-  WatchStream(EtcdNode& node, Credentials credentials, std::shared_ptr<Outbox> outbox)
-      : node_(node), credentials_(std::move(credentials)), outbox_(std::move(outbox)) {}
+  using TypedStream::TypedStream;
 
-  void Receive(const google::protobuf::Message& request, const Access& access) override;
+  void Receive(const etcdserverpb::WatchRequest& request, const Verdict& verdict) override;
   bool IsBusy() const override { return progress_requests_ >= kProgressRequestsMax; }
   bool ReceiveRefused(const RpcStatus& status) override;
   void Leave() override FIRN_EXCLUDES(mutex_);
-  void HasRoomAgain() override { node_.hub.NoteRoom(); }
+  void HasRoomAgain() override { service_.hub.NoteRoom(); }
 
   void Take(etcd::WatchNotification notification) override FIRN_EXCLUDES(mutex_);
   bool HasRoom() const override { return outbox_->HasRoom(); }
@@ -115,14 +126,10 @@ class WatchStream final : public StreamHandler,
       FIRN_EXCLUDES(mutex_);
   std::optional<std::int64_t> ReserveId(const etcdserverpb::WatchRequest& request,
                                         std::uint64_t auth_revision) FIRN_EXCLUDES(mutex_);
-  bool IsStillPermitted(Watch& watch) const FIRN_REQUIRES(mutex_);
   void Refuse(const std::string& why);
   void Cancel(std::int64_t id, const std::string& why = {}) FIRN_REQUIRES(mutex_);
   void AskProgress() FIRN_EXCLUDES(mutex_);
 
-  EtcdNode& node_;
-  const Credentials credentials_;
-  const std::shared_ptr<Outbox> outbox_;
   std::atomic<int> progress_requests_{0};  // In the hub.
 
   Mutex mutex_;
@@ -132,10 +139,9 @@ class WatchStream final : public StreamHandler,
   bool has_left_ FIRN_GUARDED_BY(mutex_) = false;
 };
 
-void WatchStream::Receive(const google::protobuf::Message& message, const Access& access) {
-  const auto& request = static_cast<const etcdserverpb::WatchRequest&>(message);
+void WatchStream::Receive(const etcdserverpb::WatchRequest& request, const Verdict& verdict) {
   if (request.has_create_request()) {
-    Create(request, access.revision());
+    Create(request, verdict.access.revision());
   } else if (request.has_cancel_request()) {
     MutexLock lock(mutex_);
     Cancel(request.cancel_request().watch_id());
@@ -166,7 +172,7 @@ bool WatchStream::ReceiveRefused(const RpcStatus& status) {
 
 void WatchStream::Refuse(const std::string& why) {
   WatchResponse response;
-  node_.FillHeader(*response.mutable_header());
+  service_.node.FillHeader(*response.mutable_header());
   response.set_watch_id(etcd::kAllWatches);
   response.set_created(true);
   response.set_canceled(true);
@@ -195,7 +201,7 @@ std::optional<std::int64_t> WatchStream::ReserveId(const etcdserverpb::WatchRequ
 
 void WatchStream::Create(const etcdserverpb::WatchRequest& message, std::uint64_t auth_revision) {
   const WatchCreateRequest& request = message.create_request();
-  const std::uint64_t revision = node_.server.replica.etcd().state.revision;
+  const std::uint64_t revision = service_.replica.etcd().state.revision;
   if (IsEmpty(RequestOf(request, 0, revision))) {
     return Refuse("mvcc: watcher range is empty");
   }
@@ -207,16 +213,16 @@ void WatchStream::Create(const etcdserverpb::WatchRequest& message, std::uint64_
     return Refuse("mvcc: duplicate watch ID provided on the WatchStream");
   }
   WatchResponse response;
-  node_.FillHeader(*response.mutable_header(), revision);
+  service_.node.FillHeader(*response.mutable_header(), revision);
   response.set_watch_id(*id);
   response.set_created(true);
   outbox_->Put(Encode(response));
   etcd::WatcherPointer watcher =
-      node_.hub.Add(shared_from_this(), RequestOf(request, *id, revision));
+      service_.hub.Add(shared_from_this(), RequestOf(request, *id, revision));
   MutexLock lock(mutex_);
   const auto watch = watches_.find(*id);
   if (has_left_ || watch == watches_.end()) {
-    node_.hub.Remove(*watcher);
+    service_.hub.Remove(*watcher);
   } else {
     watch->second.watcher = std::move(watcher);
   }
@@ -228,30 +234,14 @@ void WatchStream::Cancel(std::int64_t id, const std::string& why) {
     return;
   }
   if (watch.mapped().watcher != nullptr) {
-    node_.hub.Remove(*watch.mapped().watcher);
+    service_.hub.Remove(*watch.mapped().watcher);
   }
   WatchResponse response;
-  node_.FillHeader(*response.mutable_header());
+  service_.node.FillHeader(*response.mutable_header());
   response.set_watch_id(id);
   response.set_canceled(true);
   response.set_cancel_reason(why);
   outbox_->Put(Encode(response));
-}
-
-// Users and roles may have changed since the watch was made.
-bool WatchStream::IsStillPermitted(Watch& watch) const {
-  const AccessGuard& guard = node_.server.guard;
-  const std::uint64_t revision = guard.revision();
-  if (revision != watch.permitted_at && !guard
-                                             .CheckNow({.method = Method::kEtcdWatch,
-                                                        .credentials = credentials_,
-                                                        .request = *watch.request,
-                                                        .is_admitted = watch.permitted_at != 0})
-                                             .ok()) {
-    return false;
-  }
-  watch.permitted_at = revision;
-  return true;
 }
 
 void WatchStream::AskProgress() {
@@ -270,8 +260,8 @@ void WatchStream::AskProgress() {
     --self->progress_requests_;
     self->outbox_->WakeSender();
   };
-  node_.hub.AskProgress(std::shared_ptr<WatchStream>(this, on_handled), std::move(watchers),
-                        created);
+  service_.hub.AskProgress(std::shared_ptr<WatchStream>(this, on_handled), std::move(watchers),
+                           created);
 }
 
 void WatchStream::Leave() {
@@ -279,7 +269,7 @@ void WatchStream::Leave() {
   has_left_ = true;
   for (const auto& [id, watch] : std::exchange(watches_, {})) {
     if (watch.watcher != nullptr) {
-      node_.hub.Remove(*watch.watcher);
+      service_.hub.Remove(*watch.watcher);
     }
   }
 }
@@ -288,7 +278,7 @@ void WatchStream::Leave() {
 // all their watches, so it is dropped if a watch was created after the request.
 void WatchStream::Take(etcd::WatchNotification notification) {
   WatchResponse head;
-  node_.FillHeader(*head.mutable_header(), notification.revision);
+  service_.node.FillHeader(*head.mutable_header(), notification.revision);
   head.set_watch_id(notification.watch);
   MutexLock lock(mutex_);
   const auto watch = watches_.find(notification.watch);
@@ -296,7 +286,8 @@ void WatchStream::Take(etcd::WatchNotification notification) {
                                               : watch == watches_.end()) {
     return;
   }
-  if (notification.watch != etcd::kAllWatches && !IsStillPermitted(watch->second)) {
+  if (notification.watch != etcd::kAllWatches &&
+      !stream_.Recheck(*watch->second.request, watch->second.permitted_at).ok()) {
     // Cancel before unlocking, so that no later event or progress response can hide the gap.
     return Cancel(notification.watch, FormatAsGoError(kErrDenied));
   }
@@ -328,10 +319,35 @@ void WatchStream::Take(etcd::WatchNotification notification) {
 
 }  // namespace
 
-void RegisterWatchService(MethodTable& table) {
-  using namespace etcdserverpb;
-  table.AddStreams<WatchRequest, WatchResponse>(Method::kEtcdWatch, {"/watch"},
-                                                MakeStream<WatchStream>);
+std::span<const Method> EtcdWatchService::Methods() {
+  static constexpr Method kMethods[] = {
+      {.path = "/etcdserverpb.Watch/Watch",
+       .rule = ByRequest<AuthorizeWatch>("read access to the range", AuthFreshness::kQuorumIfAny),
+       .handler = DuplexStream<WatchStream>(),
+       .json_paths = {"/watch"}},
+  };
+  return kMethods;
+}
+
+std::unique_ptr<etcd::WatchHub> NewWatchHub(const Replica& replica,
+                                            std::shared_ptr<Scheduler> scheduler,
+                                            std::chrono::milliseconds progress_interval) {
+  return std::make_unique<etcd::WatchHub>(etcd::WatchHub::Setup{
+      .scheduler = std::move(scheduler),
+      .store =
+          [&replica] {
+            EtcdNow now = replica.etcd();
+            return etcd::WatchedStore{
+                .history = std::make_shared<const EtcdHistory>(std::move(now.engine)),
+                .state = now.state};
+          },
+      .encode = EncodeWatchEvent,
+      .progress_interval = progress_interval,
+      .on_error =
+          [](const Error& error) {
+            Log(LogLevel::kError, "failed to read events for a watch",
+                {{"what", error.Describe()}});
+          }});
 }
 
 }  // namespace firn::server

@@ -2,20 +2,19 @@
 #include "server/firn/cluster_service.h"
 
 #include <algorithm>
-#include <string>
-#include <type_traits>
+#include <functional>
+#include <optional>
+#include <variant>
 
 #include "firn/v1/cluster.pb.h"
 #include "net/log.h"
-#include "replica/requests.h"
 #include "server/firn/address_conflict.h"
 #include "server/firn/member_authority.h"
 #include "server/firn/operator_validation.h"
-#include "server/firn/write_validation.h"
-#include "server/service/calls.h"
+#include "server/member/status_queries.h"
+#include "server/service/handlers.h"
 
 namespace firn::server {
-
 namespace {
 
 // Raft aborts a transfer that has not completed within a few election timeouts.
@@ -52,26 +51,9 @@ void DescribeMember(const MemberStatus& member, const ReplicaStatus& status,
   described.set_gets_snapshot(member.gets_snapshot);
 }
 
-// Per-method overloads that validate the request and build the response.
-MembershipOrError Validated(const v1::AddMemberRequest& request, const Limits& limits) {
-  return Validate(request, limits);
-}
-template <typename Request>
-MembershipOrError Validated(const Request& request, const Limits&) {
-  return Validate(request);
-}
-
-template <typename Request, typename Response>
-void DescribeChange(const Replica&, NodeId, const Request&, Response&) {}
-
-void DescribeChange(const Replica&, NodeId, const v1::PromoteMemberRequest& request,
-                    v1::PromoteMemberResponse& response) {
-  response.set_replaced(request.replaces());
-}
-
 // The status may not reflect the change yet.
-void DescribeChange(const Replica& replica, NodeId added, const v1::AddMemberRequest& request,
-                    v1::AddMemberResponse& response) {
+void DescribeAddition(const Replica& replica, NodeId added, const v1::AddMemberRequest& request,
+                      v1::AddMemberResponse& response) {
   const ReplicaStatus status = replica.Status();
   response.set_cluster_id(replica.identity().cluster);
   response.set_node_id(added.value);
@@ -97,197 +79,215 @@ bool RemovesLeader(const MembershipRequest& request, const ReplicaStatus& status
 
 // Transfers leadership to `to`, or to any voter if it is 0. Passes `done` the new leader, or 0 on
 // timeout.
-void TransferLeadership(const ServiceContext& node, NodeId to,
+void TransferLeadership(ClusterService& service, NodeId to,
                         const std::function<void(NodeId)>& done) {
-  const auto has_moved = [to, self = node.id()](const ReplicaStatus& now) {
+  const auto has_moved = [to, self = service.replica.identity().node](const ReplicaStatus& now) {
     const NodeId leader = now.raft.leader;
     return leader.value != 0 && leader != self && (to.value == 0 || leader == to);
   };
   const auto report = [done](bool holds, const ReplicaStatus& now) {
     done(holds ? now.raft.leader : NodeId{});
   };
-  node.status_watch.Await({.holds = has_moved, .limit = kTransferMax, .done = report});
-  node.replica.TransferLeadership(to);
+  service.status_watch.Await({.holds = has_moved, .limit = kTransferMax, .done = report});
+  service.replica.TransferLeadership(to);
 }
 
-template <typename Request, typename Response>
-class ChangeCall final : public TypedCall<Request, Response> {
- public:
-  using TypedCall<Request, Response>::TypedCall;
+// A call that changes the membership.
+struct MemberChange {
+  ClusterService& service;
+  CallContext& call;
+  // Fills in the response, given the affected node.
+  std::function<void(NodeId)> describe = [](NodeId) {};
+  const v1::AddMemberRequest* join = nullptr;  // Set for AddMember.
+};
 
- private:
-  void Begin() override {
-    const ServiceContext& node = this->node_;
-    const MembershipOrError validated = Validated(this->request_, node.limits);
-    if (const auto* refusal = std::get_if<RpcError>(&validated)) {
-      return this->Refuse(*refusal);
+RpcStatus NotLeaderStatus(const Replica& replica) {
+  return StatusOfFailure(CommandStatus::kNotLeader, RequestKind::kMembership, replica);
+}
+
+// Returns a proof that the newcomer can send to the leader instead of its token.
+void RedirectWithProof(const MemberChange& change) {
+  change.service.workers.Post([change] {
+    const Result<std::string> proof =
+        change.service.proofs.Prove(*change.join, ProofFor::kAdministrator);
+    RpcStatus status = NotLeaderStatus(change.service.replica);
+    if (proof) {
+      status.trailers.emplace_back(kNodeProofMetadata, *proof);
     }
-    if (this->IsClosed()) {
-      return this->Refuse(node.availability.WhyClosed());
-    }
-    const auto& request = std::get<MembershipRequest>(validated);
-    const ReplicaStatus status = node.replica.Status();
-    if (const NodeProof* proof = this->access().node();
-        proof != nullptr && !proof->is_for_administrator()) {
-      if (status.raft.role != RaftRole::kLeader) {  // A follower's member list may be stale.
-        return this->Refuse(CommandStatus::kNotLeader, RequestKind::kMembership);
-      }
-      if (const auto refusal = CheckAuthority(request, *proof, status.members)) {
-        return this->Refuse(*refusal);
-      }
-    }
-    if (RemovesLeader(request, status, node.id())) {
-      return StepDown();
-    }
-    if (request.replaces != NodeId{} && status.raft.role == RaftRole::kLeader) {
-      node.workers.Post([this, request] {
-        this->node_.level.Raise();  // If that fails, the replica refuses the joint change.
-        Change(request);
+    change.call.End(status);
+  });
+}
+
+void CompleteChange(const MemberChange& change, const MembershipReply& reply) {
+  const Access& access = change.call.access();
+  const bool is_join_with_token =
+      change.join != nullptr && !access.user().empty() && access.node() == nullptr;
+  if (reply.status == CommandStatus::kNotLeader && is_join_with_token) {
+    return RedirectWithProof(change);
+  }
+  if (reply.status != CommandStatus::kDone) {
+    return change.call.End(StatusOfFailure(reply.status, RequestKind::kMembership,
+                                           change.service.replica, reply.reason));
+  }
+  change.describe(reply.node);
+  change.call.End({});
+}
+
+// The departing leader transfers leadership, then redirects the client.
+void StepDown(const MemberChange& change) {
+  TransferLeadership(change.service, {}, [change](NodeId) {
+    change.call.Post([change] { change.call.End(NotLeaderStatus(change.service.replica)); });
+  });
+}
+
+void ProposeChange(const MemberChange& change, const MembershipRequest& request) {
+  const bool replaces_self = request.replaces == change.service.replica.identity().node;
+  change.service.replica.ChangeMembership(
+      request, [change, replaces_self](const MembershipReply& reply) {
+        change.call.Post([change, replaces_self, reply] {
+          const bool steps_down = reply.status == CommandStatus::kNotLeader && replaces_self;
+          steps_down ? StepDown(change) : CompleteChange(change, reply);
+        });
       });
-      return;
-    }
-    if (request.kind != MembershipRequest::Kind::kAdd || status.raft.role != RaftRole::kLeader) {
-      return Change(request);
-    }
-    const PeerReach own{.has_incoming = true, .advertised = node.peer_address, .address = {}};
-    const auto reach_of = [&](NodeId id) { return id == node.id() ? own : node.peers.ReachOf(id); };
-    const AddressConflict conflict = FindAddressConflict(request.member, status.members, reach_of);
-    if (conflict.refusal) {
-      return this->Refuse(*conflict.refusal);
-    }
-    if (conflict.lost != NodeId{}) {
-      return Replace(conflict.lost, request);
-    }
-    Change(request);
-  }
+}
 
-  // First removes the member that had the newcomer's address and lost its disk.
-  void Replace(NodeId lost, const MembershipRequest& newcomer) {
-    Log(LogLevel::kWarning, "replacing a member that lost its disk",
-        {{"member", std::to_string(lost.value)}, {"peers", newcomer.member.peer_address}});
-    this->node_.replica.ChangeMembership(
-        {.kind = MembershipRequest::Kind::kRemove, .node = lost, .member = {}},
-        [this, newcomer](const MembershipReply& reply) {
-          reply_ = reply;
-          this->Post([this, newcomer] {
-            if (reply_.status == CommandStatus::kDone) {
-              Change(newcomer);
-            } else if (reply_.status == CommandStatus::kRefused) {  // Removal may succeed later.
-              this->Refuse(Overloaded(reply_.reason, kRetryMs));
-            } else {
-              Complete();
-            }
-          });
-        });
-  }
-
-  void Change(const MembershipRequest& request) {
-    this->node_.replica.ChangeMembership(
-        request, [this, replaces = request.replaces](const MembershipReply& reply) {
-          reply_ = reply;
-          const bool steps_down =
-              reply.status == CommandStatus::kNotLeader && replaces == this->node_.id();
-          this->Post([this, steps_down] { steps_down ? StepDown() : Complete(); });
-        });
-  }
-
-  // The departing leader transfers leadership, then redirects the client.
-  void StepDown() {
-    TransferLeadership(this->node_, {}, [this](NodeId) {
-      this->Post([this] { this->Refuse(CommandStatus::kNotLeader, RequestKind::kMembership); });
-    });
-  }
-
-  void Complete() {
-    const Replica& replica = this->node_.replica;
-    if (reply_.status == CommandStatus::kNotLeader && IsJoinWithToken()) {
-      return RedirectWithProof();
-    }
-    if (reply_.status != CommandStatus::kDone) {
-      return this->Refuse(
-          RpcErrorOf(reply_.status, RequestKind::kMembership, LeaderOf(replica), reply_.reason));
-    }
-    DescribeChange(replica, reply_.node, this->request_, this->response_);
-    this->Succeed();
-  }
-
-  // Whether this is an AddMember call authenticated as a user rather than a node.
-  bool IsJoinWithToken() const {
-    return std::is_same_v<Request, v1::AddMemberRequest> && !this->access().user().empty() &&
-           this->access().node() == nullptr;
-  }
-
-  // Returns a proof that the newcomer can send to the leader instead of its token.
-  void RedirectWithProof() {
-    this->node_.workers.Post([this] {
-      const Result<std::string> proof =
-          this->node_.proofs.Prove(this->request_, ProofFor::kAdministrator);
-      RpcStatus status = StatusOf(RpcErrorOf(CommandStatus::kNotLeader, RequestKind::kMembership,
-                                             LeaderOf(this->node_.replica)));
-      if (proof) {
-        status.trailers.emplace_back(kNodeProofMetadata, *proof);
+// First removes the member that had the newcomer's address and lost its disk.
+void ReplaceLostMember(const MemberChange& change, NodeId lost, const MembershipRequest& newcomer) {
+  Log(LogLevel::kWarning, "replacing a member that lost its disk",
+      {{"member", std::to_string(lost.value)}, {"peers", newcomer.member.peer_address}});
+  const auto then = [change, newcomer](const MembershipReply& reply) {
+    change.call.Post([change, newcomer, reply] {
+      if (reply.status == CommandStatus::kDone) {
+        ProposeChange(change, newcomer);
+      } else if (reply.status == CommandStatus::kRefused) {  // Removal may succeed later.
+        change.call.End(StatusOf(Overloaded(reply.reason, kRetryMs)));
+      } else {
+        CompleteChange(change, reply);
       }
-      this->End(status);
     });
+  };
+  change.service.replica.ChangeMembership(
+      {.kind = MembershipRequest::Kind::kRemove, .node = lost, .member = {}}, then);
+}
+
+void AddAtLeader(const MemberChange& change, const MembershipRequest& request,
+                 const ReplicaStatus& status) {
+  const ClusterService& service = change.service;
+  const PeerReach own{
+      .has_incoming = true, .advertised = service.facts.peer_address, .address = {}};
+  const auto reach_of = [&](NodeId id) {
+    return id == service.replica.identity().node ? own : service.peers.ReachOf(id);
+  };
+  const AddressConflict conflict = FindAddressConflict(request.member, status.members, reach_of);
+  if (conflict.refusal) {
+    return change.call.End(StatusOf(*conflict.refusal));
   }
+  conflict.lost != NodeId{} ? ReplaceLostMember(change, conflict.lost, request)
+                            : ProposeChange(change, request);
+}
 
-  MembershipReply reply_;
-};
-
-class TransferCall final
-    : public TypedCall<v1::TransferLeadershipRequest, v1::TransferLeadershipResponse> {
- public:
-  using TypedCall::TypedCall;
-
- private:
-  void Begin() override {
-    to_ = {request_.node_id()};
-    const ReplicaStatus status = node_.replica.Status();
-    if (status.raft.role != RaftRole::kLeader) {
-      return Refuse(CommandStatus::kNotLeader, RequestKind::kMembership);
-    }
-    if (const auto refusal = Check(status)) {
-      return Refuse(*refusal);
-    }
-    if (to_ == node_.id()) {
-      return Complete(to_);
-    }
-    TransferLeadership(node_, to_,
-                       [this](NodeId leader) { Post([this, leader] { Complete(leader); }); });
+void BeginChange(const MemberChange& change, const MembershipOrError& validated) {
+  const ClusterService& service = change.service;
+  CallContext& call = change.call;
+  if (const auto* refusal = std::get_if<RpcError>(&validated)) {
+    return call.End(StatusOf(*refusal));
   }
-
-  // Raft silently ignores a transfer to a node that cannot lead.
-  std::optional<RpcError> Check(const ReplicaStatus& status) const {
-    const auto may_lead = [this](const MemberStatus& member) {
-      return !member.is_learner && (to_.value == 0 ? member.id != node_.id() : member.id == to_);
-    };
-    if (std::ranges::any_of(status.members, may_lead)) {
-      return std::nullopt;
-    }
-    return RpcErrorOf(CommandStatus::kRefused, RequestKind::kMembership, {},
-                      to_.value == 0 ? "there is no other voter: add and promote one first"
-                                     : "node " + std::to_string(to_.value) +
-                                           " is not a voter: choose one from the cluster status");
+  if (!service.availability.is_open()) {
+    return call.End(StatusOf(service.availability.WhyClosed()));
   }
+  const auto& request = std::get<MembershipRequest>(validated);
+  const ReplicaStatus status = service.replica.Status();
+  const bool is_leader = status.raft.role == RaftRole::kLeader;
+  if (const NodeProof* proof = call.access().node();
+      proof != nullptr && !proof->is_for_administrator()) {
+    if (!is_leader) {  // A follower's member list may be stale.
+      return call.End(NotLeaderStatus(service.replica));
+    }
+    if (const auto refusal = CheckAuthority(request, *proof, status.members)) {
+      return call.End(StatusOf(*refusal));
+    }
+  }
+  if (RemovesLeader(request, status, service.replica.identity().node)) {
+    StepDown(change);
+  } else if (is_leader && request.replaces != NodeId{}) {
+    service.workers.Post([change, request] {
+      change.service.level.Raise();  // If that fails, the replica refuses the joint change.
+      ProposeChange(change, request);
+    });
+  } else if (is_leader && request.kind == MembershipRequest::Kind::kAdd) {
+    AddAtLeader(change, request, status);
+  } else {
+    ProposeChange(change, request);
+  }
+}
 
-  void Complete(NodeId leader) {
+void AnswerAddMember(ClusterService& service, CallContext& call,
+                     const v1::AddMemberRequest& request, v1::AddMemberResponse& response) {
+  const auto describe = [&service, &request, &response](NodeId added) {
+    DescribeAddition(service.replica, added, request, response);
+  };
+  BeginChange({service, call, describe, &request}, Validate(request, service.limits));
+}
+
+void AnswerPromoteMember(ClusterService& service, CallContext& call,
+                         const v1::PromoteMemberRequest& request,
+                         v1::PromoteMemberResponse& response) {
+  response.set_replaced(request.replaces());
+  BeginChange({service, call}, Validate(request));
+}
+
+void AnswerRemoveMember(ClusterService& service, CallContext& call,
+                        const v1::RemoveMemberRequest& request, v1::RemoveMemberResponse&) {
+  BeginChange({service, call}, Validate(request));
+}
+
+// Raft silently ignores a transfer to a node that cannot lead.
+std::optional<RpcError> CheckTransfer(const ReplicaStatus& status, NodeId self, NodeId to) {
+  const auto may_lead = [self, to](const MemberStatus& member) {
+    return !member.is_learner && (to.value == 0 ? member.id != self : member.id == to);
+  };
+  if (std::ranges::any_of(status.members, may_lead)) {
+    return std::nullopt;
+  }
+  return RpcErrorOf(CommandStatus::kRefused, RequestKind::kMembership, {},
+                    to.value == 0 ? "there is no other voter: add and promote one first"
+                                  : "node " + std::to_string(to.value) +
+                                        " is not a voter: choose one from the cluster status");
+}
+
+void AnswerTransferLeadership(ClusterService& service, CallContext& call,
+                              const v1::TransferLeadershipRequest& request,
+                              v1::TransferLeadershipResponse& response) {
+  const NodeId self = service.replica.identity().node;
+  const NodeId to{request.node_id()};
+  const ReplicaStatus status = service.replica.Status();
+  if (status.raft.role != RaftRole::kLeader) {
+    return call.End(NotLeaderStatus(service.replica));
+  }
+  if (const auto refusal = CheckTransfer(status, self, to)) {
+    return call.End(StatusOf(*refusal));
+  }
+  const auto complete = [&call, &response](NodeId leader) {
     if (leader.value == 0) {
-      return Refuse({.code = RpcCode::kUnavailable,
-                     .text = "leadership transfer timed out after " +
-                             std::to_string(kTransferMax.count()) +
-                             " s; check that the members are active and caught up, then retry"});
+      return call.End({RpcCode::kUnavailable,
+                       "leadership transfer timed out after " +
+                           std::to_string(kTransferMax.count()) +
+                           " s; check that the members are active and caught up, then retry"});
     }
-    response_.set_leader_id(leader.value);
-    Succeed();
+    response.set_leader_id(leader.value);
+    call.End({});
+  };
+  if (to == self) {
+    return complete(to);
   }
+  TransferLeadership(service, to, [&call, complete](NodeId leader) {
+    call.Post([complete, leader] { complete(leader); });
+  });
+}
 
-  NodeId to_;
-};
-
-void DescribeNode(const ServiceContext& node, const NodeFacts& facts,
-                  v1::GetStatusResponse& response) {
-  const ReplicaStatus status = node.replica.Status();
-  const Identity& identity = node.replica.identity();
+void DescribeNode(const ClusterService& service, v1::GetStatusResponse& response) {
+  const ReplicaStatus status = service.replica.Status();
+  const Identity& identity = service.replica.identity();
   response.set_cluster_id(identity.cluster);
   response.set_node_id(identity.node.value);
   response.set_role(RoleOf(status, identity.node));
@@ -305,35 +305,48 @@ void DescribeNode(const ServiceContext& node, const NodeFacts& facts,
   if (status.failure) {
     response.set_failure(status.failure->Describe());
   }
-  response.set_version(facts.version);
-  response.set_durability(facts.durability);
-  const auto uptime =
-      std::chrono::duration_cast<std::chrono::milliseconds>(node.clock.Now() - facts.started);
+  response.set_version(service.facts.version);
+  response.set_durability(service.facts.durability);
+  const auto uptime = std::chrono::duration_cast<std::chrono::milliseconds>(service.clock.Now() -
+                                                                            service.facts.started);
   response.set_uptime_ms(static_cast<std::uint64_t>(uptime.count()));
   response.set_directory_id(FormatId(identity.directory));
-  response.set_peer_address(node.peer_address);
+  response.set_peer_address(service.facts.peer_address);
   response.set_supported_level(kClusterLevel);
-  if (!node.availability.claimed_by().empty()) {
-    response.set_failure(Claimed(node.availability.claimed_by()).text);
+  if (!service.availability.claimed_by().empty()) {
+    response.set_failure(Claimed(service.availability.claimed_by()).text);
   }
+}
+
+void AnswerGetStatus(ClusterService& service, CallContext& call, const v1::GetStatusRequest&,
+                     v1::GetStatusResponse& response) {
+  service.workers.Post([&service, &call, &response] {
+    DescribeNode(service, response);
+    call.End({});
+  });
 }
 
 }  // namespace
 
-void AddClusterService(MethodMap& methods, const ServiceContext& node, const NodeFacts& facts) {
-  using StatusCall = TaskCall<v1::GetStatusRequest, v1::GetStatusResponse>;
-  using AddCall = ChangeCall<v1::AddMemberRequest, v1::AddMemberResponse>;
-  using PromoteCall = ChangeCall<v1::PromoteMemberRequest, v1::PromoteMemberResponse>;
-  using RemoveCall = ChangeCall<v1::RemoveMemberRequest, v1::RemoveMemberResponse>;
-  const StatusCall::Task describe = [&node, facts](const auto&, auto& response) {
-    DescribeNode(node, facts, response);
-    return std::optional<RpcError>();
+std::span<const Method> ClusterService::Methods() {
+  static constexpr Method kMethods[] = {
+      {.path = kGetStatusPath,
+       .rule = Everybody(),  // Clients and members use it to find the leader.
+       .handler = Unary<AnswerGetStatus>()},
+      {.path = kAddMemberPath,
+       .rule = AdministratorOrMember(),
+       .handler = Unary<AnswerAddMember>()},
+      {.path = "/firn.v1.ClusterService/PromoteMember",
+       .rule = AdministratorOrMember(),
+       .handler = Unary<AnswerPromoteMember>()},
+      {.path = "/firn.v1.ClusterService/RemoveMember",
+       .rule = AdministratorOrMember(),
+       .handler = Unary<AnswerRemoveMember>()},
+      {.path = "/firn.v1.ClusterService/TransferLeadership",
+       .rule = Administrator(),
+       .handler = Unary<AnswerTransferLeadership>()},
   };
-  AddMethod<StatusCall>(methods, node, Method::kGetStatus, StatusCall::Length::kShort, describe);
-  AddMethod<AddCall>(methods, node, Method::kAddMember);
-  AddMethod<PromoteCall>(methods, node, Method::kPromoteMember);
-  AddMethod<RemoveCall>(methods, node, Method::kRemoveMember);
-  AddMethod<TransferCall>(methods, node, Method::kTransferLeadership);
+  return kMethods;
 }
 
 }  // namespace firn::server

@@ -4,21 +4,46 @@
 #pragma once
 
 #include <chrono>
+#include <span>
 #include <string>
 
-#include "rpc/server_call.h"
-#include "server/service/service_context.h"
+#include "base/clock.h"
+#include "net/worker_pool.h"
+#include "replica/peer/peer_transport.h"
+#include "replica/replica.h"
+#include "server/access/node_proof.h"
+#include "server/member/availability.h"
+#include "server/member/cluster_level.h"
+#include "server/member/status_watch.h"
+#include "server/service/limits.h"
+#include "server/service/method.h"
 
 namespace firn::server {
+
+inline constexpr const char* kGetStatusPath = "/firn.v1.ClusterService/GetStatus";
+inline constexpr const char* kAddMemberPath = "/firn.v1.ClusterService/AddMember";
 
 // Status fields that the replica does not know.
 struct NodeFacts {
   std::string version{};
   std::string durability{};
+  std::string peer_address{};           // As advertised.
   std::chrono::nanoseconds started{0};  // As read from the node's clock.
 };
 
-// `node` outlives the service.
-void AddClusterService(MethodMap& methods, const ServiceContext& node, const NodeFacts& facts);
+struct ClusterService {
+  static std::span<const Method> Methods();
+
+  Replica& replica;
+  const Limits& limits;
+  const Availability& availability;
+  WorkerPool& workers;
+  StatusWatch& status_watch;
+  ClusterLevel& level;
+  const NodeProofs& proofs;
+  const PeerTransport& peers;
+  const Clock& clock;
+  const NodeFacts facts;
+};
 
 }  // namespace firn::server

@@ -1,26 +1,125 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// KVService (proto/firn/v1/kv.proto): writes, point reads and scans. A write is validated, encoded
-// and submitted to the replica, and completes once applied. A read waits until the store is fresh
-// enough, then runs on the call's loop if the data is in memory and on a worker otherwise.
+// A write is validated, encoded and submitted to the replica, and completes once applied. A read
+// waits until the store is fresh enough, then runs on the call's loop if the data is in memory and
+// on a worker otherwise. A scan holds at most one page in memory, and reads it on a worker.
 //
 // A write whose deadline passes may still be applied.
 //
 // The replica completes reads and writes in batches on its own task, so its callbacks only post
 // each call to a loop or a worker.
+#include "server/firn/kv_service.h"
 
+#include <memory>
 #include <optional>
+#include <string>
 #include <utility>
+#include <variant>
 
+#include "etcd/rows.h"
 #include "firn/v1/kv.pb.h"
 #include "server/firn/scan_plan.h"
+#include "server/firn/watched_stream.h"
 #include "server/firn/write_validation.h"
-#include "server/service/calls.h"
-#include "server/service/service_context.h"
+#include "server/member/status_queries.h"
+#include "server/service/handlers.h"
 
 namespace firn::server {
-
 namespace {
+
+using Denial = Access::Denial;
+
+Denial AuthorizeGet(const AccessQuery& query, const v1::GetRequest& request) {
+  return query.MayRead({.key = request.key()});
+}
+
+template <typename Request>
+Denial AuthorizeWrite(const AccessQuery& query, const Request& request) {
+  return query.MayWrite({.key = request.key()});
+}
+
+// Needs read access too, because the response reveals whether the condition held.
+Denial AuthorizeCompareAndSet(const AccessQuery& query, const v1::CompareAndSetRequest& request) {
+  return query.MayReadAndWrite({.key = request.key()});
+}
+
+Denial AuthorizeBatch(const AccessQuery& query, const v1::BatchWriteRequest& request) {
+  for (const v1::Operation& operation : request.operations()) {
+    const std::string& key =
+        operation.has_put() ? operation.put().key() : operation.delete_().key();
+    if (const Denial denial = query.MayWrite({.key = key}); denial != Denial::kNone) {
+      return denial;
+    }
+  }
+  return query.access().IsKnown();
+}
+
+// In firn.v1 an empty bound is unbounded. No key sorts below "\0", so a scan ending there is empty.
+Denial AuthorizeScan(const AccessQuery& query, const v1::ScanRequest& request) {
+  const std::string_view end = request.end();
+  if (end == etcd::kOpenEnd) {
+    return query.access().IsKnown();
+  }
+  return query.MayRead({.key = request.start().empty() ? etcd::kOpenEnd : request.start(),
+                        .end = end.empty() ? etcd::kOpenEnd : end});
+}
+
+template <typename Request>
+bool IsStale(const google::protobuf::Message& request) {
+  return static_cast<const Request&>(request).consistency().has_stale();
+}
+
+ListLimit BatchListLimit(const Limits& limits) {
+  const std::size_t operations_max = limits.batch_operations_max;
+  return {.length_max = operations_max,
+          .refusal =
+              StatusOf(InvalidRequest("the batch exceeds the limit of " +
+                                      std::to_string(operations_max) + " operations; split it"))};
+}
+
+// Waits for the replica without an allocation.
+template <typename Response>
+struct PendingWrite final : CommandWaiter {
+  void OnReply(const CommandReply& given) override {
+    reply = given;
+    call->Post([this] { Respond(); });
+  }
+  void Respond() const {
+    if (reply.status != CommandStatus::kDone) {
+      return call->End(StatusOfFailure(reply.status, RequestKind::kWrite, *replica));
+    }
+    if (reply.outcome.code == Outcome::Code::kAuthChanged) {
+      return call->Restart();
+    }
+    const std::optional<RpcError> error = Answer(reply.outcome, *response);
+    call->End(error ? StatusOf(*error) : RpcStatus{});
+  }
+
+  const Replica* replica = nullptr;
+  CallContext* call = nullptr;
+  Response* response = nullptr;
+  WriteOrError write;  // The command points into this.
+  CommandReply reply;
+};
+
+template <typename Request, typename Response>
+void AnswerWrite(KvService& service, CallContext& call, const Request& request, Response& response,
+                 PendingWrite<Response>& pending) {
+  if (!service.availability.is_open()) {
+    return call.End(StatusOf(service.availability.WhyClosed()));
+  }
+  pending.write = Validate(request, service.limits);
+  if (const auto* error = std::get_if<RpcError>(&pending.write)) {
+    return call.End(StatusOf(*error));
+  }
+  pending.replica = &service.replica;
+  pending.call = &call;
+  pending.response = &response;
+  const Author author{.user = call.access().user(), .auth_revision = call.access().revision()};
+  const Command command = std::get<ValidatedWrite>(pending.write).AsCommand(author);
+  const bool may_forward = call.Metadata("firn-forward") != "no";
+  service.replica.Submit(command, may_forward, pending);
+}
 
 // Calls `reply` once the store is fresh enough. `is_fresh`: authorization has already ensured that.
 void AwaitFreshness(Replica& replica, bool is_fresh, const v1::Consistency& consistency,
@@ -34,266 +133,274 @@ void AwaitFreshness(Replica& replica, bool is_fresh, const v1::Consistency& cons
   }
 }
 
-// --- Writes and point reads.
+// Lets callbacks reach the arguments of a get without an allocation.
+struct PendingGet {
+  KvService& service;
+  CallContext& call;
+  const v1::GetRequest& request;
+  v1::GetResponse& response;
+};
 
-template <typename Request, typename Response>
-class WriteCall final : public TypedCall<Request, Response>, private CommandWaiter {
- public:
-  using TypedCall<Request, Response>::TypedCall;
-
- private:
-  void Begin() override {
-    if (this->IsClosed()) {
-      return this->Refuse(this->node_.availability.WhyClosed());
-    }
-    write_ = Validate(this->request_, this->node_.limits);
-    if (const auto* error = std::get_if<RpcError>(&write_)) {
-      return this->Refuse(*error);
-    }
-    const Author author{.user = this->access().user(), .auth_revision = this->access().revision()};
-    const Command command = std::get<ValidatedWrite>(write_).AsCommand(author);
-    this->node_.replica.Submit(command, this->MayForward(), *this);
+void RespondWithValue(const PendingGet& get, Result<TracedRead> read) {
+  if (!read) {
+    return get.call.End(StatusOf(RpcErrorOf(read.error())));
   }
+  if (get.call.NeedsRestart()) {
+    return get.call.Post([&call = get.call] { call.Restart(); });
+  }
+  if (read->value) {
+    get.response.set_found(true);
+    get.response.set_value(*std::move(read->value));
+    get.response.set_revision(read->sequence.value);
+  }
+  get.call.End({});
+}
 
-  void OnReply(const CommandReply& reply) override {
-    reply_ = reply;
-    this->Post([this] {
-      if (reply_.status != CommandStatus::kDone) {
-        this->Refuse(reply_.status, RequestKind::kWrite);
-      } else if (reply_.outcome.code == Outcome::Code::kAuthChanged) {
-        this->Restart();
-      } else {
-        this->Conclude(Answer(reply_.outcome, this->response_));
-      }
+void ReadValue(const PendingGet& get, CommandStatus status) {
+  if (get.call.IsAbandoned()) {
+    return get.call.End(StatusOf(Cancelled()));
+  }
+  if (status != CommandStatus::kDone) {
+    return get.call.End(StatusOfFailure(status, RequestKind::kRead, get.service.replica));
+  }
+  if (auto read = get.service.replica.engine()->GetInMemory(get.request.key()); !read) {
+    RespondWithValue(get, read.error());
+  } else if (*read) {
+    RespondWithValue(get, **std::move(read));
+  } else {
+    get.call.PostRead(get.service.workers, [&get] {
+      Result<TracedRead> from_disk = get.service.replica.engine()->Get(get.request.key(), {});
+      RespondWithValue(get, std::move(from_disk));
     });
   }
+}
 
-  WriteOrError write_;
-  CommandReply reply_;
-};
-
-class GetCall final : public TypedCall<v1::GetRequest, v1::GetResponse> {
- public:
-  using TypedCall::TypedCall;
-
- private:
-  void Begin() override {
-    if (IsClosed()) {
-      return Refuse(node_.availability.WhyClosed());
-    }
-    if (const auto error = CheckKey(request_.key(), node_.limits)) {
-      return Refuse(*error);
-    }
-    if (is_fresh()) {
-      return Read(CommandStatus::kDone);
-    }
-    AwaitFreshness(node_.replica, false, request_.consistency(),
-                   [this](CommandStatus status) { Post([this, status] { Read(status); }); });
+void AnswerGet(KvService& service, CallContext& call, const v1::GetRequest& request,
+               v1::GetResponse& response, std::optional<PendingGet>& pending) {
+  if (!service.availability.is_open()) {
+    return call.End(StatusOf(service.availability.WhyClosed()));
   }
-
-  void Read(CommandStatus status) {
-    if (IsAbandoned()) {
-      return Refuse(Cancelled());
-    }
-    if (status != CommandStatus::kDone) {
-      return Refuse(status, RequestKind::kRead);
-    }
-    if (auto read = node_.replica.engine()->GetInMemory(request_.key()); !read) {
-      Reply(read.error());
-    } else if (*read) {
-      Reply(**std::move(read));
-    } else {
-      PostRead(node_.workers, [this] {
-        Result<TracedRead> from_disk = node_.replica.engine()->Get(request_.key(), {});
-        Reply(std::move(from_disk));
-      });
-    }
+  if (const auto error = CheckKey(request.key(), service.limits)) {
+    return call.End(StatusOf(*error));
   }
-
-  void Reply(Result<TracedRead> read) {
-    if (!read) {
-      return Refuse(RpcErrorOf(read.error()));
-    }
-    if (NeedsRestart()) {
-      return Post([this] { Restart(); });
-    }
-    if (read->value) {
-      response_.set_found(true);
-      response_.set_value(*std::move(read->value));
-      response_.set_revision(read->sequence.value);
-    }
-    End({});
+  const PendingGet& get = pending.emplace(PendingGet{service, call, request, response});
+  if (call.is_fresh()) {
+    return ReadValue(get, CommandStatus::kDone);
   }
-};
-
-// --- Scans. Each holds at most one page in memory, and reads it on a worker.
+  AwaitFreshness(service.replica, false, request.consistency(), [&get](CommandStatus status) {
+    get.call.Post([&get, status] { ReadValue(get, status); });
+  });
+}
 
 PinnedState PinNow(const Replica& replica) {
   const std::shared_ptr<Engine> engine = replica.engine();
   return {.engine = engine, .snapshot = engine->TakeSnapshot()};
 }
 
-// Returns one page, with a token for the next.
-class ScanCall final : public TypedCall<v1::ScanRequest, v1::ScanResponse> {
- public:
-  using TypedCall::TypedCall;
-
- private:
-  void Begin() override {
-    if (IsClosed()) {
-      return Refuse(node_.availability.WhyClosed());
-    }
-    auto plan = PlanOf(request_, node_.limits);
-    if (const auto* error = std::get_if<RpcError>(&plan)) {
-      return Refuse(*error);
-    }
-    plan_ = std::move(std::get<ScanPlan>(plan));
-    if (!request_.page_token().empty()) {
-      return Resume();
-    }
-    AwaitFreshness(node_.replica, is_fresh(), request_.consistency(), [this](CommandStatus status) {
-      PostRead(node_.workers, [this, status] { ReadFirstPage(status); });
-    });
-  }
-
-  void Resume() {
-    const auto opened = TokenOf(request_, node_.seal, node_.id());
-    if (const auto* error = std::get_if<RpcError>(&opened)) {
-      return Refuse(*error);
-    }
-    const PageToken& token = std::get<PageToken>(opened);
-    pin_ = token.pin;
-    state_ = node_.pins.Use(pin_);
-    if (!state_) {
-      return Refuse(ScanExpired("the snapshot at revision " + std::to_string(token.revision) +
-                                " has expired"));
-    }
-    plan_.ContinueAfter(token.last_key);
-    PostRead(node_.workers, [this] { ReadPage(); });
-  }
-
-  void ReadFirstPage(CommandStatus status) {
-    if (status != CommandStatus::kDone) {
-      return Refuse(status, RequestKind::kRead);
-    }
-    state_ = PinNow(node_.replica);
-    if (NeedsRestart()) {
-      return Post([this] { Restart(); });
-    }
-    ReadPage();
-  }
-
-  void ReadPage() {
-    Result<bool> has_more = false;
-    if (!plan_.is_empty()) {
-      Iterator iterator = OpenScan(*state_, plan_);
-      has_more = FillPage(iterator, plan_, node_.limits.page_bytes_max, response_);
-    }
-    if (!has_more) {
-      return Refuse(RpcErrorOf(has_more.error()));
-    }
-    if (*has_more) {
-      const PageToken token{.node = node_.id(),
-                            .pin = pin_ != 0 ? pin_ : node_.pins.Add(*state_),
-                            .revision = state_->snapshot.sequence(),
-                            .query = QueryHash(request_),
-                            .last_key = response_.entries().rbegin()->key()};
-      response_.set_next_page_token(node_.seal.Seal(token));
-    } else if (pin_ != 0) {
-      node_.pins.Finish(pin_);
-    }
-    Succeed();
-  }
-
-  ScanPlan plan_;
-  std::uint64_t pin_ = 0;
-  std::optional<PinnedState> state_;
+struct PendingScan {
+  KvService& service;
+  CallContext& call;
+  const v1::ScanRequest& request;
+  v1::ScanResponse& response;
+  ScanPlan plan;
+  std::uint64_t pin = 0;  // 0 for the first page.
+  std::optional<PinnedState> state{};
 };
 
-// Sends all pages as fast as the client reads.
-class ScanStreamCall final : public StreamCall {
+void ReadPage(const PendingScan& scan) {
+  KvService& service = scan.service;
+  Result<bool> has_more = false;
+  if (!scan.plan.is_empty()) {
+    Iterator iterator = OpenScan(*scan.state, scan.plan);
+    has_more = FillPage(iterator, scan.plan, service.limits.page_bytes_max, scan.response);
+  }
+  if (!has_more) {
+    return scan.call.End(StatusOf(RpcErrorOf(has_more.error())));
+  }
+  if (*has_more) {
+    const PageToken token{.node = service.replica.identity().node,
+                          .pin = scan.pin != 0 ? scan.pin : service.pins.Add(*scan.state),
+                          .revision = scan.state->snapshot.sequence(),
+                          .query = QueryHash(scan.request),
+                          .last_key = scan.response.entries().rbegin()->key()};
+    scan.response.set_next_page_token(service.seal.Seal(token));
+  } else if (scan.pin != 0) {
+    service.pins.Finish(scan.pin);
+  }
+  scan.call.End({});
+}
+
+void ReadFirstPage(PendingScan& scan, CommandStatus status) {
+  if (status != CommandStatus::kDone) {
+    return scan.call.End(StatusOfFailure(status, RequestKind::kRead, scan.service.replica));
+  }
+  scan.state = PinNow(scan.service.replica);
+  if (scan.call.NeedsRestart()) {
+    scan.state.reset();
+    return scan.call.Post([&call = scan.call] { call.Restart(); });
+  }
+  ReadPage(scan);
+}
+
+void ResumeScan(PendingScan& scan) {
+  KvService& service = scan.service;
+  const auto opened = TokenOf(scan.request, service.seal, service.replica.identity().node);
+  if (const auto* error = std::get_if<RpcError>(&opened)) {
+    return scan.call.End(StatusOf(*error));
+  }
+  const PageToken& token = std::get<PageToken>(opened);
+  scan.pin = token.pin;
+  scan.state = service.pins.Use(scan.pin);
+  if (!scan.state) {
+    return scan.call.End(StatusOf(ScanExpired("the snapshot at revision " +
+                                              std::to_string(token.revision) + " has expired")));
+  }
+  scan.plan.ContinueAfter(token.last_key);
+  scan.call.PostRead(service.workers, [&scan] { ReadPage(scan); });
+}
+
+// Returns one page, with a token for the next.
+void AnswerScan(KvService& service, CallContext& call, const v1::ScanRequest& request,
+                v1::ScanResponse& response, std::optional<PendingScan>& pending) {
+  if (!service.availability.is_open()) {
+    return call.End(StatusOf(service.availability.WhyClosed()));
+  }
+  auto plan = PlanOf(request, service.limits);
+  if (const auto* error = std::get_if<RpcError>(&plan)) {
+    return call.End(StatusOf(*error));
+  }
+  PendingScan& scan = pending.emplace(
+      PendingScan{service, call, request, response, std::move(std::get<ScanPlan>(plan))});
+  if (!request.page_token().empty()) {
+    return ResumeScan(scan);
+  }
+  AwaitFreshness(
+      service.replica, call.is_fresh(), request.consistency(), [&scan](CommandStatus status) {
+        scan.call.PostRead(scan.service.workers, [&scan, status] { ReadFirstPage(scan, status); });
+      });
+}
+
+// Sends all pages as fast as the client reads. One task at a time owns the fields.
+class ScanSender final : public WatchedStream<KvService, v1::ScanRequest, v1::ScanResponse>,
+                         public std::enable_shared_from_this<ScanSender> {
  public:
-  using StreamCall::StreamCall;
+  using WatchedStream::WatchedStream;
 
  private:
-  static constexpr std::uint64_t kRetryMs = 1'000;
+  static constexpr std::uint64_t kScanRetryMs = 1'000;
 
-  google::protobuf::Message& request() override { return request_; }
-
-  void Begin() override {
-    auto plan = PlanOf(request_, node_.limits);
+  void Receive(const v1::ScanRequest& request, const Verdict& verdict) override {
+    if (!service_.availability.is_open()) {
+      return Refuse(service_.availability.WhyClosed());
+    }
+    auto plan = PlanOf(request, service_.limits);
     if (const auto* error = std::get_if<RpcError>(&plan)) {
       return Refuse(*error);
     }
-    if (!request_.page_token().empty()) {
+    if (!request.page_token().empty()) {
       return Refuse(InvalidRequest("ScanStream does not accept a page token: use Scan"));
     }
-    plan_ = std::move(std::get<ScanPlan>(plan));
-    if (!RegisterWith(node_.streams)) {
-      return Refuse(Overloaded("too many streaming scans", kRetryMs));
+    if (!RegisterWith(service_.streams)) {
+      return Refuse(Overloaded("too many streaming scans", kScanRetryMs));
     }
-    AwaitFreshness(node_.replica, is_fresh(), request_.consistency(), [this](CommandStatus status) {
-      node_.workers.Post([this, status] { Open(status); });
+    request_ = request;
+    permitted_at_ = verdict.access.revision();
+    plan_ = std::move(std::get<ScanPlan>(plan));
+    AwaitFreshness(service_.replica, verdict.is_fresh, request.consistency(),
+                   [self = shared_from_this()](CommandStatus status) {
+                     self->service_.workers.Post([self, status] { self->Open(status); });
+                   });
+  }
+
+  void HasRoomAgain() override {
+    service_.workers.Post([self = shared_from_this()] {
+      const RpcStatus permitted = self->stream_.Recheck(self->request_, self->permitted_at_);
+      permitted.ok() ? self->SendPage() : self->outbox_->End(permitted);
     });
   }
 
   void Open(CommandStatus status) {
     if (status != CommandStatus::kDone) {
-      return Refuse(RpcErrorOf(status, RequestKind::kRead, LeaderOf(node_.replica)));
+      return outbox_->End(StatusOfFailure(status, RequestKind::kRead, service_.replica));
     }
     if (plan_.is_empty()) {
-      return Succeed();
+      return outbox_->End({});
     }
-    state_ = PinNow(node_.replica);
-    if (HasAccessChanged()) {
-      return Reauthorize([this] { node_.workers.Post([this] { Open(CommandStatus::kDone); }); });
-    }
+    // The snapshot must be of the auth revision that permitted the scan.
+    do {
+      if (const RpcStatus permitted = stream_.Recheck(request_, permitted_at_); !permitted.ok()) {
+        return outbox_->End(permitted);
+      }
+      state_ = PinNow(service_.replica);
+    } while (stream_.method.auth_revision() != permitted_at_);
     iterator_.emplace(OpenScan(*state_, plan_));
-    ReadPage();
+    SendPage();
   }
 
-  void OnSendReady() override {
-    node_.workers.Post([this] { ReadPage(); });
-  }
-
-  void ReadPage() {
+  void SendPage() {
     page_.Clear();
-    const Result<bool> has_more = FillPage(*iterator_, plan_, node_.limits.page_bytes_max, page_);
+    const Result<bool> has_more =
+        FillPage(*iterator_, plan_, service_.limits.page_bytes_max, page_);
     if (!has_more) {
       return Refuse(RpcErrorOf(has_more.error()));
     }
     *has_more ? Send(page_) : SendLast(page_);
   }
 
+  v1::ScanRequest request_;
+  std::uint64_t permitted_at_ = 0;  // Auth revision of the last check.
   ScanPlan plan_;
   std::optional<PinnedState> state_;
   std::optional<Iterator> iterator_;  // Reads state_.
-  v1::ScanRequest request_;
   v1::ScanResponse page_;
 };
 
 }  // namespace
 
-void AddKvService(MethodMap& methods, const ServiceContext& node) {
-  AddMethod<GetCall>(methods, node, Method::kGet);
-  AddMethod<WriteCall<v1::PutRequest, v1::PutResponse>>(methods, node, Method::kPut);
-  AddMethod<WriteCall<v1::DeleteRequest, v1::DeleteResponse>>(methods, node, Method::kDelete);
-  AddMethod<WriteCall<v1::BatchWriteRequest, v1::BatchWriteResponse>>(methods, node,
-                                                                      Method::kBatchWrite);
-  const std::size_t operations_max = node.limits.batch_operations_max;
-  methods[PathOf(Method::kBatchWrite)].list_limit = {
-      .length_max = operations_max,
-      .refusal =
-          StatusOf(InvalidRequest("the batch exceeds the limit of " +
-                                  std::to_string(operations_max) + " operations; split it"))};
-  AddMethod<WriteCall<v1::CompareAndSetRequest, v1::CompareAndSetResponse>>(methods, node,
-                                                                            Method::kCompareAndSet);
-  AddMethod<WriteCall<v1::OpenSessionRequest, v1::OpenSessionResponse>>(methods, node,
-                                                                        Method::kOpenSession);
-  AddMethod<WriteCall<v1::CloseSessionRequest, v1::CloseSessionResponse>>(methods, node,
-                                                                          Method::kCloseSession);
-  AddMethod<ScanCall>(methods, node, Method::kScan);
-  AddMethod<ScanStreamCall>(methods, node, Method::kScanStream);
+std::span<const Method> KvService::Methods() {
+  static constexpr Method kMethods[] = {
+      {.path = "/firn.v1.KVService/Get",
+       .rule = OrStale(ByRequest<AuthorizeGet>("read access to the key"), IsStale<v1::GetRequest>),
+       .handler = Unary<AnswerGet>(),
+       .group = RequestGroup::kGet},
+      {.path = "/firn.v1.KVService/Put",
+       .rule = ByRequest<AuthorizeWrite<v1::PutRequest>>("write access to the key",
+                                                         AuthFreshness::kLog),
+       .handler = Unary<AnswerWrite<v1::PutRequest, v1::PutResponse>>(),
+       .group = RequestGroup::kWrite},
+      {.path = "/firn.v1.KVService/Delete",
+       .rule = ByRequest<AuthorizeWrite<v1::DeleteRequest>>("write access to the key",
+                                                            AuthFreshness::kLog),
+       .handler = Unary<AnswerWrite<v1::DeleteRequest, v1::DeleteResponse>>(),
+       .group = RequestGroup::kWrite},
+      {.path = "/firn.v1.KVService/Scan",
+       .rule =
+           OrStale(ByRequest<AuthorizeScan>("read access to the range"), IsStale<v1::ScanRequest>),
+       .handler = Unary<AnswerScan>(),
+       .group = RequestGroup::kScan},
+      {.path = "/firn.v1.KVService/ScanStream",
+       .rule =
+           OrStale(ByRequest<AuthorizeScan>("read access to the range"), IsStale<v1::ScanRequest>),
+       .handler = ServerStream<ScanSender>(),
+       .group = RequestGroup::kScan},
+      {.path = "/firn.v1.KVService/BatchWrite",
+       .rule = ByRequest<AuthorizeBatch>("write access to each key", AuthFreshness::kLog),
+       .handler = Unary<AnswerWrite<v1::BatchWriteRequest, v1::BatchWriteResponse>>(),
+       .group = RequestGroup::kWrite,
+       .list_limit = BatchListLimit},
+      {.path = "/firn.v1.KVService/CompareAndSet",
+       .rule =
+           ByRequest<AuthorizeCompareAndSet>("read-write access to the key", AuthFreshness::kLog),
+       .handler = Unary<AnswerWrite<v1::CompareAndSetRequest, v1::CompareAndSetResponse>>(),
+       .group = RequestGroup::kWrite},
+      {.path = "/firn.v1.KVService/OpenSession",
+       .rule = AnyUser(),
+       .handler = Unary<AnswerWrite<v1::OpenSessionRequest, v1::OpenSessionResponse>>()},
+      {.path = "/firn.v1.KVService/CloseSession",
+       .rule = AnyUser(),  // The log treats other users' sessions as unknown.
+       .handler = Unary<AnswerWrite<v1::CloseSessionRequest, v1::CloseSessionResponse>>()},
+  };
+  return kMethods;
 }
 
 }  // namespace firn::server

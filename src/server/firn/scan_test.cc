@@ -214,6 +214,19 @@ TEST_F(ScanServiceTest, StreamReturnsAllPages) {
   EXPECT_GT(pages, 3);
 }
 
+TEST_F(ScanServiceTest, StreamReturnsCompressedPages) {
+  Start();
+  const std::string value(100'000, 'v');
+  Put("a", value);
+  grpc::ClientContext context;
+  context.set_compression_algorithm(GRPC_COMPRESS_GZIP);
+  const auto reader = kv_->ScanStream(&context, {});
+  v1::ScanResponse page;
+  ASSERT_TRUE(reader->Read(&page));
+  EXPECT_EQ(page.entries(0).value(), value);
+  EXPECT_TRUE(reader->Finish().ok());
+}
+
 TEST_F(ScanServiceTest, CancelledStreamReleasesItsSlot) {
   config_.limits.page_bytes_max = 1'024;
   config_.limits.scans_max = 1;

@@ -4,6 +4,8 @@
 #include <google/protobuf/any.pb.h>
 #include <google/protobuf/unknown_field_set.h>
 
+#include <array>
+
 #include "base/descriptor_shortage.h"
 
 namespace firn::server {
@@ -16,6 +18,12 @@ constexpr std::uint64_t kElectionRetryMs = 100;
 constexpr std::uint64_t kOverloadRetryMs = 50;
 // Another node may lead by then.
 constexpr std::uint64_t kFullRetryMs = 200;
+
+constexpr std::array<std::string_view, 17> kStatusNames = {
+    "OK",        "CANCELLED",      "UNKNOWN",           "INVALID_ARGUMENT",   "DEADLINE_EXCEEDED",
+    "NOT_FOUND", "ALREADY_EXISTS", "PERMISSION_DENIED", "RESOURCE_EXHAUSTED", "FAILED_PRECONDITION",
+    "ABORTED",   "OUT_OF_RANGE",   "UNIMPLEMENTED",     "INTERNAL",           "UNAVAILABLE",
+    "DATA_LOSS", "UNAUTHENTICATED"};
 
 RpcError NotLeader(const LeaderHint& leader) {
   if (leader.node.value == 0) {
@@ -213,6 +221,11 @@ std::string DetailsOf(const RpcError& error) {
 }
 
 }  // namespace
+
+std::string_view Name(RpcCode code) {
+  const auto status = static_cast<std::size_t>(code);
+  return status < kStatusNames.size() ? kStatusNames[status] : kStatusNames[2];
+}
 
 RpcStatus StatusOf(const RpcError& error) {
   MetadataList metadata;

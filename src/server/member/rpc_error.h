@@ -54,6 +54,9 @@ RpcError Claimed(const std::string& by);
 RpcError NotJoinedYet(const std::string& why);
 RpcError Cancelled();
 
+// "UNAVAILABLE"
+std::string_view Name(RpcCode code);
+
 // The reason goes into the status details, and into plain trailers for clients that skip those.
 RpcStatus StatusOf(const RpcError& error);
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Checks the RPC error mapping against server/service/testdata/refusals.golden.
+// Checks the RPC error mapping against testdata/refusals.golden.
+#include "server/member/rpc_error.h"
+
 #include <google/protobuf/any.pb.h>
 #include <google/protobuf/io/coded_stream.h>
 #include <gtest/gtest.h>
 
 #include "golden/golden.h"
-#include "server/member/rpc_error.h"
-#include "server/service/rpc_counts.h"
 
 namespace firn::server::rpc_error_test {
 namespace {
@@ -62,7 +62,7 @@ std::string DescribeOwn() {
 }
 
 TEST(Refusals, MatchGoldenFile) {
-  golden::RunFile(FIRN_TEST_SOURCE_DIR "/testdata/refusals.golden",
+  golden::RunFile(FIRN_SOURCE_ROOT "/src/server/member/testdata/refusals.golden",
                   [](const golden::Command& command) {
                     const LeaderHint leader{.node = {3}, .address = "10.0.0.3:7101"};
                     const bool has_leader = command.Get("leader") == "known";

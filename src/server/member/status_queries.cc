@@ -8,6 +8,9 @@
 
 namespace firn::server {
 
+namespace {
+
+// Returns the leader unless it is this node.
 LeaderHint LeaderOf(const Replica& replica) {
   const ReplicaStatus status = replica.Status();
   const NodeId leader = status.raft.leader;
@@ -18,6 +21,13 @@ LeaderHint LeaderOf(const Replica& replica) {
   return {.node = leader, .address = member == nullptr ? "" : member->member.client_address};
 }
 
+}  // namespace
+
+RpcStatus StatusOfFailure(CommandStatus status, RequestKind kind, const Replica& replica,
+                          std::string_view reason) {
+  return StatusOf(RpcErrorOf(status, kind, LeaderOf(replica), reason));
+}
+
 const MemberStatus* FindMember(const ReplicaStatus& status, NodeId id) {
   const auto found = std::ranges::find(status.members, id, &MemberStatus::id);
   return found == status.members.end() ? nullptr : &*found;
@@ -26,6 +36,11 @@ const MemberStatus* FindMember(const ReplicaStatus& status, NodeId id) {
 bool IsVoter(const ReplicaStatus& status, NodeId id) {
   const MemberStatus* member = FindMember(status, id);
   return member != nullptr && !member->is_learner;
+}
+
+bool IsLearner(const ReplicaStatus& status, NodeId id) {
+  const MemberStatus* member = FindMember(status, id);
+  return member != nullptr && member->is_learner;
 }
 
 bool IsDiskFull(const ReplicaStatus& status) {

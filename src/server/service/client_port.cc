@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "rpc/reflection_service.h"
 #include "rpc/rpc_server.h"
 #include "server/member/rpc_error.h"
 
@@ -22,14 +21,12 @@ SessionOptions SessionOptionsFor(const Limits& limits, MethodMap methods) {
 }
 
 ClientPort::ClientPort(Setup& setup)
-    : clock_(setup.server.clock), health_(setup.health_of), listener_(std::move(setup.listener)) {}
+    : clock_(setup.server.clock),
+      standard_(setup.server.session.methods, setup.health_of, setup.reflection),
+      listener_(std::move(setup.listener)) {}
 
 Result<std::unique_ptr<ClientPort>> ClientPort::Create(Setup setup) {
   std::unique_ptr<ClientPort> port(new ClientPort(setup));
-  port->health_.AddMethods(setup.server.session.methods);
-  if (setup.reflection) {
-    AddReflectionMethods(setup.server.session.methods);
-  }
   FIRN_TRY_ASSIGN(port->server_, RpcServer::Start(std::move(setup.server)));
   return port;
 }

@@ -10,9 +10,9 @@
 
 #include "firn/result.h"
 #include "net/client_listener.h"
-#include "rpc/health_service.h"
 #include "rpc/rpc_server.h"
 #include "server/service/limits.h"
+#include "server/service/standard_services.h"
 
 namespace firn::server {
 
@@ -35,7 +35,7 @@ class ClientPort {
   // Starts accepting. Connections go to `take` if there is one, and otherwise to the server.
   void Listen(const Limits& limits, SocketHandler take = nullptr);
 
-  HealthService& health() { return health_; }
+  HealthService& health() { return standard_.health(); }
   RpcServer& server() { return *server_; }
   ClientListener& listener() { return *listener_; }
 
@@ -43,7 +43,7 @@ class ClientPort {
   explicit ClientPort(Setup& setup);
 
   const Clock& clock_;
-  HealthService health_;
+  StandardServices standard_;
   std::unique_ptr<RpcServer> server_;
   const std::unique_ptr<ClientListener> listener_;  // Last, so that it stops first.
 };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/service/guarded_stream.h"
 
-#include "server/access/access_rules.h"
+#include "server/access/access_rule.h"
 
 namespace firn::server {
 namespace {
@@ -13,31 +13,35 @@ constexpr int kChecksPerTask = 32;
 
 }  // namespace
 
+std::shared_ptr<GuardedStream> GuardedStream::Open(const IncomingCall& call,
+                                                   const std::shared_ptr<Outbox>& outbox,
+                                                   std::shared_ptr<const ServerCall> owner) {
+  const BoundMethod& method = call.method();
+  if (method.stream_filter && !method.stream_filter(call, outbox)) {
+    return nullptr;
+  }
+  return std::make_shared<GuardedStream>(StreamContext{.method = method,
+                                                       .credentials = call.GetCredentials(),
+                                                       .outbox = outbox,
+                                                       .call = std::move(owner)});
+}
+
 void GuardedStream::Receive(std::unique_ptr<google::protobuf::Message> request, std::size_t bytes) {
   request->DiscardUnknownFields();  // Handlers keep copies, which no budget covers.
   MutexLock lock(mutex_);
   if (has_left_) {
     return;
   }
-  if (waiting_.empty() && !setup_.guard.is_on() && !setup_.handler->IsBusy()) {
-    return setup_.handler->Receive(*request, Access());
+  if (waiting_.empty() && !stream_.method.needs_check() && !handler_->IsBusy()) {
+    return handler_->Deliver(*request, {});
   }
   waiting_.push_back({.request = std::move(request), .bytes = bytes});
   waiting_bytes_ += bytes;
 }
 
-RequestListener::Queue GuardedStream::Advance() {
+GuardedStream::Queue GuardedStream::Advance() {
   if (BeginBatch()) {
-    // Under this rule a failed read does not fail the check, and need not be repeated either.
-    const bool is_read_optional =
-        RuleOf(setup_.method).freshness == AccessRule::Freshness::kQuorumIfAny;
-    setup_.guard.Admit(
-        FirstQuestion(), *this,
-        [self = shared_from_this(), is_read_optional](const AccessGuard::Verdict& verdict) {
-          if (self->PassFirst(verdict, verdict.is_fresh || is_read_optional)) {
-            self->ContinueBatch();
-          }
-        });
+    stream_.method.guard == nullptr ? static_cast<void>(PassFirst({}, false)) : CheckBatch();
   }
   MutexLock lock(mutex_);
   return {.bytes = waiting_bytes_,
@@ -46,41 +50,52 @@ RequestListener::Queue GuardedStream::Advance() {
 
 bool GuardedStream::BeginBatch() {
   MutexLock lock(mutex_);
-  if (batch_size_ > 0 || waiting_.empty() || has_left_ || setup_.handler->IsBusy()) {
+  if (batch_size_ > 0 || waiting_.empty() || has_left_ || handler_->IsBusy()) {
     return false;
   }
   batch_size_ = waiting_.size();
   return true;
 }
 
+void GuardedStream::CheckBatch() {
+  // Under this rule a failed read does not fail the check, and need not be repeated either.
+  const bool is_read_optional = stream_.method.row.rule.freshness == AuthFreshness::kQuorumIfAny;
+  const auto then = [self = shared_from_this(), is_read_optional](const Verdict& verdict) {
+    if (self->PassFirst(verdict, verdict.is_fresh || is_read_optional)) {
+      self->ContinueBatch();
+    }
+  };
+  stream_.method.guard->Admit(FirstQuestion(), *this, then);
+}
+
 AccessGuard::Question GuardedStream::FirstQuestion() const {
   MutexLock lock(mutex_);
-  return {.method = setup_.method,
-          .credentials = setup_.credentials,
+  return {.method = stream_.method.guarded,
+          .credentials = stream_.credentials,
           .request = *waiting_.front().request,
           .is_admitted = is_admitted_};
 }
 
 // Returns whether the batch continues.
-bool GuardedStream::PassFirst(const AccessGuard::Verdict& verdict, bool may_continue) {
+bool GuardedStream::PassFirst(const Verdict& verdict, bool may_continue) {
   MutexLock lock(mutex_);
   if (has_left_) {
     return false;
   }
   if (verdict.status.ok()) {
     is_admitted_ = verdict.access.revision() != 0;
-    setup_.handler->Receive(*waiting_.front().request, verdict.access);
-  } else if (!setup_.handler->ReceiveRefused(verdict.status)) {
-    setup_.outbox->End(verdict.status);
+    handler_->Deliver(*waiting_.front().request, verdict);
+  } else if (!handler_->ReceiveRefused(verdict.status)) {
+    stream_.outbox->End(verdict.status);
   }
   waiting_bytes_ -= waiting_.front().bytes;
   waiting_.pop_front();
   if (waiting_.empty() && has_ended_) {
-    setup_.handler->ReceiveEnd();
+    handler_->ReceiveEnd();
   }
-  batch_size_ = may_continue && !setup_.handler->IsBusy() ? batch_size_ - 1 : 0;
+  batch_size_ = may_continue && !handler_->IsBusy() ? batch_size_ - 1 : 0;
   if (batch_size_ == 0) {
-    setup_.outbox->WakeSender();
+    stream_.outbox->WakeSender();
   }
   return batch_size_ > 0;
 }
@@ -88,7 +103,7 @@ bool GuardedStream::PassFirst(const AccessGuard::Verdict& verdict, bool may_cont
 void GuardedStream::ContinueBatch() {
   Post([self = shared_from_this()] {
     for (int i = 0; i < kChecksPerTask; ++i) {
-      if (!self->PassFirst(self->setup_.guard.DecideNow(self->FirstQuestion()), true)) {
+      if (!self->PassFirst(self->stream_.method.guard->DecideNow(self->FirstQuestion()), true)) {
         return;
       }
     }
@@ -105,14 +120,14 @@ void GuardedStream::ReceiveEnd() {
   MutexLock lock(mutex_);
   has_ended_ = true;
   if (waiting_.empty() && !has_left_) {
-    setup_.handler->ReceiveEnd();
+    handler_->ReceiveEnd();
   }
 }
 
 void GuardedStream::Leave() {
   MutexLock lock(mutex_);
   has_left_ = true;
-  setup_.handler->Leave();
+  handler_->Leave();
 }
 
 }  // namespace firn::server

@@ -14,51 +14,42 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "net/worker_pool.h"
 #include "server/access/access_guard.h"
-#include "server/service/call_context.h"
+#include "server/access/task_runner.h"
+#include "server/service/incoming_call.h"
+#include "server/service/outbox.h"
+#include "server/service/stream_handler.h"
 
 namespace firn::server {
 
-// Responds to a stream's requests through an Outbox. Calls are serialized but may change threads.
-class StreamHandler {
+class GuardedStream final : public TaskRunner, public std::enable_shared_from_this<GuardedStream> {
  public:
-  virtual ~StreamHandler() = default;
-  virtual void Receive(const google::protobuf::Message& request, const Access& access) = 0;
-  // A busy handler gets no more requests. Once it is ready again, it must wake the outbox's sender.
-  virtual bool IsBusy() const { return false; }
-  // Return false to end the stream with this status.
-  virtual bool ReceiveRefused(const RpcStatus&) { return false; }
-  // The client has half-closed.
-  virtual void ReceiveEnd() {}
-  // The client has disconnected. This is the last call.
-  virtual void Leave() {}
-  // May be called at any time, from any thread.
-  virtual void HasRoomAgain() {}
-};
+  // Creates the method's handler. Returns null if the stream's filter has ended the outbox instead.
+  // `owner` is StreamContext::call.
+  static std::shared_ptr<GuardedStream> Open(const IncomingCall& call,
+                                             const std::shared_ptr<Outbox>& outbox,
+                                             std::shared_ptr<const ServerCall> owner = nullptr);
+  explicit GuardedStream(StreamContext stream)
+      : stream_(std::move(stream)), handler_(stream_.method.row.handler.new_stream(stream_)) {}
 
-class GuardedStream final : public RequestListener,
-                            public TaskRunner,
-                            public std::enable_shared_from_this<GuardedStream> {
- public:
-  struct Setup {
-    const AccessGuard& guard;
-    WorkerPool& workers;
-    Method method;
-    Credentials credentials;
-    std::shared_ptr<Outbox> outbox;
-    std::shared_ptr<StreamHandler> handler;
-  };
-  explicit GuardedStream(Setup setup) : setup_(std::move(setup)) {}
-
-  void Receive(std::unique_ptr<google::protobuf::Message> request, std::size_t bytes) override
+  // `bytes` is the memory that the request takes.
+  void Receive(std::unique_ptr<google::protobuf::Message> request, std::size_t bytes)
       FIRN_EXCLUDES(mutex_);
-  Queue Advance() override FIRN_EXCLUDES(mutex_);
-  bool IsAdmitted() const override FIRN_EXCLUDES(mutex_);
-  void ReceiveEnd() override FIRN_EXCLUDES(mutex_);
-  void Leave() override FIRN_EXCLUDES(mutex_);
-  void HasRoomAgain() override { setup_.handler->HasRoomAgain(); }
-  void Post(std::function<void()> task) override { setup_.workers.Post(std::move(task)); }
+
+  struct Queue {
+    std::size_t bytes = 0;  // The memory of the requests that wait.
+    bool is_full = false;   // The transport must deliver no more until the outbox wakes it.
+  };
+  // Starts on the requests that wait. The transport calls this after each Receive, and after it has
+  // taken messages from the outbox or found none.
+  Queue Advance() FIRN_EXCLUDES(mutex_);
+  // Whether a request has passed a check with auth enabled.
+  bool IsAdmitted() const FIRN_EXCLUDES(mutex_);
+  // The client has half-closed.
+  void ReceiveEnd() FIRN_EXCLUDES(mutex_);
+  // The client has disconnected. This is the last call.
+  void Leave() FIRN_EXCLUDES(mutex_);
+  void HasRoomAgain() { handler_->HasRoomAgain(); }
 
  private:
   struct Waiting {
@@ -66,12 +57,18 @@ class GuardedStream final : public RequestListener,
     std::size_t bytes = 0;
   };
 
+  // Only checks use this, so the method has a guard.
+  void Post(std::function<void()> task) override {
+    stream_.method.guard->workers().Post(std::move(task));
+  }
   bool BeginBatch() FIRN_EXCLUDES(mutex_);
+  void CheckBatch() FIRN_EXCLUDES(mutex_);
   AccessGuard::Question FirstQuestion() const FIRN_EXCLUDES(mutex_);
-  bool PassFirst(const AccessGuard::Verdict& verdict, bool may_continue) FIRN_EXCLUDES(mutex_);
+  bool PassFirst(const Verdict& verdict, bool may_continue) FIRN_EXCLUDES(mutex_);
   void ContinueBatch() FIRN_EXCLUDES(mutex_);
 
-  const Setup setup_;
+  const StreamContext stream_;
+  const std::shared_ptr<StreamHandler> handler_;
   mutable Mutex mutex_;
   std::deque<Waiting> waiting_ FIRN_GUARDED_BY(mutex_);
   std::size_t waiting_bytes_ FIRN_GUARDED_BY(mutex_) = 0;

@@ -41,13 +41,23 @@ void Outbox::WakeSender() {
   Wake();
 }
 
-void Outbox::Put(Rope message) {
+void Outbox::Put(Rope message, Framing framing) {
   MutexLock lock(mutex_);
+  Append(std::move(message), framing);
+}
+
+void Outbox::PutAndPause(Rope message, Framing framing) {
+  MutexLock lock(mutex_);
+  is_paused_ = true;
+  Append(std::move(message), framing);
+}
+
+void Outbox::Append(Rope message, Framing framing) {
   if (end_) {
     return;
   }
   bytes_ += message.size();
-  messages_.push_back(std::move(message));
+  messages_.emplace_back(std::move(message), framing);
   Wake();
 }
 
@@ -57,6 +67,17 @@ void Outbox::End(RpcStatus status) {
     end_ = std::move(status);
     Wake();
   }
+}
+
+void Outbox::Abort(const RpcStatus& status) {
+  MutexLock lock(mutex_);
+  messages_.clear();
+  bytes_ = 0;
+  end_ = status;
+  if (callbacks_.abort) {
+    callbacks_.abort(status);
+  }
+  Wake();
 }
 
 bool Outbox::HasRoom() const {
@@ -71,8 +92,9 @@ Outbox::Next Outbox::Take() {
   {
     MutexLock lock(mutex_);
     if (!messages_.empty()) {
-      bytes_ -= messages_.front().size();
-      next.message = std::move(messages_.front());
+      bytes_ -= messages_.front().first.size();
+      next.message = std::move(messages_.front().first);
+      next.framing = messages_.front().second;
       messages_.pop_front();
       if (was_full_ && bytes_ < kBytesMax / 2) {
         was_full_ = false;
@@ -82,6 +104,9 @@ Outbox::Next Outbox::Take() {
       next.end = end_;
     } else {
       is_woken_ = false;
+      if (std::exchange(is_paused_, false)) {
+        has_room_again = callbacks_.has_room_again;
+      }
     }
   }
   if (has_room_again) {

@@ -4,10 +4,14 @@
 // The sender is woken when messages arrive. Thread-safe.
 #pragma once
 
+#include <google/protobuf/message_lite.h>
+
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <optional>
+#include <utility>
 
 #include "base/mutex.h"
 #include "rpc/rope.h"
@@ -15,13 +19,19 @@
 
 namespace firn::server {
 
+inline Rope Encode(const google::protobuf::MessageLite& message) {
+  return Rope(message.SerializeAsString());
+}
+
 class Outbox {
  public:
   struct Callbacks {
     // Wakes the sender. Called under the mutex, and not again until Take returns nothing.
     std::function<void()> wake;
-    // Called when space frees up after HasRoom returned false.
+    // Called when space frees up after HasRoom returned false, or after PutAndPause.
     std::function<void()> has_room_again;
+    // Drops what the sender has yet to write. Optional. Called under the mutex.
+    std::function<void(const RpcStatus&)> abort{};
   };
 
   // The sender calls this before Take.
@@ -29,30 +39,42 @@ class Outbox {
   // After this, nothing is sent and no callback starts.
   void Close() FIRN_EXCLUDES(mutex_);
 
-  void Put(Rope message) FIRN_EXCLUDES(mutex_);
+  // The gRPC sender frames and compresses a message on its loop, unless the producer has done so
+  // with ServerCall::Frame.
+  enum class Framing : std::uint8_t { kNone, kFramed };
+
+  void Put(Rope message, Framing framing = Framing::kNone) FIRN_EXCLUDES(mutex_);
+  // For a producer that holds one message at a time: `has_room_again` is called once the sender has
+  // taken this message and asks for the next.
+  void PutAndPause(Rope message, Framing framing = Framing::kNone) FIRN_EXCLUDES(mutex_);
   // Ends the stream after the queued messages. The first status wins.
   void End(RpcStatus status) FIRN_EXCLUDES(mutex_);
+  // Ends the stream now, even if the client is not reading.
+  void Abort(const RpcStatus& status) FIRN_EXCLUDES(mutex_);
   bool HasRoom() const FIRN_EXCLUDES(mutex_);
-  // Wakes the sender without a message, so that it calls RequestListener::Advance.
+  // Wakes the sender without a message, so that it calls GuardedStream::Advance.
   void WakeSender() FIRN_EXCLUDES(mutex_);
 
   // The next message or the final status. If neither is set, wait for `wake`.
   struct Next {
     std::optional<Rope> message{};
+    Framing framing = Framing::kNone;
     std::optional<RpcStatus> end{};
   };
   Next Take() FIRN_EXCLUDES(mutex_);
 
  private:
+  void Append(Rope message, Framing framing) FIRN_REQUIRES(mutex_);
   void Wake() FIRN_REQUIRES(mutex_);
 
   mutable Mutex mutex_;
   Callbacks callbacks_ FIRN_GUARDED_BY(mutex_);
-  std::deque<Rope> messages_ FIRN_GUARDED_BY(mutex_);
+  std::deque<std::pair<Rope, Framing>> messages_ FIRN_GUARDED_BY(mutex_);
   std::size_t bytes_ FIRN_GUARDED_BY(mutex_) = 0;
   std::optional<RpcStatus> end_ FIRN_GUARDED_BY(mutex_);
   bool is_open_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_woken_ FIRN_GUARDED_BY(mutex_) = false;  // Cleared when Take returns nothing.
+  bool is_paused_ FIRN_GUARDED_BY(mutex_) = false;
   mutable bool was_full_ FIRN_GUARDED_BY(mutex_) = false;
 };
 

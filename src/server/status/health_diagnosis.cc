@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <system_error>
 
+#include "server/status/latency_diagnosis.h"
 #include "server/status/node_report.h"
 
 namespace firn::server {

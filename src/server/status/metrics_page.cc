@@ -6,258 +6,202 @@
 
 #include "server/status/metrics_page.h"
 
-#include <prometheus/metric_family.h>
-#include <prometheus/text_serializer.h>
-
 #include <algorithm>
 #include <array>
-#include <limits>
-#include <utility>
 
 #include "server/status/health_diagnosis.h"
+#include "server/status/metrics_text.h"
 
 namespace firn::server {
 
 namespace {
 
-using prometheus::ClientMetric;
-using prometheus::MetricFamily;
-using prometheus::MetricType;
-using Labels = std::vector<ClientMetric::Label>;
-
-class Families {
- public:
-  void Counter(std::string name, std::string help) {
-    families_.push_back({std::move(name), std::move(help), MetricType::Counter, {}});
-  }
-  void Gauge(std::string name, std::string help) {
-    families_.push_back({std::move(name), std::move(help), MetricType::Gauge, {}});
-  }
-  // Divides values by `per_unit` to get the base unit; by default, microseconds to seconds.
-  void Histogram(std::string name, std::string help, const firn::Histogram::Values& values,
-                 double per_unit = 1e6) {
-    families_.push_back({std::move(name), std::move(help), MetricType::Histogram, {}});
-    ClientMetric metric;
-    std::uint64_t below = 0;
-    for (std::size_t i = 0; i < values.bounds.size(); ++i) {
-      below += values.counts[i];
-      metric.histogram.bucket.push_back(
-          {.cumulative_count = below,
-           .upper_bound = static_cast<double>(values.bounds[i]) / per_unit});
-    }
-    metric.histogram.bucket.push_back({.cumulative_count = values.count(),
-                                       .upper_bound = std::numeric_limits<double>::infinity()});
-    metric.histogram.sample_count = values.count();
-    metric.histogram.sample_sum = static_cast<double>(values.sum) / per_unit;
-    families_.back().metric.push_back(std::move(metric));
-  }
-  // Adds a sample to the most recent family.
-  template <typename Number>
-  void Sample(Number number, Labels labels = {}) {
-    MetricFamily& family = families_.back();
-    ClientMetric metric;
-    metric.label = std::move(labels);
-    const auto value = static_cast<double>(number);
-    (family.type == MetricType::Counter ? metric.counter.value : metric.gauge.value) = value;
-    family.metric.push_back(std::move(metric));
-  }
-  template <typename Number>
-  void Counter(std::string name, std::string help, Number number) {
-    Counter(std::move(name), std::move(help));
-    Sample(number);
-  }
-  template <typename Number>
-  void Gauge(std::string name, std::string help, Number number) {
-    Gauge(std::move(name), std::move(help));
-    Sample(number);
-  }
-
-  std::string Text() const { return prometheus::TextSerializer().Serialize(families_); }
-
- private:
-  std::vector<MetricFamily> families_;
-};
-
-void AddNode(Families& all, const NodeReport& report) {
-  all.Gauge("firn_info", "Node identity and version; always 1.");
-  all.Sample(1, {{"version", report.version},
-                 {"cluster", FormatId(report.identity.cluster)},
-                 {"node", std::to_string(report.identity.node.value)},
-                 {"durability", report.durability}});
-  all.Gauge("firn_uptime_seconds", "Time since the node started.", report.uptime.count());
-  all.Gauge("firn_ready", "1 if the node is ready for requests.",
-            WhyNotReady(report).empty() ? 1 : 0);
-  all.Gauge("firn_failed", "1 if the node stopped after a fatal error.",
-            report.replica.failure ? 1 : 0);
+void AddNode(MetricsText& out, const NodeReport& report) {
+  out.Gauge("firn_info", "Node identity and version; always 1.");
+  out.Add(1, MetricLabel("version", report.version) + "," +
+                 MetricLabel("cluster", FormatId(report.identity.cluster)) + "," +
+                 MetricLabel("node", std::to_string(report.identity.node.value)) + "," +
+                 MetricLabel("durability", report.durability));
+  out.Gauge("firn_uptime_seconds", "Time since the node started.").Add(report.uptime.count());
+  out.Gauge("firn_ready", "1 if the node is ready for requests.")
+      .Add(WhyNotReady(report).empty() ? 1 : 0);
+  out.Gauge("firn_failed", "1 if the node stopped after a fatal error.")
+      .Add(report.replica.failure ? 1 : 0);
 }
 
-void AddRaft(Families& all, const ReplicaStatus& replica) {
+void AddRaft(MetricsText& out, const ReplicaStatus& replica) {
   const RaftRole role = replica.raft.role;
-  all.Gauge("firn_raft_leader", "1 if this node is the leader.", role == RaftRole::kLeader ? 1 : 0);
-  all.Gauge("firn_raft_leader_known", "1 while a leader is known.",
-            replica.raft.leader == NodeId{} ? 0 : 1);
-  all.Gauge("firn_raft_term", "Current Raft term.", replica.raft.hard.term.value);
-  all.Gauge("firn_raft_commit_index", "Last entry known to be committed.",
-            replica.raft.hard.commit.value);
-  all.Gauge("firn_raft_durable_index", "Last entry synced on this node.", replica.durable.value);
-  all.Gauge("firn_raft_applied_index", "Last entry applied on this node.", replica.applied.value);
-  all.Gauge("firn_raft_waiting_bytes", "Size of accepted commands not yet applied.",
-            replica.waiting_bytes);
-  all.Gauge("firn_raft_write_overdue_ticks", "Ticks for which a log write has been stalled.",
-            replica.write_overdue_ticks);
-  all.Gauge("firn_disk_full", "1 if the node is waiting for disk space.",
-            replica.needs_space ? 1 : 0);
-  all.Gauge("firn_raft_members", "Cluster members, by kind.");
-  all.Sample(std::ranges::count(replica.members, false, &MemberStatus::is_learner),
-             {{"kind", "voter"}});
-  all.Sample(std::ranges::count(replica.members, true, &MemberStatus::is_learner),
-             {{"kind", "learner"}});
+  out.Gauge("firn_raft_leader", "1 if this node is the leader.")
+      .Add(role == RaftRole::kLeader ? 1 : 0);
+  out.Gauge("firn_raft_leader_known", "1 while a leader is known.")
+      .Add(replica.raft.leader == NodeId{} ? 0 : 1);
+  out.Gauge("firn_raft_term", "Current Raft term.").Add(replica.raft.hard.term.value);
+  out.Gauge("firn_raft_commit_index", "Last entry known to be committed.")
+      .Add(replica.raft.hard.commit.value);
+  out.Gauge("firn_raft_durable_index", "Last entry synced on this node.")
+      .Add(replica.durable.value);
+  out.Gauge("firn_raft_applied_index", "Last entry applied on this node.")
+      .Add(replica.applied.value);
+  out.Gauge("firn_raft_waiting_bytes", "Size of accepted commands not yet applied.")
+      .Add(replica.waiting_bytes);
+  out.Gauge("firn_raft_write_overdue_ticks", "Ticks for which a log write has been stalled.")
+      .Add(replica.write_overdue_ticks);
+  out.Gauge("firn_disk_full", "1 if the node is waiting for disk space.")
+      .Add(replica.needs_space ? 1 : 0);
+  out.Gauge("firn_raft_members", "Cluster members, by kind.");
+  out.Add(std::ranges::count(replica.members, false, &MemberStatus::is_learner),
+          MetricLabel("kind", "voter"));
+  out.Add(std::ranges::count(replica.members, true, &MemberStatus::is_learner),
+          MetricLabel("kind", "learner"));
   if (role != RaftRole::kLeader) {
     return;
   }
-  all.Gauge("firn_raft_member_match_index", "Last entry replicated to each member (leader only).");
+  out.Gauge("firn_raft_member_match_index", "Last entry replicated to each member (leader only).");
   for (const MemberStatus& member : replica.members) {
-    all.Sample(member.match.value, {{"member", std::to_string(member.id.value)}});
+    out.Add(member.match.value, MetricLabel("member", std::to_string(member.id.value)));
   }
 }
 
-void AddTimes(Families& all, const Measured& times) {
-  all.Histogram("firn_raft_log_write_seconds", "Latency of Raft log writes, including sync.",
-                times.log_writes);
-  all.Histogram("firn_raft_apply_seconds", "Latency of applying a log entry.", times.applies);
-  all.Histogram("firn_raft_group_commands", "Commands per log entry.", times.groups, 1);
-  all.Histogram("firn_client_write_seconds", "Latency of client writes.", times.writes);
-  all.Histogram("firn_client_read_seconds", "Latency of client reads.", times.reads);
+void AddTimes(MetricsText& out, const Measured& times) {
+  out.Histogram("firn_raft_log_write_seconds", "Latency of Raft log writes, including sync.")
+      .Add(times.log_writes);
+  out.Histogram("firn_raft_apply_seconds", "Latency of applying a log entry.").Add(times.applies);
+  out.Histogram("firn_raft_group_commands", "Commands per log entry.", 1).Add(times.groups);
+  out.Histogram("firn_client_write_seconds", "Latency of client writes.").Add(times.writes);
+  out.Histogram("firn_client_read_seconds", "Latency of client reads.").Add(times.reads);
 }
 
-void AddWrites(Families& all, const Statistics& engine) {
-  all.Counter("firn_engine_writes_total", "Batches and single operations applied.", engine.writes);
-  all.Counter("firn_engine_user_bytes_total", "Key and value bytes written.", engine.user_bytes);
-  all.Gauge("firn_engine_memtable_bytes", "Memory used by memtables.", engine.memtable_bytes);
-  all.Counter("firn_engine_write_delays_total", "Writes that were throttled or stalled.",
-              engine.write_delays);
-  all.Counter("firn_engine_write_delay_seconds_total", "Time spent in write stalls, by cause.");
-  all.Sample(Seconds(engine.delay_memtables), {{"cause", "memtables"}});
-  all.Sample(Seconds(engine.delay_level0), {{"cause", "level0"}});
-  all.Sample(Seconds(engine.delay_debt), {{"cause", "debt"}});
-  all.Counter("firn_engine_flushes_total", "Memtable flushes.", engine.flushes);
-  all.Counter("firn_engine_flush_written_bytes_total", "Bytes written by flushes.",
-              engine.flush_bytes_written);
-  all.Counter("firn_engine_compactions_total", "Completed compactions.", engine.compactions);
-  all.Gauge("firn_engine_compactions_pending", "Pending compactions.", engine.compactions_pending);
-  all.Counter("firn_engine_compaction_read_bytes_total", "Bytes read by compactions.",
-              engine.compaction_bytes_read);
-  all.Counter("firn_engine_compaction_written_bytes_total", "Bytes written by compactions.",
-              engine.compaction_bytes_written);
-  all.Counter("firn_engine_compaction_dropped_entries_total", "Versions and tombstones dropped.",
-              engine.compaction_entries_dropped);
+void AddWrites(MetricsText& out, const Statistics& engine) {
+  out.Counter("firn_engine_writes_total", "Batches and single operations applied.")
+      .Add(engine.writes);
+  out.Counter("firn_engine_user_bytes_total", "Key and value bytes written.")
+      .Add(engine.user_bytes);
+  out.Gauge("firn_engine_memtable_bytes", "Memory used by memtables.").Add(engine.memtable_bytes);
+  out.Counter("firn_engine_write_delays_total", "Writes that were throttled or stalled.")
+      .Add(engine.write_delays);
+  out.Counter("firn_engine_write_delay_seconds_total", "Time spent in write stalls, by cause.");
+  out.Add(Seconds(engine.delay_memtables), MetricLabel("cause", "memtables"));
+  out.Add(Seconds(engine.delay_level0), MetricLabel("cause", "level0"));
+  out.Add(Seconds(engine.delay_debt), MetricLabel("cause", "debt"));
+  out.Counter("firn_engine_flushes_total", "Memtable flushes.").Add(engine.flushes);
+  out.Counter("firn_engine_flush_written_bytes_total", "Bytes written by flushes.")
+      .Add(engine.flush_bytes_written);
+  out.Counter("firn_engine_compactions_total", "Completed compactions.").Add(engine.compactions);
+  out.Gauge("firn_engine_compactions_pending", "Pending compactions.")
+      .Add(engine.compactions_pending);
+  out.Counter("firn_engine_compaction_read_bytes_total", "Bytes read by compactions.")
+      .Add(engine.compaction_bytes_read);
+  out.Counter("firn_engine_compaction_written_bytes_total", "Bytes written by compactions.")
+      .Add(engine.compaction_bytes_written);
+  out.Counter("firn_engine_compaction_dropped_entries_total", "Versions and tombstones dropped.")
+      .Add(engine.compaction_entries_dropped);
 }
 
-void AddReads(Families& all, const Statistics& engine) {
-  all.Counter("firn_engine_gets_total", "Point reads.", engine.gets);
-  all.Counter("firn_engine_gets_found_total", "Point reads that found the key.", engine.gets_found);
-  all.Counter("firn_engine_memtable_hits_total", "Point reads answered by memtables.",
-              engine.memtable_hits);
-  all.Counter("firn_engine_filter_checks_total", "Table filter lookups.", engine.filter_checks);
-  all.Counter("firn_engine_filter_useful_total", "Tables ruled out by their filter.",
-              engine.filter_useful);
-  all.Counter("firn_engine_filter_false_positives_total", "Table filter false positives.",
-              engine.filter_false_positives);
-  all.Counter("firn_engine_blocks_consulted_total", "Data blocks searched by point reads.",
-              engine.blocks_consulted);
-  all.Counter("firn_engine_cache_hits_total", "Block cache hits.", engine.cache_hits);
-  all.Counter("firn_engine_cache_misses_total", "Block cache misses.", engine.cache_misses);
-  all.Gauge("firn_engine_cache_bytes", "Block cache size.", engine.cache_bytes);
-  all.Counter("firn_engine_table_read_bytes_total", "Bytes read from tables.",
-              engine.table_bytes_read);
+void AddReads(MetricsText& out, const Statistics& engine) {
+  out.Counter("firn_engine_gets_total", "Point reads.").Add(engine.gets);
+  out.Counter("firn_engine_gets_found_total", "Point reads that found the key.")
+      .Add(engine.gets_found);
+  out.Counter("firn_engine_memtable_hits_total", "Point reads answered by memtables.")
+      .Add(engine.memtable_hits);
+  out.Counter("firn_engine_filter_checks_total", "Table filter lookups.").Add(engine.filter_checks);
+  out.Counter("firn_engine_filter_useful_total", "Tables ruled out by their filter.")
+      .Add(engine.filter_useful);
+  out.Counter("firn_engine_filter_false_positives_total", "Table filter false positives.")
+      .Add(engine.filter_false_positives);
+  out.Counter("firn_engine_blocks_consulted_total", "Data blocks searched by point reads.")
+      .Add(engine.blocks_consulted);
+  out.Counter("firn_engine_cache_hits_total", "Block cache hits.").Add(engine.cache_hits);
+  out.Counter("firn_engine_cache_misses_total", "Block cache misses.").Add(engine.cache_misses);
+  out.Gauge("firn_engine_cache_bytes", "Block cache size.").Add(engine.cache_bytes);
+  out.Counter("firn_engine_table_read_bytes_total", "Bytes read from tables.")
+      .Add(engine.table_bytes_read);
 }
 
-void AddLevels(Families& all, const std::vector<LevelInfo>& levels) {
-  all.Gauge("firn_engine_level_tables", "Number of tables, by level.");
+void AddLevels(MetricsText& out, const std::vector<LevelInfo>& levels) {
+  out.Gauge("firn_engine_level_tables", "Number of tables, by level.");
   for (const LevelInfo& level : levels) {
-    all.Sample(level.tables.size(), {{"level", std::to_string(level.level)}});
+    out.Add(level.tables.size(), MetricLabel("level", std::to_string(level.level)));
   }
-  all.Gauge("firn_engine_level_bytes", "Total table size, by level.");
+  out.Gauge("firn_engine_level_bytes", "Total table size, by level.");
   for (const LevelInfo& level : levels) {
-    all.Sample(level.total_bytes, {{"level", std::to_string(level.level)}});
+    out.Add(level.total_bytes, MetricLabel("level", std::to_string(level.level)));
   }
 }
 
 template <typename Cause, std::size_t Count>
-void AddByCause(Families& all, const std::array<std::uint64_t, Count>& counts,
-                const Labels& labels = {}, std::size_t first = 0) {
+void AddByCause(MetricsText& out, const std::array<std::uint64_t, Count>& counts,
+                const std::string& labels = "", std::size_t first = 0) {
+  const std::string others = labels.empty() ? "" : labels + ",";
   for (std::size_t i = 0; i < Count; ++i) {
-    Labels with_cause = labels;
-    with_cause.push_back({"cause", std::string(Name(static_cast<Cause>(i + first)))});
-    all.Sample(counts[i], std::move(with_cause));
+    out.Add(counts[i], others + MetricLabel("cause", Name(static_cast<Cause>(i + first))));
   }
 }
 
-void AddPeers(Families& all, const PeerTransportStatistics& peers) {
-  const Labels incoming{{"direction", "incoming"}};
-  const Labels outgoing{{"direction", "outgoing"}};
-  all.Gauge("firn_peer_connections", "Open peer connections.");
-  all.Sample(peers.incoming_open, incoming);
-  all.Sample(peers.outgoing_open, outgoing);
-  all.Gauge("firn_peer_handshakes", "Incoming peer handshakes in progress.",
-            peers.incoming_handshakes);
-  all.Counter("firn_peer_dials_total", "Outgoing peer connection attempts.", peers.dials);
-  all.Counter("firn_peer_accepted_total", "Accepted peer connections.", peers.accepted);
-  all.Counter("firn_peer_accept_failures_total", "Failures to accept a peer connection.",
-              peers.accept_failures);
-  all.Counter("firn_peer_messages_total", "Peer messages, by direction.");
-  all.Sample(peers.frames_received, incoming);
-  all.Sample(peers.frames_sent, outgoing);
-  all.Counter("firn_peer_bytes_total", "Peer traffic, excluding TLS overhead.");
-  all.Sample(peers.bytes_received, incoming);
-  all.Sample(peers.bytes_sent, outgoing);
-  all.Counter("firn_peer_dropped_messages_total", "Dropped peer messages, by cause.");
-  AddByCause<DropCause>(all, peers.drops);
-  all.Counter("firn_peer_lost_connections_total", "Lost peer connections, by cause.");
-  AddByCause<LossCause>(all, peers.losses);
-  all.Counter("firn_peer_refused_handshakes_total", "Failed peer handshakes, by cause.");
-  AddByCause<HandshakeError>(all, peers.refused_incoming, incoming, 1);
-  AddByCause<HandshakeError>(all, peers.refused_outgoing, outgoing, 1);
+void AddPeers(MetricsText& out, const PeerTransportStatistics& peers) {
+  const std::string incoming = MetricLabel("direction", "incoming");
+  const std::string outgoing = MetricLabel("direction", "outgoing");
+  out.Gauge("firn_peer_connections", "Open peer connections.");
+  out.Add(peers.incoming_open, incoming);
+  out.Add(peers.outgoing_open, outgoing);
+  out.Gauge("firn_peer_handshakes", "Incoming peer handshakes in progress.")
+      .Add(peers.incoming_handshakes);
+  out.Counter("firn_peer_dials_total", "Outgoing peer connection attempts.").Add(peers.dials);
+  out.Counter("firn_peer_accepted_total", "Accepted peer connections.").Add(peers.accepted);
+  out.Counter("firn_peer_accept_failures_total", "Failures to accept a peer connection.")
+      .Add(peers.accept_failures);
+  out.Counter("firn_peer_messages_total", "Peer messages, by direction.");
+  out.Add(peers.frames_received, incoming);
+  out.Add(peers.frames_sent, outgoing);
+  out.Counter("firn_peer_bytes_total", "Peer traffic, excluding TLS overhead.");
+  out.Add(peers.bytes_received, incoming);
+  out.Add(peers.bytes_sent, outgoing);
+  out.Counter("firn_peer_dropped_messages_total", "Dropped peer messages, by cause.");
+  AddByCause<DropCause>(out, peers.drops);
+  out.Counter("firn_peer_lost_connections_total", "Lost peer connections, by cause.");
+  AddByCause<LossCause>(out, peers.losses);
+  out.Counter("firn_peer_refused_handshakes_total", "Failed peer handshakes, by cause.");
+  AddByCause<HandshakeError>(out, peers.refused_incoming, incoming, 1);
+  AddByCause<HandshakeError>(out, peers.refused_outgoing, outgoing, 1);
 }
 
-void AddRpc(Families& all, const RpcCounters& rpc) {
-  all.Counter("firn_client_connections_accepted_total", "Accepted client connections.",
-              rpc.connections_accepted);
-  all.Counter("firn_client_connections_refused_total", "Refused client connections.",
-              rpc.connections_refused);
-  all.Counter("firn_logins_total", "Password logins, by result.");
-  all.Sample(rpc.access.logins_failed, {{"result", "failed"}});
-  all.Sample(rpc.access.logins_succeeded, {{"result", "succeeded"}});
+void AddRpc(MetricsText& out, const RpcCounters& rpc) {
+  out.Counter("firn_client_connections_accepted_total", "Accepted client connections.")
+      .Add(rpc.connections_accepted);
+  out.Counter("firn_client_connections_refused_total", "Refused client connections.")
+      .Add(rpc.connections_refused);
+  out.Counter("firn_logins_total", "Password logins, by result.");
+  out.Add(rpc.access.logins_failed, MetricLabel("result", "failed"));
+  out.Add(rpc.access.logins_succeeded, MetricLabel("result", "succeeded"));
   if (!rpc.access.refusals.empty()) {
-    all.Counter("firn_access_refused_total", "Calls denied by access control, by reason.");
+    out.Counter("firn_access_refused_total", "Calls denied by access control, by reason.");
     for (const auto& [reason, count] : rpc.access.refusals) {
-      all.Sample(count, {{"reason", reason}});
+      out.Add(count, MetricLabel("reason", reason));
     }
   }
   if (rpc.calls.empty()) {
     return;
   }
-  all.Counter("firn_client_calls_total", "Completed client calls, by method and status.");
+  out.Counter("firn_client_calls_total", "Completed client calls, by method and status.");
   for (const auto& [call, count] : rpc.calls) {
-    all.Sample(count, {{"method", call.first}, {"status", call.second}});
+    out.Add(count, MetricLabel("method", call.first) + "," + MetricLabel("status", call.second));
   }
 }
 
 }  // namespace
 
 std::string RenderMetrics(const NodeReport& report) {
-  Families all;
-  AddNode(all, report);
-  AddRaft(all, report.replica);
-  AddTimes(all, report.times);
-  AddWrites(all, report.engine);
-  AddReads(all, report.engine);
-  AddLevels(all, report.levels);
+  MetricsText out;
+  AddNode(out, report);
+  AddRaft(out, report.replica);
+  AddTimes(out, report.times);
+  AddWrites(out, report.engine);
+  AddReads(out, report.engine);
+  AddLevels(out, report.levels);
   if (report.peers) {
-    AddPeers(all, *report.peers);
+    AddPeers(out, *report.peers);
   }
-  AddRpc(all, report.rpc);
-  return all.Text();
+  AddRpc(out, report.rpc);
+  return out.text();
 }
 
 }  // namespace firn::server

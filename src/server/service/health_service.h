@@ -5,30 +5,33 @@
 
 #include <atomic>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 
 #include "base/mutex.h"
-#include "rpc/server_call.h"
+#include "server/service/method.h"
 
 namespace firn::server {
 
 class HealthService {
  public:
+  static std::span<const Method> Methods();
+
   // The empty name, the server as a whole, is always known.
   explicit HealthService(std::set<std::string> services = {}) : services_(std::move(services)) {}
 
-  // The service must outlive the server.
-  void AddMethods(MethodMap& methods);
+  bool Knows(const std::string& name) const { return name.empty() || services_.contains(name); }
+  bool is_serving() const { return is_serving_; }
   void SetServing(bool serving) FIRN_EXCLUDES(mutex_);
 
  private:
-  class Call;
+  class Watcher;
 
   const std::set<std::string> services_;
   std::atomic<bool> is_serving_{false};
   Mutex mutex_;
-  std::set<Call*> watchers_ FIRN_GUARDED_BY(mutex_);
+  std::set<Watcher*> watchers_ FIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace firn::server

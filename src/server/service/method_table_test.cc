@@ -1,31 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/access/access_rules.h"
+#include "server/service/method_table.h"
 
 #include <google/protobuf/descriptor.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <set>
+#include <type_traits>
 
 #include "firn/v1/cluster.pb.h"
 #include "firn/v1/kv.pb.h"
 #include "firn/v1/storage.pb.h"
 #include "golden/golden.h"
+#include "server/etcd/etcd_services.h"
+#include "server/firn/firn_services.h"
 
-namespace firn::server::access_rules_test {
+namespace firn::server::method_table_test {
 namespace {
 
 // "KVService/Get          by request       read access to the key"
 std::string DescribeRules() {
   std::string text;
-  for (const AccessRule& rule : AccessRules()) {
-    const std::string_view name = Name(rule.method);
+  for (const Method& method : MethodsOf<FirnServices, EtcdServices>()) {
+    const std::string_view name = method.name();
     std::string line(name.substr(name.find_last_of('.', name.find('/')) + 1));
     line.resize(std::max<std::size_t>(line.size() + 1, 36), ' ');
-    line += Name(rule.who);
-    if (!rule.needs.empty()) {
+    line += Name(method.rule.who);
+    if (!method.rule.needs.empty()) {
       line.resize(std::max<std::size_t>(line.size() + 1, 62), ' ');
-      line += rule.needs;
+      line += method.rule.needs;
     }
     text += line + "\n";
   }
@@ -39,8 +42,8 @@ TEST(AccessRules, MatchTheDocumentation) {
 
 TEST(AccessRules, CoverEveryProtoMethod) {
   std::set<std::string> ruled;
-  for (const AccessRule& rule : AccessRules()) {
-    ruled.insert(std::string(Name(rule.method)));
+  for (const Method& method : MethodsOf<FirnServices, EtcdServices>()) {
+    ruled.insert(std::string(method.name()));
   }
   for (const google::protobuf::FileDescriptor* file :
        {v1::GetRequest::descriptor()->file(), v1::GetStatusRequest::descriptor()->file(),
@@ -56,5 +59,17 @@ TEST(AccessRules, CoverEveryProtoMethod) {
   }
 }
 
+TEST(MethodTable, HasEachPathOnce) {
+  std::set<std::string_view> paths;
+  for (const Method& method : MethodsOf<FirnServices, EtcdServices>()) {
+    for (const std::string_view path : {method.path, method.json_paths[0], method.json_paths[1]}) {
+      EXPECT_TRUE(path.empty() || paths.insert(path).second) << path;
+    }
+  }
+}
+
+static_assert(!std::is_default_constructible_v<AccessRule>,
+              "a row without a rule must not compile");
+
 }  // namespace
-}  // namespace firn::server::access_rules_test
+}  // namespace firn::server::method_table_test

@@ -6,7 +6,7 @@
 #include "grpc/health/v1/health.grpc.pb.h"
 #include "server/server_testing.h"
 
-namespace firn::server::health_service_test {
+namespace firn::server::standard_services_test {
 namespace {
 
 namespace health = grpc::health::v1;
@@ -110,21 +110,42 @@ TEST_F(HealthTest, ReflectionListsTheServices) {
   }
 }
 
+grpc::StatusCode CodeOfCall(const std::shared_ptr<grpc::Channel>& channel,
+                            grpc::ClientContext& context, const std::string& path,
+                            const grpc::ByteBuffer& request) {
+  grpc::GenericStub stub(channel);
+  grpc::CompletionQueue queue;
+  const auto call = stub.PrepareUnaryCall(&context, path, request, &queue);
+  call->StartCall();
+  grpc::ByteBuffer response;
+  grpc::Status status;
+  call->Finish(&response, &status, nullptr);
+  void* tag = nullptr;
+  bool ok = false;
+  EXPECT_TRUE(queue.Next(&tag, &ok));
+  return status.error_code();
+}
+
+TEST_F(HealthTest, HealthAndReflectionTakeOnlySmallMessages) {
+  grpc::Slice large(std::string(kAnonymousMessageBytesMax + 1, 'x'));
+  for (const char* path : {"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch",
+                           "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"}) {
+    for (const auto compression : {GRPC_COMPRESS_NONE, GRPC_COMPRESS_GZIP}) {
+      grpc::ClientContext context;
+      context.set_compression_algorithm(compression);
+      EXPECT_EQ(CodeOfCall(channel_, context, path, grpc::ByteBuffer(&large, 1)),
+                grpc::StatusCode::RESOURCE_EXHAUSTED)
+          << path;
+    }
+  }
+}
+
 TEST_F(HealthTest, ReflectionIsConfiguredPerServer) {
   const auto offers_reflection = [](const std::shared_ptr<grpc::Channel>& channel) {
-    grpc::GenericStub stub(channel);
     grpc::ClientContext context;
-    grpc::CompletionQueue queue;
-    const auto call = stub.PrepareUnaryCall(
-        &context, "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", {}, &queue);
-    call->StartCall();
-    grpc::ByteBuffer response;
-    grpc::Status status;
-    call->Finish(&response, &status, nullptr);
-    void* tag = nullptr;
-    bool ok = false;
-    EXPECT_TRUE(queue.Next(&tag, &ok));
-    return status.error_code() != grpc::StatusCode::UNIMPLEMENTED;
+    return CodeOfCall(channel, context,
+                      "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
+                      {}) != grpc::StatusCode::UNIMPLEMENTED;
   };
   const std::unique_ptr<Server> first = std::move(server_);
   const std::shared_ptr<grpc::Channel> to_first = channel_;
@@ -136,4 +157,4 @@ TEST_F(HealthTest, ReflectionIsConfiguredPerServer) {
 }
 
 }  // namespace
-}  // namespace firn::server::health_service_test
+}  // namespace firn::server::standard_services_test

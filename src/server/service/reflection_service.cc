@@ -1,46 +1,50 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "rpc/reflection_service.h"
+#include "server/service/reflection_service.h"
 
+#include <google/protobuf/descriptor.h>
 #include <google/protobuf/descriptor.pb.h>
 
-#include <set>
+#include <atomic>
 
 #include "grpc/reflection/v1alpha/reflection.pb.h"
+#include "server/service/handlers.h"
 
 namespace firn::server {
-
 namespace {
 
-class ReflectionCall final : public ServerCall {
+// A response is far larger than its request, so the next request waits until it has been sent.
+class ReflectionStream final
+    : public TypedStream<ReflectionService, grpc::reflection::v1alpha::ServerReflectionRequest,
+                         grpc::reflection::v1alpha::ServerReflectionResponse> {
  public:
-  explicit ReflectionCall(const std::set<std::string>& services)
-      : ServerCall(Shape::kBidirectional), services_(services) {}
+  using TypedStream::TypedStream;
 
  private:
-  using Request = grpc::reflection::v1alpha::ServerReflectionRequest;
-  using Response = grpc::reflection::v1alpha::ServerReflectionResponse;
+  using Request = RequestType;
+  using Response = ResponseType;
   using File = google::protobuf::FileDescriptor;
 
-  void OnMessage(std::string_view bytes) override {
+  void Receive(const Request& request, const Verdict&) override {
     Response response;
-    if (!Parse(bytes, *response.mutable_original_request())) {
-      return;
-    }
-    response.set_valid_host(response.original_request().host());
-    if (!Answer(response.original_request(), response)) {
+    *response.mutable_original_request() = request;
+    response.set_valid_host(request.host());
+    if (!Answer(request, response)) {
       response.mutable_error_response()->set_error_code(static_cast<int>(RpcCode::kNotFound));
       response.mutable_error_response()->set_error_message("no such file, symbol or extension");
     }
-    SendFramed(Frame(response));
+    is_sending_ = true;
+    outbox_->PutAndPause(Encode(response));
   }
-  void OnHalfClose() override { Finish({}); }
+  bool IsBusy() const override { return is_sending_; }
+  void HasRoomAgain() override { is_sending_ = false; }
+  void ReceiveEnd() override { outbox_->End({}); }
 
   bool Answer(const Request& request, Response& response) const {
     const auto& pool = *google::protobuf::DescriptorPool::generated_pool();
     std::set<const File*> added;
     switch (request.message_request_case()) {
       case Request::kListServices:
-        for (const std::string& service : services_) {
+        for (const std::string& service : service_.services()) {
           response.mutable_list_services_response()->add_service()->set_name(service);
         }
         return true;
@@ -72,24 +76,30 @@ class ReflectionCall final : public ServerCall {
     return true;
   }
 
-  const std::set<std::string>& services_;
+  std::atomic<bool> is_sending_{false};
 };
 
 }  // namespace
 
-void AddReflectionMethods(MethodMap& methods) {
-  std::set<std::string> services = {"grpc.reflection.v1alpha.ServerReflection"};
+ReflectionService::ReflectionService(const MethodMap& methods) {
   for (const auto& [path, factory] : methods) {
     if (!path.empty()) {
-      services.insert(path.substr(1, path.rfind('/') - 1));
+      services_.insert(path.substr(1, path.rfind('/') - 1));
     }
   }
-  // The two versions have the same messages.
-  for (const std::string version : {"v1", "v1alpha"}) {
-    methods["/grpc.reflection." + version + ".ServerReflection/ServerReflectionInfo"] = [services] {
-      return std::make_shared<ReflectionCall>(services);
-    };
-  }
+}
+
+// The two versions have the same messages.
+std::span<const Method> ReflectionService::Methods() {
+  static constexpr Method kMethods[] = {
+      {.path = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
+       .rule = Everybody(),
+       .handler = DuplexStream<ReflectionStream>()},
+      {.path = "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
+       .rule = Everybody(),
+       .handler = DuplexStream<ReflectionStream>()},
+  };
+  return kMethods;
 }
 
 }  // namespace firn::server

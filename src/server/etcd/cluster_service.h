@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// etcd's Cluster service (docs/etcd/members.md).
+#pragma once
+
+#include <functional>
+#include <span>
+
+#include "net/worker_pool.h"
+#include "replica/peer/peer_transport.h"
+#include "replica/replica.h"
+#include "server/etcd/etcd_node.h"
+#include "server/member/cluster_level.h"
+#include "server/member/status_watch.h"
+#include "server/service/method.h"
+
+namespace firn::server {
+
+struct EtcdClusterService {
+  static std::span<const Method> Methods();
+
+  EtcdNode& node;
+  Replica& replica;
+  WorkerPool& workers;
+  StatusWatch& status_watch;
+  ClusterLevel& level;
+  const PeerTransport& peers;
+  // Forwards a membership change to the leader. Blocks.
+  const std::function<MembershipReply(const MembershipRequest&)> change_at_leader;
+};
+
+}  // namespace firn::server

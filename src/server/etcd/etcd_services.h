@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The services of the etcd API, each with the parts of the node that it uses. Must outlive the
+// workers and the replica, whose callbacks may run after a client has left.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "server/access/access_guard.h"
+#include "server/etcd/auth_service.h"
+#include "server/etcd/cluster_service.h"
+#include "server/etcd/etcd_metrics.h"
+#include "server/etcd/etcd_node.h"
+#include "server/etcd/import_service.h"
+#include "server/etcd/kv_service.h"
+#include "server/etcd/lease_ids.h"
+#include "server/etcd/lease_service.h"
+#include "server/etcd/lock_service.h"
+#include "server/etcd/maintenance_service.h"
+#include "server/etcd/open_streams.h"
+#include "server/etcd/watch_service.h"
+#include "server/service/call_counts.h"
+#include "server/service/method_table.h"
+
+namespace firn::server {
+
+class EtcdServices {
+ public:
+  static std::vector<Method> Methods() {
+    return MethodsOf<EtcdKvService, EtcdWatchService, EtcdLeaseService, EtcdClusterService,
+                     EtcdMaintenanceService, EtcdAuthService, EtcdLockService, EtcdImportService>();
+  }
+
+  struct Setup {
+    Replica& replica;
+    const PeerTransport& peers;
+    const Clock& clock;
+    const Limits& limits;
+    const Availability& availability;
+    StatusWatch& status_watch;
+    ClusterLevel& level;
+    AccessGuard::Setup guard;
+    WorkerPool& workers;
+    WorkerPool& copying;
+    PasswordWorkers& passwords;
+    etcd::WatchHub& hub;
+    StreamWatch& streams;
+    CallCounts& counts;
+    EtcdMeasurements& measurements;
+    std::string directory;  // For temporary files.
+    std::uint64_t seed = 0;
+    std::function<MembershipReply(const MembershipRequest&)> change_at_leader;
+  };
+  explicit EtcdServices(const Setup& setup);
+
+  const MethodTable& table() const { return table_; }
+  const EtcdNode& node() const { return node_; }
+  OpenStreams& open_streams() { return open_streams_; }
+  // May block.
+  std::string RenderMetrics() const { return RenderEtcdMetrics(metrics_); }
+
+ private:
+  bool AdmitStream(const IncomingCall& call, const std::shared_ptr<Outbox>& outbox);
+
+  const Replica& replica_;
+  const AccessGuard guard_;
+  EtcdNode node_;
+  LeaseIds ids_;
+  OpenStreams open_streams_;
+  EtcdKvService kv_;
+  EtcdWatchService watch_;
+  EtcdLeaseService lease_;
+  EtcdClusterService cluster_;
+  EtcdMaintenanceService maintenance_;
+  EtcdAuthService auth_;
+  EtcdLockService lock_;
+  EtcdImportService import_;
+  MethodTable table_;
+  const EtcdMetricsSources metrics_;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/etcd/json_encoding.h"
+
+#include <google/protobuf/util/json_util.h>
+#include <nlohmann/json.hpp>
+
+#include <utility>
+
+namespace firn::server {
+namespace {
+
+// Replaces invalid UTF-8, because an error message may quote the request.
+std::string Dump(const nlohmann::ordered_json& json) {
+  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+}
+
+}  // namespace
+
+int HttpStatusOf(RpcCode code) {
+  switch (code) {
+    case RpcCode::kOk: return 200;
+    case RpcCode::kInvalidArgument:
+    case RpcCode::kFailedPrecondition:
+    case RpcCode::kOutOfRange: return 400;
+    case RpcCode::kUnauthenticated: return 401;
+    case RpcCode::kPermissionDenied: return 403;
+    case RpcCode::kNotFound: return 404;
+    case RpcCode::kCancelled: return 499;
+    case RpcCode::kAlreadyExists:
+    case RpcCode::kAborted: return 409;
+    case RpcCode::kResourceExhausted: return 429;
+    case RpcCode::kUnimplemented: return 501;
+    case RpcCode::kUnavailable: return 503;
+    case RpcCode::kDeadlineExceeded: return 504;
+    default: return 500;
+  }
+}
+
+std::string ToJson(const google::protobuf::Message& message) {
+  google::protobuf::util::JsonPrintOptions options;
+  options.preserve_proto_field_names = true;
+  std::string json;
+  static_cast<void>(google::protobuf::util::MessageToJsonString(message, &json, options));
+  return json;
+}
+
+RpcStatus FromJson(std::string_view json, google::protobuf::Message& message) {
+  if (json.find_first_not_of(" \t\r\n") == std::string_view::npos) {
+    return RpcStatus{};
+  }
+  google::protobuf::util::JsonParseOptions options;
+  options.ignore_unknown_fields = true;  // As etcd does: a client may be newer.
+  const auto parsed = google::protobuf::util::JsonStringToMessage(
+      google::protobuf::StringPiece(json.data(), json.size()), &message, options);
+  return parsed.ok() ? RpcStatus{}
+                     : RpcStatus{RpcCode::kInvalidArgument, std::string(parsed.message())};
+}
+
+HttpResponse JsonFailure(const RpcStatus& status) {
+  return {.status = HttpStatusOf(status.code),
+          .body = Dump(
+              {{"error", status.message}, {"message", status.message}, {"code", status.code}})};
+}
+
+std::string StreamFailure(const RpcStatus& status) {
+  const nlohmann::ordered_json error = {{"code", status.code},
+                                        {"message", status.message},
+                                        {"grpc_code", status.code},
+                                        {"http_code", HttpStatusOf(status.code)}};
+  return Dump({{"error", error}}) + "\n";
+}
+
+std::string_view TakeObject(std::string_view& text) {
+  int depth = 0;
+  bool is_text = false;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (is_text) {
+      i += c == '\\' ? 1 : 0;
+      is_text = c != '"';
+    } else if (c == '"') {
+      is_text = true;
+    } else if (c == '{') {
+      ++depth;
+    } else if (c == '}' && --depth == 0) {
+      const std::string_view object = text.substr(0, i + 1);
+      text.remove_prefix(i + 1);
+      return object;
+    }
+  }
+  return std::exchange(text, {});
+}
+
+}  // namespace firn::server

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// etcd's Maintenance service: status, alarms, hashes, snapshots and leadership.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "net/worker_pool.h"
+#include "replica/replica.h"
+#include "server/etcd/etcd_node.h"
+#include "server/etcd/lease_ids.h"
+#include "server/member/cluster_level.h"
+#include "server/member/status_watch.h"
+#include "server/service/limits.h"
+#include "server/service/method.h"
+
+namespace firn::server {
+
+// Name prefix of temporary snapshot files.
+inline constexpr std::string_view kSnapshotPrefix = "etcd-snapshot-";
+
+struct EtcdMaintenanceService {
+  static std::span<const Method> Methods();
+
+  EtcdNode& node;
+  Replica& replica;
+  const Limits& limits;
+  WorkerPool& workers;
+  WorkerPool& copying;  // Backups and snapshots, part by part.
+  StatusWatch& status_watch;
+  ClusterLevel& level;
+  LeaseIds& ids;
+  const std::string snapshot_directory;  // Where snapshots are written before they are sent.
+};
+
+}  // namespace firn::server

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The services of firn.v1, each with the parts of the node that it uses. Must outlive their calls,
+// and be destroyed before the replica.
+#pragma once
+
+#include <vector>
+
+#include "server/access/access_guard.h"
+#include "server/firn/cluster_service.h"
+#include "server/firn/kv_service.h"
+#include "server/firn/scan_pins.h"
+#include "server/firn/storage_service.h"
+#include "server/service/call_counts.h"
+#include "server/service/method_table.h"
+#include "server/service/stream_watch.h"
+
+namespace firn::server {
+
+class FirnServices {
+ public:
+  static std::vector<Method> Methods() {
+    return MethodsOf<KvService, StorageService, ClusterService>();
+  }
+
+  // The referenced objects must outlive the services.
+  struct Setup {
+    Replica& replica;
+    const PeerTransport& peers;
+    const Clock& clock;
+    const Limits& limits;
+    const Availability& availability;
+    StatusWatch& status_watch;
+    ClusterLevel& level;
+    AccessGuard::Setup guard;
+    WorkerPool& workers;
+    WorkerPool& maintenance;
+    WorkerPool& copying;
+    StreamWatch& streams;
+    CallCounts& counts;
+    const NodeTimings& timings;
+    const LatencyWindow& past;
+    NodeFacts facts;
+  };
+  explicit FirnServices(const Setup& setup);
+
+  const MethodTable& table() const { return table_; }
+  // Ends idle paged scans and stalled backups. Call periodically.
+  void Sweep();
+  // Ends all paged scans.
+  void DropPins() { pins_.Clear(); }
+
+ private:
+  const AccessGuard guard_;
+  ScanPins pins_;
+  StreamWatch backups_;
+  KvService kv_;
+  StorageService storage_;
+  ClusterService cluster_;
+  MethodTable table_;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// StorageService (proto/firn/v1/storage.proto) inspects, flushes, compacts and backs up the local
+// store.
+#pragma once
+
+#include <span>
+
+#include "net/worker_pool.h"
+#include "replica/replica.h"
+#include "server/member/availability.h"
+#include "server/service/limits.h"
+#include "server/service/method.h"
+#include "server/service/stream_watch.h"
+#include "server/status/latency_diagnosis.h"
+
+namespace firn::server {
+
+struct StorageService {
+  static std::span<const Method> Methods();
+
+  Replica& replica;
+  const Limits& limits;
+  const Availability& availability;
+  WorkerPool& workers;
+  WorkerPool& maintenance;  // Flushes and compactions, one at a time.
+  WorkerPool& copying;      // Backups and snapshots, part by part.
+  StreamWatch& backups;
+  const NodeTimings& timings;
+  const LatencyWindow& past;
+};
+
+}  // namespace firn::server

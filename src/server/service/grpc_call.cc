@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/service/grpc_call.h"
+
+#include <string>
+#include <utility>
+
+#include "server/member/rpc_error.h"
+
+namespace firn::server {
+namespace {
+
+Credentials CredentialsOf(const ServerCall& call) {
+  const auto metadata = [&call](std::string_view name) {
+    return std::string(call.FindMetadata(name));
+  };
+  return {.token = TokenFrom(metadata("token"), metadata("authorization")),
+          .certificate_name = call.connection().certificate_name,
+          .address = call.connection().address,
+          .node_proof = metadata(kNodeProofMetadata)};
+}
+
+// Identifies the caller, then calls `accept` on the loop or ends the call.
+void AdmitLargeMessage(ServerCall& call, const BoundMethod& method, bool is_admitted,
+                       const std::function<void()>& accept) {
+  const auto then = [self = call.shared_from_this(), accept](const RpcStatus& status) {
+    const auto resume = [self, accept, status] { status.ok() ? accept() : self->Finish(status); };
+    self->connection().mailbox->IsLoopThread() ? resume() : self->PostToLoop(resume);
+  };
+  method.AdmitLargeMessage(CredentialsOf(call), is_admitted, then);
+}
+
+}  // namespace
+
+GrpcUnaryCall::GrpcUnaryCall(const BoundMethod& method)
+    : ServerCall(Shape::kUnary), CallContext(method) {}
+
+GrpcUnaryCall::~GrpcUnaryCall() {
+  if (begun_) {
+    method().counts->Done();
+  }
+}
+
+Credentials GrpcUnaryCall::GetCredentials() const { return CredentialsOf(*this); }
+
+void GrpcUnaryCall::OnLargeMessage() {
+  AdmitLargeMessage(*this, method(), false, [this] { AcceptLargeMessages(); });
+}
+
+void GrpcUnaryCall::OnMessage(std::string_view bytes) {
+  if (!Parse(bytes, exchange().request())) {
+    return;
+  }
+  self_ = shared_from_this();
+  if (CallCounts* counts = method().counts) {
+    begun_ = counts->Now();
+    counts->Begin();
+  }
+  // The client may leave while the call is queued.
+  RunWhenWritable([this] { is_open() ? Start() : End(StatusOf(Cancelled())); });
+}
+
+void GrpcUnaryCall::Post(std::function<void()> task) {
+  PostToLoop([this, task = std::move(task)]() mutable { RunWhenWritable(std::move(task)); });
+}
+
+void GrpcUnaryCall::PostRead(WorkerPool& workers, std::function<void()> task) {
+  workers.Post([this, &workers, task = std::move(task)] {
+    if (IsAbandoned()) {
+      End(StatusOf(Cancelled()));
+    } else if (connection().budget.IsBacklogged()) {
+      Post([this, &workers, task] { PostRead(workers, task); });
+    } else {
+      task();
+    }
+  });
+}
+
+void GrpcUnaryCall::End(const RpcStatus& status) {
+  if (begun_) {
+    CallCounts& counts = *method().counts;
+    const std::chrono::nanoseconds latency = counts.Now() - *begun_;
+    counts.RecordLatency(method().row.group, latency);
+    if (status.ok()) {
+      counts.RecordSuccess(method().row.group, latency);
+    }
+  }
+  std::exchange(self_, nullptr)
+      ->Respond(IsAbandoned() ? RpcStatus{RpcCode::kCancelled} : status, exchange().response());
+}
+
+GrpcStreamCall::GrpcStreamCall(const BoundMethod& method, Shape shape)
+    : ServerCall(shape), IncomingCall(method), is_duplex_(shape == Shape::kBidirectional) {}
+
+GrpcStreamCall::~GrpcStreamCall() {
+  if (is_in_flight_) {
+    method().counts->Done();
+  }
+}
+
+Credentials GrpcStreamCall::GetCredentials() const { return CredentialsOf(*this); }
+
+void GrpcStreamCall::OnStart() {
+  if (is_duplex_) {
+    Open();
+  }
+}
+
+// The session keeps the call alive until OnClose, which removes the callbacks.
+void GrpcStreamCall::Open() {
+  if (method().counts != nullptr) {
+    is_in_flight_ = true;
+    method().counts->Begin();
+  }
+  stream_ = GuardedStream::Open(*this, outbox_, is_duplex_ ? nullptr : shared_from_this());
+  const auto wake = [this] { PostToLoop([this, self = shared_from_this()] { OnWritable(); }); };
+  const auto abort = [this](const RpcStatus& status) {
+    PostToLoop([self = shared_from_this(), status] { self->Abort(status); });
+  };
+  outbox_->Open(
+      {.wake = wake, .has_room_again = [this] { stream_->HasRoomAgain(); }, .abort = abort});
+}
+
+void GrpcStreamCall::OnLargeMessage() {
+  AdmitLargeMessage(*this, method(), stream_ != nullptr && stream_->IsAdmitted(),
+                    [this] { AcceptLargeMessages(); });
+}
+
+void GrpcStreamCall::OnMessage(std::string_view bytes) {
+  if (is_duplex_ && stream_ == nullptr) {
+    return;
+  }
+  std::unique_ptr<google::protobuf::Message> request(method().row.handler.request().New());
+  const std::optional<std::size_t> parsed_bytes = Parse(bytes, *request);
+  if (parsed_bytes && !is_duplex_) {
+    Open();
+  }
+  if (parsed_bytes && stream_ != nullptr) {
+    stream_->Receive(std::move(request), *parsed_bytes);
+    AdvanceQueue();
+  }
+}
+
+void GrpcStreamCall::AdvanceQueue() {
+  if (is_open() && stream_ != nullptr) {
+    const GuardedStream::Queue queue = stream_->Advance();
+    NoteQueue(queue.bytes, queue.is_full);
+  }
+}
+
+void GrpcStreamCall::OnHalfClose() {
+  if (stream_ != nullptr) {
+    stream_->ReceiveEnd();
+  }
+}
+
+void GrpcStreamCall::OnWritable() {
+  while (is_open() && HasRoom()) {
+    Outbox::Next next = outbox_->Take();
+    if (next.message && next.framing == Outbox::Framing::kFramed) {
+      SendFramed(*std::move(next.message));
+    } else if (next.message) {
+      SendSerialized(*std::move(next.message));
+    } else if (next.end) {
+      Finish(*std::move(next.end));
+    } else {
+      break;
+    }
+  }
+  AdvanceQueue();
+}
+
+void GrpcStreamCall::OnClose() {
+  std::shared_ptr<GuardedStream> stream = std::exchange(stream_, nullptr);
+  if (stream != nullptr) {
+    stream->Leave();
+  }
+  outbox_->Close();
+  // Destroying a handler that reads the store may close or delete files, so a worker does it.
+  if (stream != nullptr && method().guard != nullptr) {
+    method().guard->workers().Post([last = std::move(stream)] {});
+  }
+}
+
+}  // namespace firn::server

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Connects a method of the table to the gRPC transport. Handlers see neither of these classes.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "rpc/server_call.h"
+#include "server/service/call_context.h"
+#include "server/service/guarded_stream.h"
+#include "server/service/incoming_call.h"
+#include "server/service/outbox.h"
+
+namespace firn::server {
+
+// Keeps itself alive from its request until End. One thread owns it at a time, starting with the
+// loop, and must not touch it after ending it (I-S1).
+class GrpcUnaryCall : public ServerCall, public CallContext {
+ public:
+  explicit GrpcUnaryCall(const BoundMethod& method);
+  ~GrpcUnaryCall() override;
+
+  std::string_view Metadata(std::string_view name) const final { return FindMetadata(name); }
+  Credentials GetCredentials() const final;
+  void Post(std::function<void()> task) final;
+  bool IsAbandoned() const final { return is_abandoned_.load(std::memory_order_relaxed); }
+  void PostRead(WorkerPool& workers, std::function<void()> task) final;
+  void End(const RpcStatus& status) final;
+
+ private:
+  void OnLargeMessage() final;
+  void OnMessage(std::string_view bytes) final;
+  void OnClose() final { is_abandoned_.store(true, std::memory_order_relaxed); }
+
+  std::shared_ptr<ServerCall> self_;
+  std::optional<std::chrono::nanoseconds> begun_;  // Set if the call counts as in flight.
+  std::atomic<bool> is_abandoned_{false};
+};
+
+// Passes requests to a GuardedStream, and sends what its handler puts into the Outbox.
+class GrpcStreamCall final : public ServerCall, private IncomingCall {
+ public:
+  // With kServerStreaming, the stream opens when its only request has arrived.
+  GrpcStreamCall(const BoundMethod& method, Shape shape);
+  ~GrpcStreamCall() override;
+
+ private:
+  std::string_view Metadata(std::string_view name) const override { return FindMetadata(name); }
+  Credentials GetCredentials() const override;
+
+  void OnStart() override;
+  void OnLargeMessage() override;
+  void OnMessage(std::string_view bytes) override;
+  void OnHalfClose() override;
+  void OnWritable() override;
+  void OnClose() override;
+  void Open();
+  void AdvanceQueue();
+
+  const bool is_duplex_;
+  const std::shared_ptr<Outbox> outbox_ = std::make_shared<Outbox>();
+  std::shared_ptr<GuardedStream> stream_;  // Null unless the stream is open.
+  bool is_in_flight_ = false;
+};
+
+}  // namespace firn::server

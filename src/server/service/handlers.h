@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns a handler into the `handler` of its row. A unary handler is a function, and a stream's is a
+// class derived from TypedStream. Either receives the service whose table lists it.
+#pragma once
+
+#include <google/protobuf/message.h>
+
+#include <memory>
+#include <tuple>
+#include <typeinfo>
+
+#include "server/service/call_context.h"
+#include "server/service/grpc_call.h"
+#include "server/service/method.h"
+#include "server/service/stream_handler.h"
+
+namespace firn::server {
+namespace erased {
+
+template <typename Message>
+const google::protobuf::Message& Prototype() {
+  return Message::default_instance();
+}
+
+template <auto Function, typename Service, typename Request, typename Response, typename... State>
+class TypedExchange final : public Exchange {
+ public:
+  google::protobuf::Message& request() override { return request_; }
+  const google::protobuf::Message& response() const override { return response_; }
+  void RunHandler(CallContext& call) override {
+    Function(*static_cast<Service*>(call.method().service), call, request_, response_,
+             std::get<State>(state_)...);
+  }
+
+ private:
+  Request request_;
+  Response response_;
+  std::tuple<State...> state_;
+};
+
+// Contains its exchange, so that a call takes one allocation.
+template <typename Arguments>
+class TypedGrpcCall final : public GrpcUnaryCall {
+ public:
+  using GrpcUnaryCall::GrpcUnaryCall;
+
+ private:
+  Exchange& exchange() override { return exchange_; }
+
+  Arguments exchange_;
+};
+
+template <auto Function, typename Service, typename Request, typename Response, typename... State>
+constexpr MethodHandler Unary(void (*)(Service&, CallContext&, const Request&, Response&,
+                                       State&...)) {
+  using Arguments = TypedExchange<Function, Service, Request, Response, State...>;
+  return {.service = &typeid(Service),
+          .type = RpcType::kUnary,
+          .request = Prototype<Request>,
+          .response = Prototype<Response>,
+          .new_grpc_call = [](const BoundMethod& method) -> std::shared_ptr<ServerCall> {
+            return std::make_shared<TypedGrpcCall<Arguments>>(method);
+          },
+          .new_exchange = [] { return std::unique_ptr<Exchange>(new Arguments); }};
+}
+
+template <typename Handler, ServerCall::Shape Shape>
+constexpr MethodHandler Stream(RpcType type) {
+  return {.service = &typeid(typename Handler::ServiceType),
+          .type = type,
+          .request = Prototype<typename Handler::RequestType>,
+          .response = Prototype<typename Handler::ResponseType>,
+          .new_grpc_call = [](const BoundMethod& method) -> std::shared_ptr<ServerCall> {
+            return std::make_shared<GrpcStreamCall>(method, Shape);
+          },
+          .new_stream = [](const StreamContext& stream) -> std::shared_ptr<StreamHandler> {
+            return std::make_shared<Handler>(stream);
+          }};
+}
+
+}  // namespace erased
+
+// `Function` is `void(Service&, CallContext&, const Request&, Response&)` and must end the call. It
+// may take a fifth parameter, `State&`. That object is part of the call, so a callback that refers
+// only to it fits a std::function without an allocation.
+template <auto Function>
+constexpr MethodHandler Unary() {
+  return erased::Unary<Function>(Function);
+}
+
+// The transport delivers exactly one request. The handler must not outlive its client by much,
+// because shutdown waits for it.
+template <typename Handler>
+constexpr MethodHandler ServerStream() {
+  return erased::Stream<Handler, ServerCall::Shape::kServerStreaming>(RpcType::kServerStream);
+}
+
+// The transport delivers any number of requests. If `type` allows only one, the handler enforces
+// that.
+template <typename Handler>
+constexpr MethodHandler DuplexStream(RpcType type = RpcType::kBidiStream) {
+  return erased::Stream<Handler, ServerCall::Shape::kBidirectional>(type);
+}
+
+}  // namespace firn::server
