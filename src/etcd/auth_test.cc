@@ -80,7 +80,7 @@ TEST_F(AuthTest, RejectsCommandWithStaleAuthRevision) {
     return etcd::Run(Request{.command = txn, .auth_revision = auth_revision},
                      {.rows = rows_, .state = state_})
         .value()
-        .refusal;
+        .error;
   };
   EXPECT_EQ(run(0), TxnError::kAuthChanged);
   EXPECT_EQ(run(revision), TxnError::kNone);

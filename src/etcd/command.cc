@@ -235,10 +235,10 @@ struct Runner {
     place.rows.Put(MemberRowName(introduce.node), Encode(introduce.member));
     return End(TxnError::kNone);
   }
-  Result<TxnResult> End(const Result<TxnError>& refusal) const {
-    FIRN_TRY(refusal);
+  Result<TxnResult> End(const Result<TxnError>& error) const {
+    FIRN_TRY(error);
     TxnResult result;
-    result.refusal = *refusal;
+    result.error = *error;
     result.revision = place.state.revision;
     return result;
   }
@@ -264,7 +264,7 @@ Result<Request> DecodeRequest(std::string_view bytes) {
 
 std::string Encode(const TxnResult& result) {
   std::string out;
-  out.push_back(static_cast<char>(result.refusal));
+  out.push_back(static_cast<char>(result.error));
   PutVarint(out, result.revision);
   PutVarint(out, result.successes.size());
   for (const bool success : result.successes) {
@@ -281,7 +281,7 @@ std::string Encode(const TxnResult& result) {
 Result<TxnResult> DecodeResult(std::string_view bytes) {
   Decoder in(bytes);
   TxnResult result;
-  const auto refusal = in.Little<std::uint8_t>();
+  const auto error = in.Little<std::uint8_t>();
   result.revision = in.Varint();
   for (const char success : in.String()) {
     result.successes.push_back(success != '\0');
@@ -292,10 +292,10 @@ Result<TxnResult> DecodeResult(std::string_view bytes) {
     operation.deleted = in.Varint();
     result.operations.push_back(operation);
   }
-  if (!in.ok() || refusal > static_cast<std::uint8_t>(TxnError::kTooManyAlarms)) {
+  if (!in.ok() || error > static_cast<std::uint8_t>(TxnError::kTooManyAlarms)) {
     return BadCommand("malformed result");
   }
-  result.refusal = static_cast<TxnError>(refusal);
+  result.error = static_cast<TxnError>(error);
   return result;
 }
 
@@ -380,8 +380,8 @@ Result<TxnResult> Run(const Request& request, const Place& place) {
       request.auth_revision != place.state.auth_revision) {
     return runner.End(TxnError::kAuthChanged);
   }
-  const TxnError refusal = CheckAlarms(request.command, place.state);
-  return refusal == TxnError::kNone ? std::visit(runner, request.command) : runner.End(refusal);
+  const TxnError error = CheckAlarms(request.command, place.state);
+  return error == TxnError::kNone ? std::visit(runner, request.command) : runner.End(error);
 }
 
 }  // namespace firn::etcd

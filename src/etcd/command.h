@@ -104,7 +104,7 @@ std::string Encode(const LeaseAnswer& answer);
 Result<LeaseAnswer> DecodeLeaseAnswer(std::string_view bytes);
 
 // Run applies a command to these rows and this state. Except for transactions, its result has only
-// `refusal` and `revision`. It returns an Error only for storage failures.
+// `error` and `revision`. It returns an Error only for storage failures.
 struct Place {
   RowStore& rows;
   StoreState& state;

@@ -270,8 +270,8 @@ Result<TxnResult> Store::Run(const Txn& txn) {
   TxnResult result;
   Path path;
   FIRN_TRY(Choose(txn, result.successes, path));
-  FIRN_TRY_ASSIGN(result.refusal, CheckAll(path));
-  if (result.refusal == TxnError::kNone) {
+  FIRN_TRY_ASSIGN(result.error, CheckAll(path));
+  if (result.error == TxnError::kNone) {
     for (const Operation* operation : path) {
       FIRN_TRY_ASSIGN(result.operations.emplace_back(), RunOperation(*operation));
     }

@@ -116,7 +116,7 @@ struct OperationResult {
 };
 
 struct TxnResult {
-  TxnError refusal = TxnError::kNone;
+  TxnError error = TxnError::kNone;
   std::uint64_t revision = 0;  // Store revision after the command.
   // In execution order: whether each (nested) transaction succeeded, and the result of every other
   // operation that ran.

@@ -140,16 +140,16 @@ TEST_F(StoreTest, AnAbsentKeyComparesAsZerosButHasNoValue) {
 
 TEST_F(StoreTest, InvalidOperationRejectsWholeTransaction) {
   Run({Put{.key = "a", .value = "1"}});
-  auto refusal = [this](const Operation& bad) {
+  auto error_of = [this](const Operation& bad) {
     Txn txn;
     txn.success = {{Put{.key = "a", .value = "2"}}, bad};
-    return Run(txn).refusal;
+    return Run(txn).error;
   };
-  EXPECT_EQ(refusal({Put{.key = "no", .keeps_value = true}}), TxnError::kKeyNotFound);
-  EXPECT_EQ(refusal({Put{.key = "b", .lease = 9}}), TxnError::kLeaseNotFound);
-  EXPECT_EQ(refusal({Range{.keys = kAll, .revision = 3}}), TxnError::kFutureRevision);
+  EXPECT_EQ(error_of({Put{.key = "no", .keeps_value = true}}), TxnError::kKeyNotFound);
+  EXPECT_EQ(error_of({Put{.key = "b", .lease = 9}}), TxnError::kLeaseNotFound);
+  EXPECT_EQ(error_of({Range{.keys = kAll, .revision = 3}}), TxnError::kFutureRevision);
   EXPECT_EQ(store_.Compact(2).value(), TxnError::kNone);
-  EXPECT_EQ(refusal({Range{.keys = kAll, .revision = 1}}), TxnError::kCompacted);
+  EXPECT_EQ(error_of({Range{.keys = kAll, .revision = 1}}), TxnError::kCompacted);
   EXPECT_EQ(Now("a"), "2 2 1 0 1");
   EXPECT_EQ(state_.revision, 2u);
   EXPECT_EQ(store_.Compact(2).value(), TxnError::kCompacted);
@@ -183,7 +183,7 @@ TEST_F(StoreTest, LimitsKeysDeletedPerCommand) {
     Run({Put{.key = "key" + std::string(1, static_cast<char>('a' + i)), .value = "v", .lease = 7}});
   }
   rows_.set_room(32);
-  EXPECT_EQ(Run({Delete{.keys = kAll}}).refusal, TxnError::kTooManyKeys);
+  EXPECT_EQ(Run({Delete{.keys = kAll}}).error, TxnError::kTooManyKeys);
   EXPECT_EQ(state_.revision, 21u);
   EXPECT_EQ(Run({Delete{.keys = {.key = "keya", .end = "keyf"}}}).operations.front().deleted, 5u);
   EXPECT_EQ(store_.Revoke(7).value(), TxnError::kTooManyKeys);

@@ -57,7 +57,7 @@ TEST(EtcdCommand, CommandAndResultRoundTrip) {
     EXPECT_EQ(DecodeRequest(Encode(command, 9)).value(),
               (Request{.command = command, .auth_revision = 9}));
   }
-  const TxnResult result{.refusal = TxnError::kLeaseNotFound,
+  const TxnResult result{.error = TxnError::kLeaseNotFound,
                          .revision = 1'000,
                          .successes = {true, false, true},
                          .operations = {{.sequence = 1, .revision = 2, .deleted = 3}}};

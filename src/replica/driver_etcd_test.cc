@@ -41,7 +41,7 @@ class EtcdDriverTest : public testing::Test {
         keys.push_back("key" + std::to_string(count * 10 + next++));
         txn.success.push_back({etcd::Put{.key = keys.back(), .value = value, .lease = kLease}});
       }
-      ASSERT_EQ(Apply(txn).refusal, etcd::TxnError::kNone);
+      ASSERT_EQ(Apply(txn).error, etcd::TxnError::kNone);
     }
   }
   std::size_t LeaseCount() { return leader().machine().lessor().size(); }
@@ -72,10 +72,10 @@ class EtcdDriverTest : public testing::Test {
 TEST_F(EtcdDriverTest, DeletesALargeRangeInOneRevisionOnceAllMembersSupportIt) {
   PutLeasedKeys(kManyKeys);
   const std::uint64_t before = state().etcd.revision;
-  EXPECT_EQ(Apply(TxnWith({kDeleteAll})).refusal, etcd::TxnError::kTooManyKeys);
+  EXPECT_EQ(Apply(TxnWith({kDeleteAll})).error, etcd::TxnError::kTooManyKeys);
   RaiseLevel();
   const etcd::TxnResult result = ExecuteEtcd(cluster_, follower(), TxnWith({kDeleteAll}));
-  ASSERT_EQ(result.refusal, etcd::TxnError::kNone);
+  ASSERT_EQ(result.error, etcd::TxnError::kNone);
   EXPECT_EQ(result.operations.at(0).deleted, kManyKeys);
   EXPECT_EQ(result.revision, before + 1);
   EXPECT_FALSE(HasKeys());
@@ -100,7 +100,7 @@ TEST_F(EtcdDriverTest, RevokesALargeLeaseInOneRevision) {
   RaiseLevel();
   PutLeasedKeys(kManyKeys / 2);
   const std::uint64_t before = state().etcd.revision;
-  EXPECT_EQ(Apply(etcd::Revoke{.lease = kLease}).refusal, etcd::TxnError::kNone);
+  EXPECT_EQ(Apply(etcd::Revoke{.lease = kLease}).error, etcd::TxnError::kNone);
   EXPECT_EQ(state().etcd.revision, before + 1);
   EXPECT_FALSE(HasKeys());
 }
@@ -108,7 +108,7 @@ TEST_F(EtcdDriverTest, RevokesALargeLeaseInOneRevision) {
 TEST_F(EtcdDriverTest, AppliesAPutThatSharesItsEntryWithALargeWrite) {
   RaiseLevel();
   client_.Put(leader(), "large", std::string(150'000, 'v'));
-  EXPECT_EQ(Apply(TxnWith({etcd::Put{.key = "key"}})).refusal, etcd::TxnError::kNone);
+  EXPECT_EQ(Apply(TxnWith({etcd::Put{.key = "key"}})).error, etcd::TxnError::kNone);
 }
 
 TEST_F(EtcdDriverTest, CountsATtlFromTheGrantOrRenewalNotThePreviousTick) {

@@ -17,8 +17,8 @@ constexpr std::size_t kUrlBytesMax = 1'024;  // For all URLs of a member.
 constexpr std::size_t kLearnersMax = 16;     // Stops a runaway script.
 
 MembershipReply Refuse(NodeId node, std::string reason,
-                       MembershipError refusal = MembershipError::kOther) {
-  return {CommandStatus::kRefused, node, std::move(reason), refusal};
+                       MembershipError error = MembershipError::kOther) {
+  return {CommandStatus::kRefused, node, std::move(reason), error};
 }
 
 MembershipReply NotAMember(NodeId node) {
@@ -156,7 +156,7 @@ CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView
                                                                   : CommandStatus::kOverloaded,
                            .node = node,
                            .reason = NodeLabel(node) + " is not responding; start it, then retry",
-                           .refusal = MembershipError::kNotCaughtUp};
+                           .error = MembershipError::kNotCaughtUp};
   }
   if (progress->match.value + view.lag_max < view.commit.value) {
     return Refuse(node,

@@ -104,7 +104,7 @@ struct MembershipReply {
   CommandStatus status = CommandStatus::kStopped;
   NodeId node{};         // kDone: the affected node.
   std::string reason{};  // kRefused: why, and what to do.
-  MembershipError refusal = MembershipError::kOther;
+  MembershipError error = MembershipError::kOther;
 };
 
 }  // namespace firn

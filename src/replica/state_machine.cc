@@ -207,11 +207,11 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
   }
   const auto* revoke = std::get_if<etcd::Revoke>(&request.command);
   const auto* grant = std::get_if<etcd::Grant>(&request.command);
-  if (grant != nullptr && result.refusal == etcd::TxnError::kNone) {
+  if (grant != nullptr && result.error == etcd::TxnError::kNone) {
     lessor_.Grant(grant->lease, grant->seconds);
-  } else if (revoke != nullptr && result.refusal == etcd::TxnError::kNone) {
+  } else if (revoke != nullptr && result.error == etcd::TxnError::kNone) {
     lessor_.Revoke(revoke->lease);
-  } else if (revoke != nullptr && result.refusal == etcd::TxnError::kTooManyKeys) {
+  } else if (revoke != nullptr && result.error == etcd::TxnError::kTooManyKeys) {
     lessor_.NotePartialRevoke(revoke->lease);
   }
   if (before == etcd::StoreState{.alarms = before.alarms}) {

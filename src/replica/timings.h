@@ -90,7 +90,7 @@ class EtcdMeasurements {
     }
   }
   void NoteCommand(const etcd::Command& command, const etcd::TxnResult& result) {
-    if (result.refusal != etcd::TxnError::kNone) {
+    if (result.error != etcd::TxnError::kNone) {
       return;
     }
     if (const auto* txn = std::get_if<etcd::Txn>(&command)) {

@@ -36,7 +36,7 @@ bool WasRemovedWhileJoining(const LocalNode& node, const std::vector<Member>& in
       MembershipRequest::Kind::kStart, self.node, {FormatId(self.directory), "", ""}};
   return std::ranges::any_of(initial, [&](const Member& other) {
     const auto reply = AskPeer(node.config, other.peer_address, {self, start});
-    return reply && reply->change.refusal == MembershipError::kNotFound;
+    return reply && reply->change.error == MembershipError::kNotFound;
   });
 }
 

@@ -116,7 +116,7 @@ Result<void> MembershipReconciler::PublishOverPeerPort(const MemberStatus& self)
   }
   while (!node_.is_stopping()) {
     const MembershipReply reply = ChangeAtLeader(node_, request);
-    if (reply.status == CommandStatus::kDone || reply.refusal == MembershipError::kNotFound) {
+    if (reply.status == CommandStatus::kDone || reply.error == MembershipError::kNotFound) {
       break;
     }
     if (reply.status == CommandStatus::kRefused) {

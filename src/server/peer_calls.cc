@@ -66,7 +66,7 @@ Result<PeerReply> DecodePeerReply(std::string_view bytes) {
   reply.change.status = static_cast<CommandStatus>(in.Little<std::uint8_t>());
   reply.change.node = {in.Varint()};
   reply.change.reason = in.String();
-  reply.change.refusal = static_cast<MembershipError>(in.Little<std::uint8_t>());
+  reply.change.error = static_cast<MembershipError>(in.Little<std::uint8_t>());
   reply.settings_hash = in.Varint();
   reply.defers_to = in.String();
   if (!in.ok()) {
@@ -208,7 +208,7 @@ std::string Encode(const PeerReply& reply) {
   PutLittle(out, static_cast<std::uint8_t>(reply.change.status));
   PutVarint(out, reply.change.node.value);
   PutString(out, reply.change.reason);
-  PutLittle(out, static_cast<std::uint8_t>(reply.change.refusal));
+  PutLittle(out, static_cast<std::uint8_t>(reply.change.error));
   PutVarint(out, reply.settings_hash);
   PutString(out, reply.defers_to);
   return out;
@@ -293,9 +293,9 @@ MembershipReply ChangeAtLeader(LocalNode node, const MembershipRequest& request)
       return reply;
     }
     may_be_applied = may_be_applied || reply.status == CommandStatus::kUnknown;
-    const bool may_pass = (reply.refusal == MembershipError::kUnhealthy ||
-                           reply.refusal == MembershipError::kOther) &&
-                          clock.Now() < start + kSettlingTime;
+    const bool may_pass =
+        (reply.error == MembershipError::kUnhealthy || reply.error == MembershipError::kOther) &&
+        clock.Now() < start + kSettlingTime;
     if (node.is_stopping() || (reply.status == CommandStatus::kRefused && !may_pass)) {
       // An earlier attempt whose reply was lost may be the cause of a refusal.
       return may_be_applied ? MembershipReply{CommandStatus::kUnknown} : reply;

@@ -83,7 +83,7 @@ class EtcdClients::Writer : public std::enable_shared_from_this<Writer> {
       return;
     }
     const etcd::TxnResult result = etcd::DecodeResult(reply.outcome.details).value();
-    if (result.refusal != etcd::TxnError::kNone) {
+    if (result.error != etcd::TxnError::kNone) {
       return;
     }
     if (result.revision < before + (puts.empty() ? 0 : 1)) {
@@ -166,7 +166,7 @@ class EtcdClients::LeaseHolder : public std::enable_shared_from_this<LeaseHolder
         return;
       }
       const etcd::TxnResult result = etcd::DecodeResult(outcome.details).value();
-      has_key_ = result.refusal == etcd::TxnError::kNone;
+      has_key_ = result.error == etcd::TxnError::kNone;
       if (!has_key_) {
         CheckItsTime("was gone");
         lease_ = 0;
@@ -185,7 +185,7 @@ class EtcdClients::LeaseHolder : public std::enable_shared_from_this<LeaseHolder
   }
   // The command was rejected because the node's auth revision was stale.
   static bool IsAuthChanged(const Outcome& outcome) {
-    return etcd::DecodeResult(outcome.details).value().refusal == etcd::TxnError::kAuthChanged;
+    return etcd::DecodeResult(outcome.details).value().error == etcd::TxnError::kAuthChanged;
   }
   void ExtendExpectedLifetime() {
     held_until_ = std::max(held_until_, asked_at_ + seconds_ * kStepsPerSecond);

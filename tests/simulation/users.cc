@@ -104,7 +104,7 @@ void Users::Change(TestReplica& node, const etcd::ChangeAuth& change) {
               [this, command, change](const CommandReply& reply) {
                 is_changing_ = false;
                 if (reply.status == CommandStatus::kDone &&
-                    etcd::DecodeResult(reply.outcome.details).value().refusal !=
+                    etcd::DecodeResult(reply.outcome.details).value().error !=
                         etcd::TxnError::kAuthChanged) {
                   NoteChanged(change);
                 }

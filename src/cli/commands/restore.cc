@@ -22,7 +22,6 @@
 #include "cli/private_files.h"
 #include "cli/progress_line.h"
 #include "replica/backup/backup_reader.h"
-#include "replica/backup_source.h"
 #include "replica/restoration.h"
 #include "server/stop_signals.h"
 

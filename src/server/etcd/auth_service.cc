@@ -50,7 +50,7 @@ void Change(EtcdAuthService& service, CallContext& call, const etcd::ChangeAuth&
       call, change, revision.value_or(call.access().revision()),
       [&service, &call, &response, storage,
        subject = SubjectOf(change)](const EtcdOutcome& outcome) {
-        if (outcome.result.refusal == etcd::TxnError::kAuthChanged) {
+        if (outcome.result.error == etcd::TxnError::kAuthChanged) {
           return call.Restart();
         }
         service.node.FillHeader(*response.mutable_header(), outcome.result.revision);

@@ -72,7 +72,7 @@ RpcStatus ErrorOf(const MembershipReply& reply) {
   if (reply.status != CommandStatus::kRefused) {
     return EtcdStatusOf(reply.status);
   }
-  switch (reply.refusal) {
+  switch (reply.error) {
     case kNotFound: return kErrMemberNotFound;
     case kBadUrls: return kErrBadPeerUrls;
     case kUrlsInUse: return kErrPeerUrlsExist;

@@ -74,7 +74,7 @@ class Submission : public std::enable_shared_from_this<Submission> {
     if (!result) {
       return then_({.status = EtcdStatusOf(result.error())});
     }
-    then_({.status = StatusOf(result->refusal), .result = *std::move(result)});
+    then_({.status = StatusOf(result->error), .result = *std::move(result)});
   }
 
   const EtcdNode::Setup& node_;
@@ -141,7 +141,7 @@ void EtcdNode::Submit(CallContext& call, const etcd::Command& command,
                       std::function<void(const EtcdOutcome&)> then) {
   Submit(call, command, call.access().revision(),
          [&call, then = std::move(then)](const EtcdOutcome& outcome) {
-           if (outcome.result.refusal == etcd::TxnError::kAuthChanged) {
+           if (outcome.result.error == etcd::TxnError::kAuthChanged) {
              return call.Restart();
            }
            then(outcome);

@@ -28,7 +28,7 @@
 namespace firn::server {
 
 struct EtcdOutcome {
-  RpcStatus status;          // Covers both replication failures and `result.refusal`.
+  RpcStatus status;          // Covers both replication failures and `result.error`.
   etcd::TxnResult result{};  // Set if this node has applied the command.
 };
 

@@ -24,7 +24,7 @@ void AnswerImport(EtcdImportService& service, CallContext& call, const v1::Impor
     return call.End({RpcCode::kInvalidArgument, "invalid import command: use `firn etcd import`"});
   }
   service.node.Submit(call, decoded->command, [&call, &response](const EtcdOutcome& outcome) {
-    if (outcome.result.refusal != etcd::TxnError::kNone) {
+    if (outcome.result.error != etcd::TxnError::kNone) {
       response.set_refusal(outcome.status.message);
       return call.End(RpcStatus{});
     }

@@ -184,8 +184,8 @@ void ReadTxn(EtcdKvService& service, CallContext& call, const etcdserverpb::TxnR
     if (!result) {
       return call.End(EtcdStatusOf(result.error()));
     }
-    if (result->refusal != etcd::TxnError::kNone) {
-      return call.End(StatusOf(result->refusal));
+    if (result->error != etcd::TxnError::kNone) {
+      return call.End(StatusOf(result->error));
     }
     const Result<void> built =
         ResponseBuilder(now, ReadTier::kDisk, service.counts, &*result).Build(request, response);

@@ -149,7 +149,7 @@ void AnswerLeaseRevoke(EtcdLeaseService& service, CallContext& call,
                        etcdserverpb::LeaseRevokeResponse& response) {
   service.node.Submit(call, etcd::Revoke{.lease = static_cast<std::uint64_t>(request.id())},
                       [&service, &call, &request, &response](const EtcdOutcome& outcome) {
-                        if (outcome.result.refusal == etcd::TxnError::kTooManyKeys) {
+                        if (outcome.result.error == etcd::TxnError::kTooManyKeys) {
                           return AnswerLeaseRevoke(service, call, request, response);
                         }
                         service.node.FillHeader(*response.mutable_header(),

@@ -149,7 +149,7 @@ void SubmitAlarm(EtcdMaintenanceService& service, CallContext& call, const etcd:
   }
   service.node.Submit(
       call, change, [&service, &call, change, &response](const EtcdOutcome& outcome) {
-        if (outcome.status.ok() && outcome.result.refusal == etcd::TxnError::kNone) {
+        if (outcome.status.ok() && outcome.result.error == etcd::TxnError::kNone) {
           AddAlarm(change.alarm, response);
           Log(LogLevel::kWarning, change.is_active ? "alarm raised" : "alarm disarmed",
               {{"alarm", change.alarm.name()},
