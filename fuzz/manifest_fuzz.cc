@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "db/version/manifest.h"
+#include "db/version/superblock.h"
 #include "db/version/version.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -13,6 +13,7 @@
 #include "base/read_context.h"
 #include "env/testing/memory_file_system.h"
 #include "sstable/table_cursor.h"
+#include "sstable/table_scan.h"
 #include "sstable/table_writer.h"
 
 namespace {

@@ -12,6 +12,8 @@
 #include "base/check.h"
 #include "env/testing/memory_file_system.h"
 #include "wal/log.h"
+#include "wal/log_replay.h"
+#include "wal/wal_file_name.h"
 
 namespace {
 

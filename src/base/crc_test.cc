@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "base/crc.h"
 
 #include <gtest/gtest.h>

@@ -16,7 +16,7 @@
 #include "replica/backup/backup_format.h"
 #include "replica/identity.h"
 #include "replica/node_directory.h"
-#include "wal/log.h"
+#include "wal/wal_file_name.h"
 
 namespace firn::cli {
 namespace {

@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tracks write failures and schedules retries. The first failed write or sync makes the database
-// read-only until it is reopened: Linux marks pages clean after a failed fsync, so a retry cannot
-// be trusted. A full disk is different: background work is retried, and writes that depend on it
-// fail with kNoSpace until it succeeds. Thread-safe.
+// Tracks write failures. The first failed write or sync makes the database read-only until it is
+// reopened: Linux marks pages clean after a failed fsync, so a retry cannot be trusted. A full disk
+// is different: background work is retried, and writes that depend on it fail with kNoSpace until
+// it succeeds. Thread-safe.
 #pragma once
 
-#include <algorithm>
 #include <atomic>
-#include <chrono>
-#include <cstdint>
 #include <optional>
 
 #include "base/mutex.h"
@@ -75,61 +72,6 @@ class BackgroundError {
   mutable Mutex mutex_;
   std::optional<Error> fatal_ FIRN_GUARDED_BY(mutex_);
   std::optional<Error> no_space_ FIRN_GUARDED_BY(mutex_);
-};
-
-// Schedules retries after kNoSpace. The delay starts at 100 ms and doubles up to a few seconds, so
-// that a full disk is not constantly filled and cleared. A retry is due immediately when free space
-// grows. If that is not observable, as with quotas, only the delay applies. Thread-safe; without a
-// failure, a check costs one load.
-
-class Backoff {
- public:
-  static constexpr std::chrono::nanoseconds kShortest = std::chrono::milliseconds(100);
-  static constexpr std::chrono::nanoseconds kLongest = std::chrono::milliseconds(3'200);
-
-  void NoteFailure(std::chrono::nanoseconds now, std::uint64_t free_bytes) {
-    MutexLock lock(mutex_);
-    delay_ = delay_.count() == 0 ? kShortest : std::min(2 * delay_, kLongest);
-    due_ = now + delay_;
-    free_bytes_ = free_bytes;
-    waiting_.store(true, std::memory_order_relaxed);
-  }
-
-  void NoteSuccess() {
-    if (waiting_.load(std::memory_order_relaxed)) {
-      MutexLock lock(mutex_);
-      delay_ = std::chrono::nanoseconds(0);
-      waiting_.store(false, std::memory_order_relaxed);
-    }
-  }
-
-  // Whether it failed and has not succeeded since.
-  bool waiting() const { return waiting_.load(std::memory_order_relaxed); }
-
-  bool IsDue(std::chrono::nanoseconds now) const {
-    if (!waiting()) [[likely]] {
-      return true;
-    }
-    MutexLock lock(mutex_);
-    return now >= due_;
-  }
-
-  // Reports the current free space. Small changes are noise from other processes.
-  void NoteFree(std::chrono::nanoseconds now, std::uint64_t free_bytes) {
-    constexpr std::uint64_t kWorthATry = std::uint64_t{1} << 20;
-    MutexLock lock(mutex_);
-    if (free_bytes >= free_bytes_ + kWorthATry) {
-      due_ = std::min(due_, now);
-      delay_ = std::chrono::nanoseconds(0);
-    }
-  }
-
- private:
-  std::atomic<bool> waiting_{false};
-  mutable Mutex mutex_;
-  std::chrono::nanoseconds delay_ FIRN_GUARDED_BY(mutex_){0};
-  std::chrono::nanoseconds due_ FIRN_GUARDED_BY(mutex_){0};
-  std::uint64_t free_bytes_ FIRN_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace firn

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whole-database operations: backup, restore, checkpoint, verify and destroy. A backup can be on
-// any file system. It is a complete database, and hard-links unchanged tables from the previous
-// backup.
+// Makes and restores backups. A backup can be on any file system. It is a complete database, and
+// hard-links unchanged tables from the previous backup.
 #include <algorithm>
 #include <charconv>
 #include <optional>
@@ -11,19 +10,13 @@
 #include <vector>
 
 #include "base/check.h"
-#include "db/compaction/version_order.h"
 #include "db/directory.h"
-#include "db/directory_format.h"
 #include "db/engine.h"
-#include "db/leveldb_guard.h"
 #include "db/version/manifest.h"
 #include "env/posix_file_system.h"
 #include "firn/database.h"
-#include "wal/log.h"
 
 namespace firn {
-
-// --- Backup and restore.
 
 namespace {
 
@@ -194,155 +187,6 @@ Result<void> Database::Restore(const std::string& backup, const std::string& dir
     DeleteCopy(*files, to);
   }
   return copied;
-}
-
-// --- Checkpoint and verify.
-
-// Flushes all acknowledged writes, so that no log has to be copied. A live segment keeps changing
-// and must never be linked. The returned version pins its files.
-Result<std::shared_ptr<const Version>> Engine::FlushForCopy() {
-  FIRN_TRY(CheckOpen());
-  // Entries applied without a write, such as membership changes, must also reach the manifest.
-  std::uint64_t applied = 0;
-  FIRN_TRY(RunExclusively([&]() -> Result<void> {
-    applied = applied_.index;
-    return {};
-  }));
-  if (const auto view = CurrentViewReference(); !view->active->empty() ||
-                                                !view->frozen_newest_first.empty() ||
-                                                view->version->applied().index < applied) {
-    FIRN_TRY(Flush());
-  }
-  return CurrentViewReference()->version;
-}
-
-Result<AppliedPoint> Engine::Checkpoint(const std::string& directory) {
-  FIRN_TRY(CheckOpen());
-  FileSystem& files = *setup_.environment.copies;
-  const std::string canonical_path = files.CanonicalPath(directory);
-  if (files.List(canonical_path)) {
-    return Error{ErrorCode::kAlreadyExists,
-                 canonical_path + ": a checkpoint needs a new directory"};
-  }
-  const auto copy = [&](const std::string& from, const std::string& to) -> Result<void> {
-    if (!setup_.options.in_memory) {
-      return files.Link(from, to);
-    }
-    FIRN_TRY(CopyFile(setup_.files(), from, files, to));
-    return {};
-  };
-  FIRN_TRY_ASSIGN(const std::shared_ptr<const Version> version, FlushForCopy());
-  FIRN_TRY(files.CreateDirectory(canonical_path));
-  if (Result<void> copied = CopyTo(canonical_path, *version, copy); !copied) {
-    DeleteCopy(files, canonical_path);
-    return std::move(copied).error();
-  }
-  return version->applied();
-}
-
-// Writes SUPER last, so that a partial copy is not a database.
-Result<void> Engine::CopyTo(const std::string& directory, const Version& version,
-                            const TableCopier& copy) const {
-  const std::shared_ptr<FileSystem>& files = setup_.environment.copies;
-  VersionEdit edit = version.Snapshot();
-  edit.last_sequence = version.newest_range_tombstone();
-  if (setup_.options.change_retention().count() > 0) {
-    edit.change_retention = setup_.options.change_retention();
-  }
-  for (const auto& table : version.AllTables()) {
-    FIRN_TRY(CheckOpen());  // Close aborts the copy.
-    const TableMeta& meta = table->meta();
-    FIRN_TRY(copy(tree_.PathOf(meta.name), JoinPath(directory, Describe(meta.name))));
-    // A new range tombstone below `range_deletes_applied_to` would count as already applied.
-    edit.last_sequence = std::max(
-        {*edit.last_sequence, meta.properties.largest_sequence, meta.range_deletes_applied_to});
-  }
-  FIRN_TRY(files->SyncDirectory(directory));
-  const auto versions = VersionSet::Fresh(
-      files, directory, std::make_shared<TableDirectory>(files, directory, memory_->cache()));
-  return versions->StartManifestFrom(edit);
-}
-
-Result<std::uint64_t> Engine::Verify() const {
-  FIRN_TRY(CheckOpen());
-  FIRN_TRY(CheckInvariants());
-  if (const auto unrecovered_writes = CurrentViewReference()->unrecovered_writes) {
-    return unrecovered_writes->error;
-  }
-  std::uint64_t bytes = 0;
-  const std::shared_ptr<const Version> version = CurrentViewReference()->version;
-  for (const auto& file : version->AllTables()) {
-    FIRN_TRY(CheckOpen());
-    FIRN_TRY_ASSIGN(const std::shared_ptr<const Table> table, file->Open());
-    FIRN_TRY_ASSIGN(const std::uint64_t table_bytes, table->Verify());
-    bytes += table_bytes;
-  }
-  Result<void> ordered = CheckVersionOrder(
-      {.version = *version, .open = [](const TableFile& table) { return table.Open(); }});
-  if (ordered) {
-    return bytes;
-  }
-  // Tables report their own damage, so without any the order is wrong.
-  if (ordered.error().code == ErrorCode::kCorruption && tree_.damage().empty()) {
-    tree_.damage().NoteOther(ordered.error());
-  }
-  return std::move(ordered).error();
-}
-
-Result<void> Engine::CheckInvariants() const {
-  const std::shared_ptr<const View> view = CurrentViewReference();
-  FIRN_TRY(view->version->CheckInvariants());
-  FIRN_TRY_ASSIGN(const DirectoryListing listing, ListDirectory(setup_.files(), setup_.directory));
-  for (const auto& table : view->version->AllTables()) {
-    if (std::ranges::find(listing.tables, table->meta().name) == listing.tables.end()) {
-      Error missing{ErrorCode::kCorruption, tree_.PathOf(table->meta().name) + ": missing"};
-      tree_.damage().NoteTable(table->meta().name.number, missing);
-      return missing;
-    }
-  }
-  for (std::size_t i = 1; i < view->frozen_newest_first.size(); ++i) {
-    if (view->frozen_newest_first[i].ticket >= view->frozen_newest_first[i - 1].ticket) {
-      return Error{ErrorCode::kCorruption, "frozen memtables are out of order"};
-    }
-  }
-  return {};
-}
-
-// --- Destroy.
-
-// Deletes only the database's own files. SUPER goes last, so that a failed call can be retried.
-Result<void> Database::Destroy(const std::string& directory) {
-  const std::shared_ptr<FileSystem> files = PosixFileSystem();
-  const std::string path = files->CanonicalPath(directory);
-  FIRN_TRY_ASSIGN(const std::vector<std::string> found, files->List(path));
-  const bool is_marked = std::ranges::count(found, kSuperFileName) > 0 ||
-                         std::ranges::count(found, kGuardDirectoryName) > 0;
-  if (!is_marked || FormatOf(*files, path, found) != DirectoryFormat::kFirn) {
-    return Error{ErrorCode::kNotFound, path + ": no database found"};
-  }
-  FIRN_TRY_ASSIGN(const auto lock, LockDirectory(*files, path, {.create_if_missing = false}));
-  FIRN_TRY(RemoveLevelDBGuard(*files, path));
-  FIRN_TRY_ASSIGN(const DirectoryListing listing, ListDirectory(*files, path));
-  std::vector<std::string> names;
-  names.reserve(listing.tables.size() + listing.segments.size() + listing.manifests.size());
-  for (const TableName& table : listing.tables) {
-    names.push_back(Describe(table));
-  }
-  for (const WalNumber segment : listing.segments) {
-    names.push_back(WalFileName(segment));
-  }
-  for (const ManifestNumber manifest : listing.manifests) {
-    names.push_back(ManifestFileName(manifest));
-  }
-  names.insert(names.end(), listing.notes.begin(), listing.notes.end());
-  if (listing.has_super) {
-    names.emplace_back(kSuperFileName);
-  }
-  for (const std::string& name : names) {
-    FIRN_TRY(files->Delete(JoinPath(path, name)));
-  }
-  FIRN_TRY_ASSIGN(const std::vector<std::string> left, files->List(path));
-  return left.empty() ? files->DeleteDirectory(path) : files->SyncDirectory(path);
 }
 
 }  // namespace firn

@@ -12,9 +12,10 @@
 #include <vector>
 
 #include "base/check.h"
-#include "db/database.h"
+#include "db/database_handle.h"
 #include "format/entry.h"
 #include "sstable/table_cursor.h"
+#include "sstable/table_scan.h"
 #include "wal/operations.h"
 
 namespace firn {

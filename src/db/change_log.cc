@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "db/database.h"
+#include "db/database_handle.h"
 #include "format/keyspace.h"
 #include "wal/operations.h"
 

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "format/entry.h"
+#include "format/expiry.h"
 #include "memtable/memtable.h"
 
 namespace firn {

@@ -9,74 +9,17 @@
 #include "base/check.h"
 #include "base/epoch.h"
 #include "base/strong_id.h"
-#include "db/compaction/damage.h"
 #include "db/compaction/job.h"
 #include "db/compaction/picker.h"
+#include "db/compaction/salvage.h"
 #include "db/engine.h"
 #include "db/lanes.h"
+#include "db/operand_search.h"
 #include "db/view.h"
 
 namespace firn {
 
-// --- Finding operands above a compaction.
-
 namespace {
-
-// A key with more versions than this is assumed to have an operand.
-constexpr int kVersionsMax = 8;
-
-bool MayHoldOperand(const Memtable& memtable, const Lookup& newest) {
-  Lookup lookup = newest;
-  for (int i = 0; i < kVersionsMax; ++i) {
-    const Found found = memtable.Find(lookup);
-    if (!found || found->kind == Kind::kMerge) {
-      return found.has_value();
-    }
-    if (found->sequence.value <= 1) {
-      return false;
-    }
-    lookup = lookup.Before(found->sequence);
-  }
-  return true;
-}
-
-bool MayHoldOperand(const TableFile& table, const Lookup& lookup) {
-  const TableMeta& meta = table.meta();
-  return meta.holds_operands && meta.smallest_key() <= lookup.key &&
-         lookup.key <= meta.largest_key() &&
-         (table.opened() == nullptr || table.opened()->MayContain(lookup));
-}
-
-// Whether a memtable, or a non-input table above `target_level`, may hold an operand for the key.
-// Reads no file. `inputs` must be sorted.
-bool HasOperandAbove(const View& view, std::string_view key, int target_level,
-                     const std::vector<TableNumber>& inputs) {
-  const Lookup lookup(key, kSequenceMax);
-  if (MayHoldOperand(*view.active, lookup) ||
-      std::ranges::any_of(view.frozen_newest_first, [&lookup](const FrozenMemtable& frozen) {
-        return MayHoldOperand(*frozen.memtable, lookup);
-      })) {
-    return true;
-  }
-  const auto is_above = [&](const TableFile& table) {
-    return MayHoldOperand(table, lookup) &&
-           !std::ranges::binary_search(inputs, table.meta().name.number);
-  };
-  for (int level = 0; level < target_level; ++level) {
-    if (level == 0) {
-      const TableList& tables = view.version->tables(0);
-      if (std::ranges::any_of(tables, [&](const auto& table) { return is_above(*table); })) {
-        return true;
-      }
-    } else if (const TableFile* table = view.version->sorted_level(level).TableFor(key);
-               table != nullptr && is_above(*table)) {
-      return true;
-    }
-  }
-  return false;
-}
-
-// --- Compactor.
 
 // Retry delay for a salvage that failed to read or ran out of space.
 constexpr std::chrono::minutes kSalvageRetryDelay{1};
@@ -672,8 +615,6 @@ void Compactor::Stop() {
                           [this]() FIRN_REQUIRES(mutex_) { return !manual_runs_; });
 }
 
-// --- Pacing.
-//
 // Compactions yield to flushes, throttle themselves when they run early, and obey the user's rate
 // limit.
 

@@ -16,7 +16,6 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "db/background_error.h"
 #include "db/compaction/picker.h"
 #include "db/engine_setup.h"
 #include "db/lanes.h"

@@ -2,28 +2,25 @@
 //
 // The public Database API. It forwards to Engine, through DatabaseHandle when user keys must be
 // translated to stored keys.
-#include "db/database.h"
-
 #include <algorithm>
 #include <optional>
 #include <utility>
 
 #include "base/check.h"
 #include "base/random.h"
+#include "db/database_handle.h"
 #include "db/engine.h"
 #include "db/open.h"
 #include "db/shared_resources.h"
+#include "db/snapshot_handle.h"
 #include "env/posix_file_system.h"
+#include "env/thread_scheduler.h"
 #include "env/volatile_file_system.h"
 #include "firn/database.h"
 #include "firn/resources.h"
 #include "format/entry.h"
-#include "format/operand.h"
-#include "wal/operations.h"
 
 namespace firn {
-
-// --- Database.
 
 const internal::DatabaseHandle& internal::ClosedHandle() {
   struct Closed {
@@ -273,179 +270,3 @@ WriteBatch& WriteBatch::For(const Database& keyspace) {
 }
 
 }  // namespace firn
-
-namespace firn::internal {
-
-// --- Database handle.
-
-Error ReservedKey() {
-  return {ErrorCode::kInvalidArgument,
-          "the key starts with the 8-byte prefix reserved for keyspaces"};
-}
-
-Error OtherDatabase() {
-  return {ErrorCode::kInvalidArgument, "the keyspace belongs to a different database"};
-}
-
-namespace {
-
-// Rewrites operations to use stored keys.
-class Placement {
- public:
-  // `lifetime`, if set, overrides the keyspace's default TTL.
-  Placement(std::size_t bytes, UnixTime now, std::optional<std::chrono::milliseconds> lifetime)
-      : now_(now), lifetime_(lifetime) {
-    operations_.reserve(bytes + bytes / 4);
-  }
-
-  // A null `keyspace` means the database's own keys.
-  Result<void> Add(std::string_view operations, const Keyspace* keyspace) {
-    return VisitOperations(operations, [&](const BatchOperation& operation) {
-      return keyspace != nullptr ? AddTo(*keyspace, operation) : AddPlain(operation);
-    });
-  }
-  std::string Take() && { return std::move(operations_); }
-
- private:
-  Result<void> AddTo(const Keyspace& keyspace, const BatchOperation& operation) {
-    const std::string key = keyspace.prefix + std::string(operation.key);
-    switch (operation.kind) {
-      case Kind::kDelete: EncodeDelete(operations_, key); break;
-      case Kind::kRangeDelete:
-        EncodeRangeDelete(
-            operations_, key,
-            operation.reaches_end ? keyspace.end : keyspace.prefix + std::string(operation.value));
-        break;
-      default: AddValue(key, operation, LifetimeIn(keyspace));
-    }
-    return {};
-  }
-
-  Result<void> AddPlain(const BatchOperation& operation) {
-    if (operation.kind == Kind::kRangeDelete) {
-      AddAroundKeyspaces(operation.Tombstone({}));
-      return {};
-    }
-    if (IsKeyspaceKey(operation.key)) {
-      return ReservedKey();
-    }
-    if (operation.kind == Kind::kDelete) {
-      EncodeDelete(operations_, operation.key);
-    } else {
-      AddValue(operation.key, operation, lifetime_);
-    }
-    return {};
-  }
-
-  std::optional<std::chrono::milliseconds> LifetimeIn(const Keyspace& keyspace) const {
-    const std::chrono::milliseconds after(keyspace.expire_after_ms);
-    return lifetime_ || after.count() <= 0 ? lifetime_ : after;
-  }
-
-  // An entry with an explicit expiry keeps it.
-  void AddValue(std::string_view key, const BatchOperation& operation,
-                std::optional<std::chrono::milliseconds> lifetime) {
-    if (lifetime && operation.kind == Kind::kPut) {
-      EncodePut(operations_, key, WithExpiry(EndAfter(now_, *lifetime), operation.value),
-                Kind::kPutWithExpiry);
-    } else if (lifetime && operation.kind == Kind::kMerge) {
-      // A transaction may read the operand before the engine stamps its write time.
-      const std::string operand = WithLifetime(operation.value, *lifetime);
-      EncodePut(operations_, key, WithWriteTime(operand, now_), Kind::kMerge);
-    } else {
-      EncodePut(operations_, key, operation.value, operation.kind);
-    }
-  }
-
-  // Splits the range to exclude the keys of keyspaces.
-  void AddAroundKeyspaces(const RangeTombstone& range) {
-    if (range.lower < kKeyspaceMark) {
-      EncodeRangeDelete(operations_, range.lower,
-                        std::min(range.upper.value_or(kKeyspaceMark), kKeyspaceMark));
-    }
-    if (!range.upper || *range.upper > kKeyspacesEnd) {
-      EncodeRangeDelete(operations_, std::max(range.lower, kKeyspacesEnd), range.upper);
-    }
-  }
-
-  std::string operations_;
-  const UnixTime now_;
-  const std::optional<std::chrono::milliseconds> lifetime_;
-};
-
-}  // namespace
-
-Result<void> DatabaseHandle::CheckKeyspace() const {
-  if (keyspace_ != nullptr && keyspace_->is_dropped.load(std::memory_order_relaxed)) {
-    return DroppedKeyspace(*keyspace_);
-  }
-  return {};
-}
-
-Result<void> DatabaseHandle::Write(CommitRequest& request, const WriteOptions& options) const {
-  if (keyspace_ != nullptr && keyspace_->expire_after_ms > 0 && request.kind == Kind::kPut) {
-    WriteBatch batch;
-    batch.Put(request.key, request.value);
-    return Write(batch, options);
-  }
-  std::string buffer;
-  FIRN_TRY_ASSIGN(request.key, StoredKey(request.key, buffer));
-  request.keyspaces = {&keyspace_, keyspace_ != nullptr ? 1u : 0u};
-  return engine_->Write(request, options);
-}
-
-Result<void> DatabaseHandle::Write(const WriteBatch& batch, const WriteOptions& options) const {
-  CommitRequest request;
-  request.operations = batch.encoded();
-  if (keyspace_ == nullptr && batch.sections_.empty() && !batch.meets_keyspaces_ &&
-      !options.expire_after) [[likely]] {
-    return engine_->Write(request, options);
-  }
-  FIRN_TRY_ASSIGN(const PlacedBatch placed, Place(batch, options.expire_after));
-  if (placed.operations.empty()) {  // A request without operations would put the empty key.
-    return engine_->CheckOpen();
-  }
-  request.operations = placed.operations;
-  request.keyspaces = placed.keyspaces;
-  return engine_->Write(request, options);
-}
-
-Result<PlacedBatch> DatabaseHandle::Place(const WriteBatch& batch,
-                                          std::optional<std::chrono::milliseconds> lifetime) const {
-  const std::string_view operations = batch.encoded();
-  Placement placement(operations.size(), engine_->UnixNow(), lifetime);
-  std::vector<Keyspaces::Reference> keyspaces;
-  const auto add = [&](std::size_t begin, std::size_t end, const Keyspaces::Reference& keyspace) {
-    if (keyspace != nullptr && begin < end) {
-      keyspaces.push_back(keyspace);
-    }
-    return placement.Add(operations.substr(begin, end - begin), keyspace.get());
-  };
-  const auto& sections = batch.sections_;
-  FIRN_TRY(add(0, sections.empty() ? operations.size() : sections.front().begin, keyspace_));
-  for (std::size_t i = 0; i < sections.size(); ++i) {
-    const std::size_t end = i + 1 < sections.size() ? sections[i + 1].begin : operations.size();
-    if (!sections[i].is_for_writer && sections[i].engine != engine_.get()) {
-      return OtherDatabase();
-    }
-    FIRN_TRY(
-        add(sections[i].begin, end, sections[i].is_for_writer ? keyspace_ : sections[i].keyspace));
-  }
-  return PlacedBatch{.operations = std::move(placement).Take(), .keyspaces = std::move(keyspaces)};
-}
-
-ScanOptions DatabaseHandle::Stored(const ScanOptions& options) const {
-  ScanOptions stored = options;
-  if (keyspace_ == nullptr) {
-    return stored;
-  }
-  if (!options.prefix.empty()) {
-    stored.prefix = keyspace_->prefix + options.prefix;
-    return stored;
-  }
-  stored.lower = keyspace_->prefix + options.lower;
-  stored.upper = options.upper ? keyspace_->prefix + *options.upper : keyspace_->end;
-  return stored;
-}
-
-}  // namespace firn::internal

@@ -6,7 +6,8 @@
 #include "db/directory.h"
 #include "db/leveldb_guard.h"
 #include "db/version/manifest.h"
-#include "wal/log.h"
+#include "db/version/superblock.h"
+#include "wal/wal_file_name.h"
 
 namespace firn {
 namespace {

@@ -31,25 +31,25 @@
 #include "db/commit_queue.h"
 #include "db/compaction/write_controller.h"
 #include "db/compactor.h"
+#include "db/counters.h"
+#include "db/database_iterator.h"
 #include "db/engine_setup.h"
 #include "db/flusher.h"
 #include "db/history_reclaimer.h"
-#include "db/iterator.h"
 #include "db/keyspaces.h"
 #include "db/lanes.h"
 #include "db/memory_budget.h"
-#include "db/read_path.h"
+#include "db/point_read.h"
+#include "db/publisher.h"
 #include "db/scrubber.h"
+#include "db/snapshot_list.h"
 #include "db/space_reserve.h"
 #include "db/tree.h"
 #include "env/scheduler.h"
 #include "firn/database.h"
 #include "wal/log.h"
-#include "wal/operations.h"
 
 namespace firn {
-
-// --- Engine.
 
 // The result of a point read, with its trace.
 struct TracedRead {
@@ -324,49 +324,4 @@ class Engine : public std::enable_shared_from_this<Engine> {
 // "12.3 MiB"
 std::string InMebibytes(std::uint64_t bytes);
 
-// --- Memtable insertion.
-
-struct InsertContext {
-  const Clock& clock;
-  // Where the base value of a hot counter is read from. Null during replay and in transactions.
-  const CurrentView* view = nullptr;
-};
-
-// Inserts the operation now or when the queue is drained; its bytes must stay valid until then.
-// Applies an operand immediately if the memtable has the value and it is small, so that reading a
-// counter takes one entry however often it was incremented.
-void InsertOperation(const BatchOperation& operation, SequenceNumber sequence,
-                     InsertionQueue& queue, const InsertContext& context);
-
 }  // namespace firn
-
-namespace firn::internal {
-
-// --- Snapshot handle.
-//
-// Implements firn::Snapshot. Like an iterator, it shares ownership of its data and the directory
-// lock, so it may outlive its Database without the files changing.
-
-class SnapshotHandle {
- public:
-  // Adopts a sequence that is already registered in the list.
-  SnapshotHandle(std::shared_ptr<const Engine> engine, SnapshotList& list, SequenceNumber taken)
-      : engine_(std::move(engine)),
-        lock_(engine_->tree().view().Hold().lock),
-        list_(list),
-        sequence_(taken) {}
-  ~SnapshotHandle() { list_.Release(sequence_); }
-  SnapshotHandle(const SnapshotHandle&) = delete;
-  SnapshotHandle& operator=(const SnapshotHandle&) = delete;
-
-  SequenceNumber sequence() const { return sequence_; }
-  const Engine* engine() const { return engine_.get(); }
-
- private:
-  const std::shared_ptr<const Engine> engine_;
-  const std::shared_ptr<const FileLock> lock_;
-  SnapshotList& list_;
-  const SequenceNumber sequence_;
-};
-
-}  // namespace firn::internal

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The configuration and counters that the engine's components share. EngineSetup is constant while
-// the database is open; LiveOptions may change.
+// The configuration that the engine's components share. EngineSetup is constant while the database
+// is open; LiveOptions may change.
 #pragma once
 
 #include <atomic>
@@ -12,19 +12,15 @@
 #include <optional>
 #include <string>
 
-#include "base/clock.h"
 #include "db/compaction/picker.h"
-#include "db/compaction/version_filter.h"
 #include "db/version/version_set.h"
 #include "env/file_system.h"
 #include "env/scheduler.h"
 #include "firn/options.h"
 #include "format/keyspace.h"
-#include "format/operand.h"
+#include "format/merge_registry.h"
 
 namespace firn {
-
-// --- Engine setup.
 
 // The dependencies injected into a database.
 struct Environment {
@@ -72,41 +68,6 @@ struct EngineSetup {
   std::chrono::milliseconds UnixNow() const { return scheduler().clock().UnixNow(); }
   // For Backoff. Returns 0 if the file system cannot report it.
   std::uint64_t FreeBytes() const { return files().FreeBytes(directory).value_or(0); }
-};
-
-// --- Counters.
-//
-// Read counters are striped, so that threads do not write to the same cache line. The rest are
-// relaxed atomics.
-
-using Counter = std::atomic<std::uint64_t>;
-
-inline void Add(Counter& counter, std::uint64_t amount) {
-  counter.fetch_add(amount, std::memory_order_relaxed);
-}
-
-// For single-writer counters. Avoids a locked instruction.
-inline void AddSingleWriter(Counter& counter, std::uint64_t amount) {
-  counter.store(counter.load(std::memory_order_relaxed) + amount, std::memory_order_relaxed);
-}
-
-enum class ReadEvent { kGets, kGetsFound, kMemtableHits, kCount };
-using ReadCounters = StripedCounters<ReadEvent>;
-
-struct WriteCounters {
-  Counter writes{0};
-  Counter user_bytes{0};
-  Counter delays{0};
-  Counter delay_memtables_ns{0};
-  Counter delay_level0_ns{0};
-  Counter delay_debt_ns{0};
-  // Totals of successful background jobs.
-  Counter flushes{0};
-  Counter flush_bytes_written{0};
-  Counter compactions{0};
-  Counter compaction_bytes_read{0};
-  Counter compaction_bytes_written{0};
-  Counter compaction_entries_dropped{0};
 };
 
 }  // namespace firn

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/flusher.h"
+#include "db/flush_cut.h"
 
 #include <gtest/gtest.h>
 

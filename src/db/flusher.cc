@@ -7,21 +7,15 @@
 
 #include "base/check.h"
 #include "base/epoch.h"
+#include "db/compaction/merge_helper.h"
 #include "db/compaction/version_filter.h"
 #include "db/engine.h"
+#include "db/flush_cut.h"
 #include "db/lanes.h"
-#include "db/version/version_set.h"
 #include "format/entry.h"
+#include "memtable/memtable_cursor.h"
 
 namespace firn {
-
-TableInfo InfoOf(const TableMeta& table) {
-  return {.name = Describe(table.name),
-          .size_bytes = table.bytes(),
-          .entries = table.properties.entry_count,
-          .min_key = table.properties.smallest_key,
-          .max_key = table.properties.largest_key};
-}
 
 void Flusher::Schedule() {
   if (backoff_.IsDue(setup_.Now())) {

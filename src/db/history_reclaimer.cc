@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "db/engine.h"
+#include "memtable/memtable_cursor.h"
 
 namespace firn {
 namespace {

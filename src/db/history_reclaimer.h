@@ -13,7 +13,6 @@
 #include <cstdint>
 
 #include "base/mutex.h"
-#include "db/compaction/version_filter.h"
 #include "db/engine_setup.h"
 #include "db/lanes.h"
 #include "db/tree.h"

@@ -17,7 +17,7 @@
 #include "firn/options.h"
 #include "firn/result.h"
 #include "format/keyspace.h"
-#include "format/operand.h"
+#include "format/merge_registry.h"
 
 namespace firn {
 

@@ -8,6 +8,7 @@
 #include "db/directory.h"
 #include "db/directory_format.h"
 #include "db/version/manifest.h"
+#include "db/version/superblock.h"
 
 namespace firn {
 namespace {

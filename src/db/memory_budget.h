@@ -18,7 +18,6 @@
 #include "env/repeating_task.h"
 #include "env/scheduler.h"
 #include "firn/options.h"
-#include "memtable/arena.h"
 #include "memtable/memtable.h"
 #include "sstable/block_cache.h"
 

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,14 +13,19 @@
 #include "base/hash.h"
 #include "db/change_log.h"
 #include "db/directory.h"
+#include "db/directory_lock.h"
+#include "db/insert_operation.h"
 #include "db/lanes.h"
 #include "db/level_sizing.h"
 #include "db/leveldb_guard.h"
 #include "db/option_table.h"
+#include "db/read_only_file_system.h"
+#include "db/unlocked_files.h"
 #include "db/version/manifest.h"
 #include "memtable/memtable.h"
 #include "wal/log_salvage.h"
 #include "wal/operations.h"
+#include "wal/wal_file_name.h"
 
 namespace firn {
 
@@ -501,113 +505,6 @@ class Opener {
 std::shared_ptr<Engine> MakeClosedEngine(Environment environment) {
   return Opener(std::move(environment), "", {}).MakeClosed();
 }
-
-// --- Read-only open.
-//
-// Takes no lock and writes nothing. A writer deletes and modifies files, so the open fails if one
-// is active. If a writer starts later, reads succeed only for files that still exist or are still
-// open; others fail with kBusy.
-//
-// A writer locks the directory before changing anything, and always rewrites SUPER on open. So if
-// the lock is free and SUPER is unchanged, everything read so far is consistent.
-
-namespace {
-
-// The files of a database that a writer may open at any time. Thread-safe after PinTables.
-class UnlockedFiles final : public ReadOnlyFileSystem,
-                            public std::enable_shared_from_this<UnlockedFiles> {
- public:
-  UnlockedFiles(std::shared_ptr<FileSystem> files, std::string directory)
-      : ReadOnlyFileSystem(std::move(files)), directory_(std::move(directory)), super_(Super()) {}
-
-  Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) override;
-
-  // Opens the tables at once, so that they stay readable after a writer has deleted them.
-  void PinTables() {
-    constexpr std::size_t kPinnedTablesMax = 1024;
-    DirectoryListing listing = ListDirectory(base(), directory_).value_or(DirectoryListing{});
-    listing.tables.resize(std::min(listing.tables.size(), kPinnedTablesMax));
-    for (const TableName& table : listing.tables) {
-      const std::string path = JoinPath(directory_, Describe(table));
-      if (auto file = base().OpenReadable(path)) {
-        pinned_.emplace(path, *std::move(file));
-      }
-    }
-  }
-
-  // Returns kBusy if the database has changed or is about to.
-  Result<void> Check() const {
-    FIRN_TRY_ASSIGN(const bool has_writer, IsBeingWritten(base(), directory_));
-    if (has_writer) {
-      return Error{ErrorCode::kBusy, directory_ + ": being written by " +
-                                         DescribeHolder(&base(), directory_) +
-                                         ": create a checkpoint there and open that instead"};
-    }
-    if (Super() != super_) {
-      return Error{ErrorCode::kBusy,
-                   directory_ + ": modified since it was opened read-only: reopen it"};
-    }
-    return {};
-  }
-
-  // Reports a missing file as kBusy if a writer may have deleted it.
-  Error Explain(Error error) const {
-    if (error.code == ErrorCode::kNotFound) {
-      if (Result<void> unchanged = Check(); !unchanged) {
-        return std::move(unchanged).error();
-      }
-    }
-    return error;
-  }
-
- private:
-  // Returns nullopt if SUPER is unreadable.
-  std::optional<std::string> Super() const {
-    Result<std::string> content = ReadWholeFile(base(), JoinPath(directory_, kSuperFileName));
-    return content ? std::optional(*std::move(content)) : std::nullopt;
-  }
-
-  const std::string directory_;
-  const std::optional<std::string> super_;
-  std::map<std::string, std::shared_ptr<ReadableFile>> pinned_;
-};
-
-class ExplainedFile final : public ReadableFile {
- public:
-  ExplainedFile(std::shared_ptr<const UnlockedFiles> state, std::shared_ptr<ReadableFile> base)
-      : state_(std::move(state)), base_(std::move(base)) {}
-
-  Result<std::size_t> Read(std::uint64_t offset, std::span<char> out) const override {
-    Result<std::size_t> read = base_->Read(offset, out);
-    return read ? std::move(read) : state_->Explain(std::move(read).error());
-  }
-  Result<std::uint64_t> Size() const override { return base_->Size(); }
-  Result<std::uint64_t> NextData(std::uint64_t offset) const override {
-    return base_->NextData(offset);
-  }
-  void WillRead(std::uint64_t offset, std::uint64_t length) const override {
-    base_->WillRead(offset, length);
-  }
-
- private:
-  const std::shared_ptr<const UnlockedFiles> state_;
-  const std::shared_ptr<ReadableFile> base_;
-};
-
-Result<std::unique_ptr<ReadableFile>> UnlockedFiles::OpenReadable(const std::string& path) {
-  if (const auto pinned = pinned_.find(path); pinned != pinned_.end()) {
-    return std::unique_ptr<ReadableFile>(
-        std::make_unique<ExplainedFile>(shared_from_this(), pinned->second));
-  }
-  Result<std::unique_ptr<ReadableFile>> file = base().OpenReadable(path);
-  if (!file) {
-    return Explain(std::move(file).error());
-  }
-  return std::unique_ptr<ReadableFile>(
-      std::make_unique<ExplainedFile>(shared_from_this(), *std::move(file)));
-}
-
-}  // namespace
 
 Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std::string& directory,
                                              const Options& options) {

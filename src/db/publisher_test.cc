@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/commit_queue.h"
+#include "db/publisher.h"
 
 #include <gtest/gtest.h>
 
 #include <thread>
+
+#include "firn/result.h"
 
 namespace firn::publisher_test {
 namespace {

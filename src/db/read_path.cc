@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The read path chooses a View and a sequence, then runs a point read or a scan
-// (db/iterator.h).
+// (db/database_iterator.h).
 #include <algorithm>
 #include <forward_list>
 #include <optional>
@@ -11,11 +11,10 @@
 #include "base/check.h"
 #include "base/fork.h"
 #include "db/engine.h"
-#include "db/read_path.h"
+#include "db/point_read.h"
+#include "db/snapshot_handle.h"
 
 namespace firn {
-
-// --- Engine reads.
 
 namespace {
 
@@ -253,236 +252,6 @@ std::unique_ptr<internal::DatabaseIterator> Engine::NewSequencedIterator(
           .scope = scope,
           .values = {.merges = setup_.merges, .now = setup_.UnixNow()}},
       std::move(usable));
-}
-
-// --- Point read.
-
-namespace {
-
-bool Settles(const Result<Found>& found) { return !found.has_value() || found->has_value(); }
-
-bool MayHold(const TableMeta& table, std::string_view key) {
-  return table.smallest_key() <= key && key <= table.largest_key();
-}
-
-// Whether this thread's last read missed all tables. The next probably will too, so it touches the
-// index, a quarter of such a read's cost, only if the filter matches.
-constinit thread_local bool last_was_absent = false;
-
-}  // namespace
-
-PointRead::PointRead(const View& view, const Lookup& lookup)
-    : view_(view), version_(*view.version), lookup_(lookup), expects_absence_(last_was_absent) {
-  view_.active->Prefetch(lookup_);
-  for (int level = 1; level <= version_.deepest_level(); ++level) {
-    levels_[static_cast<std::size_t>(level) - 1] =
-        PrefetchIndex(version_.sorted_level(level).TableFor(lookup_.key));
-  }
-}
-
-PointRead::Place PointRead::PrefetchIndex(const TableFile* file) const {
-  const Table* table = file == nullptr ? nullptr : file->opened();
-  if (table == nullptr) {
-    return {file, nullptr, std::nullopt};
-  }
-  if (expects_absence_) {
-    table->PrefetchFilter(lookup_);
-    return {file, table, std::nullopt};
-  }
-  return {file, table, table->PrefetchIndex(lookup_)};
-}
-
-void PointRead::PrefetchBlocks() const {
-  for (const Place& place : sorted_levels()) {
-    if (place.table != nullptr && place.table->PrefetchBlock(lookup_, place.near)) {
-      return;
-    }
-  }
-}
-
-Result<Found> PointRead::FindIn(const Place& place, ReadContext& scope) const {
-  TableReadTrace unused;
-  if (place.table != nullptr) [[likely]] {
-    return place.table->Search(lookup_, place.near, scope, unused);
-  }
-  if (const PartitionedTable* table = place.file->partitioned()) {
-    return table->Find(lookup_, scope, unused);
-  }
-  FIRN_TRY(scope.PrepareForDisk());
-  // The file keeps it open, and the scope keeps the file.
-  FIRN_TRY(place.file->OpenForReads());
-  const Table* whole = place.file->opened();
-  return whole != nullptr ? whole->Find(lookup_, scope, unused)
-                          : place.file->partitioned()->Find(lookup_, scope, unused);
-}
-
-Result<Found> PointRead::Find(ReadContext& scope, ReadTrace& trace) const {
-  trace.source = ReadTrace::kMemtable;
-  if (view_.unrecovered_writes != nullptr && view_.unrecovered_writes->Has(lookup_)) [[unlikely]] {
-    return view_.unrecovered_writes->error;
-  }
-  if (Found found = view_.active->Find(lookup_)) {
-    return found;
-  }
-  for (const FrozenMemtable& frozen : view_.frozen_newest_first) {
-    if (Found found = frozen.memtable->Find(lookup_)) {
-      return found;
-    }
-  }
-  Result<Found> found = FindInTables(scope, trace);
-  if (!version_.range_tombstones().empty() && found && *found) [[unlikely]] {
-    HideUnderRanges(**found);
-  }
-  return found;
-}
-
-// Turns a table entry into a tombstone if a newer range tombstone covers it.
-[[gnu::cold, gnu::noinline]] void PointRead::HideUnderRanges(KeyState& found) const {
-  const SequenceNumber deleted = version_.range_tombstones().Newest(lookup_.key, lookup_.reader);
-  if (found.sequence < deleted) {
-    found = {.sequence = deleted, .kind = Kind::kDelete, .value = {}};
-  }
-}
-
-// An error ends the search, because an older source must not mask it.
-Result<Found> PointRead::FindInTables(ReadContext& scope, ReadTrace& trace) const {
-  last_was_absent = false;
-  trace.source = 0;
-  trace.levels_checked = version_.deepest_level() < 0 ? 0 : 1;
-  for (const auto& file : version_.level0_newest_first()) {
-    if (const Table* table = file->opened()) {
-      table->PrefetchFilter(lookup_);
-    }
-  }
-  for (const auto& file : version_.level0_newest_first()) {
-    if (!MayHold(file->meta(), lookup_.key)) {
-      continue;
-    }
-    const Place place = PrefetchIndex(file.get());
-    if (place.MayHold(lookup_)) {
-      if (Result<Found> found = FindIn(place, scope); Settles(found)) {
-        return found;
-      }
-    }
-  }
-  for (const Place& place : sorted_levels()) {
-    ++trace.source;
-    ++trace.levels_checked;
-    if (place.MayHold(lookup_)) {
-      if (Result<Found> found = FindIn(place, scope); Settles(found)) {
-        return found;
-      }
-    }
-  }
-  last_was_absent = true;
-  trace.source = ReadTrace::kNowhere;
-  return Found{};
-}
-
-Result<Found> FindNewest(const View& view, const Lookup& lookup, ReadContext& scope,
-                         ReadTrace& trace) {
-  return PointRead(view, lookup).Find(scope, trace);
-}
-
-Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadContext& scope,
-                                ReadTrace& trace) {
-  if (view.own_writes != nullptr && lookup.sequence >= kFirstOwnSequence) {
-    Lookup own = lookup;
-    own.sequence = std::min(lookup.sequence, view.last_own);
-    own.reader = view.last_own;
-    if (Found found = view.own_writes->Find(own)) {
-      trace.source = ReadTrace::kMemtable;
-      return found;
-    }
-  }
-  return FindNewest(view, lookup.Within(lookup.reader), scope, trace);
-}
-
-// --- Merged value.
-
-namespace {
-
-// The operands of one key, newest first.
-class OperandChain {
- public:
-  const std::vector<std::string_view>& operands() const { return operands_; }
-  // The base value, or the next operand, is older than this.
-  SequenceNumber below() const { return below_; }
-
-  void AddCopy(KeyState operand) {
-    operand.value = copies_.emplace_front(operand.value);
-    AddPinned(operand);
-  }
-
-  // Follows the version lists of the memtables, which is cheaper than a lookup for each operand.
-  void AddFromMemtables(const View& view, const Lookup& lookup) {
-    bool continues = below_ < kFirstOwnSequence && AddFrom(*view.active, lookup);
-    for (const FrozenMemtable& frozen : view.frozen_newest_first) {
-      continues = continues && AddFrom(*frozen.memtable, lookup);
-    }
-  }
-
- private:
-  void AddPinned(const KeyState& operand) {
-    operands_.push_back(operand.value);
-    below_ = FirstOf(operand.value, operand.sequence);
-  }
-
-  // Returns false if the chain ends in this memtable.
-  bool AddFrom(const Memtable& memtable, const Lookup& lookup) {
-    const SequenceNumber deleted = memtable.ranges().Newest(lookup.key, lookup.reader);
-    bool continues = deleted.value == 0;
-    memtable.VisitVersions(lookup.Before(below_), [&](const KeyState& version) {
-      if (version.kind != Kind::kMerge || version.sequence < deleted) {
-        continues = false;
-        return SequenceNumber{};
-      }
-      AddPinned(version);
-      return below_;
-    });
-    return continues;
-  }
-
-  std::vector<std::string_view> operands_;
-  std::forward_list<std::string> copies_;
-  SequenceNumber below_;
-};
-
-}  // namespace
-
-Result<MergeResult> MergedValue(const View& view, const FoundOperand& operand,
-                                const ValueContext& context, ReadContext& scope) {
-  const auto& [lookup, newest] = operand;
-  OperandChain chain;
-  chain.AddCopy(newest);
-  scope.LeaveEpoch();  // Each read below enters its own epoch.
-  MergeResult value;
-  for (;;) {
-    chain.AddFromMemtables(view, lookup);
-    ReadContext older_scope;
-    older_scope.SetOwner(&view);
-    if (scope.stays_in_memory()) {
-      older_scope.StayInMemory();
-    }
-    ReadTrace trace;
-    const Result<Found> older =
-        FindWithOwnWrites(view, lookup.Before(chain.below()), older_scope, trace);
-    if (older_scope.has_given_up()) {
-      FIRN_TRY(scope.PrepareForDisk());
-    }
-    FIRN_TRY(older);
-    if (!*older || (*older)->kind != Kind::kMerge) {
-      value = *older ? MergeResult::Of((*older)->kind, (*older)->value) : MergeResult{};
-      break;
-    }
-    chain.AddCopy(**older);
-  }
-  const MergeContext merge{
-      .key = lookup.key,
-      .merge_operator = context.merges ? context.merges->FindOperator(lookup.key) : nullptr,
-      .now = context.now};
-  FIRN_TRY(ApplyOperands(value, chain.operands(), merge));
-  return value;
 }
 
 }  // namespace firn

@@ -7,12 +7,10 @@
 
 #include "base/check.h"
 #include "db/merging_cursor.h"
-#include "db/read_path.h"
+#include "db/point_read.h"
 #include "format/keyspace.h"
 
 namespace firn {
-
-// --- Read set.
 
 namespace {
 
@@ -174,35 +172,6 @@ Result<void> ReadSet::Validate(const View& view, SequenceNumber snapshot, UnixTi
     FIRN_TRY(checker.CheckRange(bounds, ignores_deletes));
   }
   return {};
-}
-
-// --- Scan bounds.
-
-namespace {
-
-// Returns the first key after all that start with `prefix`, or nullopt if there is none.
-std::optional<std::string> EndOfPrefix(std::string prefix) {
-  while (!prefix.empty() && prefix.back() == '\xFF') {
-    prefix.pop_back();
-  }
-  if (prefix.empty()) {
-    return std::nullopt;
-  }
-  prefix.back() = static_cast<char>(static_cast<unsigned char>(prefix.back()) + 1);
-  return prefix;
-}
-
-}  // namespace
-
-Result<ScanBounds> BoundsOf(const ScanOptions& options) {
-  if (options.prefix.empty()) {
-    return ScanBounds{.lower = options.lower, .upper = options.upper};
-  }
-  if (!options.lower.empty() || options.upper) {
-    return Error{ErrorCode::kInvalidArgument,
-                 "scan option prefix cannot be combined with lower or upper"};
-  }
-  return ScanBounds{.lower = options.prefix, .upper = EndOfPrefix(options.prefix)};
 }
 
 }  // namespace firn

@@ -1,44 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Scan bounds, and a transaction's read set, which is validated at commit (docs/invariants.md
-// I-E20). A scan contributes only the keys that its iterator has passed. ReadSet is thread-safe,
-// because an iterator may outlive its transaction or move on another thread.
+// A transaction's read set, which is validated at commit (docs/invariants.md I-E20). A scan
+// contributes only the keys that its iterator has passed. ReadSet is thread-safe, because an
+// iterator may outlive its transaction or move on another thread.
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/mutex.h"
+#include "db/scan_bounds.h"
 #include "db/view.h"
-#include "firn/options.h"
 #include "firn/result.h"
 #include "format/entry.h"
 
 namespace firn {
-
-// --- Scan bounds.
-
-// Keys in [lower, upper). A missing `upper` means unbounded.
-struct ScanBounds {
-  std::string lower;
-  std::optional<std::string> upper;
-};
-
-// Which keys a scan covers, regardless of its bounds.
-enum class ScanScope : std::uint8_t {
-  kAll,              // All keys, in stored form.
-  kAllButKeyspaces,  // Only the database's own keys.
-  kOneKeyspace,      // Bounded to one keyspace, with its prefix stripped (format/keyspace.h).
-};
-
-// Fails with kInvalidArgument if a prefix is combined with a bound.
-Result<ScanBounds> BoundsOf(const ScanOptions& options);
-
-// --- Read set.
 
 class ReadSet {
  public:

@@ -8,257 +8,30 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_set>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "base/printable.h"
 #include "db/directory.h"
+#include "db/directory_lock.h"
+#include "db/known_tables.h"
 #include "db/level_sizing.h"
-#include "db/version/manifest.h"
+#include "db/log_tables.h"
+#include "db/read_only_file_system.h"
 #include "db/version/version_edit.h"
 #include "db/version/version_set.h"
 #include "env/file_system.h"
 #include "firn/result.h"
 #include "format/entry.h"
 #include "format/operand.h"
-#include "format/range_tombstone.h"
 #include "sstable/block_cache.h"
 #include "sstable/damaged_table.h"
-#include "wal/log.h"
-#include "wal/log_format.h"
 #include "wal/log_salvage.h"
-#include "wal/operations.h"
 
 namespace firn {
+
 namespace {
-
-// --- Finding the live tables.
-//
-// Infers the live tables of a damaged database from SUPER, the manifests, the log and the file
-// names.
-
-struct KnownTables {
-  // The live state if is_certain. Otherwise an earlier state, or empty.
-  VersionEdit live;
-  bool is_certain = false;
-  std::string damage;  // Empty if SUPER and the manifest are intact.
-  std::optional<CleanEnd> clean_end;
-  std::unordered_set<TableNumber> removed;  // Removed by a recovered edit.
-};
-
-// The newest edit that a segment of the log knows to be durable.
-Result<ManifestPosition> NewestInLog(FileSystem& files, const std::string& directory,
-                                     const std::vector<WalNumber>& segments) {
-  ManifestPosition newest;
-  for (const WalNumber segment : segments) {
-    if (const auto reader = wal::SegmentReader::Open(files, directory, segment)) {
-      newest = std::max(newest, reader->header().durable_manifest);
-    } else if (reader.error().code != ErrorCode::kUnsupported) {  // It may be obsolete.
-      return reader.error();
-    }
-  }
-  return newest;
-}
-
-struct FoundManifest {
-  ManifestPosition position;
-  std::vector<VersionEdit> edits;
-};
-
-// Returns the newest manifest with at least one intact edit.
-Result<std::optional<FoundManifest>> NewestManifest(FileSystem& files, const std::string& directory,
-                                                    std::vector<ManifestNumber> numbers) {
-  std::ranges::sort(numbers, std::greater());
-  for (const ManifestNumber number : numbers) {
-    FIRN_TRY_ASSIGN(const std::string bytes,
-                    ReadWholeFile(files, JoinPath(directory, ManifestFileName(number))));
-    Result<ManifestContent> content = ParseManifest(bytes, number);
-    if (!content && content.error().code == ErrorCode::kUnsupported) {
-      return std::move(content).error();
-    }
-    if (content && !content->edits.empty()) {
-      return std::optional(
-          FoundManifest{{number, content->edits.size()}, std::move(content->edits)});
-    }
-  }
-  return std::optional<FoundManifest>();
-}
-
-// Returns the numbers of all tables that the edits add, and collects the deleted ones in `removed`.
-std::unordered_set<TableNumber> TablesEverAdded(const std::vector<VersionEdit>& edits,
-                                                std::unordered_set<TableNumber>& removed) {
-  std::unordered_set<TableNumber> ever_added;
-  for (const VersionEdit& edit : edits) {
-    for (const VersionEdit::Removed& gone : edit.removed) {
-      removed.insert(gone.table.number);
-    }
-    for (const VersionEdit::Added& added : edit.added) {
-      removed.erase(added.table.name.number);  // Moved.
-      ever_added.insert(added.table.name.number);
-    }
-  }
-  return ever_added;
-}
-
-// Whether the files match the result of the edits. Without SUPER, this is the only evidence that no
-// trailing edits are missing.
-bool MatchesFiles(const VersionEdit& live, const std::unordered_set<TableNumber>& ever_added,
-                  const std::vector<TableName>& files) {
-  std::unordered_set<TableNumber> present;
-  for (const TableName& table : files) {
-    present.insert(table.number);
-  }
-  return std::ranges::all_of(present,
-                             [&](TableNumber table) { return ever_added.contains(table); }) &&
-         std::ranges::all_of(live.added, [&](const VersionEdit::Added& added) {
-           return present.contains(added.table.name.number);
-         });
-}
-
-// Fails with kUnsupported or kIo. Corruption is not an error.
-Result<KnownTables> FindKnownTables(FileSystem& files, const std::string& directory,
-                                    const DirectoryListing& listing) {
-  KnownTables known;
-  std::optional<FoundManifest> found;
-  const Result<SuperSlot> super = Superblock::Read(files, directory);
-  if (super) {
-    known.clean_end = super->clean_end;
-    Result<ManifestContent> content = ReadManifest(files, directory, super->durable);
-    if (content) {
-      found = {{super->durable.manifest, content->edits.size()}, std::move(content->edits)};
-    } else if (content.error().code != ErrorCode::kCorruption) {
-      return std::move(content).error();
-    } else {
-      known.damage = content.error().context;
-    }
-  } else if (super.error().code == ErrorCode::kNotFound) {
-    known.damage = JoinPath(directory, kSuperFileName) + ": missing";
-  } else if (super.error().code == ErrorCode::kCorruption) {
-    known.damage = super.error().context;
-  } else {
-    return super.error();
-  }
-  const bool from_super = found.has_value();
-  if (!found) {
-    FIRN_TRY_ASSIGN(found, NewestManifest(files, directory, listing.manifests));
-  }
-  if (!found) {
-    return known;
-  }
-  FIRN_TRY_ASSIGN(const ManifestPosition in_log, NewestInLog(files, directory, listing.segments));
-  const std::unordered_set<TableNumber> ever_added = TablesEverAdded(found->edits, known.removed);
-  Result<VersionEdit> live = Combine(std::move(found->edits));
-  if (!live) {
-    known.damage = ManifestFileName(found->position.manifest) + ": " + live.error().context;
-    return known;
-  }
-  known.live = *std::move(live);
-  known.is_certain = in_log <= found->position &&
-                     (from_super || MatchesFiles(known.live, ever_added, listing.tables));
-  if (known.damage.empty() && !known.is_certain) {
-    known.damage = ManifestFileName(found->position.manifest) + ": ends after " +
-                   std::to_string(found->position.edit) +
-                   " edits, but the log refers to later ones";
-  }
-  return known;
-}
-
-// --- Converting the log to tables.
-//
-// Buffers replayed writes, and sorts them into a table when the buffer fills. Keeps each key's
-// newest value and the operands above it. Not thread-safe.
-
-class LogTables {
- public:
-  // Writes up to `in_tables` are in tables already.
-  LogTables(TableOutput& output, SequenceNumber in_tables)
-      : output_(output), last_sequence_(in_tables) {}
-
-  Result<void> Add(const LogRecord& record) {
-    SequenceNumber next = record.first;
-    FIRN_TRY(VisitOperations(record.payload, [&](const BatchOperation& operation) -> Result<void> {
-      const SequenceNumber sequence = std::exchange(next, next.Next());
-      if (sequence <= last_sequence_) {
-        return {};
-      }
-      last_sequence_ = sequence;
-      if (operation.kind == Kind::kRangeDelete) {
-        ranges_.Add(operation.Tombstone(sequence));
-        return {};
-      }
-      writes_.push_back({.key_at = bytes_.size(),
-                         .key_bytes = static_cast<std::uint32_t>(operation.key.size()),
-                         .value_bytes = static_cast<std::uint32_t>(operation.value.size()),
-                         .sequence = sequence,
-                         .kind = operation.kind});
-      bytes_.append(operation.key).append(operation.value);
-      return {};
-    }));
-    return bytes_.size() + writes_.size() * sizeof(Write) < kLogTableBytes ? Result<void>()
-                                                                           : Flush();
-  }
-
-  Result<void> Flush() {
-    if (writes_.empty()) {
-      return {};
-    }
-    std::ranges::sort(writes_, [this](const Write& a, const Write& b) {
-      const int order = KeyOf(a).compare(KeyOf(b));
-      return order != 0 ? order < 0 : a.sequence > b.sequence;
-    });
-    FIRN_TRY(output_.Begin(0, writes_.size()));
-    std::optional<std::string_view> complete_key;  // Older versions of this key are obsolete.
-    for (const Write& write : writes_) {
-      const std::string_view key = KeyOf(write);
-      if (key == complete_key) {
-        continue;
-      }
-      if (write.kind != Kind::kMerge) {
-        complete_key = key;
-      }
-      const std::string_view value(key.data() + key.size(), write.value_bytes);
-      FIRN_TRY(output_.Add(
-          {.key = key, .sequence = write.sequence, .kind = write.kind, .value = value}));
-    }
-    FIRN_TRY_ASSIGN(tables_.emplace_back(), output_.Finish());
-    writes_.clear();
-    bytes_.clear();
-    return {};
-  }
-
-  // Oldest first, with disjoint sequence ranges.
-  const std::vector<TableMeta>& tables() const { return tables_; }
-  const RangeHistory& ranges() const { return ranges_; }
-
-  // Includes writes that were already in tables.
-  SequenceNumber last_sequence() const { return last_sequence_; }
-
- private:
-  static constexpr std::size_t kLogTableBytes = std::size_t{32} << 20;
-
-  struct Write {
-    std::size_t key_at = 0;  // In bytes_; the value follows the key.
-    std::uint32_t key_bytes = 0;
-    std::uint32_t value_bytes = 0;
-    SequenceNumber sequence;
-    Kind kind = Kind::kPut;
-  };
-
-  std::string_view KeyOf(const Write& write) const {
-    return std::string_view(bytes_).substr(write.key_at, write.key_bytes);
-  }
-
-  TableOutput& output_;
-  SequenceNumber last_sequence_;
-  std::string bytes_;
-  std::vector<Write> writes_;
-  RangeHistory ranges_;
-  std::vector<TableMeta> tables_;
-};
-
-// --- Combining tables whose levels are unknown.
 
 constexpr std::uint64_t kOutputTableBytes = std::uint64_t{64} << 20;
 constexpr std::uint64_t kReadaheadBudget = std::uint64_t{32} << 20;  // Shared by all runs.
@@ -318,8 +91,6 @@ bool SortsAfter(const InputRun& a, const InputRun& b) {
   return left.sequence != right.sequence ? left.sequence < right.sequence
                                          : OldestSubsumed(left) > OldestSubsumed(right);
 }
-
-// --- Repair.
 
 // Nothing is read twice, but an open table requires a cache.
 constexpr std::size_t kOutputCacheBytes = std::size_t{1} << 20;

@@ -10,6 +10,7 @@
 #include "base/coding.h"
 #include "db/directory.h"
 #include "db/lanes.h"
+#include "db/read_only_file_system.h"
 
 namespace firn {
 namespace {

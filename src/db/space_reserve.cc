@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "db/backoff.h"
 #include "db/directory.h"
 
 namespace firn {

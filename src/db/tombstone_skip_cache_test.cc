@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/view.h"
+#include "db/tombstone_skip_cache.h"
 
 #include <gtest/gtest.h>
 

@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "base/check.h"
-#include "db/database.h"
+#include "db/database_handle.h"
+#include "db/insert_operation.h"
+#include "db/snapshot_handle.h"
 #include "firn/transaction.h"
 #include "wal/operations.h"
 

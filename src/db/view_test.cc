@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "base/epoch.h"
-#include "memtable/arena.h"
 
 namespace firn::view_test {
 namespace {

@@ -4,7 +4,6 @@
 // in between could leak the descriptor to the child, or make the child close a reused number. So a
 // fork waits for these calls to finish and holds the mutex throughout. The calls must not allocate,
 // because the heap may be locked for the fork.
-
 #include "env/descriptor_table.h"
 
 #include <fcntl.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-
 #include "env/two_slot_file.h"
 
 #include <algorithm>

@@ -1,29 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Entries, lookups and streamed values. The engine stores versions of keys: every write creates
+// Entries, and how readers look them up. The engine stores versions of keys: every write creates
 // one, with a sequence number. A reader sees the newest version at or below its sequence; a
 // tombstone means that the key is absent. Entries are always ordered by key ascending, then
 // sequence descending, so the first entry found for a key is its newest.
 #pragma once
 
-#include <algorithm>
-#include <array>
-#include <bit>
-#include <chrono>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
-#include <span>
-#include <string>
 #include <string_view>
 
-#include "base/coding.h"
 #include "base/hash.h"
 #include "base/strong_id.h"
 #include "firn/limits.h"
-#include "firn/result.h"
 
 namespace firn {
 
@@ -106,123 +98,6 @@ concept VisibleCursor = requires(C cursor, const C& constant, std::string_view k
   { constant.valid() } -> std::convertible_to<bool>;
   { constant.key() } -> std::convertible_to<std::string_view>;
   { constant.state() } -> std::convertible_to<KeyState>;
-};
-
-// --- Value source.
-//
-// Streams a large value into a table, so that a flush or compaction need not hold it in memory.
-
-// Values from this size on are large. More than half of any block, so that each has a block of its
-// own.
-inline constexpr std::size_t kLargeValueBytes = std::size_t{1} << 20;
-
-// Not thread-safe.
-class ValueSource {
- public:
-  virtual ~ValueSource() = default;
-  // Fills `out` with the next bytes; must not read past the end. The data is only verified once the
-  // last read succeeds.
-  virtual Result<void> Read(std::span<char> out) = 0;
-};
-
-// A value in memory that outlives the source.
-class ViewedValue final : public ValueSource {
- public:
-  explicit ViewedValue(std::string_view value) : rest_(value) {}
-
-  Result<void> Read(std::span<char> out) override {
-    rest_.copy(out.data(), out.size());
-    rest_.remove_prefix(out.size());
-    return {};
-  }
-
- private:
-  std::string_view rest_;
-};
-
-// A copy of a value.
-class CopiedValue final : public ValueSource {
- public:
-  explicit CopiedValue(std::string_view value) : copy_(value), view_(copy_) {}
-
-  Result<void> Read(std::span<char> out) override { return view_.Read(out); }
-
- private:
-  const std::string copy_;
-  ViewedValue view_;
-};
-
-// --- Expiry.
-//
-// Expiring entries (kPutWithExpiry). The value starts with the expiry time in milliseconds since
-// 1970, as eight little-endian bytes. From then on no reader sees the entry, even through a
-// snapshot, and compactions drop it once the clock is confirmed (db/version/confirmed_clock.h).
-
-inline constexpr std::size_t kExpiryBytes = 8;
-
-// Milliseconds since 1970.
-using UnixTime = std::chrono::milliseconds;
-
-// Returns now + lifetime. Saturates at the maximum, which never expires.
-inline UnixTime EndAfter(UnixTime now, std::chrono::milliseconds lifetime) {
-  return lifetime > UnixTime::max() - now ? UnixTime::max() : now + lifetime;
-}
-
-inline std::string WithExpiry(UnixTime expires, std::string_view value) {
-  std::string stored;
-  stored.reserve(kExpiryBytes + value.size());
-  PutLittle(stored, static_cast<std::uint64_t>(expires.count()));
-  stored.append(value);
-  return stored;
-}
-
-// These take the stored value of a kPutWithExpiry.
-inline UnixTime ExpiryOf(std::string_view stored) {
-  return UnixTime(LoadLittle<std::uint64_t>(stored.data()));
-}
-inline bool IsExpired(std::string_view stored, UnixTime now) {
-  return stored.size() < kExpiryBytes ||
-         LoadLittle<std::uint64_t>(stored.data()) <= static_cast<std::uint64_t>(now.count());
-}
-inline std::string_view WithoutExpiry(std::string_view stored) {
-  return stored.substr(kExpiryBytes);
-}
-
-// Finds the time at which half of a table's bytes have expired, which makes it worth compacting.
-// Remaining lifetimes are rounded up by at most a quarter, so that entries that expire at about the
-// same time are dropped by one compaction.
-class ExpiryCensus {
- public:
-  explicit ExpiryCensus(UnixTime now) : now_(now) {}
-
-  void Add(UnixTime expires, std::uint64_t bytes) {
-    const auto remaining = static_cast<std::uint64_t>((std::max(expires, now_) - now_).count());
-    const auto shift = static_cast<unsigned>(std::bit_width(remaining >> 3));
-    Bucket& bucket = buckets_[4 * shift + (remaining >> shift)];
-    bucket.bytes += bytes;
-    bucket.latest = std::max({bucket.latest, expires, UnixTime(1)});
-  }
-
-  // Returns 0 if less than half ever expires.
-  UnixTime HalfExpiredAt(std::uint64_t table_bytes) const {
-    std::uint64_t expired = 0;
-    for (const Bucket& bucket : buckets_) {
-      expired += bucket.bytes;
-      if (expired * 2 >= table_bytes) {
-        return bucket.latest;
-      }
-    }
-    return UnixTime{0};
-  }
-
- private:
-  struct Bucket {
-    std::uint64_t bytes = 0;
-    UnixTime latest{0};
-  };
-
-  const UnixTime now_;
-  std::array<Bucket, 256> buckets_{};
 };
 
 }  // namespace firn

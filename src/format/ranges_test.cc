@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "base/random.h"
+#include "format/range_history.h"
+#include "format/range_set.h"
 #include "format/range_tombstone.h"
 
 namespace firn {

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-set(MEMTABLE_SOURCES arena.cc memtable.cc node.cc tree.cc tree_insert.cc)
+set(MEMTABLE_SOURCES
+  arena.cc chunk_pool.cc memtable.cc memtable_cursor.cc node.cc tree.cc tree_insert.cc)
 firn_part(memtable SOURCES ${MEMTABLE_SOURCES} USES format base)
 if(FIRN_TESTS)
   firn_test(memtable_test

@@ -3,8 +3,6 @@
 // Chunks below 32 KiB come from the heap. Larger ones are mapped, so destroying a memtable returns
 // them to the OS regardless of heap fragmentation. Full-size chunks may go to a pool instead. Each
 // chunk is charged in full when allocated.
-//
-// The ASan header is optional because Clang may be installed without it.
 #include "memtable/arena.h"
 
 #include <sys/mman.h>
@@ -17,17 +15,9 @@
 
 #include "base/check.h"
 #include "base/page.h"
-
-#if __has_include(<sanitizer/asan_interface.h>)
-#include <sanitizer/asan_interface.h>
-#else
-#define ASAN_POISON_MEMORY_REGION(address, bytes) static_cast<void>(0)
-#define ASAN_UNPOISON_MEMORY_REGION(address, bytes) static_cast<void>(0)
-#endif
+#include "base/sanitizers.h"
 
 namespace firn {
-
-// --- Arena.
 
 namespace {
 
@@ -163,108 +153,6 @@ void Arena::GrowTable() {
   table_size_ = size;
   table_.store(table.get(), std::memory_order_release);
   tables_.push_back(std::move(table));
-}
-
-}  // namespace firn
-
-// --- Chunk pool.
-//
-// Chunks are aligned to 2 MiB and request a huge page. A point read touches a random node and
-// record, and with small pages each also costs a page table walk. Chunks mapped for a large record
-// use small pages, and keep them when reused from the pool.
-
-namespace firn {
-
-ChunkPool::~ChunkPool() { Release(); }
-
-void ChunkPool::SetMemtableBytes(std::size_t bytes) {
-  memtable_bytes_.store(bytes, std::memory_order_relaxed);
-  if (held_bytes() > held_bytes_max()) {
-    Release();
-  }
-}
-
-void ChunkPool::CountTaken(std::size_t bytes) {
-  taken_bytes_.fetch_add(bytes, std::memory_order_relaxed);
-  NoteDemand();
-}
-
-void ChunkPool::ReleaseSpareMemory() {
-  is_wanted_.store(false, std::memory_order_relaxed);
-  Release();
-}
-
-void ChunkPool::Release() {
-  MutexLock lock(mutex_);
-  for (char* chunk : chunks_) {
-    Unmap(chunk);
-  }
-  chunks_.clear();
-  held_bytes_.store(0, std::memory_order_relaxed);
-}
-
-char* ChunkPool::Take() {
-  if (held_bytes() == 0) {
-    return nullptr;
-  }
-  MutexLock lock(mutex_);
-  if (chunks_.empty()) {
-    return nullptr;
-  }
-  char* const chunk = chunks_.back();
-  chunks_.pop_back();
-  held_bytes_.store(chunks_.size() * kChunkBytes, std::memory_order_relaxed);
-  CountTaken(kChunkBytes);
-  ASAN_UNPOISON_MEMORY_REGION(chunk, kChunkBytes);
-  return chunk;
-}
-
-std::size_t ChunkPool::surplus_bytes() const {
-  const std::size_t memtable_bytes = memtable_bytes_.load(std::memory_order_relaxed);
-  const std::size_t taken = taken_bytes_.load(std::memory_order_relaxed);
-  const std::size_t wanted = memtable_bytes - std::min(taken, memtable_bytes);
-  const std::size_t held = held_bytes();
-  return held - std::min(held, wanted);
-}
-
-void ChunkPool::Prepare() {
-  NoteDemand();
-  if (held_bytes() > 0 || held_bytes_max() == 0) {
-    return;
-  }
-  char* const chunk = Map(Pages::kHuge);
-  // Touch the pages directly. MADV_POPULATE_WRITE would block all other threads that map memory
-  // until the kernel has allocated the huge page.
-  for (std::size_t at = 0; at < kChunkBytes; at += SystemPageBytes()) {
-    chunk[at] = 0;
-  }
-  Keep(chunk);
-}
-
-void ChunkPool::Keep(char* chunk) {
-  {
-    MutexLock lock(mutex_);
-    const std::size_t held = (chunks_.size() + 1) * kChunkBytes;
-    if (held <= held_bytes_max() && is_wanted_.load(std::memory_order_relaxed)) {
-      ASAN_POISON_MEMORY_REGION(chunk, kChunkBytes);
-      chunks_.push_back(chunk);
-      held_bytes_.store(held, std::memory_order_relaxed);
-      return;
-    }
-  }
-  Unmap(chunk);
-}
-
-char* ChunkPool::Map(Pages pages) {
-  char* const chunk = MapAligned(kChunkBytes);
-  // Only a hint: if huge pages are disabled, the chunk uses small ones.
-  madvise(chunk, kChunkBytes, pages == Pages::kHuge ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
-  return chunk;
-}
-
-void ChunkPool::Unmap(char* chunk) {
-  ASAN_UNPOISON_MEMORY_REGION(chunk, kChunkBytes);  // The addresses may be reused.
-  munmap(chunk, kChunkBytes);
 }
 
 }  // namespace firn

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "memtable/tree.h"
+#include "memtable/key_filter.h"
 
 #include <gtest/gtest.h>
 
@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/hash.h"
+#include "memtable/arena.h"
 
 namespace firn::key_filter_test {
 namespace {

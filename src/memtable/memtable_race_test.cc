@@ -15,6 +15,7 @@
 #include "base/sanitizers.h"
 #include "memtable/key_shapes_testing.h"
 #include "memtable/memtable.h"
+#include "memtable/memtable_cursor.h"
 
 namespace firn {
 namespace {

@@ -18,7 +18,9 @@
 #include "base/random.h"
 #include "base/sanitizers.h"
 #include "memtable/arena.h"
+#include "memtable/insertion_queue.h"
 #include "memtable/key_shapes_testing.h"
+#include "memtable/memtable_cursor.h"
 #include "memtable/tree.h"
 
 namespace firn::memtable_test {

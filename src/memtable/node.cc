@@ -4,6 +4,9 @@
 #include <cstring>
 #include <new>
 
+#include "format/entry.h"
+#include "memtable/record.h"
+
 namespace firn {
 namespace {
 

@@ -14,8 +14,6 @@
 
 namespace firn {
 
-// --- Read path.
-
 std::optional<MemtableTree::Slot> MemtableTree::Search(const Node& node, std::uint32_t version,
                                                        std::string_view key) const {
   const unsigned first = node.level == 0 ? 0 : 1;  // Slot 0 of an inner node is below every key.
@@ -251,8 +249,6 @@ MemtableTree::Slot MemtableTree::Locate(std::string_view key, LeafView& view) co
   }
 }
 
-// --- Tombstone skipping.
-//
 // A leaf has a bit for each key whose newest version is a tombstone, and an inner node for each
 // child that holds only such keys. One word skips 64 leaves, or 4096 one level up.
 //
@@ -469,8 +465,6 @@ ArenaRef MemtableTree::BeginOfTombstones(std::string_view key, SequenceNumber as
   }
 }
 
-// --- Invariant checks.
-//
 // Walks the whole tree to verify order, fences, prefixes, heads, links and version chains.
 
 struct MemtableTree::SubtreeCheck {

@@ -17,8 +17,6 @@
 
 namespace firn {
 
-// --- Inserts.
-
 MemtableTree::MemtableTree(ChunkPool* pool, std::size_t bytes_expected)
     : nodes_(64, pool), records_(8, pool), filter_(records_, bytes_expected) {
   first_leaf_ = NewNode(0, {kNoRef, kNoRef});
@@ -237,8 +235,6 @@ void MemtableTree::FitPrefix(Node& node, std::string_view key) {
   }
 }
 
-// --- Splits.
-//
 // The right half is a new node, filled before it is published. The left half's write window is then
 // nested inside the parent's, so a reader that sees the shrunken left node's version also sees the
 // parent changed (I-M5), and searches never check fences. The next leaf's `prev` link is updated

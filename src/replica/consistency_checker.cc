@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/hash.h"
-#include "db/iterator.h"
+#include "db/database_iterator.h"
 #include "replica/identity.h"
 
 namespace firn {

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "wal/log_format.h"
+#include "wal/segment_reader.h"
 
 namespace firn {
 namespace {

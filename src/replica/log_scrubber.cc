@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "replica/log_loss.h"
-#include "wal/log_format.h"
+#include "wal/segment_reader.h"
 
 namespace firn {
 

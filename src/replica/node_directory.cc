@@ -11,7 +11,7 @@
 #include "etcd/command.h"
 #include "replica/historical_reader.h"
 #include "replica/unsynced_marker.h"
-#include "wal/log_format.h"
+#include "wal/segment_reader.h"
 
 namespace firn {
 

@@ -10,7 +10,8 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "wal/log_format.h"
+#include "wal/segment_reader.h"
+#include "wal/wal_file_name.h"
 
 namespace firn {
 

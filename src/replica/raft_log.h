@@ -23,6 +23,7 @@
 #include "raft/log_overlay.h"
 #include "raft/types.h"
 #include "wal/log.h"
+#include "wal/log_replay.h"
 
 namespace firn {
 

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "db/directory.h"
-#include "db/version/manifest.h"
+#include "db/directory_lock.h"
 #include "replica/log_loss.h"
 
 namespace firn {

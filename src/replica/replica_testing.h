@@ -17,7 +17,7 @@
 #include "raft/safety_monitor.h"
 #include "replica/driver.h"
 #include "replica/node_opener.h"
-#include "wal/log_format.h"
+#include "wal/segment_reader.h"
 
 namespace firn {
 

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The block format, with its reader and builder. Block reads in place, and addresses any entry in
-// O(1). Parse validates bounds and entry order once, so accessors need no checks: even hostile
-// bytes with a valid checksum cannot cause an out-of-bounds read.
+// Reads a block (block_format.h) in place, and addresses any entry in O(1). Parse validates bounds
+// and entry order once, so accessors need no checks: even hostile bytes with a valid checksum
+// cannot cause an out-of-bounds read.
 //
 // A Block is a view, so its bytes must outlive it. It is immutable and thread-safe.
 #pragma once
 
-#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -22,59 +21,9 @@
 #include "base/strong_id.h"
 #include "firn/result.h"
 #include "format/entry.h"
-
-namespace firn::block_format {
-
-// --- Block format.
-//
-// An uncompressed block is a header followed by columns (docs/format/table.md, "Block"). Data
-// blocks and the index use the same format.
-//
-//   header | heads | head lengths | stamps | tail ends | value ends | prefix | tails | values |
-//   zeros
-//
-// A key is the concatenation of prefix, head and tail. Heads are little-endian integers that sort
-// like the key bytes, so a search compares them directly. Only rebuilding a key needs a byte swap.
-
-inline constexpr std::size_t kHeadWidthAt = 0;      // u8: 0, 2, 4 or 8 bytes of key in a head.
-inline constexpr std::size_t kStampWidthAt = 1;     // u8: 0, 1, 2, 4 or 8.
-inline constexpr std::size_t kTailEndWidthAt = 2;   // u8: 0, 2 or 4; 0 for fixed-length tails.
-inline constexpr std::size_t kValueEndWidthAt = 3;  // u8: the same for values.
-inline constexpr std::size_t kCountAt = 4;          // u32
-inline constexpr std::size_t kPrefixBytesAt = 8;    // u32
-inline constexpr std::size_t kTailStrideAt = 12;    // u32: tail length, if fixed.
-inline constexpr std::size_t kValueStrideAt = 16;   // u32: the same for values.
-inline constexpr std::size_t kFlagsAt = 20;         // u8
-inline constexpr std::size_t kUniformKindAt = 21;   // u8: kind of all entries if kind bits are 0.
-inline constexpr std::size_t kKindBitsAt = 22;      // u8: 0 or 3 low bits of a stamp.
-inline constexpr std::size_t kReservedAt = 23;      // u8: 0
-inline constexpr std::size_t kSmallestSequenceAt = 24;  // u64: the base for stamps.
-inline constexpr std::size_t kLargestSequenceAt = 32;   // u64
-inline constexpr std::size_t kHeaderBytes = 40;
-
-// Some key has another version in this block or an adjacent one.
-inline constexpr std::uint8_t kMultiVersion = 1;
-inline constexpr std::uint8_t kHasTombstone = 2;
-// Some keys end within their heads, so a column stores the length of each head.
-inline constexpr std::uint8_t kShortHeads = 4;
-inline constexpr std::uint8_t kKnownFlags = 7;
-
-inline constexpr std::uint8_t kStampKindBits = 3;
-
-// A stored block may be zero-padded to the end of its page.
-inline constexpr std::size_t kPaddingBytesMax = 4095;
-
-// Readers load eight bytes at any offset, so a block's buffer needs this much extra space.
-inline constexpr std::size_t kSlackBytes = 8;
-
-// Fits a maximum-size value with its key, or many small entries.
-inline constexpr std::size_t kBlockBytesMax = (std::size_t{64} << 20) + (std::size_t{1} << 20);
-
-}  // namespace firn::block_format
+#include "sstable/block_format.h"
 
 namespace firn {
-
-// --- Reading a block.
 
 class Block {
  public:
@@ -236,96 +185,6 @@ class Block {
   std::uint32_t value_stride_ = 0;
   std::uint64_t smallest_sequence_ = 0;
   std::uint64_t largest_sequence_ = 0;
-};
-
-// --- Building a block.
-//
-// Builds successive blocks from sorted entries. Reuses its buffers to avoid allocating per block.
-// Not thread-safe.
-
-class BlockBuilder {
- public:
-  // Adds a copy of the entry, which must be in order. Returns false instead if the block would
-  // exceed `room` bytes. The first entry is always accepted.
-  bool TryAdd(const Entry& entry, std::size_t room);
-  void Add(const Entry& entry) { TryAdd(entry, SIZE_MAX); }
-  // Adds the block's only entry, using just the size of entry.value. The caller must append the
-  // value after the output of Finish.
-  void AddWithoutValue(const Entry& entry);
-
-  // Records that some key also has a version in another block.
-  void MarkMultiVersion() { multi_version_ = true; }
-
-  bool empty() const { return sequences_.empty(); }
-  std::size_t count() const { return sequences_.size(); }
-  // Estimates how many bytes Finish will append.
-  std::size_t estimated_bytes() const;
-
-  // Appends the block to `out` and starts the next one. An empty block is legal.
-  void Finish(std::string& out);
-
- private:
-  // The statistics that determine a block's size.
-  struct Shape {
-    std::size_t count = 0;
-    std::size_t key_bytes = 0;  // Total over all entries, like value_bytes.
-    std::size_t value_bytes = 0;
-    std::size_t common_bytes = 0;  // Common prefix of the keys so far.
-    std::size_t key_bytes_min = SIZE_MAX;
-    std::size_t key_bytes_max = 0;
-    std::size_t first_value_bytes = 0;
-    std::uint64_t smallest_sequence = UINT64_MAX;
-    std::uint64_t largest_sequence = 0;
-    std::size_t tombstones = 0;
-    Kind first_kind = Kind::kPut;
-    bool kinds_uniform = true;
-    bool values_uniform = true;
-
-    void Take(const Entry& entry, std::string_view first_key);
-  };
-
-  struct Layout {
-    std::size_t count = 0;
-    std::size_t prefix_bytes = 0;
-    unsigned head_width = 0;
-    bool short_heads = false;
-    std::size_t tail_bytes = 0;  // Total; with short heads, Plan gives an upper bound.
-    unsigned tail_end_width = 0;
-    std::size_t tail_stride = 0;
-    unsigned value_end_width = 0;
-    std::size_t value_stride = 0;
-    std::size_t value_bytes = 0;  // Total.
-    bool kinds_uniform = true;
-    unsigned stamp_width = 0;
-
-    std::size_t TailBytes(std::size_t key_bytes) const {
-      const std::size_t above = prefix_bytes + head_width;
-      return key_bytes > above ? key_bytes - above : 0;
-    }
-    std::size_t bytes() const;
-  };
-
-  void AddColumns(const Entry& entry);
-  static Layout Plan(const Shape& shape);
-  void CountTails(Layout& layout) const;
-  std::string_view KeyAt(std::size_t i) const {
-    return std::string_view(keys_).substr(key_ends_[i], key_ends_[i + 1] - key_ends_[i]);
-  }
-  char* StoreHeader(const Layout& layout, char* out) const;
-  char* StoreKeyColumns(const Layout& layout, char* out) const;
-  char* StoreStamps(const Layout& layout, char* out) const;
-  char* StoreTailEnds(const Layout& layout, char* out) const;
-  char* StoreTails(const Layout& layout, char* out) const;
-  void Clear();
-
-  std::string keys_;
-  std::string values_;
-  std::vector<std::size_t> key_ends_{0};
-  std::vector<std::uint32_t> value_ends_{0};
-  std::vector<std::uint64_t> sequences_;
-  std::vector<Kind> kinds_;
-  Shape shape_;
-  bool multi_version_ = false;
 };
 
 }  // namespace firn

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The block cache and the table read counters. The cache has no hash table: each open table owns
-// one slot per block, which points directly at the cached block. The cache fills slots, tracks
-// usage and evicts with CLOCK (Corbató 1968).
+// The block cache has no hash table: each open table owns one slot per block, which points directly
+// at the cached block. The cache fills slots, tracks usage and evicts with CLOCK (Corbató 1968).
 //
 // A hit loads the slot under an EpochGuard and sets a bit that is usually set already, so it needs
 // no lock, reference count or shared write. Callers that need a block beyond the epoch take a
@@ -23,30 +22,10 @@
 #include "base/epoch.h"
 #include "base/mutex.h"
 #include "base/ref_counted.h"
-#include "base/striped_counters.h"
 #include "sstable/block.h"
+#include "sstable/table_counters.h"
 
 namespace firn {
-
-// --- Table counters.
-//
-// Read statistics for tables. Each database has one set, owned by its block cache.
-
-enum class TableCounter {
-  kFilterPassed,          // The filter let the key through.
-  kFilterUseful,          // The filter ruled the table out.
-  kFilterFalsePositives,  // The key passed but was absent or not visible to the reader.
-  kBlocksSearched,        // Counts point reads only.
-  kCacheHits,
-  kCacheMisses,
-  kFileReads,
-  kFileBytesRead,
-  kCount,
-};
-
-using TableCounters = StripedCounters<TableCounter>;
-
-// --- Block cache.
 
 // A cacheable item: a data block, or a piece of a filter or index.
 class CacheEntry : public RefCounted {

@@ -12,7 +12,8 @@
 
 #include "base/hash.h"
 #include "firn/result.h"
-#include "sstable/table.h"
+#include "sstable/table_index.h"
+#include "sstable/table_sections.h"
 
 namespace firn {
 

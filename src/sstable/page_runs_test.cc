@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "sstable/block_memory.h"
+#include "sstable/page_runs.h"
 
 #include <gtest/gtest.h>
 

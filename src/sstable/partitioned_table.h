@@ -12,7 +12,6 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -24,58 +23,10 @@
 #include "format/entry.h"
 #include "sstable/block.h"
 #include "sstable/block_cache.h"
+#include "sstable/index_columns.h"
 #include "sstable/table.h"
 
 namespace firn {
-
-// --- Index columns.
-//
-// The column offsets of a stored index (block.h), used to reread a range of its entries. Every
-// column is an array, so the same slice of each forms a valid block. Immutable and thread-safe.
-
-class IndexColumns {
- public:
-  // Reads index bytes starting at offset `at`.
-  using Reader = std::function<Result<void>(std::uint64_t at, std::span<char> out)>;
-
-  // `index` must be a block that Block::Parse accepts.
-  explicit IndexColumns(std::string_view index);
-
-  // Returns the entries [first, last) as a standalone block. Issues at most one read per non-empty
-  // column, and propagates errors from `read`.
-  Result<std::string> Cut(std::uint32_t first, std::uint32_t last, const Reader& read) const;
-
-  std::size_t memory_bytes() const { return head_.capacity() + prefix_.capacity(); }
-
- private:
-  // A column of end offsets into a column of bytes.
-  struct Ends {
-    std::uint64_t at = 0;
-    unsigned width = 0;  // 0: all entries have `stride` bytes.
-    std::uint32_t stride = 0;
-  };
-  struct Range {
-    std::uint64_t begin;
-    std::uint64_t end;
-  };
-  Result<Range> CutEnds(const Ends& ends, Range entries, const Reader& read,
-                        std::string& out) const;
-  void SetLargestSequence(std::string& block, std::string_view stamps) const;
-
-  std::string head_;  // The index block's header.
-  std::string prefix_;
-  unsigned head_width_ = 0;
-  unsigned length_width_ = 0;  // 1 if there is a head length column, else 0.
-  unsigned stamp_width_ = 0;
-  std::uint64_t lengths_at_ = 0;
-  std::uint64_t stamps_at_ = 0;
-  Ends tail_ends_;
-  Ends value_ends_;
-  std::uint64_t tails_at_ = 0;
-  std::uint64_t values_at_ = 0;
-};
-
-// --- Partitioned table.
 
 // Part of an index, with the slots of its blocks. It need not be in the cache.
 class IndexPartition final : public CacheEntry {

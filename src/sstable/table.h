@@ -4,8 +4,8 @@
 // An open table keeps its index and filter in flat arrays and reads data blocks through the block
 // cache. Every byte is verified by a checksum when loaded.
 //
-// Point reads use Table::Find, iterators use Table::Cursor, and compactions use Table::Scan (both
-// in table_cursor.h). A table is thread-safe.
+// Point reads use Table::Find, iterators use Table::Cursor (table_cursor.h), and compactions use
+// Table::Scan (table_scan.h). A table is thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "base/read_context.h"
@@ -24,54 +23,10 @@
 #include "sstable/block_cache.h"
 #include "sstable/block_reader.h"
 #include "sstable/bloom_filter.h"
-#include "sstable/table_format.h"
 #include "sstable/table_index.h"
+#include "sstable/table_sections.h"
 
 namespace firn {
-
-// --- Opening a table.
-//
-// Opening first reads and verifies the footer, properties, filter and index. The caller then keeps
-// either all of them in memory (Table) or only a summary (partitioned_table.h).
-
-// State shared by all readers of an open table. Immutable and thread-safe.
-struct TableSource {
-  TableSource(std::string name, std::unique_ptr<ReadableFile> file, std::uint64_t table_id,
-              table_format::Description what, std::shared_ptr<BlockCache> where,
-              DamageListener on_damage)
-      : reader(std::move(name), std::move(file), table_id, where->counters(), std::move(on_damage)),
-        description(std::move(what)),
-        cache(std::move(where)) {}
-
-  BlockReader reader;
-  table_format::Description description;
-  std::shared_ptr<BlockCache> cache;
-};
-
-struct TableSections {
-  std::shared_ptr<const TableSource> source;
-  BloomFilter filter;
-  TableIndex index;
-  std::string tail;  // The file contents from the filter onward.
-
-  // Approximate size of the filter, index and block slots.
-  std::size_t memory_bytes() const {
-    return filter.bytes().size() + index.memory_bytes() + index.block_count() * sizeof(BlockSlot);
-  }
-  // The filter and index as stored, including trailers.
-  std::string_view stored() const {
-    const table_format::Description& description = source->description;
-    return std::string_view(tail).substr(0, description.index.end() - description.filter.offset);
-  }
-};
-
-// Errors name the table by the last component of `path`. kCorruption includes the offset, and
-// kUnsupported names the unknown version or feature. `on_damage` is for later reads of the table.
-Result<TableSections> ReadTableSections(FileSystem& files, const std::string& path,
-                                        std::shared_ptr<BlockCache> cache,
-                                        DamageListener on_damage = nullptr);
-
-// --- Table.
 
 // Statistics of one point read, for replies. Accumulated across tables.
 struct TableReadTrace {

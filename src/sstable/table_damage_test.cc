@@ -14,6 +14,7 @@
 #include "sstable/table.h"
 #include "sstable/table_cursor.h"
 #include "sstable/table_format.h"
+#include "sstable/table_scan.h"
 #include "sstable/table_testing.h"
 
 namespace firn::table_damage_test {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The table file format (docs/format/table.md): codecs, sections, trailers, properties and footer.
-// The footer's position and layout are the same in every format version, so any reader can tell
+// The table file format (docs/format/table.md): sections, trailers, properties and footer. The
+// footer's position and layout are the same in every format version, so any reader can tell
 // corruption from an unknown version.
 //
 //   block … block | filter | index | properties | footer
@@ -9,83 +9,17 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "base/coding.h"
 #include "base/hash.h"
-#include "base/strong_id.h"
-#include "firn/options.h"
 #include "firn/result.h"
-
-namespace firn {
-
-// --- Compression.
-//
-// A Compressor reuses one context for all blocks of a table and is not thread-safe. Decompress is
-// thread-safe.
-
-// Stored in block trailers. Never change these values.
-enum class Codec : std::uint8_t {
-  kNone = 0,
-  kLz4 = 1,
-  kZstd = 2,
-  // Placeholder for a block that was corrupt when its table was rewritten. Holds the reason, a zero
-  // byte and optionally the original bytes. Decompressing it always fails.
-  kLost = 3,
-};
-
-class Compressor {
- public:
-  explicit Compressor(Compression compression);
-  ~Compressor();
-  Compressor(const Compressor&) = delete;
-  Compressor& operator=(const Compressor&) = delete;
-
-  Codec codec() const { return codec_; }
-  // Compresses into `out` and returns the bytes used; 0 when they do not fit. Requires a codec
-  // other than kNone.
-  std::size_t Compress(std::string_view raw, std::span<char> out);
-
- private:
-  struct Contexts;
-
-  Codec codec_;
-  std::unique_ptr<Contexts> contexts_;
-};
-
-// Returns kCorruption unless `stored` decompresses to exactly raw.size() bytes.
-Result<void> Decompress(Codec codec, std::string_view stored, std::span<char> raw);
-
-// --- Table properties.
-//
-// A table's summary. Compaction planning needs nothing else, so the manifest keeps a copy.
-
-struct TableProperties {
-  std::uint64_t entry_count = 0;
-  std::uint64_t tombstone_count = 0;
-  std::uint64_t key_bytes = 0;
-  std::uint64_t value_bytes = 0;
-  std::uint64_t block_count = 0;
-  std::uint64_t filter_bits = 0;
-  std::uint64_t file_bytes = 0;
-  SequenceNumber smallest_sequence;
-  SequenceNumber largest_sequence;
-  std::string smallest_key;  // Both empty when there are no entries.
-  std::string largest_key;
-
-  friend bool operator==(const TableProperties&, const TableProperties&) = default;
-};
-
-}  // namespace firn
+#include "sstable/compression.h"
+#include "sstable/table_properties.h"
 
 namespace firn::table_format {
-
-// --- File layout.
 
 inline constexpr std::uint64_t kMagic = 0x656C6261746E7266;  // "frntable" in the file.
 inline constexpr std::uint32_t kVersion = 1;

@@ -18,6 +18,7 @@
 #include "firn/result.h"
 #include "format/entry.h"
 #include "sstable/block.h"
+#include "sstable/block_builder.h"
 #include "sstable/block_memory.h"
 #include "sstable/table_format.h"
 

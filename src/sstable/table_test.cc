@@ -14,10 +14,10 @@
 
 #include "base/page.h"
 #include "format/entry.h"
-#include "sstable/block.h"
 #include "sstable/table_cursor.h"
 #include "sstable/table_format.h"
 #include "sstable/table_index.h"
+#include "sstable/table_scan.h"
 #include "sstable/table_testing.h"
 
 namespace firn::table_test {

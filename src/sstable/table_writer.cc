@@ -8,7 +8,6 @@
 #include "base/hash.h"
 #include "base/page.h"
 #include "format/operand.h"
-#include "sstable/block.h"
 #include "sstable/bloom_filter.h"
 #include "sstable/table_format.h"
 

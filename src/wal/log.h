@@ -1,19 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The write-ahead log, with its group commit and segment pool. The log is a chain of preallocated
-// segments of framed records (docs/format/wal.md). One thread appends while others may sync. Replay
-// reads the chain back, drops a torn tail, and reports corruption of synced data.
+// The writer of the write-ahead log. The log is a chain of preallocated segments of framed records
+// (docs/format/wal.md). One thread appends while others may sync.
 #pragma once
 
-#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
-#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -21,111 +17,11 @@
 #include "base/mutex.h"
 #include "base/strong_id.h"
 #include "env/file_system.h"
-#include "firn/options.h"
 #include "firn/result.h"
-
-namespace firn {
-
-// --- Log positions and replay.
-
-// The end of the accepted log. Each segment header stores this for its predecessor.
-struct LogEnd {
-  WalNumber segment;              // 0 when there is no predecessor.
-  std::uint64_t offset = 0;       // File offset just past the last accepted record.
-  std::uint64_t position = 0;     // The same point, in bytes since the start of the log.
-  std::uint32_t running_crc = 0;  // Running checksum up to this point.
-
-  friend bool operator==(const LogEnd&, const LogEnd&) = default;
-};
-
-// The newest manifest edit known to be durable. A manifest that ends before it is corrupt.
-struct ManifestPosition {
-  ManifestNumber manifest;
-  std::uint64_t edit = 0;  // Number of edits in the manifest.
-
-  friend auto operator<=>(const ManifestPosition&, const ManifestPosition&) = default;
-};
-
-// The type of records in a log. Replay rejects the other type and names it in the error.
-enum class LogContent : std::uint8_t {
-  kBatches = 1,      // Engine write batches; `first` is a sequence.
-  kRaftEntries = 3,  // Raft log entries; `first` is the index.
-};
-
-// Everything needed to read and verify a single record.
-struct LogPlace {
-  WalNumber segment;
-  std::uint64_t offset = 0;
-  std::uint32_t previous_crc = 0;  // The running checksum before it.
-
-  friend bool operator==(const LogPlace&, const LogPlace&) = default;
-};
-
-struct LogRecord {
-  LogPlace place;
-  SequenceNumber first;
-  std::string_view payload;
-};
-
-struct LogSetup {
-  FileSystem& files;
-  std::string directory;
-  LogContent content = LogContent::kBatches;
-  std::uint64_t segment_bytes = 0;  // Maximum size; the first segments are smaller.
-  std::uint64_t first_segment_bytes = std::uint64_t{1} << 20;
-  WalAppend way = WalAppend::kAuto;
-  WalNumber first_segment;  // Must exceed every number used before.
-  LogEnd predecessor;
-  std::uint64_t synced_position = 0;        // ReplayReport::synced_position.
-  std::vector<WalNumber> earlier_segments;  // ReplayReport::segments. The log will release them.
-  std::function<ManifestPosition()> durable_manifest;  // Called per new segment. Thread-safe.
-  // Append calls this whenever Prepare has work to do. Must not block. May be empty.
-  std::function<void()> on_progress = nullptr;
-};
-
-struct LogCounters {
-  std::uint64_t appended_bytes = 0;  // Includes record headers.
-  std::uint64_t syncs = 0;           // Device syncs; one may serve many callers.
-};
-
-struct ReplayReport {
-  LogEnd end;                         // Where the next segment continues.
-  std::uint64_t synced_position = 0;  // Earlier data is recorded as synced, or was released.
-  WalNumber largest_segment;          // Includes files not replayed; at least min_live - 1.
-  std::vector<WalNumber> segments;    // All segment files present, ascending.
-  ManifestPosition durable_manifest;  // The newest one in any segment header.
-  std::uint64_t records = 0;
-  std::uint64_t bytes_cut = 0;  // Size of the torn tail, up to its last nonzero byte.
-  std::optional<Error> damage;  // Only with ReplayRange::ends_at_damage.
-};
-
-struct ReplayRange {
-  WalNumber min_live;
-  LogContent content = LogContent::kBatches;
-  // The segments in the directory, if the caller has just listed it.
-  std::optional<std::vector<WalNumber>> segments = std::nullopt;
-  // Drops corrupt synced data and all that follows like a torn tail, and reports it in `damage`.
-  // For a log that has other copies.
-  bool ends_at_damage = false;
-};
-
-// Passes every accepted record of segments >= min_live to `apply`, in order, and stops at its first
-// error. Returns kCorruption, with file and offset, if a synced record, header or segment is
-// corrupt or missing, and kUnsupported for data from a newer version. Read-only. Corruption of the
-// last synced bytes looks like a torn tail unless a later record or segment marks them as synced.
-Result<ReplayReport> ReplayLog(FileSystem& files, const std::string& directory, ReplayRange range,
-                               const std::function<Result<void>(const LogRecord&)>& apply);
-
-// Reads and verifies the payload of one record. kCorruption names the file and the offset.
-Result<std::string> ReadLogRecord(FileSystem& files, const std::string& directory,
-                                  const LogPlace& place);
-
-// "000007.wal"
-std::string WalFileName(WalNumber number);
-// The inverse of WalFileName. Returns nullopt for any other name.
-std::optional<WalNumber> ParseWalFileName(std::string_view name);
-
-}  // namespace firn
+#include "wal/log_position.h"
+#include "wal/log_setup.h"
+#include "wal/segment_pool.h"
+#include "wal/sync_group.h"
 
 namespace firn::wal {
 
@@ -133,132 +29,14 @@ enum class RecordKind : std::uint8_t;
 struct RecordHeader;
 struct SegmentHeader;
 
-// --- Group commit.
-//
-// Decides how long a sync waits for more writers. The writers that one sync served return with
-// their next records a few microseconds apart. If the next sync started with the first of them, the
-// others would wait for two syncs. It therefore starts once as many writers have joined as were
-// waiting when the last sync ended, or after kPauses pauses. If waiting does not pay off because
-// the writers are busy elsewhere, it backs off exponentially.
-//
-// All methods except AwaitOthers require the log's mutex.
-
-class SyncGroup {
- public:
-  static constexpr int kPauses = 100;
-  static constexpr int kSyncsWithoutPauses = 63;  // Backoff limit, in consecutive syncs.
-
-  // Registers a writer. `is_covered` means that the sync in flight already covers its records.
-  void Join(bool is_covered) {
-    waiters_.fetch_add(1, std::memory_order_relaxed);
-    covered_ += is_covered ? 1 : 0;
-  }
-
-  // The sync leader calls this before Begin to let other writers join.
-  template <typename Pause>
-  void AwaitOthers(Pause&& pause) {
-    if (IsComplete()) {
-      return;
-    }
-    if (without_pauses_ > 0) {
-      --without_pauses_;
-      return;
-    }
-    for (int i = 0; i < kPauses && !IsComplete(); ++i) {
-      pause();
-    }
-    backoff_syncs_ = IsComplete() ? 0 : std::min(2 * backoff_syncs_ + 1, kSyncsWithoutPauses);
-    without_pauses_ = backoff_syncs_;
-  }
-
-  // Starts a sync that covers every writer that has joined.
-  void Begin() { covered_ = waiters_.load(std::memory_order_relaxed); }
-
-  void End() {
-    expected_ = waiters_.fetch_sub(covered_, std::memory_order_relaxed);
-    covered_ = 0;
-  }
-
- private:
-  bool IsComplete() const { return waiters_.load(std::memory_order_relaxed) >= expected_; }
-
-  std::atomic<int> waiters_{0};  // Writers whose records are not known to be synced.
-  int covered_ = 0;              // How many of them the sync in flight covers.
-
-  // Owned by the sync leader.
-  int expected_ = 0;
-  int backoff_syncs_ = 0;  // Current backoff; grows with each wait that times out.
-  int without_pauses_ = 0;
-};
-
-// --- Segment pool.
-//
-// Manages the segment files of one log: hands out new ones, deletes obsolete ones, and recycles the
-// newest of those as a spare. Recycling zeroes and syncs the file, so it runs in Release, on a
-// background thread, before the segment is needed. Each segment is four times as large as the last,
-// up to the configured size, so a small log uses little space.
-//
-// Thread-safe; Take may run concurrently with Release. No file I/O happens under the mutex.
-
-class SegmentPool {
- public:
-  struct Taken {
-    WalNumber number;
-    std::shared_ptr<LogFile> file;
-  };
-
-  explicit SegmentPool(const LogSetup& setup);  // `setup` must outlive the pool.
-  ~SegmentPool();                               // Deletes the spare segment, if any.
-
-  // Returns a zeroed file with room for `bytes`, numbered above all those taken before. Its name
-  // and size are not synced yet. Errors: kNoSpace, kIo.
-  Result<Taken> Take(std::uint64_t bytes) FIRN_EXCLUDES(mutex_);
-  // Deletes a segment that was just taken but could not be used.
-  void Discard(WalNumber number) FIRN_EXCLUDES(mutex_);
-  // Creates a spare segment for Take, unless one exists or is being created. On failure, Take
-  // retries and reports the error.
-  void MakeReady() FIRN_EXCLUDES(mutex_);
-  // Prefaults the first part of the spare segment, if any, so that writes to it do not stall.
-  void Prepare() FIRN_EXCLUDES(mutex_);
-  // For an idle log: deletes the spare segment, if any, and resets the segment size.
-  void ReleaseSpareSegments() FIRN_EXCLUDES(mutex_);
-  // Recycles or deletes all files below `min_live`. The next call retries any that failed.
-  Result<void> Release(WalNumber min_live) FIRN_EXCLUDES(mutex_);
-
- private:
-  std::string PathOf(WalNumber number) const;
-  // Creates a file of `bytes`. If space is short, tries smaller sizes down to `bytes_min`.
-  Result<std::unique_ptr<LogFile>> Create(WalNumber number, std::uint64_t bytes,
-                                          std::uint64_t bytes_min);
-  std::uint64_t BytesOfNext() const FIRN_REQUIRES(mutex_);
-  // Tries to turn `victim` into the spare segment. Returns true if its file was reused.
-  bool Recycle(WalNumber victim) FIRN_EXCLUDES(mutex_);
-  // The spare segment that the caller should create. BeginSpare returns nullopt if none is needed
-  // or it would be smaller than `bytes_min`.
-  struct Wanted {
-    WalNumber number;
-    std::uint64_t bytes = 0;
-  };
-  std::optional<Wanted> BeginSpare(std::uint64_t bytes_min = 0) FIRN_EXCLUDES(mutex_);
-  void FinishSpare(WalNumber number, std::shared_ptr<LogFile> file) FIRN_EXCLUDES(mutex_);
-  void AddExisting(WalNumber number) FIRN_REQUIRES(mutex_);
-
-  const LogSetup& setup_;
-  Mutex mutex_;
-  WalNumber next_ FIRN_GUARDED_BY(mutex_);
-  WalNumber last_taken_ FIRN_GUARDED_BY(mutex_);
-  std::uint64_t bytes_taken_ FIRN_GUARDED_BY(mutex_) =
-      0;  // Size of segment last_taken_; 0 restarts the growth.
-  std::vector<WalNumber> existing_ FIRN_GUARDED_BY(mutex_);  // Ascending.
-  std::optional<Taken> ready_ FIRN_GUARDED_BY(mutex_);
-  bool making_ FIRN_GUARDED_BY(mutex_) = false;
-};
-
 }  // namespace firn::wal
 
 namespace firn {
 
-// --- Log writer.
+struct LogCounters {
+  std::uint64_t appended_bytes = 0;  // Includes record headers.
+  std::uint64_t syncs = 0;           // Device syncs; one may serve many callers.
+};
 
 class Log {
  public:

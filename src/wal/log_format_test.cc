@@ -8,6 +8,7 @@
 #include "firn/write_batch.h"
 #include "golden/golden.h"
 #include "wal/log_testing.h"
+#include "wal/wal_file_name.h"
 
 namespace firn::wal::log_format_test {
 namespace {

@@ -8,11 +8,14 @@
 // or segment header says that its position was synced. Such a header is trusted even though the
 // running checksum is broken, because its own checksum is bound to the segment and offset. Nothing
 // past an accepted end is ever replayed.
+#include "wal/log_replay.h"
+
 #include <algorithm>
 
 #include "base/check.h"
-#include "wal/log.h"
 #include "wal/log_format.h"
+#include "wal/segment_reader.h"
+#include "wal/wal_file_name.h"
 
 namespace firn {
 namespace wal {

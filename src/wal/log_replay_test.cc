@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "wal/log_format.h"
 #include "wal/log_testing.h"
+#include "wal/wal_file_name.h"
 
 namespace firn::log_replay_test {
 namespace {

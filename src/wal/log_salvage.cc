@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "wal/log_format.h"
 #include "wal/operations.h"
+#include "wal/segment_reader.h"
 
 namespace firn {
 namespace wal {

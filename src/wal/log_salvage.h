@@ -16,7 +16,8 @@
 #include <string_view>
 #include <vector>
 
-#include "wal/log.h"
+#include "env/file_system.h"
+#include "wal/log_replay.h"
 
 namespace firn {
 

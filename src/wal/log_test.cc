@@ -12,6 +12,7 @@
 #include "env/testing/faulty_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "wal/log_testing.h"
+#include "wal/wal_file_name.h"
 
 namespace firn::log_test {
 namespace {

@@ -11,6 +11,7 @@
 
 #include "env/testing/memory_file_system.h"
 #include "wal/log.h"
+#include "wal/log_replay.h"
 
 namespace firn {
 

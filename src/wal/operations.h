@@ -16,6 +16,7 @@
 #include "firn/result.h"
 #include "firn/write_batch.h"
 #include "format/entry.h"
+#include "format/expiry.h"
 #include "format/range_tombstone.h"
 
 namespace firn {

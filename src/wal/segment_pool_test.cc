@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Tests preparing the next segment while the current one fills.
-#include "wal/log.h"
-
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <sys/mman.h>
@@ -17,6 +15,7 @@
 #include "env/testing/faulty_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "wal/log_testing.h"
+#include "wal/wal_file_name.h"
 
 namespace firn::segment_pool_test {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "wal/log.h"
+#include "wal/sync_group.h"
 
 #include <gtest/gtest.h>
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "db/iterator.h"
+#include "db/database_iterator.h"
 #include "engine/test_engine.h"
 
 namespace firn::cold_tables_test {

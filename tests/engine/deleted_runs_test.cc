@@ -16,7 +16,7 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "base/sanitizers.h"
-#include "db/iterator.h"
+#include "db/database_iterator.h"
 #include "engine/test_engine.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"

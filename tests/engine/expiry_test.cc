@@ -11,7 +11,7 @@
 #include <optional>
 #include <string>
 
-#include "db/database.h"
+#include "db/database_handle.h"
 #include "engine/test_engine.h"
 #include "engine/test_run.h"
 #include "env/testing/temporary_directory.h"

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "db/iterator.h"
+#include "db/database_iterator.h"
 #include "db/repair.h"
 #include "engine/story.h"
 #include "engine/test_engine.h"

@@ -13,7 +13,7 @@
 #include <string>
 
 #include "db/compaction/version_order.h"
-#include "db/database.h"
+#include "db/database_handle.h"
 #include "db/engine.h"
 #include "env/testing/faulty_file_system.h"
 #include "env/testing/memory_file_system.h"

@@ -22,6 +22,7 @@
 #include "db/leveldb_guard.h"
 #include "env/posix_file_system.h"
 #include "firn/database.h"
+#include "format/entry.h"
 #include "leveldb/comparator.h"
 #include "leveldb/db.h"
 #include "leveldb/env.h"

@@ -17,6 +17,7 @@
 #include "db/directory_format.h"
 #include "db/leveldb_guard.h"
 #include "db/version/manifest.h"
+#include "db/version/superblock.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
 #include "firn/database.h"

@@ -17,6 +17,8 @@
 #include "sstable/table.h"
 #include "wal/log_format.h"
 #include "wal/operations.h"
+#include "wal/segment_reader.h"
+#include "wal/wal_file_name.h"
 
 namespace firn::cli {
 

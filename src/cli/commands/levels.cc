@@ -19,6 +19,7 @@
 #include "db/directory_format.h"
 #include "db/version/key_scale.h"
 #include "db/version/manifest.h"
+#include "db/version/superblock.h"
 #include "env/posix_file_system.h"
 
 namespace firn::cli {

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(compaction
-  SOURCES damage.cc job.cc picker.cc version_filter.cc version_order.cc
-    write_controller.cc
+  SOURCES damage.cc held_outputs.cc job.cc merge_helper.cc picker.cc run_scan.cc salvage.cc
+    version_order.cc write_controller.cc
   USES version sstable format env base)
 if(FIRN_TESTS)
   firn_test(compaction_test
     SOURCES endless_load_test.cc job_test.cc loser_tree_test.cc picker_test.cc
-    version_filter_test.cc write_controller_test.cc
+      version_filter_test.cc write_controller_test.cc
     LINKS firn_compaction
     SLOW EndlessLoad.*)
 endif()

@@ -4,7 +4,7 @@
 // range, so newer data must stay above it and older data below it. A compaction therefore excludes
 // the damaged tables of both levels. Entries that would move past one stay in the upper level, in
 // tables within the damaged range (job.cc). Everything else moves down. To keep that range small,
-// the readable blocks of a damaged table are salvaged first (see below).
+// the readable blocks of a damaged table are salvaged first (salvage.h).
 //
 // Skipping reads no files and keeps no state: a damaged table is identified by its TableFile or by
 // its manifest entry.
@@ -12,18 +12,12 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <memory>
-#include <optional>
-#include <string>
 #include <vector>
 
 #include "base/strong_id.h"
 #include "db/version/table_file.h"
 #include "db/version/version.h"
-#include "db/version/version_edit.h"
-#include "db/version/version_set.h"
-#include "firn/result.h"
 
 namespace firn {
 
@@ -75,35 +69,5 @@ struct Level0Load {
   std::size_t tables = 0;
 };
 Level0Load LoadOfLevel0(const Version& version);
-
-// --- Salvage.
-//
-// Rewrites a damaged table in its level, so that compactions can proceed with the readable data.
-// Intact blocks become ordinary tables. Each range of unreadable blocks becomes a separate table
-// with the original filter and the damaged bytes. For keys that it may hold, it still returns
-// kCorruption with the original location. Compactions skip such tables.
-//
-//   damaged   [a ........ XX .......... X ....... z]
-//   becomes   [a ......][XX][..........][X][..... z]
-//
-// A damaged filter loses no data. A table cannot be salvaged if its index, properties or footer are
-// unreadable, or if it does not match the manifest.
-
-struct SalvageSetup {
-  TableOutput::Setup output;
-  std::string directory;
-  // Called every few blocks. An error aborts the salvage.
-  std::function<Result<void>()> pause;
-};
-
-struct SalvageOutcome {
-  // Replaces the old table with the new ones. Nothing changes until it is installed.
-  std::optional<VersionEdit> edit;
-  // If there is no edit, why the table cannot be rewritten. After kIo a retry may succeed.
-  std::optional<Error> unreadable;
-};
-
-// Fails with kNoSpace or kIo if it cannot write, and then leaves no files behind.
-Result<SalvageOutcome> SalvageTable(const TableMeta& table, int level, const SalvageSetup& setup);
 
 }  // namespace firn

@@ -20,13 +20,12 @@
 #include <string_view>
 
 #include "db/compaction/picker.h"
-#include "db/compaction/version_filter.h"
-#include "db/version/version_set.h"
+#include "db/version/table_output.h"
 #include "firn/options.h"
 #include "firn/result.h"
 #include "firn/statistics.h"
 #include "format/entry.h"
-#include "format/operand.h"
+#include "format/merge_registry.h"
 
 namespace firn {
 

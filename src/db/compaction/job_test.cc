@@ -15,6 +15,7 @@
 #include "env/testing/memory_file_system.h"
 #include "format/operand.h"
 #include "sstable/table_cursor.h"
+#include "sstable/table_scan.h"
 
 namespace firn::job_test {
 namespace {

@@ -9,8 +9,6 @@
 
 namespace firn {
 
-// --- Leveled compaction.
-
 namespace {
 
 // Maximum bytes that an optional compaction may read per byte gained. The cost for level 0 includes
@@ -563,8 +561,6 @@ std::optional<CompactionPlan> PlanRange(const Version& version,
   plan.meets_damage = meets_damage;
   return plan;
 }
-
-// --- Reclaiming obsolete data.
 
 namespace {
 

@@ -13,12 +13,10 @@
 
 #include "base/strong_id.h"
 #include "db/compaction/damage.h"
-#include "db/compaction/version_filter.h"
+#include "db/compaction/live_snapshots.h"
 #include "db/version/version.h"
 
 namespace firn {
-
-// --- Leveled compaction.
 
 struct LevelLimits {
   unsigned level0_tables_max = 12;
@@ -127,8 +125,6 @@ std::optional<CompactionPlan> PlanLevel(const Version& version, int level);
 // levels, at least level 1. Returns nullopt if there is nothing to compact.
 std::optional<CompactionPlan> PlanRange(const Version& version,
                                         const std::optional<KeyRange>& range);
-
-// --- Reclaiming obsolete data.
 
 // Picks tables of one level below level 0 that hold only forgotten keys.
 std::optional<CompactionPlan> PickDeleteOnlyCompaction(const Version& version,

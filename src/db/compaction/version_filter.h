@@ -1,75 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides which versions of a key a flush or compaction keeps, and folds merge operands. A version
-// is needed while an open snapshot or the latest state can see it. Between two adjacent readers
-// only the newest version matters. Keys with history (Retention) stay readable at every retained
-// sequence. A tombstone that every reader sees is dropped when no older version can lie below
-// (docs/invariants.md I-C1, I-C2). So is an entry that a range tombstone hides from all its
-// readers.
+// Decides which versions of a key a flush or compaction keeps. A version is needed while an open
+// snapshot or the latest state can see it. Between two adjacent readers only the newest version
+// matters. Keys with history (Retention) stay readable at every retained sequence. A tombstone that
+// every reader sees is dropped when no older version can lie below (docs/invariants.md I-C1, I-C2).
+// So is an entry that a range tombstone hides from all its readers.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
-#include <functional>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/strong_id.h"
-#include "db/version/version_edit.h"
-#include "firn/result.h"
+#include "db/compaction/live_snapshots.h"
 #include "format/entry.h"
 #include "format/operand.h"
-#include "format/range_tombstone.h"
+#include "format/range_set.h"
+#include "sstable/block_memory.h"
 
 namespace firn {
 
 // The history that compactions retain for keys with a given prefix. Other keys keep only the
 // versions that open snapshots see.
-
-struct Retention {
-  std::string prefix;    // Empty: no key has history.
-  SequenceNumber since;  // Every state from this one on stays readable.
-  // Keys in [forgotten_from, forgotten_to) are dropped without a tombstone. They start with the
-  // prefix, were written once, and are no longer read.
-  std::string forgotten_from;
-  std::string forgotten_to;
-
-  bool Keeps(std::string_view key) const { return !prefix.empty() && key.starts_with(prefix); }
-  bool KeepsAnyOf(const TableMeta& table) const {
-    return !prefix.empty() && table.largest_key() >= prefix &&
-           (table.smallest_key() < prefix || table.smallest_key().starts_with(prefix));
-  }
-  bool Forgets(std::string_view key) const { return forgotten_from <= key && key < forgotten_to; }
-};
-
-// The sequences that readers may still use.
-struct LiveSnapshots {
-  // All open snapshots and, last, the latest published write; ascending.
-  std::vector<SequenceNumber> sequences;
-  Retention retention;
-
-  SequenceNumber latest() const { return sequences.back(); }
-  // The read sequences for range tombstones, which may also hide keys with history.
-  std::vector<SequenceNumber> SequencesOfRanges() const {
-    return retention.prefix.empty() ? sequences : SequencesOfPast();
-  }
-  // Clamps the sequence to that of the oldest reader.
-  SequenceNumber SeenByAll(SequenceNumber range_tombstone) const {
-    return std::min(range_tombstone, SequencesOfRanges().front());
-  }
-  // The read sequences for keys with history. All versions above the last one are kept.
-  std::vector<SequenceNumber> SequencesOfPast() const {
-    const SequenceNumber since = std::min(retention.since, latest());
-    std::vector<SequenceNumber> past(sequences.begin(), std::ranges::lower_bound(sequences, since));
-    past.push_back(since);
-    return past;
-  }
-};
-
-// --- Version filter.
 
 class VersionFilter {
  public:
@@ -141,55 +96,6 @@ class VersionFilter {
   SequenceNumber last_sequence_;
   std::size_t last_reader_ = 0;
   SequenceNumber hides_from_;  // The last entry hides versions from this sequence on.
-};
-
-// --- Merge helper.
-//
-// Folds merge operands while a flush or compaction writes a key. It sits between VersionFilter and
-// the output. Operands that no snapshot separates are applied to the value below them, or combined
-// into few entries if that value is elsewhere. Not thread-safe.
-
-class MergeHelper {
- public:
-  using Output = std::function<Result<void>(const Entry&)>;
-
-  // `merges` may be null.
-  MergeHelper(const MergeRegistry* merges, UnixTime now, Output output)
-      : merges_(merges), now_(now), output_(std::move(output)) {}
-
-  // Whether operands are waiting for an older version of key(), or for FinishKey.
-  bool has_pending() const { return !pending_.empty(); }
-  std::string_view key() const { return key_; }
-
-  // Takes the next entry, whose value is in memory. `stripe` is VersionFilter::stripe().
-  Result<void> AddEntry(const Entry& entry, std::optional<std::size_t> stripe);
-  // Writes the pending operands without applying them.
-  Result<void> WritePending();
-  // Call after the last version of the key. `is_bottom`: no table holds an older one.
-  Result<void> FinishKey(bool is_bottom);
-
- private:
-  struct Operand {
-    SequenceNumber sequence;
-    std::string bytes;
-  };
-
-  MergeContext Context() const;
-  // Returns false, and writes nothing, if the operator is missing or the result is too large.
-  Result<bool> WriteApplied(MergeResult value);
-  Result<void> WriteOperand(SequenceNumber sequence, std::string_view bytes);
-  void CombinePending();
-
-  const MergeRegistry* const merges_;
-  const UnixTime now_;
-  const Output output_;
-  std::string key_;
-  std::vector<Operand> pending_;  // Newest first.
-  std::size_t pending_bytes_ = 0;
-  std::size_t stripe_ = 0;
-  // Operands already written for the key include the effect of those from this sequence on. Their
-  // readers continue below it, so nothing may be folded across it.
-  SequenceNumber covered_from_ = kSequenceMax;
 };
 
 }  // namespace firn

@@ -12,6 +12,7 @@
 #include "base/loser_tree.h"
 #include "base/printable.h"
 #include "sstable/table_cursor.h"
+#include "sstable/table_scan.h"
 
 namespace firn {
 namespace {

@@ -15,8 +15,7 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
-#include "db/version/manifest.h"
-#include "format/entry.h"
+#include "db/version/superblock.h"
 
 namespace firn {
 

@@ -12,72 +12,13 @@
 
 #include <atomic>
 #include <memory>
-#include <string>
-#include <vector>
 
 #include "base/mutex.h"
-#include "db/version/damage_registry.h"
-#include "db/version/version_edit.h"
-#include "env/file_system.h"
+#include "db/version/table_directory.h"
 #include "sstable/partitioned_table.h"
 #include "sstable/table.h"
 
 namespace firn {
-
-// Exactly one of the two is set.
-struct OpenTable {
-  std::shared_ptr<const Table> whole;
-  std::shared_ptr<const PartitionedTable> partitioned;
-
-  std::size_t resident_bytes() const {
-    return whole != nullptr ? whole->resident_bytes() : partitioned->resident_bytes();
-  }
-};
-
-// Locates and opens a database's tables, and queues them for deletion. Thread-safe.
-class TableDirectory {
- public:
-  // Tables opened whole may use a sixth of the cache's initial capacity. Opening a table requires a
-  // cache.
-  TableDirectory(std::shared_ptr<FileSystem> files, std::string directory,
-                 std::shared_ptr<BlockCache> cache)
-      : files_(std::move(files)),
-        directory_(std::move(directory)),
-        cache_(std::move(cache)),
-        whole_bytes_max_(cache_ == nullptr ? 0 : cache_->capacity() / 6) {}
-
-  std::string PathOf(const TableName& name) const { return JoinPath(directory_, Describe(name)); }
-  // Opens the table whole, for one reader.
-  Result<std::shared_ptr<const Table>> Open(const TableName& name) const;
-  // Opens the table for future reads, whole if memory allows.
-  Result<OpenTable> OpenForReads(const TableName& name) const;
-  // Has what opening these tables, and reading them, has found damaged.
-  DamageRegistry& damage() const { return *damage_; }
-
-  // Queues a file for deletion. Does no I/O, because it may run on any thread and under an epoch.
-  void DeleteLater(const TableName& name);
-  // Tries to delete every queued file and returns the first error. DeleteRefused retries the
-  // failures.
-  Result<void> DeleteNoted();
-  Result<void> DeleteRefused();
-  std::size_t refused() const;
-
-  // Charges an open table's index and filter to the cache. Do not call under an EpochGuard.
-  void AddResident(std::size_t bytes) { cache_->AddResident(bytes); }
-  void RemoveResident(std::size_t bytes) { cache_->RemoveResident(bytes); }
-
- private:
-  Result<TableSections> ReadSections(const TableName& name) const;
-
-  const std::shared_ptr<DamageRegistry> damage_ = std::make_shared<DamageRegistry>();
-  const std::shared_ptr<FileSystem> files_;
-  const std::string directory_;
-  const std::shared_ptr<BlockCache> cache_;
-  const std::size_t whole_bytes_max_;
-  mutable Mutex mutex_;
-  std::vector<TableName> noted_ FIRN_GUARDED_BY(mutex_);
-  std::vector<TableName> refused_ FIRN_GUARDED_BY(mutex_);
-};
 
 // kCorruption unless a file with these properties is the table `meta`. Checksums do not detect a
 // table stored under another table's name.

@@ -2,7 +2,6 @@
 #include "db/version/version_edit.h"
 
 #include <algorithm>
-#include <charconv>
 #include <unordered_map>
 #include <utility>
 
@@ -11,8 +10,6 @@
 #include "sstable/table_format.h"
 
 namespace firn {
-
-// --- Version edit.
 
 namespace {
 
@@ -301,35 +298,6 @@ Result<VersionEdit> DecodeVersionEdit(std::string_view bytes) {
   const SequenceNumber everybody = kSequenceMax;
   edit.range_tombstones = RangeSet::Of(std::move(ranges), {&everybody, 1});
   return edit;
-}
-
-// --- Table metadata.
-
-std::string Describe(const TableName& name) {
-  constexpr std::size_t kDigitsMin = 3;
-  std::string digits = std::to_string(name.number.value);
-  digits.insert(0, digits.size() < kDigitsMin ? kDigitsMin - digits.size() : 0, '0');
-  return "L" + std::to_string(name.birth_level) + "_" + digits + ".sst";
-}
-
-// Accepts only names that Describe produces, so not "L0_0001.sst".
-std::optional<TableName> ParseTableName(std::string_view file_name) {
-  if (file_name.size() < 3 || file_name[1] < '0' || file_name[1] >= '0' + kLevelCount) {
-    return std::nullopt;
-  }
-  TableName name{.birth_level = file_name[1] - '0', .number = {}};
-  std::from_chars(file_name.data() + 3, file_name.data() + file_name.size(), name.number.value);
-  return Describe(name) == file_name ? std::optional(name) : std::nullopt;
-}
-
-void KeyRange::Extend(const TableMeta& table) {
-  if (!std::exchange(is_extended, true) && smallest.empty() && largest.empty()) {
-    smallest = table.smallest_key();
-    largest = table.largest_key();
-    return;
-  }
-  smallest = std::min<std::string_view>(smallest, table.smallest_key());
-  largest = std::max<std::string_view>(largest, table.largest_key());
 }
 
 }  // namespace firn

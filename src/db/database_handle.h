@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// What a firn::Database refers to: an engine and one of its keyspaces. Translates the user's keys
+// to stored keys.
 #pragma once
 
 #include <memory>

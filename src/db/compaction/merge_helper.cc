@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/compaction/version_filter.h"
+#include "db/compaction/merge_helper.h"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Point reads: search the sources from newest to oldest for a key, and resolve its merge operands.
+// Searches the sources of a View for a key, from newest to oldest.
 #pragma once
 
 #include <algorithm>
@@ -19,8 +19,6 @@
 #include "sstable/table.h"
 
 namespace firn {
-
-// --- Point read.
 
 // Records where a read ended. Table costs are in the table counters.
 struct ReadTrace {
@@ -81,24 +79,5 @@ class PointRead {
 // Like FindNewest, but searches a transaction's own writes first.
 Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadContext& scope,
                                 ReadTrace& trace);
-
-// --- Merged value.
-
-// The merge operators and time needed to resolve values.
-struct ValueContext {
-  std::shared_ptr<const MergeRegistry> merges{};  // May be null.
-  UnixTime now{0};
-};
-
-// An operand that a lookup found as its key's newest version.
-struct FoundOperand {
-  const Lookup& lookup;
-  const KeyState& newest;
-};
-
-// Reads down to the key's base value and applies all operands to it. The result may have expired.
-// `scope` belongs to the reader. Fails with kUnsupported if the merge operator is missing.
-Result<MergeResult> MergedValue(const View& view, const FoundOperand& operand,
-                                const ValueContext& context, ReadContext& scope);
 
 }  // namespace firn

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One reader's cursor over a sorted level or a single level-0 table. Opens tables lazily, so moving
+// may read from disk. Adds no overhead to Table::Cursor within a table. Not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "db/version/version.h"
+#include "firn/result.h"
+#include "format/entry.h"
+#include "sstable/table_cursor.h"
+
+namespace firn {
+
+class RunCursor {
+ public:
+  struct Setup {
+    SequenceNumber as_of;
+    bool fill_cache = true;
+    Table::Cursor::LargeValues large_values = Table::Cursor::LargeValues::kLoaded;
+  };
+
+  // `run` must outlive the cursor.
+  RunCursor(const SortedRun& run, const Setup& setup) : run_(&run), setup_(setup) {}
+
+  // See VisibleCursor.
+  void SeekToFirst();
+  void SeekToLast();
+  void Seek(std::string_view key);
+  void SeekForPrev(std::string_view key);
+  // See Table::Cursor.
+  void PrefetchIndex(std::string_view key);
+  void FindBlock(std::string_view key) {
+    if (cursor_) {
+      cursor_->FindBlock(key);
+    }
+  }
+  void PrefetchBlock() const {
+    if (cursor_) {
+      cursor_->PrefetchBlock();
+    }
+  }
+  void Next() {
+    cursor_->Next();
+    if (!cursor_->valid()) [[unlikely]] {
+      SkipForward();
+    }
+  }
+  void Prev() {
+    cursor_->Prev();
+    if (!cursor_->valid()) [[unlikely]] {
+      SkipBackward();
+    }
+  }
+  bool valid() const { return cursor_.has_value() && cursor_->valid(); }
+  std::string_view key() const { return cursor_->key(); }
+  KeyState state() const { return cursor_->state(); }
+  std::string_view value() const { return cursor_->value(); }
+  // Ok, or the error from the last move.
+  Result<void> status() const;
+
+  // Returns the nearest table with an entry above `sequence`, searching from the current table
+  // forward or backward to `end`. Null if there is none. Requires valid().
+  const TableMeta* NewerAhead(SequenceNumber sequence, const std::optional<std::string>& end) const;
+  const TableMeta* NewerBehind(SequenceNumber sequence, std::string_view end) const;
+  bool IsIn(const TableMeta& table) const { return &run_->tables()[table_]->meta() == &table; }
+
+  // See Table::Cursor.
+  bool value_is_left_out() const { return cursor_->value_is_left_out(); }
+  void LoadValue() { cursor_->LoadValue(); }
+
+  // The cursor of the current table, for stepping inside a block. Requires valid().
+  Table::Cursor& table_cursor() { return *cursor_; }
+
+ private:
+  const TableFile& file() const { return *run_->tables()[table_]; }
+  bool EnterTable(std::size_t index);
+  bool EnterPartition(std::size_t index);
+  std::size_t PartitionCount() const;
+  std::size_t PartitionFor(std::string_view key) const;
+  void SkipForward();
+  void SkipBackward();
+
+  const SortedRun* run_;
+  Setup setup_;
+  std::size_t table_ = 0;      // Index of the table that cursor_ is in.
+  std::size_t partition_ = 0;  // Partition index within that table.
+  bool is_seek_prepared_ = false;
+  PartitionReference loaded_;  // Pins the current partition of a partitioned table.
+  std::optional<Table::Cursor> cursor_;
+  std::optional<Error> open_error_;
+};
+
+}  // namespace firn

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The manifest stores everything needed to plan reads and compactions, so opening a database opens
+// no table.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/strong_id.h"
+#include "firn/statistics.h"
+#include "format/expiry.h"
+#include "sstable/table_properties.h"
+
+namespace firn {
+
+inline constexpr int kLevelCount = 7;
+
+// Names a table file by its original level, which a trivial move does not change, and a number that
+// the database never reuses.
+struct TableName {
+  int birth_level = 0;
+  TableNumber number;
+
+  friend auto operator<=>(const TableName&, const TableName&) = default;
+};
+
+// "L0_001.sst"
+std::string Describe(const TableName& name);
+// Returns nullopt if this is not a table name.
+std::optional<TableName> ParseTableName(std::string_view file_name);
+
+struct TableMeta {
+  TableName name;
+  TableProperties properties;
+  // Range tombstones up to this sequence hide nothing in the table.
+  SequenceNumber range_deletes_applied_to{};
+  // When at least half of its bytes have expired; 0: never.
+  UnixTime half_expired_at{0};
+  // Whether it may hold timestamped operands, which older releases must not read.
+  bool holds_operands = false;
+
+  // Whether an overlapping range tombstone may hide any of its entries.
+  bool MayBeHiddenBy(SequenceNumber range_tombstone) const {
+    return properties.smallest_sequence < range_tombstone &&
+           range_deletes_applied_to < range_tombstone;
+  }
+  bool empty() const { return properties.entry_count == 0; }
+  std::uint64_t bytes() const { return properties.file_bytes; }
+  std::string_view smallest_key() const { return properties.smallest_key; }
+  std::string_view largest_key() const { return properties.largest_key; }
+};
+
+// Keys in [smallest, largest], both included.
+struct KeyRange {
+  std::string smallest;
+  std::string largest;
+  bool is_extended = false;  // If false, the range may still be unset.
+
+  bool Overlaps(const TableMeta& table) const {
+    return !(table.largest_key() < smallest || largest < table.smallest_key());
+  }
+  void Extend(const TableMeta& table);
+};
+
+TableInfo InfoOf(const TableMeta& table);
+
+}  // namespace firn

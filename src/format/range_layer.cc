@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "format/range_layer.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "format/range_tombstone.h"
+
+namespace firn {
+
+void RangeLayer::Add(std::string_view from, SequenceNumber sequence) {
+  const SequenceNumber before = steps_.empty() ? SequenceNumber{} : steps_.back().sequence;
+  if (sequence != before) {
+    steps_.push_back({.from = from, .sequence = sequence});
+  }
+  newest_ = std::max(newest_, sequence);
+}
+
+// Divide and conquer, so the cost is that of a sort.
+RangeLayer RangeLayer::Of(std::span<const RangeTombstone> tombstones) {
+  if (tombstones.size() > 1) {
+    const std::size_t half = tombstones.size() / 2;
+    return Merge(Of(tombstones.subspan(half)), Of(tombstones.first(half)));
+  }
+  RangeLayer layer;
+  if (!tombstones.empty() && !tombstones.front().IsEmpty()) {
+    layer.Add(tombstones.front().lower, tombstones.front().sequence);
+    if (tombstones.front().upper) {
+      layer.Add(*tombstones.front().upper, {});
+    }
+  }
+  return layer;
+}
+
+RangeLayer RangeLayer::Merge(const RangeLayer& newer, const RangeLayer& older) {
+  RangeLayer merged;
+  merged.steps_.reserve(newer.steps_.size() + older.steps_.size());
+  SequenceNumber above;
+  SequenceNumber below;
+  auto upper = newer.steps_.begin();
+  auto lower = older.steps_.begin();
+  while (upper != newer.steps_.end() || lower != older.steps_.end()) {
+    const std::string_view from =
+        lower == older.steps_.end() || (upper != newer.steps_.end() && upper->from < lower->from)
+            ? upper->from
+            : lower->from;
+    if (upper != newer.steps_.end() && upper->from == from) {
+      above = upper++->sequence;
+    }
+    if (lower != older.steps_.end() && lower->from == from) {
+      below = lower++->sequence;
+    }
+    merged.Add(from, std::max(above, below));
+  }
+  return merged;
+}
+
+RangeLayer RangeLayer::WithOwnKeys() const {
+  RangeLayer copy;
+  copy.steps_ = steps_;
+  copy.newest_ = newest_;
+  for (const Step& step : steps_) {
+    copy.key_bytes_ += step.from.size();
+  }
+  auto keys = std::make_unique<char[]>(copy.key_bytes_);
+  char* end = keys.get();
+  for (Step& step : copy.steps_) {
+    const char* const begin = end;
+    end = std::ranges::copy(step.from, end).out;
+    step.from = {begin, end};
+  }
+  copy.keys_ = std::move(keys);
+  return copy;
+}
+
+RangeCover RangeLayer::At(std::string_view key) const {
+  const auto next = std::ranges::upper_bound(steps_, key, {}, &Step::from);
+  RangeCover cover;
+  if (next != steps_.end()) {
+    cover.upper = next->from;
+  }
+  if (next != steps_.begin()) {
+    cover.sequence = std::prev(next)->sequence;
+    cover.lower = std::prev(next)->from;
+  }
+  return cover;
+}
+
+}  // namespace firn

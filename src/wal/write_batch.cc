@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The public WriteBatch, a string of encoded operations (operations.h).
+#include <algorithm>
+#include <chrono>
+
+#include "firn/write_batch.h"
+#include "format/entry.h"
+#include "format/keyspace.h"
+#include "format/operand.h"
+#include "wal/operations.h"
+
+namespace firn {
+
+namespace {
+
+// Saturates at the clock's maximum.
+std::chrono::system_clock::time_point TimePointOf(UnixTime time) {
+  using Clock = std::chrono::system_clock;
+  const auto last = std::chrono::duration_cast<UnixTime>(Clock::duration::max());
+  return Clock::time_point(std::min(time, last));
+}
+
+}  // namespace
+
+BatchEntry EntryOf(const BatchOperation& operation) {
+  using Shown = BatchEntry::Kind;
+  BatchEntry entry{.kind = Shown::kPut, .key = operation.key, .value = operation.value};
+  switch (operation.kind) {
+    case Kind::kDelete: entry.kind = Shown::kDelete; break;
+    case Kind::kRangeDelete:
+      entry.kind = Shown::kDeleteRange;
+      entry.upper = operation.Tombstone({}).upper;
+      entry.value = {};
+      break;
+    case Kind::kPutWithExpiry:
+      entry.expires = TimePointOf(ExpiryOf(operation.value));
+      entry.value = WithoutExpiry(operation.value);
+      break;
+    case Kind::kMerge: {
+      constexpr Shown kKinds[] = {Shown::kMerge, Shown::kAdd, Shown::kAppend};
+      const PlainOperand operand = WithoutTimes(operation.value);
+      entry.kind = kKinds[static_cast<std::uint8_t>(operand.kind)];
+      entry.value = operand.bytes;
+      break;
+    }
+    default: break;
+  }
+  return entry;
+}
+
+void WriteBatch::Put(std::string_view key, std::string_view value) {
+  NoteKey(key);
+  EncodePut(operations_, key, value);
+}
+
+void WriteBatch::Put(std::string_view key, std::string_view value,
+                     std::chrono::system_clock::time_point expires) {
+  NoteKey(key);
+  const auto expiry = std::chrono::duration_cast<UnixTime>(expires.time_since_epoch());
+  EncodePut(operations_, key, WithExpiry(expiry, value), Kind::kPutWithExpiry);
+}
+
+void WriteBatch::Delete(std::string_view key) {
+  NoteKey(key);
+  EncodeDelete(operations_, key);
+}
+
+void WriteBatch::DeleteRange(std::string_view lower, std::optional<std::string_view> upper) {
+  meets_keyspaces_ = meets_keyspaces_ || !upper || *upper > kKeyspaceMark;
+  EncodeRangeDelete(operations_, lower, upper);
+  ++count_;
+}
+
+void WriteBatch::Merge(std::string_view key, std::string_view operand) {
+  NoteKey(key);
+  EncodePut(operations_, key, EncodeOperand(OperandKind::kFunction, operand), Kind::kMerge);
+}
+
+void WriteBatch::Add(std::string_view key, std::int64_t number) {
+  NoteKey(key);
+  EncodePut(operations_, key, EncodeOperand(OperandKind::kAdd, std::to_string(number)),
+            Kind::kMerge);
+}
+
+void WriteBatch::Append(std::string_view key, std::string_view bytes) {
+  NoteKey(key);
+  EncodePut(operations_, key, EncodeOperand(OperandKind::kAppend, bytes), Kind::kMerge);
+}
+
+void WriteBatch::NoteKey(std::string_view key) {
+  meets_keyspaces_ = meets_keyspaces_ || IsKeyspaceKey(key);
+  ++count_;
+}
+
+void WriteBatch::Append(const WriteBatch& other) {
+  if (&other == this) {
+    return Append(WriteBatch(other));
+  }
+  if (!sections_.empty() && (other.sections_.empty() || other.sections_.front().begin > 0)) {
+    sections_.push_back({.begin = operations_.size(), .is_for_writer = true, .keyspace = nullptr});
+  }
+  for (const Section& section : other.sections_) {
+    sections_.push_back(section);
+    sections_.back().begin += operations_.size();
+  }
+  operations_.append(other.operations_);
+  count_ += other.count_;
+  meets_keyspaces_ = meets_keyspaces_ || other.meets_keyspaces_;
+}
+
+void WriteBatch::ForEach(const std::function<void(const BatchEntry&)>& visit) const {
+  std::string_view rest = operations_;
+  auto next = sections_.begin();
+  std::optional<std::string_view> keyspace;
+  while (!rest.empty()) {
+    for (; next != sections_.end() && next->begin <= operations_.size() - rest.size(); ++next) {
+      keyspace.reset();
+      if (!next->is_for_writer) {
+        keyspace = next->keyspace != nullptr ? std::string_view(next->keyspace->name) : "";
+      }
+    }
+    BatchEntry entry = EntryOf(DecodeOperation(rest).value());  // Our own encoding is valid.
+    entry.keyspace = keyspace;
+    visit(entry);
+  }
+}
+
+void WriteBatch::Clear() {
+  operations_.clear();
+  sections_.clear();
+  count_ = 0;
+  meets_keyspaces_ = false;
+}
+
+}  // namespace firn
