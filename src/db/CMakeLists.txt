@@ -2,20 +2,19 @@
 firn_part(db
   SOURCES backup.cc bulk_load.cc change_log.cc checkpoint.cc commit_queue.cc compactor.cc
     database.cc database_handle.cc database_iterator.cc destroy.cc directory.cc directory_format.cc
-    directory_lock.cc engine.cc estimate.cc event_log.cc flusher.cc history_reclaimer.cc
-    insert_operation.cc iterator.cc keyspaces.cc known_tables.cc leveldb_guard.cc level_sizing.cc
-    memory_budget.cc option_table.cc
-    merged_value.cc merging_cursor.cc open.cc operand_search.cc point_read.cc
-    read_only_file_system.cc read_path.cc read_set.cc repair.cc run_cursor.cc scan_bounds.cc
-    scrubber.cc shared_resources.cc space_reserve.cc statistics.cc tombstone_skip_cache.cc
-    transaction.cc tree.cc unlocked_files.cc verify.cc view.cc write_path.cc
+    directory_lock.cc engine.cc estimate.cc event_log.cc flusher.cc health_reporter.cc
+    history_reclaimer.cc insert_operation.cc iterator.cc keyspaces.cc known_tables.cc
+    level_sizing.cc leveldb_guard.cc memory_budget.cc merged_value.cc merging_cursor.cc open.cc
+    operand_search.cc option_table.cc point_read.cc read_only_file_system.cc read_path.cc
+    read_set.cc repair.cc run_cursor.cc scan_bounds.cc scrubber.cc shared_resources.cc
+    space_reserve.cc statistics.cc tombstone_skip_cache.cc transaction.cc tree.cc unlocked_files.cc
+    verify.cc view.cc write_path.cc
   USES compaction version sstable memtable wal format env base)
 if(FIRN_TESTS)
   firn_test(db_test
     SOURCES commit_queue_test.cc flush_cut_test.cc flusher_test.cc level_sizing_test.cc
-      option_table_test.cc
-      prepared_memory_test.cc publisher_test.cc tombstone_skip_cache_test.cc tree_test.cc
-      view_test.cc
+      option_table_test.cc prepared_memory_test.cc publisher_test.cc tombstone_skip_cache_test.cc
+      tree_test.cc view_test.cc
     LINKS firn_db
     SLOW OpeningAhead.KeepsWholeOnly*
     CONCURRENT CommitQueue.* CurrentView.* Publisher.*)

@@ -41,22 +41,6 @@ std::optional<int> LevelFor(const Version& version, const KeyRange& range,
 
 }  // namespace
 
-// Switches memtables, so that no level-0 table has entries both older and newer than the load.
-Result<SequenceNumber> Engine::ReserveSequence() {
-  SequenceNumber reserved;
-  const std::function<Result<void>()> note = [&]() -> Result<void> {
-    reserved = {last_sequence_ + 1};
-    return active_->empty() ? Result<void>() : SwitchMemtable();
-  };
-  std::string nothing;
-  EncodeRangeDelete(nothing, "", "");
-  CommitRequest request;
-  request.operations = nothing;
-  request.precondition = &note;
-  FIRN_TRY(Write(request, {}));
-  return reserved;
-}
-
 // Flushes first, because older memtable entries would shadow the load. Returns false if a snapshot
 // taken since the load began is still open, because it would see the entries appear.
 Result<bool> Engine::IngestTables(std::vector<TableMeta>& tables, SequenceNumber sequence,

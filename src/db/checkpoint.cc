@@ -16,11 +16,7 @@ namespace firn {
 Result<std::shared_ptr<const Version>> Engine::FlushForCopy() {
   FIRN_TRY(CheckOpen());
   // Entries applied without a write, such as membership changes, must also reach the manifest.
-  std::uint64_t applied = 0;
-  FIRN_TRY(RunExclusively([&]() -> Result<void> {
-    applied = applied_.index;
-    return {};
-  }));
+  FIRN_TRY_ASSIGN(const std::uint64_t applied, writes_.LastAppliedIndex());
   if (const auto view = CurrentViewReference(); !view->active->empty() ||
                                                 !view->frozen_newest_first.empty() ||
                                                 view->version->applied().index < applied) {

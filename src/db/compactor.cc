@@ -12,7 +12,6 @@
 #include "db/compaction/job.h"
 #include "db/compaction/picker.h"
 #include "db/compaction/salvage.h"
-#include "db/engine.h"
 #include "db/lanes.h"
 #include "db/operand_search.h"
 #include "db/view.h"
@@ -82,7 +81,7 @@ std::vector<TableNumber> NumbersIn(const Version& version, int level, const KeyR
 }  // namespace
 
 void Compactor::Schedule() {
-  if (!setup_.live->auto_compaction || engine_.background_error_.stopped()) {
+  if (!setup_.live->auto_compaction || uses_.background_error.stopped()) {
     return;
   }
   MutexLock lock(mutex_);
@@ -129,7 +128,7 @@ std::optional<CompactionPlan> Compactor::PickSweepStep(const Version& version, L
 Result<void> Compactor::ScanInputs(std::vector<CompactionInput> inputs,
                                    const std::function<void(const Entry&)>& visit) {
   const CompactionPlan plan{.inputs = std::move(inputs)};
-  Result<void> scanned = VisitInputs(plan, engine_.memory_->CompactionBufferBytes(), visit,
+  Result<void> scanned = VisitInputs(plan, uses_.memory.CompactionBufferBytes(), visit,
                                      [this] { return Pause(kFlushLane, nullptr); });
   if (!scanned && scanned.error().code == ErrorCode::kCorruption) {
     NoteDamage(NumbersOf(plan));
@@ -143,7 +142,7 @@ std::optional<CompactionPlan> Compactor::Pick(Lane lane) const {
   }
   const std::shared_ptr<const Version> version = tree_.version();
   const bool is_deep = lane != kFlushLane;
-  const LiveSnapshots readers = is_deep ? engine_.snapshots_.CurrentSnapshots() : LiveSnapshots{};
+  const LiveSnapshots readers = is_deep ? uses_.snapshots.CurrentSnapshots() : LiveSnapshots{};
   if (is_deep) {
     if (auto forgotten = PickDeleteOnlyCompaction(*version, readers.retention, busy_)) {
       return forgotten;
@@ -197,7 +196,7 @@ void Compactor::RunLane(Lane lane) {
     } else {
       StateOf(lane).backoff.NoteFailure(setup_.Now(), setup_.FreeBytes());
       if (result.error().code == ErrorCode::kIo) {
-        engine_.background_error_.Stop(result.error());
+        uses_.background_error.Stop(result.error());
       }
     }
     MutexLock lock(mutex_);
@@ -210,7 +209,7 @@ void Compactor::RunLane(Lane lane) {
     MutexLock lock(mutex_);
     return idle_;
   }();
-  engine_.UpdateReserve(is_idle);
+  uses_.after_job(is_idle);
   Schedule();
 }
 
@@ -245,7 +244,7 @@ bool Compactor::NoteDamage(const std::vector<TableNumber>& inputs) {
   if (damaged_.size() == before) {
     return false;
   }
-  engine_.ReportEvent(
+  uses_.events.Report(
       {.kind = Event::Kind::kDamaged, .text = "compactions skip damaged tables:" + names});
   return true;
 }
@@ -306,18 +305,18 @@ Result<CompactionResult> Compactor::Salvage(const CompactionPlan& plan, Lane lan
 }
 
 Result<CompactionResult> Compactor::RunPlan(CompactionPlan plan, Lane lane) {
-  FIRN_TRY(engine_.background_error_.CheckWritable());
-  engine_.reserve_.MakeRoom(kEditBytes);
+  FIRN_TRY(uses_.background_error.CheckWritable());
+  uses_.reserve.MakeRoom(kEditBytes);
   const auto start = setup_.Now();
   FIRN_TRY_ASSIGN(CompactionResult result, plan.salvages ? Salvage(plan, lane)
                                            : plan.delete_only || plan.trivial_move
                                                ? MoveOrDrop(plan)
                                                : Compact(std::move(plan), lane));
-  Add(engine_.write_counters_.compactions, 1);
-  Add(engine_.write_counters_.compaction_bytes_read, result.bytes_read);
-  Add(engine_.write_counters_.compaction_bytes_written, result.bytes_written);
-  Add(engine_.write_counters_.compaction_entries_dropped, result.entries_dropped);
-  engine_.ReportEvent({.kind = Event::Kind::kMerged,
+  Add(uses_.counters.compactions, 1);
+  Add(uses_.counters.compaction_bytes_read, result.bytes_read);
+  Add(uses_.counters.compaction_bytes_written, result.bytes_written);
+  Add(uses_.counters.compaction_entries_dropped, result.entries_dropped);
+  uses_.events.Report({.kind = Event::Kind::kMerged,
                        .text = std::to_string(result.tables_merged) + " tables into " +
                                std::to_string(result.tables_written) + ", " +
                                InMebibytes(result.bytes_written) + " written, " +
@@ -347,7 +346,7 @@ bool Compactor::IsFlushOfDeletesDue(const View& view, bool idle) const {
   const std::uint64_t tombstones = view.active->tombstone_count();
   const bool is_queue = IsQueueWorkload(tombstones, view.active->entry_count());
   if ((setup_.options.wal || setup_.environment.holds_reserve) && setup_.live->auto_compaction &&
-      engine_.reserve_.is_nearly_full() && idle &&
+      uses_.reserve.is_nearly_full() && idle &&
       (tombstones > 0 || !view.active->ranges().empty())) {
     return true;  // Any space is worth it, and the flush also frees the log.
   }
@@ -384,7 +383,7 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, Lane lane) {
   const UnixTime now = tree_.ConfirmedNow();
   std::vector<TableNumber> inputs = NumbersOf(plan);
   std::ranges::sort(inputs);
-  const LiveSnapshots readers = engine_.snapshots_.CurrentSnapshots();
+  const LiveSnapshots readers = uses_.snapshots.CurrentSnapshots();
   std::shared_ptr<const Version> version = tree_.version();
   TableOutput::Setup output = tree_.output_setup();
   output.expiry_applied_to = now;
@@ -402,8 +401,8 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, Lane lane) {
       .directory = setup_.directory,
       .version = std::move(version),
       .readers = readers,
-      .read_memory_bytes = engine_.memory_->CompactionBufferBytes(),
-      .filter_memory_bytes = engine_.memory_->CompactionBufferBytes(),
+      .read_memory_bytes = uses_.memory.CompactionBufferBytes(),
+      .filter_memory_bytes = uses_.memory.CompactionBufferBytes(),
       .merges = setup_.merges.get(),
       .now = now,
       .has_operand_above =
@@ -411,9 +410,7 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, Lane lane) {
            target_level = plan.target_level](std::string_view key) {
             return HasOperandAbove(*tree_.view().Get(), key, target_level, inputs);
           },
-      .filter = setup_.options.callbacks.filter
-                    ? std::bind_front(&Keyspaces::Filter, &engine_.keyspaces_)
-                    : StoredFilter(),
+      .filter = uses_.filter,
       .pause =
           [this, lane, start, throttle = is_early ? &throttle : nullptr](std::uint64_t written) {
             ApplyRateLimit(lane, written, start);
@@ -426,11 +423,10 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, Lane lane) {
       }};
   FIRN_TRY_ASSIGN(CompactionOutcome outcome, RunCompaction(std::move(plan), std::move(setup)));
   FIRN_TRY(install(std::move(outcome.edit)));
-  engine_.controller_.NoteCompactionDone(
-      lane == kFlushLane ? DelayCause::kLevel0 : DelayCause::kDebt,
-      {.bytes_read = outcome.result.bytes_read,
-       .bytes_written = outcome.result.bytes_written,
-       .took = setup_.Now() - start - throttle.rested});
+  uses_.controller.NoteCompactionDone(lane == kFlushLane ? DelayCause::kLevel0 : DelayCause::kDebt,
+                                      {.bytes_read = outcome.result.bytes_read,
+                                       .bytes_written = outcome.result.bytes_written,
+                                       .took = setup_.Now() - start - throttle.rested});
   return outcome.result;
 }
 
@@ -452,7 +448,7 @@ std::uint64_t Compactor::SpaceNeededFor(const CompactionPlan& plan) const {
 // harmless.
 Result<CompactionPlan> Compactor::FitToFreeSpace(CompactionPlan plan) {
   FIRN_TRY_ASSIGN(std::uint64_t free, setup_.files().FreeBytes(setup_.directory));
-  free += engine_.reserve_.held_bytes();
+  free += uses_.reserve.held_bytes();
   const int level = plan.inputs.front().level;
   const std::uint64_t ahead = kOutputsAhead * setup_.options.table_bytes;
   if (free < SpaceNeededFor(plan) && level + 1 == plan.target_level) {
@@ -460,7 +456,7 @@ Result<CompactionPlan> Compactor::FitToFreeSpace(CompactionPlan plan) {
     // The oldest tables lack the tombstones. The guess may be wrong, so every other plan shrinks.
     if (free < SpaceNeededFor(plan) && free > BytesLeftByTombstones(plan) &&
         HasTombstones(*tree_.version()) && hopeful_plans_++ % 2 == 0) {
-      engine_.reserve_.Release();
+      uses_.reserve.Release();
       return plan;
     }
     if (free < SpaceNeededFor(plan) && level == 0) {
@@ -468,7 +464,7 @@ Result<CompactionPlan> Compactor::FitToFreeSpace(CompactionPlan plan) {
     }
   }
   std::uint64_t need = plan.in_parts ? std::min(ahead, SpaceNeededFor(plan)) : SpaceNeededFor(plan);
-  if (engine_.reserve_.is_nearly_full() && HasTombstones(*tree_.version())) {
+  if (uses_.reserve.is_nearly_full() && HasTombstones(*tree_.version())) {
     need = std::min(need, LargestInputBytes(plan));  // Nothing else can give space back.
   }
   if (free < need) {
@@ -476,7 +472,7 @@ Result<CompactionPlan> Compactor::FitToFreeSpace(CompactionPlan plan) {
                                           std::to_string(need) + " bytes, " + std::to_string(free) +
                                           " are free"};
   }
-  engine_.reserve_.MakeRoom(SpaceNeededFor(plan) + kEditBytes);
+  uses_.reserve.MakeRoom(SpaceNeededFor(plan) + kEditBytes);
   return plan;
 }
 
@@ -633,13 +629,13 @@ Result<void> Compactor::Pause(Lane lane, IdleThrottle* throttle) {
     return Error{ErrorCode::kClosed, "the database was closed during a compaction"};
   }
   if (lane == kFlushLane) {
-    engine_.flusher_
-        .WritePending();  // Writers wait for flushes, which would otherwise queue behind us.
+    // Writers wait for flushes, which would otherwise queue behind this job.
+    uses_.flusher.WritePending();
   }
   if (throttle != nullptr) {
     Throttle(*throttle);
   }
-  return engine_.background_error_.CheckWritable();
+  return uses_.background_error.CheckWritable();
 }
 
 // Runs flushes and checks for cancellation after every nap.
@@ -654,7 +650,7 @@ void Compactor::ApplyRateLimit(Lane lane, std::uint64_t written, std::chrono::na
          setup_.live->background_bytes_per_second == rate) {
     setup_.scheduler().Pause(std::min<std::chrono::nanoseconds>(kSleepStep, due));
     if (lane == kFlushLane) {
-      engine_.flusher_.WritePending();
+      uses_.flusher.WritePending();
     }
   }
 }
@@ -668,7 +664,7 @@ void Compactor::Throttle(IdleThrottle& throttle) {
   }
   while (setup_.Now() - now < worked * kSleepRatio && !MustRunFast()) {
     setup_.scheduler().Pause(kSleepStep);
-    engine_.flusher_.WritePending();
+    uses_.flusher.WritePending();
   }
   throttle.works_since = setup_.Now();
   throttle.rested += throttle.works_since - now;

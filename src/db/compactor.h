@@ -13,12 +13,21 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
+#include "db/compaction/job.h"
 #include "db/compaction/picker.h"
+#include "db/compaction/write_controller.h"
+#include "db/counters.h"
 #include "db/engine_setup.h"
+#include "db/event_log.h"
+#include "db/flusher.h"
 #include "db/lanes.h"
+#include "db/memory_budget.h"
+#include "db/snapshot_list.h"
+#include "db/space_reserve.h"
 #include "db/tree.h"
 #include "env/repeating_task.h"
 #include "env/scheduler.h"
@@ -29,8 +38,21 @@ namespace firn {
 
 class Compactor {
  public:
-  Compactor(Engine& engine, const EngineSetup& setup, Tree& tree)
-      : engine_(engine), setup_(setup), tree_(tree) {}
+  struct Dependencies {
+    const SnapshotList& snapshots;
+    const MemoryBudget& memory;
+    SpaceReserve& reserve;
+    WriteController& controller;
+    BackgroundError& background_error;
+    WriteCounters& counters;
+    EventLog& events;
+    Flusher& flusher;     // Level-0 jobs run its flushes while they occupy its lane.
+    StoredFilter filter;  // Null if the program has no filter.
+    // Runs after each background job, once its inputs are deleted.
+    std::function<void(bool idle)> after_job;
+  };
+  Compactor(const EngineSetup& setup, Tree& tree, Dependencies uses)
+      : setup_(setup), tree_(tree), uses_(std::move(uses)) {}
 
   using Planner = std::function<Result<std::optional<CompactionPlan>>()>;
 
@@ -107,9 +129,9 @@ class Compactor {
   };
   LaneState& StateOf(Lane lane) { return lane == kFlushLane ? level0_ : deep_; }
 
-  Engine& engine_;
   const EngineSetup& setup_;
   Tree& tree_;
+  const Dependencies uses_;
   std::atomic<bool> cancel_requested_{false};
   LaneState level0_{{setup_.scheduler(), kFlushLane, [this] { RunLane(kFlushLane); },
                      RepeatingTask::Again::kBehindOthers}};

@@ -27,23 +27,117 @@ constexpr std::size_t kLeftInLogMax = std::size_t{256} << 10;
 }  // namespace
 
 Engine::Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::Start tree)
-    : setup_(std::move(setup)), memory_(std::move(memory)), tree_(*this, std::move(tree)) {}
+    : setup_(std::move(setup)),
+      memory_(std::move(memory)),
+      tree_(setup_,
+            {.background_error = background_error_,
+             .snapshots = snapshots_,
+             .after_install = [this](const TreeChange& change) { AfterInstall(change); }},
+            std::move(tree)),
+      flusher_(setup_, tree_,
+               {.snapshots = snapshots_,
+                .memory = *memory_,
+                .reserve = reserve_,
+                .controller = controller_,
+                .background_error = background_error_,
+                .counters = write_counters_,
+                .events = events_}),
+      compactor_(setup_, tree_,
+                 {.snapshots = snapshots_,
+                  .memory = *memory_,
+                  .reserve = reserve_,
+                  .controller = controller_,
+                  .background_error = background_error_,
+                  .counters = write_counters_,
+                  .events = events_,
+                  .flusher = flusher_,
+                  .filter = setup_.options.callbacks.filter
+                                ? std::bind_front(&Keyspaces::Filter, &keyspaces_)
+                                : StoredFilter(),
+                  .after_job = [this](bool idle) { UpdateReserve(idle); }}),
+      writes_(setup_, tree_,
+              {.snapshots = snapshots_,
+               .memory = *memory_,
+               .reserve = reserve_,
+               .controller = controller_,
+               .background_error = background_error_,
+               .counters = write_counters_,
+               .flusher = flusher_}),
+      reclaimer_(setup_, tree_,
+                 {.snapshots = snapshots_,
+                  .memory = *memory_,
+                  .background_error = background_error_,
+                  .counters = write_counters_,
+                  .compactor = compactor_,
+                  .flush_soon = [this] { return writes_.FlushSoon(); }}),
+      health_(setup_, {.tree = tree_,
+                       .background_error = background_error_,
+                       .reserve = reserve_,
+                       .counters = write_counters_,
+                       .events = events_}) {}
 
-void Engine::EngineDeleter::operator()(Engine* engine) const {
-  if (!engine->is_inherited()) {
-    const std::unique_ptr<Engine> ended(engine);
-  }
+std::shared_ptr<Engine> Engine::Create(EngineSetup setup, std::unique_ptr<MemoryBudget> memory,
+                                       Tree::Start tree) {
+  // A forked child does not delete the engine: its threads are missing, its mutexes may be locked
+  // forever, and its files belong to the parent.
+  return {new Engine(std::move(setup), std::move(memory), std::move(tree)), [](Engine* engine) {
+            if (!engine->is_inherited()) {
+              const std::unique_ptr<Engine> ended(engine);
+            }
+          }};
 }
 
-void Engine::Begin() {
-  active_ = CurrentViewReference()->active;
-  publisher_.Publish(last_sequence_);
-  is_open_.store(true, std::memory_order_relaxed);
-  if (setup_.options.read_only) {
-    background_error_.Stop({ErrorCode::kReadOnly, "the database was opened read-only"});
-    return;
+Result<void> Engine::Start(Recovered recovered) {
+  const bool read_only = setup_.options.read_only;
+  std::unique_ptr<Log> log;
+  if (setup_.options.wal && !read_only) {
+    recovered.log.durable_manifest = [this] { return tree_.durable_position(); };
+    recovered.log.on_progress = [this] { preparer_.Schedule(); };
+    FIRN_TRY_ASSIGN(log, Log::Create(std::move(recovered.log)));
   }
-  ReportEvent({.kind = Event::Kind::kOpened, .text = setup_.directory});
+  writes_.Start(std::move(log), recovered.last_sequence, recovered.active_ticket);
+  if (!read_only) {
+    // Only after everything above has succeeded, and before background work can change what is
+    // live.
+    for (const std::string& path : recovered.orphans) {
+      FIRN_TRY(setup_.files().Delete(path));
+    }
+  }
+  if (setup_.environment.retention) {
+    FIRN_TRY_ASSIGN(Retention retention, setup_.environment.retention(Applied()));
+    snapshots_.SetRetention(std::move(retention));
+  }
+  is_open_.store(true, std::memory_order_relaxed);
+  if (read_only) {
+    background_error_.Stop({ErrorCode::kReadOnly, "the database was opened read-only"});
+    return {};
+  }
+  StartBackgroundWork();
+  // A full disk must not prevent opening: deletes free space.
+  if (Result<void> stored =
+          PersistChangeLog(recovered.stored_change_retention, recovered.has_skipped_sequences);
+      !stored && stored.error().code != ErrorCode::kNoSpace) {
+    return stored;
+  }
+  return setup_.environment.scrub ? SetScrub(*setup_.environment.scrub) : Result<void>();
+}
+
+// Flushes the rows of the change log that the next replay could not rebuild.
+Result<void> Engine::PersistChangeLog(std::chrono::seconds stored_retention, bool has_skipped) {
+  const std::chrono::seconds wanted = setup_.options.change_retention();
+  if (has_skipped || (wanted < stored_retention && UnflushedBytes() > 0)) {
+    FIRN_TRY(writes_.FlushActive());
+  }
+  if (wanted != stored_retention) {
+    TreeChange change;
+    change.edit.change_retention = wanted;
+    FIRN_TRY(tree_.Install(change));
+  }
+  return {};
+}
+
+void Engine::StartBackgroundWork() {
+  events_.Report({.kind = Event::Kind::kOpened, .text = setup_.directory});
   if (setup_.options.resources != nullptr) {
     setup_.options.resources->shared().Join(this);
   }
@@ -61,9 +155,9 @@ void Engine::AfterInstall(const TreeChange& change) {
   memory_->SizeCache();
   controller_.SetPressure(
       PressureOf(*tree_.version(), setup_.limits, setup_.live->auto_compaction));
-  if (change.edit.min_wal && log_ != nullptr) {
+  if (change.edit.min_wal && writes_.log() != nullptr) {
     // These segments are flushed. A cleanup failure surfaces at the next open.
-    if (Result<void> released = log_->Release(*change.edit.min_wal); !released) {
+    if (Result<void> released = writes_.log()->Release(*change.edit.min_wal); !released) {
       background_error_.NoteFailure(released.error());
     }
   }
@@ -88,14 +182,14 @@ void Engine::FollowReplica(const AppliedPoint& applied) {
 
 void Engine::Tick() {
   static_cast<void>(tree_.ConfirmedNow());  // Notices steps of the wall clock.
-  ReportChanges();
-  ReportDamage();
+  health_.ReportChanges();
+  health_.ReportDamage();
   if (setup_.options.resources != nullptr) {
     setup_.options.resources->shared().Balance(setup_.Now());
   }
   flusher_.RecheckFreeSpace();
   compactor_.RecheckFreeSpace();
-  PeriodicSync();
+  writes_.PeriodicSync();
   if (background_error_.no_space()) {
     flusher_.Schedule();
   }
@@ -107,60 +201,13 @@ void Engine::Tick() {
   compactor_.SetIdle(idle);  // Also retries compactions that ran out of space.
   if (idle && !was_idle_) {
     memory_->ReleaseSpareMemory();
-    if (log_ != nullptr) {
-      log_->ReleaseSpareSegments();
-    }
+    ReleaseSpareSegments();
   }
   was_idle_ = idle;
   UpdateReserve(idle);
   FlushDeletes(idle);
   reclaimer_.Schedule();
   tree_.DeleteRemoved();
-}
-
-// Reports conditions that no single job reports.
-void Engine::ReportChanges() {
-  const auto no_space = background_error_.no_space();
-  const bool lacks_space = no_space || (reserve_.is_low() && setup_.options.wal);
-  if (lacks_space != std::exchange(had_no_space_, lacks_space)) {
-    const std::string why = no_space
-                                ? no_space->context
-                                : "the remaining space is reserved for deletes and compactions";
-    ReportEvent({.kind = lacks_space ? Event::Kind::kNoSpace : Event::Kind::kSpaceAgain,
-                 .text = lacks_space ? why : "writes resumed"});
-  }
-  if (background_error_.stopped() && !std::exchange(had_stopped_, true)) {
-    ReportEvent({.kind = Event::Kind::kReadOnly,
-                 .text = background_error_.CheckWritable().error().context});
-  }
-  if (setup_.Now() - delays_seen_at_ < std::chrono::seconds(1)) {
-    return;
-  }
-  delays_seen_at_ = setup_.Now();
-  const auto report = [this](const Counter& counter, std::uint64_t& seen, const char* cause) {
-    const std::uint64_t now = counter.load(std::memory_order_relaxed);
-    const std::chrono::nanoseconds waited(now - std::exchange(seen, now));
-    if (waited >= std::chrono::milliseconds(100)) {
-      ReportEvent({.kind = Event::Kind::kHeldUp,
-                   .text = "writes stalled " +
-                           std::to_string(waited / std::chrono::milliseconds(1)) +
-                           " ms waiting for " + cause,
-                   .took = waited});
-    }
-  };
-  report(write_counters_.delay_memtables_ns, delays_seen_[0], "flushes");
-  report(write_counters_.delay_level0_ns, delays_seen_[1], "level 0 compactions");
-  report(write_counters_.delay_debt_ns, delays_seen_[2], "compactions of deeper levels");
-}
-
-// Readers only note damage, because they must not run the user's callback.
-void Engine::ReportDamage() {
-  if (tree_.damage().empty()) {
-    return;
-  }
-  for (const Error& error : tree_.damage().TakeUnreported(*tree_.version())) {
-    ReportEvent({.kind = Event::Kind::kDamaged, .text = error.context});
-  }
 }
 
 bool Engine::IsIdle() {
@@ -172,9 +219,15 @@ bool Engine::IsIdle() {
   return setup_.Now() - last_write_seen_ >= kIdleAfter;
 }
 
+void Engine::ReleaseSpareSegments() {
+  if (Log* log = writes_.log()) {
+    log->ReleaseSpareSegments();
+  }
+}
+
 void Engine::UpdateReserve(bool idle) {
-  if (reserve_.is_nearly_full() && log_ != nullptr) {
-    log_->ReleaseSpareSegments();  // Large segments would use up the reserve.
+  if (reserve_.is_nearly_full()) {
+    ReleaseSpareSegments();  // Large segments would use up the reserve.
   }
   using Files = SpaceReserve::Files;
   const std::shared_ptr<const View> view = CurrentViewReference();
@@ -197,8 +250,8 @@ void Engine::FlushDeletes(bool idle) {
 }
 
 void Engine::PrepareMemory() {
-  if (log_ != nullptr) {
-    log_->Prepare();
+  if (writes_.log() != nullptr) {
+    writes_.log()->Prepare();
   }
   const std::shared_ptr<const View> view = CurrentViewReference();
   // Large records fault their memory in page by page. Prefaulting it all on another thread would
@@ -230,17 +283,15 @@ Result<void> Engine::Close() {
   flusher_.Stop();
   preparer_.Stop();
   memory_->Stop();
-  Result<void> closed = CloseLog();
+  Result<void> closed = writes_.Close();
   if (!setup_.options.read_only) {
-    if (log_ != nullptr) {
-      log_->ReleaseSpareSegments();
-    }
+    ReleaseSpareSegments();
     if (closed) {
       reserve_.Update(*CurrentViewReference(), SpaceReserve::Files::kFinal);
     }
-    ReportDamage();
-    ReportEvent({.kind = Event::Kind::kClosed,
-                 .text = closed ? setup_.directory : closed.error().Describe()});
+    health_.ReportDamage();
+    events_.Report({.kind = Event::Kind::kClosed,
+                    .text = closed ? setup_.directory : closed.error().Describe()});
   }
   tree_.Unlock();  // Remaining handles keep the directory locked.
   return result ? std::move(closed) : std::move(result);
@@ -267,7 +318,7 @@ Result<void> Engine::FlushBeforeClosing() {
     flusher_.AwaitRunning();
     return wal ? Result<void>() : flusher_.AwaitFewerThan(1);
   }
-  const Result<FlushResult> flushed = FlushActive();
+  const Result<FlushResult> flushed = writes_.FlushActive();
   return wal || flushed ? Result<void>() : flushed.error();
 }
 
@@ -329,7 +380,7 @@ void Engine::NoteHistoryTrimmed(Retention retention) {
 
 Result<FlushResult> Engine::Flush() {
   FIRN_TRY(CheckOpen());
-  return FlushActive();
+  return writes_.FlushActive();
 }
 
 Result<CompactionResult> Engine::CompactRange(const ScanOptions& options) {

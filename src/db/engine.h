@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One open database. Engine commits writes (write_path.cc), serves reads (read_path.cc), and owns
-// these components:
+// One open database. Engine serves reads (read_path.cc) and connects these components, none of
+// which knows it:
 //
-//   Flusher       writes frozen memtables to level 0
-//   Compactor     compacts tables into deeper levels
-//   Scrubber      rereads the files to find damage
-//   Tree          holds the visible memtables and tables; flushes and compactions change it
-//   MemoryBudget  divides memory among memtables, cache and compactions
+//   WritePath         commits writes to the log and the active memtable
+//   Flusher           writes frozen memtables to level 0
+//   Compactor         compacts tables into deeper levels
+//   HistoryReclaimer  has trimmed history compacted away
+//   Scrubber          rereads the files to find damage
+//   Tree              holds the visible memtables and tables; flushes and compactions change it
+//   MemoryBudget      divides memory among memtables, cache and compactions
 //
 // AfterInstall reacts to changes of the tree, and Tick does periodic work.
 //
@@ -18,12 +20,14 @@
 
 #include <array>
 #include <atomic>
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/fork.h"
@@ -34,7 +38,9 @@
 #include "db/counters.h"
 #include "db/database_iterator.h"
 #include "db/engine_setup.h"
+#include "db/event_log.h"
 #include "db/flusher.h"
+#include "db/health_reporter.h"
 #include "db/history_reclaimer.h"
 #include "db/keyspaces.h"
 #include "db/lanes.h"
@@ -45,6 +51,7 @@
 #include "db/snapshot_list.h"
 #include "db/space_reserve.h"
 #include "db/tree.h"
+#include "db/write_path.h"
 #include "env/scheduler.h"
 #include "firn/database.h"
 #include "wal/log.h"
@@ -58,25 +65,37 @@ struct TracedRead {
   ReadTrace trace;
 };
 
+// What opening has found, besides the tree.
+struct Recovered {
+  SequenceNumber last_sequence;
+  std::uint64_t active_ticket = 1;
+  LogSetup log;                      // Continues the replayed log.
+  std::vector<std::string> orphans;  // Files that nothing refers to.
+  std::chrono::seconds stored_change_retention{0};
+  bool has_skipped_sequences = false;  // See SkipLostSequences.
+};
+
 class Engine : public std::enable_shared_from_this<Engine> {
  public:
-  // Deletes the engine, except in a forked child, where its threads are missing, its mutexes may be
-  // locked forever, and its files belong to the parent.
-  struct EngineDeleter {
-    void operator()(Engine* engine) const;
-  };
-
   // Like Database::Open, in the given environment.
   static Result<std::shared_ptr<Engine>> Open(Environment environment, const std::string& directory,
                                               const Options& options);
   ~Engine();
 
+  // The last two steps of Open (open.h). Create starts nothing, and its engine fails every call
+  // with kClosed until Start.
+  static std::shared_ptr<Engine> Create(EngineSetup setup, std::unique_ptr<MemoryBudget> memory,
+                                        Tree::Start tree);
+  Result<void> Start(Recovered recovered);
+
   Result<void> Close();
   bool IsOpen() const { return is_open_.load(std::memory_order_relaxed) && !is_inherited(); }
   Result<void> CheckOpen() const { return IsOpen() ? Result<void>() : ClosedError(); }
 
-  Result<void> Write(CommitRequest& request, const WriteOptions& options);
-  Result<void> Sync();
+  Result<void> Write(CommitRequest& request, const WriteOptions& options) {
+    return IsOpen() ? writes_.Write(request, options) : ClosedError();
+  }
+  Result<void> Sync() { return IsOpen() ? writes_.Sync() : ClosedError(); }
   // See Database::SetOptions.
   Result<void> SetOptions(const MutableOptions& changed);
 
@@ -117,14 +136,16 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Bulk load: reserves the sequence for all entries, and ingests the tables. IngestTables returns
   // false if the entries must use the normal write path. It clears `tables` once the tree owns
   // their files, or may own them after an error.
-  Result<SequenceNumber> ReserveSequence();
+  Result<SequenceNumber> ReserveSequence() {
+    return IsOpen() ? writes_.ReserveSequence() : ClosedError();
+  }
   Result<bool> IngestTables(std::vector<TableMeta>& tables, SequenceNumber sequence,
                             const Keyspaces::Reference& keyspace);
   // Hides all later commits until ReleaseHold, which blocks other writers. For atomic writes that
   // are too large for one batch.
-  Result<std::uint64_t> HoldBack();
+  Result<std::uint64_t> HoldBack() { return writes_.HoldBack(); }
   // Returns once all earlier commits are visible.
-  Result<void> ReleaseHold(std::uint64_t hold);
+  Result<void> ReleaseHold(std::uint64_t hold) { return writes_.ReleaseHold(hold); }
 
   Result<FlushResult> Flush();
   Result<CompactionResult> CompactRange(const ScanOptions& range);
@@ -155,14 +176,17 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::uint64_t AppliedIndex() const { return Applied().index; }
   // Advances the applied point for log entries that write nothing. For replicas, which write from
   // one thread.
-  Result<void> NoteApplied(AppliedPoint applied);
-  // Freezes the active memtable unless a flush is pending. Does not wait. kNoSpace leaves the state
-  // unchanged.
-  Result<void> FlushSoon();
+  Result<void> NoteApplied(AppliedPoint applied) {
+    return IsOpen() ? writes_.NoteApplied(std::move(applied)) : ClosedError();
+  }
+  // See WritePath::FlushSoon.
+  Result<void> FlushSoon() { return writes_.FlushSoon(); }
   // Whether a non-blocking write would fit in memory.
-  bool HasRoom() const { return !active_is_full_.load(std::memory_order_relaxed) || MayFreeze(); }
+  bool HasRoom() const { return writes_.HasRoom(); }
   // Returns how long the caller should hold back its next write because compaction is behind.
-  std::optional<std::chrono::nanoseconds> ChargeNonBlockingWrite(std::uint64_t bytes);
+  std::optional<std::chrono::nanoseconds> ChargeNonBlockingWrite(std::uint64_t bytes) {
+    return writes_.ChargeNonBlockingWrite(bytes);
+  }
   // Counts time that a non-blocking writer has waited for HasRoom.
   void NoteStall(std::chrono::nanoseconds waited, bool has_ended) {
     Add(write_counters_.delays, has_ended ? 1 : 0);
@@ -194,26 +218,17 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<void> CheckInvariants() const;
 
  private:
-  friend class Compactor;
-  friend class Flusher;
-  friend class HistoryReclaimer;
-  friend class Opener;
-  friend class Tree;
-
-  // Constructs the components without starting them.
   Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::Start tree);
-  // Begin is the last step of opening. It enables writes and background work.
-  void Begin();
+  void StartBackgroundWork();
+  Result<void> PersistChangeLog(std::chrono::seconds stored_retention, bool has_skipped);
 
   // Runs after every change to the tree, on the same thread and before the next change.
   void AfterInstall(const TreeChange& change);
   void FollowReplica(const AppliedPoint& applied);
   // Runs periodically on the timer thread.
   void Tick();
-  void ReportEvent(const Event& event);  // Ignores errors writing the event log.
-  void ReportChanges();
-  void ReportDamage();
   bool IsIdle();
+  void ReleaseSpareSegments();
   void FlushDeletes(bool idle);
   void UpdateReserve(bool idle);
   // Prefaults memtable and log pages on a separate lane. Otherwise a writer waits for the kernel to
@@ -239,36 +254,6 @@ class Engine : public std::enable_shared_from_this<Engine> {
                         ReadContext& scope) const;
   void CountRead(const ReadTrace& trace, bool found) const;
 
-  // The write path (write_path.cc).
-  using Requests = CommitQueue::Group;
-  void Commit(CommitRequest& own);
-  Result<void> AwaitMemory();
-  void ThrottleWriter(std::uint64_t bytes);
-  void CountDelay(const WriteController::Delay& delay);
-  Result<void> SyncLog();
-  Result<void> RunExclusively(const std::function<Result<void>()>& action);
-  // After kNoSpace from the log, frees what it can. Returns whether a retry may succeed.
-  bool FreeSpaceFor(const Error& error);
-  void StopUnlessFull(const Error& error);
-  void FreeDeletedRanges(std::string_view operations);
-  // Called periodically. Syncs new writes, or marks an idle log as synced.
-  void PeriodicSync();
-  // Flushes the active memtable, even if it is empty or the engine is closing.
-  Result<FlushResult> FlushActive();
-  // Syncs and marks the log, and rejects all later writes.
-  Result<void> CloseLog();
-
-  // Commit leader only.
-  Result<void> CommitRecord(Requests requests);
-  Result<bool> MakeRoom(Requests requests);
-  Result<void> AppendToLog(Requests requests);
-  void Insert(const CommitRequest& request, const InsertionPoint& expected);
-  void RecordChange(SequenceNumber first, std::string_view operations);
-  void Publish(Requests requests);
-  Result<void> SwitchMemtable();
-  bool WouldOverflow(std::size_t bytes) const;
-  bool MayFreeze() const;  // False if too many memtables await a flush.
-
   const ProcessMark mark_;
   const EngineSetup setup_;
   const std::unique_ptr<MemoryBudget> memory_;
@@ -278,32 +263,15 @@ class Engine : public std::enable_shared_from_this<Engine> {
   WriteController controller_;
   SpaceReserve reserve_{setup_, background_error_};
   WriteCounters write_counters_;
-  Mutex event_log_mutex_;
-  std::unique_ptr<Log> log_;
-  Flusher flusher_{*this, setup_, tree_};
-  Compactor compactor_{*this, setup_, tree_};
-  CommitQueue queue_;
-  Publisher publisher_{snapshots_.latest_sequence()};
-
-  // Accessed only by the commit leader.
-  std::shared_ptr<Memtable> active_;
-  std::uint64_t active_ticket_ = 1;
-  std::uint64_t last_sequence_ = 0;
-  AppliedPoint applied_;
-  bool closed_ = false;
-  std::vector<std::string_view> append_parts_;
-  std::vector<char> append_heads_;
-  std::vector<InsertionPoint> insertion_points_;  // One per request in the record.
-
-  // Read by writers before they commit.
-  std::atomic<bool> active_is_full_{false};
-  std::atomic<std::uint64_t> appended_{0};  // Total records appended.
-  std::atomic<std::uint64_t> synced_{0};    // appended_ at the start of the last successful sync.
+  EventLog events_{setup_};
+  Flusher flusher_;
+  Compactor compactor_;
+  WritePath writes_;
 
   // Starts a new cache line, because readers use what follows.
   alignas(64) Keyspaces keyspaces_{*this, *setup_.codecs, setup_.merges.get()};
   mutable ReadCounters read_counters_;
-  HistoryReclaimer reclaimer_{*this, setup_};
+  HistoryReclaimer reclaimer_;
   Scrubber scrubber_{setup_, tree_, memory_->cache()};
   RepeatingTask preparer_{setup_.scheduler(), kPrepareLane, [this] { PrepareMemory(); }};
 
@@ -314,14 +282,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::uint64_t writes_seen_ = 0;
   bool was_idle_ = false;
   std::chrono::nanoseconds last_write_seen_{0};
-  // Timer thread only: the state last reported.
-  bool had_no_space_ = false;
-  bool had_stopped_ = false;
-  std::chrono::nanoseconds delays_seen_at_{0};
-  std::array<std::uint64_t, 3> delays_seen_{};
+  HealthReporter health_;
 };
-
-// "12.3 MiB"
-std::string InMebibytes(std::uint64_t bytes);
 
 }  // namespace firn

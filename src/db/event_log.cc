@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Reports events (firn/event.h) to the user's callback and to EVENTS.log.
+#include "db/event_log.h"
+
 #include <array>
 #include <chrono>
 #include <cstdio>
@@ -8,7 +8,6 @@
 
 #include "base/check.h"
 #include "db/directory.h"
-#include "db/engine.h"
 #include "firn/result.h"
 
 namespace firn {
@@ -81,14 +80,14 @@ std::string InMebibytes(std::uint64_t bytes) {
   return text.data();
 }
 
-void Engine::ReportEvent(const Event& event) {
+void EventLog::Report(const Event& event) {
   if (setup_.options.callbacks.event) {
     setup_.options.callbacks.event(event);
   }
   if (!setup_.environment.logs_events || setup_.options.read_only) {
     return;
   }
-  MutexLock lock(event_log_mutex_);
+  MutexLock lock(mutex_);
   static_cast<void>(AppendLine(setup_, AsLine(event, setup_.UnixNow())));
 }
 

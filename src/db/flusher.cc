@@ -9,7 +9,6 @@
 #include "base/epoch.h"
 #include "db/compaction/merge_helper.h"
 #include "db/compaction/version_filter.h"
-#include "db/engine.h"
 #include "db/flush_cut.h"
 #include "db/lanes.h"
 #include "format/entry.h"
@@ -31,7 +30,7 @@ void Flusher::RecheckFreeSpace() {
 
 std::optional<FrozenMemtable> Flusher::TakeNext() {
   MutexLock lock(mutex_);
-  if (stopped_ || engine_.background_error_.stopped() || !backoff_.IsDue(setup_.Now())) {
+  if (stopped_ || uses_.background_error.stopped() || !backoff_.IsDue(setup_.Now())) {
     return std::nullopt;
   }
   const std::shared_ptr<const View> view = tree_.view().Get();
@@ -78,16 +77,16 @@ void Flusher::SyncAndInstall(Written written) {
     changed_.NotifyAll();
     return;
   }
-  const std::uint64_t writes_before = engine_.write_count();
+  const std::uint64_t writes_before = uses_.counters.writes.load(std::memory_order_relaxed);
   Result<FlushResult> flushed = Install(std::move(written));
   if (NoWritesSince(writes_before)) {
-    engine_.memory_->ReleaseSpareChunks();  // Piggybacks on this background work.
+    uses_.memory.ReleaseSpareChunks();  // Piggybacks on this background work.
   }
   if (!flushed) {
     GiveUp(ticket, flushed.error());
     return;
   }
-  engine_.background_error_.NoteSpace();
+  uses_.background_error.NoteSpace();
   if (backoff_.waiting()) {
     backoff_.NoteSuccess();
     Schedule();  // Retry failed flushes; Tick does so only while no_space() is set.
@@ -104,7 +103,7 @@ void Flusher::SyncAndInstall(Written written) {
 void Flusher::GiveUp(std::uint64_t ticket, const Error& error) {
   backoff_.NoteFailure(setup_.Now(), setup_.FreeBytes());
   if (error.code == ErrorCode::kNoSpace) {
-    engine_.reserve_.Release();
+    uses_.reserve.Release();
   }
   MutexLock lock(mutex_);
   begun_ticket_ = std::min(begun_ticket_, ticket - 1);
@@ -116,28 +115,28 @@ void Flusher::GiveUp(std::uint64_t ticket, const Error& error) {
 // A busy writer either writes during the sync, is throttled, or is stalled on this flush.
 bool Flusher::NoWritesSince(std::uint64_t writes) const {
   MutexLock lock(mutex_);
-  return engine_.write_count() == writes && !engine_.controller_.under_pressure() &&
-         writers_waiting_ == 0;
+  return uses_.counters.writes.load(std::memory_order_relaxed) == writes &&
+         !uses_.controller.under_pressure() && writers_waiting_ == 0;
 }
 
 // A flush reads only memory, so any error is a write failure, such as a missing directory. Stop on
 // all but kNoSpace, or waiters would hang.
 void Flusher::NoteFailure(const Error& error) {
   if (error.code == ErrorCode::kNoSpace) {
-    engine_.background_error_.NoteFailure(error);
+    uses_.background_error.NoteFailure(error);
   } else {
-    engine_.background_error_.Stop(error);
+    uses_.background_error.Stop(error);
   }
 }
 
 Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
   const auto start = setup_.Now();
-  LiveSnapshots readers = engine_.snapshots_.CurrentSnapshots();
+  LiveSnapshots readers = uses_.snapshots.CurrentSnapshots();
   RangeSet range_tombstones =
       RangeSet::Of(frozen.memtable->ranges().All(), readers.SequencesOfRanges());
   std::vector<UnsyncedTable> tables;
   const std::uint64_t entries = frozen.memtable->entry_count();
-  engine_.reserve_.MakeRoom(SpaceReserve::FlushBytes(frozen.memtable->data_bytes(), entries));
+  uses_.reserve.MakeRoom(SpaceReserve::FlushBytes(frozen.memtable->data_bytes(), entries));
   const bool is_one_table = IsExpected(frozen.ticket);
   FlushCut cut(entries);
   TableOutput::Setup setup = tree_.output_setup();
@@ -208,13 +207,13 @@ Result<FlushResult> Flusher::Install(Written written) {
     change.edit.replica_state = std::move(written.frozen.applied.state);
   }
   FIRN_TRY(tree_.Install(change));
-  Add(engine_.write_counters_.flushes, 1);
-  Add(engine_.write_counters_.flush_bytes_written, bytes);
+  Add(uses_.counters.flushes, 1);
+  Add(uses_.counters.flush_bytes_written, bytes);
   const auto now = setup_.Now();
-  engine_.controller_.NoteFlushed(
+  uses_.controller.NoteFlushed(
       {.bytes_written = bytes, .took = now - std::max(written.start, last_install_)});
   last_install_ = now;
-  engine_.ReportEvent({.kind = Event::Kind::kFlushed,
+  uses_.events.Report({.kind = Event::Kind::kFlushed,
                        .text = InMebibytes(bytes) + " to " + result.table.name,
                        .bytes = bytes,
                        .took = now - written.start});
@@ -303,8 +302,8 @@ bool Flusher::IsExpected(std::uint64_t ticket) const {
 }
 
 Result<void> Flusher::CheckCanFlush() const {
-  FIRN_TRY(engine_.background_error_.CheckWritable());
-  if (auto no_space = engine_.background_error_.no_space()) {
+  FIRN_TRY(uses_.background_error.CheckWritable());
+  if (auto no_space = uses_.background_error.no_space()) {
     return *std::move(no_space);
   }
   return {};

@@ -4,7 +4,7 @@
 // split the output. Two lanes form a pipeline: one memtable's tables are synced while the next
 // one's are written. Flushes are installed in order, so if one fails, later ones restart.
 //
-// A flush that hits a full disk is retried with backoff (background_error.h). Any other failure
+// A flush that hits a full disk is retried with backoff (backoff.h). Any other failure
 // stops writes.
 #pragma once
 
@@ -15,8 +15,14 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "db/compaction/write_controller.h"
+#include "db/counters.h"
 #include "db/engine_setup.h"
+#include "db/event_log.h"
 #include "db/lanes.h"
+#include "db/memory_budget.h"
+#include "db/snapshot_list.h"
+#include "db/space_reserve.h"
 #include "db/tree.h"
 #include "env/repeating_task.h"
 #include "firn/result.h"
@@ -26,8 +32,17 @@ namespace firn {
 
 class Flusher {
  public:
-  Flusher(Engine& engine, const EngineSetup& setup, Tree& tree)
-      : engine_(engine), setup_(setup), tree_(tree) {}
+  struct Dependencies {
+    const SnapshotList& snapshots;
+    MemoryBudget& memory;
+    SpaceReserve& reserve;
+    WriteController& controller;
+    BackgroundError& background_error;
+    WriteCounters& counters;
+    EventLog& events;
+  };
+  Flusher(const EngineSetup& setup, Tree& tree, const Dependencies& uses)
+      : setup_(setup), tree_(tree), uses_(uses) {}
 
   // Starts a background flush unless backing off. Call after freezing a memtable, or when space may
   // be available again.
@@ -81,9 +96,9 @@ class Flusher {
   bool IsExpected(std::uint64_t ticket) const;
   Result<void> CheckCanFlush() const;
 
-  Engine& engine_;
   const EngineSetup& setup_;
   Tree& tree_;
+  const Dependencies uses_;
   Backoff backoff_;
   RepeatingTask task_{setup_.scheduler(), kFlushLane, [this] { WritePending(); }};
   std::chrono::nanoseconds last_install_{0};  // Only the sync lane touches it.

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "base/check.h"
-#include "db/engine.h"
 #include "memtable/memtable_cursor.h"
 
 namespace firn {
@@ -94,17 +93,17 @@ void HistoryReclaimer::NoteTrimmed(Retention retention) {
 
 void HistoryReclaimer::Schedule() {
   MutexLock lock(mutex_);
-  if (has_work_ && !engine_.background_error_.stopped()) {
+  if (has_work_ && !uses_.background_error.stopped()) {
     task_.Schedule();
   }
 }
 
 std::uint64_t HistoryReclaimer::WrittenBytes() const {
-  return engine_.write_counters_.user_bytes.load(std::memory_order_relaxed);
+  return uses_.counters.user_bytes.load(std::memory_order_relaxed);
 }
 
 StoreSize HistoryReclaimer::size() const {
-  const std::uint64_t total = DataBytesOf(*engine_.CurrentViewReference());
+  const std::uint64_t total = DataBytesOf(*tree_.view().Get());
   MutexLock lock(mutex_);
   const std::uint64_t in_use = measured_.in_use + (WrittenBytes() - measured_.written);
   return {.total = total, .in_use = measured_.since.value == 0 ? total : std::min(total, in_use)};
@@ -131,7 +130,7 @@ void HistoryReclaimer::Run() {
 
 Result<HistoryReclaimer::Measurement> HistoryReclaimer::Measure(const Retention& retention) {
   const std::uint64_t written = WrittenBytes();
-  const std::shared_ptr<const View> view = engine_.CurrentViewReference();
+  const std::shared_ptr<const View> view = tree_.view().Get();
   const std::uint64_t total = DataBytesOf(*view);
   next_scan_time_ = setup_.Now() + std::chrono::milliseconds(total / kScanBytesPerMillisecond);
   next_scan_written_ = written + total / kScanBytesPerWrittenByte;
@@ -142,20 +141,20 @@ Result<HistoryReclaimer::Measurement> HistoryReclaimer::Measure(const Retention&
     garbage.CountMemtable(*frozen.memtable);
   }
   FIRN_TRY(
-      engine_.compactor_.ScanInputs(TablesWithTrimmedHistory(*view->version, retention),
-                                    [&garbage](const Entry& entry) { garbage.CountEntry(entry); }));
+      uses_.compactor.ScanInputs(TablesWithTrimmedHistory(*view->version, retention),
+                                 [&garbage](const Entry& entry) { garbage.CountEntry(entry); }));
   return Measurement{.since = retention.since,
                      .in_use = total - std::min(total, garbage.bytes()),
                      .written = written};
 }
 
 bool HistoryReclaimer::Reclaim(SequenceNumber since) {
-  if (engine_.compactor_.IsSweeping()) {
+  if (uses_.compactor.IsSweeping()) {
     return true;
   }
   const StoreSize now = size();
   const std::uint64_t garbage_min =
-      std::min<std::uint64_t>(kGarbageBytesMin, engine_.memory_->memtable_bytes());
+      std::min<std::uint64_t>(kGarbageBytesMin, uses_.memory.memtable_bytes());
   if (since <= swept_ || now.total - now.in_use < std::max(garbage_min, now.in_use / 2)) {
     wanted_ = swept_;
     return false;
@@ -163,12 +162,12 @@ bool HistoryReclaimer::Reclaim(SequenceNumber since) {
   if (wanted_ <= swept_) {  // Frequent trims must not keep postponing the sweep.
     wanted_ = since;
   }
-  if (engine_.snapshots_.retained_since() < wanted_) {
-    static_cast<void>(engine_.FlushSoon());  // Retried at the next tick.
-  } else if (Retention released = engine_.snapshots_.CurrentSnapshots().retention;
+  if (uses_.snapshots.retained_since() < wanted_) {
+    static_cast<void>(uses_.flush_soon());  // Retried at the next tick.
+  } else if (Retention released = uses_.snapshots.CurrentSnapshots().retention;
              released.since >= wanted_) {  // Otherwise a snapshot still pins the history.
     swept_ = released.since;
-    engine_.compactor_.StartSweep(std::move(released));
+    uses_.compactor.StartSweep(std::move(released));
   }
   return true;
 }

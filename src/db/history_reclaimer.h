@@ -11,10 +11,17 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
+#include <utility>
 
 #include "base/mutex.h"
+#include "db/background_error.h"
+#include "db/compactor.h"
+#include "db/counters.h"
 #include "db/engine_setup.h"
 #include "db/lanes.h"
+#include "db/memory_budget.h"
+#include "db/snapshot_list.h"
 #include "db/tree.h"
 #include "env/repeating_task.h"
 #include "env/scheduler.h"
@@ -30,7 +37,16 @@ struct StoreSize {
 
 class HistoryReclaimer {
  public:
-  HistoryReclaimer(Engine& engine, const EngineSetup& setup) : engine_(engine), setup_(setup) {}
+  struct Dependencies {
+    const SnapshotList& snapshots;
+    const MemoryBudget& memory;
+    const BackgroundError& background_error;
+    const WriteCounters& counters;
+    Compactor& compactor;
+    std::function<Result<void>()> flush_soon;  // See WritePath::FlushSoon.
+  };
+  HistoryReclaimer(const EngineSetup& setup, const Tree& tree, Dependencies uses)
+      : setup_(setup), tree_(tree), uses_(std::move(uses)) {}
 
   // See Engine::NoteHistoryTrimmed.
   void NoteTrimmed(Retention retention);
@@ -56,8 +72,9 @@ class HistoryReclaimer {
   bool Reclaim(SequenceNumber since);
   std::uint64_t WrittenBytes() const;
 
-  Engine& engine_;
   const EngineSetup& setup_;
+  const Tree& tree_;
+  const Dependencies uses_;
   // The compaction lane has low priority and would fall behind a busy writer.
   RepeatingTask task_{setup_.scheduler(), kFlushLane, [this] { Run(); },
                       RepeatingTask::Again::kBehindOthers};

@@ -28,8 +28,7 @@
 #include "wal/wal_file_name.h"
 
 namespace firn {
-
-// --- Open.
+namespace {
 
 // Runs the steps of one open.
 class Opener {
@@ -80,45 +79,29 @@ class Opener {
       FIRN_TRY(CompareTables());
     }
     FIRN_TRY(ReplayIntoMemtables());
-    if (setup_.options.read_only) {
-      return StartEngine();
-    }
-    const bool skips = ChangeRetention().count() > 0 && !is_new_ && !versions_->clean_end();
+    const std::chrono::seconds stored_retention = versions_->change_retention();
+    const bool skips = !setup_.options.read_only && ChangeRetention().count() > 0 && !is_new_ &&
+                       !versions_->clean_end();
     if (skips) {
       last_sequence_ = SkipLostSequences(*active_, last_sequence_, setup_.UnixNow());
     }
-    const std::chrono::seconds stored_retention = versions_->change_retention();
-    FIRN_TRY(StartManifest());
-    FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine, StartEngine());
-    // A full disk must not prevent opening: deletes free space.
-    if (Result<void> stored = PersistChangeLog(*engine, stored_retention, skips);
-        !stored && stored.error().code != ErrorCode::kNoSpace) {
-      return std::move(stored).error();
+    if (!setup_.options.read_only) {
+      FIRN_TRY(StartManifest());
     }
-    if (setup_.environment.scrub) {
-      FIRN_TRY(engine->SetScrub(*setup_.environment.scrub));
-    }
+    Recovered recovered{.last_sequence = last_sequence_,
+                        .active_ticket = next_ticket_,
+                        .log = SetupOfLog(),
+                        .orphans = Orphans(),
+                        .stored_change_retention = stored_retention,
+                        .has_skipped_sequences = skips};
+    std::shared_ptr<Engine> engine = MakeEngine();
+    FIRN_TRY(engine->Start(std::move(recovered)));
     return engine;
   }
 
   // Replayed changes keep their writer's retention, even if this open requests less.
   std::chrono::seconds ChangeRetention() const {
     return std::max(setup_.options.change_retention(), versions_->change_retention());
-  }
-
-  // Flushes the rows of the change log that the next replay could not rebuild.
-  Result<void> PersistChangeLog(Engine& engine, std::chrono::seconds stored,
-                                bool has_skipped) const {
-    const std::chrono::seconds wanted = setup_.options.change_retention();
-    if (has_skipped || (wanted < stored && engine.UnflushedBytes() > 0)) {
-      FIRN_TRY(engine.FlushActive());
-    }
-    if (wanted != stored) {
-      TreeChange change;
-      change.edit.change_retention = wanted;
-      FIRN_TRY(engine.tree_.Install(change));
-    }
-    return {};
   }
 
   FileSystem& files() { return setup_.files(); }
@@ -408,40 +391,11 @@ class Opener {
     view->version = versions_->version();
     view->oldest_readable = last_sequence_;
     view->unrecovered_writes = std::move(unrecovered_writes_);
-    return {new Engine(setup_, std::move(memory_),
-                       {.tables = std::move(tables_),
-                        .versions = std::move(versions_),
-                        .view = std::move(view),
-                        .lock = lock_}),
-            Engine::EngineDeleter()};
-  }
-
-  Result<std::shared_ptr<Engine>> StartEngine() {
-    const AppliedPoint applied = versions_->version()->applied();
-    LogSetup log = SetupOfLog();
-    const std::vector<std::string> orphans = Orphans();
-    const std::shared_ptr<Engine> engine = MakeEngine();
-    engine->last_sequence_ = last_sequence_.value;
-    engine->applied_ = applied;
-    engine->active_ticket_ = next_ticket_;
-    if (setup_.options.wal && !setup_.options.read_only) {
-      log.durable_manifest = [&tree = engine->tree_] { return tree.durable_position(); };
-      log.on_progress = [&preparer = engine->preparer_] { preparer.Schedule(); };
-      FIRN_TRY_ASSIGN(engine->log_, Log::Create(std::move(log)));
-    }
-    if (!setup_.options.read_only) {
-      // Only after everything above has succeeded, and before background work can change what is
-      // live.
-      for (const std::string& path : orphans) {
-        FIRN_TRY(files().Delete(path));
-      }
-    }
-    if (setup_.environment.retention) {
-      FIRN_TRY_ASSIGN(Retention retention, setup_.environment.retention(applied));
-      engine->snapshots_.SetRetention(std::move(retention));
-    }
-    engine->Begin();
-    return engine;
+    return Engine::Create(setup_, std::move(memory_),
+                          {.tables = std::move(tables_),
+                           .versions = std::move(versions_),
+                           .view = std::move(view),
+                           .lock = lock_});
   }
 
   LogSetup SetupOfLog() {
@@ -501,6 +455,8 @@ class Opener {
   SequenceNumber last_sequence_;
   std::uint64_t next_ticket_ = 1;
 };
+
+}  // namespace
 
 std::shared_ptr<Engine> MakeClosedEngine(Environment environment) {
   return Opener(std::move(environment), "", {}).MakeClosed();

@@ -74,7 +74,7 @@ Statistics Engine::GetStatistics() const {
   const WriteCounters& writes = write_counters_;
   s.writes = Value(writes.writes);
   s.user_bytes = Value(writes.user_bytes);
-  const LogCounters log = log_ == nullptr ? LogCounters{} : log_->counters();
+  const LogCounters log = writes_.log() == nullptr ? LogCounters{} : writes_.log()->counters();
   s.wal_bytes = log.appended_bytes;
   s.wal_syncs = log.syncs;
   const std::shared_ptr<const View> view = CurrentViewReference();

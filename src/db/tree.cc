@@ -11,7 +11,6 @@
 #include "base/check.h"
 #include "base/epoch.h"
 #include "db/compaction/damage.h"
-#include "db/engine.h"
 
 namespace firn {
 namespace {
@@ -66,9 +65,9 @@ void HandOver(OpenTables opened, const Version& version) {
 
 }  // namespace
 
-Tree::Tree(Engine& engine, Start start)
-    : engine_(engine),
-      setup_(engine.setup_),
+Tree::Tree(const EngineSetup& setup, Dependencies uses, Start start)
+    : setup_(setup),
+      uses_(std::move(uses)),
       tables_(std::move(start.tables)),
       versions_(std::move(start.versions)),
       view_(std::make_unique<CurrentView>(std::move(start.view), start.lock)) {
@@ -109,7 +108,7 @@ Result<bool> Tree::Install(const TreeChange& change) {
     if (logged.error().code == ErrorCode::kNoSpace) {
       DeleteOutputs(edit);
     } else {
-      engine_.background_error_.Stop(logged.error());
+      uses_.background_error.Stop(logged.error());
     }
   }
   MutexLock lock(mutex_);
@@ -134,13 +133,13 @@ Result<bool> Tree::Publish(const TreeChange& change, const VersionEdit& edit,
   };
   if (!change.ingested_at) {
     publish();
-  } else if (!engine_.snapshots_.PublishIfNoSnapshotSince(*change.ingested_at, publish)) {
+  } else if (!uses_.snapshots.PublishIfNoSnapshotSince(*change.ingested_at, publish)) {
     VersionEdit reverse;
     for (const VersionEdit::Added& added : edit.added) {
       reverse.removed.push_back({.level = added.level, .table = added.table.name});
     }
     if (Result<void> logged = versions_->Log(reverse); !logged) {
-      engine_.background_error_.Stop(logged.error());  // The next change would publish the edit.
+      uses_.background_error.Stop(logged.error());  // The next change would publish the edit.
       return std::move(logged).error();
     }
     return false;
@@ -149,7 +148,7 @@ Result<bool> Tree::Publish(const TreeChange& change, const VersionEdit& edit,
   if (setup_.environment.after_change) {
     setup_.environment.after_change(*versions_->version(), edit);
   }
-  engine_.AfterInstall(change);
+  uses_.after_install(change);
   return true;
 }
 

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,14 +16,13 @@
 #include "db/background_error.h"
 #include "db/backoff.h"
 #include "db/engine_setup.h"
+#include "db/snapshot_list.h"
 #include "db/version/table_output.h"
 #include "db/version/version_set.h"
 #include "db/view.h"
 #include "firn/result.h"
 
 namespace firn {
-
-class Engine;
 
 // The result of a flush or compaction.
 struct TreeChange {
@@ -44,7 +44,13 @@ class Tree {
     std::shared_ptr<const View> view;
     std::shared_ptr<const FileLock> lock;
   };
-  Tree(Engine& engine, Start start);
+  struct Dependencies {
+    BackgroundError& background_error;
+    SnapshotList& snapshots;
+    // Runs after every change, on the same thread and before the next change.
+    std::function<void(const TreeChange& change)> after_install;
+  };
+  Tree(const EngineSetup& setup, Dependencies uses, Start start);
   ~Tree();  // Frees retired Views.
 
   const CurrentView& view() const { return *view_; }
@@ -96,8 +102,8 @@ class Tree {
   void MarkRemoved(const Version& before, const VersionEdit& edit);
   void DeleteOutputs(const VersionEdit& edit);
 
-  Engine& engine_;
   const EngineSetup& setup_;
+  const Dependencies uses_;
   const std::shared_ptr<TableDirectory> tables_;
   const std::unique_ptr<VersionSet> versions_;
   std::unique_ptr<CurrentView> view_;

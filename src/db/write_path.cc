@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The write path, from request to memtable. A writer first stalls if memory is full. The commit
-// leader (commit_queue.h) then commits it in a group; see CommitRecord. A durable write syncs
-// outside the queue, so that the next group can form, and becomes visible only afterwards. Finally,
-// the writer is throttled if compaction is behind.
+#include "db/write_path.h"
+
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -12,7 +9,6 @@
 #include "base/check.h"
 #include "base/printable.h"
 #include "db/change_log.h"
-#include "db/engine.h"
 #include "db/insert_operation.h"
 #include "db/keyspaces.h"
 #include "format/entry.h"
@@ -111,26 +107,36 @@ Result<void> CheckOperations(CommitRequest& request) {
 
 }  // namespace
 
-Result<void> Engine::Write(CommitRequest& request, const WriteOptions& options) {
-  FIRN_TRY(CheckOpen());
+void WritePath::Start(std::unique_ptr<Log> log, SequenceNumber last_sequence,
+                      std::uint64_t ticket) {
+  const std::shared_ptr<const View> view = tree_.view().Get();
+  log_ = std::move(log);
+  active_ = view->active;
+  active_ticket_ = ticket;
+  last_sequence_ = last_sequence.value;
+  applied_ = view->version->applied();
+  publisher_.Publish(last_sequence_);
+}
+
+Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& options) {
   FIRN_TRY(CheckRequest(request, options, setup_.options));
   const std::string_view operations = request.operations;
   if (!operations.empty()) {
     FIRN_TRY(CheckOperations(request));
   }
-  if (reserve_.IsUpdateDueAfter(request.user_bytes())) [[unlikely]] {
+  if (uses_.reserve.IsUpdateDueAfter(request.user_bytes())) [[unlikely]] {
     if (log_ != nullptr) {
       log_->ReleaseSpareSegments();  // One large segment could take the room of a flush.
     }
-    reserve_.Update(*CurrentViewReference(), SpaceReserve::Files::kKeep);
+    uses_.reserve.Update(*tree_.view().Get(), SpaceReserve::Files::kKeep);
   }
   // Without a WAL, writes replay an external log that has already accepted them.
-  if (reserve_.is_low() && setup_.options.wal && HasPuts(request)) [[unlikely]] {
+  if (uses_.reserve.is_low() && setup_.options.wal && HasPuts(request)) [[unlikely]] {
     return Error{ErrorCode::kNoSpace,
-                 setup_.directory + ": only " + std::to_string(reserve_.available_bytes()) +
+                 setup_.directory + ": only " + std::to_string(uses_.reserve.available_bytes()) +
                      " bytes are free, reserved for deletes and compactions: free disk space"};
   }
-  FIRN_TRY(background_error_.CheckWritable());
+  FIRN_TRY(uses_.background_error.CheckWritable());
   request.applied_index = options.applied_index;
   request.requires_log_sync =
       options.durability.value_or(setup_.live->durability) == Durability::kDisk && log_ != nullptr;
@@ -160,7 +166,7 @@ Result<void> Engine::Write(CommitRequest& request, const WriteOptions& options) 
       !publisher_.IsVisible(request.visible_sequence)) [[unlikely]] {
     FIRN_TRY(publisher_.Await(request.visible_sequence));
   }
-  if (controller_.under_pressure() && request.may_wait) [[unlikely]] {
+  if (uses_.controller.under_pressure() && request.may_wait) [[unlikely]] {
     ThrottleWriter(bytes);
   }
   if (request.deletes_ranges && setup_.live->auto_compaction) [[unlikely]] {
@@ -170,7 +176,7 @@ Result<void> Engine::Write(CommitRequest& request, const WriteOptions& options) 
 }
 
 // Returns once `own` has a result. As leader, commits the requests of other writers too.
-void Engine::Commit(CommitRequest& own) {
+void WritePath::Commit(CommitRequest& own) {
   Requests requests = queue_.Join(own);
   while (!requests.empty()) {
     CommitRequest& first = *requests.front();
@@ -194,7 +200,7 @@ void Engine::Commit(CommitRequest& own) {
 }
 
 // The steps of every write. After an error none of the requests has had any effect.
-Result<void> Engine::CommitRecord(Requests requests) {
+Result<void> WritePath::CommitRecord(Requests requests) {
   FIRN_TRY_ASSIGN(const bool has_room, MakeRoom(requests));
   if (!has_room) [[unlikely]] {
     requests.front()->memtable_full = true;  // A large request is alone in its record.
@@ -210,15 +216,15 @@ Result<void> Engine::CommitRecord(Requests requests) {
     Insert(*requests[i], insertion_points_[i]);
   }
   Publish(requests);
-  active_is_full_.store(memory_->IsFull(*active_), std::memory_order_relaxed);
+  active_is_full_.store(uses_.memory.IsFull(*active_), std::memory_order_relaxed);
   return {};
 }
 
 // Switches a full memtable, or lets it exceed its limit if too many await a flush. Returns false if
 // a single large request would overshoot too far and must wait.
-Result<bool> Engine::MakeRoom(Requests requests) {
+Result<bool> WritePath::MakeRoom(Requests requests) {
   const bool would_overflow = requests.size() == 1 && WouldOverflow(requests.front()->user_bytes());
-  if (!would_overflow && !memory_->IsFull(*active_)) [[likely]] {
+  if (!would_overflow && !uses_.memory.IsFull(*active_)) [[likely]] {
     return true;
   }
   if (!MayFreeze()) {
@@ -228,7 +234,7 @@ Result<bool> Engine::MakeRoom(Requests requests) {
   return true;
 }
 
-void Engine::Publish(Requests requests) {
+void WritePath::Publish(Requests requests) {
   if (requests.front()->requires_log_sync) {
     publisher_.PublishWhenSynced(last_sequence_, log_->end_position());
   } else if (publisher_.Publish(last_sequence_)) [[likely]] {
@@ -239,7 +245,7 @@ void Engine::Publish(Requests requests) {
   }
 }
 
-Result<void> Engine::AppendToLog(Requests requests) {
+Result<void> WritePath::AppendToLog(Requests requests) {
   if (log_ == nullptr) {
     return {};
   }
@@ -273,7 +279,7 @@ Result<void> Engine::AppendToLog(Requests requests) {
 }
 
 // `expected` is the insertion hint for a single operation. Batches ignore it.
-void Engine::Insert(const CommitRequest& request, const InsertionPoint& expected) {
+void WritePath::Insert(const CommitRequest& request, const InsertionPoint& expected) {
   if (request.applied_index) {
     applied_.index = std::max(applied_.index, *request.applied_index);
   }
@@ -283,8 +289,8 @@ void Engine::Insert(const CommitRequest& request, const InsertionPoint& expected
     last_sequence_ = request.replica->first_sequence.value - 1;
     applied_.state = request.replica->state;
   }
-  AddSingleWriter(write_counters_.writes, 1);
-  AddSingleWriter(write_counters_.user_bytes, request.user_bytes());
+  AddSingleWriter(uses_.counters.writes, 1);
+  AddSingleWriter(uses_.counters.user_bytes, request.user_bytes());
   const SequenceNumber first{last_sequence_ + 1};
   if (request.operations.empty()) {
     active_->Insert({.key = request.key,
@@ -314,39 +320,39 @@ void Engine::Insert(const CommitRequest& request, const InsertionPoint& expected
   }
 }
 
-void Engine::RecordChange(SequenceNumber first, std::string_view operations) {
+void WritePath::RecordChange(SequenceNumber first, std::string_view operations) {
   InsertChange(*active_, {first, {last_sequence_}, operations}, setup_.UnixNow(),
                setup_.options.change_retention());
 }
 
-bool Engine::FreeSpaceFor(const Error& error) {
+bool WritePath::FreeSpaceFor(const Error& error) {
   if (error.code != ErrorCode::kNoSpace || !setup_.environment.holds_reserve) {
     return false;
   }
   log_->ReleaseSpareSegments();  // Also makes the next segment small.
-  reserve_.Release();
-  reserve_.Update(*CurrentViewReference(), SpaceReserve::Files::kKeep);
+  uses_.reserve.Release();
+  uses_.reserve.Update(*tree_.view().Get(), SpaceReserve::Files::kKeep);
   return true;
 }
 
 // kNoSpace leaves the log intact, and a retry may succeed.
-void Engine::StopUnlessFull(const Error& error) {
+void WritePath::StopUnlessFull(const Error& error) {
   if (error.code != ErrorCode::kNoSpace) {
-    background_error_.Stop(error);
+    uses_.background_error.Stop(error);
   }
 }
 
-bool Engine::MayFreeze() const {
-  return tree_.view().Get()->frozen_newest_first.size() + 1 < memory_->MemtablesMax();
+bool WritePath::MayFreeze() const {
+  return tree_.view().Get()->frozen_newest_first.size() + 1 < uses_.memory.MemtablesMax();
 }
 
 // Whether a large write would take the memtable far beyond its limit.
-bool Engine::WouldOverflow(std::size_t bytes) const {
+bool WritePath::WouldOverflow(std::size_t bytes) const {
   return bytes > kRecordBytesSoft && !active_->empty() &&
-         active_->memory_bytes() + bytes > memory_->memtable_bytes();
+         active_->memory_bytes() + bytes > uses_.memory.memtable_bytes();
 }
 
-Result<void> Engine::SwitchMemtable() {
+Result<void> WritePath::SwitchMemtable() {
   FrozenMemtable frozen{.memtable = active_,
                         .ticket = active_ticket_,
                         .next_wal = {},
@@ -363,40 +369,41 @@ Result<void> Engine::SwitchMemtable() {
     }
     frozen.next_wal = *segment;
   }
-  memory_->NoteFrozen(active_);
-  active_ = memory_->NewMemtable();
+  uses_.memory.NoteFrozen(active_);
+  active_ = uses_.memory.NewMemtable();
   tree_.Freeze(std::move(frozen), active_);
   active_is_full_.store(false, std::memory_order_relaxed);
-  flusher_.Schedule();
+  uses_.flusher.Schedule();
   ++active_ticket_;
   return {};
 }
 
-Result<void> Engine::AwaitMemory() {
+Result<void> WritePath::AwaitMemory() {
   const auto start = setup_.Now();
   if (MayFreeze()) {
     // Cheap if Engine::PrepareMemory has kept up.
-    memory_->SizeCacheAhead(*tree_.view().Get()->active);
+    uses_.memory.SizeCacheAhead(*tree_.view().Get()->active);
     return {};  // The next commit freezes the memtable.
   }
-  flusher_.Schedule();
-  Result<void> room = flusher_.AwaitFewerThan(memory_->MemtablesMax() - 1);
-  Add(write_counters_.delays, 1);
-  Add(write_counters_.delay_memtables_ns,
+  uses_.flusher.Schedule();
+  Result<void> room = uses_.flusher.AwaitFewerThan(uses_.memory.MemtablesMax() - 1);
+  Add(uses_.counters.delays, 1);
+  Add(uses_.counters.delay_memtables_ns,
       static_cast<std::uint64_t>((setup_.Now() - start).count()));
   return room;
 }
 
-void Engine::ThrottleWriter(std::uint64_t bytes) {
-  if (const auto delay = controller_.Charge(bytes, setup_.Now())) {
+void WritePath::ThrottleWriter(std::uint64_t bytes) {
+  if (const auto delay = uses_.controller.Charge(bytes, setup_.Now())) {
     setup_.scheduler().Pause(delay->duration);
     CountDelay(*delay);
   }
 }
 
-std::optional<std::chrono::nanoseconds> Engine::ChargeNonBlockingWrite(std::uint64_t bytes) {
-  const auto delay =
-      controller_.under_pressure() ? controller_.ChargeInBursts(bytes, setup_.Now()) : std::nullopt;
+std::optional<std::chrono::nanoseconds> WritePath::ChargeNonBlockingWrite(std::uint64_t bytes) {
+  const auto delay = uses_.controller.under_pressure()
+                         ? uses_.controller.ChargeInBursts(bytes, setup_.Now())
+                         : std::nullopt;
   if (!delay) {
     return std::nullopt;
   }
@@ -404,18 +411,18 @@ std::optional<std::chrono::nanoseconds> Engine::ChargeNonBlockingWrite(std::uint
   return delay->duration;
 }
 
-void Engine::CountDelay(const WriteController::Delay& delay) {
-  Add(write_counters_.delays, 1);
-  Add(delay.cause == DelayCause::kLevel0 ? write_counters_.delay_level0_ns
-                                         : write_counters_.delay_debt_ns,
+void WritePath::CountDelay(const WriteController::Delay& delay) {
+  Add(uses_.counters.delays, 1);
+  Add(delay.cause == DelayCause::kLevel0 ? uses_.counters.delay_level0_ns
+                                         : uses_.counters.delay_debt_ns,
       static_cast<std::uint64_t>(delay.duration.count()));
 }
 
-Result<void> Engine::SyncLog() {
+Result<void> WritePath::SyncLog() {
   const std::uint64_t appended = appended_.load(std::memory_order_acquire);
   Result<void> synced = log_->Sync();
   if (!synced) {
-    background_error_.Stop(synced.error());
+    uses_.background_error.Stop(synced.error());
     publisher_.NoteFailure(synced.error());
     return synced;
   }
@@ -427,10 +434,9 @@ Result<void> Engine::SyncLog() {
   return {};
 }
 
-Result<void> Engine::Sync() {
-  FIRN_TRY(CheckOpen());
+Result<void> WritePath::Sync() {
   if (setup_.options.wal) {
-    FIRN_TRY(background_error_.CheckWritable());
+    FIRN_TRY(uses_.background_error.CheckWritable());
     return SyncLog();
   }
   if (!setup_.options.in_memory) {
@@ -439,32 +445,32 @@ Result<void> Engine::Sync() {
   return {};
 }
 
-Result<void> Engine::RunExclusively(const std::function<Result<void>()>& action) {
+Result<void> WritePath::RunExclusively(const std::function<Result<void>()>& action) {
   CommitRequest request;
   request.exclusive = &action;
   Commit(request);
   return std::move(request.result);
 }
 
-Result<FlushResult> Engine::FlushActive() {
+Result<FlushResult> WritePath::FlushActive() {
   std::uint64_t ticket = 0;
   FIRN_TRY(RunExclusively([this, &ticket]() -> Result<void> {
-    FIRN_TRY(background_error_.CheckWritable());
+    FIRN_TRY(uses_.background_error.CheckWritable());
     ticket = active_ticket_;
-    flusher_.Expect(ticket);
+    uses_.flusher.Expect(ticket);
     Result<void> switched = SwitchMemtable();
     if (!switched) {
-      flusher_.Forget(ticket);
+      uses_.flusher.Forget(ticket);
     }
     return switched;
   }));
-  memory_->SizeCache();
-  return flusher_.Await(ticket);
+  uses_.memory.SizeCache();
+  return uses_.flusher.Await(ticket);
 }
 
 // Flushes early if a deleted range covers a whole table. The table can be dropped once the
 // tombstone is in the manifest.
-void Engine::FreeDeletedRanges(std::string_view operations) {
+void WritePath::FreeDeletedRanges(std::string_view operations) {
   const std::shared_ptr<const Version> version = tree_.version();
   bool frees_table = false;
   static_cast<void>(VisitOperations(operations, [&](const BatchOperation& operation) {
@@ -477,9 +483,9 @@ void Engine::FreeDeletedRanges(std::string_view operations) {
   }
 }
 
-Result<void> Engine::FlushSoon() {
+Result<void> WritePath::FlushSoon() {
   return RunExclusively([this]() -> Result<void> {
-    FIRN_TRY(background_error_.CheckWritable());
+    FIRN_TRY(uses_.background_error.CheckWritable());
     if (tree_.view().Get()->frozen_newest_first.empty()) {
       FIRN_TRY(SwitchMemtable());
     }
@@ -487,7 +493,23 @@ Result<void> Engine::FlushSoon() {
   });
 }
 
-Result<std::uint64_t> Engine::HoldBack() {
+// Switches memtables, so that no level-0 table has entries both older and newer than the load.
+Result<SequenceNumber> WritePath::ReserveSequence() {
+  SequenceNumber reserved;
+  const std::function<Result<void>()> note = [&]() -> Result<void> {
+    reserved = {last_sequence_ + 1};
+    return active_->empty() ? Result<void>() : SwitchMemtable();
+  };
+  std::string nothing;
+  EncodeRangeDelete(nothing, "", "");
+  CommitRequest request;
+  request.operations = nothing;
+  request.precondition = &note;
+  FIRN_TRY(Write(request, {}));
+  return reserved;
+}
+
+Result<std::uint64_t> WritePath::HoldBack() {
   std::uint64_t hold = 0;
   FIRN_TRY(RunExclusively([&]() -> Result<void> {
     hold = publisher_.HoldBack();
@@ -496,7 +518,7 @@ Result<std::uint64_t> Engine::HoldBack() {
   return hold;
 }
 
-Result<void> Engine::ReleaseHold(std::uint64_t hold) {
+Result<void> WritePath::ReleaseHold(std::uint64_t hold) {
   std::uint64_t last = 0;
   const Result<void> ran = RunExclusively([&]() -> Result<void> {
     last = last_sequence_;
@@ -507,8 +529,16 @@ Result<void> Engine::ReleaseHold(std::uint64_t hold) {
   return publisher_.Await(last);
 }
 
-Result<void> Engine::NoteApplied(AppliedPoint applied) {
-  FIRN_TRY(CheckOpen());
+Result<std::uint64_t> WritePath::LastAppliedIndex() {
+  std::uint64_t index = 0;
+  FIRN_TRY(RunExclusively([&]() -> Result<void> {
+    index = applied_.index;
+    return {};
+  }));
+  return index;
+}
+
+Result<void> WritePath::NoteApplied(AppliedPoint applied) {
   FIRN_CHECK(!setup_.options.wal);
   return RunExclusively([&]() -> Result<void> {
     applied_ = std::move(applied);
@@ -516,8 +546,8 @@ Result<void> Engine::NoteApplied(AppliedPoint applied) {
   });
 }
 
-void Engine::PeriodicSync() {
-  if (log_ == nullptr || background_error_.stopped()) {
+void WritePath::PeriodicSync() {
+  if (log_ == nullptr || uses_.background_error.stopped()) {
     return;
   }
   if (appended_.load(std::memory_order_acquire) == synced_.load(std::memory_order_relaxed)) {
@@ -527,14 +557,14 @@ void Engine::PeriodicSync() {
   }
 }
 
-Result<void> Engine::CloseLog() {
+Result<void> WritePath::Close() {
   return RunExclusively([this]() -> Result<void> {
     closed_ = true;
     if (setup_.options.read_only) {
       return {};
     }
     // If writes have stopped, the last acknowledged ones may not be durable, so report the error.
-    FIRN_TRY(background_error_.CheckWritable());
+    FIRN_TRY(uses_.background_error.CheckWritable());
     if (log_ == nullptr) {
       return {};
     }

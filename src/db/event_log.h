@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reports events (firn/event.h) to the user's callback and to EVENTS.log. Thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "base/mutex.h"
+#include "db/engine_setup.h"
+#include "firn/event.h"
+
+namespace firn {
+
+class EventLog {
+ public:
+  explicit EventLog(const EngineSetup& setup) : setup_(setup) {}
+
+  // Ignores errors writing the file.
+  void Report(const Event& event);
+
+ private:
+  const EngineSetup& setup_;
+  Mutex mutex_;  // Held while a line is appended.
+};
+
+// "12.3 MiB"
+std::string InMebibytes(std::uint64_t bytes);
+
+}  // namespace firn

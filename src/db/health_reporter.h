@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns conditions that no single job sees into events: a full disk, stopped or stalled writes, and
+// damage. Not thread-safe.
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <cstdint>
+
+#include "db/background_error.h"
+#include "db/counters.h"
+#include "db/engine_setup.h"
+#include "db/event_log.h"
+#include "db/space_reserve.h"
+#include "db/tree.h"
+
+namespace firn {
+
+class HealthReporter {
+ public:
+  struct Dependencies {
+    const Tree& tree;
+    const BackgroundError& background_error;
+    const SpaceReserve& reserve;
+    const WriteCounters& counters;
+    EventLog& events;
+  };
+  HealthReporter(const EngineSetup& setup, const Dependencies& uses) : setup_(setup), uses_(uses) {}
+
+  // Each reports what has changed since its last call.
+  void ReportChanges();
+  void ReportDamage();
+
+ private:
+  const EngineSetup& setup_;
+  const Dependencies uses_;
+  // The state last reported.
+  bool had_no_space_ = false;
+  bool had_stopped_ = false;
+  std::chrono::nanoseconds delays_seen_at_{0};
+  std::array<std::uint64_t, 3> delays_seen_{};
+};
+
+}  // namespace firn

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The write path, from request to memtable. A writer first stalls if memory is full. The commit
+// leader (commit_queue.h) then commits it in a group; see CommitRecord. A durable write syncs
+// outside the queue, so that the next group can form, and becomes visible only afterwards. Finally,
+// the writer is throttled if compaction is behind. Owns the log. Thread-safe after Start.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "db/background_error.h"
+#include "db/commit_queue.h"
+#include "db/compaction/write_controller.h"
+#include "db/counters.h"
+#include "db/engine_setup.h"
+#include "db/flusher.h"
+#include "db/memory_budget.h"
+#include "db/publisher.h"
+#include "db/snapshot_list.h"
+#include "db/space_reserve.h"
+#include "db/tree.h"
+#include "firn/options.h"
+#include "firn/result.h"
+#include "memtable/memtable.h"
+#include "wal/log.h"
+
+namespace firn {
+
+class WritePath {
+ public:
+  struct Dependencies {
+    SnapshotList& snapshots;
+    MemoryBudget& memory;
+    SpaceReserve& reserve;
+    WriteController& controller;
+    BackgroundError& background_error;
+    WriteCounters& counters;
+    Flusher& flusher;
+  };
+  WritePath(const EngineSetup& setup, Tree& tree, const Dependencies& uses)
+      : setup_(setup), tree_(tree), uses_(uses) {}
+
+  // Continues behind the recovered writes, in the tree's active memtable, which will be flushed
+  // under `ticket`. `log` is null if the database has no WAL or is read-only.
+  void Start(std::unique_ptr<Log> log, SequenceNumber last_sequence, std::uint64_t ticket);
+  // Syncs and marks the log, and rejects all later writes.
+  Result<void> Close();
+
+  Result<void> Write(CommitRequest& request, const WriteOptions& options);
+  // Makes all acknowledged writes durable.
+  Result<void> Sync();
+  // Call periodically. Syncs new writes, or marks an idle log as synced.
+  void PeriodicSync();
+
+  // Flushes the active memtable, even if it is empty.
+  Result<FlushResult> FlushActive();
+  // Freezes the active memtable unless a flush is pending. Does not wait. kNoSpace leaves the state
+  // unchanged.
+  Result<void> FlushSoon();
+
+  // Reserves the sequence for all entries of a bulk load.
+  Result<SequenceNumber> ReserveSequence();
+  // See Engine::HoldBack.
+  Result<std::uint64_t> HoldBack();
+  Result<void> ReleaseHold(std::uint64_t hold);
+
+  // How far the writes reflect the external log that replaces the WAL.
+  Result<std::uint64_t> LastAppliedIndex();
+  Result<void> NoteApplied(AppliedPoint applied);
+
+  // Whether a non-blocking write would fit in memory.
+  bool HasRoom() const { return !active_is_full_.load(std::memory_order_relaxed) || MayFreeze(); }
+  // See Engine::ChargeNonBlockingWrite.
+  std::optional<std::chrono::nanoseconds> ChargeNonBlockingWrite(std::uint64_t bytes);
+
+  // For its upkeep; only this class appends. May be null.
+  Log* log() const { return log_.get(); }
+
+ private:
+  using Requests = CommitQueue::Group;
+  void Commit(CommitRequest& own);
+  Result<void> AwaitMemory();
+  void ThrottleWriter(std::uint64_t bytes);
+  void CountDelay(const WriteController::Delay& delay);
+  Result<void> SyncLog();
+  Result<void> RunExclusively(const std::function<Result<void>()>& action);
+  // After kNoSpace from the log, frees what it can. Returns whether a retry may succeed.
+  bool FreeSpaceFor(const Error& error);
+  void StopUnlessFull(const Error& error);
+  void FreeDeletedRanges(std::string_view operations);
+
+  // Commit leader only.
+  Result<void> CommitRecord(Requests requests);
+  Result<bool> MakeRoom(Requests requests);
+  Result<void> AppendToLog(Requests requests);
+  void Insert(const CommitRequest& request, const InsertionPoint& expected);
+  void RecordChange(SequenceNumber first, std::string_view operations);
+  void Publish(Requests requests);
+  Result<void> SwitchMemtable();
+  bool WouldOverflow(std::size_t bytes) const;
+  bool MayFreeze() const;  // False if too many memtables await a flush.
+
+  const EngineSetup& setup_;
+  Tree& tree_;
+  const Dependencies uses_;
+  std::unique_ptr<Log> log_;
+  CommitQueue queue_;
+  Publisher publisher_{uses_.snapshots.latest_sequence()};
+
+  // Accessed only by the commit leader.
+  std::shared_ptr<Memtable> active_;
+  std::uint64_t active_ticket_ = 1;
+  std::uint64_t last_sequence_ = 0;
+  AppliedPoint applied_;
+  bool closed_ = false;
+  std::vector<std::string_view> append_parts_;
+  std::vector<char> append_heads_;
+  std::vector<InsertionPoint> insertion_points_;  // One per request in the record.
+
+  // Read by writers before they commit.
+  std::atomic<bool> active_is_full_{false};
+  std::atomic<std::uint64_t> appended_{0};  // Total records appended.
+  std::atomic<std::uint64_t> synced_{0};    // appended_ at the start of the last successful sync.
+};
+
+}  // namespace firn
