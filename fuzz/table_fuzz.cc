@@ -82,10 +82,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   const auto owner = std::make_shared<Owner>();
   for (const auto& [key, value] : written.content) {
-    firn::ReadContext scope;
-    scope.SetOwner(owner.get());
+    firn::ReadContext read_context;
+    read_context.SetOwner(owner.get());
     firn::TableReadTrace trace;
-    const auto found = (*table)->Find(firn::Lookup(key, firn::kSequenceMax), scope, trace);
+    const auto found = (*table)->Find(firn::Lookup(key, firn::kSequenceMax), read_context, trace);
     FIRN_CHECK(!found || (*found && (**found).value == value), key);
   }
   firn::Table::Cursor cursor(*table, firn::kSequenceMax);

@@ -6,7 +6,7 @@ firn_part(base
 if(FIRN_TESTS)
   firn_test(base_test
     SOURCES coding_test.cc crc_test.cc duration_test.cc epoch_test.cc key_head_test.cc
-      random_test.cc result_test.cc striped_counters_test.cc
+      loser_tree_test.cc random_test.cc result_test.cc striped_counters_test.cc
     LINKS firn_base
     CONCURRENT *)
 endif()

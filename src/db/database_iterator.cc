@@ -60,13 +60,13 @@ bool DatabaseIterator::ResolveValue() {
     expires = ExpiryOf(merge_->value());
     own_value_.assign(WithoutExpiry(merge_->value()));
   } else {
-    ReadContext scope;
-    scope.SetOwner(setup_->hold.view.get());
+    ReadContext read_context;
+    read_context.SetOwner(setup_->hold.view.get());
     KeyState newest = state;
     newest.value = merge_->value();
     const Lookup lookup(merge_->key(), setup_->sequence);
     Result<MergeResult> value =
-        MergedValue(*setup_->hold.view, {lookup, newest}, setup_->values, scope);
+        MergedValue(*setup_->hold.view, {lookup, newest}, setup_->values, read_context);
     if (!value) {
       usable_ = std::move(value).error();  // Ends the walk here.
       lacks_value_ = true;

@@ -247,11 +247,11 @@ class Engine : public std::enable_shared_from_this<Engine> {
 
   // The read path (read_path.cc).
   Result<void> CheckReadable(const Snapshot* snapshot) const;
-  Result<Found> Find(std::string_view key, const ReadOptions& options, ReadContext& scope,
+  Result<Found> Find(std::string_view key, const ReadOptions& options, ReadContext& read_context,
                      ReadTrace& trace) const;
   // Resolves the newest version to a value, or nullopt if it is deleted or expired.
   Result<Found> ValueOf(const View& view, const Lookup& lookup, const Found& newest,
-                        ReadContext& scope) const;
+                        ReadContext& read_context) const;
   void CountRead(const ReadTrace& trace, bool found) const;
 
   const ProcessMark mark_;

@@ -144,15 +144,15 @@ Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
   TableOutput output(setup);
   FIRN_TRY(output.Begin(0, entries));
   VersionFilter filter(readers, range_tombstones);
-  MergeHelper fold(setup_.merges.get(), tree_.ConfirmedNow(), [&](const Entry& entry) {
+  MergeHelper merge_helper(setup_.merges.get(), tree_.ConfirmedNow(), [&](const Entry& entry) {
     return entry.value.size() < kLargeValueBytes
                ? output.Add(entry)
                : output.AddLarge(entry, std::make_unique<CopiedValue>(entry.value));
   });
   for (Memtable::Scan scan(*frozen.memtable); scan.valid(); scan.Next()) {
     const Entry entry = scan.entry();
-    if (fold.has_pending() && entry.key != fold.key()) {
-      FIRN_TRY(fold.FinishKey(false));
+    if (merge_helper.has_pending() && entry.key != merge_helper.key()) {
+      FIRN_TRY(merge_helper.FinishKey(false));
     }
     if (cut.Before(entry.key, entry.sequence) && !is_one_table) [[unlikely]] {
       FIRN_TRY_ASSIGN(UnsyncedTable table, output.Complete());
@@ -163,17 +163,17 @@ Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
       continue;
     }
     if (entry.value.size() >= kLargeValueBytes) {
-      FIRN_TRY(fold.WritePending());
+      FIRN_TRY(merge_helper.WritePending());
       // The memtable outlives the output.
       FIRN_TRY(output.AddLarge(entry, std::make_unique<ViewedValue>(entry.value)));
-    } else if (entry.kind == Kind::kMerge || fold.has_pending()) {
-      FIRN_TRY(fold.AddEntry(entry, filter.stripe()));
+    } else if (entry.kind == Kind::kMerge || merge_helper.has_pending()) {
+      FIRN_TRY(merge_helper.AddEntry(entry, filter.stripe()));
     } else {
       FIRN_TRY(output.Add(entry));
     }
   }
-  if (fold.has_pending()) {
-    FIRN_TRY(fold.FinishKey(false));
+  if (merge_helper.has_pending()) {
+    FIRN_TRY(merge_helper.FinishKey(false));
   }
   FIRN_TRY_ASSIGN(UnsyncedTable table, output.Complete());
   tables.push_back(std::move(table));

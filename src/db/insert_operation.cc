@@ -42,9 +42,10 @@ std::optional<MergeResult> ReadCounter(const FoundOperand& operand, const Insert
   if (view->active->Find(operand.lookup.Before(first))) {
     return std::nullopt;
   }
-  ReadContext scope;
-  scope.SetOwner(view.get());
-  Result<MergeResult> value = MergedValue(*view, operand, {.now = context.clock.UnixNow()}, scope);
+  ReadContext read_context;
+  read_context.SetOwner(view.get());
+  Result<MergeResult> value =
+      MergedValue(*view, operand, {.now = context.clock.UnixNow()}, read_context);
   return value ? std::optional(*std::move(value)) : std::nullopt;
 }
 

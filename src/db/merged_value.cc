@@ -60,24 +60,24 @@ class OperandChain {
 }  // namespace
 
 Result<MergeResult> MergedValue(const View& view, const FoundOperand& operand,
-                                const ValueContext& context, ReadContext& scope) {
+                                const ValueContext& context, ReadContext& read_context) {
   const auto& [lookup, newest] = operand;
   OperandChain chain;
   chain.AddCopy(newest);
-  scope.LeaveEpoch();  // Each read below enters its own epoch.
+  read_context.LeaveEpoch();  // Each read below enters its own epoch.
   MergeResult value;
   for (;;) {
     chain.AddFromMemtables(view, lookup);
     ReadContext older_scope;
     older_scope.SetOwner(&view);
-    if (scope.stays_in_memory()) {
+    if (read_context.stays_in_memory()) {
       older_scope.StayInMemory();
     }
     ReadTrace trace;
     const Result<Found> older =
         FindWithOwnWrites(view, lookup.Before(chain.below()), older_scope, trace);
     if (older_scope.has_given_up()) {
-      FIRN_TRY(scope.PrepareForDisk());
+      FIRN_TRY(read_context.PrepareForDisk());
     }
     FIRN_TRY(older);
     if (!*older || (*older)->kind != Kind::kMerge) {

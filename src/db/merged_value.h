@@ -27,8 +27,8 @@ struct FoundOperand {
 };
 
 // Reads down to the key's base value and applies all operands to it. The result may have expired.
-// `scope` belongs to the reader. Fails with kUnsupported if the merge operator is missing.
+// `read_context` belongs to the reader. Fails with kUnsupported if the merge operator is missing.
 Result<MergeResult> MergedValue(const View& view, const FoundOperand& operand,
-                                const ValueContext& context, ReadContext& scope);
+                                const ValueContext& context, ReadContext& read_context);
 
 }  // namespace firn

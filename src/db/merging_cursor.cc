@@ -28,7 +28,7 @@ std::vector<MergeSource> MergingCursor::SourcesOf(const View& view, RunCursor::S
   const Version& version = *view.version;
   const int deepest = version.deepest_level();
   if (version.level0_runs().size() + static_cast<std::size_t>(std::max(deepest, 0)) > 1) {
-    setup.large_values = Table::Cursor::LargeValues::kLeftOut;
+    setup.large_values = Table::Cursor::LargeValues::kDeferred;
   }
   std::vector<MergeSource> sources;
   sources.reserve(2 + view.frozen_newest_first.size() + version.level0_runs().size() +
@@ -265,7 +265,7 @@ void MergingCursor::LoadWinner() {
     return;
   }
   RunCursor* const run = winner.run();
-  if (run != nullptr && run->value_is_left_out() && !LoadValueOf(*run)) [[unlikely]] {
+  if (run != nullptr && run->value_is_deferred() && !LoadValueOf(*run)) [[unlikely]] {
     return;
   }
   current_ = &winner;

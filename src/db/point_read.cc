@@ -52,23 +52,23 @@ void PointRead::PrefetchBlocks() const {
   }
 }
 
-Result<Found> PointRead::FindIn(const Place& place, ReadContext& scope) const {
+Result<Found> PointRead::FindIn(const Place& place, ReadContext& read_context) const {
   TableReadTrace unused;
   if (place.table != nullptr) [[likely]] {
-    return place.table->Search(lookup_, place.near, scope, unused);
+    return place.table->Search(lookup_, place.near, read_context, unused);
   }
   if (const PartitionedTable* table = place.file->partitioned()) {
-    return table->Find(lookup_, scope, unused);
+    return table->Find(lookup_, read_context, unused);
   }
-  FIRN_TRY(scope.PrepareForDisk());
-  // The file keeps it open, and the scope keeps the file.
+  FIRN_TRY(read_context.PrepareForDisk());
+  // The file keeps it open, and the read context keeps the file.
   FIRN_TRY(place.file->OpenForReads());
   const Table* whole = place.file->opened();
-  return whole != nullptr ? whole->Find(lookup_, scope, unused)
-                          : place.file->partitioned()->Find(lookup_, scope, unused);
+  return whole != nullptr ? whole->Find(lookup_, read_context, unused)
+                          : place.file->partitioned()->Find(lookup_, read_context, unused);
 }
 
-Result<Found> PointRead::Find(ReadContext& scope, ReadTrace& trace) const {
+Result<Found> PointRead::Find(ReadContext& read_context, ReadTrace& trace) const {
   trace.source = ReadTrace::kMemtable;
   if (view_.unrecovered_writes != nullptr && view_.unrecovered_writes->Has(lookup_)) [[unlikely]] {
     return view_.unrecovered_writes->error;
@@ -81,7 +81,7 @@ Result<Found> PointRead::Find(ReadContext& scope, ReadTrace& trace) const {
       return found;
     }
   }
-  Result<Found> found = FindInTables(scope, trace);
+  Result<Found> found = FindInTables(read_context, trace);
   if (!version_.range_tombstones().empty() && found && *found) [[unlikely]] {
     HideUnderRanges(**found);
   }
@@ -97,7 +97,7 @@ Result<Found> PointRead::Find(ReadContext& scope, ReadTrace& trace) const {
 }
 
 // An error ends the search, because an older source must not mask it.
-Result<Found> PointRead::FindInTables(ReadContext& scope, ReadTrace& trace) const {
+Result<Found> PointRead::FindInTables(ReadContext& read_context, ReadTrace& trace) const {
   last_was_absent = false;
   trace.source = 0;
   trace.levels_checked = version_.deepest_level() < 0 ? 0 : 1;
@@ -112,7 +112,7 @@ Result<Found> PointRead::FindInTables(ReadContext& scope, ReadTrace& trace) cons
     }
     const Place place = PrefetchIndex(file.get());
     if (place.MayHold(lookup_)) {
-      if (Result<Found> found = FindIn(place, scope); Settles(found)) {
+      if (Result<Found> found = FindIn(place, read_context); Settles(found)) {
         return found;
       }
     }
@@ -121,7 +121,7 @@ Result<Found> PointRead::FindInTables(ReadContext& scope, ReadTrace& trace) cons
     ++trace.source;
     ++trace.levels_checked;
     if (place.MayHold(lookup_)) {
-      if (Result<Found> found = FindIn(place, scope); Settles(found)) {
+      if (Result<Found> found = FindIn(place, read_context); Settles(found)) {
         return found;
       }
     }
@@ -131,12 +131,12 @@ Result<Found> PointRead::FindInTables(ReadContext& scope, ReadTrace& trace) cons
   return Found{};
 }
 
-Result<Found> FindNewest(const View& view, const Lookup& lookup, ReadContext& scope,
+Result<Found> FindNewest(const View& view, const Lookup& lookup, ReadContext& read_context,
                          ReadTrace& trace) {
-  return PointRead(view, lookup).Find(scope, trace);
+  return PointRead(view, lookup).Find(read_context, trace);
 }
 
-Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadContext& scope,
+Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadContext& read_context,
                                 ReadTrace& trace) {
   if (view.own_writes != nullptr && lookup.sequence >= kFirstOwnSequence) {
     Lookup own = lookup;
@@ -147,7 +147,7 @@ Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadCont
       return found;
     }
   }
-  return FindNewest(view, lookup.Within(lookup.reader), scope, trace);
+  return FindNewest(view, lookup.Within(lookup.reader), read_context, trace);
 }
 
 }  // namespace firn

@@ -41,10 +41,10 @@ class PointRead {
   // Also prefetches the cached block that probably has the key. Useful if other reads run first.
   void PrefetchBlocks() const;
 
-  // Returns the newest version at or below the lookup's sequence, which may be a tombstone. `scope`
-  // belongs to a reader of the view and pins the value. Leaves the epoch if it reads from disk.
-  // Fails with kCorruption or kIo at the first unreadable table.
-  Result<Found> Find(ReadContext& scope, ReadTrace& trace) const;
+  // Returns the newest version at or below the lookup's sequence, which may be a tombstone.
+  // `read_context` belongs to a reader of the view and pins the value. Leaves the epoch if it reads
+  // from disk. Fails with kCorruption or kIo at the first unreadable table.
+  Result<Found> Find(ReadContext& read_context, ReadTrace& trace) const;
 
  private:
   // A candidate table, and the key's approximate position in it.
@@ -59,9 +59,9 @@ class PointRead {
   };
 
   Place PrefetchIndex(const TableFile* file) const;
-  Result<Found> FindInTables(ReadContext& scope, ReadTrace& trace) const;
+  Result<Found> FindInTables(ReadContext& read_context, ReadTrace& trace) const;
   void HideUnderRanges(KeyState& found) const;
-  Result<Found> FindIn(const Place& place, ReadContext& scope) const;
+  Result<Found> FindIn(const Place& place, ReadContext& read_context) const;
   std::span<const Place> sorted_levels() const {
     return {levels_.data(), static_cast<std::size_t>(std::max(version_.deepest_level(), 0))};
   }
@@ -75,9 +75,9 @@ class PointRead {
 
 // Runs all steps of one PointRead.
 [[gnu::noinline]] Result<Found> FindNewest(const View& view, const Lookup& lookup,
-                                           ReadContext& scope, ReadTrace& trace);
+                                           ReadContext& read_context, ReadTrace& trace);
 // Like FindNewest, but searches a transaction's own writes first.
-Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadContext& scope,
+Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadContext& read_context,
                                 ReadTrace& trace);
 
 }  // namespace firn

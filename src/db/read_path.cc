@@ -23,22 +23,23 @@ constexpr std::size_t kReadsAtOnce = 16;
 
 // Keeps a value alive beyond its ReadContext. Pins a computed value, a block (independent of cache
 // and table), or the view that owns the memtable. A forked child never releases that view.
-internal::Pin PinOf(ReadContext& scope) {
+internal::Pin PinOf(ReadContext& read_context) {
   using Block = ReadContext::BlockReference;
   using Owner = ForkSafe<std::shared_ptr<const ReadOwner>>;
-  if (std::unique_ptr<const std::string> value = scope.TakeValue()) {
+  if (std::unique_ptr<const std::string> value = read_context.TakeValue()) {
     return {
         value.release(), [](const void* holder) {
           const std::unique_ptr<const std::string> last(static_cast<const std::string*>(holder));
         }};
   }
-  if (Block block = scope.block()) {
+  if (Block block = read_context.block()) {
     return {block.Release(), [](const void* holder) {
               const Block last = Block::Adopt(static_cast<const RefCounted*>(holder));
             }};
   }
-  scope.LeaveEpoch();
-  return {std::make_unique<Owner>(scope.owner_reference()).release(), [](const void* holder) {
+  read_context.LeaveEpoch();
+  return {std::make_unique<Owner>(read_context.owner_reference()).release(),
+          [](const void* holder) {
             const std::unique_ptr<const Owner> last(static_cast<const Owner*>(holder));
           }};
 }
@@ -56,9 +57,9 @@ Result<void> Engine::CheckReadable(const Snapshot* snapshot) const {
   return CheckOpen();
 }
 
-Result<Found> Engine::Find(std::string_view key, const ReadOptions& options, ReadContext& scope,
-                           ReadTrace& trace) const {
-  scope.SetFillCache(options.fill_cache);
+Result<Found> Engine::Find(std::string_view key, const ReadOptions& options,
+                           ReadContext& read_context, ReadTrace& trace) const {
+  read_context.SetFillCache(options.fill_cache);
   // Compactions may drop versions that the latest sequence does not see (docs/invariants.md I-E2).
   // Retry if the View may already lack versions for the chosen sequence.
   SequenceNumber sequence;
@@ -67,15 +68,15 @@ Result<Found> Engine::Find(std::string_view key, const ReadOptions& options, Rea
     sequence = ReadSequence(options.snapshot, snapshots_);
     view = tree_.view().Peek();
   } while (options.snapshot == nullptr && sequence < view->oldest_readable);
-  scope.SetOwner(view);
+  read_context.SetOwner(view);
   const Lookup lookup(key, sequence);
-  Result<Found> found = FindNewest(*view, lookup, scope, trace);
+  Result<Found> found = FindNewest(*view, lookup, read_context, trace);
   bool exists = found.has_value() && found->has_value();
   if (exists && (**found).kind != Kind::kPut) [[unlikely]] {
-    found = ValueOf(*view, lookup, *found, scope);
+    found = ValueOf(*view, lookup, *found, read_context);
     exists = found.has_value() && found->has_value();
   }
-  if (!scope.has_given_up()) [[likely]] {
+  if (!read_context.has_given_up()) [[likely]] {
     CountRead(trace, exists);
   }
   return found;
@@ -83,7 +84,7 @@ Result<Found> Engine::Find(std::string_view key, const ReadOptions& options, Rea
 
 [[gnu::cold, gnu::noinline]] Result<Found> Engine::ValueOf(const View& view, const Lookup& lookup,
                                                            const Found& newest,
-                                                           ReadContext& scope) const {
+                                                           ReadContext& read_context) const {
   if (!newest || newest->kind == Kind::kPut) {
     return newest;
   }
@@ -94,11 +95,12 @@ Result<Found> Engine::Find(std::string_view key, const ReadOptions& options, Rea
   }
   if (newest->kind == Kind::kMerge) {
     const ValueContext context{.merges = setup_.merges, .now = setup_.UnixNow()};
-    FIRN_TRY_ASSIGN(MergeResult merged, MergedValue(view, {lookup, *newest}, context, scope));
+    FIRN_TRY_ASSIGN(MergeResult merged,
+                    MergedValue(view, {lookup, *newest}, context, read_context));
     if (!merged.IsLive(context.now)) {
       return Found{};
     }
-    value.value = scope.KeepValue(*std::move(merged.bytes));
+    value.value = read_context.KeepValue(*std::move(merged.bytes));
     return Found(value);
   }
   return Found{};
@@ -116,9 +118,9 @@ void Engine::CountRead(const ReadTrace& trace, bool found) const {
 
 Result<TracedRead> Engine::Get(std::string_view key, const ReadOptions& options) const {
   FIRN_TRY(CheckReadable(options.snapshot));
-  ReadContext scope;
+  ReadContext read_context;
   TracedRead read;
-  FIRN_TRY_ASSIGN(const Found found, Find(key, options, scope, read.trace));
+  FIRN_TRY_ASSIGN(const Found found, Find(key, options, read_context, read.trace));
   if (found) {
     read.value.emplace(found->value);
     read.sequence = found->sequence;
@@ -129,11 +131,11 @@ Result<TracedRead> Engine::Get(std::string_view key, const ReadOptions& options)
 Result<std::optional<TracedRead>> Engine::GetInMemory(std::string_view key,
                                                       const Snapshot* snapshot) const {
   FIRN_TRY(CheckReadable(snapshot));
-  ReadContext scope;
-  scope.StayInMemory();
+  ReadContext read_context;
+  read_context.StayInMemory();
   TracedRead read;
-  const Result<Found> found = Find(key, {.snapshot = snapshot}, scope, read.trace);
-  if (scope.has_given_up()) {
+  const Result<Found> found = Find(key, {.snapshot = snapshot}, read_context, read.trace);
+  if (read_context.has_given_up()) {
     return std::optional<TracedRead>();
   }
   FIRN_TRY(found);
@@ -149,16 +151,16 @@ Result<std::optional<PinnedValue>> Engine::GetPinned(std::string_view key,
   if (!IsOpen() || options.snapshot != nullptr) [[unlikely]] {
     FIRN_TRY(CheckReadable(options.snapshot));
   }
-  ReadContext scope;
+  ReadContext read_context;
   ReadTrace trace;
-  Result<Found> found = Find(key, options, scope, trace);
+  Result<Found> found = Find(key, options, read_context, trace);
   if (!found) [[unlikely]] {
     return std::move(found).error();
   }
   if (!*found) {
     return std::optional<PinnedValue>();
   }
-  return std::optional<PinnedValue>(std::in_place, (**found).value, PinOf(scope));
+  return std::optional<PinnedValue>(std::in_place, (**found).value, PinOf(read_context));
 }
 
 Result<std::vector<std::optional<std::string>>> Engine::MultiGet(
@@ -182,12 +184,12 @@ Result<std::vector<std::optional<std::string>>> Engine::MultiGet(
       read.PrefetchBlocks();
     }
     for (const PointRead& read : reads) {
-      ReadContext scope;
-      scope.SetOwner(&view);
-      scope.SetFillCache(options.fill_cache);
+      ReadContext read_context;
+      read_context.SetOwner(&view);
+      read_context.SetFillCache(options.fill_cache);
       ReadTrace trace;
-      FIRN_TRY_ASSIGN(const Found newest, read.Find(scope, trace));
-      FIRN_TRY_ASSIGN(const Found found, ValueOf(view, read.lookup(), newest, scope));
+      FIRN_TRY_ASSIGN(const Found newest, read.Find(read_context, trace));
+      FIRN_TRY_ASSIGN(const Found found, ValueOf(view, read.lookup(), newest, read_context));
       CountRead(trace, found.has_value());
       values.push_back(found ? std::optional<std::string>(found->value) : std::nullopt);
     }
@@ -199,16 +201,17 @@ Result<std::optional<std::string>> Engine::GetIn(const View& view, std::string_v
                                                  SequenceNumber as_of, ReadSet& reads) const {
   FIRN_TRY(CheckOpen());
   reads.AddKey(key);
-  ReadContext scope;
-  scope.SetOwner(&view);
+  ReadContext read_context;
+  read_context.SetOwner(&view);
   ReadTrace trace;
   Lookup lookup(key, kSequenceMax);
   lookup.reader = as_of;
-  FIRN_TRY_ASSIGN(const Found newest, FindWithOwnWrites(view, lookup, scope, trace));
+  FIRN_TRY_ASSIGN(const Found newest, FindWithOwnWrites(view, lookup, read_context, trace));
   const UnixTime now = setup_.UnixNow();
   MergeResult value = newest ? MergeResult::Of(newest->kind, newest->value) : MergeResult{};
   if (newest && newest->kind == Kind::kMerge) {
-    FIRN_TRY_ASSIGN(value, MergedValue(view, {lookup, *newest}, {setup_.merges, now}, scope));
+    FIRN_TRY_ASSIGN(value,
+                    MergedValue(view, {lookup, *newest}, {setup_.merges, now}, read_context));
   }
   CountRead(trace, value.IsLive(now));
   if (!value.IsLive(now)) {

@@ -77,10 +77,10 @@ class ConflictChecker {
     if (!has_newer_table_) {
       return deleted;
     }
-    ReadContext scope;
-    scope.SetOwner(&view_);
+    ReadContext read_context;
+    read_context.SetOwner(&view_);
     ReadTrace trace;
-    FIRN_TRY_ASSIGN(const Found found, FindNewest(view_, lookup, scope, trace));
+    FIRN_TRY_ASSIGN(const Found found, FindNewest(view_, lookup, read_context, trace));
     return found ? found->sequence : deleted;
   }
 

@@ -70,7 +70,7 @@ class RunCursor {
   bool IsIn(const TableMeta& table) const { return &run_->tables()[table_]->meta() == &table; }
 
   // See Table::Cursor.
-  bool value_is_left_out() const { return cursor_->value_is_left_out(); }
+  bool value_is_deferred() const { return cursor_->value_is_deferred(); }
   void LoadValue() { cursor_->LoadValue(); }
 
   // The cursor of the current table, for stepping inside a block. Requires valid().

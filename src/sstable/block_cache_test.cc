@@ -209,8 +209,8 @@ TEST(BlockCache, RetainsFreedMemoryForNewBlocks) {
 
 TEST(BlockCache, ReportsGrowthBeyondItsPreviousPeak) {
   constexpr std::size_t kBlocks = 24;
-  int told = 0;
-  BlockCache cache(std::size_t{64} << 20, [&told] { ++told; });
+  int callbacks = 0;
+  BlockCache cache(std::size_t{64} << 20, [&callbacks] { ++callbacks; });
   std::vector<BlockSlot> slots(kBlocks);
   const auto fill = [&] {
     for (BlockSlot& slot : slots) {
@@ -218,12 +218,12 @@ TEST(BlockCache, ReportsGrowthBeyondItsPreviousPeak) {
     }
   };
   fill();
-  EXPECT_GT(told, 4);
-  EXPECT_LT(told, 12);  // No callbacks while the cache was small.
-  told = 0;
+  EXPECT_GT(callbacks, 4);
+  EXPECT_LT(callbacks, 12);  // No callbacks while the cache was small.
+  callbacks = 0;
   cache.Remove(slots);
   fill();
-  EXPECT_EQ(told, 0);
+  EXPECT_EQ(callbacks, 0);
   cache.Remove(slots);
 }
 

@@ -152,20 +152,20 @@ void PartitionedTable::RecordOutcome(bool found) const {
   }
 }
 
-Result<PartitionedTable::FilterResult> PartitionedTable::ProbeFilter(const Lookup& lookup,
-                                                                     ReadContext& scope) const {
+Result<PartitionedTable::FilterResult> PartitionedTable::ProbeFilter(
+    const Lookup& lookup, ReadContext& read_context) const {
   if (filter_lines_ == 0) {
     return FilterResult::kSkipped;
   }
   const std::size_t line = BloomFilter::LineOf(lookup.hash, filter_lines_);
   const std::size_t piece = line / kLinesPerPiece;
   const CachedBlock* block =
-      scope.in_epoch() ? filter_pieces_[piece].load(std::memory_order_acquire) : nullptr;
+      read_context.in_epoch() ? filter_pieces_[piece].load(std::memory_order_acquire) : nullptr;
   BlockReference loaded;
   if (!ExpectsKeys()) {
     if (block == nullptr) {
-      FIRN_TRY(scope.PrepareForDisk());
-      FIRN_TRY_ASSIGN(loaded, LoadFilterPiece(piece, scope.fill_cache()));
+      FIRN_TRY(read_context.PrepareForDisk());
+      FIRN_TRY_ASSIGN(loaded, LoadFilterPiece(piece, read_context.fill_cache()));
       block = loaded.get();
     }
     block->MarkUsed();
@@ -203,12 +203,12 @@ Result<PartitionReference> PartitionedTable::Load(std::size_t partition, bool fi
              : std::move(loaded);
 }
 
-Result<Found> PartitionedTable::Find(const Lookup& lookup, ReadContext& scope,
+Result<Found> PartitionedTable::Find(const Lookup& lookup, ReadContext& read_context,
                                      TableReadTrace& trace) const {
   if (lookup.key < properties().smallest_key || lookup.key > properties().largest_key) {
     return Found{};
   }
-  FIRN_TRY_ASSIGN(const FilterResult answer, ProbeFilter(lookup, scope));
+  FIRN_TRY_ASSIGN(const FilterResult answer, ProbeFilter(lookup, read_context));
   trace.filter_checked |= answer != FilterResult::kSkipped;
   trace.filter_excluded = answer == FilterResult::kAbsent;
   TableCounters& counters = cache().counters();
@@ -222,17 +222,17 @@ Result<Found> PartitionedTable::Find(const Lookup& lookup, ReadContext& scope,
     return Found{};
   }
   const IndexPartition* partition =
-      scope.in_epoch() ? partitions_[number].load(std::memory_order_acquire) : nullptr;
+      read_context.in_epoch() ? partitions_[number].load(std::memory_order_acquire) : nullptr;
   PartitionReference loaded;
   if (partition == nullptr) {
-    FIRN_TRY(scope.PrepareForDisk());
-    FIRN_TRY_ASSIGN(loaded, Load(number, scope.fill_cache()));
+    FIRN_TRY(read_context.PrepareForDisk());
+    FIRN_TRY_ASSIGN(loaded, Load(number, read_context.fill_cache()));
     partition = loaded.get();
   } else {
-    scope.Protect(*partition);
+    read_context.Protect(*partition);
     partition->MarkUsed();
   }
-  Result<Found> found = partition->table().Search(lookup, std::nullopt, scope, trace);
+  Result<Found> found = partition->table().Search(lookup, std::nullopt, read_context, trace);
   RecordOutcome(found && found->has_value());
   if (answer == FilterResult::kMaybe) {
     counters.Add(TableCounter::kFilterPassed);

@@ -55,7 +55,7 @@ class PartitionedTable {
   PartitionedTable& operator=(const PartitionedTable&) = delete;
 
   // See Table::Find.
-  Result<Found> Find(const Lookup& lookup, ReadContext& scope, TableReadTrace& trace) const;
+  Result<Found> Find(const Lookup& lookup, ReadContext& read_context, TableReadTrace& trace) const;
 
   std::size_t partition_count() const { return partitions_.size(); }
   // Returns the first partition that may hold keys >= `key`, or partition_count() if none.
@@ -81,7 +81,7 @@ class PartitionedTable {
   };
 
   enum class FilterResult : std::uint8_t { kSkipped, kAbsent, kMaybe };
-  Result<FilterResult> ProbeFilter(const Lookup& lookup, ReadContext& scope) const;
+  Result<FilterResult> ProbeFilter(const Lookup& lookup, ReadContext& read_context) const;
   void RecordOutcome(bool found) const;
   // True if most recent lookups were hits, so reading the filter costs more than it saves.
   bool ExpectsKeys() const;

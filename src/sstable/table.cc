@@ -47,18 +47,19 @@ Block::Range Table::PrefetchIndex(std::string_view key) const {
   return near;
 }
 
-Result<Found> Table::Find(const Lookup& lookup, ReadContext& scope, TableReadTrace& trace) const {
+Result<Found> Table::Find(const Lookup& lookup, ReadContext& read_context,
+                          TableReadTrace& trace) const {
   if (lookup.key < properties().smallest_key || lookup.key > properties().largest_key) {
     return Found{};
   }
   const Block::Range near = PrefetchIndex(lookup);
   trace.filter_checked |= !filter_.empty();
   trace.filter_excluded = !MayContain(lookup);
-  return trace.filter_excluded ? Found{} : Search(lookup, near, scope, trace);
+  return trace.filter_excluded ? Found{} : Search(lookup, near, read_context, trace);
 }
 
 Result<Found> Table::Search(const Lookup& lookup, std::optional<Block::Range> near,
-                            ReadContext& scope, TableReadTrace& trace) const {
+                            ReadContext& read_context, TableReadTrace& trace) const {
   if (!filter_.empty()) {
     cache_->counters().Add(TableCounter::kFilterPassed);
   }
@@ -70,7 +71,7 @@ Result<Found> Table::Search(const Lookup& lookup, std::optional<Block::Range> ne
   if (number == index_.block_count()) {
     return Found{};
   }
-  auto found = FindInBlock(lookup, number, scope, trace);
+  auto found = FindInBlock(lookup, number, read_context, trace);
   if (found && !found->has_value() && !filter_.empty()) {
     cache_->counters().Add(TableCounter::kFilterFalsePositives);
   }
@@ -89,23 +90,23 @@ bool Table::PrefetchBlock(const Lookup& lookup, std::optional<Block::Range> near
   return true;
 }
 
-Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number, ReadContext& scope,
-                                 TableReadTrace& trace) const {
+Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
+                                 ReadContext& read_context, TableReadTrace& trace) const {
   const CachedBlock* block = nullptr;
-  if (scope.in_epoch()) {
+  if (read_context.in_epoch()) {
     block = slots_[number].load(std::memory_order_acquire);
     if (block != nullptr) [[likely]] {
       CachedBlock::Prefetch(block);
-      scope.LookAt(*block);
+      read_context.LookAt(*block);
       cache_->counters().Add(TableCounter::kCacheHits);
     } else {
-      FIRN_TRY(scope.PrepareForDisk());
+      FIRN_TRY(read_context.PrepareForDisk());
     }
   }
   if (block == nullptr) {
-    FIRN_TRY_ASSIGN(auto pinned, PinBlock(number, scope.fill_cache(), trace));
+    FIRN_TRY_ASSIGN(auto pinned, PinBlock(number, read_context.fill_cache(), trace));
     block = pinned.get();
-    scope.KeepBlock(std::move(pinned));
+    read_context.KeepBlock(std::move(pinned));
   }
   block->MarkUsed();
   ++trace.blocks_searched;
@@ -179,7 +180,7 @@ std::string_view EntryChecker::Check(const Entry& entry, const Block& block) {
 
 Result<std::uint64_t> Table::Verify() const {
   EntryChecker checker;
-  Scan scan(*this, Scan::Cached::kIgnore);
+  Scan scan(shared_from_this(), Scan::Cached::kIgnore);
   for (; scan.valid(); scan.Next()) {
     const Entry& entry = scan.entry();
     std::string_view problem = checker.Check(entry, scan.block());

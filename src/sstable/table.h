@@ -49,9 +49,9 @@ class Table : public std::enable_shared_from_this<Table> {
   Table& operator=(const Table&) = delete;
 
   // Returns the newest version at or below the lookup's sequence. Stays in the reader's epoch on
-  // cache hits and leaves it for disk reads (see ReadContext). The value is valid until `scope` is
-  // destroyed or used to find another.
-  Result<Found> Find(const Lookup& lookup, ReadContext& scope, TableReadTrace& trace) const;
+  // cache hits and leaves it for disk reads (see ReadContext). The value is valid until
+  // `read_context` is destroyed or used to find another.
+  Result<Found> Find(const Lookup& lookup, ReadContext& read_context, TableReadTrace& trace) const;
   // Find in three steps, for a key within the table's range. Step 1 prefetches the filter, index
   // and slots, so that their cache misses overlap, even across tables.
   Block::Range PrefetchIndex(const Lookup& lookup) const {
@@ -67,8 +67,8 @@ class Table : public std::enable_shared_from_this<Table> {
     return false;
   }
   // Step 3, for a key that passed the filter. `near` is nullopt if only the filter was prefetched.
-  Result<Found> Search(const Lookup& lookup, std::optional<Block::Range> near, ReadContext& scope,
-                       TableReadTrace& trace) const;
+  Result<Found> Search(const Lookup& lookup, std::optional<Block::Range> near,
+                       ReadContext& read_context, TableReadTrace& trace) const;
   // Optional before step 2. Returns whether the key passes the filter, and if so prefetches its
   // block if cached.
   bool PrefetchBlock(const Lookup& lookup, std::optional<Block::Range> near) const;
@@ -102,7 +102,7 @@ class Table : public std::enable_shared_from_this<Table> {
  private:
   // Narrows the index search and prefetches the heads and slots it will touch.
   Block::Range PrefetchIndex(std::string_view key) const;
-  Result<Found> FindInBlock(const Lookup& lookup, std::uint32_t number, ReadContext& scope,
+  Result<Found> FindInBlock(const Lookup& lookup, std::uint32_t number, ReadContext& read_context,
                             TableReadTrace& trace) const;
   // Loads from the cache or the file. Do not call under an EpochGuard.
   Result<BlockReference> PinBlock(std::uint32_t number, bool fill_cache,

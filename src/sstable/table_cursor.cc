@@ -240,7 +240,7 @@ void Table::Cursor::Expect(Move move, std::size_t values) const {
 }
 
 Result<BlockReference> Table::Cursor::Fetch(std::uint32_t number, Move move) {
-  value_is_left_out_ = false;
+  value_is_deferred_ = false;
   BlockSlot& slot = table_->slots_[number];
   TableCounters& counters = table_->cache_->counters();
   if (auto cached = BlockCache::Pin(slot)) {
@@ -258,7 +258,7 @@ Result<BlockReference> Table::Cursor::Fetch(std::uint32_t number, Move move) {
   const BlockExtent extent = table_->index_.extent(number);
   if (leaves_values_out_ && MayHoldLargeValue(extent)) {
     FIRN_TRY_ASSIGN(BlockWithoutValue loaded, LoadWithoutValue(table_->reader_, extent));
-    value_is_left_out_ = !loaded.has_value;
+    value_is_deferred_ = !loaded.has_value;
     return std::move(loaded.block);
   }
   return Load(number, move);
@@ -266,7 +266,7 @@ Result<BlockReference> Table::Cursor::Fetch(std::uint32_t number, Move move) {
 
 void Table::Cursor::LoadValue() {
   holder_ = {};
-  value_is_left_out_ = false;
+  value_is_deferred_ = false;
   auto loaded = Load(number_, Move::kForward);
   if (!loaded) {
     Leave();

@@ -28,8 +28,8 @@ namespace firn {
 class Table::Cursor {
  public:
   // Whether uncached values of kLargeValueBytes or more are loaded eagerly or only by LoadValue.
-  // kLeftOut suits one cursor among many, whose values are mostly read later or never.
-  enum class LargeValues { kLoaded, kLeftOut };
+  // kDeferred suits one cursor among many, whose values are mostly read later or never.
+  enum class LargeValues { kLoaded, kDeferred };
 
   Cursor(std::shared_ptr<const Table> table, SequenceNumber as_of, bool fill_cache = true)
       : Cursor(*table, as_of, fill_cache) {
@@ -41,7 +41,7 @@ class Table::Cursor {
       : table_(&table),
         as_of_(as_of),
         fill_cache_(fill_cache),
-        leaves_values_out_(large_values == LargeValues::kLeftOut) {}
+        leaves_values_out_(large_values == LargeValues::kDeferred) {}
 
   void SeekToFirst();
   void SeekToLast();
@@ -79,7 +79,7 @@ class Table::Cursor {
   KeyState state() const { return block_->state(position_); }
   bool is_tombstone() const { return block_->kind(position_) == Kind::kDelete; }
   // True if the value's bytes are undefined until LoadValue is called. Requires valid().
-  bool value_is_left_out() const { return value_is_left_out_; }
+  bool value_is_deferred() const { return value_is_deferred_; }
   // On error, invalidates the cursor and sets status().
   void LoadValue();
   // Like state().value, but also prefetches, since the caller is likely to read the next values.
@@ -143,7 +143,7 @@ class Table::Cursor {
   SequenceNumber as_of_;
   bool fill_cache_;
   bool leaves_values_out_ = false;
-  bool value_is_left_out_ = false;
+  bool value_is_deferred_ = false;
   bool simple_ = false;
   Block::Range near_;                              // The index range from PrefetchIndex.
   std::uint32_t next_block_ = kNowhere;            // Target of the next Seek.

@@ -338,11 +338,11 @@ TEST(DamagedTable, ALazilyLoadedValueIsVerifiedOnEveryRead) {
         << result.error().Describe();
   };
   const auto table = Table::Open(files, kPath, std::make_shared<BlockCache>(1 << 16)).value();
-  constexpr auto kLeftOut = Table::Scan::LargeValues::kLeftOut;
-  Table::Scan scan(table, Table::Scan::Cached::kUse, Table::Scan::kReadBytes, kLeftOut);
-  Table::Cursor cursor(*table, kSequenceMax, true, Table::Cursor::LargeValues::kLeftOut);
+  constexpr auto kDeferred = Table::Scan::LargeValues::kDeferred;
+  Table::Scan scan(table, Table::Scan::Cached::kUse, Table::Scan::kReadBytes, kDeferred);
+  Table::Cursor cursor(*table, kSequenceMax, true, Table::Cursor::LargeValues::kDeferred);
   cursor.SeekToFirst();
-  ASSERT_TRUE(scan.valid() && cursor.valid() && cursor.value_is_left_out());
+  ASSERT_TRUE(scan.valid() && cursor.valid() && cursor.value_is_deferred());
   change_to(other);
   std::string value(entries[0].value.size(), '\0');
   expect_named(scan.OpenValue()->Read(value));
@@ -350,7 +350,7 @@ TEST(DamagedTable, ALazilyLoadedValueIsVerifiedOnEveryRead) {
   EXPECT_FALSE(cursor.valid());
   expect_named(cursor.status());
 
-  const Table::Scan late(table, Table::Scan::Cached::kUse, Table::Scan::kReadBytes, kLeftOut);
+  const Table::Scan late(table, Table::Scan::Cached::kUse, Table::Scan::kReadBytes, kDeferred);
   EXPECT_FALSE(late.valid());
   expect_named(late.status());
   cursor.SeekToFirst();

@@ -12,7 +12,7 @@ namespace firn {
 using table_format::BlockExtent;
 using table_format::Corrupt;
 
-Result<void> TableIndex::Hold(std::string_view bytes) {
+Result<void> TableIndex::AdoptBytes(std::string_view bytes) {
   bytes_.reserve(bytes.size() + block_format::kSlackBytes);
   bytes_.assign(bytes.begin(), bytes.end());
   bytes_.resize(bytes.size() + block_format::kSlackBytes);
@@ -24,7 +24,7 @@ Result<void> TableIndex::Hold(std::string_view bytes) {
 Result<TableIndex> TableIndex::Parse(std::string_view bytes, std::uint64_t data_end,
                                      std::uint64_t data_begin) {
   TableIndex index;
-  FIRN_TRY(index.Hold(bytes));
+  FIRN_TRY(index.AdoptBytes(bytes));
   std::uint64_t expected = data_begin;
   for (std::uint32_t i = 0; i < index.block_count(); ++i) {
     const std::size_t value_bytes = index.separators_.value(i).size();
@@ -104,7 +104,7 @@ TableIndex TableIndex::Compacted() && {
   builder.Finish(bytes);
   TableIndex compacted;
   compacted.begin_ = begin;
-  compacted.Hold(bytes).value();
+  compacted.AdoptBytes(bytes).value();
   return compacted;
 }
 

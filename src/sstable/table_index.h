@@ -59,7 +59,7 @@ class TableIndex {
   }
 
  private:
-  Result<void> Hold(std::string_view bytes);
+  Result<void> AdoptBytes(std::string_view bytes);
 
   // Moving a vector keeps pointers into it valid.
   std::vector<char, block_memory::Allocator<char>> bytes_;

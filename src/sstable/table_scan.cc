@@ -14,16 +14,10 @@ using table_format::BlockExtent;
 
 Table::Scan::Scan(std::shared_ptr<const Table> table, Cached cached, std::uint64_t read_bytes,
                   LargeValues large_values)
-    : owner_(std::move(table)),
-      table_(owner_.get()),
+    : table_(std::move(table)),
       cached_(cached),
       read_bytes_(read_bytes),
       large_values_(large_values) {
-  EnterBlock(0);
-}
-
-Table::Scan::Scan(const Table& table, Cached cached)
-    : table_(&table), cached_(cached), read_bytes_(kReadBytes) {
   EnterBlock(0);
 }
 
@@ -63,21 +57,21 @@ Result<void> Table::Scan::LoadWithoutValue(const BlockExtent& extent) {
   FIRN_TRY_ASSIGN(BlockWithoutValue loaded, firn::LoadWithoutValue(table_->reader_, extent));
   holder_ = std::move(loaded.block);
   block_ = holder_->block();
-  value_is_left_out_ = !loaded.has_value;
+  value_is_deferred_ = !loaded.has_value;
   bytes_read_ += extent.stored_bytes;
   return {};
 }
 
 std::unique_ptr<ValueSource> Table::Scan::OpenValue() const {
-  return std::make_unique<StoredValue>(owner_, table_->reader_, table_->index_.extent(number_),
+  return std::make_unique<StoredValue>(table_, table_->reader_, table_->index_.extent(number_),
                                        *holder_);
 }
 
 Result<void> Table::Scan::Load(std::uint32_t number) {
-  value_is_left_out_ = false;
+  value_is_deferred_ = false;
   const BlockReader& reader = table_->reader_;
   const BlockExtent extent = table_->index_.extent(number);
-  if (large_values_ == LargeValues::kLeftOut && MayHoldLargeValue(extent)) {
+  if (large_values_ == LargeValues::kDeferred && MayHoldLargeValue(extent)) {
     return LoadWithoutValue(extent);
   }
   holder_ = cached_ == Cached::kUse ? BlockCache::Pin(table_->slots_[number]) : BlockReference();

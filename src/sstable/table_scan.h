@@ -26,7 +26,7 @@ class Table::Scan {
   // Whether to use cached blocks. Table::Verify must read the file.
   enum class Cached { kUse, kIgnore };
   // Whether large values are loaded eagerly.
-  enum class LargeValues { kLoaded, kLeftOut };
+  enum class LargeValues { kLoaded, kDeferred };
 
   static constexpr std::uint64_t kReadBytes = std::uint64_t{512} << 10;
 
@@ -53,7 +53,7 @@ class Table::Scan {
   const Entry& entry() const { return entry_; }
   // True if the value's bytes are undefined. OpenValue then returns a reader for them, which stays
   // valid after the scan moves.
-  bool value_is_left_out() const { return value_is_left_out_; }
+  bool value_is_deferred() const { return value_is_deferred_; }
   std::unique_ptr<ValueSource> OpenValue() const;
   // Ok at the end of the table, or the error that invalidated the scan: kCorruption, kIo.
   const Result<void>& status() const { return status_; }
@@ -65,9 +65,6 @@ class Table::Scan {
   std::uint64_t bytes_read() const { return bytes_read_; }
 
  private:
-  Scan(const Table& table, Cached cached);
-  friend class Table;
-
   void Take() {
     const std::string_view prefix = block_.prefix();
     const std::size_t bytes = block_.KeyBytes(position_);
@@ -85,13 +82,12 @@ class Table::Scan {
   Result<void> LoadWithoutValue(const table_format::BlockExtent& extent);
   Result<std::string_view> Stored(std::uint32_t number);
 
-  std::shared_ptr<const Table> owner_;  // Null when the table scans itself.
-  const Table* table_;
+  const std::shared_ptr<const Table> table_;
   Cached cached_;
   std::uint64_t read_bytes_;
   LargeValues large_values_ = LargeValues::kLoaded;
   bool valid_ = false;
-  bool value_is_left_out_ = false;
+  bool value_is_deferred_ = false;
   std::uint32_t number_ = 0;
   std::uint32_t position_ = 0;
   Block block_;            // Points into holder_, window_ or scratch_.

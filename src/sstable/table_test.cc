@@ -302,12 +302,12 @@ TEST(Table, ReadsABlockOnceAndThenFromTheCache) {
   Reading cold;
   cold.Find(*table, entries[0].key).value();
   EXPECT_EQ(cold.trace().file_reads, 1u);
-  EXPECT_FALSE(cold.scope().in_epoch());
+  EXPECT_FALSE(cold.read_context().in_epoch());
   Reading warm;
   warm.Find(*table, entries[0].key).value();
   EXPECT_EQ(warm.trace().file_reads, 0u);
-  EXPECT_TRUE(warm.scope().in_epoch());
-  EXPECT_TRUE(warm.scope().block());
+  EXPECT_TRUE(warm.read_context().in_epoch());
+  EXPECT_TRUE(warm.read_context().block());
   EXPECT_EQ(counters.Sum(TableCounter::kCacheMisses), 1u);
   EXPECT_EQ(counters.Sum(TableCounter::kCacheHits), 1u);
   EXPECT_EQ(counters.Sum(TableCounter::kBlocksSearched), 2u);
@@ -320,7 +320,7 @@ TEST(Table, DoesNotCacheBlocksWhenFillCacheIsOff) {
   const Entries entries = RandomEntries(random, {});
   const auto table = tables.Make(entries);
   Reading reading;
-  reading.scope().SetFillCache(false);
+  reading.read_context().SetFillCache(false);
   EXPECT_EQ(reading.Find(*table, entries[5].key).value(),
             Expected(entries, entries[5].key, kSequenceMax.value));
   Table::Cursor cursor(table, kSequenceMax, false);
@@ -337,13 +337,14 @@ TEST(Table, APinnedValueSurvivesEviction) {
   auto table = tables.Make(entries);
   Reading().Find(*table, entries[7].key).value();
   auto owner = std::make_shared<Owner>();
-  ReadContext scope;
-  scope.SetOwner(owner.get());
+  ReadContext read_context;
+  read_context.SetOwner(owner.get());
   TableReadTrace trace;
-  const Found found = table->Find(Lookup(entries[7].key, kSequenceMax), scope, trace).value();
+  const Found found =
+      table->Find(Lookup(entries[7].key, kSequenceMax), read_context, trace).value();
   ASSERT_TRUE(found);
-  auto pinned = scope.block();
-  scope.LeaveEpoch();
+  auto pinned = read_context.block();
+  read_context.LeaveEpoch();
   tables.cache()->SetCapacity(0);
   table.reset();
   CollectEpochs();
@@ -408,7 +409,7 @@ TEST(TableScan, ReadsLargeValuesOnDemand) {
   Tables tables(1 << 20);
   const std::shared_ptr<const Table> table = tables.Make(entries);
   Table::Scan scan(table, Table::Scan::Cached::kUse, Table::Scan::kReadBytes,
-                   Table::Scan::LargeValues::kLeftOut);
+                   Table::Scan::LargeValues::kDeferred);
   std::unique_ptr<ValueSource> last;
   std::string_view last_value;
   const auto expect_last = [&] {
@@ -425,9 +426,9 @@ TEST(TableScan, ReadsLargeValuesOnDemand) {
     EXPECT_EQ(scan.entry().key, want.key);
     EXPECT_EQ(scan.entry().sequence.value, want.sequence);
     EXPECT_EQ(scan.entry().value.size(), want.value.size());
-    ASSERT_EQ(scan.value_is_left_out(), want.value.size() >= kLargeValueBytes);
+    ASSERT_EQ(scan.value_is_deferred(), want.value.size() >= kLargeValueBytes);
     expect_last();
-    last = scan.value_is_left_out() ? scan.OpenValue() : nullptr;
+    last = scan.value_is_deferred() ? scan.OpenValue() : nullptr;
     last_value = want.value;
     scan.Next();
   }

@@ -137,11 +137,11 @@ class Owner : public ReadOwner {};
 // One point read with its own ReadContext.
 class Reading {
  public:
-  Reading() { scope_.SetOwner(owner_.get()); }
+  Reading() { read_context_.SetOwner(owner_.get()); }
   template <typename AnyTable>
   Result<std::optional<OwnedEntry>> Find(const AnyTable& table, std::string_view key,
                                          std::uint64_t as_of = kSequenceMax.value) {
-    auto found = table.Find(Lookup(key, {as_of}), scope_, trace_);
+    auto found = table.Find(Lookup(key, {as_of}), read_context_, trace_);
     if (!found) {
       return std::move(found).error();
     }
@@ -152,12 +152,12 @@ class Reading {
     return std::optional(
         OwnedEntry{std::string(key), state.sequence.value, state.kind, std::string(state.value)});
   }
-  ReadContext& scope() { return scope_; }
+  ReadContext& read_context() { return read_context_; }
   const TableReadTrace& trace() const { return trace_; }
 
  private:
   std::shared_ptr<Owner> owner_ = std::make_shared<Owner>();
-  ReadContext scope_;
+  ReadContext read_context_;
   TableReadTrace trace_;
 };
 

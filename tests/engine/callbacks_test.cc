@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/story.h"
+#include "engine/script_runner.h"
 #include "engine/test_engine.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
@@ -134,7 +134,7 @@ TEST(MutableOptions, TakeEffectWhileTheDatabaseIsOpen) {
           {.memory_budget_bytes = 8 << 20, .memtable_bytes = 1 << 20, .auto_compaction = false})
       .value();
   for (int i = 0; i < 5'000; ++i) {
-    engine.Put(Story::Key(static_cast<std::uint64_t>(i)), std::string(100, 'v')).value();
+    engine.Put(ScriptRunner::Key(static_cast<std::uint64_t>(i)), std::string(100, 'v')).value();
   }
   engine.scheduler().RunUntilIdle();
   EXPECT_EQ(engine.engine().GetStatistics().flushes, 0u);
@@ -159,7 +159,7 @@ TEST(BackgroundRate, ThrottlesCompactions) {
   options.compression = Compression::kNone;
   engine.Open(options).value();
   for (int i = 0; i < 5'000; ++i) {
-    engine.Put(Story::Key(static_cast<std::uint64_t>(i)), std::string(200, 'v')).value();
+    engine.Put(ScriptRunner::Key(static_cast<std::uint64_t>(i)), std::string(200, 'v')).value();
   }
   engine.engine().Flush().value();
   const auto start = engine.scheduler().clock().Now();

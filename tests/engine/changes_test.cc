@@ -37,7 +37,7 @@ TEST(Changes, ArriveInOrderAcrossReopens) {
   const Options options{.keep_changes_for = std::chrono::hours(1)};
   Database database = Database::Open(directory.path(), options).value();
   std::uint64_t seen = 0;
-  const auto told = [&] { return Follow(database, seen); };
+  const auto new_changes = [&] { return Follow(database, seen); };
   database.Put("a", "1").value();
   database.Delete("b").value();
   Database users = database.Keyspace("users").value();
@@ -45,17 +45,17 @@ TEST(Changes, ArriveInOrderAcrossReopens) {
   batch.Put("c", "2");
   batch.For(users).Add("d", 3);
   database.Write(batch).value();
-  EXPECT_EQ(told(), "/a=1;/b=;/c=2,users/d=3;");
-  EXPECT_EQ(told(), "");
+  EXPECT_EQ(new_changes(), "/a=1;/b=;/c=2,users/d=3;");
+  EXPECT_EQ(new_changes(), "");
   database.Put("e", "4").value();
   database.Flush().value();
   database.Put("f", "5").value();
   database = Database(std::move(database));
   database.Close().value();
   database = Database::Open(directory.path(), options).value();
-  EXPECT_EQ(told(), "/e=4;/f=5;");
+  EXPECT_EQ(new_changes(), "/e=4;/f=5;");
   database.DropKeyspace("users").value();
-  EXPECT_EQ(told(), "users/=;");
+  EXPECT_EQ(new_changes(), "users/=;");
   EXPECT_EQ(database.Scan().status().has_value(), true);
   database.Close().value();
   database = Database::Open(directory.path()).value();
@@ -77,7 +77,7 @@ TEST(Changes, IncludeAllOfLargeBatchesAndBulkLoads) {
   load.Put(std::to_string(4), "loaded").value();
   load.Put(std::to_string(5), "loaded").value();
   load.Finish().value();
-  const auto told = [&] {
+  const auto new_changes = [&] {
     std::string text;
     ChangeStream changes = database->ChangesSince(0).value();
     while (const auto change = changes.Next().value()) {
@@ -86,12 +86,12 @@ TEST(Changes, IncludeAllOfLargeBatchesAndBulkLoads) {
     return text;
   };
   const std::string all = "31457280,31457280,31457280;67108864;6,6;";
-  EXPECT_EQ(told(), all);
+  EXPECT_EQ(new_changes(), all);
   database.reset();
   database = Database::Open(directory.path(), options).value();
-  EXPECT_EQ(told(), all);
+  EXPECT_EQ(new_changes(), all);
   database->Flush().value();
-  EXPECT_EQ(told(), all);
+  EXPECT_EQ(new_changes(), all);
   int keys = 0;
   for (const auto& [key, value] : database->Scan()) {
     keys += value.empty() ? 0 : 1;

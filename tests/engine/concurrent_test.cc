@@ -65,7 +65,7 @@ class Crowd {
     helpers.emplace_back([this] { ReadByMultiGet(); });
     helpers.emplace_back([this] { ReadByScan(); });
     helpers.emplace_back([this] { ReadBySnapshot(); });
-    helpers.emplace_back([this] { Tend(); });
+    helpers.emplace_back([this] { RunMaintenance(); });
     std::vector<std::thread> writers;
     for (int writer = 0; writer < kWriters; ++writer) {
       writers.emplace_back([this, writer] { Write(writer); });
@@ -203,7 +203,7 @@ class Crowd {
     }
   }
 
-  void Tend() {
+  void RunMaintenance() {
     Random random(14);
     while (!done_.load()) {
       switch (random.Below(8)) {

@@ -2,8 +2,8 @@
 //
 // Crashes a script before every sync, directory sync, delete, allocation, rename and link. The
 // in-memory file system is cloned as a kill or a power loss would leave it. Each clone is opened,
-// compared with the history (story.h), written to, crashed and reopened. Some of these recoveries
-// are themselves crashed in the same way.
+// compared with the history (script_runner.h), written to, crashed and reopened. Some of these
+// recoveries are themselves crashed in the same way.
 #include <gtest/gtest.h>
 
 #include <cstdio>
@@ -29,15 +29,15 @@ struct Crash {
 class CrashTrial {
  public:
   CrashTrial(const Script& script, WalAppend way, std::uint64_t seed, unsigned scale)
-      : script_(script), random_(seed), scale_(scale), story_(MakeOptions(script, way), seed) {}
+      : script_(script), random_(seed), scale_(scale), runner_(MakeOptions(script, way), seed) {}
 
   void Run() {
-    story_.Watch([this](const Operation& operation) { OnOperation(operation); });
-    script_.run(story_, scale_);
-    story_.Watch(nullptr);
+    runner_.Watch([this](const Operation& operation) { OnOperation(operation); });
+    script_.run(runner_, scale_);
+    runner_.Watch(nullptr);
     CrashNow("at the end");
-    EXPECT_EQ(story_.wrong(), "");
-    for (const Error& error : story_.errors()) {
+    EXPECT_EQ(runner_.wrong(), "");
+    for (const Error& error : runner_.errors()) {
       ADD_FAILURE() << "without any fault: " << error.Describe();
     }
   }
@@ -79,9 +79,9 @@ class CrashTrial {
     if (kIsSanitized && !random_.OneIn(8)) {
       return;
     }
-    const MemoryFileSystem& files = story_.engine().memory();
+    const MemoryFileSystem& files = runner_.engine().memory();
     const History::Bounds kill = AfterKill();
-    const History::Bounds power = story_.history().AfterPowerLoss();
+    const History::Bounds power = runner_.history().AfterPowerLoss();
     Try({files.CloneAfterKill(), kill, power, "kill " + where}, 0);
     for (const unsigned percent : {0u, 50u, 100u}) {
       Try({files.CloneAfterPowerLoss(random_, percent), power, power,
@@ -93,7 +93,8 @@ class CrashTrial {
 
   // Without a log, a kill loses as much as a power loss.
   History::Bounds AfterKill() const {
-    return story_.options().wal ? story_.history().AfterKill() : story_.history().AfterPowerLoss();
+    return runner_.options().wal ? runner_.history().AfterKill()
+                                 : runner_.history().AfterPowerLoss();
   }
 
   // Recovers from the crash, and sometimes crashes that recovery too.
@@ -112,7 +113,7 @@ class CrashTrial {
         }
       });
     }
-    const Result<void> opened = engine.Open(story_.options());
+    const Result<void> opened = engine.Open(runner_.options());
     engine.files().SetHook(nullptr);
     if (!opened) {
       // A crash during creation may leave no database, but never a corrupt one.
@@ -139,12 +140,12 @@ class CrashTrial {
     if (!content) {
       return;
     }
-    const auto length = story_.history().PrefixThatGives(*content, bounds);
+    const auto length = runner_.history().PrefixThatGives(*content, bounds);
     ASSERT_TRUE(length.has_value())
         << "the content is that of no prefix of " << bounds.least << " to " << bounds.most
         << " writes; " << content->size() << " keys: " << Explain(*content);
-    if (!story_.options().wal) {
-      ASSERT_TRUE(story_.history().PrefixThatGives(
+    if (!runner_.options().wal) {
+      ASSERT_TRUE(runner_.history().PrefixThatGives(
           *content, {engine.engine().AppliedIndex(), engine.engine().AppliedIndex()}))
           << "applied index " << engine.engine().AppliedIndex() << ", but the content differs";
     }
@@ -164,7 +165,7 @@ class CrashTrial {
 
   // Finds the matching prefix without bounds, to tell a lost write from a hole.
   std::string Explain(const History::Content& content) const {
-    const auto any = story_.history().PrefixThatGives(content, {0, story_.history().begun()});
+    const auto any = runner_.history().PrefixThatGives(content, {0, runner_.history().begun()});
     return any ? "it is that after " + std::to_string(*any) : "it never was the content";
   }
 
@@ -189,7 +190,7 @@ class CrashTrial {
   void GoOn(TestEngine& engine, History::Content content) {
     const std::string again = "written after the crash";
     WriteOptions options;
-    if (story_.options().wal) {
+    if (runner_.options().wal) {
       options.durability = Durability::kDisk;
     }
     const Result<void> put = engine.Put(again, "yes", options);
@@ -197,13 +198,13 @@ class CrashTrial {
     if (random_.OneIn(2)) {
       engine.scheduler().RunUntilIdle();
     }
-    if (!story_.options().wal) {
+    if (!runner_.options().wal) {
       const auto flushed = engine.engine().Flush();
       ASSERT_TRUE(flushed.has_value()) << flushed.error().Describe();
     }
     content[again] = "yes";
     engine.CrashByPowerLoss(random_);
-    const Result<void> opened = engine.Open(story_.options());
+    const Result<void> opened = engine.Open(runner_.options());
     ASSERT_TRUE(opened.has_value()) << "after another crash: " << opened.error().Describe();
     const std::optional<History::Content> now = Read(engine);
     ASSERT_TRUE(now && *now == content) << "a second crash changed the content";
@@ -212,7 +213,7 @@ class CrashTrial {
   const Script& script_;
   Random random_;
   const unsigned scale_;
-  Story story_;
+  ScriptRunner runner_;
   std::uint64_t points_ = 0;
   std::uint64_t trials_ = 0;
 };
@@ -263,38 +264,38 @@ INSTANTIATE_TEST_SUITE_P(Scripts, CrashDuring, testing::ValuesIn(AllCases()),
 TEST(CrashScripts, AnEditThatRanOutOfSpaceDoesNotAffectTheNextManifest) {
   Options options = SmallOptions();
   options.compact_when_idle = false;
-  Story story(options);
-  story.Open();
-  WriteSome(story, 20, 100, 30);
-  story.Sync();
-  const History::Content content = ReadAll(story.engine().engine()).value();
-  story.engine().files().Plant(
+  ScriptRunner runner(options);
+  runner.Open();
+  WriteSome(runner, 20, 100, 30);
+  runner.Sync();
+  const History::Content content = ReadAll(runner.engine().engine()).value();
+  runner.engine().files().Plant(
       {.kind = OperationKind::kWrite, .name_part = "MANIFEST", .code = ErrorCode::kNoSpace});
   Random random(1);
   int crashes = 0;
-  story.Watch([&](const Operation& operation) {
+  runner.Watch([&](const Operation& operation) {
     if (operation.kind == OperationKind::kSync || operation.kind == OperationKind::kSyncDirectory) {
-      TestEngine after(2, story.engine().memory().CloneAfterPowerLoss(random));
-      const Result<void> opened = after.Open(story.options());
+      TestEngine after(2, runner.engine().memory().CloneAfterPowerLoss(random));
+      const Result<void> opened = after.Open(runner.options());
       ASSERT_TRUE(opened.has_value()) << opened.error().Describe();
       ASSERT_EQ(ReadAll(after.engine()).value(), content) << "before a sync of " << operation.path;
       ++crashes;
     }
   });
-  story.Flush();
-  EXPECT_EQ(story.errors().size(), 1u);
-  story.Advance(std::chrono::seconds(1));
-  story.Run();
-  story.Watch(nullptr);
+  runner.Flush();
+  EXPECT_EQ(runner.errors().size(), 1u);
+  runner.Advance(std::chrono::seconds(1));
+  runner.Run();
+  runner.Watch(nullptr);
   EXPECT_GT(crashes, 6);
-  EXPECT_EQ(story.engine().files().faults_hit(), 1u);
-  EXPECT_EQ(story.engine().engine().Levels()[0].tables.size(), 1u);
+  EXPECT_EQ(runner.engine().files().faults_hit(), 1u);
+  EXPECT_EQ(runner.engine().engine().Levels()[0].tables.size(), 1u);
 }
 
 TEST(CrashScripts, TriggerAManifestRollOver) {
-  Story story(SmallOptions());
-  ManifestRollOver(story, 1);
-  const auto listing = ListDirectory(story.engine().memory(), kTestDirectory);
+  ScriptRunner runner(SmallOptions());
+  ManifestRollOver(runner, 1);
+  const auto listing = ListDirectory(runner.engine().memory(), kTestDirectory);
   ASSERT_EQ(listing.value().manifests.size(), 1u);
   EXPECT_GT(listing.value().manifests[0], ManifestNumber{1});
 }

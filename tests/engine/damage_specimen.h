@@ -31,18 +31,18 @@ struct SpecimenKind {
 
 class Specimen {
  public:
-  explicit Specimen(const SpecimenKind& kind) : options_(MakeOptions(kind)), story_(options_) {
+  explicit Specimen(const SpecimenKind& kind) : options_(MakeOptions(kind)), runner_(options_) {
     Grow();
     if (kind.closed) {
-      story_.Close();  // Flushes frozen memtables, leaving one segment.
+      runner_.Close();  // Flushes frozen memtables, leaving one segment.
       for (int turn = 0; turn < 3; ++turn) {
-        story_.Open();
-        WriteSome(story_, 20, 40, 90);
-        story_.Close();
+        runner_.Open();
+        WriteSome(runner_, 20, 40, 90);
+        runner_.Close();
       }
     }
-    files_ = story_.engine().memory().CloneAfterKill();
-    content_ = ContentAfter(story_.history().begun());
+    files_ = runner_.engine().memory().CloneAfterKill();
+    content_ = ContentAfter(runner_.history().begun());
     for (const std::string& name : files_->List(kTestDirectory).value()) {
       if (!name.starts_with(kReserveFilePrefix)) {  // Never read, and larger than all the rest.
         bytes_[name] = ReadWholeFile(*files_, PathOf(name)).value();
@@ -54,8 +54,8 @@ class Specimen {
   static std::string PathOf(const std::string& name) { return JoinPath(kTestDirectory, name); }
 
   const Options& options() const { return options_; }
-  const History& history() const { return story_.history(); }
-  const std::vector<Error>& errors() const { return story_.errors(); }
+  const History& history() const { return runner_.history(); }
+  const std::vector<Error>& errors() const { return runner_.errors(); }
   const MemoryFileSystem& files() const { return *files_; }
   // File contents, keyed by base name.
   const std::map<std::string, std::string>& bytes() const { return bytes_; }
@@ -129,34 +129,36 @@ class Specimen {
   }
 
   void Grow() {
-    story_.Open();
-    WriteSome(story_, 100, 60, 90);
-    story_.Flush();
-    story_.CompactLevel(0);
-    story_.CompactLevel(1);
-    WriteSome(story_, 60, 60, 90);
-    story_.Flush();
-    story_.CompactLevel(0);
+    runner_.Open();
+    WriteSome(runner_, 100, 60, 90);
+    runner_.Flush();
+    runner_.CompactLevel(0);
+    runner_.CompactLevel(1);
+    WriteSome(runner_, 60, 60, 90);
+    runner_.Flush();
+    runner_.CompactLevel(0);
     for (int table = 0; table < 2; ++table) {
-      WriteSome(story_, 25, 40, 90);
-      story_.Flush();
+      WriteSome(runner_, 25, 40, 90);
+      runner_.Flush();
     }
-    WriteSome(story_, 30, 40, 90);
-    story_.KillAndReopen();
-    WriteSome(story_, 30, 40, 90);
-    story_.Write({{Story::Key(1), "batch"}, {Story::Key(2), "batch"}, {Story::Key(3), "batch"}});
-    story_.KillAndReopen();
-    WriteSome(story_, 60, 320, 90);  // Freezes a memtable, which is not flushed yet.
-    story_.Sync();
+    WriteSome(runner_, 30, 40, 90);
+    runner_.KillAndReopen();
+    WriteSome(runner_, 30, 40, 90);
+    runner_.Write({{ScriptRunner::Key(1), "batch"},
+                   {ScriptRunner::Key(2), "batch"},
+                   {ScriptRunner::Key(3), "batch"}});
+    runner_.KillAndReopen();
+    WriteSome(runner_, 60, 320, 90);  // Freezes a memtable, which is not flushed yet.
+    runner_.Sync();
     for (std::uint64_t i = 0; i < 6; ++i) {
-      story_.Put(Story::Key(10 * i), story_.Value(40));
+      runner_.Put(ScriptRunner::Key(10 * i), runner_.Value(40));
     }
   }
 
   History::Content ContentAfter(std::size_t writes) {
     History::Content content;
     for (std::size_t i = 0; i < writes; ++i) {
-      for (const History::Operation& operation : story_.history().writes()[i]) {
+      for (const History::Operation& operation : runner_.history().writes()[i]) {
         keys_.push_back(operation.key);
         if (operation.value) {
           content[operation.key] = *operation.value;
@@ -204,7 +206,7 @@ class Specimen {
   }
 
   const Options options_;
-  Story story_;
+  ScriptRunner runner_;
   std::shared_ptr<MemoryFileSystem> files_;
   std::map<std::string, std::string> bytes_;
   History::Content content_;

@@ -13,7 +13,7 @@
 
 #include "base/check.h"
 #include "db/compaction/damage.h"
-#include "engine/story.h"
+#include "engine/script_runner.h"
 #include "engine/test_run.h"
 #include "sstable/table_format.h"
 
@@ -47,7 +47,7 @@ class DamagedDatabase {
   }
   void WriteSome(int count) {
     for (int i = 0; i < count; ++i) {
-      const std::string key = Story::Key(random_.Below(kKeys));
+      const std::string key = ScriptRunner::Key(random_.Below(kKeys));
       const auto value = std::to_string(time_) + std::string(random_.Below(300), 'v');
       Write(key, random_.OneIn(4) ? std::nullopt : std::optional(value));
     }
@@ -171,12 +171,12 @@ TEST(DamagedMerge, ACorruptLevelZeroBlockDoesNotStopCompactions) {
 TEST(DamagedMerge, ACorruptTombstoneDoesNotResurrectKeys) {
   DamagedDatabase database;
   for (std::uint64_t i = 0; i < 200; ++i) {
-    database.Write(Story::Key(i), std::string(50, 'v'));
+    database.Write(ScriptRunner::Key(i), std::string(50, 'v'));
   }
   database.Flush();
   database.engine().engine().CompactRange({}).value();
   for (std::uint64_t i = 0; i < 200; ++i) {
-    database.Write(Story::Key(i), std::nullopt);
+    database.Write(ScriptRunner::Key(i), std::nullopt);
   }
   database.Flush();
   database.Damage(database.version().tables(0).front()->meta(), 0.2);

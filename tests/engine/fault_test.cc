@@ -19,10 +19,10 @@ bool NamesAFile(const Error& error) { return error.context.find('/') != std::str
 class FaultTrial {
  public:
   FaultTrial(const Script& script, WalAppend way, const Fault& fault)
-      : fault_(fault), story_(MakeOptions(way)) {
-    story_.engine().files().Plant(fault);
-    script.run(story_, 1);
-    hit_ = story_.engine().files().faults_hit() > 0;
+      : fault_(fault), runner_(MakeOptions(way)) {
+    runner_.engine().files().Plant(fault);
+    script.run(runner_, 1);
+    hit_ = runner_.engine().files().faults_hit() > 0;
     if (hit_) {
       Judge();
     }
@@ -38,13 +38,13 @@ class FaultTrial {
   }
 
   void Judge() {
-    EXPECT_EQ(story_.wrong(), "");
-    for (const Error& error : story_.errors()) {
+    EXPECT_EQ(runner_.wrong(), "");
+    for (const Error& error : runner_.errors()) {
       EXPECT_TRUE(NamesAFile(error)) << error.Describe();
     }
-    if (story_.is_open()) {
-      story_.Check();
-      EXPECT_EQ(story_.wrong(), "");
+    if (runner_.is_open()) {
+      runner_.Check();
+      EXPECT_EQ(runner_.wrong(), "");
       JudgeWriting();
     }
     Random random(3);
@@ -54,46 +54,46 @@ class FaultTrial {
   }
 
   void JudgeWriting() {
-    if (story_.write_failed()) {
-      const Result<void> put = story_.engine().Put("refused", "x");
+    if (runner_.write_failed()) {
+      const Result<void> put = runner_.engine().Put("refused", "x");
       EXPECT_FALSE(put.has_value());
       EXPECT_EQ(put ? ErrorCode::kIo : put.error().code, ErrorCode::kReadOnly);
     }
     if (fault_.code != ErrorCode::kNoSpace) {
       return;
     }
-    for (const Error& error : story_.errors()) {
+    for (const Error& error : runner_.errors()) {
       // SUPER is written in place, so kNoSpace there is not transient.
       if (error.context.find("SUPER") != std::string::npos) {
         return;
       }
     }
-    story_.engine().files().ClearFaults();
-    story_.Advance(Backoff::kLongest + std::chrono::seconds(1));
-    story_.Run();
-    const std::size_t errors = story_.errors().size();
-    story_.Put("healed", "yes", true);
-    story_.Flush();
-    EXPECT_EQ(story_.errors().size(), errors) << story_.errors().back().Describe();
-    story_.Check();
-    EXPECT_EQ(story_.wrong(), "");
+    runner_.engine().files().ClearFaults();
+    runner_.Advance(Backoff::kLongest + std::chrono::seconds(1));
+    runner_.Run();
+    const std::size_t errors = runner_.errors().size();
+    runner_.Put("healed", "yes", true);
+    runner_.Flush();
+    EXPECT_EQ(runner_.errors().size(), errors) << runner_.errors().back().Describe();
+    runner_.Check();
+    EXPECT_EQ(runner_.wrong(), "");
   }
 
   void JudgeReopening(Random& random, unsigned percent) {
-    TestEngine after(7, story_.engine().memory().CloneAfterPowerLoss(random, percent));
-    const Result<void> opened = after.Open(story_.options());
+    TestEngine after(7, runner_.engine().memory().CloneAfterPowerLoss(random, percent));
+    const Result<void> opened = after.Open(runner_.options());
     ASSERT_TRUE(opened.has_value()) << opened.error().Describe();
     const auto content = ReadAll(after.engine());
     ASSERT_TRUE(content.has_value()) << content.error().Describe();
-    const History::Bounds bounds = story_.history().AfterPowerLoss();
-    EXPECT_TRUE(story_.history().PrefixThatGives(*content, bounds).has_value())
+    const History::Bounds bounds = runner_.history().AfterPowerLoss();
+    EXPECT_TRUE(runner_.history().PrefixThatGives(*content, bounds).has_value())
         << "not the content after " << bounds.least << " to " << bounds.most << " writes";
     const auto verified = after.engine().Verify();
     EXPECT_TRUE(verified.has_value()) << verified.error().Describe();
   }
 
   const Fault fault_;
-  Story story_;
+  ScriptRunner runner_;
   bool hit_ = false;
 };
 
@@ -177,7 +177,7 @@ TEST(Fault, AFullDiskBlocksOnlyWritesUntilSpaceIsFreed) {
     History::Content written;
     Result<void> put;
     for (int i = 0; put && i < 100'000; ++i) {
-      const std::string key = Story::Key(static_cast<std::uint64_t>(i));
+      const std::string key = ScriptRunner::Key(static_cast<std::uint64_t>(i));
       const std::string value(500, static_cast<char>('a' + i * 7 % 26));
       put = engine.Put(key, value);
       if (put) {
@@ -207,7 +207,7 @@ TEST(Fault, AFullDiskBlocksOnlyWritesUntilSpaceIsFreed) {
 }
 
 TEST(Fault, DescriptorExhaustionFailsOnlyTheAffectedOperation) {
-  Story whole(SmallOptions());
+  ScriptRunner whole(SmallOptions());
   DeepCompactions(whole, 1);
   Random random(1);
   std::uint64_t refused = 0;
@@ -218,8 +218,8 @@ TEST(Fault, DescriptorExhaustionFailsOnlyTheAffectedOperation) {
     refused += opened ? 0 : 1;
     if (opened) {
       for (std::uint64_t i = 0; i < 200; ++i) {
-        const auto got = engine.Get(Story::Key(i));
-        const auto want = whole.engine().Get(Story::Key(i));
+        const auto got = engine.Get(ScriptRunner::Key(i));
+        const auto want = whole.engine().Get(ScriptRunner::Key(i));
         if (got) {
           ASSERT_EQ(*got, want.value());
         } else {

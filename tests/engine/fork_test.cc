@@ -109,12 +109,12 @@ class Forked : public testing::Test {
   }
   ~Forked() override { ::munmap(written_, sizeof(Progress)); }
 
-  // Runs `story` in a process that exits without closing, then checks all acknowledged writes.
-  void InServer(const std::function<bool(BusyDatabase&)>& story) {
+  // Runs `runner` in a process that exits without closing, then checks all acknowledged writes.
+  void InServer(const std::function<bool(BusyDatabase&)>& runner) {
     const std::string path = directory_ / "db";
     ASSERT_EQ(RunInChild([&] {
                 BusyDatabase& busy = *new BusyDatabase(path, *written_);
-                return story(busy) ? kRight : kWrong;
+                return runner(busy) ? kRight : kWrong;
               }),
               kRight);
     const Result<Database> database = Database::Open(path, SmallTables());

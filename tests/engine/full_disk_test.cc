@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "base/sanitizers.h"
-#include "engine/story.h"
+#include "engine/script_runner.h"
 #include "engine/test_engine.h"
 
 namespace firn::full_disk_test {

@@ -18,7 +18,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "engine/story.h"
+#include "engine/script_runner.h"
 
 namespace firn {
 
@@ -113,7 +113,7 @@ class WriteScript {
     }
     const std::uint64_t count = random.OneIn(5) ? 2 + random.Below(12) : 1;
     while (write.operations.size() < count) {
-      const std::string key = KeyPrefix(writer_) + Story::Key(random.Below(2'000));
+      const std::string key = KeyPrefix(writer_) + ScriptRunner::Key(random.Below(2'000));
       const std::size_t bytes = random.OneIn(60) ? 2'000 + random.Below(4'000) : random.Below(120);
       write.operations.push_back(
           {key, random.OneIn(7) ? std::nullopt : std::optional(Value(random, number, bytes))});

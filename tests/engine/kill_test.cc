@@ -310,7 +310,7 @@ class KillTrial {
   void CheckGets(const Engine& engine, const History::Content& found) {
     for (int i = 0; i < 100; ++i) {
       const std::string key =
-          KeyPrefix(random_.Below(kWritersMax)) + Story::Key(random_.Below(2'000));
+          KeyPrefix(random_.Below(kWritersMax)) + ScriptRunner::Key(random_.Below(2'000));
       const auto read = engine.Get(key, {});
       ASSERT_TRUE(read.has_value()) << read.error().Describe();
       const auto entry = found.find(key);

@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "engine/story.h"
+#include "engine/script_runner.h"
 #include "engine/test_engine.h"
 #include "engine/test_run.h"
 
@@ -65,7 +65,7 @@ class MergeRun {
   void Write() {
     WriteBatch batch;
     for (std::uint64_t left = 1 + random_.Below(4); left > 0; --left) {
-      const std::string key = Story::Key(random_.Below(30));
+      const std::string key = ScriptRunner::Key(random_.Below(30));
       const auto found = model_.find(key);
       const std::string before = found == model_.end() ? "" : found->second;
       switch (random_.Below(8)) {
@@ -137,8 +137,8 @@ class MergeRun {
                 "");
     }
     for (int i = 0; i < 30; ++i) {
-      const auto found = model_.find(Story::Key(static_cast<std::uint64_t>(i)));
-      ASSERT_EQ(engine_.Get(Story::Key(static_cast<std::uint64_t>(i))).value(),
+      const auto found = model_.find(ScriptRunner::Key(static_cast<std::uint64_t>(i)));
+      ASSERT_EQ(engine_.Get(ScriptRunner::Key(static_cast<std::uint64_t>(i))).value(),
                 found == model_.end() ? std::nullopt : std::optional(found->second));
     }
   }

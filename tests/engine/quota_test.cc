@@ -8,7 +8,7 @@
 #include <cstdio>
 
 #include "base/check.h"
-#include "engine/story.h"
+#include "engine/script_runner.h"
 
 namespace firn::quota_test {
 namespace {
@@ -35,7 +35,7 @@ class Writer {
   // Makes `count` writes, stopping at the first failure. One in five is a delete.
   Result<void> Write(int count) {
     for (int i = 0; i < count; ++i) {
-      const std::string key = Story::Key(random_.Below(3'000));
+      const std::string key = ScriptRunner::Key(random_.Below(3'000));
       const bool deletes = random_.OneIn(5);
       const std::string value = std::to_string(++number_) + std::string(random_.Below(700), 'v');
       if (Result<void> result = deletes ? engine_.Delete(key) : engine_.Put(key, value); !result) {
@@ -63,9 +63,9 @@ class Writer {
     ASSERT_TRUE(content.has_value()) << content.error().Describe();
     EXPECT_TRUE(*content == written_);
     for (std::uint64_t i = 0; i < 3'000; i += 17) {
-      const auto got = engine_.Get(Story::Key(i));
+      const auto got = engine_.Get(ScriptRunner::Key(i));
       ASSERT_TRUE(got.has_value()) << got.error().Describe();
-      const auto want = written_.find(Story::Key(i));
+      const auto want = written_.find(ScriptRunner::Key(i));
       ASSERT_EQ(got->has_value(), want != written_.end());
       ASSERT_TRUE(!*got || **got == want->second);
     }
@@ -177,8 +177,8 @@ TEST_P(Shortage, RecoversWhenDescriptorsBecomeAvailable) {
 
   std::uint64_t refused = 0;
   for (std::uint64_t i = 0; i < 3'000; ++i) {
-    const auto got = engine.Get(Story::Key(i));
-    const auto want = writer.written().find(Story::Key(i));
+    const auto got = engine.Get(ScriptRunner::Key(i));
+    const auto want = writer.written().find(ScriptRunner::Key(i));
     if (!got) {
       ++refused;
       EXPECT_EQ(got.error().code, ErrorCode::kNoSpace) << got.error().Describe();
@@ -220,7 +220,7 @@ class SmallVolume : public testing::Test {
   }
 
   Result<void> Put(std::uint64_t number) {
-    const std::string key = Story::Key(number);
+    const std::string key = ScriptRunner::Key(number);
     const std::string value = std::to_string(++writes_) + std::string(1'000, 'v');
     FIRN_TRY(engine_.Put(key, value));
     written_[key] = value;
@@ -286,9 +286,9 @@ TEST_F(SmallVolume, AcceptsDeletesWhenFullAndReclaimsSpace) {
   EXPECT_EQ(put.error().code, ErrorCode::kNoSpace) << put.error().Describe();
   for (std::uint64_t i = 0; i < next; ++i) {
     if (i % 10 != 0) {
-      const Result<void> deleted = engine_.Delete(Story::Key(i));
+      const Result<void> deleted = engine_.Delete(ScriptRunner::Key(i));
       ASSERT_TRUE(deleted.has_value()) << i << ": " << deleted.error().Describe();
-      written_.erase(Story::Key(i));
+      written_.erase(ScriptRunner::Key(i));
     }
     if (i % 100 == 0) {
       Advance(milliseconds(100));

@@ -10,7 +10,7 @@
 
 #include "db/database_iterator.h"
 #include "db/repair.h"
-#include "engine/story.h"
+#include "engine/script_runner.h"
 #include "engine/test_engine.h"
 
 namespace firn::range_deletes_test {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "db/directory.h"
-#include "engine/story.h"
+#include "engine/script_runner.h"
 #include "engine/test_engine.h"
 #include "env/testing/temporary_directory.h"
 
@@ -43,7 +43,7 @@ class Scrub : public testing::Test {
   // Returns the table's name.
   std::string AddTable(std::uint64_t keys = 50, std::size_t value_bytes = 100) {
     for (std::uint64_t i = 0; i < keys; ++i) {
-      test_.Put(Story::Key(i), std::string(value_bytes, 'v')).value();
+      test_.Put(ScriptRunner::Key(i), std::string(value_bytes, 'v')).value();
     }
     return engine().Flush().value().table.name;
   }
@@ -109,7 +109,8 @@ TEST_F(Scrub, FindsDamagedTruncatedAndDeletedFilesOfEveryKind) {
       events_.clear();
       test_.Open(options_).value();
       const std::string name = std::vector<std::string>{AddTable(), Manifest(), "SUPER"}[kind];
-      ASSERT_TRUE(test_.Get(Story::Key(0)).value().has_value());  // Cached blocks must not count.
+      ASSERT_TRUE(
+          test_.Get(ScriptRunner::Key(0)).value().has_value());  // Cached blocks must not count.
       harm(name);
       engine().SetScrub(kFast).value();
       RunFor(1s);
@@ -226,7 +227,7 @@ using DamageReports = Scrub;
 
 TEST_F(DamageReports, EveryReaderReportsCorruptionAndPersistentReadErrors) {
   const std::function<bool()> readers[] = {
-      [&] { return test_.Get(Story::Key(0)).has_value(); },
+      [&] { return test_.Get(ScriptRunner::Key(0)).has_value(); },
       [&] {
         Iterator iterator = engine().NewIterator({});
         iterator.SeekToFirst();
@@ -293,7 +294,7 @@ TEST(ScrubOnThreads, FindsNothingBesideWritesAndLeavesNothingAfterDestroy) {
   Database database = Database::Open(directory / "db", SmallOptions()).value();
   database.SetScrub(kFast).value();
   for (std::uint64_t i = 0; database.GetScrubStatus().passes < 4; ++i) {
-    database.Put(Story::Key(i % 500), std::string(200, 'v')).value();
+    database.Put(ScriptRunner::Key(i % 500), std::string(200, 'v')).value();
   }
   EXPECT_FALSE(database.GetScrubStatus().damage.has_value());
   database.Close().value();

@@ -5,8 +5,8 @@ firn_part(compaction
   USES version sstable format env base)
 if(FIRN_TESTS)
   firn_test(compaction_test
-    SOURCES endless_load_test.cc job_test.cc loser_tree_test.cc picker_test.cc
-      version_filter_test.cc write_controller_test.cc
+    SOURCES endless_load_test.cc job_test.cc picker_test.cc version_filter_test.cc
+      write_controller_test.cc
     LINKS firn_compaction
     SLOW EndlessLoad.*)
 endif()

@@ -79,8 +79,8 @@ bool Obstacles::Keeps(const TableFile& table) const {
   });
 }
 
-std::vector<Hold> Obstacles::Holds(const KeyRange& range) const {
-  std::vector<Hold> holds;
+std::vector<HeldRange> Obstacles::Holds(const KeyRange& range) const {
+  std::vector<HeldRange> holds;
   for (const Damaged& damaged : tables_) {
     if (range.Overlaps(damaged.table->meta())) {
       holds.push_back({.range = RangeOf(*damaged.table),
@@ -89,7 +89,7 @@ std::vector<Hold> Obstacles::Holds(const KeyRange& range) const {
                                      : damaged.table->meta().properties.largest_sequence});
     }
   }
-  std::ranges::sort(holds, {}, [](const Hold& hold) { return hold.range.smallest; });
+  std::ranges::sort(holds, {}, [](const HeldRange& hold) { return hold.range.smallest; });
   return holds;
 }
 

@@ -36,7 +36,7 @@ bool MeetsDamage(const Version& version, int deepest_level, const KeyRange& rang
 
 // The constraint that a damaged table puts on a compaction: for keys in `range`, versions newer
 // than `newest` stay above it.
-struct Hold {
+struct HeldRange {
   KeyRange range;
   SequenceNumber newest;  // 0 for a table of the target level, which nothing may pass.
 };
@@ -50,7 +50,7 @@ class Obstacles {
   // Whether all entries of `table` must stay in the upper level.
   bool Keeps(const TableFile& table) const;
   // Sorted by smallest key.
-  std::vector<Hold> Holds(const KeyRange& range) const;
+  std::vector<HeldRange> Holds(const KeyRange& range) const;
   // Counts the older damaged tables in level 0. Only tables with the same count can be compacted
   // into one level-0 table.
   std::size_t LayerOf(const TableFile& table) const;

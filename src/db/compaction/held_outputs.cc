@@ -16,9 +16,9 @@
 
 namespace firn {
 
-HeldOutputs::HeldOutputs(std::vector<Hold> holds, const TableOutput::Setup& setup, int level)
+HeldOutputs::HeldOutputs(std::vector<HeldRange> holds, const TableOutput::Setup& setup, int level)
     : holds_(std::move(holds)), setup_(setup), level_(level) {
-  for (const Hold& hold : holds_) {
+  for (const HeldRange& hold : holds_) {
     if (hold.newest != SequenceNumber{}) {
       bounds_.push_back(hold.newest);
     }
@@ -34,7 +34,7 @@ void HeldOutputs::Enter(std::string_view key) {
   }
   ++keys_;
   key_.assign(key);
-  const auto passed = [this](const Hold* hold) {
+  const auto passed = [this](const HeldRange* hold) {
     if (hold->range.largest >= key_) {
       return false;
     }
@@ -53,7 +53,7 @@ void HeldOutputs::Enter(std::string_view key) {
 
 bool HeldOutputs::Holds(SequenceNumber sequence) const {
   return std::ranges::any_of(active_,
-                             [sequence](const Hold* hold) { return hold->newest < sequence; });
+                             [sequence](const HeldRange* hold) { return hold->newest < sequence; });
 }
 
 std::size_t HeldOutputs::LayerOf(SequenceNumber sequence) const {

@@ -24,7 +24,7 @@ namespace firn {
 class HeldOutputs {
  public:
   // `holds` is sorted by smallest key. The outputs belong to `level`.
-  HeldOutputs(std::vector<Hold> holds, const TableOutput::Setup& setup, int level);
+  HeldOutputs(std::vector<HeldRange> holds, const TableOutput::Setup& setup, int level);
 
   // True if no damaged table affects the compaction.
   bool empty() const { return holds_.empty(); }
@@ -55,12 +55,12 @@ class HeldOutputs {
   std::size_t LayerOf(SequenceNumber sequence) const;
   Result<void> FinishLayer(Layer& layer);
 
-  const std::vector<Hold> holds_;
+  const std::vector<HeldRange> holds_;
   const TableOutput::Setup setup_;
   const int level_;
   std::vector<SequenceNumber> bounds_;  // Newest sequences of the damaged tables of level 0.
   std::vector<std::unique_ptr<Layer>> layers_;
-  std::vector<const Hold*> active_;  // Holds that cover the current key.
+  std::vector<const HeldRange*> active_;  // Holds that cover the current key.
   std::size_t next_ = 0;
   std::size_t stretch_ = 0;  // Incremented whenever active_ changes.
   bool passed_target_ = false;

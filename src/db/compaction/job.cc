@@ -183,8 +183,8 @@ class Job {
         tournament_(sources_.size(), EntryOrder{&sources_}),
         filter_(setup_.readers, setup_.version->range_tombstones()),
         seen_by_all_(setup_.readers.SeenByAll(kSequenceMax)),
-        fold_(setup_.merges, setup_.now,
-              [this](const Entry& entry) { return Write(entry, false); }),
+        merge_helper_(setup_.merges, setup_.now,
+                      [this](const Entry& entry) { return Write(entry, false); }),
         deeper_(*setup_.version, plan.target_level),
         cutter_(ExtentsOf(plan.grandparents), setup_.output.options.table_bytes),
         output_(setup_.output),
@@ -234,8 +234,8 @@ class Job {
             setup_.pause(outcome_.result.bytes_written + (output_.begun() ? output_.bytes() : 0)));
       }
     }
-    if (fold_.has_pending()) {
-      FIRN_TRY(EndFold());
+    if (merge_helper_.has_pending()) {
+      FIRN_TRY(FinishMerge());
     }
     FIRN_TRY(FinishOutput());
     FIRN_TRY(held_.Finish());
@@ -251,42 +251,42 @@ class Job {
       has_met_operand_ = true;
       operand_key_.assign(merged.key);
     }
-    if (fold_.has_pending() && merged.key != fold_.key()) {
-      FIRN_TRY(EndFold());
+    if (merge_helper_.has_pending() && merged.key != merge_helper_.key()) {
+      FIRN_TRY(FinishMerge());
     }
     if (!held_.empty()) {
       held_.Enter(merged.key);
     }
-    bool is_left_out = current().value_is_left_out();
+    bool is_streamed = current().value_is_deferred();
     bool is_expired = false;
     FIRN_TRY_ASSIGN(Entry entry, Unexpired(merged, is_expired));
-    is_left_out = is_left_out && !is_expired;
+    is_streamed = is_streamed && !is_expired;
     // Do not filter a value that pending operands are about to change.
-    if (setup_.filter && !is_expired && !fold_.has_pending()) {
-      FIRN_TRY_ASSIGN(entry, Filtered(entry, is_left_out));
+    if (setup_.filter && !is_expired && !merge_helper_.has_pending()) {
+      FIRN_TRY_ASSIGN(entry, Filtered(entry, is_streamed));
     }
     const bool keep = filter_.Keep(entry, [this](std::string_view key) { return NoneBelow(key); });
     if (!keep) {
       ++outcome_.result.entries_dropped;
       return {};
     }
-    if (!held_.empty() || (entry.kind != Kind::kMerge && !fold_.has_pending())) [[likely]] {
-      return Write(entry, is_left_out);
+    if (!held_.empty() || (entry.kind != Kind::kMerge && !merge_helper_.has_pending())) [[likely]] {
+      return Write(entry, is_streamed);
     }
-    if (is_left_out) {
-      FIRN_TRY(fold_.WritePending());
+    if (is_streamed) {
+      FIRN_TRY(merge_helper_.WritePending());
       return Write(entry, true);
     }
-    return fold_.AddEntry(entry, filter_.stripe());
+    return merge_helper_.AddEntry(entry, filter_.stripe());
   }
 
   bool NoneBelow(std::string_view key) { return !held_.MayBeInDamaged() && deeper_.NoneHolds(key); }
 
-  Result<void> EndFold() { return fold_.FinishKey(NoneBelow(fold_.key())); }
+  Result<void> FinishMerge() { return merge_helper_.FinishKey(NoneBelow(merge_helper_.key())); }
 
   // Applies the compaction filter to a value that every reader sees. A large value is read here,
   // and again if it is kept.
-  Result<Entry> Filtered(const Entry& entry, bool& is_left_out) {
+  Result<Entry> Filtered(const Entry& entry, bool& is_streamed) {
     const bool expires = entry.kind == Kind::kPutWithExpiry;
     if ((entry.kind != Kind::kPut && !expires) || entry.sequence > seen_by_all_) {
       return entry;
@@ -294,7 +294,7 @@ class Job {
     const std::size_t head = expires ? kExpiryBytes : 0;
     std::string large;
     std::string_view value = entry.value;
-    if (is_left_out) {
+    if (is_streamed) {
       large.resize(value.size());
       FIRN_TRY(current().OpenValue()->Read(large));
       value = large;
@@ -308,7 +308,7 @@ class Job {
                verdict.value.size() <= kValueBytesMax) {
       replaced_value_.assign(value, 0, head).append(verdict.value);
       filtered.value = replaced_value_;
-      is_left_out = false;
+      is_streamed = false;
     }
     return filtered;
   }
@@ -320,7 +320,7 @@ class Job {
       return entry;
     }
     expiry_.assign(entry.value.substr(0, kExpiryBytes));
-    if (current().value_is_left_out()) {
+    if (current().value_is_deferred()) {
       expiry_.resize(kExpiryBytes);
       FIRN_TRY(current().OpenValue()->Read(expiry_));
     }
@@ -336,11 +336,11 @@ class Job {
                  .value = is_changed ? std::string_view(expiry_) : std::string_view()};
   }
 
-  // `is_left_out`: the value is not loaded and must be streamed from the input.
-  Result<void> Write(const Entry& entry, bool is_left_out) {
+  // `is_streamed`: the value is not loaded and must be streamed from the input.
+  Result<void> Write(const Entry& entry, bool is_streamed) {
     if (held_.Holds(entry.sequence)) {
       FIRN_TRY_ASSIGN(TableOutput* const output, held_.OutputFor(entry));
-      return AddTo(*output, entry, is_left_out);
+      return AddTo(*output, entry, is_streamed);
     }
     // A key's versions stay in one table, and no table spans a damaged one.
     const bool passed_damage = held_.TakePassedTarget();
@@ -352,11 +352,11 @@ class Job {
       FIRN_TRY(output_.Begin(target_level_, expected_entries_));
     }
     last_key_.assign(entry.key);
-    return AddTo(output_, entry, is_left_out);
+    return AddTo(output_, entry, is_streamed);
   }
 
-  Result<void> AddTo(TableOutput& output, const Entry& entry, bool is_left_out) {
-    if (is_left_out && entry.kind != Kind::kDelete) {
+  Result<void> AddTo(TableOutput& output, const Entry& entry, bool is_streamed) {
+    if (is_streamed && entry.kind != Kind::kDelete) {
       return output.AddLarge(entry, current().OpenValue());
     }
     return entry.value.size() < kLargeValueBytes
@@ -415,7 +415,7 @@ class Job {
   LoserTree<EntryOrder> tournament_;
   VersionFilter filter_;
   const SequenceNumber seen_by_all_;
-  MergeHelper fold_;
+  MergeHelper merge_helper_;
   bool has_met_operand_ = false;
   std::string operand_key_;     // Key of the last operand.
   std::string expiry_;          // Encoded expiry of the last expiring entry.

@@ -422,19 +422,20 @@ std::optional<CompactionPlan> PickLevel0Deletions(const Version& version, const 
   return std::nullopt;
 }
 
-std::optional<CompactionPlan> PickIdleVersions(const Version& version, const VersionCensus& census,
+std::optional<CompactionPlan> PickIdleVersions(const Version& version,
+                                               const ObsoleteVersionInputs& obsolete,
                                                const BusyTables& busy) {
-  if (census.bloom_bits_per_key == 0) {
+  if (obsolete.bloom_bits_per_key == 0) {
     return std::nullopt;
   }
-  return PickRewriteOf(version, busy, [&census](const TableFile& table) {
+  return PickRewriteOf(version, busy, [&obsolete](const TableFile& table) {
     const TableProperties& about = table.meta().properties;
     const std::uint64_t keys =
-        std::min(about.entry_count, about.filter_bits / census.bloom_bits_per_key);
+        std::min(about.entry_count, about.filter_bits / obsolete.bloom_bits_per_key);
     const SequenceNumber oldest_reader =
-        census.retention.KeepsAnyOf(table.meta())
-            ? std::min(census.oldest_reader, census.retention.since)
-            : census.oldest_reader;
+        obsolete.retention.KeepsAnyOf(table.meta())
+            ? std::min(obsolete.oldest_reader, obsolete.retention.since)
+            : obsolete.oldest_reader;
     return about.filter_bits > 0 && about.largest_sequence <= oldest_reader &&
            (about.entry_count - keys) * kVersionsPerHidden >= about.entry_count;
   });

@@ -44,9 +44,9 @@ struct CompactionPlan {
   bool salvages = false;
   // All input keys are obsolete (version_filter.h), so the tables are dropped unread.
   bool delete_only = false;
-  TableList grandparents{};   // The level below the target, in key order; guides output cuts.
-  TableList empty_tables{};   // Tables without entries, removed along with the inputs.
-  std::vector<Hold> holds{};  // Constraints from the damaged tables that the plan skips.
+  TableList grandparents{};        // The level below the target, in key order; guides output cuts.
+  TableList empty_tables{};        // Tables without entries, removed along with the inputs.
+  std::vector<HeldRange> holds{};  // Constraints from the damaged tables that the plan skips.
   // The plan overlaps a damaged table, so its levels must be compacted one at a time.
   bool meets_damage = false;
 
@@ -86,13 +86,14 @@ std::optional<CompactionPlan> PickDeepDeletions(const Version& version, bool und
                                                 const BusyTables& busy);
 
 // Inputs for estimating how many versions in a table are obsolete.
-struct VersionCensus {
+struct ObsoleteVersionInputs {
   SequenceNumber oldest_reader;  // The oldest snapshot, or else the latest sequence.
   Retention retention{};
   unsigned bloom_bits_per_key = 10;  // Per distinct key, so the filter size gives the key count.
 };
 // Picks a table to rewrite because it holds old versions for snapshots that have been released.
-std::optional<CompactionPlan> PickIdleVersions(const Version& version, const VersionCensus& census,
+std::optional<CompactionPlan> PickIdleVersions(const Version& version,
+                                               const ObsoleteVersionInputs& obsolete,
                                                const BusyTables& busy);
 
 // Whether the workload resembles a queue: about as many deletes as puts, and enough to slow reads.

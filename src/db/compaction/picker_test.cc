@@ -33,7 +33,7 @@ std::string Describe(const CompactionPlan& plan) {
     text += table == plan.grandparents.front() ? ", cut at" : "";
     text += " " + std::to_string(table->meta().name.number.value);
   }
-  for (const Hold& hold : plan.holds) {
+  for (const HeldRange& hold : plan.holds) {
     text += ", around damage in [" + Printable(hold.range.smallest) + " .. " +
             Printable(hold.range.largest) + "]";
   }

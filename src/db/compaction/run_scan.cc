@@ -89,7 +89,7 @@ Result<void> RunScan::OpenNext() {
       return MarkDamaged(std::move(table).error());
     }
     scan_ = std::make_unique<Table::Scan>(*std::move(table), Table::Scan::Cached::kUse, read_bytes_,
-                                          Table::Scan::LargeValues::kLeftOut);
+                                          Table::Scan::LargeValues::kDeferred);
     FIRN_TRY(MarkDamaged(scan_->status()));
   } while (!scan_->valid());
   return Load();

@@ -34,7 +34,7 @@ class RunScan {
   bool valid() const { return scan_ != nullptr; }
   const Entry& entry() const { return entry_; }
   // See Table::Scan.
-  bool value_is_left_out() const { return scan_->value_is_left_out(); }
+  bool value_is_deferred() const { return scan_->value_is_deferred(); }
   std::unique_ptr<ValueSource> OpenValue() const;
   std::uint64_t head() const { return head_; }
   std::uint64_t bytes_read() const { return bytes_read_; }

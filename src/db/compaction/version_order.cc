@@ -97,7 +97,7 @@ class RunReader {
         continue;
       }
       scan_ = std::make_unique<Table::Scan>(*std::move(table), Table::Scan::Cached::kUse,
-                                            kReadBytes, Table::Scan::LargeValues::kLeftOut);
+                                            kReadBytes, Table::Scan::LargeValues::kDeferred);
       if (check_->range != nullptr) {
         scan_->Seek(check_->range->smallest);
       }

@@ -121,9 +121,9 @@ inline Result<History::Content> ReadAll(const Engine& engine, const ReadOptions&
   return std::move(contents[0]);
 }
 
-class Story {
+class ScriptRunner {
  public:
-  explicit Story(Options options, std::uint64_t seed = 1)
+  explicit ScriptRunner(Options options, std::uint64_t seed = 1)
       : options_(std::move(options)), random_(seed), engine_(seed) {}
 
   // Calls `hook` before every file operation, including after a crash.
