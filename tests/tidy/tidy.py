@@ -34,6 +34,9 @@ GLOSSARY = {
 FORMER_NAME = re.compile(rf"\b({'|'.join(GLOSSARY)})\b")
 SOURCE_PATH = re.compile(r"`([\w/]+\.(?:h|cc))`")
 
+# The top-level folders of src, as docs/architecture.md lists them. Each uses only earlier ones.
+LAYERS = ("base env format wal memtable sstable db bindings net rpc raft etcd replica client "
+          "server cli").split()
 SERVICES = ("src/server/",)
 # Third-party headers that only some places may include.
 GUARDED_HEADERS = [
@@ -70,6 +73,7 @@ INCLUDE = re.compile(r'^\s*#\s*include\s+(["<])([^">]+)[">]')
 LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)]*))?\)")
 INVARIANT = re.compile(r"\bI-[A-Z]\d+\b")
 METHOD = re.compile(r"`([A-Z]\w+)::(\w+)`")
+BANNER = re.compile(r"\s*// *(---|===)")
 FRIEND = re.compile(r"\bfriend\s+(?:class\s+|struct\s+)?(?:\w+::)*(\w+)(?:<.*>)?;")
 # A relative path that climbs, after a name for the root of the repository if there is one.
 CLIMB = re.compile(r"""(\b(?:\w*ROOT|SOURCE|(?:PROJECT|CMAKE)_SOURCE_DIR)\b[}\s/+,]*)?"""
@@ -84,6 +88,15 @@ def is_test(path: str) -> bool:
         r"(_(test|testing)|/testing_\w+)\.(cc|h)$", path) is not None
 
 
+def closure(reach: dict[str, set[str]]) -> dict[str, set[str]]:
+    """Adds to each set what its members reach."""
+    for via in reach:
+        for reached in reach.values():
+            if via in reached:
+                reached |= reach[via]
+    return reach
+
+
 def read_parts(tree: "Tree") -> dict[str, set[str]]:
     """Maps each folder of src to those that it links, directly or not, as its CMake file says."""
     folders, uses = {}, {}
@@ -95,13 +108,8 @@ def read_parts(tree: "Tree") -> dict[str, set[str]]:
             linked = " ".join(re.findall(r"target_link_libraries\(\w+([^)]*)", text))
             uses[folder] = " ".join(re.findall(r"USES([a-z_\s]+)", text)).split() + [
                 name or "db" for name in re.findall(r"\bfirn(?:_(\w+)|\b)", linked)]
-    reach = {folder: {folders[name] for name in names if name in folders} - {folder}
-             for folder, names in uses.items()}
-    for via in reach:
-        for reached in reach.values():
-            if via in reached:
-                reached |= reach[via]
-    return reach
+    return closure({folder: {folders[name] for name in names if name in folders} - {folder}
+                    for folder, names in uses.items()})
 
 
 class Tree:
@@ -114,6 +122,8 @@ class Tree:
         self.paths = sorted({p for p in listed.splitlines() if (self.root / p).is_file()})
         self.findings: list[tuple[str, int, str, str]] = []
         self.parts = read_parts(self)
+        # For each folder of src, the folders that it includes, with the first line that does.
+        self.includes: dict[str, dict[str, tuple[str, int]]] = {}
         self.invariants = self.matches("docs/invariants.md", r"\*\*(I-[A-Z]\d+)\b")
         self.built = {posixpath.normpath(posixpath.join(posixpath.dirname(path), name))
                       for path in self.paths if path.endswith("CMakeLists.txt")
@@ -140,8 +150,29 @@ def check_uses(tree: Tree, path: str, number: int, name: str) -> None:
         return
     if target not in tree.parts.get(folder, ()):
         tree.report(path, number, "dependency", f"{folder}/CMakeLists.txt does not use {target}")
-    elif folder in tree.parts[target]:
-        tree.report(path, number, "dependency", f"{folder} and {target} use each other")
+
+
+def check_order(tree: Tree, path: str, number: int, name: str) -> None:
+    """Checks one include of a file in src against LAYERS, and notes it for check_circles."""
+    if not (tree.root / "src" / name).is_file():
+        return
+    layer, used = path.split("/")[1], name.split("/")[0]
+    if layer not in LAYERS:
+        tree.report(path, number, "order", f"add src/{layer} to LAYERS and docs/architecture.md")
+    elif used in LAYERS[LAYERS.index(layer) + 1:]:
+        tree.report(path, number, "order", f"src/{layer} may not use the later src/{used}")
+    folder, target = posixpath.dirname(path), posixpath.dirname("src/" + name)
+    if layer == used and folder != target and not is_test(path):
+        tree.includes.setdefault(folder, {}).setdefault(target, (path, number))
+
+
+def check_circles(tree: Tree) -> None:
+    """LAYERS excludes circles between top-level folders. This finds those inside one."""
+    reach = closure({folder: set(used) for folder, used in tree.includes.items()})
+    for folder, used in tree.includes.items():
+        for target, (path, number) in used.items():
+            if folder in reach.get(target, ()):
+                tree.report(path, number, "circle", f"{folder} and {target} use each other")
 
 
 def check_include(tree: Tree, path: str, number: int, kind: str, name: str) -> None:
@@ -151,6 +182,8 @@ def check_include(tree: Tree, path: str, number: int, kind: str, name: str) -> N
             tree.report(path, number, "public-header", f"{name}: only the standard and firn/")
     elif path.startswith("src/") and not is_test(path):
         check_uses(tree, path, number, name)
+    if path.startswith("src/") and kind == '"':
+        check_order(tree, path, number, name)
     if path.startswith(("src/", "include/", "bench/")) and not is_test(path) and (
             FOR_TESTS.search(name) and not FOR_TESTS.search(path)):
         tree.report(path, number, "test-seam", f"{name} is for tests")
@@ -240,12 +273,15 @@ def check(root: str) -> list[tuple[str, int, str, str]]:
                 check_dependencies(tree, path, number, line)
             if path.startswith("src/") and (friend := FRIEND.search(line.split("//")[0])):
                 check_friend(tree, path, number, friend[1])
+            if path.startswith(("src/", "include/")) and BANNER.match(line):
+                tree.report(path, number, "banner", "split the file, or drop the banner")
             if TEST_CODE.search(path) and leaves_repository(path, line):
                 tree.report(path, number, "outside", "a test reads only files of the repository")
         if path.endswith(("_test.cc", "_fuzz.cc")):
             check_is_built(tree, path)
         if path.endswith(".md"):
             check_document(tree, path)
+    check_circles(tree)
     return sorted(tree.findings)
 
 
