@@ -14,7 +14,7 @@ endfunction()
 
 firn_access_tests(quick matrix session limit)
 firn_access_tests(slow descriptor)
-firn_access_tests(extended member door secret manual token)
+firn_access_tests(extended member anonymous secret manual token)
 firn_access_tests(outside variant)
 firn_python_test(access.stream quick PYTEST stream_test.py -k "not cluster"
   ENVIRONMENT ${ACCESS_ENVIRONMENT})

@@ -34,7 +34,7 @@ GLOSSARY = {
 FORMER_NAME = re.compile(rf"\b({'|'.join(GLOSSARY)})\b")
 SOURCE_PATH = re.compile(r"`([\w/]+\.(?:h|cc))`")
 
-# The top-level folders of src, as docs/architecture.md lists them. Each uses only earlier ones.
+# The top-level folders of src, as docs/internals/README.md lists them. Each uses only earlier ones.
 LAYERS = ("base env format wal memtable sstable db bindings net rpc raft etcd replica client "
           "server cli").split()
 SERVICES = ("src/server/",)
@@ -158,7 +158,8 @@ def check_order(tree: Tree, path: str, number: int, name: str) -> None:
         return
     layer, used = path.split("/")[1], name.split("/")[0]
     if layer not in LAYERS:
-        tree.report(path, number, "order", f"add src/{layer} to LAYERS and docs/architecture.md")
+        tree.report(path, number, "order",
+                    f"add src/{layer} to LAYERS and docs/internals/README.md")
     elif used in LAYERS[LAYERS.index(layer) + 1:]:
         tree.report(path, number, "order", f"src/{layer} may not use the later src/{used}")
     folder, target = posixpath.dirname(path), posixpath.dirname("src/" + name)

@@ -35,7 +35,7 @@ std::string_view ReasonOf(Access::Denial denial) {
   return refusal_reason::kPermissionDenied;
 }
 
-Verdict VerdictOf(const RpcError& refusal) { return {.status = StatusOf(refusal)}; }
+Verdict VerdictOf(const RpcError& error) { return {.status = StatusOf(error)}; }
 
 }  // namespace
 

@@ -7,12 +7,12 @@
 
 namespace firn::server {
 
-RpcStatus StatusOf(etcd::TxnError refusal) {
+RpcStatus StatusOf(etcd::TxnError error) {
   using enum etcd::TxnError;
   const auto failed = [](const char* text) {
     return RpcStatus{RpcCode::kFailedPrecondition, text};
   };
-  switch (refusal) {
+  switch (error) {
     case kNone: return RpcStatus{};
     case kKeyNotFound: return {RpcCode::kInvalidArgument, "etcdserver: key not found"};
     case kLeaseNotFound: return {RpcCode::kNotFound, "etcdserver: requested lease not found"};

@@ -76,7 +76,7 @@ inline constexpr ConstStatus kErrNoPermissionGiven{RpcCode::kInvalidArgument,
                                                    "etcdserver: permission not given"};
 
 // Maps kNone to OK.
-RpcStatus StatusOf(etcd::TxnError refusal);
+RpcStatus StatusOf(etcd::TxnError error);
 // Maps kNone to OK.
 RpcStatus StatusOf(Access::Denial denial);
 // Maps kDone to OK.
