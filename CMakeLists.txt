@@ -11,6 +11,7 @@ option(FIRN_NODE "Build the module for Node (clients/node)" OFF)
 option(FIRN_BENCH "Build the benchmarks, which link the engines they compare with" OFF)
 option(FIRN_FUZZ "Build the fuzz targets (clang only)" OFF)
 option(FIRN_OPTIMIZE_HOT_PARTS "Optimise the engine in an otherwise unoptimised build" OFF)
+option(FIRN_OPTIMIZE_BY_PART "Optimise each part of the program as much as requests gain from it" OFF)
 set(FIRN_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize= takes them")
 
 if(NOT CMAKE_CXX_STANDARD OR CMAKE_CXX_STANDARD LESS 20)
@@ -67,6 +68,9 @@ if(FIRN_SERVER)
   # Generated code has the warnings of its generators.
   set_target_properties(firn_messages firn_proto firn_etcd_messages
     PROPERTIES COMPILE_WARNING_AS_ERROR OFF)
+  if(FIRN_OPTIMIZE_BY_PART)
+    include(cmake/Program.cmake)
+  endif()
 endif()
 if(FIRN_BENCH)
   add_subdirectory(bench)

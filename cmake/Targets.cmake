@@ -45,7 +45,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LES
   target_compile_options(firn_build_flags INTERFACE
     -Wno-restrict $<$<CONFIG:Release>:-Wno-maybe-uninitialized>)
 endif()
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_UNITY_BUILD)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND PROJECT_IS_TOP_LEVEL)
   # In a unity build, GCC treats the included sources as headers.
   target_compile_options(firn_build_flags INTERFACE -Wno-subobject-linkage)
 endif()

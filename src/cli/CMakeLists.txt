@@ -25,8 +25,12 @@ pkg_check_modules(yaml REQUIRED IMPORTED_TARGET yaml-0.1)
 add_executable(firn_cli
   etcd_config_file.cc etcd_connection.cc etcd_flag_table.cc etcd_flags.cc go_flag_values.cc
   leveldb_reader.cc new_cluster.cc setting_flags.cc)
-# Each unit of a unity build parses CLI11 and gRPC, which takes longer than the code in it.
+# Each unit parses CLI11 and gRPC, which takes longer than the code in it. So releases join these
+# sources too; the clang preset compiles them one by one.
 set_target_properties(firn_client_verbs firn_cli PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+if(CMAKE_BUILD_TYPE STREQUAL Release)
+  set_target_properties(firn_client_verbs firn_cli PROPERTIES UNITY_BUILD ON)
+endif()
 set_source_files_properties(leveldb_reader.cc PROPERTIES
   COMPILE_OPTIONS -fno-rtti SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 set_target_properties(firn_cli PROPERTIES

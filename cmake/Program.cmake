@@ -1,0 +1,22 @@
+# SPDX-License-Identifier: Apache-2.0
+# The program of ./dev run: soon built, and nearly as fast as the release. Small parts in which a
+# request spends its time are optimised fully. Those that start the server or run a command take
+# long to optimise and serve no request. The rest keeps the preset's level.
+
+set(request_parts memtable net rpc etcd service)
+set(startup_parts precompiled_rpc proto client server client_verbs cli)
+set(other_parts base env format wal sstable version compaction db tls http raft backup replica peer
+  member access status firn_api etcd_api node messages etcd_messages)
+
+foreach(part IN LISTS request_parts)
+  target_compile_options(firn_${part} PRIVATE -O2)
+  # GCC 12 crashes on headers that were precompiled at another level.
+  set_target_properties(firn_${part} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+endforeach()
+foreach(part IN LISTS startup_parts)
+  target_compile_options(firn_${part} PRIVATE -O0)
+endforeach()
+# The linker keeps the first copy of each inline function, which must be an optimised one.
+foreach(part IN LISTS request_parts other_parts)
+  target_link_options(firn_cli PRIVATE $<TARGET_OBJECTS:firn_${part}>)
+endforeach()
