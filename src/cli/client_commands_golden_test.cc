@@ -5,11 +5,11 @@
 // response, "fails <reason> <leader> <text>" an error, "in <line>" a line of standard input, "env
 // <name>=<value>" an environment variable, "backup <name>=<content> …" a backup of those files, and
 // "backup cut …" a truncated one. Nodes refuse connections once the script runs out.
-#include <CLI/CLI.hpp>
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/message.h>
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
+#include <CLI/CLI.hpp>
 
 #include <cstdlib>
 #include <sstream>

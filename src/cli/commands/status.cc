@@ -23,8 +23,8 @@ std::string RoleName(v1::Role role) {
   }
 }
 
-std::string Uptime(std::uint64_t milliseconds) {
-  const std::uint64_t seconds = milliseconds / 1000;
+std::string Uptime(std::uint64_t uptime_ms) {
+  const std::uint64_t seconds = uptime_ms / 1000;
   if (seconds < 60) {
     return std::to_string(seconds) + "s";
   }
