@@ -27,9 +27,8 @@ add_executable(firn_cli
   leveldb_reader.cc new_cluster.cc setting_flags.cc)
 # Each unit parses CLI11 and gRPC, which takes longer than the code in it. So releases join these
 # sources too; the clang preset compiles them one by one.
-set_target_properties(firn_client_verbs firn_cli PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 if(CMAKE_BUILD_TYPE STREQUAL Release)
-  set_target_properties(firn_client_verbs firn_cli PROPERTIES UNITY_BUILD ON)
+  set_target_properties(firn_client_verbs firn_cli PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 endif()
 set_source_files_properties(leveldb_reader.cc PROPERTIES
   COMPILE_OPTIONS -fno-rtti SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)

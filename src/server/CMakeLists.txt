@@ -8,7 +8,6 @@ firn_part(server
     stop_signals.cc
   USES client etcd_api firn_api service status access member rpc http peer net tls replica db env
     base PRECOMPILED rpc)
-set_target_properties(firn_server PROPERTIES UNITY_BUILD_BATCH_SIZE 0)  # Parses gRPC once.
 target_compile_definitions(firn_server PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 if(FIRN_TESTS)
   firn_test(server_test
