@@ -16,8 +16,6 @@ endforeach()
 foreach(part IN LISTS startup_parts)
   target_compile_options(firn_${part} PRIVATE -O0)
 endforeach()
-firn_precompile(firn_cli rpc)
-target_compile_options(firn_cli PRIVATE -fPIC)  # As the headers were precompiled.
 # The linker keeps the first copy of each inline function, which must be an optimised one.
 foreach(part IN LISTS request_parts other_parts)
   target_link_options(firn_cli PRIVATE "$<FILTER:$<TARGET_OBJECTS:firn_${part}>,INCLUDE,[.]o$>")
