@@ -2,7 +2,6 @@
 """Tests access control in a cluster: who may join, and what a lagging member enforces."""
 import base64
 import concurrent.futures
-import signal
 import socket
 
 import pytest
@@ -37,7 +36,7 @@ def test_lagging_member_rejects_revoked_roles_and_old_passwords(start_members):
         return (callers[user].call if wire == "grpc" else callers[user].json)(
             address, probe.path, *probe.requests(guarded))
 
-    away.signal(signal.SIGSTOP)
+    away.pause()
     guarded.must(AUTH + "UserRevokeRole", name="reader", role="reads-a")
     guarded.must(AUTH + "UserRevokeRole", name="writer", role="writes-a")
     guarded.must(AUTH + "UserChangePassword", name="spare", password="another one")
@@ -51,7 +50,7 @@ def test_lagging_member_rejects_revoked_roles_and_old_passwords(start_members):
                             {"name": "spare", "password": PASSWORD})
         # The requests queue up while the member is paused.
         assert not concurrent.futures.wait([each[-1] for each in answers], timeout=0.5).done
-        away.signal(signal.SIGCONT)
+        away.resume()
     faults = []
     for probe, user, wire, answer in answers:
         said = answer.result()

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the access matrix with client certificates (the common name is the user), on a lagging
 member of three, and against etcd itself, which validates the rules."""
-import signal
 
 import pytest
 
@@ -52,9 +51,9 @@ def test_lagging_member_enforces_the_rules_for_every_caller(start_members):
     def renew():
         guarded = start_members()
         away = guarded.nodes[-1]
-        away.signal(signal.SIGSTOP)
+        away.pause()
         guarded.must(AUTH + "UserRevokeRole", name="spare", role="reads-a")
-        away.signal(signal.SIGCONT)
+        away.resume()
         guarded.ask(away)
         return guarded
 

@@ -5,7 +5,6 @@ import json
 import os
 import pathlib
 import shutil
-import signal
 import socket
 import subprocess
 from collections.abc import Iterator
@@ -247,11 +246,11 @@ def test_reports_etcds_errors(cluster: Cluster) -> None:
                 ("Promote", {"ID": 1}, "can only promote a learner")):
             with pytest.raises(grpc.RpcError, match=error):
                 call(method, request)
-        a.signal(signal.SIGSTOP)
+        a.pause()
         call("List", {})
         with pytest.raises(grpc.RpcError):
             call("List", {"linearizable": True}, timeout=1)
-        a.signal(signal.SIGCONT)
+        a.resume()
     a.takes_writes()
     a.ctl("member", "remove", "2")
     assert "not enough started members" in a.run("member", "remove", "1").stderr

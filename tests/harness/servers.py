@@ -124,7 +124,10 @@ class Server:
         self.process.send_signal(number)
 
     def pause(self):
+        """Returns once every thread has stopped. The signal alone lets them run on for a while."""
         self.signal(signal.SIGSTOP)
+        if self.process.returncode is None:
+            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def resume(self):
         self.signal(signal.SIGCONT)
