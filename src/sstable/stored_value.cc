@@ -15,6 +15,9 @@
 namespace firn {
 
 using block_format::kPaddingBytesMax;
+using table_format::BlockExtent;
+using table_format::Corrupt;
+using table_format::kTrailerBytes;
 
 namespace {
 

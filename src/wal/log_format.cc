@@ -7,11 +7,10 @@ namespace firn::wal {
 
 namespace {
 
-constexpr std::size_t kCrcOffset = 12;
 std::uint32_t CrcOfSegmentHeader(std::string_view bytes) {
-  constexpr std::size_t kAfter = kCrcOffset + sizeof(std::uint32_t);
+  constexpr std::size_t kAfter = kSegmentCrcOffset + sizeof(std::uint32_t);
   return Crc32c(bytes.substr(kAfter, kSegmentHeaderBytes - kAfter),
-                Crc32c(bytes.substr(0, kCrcOffset)));
+                Crc32c(bytes.substr(0, kSegmentCrcOffset)));
 }
 
 }  // namespace
@@ -32,7 +31,7 @@ std::string EncodeSegmentHeader(const SegmentHeader& header) {
   PutLittle(bytes, header.durable_manifest.edit);
   PutLittle(bytes, std::uint64_t{0});
   FIRN_CHECK(bytes.size() == kSegmentHeaderBytes, bytes.size());
-  StoreLittle(bytes.data() + kCrcOffset, CrcOfSegmentHeader(bytes));
+  StoreLittle(bytes.data() + kSegmentCrcOffset, CrcOfSegmentHeader(bytes));
   return bytes;
 }
 

@@ -27,6 +27,7 @@ namespace firn::wal {
 inline constexpr std::string_view kMagic = "FIRN-WAL";
 inline constexpr std::uint32_t kFormatVersion = 1;
 inline constexpr std::size_t kSegmentHeaderBytes = 96;
+inline constexpr std::size_t kSegmentCrcOffset = 12;
 inline constexpr std::uint64_t kFirstRecord = 4096;  // Offset of the first record of a segment.
 inline constexpr std::size_t kRecordHeaderBytes = 24;
 inline constexpr std::size_t kRecordAlignment = 8;

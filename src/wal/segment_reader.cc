@@ -66,7 +66,7 @@ Result<SegmentReader> SegmentReader::Open(FileSystem& files, const std::string& 
   } else {
     reader.header_error_ = header.error().context;
     if (bytes.size() == kSegmentHeaderBytes) {
-      reader.header_.crc = LoadLittle<std::uint32_t>(bytes.data() + kCrcOffset);
+      reader.header_.crc = LoadLittle<std::uint32_t>(bytes.data() + kSegmentCrcOffset);
     }
   }
   return reader;
