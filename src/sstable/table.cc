@@ -192,7 +192,7 @@ Result<std::uint64_t> Table::Verify() const {
     }
     if (!problem.empty()) {
       return reader_.At(index_.extent(scan.block_number()).offset,
-                        Corrupt("invalid block: " + std::string(problem)));
+                        table_format::Corrupt("invalid block: " + std::string(problem)));
     }
   }
   FIRN_TRY(scan.status());
@@ -200,8 +200,9 @@ Result<std::uint64_t> Table::Verify() const {
   TableProperties expected = properties();
   expected.block_count = expected.filter_bits = expected.file_bytes = 0;
   if (checker.seen() != expected) {
-    return reader_.At(properties().file_bytes,
-                      Corrupt("properties (" + std::to_string(expected.entry_count) +
+    return reader_.At(
+        properties().file_bytes,
+        table_format::Corrupt("properties (" + std::to_string(expected.entry_count) +
                               " entries) do not match the data (" +
                               std::to_string(checker.seen().entry_count) + " entries)"));
   }

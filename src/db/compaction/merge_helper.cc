@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "format/entry.h"
+#include "format/value_source.h"
 
 namespace firn {
 namespace {
