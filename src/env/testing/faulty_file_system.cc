@@ -99,6 +99,8 @@ struct FaultInjector {
   std::map<std::string, std::shared_ptr<std::uint64_t>> charges FIRN_GUARDED_BY(mutex);
   std::optional<std::size_t> open_limit FIRN_GUARDED_BY(mutex);
   std::size_t open_files FIRN_GUARDED_BY(mutex) = 0;
+  std::atomic<std::uint64_t> bytes_read{0};
+  std::atomic<std::uint64_t> bytes_appended{0};
 };
 
 namespace {
@@ -140,7 +142,9 @@ auto OpenWrapped(const std::shared_ptr<FaultInjector>& injector, OperationKind k
 struct FaultyReadable final : Faulty<ReadableFile> {
   Result<std::size_t> Read(std::uint64_t offset, std::span<char> out) const override {
     FIRN_TRY(injector->Before(OperationKind::kRead, path));
-    return base->Read(offset, out);
+    FIRN_TRY_ASSIGN(const std::size_t bytes, base->Read(offset, out));
+    injector->bytes_read += bytes;
+    return bytes;
   }
   Result<std::uint64_t> Size() const override {
     FIRN_TRY(injector->Before(OperationKind::kRead, path));
@@ -159,8 +163,9 @@ struct FaultyAppendable final : Faulty<AppendableFile> {
       const Result<void> appended = base->Append(bytes.substr(0, bytes.size() / 2));
       return appended ? base->Close() : appended;  // Closing flushes the partial write.
     }));
-    status = injector->Charge(path, bytes.size());
-    return status ? base->Append(bytes) : status;
+    FIRN_TRY(status = injector->Charge(path, bytes.size()));
+    injector->bytes_appended += bytes.size();
+    return base->Append(bytes);
   }
   Result<void> Sync() override {
     status = status ? injector->Before(OperationKind::kSync, path) : status;
@@ -252,6 +257,8 @@ std::uint64_t FaultyFileSystem::open_files() const {
   MutexLock lock(injector_->mutex);
   return injector_->open_files;
 }
+std::uint64_t FaultyFileSystem::bytes_read() const { return injector_->bytes_read; }
+std::uint64_t FaultyFileSystem::bytes_appended() const { return injector_->bytes_appended; }
 
 Result<std::unique_ptr<ReadableFile>> FaultyFileSystem::OpenReadable(const std::string& path) {
   return OpenWrapped<FaultyReadable>(injector_, OperationKind::kOpen, path,

@@ -82,6 +82,8 @@ class FaultyFileSystem final : public FileSystem {
   std::uint64_t Count(OperationKind kind) const;  // Operations so far, failed ones included.
   std::uint64_t faults_hit() const;               // Planted faults, quota and open limit.
   std::uint64_t open_files() const;
+  std::uint64_t bytes_read() const;
+  std::uint64_t bytes_appended() const;  // To tables and manifests; logs are not appended to.
 
   Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) override;
   Result<std::unique_ptr<AppendableFile>> CreateAppendable(const std::string& path) override;
