@@ -57,6 +57,12 @@ class MemoryBudget {
   void ReleaseSpareChunks() { chunks_->ReleaseSpareMemory(); }
   std::size_t spare_chunk_bytes() const { return chunks_->held_bytes(); }
 
+  // Range tombstones.
+
+  // Above this RangeSet::memory_bytes(), compactions must retire range tombstones, even under load
+  // and however little space that frees. At twice as much, range deletes are throttled.
+  std::size_t RangeTombstoneBytesMax() const { return budget() / 16; }
+
   // The cache.
 
   const std::shared_ptr<BlockCache>& cache() const { return cache_; }

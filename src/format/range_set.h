@@ -59,6 +59,15 @@ class RangeSet {
   }
   SequenceNumber newest() const { return empty() ? SequenceNumber{} : layers_.back()->newest(); }
   std::size_t layer_count() const { return layers_.size(); }
+  // Cheap. A fragment takes about kFragmentBytes and its two keys.
+  static constexpr std::size_t kFragmentBytes = 24;
+  std::size_t memory_bytes() const {
+    std::size_t bytes = 0;
+    for (const auto& layer : layers_) {
+      bytes += layer->memory_bytes();
+    }
+    return bytes;
+  }
 
  private:
   using Layers = std::vector<std::shared_ptr<const RangeLayer>>;
