@@ -4,11 +4,13 @@
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 
-add_library(firn_bench_parts STATIC engines.cc options.cc report.cc runner.cc)
+add_library(firn_bench_parts STATIC
+  blob_family.cc closed_loop.cc documents.cc engines.cc families.cc flush_families.cc
+  json_families.cc meter.cc options.cc report.cc runner.cc testbed.cc)
 target_include_directories(firn_bench_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(firn_bench_parts PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 target_link_libraries(firn_bench_parts
-  PRIVATE firn_build_flags CLI11::CLI11
+  PRIVATE firn_build_flags CLI11::CLI11 PkgConfig::lz4 PkgConfig::zstd
   PUBLIC firn_db firn_env firn_base nlohmann_json::nlohmann_json)
 foreach(header rocksdb/db.h leveldb/db.h lmdb.h)
   string(REGEX MATCH "^[a-z]+" engine ${header})
@@ -23,6 +25,11 @@ foreach(header rocksdb/db.h leveldb/db.h lmdb.h)
     message(STATUS "firn bench is built without ${engine}: install lib${engine}-dev")
   endif()
 endforeach()
+# A RocksDB from another prefix may need the newer C++ library that was installed with it.
+cmake_path(REPLACE_FILENAME ROCKSDB_LIBRARY libstdc++.so OUTPUT_VARIABLE rocksdb_runtime)
+if(ROCKSDB_LIBRARY AND EXISTS ${rocksdb_runtime})
+  target_link_libraries(firn_bench_parts PRIVATE ${rocksdb_runtime})
+endif()
 
 add_executable(firn_bench main.cc)
 set_target_properties(firn_bench PROPERTIES
@@ -31,8 +38,9 @@ target_link_libraries(firn_bench PRIVATE firn_build_flags firn_bench_parts)
 configure_file(plot.py ${PROJECT_BINARY_DIR}/bin/firn-bench-plot.py COPYONLY)
 
 if(FIRN_TESTS)
-  firn_test(bench_test SOURCES keys_test.cc options_test.cc report_test.cc stats_test.cc
-    LINKS firn_bench_parts)
+  firn_test(bench_test
+    SOURCES documents_test.cc keys_test.cc options_test.cc report_test.cc stats_test.cc
+    LINKS firn_bench_parts PkgConfig::lz4 PkgConfig::zstd)
   firn_python_test(smoke.bench.repeats quick SCRIPT ${PROJECT_SOURCE_DIR}/tests/smoke/bench_test.py
     -k earlier_runs ENVIRONMENT FIRN_BENCH_PROGRAM=$<TARGET_FILE:firn_bench>)
   firn_python_test(smoke.bench extended SCRIPT ${PROJECT_SOURCE_DIR}/tests/smoke/bench_test.py

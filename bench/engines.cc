@@ -7,6 +7,7 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
+#include <rocksdb/write_buffer_manager.h>
 #endif
 #ifdef FIRN_BENCH_LEVELDB
 #include <leveldb/cache.h>
@@ -16,6 +17,8 @@
 #ifdef FIRN_BENCH_LMDB
 #include <lmdb.h>
 #endif
+#include <lz4.h>
+#include <zstd.h>
 
 #include <cstdio>
 #include <cstdlib>
@@ -47,6 +50,13 @@ void Check(const auto& status) {
     Die(status.ToString());
   }
 }
+
+const char* CodecName(Compression codec) {
+  return codec == Compression::kNone ? "none" : codec == Compression::kLz4 ? "lz4" : "zstd";
+}
+
+// The names sort in the order of their numbers.
+std::string KeyspaceName(unsigned number) { return "keyspace" + std::to_string(1000 + number); }
 
 std::string_view View(const auto& slice) { return {slice.data(), slice.size()}; }
 
@@ -114,13 +124,22 @@ class FirnEngine final : public Engine {
   explicit FirnEngine(const EngineOptions& options)
       : db_(Database::Open(options.directory, Convert(options))) {
     Check(db_);
+    for (unsigned number = 1; number <= options.keyspaces; ++number) {
+      Result<Database> keyspace = db_->Keyspace(KeyspaceName(number));
+      Check(keyspace);
+      keyspaces_.push_back(std::move(*keyspace));
+    }
   }
   static std::string Settings(const EngineOptions& options) {
+    if (options.default_options) {
+      return "default options (memory_budget_bytes=" +
+             std::to_string(Options().memory_budget_bytes) + "), with the family's codec";
+    }
     return "memory_budget_bytes=" + std::to_string(Convert(options).memory_budget_bytes) +
            " (cache and three memtables), memtable_bytes=" +
            std::to_string(options.memtable_bytes) +
            ", bloom_bits_per_key=" + std::to_string(options.bloom_bits_per_key) +
-           ", sync_interval=0, compression=" + (options.compress ? "lz4" : "none");
+           ", sync_interval=0, compression=" + CodecName(options.compression);
   }
   void Put(std::string_view key, std::string_view value, bool sync) override {
     const WriteOptions options{.durability = sync ? Durability::kDisk : Durability::kProcess,
@@ -156,20 +175,33 @@ class FirnEngine final : public Engine {
     Check(db_->CompactRange());
     return true;
   }
+  void Write(std::span<const BatchPut> batch) override {
+    WriteBatch native;
+    for (const BatchPut& put : batch) {
+      native.For(put.keyspace == 0 ? *db_ : keyspaces_.at(put.keyspace - 1))
+          .Put(put.key, put.value);
+    }
+    Check(db_->Write(native));
+  }
+  void Flush() override { Check(db_->Flush()); }
 
  private:
   static Options Convert(const EngineOptions& options) {
     Options firn;
+    firn.compression = options.compression;
+    if (options.default_options) {
+      return firn;
+    }
     firn.memory_budget_bytes = options.cache_bytes + 3 * options.memtable_bytes;
     firn.memtable_bytes = options.memtable_bytes;
     firn.bloom_bits_per_key = options.bloom_bits_per_key;
     // Match the other engines, which leave unsynced writes to the operating system.
     firn.sync_interval = std::chrono::milliseconds(0);
-    firn.compression = options.compress ? Compression::kLz4 : Compression::kNone;
     return firn;
   }
 
   Result<Database> db_;
+  std::vector<Database> keyspaces_;
 };
 
 // The API that RocksDB inherited from LevelDB.
@@ -190,7 +222,6 @@ class LevelDbApi : public Engine {
  protected:
   void Open(auto& native, const EngineOptions& options) {
     native.create_if_missing = true;
-    native.write_buffer_size = options.memtable_bytes;
     if constexpr (requires(std::unique_ptr<Db> db) { Db::Open(native, "", &db); }) {
       Check(Db::Open(native, options.directory, &db_));  // Recent versions of RocksDB.
     } else {
@@ -222,19 +253,32 @@ class RocksEngine final
     : public LevelDbApi<rocksdb::DB, rocksdb::ReadOptions, rocksdb::WriteOptions> {
  public:
   explicit RocksEngine(const EngineOptions& options) {
-    rocksdb::BlockBasedTableOptions table;
-    table.block_cache = rocksdb::NewLRUCache(options.cache_bytes);
-    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(options.bloom_bits_per_key));
-    table.format_version = 5;
-    rocksdb::Options rocks;
-    rocks.max_background_jobs = 2;
-    rocks.compression = options.compress ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
-    rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+    rocksdb::Options rocks = options.default_options ? Tuned(options) : Equal(options);
     Open(rocks, options);
+    families_.push_back(db_->DefaultColumnFamily());
+    for (unsigned number = 1; number <= options.keyspaces; ++number) {
+      Check(db_->CreateColumnFamily(rocks, KeyspaceName(number), &families_.emplace_back()));
+    }
+  }
+  ~RocksEngine() override {
+    for (rocksdb::ColumnFamilyHandle* family : std::span(families_).subspan(1)) {
+      Check(db_->DestroyColumnFamilyHandle(family));
+    }
   }
   static std::string Settings(const EngineOptions& options) {
+    if (options.blob_files) {
+      return "as rocksdb, with enable_blob_files, enable_blob_garbage_collection, "
+             "min_blob_size=4096, the block cache as blob_cache, and the family's codec for blobs "
+             "(Zstd level 1 if this version has blob_compression_opts, else 3)";
+    }
+    if (options.default_options) {
+      return "block_cache=LRUCache(" + std::to_string(Options().memory_budget_bytes) +
+             ") with memtables charged to it, max_write_buffer_number=4, IncreaseParallelism(16), "
+             "max_subcompactions=8, level_compaction_dynamic_level_bytes, filter_policy=bloom(10), "
+             "the family's codec (Zstd level 1, like Firn), reads by PinnableSlice";
+    }
     return CommonSettings(options) + "format_version=5, max_background_jobs=2, compression=" +
-           (options.compress ? "lz4" : "none") + ", reads by PinnableSlice";
+           CodecName(options.compression) + ", reads by PinnableSlice";
   }
   bool Get(std::string_view key, std::uint64_t& digest) override {
     rocksdb::PinnableSlice value;
@@ -255,7 +299,7 @@ class RocksEngine final
   bool IsBusy() override {
     auto any = [this](const char* property) {
       std::uint64_t value = 0;
-      db_->GetIntProperty(property, &value);
+      db_->GetAggregatedIntProperty(property, &value);
       return value > 0;
     };
     return any("rocksdb.num-running-compactions") || any("rocksdb.compaction-pending") ||
@@ -264,9 +308,71 @@ class RocksEngine final
   bool CompactAll() override {
     rocksdb::CompactRangeOptions options;
     options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
-    Check(db_->CompactRange(options, nullptr, nullptr));
+    for (rocksdb::ColumnFamilyHandle* family : families_) {
+      Check(db_->CompactRange(options, family, nullptr, nullptr));
+    }
     return true;
   }
+  void Write(std::span<const BatchPut> batch) override {
+    rocksdb::WriteBatch native;
+    for (const BatchPut& put : batch) {
+      Check(native.Put(families_.at(put.keyspace), put.key, put.value));
+    }
+    Check(db_->Write({}, &native));
+  }
+  void Flush() override { Check(db_->Flush({}, families_)); }
+
+ private:
+  static rocksdb::CompressionType Convert(Compression codec) {
+    return codec == Compression::kNone  ? rocksdb::kNoCompression
+           : codec == Compression::kLz4 ? rocksdb::kLZ4Compression
+                                        : rocksdb::kZSTD;
+  }
+  static rocksdb::Options Equal(const EngineOptions& options) {
+    rocksdb::BlockBasedTableOptions table;
+    table.block_cache = rocksdb::NewLRUCache(options.cache_bytes);
+    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(options.bloom_bits_per_key));
+    table.format_version = 5;
+    rocksdb::Options rocks;
+    rocks.write_buffer_size = options.memtable_bytes;
+    rocks.max_background_jobs = 2;
+    rocks.compression = Convert(options.compression);
+    rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+    return rocks;
+  }
+  static rocksdb::Options Tuned(const EngineOptions& options) {
+    rocksdb::BlockBasedTableOptions table;
+    table.block_cache = rocksdb::NewLRUCache(Options().memory_budget_bytes);
+    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+    rocksdb::Options rocks;
+    rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+    // As in Firn, the cache gets whatever the memtables do not use.
+    rocks.write_buffer_manager =
+        std::make_shared<rocksdb::WriteBufferManager>(0, table.block_cache);
+    rocks.max_write_buffer_number = 4;
+    rocks.IncreaseParallelism(16);
+    rocks.max_subcompactions = 8;
+    rocks.level_compaction_dynamic_level_bytes = true;
+    rocks.compression = Convert(options.compression);
+    if (options.compression == Compression::kZstd) {
+      rocks.compression_opts.level = 1;
+    }
+    if (options.blob_files) {
+      EnableBlobFiles(rocks);
+      rocks.blob_cache = table.block_cache;
+    }
+    return rocks;
+  }
+  static void EnableBlobFiles(auto& rocks) {
+    rocks.enable_blob_files = rocks.enable_blob_garbage_collection = true;
+    rocks.min_blob_size = 4096;
+    rocks.blob_compression_type = rocks.compression;
+    if constexpr (requires { rocks.blob_compression_opts; }) {  // Recent versions of RocksDB.
+      rocks.blob_compression_opts = rocks.compression_opts;
+    }
+  }
+
+  std::vector<rocksdb::ColumnFamilyHandle*> families_;  // By keyspace number.
 };
 #endif
 
@@ -281,13 +387,15 @@ class LevelEngine final
     level.block_cache = cache_.get();
     level.filter_policy = filter_.get();
     level.max_open_files = 10000;
-    level.compression = options.compress ? leveldb::kSnappyCompression : leveldb::kNoCompression;
+    level.write_buffer_size = options.memtable_bytes;
+    level.compression = options.compression == Compression::kNone ? leveldb::kNoCompression
+                                                                  : leveldb::kSnappyCompression;
     Open(level, options);
   }
   ~LevelEngine() override { db_.reset(); }  // The database uses the cache and the filter.
   static std::string Settings(const EngineOptions& options) {
-    return CommonSettings(options) +
-           "max_open_files=10000, compression=" + (options.compress ? "snappy" : "none");
+    return CommonSettings(options) + "max_open_files=10000, compression=" +
+           (options.compression == Compression::kNone ? "none" : "snappy");
   }
   bool Get(std::string_view key, std::uint64_t& digest) override {
     thread_local std::string value;  // LevelDB always copies, so reuse the buffer.
@@ -358,7 +466,7 @@ class LmdbEngine final : public Engine {
     CheckMdb(mdb_env_set_maxreaders(env_, 256));
     CheckMdb(mdb_env_open(env_, options.directory.c_str(), MDB_NOSYNC | MDB_NOTLS | MDB_NORDAHEAD,
                           0644));
-    Write([&](MDB_txn* txn) { return mdb_dbi_open(txn, nullptr, 0, &tree_); });
+    Commit([&](MDB_txn* txn) { return mdb_dbi_open(txn, nullptr, 0, &tree_); });
   }
   LmdbEngine(const LmdbEngine&) = delete;
   ~LmdbEngine() override { mdb_env_close(env_); }
@@ -369,14 +477,14 @@ class LmdbEngine final : public Engine {
   void Put(std::string_view key, std::string_view value, bool sync) override {
     MDB_val mdb_key = ToMdb(key);
     MDB_val mdb_value = ToMdb(value);
-    Write([&](MDB_txn* txn) { return mdb_put(txn, tree_, &mdb_key, &mdb_value, 0); });
+    Commit([&](MDB_txn* txn) { return mdb_put(txn, tree_, &mdb_key, &mdb_value, 0); });
     if (sync) {
       CheckMdb(mdb_env_sync(env_, 1));
     }
   }
   void Delete(std::string_view key) override {
     MDB_val mdb_key = ToMdb(key);
-    Write([&](MDB_txn* txn) { return mdb_del(txn, tree_, &mdb_key, nullptr); });
+    Commit([&](MDB_txn* txn) { return mdb_del(txn, tree_, &mdb_key, nullptr); });
   }
   bool Get(std::string_view key, std::uint64_t& digest) override {
     return MultiGet({&key, 1}, digest) == 1;
@@ -406,7 +514,7 @@ class LmdbEngine final : public Engine {
     CheckMdb(mdb_txn_begin(env_, nullptr, flags, &txn));
     return txn;
   }
-  void Write(auto change) {
+  void Commit(auto change) {
     if (MDB_txn* const txn = Begin(0); CheckMdb(change(txn))) {
       CheckMdb(mdb_txn_commit(txn));
     } else {
@@ -420,22 +528,31 @@ class LmdbEngine final : public Engine {
 #endif
 
 template <typename Adapter>
-EngineKind KindOf(const char* name, const std::string& version) {
+EngineKind KindOf(const char* name, const std::string& version, bool has_default_options = false,
+                  bool has_blob_files = false) {
   const auto open = [](const EngineOptions& options) -> std::unique_ptr<Engine> {
     return std::make_unique<Adapter>(options);
   };
-  return {name, version, open, Adapter::Settings};
+  return {name, version, open, Adapter::Settings, has_default_options, has_blob_files};
 }
 
 std::string Dotted(auto... numbers) { return Join({std::to_string(numbers)...}, "."); }
 
 }  // namespace
 
+void Engine::Write(std::span<const BatchPut>) { Die("this engine's adapter has no batches"); }
+void Engine::Flush() { Die("this engine's adapter has no flush"); }
+
+std::string CodecVersions() {
+  return Join({"LZ4", LZ4_versionString(), "and Zstd", ZSTD_versionString()}, " ");
+}
+
 const std::vector<EngineKind>& EngineKinds() {
   static const std::vector<EngineKind> kinds = {
-      KindOf<FirnEngine>("firn", FIRN_VERSION),
+      KindOf<FirnEngine>("firn", FIRN_VERSION, /*has_default_options=*/true),
 #ifdef FIRN_BENCH_ROCKSDB
-      KindOf<RocksEngine>("rocksdb", Dotted(ROCKSDB_MAJOR, ROCKSDB_MINOR, ROCKSDB_PATCH)),
+      KindOf<RocksEngine>("rocksdb", rocksdb::GetRocksVersionAsString(),
+                          /*has_default_options=*/true, /*has_blob_files=*/true),
 #endif
 #ifdef FIRN_BENCH_LEVELDB
       KindOf<LevelEngine>("leveldb", Dotted(leveldb::kMajorVersion, leveldb::kMinorVersion)),

@@ -11,14 +11,31 @@
 #include <string_view>
 #include <vector>
 
+#include "firn/options.h"
+
 namespace firn::bench {
+
+// Follows an engine's name in the report if it ran with EngineOptions::blob_files.
+inline constexpr const char* kBlobSuffix = "-blob";
 
 struct EngineOptions {
   std::string directory;
   std::size_t memtable_bytes = std::size_t{64} << 20;
   std::size_t cache_bytes = std::size_t{6} << 30;  // Excluding memtables.
   unsigned bloom_bits_per_key = 10;
-  bool compress = false;  // LZ4 where the engine has it, else Snappy; LMDB has none.
+  Compression compression = Compression::kNone;  // LevelDB uses Snappy instead; LMDB has none.
+
+  // Ignores the sizes above. Firn runs with its default options, and RocksDB is tuned for a server
+  // with as much memory as Firn's default budget.
+  bool default_options = false;
+  bool blob_files = false;
+  unsigned keyspaces = 0;  // In addition to the database itself. Column families in RocksDB.
+};
+
+struct BatchPut {
+  unsigned keyspace;  // 0 is the database itself.
+  std::string key;
+  std::string_view value;
 };
 
 class Cursor {
@@ -55,6 +72,11 @@ class Engine {
   virtual bool IsBusy() { return false; }
   // Returns false if the engine has no compaction.
   virtual bool CompactAll() = 0;
+
+  // These need EngineKind::has_default_options.
+  virtual void Write(std::span<const BatchPut> batch);
+  // Writes the memtables of all keyspaces to tables, and waits for that.
+  virtual void Flush();
 };
 
 struct EngineKind {
@@ -62,9 +84,19 @@ struct EngineKind {
   std::string version;
   std::unique_ptr<Engine> (*open)(const EngineOptions&);
   std::string (*settings)(const EngineOptions&);  // Describes the non-default settings.
+  bool has_default_options = false;               // Supports EngineOptions::default_options.
+  bool has_blob_files = false;                    // Supports EngineOptions::blob_files.
+
+  // The name under which runs are reported.
+  std::string NameWith(const EngineOptions& options) const {
+    return options.blob_files ? name + kBlobSuffix : name;
+  }
 };
 
 // Returns the engines in this build, Firn first.
 const std::vector<EngineKind>& EngineKinds();
+
+// Names the compression libraries that this process has loaded, which all engines share.
+std::string CodecVersions();
 
 }  // namespace firn::bench

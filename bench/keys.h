@@ -7,6 +7,7 @@
 #include <array>
 #include <cmath>
 #include <cstdint>
+#include <cstring>
 #include <memory>
 #include <numeric>
 #include <string>
@@ -145,25 +146,52 @@ struct EntryFormat {
   std::size_t key_bytes = 16;
   std::size_t value_bytes = 100;
   bool scattered = false;  // Keys are "user" plus 19 digits, ignoring key_bytes.
+  bool hashed = false;     // Keys are binary hashes. key_bytes must be a multiple of 8.
 
   std::size_t bytes() const { return (scattered ? 23 : key_bytes) + value_bytes; }
 };
 
-// Values are slices of a pool, shared between copies, that compresses to about 50%. A key is valid
-// until the next one is made.
+// Returns bytes that compress to about 50%.
+inline std::string HalfCompressibleBytes(std::size_t size) {
+  std::string bytes(size, '\0');
+  Random random(301);
+  for (std::size_t i = 0; i < size; ++i) {
+    bytes[i] = i % 100 < 50 ? static_cast<char>(random.Next()) : bytes[i - 50];
+  }
+  return bytes;
+}
+
+// Fills `bytes`, whose size must be a multiple of 8, with a hash of `seed`.
+inline void FillWithHash(std::uint64_t seed, std::string& bytes) {
+  for (std::size_t i = 0; i < bytes.size(); i += 8) {
+    const std::uint64_t word = SplitMix64(seed);
+    std::memcpy(bytes.data() + i, &word, 8);
+  }
+}
+
+// Values are slices of a pool that is shared between copies. A key is valid until the next one is
+// made.
 class EntryMaker {
  public:
+  // Values overlap at random in a small pool, and compress to about 50%.
   explicit EntryMaker(const EntryFormat& format)
-      : format_(format), key_(format.scattered ? "user" : "") {
+      : EntryMaker(format,
+                   HalfCompressibleBytes((std::size_t{1} << kPoolBits) + format.value_bytes)) {
+    slices_ = 0;
+  }
+  // Values are the consecutive slices of `pool`, and repeat only after the last one.
+  EntryMaker(const EntryFormat& format, std::string pool)
+      : format_(format),
+        key_(format.scattered ? "user" : ""),
+        slices_(pool.size() / std::max<std::size_t>(format.value_bytes, 1)),
+        pool_(std::make_shared<const std::string>(std::move(pool))) {
     key_.resize(format.bytes() - format.value_bytes);
-    std::string pool((std::size_t{1} << kPoolBits) + format.value_bytes + 100, '\0');
-    Random random(301);
-    for (std::size_t i = 0; i < pool.size(); ++i) {
-      pool[i] = i % 100 < 50 ? static_cast<char>(random.Next()) : pool[i - 50];
-    }
-    pool_ = std::make_shared<const std::string>(std::move(pool));
   }
   std::string_view Key(std::uint64_t number) {
+    if (format_.hashed) {
+      FillWithHash(number, key_);
+      return key_;
+    }
     WriteDigits(format_.scattered ? SplitMix64(number) : number,
                 key_.data() + (format_.scattered ? 4 : 0), key_.data() + key_.size());
     return key_;
@@ -175,7 +203,9 @@ class EntryMaker {
     return key_;
   }
   std::string_view Value(std::uint64_t i) const {
-    return {pool_->data() + (i * 0x9E3779B97F4A7C15 >> (64 - kPoolBits)), format_.value_bytes};
+    const std::uint64_t offset = slices_ > 0 ? i % slices_ * format_.value_bytes
+                                             : i * 0x9E3779B97F4A7C15 >> (64 - kPoolBits);
+    return {pool_->data() + offset, format_.value_bytes};
   }
   std::size_t bytes() const { return format_.bytes(); }
 
@@ -183,6 +213,7 @@ class EntryMaker {
   static constexpr unsigned kPoolBits = 20;
   EntryFormat format_;
   std::string key_;
+  std::size_t slices_;  // 0 if the values overlap.
   std::shared_ptr<const std::string> pool_;
 };
 

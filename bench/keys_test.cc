@@ -125,7 +125,7 @@ TEST(Zipfian, StaysInRangeForTinySets) {
 }
 
 TEST(Families, HaveUniqueRowNames) {
-  for (const Family& family : kFamilies) {
+  for (const Family& family : kEqualSettingsFamilies) {
     std::set<std::string_view> names;
     for (const Workload& workload : family.workloads) {
       EXPECT_TRUE(names.insert(workload.name).second) << family.name << " " << workload.name;
@@ -134,7 +134,7 @@ TEST(Families, HaveUniqueRowNames) {
 }
 
 TEST(Families, MixesAddUpToAHundred) {
-  for (const Family& family : kFamilies) {
+  for (const Family& family : kEqualSettingsFamilies) {
     for (const Workload& workload : family.workloads) {
       const Mix& mix = workload.mix;
       if (workload.action == Action::kMix) {

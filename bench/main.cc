@@ -160,7 +160,7 @@ int Main(const Strings& arguments) {
     command.insert(command.end(), arguments.begin(), arguments.end());
     std::ostringstream label;
     label << "part " << i + 1 << " of " << jobs.size() << ", repeat " << job.repeat << ", "
-          << job.set << ", threads " << job.threads << ", " << job.engine->name << " "
+          << job.set << ", threads " << job.threads << ", " << job.EngineName() << " "
           << job.family->name;
     try {
       MemoryCgroup cgroup;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "options.h"
 
+#include "families.h"
 #include "flags.h"
 
 namespace firn::bench {
@@ -10,9 +11,10 @@ constexpr int kEntriesMax = 2'000'000'000;  // Entry numbers are 32 bits.
 
 constexpr const char* kExamples = R"(Examples:
   firn bench --short                        a ten-minute comparison with RocksDB and LevelDB
-  firn bench                                all rows, 5 repeats of 5 million entries; takes hours
+  firn bench                                small values, 5 repeats of 5 million; takes hours
   firn bench --family classic --repeats 3 --engines firn,leveldb --entries 1000000
   firn bench --set 5000000x16+100,10000000x20+400 --threads 1,2 --json all.json --html all.html
+  firn bench --default-options --repeats 1  large values, JSON and flushes, beside a tuned RocksDB
   firn bench --add old.json --json all.json add five repeats to an earlier run
   firn bench cluster --help                 compare clusters with etcd
 
@@ -37,8 +39,21 @@ Job ParseSet(const std::string& text) {
   return job;
 }
 
-// Applies --short, --growth and --larger-than-memory to the options that the user did not set.
+Strings FamilyNames(auto predicate) {
+  Strings names;
+  for (const Family& family : Families()) {
+    if (std::invoke(predicate, family)) {
+      names.emplace_back(family.name);
+    }
+  }
+  return names;
+}
+
+// Applies presets such as --short to the options that the user did not set.
 void ApplyPresets(const Flags& flags, BenchOptions& options) {
+  if (options.has_default_options) {
+    flags.SetDefault("--family", options.families, FamilyNames(&Family::has_default_options));
+  }
   if (options.is_short) {
     Strings engines = options.engines;
     std::erase(engines, "lmdb");
@@ -70,21 +85,57 @@ void ApplyPresets(const Flags& flags, BenchOptions& options) {
   }
 }
 
+std::uint64_t ScaledEntries(std::uint64_t entries, double share) {
+  return static_cast<std::uint64_t>(std::max(static_cast<double>(entries) * share, 10.0));
+}
+
 void PlanFamily(const BenchOptions& options, const Family& family, Job job, std::vector<Job>& out) {
   job.family = &family;
   job.format.value_bytes = family.value_bytes > 0 ? family.value_bytes : job.format.value_bytes;
   job.format.scattered = family.scattered;
-  job.entries = static_cast<std::uint64_t>(
-      std::max(static_cast<double>(job.entries) * family.entries_share, 10.0));
+  job.entries = ScaledEntries(job.entries, family.entries_share);
   job.reads = options.reads;
   job.syncs = options.syncs;
-  job.options = options.engine;
   job.seed = options.seed + static_cast<std::uint64_t>(job.repeat) * 100;
   job.sustained_seconds = options.sustained_minutes * 60;
   for (int turn = 0; turn < family.turns; ++turn) {
     for (const std::string& engine : options.engines) {
       job.engine = &*std::ranges::find(EngineKinds(), engine, &EngineKind::name);
-      out.push_back(job);
+      for (const EngineOptions& configuration : Configurations(options, family, *job.engine)) {
+        job.options = configuration;
+        out.push_back(job);
+      }
+    }
+  }
+}
+
+void PlanGivenSets(const BenchOptions& options, int repeat, std::vector<Job>& out) {
+  for (const std::string& set : options.sets) {
+    Job job = ParseSet(set);
+    job.repeat = repeat;
+    for (const unsigned threads : options.threads) {
+      job.threads = threads;
+      for (const Family& family : kEqualSettingsFamilies) {
+        if (Contains(options.families, family.name)) {
+          PlanFamily(options, family, job, out);
+        }
+      }
+    }
+  }
+}
+
+void PlanOwnSets(const BenchOptions& options, const Family& family, int repeat,
+                 std::vector<Job>& out) {
+  for (const SetSize& set : family.sets) {
+    Job job;
+    job.repeat = repeat;
+    job.format = set.format;
+    job.entries = ScaledEntries(set.entries, options.scale);
+    job.set = std::to_string(job.entries) + "x" + std::to_string(set.format.key_bytes) + "+" +
+              std::to_string(set.format.value_bytes);
+    for (const unsigned threads : family.one_thread ? std::vector{1U} : options.threads) {
+      job.threads = threads;
+      PlanFamily(options, family, job, out);
     }
   }
 }
@@ -95,11 +146,11 @@ std::optional<BenchOptions> ParseBenchOptions(const Strings& arguments) {
   using CLI::Range;
   BenchOptions o;
   std::ranges::transform(EngineKinds(), std::back_inserter(o.engines), &EngineKind::name);
-  for (const Family& family : kFamilies) {
-    o.families.emplace_back(family.name);
-  }
-  const CLI::IsMember is_family(o.families);
-  std::erase(o.families, "large");
+  const CLI::IsMember is_family(FamilyNames([](const Family&) { return true; }));
+  o.families = FamilyNames([](const Family& family) {
+    return !family.larger_than_memory && !family.has_default_options();
+  });
+  bool compress = false;
   std::uint64_t entries = 0;
   std::size_t cache_mib = o.engine.cache_bytes >> 20;
   std::size_t memtable_mib = o.engine.memtable_bytes >> 20;
@@ -109,6 +160,9 @@ std::optional<BenchOptions> ParseBenchOptions(const Strings& arguments) {
   flags.add_flag("--growth", o.grows, "The classic rows at 1, 10 and 50 million entries");
   flags.add_flag("--larger-than-memory", o.is_larger_than_memory,
                  "10 GB of data in a 2 GB cgroup (needs root); --entries scales both down");
+  flags.add_flag("--default-options", o.has_default_options,
+                 "The families that run Firn with its default options, beside a tuned RocksDB");
+  flags.Add("--scale", o.scale, "Scales the data of those families", Range(0.001, 100.0));
   flags.Add("--engines", o.engines, "Engines to run, in order", CLI::IsMember(o.engines));
   flags.Add("--family", o.families, "Families of rows to run", is_family);
   flags.Add("--entries", entries, "Shorthand for --set ENTRIESx16+100", Range(100, kEntriesMax));
@@ -122,7 +176,7 @@ std::optional<BenchOptions> ParseBenchOptions(const Strings& arguments) {
   flags.Add("--cache-mib", cache_mib, "Cache size, excluding memtables", Range(1, 1 << 20));
   flags.Add("--memtable-mib", memtable_mib, "Memtable size", Range(1, 4096));
   flags.Add("--bloom-bits", o.engine.bloom_bits_per_key, "Filter bits per key", Range(1, 32));
-  flags.add_flag("--compress", o.engine.compress, "Compress tables with LZ4 (LevelDB: Snappy)");
+  flags.add_flag("--compress", compress, "Compress tables with LZ4 (LevelDB: Snappy)");
   flags.Add("--seed", o.seed, "Random seed");
   flags.Add("--data", o.data, "Parent directory for the databases");
   flags.Add("--json", o.json, "Write every metric of every run to this file");
@@ -136,31 +190,45 @@ std::optional<BenchOptions> ParseBenchOptions(const Strings& arguments) {
   o.data = o.data.empty() ? BenchOptions().data : o.data;
   o.engine.cache_bytes = cache_mib << 20;
   o.engine.memtable_bytes = memtable_mib << 20;
+  o.engine.compression = compress ? Compression::kLz4 : Compression::kNone;
   if (entries > 0) {
     o.sets.insert(o.sets.begin(), std::to_string(entries) + "x16+100");
   }
   std::ranges::for_each(o.sets, ParseSet);
   ApplyPresets(flags, o);
   Require<UsageError>(!std::isnan(o.sustained_minutes), "--minutes must be a number");
+  Require<UsageError>(!std::isnan(o.scale), "--scale must be a number");
   Require<UsageError>(o.repeats > 0 || !o.add.empty(), "--repeats 0 requires --add");
   Require<UsageError>(o.engine.cache_bytes >= o.engine.memtable_bytes,
                       "--cache-mib must be at least --memtable-mib");
   return o;
 }
 
+std::vector<EngineOptions> Configurations(const BenchOptions& options, const Family& family,
+                                          const EngineKind& kind) {
+  EngineOptions engine = options.engine;
+  if (!family.has_default_options()) {
+    return {engine};
+  }
+  engine.default_options = true;
+  engine.compression = family.compression;
+  std::vector<EngineOptions> all;
+  if (kind.has_default_options) {
+    all.push_back(engine);
+  }
+  if (kind.has_blob_files) {
+    all.emplace_back(engine).blob_files = true;
+  }
+  return all;
+}
+
 std::vector<Job> PlanJobs(const BenchOptions& options) {
   std::vector<Job> jobs;
   for (int repeat = 1; repeat <= options.repeats; ++repeat) {
-    for (const std::string& set : options.sets) {
-      Job job = ParseSet(set);
-      job.repeat = repeat;
-      for (const unsigned threads : options.threads) {
-        job.threads = threads;
-        for (const Family& family : kFamilies) {
-          if (Contains(options.families, family.name)) {
-            PlanFamily(options, family, job, jobs);
-          }
-        }
+    PlanGivenSets(options, repeat, jobs);
+    for (const Family& family : Families()) {
+      if (Contains(options.families, family.name)) {
+        PlanOwnSets(options, family, repeat, jobs);
       }
     }
   }

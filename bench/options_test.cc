@@ -81,6 +81,27 @@ TEST(BenchOptions, GrowthRunsTheClassicRowsAtThreeSizes) {
   EXPECT_EQ(options.families, std::vector<std::string>{"classic"});
 }
 
+TEST(BenchOptions, DefaultOptionsFamiliesScaleTheirOwnSetsAndRunRocksDbBothWays) {
+  EXPECT_FALSE(Contains(Parsed({}).families, "blobs"));
+  const BenchOptions options = Parsed({"--default-options", "--scale", "0.1", "--repeats", "1",
+                                       "--set", "100x16+100,200x16+100", "--threads", "2"});
+  std::map<std::string, Strings> engines;
+  for (const Job& job : PlanJobs(options)) {
+    EXPECT_TRUE(job.options.default_options);
+    EXPECT_EQ(job.options.compression == Compression::kZstd, job.family->name == "json-zstd");
+    engines[Join({std::string(job.family->name), job.set, std::to_string(job.threads)})].push_back(
+        job.EngineName());
+  }
+  const Strings expected = Contains(options.engines, "rocksdb")
+                               ? Strings{"firn", "rocksdb", "rocksdb-blob"}
+                               : Strings{"firn"};
+  EXPECT_EQ(engines.size(), 12U);
+  for (const char* section :
+       {"blobs, 4065x32+32768, 2", "json-zstd, 40x16+1000000, 2", "flushes, 15625x32+224, 1"}) {
+    EXPECT_EQ(engines[section], expected) << section;
+  }
+}
+
 TEST(BenchOptions, RejectInvalidArguments) {
   const std::vector<std::vector<std::string>> wrong = {{"--engines", "oracle"},
                                                        {"--family", "circus"},
@@ -93,6 +114,8 @@ TEST(BenchOptions, RejectInvalidArguments) {
                                                        {"--threads", "0"},
                                                        {"--repeats", "0"},
                                                        {"--minutes", "nan"},
+                                                       {"--scale", "0"},
+                                                       {"--scale", "nan"},
                                                        {"--cache-mib", "8"},
                                                        {"extra"},
                                                        {"--set", "99999999999999999999x16+100"}};

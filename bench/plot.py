@@ -21,7 +21,7 @@ body{font:13px sans-serif;margin:2em} svg{display:block;max-width:100%} tr:first
 td{padding:2px 7px;border-bottom:1px solid #ddd}</style><h1>firn bench</h1>
 <p>Values are medians. The ratio is the better of RocksDB and LevelDB divided by Firn.</p>"""
 SECTION = "{family}, {set}, threads {threads}".format_map
-COLORS = {"firn": "C0", "rocksdb": "C3", "leveldb": "C1", "lmdb": "C2"}
+COLORS = {"firn": "C0", "rocksdb": "C3", "rocksdb-blob": "C4", "leveldb": "C1", "lmdb": "C2"}
 COLUMNS = ["p50_us", "p99_us", "p999_us", "max_us", "cpu_us_per_op", "write_amplification",
            "space_amplification", "rss_peak_mib", "device_reads_per_op", "read_bytes_per_op",
            "raw_sync_p50_us"]

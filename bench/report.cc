@@ -3,6 +3,7 @@
 
 #include <sys/utsname.h>
 
+#include "families.h"
 #include "system.h"
 
 namespace firn::bench {
@@ -10,6 +11,7 @@ namespace {
 
 // Headings and names of the secondary metrics. The last matters only if the data exceeds memory.
 constexpr std::pair<const char*, const char*> kSecondary[] = {
+    {"MB/s", "mb_per_second"},
     {"p99 us", "p99_us"},
     {"p99.9 us", "p999_us"},
     {"max us", "max_us"},
@@ -25,6 +27,8 @@ std::string UnitOf(const std::string& figure) {
                                                     {"max_us", "max us"},
                                                     {"open_ms", "ms"},
                                                     {"over_raw_loop", "x"},
+                                                    {"written_mib", "MiB"},
+                                                    {"write_amplification", "write x"},
                                                     {"space_amplification", "space x"}};
   return units.contains(figure) ? units.at(figure) : figure;
 }
@@ -59,7 +63,8 @@ nlohmann::json Conditions(const BenchOptions& options) {
                      {"cache_bytes", options.engine.cache_bytes},
                      {"memtable_bytes", options.engine.memtable_bytes},
                      {"bloom_bits_per_key", options.engine.bloom_bits_per_key},
-                     {"compress", options.engine.compress},
+                     {"compress", options.engine.compression != Compression::kNone},
+                     {"scale", options.scale},
                      {"memory_limit_bytes", options.memory_limit_bytes}};
   json["facts"]["machine"] = MachineName();
   for (const EngineKind& kind : EngineKinds()) {
@@ -81,9 +86,14 @@ Strings MissingEngines() {
 }
 
 std::string Report::Row::Baseline() const {
-  const auto rocks = samples.Median("rocksdb", main_figure);
-  const auto level = samples.Median("leveldb", main_figure);
-  return level && (!rocks || *level < *rocks) ? "leveldb" : rocks ? "rocksdb" : "-";
+  std::string best = "-";
+  for (const char* engine : {"rocksdb", "rocksdb-blob", "leveldb"}) {
+    const auto median = samples.Median(engine, main_figure);
+    if (median && (best == "-" || median < samples.Median(best, main_figure))) {
+      best = engine;
+    }
+  }
+  return best;
 }
 
 std::optional<double> Report::Row::Speedup() const {
@@ -92,6 +102,21 @@ std::optional<double> Report::Row::Speedup() const {
 
 std::string Report::Section::Configuration() const {
   return set + ", " + std::to_string(threads) + (threads == 1 ? " thread" : " threads");
+}
+
+// Without a `figure`, checks for any run of the engine.
+bool Report::Section::Has(const std::string& engine, const char* figure) const {
+  return std::ranges::any_of(rows, [&](const Row& row) {
+    return row.samples.Median(engine, figure != nullptr ? figure : row.main_figure).has_value();
+  });
+}
+
+Strings Report::EngineNames() const {
+  Strings names;
+  for (const std::string& engine : options_.engines) {
+    names.insert(names.end(), {engine, engine + kBlobSuffix});
+  }
+  return names;
 }
 
 void Report::AddRun(const nlohmann::json& run) {
@@ -117,7 +142,7 @@ void Report::AddFile(const std::string& path) {
                                " "));
     }
     for (const nlohmann::json& run : earlier.at("runs")) {
-      if (Contains(options_.engines, run.at("engine").get<std::string>())) {
+      if (Contains(EngineNames(), run.at("engine").get<std::string>())) {
         AddRun(run);
       }
     }
@@ -144,7 +169,9 @@ std::vector<std::pair<std::string, std::string>> Report::Facts() const {
       {"seed", std::to_string(options_.seed)},
       {"reads in a row", std::to_string(options_.reads)},
       {"sustained row", Rounded(options_.sustained_minutes) + " minutes"},
-      {"values", "50% compressible"},
+      {"scale", options_.scale == 1 ? "" : Rounded(options_.scale)},
+      {"values", "50% compressible, unless the family has its own"},
+      {"codecs", CodecVersions()},
       {"durability", "writes survive kill -9; synced writes survive power loss"},
       {"runs of before", Join(options_.add)},
       {"memory limit", limit == "0" ? "" : limit + " MiB, page cache included"},
@@ -152,8 +179,15 @@ std::vector<std::pair<std::string, std::string>> Report::Facts() const {
       {"failed", Join(failures_, "; ")}};
   std::erase_if(facts, [](const auto& fact) { return fact.second.empty(); });
   for (const EngineKind& kind : EngineKinds()) {
-    if (Contains(options_.engines, kind.name)) {
-      facts.emplace_back(kind.name + " " + kind.version, kind.settings(options_.engine));
+    for (const Family& family : Families()) {
+      if (!Contains(options_.engines, kind.name) || !Contains(options_.families, family.name)) {
+        continue;
+      }
+      for (const EngineOptions& engine : Configurations(options_, family, kind)) {
+        const std::string name = kind.NameWith(engine) + " " + kind.version +
+                                 (engine.default_options ? ", default-options families" : "");
+        FindOrAdd(facts, {name, kind.settings(engine)}, std::identity());
+      }
     }
   }
   return facts;
@@ -161,16 +195,22 @@ std::vector<std::pair<std::string, std::string>> Report::Facts() const {
 
 std::vector<Strings> Report::SectionTable(const Section& section, Format format) const {
   const std::size_t columns = std::size(kSecondary) - (options_.is_larger_than_memory ? 0 : 1);
-  const std::span secondary(kSecondary, format == Format::kBrief ? 0 : columns);
+  std::vector secondary(kSecondary, kSecondary + (format == Format::kBrief ? 0 : columns));
+  Strings engines = EngineNames();
+  std::erase_if(engines, [&](const std::string& engine) { return !section.Has(engine); });
+  std::erase_if(secondary, [&](const auto& column) {
+    return std::ranges::none_of(
+        engines, [&](const auto& engine) { return section.Has(engine, column.second); });
+  });
   Strings headings = {"row", "unit", "baseline", "ratio"};
-  headings.insert(headings.begin() + 2, options_.engines.begin(), options_.engines.end());
+  headings.insert(headings.begin() + 2, engines.begin(), engines.end());
   for (const auto& [heading, figure] : secondary) {
     headings.emplace_back(heading);
   }
   std::vector<Strings> lines = {headings};
   for (const Row& row : section.rows) {
     Strings& cells = lines.emplace_back(Strings{row.name, UnitOf(row.main_figure)});
-    for (const std::string& engine : options_.engines) {
+    for (const std::string& engine : engines) {
       cells.push_back(MedianAndRange(row.samples, engine, row.main_figure));
     }
     cells.insert(cells.end(), {row.Baseline(), Rounded(row.Speedup())});
@@ -208,7 +248,7 @@ std::string Report::Tables(Format format) const {
   for (const auto& [name, value] : Facts()) {
     text.append(markdown ? "- " : "").append(name).append(": ").append(value).append("\n");
   }
-  for (const Family& family : kFamilies) {
+  for (const Family& family : Families()) {
     if (const std::vector<Strings> lines = RatioTable(family.name); lines[0].size() > 2) {
       text += Render(std::string(family.name) + ", ratios", lines, markdown);
     }
@@ -241,7 +281,7 @@ std::string Report::Json() const {
                             {"family", section.family},
                             {"row", row.name},
                             {"main_figure", row.main_figure}};
-      for (const std::string& engine : options_.engines) {
+      for (const std::string& engine : EngineNames()) {
         if (const auto median = row.samples.Median(engine, row.main_figure)) {
           const std::vector<double> all = row.samples.Sorted(engine, row.main_figure);
           out["engines"][engine] = {{"median", *median}, {"min", all.front()}, {"max", all.back()}};

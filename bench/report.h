@@ -33,7 +33,7 @@ class Report {
     std::string main_figure;  // Lower is better.
     Samples samples{};
 
-    std::string Baseline() const;  // The better of "rocksdb" and "leveldb", or "-".
+    std::string Baseline() const;  // The best of "rocksdb", "rocksdb-blob" and "leveldb", or "-".
     std::optional<double> Speedup() const;
   };
   struct Section {
@@ -43,9 +43,12 @@ class Report {
     std::vector<Row> rows{};
 
     std::string Configuration() const;
+    bool Has(const std::string& engine, const char* figure = nullptr) const;
   };
 
   std::vector<std::pair<std::string, std::string>> Facts() const;
+  // The names that runs of the selected engines can have.
+  Strings EngineNames() const;
   std::vector<Strings> SectionTable(const Section& section, Format format) const;
   std::vector<Strings> RatioTable(std::string_view family) const;
 

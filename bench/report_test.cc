@@ -47,6 +47,19 @@ TEST_F(ReportTest, ComparesWithTheBetterOfRocksDbAndLevelDb) {
   EXPECT_EQ(Row(0)["better_peer"], "leveldb");
 }
 
+TEST_F(ReportTest, ChoosesTheBetterConfigurationOfRocksDbForEachRow) {
+  for (const auto& [row, with_blobs] : {std::pair("put", 4), std::pair("scan", 8)}) {
+    Add("firn", row, 2);
+    Add("rocksdb", row, 6);
+    Add("rocksdb-blob", row, with_blobs);
+  }
+  EXPECT_NE(
+      report_.Tables(kMarkdown).find("| put | us/op | 2.00 | 6.00 | 4.00 | rocksdb-blob | 2.00 |\n"
+                                     "| scan | us/op | 2.00 | 6.00 | 8.00 | rocksdb | 3.00 |\n"),
+      std::string::npos);
+  EXPECT_EQ(Row(1)["engines"]["rocksdb-blob"]["median"], 8);
+}
+
 TEST_F(ReportTest, KeepsRowsOfASectionTogether) {
   Add("firn", "a", 1);
   Add("firn", "a", 1, 2);

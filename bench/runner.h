@@ -23,6 +23,8 @@ struct Job {
   EngineOptions options{};  // The directory must exist and be exclusive to this job.
   std::uint64_t seed = 1;
   double sustained_seconds = 60;
+
+  std::string EngineName() const { return engine->NameWith(options); }
 };
 
 // Prints JSON lines to stdout: {"begin": name} before each workload, and then its results as

@@ -7,6 +7,7 @@
 #include <span>
 #include <string_view>
 
+#include "firn/options.h"
 #include "keys.h"
 
 namespace firn::bench {
@@ -62,15 +63,30 @@ struct Workload {
   std::size_t value_bytes = 0;  // 0 uses the data set's size.
 };
 
+struct Job;
+
+struct SetSize {
+  std::uint64_t entries;  // At --scale 1.
+  EntryFormat format;
+};
+
 struct Family {
   std::string_view name;
-  std::span<const Workload> workloads;
+  std::span<const Workload> workloads{};
   // Value size; 0 uses the data set's. `entries_share` scales the number of entries.
   std::size_t value_bytes = 0;
   double entries_share = 1;
   bool scattered = false;
   bool larger_than_memory = false;  // Runs under a memory limit, and only on request.
   int turns = 1;                    // Runs per engine and repeat; each is one sample.
+
+  // A default-options family (families.h) has these instead of workloads, and ignores --set.
+  void (*run)(const Job&) = nullptr;
+  std::span<const SetSize> sets{};
+  Compression compression = Compression::kLz4;
+  bool one_thread = false;  // Ignores --threads.
+
+  bool has_default_options() const { return run != nullptr; }
 };
 
 using enum Action;
@@ -180,27 +196,19 @@ inline constexpr Workload kLargeRows[] = {
     Write("overwrite half", kPut, kUniform, 0.5),
 };
 
-inline constexpr Family kFamilies[] = {
+inline constexpr Family kEqualSettingsFamilies[] = {
     {.name = "sync", .workloads = kSyncRows, .turns = 5},
     {.name = "classic", .workloads = kClassicRows},
     {.name = "rocksdb", .workloads = kRocksRows},
-    {.name = "ycsb",
-
-     .workloads = kYcsbRows,
-     .value_bytes = 100,
-     .scattered = true},
+    {.name = "ycsb", .workloads = kYcsbRows, .value_bytes = 100, .scattered = true},
     {.name = "ycsb-1k",
-
      .workloads = kYcsbRows,
      .value_bytes = 1000,
      .entries_share = 0.2,
      .scattered = true},
     {.name = "daily", .workloads = kDailyRows},
     {.name = "open", .workloads = kOpenRows},
-    {.name = "large",
-
-     .workloads = kLargeRows,
-     .larger_than_memory = true},
+    {.name = "large", .workloads = kLargeRows, .larger_than_memory = true},
 };
 
 }  // namespace firn::bench

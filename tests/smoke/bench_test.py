@@ -27,6 +27,17 @@ ROWS = {
               "queue"],
     "open": ["open after kill -9", "open after close"],
 }
+SETTLED = {"put settled": "us_per_op", "put, bytes written": "write_amplification",
+           "put, space": "space_amplification"}
+JSON = ([1000, 6000, 100_000, 1_000_000], {**SETTLED, "get": "us_per_op", "scan": "us_per_op"})
+# The value size of each data set, and the main figure of each row.
+DEFAULT_OPTIONS_ROWS = {
+    "blobs": ([32768], SETTLED),
+    "json-lz4": JSON,
+    "json-zstd": JSON,
+    "flushes": ([224, 224], {"flush every 50 KB": "written_mib"}),
+    "cold-keyspace": ([224], {"update its neighbors": "written_mib"}),
+}
 COSTS = {"us_per_op", "ops_per_second", "cpu_us_per_op", "rss_mib", "rss_peak_mib", "seconds"}
 
 
@@ -94,6 +105,36 @@ class Bench(unittest.TestCase):
         self.assertGreater(page.counts["svg"], 5)
         self.assertEqual(page.loads, [])
         self.assertNotIn("script", page.counts)
+
+    def test_default_options_rows_report_every_figure_beside_both_rocksdb_configurations(self):
+        done = run("--default-options", "--scale", "0.001", "--repeats", "1", "--data", self.data,
+                   "--json", self.path("rows.json"), "--html", self.path("rows.html"))
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        report = json.loads(self.read("rows.json"))
+        rocks = {"rocksdb", "rocksdb-blob"} if "rocksdb" in report["versions"] else set()
+        for engine in rocks:
+            self.assertIn(f"{engine} {report['versions']['rocksdb']}", done.stdout)
+        self.assertEqual(
+            [(row["family"], int(row["set"].split("+")[1]), row["row"], row["main_figure"])
+             for row in report["rows"]],
+            [(family, size, *row) for family, (sizes, rows) in DEFAULT_OPTIONS_ROWS.items()
+             for size in sizes for row in rows.items()])
+        counts_writes = report["facts"]["file system"] != "tmpfs"
+        for row in report["rows"]:
+            medians = {engine: spread["median"] for engine, spread in row["engines"].items()}
+            self.assertEqual(set(medians), {"firn", *rocks}, row)
+            if counts_writes or "writ" not in row["main_figure"]:
+                self.assertGreater(min(medians.values()), 0, row)
+            if rocks:
+                self.assertEqual(medians[row["better_peer"]], min(map(medians.get, rocks)), row)
+        for one in report["runs"]:
+            entries = int(one["set"].split("x")[0])
+            if one["main_figure"] == "us_per_op":
+                key = (one["engine"], one["set"], one["family"], one["row"])
+                self.check_row({key: one["figures"]}, key)
+                self.assertGreater(one["figures"]["mb_per_second"], 0, key)
+                self.assertEqual(one["figures"]["operations"],
+                                 3 * entries if one["family"] == "blobs" else entries, key)
 
     def check_row(self, runs, key):
         self.assertIn(key, runs)

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "families.h"
+
+#include <iterator>
+
+namespace firn::bench {
+
+const std::vector<Family>& Families() {
+  static const std::vector<Family> families = [] {
+    std::vector<Family> all(std::begin(kEqualSettingsFamilies), std::end(kEqualSettingsFamilies));
+    all.insert(all.end(), {BlobFamily(), JsonFamily(Compression::kLz4),
+                           JsonFamily(Compression::kZstd), FlushFamily(), ColdKeyspaceFamily()});
+    return all;
+  }();
+  return families;
+}
+
+}  // namespace firn::bench
