@@ -84,7 +84,8 @@ bool BlockBuilder::TryAdd(const Entry& entry, std::size_t room) {
   } else {
     Shape shape = shape_;
     shape.Take(entry, KeyAt(0));
-    if (Plan(shape).bytes() > room) {
+    // Keys are held whole, although a long prefix lets thousands of them fit.
+    if (Plan(shape).bytes() > room || shape.key_bytes > room + kKeepBytes) {
       return false;
     }
     shape_ = shape;

@@ -17,7 +17,8 @@ namespace firn {
 class BlockBuilder {
  public:
   // Adds a copy of the entry, which must be in order. Returns false instead if the block would
-  // exceed `room` bytes. The first entry is always accepted.
+  // exceed `room` bytes, or its whole keys would exceed that by a mebibyte. The first entry is
+  // always accepted.
   bool TryAdd(const Entry& entry, std::size_t room);
   void Add(const Entry& entry) { TryAdd(entry, SIZE_MAX); }
   // Adds the block's only entry, using just the size of entry.value. The caller must append the
@@ -29,6 +30,7 @@ class BlockBuilder {
 
   bool empty() const { return sequences_.empty(); }
   std::size_t count() const { return sequences_.size(); }
+  std::size_t key_bytes() const { return keys_.size(); }
   // Estimates how many bytes Finish will append.
   std::size_t estimated_bytes() const;
 

@@ -20,6 +20,8 @@ namespace {
 
 // Sized so that a partition and its slots use about as much memory as one block.
 constexpr std::uint32_t kPartitionBlocks = 128;
+// The same for long separators.
+constexpr std::size_t kPartitionKeyBytes = 16 << 10;
 // The unit for reading and verifying the filter and index. A multiple of the filter line size.
 constexpr std::size_t kPieceBytes = 4096;
 constexpr std::size_t kLinesPerPiece = kPieceBytes / kBloomLineBytes;
@@ -30,6 +32,23 @@ constexpr std::size_t kPiecesOnStack = 4;
 
 std::string_view PieceOf(std::string_view stored, std::size_t piece) {
   return stored.substr(piece * kPieceBytes, kPieceBytes);
+}
+
+// Returns the last block of the partition that begins with block `first`.
+std::uint32_t LastOfPartition(const Block& separators, std::uint32_t first) {
+  std::size_t bytes = 0;
+  std::uint32_t last = first;
+  for (; last + 1 < separators.count(); ++last) {
+    const std::size_t suffix_bytes = separators.KeyBytes(last) - separators.prefix().size();
+    bytes += suffix_bytes;
+    const bool is_full = last + 1 - first >= kPartitionBlocks ||
+                         bytes >= std::max(kPartitionKeyBytes, BytesWorthSeparator(suffix_bytes));
+    // A separator has a sequence if its key's versions continue in the next block.
+    if (is_full && separators.sequence(last) == SequenceNumber{}) {
+      break;
+    }
+  }
+  return last;
 }
 
 }  // namespace
@@ -61,29 +80,15 @@ PartitionedTable::PartitionedTable(const TableSections& sections)
     checksums_.push_back(Crc32c(PieceOf(stored, piece)));
   }
   const Block& separators = sections.index.separators();
-  BlockBuilder fences;
-  std::string key;
-  for (std::uint32_t first = 0; first < separators.count();) {
+  std::vector<std::uint32_t> fences;
+  for (std::uint32_t first = 0; first < separators.count(); first = fences.back() + 1) {
     starts_.push_back({.block = first, .offset = sections.index.extent(first).offset});
-    std::uint32_t last = std::min(first + kPartitionBlocks, separators.count()) - 1;
-    // A separator has a sequence if its key's versions continue in the next block.
-    while (last + 1 < separators.count() && separators.sequence(last) != SequenceNumber{}) {
-      ++last;
-    }
-    fences.Add({.key = separators.EntryAt(last, key).key,
-                .sequence = {},
-                .kind = Kind::kPut,
-                .value = {}});
-    first = last + 1;
+    fences.push_back(LastOfPartition(separators, first));
   }
+  fences_ = PartitionFences(separators, fences);
   partitions_ = std::vector<CacheSlot<IndexPartition>>(starts_.size());
   filter_pieces_ = std::vector<BlockSlot>((filter_lines_ + kLinesPerPiece - 1) / kLinesPerPiece);
   starts_.push_back({.block = separators.count(), .offset = source_->description.filter.offset});
-  fences.Finish(fence_bytes_);
-  const std::size_t bytes = fence_bytes_.size();
-  fence_bytes_.resize(bytes + block_format::kSlackBytes);
-  fence_bytes_.shrink_to_fit();
-  fences_ = Block::Parse({fence_bytes_.data(), bytes}).value();
 }
 
 PartitionedTable::~PartitionedTable() {
@@ -94,7 +99,7 @@ PartitionedTable::~PartitionedTable() {
 std::size_t PartitionedTable::resident_bytes() const {
   return sizeof(PartitionedTable) + sizeof(TableSource) + columns_.memory_bytes() +
          checksums_.capacity() * sizeof(std::uint32_t) + starts_.capacity() * sizeof(Start) +
-         fence_bytes_.capacity() + filter_pieces_.size() * sizeof(BlockSlot) +
+         fences_.memory_bytes() + filter_pieces_.size() * sizeof(BlockSlot) +
          partitions_.size() * sizeof(BlockSlot) + properties().smallest_key.capacity() +
          properties().largest_key.capacity();
 }
@@ -217,7 +222,7 @@ Result<Found> PartitionedTable::Find(const Lookup& lookup, ReadContext& read_con
     RecordOutcome(false);
     return Found{};
   }
-  const std::uint32_t number = fences_.LowerBound(lookup.key, lookup.sequence);
+  const std::uint32_t number = fences_.LowerBound(lookup.key);
   if (number == partition_count()) {
     return Found{};
   }

@@ -24,6 +24,7 @@
 #include "sstable/block.h"
 #include "sstable/block_cache.h"
 #include "sstable/index_columns.h"
+#include "sstable/partition_fences.h"
 #include "sstable/table.h"
 
 namespace firn {
@@ -59,9 +60,7 @@ class PartitionedTable {
 
   std::size_t partition_count() const { return partitions_.size(); }
   // Returns the first partition that may hold keys >= `key`, or partition_count() if none.
-  std::size_t LowerBound(std::string_view key) const {
-    return fences_.LowerBound(key, kSequenceMax);
-  }
+  std::size_t LowerBound(std::string_view key) const { return fences_.LowerBound(key); }
   // Estimates the fraction of the table before `key`, from 0 to 1.
   double ApproximateFractionBefore(std::string_view key) const {
     return static_cast<double>(LowerBound(key)) / static_cast<double>(partition_count());
@@ -95,8 +94,7 @@ class PartitionedTable {
   const IndexColumns columns_;
   std::vector<std::uint32_t> checksums_;  // One per piece of the stored filter and index.
   std::vector<Start> starts_;             // One per partition, plus an end sentinel.
-  std::string fence_bytes_;
-  Block fences_;  // The last separator of each partition.
+  PartitionFences fences_;
   mutable std::vector<BlockSlot> filter_pieces_;
   mutable std::vector<CacheSlot<IndexPartition>> partitions_;
   // Saturating counter of recent hits minus misses. Concurrent updates may be lost.

@@ -7,6 +7,7 @@
 
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "base/epoch.h"
@@ -117,6 +118,38 @@ TEST(PartitionedTable, UsesUnderATwentiethOfTheMemoryOfAFullTable) {
   const auto table = tables.Make(entries, {.block_bytes = 200});
   const auto whole = Table::Open(tables.files(), "/t.sst", std::make_shared<BlockCache>(0)).value();
   EXPECT_LT(table->resident_bytes(), whole->resident_bytes() / 20);
+}
+
+// Keys in a group differ only at their end. Values are large, so few keys share a block.
+Entries LongKeys(std::size_t key_bytes, std::size_t groups, std::size_t count) {
+  Entries entries;
+  for (std::size_t i = 0; i < count; ++i) {
+    entries.push_back({.key = std::to_string(1000 + i * groups / count) +
+                              std::string(key_bytes - 8, 'k') + std::to_string(1000 + i),
+                       .sequence = 1,
+                       .kind = Kind::kPut,
+                       .value = std::string(2 * key_bytes, 'v')});
+  }
+  return entries;
+}
+
+TEST(PartitionedTable, LongKeysKeepReadsAndTheSummarySmall) {
+  for (const auto& [key_bytes, count] :
+       {std::pair<std::size_t, std::size_t>{1'000, 300}, {1'000, 3'000}, {60'000, 80}}) {
+    SCOPED_TRACE(std::to_string(count) + " keys of " + std::to_string(key_bytes));
+    PartitionedTables tables({.cache_bytes = 0});
+    const Entries entries = LongKeys(key_bytes, 3, count);
+    const auto table = tables.Make(entries, {});
+    EXPECT_LE(table->properties().block_count, count / 3 + 3);
+    EXPECT_LT(table->resident_bytes(), 8 * key_bytes + 4'000);
+    for (std::size_t i = 0; i < count; i += 1 + count / 50) {
+      const std::uint64_t before = tables.cache().counters().Sum(TableCounter::kFileBytesRead);
+      ASSERT_EQ(Reading().Find(*table, entries[i].key).value(), entries[i]);
+      EXPECT_LT(tables.cache().counters().Sum(TableCounter::kFileBytesRead) - before,
+                20 * key_bytes + 40'000);
+      ASSERT_EQ(Reading().Find(*table, entries[i].key + "a").value(), std::nullopt);
+    }
+  }
 }
 
 TEST(PartitionedTable, ReadsItsFilterWhenLookupsMiss) {

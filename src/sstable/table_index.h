@@ -77,6 +77,8 @@ class TableIndexBuilder {
   void AddLast(const table_format::BlockExtent& block, std::string_view last_key);
 
   std::size_t estimated_bytes() const { return builder_.estimated_bytes(); }
+  // Separators are held whole until Finish.
+  std::size_t memory_bytes() const { return builder_.key_bytes(); }
   std::uint64_t block_count() const { return builder_.count(); }
   void Finish(std::string& out) { builder_.Finish(out); }
 
@@ -87,6 +89,16 @@ class TableIndexBuilder {
   BlockBuilder builder_;
   std::string separator_;
 };
+
+// A separator is long if keys share this many bytes.
+inline constexpr std::size_t kLongSeparatorBytes = 256;
+
+// The size that a block or an index partition should reach before it ends with this separator.
+// Otherwise long keys would make an index as large as the data, and a summary as large as the
+// index.
+inline std::size_t BytesWorthSeparator(std::size_t separator_bytes) {
+  return separator_bytes < kLongSeparatorBytes ? 0 : 8 * separator_bytes;
+}
 
 // Sets `out` to a shortest key in [last, next). Requires last < next.
 void ShortestSeparator(std::string_view last, std::string_view next, std::string& out);

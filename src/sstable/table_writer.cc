@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/key_head.h"
 #include "base/page.h"
 #include "format/operand.h"
 #include "sstable/bloom_filter.h"
@@ -59,7 +60,7 @@ Result<void> TableWriter::Add(const Entry& entry) {
   const bool new_key = CheckOrder(entry);
   const bool stands_alone = entry.value.size() > options_.block_bytes / 2;
   const bool shares = !stands_alone && !last_stands_alone_;
-  if (!block_.TryAdd(entry, shares ? RoomForBlock() : 0)) {
+  if (!block_.TryAdd(entry, shares ? RoomForBlock() : 0) && !TryAvoidLongSeparator(entry)) {
     FIRN_TRY(FinishBlock(entry));
     block_.Add(entry);
   }
@@ -90,6 +91,12 @@ Result<void> TableWriter::AddLarge(const Entry& entry, std::unique_ptr<ValueSour
   last_stands_alone_ = true;
   Count(entry, new_key);
   return {};
+}
+
+// Adds the entry to a full block that is still too small for the separator that would end it.
+bool TableWriter::TryAvoidLongSeparator(const Entry& entry) {
+  const std::size_t room = BytesWorthSeparator(CommonPrefix(last_key_, entry.key));
+  return room > 0 && large_value_ == nullptr && block_.TryAdd(entry, room);
 }
 
 // Ends uncompressed blocks on a page boundary, so that reads touch as few pages as possible.

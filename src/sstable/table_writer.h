@@ -6,6 +6,7 @@
 // directory. Not thread-safe. Any call may block on I/O.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -67,7 +68,9 @@ class TableWriter {
   // Estimates the file size if the table were finished now.
   std::uint64_t estimated_file_bytes() const;
 
-  std::size_t filter_memory_bytes() const { return hashes_.size() * sizeof(hashes_[0]); }
+  std::size_t filter_memory_bytes() const {
+    return std::max(hashes_.size() * sizeof(hashes_[0]), index_.memory_bytes());
+  }
 
   // Completes, syncs and closes the file. A table without entries is legal. Call once.
   Result<TableProperties> Finish();
@@ -92,6 +95,7 @@ class TableWriter {
 
   // Returns whether the entry starts a new key.
   bool CheckOrder(const Entry& entry) const;
+  bool TryAvoidLongSeparator(const Entry& entry);
   std::size_t RoomForBlock() const;
   void Count(const Entry& entry, bool new_key);
   Result<void> FinishBlock(const Entry& next);

@@ -56,7 +56,7 @@ class TableOutput {
     return writer_->AddLarge(entry, std::move(value));
   }
   std::uint64_t bytes() const { return writer_->estimated_file_bytes(); }
-  // Memory held until Finish builds the filter: eight bytes per key.
+  // Memory held until Finish for the filter, eight bytes per key, or for the index if that is more.
   std::size_t filter_memory_bytes() const { return writer_->filter_memory_bytes(); }
   // Syncs the file; the caller syncs the directory. The object can begin another table then.
   Result<TableMeta> Finish();
