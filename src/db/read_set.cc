@@ -94,7 +94,8 @@ class ConflictChecker {
       std::ranges::for_each(memtable->ranges().NewerThan(snapshot_), visit);
     }
     if (view_.version->range_tombstones().newest() > snapshot_) {
-      view_.version->range_tombstones().ForEach(visit);
+      view_.version->range_tombstones().ForEachIn(
+          {.lower = bounds.lower, .upper = bounds.upper, .sequence = {}}, visit);
     }
     return found;
   }

@@ -56,24 +56,6 @@ RangeLayer RangeLayer::Merge(const RangeLayer& newer, const RangeLayer& older) {
   return merged;
 }
 
-RangeLayer RangeLayer::WithOwnKeys() const {
-  RangeLayer copy;
-  copy.steps_ = steps_;
-  copy.newest_ = newest_;
-  for (const Step& step : steps_) {
-    copy.key_bytes_ += step.from.size();
-  }
-  auto keys = std::make_unique<char[]>(copy.key_bytes_);
-  char* end = keys.get();
-  for (Step& step : copy.steps_) {
-    const char* const begin = end;
-    end = std::ranges::copy(step.from, end).out;
-    step.from = {begin, end};
-  }
-  copy.keys_ = std::move(keys);
-  return copy;
-}
-
 RangeCover RangeLayer::At(std::string_view key) const {
   const auto next = std::ranges::upper_bound(steps_, key, {}, &Step::from);
   RangeCover cover;

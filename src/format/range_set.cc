@@ -2,7 +2,11 @@
 #include "format/range_set.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <iterator>
+#include <map>
 #include <span>
+#include <utility>
 
 #include "format/range_tombstone.h"
 
@@ -10,77 +14,174 @@ namespace firn {
 
 namespace {
 
-// Whether every current or future reader that sees `older` also sees `newer`.
-bool AreSeenTogether(SequenceNumber older, SequenceNumber newer, RangeSet::LiveSnapshots readers) {
-  const auto first = std::ranges::lower_bound(readers, older);
-  return first != readers.end() && *first >= newer;
+// Whether a current or future reader may see the fragment, but not the tombstone that replaced it.
+bool HasReader(const RangeFragment& replaced, RangeSet::LiveSnapshots readers) {
+  const auto first = std::ranges::lower_bound(readers, replaced.range.sequence);
+  return replaced.range.sequence < replaced.replaced_at &&
+         (first == readers.end() || *first < replaced.replaced_at);
 }
 
-// Divide and conquer, so each step is copied only a few times.
-RangeLayer MergeAll(std::span<const std::shared_ptr<const RangeLayer>> layers) {
-  const std::size_t half = layers.size() / 2;
-  const auto merged = [](std::span<const std::shared_ptr<const RangeLayer>> part) {
-    return part.size() == 1 ? part.front() : std::make_shared<const RangeLayer>(MergeAll(part));
-  };
-  const auto older = merged(layers.first(half));
-  const auto newer = merged(layers.subspan(half));
-  return RangeLayer::Merge(*newer, *older);
+bool KeepsEveryFragment(const RangeTombstone&) { return true; }
+
+// Calls `visit(cluster, bounds)` for each run of tombstones that overlap, in key order.
+template <typename Visit>
+void ForEachCluster(std::span<RangeTombstone> tombstones, Visit&& visit) {
+  if (!std::ranges::is_sorted(tombstones, {}, &RangeTombstone::lower)) {
+    std::ranges::sort(tombstones, {}, &RangeTombstone::lower);
+  }
+  while (!tombstones.empty()) {
+    RangeTombstone bounds = tombstones.front();
+    std::size_t count = 1;
+    for (; count < tombstones.size() && bounds.EndsAfter(tombstones[count].lower); ++count) {
+      bounds.upper = bounds.EndsBefore(tombstones[count]) ? tombstones[count].upper : bounds.upper;
+    }
+    visit(tombstones.first(count), bounds);
+    tombstones = tombstones.subspan(count);
+  }
 }
+
+// Cuts tombstones into fragments.
+class Fragmenter {
+ public:
+  Fragmenter(RangeSet::LiveSnapshots readers, const RangeSet::Predicate& keep)
+      : readers_(readers), keep_(keep) {}
+
+  void AddCluster(std::span<RangeTombstone> cluster) {
+    std::ranges::sort(cluster, {}, &RangeTombstone::sequence);
+    for (const RangeTombstone& tombstone : cluster) {
+      Overlay(tombstone);
+    }
+    for (const auto& [lower, piece] : pieces_) {
+      if (keep_(piece)) {
+        current_.push_back({.range = piece});
+      }
+    }
+    pieces_.clear();
+  }
+
+  std::span<const RangeFragment> current() const { return current_; }
+  std::span<const RangeFragment> SortReplaced() {
+    std::ranges::sort(replaced_, {}, &RangeFragment::order);
+    return replaced_;
+  }
+
+ private:
+  void Overlay(const RangeTombstone& newer) {
+    auto next = pieces_.upper_bound(newer.lower);
+    if (next != pieces_.begin() && std::prev(next)->second.EndsAfter(newer.lower)) {
+      --next;
+    }
+    while (next != pieces_.end() && newer.EndsAfter(next->first)) {
+      RangeTombstone older = next->second;
+      next = pieces_.erase(next);
+      if (older.lower < newer.lower) {
+        pieces_.emplace(older.lower, RangeTombstone{older.lower, newer.lower, older.sequence});
+        older.lower = newer.lower;
+      }
+      if (newer.EndsBefore(older)) {
+        pieces_.emplace(*newer.upper, RangeTombstone{*newer.upper, older.upper, older.sequence});
+        older.upper = newer.upper;
+      }
+      const RangeFragment replaced{.range = older, .replaced_at = newer.sequence};
+      if (HasReader(replaced, readers_) && keep_(older)) {
+        replaced_.push_back(replaced);
+      }
+    }
+    pieces_.emplace(newer.lower, newer);
+  }
+
+  const RangeSet::LiveSnapshots readers_;
+  const RangeSet::Predicate& keep_;
+  std::map<std::string_view, RangeTombstone> pieces_;  // Disjoint, by lower bound.
+  std::vector<RangeFragment> current_;
+  std::vector<RangeFragment> replaced_;
+};
 
 }  // namespace
 
 RangeSet RangeSet::Of(std::vector<RangeTombstone> tombstones, LiveSnapshots readers) {
-  std::ranges::sort(tombstones, {}, &RangeTombstone::sequence);
-  RangeSet set;
-  for (auto begin = tombstones.begin(); begin != tombstones.end();) {
-    const auto end = std::find_if(begin, tombstones.end(), [&](const RangeTombstone& tombstone) {
-      return tombstone.sequence != begin->sequence &&
-             !AreSeenTogether(begin->sequence, tombstone.sequence, readers);
-    });
-    set.Add(
-        std::make_shared<const RangeLayer>(RangeLayer::Of(std::span(begin, end)).WithOwnKeys()));
-    begin = end;
-  }
-  return set;
+  std::erase_if(tombstones, [](const RangeTombstone& tombstone) {
+    return tombstone.IsEmpty() || tombstone.sequence.value == 0;
+  });
+  return RangeSet().WithAll(std::move(tombstones), readers, KeepsEveryFragment);
 }
 
-void RangeSet::Append(const RangeSet& newer) {
-  layers_.insert(layers_.end(), newer.layers_.begin(), newer.layers_.end());
+RangeSet RangeSet::With(const RangeSet& newer, LiveSnapshots readers, const Predicate& keep) const {
+  std::vector<RangeTombstone> tombstones;
+  newer.ForEach([&tombstones](const RangeTombstone& range) { tombstones.push_back(range); });
+  return WithAll(std::move(tombstones), readers, keep);
 }
 
-RangeSet RangeSet::Merged(LiveSnapshots readers) const {
-  RangeSet merged;
-  for (auto begin = layers_.begin(); begin != layers_.end();) {
-    const auto end = std::find_if(std::next(begin), layers_.end(), [&](const auto& layer) {
-      return !AreSeenTogether((*begin)->newest(), layer->newest(), readers);
-    });
-    merged.Add(std::next(begin) == end
-                   ? *begin
-                   : std::make_shared<const RangeLayer>(MergeAll({begin, end}).WithOwnKeys()));
-    begin = end;
-  }
-  return merged;
-}
+void RangeSet::Append(const RangeSet& newer) { *this = With(newer, {}, KeepsEveryFragment); }
 
-SequenceNumber RangeSet::Newest(std::string_view key, SequenceNumber as_of) const {
-  for (auto layer = layers_.rbegin(); layer != layers_.rend(); ++layer) {
-    if ((*layer)->newest() <= as_of) {
-      if (const SequenceNumber newest = (*layer)->At(key).sequence; newest.value > 0) {
-        return newest;
+RangeSet RangeSet::WithAll(std::vector<RangeTombstone> tombstones, LiveSnapshots readers,
+                           const Predicate& keep) const {
+  std::vector<RangeFragment> overlapped;
+  ForEachCluster(tombstones, [&](std::span<RangeTombstone>, const RangeTombstone& bounds) {
+    current_.ForEachIn(bounds, [&overlapped](const RangeFragment& fragment) {
+      if (overlapped.empty() || overlapped.back().range.lower != fragment.range.lower) {
+        overlapped.push_back(fragment);
       }
-    }
+    });
+  });
+  for (const RangeFragment& fragment : overlapped) {
+    tombstones.push_back(fragment.range);
   }
-  return {};
+  Fragmenter fragmenter(readers, keep);
+  ForEachCluster(tombstones, [&](std::span<RangeTombstone> cluster, const RangeTombstone&) {
+    fragmenter.AddCluster(cluster);
+  });
+  // A reader of a page's summary reads each of its fragments.
+  const RangeFragments still_read = replaced_.Only(
+      [readers](const RangeFragment& page) {
+        return !readers.empty() && !HasReader(page, readers);
+      },
+      [readers](const RangeFragment& fragment) { return HasReader(fragment, readers); });
+  RangeSet next;
+  next.current_ = current_.Replace(overlapped, fragmenter.current());
+  next.replaced_ = still_read.Replace({}, fragmenter.SortReplaced());
+  return next;
+}
+
+RangeSet RangeSet::Only(const Predicate& examine, const Predicate& keep) const {
+  const auto only = [&](const RangeFragments& fragments) {
+    return fragments.Only([&examine](const RangeFragment& page) { return examine(page.range); },
+                          [&keep](const RangeFragment& fragment) { return keep(fragment.range); });
+  };
+  RangeSet kept;
+  kept.current_ = only(current_);
+  kept.replaced_ = only(replaced_);
+  return kept;
 }
 
 RangeCover RangeSet::At(std::string_view key, SequenceNumber as_of) const {
-  RangeCover cover;
-  for (const auto& layer : layers_) {
-    if (layer->newest() <= as_of) {
-      cover.Join(layer->At(key));
-    }
+  const RangeTombstone newest = current_.At(0, key).range;
+  if (newest.sequence <= as_of) {
+    return {.sequence = newest.sequence, .lower = newest.lower, .upper = newest.upper};
+  }
+  RangeCover cover{.sequence = {}, .lower = newest.lower, .upper = newest.upper};
+  // Of the groups with the same lowest bit, only one can have fragments that apply at `as_of`.
+  for (std::uint64_t bits = replaced_.group_bits(); bits != 0 && cover.sequence.value == 0;
+       bits &= bits - 1) {
+    const std::uint64_t bit = bits & -bits;
+    const RangeFragment found = replaced_.At((as_of.value & -bit) | bit, key);
+    const bool applies = found.range.sequence <= as_of && as_of < found.replaced_at;
+    cover.Join({.sequence = applies ? found.range.sequence : SequenceNumber{},
+                .lower = found.range.lower,
+                .upper = found.range.upper});
   }
   return cover;
+}
+
+void RangeSet::ForEach(const std::function<void(const RangeTombstone&)>& visit) const {
+  for (const RangeFragments* fragments : {&current_, &replaced_}) {
+    fragments->ForEach([&visit](const RangeFragment& fragment) { visit(fragment.range); });
+  }
+}
+
+void RangeSet::ForEachIn(const RangeTombstone& range,
+                         const std::function<void(const RangeTombstone&)>& visit) const {
+  current_.ForEachIn(range, [&visit](const RangeFragment& fragment) { visit(fragment.range); });
 }
 
 }  // namespace firn

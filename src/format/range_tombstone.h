@@ -20,6 +20,8 @@ struct RangeTombstone {
   SequenceNumber sequence;
 
   bool IsEmpty() const { return upper && *upper <= lower; }
+  bool EndsAfter(std::string_view key) const { return !upper || key < *upper; }
+  bool EndsBefore(const RangeTombstone& other) const { return upper && other.EndsAfter(*upper); }
   friend bool operator==(const RangeTombstone&, const RangeTombstone&) = default;
 };
 

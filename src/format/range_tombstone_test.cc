@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <atomic>
+#include <memory>
+#include <span>
 #include <string>
 #include <thread>
 #include <vector>
@@ -75,6 +77,8 @@ void ExpectLike(const Model& model, const Ranges& ranges, SequenceNumber as_of) 
   }
 }
 
+bool Always(const RangeTombstone&) { return true; }
+
 TEST(RangeHistory, MatchesModelForEveryReader) {
   for (std::uint64_t seed = 0; seed < 20; ++seed) {
     Random random(seed);
@@ -144,9 +148,7 @@ TEST(RangeSet, MatchesModelForLiveReadersAfterEveryChange) {
       for (std::size_t i = first; i < model.ranges.size(); ++i) {
         added.push_back(model.At(i));
       }
-      set.Append(RangeSet::Of(std::move(added), readers));
-      set = set.Merged(readers);
-      EXPECT_LE(set.layer_count(), readers.size());
+      set = set.With(RangeSet::Of(std::move(added), readers), readers, Always);
       for (const SequenceNumber reader : readers) {
         ExpectLike(model, set, reader);
       }
@@ -160,11 +162,101 @@ TEST(RangeSet, DropsUnneededTombstones) {
   const RangeSet all = RangeSet::Of({{.lower = "a", .upper = "d", .sequence = {5}},
                                      {.lower = "c", .upper = "f", .sequence = {7}}},
                                     {&reader, 1});
-  const RangeSet rest =
-      all.Only([](const RangeTombstone& range) { return range.sequence != SequenceNumber{7}; });
+  const RangeSet rest = all.Only(
+      Always, [](const RangeTombstone& range) { return range.sequence != SequenceNumber{7}; });
   EXPECT_EQ(rest.Newest("b", reader), SequenceNumber{5});
   EXPECT_EQ(rest.Newest("c", reader), SequenceNumber{0});
-  EXPECT_TRUE(rest.Only([](const RangeTombstone&) { return false; }).empty());
+  EXPECT_TRUE(rest.Only(Always, [](const RangeTombstone&) { return false; }).empty());
+}
+
+// Keys are so long that a page holds a few fragments, and there is a snapshot after most deletes.
+TEST(RangeSet, MatchesModelAcrossPagesAndSnapshots) {
+  const std::string padding(2000, ' ');
+  for (std::uint64_t seed = 0; seed < 6; ++seed) {
+    Random random(seed);
+    Model model;
+    RangeSet set;
+    std::vector<SequenceNumber> readers;
+    for (std::uint64_t sequence = 1; sequence < 1000; sequence += 1 + random.Below(12)) {
+      model.Add(random, {sequence});
+      Model::Range& range = model.ranges.back();
+      range.lower += padding;
+      range.upper = range.upper ? *range.upper + padding : range.upper;
+      std::erase_if(readers, [&random](SequenceNumber) { return random.OneIn(100); });
+      readers.push_back({sequence});
+      set = set.With(RangeSet::Of({model.At(model.ranges.size() - 1)}, readers), readers, Always);
+    }
+    for (std::size_t i = 0; i < readers.size(); i += 7) {
+      ExpectLike(model, set, readers[i]);
+    }
+    std::vector<RangeTombstone> fragments;
+    set.ForEach([&fragments](const RangeTombstone& range) { fragments.push_back(range); });
+    EXPECT_LE(fragments.size(), 3 * model.ranges.size());
+    const SequenceNumber latest = readers.back();
+    ExpectLike(model, RangeSet::Of(fragments, {&latest, 1}), latest);  // As after a reopen.
+  }
+}
+
+// Tombstone `i` has sequence i + 1. Nested ones all begin at the first key, like a queue's.
+class NumberedRanges {
+ public:
+  NumberedRanges(std::size_t count, bool nested) {
+    for (std::size_t i = 0; i <= 2 * count; ++i) {
+      keys_.push_back(std::to_string(1'000'000 + i));
+    }
+    for (std::size_t i = 0; i < count; ++i) {
+      all.push_back({keys_[nested ? 0 : 2 * i], keys_[2 * i + 1], {i + 1}});
+      readers.push_back({i + 1});
+    }
+  }
+
+  std::vector<RangeTombstone> all;
+  std::vector<SequenceNumber> readers;
+
+ private:
+  std::vector<std::string> keys_;
+};
+
+TEST(RangeSet, SnapshotsAddLittleMemoryAndFewSearches) {
+  for (const std::size_t count : {500U, 5'000U}) {
+    const NumberedRanges disjoint(count, false);
+    EXPECT_EQ(RangeSet::Of(disjoint.all, disjoint.readers).searches_max(), 1);
+    const NumberedRanges nested(count, true);
+    const RangeSet set = RangeSet::Of(nested.all, nested.readers);
+    EXPECT_LE(set.searches_max(), 14);
+    EXPECT_LE(set.memory_bytes(), 40 * count);
+    for (const SequenceNumber reader : nested.readers) {
+      ASSERT_EQ(set.Newest("1000000", reader), reader);
+    }
+    const RangeSet released = set.With({}, std::span(nested.readers).last(1), Always);
+    EXPECT_EQ(released.searches_max(), 1);
+    EXPECT_LE(released.memory_bytes(), 300u);
+  }
+}
+
+TEST(RangeSet, AChangeCopiesAndExaminesOnlyNearbyFragments) {
+  for (const std::size_t count : {3'000U, 30'000U}) {
+    const NumberedRanges ranges(count, false);
+    const auto live = std::make_shared<std::atomic<std::size_t>>(0);
+    RangeSet set = RangeSet::Of(ranges.all, {});
+    set.ChargeTo(live);
+    const RangeTombstone middle = ranges.all[count / 2];
+    std::size_t examined = 0;
+    const auto keep = [&](const RangeTombstone& range) { return ++examined, range != middle; };
+    const auto spans_middle = [&middle](const RangeTombstone& page) {
+      return page.lower <= middle.lower && page.EndsAfter(middle.lower);
+    };
+    const RangeSet changed =
+        set.Only(spans_middle, keep)
+            .With(RangeSet::Of({{"1000001a", "1000003", {count + 1}}}, {}), {}, keep);
+    changed.ChargeTo(live);
+    EXPECT_EQ(changed.Newest(middle.lower, kSequenceMax), SequenceNumber{0});
+    EXPECT_EQ(changed.Newest("1000002", kSequenceMax), SequenceNumber{count + 1});
+    EXPECT_LT(examined, 500u);
+    EXPECT_LT(live->load(), set.memory_bytes() + 40'000);
+    set = {};
+    EXPECT_EQ(live->load(), changed.memory_bytes());
+  }
 }
 
 TEST(RangeLayer, IgnoresEmptyRanges) {

@@ -60,6 +60,17 @@ Result<void> CheckSortedLevel(int level, const TableList& tables) {
   return {};
 }
 
+bool MayHideEntriesOf(const RangeTombstone& tombstone, const TableMeta& table) {
+  return table.MayBeHiddenBy(tombstone.sequence) && table.largest_key() >= tombstone.lower &&
+         tombstone.EndsAfter(table.smallest_key());
+}
+
+bool MayHideAnyOf(const RangeTombstone& tombstone, const TableList& tables) {
+  return std::ranges::any_of(tables, [&tombstone](const auto& table) {
+    return MayHideEntriesOf(tombstone, table->meta());
+  });
+}
+
 }  // namespace
 
 SortedRun::SortedRun(TableList tables_in_key_order) : tables_(std::move(tables_in_key_order)) {
@@ -160,21 +171,22 @@ Result<std::shared_ptr<const Version>> Version::Apply(
     }
   }
   next->applied_ = std::move(applied);
-  next->InheritRangeTombstones(*this, edit);
+  next->InheritRangeTombstones(*this, edit, taken);
   FIRN_TRY(next->CheckNumbers());
   return std::shared_ptr<const Version>(std::move(next));
 }
 
-void Version::InheritRangeTombstones(const Version& before, const VersionEdit& edit) {
+// Examines only the new tombstones, and those that may have hidden entries of a removed table.
+void Version::InheritRangeTombstones(const Version& before, const VersionEdit& edit,
+                                     const TableList& removed) {
   newest_range_tombstone_ =
       std::max(before.newest_range_tombstone_, edit.range_tombstones.newest());
-  RangeSet all = before.range_tombstones_;
-  all.Append(edit.range_tombstones);
-  if (!all.empty()) {
-    range_tombstones_ = all.Merged(edit.readers).Only([this](const RangeTombstone& tombstone) {
-      return MayHideAnything(tombstone);
-    });
-  }
+  const auto hid_removed = [&removed](const RangeTombstone& range) {
+    return MayHideAnyOf(range, removed);
+  };
+  const auto is_needed = [this](const RangeTombstone& range) { return MayHideAnything(range); };
+  range_tombstones_ = before.range_tombstones_.Only(hid_removed, is_needed)
+                          .With(edit.range_tombstones, edit.readers, is_needed);
 }
 
 bool Version::HasTableWithin(const RangeTombstone& range) const {
@@ -196,12 +208,7 @@ bool Version::HasTableWithin(const RangeTombstone& range) const {
 }
 
 bool Version::MayHideAnything(const RangeTombstone& tombstone) const {
-  const auto may_be_hidden = [&tombstone](const TableMeta& table) {
-    return table.MayBeHiddenBy(tombstone.sequence) && table.largest_key() >= tombstone.lower &&
-           (!tombstone.upper || table.smallest_key() < *tombstone.upper);
-  };
-  if (std::ranges::any_of(level0_,
-                          [&](const auto& table) { return may_be_hidden(table->meta()); })) {
+  if (MayHideAnyOf(tombstone, level0_)) {
     return true;
   }
   for (const SortedRun& run : sorted_) {
@@ -210,7 +217,7 @@ bool Version::MayHideAnything(const RangeTombstone& tombstone) const {
       if (tombstone.upper && table.smallest_key() >= *tombstone.upper) {
         break;
       }
-      if (may_be_hidden(table)) {
+      if (MayHideEntriesOf(tombstone, table)) {
         return true;
       }
     }

@@ -116,7 +116,8 @@ class Version {
 
  private:
   Result<void> CheckNumbers() const;
-  void InheritRangeTombstones(const Version& before, const VersionEdit& edit);
+  void InheritRangeTombstones(const Version& before, const VersionEdit& edit,
+                              const TableList& removed);
   bool MayHideAnything(const RangeTombstone& tombstone) const;
 
   TableList level0_;

@@ -211,9 +211,13 @@ Result<VersionEdit> Combine(std::vector<VersionEdit> edits) {
   VersionEdit sum;
   std::unordered_map<TableNumber, std::size_t> live;
   sum.readers = {kSequenceMax};
+  std::vector<RangeTombstone> ranges;
+  for (const VersionEdit& edit : edits) {
+    edit.range_tombstones.ForEach([&ranges](const auto& range) { ranges.push_back(range); });
+  }
+  sum.range_tombstones = RangeSet::Of(std::move(ranges), sum.readers);
   for (std::size_t i = 0; i < edits.size(); ++i) {
     VersionEdit& edit = edits[i];
-    sum.range_tombstones.Append(edit.range_tombstones);
     Raise(sum.next_table, edit.next_table);
     Raise(sum.min_wal, edit.min_wal);
     Raise(sum.last_sequence, edit.last_sequence);
