@@ -69,12 +69,14 @@ struct ScrubStatus {
 
 struct Statistics {
   // Writes.
-  std::uint64_t writes = 0;          // Batches and single operations acknowledged.
-  std::uint64_t user_bytes = 0;      // Key and value bytes in those writes.
-  std::uint64_t wal_bytes = 0;       // Bytes appended to the log.
-  std::uint64_t wal_syncs = 0;       // fdatasync calls on the log.
-  std::uint64_t memtable_bytes = 0;  // Memory now used by memtables or reserved for the next ones.
-  std::uint64_t write_delays = 0;    // Writes that were throttled or stalled.
+  std::uint64_t writes = 0;      // Batches and single operations acknowledged.
+  std::uint64_t user_bytes = 0;  // Key and value bytes in those writes.
+  std::uint64_t wal_bytes = 0;   // Bytes appended to the log.
+  std::uint64_t wal_syncs = 0;   // fdatasync calls on the log.
+  // Memory now used by memtables or reserved for the next ones, and by flushed range tombstones.
+  // Includes what open iterators and pinned values keep alive, which can exceed the budget.
+  std::uint64_t memtable_bytes = 0;
+  std::uint64_t write_delays = 0;               // Writes that were throttled or stalled.
   std::chrono::nanoseconds delay_memtables{0};  // Total stall time waiting for flushes.
   std::chrono::nanoseconds delay_level0{0};     // Total stall time waiting for level 0.
   std::chrono::nanoseconds delay_debt{0};       // Total stall time waiting for deeper levels.

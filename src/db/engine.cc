@@ -62,7 +62,8 @@ Engine::Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::St
                .controller = controller_,
                .background_error = background_error_,
                .counters = write_counters_,
-               .flusher = flusher_}),
+               .flusher = flusher_,
+               .is_compacting = [this] { return compactor_.pending() > 0; }}),
       reclaimer_(setup_, tree_,
                  {.snapshots = snapshots_,
                   .memory = *memory_,
@@ -95,6 +96,7 @@ Result<void> Engine::Start(Recovered recovered) {
     recovered.log.on_progress = [this] { preparer_.Schedule(); };
     FIRN_TRY_ASSIGN(log, Log::Create(std::move(recovered.log)));
   }
+  memory_->NoteRangeTombstones(tree_.version()->range_tombstones());
   writes_.Start(std::move(log), recovered.last_sequence, recovered.active_ticket);
   if (!read_only) {
     // Only after everything above has succeeded, and before background work can change what is
@@ -152,6 +154,8 @@ void Engine::StartBackgroundWork() {
 }
 
 void Engine::AfterInstall(const TreeChange& change) {
+  memory_->NoteRangeTombstones(tree_.version()->range_tombstones());
+  writes_.NoteRangeTombstones(tree_.version()->range_tombstones());
   memory_->SizeCache();
   controller_.SetPressure(
       PressureOf(*tree_.version(), setup_.limits, setup_.live->auto_compaction));

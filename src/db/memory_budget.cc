@@ -73,16 +73,18 @@ std::size_t MemoryBudget::MemtableMemory() const {
 std::size_t MemoryBudget::MemtablesMax() const {
   const std::size_t share =
       std::min(budget() / 4 * 3, budget() - ReservedBytes(budget()) - CacheMin(budget()));
-  const std::size_t resident = std::min(cache_->resident_bytes(), share / 2);
+  const std::size_t resident =
+      std::min(cache_->resident_bytes() + range_tombstone_bytes(), share / 2);
   return std::max<std::size_t>(2, (share - resident) / MemtableMemory());
 }
 
-std::size_t MemoryBudget::FrozenBytes() {
+std::size_t MemoryBudget::FrozenBytes(const Memtable* active) {
   MutexLock lock(mutex_);
   std::erase_if(frozen_, [](const auto& memtable) { return memtable.expired(); });
   std::size_t bytes = 0;
   for (const auto& memtable : frozen_) {
-    if (const std::shared_ptr<const Memtable> held = memtable.lock()) {
+    if (const std::shared_ptr<const Memtable> held = memtable.lock();
+        held && held.get() != active) {
       bytes += held->memory_bytes();
     }
   }
@@ -96,7 +98,8 @@ void MemoryBudget::SizeCacheAhead(const Memtable& active) {
 void MemoryBudget::SizeCache(std::size_t next_memtable_bytes) {
   // Count the active memtable as full, and spare chunks as part of the next one.
   const std::size_t next = std::max(chunks_->surplus_bytes(), next_memtable_bytes);
-  const std::size_t taken = MemtableMemory() + next + FrozenBytes() + ReservedBytes(budget());
+  const std::size_t taken =
+      MemtableMemory() + next + FrozenBytes() + range_tombstone_bytes() + ReservedBytes(budget());
   cache_->SetCapacity(std::max(CacheMin(budget()), budget() - std::min(budget(), taken)));
 }
 

@@ -2,11 +2,11 @@
 //
 // Divides Options::memory_budget_bytes, and owns the cache and memtable memory. Compaction
 // readahead gets a sixteenth, and fixed overhead 18 MiB. Memtables have first claim on the rest, up
-// to three quarters of the budget, and leave an eighth for the cache. Indexes and filters of open
-// tables come next (BlockCache::AddResident). Cached blocks get the remainder, which varies
-// constantly. Untracked memory must fit in the extra quarter that options.h allows: an eighth for
-// block fragmentation, plus iterators, tables being written, and freed memory that the allocator
-// retains. Thread-safe.
+// to three quarters of the budget, and leave an eighth for the cache. Range tombstones, and the
+// indexes and filters of open tables (BlockCache::AddResident), come next. Cached blocks get the
+// remainder, which varies constantly. Untracked memory must fit in the extra quarter that options.h
+// allows: an eighth for block fragmentation, plus iterators, tables being written, and freed memory
+// that the allocator retains. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -18,6 +18,7 @@
 #include "env/repeating_task.h"
 #include "env/scheduler.h"
 #include "firn/options.h"
+#include "format/range_set.h"
 #include "memtable/memtable.h"
 #include "sstable/block_cache.h"
 
@@ -44,6 +45,9 @@ class MemoryBudget {
     MutexLock lock(mutex_);
     frozen_.push_back(frozen);
   }
+  // The memory of all memtables but `active`: those that await a flush, and flushed ones that a
+  // reader still pins.
+  std::size_t FrozenBytes(const Memtable* active = nullptr);
   // The size at which the active memtable is full.
   std::size_t memtable_bytes() const { return memtable_bytes_.load(std::memory_order_relaxed); }
   // Capped at a quarter of the budget.
@@ -62,6 +66,11 @@ class MemoryBudget {
   // Above this RangeSet::memory_bytes(), compactions must retire range tombstones, even under load
   // and however little space that frees. At twice as much, range deletes are throttled.
   std::size_t RangeTombstoneBytesMax() const { return budget() / 16; }
+  // They are charged until their last reader releases them. Call for each new version, in order.
+  void NoteRangeTombstones(const RangeSet& tombstones) { tombstones.ChargeTo(range_bytes_); }
+  std::size_t range_tombstone_bytes() const {
+    return range_bytes_->load(std::memory_order_relaxed);
+  }
 
   // The cache.
 
@@ -87,7 +96,6 @@ class MemoryBudget {
 
  private:
   std::size_t MemtableMemory() const;
-  std::size_t FrozenBytes();
 
   std::atomic<std::size_t> budget_;
   // Prefaults memory for a growing cache, which may outlive this object.
@@ -95,6 +103,7 @@ class MemoryBudget {
   const std::shared_ptr<BlockCache> cache_;
   const std::shared_ptr<ChunkPool> chunks_;
   std::atomic<std::size_t> memtable_bytes_;
+  const RangeMemoryCounter range_bytes_ = std::make_shared<std::atomic<std::size_t>>(0);
   Mutex mutex_;
   // A flushed memtable leaves the View, but an iterator, pinned value or reader may keep it alive.
   std::vector<std::weak_ptr<const Memtable>> frozen_ FIRN_GUARDED_BY(mutex_);

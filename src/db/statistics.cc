@@ -78,10 +78,8 @@ Statistics Engine::GetStatistics() const {
   s.wal_bytes = log.appended_bytes;
   s.wal_syncs = log.syncs;
   const std::shared_ptr<const View> view = CurrentViewReference();
-  s.memtable_bytes = view->active->memory_bytes() + memory_->spare_chunk_bytes();
-  for (const FrozenMemtable& frozen : view->frozen_newest_first) {
-    s.memtable_bytes += frozen.memtable->memory_bytes();
-  }
+  s.memtable_bytes = view->active->memory_bytes() + memory_->FrozenBytes(view->active.get()) +
+                     memory_->spare_chunk_bytes() + memory_->range_tombstone_bytes();
   s.write_delays = Value(writes.delays);
   s.delay_memtables = std::chrono::nanoseconds(Value(writes.delay_memtables_ns));
   s.delay_level0 = std::chrono::nanoseconds(Value(writes.delay_level0_ns));

@@ -169,6 +169,9 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
   if (uses_.controller.under_pressure() && request.may_wait) [[unlikely]] {
     ThrottleWriter(bytes);
   }
+  if (request.deletes_ranges && request.may_wait) [[unlikely]] {
+    ThrottleRangeDeletes(operations);
+  }
   if (request.deletes_ranges && setup_.live->auto_compaction) [[unlikely]] {
     FreeDeletedRanges(operations);
   }
@@ -397,6 +400,34 @@ void WritePath::ThrottleWriter(std::uint64_t bytes) {
   if (const auto delay = uses_.controller.Charge(bytes, setup_.Now())) {
     setup_.scheduler().Pause(delay->duration);
     CountDelay(*delay);
+  }
+}
+
+// Slows the writer but never stops it, because a snapshot may keep every tombstone alive.
+void WritePath::ThrottleRangeDeletes(std::string_view operations) {
+  constexpr std::chrono::milliseconds kPause{1};
+  constexpr std::size_t kKeyBytesPerPause = 128;
+  if (!has_range_debt_.load(std::memory_order_relaxed)) {
+    return;
+  }
+  std::size_t pauses = 0;
+  static_cast<void>(VisitOperations(operations, [&pauses](const BatchOperation& operation) {
+    if (operation.kind == Kind::kRangeDelete) {
+      pauses += 1 + (operation.key.size() + operation.value.size()) / kKeyBytesPerPause;
+    }
+    return Result<void>();
+  }));
+  std::chrono::nanoseconds paused{0};
+  for (; pauses > 0 && has_range_debt_.load(std::memory_order_relaxed); --pauses) {
+    if (uses_.is_compacting() && !uses_.background_error.stopped()) {
+      setup_.scheduler().Pause(kPause);
+      paused += kPause;
+    } else {
+      has_range_debt_.store(false, std::memory_order_relaxed);  // Until the next version.
+    }
+  }
+  if (paused.count() > 0) {
+    CountDelay({.duration = paused, .cause = DelayCause::kDebt});
   }
 }
 

@@ -44,6 +44,7 @@ class WritePath {
     BackgroundError& background_error;
     WriteCounters& counters;
     Flusher& flusher;
+    std::function<bool()> is_compacting;  // Whether a compaction is running or due.
   };
   WritePath(const EngineSetup& setup, Tree& tree, const Dependencies& uses)
       : setup_(setup), tree_(tree), uses_(uses) {}
@@ -81,6 +82,13 @@ class WritePath {
   // See Engine::ChargeNonBlockingWrite.
   std::optional<std::chrono::nanoseconds> ChargeNonBlockingWrite(std::uint64_t bytes);
 
+  // Call for each new version. If its range tombstones take twice their share of the memory budget,
+  // range deletes are throttled while compactions retire them.
+  void NoteRangeTombstones(const RangeSet& tombstones) {
+    has_range_debt_.store(tombstones.memory_bytes() > 2 * uses_.memory.RangeTombstoneBytesMax(),
+                          std::memory_order_relaxed);
+  }
+
   // For its upkeep; only this class appends. May be null.
   Log* log() const { return log_.get(); }
 
@@ -89,6 +97,7 @@ class WritePath {
   void Commit(CommitRequest& own);
   Result<void> AwaitMemory();
   void ThrottleWriter(std::uint64_t bytes);
+  void ThrottleRangeDeletes(std::string_view operations);
   void CountDelay(const WriteController::Delay& delay);
   Result<void> SyncLog();
   Result<void> RunExclusively(const std::function<Result<void>()>& action);
@@ -127,6 +136,7 @@ class WritePath {
 
   // Read by writers before they commit.
   std::atomic<bool> active_is_full_{false};
+  std::atomic<bool> has_range_debt_{false};
   std::atomic<std::uint64_t> appended_{0};  // Total records appended.
   std::atomic<std::uint64_t> synced_{0};    // appended_ at the start of the last successful sync.
 };
