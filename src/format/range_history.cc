@@ -2,43 +2,69 @@
 #include "format/range_history.h"
 
 #include <algorithm>
+#include <memory>
 #include <span>
-#include <utility>
+#include <type_traits>
 
 #include "format/range_tombstone.h"
 
 namespace firn {
+
+void RangeHistory::CountHeap(std::size_t bytes) {
+  memory_bytes_.fetch_add(bytes, std::memory_order_relaxed);
+  heap_bytes_.fetch_add(bytes, std::memory_order_relaxed);
+}
+
+template <typename T>
+T* RangeHistory::Allocate(std::size_t count) {
+  static_assert(std::is_trivially_destructible_v<T> && alignof(T) <= 8);
+  const std::size_t bytes = count * sizeof(T);
+  if (allocator_) {
+    memory_bytes_.fetch_add(bytes, std::memory_order_relaxed);
+    return reinterpret_cast<T*>(allocator_(bytes));
+  }
+  CountHeap(bytes);
+  return reinterpret_cast<T*>(heap_.emplace_back(std::make_unique<char[]>(bytes)).get());
+}
+
+std::string_view RangeHistory::CopyKey(std::string_view key) {
+  if (key.empty()) {
+    return "";
+  }
+  char* const copy = Allocate<char>(key.size());
+  return {copy, std::ranges::copy(key, copy).out};
+}
 
 void RangeHistory::Add(const RangeTombstone& tombstone) {
   if (tombstone.IsEmpty()) {
     return;
   }
   RangeTombstone kept = tombstone;
-  kept.lower = keys_.emplace_back(tombstone.lower);
+  kept.lower = CopyKey(tombstone.lower);
   if (tombstone.upper) {
-    kept.upper = keys_.emplace_back(*tombstone.upper);
+    kept.upper = CopyKey(*tombstone.upper);
   }
+  const std::size_t capacity = tombstones_.capacity();
   tombstones_.push_back(kept);
-  Roots roots = all_roots_.empty() ? Roots() : all_roots_.back();
-  roots.push_back(&nodes_.emplace_back(
-      Node{.layer = RangeLayer::Of(std::span(&kept, 1)), .oldest = kept.sequence, .leaves = 1}));
-  std::size_t added = roots.back()->layer.memory_bytes() + sizeof(Node) + sizeof(Roots) +
-                      sizeof(RangeTombstone) + 2 * sizeof(std::string) + kept.lower.size() +
-                      kept.upper.value_or("").size();
-  while (roots.size() > 1 && roots[roots.size() - 2]->leaves == roots.back()->leaves) {
-    const Node* const newer = roots.back();
-    roots.pop_back();
-    const Node* const older = roots.back();
-    roots.back() = &nodes_.emplace_back(Node{.layer = RangeLayer::Merge(newer->layer, older->layer),
-                                             .oldest = older->oldest,
-                                             .leaves = 2 * newer->leaves,
-                                             .older = older,
-                                             .newer = newer});
-    added += sizeof(Node) + roots.back()->layer.memory_bytes();
+  CountHeap((tombstones_.capacity() - capacity) * sizeof(RangeTombstone));
+  const Node* root = std::construct_at(
+      Allocate<Node>(1), Node{.layer = RangeLayer::Of(kept, Allocate<RangeLayer::Step>(2)),
+                              .oldest = kept.sequence,
+                              .leaves = 1,
+                              .previous_root = newest_root_.load(std::memory_order_relaxed)});
+  while (root->previous_root != nullptr && root->previous_root->leaves == root->leaves) {
+    const Node* const older = root->previous_root;
+    auto* const room =
+        Allocate<RangeLayer::Step>(root->layer.step_count() + older->layer.step_count());
+    root = std::construct_at(Allocate<Node>(1),
+                             Node{.layer = RangeLayer::Merge(root->layer, older->layer, room),
+                                  .oldest = older->oldest,
+                                  .leaves = 2 * root->leaves,
+                                  .previous_root = older->previous_root,
+                                  .older = older,
+                                  .newer = root});
   }
-  added += roots.size() * sizeof(void*);
-  memory_bytes_.fetch_add(added, std::memory_order_relaxed);
-  roots_.store(&all_roots_.emplace_back(std::move(roots)), std::memory_order_release);
+  newest_root_.store(root, std::memory_order_release);
 }
 
 void RangeHistory::Join(const Node& node, std::string_view key, SequenceNumber as_of,
@@ -63,12 +89,10 @@ SequenceNumber RangeHistory::Newest(const Node& node, std::string_view key, Sequ
 }
 
 SequenceNumber RangeHistory::Newest(std::string_view key, SequenceNumber as_of) const {
-  const Roots* const roots = roots_.load(std::memory_order_acquire);
-  if (roots != nullptr) {
-    for (std::size_t i = roots->size(); i-- > 0;) {
-      if (const SequenceNumber newest = Newest(*(*roots)[i], key, as_of); newest.value > 0) {
-        return newest;
-      }
+  for (const Node* root = newest_root_.load(std::memory_order_acquire); root != nullptr;
+       root = root->previous_root) {
+    if (const SequenceNumber newest = Newest(*root, key, as_of); newest.value > 0) {
+      return newest;
     }
   }
   return {};
@@ -76,10 +100,9 @@ SequenceNumber RangeHistory::Newest(std::string_view key, SequenceNumber as_of) 
 
 RangeCover RangeHistory::At(std::string_view key, SequenceNumber as_of) const {
   RangeCover cover;
-  if (const Roots* const roots = roots_.load(std::memory_order_acquire)) {
-    for (const Node* root : *roots) {
-      Join(*root, key, as_of, cover);
-    }
+  for (const Node* root = newest_root_.load(std::memory_order_acquire); root != nullptr;
+       root = root->previous_root) {
+    Join(*root, key, as_of, cover);
   }
   return cover;
 }

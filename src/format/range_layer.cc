@@ -2,8 +2,9 @@
 #include "format/range_layer.h"
 
 #include <algorithm>
+#include <iterator>
+#include <memory>
 #include <span>
-#include <utility>
 
 #include "format/range_tombstone.h"
 
@@ -12,30 +13,23 @@ namespace firn {
 void RangeLayer::Add(std::string_view from, SequenceNumber sequence) {
   const SequenceNumber before = steps_.empty() ? SequenceNumber{} : steps_.back().sequence;
   if (sequence != before) {
-    steps_.push_back({.from = from, .sequence = sequence});
+    steps_ = {steps_.data(), steps_.size() + 1};
+    std::construct_at(&steps_.back(), Step{.from = from, .sequence = sequence});
   }
   newest_ = std::max(newest_, sequence);
 }
 
-// Divide and conquer, so the cost is that of a sort.
-RangeLayer RangeLayer::Of(std::span<const RangeTombstone> tombstones) {
-  if (tombstones.size() > 1) {
-    const std::size_t half = tombstones.size() / 2;
-    return Merge(Of(tombstones.subspan(half)), Of(tombstones.first(half)));
-  }
-  RangeLayer layer;
-  if (!tombstones.empty() && !tombstones.front().IsEmpty()) {
-    layer.Add(tombstones.front().lower, tombstones.front().sequence);
-    if (tombstones.front().upper) {
-      layer.Add(*tombstones.front().upper, {});
-    }
+RangeLayer RangeLayer::Of(const RangeTombstone& tombstone, Step* room) {
+  RangeLayer layer(room);
+  layer.Add(tombstone.lower, tombstone.sequence);
+  if (tombstone.upper) {
+    layer.Add(*tombstone.upper, {});
   }
   return layer;
 }
 
-RangeLayer RangeLayer::Merge(const RangeLayer& newer, const RangeLayer& older) {
-  RangeLayer merged;
-  merged.steps_.reserve(newer.steps_.size() + older.steps_.size());
+RangeLayer RangeLayer::Merge(const RangeLayer& newer, const RangeLayer& older, Step* room) {
+  RangeLayer merged(room);
   SequenceNumber above;
   SequenceNumber below;
   auto upper = newer.steps_.begin();

@@ -259,10 +259,10 @@ TEST(RangeSet, AChangeCopiesAndExaminesOnlyNearbyFragments) {
   }
 }
 
-TEST(RangeLayer, IgnoresEmptyRanges) {
+TEST(RangeSet, IgnoresEmptyRanges) {
   const std::vector<RangeTombstone> nothing = {{.lower = "b", .upper = "b", .sequence = {1}},
                                                {.lower = "c", .upper = "a", .sequence = {2}}};
-  EXPECT_TRUE(RangeLayer::Of(nothing).empty());
+  EXPECT_TRUE(RangeSet::Of(nothing, {}).empty());
 }
 
 }  // namespace

@@ -18,7 +18,9 @@ ChunkPool* BeginMemtableIn(ChunkPool* pool) {
 }  // namespace
 
 Memtable::Memtable(std::shared_ptr<ChunkPool> pool, std::size_t bytes_expected)
-    : pool_(std::move(pool)), tree_(BeginMemtableIn(pool_.get()), bytes_expected) {}
+    : pool_(std::move(pool)),
+      tree_(BeginMemtableIn(pool_.get()), bytes_expected),
+      ranges_([this](std::size_t bytes) { return tree_.Allocate(bytes); }) {}
 
 void Memtable::Insert(SequenceNumber sequence, Kind kind, std::string_view key,
                       std::string_view value) {
@@ -37,7 +39,7 @@ Found Memtable::Find(const Lookup& lookup) const {
 }
 
 std::size_t Memtable::memory_bytes() const {
-  return sizeof(MemtableTree) + tree_.memory_bytes() + ranges_.memory_bytes();
+  return sizeof(MemtableTree) + tree_.memory_bytes() + ranges_.heap_bytes();
 }
 bool Memtable::Fills(std::size_t limit_bytes) const {
   constexpr std::size_t kShareBeyond = 16;

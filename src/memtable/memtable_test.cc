@@ -230,6 +230,19 @@ std::size_t WalkOverTombstones(Pair& pair, const Flat& flat, std::uint64_t as_of
   return stops;
 }
 
+// Heap memory would stay resident after the memtable, beside the chunks of the next one.
+TEST(Memtable, KeepsRangeTombstonesInItsArena) {
+  Memtable memtable;
+  for (std::uint64_t i = 1; i <= 2'000; ++i) {
+    const std::string key = std::to_string(1'000'000 + i);
+    memtable.DeleteRange({.lower = key, .upper = key + "z", .sequence = {i}});
+  }
+  EXPECT_LT(memtable.ranges().heap_bytes(), memtable.ranges().memory_bytes() / 10);
+  EXPECT_GE(memtable.memory_bytes(), memtable.ranges().memory_bytes());
+  EXPECT_EQ(memtable.ranges().Newest("1000700a", {700}), SequenceNumber{700});
+  memtable.CheckInvariants();
+}
+
 TEST(Memtable, SkipsOnlyTombstones) {
   Pair pair(11);
   std::vector<std::string> keys;

@@ -75,6 +75,9 @@ class MemtableTree {
   // See Memtable. Assumes that all nodes of a level hold the same number of keys.
   double ApproximateFractionBefore(std::string_view key) const;
 
+  // Memory that lives as long as the tree, aligned to eight bytes. Inserting thread only.
+  char* Allocate(std::size_t bytes) { return records_.Allocate(bytes).bytes; }
+
   const Arena& records() const { return records_; }
   const KeyRecord& Record(ArenaRef ref) const { return *records_.At<const KeyRecord>(ref); }
 
