@@ -303,9 +303,9 @@ Result<void> Engine::Close() {
 
 std::size_t Engine::UnflushedBytes() const {
   const std::shared_ptr<const View> view = CurrentViewReference();
-  std::size_t bytes = view->active->data_bytes();
+  std::size_t bytes = view->active->data_bytes() + view->active->ranges().memory_bytes();
   for (const FrozenMemtable& frozen : view->frozen_newest_first) {
-    bytes += frozen.memtable->data_bytes();
+    bytes += frozen.memtable->data_bytes() + frozen.memtable->ranges().memory_bytes();
   }
   return bytes;
 }
