@@ -107,6 +107,9 @@ RangeSet RangeSet::Of(std::vector<RangeTombstone> tombstones, LiveSnapshots read
 }
 
 RangeSet RangeSet::With(const RangeSet& newer, LiveSnapshots readers, const Predicate& keep) const {
+  if (empty()) {  // Saves a copy of all tombstones when a database opens.
+    return newer.Only(KeepsEveryFragment, keep).WithAll({}, readers, keep);
+  }
   std::vector<RangeTombstone> tombstones;
   newer.ForEach([&tombstones](const RangeTombstone& range) { tombstones.push_back(range); });
   return WithAll(std::move(tombstones), readers, keep);

@@ -28,6 +28,13 @@ std::uint32_t FrameChecksum(ManifestNumber number, std::uint64_t offset,
   return Crc32c(encoded_edit, Crc32c(place));
 }
 
+void PutFrame(std::string& out, ManifestNumber number, std::uint64_t offset,
+              std::string_view encoded_edit) {
+  PutLittle(out, static_cast<std::uint32_t>(encoded_edit.size()));
+  PutLittle(out, FrameChecksum(number, offset, encoded_edit));
+  out.append(encoded_edit);
+}
+
 Result<void> CheckHeader(Decoder& in, std::string_view bytes, ManifestNumber number) {
   const std::string name = ManifestFileName(number);
   const std::string_view magic = in.Bytes(kManifestMagic.size());
@@ -94,9 +101,8 @@ std::string EncodeManifestHeader(ManifestNumber number) {
 std::string EncodeManifestFrame(ManifestNumber number, std::uint64_t offset,
                                 std::string_view encoded_edit) {
   std::string out;
-  PutLittle(out, static_cast<std::uint32_t>(encoded_edit.size()));
-  PutLittle(out, FrameChecksum(number, offset, encoded_edit));
-  return out.append(encoded_edit);
+  PutFrame(out, number, offset, encoded_edit);
+  return out;
 }
 
 Result<ManifestContent> ParseManifest(std::string_view bytes, ManifestNumber number) {
@@ -155,7 +161,7 @@ Result<std::unique_ptr<ManifestWriter>> ManifestWriter::Create(FileSystem& files
 Result<void> ManifestWriter::AppendEncoded(std::span<const std::string> edits) {
   std::string frames;
   for (const std::string& edit : edits) {
-    frames += EncodeManifestFrame(position_.manifest, bytes_ + frames.size(), edit);
+    PutFrame(frames, position_.manifest, bytes_ + frames.size(), edit);
   }
   FIRN_TRY(file_->Append(frames));
   FIRN_TRY(file_->Sync());

@@ -230,7 +230,9 @@ std::vector<std::string> VersionSet::FirstEdits() {
   std::vector<std::string> edits = std::exchange(history_, {});
   // On a nearly full disk, the space is needed for the log.
   if (edits.empty() || files_->FreeBytes(directory_).value_or(UINT64_MAX) < 4 * kHistoryBytesMax) {
-    return {EncodeSnapshot()};
+    edits.clear();
+    edits.push_back(EncodeSnapshot());
+    return edits;
   }
   VersionEdit allocated;
   allocated.next_table = TableNumber{next_table_.load(std::memory_order_relaxed)};
@@ -253,7 +255,8 @@ std::string VersionSet::EncodeSnapshot() const {
   }
   rest.applied_index = state_.version->applied().index;
   rest.replica_state = state_.version->applied().state;
-  return snapshot.append(Encode(rest));
+  snapshot += Encode(rest);
+  return snapshot;
 }
 
 }  // namespace firn
