@@ -4,6 +4,9 @@
 // state (the given snapshot, or else the state at its creation) and keeps that state alive even
 // after the database is closed. ScanRange wraps an Iterator as a C++ range.
 //
+// That state includes the memtables of the moment, even after they are flushed. A long export
+// should therefore hold a Snapshot and create a new iterator from time to time.
+//
 // Neither is thread-safe, but separate instances may be used concurrently. Moving may read from
 // disk. Keys and values are views that remain valid until the next move.
 #pragma once

@@ -108,8 +108,9 @@ struct Options {
   // reported by reads of keys known to be newer, at the end of every scan, and by Verify.
   bool read_only = false;
 
-  // Total memory for memtables, cached blocks, filters and indexes. Usage may briefly exceed it by
-  // a quarter. Raise this first when reads miss the cache.
+  // Total memory for memtables, cached blocks, filters, indexes and range tombstones. Usage may
+  // briefly exceed it by a quarter, and by more while iterators keep flushed memtables alive; see
+  // Statistics::memtable_bytes. Raise this first when reads miss the cache.
   std::size_t memory_budget_bytes = std::size_t{256} << 20;
 
   // Size at which a memtable is frozen and flushed. Raise it to reduce write amplification; lower

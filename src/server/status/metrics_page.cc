@@ -76,7 +76,9 @@ void AddWrites(MetricsText& out, const Statistics& engine) {
       .Add(engine.writes);
   out.Counter("firn_engine_user_bytes_total", "Key and value bytes written.")
       .Add(engine.user_bytes);
-  out.Gauge("firn_engine_memtable_bytes", "Memory used by memtables.").Add(engine.memtable_bytes);
+  out.Gauge("firn_engine_memtable_bytes",
+            "Memory used by memtables and range tombstones, including what open scans pin.")
+      .Add(engine.memtable_bytes);
   out.Counter("firn_engine_write_delays_total", "Writes that were throttled or stalled.")
       .Add(engine.write_delays);
   out.Counter("firn_engine_write_delay_seconds_total", "Time spent in write stalls, by cause.");
