@@ -29,6 +29,7 @@ enum class Tag : std::uint8_t {
   kLargestKey = 10,
   kCreation = 11,
   kSection = 12,
+  kSample = 14,
 };
 
 constexpr std::array<std::string_view, 6> kFeatures = {
@@ -208,6 +209,9 @@ void PutDescription(std::string& out, const Description& description) {
   PutNumber(out, Tag::kCreation, description.creation);
   PutSection(out, SectionKind::kFilter, description.filter);
   PutSection(out, SectionKind::kIndex, description.index);
+  if (!description.sample.empty()) {
+    PutBytes(out, Tag::kSample, description.sample);
+  }
 }
 
 Result<Description> ParseDescription(std::string_view bytes) {
@@ -232,6 +236,8 @@ Result<Description> ParseDescription(std::string_view bytes) {
       description.properties.largest_key = field;
     } else if (tag == static_cast<std::uint64_t>(Tag::kSection)) {
       FIRN_TRY(ParseSection(field, description));
+    } else if (tag == static_cast<std::uint64_t>(Tag::kSample)) {
+      description.sample = field;
     }
   }
   if (!decoder.ok() || probes > UINT8_MAX) {

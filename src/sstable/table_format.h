@@ -100,6 +100,7 @@ struct Description {
   std::uint32_t filter_probes = 0;
   Extent filter;
   Extent index;
+  std::string sample{};  // Encoded (table_sample.h). An open table does not keep it.
 };
 
 void PutDescription(std::string& out, const Description& description);

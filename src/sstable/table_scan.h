@@ -58,6 +58,7 @@ class Table::Scan {
   // Ok at the end of the table, or the error that invalidated the scan: kCorruption, kIo.
   const Result<void>& status() const { return status_; }
 
+  const Table& table() const { return *table_; }
   // The current block.
   const Block& block() const { return block_; }
   std::uint32_t block_number() const { return number_; }

@@ -167,6 +167,7 @@ Result<TableSections> ReadTableSections(FileSystem& files, const std::string& pa
   FIRN_TRY_ASSIGN(const Footer footer, tail.ReadFooter());
   FIRN_TRY(tail.ExtendTo(footer.properties.offset));
   FIRN_TRY_ASSIGN(Description description, tail.ReadDescription(footer));
+  std::string().swap(description.sample);
   FIRN_TRY(tail.ExtendTo(description.filter.offset));
   TableSections sections;
   FIRN_TRY_ASSIGN(sections.filter, tail.ReadFilter(footer, description));
@@ -177,6 +178,17 @@ Result<TableSections> ReadTableSections(FileSystem& files, const std::string& pa
                                                         std::move(description), std::move(cache),
                                                         std::move(on_damage));
   return sections;
+}
+
+Result<TableSample> ReadTableSample(FileSystem& files, const std::string& path) {
+  FIRN_TRY_ASSIGN(const std::unique_ptr<ReadableFile> file, files.OpenReadable(path));
+  FIRN_TRY_ASSIGN(const std::uint64_t file_bytes, file->Size());
+  TailReader tail(path.substr(path.rfind('/') + 1), *file, file_bytes);
+  FIRN_TRY(tail.ExtendTo(file_bytes - std::min(file_bytes, kTailBytes)));
+  FIRN_TRY_ASSIGN(const Footer footer, tail.ReadFooter());
+  FIRN_TRY(tail.ExtendTo(footer.properties.offset));
+  FIRN_TRY_ASSIGN(const Description description, tail.ReadDescription(footer));
+  return ParseTableSample(description.sample);
 }
 
 }  // namespace firn

@@ -17,6 +17,7 @@
 #include "sstable/bloom_filter.h"
 #include "sstable/table_format.h"
 #include "sstable/table_index.h"
+#include "sstable/table_sample.h"
 
 namespace firn {
 
@@ -56,5 +57,8 @@ struct TableSections {
 Result<TableSections> ReadTableSections(FileSystem& files, const std::string& path,
                                         std::shared_ptr<BlockCache> cache,
                                         DamageListener on_damage = nullptr);
+
+// Reads only the properties.
+Result<TableSample> ReadTableSample(FileSystem& files, const std::string& path);
 
 }  // namespace firn

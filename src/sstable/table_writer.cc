@@ -122,6 +122,7 @@ void TableWriter::Count(const Entry& entry, bool new_key) {
     properties_.smallest_key = entry.key;
     properties_.smallest_sequence = entry.sequence;
   }
+  sampler_.Add(entry, new_key);
   properties_.tombstone_count += entry.kind == Kind::kDelete ? 1 : 0;
   properties_.key_bytes += entry.key.size();
   properties_.value_bytes += entry.value.size();
@@ -298,6 +299,7 @@ Result<void> TableWriter::StoreDescription() {
   raw_.clear();
   index_.Finish(raw_);
   description.index = StoreSection(raw_);
+  description.sample = options_.stores_sample ? sampler_.Encode(options_.now) : std::string();
   raw_.clear();
   table_format::PutDescription(raw_, description);
   const Extent properties = StoreSection(raw_);

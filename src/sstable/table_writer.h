@@ -26,6 +26,7 @@
 #include "sstable/block_memory.h"
 #include "sstable/table_format.h"
 #include "sstable/table_index.h"
+#include "sstable/table_sample.h"
 
 namespace firn {
 
@@ -46,6 +47,7 @@ struct TableWriterOptions {
   // Entries that expired by this time are here because they are needed. They do not count towards
   // half_expired_at, or the table would be compacted again and again.
   UnixTime expiry_applied_to{0};
+  bool stores_sample = false;  // See table_sample.h.
 };
 
 class TableWriter {
@@ -120,6 +122,7 @@ class TableWriter {
   TableIndexBuilder index_;
   TableProperties properties_;
   ExpiryCensus expiries_;
+  TableSampler sampler_{options_.table_id, options_.expiry_applied_to};
   bool holds_operands_ = false;
   std::vector<std::uint64_t, block_memory::Allocator<std::uint64_t>> hashes_;
   std::string buffer_;  // Pending output, starting at offset written_bytes_.

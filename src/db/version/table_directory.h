@@ -43,6 +43,9 @@ class TableDirectory {
   Result<std::shared_ptr<const Table>> Open(const TableName& name) const;
   // Opens the table for future reads, whole if memory allows.
   Result<OpenTable> OpenForReads(const TableName& name) const;
+  Result<TableSample> ReadSample(const TableName& name) const {
+    return ReadTableSample(*files_, PathOf(name));
+  }
   // Has what opening these tables, and reading them, has found damaged.
   DamageRegistry& damage() const { return *damage_; }
 

@@ -55,6 +55,17 @@ Result<std::shared_ptr<const Table>> TableFile::Open() const {
   return table;
 }
 
+Result<Found> TableFile::Find(const Lookup& lookup, ReadContext& read_context) const {
+  if (opened() == nullptr && partitioned() == nullptr) {
+    FIRN_TRY(read_context.PrepareForDisk());
+    FIRN_TRY(OpenForReads());
+  }
+  TableReadTrace unused;
+  const Table* const whole = opened();
+  return whole != nullptr ? whole->Find(lookup, read_context, unused)
+                          : partitioned()->Find(lookup, read_context, unused);
+}
+
 Result<void> TableFile::OpenForReads() const {
   if (opened() != nullptr || partitioned() != nullptr) {
     return {};

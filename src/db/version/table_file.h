@@ -34,6 +34,8 @@ class TableFile {
   TableFile& operator=(const TableFile&) = delete;
 
   const TableMeta& meta() const { return meta_; }
+  // The disk space that the table's entries take.
+  std::uint64_t data_bytes() const { return meta_.bytes(); }
 
   // Returns null if the table is not open yet or is partitioned. Wait-free.
   const Table* opened() const { return opened_.load(std::memory_order_acquire); }
@@ -47,6 +49,9 @@ class TableFile {
   // Like OpenForReads, with a table that the directory opened. Drops it if another thread won the
   // race. May evict, so do not call under an EpochGuard.
   Result<void> Adopt(OpenTable table) const;
+  // Like Table::Find. Opens the table if necessary.
+  Result<Found> Find(const Lookup& lookup, ReadContext& read_context) const;
+  Result<TableSample> ReadSample() const { return directory_->ReadSample(meta_.name); }
   // Returns the whole table for a full scan: the shared one if open, otherwise a private one.
   Result<std::shared_ptr<const Table>> Open() const;
 

@@ -50,6 +50,8 @@ struct TableMeta {
   }
   bool empty() const { return properties.entry_count == 0; }
   std::uint64_t bytes() const { return properties.file_bytes; }
+  // The size to compare with Options::table_bytes.
+  std::uint64_t weight() const { return bytes(); }
   std::string_view smallest_key() const { return properties.smallest_key; }
   std::string_view largest_key() const { return properties.largest_key; }
 };

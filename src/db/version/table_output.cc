@@ -22,6 +22,7 @@ Result<void> TableOutput::BeginNamed(const TableName& name, std::uint64_t expect
                                .expected_entries = expected_entries,
                                .now = setup_.now,
                                .expiry_applied_to = setup_.expiry_applied_to,
+                               .stores_sample = true,
                            }));
   return {};
 }
