@@ -146,8 +146,8 @@ struct Options {
   // Target size of compaction output tables, 4 KiB to 1 GiB. Lower it for shorter compactions.
   std::size_t table_bytes = std::size_t{64} << 20;
 
-  // Number of level 0 tables that triggers a compaction into level 1. Lower it when point reads of
-  // recent data dominate; raise it when writes do.
+  // Number of level 0 tables that triggers a compaction: into level 1, or with each other if they
+  // are small. Lower it when point reads of recent data dominate; raise it when writes do.
   unsigned level0_tables_max = 12;
 
   // Size of level 0 that triggers a compaction into level 1. 0 means the larger of 80 MiB and eight
@@ -156,20 +156,20 @@ struct Options {
 
   // Size above which level 1 is compacted; 0 means twice the level 0 limit. Raise it to keep more
   // data in one sorted run. Lower it to write less, because all of level 1 is rewritten each time
-  // level 0 fills up.
+  // level 0 fills up. If set, level sizes are fixed instead of following the data.
   std::uint64_t level1_bytes_max = 0;
 
-  // Size ratio between adjacent deeper levels, 2 to 100. Lower it to read less existing data per
-  // compaction, at the cost of more levels.
+  // Largest size ratio between adjacent deeper levels, 2 to 100. Lower it to read less existing
+  // data per compaction, at the cost of more levels.
   unsigned level_ratio = 10;
 
   // Run compactions automatically in the background. Turn off for bulk loads that end in
   // CompactRange, and in tests.
   bool auto_compaction = true;
 
-  // While there are no writes, compact level 0 early if that is cheap, and compact tables with many
-  // tombstones. This speeds up reads and reclaims space. Data that is mostly tombstones, such as
-  // the front of a queue, is compacted during writes too. Turn off to minimize disk writes.
+  // Compact before a level is full if that frees space or speeds up reads: at rest, which a trickle
+  // of writes does not end, and with a bounded share of the bandwidth under load. Turn off to
+  // minimize disk writes.
   bool compact_when_idle = true;
 
   // Rate limit for compaction writes, to leave disk bandwidth for other work; 0 means unlimited.

@@ -24,14 +24,15 @@ namespace {
 constexpr std::size_t kBatchBytes = std::size_t{64} << 20;
 
 // Returns the deepest level above any overlap for tables whose entries all have `sequence`, or
-// nullopt if newer entries lie too deep.
+// nullopt if newer entries lie too deep, or share a level-0 table with older ones.
 std::optional<int> LevelFor(const Version& version, const KeyRange& range,
                             SequenceNumber sequence) {
   int first = -1;  // The first level that overlaps the range.
   for (int level = 0; level <= version.deepest_level(); ++level) {
     for (const auto& table : version.Overlapping(level, range)) {
       first = first < 0 ? level : first;
-      if (level > 0 && table->meta().properties.largest_sequence > sequence) {
+      const TableProperties& about = table->meta().properties;
+      if (about.largest_sequence > sequence && (level > 0 || about.smallest_sequence < sequence)) {
         return std::nullopt;
       }
     }

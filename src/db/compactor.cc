@@ -81,26 +81,104 @@ std::vector<TableNumber> NumbersIn(const Version& version, int level, const KeyR
 }  // namespace
 
 void Compactor::Schedule() {
+  MutexLock lock(mutex_);
+  are_accounts_stale_ = true;
+  StartLanes();
+}
+
+void Compactor::StartLanes() {
   if (!setup_.live->auto_compaction || uses_.background_error.stopped()) {
     return;
   }
-  MutexLock lock(mutex_);
-  if (sweep_ && !PickSweep(*tree_.version(), *sweep_, {})) {
+  if (sweep_ && !PlanSweepStep(*tree_.version(), *sweep_)) {
     sweep_.reset();
   }
   for (const Lane lane : {kFlushLane, kCompactionLane}) {
-    if (!stopped_ && manual_ == 0 && StateOf(lane).backoff.IsDue(setup_.Now()) && IsDue(lane)) {
+    const bool reviews = lane == kFlushLane && (are_accounts_stale_ || is_memtable_unchecked_);
+    if (!stopped_ && manual_ == 0 && !running_.contains(lane.name) &&
+        StateOf(lane).backoff.IsDue(setup_.Now()) && (reviews || IsDue(lane))) {
       StateOf(lane).task.Schedule();
     }
   }
 }
 
-void Compactor::SetIdle(bool idle) {
+void Compactor::Tick(bool is_at_rest) {
+  const AccountingFacts facts = CurrentFacts();
+  const std::shared_ptr<const View> view = tree_.view().Get();
+  MutexLock lock(mutex_);
+  const bool was_overdrawn = budget_.is_overdrawn();
+  budget_.Earn(setup_.Now(), uses_.counters.user_bytes.load(std::memory_order_relaxed), is_at_rest);
+  const bool comes_to_rest = !std::exchange(is_at_rest_, is_at_rest) && is_at_rest;
+  if (comes_to_rest || setup_.Now() >= next_review_) {
+    const std::pair readers(facts.readers.sequences.front(), facts.readers.latest());
+    are_accounts_stale_ |= horizon_.IsReached(*view->version, facts);
+    is_memtable_unchecked_ |=
+        (std::exchange(checked_readers_, readers) != readers || comes_to_rest) &&
+        !view->active->empty();
+  }
+  const bool retries = level0_.backoff.waiting() || deep_.backoff.waiting() || !damaged_.empty();
+  if (comes_to_rest || are_accounts_stale_ || is_memtable_unchecked_ || retries ||
+      was_overdrawn != budget_.is_overdrawn()) {
+    StartLanes();
+  }
+}
+
+AccountingFacts Compactor::CurrentFacts() const {
+  return {.readers = uses_.snapshots.CurrentSnapshots(),
+          .confirmed_now = tree_.ConfirmedNow(),
+          .wall_now = setup_.UnixNow()};
+}
+
+void Compactor::UpdateAccounts() {
   {
     MutexLock lock(mutex_);
-    idle_ = idle && setup_.live->compact_when_idle;
+    if (stopped_ || !std::exchange(are_accounts_stale_, false)) {
+      return;
+    }
   }
-  Schedule();
+  const std::shared_ptr<const Version> version = tree_.version();
+  const AccountingFacts facts = CurrentFacts();
+  Accounts accounts = accountant_.Update(*version, facts);
+  MutexLock lock(mutex_);
+  accounts_.swap(accounts);
+  horizon_ = accountant_.horizon();
+  are_accounts_stale_ |= horizon_.IsReached(*version, facts);
+  next_review_ = setup_.Now() + accountant_.review_interval();
+  if (!running_.contains(kCompactionLane.name)) {
+    StartLanes();  // A level-0 job may hold up this lane for long.
+  }
+}
+
+// Deletes free nothing while they are in a memtable. Under load it is flushed soon anyway.
+void Compactor::FlushIfThatFreesMuch() {
+  constexpr double kFreedBytesMin = 1 << 20;
+  constexpr double kStoreBytesPerFreed = 16;
+  bool is_at_rest = false;
+  {
+    MutexLock lock(mutex_);
+    if (stopped_ || are_accounts_stale_ || !std::exchange(is_memtable_unchecked_, false)) {
+      return;
+    }
+    is_at_rest = is_at_rest_ && setup_.live->compact_when_idle;
+    next_review_ = setup_.Now() + accountant_.review_interval();
+  }
+  const std::shared_ptr<const View> view = tree_.view().Get();
+  if (!setup_.live->compact_when_idle && view->active->ranges().empty()) {
+    return;
+  }
+  const Accountant::Freed freed = accountant_.FreedBy(
+      *view->version, [&view](const Lookup& lookup) { return view->active->Find(lookup); },
+      uses_.snapshots.CurrentSnapshots().sequences.front());
+  const auto memtable_bytes = static_cast<double>(uses_.memory.memtable_bytes());
+  const double at_rest =
+      std::max(std::min(kFreedBytesMin, memtable_bytes / 16), freed.of / kStoreBytesPerFreed);
+  if (freed.bytes >= memtable_bytes || (is_at_rest && freed.bytes >= at_rest)) {
+    if (const Result<void> frozen = uses_.flush_soon(); !frozen) {
+      NoteNoSpaceForFlush();
+    }
+    MutexLock lock(mutex_);
+    checked_readers_ = {};  // Check again, in case the memtable was not frozen.
+  }
 }
 
 void Compactor::StartSweep(Retention retention) {
@@ -119,12 +197,6 @@ bool Compactor::IsSweeping() const {
   return sweep_.has_value();
 }
 
-std::optional<CompactionPlan> Compactor::PickSweepStep(const Version& version, Lane lane) const {
-  auto plan = sweep_ ? PickSweep(version, *sweep_, busy_) : std::nullopt;
-  const bool is_for_lane = plan && (plan->inputs.front().level == 0) == (lane == kFlushLane);
-  return is_for_lane ? std::move(plan) : std::nullopt;
-}
-
 Result<void> Compactor::ScanInputs(std::vector<CompactionInput> inputs,
                                    const std::function<void(const Entry&)>& visit) {
   const CompactionPlan plan{.inputs = std::move(inputs)};
@@ -136,57 +208,45 @@ Result<void> Compactor::ScanInputs(std::vector<CompactionInput> inputs,
   return scanned;
 }
 
-std::optional<CompactionPlan> Compactor::Pick(Lane lane) const {
+std::vector<PlanBounds> Compactor::RunningPlans() const {
+  std::vector<PlanBounds> plans;
+  for (const auto& [lane, bounds] : running_) {
+    if (bounds) {
+      plans.push_back(*bounds);
+    }
+  }
+  return plans;
+}
+
+std::optional<Decision> Compactor::Pick(Lane lane) const {
   if (auto damaged = PickDamaged(lane)) {
-    return damaged;
+    return Decision{.reason = PickReason::kDamaged, .plan = *std::move(damaged)};
   }
   const std::shared_ptr<const Version> version = tree_.version();
-  const bool is_deep = lane != kFlushLane;
-  const LiveSnapshots readers = is_deep ? uses_.snapshots.CurrentSnapshots() : LiveSnapshots{};
-  if (is_deep) {
-    if (auto forgotten = PickDeleteOnlyCompaction(*version, readers.retention, busy_)) {
-      return forgotten;
-    }
-    if (auto hidden = PickHidden(*version, readers, busy_)) {
-      return hidden;
-    }
-  }
-  auto due = is_deep ? PickDeep(*version, setup_.limits, busy_)
-                     : PickLevel0(*version, setup_.limits, busy_);
-  if (!due && is_deep) {
-    due = PickExpired(*version, tree_.ConfirmedNow(), busy_);
-  }
-  if (!due) {
-    due = PickSweepStep(*version, lane);
-  }
-  if (due || !setup_.live->compact_when_idle) {
-    return due;
-  }
-  due = is_deep ? PickDeepDeletions(*version, /*under_write_load=*/true, busy_)
-                : PickLevel0Deletions(*version, busy_);
-  if (due || !idle_) {
-    return due;
-  }
-  if (!is_deep) {
-    return PickIdleLevel0(*version, setup_.limits, busy_);
-  }
-  due = PickDeepDeletions(*version, /*under_write_load=*/false, busy_);
-  if (!due) {
-    due = PickPartlyHidden(*version, readers, busy_);
-  }
-  return due ? std::move(due)
-             : PickIdleVersions(*version,
-                                {.oldest_reader = readers.sequences.front(),
-                                 .retention = readers.retention,
-                                 .bloom_bits_per_key = setup_.options.bloom_bits_per_key},
-                                busy_);
+  const Effort effort = is_at_rest_ ? Effort::kAtRest : Effort::kUnderLoad;
+  return PickCompaction(
+      {.version = *version,
+       .limits = setup_.limits,
+       .accounts = accounts_,
+       .running = RunningPlans(),
+       .first_level = lane == kFlushLane ? 0 : 1,
+       .last_level = lane == kFlushLane ? 0 : kLevelCount - 1,
+       .effort = setup_.live->compact_when_idle ? effort : Effort::kLeast,
+       .may_reclaim = !budget_.is_overdrawn(),
+       .has_range_debt = HasRangeDebt(),
+       .table_entries_max = uses_.memory.CompactionBufferBytes() / sizeof(std::uint64_t),
+       .sweep = sweep_ ? &*sweep_ : nullptr});
 }
 
 // Runs one job, then schedules the next.
 void Compactor::RunLane(Lane lane) {
-  if (std::optional<CompactionPlan> plan = TakePlan(lane)) {
-    const std::vector<TableNumber> inputs = NumbersOf(*plan);
-    const Result<CompactionResult> result = RunPlan(*std::exchange(plan, std::nullopt), lane);
+  if (lane == kFlushLane) {
+    UpdateAccounts();
+    FlushIfThatFreesMuch();
+  }
+  if (std::optional<Decision> decision = TakeDecision(lane)) {
+    const std::vector<TableNumber> inputs = NumbersOf(decision->plan);
+    const Result<CompactionResult> result = RunPlan(std::exchange(decision->plan, {}), lane);
     // Damaged inputs are skipped immediately, and kNoSpace is transient. Only kIo, a write failure,
     // stops writes.
     const bool succeeded =
@@ -199,31 +259,41 @@ void Compactor::RunLane(Lane lane) {
         uses_.background_error.Stop(result.error());
       }
     }
-    MutexLock lock(mutex_);
-    for (const TableNumber number : inputs) {
-      busy_.erase(number);
+    {
+      MutexLock lock(mutex_);
+      running_.erase(lane.name);
+      budget_.Spend(result && decision->reason == PickReason::kReclaim ? result->bytes_written : 0);
     }
+    DeleteInputs();
+    uses_.after_job();
+    StateOf(lane).has_job = false;
   }
-  DeleteInputs();
-  const bool is_idle = [this] {
-    MutexLock lock(mutex_);
-    return idle_;
-  }();
-  uses_.after_job(is_idle);
-  Schedule();
+  MutexLock lock(mutex_);
+  StartLanes();
 }
 
-std::optional<CompactionPlan> Compactor::TakePlan(Lane lane) {
+std::optional<Decision> Compactor::TakeDecision(Lane lane) {
   MutexLock lock(mutex_);
-  if (stopped_ || manual_ > 0) {
+  if (stopped_ || manual_ > 0 || !setup_.live->auto_compaction ||
+      !StateOf(lane).backoff.IsDue(setup_.Now())) {
     return std::nullopt;
   }
-  auto plan = Pick(lane);
-  if (plan) {
-    const std::vector<TableNumber> inputs = NumbersOf(*plan);
-    busy_.insert(inputs.begin(), inputs.end());
+  std::optional<Decision> decision = Pick(lane);
+  if (decision) {
+    StateOf(lane).has_job = true;
+    running_[lane.name] =
+        decision->plan.inputs.empty() ? std::nullopt : std::optional(decision->plan.bounds());
   }
-  return plan;
+  return decision;
+}
+
+// Lets the other lane compact the outputs so far.
+void Compactor::NotePartInstalled(Lane lane, std::string_view last_key) {
+  MutexLock lock(mutex_);
+  if (const auto job = running_.find(lane.name); job != running_.end()) {
+    job->second->range.smallest.assign(last_key).push_back('\0');
+    StartLanes();
+  }
 }
 
 // Records the inputs found damaged. Returns whether any of them is new.
@@ -258,8 +328,11 @@ std::optional<CompactionPlan> Compactor::PickDamaged(Lane lane) const {
   for (int level = is_deep ? 1 : 0; level < (is_deep ? kLevelCount : 1); ++level) {
     for (const auto& table : version->tables(level)) {
       const auto found = damaged_.find(table->meta().name.number);
+      const auto conflicts = [&](const PlanBounds& other) {
+        return other.ConflictsWith({level, level, RangeOf({&table, 1})});
+      };
       if (found != damaged_.end() && found->second <= setup_.Now() &&
-          !busy_.contains(found->first)) {
+          std::ranges::none_of(RunningPlans(), conflicts)) {
         return CompactionPlan{.inputs = {{.level = level, .tables = {table}}},
                               .target_level = level,
                               .salvages = true};
@@ -341,18 +414,24 @@ void Compactor::RecheckFreeSpace() {
   }
 }
 
-// Under write load, flushes only for queue workloads, whose reads must skip the tombstones.
-bool Compactor::IsFlushOfDeletesDue(const View& view, bool idle) const {
+bool Compactor::IsFlushOfDeletesDue(const View& view, bool is_silent) const {
+  constexpr std::uint64_t kManyTombstones = 16'384;
+  constexpr std::uint64_t kEntriesPerTombstoneMax = 8;
   const std::uint64_t tombstones = view.active->tombstone_count();
-  const bool is_queue = IsQueueWorkload(tombstones, view.active->entry_count());
   if ((setup_.options.wal || setup_.environment.holds_reserve) && setup_.live->auto_compaction &&
-      uses_.reserve.is_nearly_full() && idle &&
+      uses_.reserve.is_nearly_full() && is_silent &&
       (tombstones > 0 || !view.active->ranges().empty())) {
     return true;  // Any space is worth it, and the flush also frees the log.
   }
-  return setup_.live->compact_when_idle && setup_.live->auto_compaction &&
-         level0_.backoff.IsDue(setup_.Now()) && (idle || is_queue) &&
-         IsFlushWorthwhile(*view.version, tombstones);
+  if (!setup_.live->compact_when_idle || !setup_.live->auto_compaction ||
+      !level0_.backoff.IsDue(setup_.Now()) || tombstones < kManyTombstones ||
+      !AreTombstonesDense(tombstones, view.active->entry_count())) {
+    return false;
+  }
+  std::uint64_t entries = 0;
+  view.version->ForEachTable(
+      [&entries](int, const TableMeta& table) { entries += table.properties.entry_count; });
+  return entries <= kEntriesPerTombstoneMax * tombstones;
 }
 
 void Compactor::NoteNoSpaceForFlush() {
@@ -389,7 +468,7 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, Lane lane) {
   output.expiry_applied_to = now;
   output.range_deletes_applied_to = readers.SeenByAll(version->newest_range_tombstone());
   IdleThrottle throttle{.works_since = start};
-  const bool is_early = lane == kFlushLane && !IsLevel0Full();
+  const bool is_early = lane == kFlushLane && !IsLevel0Full() && !HasRangeDebt();
   const auto install = [this, &readers](VersionEdit edit) {
     edit.readers = readers.SequencesOfRanges();
     return tree_.Install({.edit = std::move(edit), .oldest_readable = readers.latest()});
@@ -407,7 +486,7 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, Lane lane) {
       .now = now,
       .has_operand_above =
           [this, inputs = std::move(inputs),
-           target_level = plan.target_level](std::string_view key) {
+           target_level = std::max(1, plan.target_level)](std::string_view key) {
             return HasOperandAbove(*tree_.view().Get(), key, target_level, inputs);
           },
       .filter = uses_.filter,
@@ -416,8 +495,10 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, Lane lane) {
             ApplyRateLimit(lane, written, start);
             return Pause(lane, throttle);
           },
-      .install = [this, &install](VersionEdit part) -> Result<void> {
+      .install = [this, lane, &install](VersionEdit part,
+                                        std::string_view last_key) -> Result<void> {
         FIRN_TRY(install(std::move(part)));
+        NotePartInstalled(lane, last_key);
         DeleteInputs();
         return {};
       }};
@@ -537,7 +618,7 @@ Result<CompactionResult> Compactor::RunInSteps(const KeyRange& range, int level,
     // flushed later are not part of the request.
     std::size_t steps_left = level == 0 ? 2 * tree_.version()->tables(0).size() + 1 : SIZE_MAX;
     for (; steps_left > 0; --steps_left) {
-      auto plan = PickStep(*tree_.version(), level, range);
+      auto plan = PlanStep(*tree_.version(), level, range);
       if (!plan) {
         break;
       }
@@ -545,7 +626,7 @@ Result<CompactionResult> Compactor::RunInSteps(const KeyRange& range, int level,
     }
   }
   for (const TableNumber number : last) {
-    if (auto plan = PickRewrite(*tree_.version(), target_level, number)) {
+    if (auto plan = PlanRewrite(*tree_.version(), target_level, number)) {
       FIRN_TRY(RunStep(*std::exchange(plan, std::nullopt), sum));
     }
   }
@@ -586,16 +667,18 @@ Result<void> Compactor::RewriteDamaged() {
   return {};
 }
 
+// A review of the accounts is no job, unless it is sure to find one.
 std::uint64_t Compactor::pending() const {
   MutexLock lock(mutex_);
-  const bool level0 = level0_.task.is_scheduled() || IsDue(kFlushLane);
-  const bool deep = deep_.task.is_scheduled() || IsDue(kCompactionLane);
+  const bool level0 =
+      level0_.has_job || IsDue(kFlushLane) || (level0_.task.is_scheduled() && HasRangeDebt());
+  const bool deep = deep_.has_job || IsDue(kCompactionLane);
   return (level0 ? 1u : 0u) + (deep ? 1u : 0u) + (manual_runs_ ? 1u : 0u);
 }
 
 bool Compactor::is_running() const {
   MutexLock lock(mutex_);
-  return !busy_.empty() || manual_runs_;
+  return !running_.empty() || manual_runs_;
 }
 
 void Compactor::Stop() {
@@ -673,8 +756,12 @@ void Compactor::Throttle(IdleThrottle& throttle) {
 // Whether the running level-0 compaction is holding anything up, or the CPU is idle anyway.
 bool Compactor::MustRunFast() const {
   MutexLock lock(mutex_);
-  return idle_ || sweep_ || stopped_ || manual_ > 0 ||
+  return is_at_rest_ || sweep_ || stopped_ || manual_ > 0 ||
          cancel_requested_.load(std::memory_order_relaxed) || IsLevel0Full();
+}
+
+bool Compactor::HasRangeDebt() const {
+  return tree_.version()->range_tombstones().memory_bytes() > uses_.memory.RangeTombstoneBytesMax();
 }
 
 bool Compactor::IsLevel0Full() const { return Fullness(*tree_.version(), 0, setup_.limits) >= 1; }

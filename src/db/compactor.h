@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs background and manual compactions. Picks jobs after every flush and compaction, one at a
-// time per lane: level 0 shares the flush lane, and deeper levels run at low priority.
+// time per lane: level 0 shares the flush lane, and deeper levels run at low priority. The flush
+// lane also keeps the accounts that the picker decides by. Under load, compactions that only
+// reclaim get a bounded share of the bandwidth.
 //
 // An unreadable table is salvaged immediately, and compactions skip its damaged
 // remainder (damage.h). When space is short, compactions take smaller inputs. One that does not fit
@@ -13,10 +15,12 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/mutex.h"
+#include "db/compaction/accounting.h"
 #include "db/compaction/job.h"
 #include "db/compaction/picker.h"
 #include "db/compaction/write_controller.h"
@@ -25,6 +29,7 @@
 #include "db/event_log.h"
 #include "db/flusher.h"
 #include "db/lanes.h"
+#include "db/load_meter.h"
 #include "db/memory_budget.h"
 #include "db/snapshot_list.h"
 #include "db/space_reserve.h"
@@ -49,7 +54,8 @@ class Compactor {
     Flusher& flusher;     // Level-0 jobs run its flushes while they occupy its lane.
     StoredFilter filter;  // Null if the program has no filter.
     // Runs after each background job, once its inputs are deleted.
-    std::function<void(bool idle)> after_job;
+    std::function<void()> after_job;
+    std::function<Result<void>()> flush_soon;  // See WritePath::FlushSoon.
   };
   Compactor(const EngineSetup& setup, Tree& tree, Dependencies uses)
       : setup_(setup), tree_(tree), uses_(std::move(uses)) {}
@@ -59,8 +65,9 @@ class Compactor {
   // Starts the background jobs that are due. Call after the tree changes.
   void Schedule();
 
-  // Optional compactions become due while there are no writes.
-  void SetIdle(bool idle);
+  // Starts the jobs that have become due without a change to the tree: by time, by a released
+  // snapshot, or because the load has ended. Takes constant time if none has.
+  void Tick(bool is_at_rest);
 
   // Waits for background jobs, calls `plan` (which may flush), and runs the result exclusively on
   // this thread. Fails with the error of `plan`, kCorruption for an input, kNoSpace, kIo, kReadOnly
@@ -74,9 +81,9 @@ class Compactor {
   Result<void> ScanInputs(std::vector<CompactionInput> inputs,
                           const std::function<void(const Entry&)>& visit);
 
-  // Whether to flush the active memtable so that compactions can reclaim the space that it deletes.
-  // False while level-0 compactions wait for space.
-  bool IsFlushOfDeletesDue(const View& view, bool idle) const;
+  // Whether to flush the active memtable because its tombstones slow reads, or because the disk is
+  // nearly full. False while level-0 compactions wait for space.
+  bool IsFlushOfDeletesDue(const View& view, bool is_silent) const;
   // Reports that such a flush ran out of space.
   void NoteNoSpaceForFlush();
 
@@ -94,7 +101,13 @@ class Compactor {
 
  private:
   void RunLane(Lane lane);
-  std::optional<CompactionPlan> TakePlan(Lane lane);
+  void StartLanes() FIRN_REQUIRES(mutex_);
+  AccountingFacts CurrentFacts() const;
+  void UpdateAccounts();
+  void FlushIfThatFreesMuch();
+  std::optional<Decision> TakeDecision(Lane lane);
+  void NotePartInstalled(Lane lane, std::string_view last_key);
+  std::vector<PlanBounds> RunningPlans() const FIRN_REQUIRES(mutex_);
   Result<CompactionResult> RunPlan(CompactionPlan plan, Lane lane);
   Result<CompactionResult> RunManualCompaction(CompactionPlan plan);
   Result<CompactionResult> RunInSteps(const KeyRange& range, int level, int target_level);
@@ -102,8 +115,6 @@ class Compactor {
   Result<void> RewriteDamaged();
   bool NoteDamage(const std::vector<TableNumber>& inputs);
   std::optional<CompactionPlan> PickDamaged(Lane lane) const FIRN_REQUIRES(mutex_);
-  std::optional<CompactionPlan> PickSweepStep(const Version& version, Lane lane) const
-      FIRN_REQUIRES(mutex_);
   Result<CompactionResult> Salvage(const CompactionPlan& plan, Lane lane);
   void DeleteInputs();
   Result<CompactionResult> MoveOrDrop(const CompactionPlan& plan);
@@ -118,14 +129,16 @@ class Compactor {
   void Throttle(IdleThrottle& throttle);
   bool MustRunFast() const;
   bool IsLevel0Full() const;
+  bool HasRangeDebt() const;
   std::uint64_t SpaceNeededFor(const CompactionPlan& plan) const;
   Result<CompactionPlan> FitToFreeSpace(CompactionPlan plan);
-  std::optional<CompactionPlan> Pick(Lane lane) const FIRN_REQUIRES(mutex_);
+  std::optional<Decision> Pick(Lane lane) const FIRN_REQUIRES(mutex_);
   bool IsDue(Lane lane) const FIRN_REQUIRES(mutex_) { return Pick(lane).has_value(); }
   // State of each of the two compaction lanes.
   struct LaneState {
-    RepeatingTask task;  // Runs one job, then requeues behind pending flushes.
-    Backoff backoff{};   // For failed jobs.
+    RepeatingTask task;                // Runs one job, then requeues behind pending flushes.
+    Backoff backoff{};                 // For failed jobs.
+    std::atomic<bool> has_job{false};  // Until its inputs are deleted.
   };
   LaneState& StateOf(Lane lane) { return lane == kFlushLane ? level0_ : deep_; }
 
@@ -139,7 +152,18 @@ class Compactor {
                    RepeatingTask::Again::kBehindOthers}};
   mutable Mutex mutex_;
   ConditionVariable changed_;
-  BusyTables busy_ FIRN_GUARDED_BY(mutex_);
+  // By lane name. A job without bounds rewrites a blob file.
+  std::map<std::string_view, std::optional<PlanBounds>> running_ FIRN_GUARDED_BY(mutex_);
+  Accountant accountant_{setup_.limits.small_table_bytes, uses_.filter != nullptr};  // Flush lane.
+  Accounts accounts_ FIRN_GUARDED_BY(mutex_);
+  Accountant::Horizon horizon_ FIRN_GUARDED_BY(mutex_);
+  bool are_accounts_stale_ FIRN_GUARDED_BY(mutex_) = true;
+  bool is_memtable_unchecked_ FIRN_GUARDED_BY(mutex_) = false;
+  // The oldest and the latest reader when the memtable was last checked.
+  std::pair<SequenceNumber, SequenceNumber> checked_readers_ FIRN_GUARDED_BY(mutex_);
+  // Ticks leave the accounts and the memtable alone until then; longer for a larger store.
+  std::chrono::nanoseconds next_review_ FIRN_GUARDED_BY(mutex_){0};
+  ReclaimBudget budget_ FIRN_GUARDED_BY(mutex_){setup_.options.table_bytes};
   std::atomic<std::uint64_t> hopeful_plans_{0};  // Those that fit only if tombstones free space.
   // Damaged tables awaiting salvage, with the earliest time to try.
   std::map<TableNumber, std::chrono::nanoseconds> damaged_ FIRN_GUARDED_BY(mutex_);
@@ -147,7 +171,7 @@ class Compactor {
   int manual_ FIRN_GUARDED_BY(mutex_) = 0;  // Manual compactions, waiting or running.
   bool manual_runs_ FIRN_GUARDED_BY(mutex_) = false;
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;
-  bool idle_ FIRN_GUARDED_BY(mutex_) = false;
+  bool is_at_rest_ FIRN_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace firn

@@ -19,8 +19,6 @@ namespace firn {
 namespace {
 
 constexpr std::chrono::milliseconds kTickWithoutSyncs{100};
-// Longer than any pause of a busy writer, but shorter than a user's break.
-constexpr std::chrono::milliseconds kIdleAfter{250};
 // Memtable bytes that Close may leave unflushed. The next open replays them in a millisecond.
 constexpr std::size_t kLeftInLogMax = std::size_t{256} << 10;
 
@@ -54,7 +52,8 @@ Engine::Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::St
                   .filter = setup_.options.callbacks.filter
                                 ? std::bind_front(&Keyspaces::Filter, &keyspaces_)
                                 : StoredFilter(),
-                  .after_job = [this](bool idle) { UpdateReserve(idle); }}),
+                  .after_job = [this] { UpdateReserve(); },
+                  .flush_soon = [this] { return writes_.FlushSoon(); }}),
       writes_(setup_, tree_,
               {.snapshots = snapshots_,
                .memory = *memory_,
@@ -147,7 +146,7 @@ void Engine::StartBackgroundWork() {
   reserve_.Update(*CurrentViewReference(), SpaceReserve::Files::kGrow);
   flusher_.Schedule();
   compactor_.Schedule();
-  last_write_seen_ = setup_.Now();
+  load_.Start(setup_.Now());
   const auto interval = setup_.options.sync_interval;
   timer_ = setup_.scheduler().Every(interval.count() > 0 ? interval : kTickWithoutSyncs,
                                     [this] { Tick(); });
@@ -201,26 +200,20 @@ void Engine::Tick() {
     CollectEpochs();
   }
   memory_->SizeCache();
-  const bool idle = IsIdle();
-  compactor_.SetIdle(idle);  // Also retries compactions that ran out of space.
-  if (idle && !was_idle_) {
+  const bool was_at_rest = load_.is_at_rest();
+  load_.Observe(setup_.Now(), write_count(),
+                write_counters_.user_bytes.load(std::memory_order_relaxed),
+                controller_.under_pressure());
+  compactor_.Tick(load_.is_at_rest());  // Also retries compactions that ran out of space.
+  const bool was_silent = is_silent_.exchange(load_.is_silent());
+  if ((load_.is_at_rest() && !was_at_rest) || (load_.is_silent() && !was_silent)) {
     memory_->ReleaseSpareMemory();
     ReleaseSpareSegments();
   }
-  was_idle_ = idle;
-  UpdateReserve(idle);
-  FlushDeletes(idle);
+  UpdateReserve();
+  FlushDeletes();
   reclaimer_.Schedule();
   tree_.DeleteRemoved();
-}
-
-bool Engine::IsIdle() {
-  const std::uint64_t writes = write_count();
-  if (writes != writes_seen_) {
-    writes_seen_ = writes;
-    last_write_seen_ = setup_.Now();
-  }
-  return setup_.Now() - last_write_seen_ >= kIdleAfter;
 }
 
 void Engine::ReleaseSpareSegments() {
@@ -229,7 +222,7 @@ void Engine::ReleaseSpareSegments() {
   }
 }
 
-void Engine::UpdateReserve(bool idle) {
+void Engine::UpdateReserve() {
   if (reserve_.is_nearly_full()) {
     ReleaseSpareSegments();  // Large segments would use up the reserve.
   }
@@ -238,13 +231,13 @@ void Engine::UpdateReserve(bool idle) {
   // Running work may have counted on the space that is free.
   const bool is_working = !view->frozen_newest_first.empty() || compactor_.is_running();
   reserve_.Update(*view, is_working && reserve_.is_nearly_full() ? Files::kKeep
-                         : idle                                  ? Files::kResize
+                         : is_silent_                            ? Files::kResize
                                                                  : Files::kGrow);
 }
 
-void Engine::FlushDeletes(bool idle) {
-  const bool history_trimmed = idle && history_trimmed_.exchange(false);
-  if (!history_trimmed && !compactor_.IsFlushOfDeletesDue(*CurrentViewReference(), idle)) {
+void Engine::FlushDeletes() {
+  const bool history_trimmed = is_silent_ && history_trimmed_.exchange(false);
+  if (!history_trimmed && !compactor_.IsFlushOfDeletesDue(*CurrentViewReference(), is_silent_)) {
     return;
   }
   if (const Result<void> frozen = FlushSoon();

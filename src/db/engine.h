@@ -44,6 +44,7 @@
 #include "db/history_reclaimer.h"
 #include "db/keyspaces.h"
 #include "db/lanes.h"
+#include "db/load_meter.h"
 #include "db/memory_budget.h"
 #include "db/point_read.h"
 #include "db/publisher.h"
@@ -227,10 +228,9 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void FollowReplica(const AppliedPoint& applied);
   // Runs periodically on the timer thread.
   void Tick();
-  bool IsIdle();
   void ReleaseSpareSegments();
-  void FlushDeletes(bool idle);
-  void UpdateReserve(bool idle);
+  void FlushDeletes();
+  void UpdateReserve();
   // Prefaults memtable and log pages on a separate lane. Otherwise a writer waits for the kernel to
   // zero each page and allocate it in the file, which takes as long as ten writes.
   void PrepareMemory();
@@ -278,10 +278,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::atomic<bool> is_open_{false};
   std::atomic<bool> history_trimmed_{false};
   std::optional<TimerId> timer_;
-  // Timer thread only: the last write count, and the tick at which it changed.
-  std::uint64_t writes_seen_ = 0;
-  bool was_idle_ = false;
-  std::chrono::nanoseconds last_write_seen_{0};
+  LoadMeter load_;  // Timer thread only.
+  std::atomic<bool> is_silent_{false};
   HealthReporter health_;
 };
 

@@ -12,7 +12,7 @@
 #include <optional>
 #include <string>
 
-#include "db/compaction/picker.h"
+#include "db/compaction/levels.h"
 #include "db/version/version_set.h"
 #include "env/file_system.h"
 #include "env/scheduler.h"

@@ -12,6 +12,8 @@ constexpr std::uint64_t kLevel0Memtables = 8;
 // Level 1 is rewritten whole. Deeper compactions pick the least overlap, which costs about half as
 // much at the same ratio, so this ratio is smaller.
 constexpr std::uint64_t kLevel1Ratio = 2;
+// Of a flush or a compaction output, whichever is smaller.
+constexpr std::uint64_t kSmallTableShare = 64;
 
 }  // namespace
 
@@ -25,7 +27,10 @@ LevelLimits LimitsOf(const Options& options) {
   return {.level0_tables_max = options.level0_tables_max,
           .level0_bytes_max = level0_bytes,
           .level1_bytes_max = level1_bytes,
-          .ratio = options.level_ratio};
+          .ratio = options.level_ratio,
+          .is_fixed = options.level1_bytes_max != 0,
+          .small_table_bytes =
+              std::min(options.table_bytes, options.memtable_bytes) / kSmallTableShare};
 }
 
 }  // namespace firn

@@ -3,7 +3,7 @@
 // Derives the size limit of each level from the options.
 #pragma once
 
-#include "db/compaction/picker.h"
+#include "db/compaction/levels.h"
 #include "firn/options.h"
 
 namespace firn {

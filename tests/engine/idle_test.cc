@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/cost_meter.h"
 #include "engine/test_engine.h"
 
 namespace firn::idle_test {
@@ -97,7 +98,7 @@ TEST_F(Idle, BacksOffOnAFullDisk) {
                          .for_ever = true,
                          .code = ErrorCode::kNoSpace});
   const std::uint64_t before = engine_.files().Count(OperationKind::kAllocate);
-  engine_.scheduler().Advance(std::chrono::minutes(1));
+  CostMeter(engine_).Run(std::chrono::minutes(1));
   const std::uint64_t tries = engine_.files().Count(OperationKind::kAllocate) - before;
   EXPECT_GE(tries, 10u);
   EXPECT_LE(tries, 100u);
@@ -108,7 +109,7 @@ TEST_F(Idle, BacksOffOnAFullDisk) {
 TEST_F(Idle, AFewDeletionsAreNotWorthAFlush) {
   Open();
   Fill();
-  for (int number = 0; number < kEntries / 10; ++number) {
+  for (int number = 0; number < kEntries / 30; ++number) {
     engine_.Delete(std::to_string(number)).value();
   }
   Pause();
@@ -263,9 +264,14 @@ class EarlyMerge : public testing::Test {
   TestEngine engine_;
 };
 
-TEST_F(EarlyMerge, IsThrottledDuringWrites) {
-  EXPECT_GE(Merge([this] { engine_.Put("1", "later").value(); }), 5 * kWork);
-  EXPECT_EQ(engine_.Get("1").value(), "later");
+TEST_F(EarlyMerge, IsThrottledUnderLoad) {
+  const std::string value(40'000, 'v');
+  EXPECT_GE(Merge([&] { engine_.Put("1", value).value(); }), 5 * kWork);
+  EXPECT_EQ(engine_.Get("1").value(), value);
+}
+
+TEST_F(EarlyMerge, RunsAtFullSpeedBesideATrickle) {
+  EXPECT_EQ(Merge([this] { engine_.Put("1", "later").value(); }), kWork);
 }
 
 TEST_F(EarlyMerge, RunsAtFullSpeedWhileIdle) {

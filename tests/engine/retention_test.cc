@@ -145,7 +145,9 @@ TEST_F(PastOfOneKey, ReclaimsSpaceWhenRetentionAdvances) {
 }
 
 TEST_F(PastOfOneKey, DropsObsoleteTablesWithoutRewritingThem) {
-  engine_.Open(SmallOptions()).value();
+  Options options = SmallOptions();
+  options.compact_when_idle = false;  // It would rewrite the table that is partly obsolete.
+  engine_.Open(options).value();
   auto row = [](int number) { return "h" + std::to_string(100'000 + number); };
   for (int i = 0; i < 5'000; ++i) {
     engine_.Put(row(i), std::string(50, 'v')).value();

@@ -98,30 +98,31 @@ class EndlessLoad {
         jobs_[lane].reset();
       }
       while (!jobs_[lane]) {
-        const BusyTables busy = Busy();
-        auto plan = lane == kLevel0Lane ? PickLevel0(*version_, limits_, busy)
-                                        : PickDeep(*version_, limits_, busy);
-        if (!plan) {
+        auto decision = PickCompaction({.version = *version_,
+                                        .limits = limits_,
+                                        .accounts = {},
+                                        .running = Running(),
+                                        .first_level = lane == kLevel0Lane ? 0 : 1,
+                                        .last_level = lane == kLevel0Lane ? 0 : kLevelCount - 1});
+        if (!decision) {
           break;
         }
-        const nanoseconds took = plan->trivial_move
-                                     ? nanoseconds(0)
-                                     : TimeFor(plan->input_bytes(), kMergeBytesPerSecond);
-        jobs_[lane] = {.plan = *std::move(plan), .begin = now_, .end = now_ + took};
+        CompactionPlan& plan = decision->plan;
+        const nanoseconds took =
+            plan.trivial_move ? nanoseconds(0) : TimeFor(plan.input_bytes(), kMergeBytesPerSecond);
+        jobs_[lane] = {.plan = std::move(plan), .begin = now_, .end = now_ + took};
       }
     }
   }
 
-  BusyTables Busy() const {
-    BusyTables busy;
+  std::vector<PlanBounds> Running() const {
+    std::vector<PlanBounds> running;
     for (const auto& job : jobs_) {
-      for (const CompactionInput& input : job ? job->plan.inputs : std::vector<CompactionInput>()) {
-        for (const auto& table : input.tables) {
-          busy.insert(table->meta().name.number);
-        }
+      if (job) {
+        running.push_back(job->plan.bounds());
       }
     }
-    return busy;
+    return running;
   }
 
   // Keys are unique, so no data is dropped. The outputs split the input range evenly.
@@ -136,7 +137,8 @@ class EndlessLoad {
     const KeyRange range = job.plan.range();
     const std::uint64_t first = std::stoull(range.smallest);
     const std::uint64_t keys = std::stoull(range.largest) - first + 1;
-    const std::uint64_t outputs = std::max<std::uint64_t>(1, bytes / kTableBytes);
+    const std::uint64_t outputs =
+        job.plan.target_level == 0 ? 1 : std::max<std::uint64_t>(1, bytes / kTableBytes);
     for (std::uint64_t i = 0; i < outputs; ++i) {
       edit.added.push_back(
           {.level = job.plan.target_level,

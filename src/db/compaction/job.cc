@@ -16,11 +16,12 @@
 #include "base/loser_tree.h"
 #include "db/compaction/held_outputs.h"
 #include "db/compaction/merge_helper.h"
-#include "db/compaction/picker.h"
+#include "db/compaction/plan.h"
 #include "db/compaction/run_scan.h"
 #include "db/compaction/version_filter.h"
 #include "firn/result.h"
 #include "format/entry.h"
+#include "format/keyspace.h"
 #include "sstable/table_cursor.h"
 
 namespace firn {
@@ -34,6 +35,8 @@ constexpr std::uint64_t kGrandparentTablesMax = 10;
 // If outputs and inputs have similar sizes, their boundaries may rarely align. After this many
 // outputs, one is cut short to align them.
 constexpr std::size_t kOutputsBetweenParts = 3;
+// A keyspace gets tables of its own if it fills this fraction of one.
+constexpr std::uint64_t kKeyspaceTableShare = 16;
 
 // A table's key range and size. Does not keep the file alive.
 struct Extent {
@@ -77,11 +80,16 @@ class ExtentCursor {
   std::size_t next_ = 0;
 };
 
-// Answers whether a table deeper than the target may hold a key. Keys must come in order.
+// Answers whether a table older than the outputs may hold a key. Keys must come in order.
 class DeeperTables {
  public:
-  DeeperTables(const Version& version, int target_level) {
-    for (int level = target_level + 1; level < kLevelCount; ++level) {
+  DeeperTables(const Version& version, const CompactionPlan& plan) {
+    for (const auto& table : plan.target_level == 0 ? version.tables(0) : TableList()) {
+      if (std::ranges::count(plan.inputs.front().tables, table) == 0) {
+        levels_.emplace_back(ExtentsOf({table}));
+      }
+    }
+    for (int level = plan.target_level + 1; level < kLevelCount; ++level) {
       if (!version.tables(level).empty()) {
         levels_.emplace_back(ExtentsOf(version.tables(level)));
       }
@@ -185,7 +193,8 @@ class Job {
         seen_by_all_(setup_.readers.SeenByAll(kSequenceMax)),
         merge_helper_(setup_.merges, setup_.now,
                       [this](const Entry& entry) { return Write(entry, false); }),
-        deeper_(*setup_.version, plan.target_level),
+        deeper_(*setup_.version, plan),
+        left_out_(ExtentsOf(plan.left_out)),
         cutter_(ExtentsOf(plan.grandparents), setup_.output.options.table_bytes),
         output_(setup_.output),
         held_(plan.holds, setup_.output, plan.inputs.front().level) {
@@ -364,12 +373,32 @@ class Job {
                : output.AddLarge(entry, std::make_unique<CopiedValue>(entry.value));
   }
 
-  // Whether to cut the output before `key`.
+  // Whether to cut the output before `key`. Level 0 counts its tables, so it gets only one.
   bool EndsBefore(std::string_view key) {
+    if (target_level_ == 0) {
+      return false;
+    }
     const bool input_ended = replaced_.PassUntil(key).has_value();
     const bool part_is_late = outcome_.edit.added.size() >= kOutputsBetweenParts;
+    left_out_.PassUntil(last_key_);
     return cutter_.CutBefore(key, output_.bytes(), input_ended) || (input_ended && part_is_late) ||
+           left_out_.NextBeginsBy(key) || SeparatesKeyspaces(key) ||
            output_.filter_memory_bytes() >= setup_.filter_memory_bytes;
+  }
+
+  // Whether `key` begins a keyspace, and that or the output so far is large. A busy keyspace then
+  // does not drag a cold neighbour into its compactions.
+  bool SeparatesKeyspaces(std::string_view key) const {
+    if (!IsKeyspaceKey(key) || last_key_.starts_with(key.substr(0, kKeyspacePrefixBytes))) {
+      return false;
+    }
+    const std::string end = KeyspacePrefix(NumberOf(key) + 1);
+    std::uint64_t ahead = 0;
+    for (const RunScan& source : sources_) {
+      ahead += source.WeightBefore(end);
+    }
+    return std::max(output_.bytes(), ahead) >=
+           setup_.output.options.table_bytes / kKeyspaceTableShare;
   }
 
   Result<void> FinishOutput() {
@@ -393,7 +422,7 @@ class Job {
     }
     FIRN_TRY(setup_.output.files.SyncDirectory(setup_.directory));
     Replace(replaced_.passed());
-    return setup_.install(std::exchange(outcome_.edit, {}));
+    return setup_.install(std::exchange(outcome_.edit, {}), last_key_);
   }
 
   // `inputs` starts at the first input, so some may already be replaced.
@@ -421,6 +450,7 @@ class Job {
   std::string expiry_;          // Encoded expiry of the last expiring entry.
   std::string replaced_value_;  // Set by the compaction filter.
   DeeperTables deeper_;
+  ExtentCursor left_out_;
   OutputCutter cutter_;
   TableOutput output_;
   HeldOutputs held_;

@@ -19,7 +19,7 @@
 #include <memory>
 #include <string_view>
 
-#include "db/compaction/picker.h"
+#include "db/compaction/plan.h"
 #include "db/version/table_output.h"
 #include "firn/options.h"
 #include "firn/result.h"
@@ -48,8 +48,9 @@ struct CompactionSetup {
   StoredFilter filter{};  // Null keeps everything.
   // Called about every thousand entries with the bytes written so far. An error aborts the job.
   std::function<Result<void>(std::uint64_t written)> pause;
-  // Installs a part. The caller takes ownership of its outputs, even on failure.
-  std::function<Result<void>(VersionEdit part)> install;
+  // Installs the part that ends with `last_key`. The caller takes ownership of its outputs, even on
+  // failure.
+  std::function<Result<void>(VersionEdit part, std::string_view last_key)> install;
 };
 
 struct CompactionOutcome {

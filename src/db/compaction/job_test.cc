@@ -81,21 +81,22 @@ class JobTest : public testing::Test {
     std::optional<CompactionPlan> plan = PlanLevel(*versions_->version(), level);
     plan->in_parts = true;
     parts_ = 0;
-    CompactionSetup setup{.output = setup_,
-                          .directory = "/",
-                          .version = versions_->version(),
-                          .readers = {.sequences = {{last_sequence_}}, .retention = {}},
-                          .read_memory_bytes = 1 << 20,
-                          .pause = [](std::uint64_t) { return Result<void>(); },
-                          .install = [this, failing](const VersionEdit& part) -> Result<void> {
-                            if (++parts_ >= failing) {
-                              return Error{ErrorCode::kNoSpace, "no space for the edit"};
-                            }
-                            EXPECT_FALSE(part.removed.empty());
-                            FIRN_TRY(Install(part));
-                            Check();
-                            return {};
-                          }};
+    CompactionSetup setup{
+        .output = setup_,
+        .directory = "/",
+        .version = versions_->version(),
+        .readers = {.sequences = {{last_sequence_}}, .retention = {}},
+        .read_memory_bytes = 1 << 20,
+        .pause = [](std::uint64_t) { return Result<void>(); },
+        .install = [this, failing](const VersionEdit& part, std::string_view) -> Result<void> {
+          if (++parts_ >= failing) {
+            return Error{ErrorCode::kNoSpace, "no space for the edit"};
+          }
+          EXPECT_FALSE(part.removed.empty());
+          FIRN_TRY(Install(part));
+          Check();
+          return {};
+        }};
     FIRN_TRY_ASSIGN(const CompactionOutcome outcome,
                     RunCompaction(*std::exchange(plan, std::nullopt), std::move(setup)));
     FIRN_TRY(Install(outcome.edit));

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <cstdio>
 #include <sstream>
@@ -18,7 +19,7 @@ namespace {
 // "L0: 3 4 + L1: 1 -> L1, cut at 7 8", "move L0: 5 -> L1",
 // "L0: 3 4 -> L1, around damage in [d .. f]"
 std::string Describe(const CompactionPlan& plan) {
-  std::string text = plan.trivial_move ? "move " : "";
+  std::string text = plan.trivial_move ? "move " : plan.delete_only ? "drop " : "";
   for (const CompactionInput& input : plan.inputs) {
     if (&input != &plan.inputs.front()) {
       text += " + ";
@@ -29,6 +30,10 @@ std::string Describe(const CompactionPlan& plan) {
     }
   }
   text += " -> L" + std::to_string(plan.target_level);
+  for (const auto& table : plan.left_out) {
+    text += table == plan.left_out.front() ? ", without" : "";
+    text += " " + std::to_string(table->meta().name.number.value);
+  }
   for (const auto& table : plan.grandparents) {
     text += table == plan.grandparents.front() ? ", cut at" : "";
     text += " " + std::to_string(table->meta().name.number.value);
@@ -40,14 +45,31 @@ std::string Describe(const CompactionPlan& plan) {
   return text;
 }
 
+// "reclaim, gain 900, cost 100: L1: 7 -> L1"
+std::string Describe(const Decision& decision) {
+  constexpr std::array kReasons = {"damaged",    "obsolete",     "isolated",
+                                   "small runs", "level 0 full", "range debt",
+                                   "reclaim",    "level full",   "sweep"};
+  return std::string(kReasons.at(static_cast<std::size_t>(decision.reason))) + ", gain " +
+         std::to_string(std::lround(decision.gain)) + ", cost " +
+         std::to_string(std::lround(decision.cost)) + ": " + Describe(decision.plan);
+}
+
+KeyRange ParseRange(const std::string& word) {
+  const auto dots = word.find("..");
+  return {.smallest = word.substr(0, dots), .largest = word.substr(dots + 2)};
+}
+
 // Builds a tree from text and queries it:
-//   layout            lines "L1: 4:[a..c]=100 …" (number, bounds, bytes). "=100/20/5" means 20
-//                     entries with 5 tombstones; the default is one entry. '!' marks damage.
-//                     Higher numbers hold newer writes. Filters have 10 bits per entry, or per
-//                     key if a fourth number gives the key count.
-//   pick-level0, pick-deep, pick-idle, pick-idle-deep, pick-level0-deletions, pick-deep-deletions
-//   [busy=4,…], pick-idle-versions oldest-reader=N, oldest-of-level0 BYTES, plan-level N,
-//   plan-range [from..to], debt, pressure [merges=off], flush-worthwhile TOMBSTONES
+//   limits tables=N bytes=N [level1=N] [ratio=N] [small=N] [fixed=1]
+//   layout    lines "L1: 4:[a..c]=100 …" (number, bounds, bytes). "=100/20/5" means 20 entries with
+//             5 tombstones; the default is one entry. "@9=500" references 500 bytes of blob file 9,
+//             and '!' marks damage. Higher numbers hold newer writes. "blobs: 9=2000 …"
+//   account N [garbage= expired= deleted= overwritten= tombstones= depth= ranges= untouched=N
+//             obsolete=1 aged=1]
+//   pick [effort=least|load|rest] [running=1-2:a..f] [budget=spent] [range-debt=1]
+//   oldest-of-level0 BYTES, plan-level N, plan-range [from..to], debt, targets, pressure
+//   [merges=off]
 class Shape {
  public:
   std::string Run(const golden::Command& command) {
@@ -55,7 +77,9 @@ class Shape {
       limits_ = {.level0_tables_max = static_cast<unsigned>(std::stoul(command.Get("tables"))),
                  .level0_bytes_max = std::stoull(command.Get("bytes")),
                  .level1_bytes_max = std::stoull(command.Get("level1", "10000")),
-                 .ratio = static_cast<unsigned>(std::stoul(command.Get("ratio", "10")))};
+                 .ratio = static_cast<unsigned>(std::stoul(command.Get("ratio", "10"))),
+                 .is_fixed = command.Get("fixed") == "1",
+                 .small_table_bytes = std::stoull(command.Get("small", "0"))};
       return "ok";
     }
     if (command.name == "layout") {
@@ -64,8 +88,18 @@ class Shape {
     if (command.name == "debt") {
       return std::to_string(CompactionDebt(*version_, limits_));
     }
-    if (command.name == "flush-worthwhile") {
-      return IsFlushWorthwhile(*version_, std::stoull(command.words.at(0))) ? "yes" : "no";
+    if (command.name == "account") {
+      return SetAccount(command);
+    }
+    if (command.name == "pick") {
+      return Pick(command);
+    }
+    if (command.name == "targets") {
+      std::string text = "L1 to L4:";
+      for (int level = 1; level <= 4; ++level) {
+        text += " " + std::to_string(TargetBytes(*version_, level, limits_));
+      }
+      return text;
     }
     if (command.name == "pressure") {
       const WritePressure pressure =
@@ -84,34 +118,40 @@ class Shape {
     return part.value > 0 ? name + Percent(part.value) + " of " + Percent(part.share) : "";
   }
 
+  std::string SetAccount(const golden::Command& command) {
+    const auto number = [&command](const char* name) { return std::stod(command.Get(name, "0")); };
+    accounts_[{std::stoull(command.words.at(0))}] = {
+        .garbage = number("garbage") + number("expired"),
+        .expired = number("expired"),
+        .tombstone_bytes = number("tombstones"),
+        .range_tombstones = static_cast<std::size_t>(number("ranges")),
+        .is_obsolete = number("obsolete") > 0,
+        .is_aged = number("aged") > 0,
+        .deleted = number("deleted"),
+        .overwritten = number("overwritten"),
+        .depth = static_cast<int>(number("depth")),
+        .untouched = {{static_cast<std::uint64_t>(number("untouched"))}}};
+    return "ok";
+  }
+
+  std::string Pick(const golden::Command& command) const {
+    const std::string effort = command.Get("effort", "load");
+    PickerInputs inputs{.version = *version_,
+                        .limits = limits_,
+                        .accounts = accounts_,
+                        .effort = effort == "rest"   ? Effort::kAtRest
+                                  : effort == "load" ? Effort::kUnderLoad
+                                                     : Effort::kLeast,
+                        .may_reclaim = command.Get("budget") != "spent",
+                        .has_range_debt = command.Get("range-debt") == "1"};
+    if (const std::string running = command.Get("running"); !running.empty()) {
+      inputs.running.push_back({running[0] - '0', running[2] - '0', ParseRange(running.substr(4))});
+    }
+    const std::optional<Decision> decision = PickCompaction(inputs);
+    return decision ? Describe(*decision) : "nothing";
+  }
+
   std::optional<CompactionPlan> Plan(const golden::Command& command) {
-    BusyTables busy;
-    std::istringstream list(command.Get("busy"));
-    for (std::string number; std::getline(list, number, ',');) {
-      busy.insert({std::stoull(number)});
-    }
-    if (command.name == "pick-level0") {
-      return PickLevel0(*version_, limits_, busy);
-    }
-    if (command.name == "pick-deep") {
-      return PickDeep(*version_, limits_, busy);
-    }
-    if (command.name == "pick-idle") {
-      return PickIdleLevel0(*version_, limits_, busy);
-    }
-    if (command.name == "pick-idle-deep") {
-      return PickDeepDeletions(*version_, /*under_write_load=*/false, busy);
-    }
-    if (command.name == "pick-level0-deletions") {
-      return PickLevel0Deletions(*version_, busy);
-    }
-    if (command.name == "pick-deep-deletions") {
-      return PickDeepDeletions(*version_, /*under_write_load=*/true, busy);
-    }
-    if (command.name == "pick-idle-versions") {
-      return PickIdleVersions(*version_,
-                              {.oldest_reader = {std::stoull(command.Get("oldest-reader"))}}, busy);
-    }
     if (command.name == "oldest-of-level0") {
       return OldestOf(*PlanLevel(*version_, 0), *version_, std::stoull(command.words.at(0)));
     }
@@ -120,9 +160,7 @@ class Shape {
     }
     std::optional<KeyRange> range;
     if (!command.words.empty()) {
-      const std::string& word = command.words[0];
-      const auto dots = word.find("..");
-      range = KeyRange{.smallest = word.substr(0, dots), .largest = word.substr(dots + 2)};
+      range = ParseRange(command.words[0]);
     }
     return PlanRange(*version_, range);
   }
@@ -147,6 +185,7 @@ class Shape {
       return version.error().Describe();
     }
     version_ = *version;
+    accounts_.clear();
     for (int level = 0; level < kLevelCount; ++level) {
       for (const auto& table : version_->tables(level)) {
         if (std::ranges::find(damaged, table->meta().name.number.value) != damaged.end()) {
@@ -164,16 +203,14 @@ class Shape {
     unsigned bytes = 0;
     unsigned entries = 1;
     unsigned tombstones = 0;
-    unsigned keys = 0;
-    EXPECT_GE(std::sscanf(word.c_str(), "%u:[%31[^.]..%31[^]]]=%u/%u/%u/%u", &number, smallest,
-                          largest, &bytes, &entries, &tombstones, &keys),
+    EXPECT_GE(std::sscanf(word.c_str(), "%u:[%31[^.]..%31[^]]]=%u/%u/%u", &number, smallest,
+                          largest, &bytes, &entries, &tombstones),
               4)
         << word;
     TableMeta meta{.name = {.birth_level = 0, .number = {number}}, .properties = {}};
     meta.properties.entry_count = entries;
     meta.properties.tombstone_count = tombstones;
     meta.properties.file_bytes = bytes;
-    meta.properties.filter_bits = 10 * (keys == 0 ? entries : keys);
     meta.properties.largest_sequence = {number};
     meta.properties.smallest_key = smallest;
     meta.properties.largest_key = largest;
@@ -181,6 +218,7 @@ class Shape {
   }
 
   LevelLimits limits_;
+  Accounts accounts_;
   std::shared_ptr<const Version> version_ = std::make_shared<Version>();
 };
 

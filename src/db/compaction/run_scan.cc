@@ -11,7 +11,7 @@
 
 #include "base/check.h"
 #include "base/key_head.h"
-#include "db/compaction/picker.h"
+#include "db/compaction/plan.h"
 #include "firn/result.h"
 #include "format/entry.h"
 #include "sstable/table_cursor.h"
@@ -108,6 +108,22 @@ Result<void> RunScan::Next() {
   }
   FIRN_TRY(MarkDamaged(scan_->status()));
   return OpenNext();
+}
+
+std::uint64_t RunScan::WeightBefore(std::string_view key) const {
+  if (!valid() || entry_.key >= key) {
+    return 0;
+  }
+  const Table& table = scan_->table();
+  const double share =
+      table.ApproximateFractionBefore(key) - table.ApproximateFractionBefore(entry_.key);
+  auto weight = static_cast<std::uint64_t>(
+      share * static_cast<double>(tables_[next_table_ - 1]->meta().weight()));
+  for (std::size_t i = next_table_; i < tables_.size() && tables_[i]->meta().largest_key() < key;
+       ++i) {
+    weight += tables_[i]->meta().weight();
+  }
+  return weight;
 }
 
 Result<void> RunScan::MarkDamaged(Result<void> result) const {

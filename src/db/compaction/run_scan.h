@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "db/compaction/picker.h"
+#include "db/compaction/plan.h"
 #include "firn/result.h"
 #include "format/entry.h"
 #include "format/value_source.h"
@@ -36,6 +36,8 @@ class RunScan {
   // See Table::Scan.
   bool value_is_deferred() const { return scan_->value_is_deferred(); }
   std::unique_ptr<ValueSource> OpenValue() const;
+  // Estimates the weight (see TableMeta) of the entries from the current one up to `key`.
+  std::uint64_t WeightBefore(std::string_view key) const;
   std::uint64_t head() const { return head_; }
   std::uint64_t bytes_read() const { return bytes_read_; }
 

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include "db/compaction/damage.h"
+
 namespace firn {
 namespace {
 

@@ -18,7 +18,7 @@
 #include <optional>
 
 #include "base/mutex.h"
-#include "db/compaction/picker.h"
+#include "db/compaction/levels.h"
 
 namespace firn {
 

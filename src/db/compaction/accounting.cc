@@ -1,0 +1,321 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/compaction/accounting.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <ranges>
+#include <string_view>
+#include <utility>
+
+#include "base/read_context.h"
+#include "sstable/table_scan.h"
+
+namespace firn {
+namespace {
+
+constexpr std::chrono::days kFilterPeriod{30};
+constexpr int kTablesPerUpdate = 32;
+// A survey costs about as much as writing the table did, within these bounds.
+constexpr std::uint64_t kLookupsMin = 48;
+constexpr std::uint64_t kLookupsMax = 256;
+// A store with many tables keeps less of each sample in memory.
+constexpr std::size_t kSampledPerStore = 16'384;
+constexpr std::size_t kSampledPerTableMin = 15;
+constexpr std::size_t kRangeTombstonesCounted = 4'096;
+
+// A table without a sample is tiny or from an earlier release. Its first and last key stand in.
+TableSample LoadSample(const TableFile& table, std::size_t entries_max) {
+  const TableProperties& about = table.meta().properties;
+  TableSample sample = table.ReadSample().value_or(TableSample{});
+  while (sample.entries.size() > entries_max) {
+    sample.Halve();
+  }
+  if (sample.entries.empty()) {
+    const std::uint64_t bytes = (about.key_bytes + about.value_bytes) / about.entry_count;
+    sample.entries = {
+        {.key = about.smallest_key, .sequence = about.largest_sequence, .bytes = bytes},
+        {.key = about.largest_key, .sequence = about.largest_sequence, .bytes = bytes}};
+  }
+  sample.entries.shrink_to_fit();
+  return sample;
+}
+
+double BytesPerSampled(const TableFile& table, const TableSample& sample) {
+  return static_cast<double>(table.data_bytes()) / static_cast<double>(sample.entries.size());
+}
+
+// Returns the kind of the key's newest version in the table, if it has one and can be read.
+std::optional<Kind> KindIn(const TableFile* table, std::string_view key) {
+  if (table == nullptr || IsDamaged(*table)) {
+    return std::nullopt;
+  }
+  const auto owner = std::make_shared<ReadOwner>();  // The caller's Version keeps the table alive.
+  ReadContext context;
+  context.SetOwner(owner.get());
+  context.SetFillCache(false);
+  const Found found = table->Find(Lookup(key, kSequenceMax), context).value_or(std::nullopt);
+  return found ? std::optional(found->kind) : std::nullopt;
+}
+
+// The tables of `targets` that are large enough to matter and in which `table` has no key.
+std::vector<TableNumber> UntouchedBy(const TableFile& table, TableSpan targets,
+                                     std::uint64_t bytes_min) {
+  std::vector<TableNumber> untouched;
+  std::optional<Table::Scan> scan;
+  for (const auto& target : targets) {
+    const TableMeta& meta = target->meta();
+    if (meta.weight() < bytes_min || meta.smallest_key() <= table.meta().smallest_key() ||
+        meta.largest_key() >= table.meta().largest_key()) {
+      continue;
+    }
+    if (!scan) {
+      auto opened = table.Open();
+      if (!opened) {
+        break;
+      }
+      scan.emplace(*std::move(opened), Table::Scan::Cached::kUse, 0,
+                   Table::Scan::LargeValues::kDeferred);
+    }
+    if (scan->valid() && scan->entry().key < meta.smallest_key()) {
+      scan->Seek(meta.smallest_key());
+    }
+    if (scan->valid() && scan->entry().key > meta.largest_key()) {
+      untouched.push_back(meta.name.number);
+    }
+  }
+  return untouched;
+}
+
+// A sorted run that is older than some table, and the part of it that this table overlaps.
+struct OlderRun {
+  int level;
+  const SortedRun* run;
+  TableSpan tables;
+};
+
+std::vector<OlderRun> RunsBelow(const Version& version, int level, const TableFile& table) {
+  KeyRange range;
+  range.Extend(table.meta());
+  std::vector<OlderRun> runs;
+  bool is_older = false;
+  for (const SortedRun& run : version.level0_runs()) {
+    if (is_older && range.Overlaps(run.tables().front()->meta())) {
+      runs.push_back({0, &run, run.tables()});
+    }
+    is_older = is_older || run.tables().front().get() == &table;
+  }
+  for (++level; level <= version.deepest_level(); ++level) {
+    if (const TableSpan tables = OverlapIn(version, level, range); !tables.empty()) {
+      runs.push_back({level, &version.sorted_level(level), tables});
+    }
+  }
+  return runs;
+}
+
+// Counts the range tombstones that the table keeps alive, and finds out if they hide all of it.
+void WalkRangeTombstones(const TableMeta& table, const RangeSet& ranges, SequenceNumber seen_by_all,
+                         TableAccount& account) {
+  bool is_hidden = true;
+  for (std::string_view key = table.smallest_key();
+       is_hidden || account.range_tombstones < kRangeTombstonesCounted;) {
+    const RangeCover cover = ranges.At(key, seen_by_all);
+    is_hidden = is_hidden && cover.sequence > table.properties.largest_sequence;
+    account.range_tombstones += table.MayBeHiddenBy(cover.sequence) ? 1 : 0;
+    if (!cover.upper || *cover.upper > table.largest_key()) {
+      break;
+    }
+    key = *cover.upper;
+  }
+  account.is_obsolete = is_hidden;
+}
+
+// Whether `now` has reached `event`. If not, moves `horizon` up to it.
+template <typename Time>
+bool HasPassed(Time event, Time now, Time& horizon) {
+  horizon = event > now ? std::min(horizon, event) : horizon;
+  return event <= now;
+}
+
+}  // namespace
+
+bool Accountant::Horizon::IsReached(const Version& version, const AccountingFacts& facts) const {
+  return facts.confirmed_now >= confirmed || facts.wall_now >= wall ||
+         facts.readers.sequences.front() >= reader ||
+         facts.readers.SeenByAll(version.newest_range_tombstone()) != ranges_seen ||
+         facts.readers.retention.since != history_since;
+}
+
+Accounts Accountant::Update(const Version& version, const AccountingFacts& facts) {
+  const std::size_t sampled_max =
+      std::max<std::size_t>(kSampledPerTableMin, kSampledPerStore / (version.table_count() + 1));
+  auto before = std::exchange(records_, {});
+  horizon_ = {.ranges_seen = facts.readers.SeenByAll(version.newest_range_tombstone()),
+              .history_since = facts.readers.retention.since};
+  sampled_entries_ = 0;
+  Accounts accounts;
+  int reads_left = kTablesPerUpdate;
+  // Oldest first, because a survey needs the samples below.
+  for (int level = version.deepest_level(); level >= 0; --level) {
+    for (const auto& table : version.tables(level) | std::views::reverse) {
+      const TableNumber number = table->meta().name.number;
+      auto known = before.extract(number);
+      const bool must_read = !known || known.mapped().surveyed_in != level;
+      if (must_read && reads_left-- <= 0) {
+        horizon_.confirmed = UnixTime{0};
+        continue;
+      }
+      Record& record = known ? records_.insert(std::move(known)).position->second
+                             : records_[number] = {.sample = LoadSample(*table, sampled_max)};
+      if (must_read) {
+        Survey(version, level, *table, record);
+      }
+      if (must_read || record.horizon.IsReached(version, facts)) {
+        Assess(version, facts, *table, record);
+      }
+      horizon_.confirmed = std::min(horizon_.confirmed, record.horizon.confirmed);
+      horizon_.wall = std::min(horizon_.wall, record.horizon.wall);
+      horizon_.reader = std::min(horizon_.reader, record.horizon.reader);
+      sampled_entries_ += record.sample.entries.size();
+      accounts.emplace(number, record.account);
+    }
+  }
+  return accounts;
+}
+
+// Looks up the sampled keys of older tables. The result stays right while those are compacted,
+// because the version that an entry hides is the newest one in them.
+void Accountant::Survey(const Version& version, int level, const TableFile& table,
+                        Record& record) const {
+  const std::vector<OlderRun> runs = RunsBelow(version, level, table);
+  record.surveyed_in = level;
+  record.below = {.is_bottommost = runs.empty()};
+  std::vector<std::pair<const OlderRun*, const TableFile*>> older;
+  std::size_t sampled = 0;
+  std::uint64_t data_bytes = 0;
+  for (const OlderRun& run : runs) {
+    for (const auto& other : run.tables) {
+      if (const auto found = records_.find(other->meta().name.number); found != records_.end()) {
+        older.emplace_back(&run, other.get());
+        sampled += found->second.sample.entries.size();
+        data_bytes += other->data_bytes();
+      }
+    }
+  }
+  // After a restart, do not open a table that only adds a little to much data.
+  const TableProperties& about = table.meta().properties;
+  if (table.opened() == nullptr && table.partitioned() == nullptr && level > 0 &&
+      about.tombstone_count == 0 && 8 * table.data_bytes() < data_bytes) {
+    return;
+  }
+  const std::size_t stride = sampled / std::clamp(about.entry_count / 4 + 8 * about.tombstone_count,
+                                                  kLookupsMin, kLookupsMax) +
+                             1;
+  std::size_t turn = table.meta().name.number.value;
+  for (const auto& [run, other] : older) {
+    const TableSample& sample = records_.at(other->meta().name.number).sample;
+    for (const SampledEntry& entry : sample.entries) {
+      if (++turn % stride != 0 || entry.replaced_at.value != 0 || entry.key < about.smallest_key ||
+          entry.key > about.largest_key) {
+        continue;
+      }
+      const Kind kind = KindIn(&table, entry.key).value_or(Kind::kMerge);
+      if (kind != Kind::kMerge && std::none_of(runs.data(), run, [&entry](const OlderRun& above) {
+            return KindIn(above.run->TableFor(entry.key), entry.key).has_value();
+          })) {
+        (kind == Kind::kDelete ? record.below.deleted : record.below.overwritten) +=
+            static_cast<double>(stride) * BytesPerSampled(*other, sample);
+        record.below.depth = run->level;
+      }
+    }
+  }
+  if (level + 1 < kLevelCount && !IsDamaged(table)) {
+    const KeyRange range{.smallest = about.smallest_key, .largest = about.largest_key};
+    record.below.untouched =
+        UntouchedBy(table, OverlapIn(version, level + 1, range), small_table_bytes_);
+  }
+}
+
+// Counts only what a compaction that starts now is sure to drop, so none is repeated.
+void Accountant::Assess(const Version& version, const AccountingFacts& facts,
+                        const TableFile& table, Record& record) const {
+  const TableMeta& meta = table.meta();
+  const Retention& retention = facts.readers.retention;
+  Horizon& horizon = record.horizon;
+  horizon = {.ranges_seen = horizon_.ranges_seen, .history_since = retention.since};
+  const auto is_seen_by_all = [&](SequenceNumber sequence, bool has_history) {
+    return HasPassed(sequence, facts.readers.sequences.front(), horizon.reader) &&
+           (!has_history || sequence <= retention.since);
+  };
+  const auto is_expired = [&](UnixTime time) {
+    return time.count() > 0 && HasPassed(time, facts.confirmed_now, horizon.confirmed);
+  };
+  TableAccount& account = record.account;
+  account = {.untouched = record.below.untouched};
+  if (is_seen_by_all(meta.properties.largest_sequence, retention.KeepsAnyOf(meta))) {
+    const TableProperties& about = meta.properties;
+    account = record.below;
+    account.tombstone_bytes =
+        static_cast<double>(meta.bytes()) * static_cast<double>(about.tombstone_count) /
+        static_cast<double>(about.entry_count) *
+        static_cast<double>(about.key_bytes + about.entry_count) /
+        static_cast<double>(about.key_bytes + about.entry_count + about.value_bytes);
+  }
+  const RangeSet& ranges = version.range_tombstones();
+  const bool meets_ranges = !ranges.empty() && meta.MayBeHiddenBy(horizon.ranges_seen);
+  if (meets_ranges) {
+    WalkRangeTombstones(meta, ranges, horizon.ranges_seen, account);
+  }
+  account.is_obsolete =
+      (account.is_obsolete && !retention.KeepsAnyOf(meta)) ||
+      (retention.Forgets(meta.smallest_key()) && retention.Forgets(meta.largest_key()));
+  const double each = BytesPerSampled(table, record.sample);
+  for (const SampledEntry& entry : record.sample.entries) {
+    if (is_expired(entry.expires)) {
+      account.expired += each;
+    } else if (retention.Forgets(entry.key) ||
+               (meets_ranges && ranges.Newest(entry.key, horizon.ranges_seen) > entry.sequence) ||
+               (entry.replaced_at.value != 0 &&
+                is_seen_by_all(entry.replaced_at, retention.Keeps(entry.key)))) {
+      account.garbage += each;
+    }
+  }
+  const auto all = static_cast<double>(table.data_bytes());
+  account.expired = std::max(account.expired, is_expired(meta.half_expired_at) ? all / 2 + 1 : 0);
+  account.garbage = std::min(all, account.garbage + account.expired +
+                                      (account.is_bottommost ? account.tombstone_bytes : 0));
+  // A time far ahead comes from a clock that was wrong.
+  account.is_aged = has_filter_ && (record.sample.written_at > facts.wall_now + kFilterPeriod ||
+                                    HasPassed<UnixTime>(record.sample.written_at + kFilterPeriod,
+                                                        facts.wall_now, horizon.wall));
+}
+
+Accountant::Freed Accountant::FreedBy(const Version& version,
+                                      const std::function<Found(const Lookup&)>& find,
+                                      SequenceNumber oldest_reader) const {
+  Freed freed;
+  for (int level = 0; level <= version.deepest_level(); ++level) {
+    for (const auto& table : version.tables(level)) {
+      const auto record = records_.find(table->meta().name.number);
+      if (record == records_.end()) {
+        continue;
+      }
+      freed.of += static_cast<double>(table->data_bytes());
+      for (const SampledEntry& entry : record->second.sample.entries) {
+        const Found found = find(Lookup(entry.key, oldest_reader));
+        if (found && found->kind != Kind::kMerge &&
+            version.range_tombstones().Newest(entry.key, kSequenceMax) <= entry.sequence) {
+          const std::size_t left =
+              found->kind == Kind::kDelete ? 0 : entry.key.size() + found->value.size();
+          freed.bytes +=
+              BytesPerSampled(*table, record->second.sample) *
+              std::max(0.0, 1 - static_cast<double>(left) /
+                                    static_cast<double>(std::max<std::uint64_t>(entry.bytes, 1)));
+        }
+      }
+    }
+  }
+  return freed;
+}
+
+}  // namespace firn

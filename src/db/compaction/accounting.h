@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Estimates what compacting each table would gain. Every table stores a sample of its entries,
+// weighted by bytes (sstable/table_sample.h), and one question finds all garbage: which sampled
+// entries would a compaction drop? Expiry, range tombstones and released snapshots answer it in
+// memory. What a table hides in older ones takes a bounded number of lookups, once.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "base/strong_id.h"
+#include "db/compaction/live_snapshots.h"
+#include "db/compaction/plan.h"
+#include "format/entry.h"
+#include "format/expiry.h"
+#include "sstable/table_sample.h"
+
+namespace firn {
+
+// Sizes are bytes on disk, separated values included. What a snapshot needs is not counted.
+struct TableAccount {
+  // In the table itself.
+  double garbage = 0;
+  double expired = 0;                // Part of the garbage.
+  double tombstone_bytes = 0;        // Part of the garbage if the table is bottommost.
+  std::size_t range_tombstones = 0;  // Those that stay in memory until it is rewritten.
+  bool is_obsolete = false;          // Certainly holds nothing but garbage.
+  bool is_aged = false;              // The compaction filter has not seen it for a long time.
+  // In older tables.
+  bool is_bottommost = false;  // None overlaps it.
+  double deleted = 0;
+  double overwritten = 0;
+  int depth = 0;                         // The deepest level with such data.
+  std::vector<TableNumber> untouched{};  // Tables of the next level that it spans without a key.
+};
+using Accounts = std::unordered_map<TableNumber, TableAccount>;
+
+// What accounts depend on, besides the Version.
+struct AccountingFacts {
+  LiveSnapshots readers;
+  UnixTime confirmed_now{0};  // For expiry.
+  UnixTime wall_now{0};       // For age.
+};
+
+// Not thread-safe.
+class Accountant {
+ public:
+  // The point until which an account stays right.
+  struct Horizon {
+    UnixTime confirmed = UnixTime::max();
+    UnixTime wall = UnixTime::max();
+    SequenceNumber reader = kSequenceMax;
+    // These must not change.
+    SequenceNumber ranges_seen{};
+    SequenceNumber history_since{};
+
+    bool IsReached(const Version& version, const AccountingFacts& facts) const;
+  };
+
+  // Smaller tables are never reported as untouched. Without a filter, tables do not age.
+  Accountant(std::uint64_t small_table_bytes, bool has_filter)
+      : small_table_bytes_(small_table_bytes), has_filter_(has_filter) {}
+
+  // Recomputes the accounts whose facts have changed. Reads from a few dozen tables at most; if
+  // more remain, horizon() is already reached. A table that fails to read is estimated without it.
+  Accounts Update(const Version& version, const AccountingFacts& facts);
+  const Horizon& horizon() const { return horizon_; }
+
+  // Estimates the bytes in tables that writes which are not yet flushed delete or shrink.
+  struct Freed {
+    double bytes = 0;
+    double of = 0;  // All bytes in tables.
+  };
+  Freed FreedBy(const Version& version, const std::function<Found(const Lookup&)>& find,
+                SequenceNumber oldest_reader) const;
+  // Calling Update or FreedBy this often takes less than a percent of a CPU.
+  std::chrono::nanoseconds review_interval() const {
+    return std::chrono::microseconds(50 * sampled_entries_);
+  }
+
+ private:
+  struct Record {
+    TableSample sample;
+    int surveyed_in = -1;  // The level in which `below` was computed.
+    TableAccount below{};
+    TableAccount account{};
+    Horizon horizon{.confirmed = UnixTime{0}};
+  };
+
+  void Survey(const Version& version, int level, const TableFile& table, Record& record) const;
+  void Assess(const Version& version, const AccountingFacts& facts, const TableFile& table,
+              Record& record) const;
+
+  const std::uint64_t small_table_bytes_;
+  const bool has_filter_;
+  std::unordered_map<TableNumber, Record> records_;
+  Horizon horizon_;
+  std::size_t sampled_entries_ = 0;
+};
+
+}  // namespace firn

@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/compaction/plan.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "base/check.h"
+
+namespace firn {
+namespace {
+
+// Completes a plan whose inputs are chosen. Damaged tables stay where they are.
+CompactionPlan CompletePlan(const Version& version, std::vector<CompactionInput> inputs,
+                            int target_level) {
+  CompactionPlan plan{.inputs = {}, .target_level = target_level};
+  for (CompactionInput& input : inputs) {
+    input.tables = WithoutDamaged(std::move(input.tables));
+    if (!input.tables.empty()) {
+      plan.inputs.push_back(std::move(input));
+    }
+  }
+  const int level = plan.inputs.front().level;
+  if (level < target_level) {
+    plan.holds = Obstacles(version, level).Holds(plan.range());
+  }
+  if (target_level + 1 < kLevelCount) {
+    plan.grandparents = version.Overlapping(target_level + 1, plan.range());
+  }
+  if (level == 0) {
+    plan.in_parts = target_level == 1;
+    plan.empty_tables = version.empty_tables();
+  }
+  return plan;
+}
+
+}  // namespace
+
+bool PlanBounds::ConflictsWith(const PlanBounds& other) const {
+  return (level == 0 && other.level == 0) ||
+         (level <= other.target_level && other.level <= target_level &&
+          range.smallest <= other.range.largest && other.range.smallest <= range.largest);
+}
+
+std::uint64_t CompactionPlan::input_bytes() const {
+  std::uint64_t bytes = 0;
+  for (const CompactionInput& input : inputs) {
+    for (const auto& table : input.tables) {
+      bytes += table->meta().bytes();
+    }
+  }
+  return bytes;
+}
+
+KeyRange CompactionPlan::range() const {
+  KeyRange range;
+  for (const CompactionInput& input : inputs) {
+    for (const auto& table : input.tables) {
+      range.Extend(table->meta());
+    }
+  }
+  return range;
+}
+
+KeyRange RangeOf(TableSpan tables) {
+  KeyRange range;
+  for (const auto& table : tables) {
+    range.Extend(table->meta());
+  }
+  return range;
+}
+
+TableSpan OverlapIn(const Version& version, int level, const KeyRange& range) {
+  const SortedRun& run = version.sorted_level(level);
+  const TableSpan rest = TableSpan(run.tables()).subspan(run.LowerBound(range.smallest));
+  return {rest.begin(), std::ranges::partition_point(rest, [&range](const auto& table) {
+            return table->meta().smallest_key() <= range.largest;
+          })};
+}
+
+TableList MovableTables(const Version& version, int level) {
+  const Obstacles obstacles(version, level);
+  TableList tables = WithoutDamaged(version.tables(level));
+  std::erase_if(tables, [&obstacles](const auto& table) { return obstacles.Keeps(*table); });
+  return tables;
+}
+
+CompactionPlan PlanDown(const Version& version, int level, TableSpan tables, TableList left_out) {
+  const Obstacles obstacles(version, level);
+  KeyRange moving;
+  for (const auto& table : tables) {
+    if (!IsDamaged(*table) && !obstacles.Keeps(*table)) {
+      moving.Extend(table->meta());
+    }
+  }
+  TableList below = moving.is_extended ? version.Overlapping(level + 1, moving) : TableList();
+  const bool trivial_move = level > 0 && tables.size() == 1 && below.empty();
+  std::erase_if(below, [&](const auto& table) { return std::ranges::count(left_out, table) > 0; });
+  CompactionPlan plan = CompletePlan(version,
+                                     {{.level = level, .tables = {tables.begin(), tables.end()}},
+                                      {.level = level + 1, .tables = std::move(below)}},
+                                     level + 1);
+  plan.trivial_move = trivial_move;
+  plan.left_out = std::move(left_out);
+  return plan;
+}
+
+CompactionPlan PlanInPlace(const Version& version, int level, TableSpan tables) {
+  CompactionPlan plan =
+      CompletePlan(version, {{.level = level, .tables = {tables.begin(), tables.end()}}}, level);
+  if (tables.size() > 1) {
+    plan.grandparents.clear();  // Cuts would undo the point of combining them.
+  }
+  return plan;
+}
+
+// Takes all of level 0, because leaving an old table behind would put newer data below it.
+std::optional<CompactionPlan> PlanLevel(const Version& version, int level, TableList left_out) {
+  FIRN_CHECK(level >= 0 && level + 1 < kLevelCount, level);
+  const TableList tables = level == 0 ? version.tables(0) : MovableTables(version, level);
+  if (level == 0 ? LoadOfLevel0(version).tables == 0 : tables.empty()) {
+    return std::nullopt;
+  }
+  CompactionPlan plan = PlanDown(version, level, tables, std::move(left_out));
+  plan.trivial_move = false;
+  return plan;
+}
+
+std::optional<CompactionPlan> PlanRange(const Version& version,
+                                        const std::optional<KeyRange>& range) {
+  std::vector<CompactionInput> inputs;
+  std::optional<KeyRange> hull = range;
+  KeyRange all;
+  bool holds_intact_table = false;
+  for (int level = 0; level < kLevelCount; ++level) {
+    TableList tables = hull ? version.Overlapping(level, *hull) : version.tables(level);
+    if (tables.empty()) {
+      continue;
+    }
+    inputs.push_back({.level = level, .tables = level == 0 ? version.tables(0) : tables});
+    // Newer data must not move below older data, so include every deeper table that overlaps the
+    // widened range.
+    for (const auto& table : inputs.back().tables) {
+      if (hull) {
+        hull->Extend(table->meta());
+      }
+      all.Extend(table->meta());
+      holds_intact_table = holds_intact_table || !IsDamaged(*table);
+    }
+  }
+  if (!holds_intact_table) {
+    return std::nullopt;
+  }
+  const int target_level = std::max(1, inputs.back().level);
+  CompactionPlan plan = CompletePlan(version, std::move(inputs), target_level);
+  // Check the widened range: entries that a multi-level compaction holds above a damaged table
+  // would end up above newer versions in the levels between.
+  plan.meets_damage = MeetsDamage(version, target_level, all);
+  return plan;
+}
+
+std::optional<CompactionPlan> PlanStep(const Version& version, int level, const KeyRange& range) {
+  if (level == 0) {
+    return PlanLevel(version, 0);
+  }
+  for (const auto& table : MovableTables(version, level)) {
+    if (range.Overlaps(table->meta())) {
+      return PlanDown(version, level, {&table, 1});
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<CompactionPlan> PlanRewrite(const Version& version, int level, TableNumber number) {
+  for (const auto& table : version.tables(level)) {
+    if (table->meta().name.number == number && !IsDamaged(*table)) {
+      return PlanInPlace(version, level, {&table, 1});
+    }
+  }
+  return std::nullopt;
+}
+
+CompactionPlan OldestOf(const CompactionPlan& plan, const Version& version,
+                        std::uint64_t bytes_max) {
+  const TableList& all = plan.inputs.front().tables;
+  std::size_t first = all.size() - 1;
+  std::uint64_t bytes = all[first]->meta().bytes();
+  for (; first > 0 && bytes + all[first - 1]->meta().bytes() <= bytes_max; --first) {
+    bytes += all[first - 1]->meta().bytes();
+  }
+  return PlanDown(version, 0, TableSpan(all).subspan(first), plan.left_out);
+}
+
+}  // namespace firn

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A compaction as a value, and how a choice of tables becomes one: it takes what they overlap in
+// the next level, and goes around damaged tables (damage.h). Every function is pure.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "base/strong_id.h"
+#include "db/compaction/damage.h"
+#include "db/version/version.h"
+
+namespace firn {
+
+using TableSpan = std::span<const std::shared_ptr<const TableFile>>;
+
+struct CompactionInput {
+  int level = 0;
+  TableList tables;  // In the level's order.
+};
+
+// The part of the tree that a compaction reads or writes.
+struct PlanBounds {
+  int level = 0;
+  int target_level = 0;
+  KeyRange range;
+
+  // Whether the two must not run side by side. Level 0 has one job at a time.
+  bool ConflictsWith(const PlanBounds& other) const;
+};
+
+struct CompactionPlan {
+  std::vector<CompactionInput> inputs;  // Shallowest level first, levels without tables left out.
+  int target_level = 0;
+  // No input overlaps another or anything in the target: the tables change level unread.
+  bool trivial_move = false;
+  // Replaces inputs of the target level as the job proceeds, to save space (job.h).
+  bool in_parts = false;
+  // The only input is damaged and is rewritten in its level (damage.h).
+  bool salvages = false;
+  // All input keys are obsolete (version_filter.h), so the tables are dropped unread.
+  bool delete_only = false;
+  TableList left_out{};            // Target tables within the range in which no input has a key.
+  TableList grandparents{};        // The level below the target, in key order; guides output cuts.
+  TableList empty_tables{};        // Tables without entries, removed along with the inputs.
+  std::vector<HeldRange> holds{};  // Constraints from the damaged tables that the plan skips.
+  // The plan overlaps a damaged table, so its levels must be compacted one at a time.
+  bool meets_damage = false;
+
+  std::uint64_t input_bytes() const;
+  KeyRange range() const;
+  PlanBounds bounds() const { return {inputs.front().level, target_level, range()}; }
+};
+
+KeyRange RangeOf(TableSpan tables);
+// Like Version::Overlapping for a sorted level, in logarithmic time.
+TableSpan OverlapIn(const Version& version, int level, const KeyRange& range);
+// The tables of a level that can move down, in its order.
+TableList MovableTables(const Version& version, int level);
+
+// Plans to compact tables of `level` into the next, without the target tables in `left_out`.
+CompactionPlan PlanDown(const Version& version, int level, TableSpan tables,
+                        TableList left_out = {});
+// Plans to rewrite adjacent intact tables within their level. In level 0 they must be the newest.
+CompactionPlan PlanInPlace(const Version& version, int level, TableSpan tables);
+// Plans to compact a whole level into the next. Returns nullopt if nothing would change.
+std::optional<CompactionPlan> PlanLevel(const Version& version, int level, TableList left_out = {});
+// Plans to compact all tables that overlap `range` (default: all keys) into the deepest of their
+// levels, at least level 1. Returns nullopt if there is nothing to compact.
+std::optional<CompactionPlan> PlanRange(const Version& version,
+                                        const std::optional<KeyRange>& range);
+// Plans the next step of moving `range` down from `level`: all of level 0, or one deeper table.
+// Returns nullopt when nothing more can move.
+std::optional<CompactionPlan> PlanStep(const Version& version, int level, const KeyRange& range);
+// Plans to rewrite one table. Returns nullopt if it is missing or damaged.
+std::optional<CompactionPlan> PlanRewrite(const Version& version, int level, TableNumber number);
+// Shrinks the plan to the oldest level-0 tables that fit in `bytes_max`, keeping at least one.
+CompactionPlan OldestOf(const CompactionPlan& plan, const Version& version,
+                        std::uint64_t bytes_max);
+
+}  // namespace firn
