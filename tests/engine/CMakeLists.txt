@@ -2,7 +2,7 @@
 find_library(ROCKSDB_LIBRARY rocksdb REQUIRED)
 firn_test(database_test SHARDS 4
   SOURCES bulk_load_test.cc callbacks_test.cc changes_test.cc cold_tables_test.cc concurrent_test.cc
-    crash_test.cc damage_test.cc damaged_merge_test.cc database_test.cc deleted_runs_test.cc
+    cost_test.cc crash_test.cc damage_test.cc damaged_merge_test.cc database_test.cc deleted_runs_test.cc
     differential_test.cc directory_test.cc engine_golden_test.cc expiry_test.cc fault_test.cc
     fork_test.cc full_disk_test.cc
     idle_test.cc keyspaces_test.cc kill_test.cc large_values_test.cc
@@ -13,7 +13,7 @@ firn_test(database_test SHARDS 4
   LINKS firn_db ${ROCKSDB_LIBRARY}
   CONCURRENT */Visibility.* Concurrent.* DeletedRunsOnThreads.* Transactions.*
     ScrubOnThreads.* TransactionsWithExpiry.*
-  EXTENDED LongMemoryBudget.* MemoryBudget.* LargeValues.* */KilledProcess.* Shards/Model.*
+  EXTENDED LongCost.* LongMemoryBudget.* MemoryBudget.* LargeValues.* */KilledProcess.* Shards/Model.*
     Specimens/Damaged.*
   SLOW ColdTables.* Idle.AQueueIs* Queue.ALookDoesNot* Forked.ChildrenAndTheir*
   TIMED *Soak.*)
