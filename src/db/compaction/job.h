@@ -19,6 +19,7 @@
 #include <memory>
 #include <string_view>
 
+#include "db/compaction/live_snapshots.h"
 #include "db/compaction/plan.h"
 #include "db/version/table_output.h"
 #include "firn/options.h"
