@@ -216,18 +216,18 @@ class Picker {
     const auto plan = [this, left_out = SplitTargets(0, tables, mass)] {
       return Level0Waits(version_, in_.limits) ? std::nullopt : PlanLevel(version_, 0, left_out);
     };
-    if (is_full && (mass.bytes <= kLevel0Price * own.weight || !OfferSmallRuns())) {
-      candidates_.push_back({PickReason::kLevel0Full, own.weight, mass.bytes, plan});
+    const bool is_small = own.weight < 4 * static_cast<double>(in_.limits.small_table_bytes);
+    const double gain = own.weight * (is_small ? kSmallLevel0Price : kLevel0Price);
+    if (is_full && (gain >= mass.bytes || !OfferSmallRuns())) {
+      candidates_.push_back({PickReason::kLevel0Full, gain, mass.bytes, plan});
     }
     if (tables.empty()) {
       return;
     }
     OfferGain({0, tables, true}, WithDeeperLevels(mass, 0, tables), plan);
     if (at_rest()) {
-      const bool is_small = own.weight < 4 * static_cast<double>(in_.limits.small_table_bytes);
       const std::uint64_t debt = DebtBelowLevel0(version_, version_.bytes(0), in_.limits);
-      Offer({PickReason::kReclaim, own.weight * (is_small ? kSmallLevel0Price : kLevel0Price),
-             mass.bytes + static_cast<double>(debt), plan});
+      Offer({PickReason::kReclaim, gain, mass.bytes + static_cast<double>(debt), plan});
     }
   }
 
