@@ -32,6 +32,13 @@ struct LevelInfo {
   bool sorted = false;          // Whether at most one table can hold a key. False for level 0.
 };
 
+// Values larger than half a block are stored in blob files, and tables hold references to them.
+struct BlobFileInfo {
+  std::string name{};  // "B0_002_002.blob": a file in the database directory.
+  std::uint64_t size_bytes = 0;
+  std::uint64_t garbage_bytes = 0;  // An estimate of the part that no table references.
+};
+
 struct RangeEstimate {
   std::uint64_t bytes = 0;    // In tables and memtables.
   std::uint64_t entries = 0;  // Includes old versions and tombstones.

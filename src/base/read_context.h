@@ -6,6 +6,7 @@
 // partition in use and the current block.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -29,12 +30,19 @@ class ReadContext {
 
   ReadContext() = default;
 
-  // Sets the owner that LeaveEpoch must keep alive. Call before reading any table.
+  // Sets the owner that LeaveEpoch must keep alive. Call before reading any table, unless the
+  // caller itself keeps the table alive.
   void SetOwner(const ReadOwner* owner) { owner_ = owner; }
 
   // Sets whether to cache the blocks that this read fetches. Defaults to true.
   void SetFillCache(bool fill) { fill_cache_ = fill; }
   bool fill_cache() const { return fill_cache_; }
+
+  // Says where the next read of the same file will be. A sequential read triggers readahead, and
+  // its blocks leave the cache first.
+  enum class Order : std::uint8_t { kRandom, kForward, kBackward };
+  void SetOrder(Order order) { order_ = order; }
+  Order order() const { return order_; }
 
   // Makes the read fail instead of blocking on disk I/O.
   void StayInMemory() { stays_in_memory_ = true; }
@@ -46,7 +54,7 @@ class ReadContext {
   // Replaces the epoch guard with references. Call before I/O. Idempotent.
   void LeaveEpoch() {
     if (in_epoch_) {
-      owner_reference_ = owner_->shared_from_this();
+      owner_reference_ = owner_ != nullptr ? owner_->shared_from_this() : nullptr;
       block_ = block();
       index_ = BlockReference::Share(index_in_use_);
       looked_at_ = nullptr;
@@ -80,11 +88,17 @@ class ReadContext {
 
   // Stores a result that is not backed by a block.
   std::string_view KeepValue(std::string value) {
-    value_ = std::make_unique<const std::string>(std::move(value));
+    value_ = std::make_unique<std::string>(std::move(value));
     return *value_;
   }
   // Returns the value stored by KeepValue, or null.
-  std::unique_ptr<const std::string> TakeValue() { return std::move(value_); }
+  std::unique_ptr<std::string> TakeValue() { return std::move(value_); }
+  // Returns the result as a string, without a copy if it is the value stored by KeepValue.
+  std::string ToString(std::string_view result) {
+    const bool is_kept =
+        value_ != nullptr && result.data() == value_->data() && result.size() == value_->size();
+    return is_kept ? std::move(*value_) : std::string(result);
+  }
 
   // Returns a reference to the result's block, if any, so that the result can outlive the context.
   BlockReference block() const {
@@ -97,6 +111,7 @@ class ReadContext {
   EpochGuard guard_;
   bool in_epoch_ = true;
   bool fill_cache_ = true;
+  Order order_ = Order::kRandom;
   bool stays_in_memory_ = false;
   bool has_given_up_ = false;
   const ReadOwner* owner_ = nullptr;
@@ -105,7 +120,7 @@ class ReadContext {
   std::shared_ptr<const ReadOwner> owner_reference_;
   BlockReference block_;
   BlockReference index_;
-  std::unique_ptr<const std::string> value_;
+  std::unique_ptr<std::string> value_;
 };
 
 }  // namespace firn

@@ -23,6 +23,8 @@ using SequenceNumber = StrongId<struct SequenceTag>;
 inline constexpr SequenceNumber kSequenceMax{(std::uint64_t{1} << 56) - 1};
 
 using TableNumber = StrongId<struct TableTag>;
+// The number of the file that first held a set of separated values. A rewrite keeps it.
+using BlobFileId = StrongId<struct BlobFileTag>;
 using WalNumber = StrongId<struct WalTag>;
 using ManifestNumber = StrongId<struct ManifestTag>;
 

@@ -40,6 +40,20 @@ std::optional<int> LevelFor(const Version& version, const KeyRange& range,
   return first < 0 ? std::max(1, version.deepest_level()) : std::max(0, first - 1);
 }
 
+// Replaces a blob reference by its value, which is stored in `value`.
+Result<Entry> WithValue(Entry entry, const BlobSet& blobs, std::string& value) {
+  if (IsBlobReference(entry.kind)) {
+    ReadContext read_context;
+    read_context.SetFillCache(false);
+    read_context.SetOrder(ReadContext::Order::kForward);
+    FIRN_TRY_ASSIGN(const KeyState loaded,
+                    blobs.Load({entry.sequence, entry.kind, entry.value}, read_context));
+    entry.kind = loaded.kind;
+    entry.value = value = read_context.ToString(loaded.value);
+  }
+  return entry;
+}
+
 }  // namespace
 
 // Flushes first, because older memtable entries would shadow the load. Returns false if a snapshot
@@ -52,7 +66,9 @@ Result<bool> Engine::IngestTables(std::vector<TableMeta>& tables, SequenceNumber
   }
   KeyRange range;
   for (const TableMeta& table : tables) {
-    range.Extend(table);
+    if (!table.name.is_blob_file()) {
+      range.Extend(table);
+    }
   }
   bool is_installed = false;
   FIRN_TRY(compactor_.Run([&]() -> Result<std::optional<CompactionPlan>> {
@@ -114,13 +130,10 @@ class internal::OpenBulkLoad {
     const UnixTime after(keyspace_ != nullptr ? keyspace_->expire_after_ms.load() : 0);
     const std::string ending =
         after.count() > 0 ? WithExpiry(EndAfter(engine_->UnixNow(), after), value) : std::string();
-    const Entry entry{.key = key_,
-                      .sequence = sequence_,
-                      .kind = after.count() > 0 ? Kind::kPutWithExpiry : Kind::kPut,
-                      .value = after.count() > 0 ? ending : value};
-    return entry.value.size() < kLargeValueBytes
-               ? output_.Add(entry)
-               : output_.AddLarge(entry, std::make_unique<CopiedValue>(entry.value));
+    return output_.Add({.key = key_,
+                        .sequence = sequence_,
+                        .kind = after.count() > 0 ? Kind::kPutWithExpiry : Kind::kPut,
+                        .value = after.count() > 0 ? ending : value});
   }
 
   Result<void> Finish() {
@@ -139,8 +152,8 @@ class internal::OpenBulkLoad {
 
  private:
   Result<void> EndTable() {
-    FIRN_TRY_ASSIGN(TableMeta table, output_.Finish());
-    tables_.push_back(std::move(table));
+    FIRN_TRY_ASSIGN(const std::vector<TableMeta> files, output_.Finish());
+    tables_.insert(tables_.end(), files.begin(), files.end());
     return {};
   }
 
@@ -171,11 +184,16 @@ class internal::OpenBulkLoad {
       operations.clear();
       return {};
     };
+    FIRN_TRY_ASSIGN(const BlobSet blobs, engine_->tree().BlobSetOf(tables_));
     for (const TableMeta& table : tables_) {
+      if (table.name.is_blob_file()) {
+        continue;
+      }
       FIRN_TRY_ASSIGN(auto opened, engine_->tree().OpenTable(table.name));
       Table::Scan scan(std::move(opened));
       for (scan.Seek(""); scan.valid(); scan.Next()) {
-        const Entry entry = scan.entry();
+        std::string value;
+        FIRN_TRY_ASSIGN(const Entry entry, WithValue(scan.entry(), blobs, value));
         if (!operations.empty() &&
             operations.size() + entry.key.size() + entry.value.size() + kOperationHeadBytesMax >
                 kBatchBytes) {
@@ -194,7 +212,7 @@ class internal::OpenBulkLoad {
   TableOutput output_;
   std::string key_;  // The last key added.
   bool has_key_ = false;
-  std::vector<TableMeta> tables_;  // This object owns their files.
+  std::vector<TableMeta> tables_;  // With their blob files. This object owns the files.
   bool has_ended_ = false;
 };
 

@@ -58,7 +58,7 @@ Result<void> Engine::CopyTo(const std::string& directory, const Version& version
   if (setup_.options.change_retention().count() > 0) {
     edit.change_retention = setup_.options.change_retention();
   }
-  for (const auto& table : version.AllTables()) {
+  for (const auto& table : version.AllFiles()) {
     FIRN_TRY(CheckOpen());  // Close aborts the copy.
     const TableMeta& meta = table->meta();
     FIRN_TRY(copy(tree_.PathOf(meta.name), JoinPath(directory, Describe(meta.name))));

@@ -2,6 +2,7 @@
 #include "db/compactor.h"
 
 #include <algorithm>
+#include <set>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "base/check.h"
 #include "base/epoch.h"
 #include "base/strong_id.h"
+#include "db/compaction/blob_rewrite.h"
 #include "db/compaction/job.h"
 #include "db/compaction/picker.h"
 #include "db/compaction/salvage.h"
@@ -37,6 +39,18 @@ std::vector<TableNumber> NumbersOf(const CompactionPlan& plan) {
     }
   }
   return numbers;
+}
+
+std::vector<BlobFileId> BlobFilesOf(const CompactionPlan& plan) {
+  std::set<BlobFileId> ids;
+  for (const CompactionInput& input : plan.inputs) {
+    for (const auto& table : input.tables) {
+      for (const BlobUse& use : table->meta().properties.blob_uses) {
+        ids.insert(use.file);
+      }
+    }
+  }
+  return {ids.begin(), ids.end()};
 }
 
 std::uint64_t LargestInputBytes(const CompactionPlan& plan) {
@@ -482,6 +496,7 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, Lane lane) {
       .readers = readers,
       .read_memory_bytes = uses_.memory.CompactionBufferBytes(),
       .filter_memory_bytes = uses_.memory.CompactionBufferBytes(),
+      .relocated_bytes_max = setup_.FreeBytes() / 4,
       .merges = setup_.merges.get(),
       .now = now,
       .has_operand_above =
@@ -579,7 +594,12 @@ Result<CompactionResult> Compactor::Run(const Planner& plan) {
   if (auto planned = plan(); !planned) {
     result = std::move(planned).error();
   } else if (*planned) {
+    const std::vector<BlobFileId> blob_files = BlobFilesOf(**planned);
     result = RunManualCompaction(*std::exchange(*planned, std::nullopt));
+    if (result) {
+      DeleteInputs();
+      result = CollectGarbage(blob_files, *result);
+    }
   }
   DeleteInputs();
   {
@@ -590,6 +610,57 @@ Result<CompactionResult> Compactor::Run(const Planner& plan) {
   }
   Schedule();
   return result;
+}
+
+// A manual compaction gives back the space of the values that it dropped. A file that is damaged,
+// or does not fit, stays as it is.
+Result<CompactionResult> Compactor::CollectGarbage(const std::vector<BlobFileId>& blob_files,
+                                                   CompactionResult sum) {
+  constexpr std::uint64_t kLiveBytesPerGarbageByteMax = 20;
+  for (const BlobFileId id : blob_files) {
+    if (const std::shared_ptr<const Version> version = tree_.version();
+        version->blobs().Find(id) == nullptr ||
+        version->blobs().Find(id)->garbage_bytes() * kLiveBytesPerGarbageByteMax <
+            version->blobs().Find(id)->live_bytes()) {
+      continue;
+    }
+    const Result<CompactionResult> result = RewriteBlob(id, kCompactionLane);
+    if (result) {
+      sum.bytes_read += result->bytes_read;
+      sum.bytes_written += result->bytes_written;
+      Add(uses_.counters.compaction_bytes_read, result->bytes_read);
+      Add(uses_.counters.compaction_bytes_written, result->bytes_written);
+    } else if (result.error().code != ErrorCode::kCorruption &&
+               result.error().code != ErrorCode::kNoSpace) {
+      return result.error();
+    }
+    DeleteInputs();
+  }
+  return sum;
+}
+
+Result<CompactionResult> Compactor::RewriteBlob(BlobFileId id, Lane lane) {
+  FIRN_TRY(uses_.background_error.CheckWritable());
+  std::shared_ptr<const Version> version = tree_.version();
+  if (const BlobFile* const blob = version->blobs().Find(id)) {
+    const std::uint64_t need = blob->live_bytes() + kEditBytes;
+    if (setup_.FreeBytes() + uses_.reserve.held_bytes() < need) {
+      return Error{ErrorCode::kNoSpace, setup_.directory + ": rewriting a blob file needs " +
+                                            std::to_string(need) + " bytes"};
+    }
+    uses_.reserve.MakeRoom(need);
+  }
+  const auto start = setup_.Now();
+  FIRN_TRY_ASSIGN(CompactionOutcome outcome,
+                  RewriteBlobFile(std::move(version), id,
+                                  {.output = tree_.output_setup(),
+                                   .directory = setup_.directory,
+                                   .pause = [this, lane, start](std::uint64_t written) {
+                                     ApplyRateLimit(lane, written, start);
+                                     return Pause(lane, nullptr);
+                                   }}));
+  FIRN_TRY(tree_.Install({.edit = std::move(outcome.edit)}));
+  return outcome.result;
 }
 
 // Runs a manual compaction. Proceeds in steps if space is short or a table is damaged.

@@ -112,6 +112,9 @@ class Compactor {
   Result<CompactionResult> RunManualCompaction(CompactionPlan plan);
   Result<CompactionResult> RunInSteps(const KeyRange& range, int level, int target_level);
   Result<void> RunStep(CompactionPlan plan, CompactionResult& sum);
+  Result<CompactionResult> CollectGarbage(const std::vector<BlobFileId>& blob_files,
+                                          CompactionResult sum);
+  Result<CompactionResult> RewriteBlob(BlobFileId id, Lane lane);
   Result<void> RewriteDamaged();
   bool NoteDamage(const std::vector<TableNumber>& inputs);
   std::optional<CompactionPlan> PickDamaged(Lane lane) const FIRN_REQUIRES(mutex_);

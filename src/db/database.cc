@@ -255,6 +255,8 @@ Result<RangeEstimate> Database::Estimate(std::string_view lower,
 
 std::vector<LevelInfo> Database::Levels() const { return handle().engine().Levels(); }
 
+std::vector<BlobFileInfo> Database::BlobFiles() const { return handle().engine().BlobFiles(); }
+
 Statistics Database::GetStatistics() const {
   return handle().engine().is_inherited() ? Statistics{} : handle().engine().GetStatistics();
 }

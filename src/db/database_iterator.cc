@@ -17,6 +17,8 @@ namespace {
 constexpr std::uint64_t kLongWalk = 64;
 // Shorter runs of tombstones paired with hidden entries are not worth looking for.
 constexpr std::uint64_t kManyPairs = 8;
+// Most seeks are not followed by a scan.
+constexpr unsigned kValuesBeforeReadahead = 2;
 
 }  // namespace
 
@@ -46,44 +48,71 @@ void DatabaseIterator::Pass(bool forward) {
   }
 }
 
-// Resolves an expiring entry or merge operand. Returns false if there is no live value.
-bool DatabaseIterator::ResolveValue() {
-  const KeyState state = merge_->state();
+// Resolves an entry that is not a plain value. Returns false if there is no live value.
+bool DatabaseIterator::ResolveValue(bool forward) {
+  Result<bool> is_live = LoadOwnValue(forward);
+  if (!is_live) {
+    usable_ = std::move(is_live).error();  // Ends the walk here.
+    lacks_value_ = true;
+    return true;
+  }
+  has_own_value_ = *is_live;
+  return *is_live;
+}
+
+Result<bool> DatabaseIterator::LoadOwnValue(bool forward) {
+  KeyState state = merge_->state();
+  state.value = merge_->value();
   std::optional<UnixTime> expires;
-  if (state.kind == Kind::kPutWithExpiry) {
-    if (IsExpired(merge_->value(), setup_->values.now)) {
-      if (merge_->value().size() >= kExpiryBytes) {
-        last_expiry_ = std::max(last_expiry_, ExpiryOf(merge_->value()));
-      }
-      return false;
-    }
-    expires = ExpiryOf(merge_->value());
-    own_value_.assign(WithoutExpiry(merge_->value()));
-  } else {
+  if (state.kind == Kind::kMerge) {
     ReadContext read_context;
     read_context.SetOwner(setup_->hold.view.get());
-    KeyState newest = state;
-    newest.value = merge_->value();
     const Lookup lookup(merge_->key(), setup_->sequence);
-    Result<MergeResult> value =
-        MergedValue(*setup_->hold.view, {lookup, newest}, setup_->values, read_context);
-    if (!value) {
-      usable_ = std::move(value).error();  // Ends the walk here.
-      lacks_value_ = true;
-      return true;
-    }
-    if (!value->IsLive(setup_->values.now)) {
-      last_expiry_ = std::max(last_expiry_, value->expires.value_or(UnixTime{0}));
+    FIRN_TRY_ASSIGN(MergeResult value,
+                    MergedValue(*setup_->hold.view, {lookup, state}, setup_->values, read_context));
+    if (!value.IsLive(setup_->values.now)) {
+      last_expiry_ = std::max(last_expiry_, value.expires.value_or(UnixTime{0}));
       return false;
     }
-    own_value_ = *std::move(value->bytes);
-    expires = value->expires;
+    own_value_ = own_bytes_ = *std::move(value.bytes);
+    expires = value.expires;
+  } else {
+    if (HasExpiry(state.kind)) {
+      expires = state.value.size() >= kExpiryBytes ? ExpiryOf(state.value) : UnixTime{0};
+      if (IsExpired(state.value, setup_->values.now)) {
+        last_expiry_ = std::max(last_expiry_, *expires);
+        return false;
+      }
+    }
+    own_value_ = state.value;
+    if (IsBlobReference(state.kind)) {
+      FIRN_TRY_ASSIGN(own_value_, LoadSeparated(state, forward));
+    }
+    own_value_.remove_prefix(expires ? kExpiryBytes : 0);
   }
   if (reads_ != nullptr && expires) {
     reads_->AddExpiry(state, *expires);
   }
-  has_own_value_ = true;
   return true;
+}
+
+Result<std::string_view> DatabaseIterator::LoadSeparated(const KeyState& reference, bool forward) {
+  // Avoid holding two large values at once.
+  *own_block_ = {};
+  std::string().swap(own_bytes_);
+  ReadContext read_context;
+  read_context.SetFillCache(setup_->fill_cache);
+  if (++values_loaded_ > kValuesBeforeReadahead) {
+    read_context.SetOrder(forward ? ReadContext::Order::kForward : ReadContext::Order::kBackward);
+  }
+  FIRN_TRY_ASSIGN(const KeyState loaded,
+                  setup_->hold.view->version->blobs().Load(reference, read_context));
+  if (const std::unique_ptr<std::string> joined = read_context.TakeValue()) {
+    own_bytes_ = std::move(*joined);
+    return std::string_view(own_bytes_);
+  }
+  *own_block_ = read_context.block();
+  return loaded.value;
 }
 
 // A seek costs several steps, and is useless if the tombstone and the hidden entries share a
@@ -112,7 +141,7 @@ void DatabaseIterator::SkipManyTombstones(bool forward) {
   std::uint64_t steps = 0;
   std::uint64_t interval = kShortWalk;
   std::uint64_t next_pairs = 0;
-  for (std::uint64_t next_lookup = 0; AtHidden();) {
+  for (std::uint64_t next_lookup = 0; AtHidden(forward);) {
     if (steps == next_lookup) {
       const std::optional<EmptyRange> range = ranges.Find(merge_->key(), horizon_);
       const bool helps = range && merge_->PassEmptyRange(*range, range->HidesUpTo(horizon_));

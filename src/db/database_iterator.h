@@ -131,12 +131,13 @@ class DatabaseIterator {
     return target_;
   }
   void NoteSeek(std::optional<std::string_view> target, bool forward) {
+    values_loaded_ = 0;
     if (reads_ != nullptr) [[unlikely]] {
       StartReadRange(target, forward);
     }
   }
   bool AtTombstone() const { return merge_->state().kind == Kind::kDelete; }
-  bool AtHidden() {
+  bool AtHidden(bool forward) {
     has_own_value_ = false;
     if (!merge_->valid()) {
       return false;
@@ -145,14 +146,14 @@ class DatabaseIterator {
       return true;
     }
     const Kind kind = merge_->state().kind;
-    return kind != Kind::kPut && (kind == Kind::kDelete || !ResolveValue());
+    return kind != Kind::kPut && (kind == Kind::kDelete || !ResolveValue(forward));
   }
 
   template <bool Forward, typename Step>
   void Move(Step&& step) {
     if (MayMove()) {
       unsigned steps = 0;
-      for (step(*merge_); AtHidden(); Pass(Forward)) {
+      for (step(*merge_); AtHidden(Forward); Pass(Forward)) {
         if (++steps == kShortWalk) {
           SkipManyTombstones(Forward);
           break;
@@ -168,7 +169,10 @@ class DatabaseIterator {
   [[gnu::visibility("hidden")]] void SkipManyTombstones(bool forward);
   [[gnu::visibility("hidden")]] void Pass(bool forward);
   [[gnu::visibility("hidden")]] bool LeaveDeletedRange();
-  [[gnu::visibility("hidden")]] bool ResolveValue();
+  [[gnu::visibility("hidden")]] bool ResolveValue(bool forward);
+  [[gnu::visibility("hidden")]] Result<bool> LoadOwnValue(bool forward);
+  [[gnu::visibility("hidden")]] Result<std::string_view> LoadSeparated(const KeyState& reference,
+                                                                       bool forward);
   [[gnu::visibility("hidden")]] void StartReadRange(std::optional<std::string_view> target,
                                                     bool forward);
   [[gnu::visibility("hidden")]] void ExtendReadRange(bool forward);
@@ -182,7 +186,10 @@ class DatabaseIterator {
   ForkSafe<RangeDeletions> ranges_;
   const std::size_t prefix_bytes_;  // Keyspace prefix, stripped from returned keys.
   std::string target_;
-  std::string own_value_;  // The decoded or merged value.
+  std::string_view own_value_;  // The loaded, decoded or merged value.
+  std::string own_bytes_;       // Holds it, unless a block does.
+  ForkSafe<ReadContext::BlockReference> own_block_;
+  unsigned values_loaded_ = 0;  // Since the last seek.
   bool has_own_value_ = false;
   bool lacks_value_ = false;           // usable_ holds the reason until the next move.
   std::uint64_t passed_in_range_ = 0;  // Range-deleted entries skipped one by one.

@@ -129,6 +129,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Reports that the replica state last written needs only this much history. The rest is reclaimed
   // in the background, even without further writes.
   void NoteHistoryTrimmed(Retention retention);
+  // See Environment::allows_blob_files.
+  void AllowBlobFiles() { tree_.AllowBlobFiles(); }
   StoreSize store_size() const { return reclaimer_.size(); }
 
   Keyspaces& keyspaces() { return keyspaces_; }
@@ -171,6 +173,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<RangeEstimate> Estimate(const ScanOptions& range) const;
 
   std::vector<LevelInfo> Levels() const;
+  std::vector<BlobFileInfo> BlobFiles() const;
   Statistics GetStatistics() const;
   // How far the tables reflect the external log that replaces the WAL.
   AppliedPoint Applied() const { return tree_.version()->applied(); }

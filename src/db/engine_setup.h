@@ -41,6 +41,9 @@ struct Environment {
   // Starts the scrub at open, unless the database is read-only.
   std::optional<ScrubOptions> scrub{};
   bool holds_reserve = false;  // Preallocates the files of the SpaceReserve.
+  // If false, large values stay in tables, which release 0.2.0 can read, until
+  // Engine::AllowBlobFiles.
+  bool allows_blob_files = true;
 };
 
 // Options that may change while the database is open. option_table.cc sets them.

@@ -40,7 +40,7 @@ Result<void> AddTable(const TableFile& file, const ScanBounds& bounds, RangeEsti
                                       : file.partitioned()->ApproximateFractionBefore(key);
     });
   }
-  Add(sum, table.bytes(), table.properties.entry_count, share);
+  Add(sum, file.data_bytes(), table.properties.entry_count, share);
   return {};
 }
 

@@ -2,6 +2,7 @@
 #include "db/flusher.h"
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <utility>
 
@@ -144,19 +145,20 @@ Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
   TableOutput output(setup);
   FIRN_TRY(output.Begin(0, entries));
   VersionFilter filter(readers, range_tombstones);
-  MergeHelper merge_helper(setup_.merges.get(), tree_.ConfirmedNow(), [&](const Entry& entry) {
-    return entry.value.size() < kLargeValueBytes
-               ? output.Add(entry)
-               : output.AddLarge(entry, std::make_unique<CopiedValue>(entry.value));
-  });
+  MergeHelper merge_helper(setup_.merges.get(), tree_.ConfirmedNow(),
+                           [&output](const Entry& entry) { return output.Add(entry); });
+  const auto complete = [&]() -> Result<void> {
+    FIRN_TRY_ASSIGN(std::vector<UnsyncedTable> files, output.Complete());
+    std::ranges::move(files, std::back_inserter(tables));
+    return {};
+  };
   for (Memtable::Scan scan(*frozen.memtable); scan.valid(); scan.Next()) {
     const Entry entry = scan.entry();
     if (merge_helper.has_pending() && entry.key != merge_helper.key()) {
       FIRN_TRY(merge_helper.FinishKey(false));
     }
     if (cut.Before(entry.key, entry.sequence) && !is_one_table) [[unlikely]] {
-      FIRN_TRY_ASSIGN(UnsyncedTable table, output.Complete());
-      tables.push_back(std::move(table));
+      FIRN_TRY(complete());
       FIRN_TRY(output.Begin(0, entries));
     }
     if (!filter.Keep(entry, [](std::string_view) { return false; })) {
@@ -175,8 +177,7 @@ Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
   if (merge_helper.has_pending()) {
     FIRN_TRY(merge_helper.FinishKey(false));
   }
-  FIRN_TRY_ASSIGN(UnsyncedTable table, output.Complete());
-  tables.push_back(std::move(table));
+  FIRN_TRY(complete());
   frozen.memtable.reset();
   return Written{.frozen = std::move(frozen),
                  .tables = std::move(tables),
@@ -222,25 +223,14 @@ Result<FlushResult> Flusher::Install(Written written) {
 
 // Keeps either all files or none.
 Result<void> Flusher::KeepFiles(std::vector<UnsyncedTable>& tables) const {
-  Result<void> result;
-  for (UnsyncedTable& table : tables) {
-    result = table.file.Keep();
-    if (!result) {
-      break;
-    }
-  }
-  if (result) {
-    result = setup_.files().SyncDirectory(setup_.directory);
-  }
-  if (!result) {
-    // Ignore cleanup errors in favor of the original failure. Open files delete themselves.
+  FIRN_TRY(KeepAll(tables, setup_.files(), tree_.tables()));
+  Result<void> synced = setup_.files().SyncDirectory(setup_.directory);
+  if (!synced) {
     for (const UnsyncedTable& table : tables) {
-      if (!table.file.is_open()) {
-        static_cast<void>(setup_.files().Delete(tree_.PathOf(table.meta.name)));
-      }
+      static_cast<void>(setup_.files().Delete(tree_.PathOf(table.meta.name)));
     }
   }
-  return result;
+  return synced;
 }
 
 // Empty tables exist only for inspection, so keep just the last few.

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "format/blob_reference.h"
 #include "memtable/memtable_cursor.h"
 
 namespace firn {
@@ -27,7 +28,8 @@ std::uint64_t DataBytesOf(const View& view) {
     bytes += frozen.memtable->data_bytes();
   }
   view.version->ForEachTable([&bytes](int, const TableMeta& table) {
-    bytes += table.properties.key_bytes + table.properties.value_bytes;
+    bytes += table.properties.key_bytes + table.properties.value_bytes +
+             table.properties.separated_bytes();
   });
   return bytes;
 }
@@ -60,7 +62,7 @@ class GarbageCounter {
     }
     if (entry.key == last_key_ || entry.kind == Kind::kDelete || retention_.Forgets(entry.key) ||
         IsOverwritten(entry.key)) {
-      bytes_ += entry.key.size() + entry.value.size();
+      bytes_ += entry.key.size() + entry.value.size() + SeparatedBytes(entry);
     }
     last_key_.assign(entry.key);
   }

@@ -77,7 +77,8 @@ class LogTables {
       FIRN_TRY(output_.Add(
           {.key = key, .sequence = write.sequence, .kind = write.kind, .value = value}));
     }
-    FIRN_TRY_ASSIGN(tables_.emplace_back(), output_.Finish());
+    FIRN_TRY_ASSIGN(const std::vector<TableMeta> files, output_.Finish());
+    tables_.insert(tables_.end(), files.begin(), files.end());
     writes_.clear();
     bytes_.clear();
     return {};

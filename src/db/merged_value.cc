@@ -74,8 +74,9 @@ Result<MergeResult> MergedValue(const View& view, const FoundOperand& operand,
       older_scope.StayInMemory();
     }
     ReadTrace trace;
-    const Result<Found> older =
-        FindWithOwnWrites(view, lookup.Before(chain.below()), older_scope, trace);
+    const Result<Found> older = WithLoadedValue(
+        view, FindWithOwnWrites(view, lookup.Before(chain.below()), older_scope, trace),
+        older_scope);
     if (older_scope.has_given_up()) {
       FIRN_TRY(read_context.PrepareForDisk());
     }

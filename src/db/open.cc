@@ -179,7 +179,7 @@ class Opener {
   Result<void> CompareTables() {
     std::vector<TableName> live;
     live.reserve(listing_.tables.size());
-    versions_->version()->ForEachTable(
+    versions_->version()->ForEachFile(
         [&live](int, const TableMeta& table) { live.push_back(table.name); });
     std::ranges::sort(live);
     std::ranges::sort(listing_.tables);

@@ -53,19 +53,11 @@ void PointRead::PrefetchBlocks() const {
 }
 
 Result<Found> PointRead::FindIn(const Place& place, ReadContext& read_context) const {
-  TableReadTrace unused;
   if (place.table != nullptr) [[likely]] {
+    TableReadTrace unused;
     return place.table->Search(lookup_, place.near, read_context, unused);
   }
-  if (const PartitionedTable* table = place.file->partitioned()) {
-    return table->Find(lookup_, read_context, unused);
-  }
-  FIRN_TRY(read_context.PrepareForDisk());
-  // The file keeps it open, and the read context keeps the file.
-  FIRN_TRY(place.file->OpenForReads());
-  const Table* whole = place.file->opened();
-  return whole != nullptr ? whole->Find(lookup_, read_context, unused)
-                          : place.file->partitioned()->Find(lookup_, read_context, unused);
+  return place.file->Find(lookup_, read_context);  // The read context keeps the file.
 }
 
 Result<Found> PointRead::Find(ReadContext& read_context, ReadTrace& trace) const {
@@ -148,6 +140,14 @@ Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadCont
     }
   }
   return FindNewest(view, lookup.Within(lookup.reader), read_context, trace);
+}
+
+Result<Found> WithLoadedValue(const View& view, Result<Found> found, ReadContext& read_context) {
+  if (!found || !*found || !IsBlobReference((**found).kind)) {
+    return found;
+  }
+  FIRN_TRY_ASSIGN(const KeyState loaded, view.version->blobs().Load(**found, read_context));
+  return Found(loaded);
 }
 
 }  // namespace firn

@@ -41,7 +41,8 @@ class PointRead {
   // Also prefetches the cached block that probably has the key. Useful if other reads run first.
   void PrefetchBlocks() const;
 
-  // Returns the newest version at or below the lookup's sequence, which may be a tombstone.
+  // Returns the newest version at or below the lookup's sequence, which may be a tombstone or
+  // a blob reference.
   // `read_context` belongs to a reader of the view and pins the value. Leaves the epoch if it reads
   // from disk. Fails with kCorruption or kIo at the first unreadable table.
   Result<Found> Find(ReadContext& read_context, ReadTrace& trace) const;
@@ -79,5 +80,8 @@ class PointRead {
 // Like FindNewest, but searches a transaction's own writes first.
 Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadContext& read_context,
                                 ReadTrace& trace);
+
+// Replaces a blob reference by its value, and passes any other result on.
+Result<Found> WithLoadedValue(const View& view, Result<Found> found, ReadContext& read_context);
 
 }  // namespace firn

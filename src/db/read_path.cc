@@ -89,8 +89,12 @@ Result<Found> Engine::Find(std::string_view key, const ReadOptions& options,
     return newest;
   }
   KeyState value{.sequence = newest->sequence, .kind = Kind::kPut, .value = {}};
-  if (newest->kind == Kind::kPutWithExpiry && !IsExpired(newest->value, setup_.UnixNow())) {
-    value.value = WithoutExpiry(newest->value);
+  if (HasExpiry(newest->kind) && IsExpired(newest->value, setup_.UnixNow())) {
+    return Found{};
+  }
+  if (HasExpiry(newest->kind) || IsBlobReference(newest->kind)) {
+    FIRN_TRY_ASSIGN(const Found loaded, WithLoadedValue(view, newest, read_context));
+    value.value = HasExpiry(loaded->kind) ? WithoutExpiry(loaded->value) : loaded->value;
     return Found(value);
   }
   if (newest->kind == Kind::kMerge) {
@@ -122,7 +126,7 @@ Result<TracedRead> Engine::Get(std::string_view key, const ReadOptions& options)
   TracedRead read;
   FIRN_TRY_ASSIGN(const Found found, Find(key, options, read_context, read.trace));
   if (found) {
-    read.value.emplace(found->value);
+    read.value = read_context.ToString(found->value);
     read.sequence = found->sequence;
   }
   return read;
@@ -140,7 +144,7 @@ Result<std::optional<TracedRead>> Engine::GetInMemory(std::string_view key,
   }
   FIRN_TRY(found);
   if (*found) {
-    read.value.emplace((**found).value);
+    read.value = read_context.ToString((**found).value);
     read.sequence = (**found).sequence;
   }
   return std::optional(std::move(read));
@@ -191,7 +195,7 @@ Result<std::vector<std::optional<std::string>>> Engine::MultiGet(
       FIRN_TRY_ASSIGN(const Found newest, read.Find(read_context, trace));
       FIRN_TRY_ASSIGN(const Found found, ValueOf(view, read.lookup(), newest, read_context));
       CountRead(trace, found.has_value());
-      values.push_back(found ? std::optional<std::string>(found->value) : std::nullopt);
+      values.push_back(found ? std::optional(read_context.ToString(found->value)) : std::nullopt);
     }
   }
   return values;
@@ -206,7 +210,9 @@ Result<std::optional<std::string>> Engine::GetIn(const View& view, std::string_v
   ReadTrace trace;
   Lookup lookup(key, kSequenceMax);
   lookup.reader = as_of;
-  FIRN_TRY_ASSIGN(const Found newest, FindWithOwnWrites(view, lookup, read_context, trace));
+  FIRN_TRY_ASSIGN(
+      const Found newest,
+      WithLoadedValue(view, FindWithOwnWrites(view, lookup, read_context, trace), read_context));
   const UnixTime now = setup_.UnixNow();
   MergeResult value = newest ? MergeResult::Of(newest->kind, newest->value) : MergeResult{};
   if (newest && newest->kind == Kind::kMerge) {

@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/printable.h"
+#include "db/blob_repair.h"
 #include "db/directory.h"
 #include "db/directory_lock.h"
 #include "db/known_tables.h"
@@ -194,11 +195,11 @@ class Repairer {
         tables_(std::make_shared<TableDirectory>(request.files, request.to,
                                                  std::make_shared<BlockCache>(kOutputCacheBytes))),
         versions_(VersionSet::Fresh(request.files, request.to, tables_)),
-        output_({.files = *request.files,
-                 .tables = *tables_,
-                 .versions = *versions_,
-                 .options = options_,
-                 .seed = request.seed}) {}
+        output_(OutputSetup()),
+        blobs_({.original = *original_,
+                .from = request.from,
+                .output = OutputSetup(),
+                .copy = [this](const TableName& name) { return CopyTable(name); }}) {}
 
   Result<RepairReport> Run() {
     FIRN_TRY_ASSIGN(lock_, LockOriginal(*request_.files, request_.from));
@@ -217,15 +218,24 @@ class Repairer {
     FIRN_TRY(directory_.Create());
     FIRN_TRY(known_.is_certain ? RecoverLiveTables() : RecoverAllTables());
     edit_.last_sequence = last_sequence_;
-    FIRN_TRY(directory_.Commit(*versions_, edit_));
     for (const VersionEdit::Added& added : edit_.added) {
       ++report_.tables;
       report_.entries += added.table.properties.entry_count;
     }
+    FIRN_TRY(blobs_.Finish(edit_));
+    FIRN_TRY(directory_.Commit(*versions_, edit_));
     return std::move(report_);
   }
 
  private:
+  TableOutput::Setup OutputSetup() const {
+    return {.files = *request_.files,
+            .tables = *tables_,
+            .versions = *versions_,
+            .options = options_,
+            .seed = request_.seed};
+  }
+
   std::string PathOf(const TableName& name) const {
     return JoinPath(request_.from, Describe(name));
   }
@@ -280,7 +290,12 @@ class Repairer {
     edit_.applied_index = known_.live.applied_index;
     edit_.replica_state = known_.live.replica_state;
     for (const VersionEdit::Added& added : known_.live.added) {
-      if (!added.table.empty()) {
+      if (added.table.name.is_blob_file()) {
+        FIRN_TRY(RecoverBlobFile(added.table.name, &added.table));
+      }
+    }
+    for (const VersionEdit::Added& added : known_.live.added) {
+      if (!added.table.empty() && !added.table.name.is_blob_file()) {
         FIRN_TRY(RecoverTable(added));
       }
     }
@@ -291,12 +306,33 @@ class Repairer {
     return {};
   }
 
+  // The losses are reported by key, as the tables are recovered.
+  Result<void> RecoverBlobFile(const TableName& name, const TableMeta* expected) {
+    std::string damage = Describe(name) + ": missing";
+    if (expected == nullptr || std::ranges::binary_search(listing_.tables, name)) {
+      FIRN_TRY_ASSIGN(damage, blobs_.Recover(name, expected));
+    }
+    if (!damage.empty()) {
+      report_.notes.push_back(damage + "; any values lost with it are listed by key");
+    }
+    return {};
+  }
+
+  void ReportLostValue(const Entry& entry, const std::string& warning) {
+    ReportLoss(
+        "key \"" + Printable(entry.key) + "\": its value in a damaged blob file is lost" + warning,
+        1);
+  }
+
   Result<void> RecoverTable(const VersionEdit::Added& added) {
     if (!std::ranges::binary_search(listing_.tables, added.table.name)) {
       ReportLostTable(added, "missing");
       return {};
     }
-    FIRN_TRY(CopyTable(added.table));
+    if (!blobs_.AreIntact(added.table)) {
+      return RebuildTable(added, "");
+    }
+    FIRN_TRY(CopyTable(added.table.name));
     Result<void> verified = VerifyCopy(added.table);
     if (verified) {
       edit_.added.push_back(added);
@@ -315,9 +351,9 @@ class Repairer {
     return {};
   }
 
-  Result<void> CopyTable(const TableMeta& table) {
-    FIRN_TRY_ASSIGN(const auto from, original_->OpenReadable(PathOf(table.name)));
-    FIRN_TRY_ASSIGN(const auto to, request_.files->CreateAppendable(tables_->PathOf(table.name)));
+  Result<void> CopyTable(const TableName& name) {
+    FIRN_TRY_ASSIGN(const auto from, original_->OpenReadable(PathOf(name)));
+    FIRN_TRY_ASSIGN(const auto to, request_.files->CreateAppendable(tables_->PathOf(name)));
     std::string buffer(kCopyBytes, '\0');
     std::uint64_t offset = 0;
     for (std::size_t got = buffer.size(); got == buffer.size(); offset += got) {
@@ -330,45 +366,59 @@ class Repairer {
     return to->Close();
   }
 
-  // Replaces a damaged table with one built from its intact blocks.
+  // Replaces a table with one built from its intact blocks, without the entries whose separated
+  // values are lost. `damage` is empty if the table itself is not known to be damaged.
   Result<void> RebuildTable(const VersionEdit::Added& added, const std::string& damage) {
     const TableMeta& meta = added.table;
+    const std::string why = damage.empty() ? "damaged" : damage;
     const auto opened = ScanTable(*original_, PathOf(meta.name), kReadaheadMax);
     if (!opened && opened.error().code != ErrorCode::kCorruption) {
       return opened.error();
     }
     if (!opened || IsMisnamed(**opened, meta)) {
-      ReportLostTable(added, opened ? damage : opened.error().context);
+      ReportLostTable(added, opened ? why : opened.error().context);
       return {};
     }
     DamagedTable& table = **opened;
     std::uint64_t kept = 0;
     while (table.valid()) {
-      if (table.entry().key >= meta.smallest_key() && table.entry().key <= meta.largest_key()) {
-        if (kept++ == 0) {
-          FIRN_TRY(output_.BeginNamed(meta.name, 0));
-        }
-        FIRN_TRY(output_.Add(table.entry()));
+      const Entry& entry = table.entry();
+      if (entry.key >= meta.smallest_key() && entry.key <= meta.largest_key()) {
+        ++kept;
+        FIRN_TRY(KeepEntry(added, entry));
       }
       FIRN_TRY(table.Next());
     }
     if (kept == 0) {
-      ReportLostTable(added, damage);
+      ReportLostTable(added, why);
       return {};
     }
-    FIRN_TRY(FinishTable(added.level));
+    if (output_.begun()) {
+      FIRN_TRY(FinishTable(added.level));
+    }
     const std::uint64_t lost =
         meta.properties.entry_count - std::min(kept, meta.properties.entry_count);
-    if (lost == 0) {
+    if (lost == 0 && !damage.empty()) {
       report_.notes.push_back(damage + "; no data is lost");
     }
     ReportGaps(added, table.gaps(), lost);
     return {};
   }
 
+  Result<void> KeepEntry(const VersionEdit::Added& added, const Entry& entry) {
+    if (blobs_.IsLost(entry)) {
+      ReportLostValue(entry, StaleDataWarning(added, entry.key, entry.key));
+      return {};
+    }
+    if (!output_.begun()) {
+      FIRN_TRY(output_.BeginNamed(added.table.name, 0));
+    }
+    return output_.Add(entry);
+  }
+
   Result<void> FinishTable(int level) {
-    FIRN_TRY_ASSIGN(TableMeta table, output_.Finish());
-    edit_.added.push_back({.level = level, .table = std::move(table)});
+    FIRN_TRY_ASSIGN(std::vector<TableMeta> files, output_.Finish());
+    edit_.added.push_back({.level = level, .table = std::move(files.front())});
     return {};
   }
 
@@ -411,7 +461,10 @@ class Repairer {
           const bool is_older =
               other.level > added.level || (other.level == 0 && added.level == 0 &&
                                             other.table.name.number < added.table.name.number);
-          return is_older && !other.table.empty() &&
+          // A table that has lost only some values may itself hold older versions.
+          const bool is_own =
+              other.table.name == added.table.name && first == last && !first.empty();
+          return (is_older || is_own) && !other.table.empty() && !other.table.name.is_blob_file() &&
                  (last.empty() || other.table.smallest_key() <= last) &&
                  other.table.largest_key() >= first;
         });
@@ -427,7 +480,9 @@ class Repairer {
         "deleted keys may reappear, and later merge operands apply to their old values");
     std::vector<RepairInput> inputs;
     for (const TableName& table : listing_.tables) {
-      if (!known_.removed.contains(table.number)) {
+      if (table.is_blob_file()) {
+        FIRN_TRY(RecoverBlobFile(table, nullptr));
+      } else if (!known_.removed.contains(table.number)) {
         FIRN_TRY(AddInput(*original_, PathOf(table), table, inputs));
       }
     }
@@ -530,13 +585,17 @@ class Repairer {
     if (entry.kind == Kind::kDelete) {  // All data is included, so it has nothing left to hide.
       return {};
     }
+    last_sequence_ = std::max(last_sequence_, entry.sequence);
+    if (blobs_.IsLost(entry)) {
+      ReportLostValue(entry, "");
+      return {};
+    }
     if (output_.begun() && is_new_key && output_.bytes() >= kOutputTableBytes) {
       FIRN_TRY(FinishTable(level));
     }
     if (!output_.begun()) {
       FIRN_TRY(output_.Begin(level, 0));
     }
-    last_sequence_ = std::max(last_sequence_, entry.sequence);
     return output_.Add(entry);
   }
 
@@ -630,6 +689,7 @@ class Repairer {
   const std::shared_ptr<TableDirectory> tables_;
   const std::unique_ptr<VersionSet> versions_;
   TableOutput output_;
+  BlobRepair blobs_;
   VersionEdit edit_;  // Describes the new database.
   RepairReport report_;
 };

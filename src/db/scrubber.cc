@@ -40,7 +40,7 @@ double BytesIn(std::chrono::duration<double> time, std::uint64_t bytes_per_secon
 std::shared_ptr<const TableFile> FirstTableIn(const Version& version, TableNumber first,
                                               TableNumber end) {
   std::shared_ptr<const TableFile> found;
-  for (const auto& table : version.AllTables()) {
+  for (const auto& table : version.AllFiles()) {
     if (const TableNumber number = table->meta().name.number; first <= number && number < end) {
       found = table;
       end = number;
@@ -129,7 +129,7 @@ bool Scrubber::StartPass() {
     tree_.damage().NoteOther(bytes.error());
   }
   TableNumber last;
-  tree_.version()->ForEachTable(
+  tree_.version()->ForEachFile(
       [&last](int, const TableMeta& table) { last = std::max(last, table.name.number); });
   position_.end = last.Next();
   return true;

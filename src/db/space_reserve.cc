@@ -41,10 +41,11 @@ SpaceNeeds NeedsOf(const View& view, const Options& options) {
   std::uint64_t tables = 0;
   std::uint64_t largest = 0;
   std::uint64_t manifest = 0;
-  view.version->ForEachTable([&](int, const TableMeta& table) {
+  view.version->ForEachFile([&](int, const TableMeta& table) {
     tables += table.bytes();
     largest = std::max(largest, table.bytes());
-    manifest += 128 + table.smallest_key().size() + table.largest_key().size();
+    manifest += 128 + 16 * table.properties.blob_uses.size() + table.smallest_key().size() +
+                table.largest_key().size();
   });
   // The share of the tables lets compactions take more than the smallest steps.
   return {

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/epoch.h"
 #include "db/compaction/damage.h"
+#include "db/version/blob_liveness.h"
 
 namespace firn {
 namespace {
@@ -54,12 +55,18 @@ OpenTables OpenAhead(const TableDirectory& tables, const VersionEdit& edit) {
 }
 
 void HandOver(OpenTables opened, const Version& version) {
+  const auto adopt = [&opened](const TableFile& file) {
+    if (auto found = opened.extract(file.meta().name.number)) {
+      static_cast<void>(file.Adopt(std::move(found.mapped())));
+    }
+  };
   for (int level = 0; level <= version.deepest_level() && !opened.empty(); ++level) {
     for (const auto& file : version.tables(level)) {
-      if (auto found = opened.extract(file->meta().name.number)) {
-        static_cast<void>(file->Adopt(std::move(found.mapped())));
-      }
+      adopt(*file);
     }
+  }
+  for (const BlobFile& blob : version.blob_files()) {
+    adopt(*blob.file);
   }
 }
 
@@ -98,7 +105,10 @@ Result<bool> Tree::Install(const TreeChange& change) {
     installing_ = true;
   }
   const std::shared_ptr<const Version> before = versions_->version();
-  const VersionEdit edit = WithoutStaleRemovals(change.edit, *before);
+  VersionEdit edit = WithoutStaleRemovals(change.edit, *before);
+  for (const TableName& unused : DropUnreferencedBlobFiles(edit, *before)) {
+    tables_->DeleteLater(unused);
+  }
   Result<bool> installed = true;
   if (Result<void> logged = versions_->Log(edit); logged) {
     HandOver(std::move(opened), *versions_->version());
@@ -177,6 +187,11 @@ void Tree::MarkRemoved(const Version& before, const VersionEdit& edit) {
   for (int level = 0; level < kLevelCount; ++level) {
     mark(before.tables(level));
   }
+  for (const VersionEdit::Removed& removed : edit.removed) {
+    if (removed.table.is_blob_file()) {
+      before.blobs().Find(removed.table.blob)->file->MarkRemoved();
+    }
+  }
 }
 
 // The edit was not committed, so these files are unreferenced.
@@ -208,7 +223,16 @@ TableOutput::Setup Tree::output_setup() const {
           .options = setup_.options,
           .codecs = setup_.codecs.get(),
           .seed = setup_.environment.seed,
-          .now = setup_.UnixNow()};
+          .now = setup_.UnixNow(),
+          .separates_values = allows_blob_files_.load(std::memory_order_relaxed)};
+}
+
+Result<BlobSet> Tree::BlobSetOf(const std::vector<TableMeta>& files) const {
+  VersionEdit edit;
+  for (const TableMeta& file : files) {
+    edit.added.push_back({.level = 0, .table = file});
+  }
+  return BlobSet().After(edit, {}, tables_);
 }
 
 // The next open deletes any files that remain.

@@ -5,11 +5,27 @@
 #include <utility>
 
 #include "base/check.h"
+#include "db/compaction/blob_rewrite.h"
 #include "db/compaction/version_order.h"
 #include "db/directory.h"
 #include "db/engine.h"
+#include "sstable/blob_file.h"
 
 namespace firn {
+
+namespace {
+
+// Checks that the blob file has every chunk that a table references.
+Result<void> CheckReferences(const Version& version, const BlobFile& blob) {
+  FIRN_TRY_ASSIGN(const std::vector<std::uint32_t> ordinals, ReadLiveOrdinals(version, blob.id));
+  FIRN_TRY_ASSIGN(const TableSections sections, blob.file->ReadSections());
+  for (const std::uint32_t ordinal : ordinals) {
+    FIRN_TRY(FindChunk(sections, ordinal));
+  }
+  return {};
+}
+
+}  // namespace
 
 Result<std::uint64_t> Engine::Verify() const {
   FIRN_TRY(CheckOpen());
@@ -19,11 +35,15 @@ Result<std::uint64_t> Engine::Verify() const {
   }
   std::uint64_t bytes = 0;
   const std::shared_ptr<const Version> version = CurrentViewReference()->version;
-  for (const auto& file : version->AllTables()) {
+  for (const auto& file : version->AllFiles()) {
     FIRN_TRY(CheckOpen());
     FIRN_TRY_ASSIGN(const std::shared_ptr<const Table> table, file->Open());
     FIRN_TRY_ASSIGN(const std::uint64_t table_bytes, table->Verify());
     bytes += table_bytes;
+  }
+  for (const BlobFile& blob : version->blob_files()) {
+    FIRN_TRY(CheckOpen());
+    FIRN_TRY(CheckReferences(*version, blob));
   }
   Result<void> ordered = CheckVersionOrder(
       {.version = *version, .open = [](const TableFile& table) { return table.Open(); }});
@@ -40,9 +60,10 @@ Result<std::uint64_t> Engine::Verify() const {
 Result<void> Engine::CheckInvariants() const {
   const std::shared_ptr<const View> view = CurrentViewReference();
   FIRN_TRY(view->version->CheckInvariants());
-  FIRN_TRY_ASSIGN(const DirectoryListing listing, ListDirectory(setup_.files(), setup_.directory));
-  for (const auto& table : view->version->AllTables()) {
-    if (std::ranges::find(listing.tables, table->meta().name) == listing.tables.end()) {
+  FIRN_TRY_ASSIGN(DirectoryListing listing, ListDirectory(setup_.files(), setup_.directory));
+  std::ranges::sort(listing.tables);
+  for (const auto& table : view->version->AllFiles()) {
+    if (!std::ranges::binary_search(listing.tables, table->meta().name)) {
       Error missing{ErrorCode::kCorruption, tree_.PathOf(table->meta().name) + ": missing"};
       tree_.damage().NoteTable(table->meta().name.number, missing);
       return missing;

@@ -19,22 +19,30 @@
 
 namespace firn {
 
-// Stored in the log, tables and memtables. Never renumber. Reserved kinds are rejected by name
-// until a release defines them.
+// Stored in the log, tables and memtables. Never renumber.
 enum class Kind : std::uint8_t {
   kDelete = 0,
   kPut = 1,
-  kRangeDelete = 2,    // Log only. Deletes [key, value); see format/range_tombstone.h.
-  kMerge = 3,          // Its value is an operand: format/operand.h.
-  kPutWithExpiry = 4,  // See "Expiry" below.
-  kReservedBlobReference = 5,
+  kRangeDelete = 2,     // Log only. Deletes [key, value); see format/range_tombstone.h.
+  kMerge = 3,           // Its value is an operand: format/operand.h.
+  kPutWithExpiry = 4,   // See "Expiry" below.
+  kBlobReference = 5,   // Tables only. A kPut whose value is in a blob file: blob_reference.h.
   kMergeWithTimes = 6,  // Log only. A kMerge with timestamps; older releases reject this kind.
+  kBlobReferenceWithExpiry = 7,  // Tables only. The same for a kPutWithExpiry.
 };
 
-// Whether a memtable or table can hold such an entry.
-constexpr bool IsStorableKind(Kind kind) {
+constexpr bool IsBlobReference(Kind kind) {
+  return kind == Kind::kBlobReference || kind == Kind::kBlobReferenceWithExpiry;
+}
+// Whether the entry's value starts with an expiry time (expiry.h).
+constexpr bool HasExpiry(Kind kind) {
+  return kind == Kind::kPutWithExpiry || kind == Kind::kBlobReferenceWithExpiry;
+}
+// Whether a memtable can hold such an entry.
+constexpr bool IsMemtableKind(Kind kind) {
   return kind <= Kind::kPutWithExpiry && kind != Kind::kRangeDelete;
 }
+constexpr bool IsTableKind(Kind kind) { return IsMemtableKind(kind) || IsBlobReference(kind); }
 
 // Includes the prefix that the engine may add: an expiry time or an operation header.
 inline constexpr std::size_t kStoredValueBytesMax = kValueBytesMax + kKeyBytesMax + 64;

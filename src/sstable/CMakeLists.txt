@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(sstable
-  SOURCES block.cc block_builder.cc block_cache.cc block_checker.cc block_memory.cc block_reader.cc
-    compression.cc damaged_table.cc index_columns.cc page_runs.cc partition_fences.cc partitioned_table.cc
-    stored_value.cc table.cc table_cursor.cc table_format.cc table_index.cc table_sample.cc
-    table_scan.cc table_sections.cc table_writer.cc
+  SOURCES blob_census.cc blob_file.cc block.cc block_builder.cc block_cache.cc block_checker.cc
+    block_memory.cc block_reader.cc compression.cc damaged_table.cc index_columns.cc page_runs.cc
+    partition_fences.cc partitioned_table.cc stored_value.cc table.cc table_cursor.cc
+    table_format.cc table_index.cc table_sample.cc table_scan.cc table_sections.cc table_writer.cc
   USES format base env
   LINKS PkgConfig::lz4 PkgConfig::zstd)
 if(FIRN_TESTS)

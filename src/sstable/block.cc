@@ -189,14 +189,14 @@ std::string_view Block::CheckKeys() const {
 
 std::string_view Block::CheckStamps() const {
   std::uint64_t largest = smallest_sequence_;
-  bool kinds_known = kind_bits_ != 0 || IsStorableKind(static_cast<Kind>(uniform_kind_));
+  bool kinds_known = kind_bits_ != 0 || IsTableKind(static_cast<Kind>(uniform_kind_));
   for (std::uint32_t i = 0; i < count_ && stamp_width_ != 0; ++i) {
     const std::uint64_t stamp = Stamp(i);
     if ((stamp >> kind_bits_) > kSequenceMax.value) {
       return "sequence out of range";
     }
     largest = std::max(largest, smallest_sequence_ + (stamp >> kind_bits_));
-    kinds_known &= IsStorableKind(kind(i));
+    kinds_known &= IsTableKind(kind(i));
   }
   if (!kinds_known) {
     return "unknown entry kind";

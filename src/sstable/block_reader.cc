@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "sstable/block_reader.h"
 
+#include <algorithm>
 #include <array>
 #include <cstring>
 #include <string>
@@ -48,6 +49,15 @@ Result<void> BlockReader::Read(std::uint64_t offset, std::span<char> out) const 
                               std::to_string(out.size())));
   }
   return {};
+}
+
+// Needs no state: the block that crosses into a window asks for the next ones.
+void BlockReader::ReadAhead(const BlockExtent& extent, bool forward) const {
+  constexpr std::uint64_t kWindowBytes = std::uint64_t{128} << 10;
+  if (extent.offset / kWindowBytes != extent.end() / kWindowBytes) {
+    const std::uint64_t before = std::min(extent.offset, forward ? 0 : 2 * kWindowBytes);
+    WillRead(extent.offset - before, extent.stored_bytes + (forward ? 2 * kWindowBytes : before));
+  }
 }
 
 Result<Codec> BlockReader::CheckBlock(const BlockExtent& extent, std::string_view stored) const {

@@ -46,6 +46,9 @@ class BlockReader {
     file_->WillRead(offset, length);
   }
 
+  // For a reader that takes blocks one by one in this direction: hints at the ones that follow.
+  void ReadAhead(const table_format::BlockExtent& extent, bool forward) const;
+
   // Reads one block from the file.
   Result<BlockReference> Load(const table_format::BlockExtent& extent) const;
   // Builds a block from bytes that were already read.
@@ -56,6 +59,9 @@ class BlockReader {
   Result<std::string_view> Expand(const table_format::BlockExtent& extent, std::string_view stored,
                                   std::string& scratch) const;
 
+  // Verifies a stored block, and returns its codec.
+  Result<Codec> CheckBlock(const table_format::BlockExtent& extent, std::string_view stored) const;
+
   // Prefixes the error with the table name and offset, and passes corruption to the listener.
   Error At(std::uint64_t offset, const Error& error) const;
 
@@ -63,7 +69,6 @@ class BlockReader {
   const std::string& name() const { return name_; }
 
  private:
-  Result<Codec> CheckBlock(const table_format::BlockExtent& extent, std::string_view stored) const;
   Result<BlockReference> Finish(const table_format::BlockExtent& extent,
                                 RefPointer<CachedBlock> block) const;
 

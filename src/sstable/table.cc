@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "sstable/blob_census.h"
 #include "sstable/table_cursor.h"
 #include "sstable/table_scan.h"
 
@@ -104,7 +105,7 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
     }
   }
   if (block == nullptr) {
-    FIRN_TRY_ASSIGN(auto pinned, PinBlock(number, read_context.fill_cache(), trace));
+    FIRN_TRY_ASSIGN(auto pinned, PinBlock(number, read_context, trace));
     block = pinned.get();
     read_context.KeepBlock(std::move(pinned));
   }
@@ -118,7 +119,7 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
   return Found{block->block().state(entry)};
 }
 
-Result<BlockReference> Table::PinBlock(std::uint32_t number, bool fill_cache,
+Result<BlockReference> Table::PinBlock(std::uint32_t number, const ReadContext& read_context,
                                        TableReadTrace& trace) const {
   if (auto pinned = BlockCache::Pin(slots_[number])) {
     cache_->counters().Add(TableCounter::kCacheHits);
@@ -126,9 +127,17 @@ Result<BlockReference> Table::PinBlock(std::uint32_t number, bool fill_cache,
   }
   cache_->counters().Add(TableCounter::kCacheMisses);
   ++trace.file_reads;
+  const ReadContext::Order order = read_context.order();
+  if (order != ReadContext::Order::kRandom) {
+    reader_.ReadAhead(index_.extent(number), order == ReadContext::Order::kForward);
+  }
   FIRN_TRY_ASSIGN(auto loaded, reader_.Load(index_.extent(number)));
-  return fill_cache ? cache_->Insert(slots_[number], std::move(loaded), BlockCache::kWarm)
-                    : std::move(loaded);
+  if (!read_context.fill_cache()) {
+    return loaded;
+  }
+  return cache_->Insert(
+      slots_[number], std::move(loaded),
+      order == ReadContext::Order::kRandom ? BlockCache::kWarm : BlockCache::kCold);
 }
 
 // Checks what checksums cannot: that the parts of an intact file are consistent with each other.
@@ -141,10 +150,18 @@ class EntryChecker {
   // Returns a description of the problem, or an empty string.
   std::string_view Check(const Entry& entry, const Block& block);
   const TableProperties& seen() const { return seen_; }
-  void Finish() { seen_.largest_key = last_key_; }
+  // Returns the hash of the blob ordinals.
+  std::uint64_t Finish() {
+    table_format::Description description;
+    blobs_.MoveTo(description);
+    seen_.blob_uses = std::move(description.properties.blob_uses);
+    seen_.largest_key = last_key_;
+    return description.blob_ordinals_hash;
+  }
 
  private:
   TableProperties seen_;
+  BlobCensus blobs_;
   std::string last_key_;
   SequenceNumber last_sequence_;
 };
@@ -164,6 +181,9 @@ std::string_view EntryChecker::Check(const Entry& entry, const Block& block) {
   }
   if (entry.kind == Kind::kDelete && (!block.has_tombstone() || !entry.value.empty())) {
     return "tombstone has a value, or the tombstone flag is not set";
+  }
+  if (!blobs_.Add(entry)) {
+    return "malformed blob reference";
   }
   ++seen_.entry_count;
   seen_.tombstone_count += entry.kind == Kind::kDelete ? 1 : 0;
@@ -196,10 +216,10 @@ Result<std::uint64_t> Table::Verify() const {
     }
   }
   FIRN_TRY(scan.status());
-  checker.Finish();
+  const std::uint64_t blob_ordinals_hash = checker.Finish();
   TableProperties expected = properties();
   expected.block_count = expected.filter_bits = expected.file_bytes = 0;
-  if (checker.seen() != expected) {
+  if (checker.seen() != expected || blob_ordinals_hash != source_->description.blob_ordinals_hash) {
     return reader_.At(
         properties().file_bytes,
         table_format::Corrupt("properties (" + std::to_string(expected.entry_count) +

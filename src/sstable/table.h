@@ -105,7 +105,7 @@ class Table : public std::enable_shared_from_this<Table> {
   Result<Found> FindInBlock(const Lookup& lookup, std::uint32_t number, ReadContext& read_context,
                             TableReadTrace& trace) const;
   // Loads from the cache or the file. Do not call under an EpochGuard.
-  Result<BlockReference> PinBlock(std::uint32_t number, bool fill_cache,
+  Result<BlockReference> PinBlock(std::uint32_t number, const ReadContext& read_context,
                                   TableReadTrace& trace) const;
   std::span<BlockSlot> slots() const { return slots_; }
 

@@ -206,7 +206,7 @@ TEST(TableFormat, RejectsUnknownFeaturesByName) {
   EXPECT_NE(OpenWithFooter(1, 1).context.find("feature bit 0 (range tombstones)"),
             std::string::npos);
   EXPECT_NE(OpenWithFooter(1, 1u << 30).context.find("feature bit 30,"), std::string::npos);
-  EXPECT_EQ(OpenWithFooter(1, 8).code, ErrorCode::kUnsupported);
+  EXPECT_EQ(OpenWithFooter(1, 16).code, ErrorCode::kUnsupported);
 }
 
 TEST(TableFormat, RejectsFilesThatAreNotTables) {

@@ -29,6 +29,7 @@ enum class Tag : std::uint8_t {
   kLargestKey = 10,
   kCreation = 11,
   kSection = 12,
+  kBlobUse = 13,
   kSample = 14,
 };
 
@@ -96,6 +97,22 @@ Result<void> ParseSection(std::string_view field, Description& description) {
   } else {
     return Error{ErrorCode::kUnsupported, "unknown section kind " + std::to_string(kind) +
                                               ", this version supports 1 and 2"};
+  }
+  return {};
+}
+
+Result<void> ParseBlobUse(std::string_view field, BlobFileId ordinals_of,
+                          Description& description) {
+  Decoder decoder(field);
+  const BlobUse use{.file = {decoder.Varint()}, .bytes = decoder.Varint()};
+  std::vector<BlobUse>& uses = description.properties.blob_uses;
+  if (!decoder.ok() || use.file <= (uses.empty() ? BlobFileId{} : uses.back().file)) {
+    return Corrupt("malformed blob references in the properties");
+  }
+  uses.push_back(use);
+  description.NoteBlobOrdinals(decoder.rest());
+  if (use.file == ordinals_of) {
+    description.blob_ordinals.emplace_back(decoder.rest());
   }
   return {};
 }
@@ -181,9 +198,11 @@ Result<Footer> ParseFooter(std::string_view bytes, std::uint64_t offset) {
     return Error{ErrorCode::kUnsupported, "table format version " + std::to_string(footer.version) +
                                               ", this version reads " + std::to_string(kVersion)};
   }
-  if (const std::uint32_t unknown = footer.features & ~kMergeOperands; unknown != 0) {
+  if (const std::uint32_t unknown = footer.features & ~(kMergeOperands | kBlobReferences);
+      unknown != 0) {
     const auto bit = static_cast<unsigned>(std::countr_zero(unknown));
-    return Error{ErrorCode::kUnsupported, FeatureName(bit) + ", this version supports only bit 1"};
+    return Error{ErrorCode::kUnsupported,
+                 FeatureName(bit) + ", this version supports only bits 1 and 3"};
   }
   if (footer.properties.offset > offset ||
       footer.properties.stored_bytes != offset - footer.properties.offset) {
@@ -212,9 +231,17 @@ void PutDescription(std::string& out, const Description& description) {
   if (!description.sample.empty()) {
     PutBytes(out, Tag::kSample, description.sample);
   }
+
+  FIRN_CHECK(description.blob_ordinals.size() == properties.blob_uses.size());
+  for (std::size_t i = 0; i < properties.blob_uses.size(); ++i) {
+    std::string field;
+    PutVarint(field, properties.blob_uses[i].file.value);
+    PutVarint(field, properties.blob_uses[i].bytes);
+    PutBytes(out, Tag::kBlobUse, field.append(description.blob_ordinals[i]));
+  }
 }
 
-Result<Description> ParseDescription(std::string_view bytes) {
+Result<Description> ParseDescription(std::string_view bytes, BlobFileId ordinals_of) {
   Description description;
   std::uint64_t probes = 0;
   Decoder decoder(bytes);
@@ -238,6 +265,8 @@ Result<Description> ParseDescription(std::string_view bytes) {
       FIRN_TRY(ParseSection(field, description));
     } else if (tag == static_cast<std::uint64_t>(Tag::kSample)) {
       description.sample = field;
+    } else if (tag == static_cast<std::uint64_t>(Tag::kBlobUse)) {
+      FIRN_TRY(ParseBlobUse(field, ordinals_of, description));
     }
   }
   if (!decoder.ok() || probes > UINT8_MAX) {

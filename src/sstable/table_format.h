@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/coding.h"
 #include "base/hash.h"
@@ -75,11 +76,11 @@ enum class SectionKind : std::uint8_t {
   kIndex = 2,
   kReservedRangeTombstones = 3,
   kReservedDictionary = 4,
-  kReservedBlobReferences = 5,
 };
 
 // Bits of Footer::features that this version knows.
-inline constexpr std::uint32_t kMergeOperands = 2;  // Timestamped operands (format/operand.h).
+inline constexpr std::uint32_t kMergeOperands = 2;   // Timestamped operands (format/operand.h).
+inline constexpr std::uint32_t kBlobReferences = 8;  // format/blob_reference.h
 
 struct Footer {
   std::uint64_t table_id = 0;
@@ -101,9 +102,18 @@ struct Description {
   Extent filter;
   Extent index;
   std::string sample{};  // Encoded (table_sample.h). An open table does not keep it.
+  // For each of the blob uses, the referenced chunks (blob_census.h). An open table keeps only the
+  // hash.
+  std::vector<std::string> blob_ordinals{};
+  std::uint64_t blob_ordinals_hash = 0;
+
+  void NoteBlobOrdinals(std::string_view ordinals) {
+    blob_ordinals_hash = Mix64(blob_ordinals_hash, Hash64(ordinals));
+  }
 };
 
 void PutDescription(std::string& out, const Description& description);
-Result<Description> ParseDescription(std::string_view bytes);
+// Of the blob ordinals, keeps only those for the file `ordinals_of`.
+Result<Description> ParseDescription(std::string_view bytes, BlobFileId ordinals_of = {});
 
 }  // namespace firn::table_format

@@ -5,10 +5,19 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "base/strong_id.h"
 
 namespace firn {
+
+// The uncompressed bytes that a table references in one blob file.
+struct BlobUse {
+  BlobFileId file;
+  std::uint64_t bytes = 0;
+
+  friend bool operator==(const BlobUse&, const BlobUse&) = default;
+};
 
 struct TableProperties {
   std::uint64_t entry_count = 0;
@@ -22,6 +31,16 @@ struct TableProperties {
   SequenceNumber largest_sequence;
   std::string smallest_key;  // Both empty when there are no entries.
   std::string largest_key;
+  std::vector<BlobUse> blob_uses{};  // Ascending by file.
+
+  // The uncompressed size of the separated values. value_bytes counts only their references.
+  std::uint64_t separated_bytes() const {
+    std::uint64_t bytes = 0;
+    for (const BlobUse& use : blob_uses) {
+      bytes += use.bytes;
+    }
+    return bytes;
+  }
 
   friend bool operator==(const TableProperties&, const TableProperties&) = default;
 };

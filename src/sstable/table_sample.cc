@@ -28,8 +28,7 @@ void TableSample::Halve() {
 
 // The steps vary, so that they cannot fall in line with a pattern in the keys.
 void TableSampler::Take(const Entry& entry, std::uint64_t bytes, SequenceNumber replaced_at) {
-  const bool expires = entry.kind == Kind::kPutWithExpiry &&
-                       entry.value.size() < kLargeValueBytes &&
+  const bool expires = HasExpiry(entry.kind) && entry.value.size() < kLargeValueBytes &&
                        !IsExpired(entry.value, expiry_applied_to_);
   for (; position_ > next_; next_ += step_ / 2 + random_.Below(step_) + 1) {
     sample_.entries.push_back({.key = std::string(entry.key),

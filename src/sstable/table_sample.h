@@ -14,6 +14,7 @@
 #include "base/random.h"
 #include "base/strong_id.h"
 #include "firn/result.h"
+#include "format/blob_reference.h"
 #include "format/entry.h"
 #include "format/expiry.h"
 
@@ -47,7 +48,7 @@ class TableSampler {
 
   // Takes every entry of the table. Does not read a value of kLargeValueBytes or more.
   void Add(const Entry& entry, bool is_new_key) {
-    const std::uint64_t bytes = entry.key.size() + entry.value.size();
+    const std::uint64_t bytes = entry.key.size() + entry.value.size() + SeparatedBytes(entry);
     position_ += bytes + kEntryOverhead;
     if (position_ > next_) [[unlikely]] {
       Take(entry, bytes, is_new_key ? SequenceNumber{} : last_replacement_);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "sstable/blob_census.h"
 #include "sstable/table_cursor.h"
 
 namespace firn {
@@ -34,7 +35,7 @@ class TailReader {
   // Extends the buffer back to `offset`.
   Result<void> ExtendTo(std::uint64_t offset);
   Result<Footer> ReadFooter();
-  Result<Description> ReadDescription(const Footer& footer);
+  Result<Description> ReadDescription(const Footer& footer, BlobFileId ordinals_of = {});
   Result<BloomFilter> ReadFilter(const Footer& footer, const Description& description);
   Result<TableIndex> ReadIndex(const Footer& footer, const Description& description);
   // Moves out the bytes from `offset` on, which must be buffered. Must be the last call.
@@ -75,6 +76,7 @@ Result<void> TailReader::ExtendTo(std::uint64_t offset) {
 }
 
 Result<Footer> TailReader::ReadFooter() {
+  FIRN_TRY(ExtendTo(file_bytes_ - std::min(file_bytes_, kTailBytes)));
   if (file_bytes_ < kFooterBytes) {
     return At(0, Corrupt("file has " + std::to_string(file_bytes_) +
                          " bytes, too few for a footer of " + std::to_string(kFooterBytes)));
@@ -101,9 +103,10 @@ Result<std::string_view> TailReader::Content(const Extent& extent, std::uint64_t
   return stored.substr(0, stored.size() - kTrailerBytes);
 }
 
-Result<Description> TailReader::ReadDescription(const Footer& footer) {
+Result<Description> TailReader::ReadDescription(const Footer& footer, BlobFileId ordinals_of) {
+  FIRN_TRY(ExtendTo(footer.properties.offset));
   FIRN_TRY_ASSIGN(auto content, Content(footer.properties, footer.table_id));
-  auto description = table_format::ParseDescription(content);
+  auto description = table_format::ParseDescription(content, ordinals_of);
   if (!description) {
     return At(footer.properties.offset, description.error());
   }
@@ -163,9 +166,7 @@ Result<TableSections> ReadTableSections(FileSystem& files, const std::string& pa
   FIRN_TRY_ASSIGN(std::unique_ptr<ReadableFile> file, files.OpenReadable(path));
   FIRN_TRY_ASSIGN(const std::uint64_t file_bytes, file->Size());
   TailReader tail(name, *file, file_bytes);
-  FIRN_TRY(tail.ExtendTo(file_bytes - std::min(file_bytes, kTailBytes)));
   FIRN_TRY_ASSIGN(const Footer footer, tail.ReadFooter());
-  FIRN_TRY(tail.ExtendTo(footer.properties.offset));
   FIRN_TRY_ASSIGN(Description description, tail.ReadDescription(footer));
   std::string().swap(description.sample);
   FIRN_TRY(tail.ExtendTo(description.filter.offset));
@@ -184,11 +185,25 @@ Result<TableSample> ReadTableSample(FileSystem& files, const std::string& path) 
   FIRN_TRY_ASSIGN(const std::unique_ptr<ReadableFile> file, files.OpenReadable(path));
   FIRN_TRY_ASSIGN(const std::uint64_t file_bytes, file->Size());
   TailReader tail(path.substr(path.rfind('/') + 1), *file, file_bytes);
-  FIRN_TRY(tail.ExtendTo(file_bytes - std::min(file_bytes, kTailBytes)));
   FIRN_TRY_ASSIGN(const Footer footer, tail.ReadFooter());
-  FIRN_TRY(tail.ExtendTo(footer.properties.offset));
   FIRN_TRY_ASSIGN(const Description description, tail.ReadDescription(footer));
   return ParseTableSample(description.sample);
+}
+
+Result<void> ReadBlobOrdinals(FileSystem& files, const std::string& path, BlobFileId blob_file,
+                              std::vector<std::uint32_t>& ordinals) {
+  const std::string name = path.substr(path.rfind('/') + 1);
+  FIRN_TRY_ASSIGN(const std::unique_ptr<ReadableFile> file, files.OpenReadable(path));
+  FIRN_TRY_ASSIGN(const std::uint64_t file_bytes, file->Size());
+  TailReader tail(name, *file, file_bytes);
+  FIRN_TRY_ASSIGN(const Footer footer, tail.ReadFooter());
+  FIRN_TRY_ASSIGN(const Description description, tail.ReadDescription(footer, blob_file));
+  if (description.blob_ordinals.empty() ||
+      !AppendBlobOrdinals(description.blob_ordinals.front(), ordinals)) {
+    return Corrupt("table " + name + ": does not list its references to blob file " +
+                   std::to_string(blob_file.value));
+  }
+  return {};
 }
 
 }  // namespace firn

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "env/file_system.h"
 #include "firn/result.h"
@@ -60,5 +61,8 @@ Result<TableSections> ReadTableSections(FileSystem& files, const std::string& pa
 
 // Reads only the properties.
 Result<TableSample> ReadTableSample(FileSystem& files, const std::string& path);
+// Appends the chunks that the table references in one blob file. Reads only the properties.
+Result<void> ReadBlobOrdinals(FileSystem& files, const std::string& path, BlobFileId blob_file,
+                              std::vector<std::uint32_t>& ordinals);
 
 }  // namespace firn

@@ -49,7 +49,7 @@ bool TableWriter::CheckOrder(const Entry& entry) const {
   const int order = first ? -1 : std::string_view(last_key_).compare(entry.key);
   FIRN_CHECK(order < 0 || (order == 0 && entry.sequence < last_sequence_), last_sequence_,
              entry.sequence);
-  FIRN_CHECK(IsStorableKind(entry.kind) && entry.sequence <= kSequenceMax, entry.sequence);
+  FIRN_CHECK(IsTableKind(entry.kind) && entry.sequence <= kSequenceMax, entry.sequence);
   return order != 0;
 }
 
@@ -58,6 +58,7 @@ Result<void> TableWriter::Add(const Entry& entry) {
     return AddLarge(entry, std::make_unique<CopiedValue>(entry.value));
   }
   const bool new_key = CheckOrder(entry);
+  FIRN_TRY(blobs_.Add(entry));
   const bool stands_alone = entry.value.size() > options_.block_bytes / 2;
   const bool shares = !stands_alone && !last_stands_alone_;
   if (!block_.TryAdd(entry, shares ? RoomForBlock() : 0) && !TryAvoidLongSeparator(entry)) {
@@ -65,10 +66,11 @@ Result<void> TableWriter::Add(const Entry& entry) {
     block_.Add(entry);
   }
   last_stands_alone_ = stands_alone;
-  if (entry.kind == Kind::kPutWithExpiry) {
+  if (HasExpiry(entry.kind)) {
     if (options_.expiry_applied_to.count() == 0 ||
         !IsExpired(entry.value, options_.expiry_applied_to)) {
-      expiries_.Add(ExpiryOf(entry.value), entry.key.size() + entry.value.size());
+      expiries_.Add(ExpiryOf(entry.value),
+                    entry.key.size() + entry.value.size() + SeparatedBytes(entry));
     }
   } else if (entry.kind == Kind::kMerge) {
     holds_operands_ = holds_operands_ || HasTimes(entry.value);
@@ -97,6 +99,38 @@ Result<void> TableWriter::AddLarge(const Entry& entry, std::unique_ptr<ValueSour
 bool TableWriter::TryAvoidLongSeparator(const Entry& entry) {
   const std::size_t room = BytesWorthSeparator(CommonPrefix(last_key_, entry.key));
   return room > 0 && large_value_ == nullptr && block_.TryAdd(entry, room);
+}
+
+Result<void> TableWriter::AddBlock(const Entry& entry, Compression compression) {
+  const std::size_t start = buffer_.size();
+  std::string& raw = compression == Compression::kNone ? buffer_ : raw_;
+  raw_.clear();
+  block_.AddWithoutValue(entry);
+  block_.Finish(raw);
+  raw.append(entry.value);
+  if (compression == Compression::kNone) {
+    return EndBlockOf(entry, start, Codec::kNone, buffer_.size() - start);
+  }
+  return EndBlockOf(entry, start, AppendCompressed(CompressorFor(compression)), raw_.size());
+}
+
+Result<void> TableWriter::CopyBlock(const Entry& entry, const StoredBlock& block) {
+  const std::size_t start = buffer_.size();
+  buffer_.append(block.content);
+  return EndBlockOf(entry, start, block.codec, block.raw_bytes);
+}
+
+// The entry's block is in the buffer from `start` on.
+Result<void> TableWriter::EndBlockOf(const Entry& entry, std::size_t start, Codec codec,
+                                     std::size_t raw_bytes) {
+  const std::uint64_t at = written_bytes_ + start;
+  table_format::PutTrailer(buffer_, start, codec, {options_.table_id, at});
+  index_.AddLast({.offset = at,
+                  .stored_bytes = static_cast<std::uint32_t>(buffer_.size() - start),
+                  .raw_bytes = static_cast<std::uint32_t>(raw_bytes)},
+                 entry.key);
+  Count(entry, CheckOrder(entry));
+  return buffer_.size() >= kAppendBytes ? FlushBuffer() : Result<void>{};
 }
 
 // Ends uncompressed blocks on a page boundary, so that reads touch as few pages as possible.
@@ -190,15 +224,15 @@ BlockExtent TableWriter::StoreSmallBlock() {
   BlockExtent extent{.offset = offset()};
   std::size_t raw_bytes = 0;
   Codec codec = Codec::kNone;
-  Compressor& compressor = CompressorFor(last_key_);
-  if (compressor.codec() == Codec::kNone || last_stands_alone_) {
+  Compressor& compressor = CompressorFor(CompressionFor(last_key_));
+  if (compressor.codec() == Codec::kNone) {
     block_.Finish(buffer_);
   } else {
     raw_.clear();
     block_.Finish(raw_);
     raw_bytes = raw_.size();
     codec = AppendCompressed(compressor);
-    last_shrank_ = codec != Codec::kNone;
+    last_shrank_ = last_stands_alone_ ? last_shrank_ : codec != Codec::kNone;
   }
   if (codec == Codec::kNone) {
     PadBlock();
@@ -211,10 +245,12 @@ BlockExtent TableWriter::StoreSmallBlock() {
 }
 
 // If a block spans keyspaces, the last one determines the codec.
-Compressor& TableWriter::CompressorFor(std::string_view key) {
-  const Compression compression = options_.codecs == nullptr
-                                      ? options_.compression
-                                      : options_.codecs->CodecFor(key, options_.compression);
+Compression TableWriter::CompressionFor(std::string_view key) const {
+  return options_.codecs == nullptr ? options_.compression
+                                    : options_.codecs->CodecFor(key, options_.compression);
+}
+
+Compressor& TableWriter::CompressorFor(Compression compression) {
   if (compression == options_.compression) [[likely]] {
     return compressor_;
   }
@@ -280,8 +316,8 @@ Result<TableProperties> TableWriter::Complete() {
   if (!block_.empty()) {
     FIRN_TRY_ASSIGN(const BlockExtent extent, StoreBlock());
     index_.AddLast(extent, last_key_);
-    properties_.largest_key = last_key_;
   }
+  properties_.largest_key = last_key_;
   properties_.block_count = index_.block_count();
   FIRN_TRY(StoreDescription());
   properties_.file_bytes = offset();
@@ -300,13 +336,16 @@ Result<void> TableWriter::StoreDescription() {
   index_.Finish(raw_);
   description.index = StoreSection(raw_);
   description.sample = options_.stores_sample ? sampler_.Encode(options_.now) : std::string();
+  blobs_.MoveTo(description);
+  properties_.blob_uses = description.properties.blob_uses;
   raw_.clear();
   table_format::PutDescription(raw_, description);
   const Extent properties = StoreSection(raw_);
   table_format::PutFooter(
       buffer_,
       {.table_id = options_.table_id,
-       .features = holds_operands_ ? table_format::kMergeOperands : std::uint32_t{0},
+       .features = (holds_operands_ ? table_format::kMergeOperands : 0) |
+                   (properties_.blob_uses.empty() ? 0 : table_format::kBlobReferences),
        .properties = properties},
       offset());
   return Append(buffer_.size());

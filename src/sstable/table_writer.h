@@ -23,6 +23,7 @@
 #include "format/expiry.h"
 #include "format/keyspace.h"
 #include "format/value_source.h"
+#include "sstable/blob_census.h"
 #include "sstable/block_memory.h"
 #include "sstable/table_format.h"
 #include "sstable/table_index.h"
@@ -66,6 +67,18 @@ class TableWriter {
   // `value` is read, and its errors are returned, by the next add or on completion.
   Result<void> AddLarge(const Entry& entry, std::unique_ptr<ValueSource> value);
 
+  // A blob file has a block for each entry, and its index has the exact keys. Do not mix these two
+  // with Add and AddLarge.
+  Result<void> AddBlock(const Entry& entry, Compression compression);
+  // Takes the block of such an entry as another file stores it. Uses only the size of entry.value.
+  struct StoredBlock {
+    std::string_view content;
+    Codec codec;
+    std::uint32_t raw_bytes;
+  };
+  Result<void> CopyBlock(const Entry& entry, const StoredBlock& block);
+
+  std::uint64_t separated_bytes() const { return blobs_.separated_bytes(); }
   std::uint64_t entry_count() const { return properties_.entry_count; }
   // Estimates the file size if the table were finished now.
   std::uint64_t estimated_file_bytes() const;
@@ -83,7 +96,8 @@ class TableWriter {
 
   // The time by which half of the completed table's bytes have expired, or 0 for never.
   UnixTime half_expired_at() const {
-    return expiries_.HalfExpiredAt(properties_.key_bytes + properties_.value_bytes);
+    return expiries_.HalfExpiredAt(properties_.key_bytes + properties_.value_bytes +
+                                   blobs_.separated_bytes());
   }
 
   // Whether the table may hold timestamped merge operands, which older versions cannot read.
@@ -103,6 +117,8 @@ class TableWriter {
   Result<void> FinishBlock(const Entry& next);
   Result<table_format::BlockExtent> StoreBlock();
   table_format::BlockExtent StoreSmallBlock();
+  Result<void> EndBlockOf(const Entry& entry, std::size_t start, Codec codec,
+                          std::size_t raw_bytes);
   Result<table_format::BlockExtent> StoreLargeValue();
   Codec AppendCompressed(Compressor& compressor);
   void PadBlock();
@@ -114,7 +130,8 @@ class TableWriter {
 
   const TableWriterOptions options_;
   ProvisionalFile file_;
-  Compressor& CompressorFor(std::string_view key);
+  Compression CompressionFor(std::string_view key) const;
+  Compressor& CompressorFor(Compression compression);
 
   Compressor compressor_;
   std::array<std::unique_ptr<Compressor>, 3> others_;  // For keyspaces, indexed by Compression.
@@ -123,6 +140,7 @@ class TableWriter {
   TableProperties properties_;
   ExpiryCensus expiries_;
   TableSampler sampler_{options_.table_id, options_.expiry_applied_to};
+  BlobCensus blobs_;
   bool holds_operands_ = false;
   std::vector<std::uint64_t, block_memory::Allocator<std::uint64_t>> hashes_;
   std::string buffer_;  // Pending output, starting at offset written_bytes_.

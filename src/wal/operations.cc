@@ -18,7 +18,7 @@ Error Damaged(const std::string& reason) {
 }
 
 Error UnknownKind(std::uint8_t kind) {
-  const bool is_blob = static_cast<Kind>(kind) == Kind::kReservedBlobReference;
+  const bool is_blob = static_cast<Kind>(kind) == Kind::kBlobReference;
   return {ErrorCode::kUnsupported, "operation: kind " + std::to_string(kind) +
                                        (is_blob ? " (blob reference)" : " (unknown)") +
                                        " needs a newer version"};
@@ -124,7 +124,7 @@ Result<BatchOperation> DecodeOperation(std::string_view& rest) {
     kind = static_cast<std::uint8_t>(Kind::kMerge);
     value_bytes_max = kStoredValueBytesMax;
   }
-  if (!IsStorableKind(static_cast<Kind>(kind))) {
+  if (!IsMemtableKind(static_cast<Kind>(kind))) {
     return UnknownKind(kind);
   }
   const bool has_value = static_cast<Kind>(kind) != Kind::kDelete;

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 find_library(ROCKSDB_LIBRARY rocksdb REQUIRED)
 firn_test(database_test SHARDS 4
-  SOURCES bulk_load_test.cc callbacks_test.cc changes_test.cc cold_tables_test.cc concurrent_test.cc
+  SOURCES blob_test.cc
+    bulk_load_test.cc callbacks_test.cc changes_test.cc cold_tables_test.cc concurrent_test.cc
     cost_test.cc crash_test.cc damage_test.cc damaged_merge_test.cc database_test.cc deleted_runs_test.cc
     differential_test.cc directory_test.cc engine_golden_test.cc expiry_test.cc fault_test.cc
     fork_test.cc full_disk_test.cc

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/cost_meter.h"
 #include "engine/script_runner.h"
 #include "engine/test_engine.h"
 #include "env/testing/temporary_directory.h"
@@ -116,7 +117,8 @@ TEST(Events, ReportAFullDiskAndRecovery) {
   Options options = SmallOptions();
   options.callbacks.event = [&kinds](const Event& event) { kinds.push_back(event.kind); };
   engine.Open(options).value();
-  engine.Put("k", std::string(100'000, 'v')).value();
+  Random random(1);
+  engine.Put("k", IncompressibleBytes(random, 100'000)).value();
   engine.engine().Flush().value();
   engine.memory().SetFreeBytes(10);
   engine.scheduler().Advance(std::chrono::seconds(1));

@@ -139,6 +139,10 @@ class Specimen {
     runner_.CompactLevel(0);
     for (int table = 0; table < 2; ++table) {
       WriteSome(runner_, 25, 40, 90);
+      for (std::uint64_t key = 0; key < 2; ++key) {  // Into a blob file.
+        runner_.Put(ScriptRunner::Key(100 + 2 * static_cast<std::uint64_t>(table) + key),
+                    runner_.Value(520));
+      }
       runner_.Flush();
     }
     WriteSome(runner_, 30, 40, 90);

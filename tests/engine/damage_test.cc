@@ -108,7 +108,8 @@ class DamageTrial {
 
   // Damage to a single table or log segment never prevents a read-only open.
   static bool IsTableOrLog(const Damage& damage) {
-    return damage.files.size() == 1 && (damage.Touches(".wal") || damage.Touches(".sst"));
+    return damage.files.size() == 1 &&
+           (damage.Touches(".wal") || damage.Touches(".sst") || damage.Touches(".blob"));
   }
 
   // Returns the rows of a scan, ignoring its status.
@@ -406,7 +407,7 @@ void CutShort(DamageTrial& trial, std::size_t share) {
 
 void MixUp(DamageTrial& trial) {
   const Specimen& specimen = trial.specimen();
-  for (const char* part : {".sst", ".wal"}) {
+  for (const char* part : {".sst", ".blob", ".wal"}) {
     const std::vector<std::string> names = specimen.NamesWith(part);
     ASSERT_GE(names.size(), 2u) << part;
     for (const std::string& a : names) {

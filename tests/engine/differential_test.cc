@@ -54,7 +54,7 @@ Rows ReadFrom(auto& source, const Operation& read, auto... snapshot) {
 class Comparison {
  public:
   explicit Comparison(std::uint64_t seed)
-      : random_(seed), engine_(seed), key_count_(std::array{4u, 30u, 300u}[seed % 3]) {
+      : seed_(seed), random_(seed), engine_(seed), key_count_(std::array{4u, 30u, 300u}[seed % 3]) {
     options_.auto_compaction = !random_.OneIn(3);
     options_.table_bytes = 4 << 10;
     options_.memtable_bytes = random_.OneIn(2) ? 16 << 10 : 128 << 10;
@@ -157,7 +157,8 @@ class Comparison {
                     .key = RandomKey(),
                     .value = std::to_string(random_.Below(1000))};
     if (write.kind != kAdd && random_.OneIn(8)) {
-      for (std::uint64_t left = random_.Below(40); left > 0; --left) {
+      // From 27 numbers on, a value is separated.
+      for (std::uint64_t left = random_.Below(seed_ % 2 == 0 ? 40 : 90); left > 0; --left) {
         write.value += std::to_string(random_.Next());
       }
     }
@@ -290,7 +291,8 @@ class Comparison {
     const std::size_t keyspace = random_.Below(kExpiringKeyspace);
     load_ = OpenLoad{keyspaces_[keyspace].BeginBulkLoad().value(), keyspace};
     for (std::uint64_t left = 1 + random_.Below(key_count_ / 3); left > 0; --left) {
-      load_->rows[RandomKey()] = std::to_string(step_);
+      load_->rows[RandomKey()] =
+          std::to_string(step_) + std::string(random_.OneIn(4) ? 600 : 0, 'b');
     }
     for (const auto& [key, value] : load_->rows) {
       load_->load.Put(key, value).value();
@@ -361,6 +363,7 @@ class Comparison {
     DeleteCopy(files, "/copy");
   }
 
+  const std::uint64_t seed_;
   Random random_;
   Options options_ = SmallOptions();
   TestEngine engine_;

@@ -88,10 +88,13 @@ inline void ValueOf(std::uint32_t number, std::string& value) {
   std::uint64_t mix = number;
   const std::uint64_t random = SplitMix64(mix);
   const std::uint64_t sort = random % 256;
-  const std::size_t length = sort == 0   ? 1500 + (random >> 8) % 1500
-                             : sort < 24 ? 100 + (random >> 8) % 300
-                             : sort < 32 ? 0
-                                         : 4 + (random >> 8) % 28;
+  // Depending on the block size, up to one value in fifty is separated, and a few have two chunks.
+  const std::size_t length = random % 4096 == 1 ? 262'000 + (random >> 12) % 300
+                             : sort == 0        ? 1500 + (random >> 8) % 9000
+                             : sort < 5         ? 500 + (random >> 8) % 2000
+                             : sort < 24        ? 100 + (random >> 8) % 300
+                             : sort < 32        ? 0
+                                                : 4 + (random >> 8) % 28;
   value.resize(length);
   for (std::size_t i = 0; i < length; i += 4) {
     // Every other word of a long value repeats, so that it compresses.

@@ -8,6 +8,7 @@
 #include <cstdio>
 
 #include "base/check.h"
+#include "engine/cost_meter.h"
 #include "engine/script_runner.h"
 
 namespace firn::quota_test {
@@ -37,7 +38,10 @@ class Writer {
     for (int i = 0; i < count; ++i) {
       const std::string key = ScriptRunner::Key(random_.Below(3'000));
       const bool deletes = random_.OneIn(5);
-      const std::string value = std::to_string(++number_) + std::string(random_.Below(700), 'v');
+      const std::size_t bytes = random_.Below(700);  // The largest values are separated.
+      const std::string value =
+          std::to_string(++number_) +
+          (bytes > 512 ? IncompressibleBytes(random_, bytes) : std::string(bytes, 'v'));
       if (Result<void> result = deletes ? engine_.Delete(key) : engine_.Put(key, value); !result) {
         return result;
       }

@@ -199,6 +199,23 @@ inline void DeletedRanges(ScriptRunner& runner, unsigned scale) {
   }
 }
 
+// Blob files are written, lose their last reference, and are rewritten without their garbage.
+inline void BlobFiles(ScriptRunner& runner, unsigned scale) {
+  runner.Open();
+  for (unsigned round = 0; round < 3 * scale; ++round) {
+    WriteSome(runner, 14, 700, 16);
+    runner.Flush();
+    runner.Advance(std::chrono::milliseconds(400));
+    runner.Run();
+    if (round % 3 == 1) {
+      runner.Checkpoint("/copy" + std::to_string(round));
+      runner.KillAndReopen();
+    }
+  }
+  WriteSome(runner, 6, 700, 16);
+  runner.Compact();
+}
+
 inline std::vector<Script> AllScripts() {
   return {{"PutsOfMixedDurability", PutsOfMixedDurability},
           {"Batches", Batches},
@@ -212,6 +229,7 @@ inline std::vector<Script> AllScripts() {
           {"Closing", Closing},
           {"OpeningForLittle", OpeningForLittle},
           {"DeletedRanges", DeletedRanges},
+          {"BlobFiles", BlobFiles},
           {"NoLogButAppliedIndexes", NoLogButAppliedIndexes, false}};
 }
 

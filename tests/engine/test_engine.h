@@ -154,7 +154,7 @@ class TestEngine {
     }
     KeyRange range;
     for (const VersionEdit::Added& added : change.added) {
-      if (!added.table.empty()) {
+      if (!added.table.empty() && !added.table.name.is_blob_file()) {
         range.Extend(added.table);
       }
     }

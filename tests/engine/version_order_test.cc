@@ -23,6 +23,9 @@ Options ManualOptions() {
   options.auto_compaction = false;
   options.compact_when_idle = false;
   options.table_bytes = 4 << 10;
+  // A value of 5,000 bytes fills a table.
+  options.block_bytes = 16 << 10;
+  options.compression = Compression::kNone;
   return options;
 }
 

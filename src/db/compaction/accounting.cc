@@ -50,9 +50,7 @@ std::optional<Kind> KindIn(const TableFile* table, std::string_view key) {
   if (table == nullptr || IsDamaged(*table)) {
     return std::nullopt;
   }
-  const auto owner = std::make_shared<ReadOwner>();  // The caller's Version keeps the table alive.
-  ReadContext context;
-  context.SetOwner(owner.get());
+  ReadContext context;  // The caller's Version keeps the table alive.
   context.SetFillCache(false);
   const Found found = table->Find(Lookup(key, kSequenceMax), context).value_or(std::nullopt);
   return found ? std::optional(found->kind) : std::nullopt;

@@ -43,6 +43,9 @@ std::size_t CountDamagedTables(const Version& version, const DamageRegistry& fou
           return IsDamaged(*table) || found.HasTable(table->meta().name.number);
         }));
   }
+  for (const BlobFile& blob : version.blob_files()) {
+    count += found.HasTable(blob.file->meta().name.number) ? 1 : 0;
+  }
   return count;
 }
 

@@ -28,7 +28,7 @@ bool HoldsLostBlocks(const TableProperties& table);
 
 // Whether compactions must leave the table in place.
 bool IsDamaged(const TableFile& table);
-// Also counts the tables in `found`.
+// Also counts the tables and blob files in `found`.
 std::size_t CountDamagedTables(const Version& version, const DamageRegistry& found = {});
 TableList WithoutDamaged(TableList tables);
 // Whether a damaged table in levels 0 to `deepest_level` overlaps the range.

@@ -79,8 +79,10 @@ Result<TableOutput*> HeldOutputs::OutputFor(const Entry& entry) {
 }
 
 Result<void> HeldOutputs::FinishLayer(Layer& layer) {
-  FIRN_TRY_ASSIGN(TableMeta table, layer.output.Finish());
-  added_.push_back({.level = level_, .table = std::move(table)});
+  FIRN_TRY_ASSIGN(std::vector<TableMeta> files, layer.output.Finish());
+  for (TableMeta& file : files) {
+    added_.push_back({.level = level_, .table = std::move(file)});
+  }
   return {};
 }
 

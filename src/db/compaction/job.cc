@@ -18,8 +18,10 @@
 #include "db/compaction/merge_helper.h"
 #include "db/compaction/plan.h"
 #include "db/compaction/run_scan.h"
+#include "db/compaction/separated_values.h"
 #include "db/compaction/version_filter.h"
 #include "firn/result.h"
+#include "format/blob_reference.h"
 #include "format/entry.h"
 #include "format/keyspace.h"
 #include "sstable/table_cursor.h"
@@ -29,6 +31,7 @@ namespace firn {
 namespace {
 
 constexpr std::uint64_t kEntriesBetweenPauses = 1024;
+constexpr std::uint64_t kValueBytesBetweenPauses = std::uint64_t{1} << 20;
 // Limits an output's overlap with the next level, in table sizes, to bound the cost of compacting
 // it later.
 constexpr std::uint64_t kGrandparentTablesMax = 10;
@@ -178,6 +181,11 @@ std::uint64_t ExpectedEntries(const CompactionPlan& plan, const CompactionSetup&
   return std::min<std::uint64_t>(each, setup.filter_memory_bytes / sizeof(std::uint64_t));
 }
 
+TableOutput::Setup WithBlobGeneration(TableOutput::Setup output, int generation) {
+  output.blob_generation = generation;
+  return output;
+}
+
 class Job {
  public:
   // Retains neither plan nor version, so that only sources_ keeps the inputs alive.
@@ -189,6 +197,10 @@ class Job {
         replaced_(std::move(inputs_.replaced)),
         sources_(SourcesOf(plan, setup_.read_memory_bytes)),
         tournament_(sources_.size(), EntryOrder{&sources_}),
+        values_(RunsOf(plan), setup_.version->blobs(),
+                {.table_bytes = setup_.output.options.table_bytes,
+                 .relocated_bytes_max =
+                     setup_.output.separates_values ? setup_.relocated_bytes_max : 0}),
         filter_(setup_.readers, setup_.version->range_tombstones()),
         seen_by_all_(setup_.readers.SeenByAll(kSequenceMax)),
         merge_helper_(setup_.merges, setup_.now,
@@ -196,7 +208,7 @@ class Job {
         deeper_(*setup_.version, plan),
         left_out_(ExtentsOf(plan.left_out)),
         cutter_(ExtentsOf(plan.grandparents), setup_.output.options.table_bytes),
-        output_(setup_.output),
+        output_(WithBlobGeneration(setup_.output, values_.generation())),
         held_(plan.holds, setup_.output, plan.inputs.front().level) {
     setup_.version.reset();
   }
@@ -223,6 +235,7 @@ class Job {
     for (const RunScan& source : sources_) {
       outcome_.result.bytes_read += source.bytes_read();
     }
+    outcome_.result.bytes_read += values_.bytes_read();
     return std::move(outcome_);
   }
 
@@ -238,9 +251,10 @@ class Job {
       FIRN_TRY(Take(current().entry()));
       FIRN_TRY(current().Next());
       tournament_.Replay();
-      if (count % kEntriesBetweenPauses == 0) {
-        FIRN_TRY(
-            setup_.pause(outcome_.result.bytes_written + (output_.begun() ? output_.bytes() : 0)));
+      if (count % kEntriesBetweenPauses == 0 ||
+          values_.bytes_read() >= values_read_at_pause_ + kValueBytesBetweenPauses) {
+        values_read_at_pause_ = values_.bytes_read();
+        FIRN_TRY(setup_.pause(outcome_.result.bytes_written + output_.written_bytes()));
       }
     }
     if (merge_helper_.has_pending()) {
@@ -250,7 +264,7 @@ class Job {
     FIRN_TRY(held_.Finish());
     for (const VersionEdit::Added& added : held_.added()) {
       outcome_.result.bytes_written += added.table.bytes();
-      ++outcome_.result.tables_written;
+      outcome_.result.tables_written += added.table.name.is_blob_file() ? 0 : 1;
     }
     return setup_.output.files.SyncDirectory(setup_.directory);
   }
@@ -282,11 +296,23 @@ class Job {
     if (!held_.empty() || (entry.kind != Kind::kMerge && !merge_helper_.has_pending())) [[likely]] {
       return Write(entry, is_streamed);
     }
-    if (is_streamed) {
-      FIRN_TRY(merge_helper_.WritePending());
-      return Write(entry, true);
+    return Merge(entry, is_streamed);
+  }
+
+  // Takes an operand, or the entry below waiting operands. A large value is never folded.
+  Result<void> Merge(const Entry& entry, bool is_streamed) {
+    std::optional<Entry> loaded;
+    if (!IsBlobReference(entry.kind) && !is_streamed) {
+      loaded = entry;
+    } else if (!is_streamed && SeparatedBytes(entry) < kLargeValueBytes &&
+               merge_helper_.AwaitsValueIn(filter_.stripe())) {
+      FIRN_TRY_ASSIGN(loaded, values_.Load(entry));
     }
-    return merge_helper_.AddEntry(entry, filter_.stripe());
+    if (loaded) {
+      return merge_helper_.AddEntry(*loaded, filter_.stripe());
+    }
+    FIRN_TRY(merge_helper_.WritePending());
+    return Write(entry, is_streamed);
   }
 
   bool NoneBelow(std::string_view key) { return !held_.MayBeInDamaged() && deeper_.NoneHolds(key); }
@@ -296,17 +322,23 @@ class Job {
   // Applies the compaction filter to a value that every reader sees. A large value is read here,
   // and again if it is kept.
   Result<Entry> Filtered(const Entry& entry, bool& is_streamed) {
-    const bool expires = entry.kind == Kind::kPutWithExpiry;
-    if ((entry.kind != Kind::kPut && !expires) || entry.sequence > seen_by_all_) {
+    if (entry.kind == Kind::kDelete || entry.kind == Kind::kMerge ||
+        entry.sequence > seen_by_all_) {
       return entry;
     }
-    const std::size_t head = expires ? kExpiryBytes : 0;
+    const std::size_t head = HasExpiry(entry.kind) ? kExpiryBytes : 0;
     std::string large;
     std::string_view value = entry.value;
     if (is_streamed) {
       large.resize(value.size());
       FIRN_TRY(current().OpenValue()->Read(large));
       value = large;
+    } else if (IsBlobReference(entry.kind)) {
+      FIRN_TRY_ASSIGN(const std::optional<Entry> loaded, values_.Load(entry));
+      if (!loaded) {
+        return entry;
+      }
+      value = loaded->value;
     }
     FilterVerdict verdict = setup_.filter(entry.key, value.substr(head));
     Entry filtered = entry;
@@ -316,6 +348,7 @@ class Job {
     } else if (verdict.action == FilterVerdict::Action::kReplace &&
                verdict.value.size() <= kValueBytesMax) {
       replaced_value_.assign(value, 0, head).append(verdict.value);
+      filtered.kind = LoadedKind(entry.kind);
       filtered.value = replaced_value_;
       is_streamed = false;
     }
@@ -325,7 +358,7 @@ class Job {
   // Turns an expired entry into a tombstone. If an operand written before the expiry may apply to
   // it, only the value is dropped.
   Result<Entry> Unexpired(const Entry& entry, bool& is_expired) {
-    if (entry.kind != Kind::kPutWithExpiry) [[likely]] {
+    if (!HasExpiry(entry.kind)) [[likely]] {
       return entry;
     }
     expiry_.assign(entry.value.substr(0, kExpiryBytes));
@@ -368,9 +401,7 @@ class Job {
     if (is_streamed && entry.kind != Kind::kDelete) {
       return output.AddLarge(entry, current().OpenValue());
     }
-    return entry.value.size() < kLargeValueBytes
-               ? output.Add(entry)
-               : output.AddLarge(entry, std::make_unique<CopiedValue>(entry.value));
+    return IsBlobReference(entry.kind) ? values_.AddTo(output, entry) : output.Add(entry);
   }
 
   // Whether to cut the output before `key`. Level 0 counts its tables, so it gets only one.
@@ -405,9 +436,11 @@ class Job {
     if (!output_.begun()) {
       return {};
     }
-    FIRN_TRY_ASSIGN(TableMeta table, output_.Finish());
-    outcome_.result.bytes_written += table.bytes();
-    outcome_.edit.added.push_back({.level = target_level_, .table = std::move(table)});
+    FIRN_TRY_ASSIGN(std::vector<TableMeta> files, output_.Finish());
+    for (TableMeta& file : files) {
+      outcome_.result.bytes_written += file.bytes();
+      outcome_.edit.added.push_back({.level = target_level_, .table = std::move(file)});
+    }
     ++outcome_.result.tables_written;
     return {};
   }
@@ -442,6 +475,8 @@ class Job {
   std::size_t replaced_count_ = 0;
   std::vector<RunScan> sources_;
   LoserTree<EntryOrder> tournament_;
+  SeparatedValues values_;
+  std::uint64_t values_read_at_pause_ = 0;
   VersionFilter filter_;
   const SequenceNumber seen_by_all_;
   MergeHelper merge_helper_;

@@ -42,12 +42,15 @@ struct CompactionSetup {
   std::size_t read_memory_bytes = 0;
   // An output is cut when its filter builder uses this much memory.
   std::size_t filter_memory_bytes = SIZE_MAX;
+  // The disk space that relocating separated values may take (separated_values.h).
+  std::uint64_t relocated_bytes_max = UINT64_MAX;
   const MergeRegistry* merges = nullptr;
   UnixTime now{0};  // Entries that have expired by this time are dropped.
   // Keeps expired entries that an operand above the inputs may change (docs/invariants.md I-C10).
   std::function<bool(std::string_view key)> has_operand_above{};
   StoredFilter filter{};  // Null keeps everything.
-  // Called about every thousand entries with the bytes written so far. An error aborts the job.
+  // Called about every thousand entries or megabyte of separated values, with the bytes written so
+  // far. An error aborts the job.
   std::function<Result<void>(std::uint64_t written)> pause;
   // Installs the part that ends with `last_key`. The caller takes ownership of its outputs, even on
   // failure.

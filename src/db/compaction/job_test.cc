@@ -58,7 +58,7 @@ class JobTest : public testing::Test {
       newest_[key] = keys.kind == Kind::kDelete ? 0 : last_sequence_;
     }
     VersionEdit edit;
-    edit.added.push_back({.level = 0, .table = output.Finish().value()});
+    edit.added.push_back({.level = 0, .table = output.Finish().value().front()});
     Install(edit).value();
   }
 

@@ -33,6 +33,10 @@ class MergeHelper {
   bool has_pending() const { return !pending_.empty(); }
   std::string_view key() const { return key_; }
 
+  // Whether a value in this stripe would have the waiting operands applied to it.
+  bool AwaitsValueIn(std::optional<std::size_t> stripe) const {
+    return has_pending() && stripe == stripe_;
+  }
   // Takes the next entry, whose value is in memory. `stripe` is VersionFilter::stripe().
   Result<void> AddEntry(const Entry& entry, std::optional<std::size_t> stripe);
   // Writes the pending operands without applying them.

@@ -50,7 +50,7 @@ class ValueOfTable final : public ValueSource {
 
 }  // namespace
 
-std::vector<RunScan> SourcesOf(const CompactionPlan& plan, std::size_t memory_bytes) {
+std::vector<TableList> RunsOf(const CompactionPlan& plan) {
   std::vector<TableList> runs;
   for (const CompactionInput& input : plan.inputs) {
     if (input.level > 0) {
@@ -61,6 +61,11 @@ std::vector<RunScan> SourcesOf(const CompactionPlan& plan, std::size_t memory_by
       runs.push_back({table});
     }
   }
+  return runs;
+}
+
+std::vector<RunScan> SourcesOf(const CompactionPlan& plan, std::size_t memory_bytes) {
+  std::vector<TableList> runs = RunsOf(plan);
   const std::uint64_t read_bytes = std::clamp<std::uint64_t>(
       memory_bytes / std::max<std::size_t>(1, runs.size()), kReadBytesMin, Table::Scan::kReadBytes);
   // All keys share the common prefix of the bounds.

@@ -55,6 +55,8 @@ class RunScan {
   std::uint64_t bytes_read_ = 0;
 };
 
+// Each level-0 table is one run, as is each sorted level.
+std::vector<TableList> RunsOf(const CompactionPlan& plan);
 // The sources share about `memory_bytes` of read buffers.
 std::vector<RunScan> SourcesOf(const CompactionPlan& plan, std::size_t memory_bytes);
 

@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "sstable/blob_census.h"
 #include "sstable/block.h"
 #include "sstable/damaged_table.h"
 #include "sstable/table_format.h"
@@ -184,8 +185,10 @@ class Salvage {
         FIRN_TRY(output.Add(block.EntryAt(at, key)));
       }
     }
-    FIRN_TRY_ASSIGN(TableMeta table, output.Finish());
-    edit_.added.push_back({.level = level_, .table = std::move(table)});
+    FIRN_TRY_ASSIGN(std::vector<TableMeta> files, output.Finish());
+    for (TableMeta& file : files) {
+      edit_.added.push_back({.level = level_, .table = std::move(file)});
+    }
     return {};
   }
 
@@ -202,6 +205,7 @@ class Salvage {
         .filter_probes = filter_.empty() ? 0 : table_->description()->filter_probes,
         .filter = {},
         .index = {}};
+    FIRN_TRY(CountBlobUses(range, description));
     std::string bytes;
     TableIndexBuilder index;
     for (std::size_t i = range.first; i < range.end; ++i) {
@@ -227,6 +231,22 @@ class Salvage {
                            .table = {.name = name,
                                      .properties = std::move(description.properties),
                                      .holds_operands = meta_.holds_operands}});
+    return {};
+  }
+
+  // The intact blocks of a lost range stay readable, and so must the values that they reference.
+  Result<void> CountBlobUses(const BlockRange& range, Description& description) {
+    BlobCensus census;
+    std::string key;
+    for (std::size_t i = range.first; i < range.end && !meta_.properties.blob_uses.empty(); ++i) {
+      if (blocks_[i].damage.empty()) {
+        FIRN_TRY_ASSIGN(const Block block, table_->ReadBlock(blocks_[i].extent));
+        for (std::uint32_t at = 0; at < block.count(); ++at) {
+          FIRN_TRY(census.Add(block.EntryAt(at, key)));
+        }
+      }
+    }
+    census.MoveTo(description);
     return {};
   }
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(version
-  SOURCES confirmed_clock.cc damage_registry.cc key_scale.cc manifest.cc superblock.cc
+  SOURCES blob_liveness.cc blob_set.cc
+    confirmed_clock.cc damage_registry.cc key_scale.cc manifest.cc superblock.cc
     table_directory.cc table_file.cc table_meta.cc table_output.cc version.cc version_edit.cc
     version_set.cc
   USES format sstable wal env base)

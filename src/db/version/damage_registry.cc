@@ -9,7 +9,7 @@ namespace firn {
 
 bool DamageRegistry::Finding::Affects(const Version& version) const {
   bool affects = !table;
-  version.ForEachTable([&](int, const TableMeta& live) { affects |= live.name.number == table; });
+  version.ForEachFile([&](int, const TableMeta& live) { affects |= live.name.number == table; });
   return affects;
 }
 

@@ -15,16 +15,32 @@ Result<TableSections> TableDirectory::ReadSections(const TableName& name) const 
   if (sections) {
     return sections;
   }
-  Error error = std::move(sections).error();
+  return NoteFailure(name, std::move(sections).error(), [&]() -> Result<void> {
+    FIRN_TRY(ReadTableSections(*files_, PathOf(name), cache_));
+    return {};
+  });
+}
+
+Result<void> TableDirectory::ReadBlobOrdinals(const TableName& name, BlobFileId blob_file,
+                                              std::vector<std::uint32_t>& ordinals) const {
+  const auto read = [&] {
+    return firn::ReadBlobOrdinals(*files_, PathOf(name), blob_file, ordinals);
+  };
+  Result<void> first = read();
+  return first ? first : NoteFailure(name, std::move(first).error(), read);
+}
+
+// Records the damage that a failed read points at, and returns the error to report.
+Error TableDirectory::NoteFailure(const TableName& name, Error error,
+                                  const std::function<Result<void>()>& retry) const {
   if (error.code == ErrorCode::kNotFound) {  // A version lists the table, so its file must exist.
     error = {ErrorCode::kCorruption, PathOf(name) + ": missing"};
   }
   if (error.code == ErrorCode::kCorruption) {
-    note(error);
+    damage_->NoteTable(name.number, error);
   } else if (error.code == ErrorCode::kIo) {  // One failure may be transient.
-    const Result<TableSections> again = ReadTableSections(*files_, PathOf(name), cache_);
-    if (!again && IndicatesDamage(again.error())) {
-      note(again.error());
+    if (const Result<void> again = retry(); !again && IndicatesDamage(again.error())) {
+      damage_->NoteTable(name.number, again.error());
     }
   }
   return error;

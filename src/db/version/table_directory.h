@@ -3,6 +3,7 @@
 // Opens and deletes the table files of one directory.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -46,6 +47,11 @@ class TableDirectory {
   Result<TableSample> ReadSample(const TableName& name) const {
     return ReadTableSample(*files_, PathOf(name));
   }
+  Result<TableSections> ReadSections(const TableName& name) const;
+  // See the function in table_sections.h.
+  Result<void> ReadBlobOrdinals(const TableName& name, BlobFileId blob_file,
+                                std::vector<std::uint32_t>& ordinals) const;
+
   // Has what opening these tables, and reading them, has found damaged.
   DamageRegistry& damage() const { return *damage_; }
 
@@ -57,12 +63,15 @@ class TableDirectory {
   Result<void> DeleteRefused();
   std::size_t refused() const;
 
+  // Whether an item of this size may enter the cache.
+  bool IsCacheable(std::size_t bytes) const { return cache_->Accepts(bytes); }
   // Charges an open table's index and filter to the cache. Do not call under an EpochGuard.
   void AddResident(std::size_t bytes) { cache_->AddResident(bytes); }
   void RemoveResident(std::size_t bytes) { cache_->RemoveResident(bytes); }
 
  private:
-  Result<TableSections> ReadSections(const TableName& name) const;
+  Error NoteFailure(const TableName& name, Error error,
+                    const std::function<Result<void>()>& retry) const;
 
   const std::shared_ptr<DamageRegistry> damage_ = std::make_shared<DamageRegistry>();
   const std::shared_ptr<FileSystem> files_;

@@ -50,9 +50,15 @@ Result<std::shared_ptr<const Table>> TableFile::Open() const {
       return table_.whole;
     }
   }
-  FIRN_TRY_ASSIGN(std::shared_ptr<const Table> table, directory_->Open(meta_.name));
-  FIRN_TRY(CheckOpened(table->creation(), table->properties()));
-  return table;
+  FIRN_TRY_ASSIGN(TableSections sections, ReadSections());
+  return Table::Make(std::move(sections));
+}
+
+Result<TableSections> TableFile::ReadSections() const {
+  FIRN_TRY_ASSIGN(TableSections sections, directory_->ReadSections(meta_.name));
+  const table_format::Description& description = sections.source->description;
+  FIRN_TRY(CheckOpened(description.creation, description.properties));
+  return sections;
 }
 
 Result<Found> TableFile::Find(const Lookup& lookup, ReadContext& read_context) const {

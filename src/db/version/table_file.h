@@ -12,6 +12,7 @@
 
 #include <atomic>
 #include <memory>
+#include <vector>
 
 #include "base/mutex.h"
 #include "db/version/table_directory.h"
@@ -27,15 +28,19 @@ Result<void> CheckIdentity(const TableMeta& meta, std::uint64_t creation,
 
 class TableFile {
  public:
-  TableFile(TableMeta meta, std::shared_ptr<TableDirectory> directory)
-      : meta_(std::move(meta)), directory_(std::move(directory)) {}
+  // `separated_bytes`: the disk space of the values that the table references.
+  TableFile(TableMeta meta, std::shared_ptr<TableDirectory> directory,
+            std::uint64_t separated_bytes = 0)
+      : meta_(std::move(meta)),
+        directory_(std::move(directory)),
+        separated_bytes_(separated_bytes) {}
   ~TableFile();
   TableFile(const TableFile&) = delete;
   TableFile& operator=(const TableFile&) = delete;
 
   const TableMeta& meta() const { return meta_; }
-  // The disk space that the table's entries take.
-  std::uint64_t data_bytes() const { return meta_.bytes(); }
+  // The disk space of the table and, as an estimate, of the values that it references.
+  std::uint64_t data_bytes() const { return meta_.bytes() + separated_bytes_; }
 
   // Returns null if the table is not open yet or is partitioned. Wait-free.
   const Table* opened() const { return opened_.load(std::memory_order_acquire); }
@@ -52,8 +57,16 @@ class TableFile {
   // Like Table::Find. Opens the table if necessary.
   Result<Found> Find(const Lookup& lookup, ReadContext& read_context) const;
   Result<TableSample> ReadSample() const { return directory_->ReadSample(meta_.name); }
+  // Reads the footer, properties, filter and index anew.
+  Result<TableSections> ReadSections() const;
+  // Appends the chunks that the table references in a blob file.
+  Result<void> ReadBlobOrdinals(BlobFileId blob_file, std::vector<std::uint32_t>& ordinals) const {
+    return directory_->ReadBlobOrdinals(meta_.name, blob_file, ordinals);
+  }
   // Returns the whole table for a full scan: the shared one if open, otherwise a private one.
   Result<std::shared_ptr<const Table>> Open() const;
+
+  bool IsCacheable(std::size_t bytes) const { return directory_->IsCacheable(bytes); }
 
   // An edit that removed the table is durable: delete the file after the last reader.
   void MarkRemoved() const { removed_.store(true, std::memory_order_relaxed); }
@@ -66,6 +79,7 @@ class TableFile {
 
   const TableMeta meta_;
   const std::shared_ptr<TableDirectory> directory_;
+  const std::uint64_t separated_bytes_;
   mutable std::atomic<bool> removed_{false};
   mutable std::atomic<bool> damaged_{false};
   mutable std::atomic<const Table*> opened_{nullptr};
@@ -73,5 +87,7 @@ class TableFile {
   mutable Mutex mutex_;
   mutable OpenTable table_ FIRN_GUARDED_BY(mutex_);
 };
+
+using TableList = std::vector<std::shared_ptr<const TableFile>>;
 
 }  // namespace firn

@@ -7,11 +7,22 @@
 
 namespace firn {
 
-std::string Describe(const TableName& name) {
+namespace {
+
+std::string WithThreeDigits(std::uint64_t number) {
   constexpr std::size_t kDigitsMin = 3;
-  std::string digits = std::to_string(name.number.value);
-  digits.insert(0, digits.size() < kDigitsMin ? kDigitsMin - digits.size() : 0, '0');
-  return "L" + std::to_string(name.birth_level) + "_" + digits + ".sst";
+  std::string digits = std::to_string(number);
+  return digits.insert(0, digits.size() < kDigitsMin ? kDigitsMin - digits.size() : 0, '0');
+}
+
+}  // namespace
+
+std::string Describe(const TableName& name) {
+  const std::string level = std::to_string(name.birth_level) + "_";
+  const std::string number = WithThreeDigits(name.number.value);
+  return name.is_blob_file()
+             ? "B" + level + WithThreeDigits(name.blob.value) + "_" + number + ".blob"
+             : "L" + level + number + ".sst";
 }
 
 // Accepts only names that Describe produces, so not "L0_0001.sst".
@@ -20,7 +31,12 @@ std::optional<TableName> ParseTableName(std::string_view file_name) {
     return std::nullopt;
   }
   TableName name{.birth_level = file_name[1] - '0', .number = {}};
-  std::from_chars(file_name.data() + 3, file_name.data() + file_name.size(), name.number.value);
+  const char* const end = file_name.data() + file_name.size();
+  const char* const rest = std::from_chars(file_name.data() + 3, end, name.number.value).ptr;
+  if (file_name[0] == 'B' && rest != end) {
+    name.blob = {name.number.value};
+    std::from_chars(rest + 1, end, name.number.value);
+  }
   return Describe(name) == file_name ? std::optional(name) : std::nullopt;
 }
 

@@ -20,18 +20,24 @@ namespace firn {
 inline constexpr int kLevelCount = 7;
 
 // Names a table file by its original level, which a trivial move does not change, and a number that
-// the database never reuses.
+// the database never reuses. A blob file (sstable/blob_file.h) is a table in no level.
 struct TableName {
-  int birth_level = 0;
+  int birth_level = 0;  // For a blob file, how often compactions have relocated its values.
   TableNumber number;
+  BlobFileId blob{};  // 0 unless this is a blob file.
 
+  bool is_blob_file() const { return blob.value != 0; }
   friend auto operator<=>(const TableName&, const TableName&) = default;
 };
 
-// "L0_001.sst"
+// "L0_001.sst", or "B0_002_007.blob" for file number 7 with the id 2.
 std::string Describe(const TableName& name);
 // Returns nullopt if this is not a table name.
 std::optional<TableName> ParseTableName(std::string_view file_name);
+
+// Separated values count for this fraction of their size where tables are cut or combined, so that
+// a table references a bounded amount of data.
+inline constexpr std::uint64_t kSeparatedBytesPerWeight = 16;
 
 struct TableMeta {
   TableName name;
@@ -51,7 +57,9 @@ struct TableMeta {
   bool empty() const { return properties.entry_count == 0; }
   std::uint64_t bytes() const { return properties.file_bytes; }
   // The size to compare with Options::table_bytes.
-  std::uint64_t weight() const { return bytes(); }
+  std::uint64_t weight() const {
+    return bytes() + properties.separated_bytes() / kSeparatedBytesPerWeight;
+  }
   std::string_view smallest_key() const { return properties.smallest_key; }
   std::string_view largest_key() const { return properties.largest_key; }
 };

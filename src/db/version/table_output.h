@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Names and writes a new table for a flush or compaction, and deletes it if unfinished. Not
-// thread-safe.
+// Names and writes a new table for a flush or compaction, and deletes it if unfinished. A value
+// larger than half a block goes to a blob file, which ends with the table. Not thread-safe.
 #pragma once
 
 #include <cstdint>
 #include <memory>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "db/version/table_directory.h"
 #include "db/version/version_set.h"
@@ -18,11 +21,15 @@
 
 namespace firn {
 
-// A fully written table. It becomes durable with file.Keep().
+// A fully written table or blob file. It becomes durable with file.Keep().
 struct UnsyncedTable {
   TableMeta meta;
   ProvisionalFile file;
 };
+
+// Syncs and keeps all the files, or deletes all of them.
+Result<void> KeepAll(std::vector<UnsyncedTable>& tables, FileSystem& files,
+                     const TableDirectory& directory);
 
 class TableOutput {
  public:
@@ -37,6 +44,11 @@ class TableOutput {
     SequenceNumber range_deletes_applied_to{};  // See TableMeta.
     UnixTime now{0};
     UnixTime expiry_applied_to{0};  // See TableWriterOptions.
+    bool separates_values = false;
+    int blob_generation = 0;  // The birth_level of new blob files.
+
+    Result<std::unique_ptr<TableWriter>> CreateWriter(const TableName& name,
+                                                      std::uint64_t expected_entries) const;
   };
 
   // Destruction deletes the file of a table that was begun and not finished.
@@ -51,22 +63,48 @@ class TableOutput {
   }
   Result<void> BeginNamed(const TableName& name, std::uint64_t expected_entries);
   bool begun() const { return writer_ != nullptr; }
-  Result<void> Add(const Entry& entry) { return writer_->Add(entry); }
-  Result<void> AddLarge(const Entry& entry, std::unique_ptr<ValueSource> value) {
-    return writer_->AddLarge(entry, std::move(value));
+  // A blob reference is kept as it is.
+  Result<void> Add(const Entry& entry) {
+    return Separates(entry) ? AddChunks(entry, entry.value.size(), nullptr) : writer_->Add(entry);
   }
-  std::uint64_t bytes() const { return writer_->estimated_file_bytes(); }
+  // See TableWriter::AddLarge.
+  Result<void> AddLarge(const Entry& entry, std::unique_ptr<ValueSource> value) {
+    return Separates(entry) ? AddSeparated(entry, entry.value.size(), *value)
+                            : writer_->AddLarge(entry, std::move(value));
+  }
+  // Streams a value of `bytes` to the blob file. If it fails to read, the table can continue.
+  Result<void> AddSeparated(const Entry& entry, std::size_t bytes, ValueSource& value) {
+    return AddChunks(entry, bytes, &value);
+  }
+  // The size to compare with Options::table_bytes: TableMeta::weight, or that of the blob file.
+  std::uint64_t bytes() const;
+  // The bytes in both files so far.
+  std::uint64_t written_bytes() const;
   // Memory held until Finish for the filter, eight bytes per key, or for the index if that is more.
   std::size_t filter_memory_bytes() const { return writer_->filter_memory_bytes(); }
-  // Syncs the file; the caller syncs the directory. The object can begin another table then.
-  Result<TableMeta> Finish();
+  // Returns the table, followed by its blob file if it has one. Syncs them; the caller syncs the
+  // directory. The object can begin another table then.
+  Result<std::vector<TableMeta>> Finish();
   // Like Finish, without the sync.
-  Result<UnsyncedTable> Complete();
+  Result<std::vector<UnsyncedTable>> Complete();
 
  private:
+  bool Separates(const Entry& entry) const {
+    return entry.value.size() > inline_bytes_max_ && entry.kind != Kind::kMerge;
+  }
+  // Takes the value from `source`, or from the entry if that is null.
+  Result<void> AddChunks(const Entry& entry, std::size_t bytes, ValueSource* source);
+  Result<void> BeginBlobFile();
+
   const Setup setup_;
+  const std::size_t inline_bytes_max_ =
+      setup_.separates_values ? setup_.options.block_bytes / 2 : SIZE_MAX;
   TableName name_;
   std::unique_ptr<TableWriter> writer_;
+  TableName blob_name_;
+  std::unique_ptr<TableWriter> blob_writer_;  // Null until the table's first separated value.
+  std::string chunk_;
+  std::string reference_;
 };
 
 }  // namespace firn

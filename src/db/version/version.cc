@@ -132,6 +132,9 @@ Result<std::shared_ptr<const Version>> Version::Apply(
   }
   TableList taken;  // Tables moved down keep their object, and with it their cached blocks.
   for (const VersionEdit::Removed& removed : edit.removed) {
+    if (removed.table.is_blob_file()) {
+      continue;
+    }
     auto table = ExtractTable(lists[static_cast<std::size_t>(removed.level)], removed.table);
     if (table == nullptr && removed.level == 0) {
       table = ExtractTable(next->empty_, removed.table);
@@ -142,12 +145,15 @@ Result<std::shared_ptr<const Version>> Version::Apply(
     }
     taken.push_back(std::move(table));
   }
+  FIRN_TRY_ASSIGN(next->blobs_, blobs_.After(edit, taken, directory));
+  std::erase_if(edit.added, [](const auto& added) { return added.table.name.is_blob_file(); });
   for (VersionEdit::Added& added : edit.added) {
     TableList& list =
         added.table.empty() ? next->empty_ : lists[static_cast<std::size_t>(added.level)];
     auto table = ExtractTable(taken, added.table.name);
     if (table == nullptr) {
-      table = std::make_shared<TableFile>(std::move(added.table), directory);
+      const std::uint64_t separated_bytes = next->blobs_.StoredBytesOf(added.table);
+      table = std::make_shared<TableFile>(std::move(added.table), directory, separated_bytes);
     }
     list.push_back(std::move(table));
   }
@@ -233,10 +239,13 @@ std::uint64_t Version::table_count() const {
   return count;
 }
 
-TableList Version::AllTables() const {
+TableList Version::AllFiles() const {
   TableList all = empty_;
   for (int level = 0; level < kLevelCount; ++level) {
     all.insert(all.end(), tables(level).begin(), tables(level).end());
+  }
+  for (const BlobFile& blob : blob_files()) {
+    all.push_back(blob.file);
   }
   return all;
 }
@@ -254,7 +263,7 @@ TableList Version::Overlapping(int level, const KeyRange& range) const {
 VersionEdit Version::Snapshot() const {
   VersionEdit edit;
   edit.added.reserve(table_count());
-  ForEachTable([&edit](int level, const TableMeta& table) {
+  ForEachFile([&edit](int level, const TableMeta& table) {
     edit.added.push_back({.level = level, .table = table});
   });
   edit.range_tombstones = range_tombstones_;
@@ -280,7 +289,7 @@ Result<void> Version::CheckNumbers() const {
   };
   std::vector<Place> places;
   places.reserve(table_count());
-  ForEachTable([&places](int level, const TableMeta& table) {
+  ForEachFile([&places](int level, const TableMeta& table) {
     places.push_back({table.name.number, level, &table});
   });
   std::ranges::sort(places, {},

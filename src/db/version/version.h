@@ -16,13 +16,12 @@
 #include <string_view>
 #include <vector>
 
+#include "db/version/blob_set.h"
 #include "db/version/table_file.h"
 #include "db/version/version_edit.h"
 #include "firn/result.h"
 
 namespace firn {
-
-using TableList = std::vector<std::shared_ptr<const TableFile>>;
 
 // A sorted level with the bounds of its tables laid out for search: heads in arrays, whole keys
 // only for ties.
@@ -74,8 +73,11 @@ class Version {
   // Tables from explicit flushes of an empty memtable. They are listed but never searched.
   const TableList& empty_tables() const { return empty_; }
 
-  // Every live table, those without entries included.
-  TableList AllTables() const;
+  // The files that hold the separated values. Each is referenced by a table.
+  const BlobSet& blobs() const { return blobs_; }
+  const std::vector<BlobFile>& blob_files() const { return blobs_.files(); }
+  // Every live table, those without entries included, and every blob file.
+  TableList AllFiles() const;
 
   // Whether the range covers any table entirely.
   bool HasTableWithin(const RangeTombstone& range) const;
@@ -106,6 +108,14 @@ class Version {
     }
   }
 
+  // Like ForEachTable, and then visits the blob files, as level 0.
+  template <typename Visit>
+  void ForEachFile(Visit&& visit) const {
+    ForEachTable(visit);
+    for (const BlobFile& blob : blob_files()) {
+      visit(0, blob.file->meta());
+    }
+  }
   // Returns the tables that overlap the range, in the level's order.
   TableList Overlapping(int level, const KeyRange& range) const;
 
@@ -123,6 +133,7 @@ class Version {
   TableList level0_;
   std::vector<SortedRun> level0_runs_;
   TableList empty_;
+  BlobSet blobs_;
   std::array<SortedRun, kLevelCount - 1> sorted_;
   std::array<std::uint64_t, kLevelCount> bytes_{};
   int deepest_ = -1;

@@ -27,6 +27,9 @@ enum class Field : std::uint8_t {
   kHalfExpiredAt = 10,
   kFeatures = 11,
   kChangeRetention = 12,
+  kAddedBlobFile = 13,
+  kRemovedBlobFile = 14,
+  kBlobUse = 15,
 };
 
 void PutField(std::string& out, Field field) { out.push_back(static_cast<char>(field)); }
@@ -108,6 +111,31 @@ void PutRangeTombstone(std::string& out, const RangeTombstone& tombstone) {
   out.append(tombstone.upper.value_or(""));
 }
 
+Result<void> DecodeBlobFile(Decoder& in, bool is_added, VersionEdit& edit) {
+  const BlobFileId id{in.Varint()};
+  FIRN_TRY_ASSIGN(TableName name, DecodeTableName(in));
+  name.blob = id;
+  if (!name.is_blob_file()) {
+    return Malformed("blob file has the id 0");
+  }
+  if (!is_added) {
+    edit.removed.push_back({.level = 0, .table = name});
+    return {};
+  }
+  FIRN_TRY_ASSIGN(TableProperties properties, DecodeProperties(in));
+  edit.added.push_back({.level = 0, .table = {.name = name, .properties = std::move(properties)}});
+  return {};
+}
+
+Result<void> DecodeBlobUse(Decoder& in, VersionEdit& edit) {
+  const BlobUse use{.file = {in.Varint()}, .bytes = in.Varint()};
+  if (edit.added.empty() || edit.added.back().table.name.is_blob_file() || use.bytes == 0) {
+    return Malformed("blob use is empty or has no preceding table");
+  }
+  edit.added.back().table.properties.blob_uses.push_back(use);
+  return {};
+}
+
 Result<void> DecodeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombstone>& ranges) {
   const auto field = in.Little<std::uint8_t>();
   switch (static_cast<Field>(field)) {
@@ -125,6 +153,9 @@ Result<void> DecodeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombst
           {.level = level, .table = {.name = name, .properties = std::move(properties)}});
       return {};
     }
+    case Field::kAddedBlobFile: return DecodeBlobFile(in, /*is_added=*/true, edit);
+    case Field::kRemovedBlobFile: return DecodeBlobFile(in, /*is_added=*/false, edit);
+    case Field::kBlobUse: return DecodeBlobUse(in, edit);
     case Field::kNextTable: edit.next_table = TableNumber{in.Varint()}; return {};
     case Field::kMinWal: edit.min_wal = WalNumber{in.Varint()}; return {};
     case Field::kLastSequence: edit.last_sequence = SequenceNumber{in.Varint()}; return {};
@@ -238,7 +269,11 @@ Result<VersionEdit> Combine(std::vector<VersionEdit> edits) {
 }
 
 void PutAddedTable(std::string& out, int level, const TableMeta& table) {
-  PutNumber(out, Field::kAdded, static_cast<std::uint64_t>(level));
+  if (table.name.is_blob_file()) {
+    PutNumber(out, Field::kAddedBlobFile, table.name.blob.value);
+  } else {
+    PutNumber(out, Field::kAdded, static_cast<std::uint64_t>(level));
+  }
   PutTableName(out, table.name);
   PutProperties(out, table.properties);
   if (table.range_deletes_applied_to.value > 0) {
@@ -251,12 +286,20 @@ void PutAddedTable(std::string& out, int level, const TableMeta& table) {
   if (table.holds_operands) {
     PutNumber(out, Field::kFeatures, table_format::kMergeOperands);
   }
+  for (const BlobUse& use : table.properties.blob_uses) {
+    PutNumber(out, Field::kBlobUse, use.file.value);
+    PutVarint(out, use.bytes);
+  }
 }
 
 std::string Encode(const VersionEdit& edit) {
   std::string out;
   for (const VersionEdit::Removed& removed : edit.removed) {
-    PutNumber(out, Field::kRemoved, static_cast<std::uint64_t>(removed.level));
+    if (removed.table.is_blob_file()) {
+      PutNumber(out, Field::kRemovedBlobFile, removed.table.blob.value);
+    } else {
+      PutNumber(out, Field::kRemoved, static_cast<std::uint64_t>(removed.level));
+    }
     PutTableName(out, removed.table);
   }
   for (const VersionEdit::Added& added : edit.added) {

@@ -27,6 +27,7 @@ struct AppliedPoint {
 };
 
 struct VersionEdit {
+  // Both also describe blob files, for which the level is ignored.
   struct Added {
     int level = 0;
     TableMeta table;

@@ -243,7 +243,7 @@ std::vector<std::string> VersionSet::FirstEdits() {
 // Encodes tables directly, to avoid copying thousands of TableMeta into an edit.
 std::string VersionSet::EncodeSnapshot() const {
   std::string snapshot;
-  state_.version->ForEachTable(
+  state_.version->ForEachFile(
       [&snapshot](int level, const TableMeta& table) { PutAddedTable(snapshot, level, table); });
   VersionEdit rest;
   rest.range_tombstones = state_.version->range_tombstones();

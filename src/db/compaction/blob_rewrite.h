@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Rewrites a blob file without its garbage. The new file has the same id and the same ordinals, so
+// no table changes. The job reads the properties of the tables that reference the file and its live
+// chunks, and copies those as they are stored.
+//
+// Compactions may run meanwhile, because they only ever drop references (docs/invariants.md I-B2).
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "db/compaction/job.h"
+#include "db/version/table_output.h"
+#include "db/version/version.h"
+#include "firn/result.h"
+
+namespace firn {
+
+struct BlobRewriteSetup {
+  TableOutput::Setup output;
+  std::string directory;
+  // Called about every megabyte with the bytes written so far. An error aborts the job.
+  std::function<Result<void>(std::uint64_t written)> pause;
+};
+
+// Returns the chunks of the blob file that the version's tables reference, in ascending order.
+Result<std::vector<std::uint32_t>> ReadLiveOrdinals(const Version& version, BlobFileId id);
+
+// Returns an edit for the caller to install, which is empty if the version lacks the file. A read
+// error is kCorruption. If it points at damage, the blob file is marked as damaged, so that it is
+// not picked again. Also fails with kNoSpace or kIo.
+Result<CompactionOutcome> RewriteBlobFile(std::shared_ptr<const Version> version, BlobFileId id,
+                                          const BlobRewriteSetup& setup);
+
+}  // namespace firn

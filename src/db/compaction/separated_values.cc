@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/compaction/separated_values.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <span>
+#include <utility>
+
+#include "base/check.h"
+#include "base/read_context.h"
+#include "format/blob_reference.h"
+#include "format/value_source.h"
+
+namespace firn {
+
+namespace {
+
+// A blob file below this fraction of a table is small. Combining several at a time keeps the number
+// of rewrites logarithmic.
+constexpr std::uint64_t kSmallBlobFileShare = 64;
+constexpr std::size_t kSmallBlobFilesCombined = 8;
+
+// Streams a separated value without filling the cache, and stores the first error in `failure`.
+class SeparatedValue final : public ValueSource {
+ public:
+  SeparatedValue(const BlobSet& blobs, const BlobReference& reference,
+                 std::optional<Error>& failure)
+      : blobs_(blobs), reference_(reference), failure_(failure) {}
+
+  Result<void> Read(std::span<char> out) override {
+    while (!out.empty()) {
+      ReadContext read_context;
+      read_context.SetFillCache(false);
+      read_context.SetOrder(ReadContext::Order::kForward);
+      const Result<std::string_view> chunk = blobs_.LoadChunk(
+          reference_, static_cast<std::uint32_t>(offset_ / kBlobChunkBytes), read_context);
+      if (!chunk) {
+        failure_ = chunk.error();
+        return chunk.error();
+      }
+      const std::size_t copied = chunk->copy(out.data(), out.size(), offset_ % kBlobChunkBytes);
+      offset_ += copied;
+      out = out.subspan(copied);
+    }
+    return {};
+  }
+
+ private:
+  const BlobSet& blobs_;
+  const BlobReference reference_;
+  std::optional<Error>& failure_;
+  std::size_t offset_ = 0;
+};
+
+using ReferencedBytes = std::map<BlobFileId, std::uint64_t>;
+
+int GenerationOf(const BlobFile& blob) { return blob.file->meta().name.birth_level; }
+
+// Estimates how many blob files of at least this generation an output would reference. Runs that
+// overlap add their files, and so do small tables that end up in one output.
+std::size_t FilesPerOutput(const std::vector<TableList>& runs, const BlobSet& blobs, int generation,
+                           std::uint64_t table_bytes) {
+  const auto stays = [generation](const BlobFile& blob) {
+    return GenerationOf(blob) >= generation;
+  };
+  std::size_t overlapping = 0;
+  std::uint64_t weight = 0;
+  for (const TableList& run : runs) {
+    std::ptrdiff_t most = 0;
+    for (const auto& table : run) {
+      weight += table->meta().weight();
+      most = std::max(
+          most, std::ranges::count_if(table->meta().properties.blob_uses, [&](const BlobUse& use) {
+            return stays(*blobs.Find(use.file));
+          }));
+    }
+    overlapping += static_cast<std::size_t>(most);
+  }
+  const auto all = static_cast<std::size_t>(std::ranges::count_if(blobs.files(), stays));
+  return std::min(all, std::max<std::size_t>(overlapping, all / (weight / table_bytes + 1)));
+}
+
+// Returns how many of the youngest generations to relocate. Goes well below the limit, or the next
+// compaction would relocate a few files again.
+int CrowdedGenerations(const std::vector<TableList>& runs, const BlobSet& blobs,
+                       std::uint64_t table_bytes) {
+  int generations = 0;
+  while (FilesPerOutput(runs, blobs, generations, table_bytes) >
+         (generations == 0 ? kBlobFilesPerTableMax : kBlobFilesPerTableMax * 3 / 4)) {
+    ++generations;
+  }
+  return generations;
+}
+
+}  // namespace
+
+SeparatedValues::SeparatedValues(const std::vector<TableList>& runs, const BlobSet& blobs,
+                                 const Limits& limits) {
+  ReferencedBytes referenced;
+  for (const TableList& run : runs) {
+    for (const auto& table : run) {
+      for (const BlobUse& use : table->meta().properties.blob_uses) {
+        referenced[use.file] += use.bytes;
+      }
+    }
+  }
+  std::vector<BlobFileId> ids;
+  ids.reserve(referenced.size());
+  for (const auto& [id, bytes] : referenced) {
+    ids.push_back(id);
+  }
+  blobs_ = blobs.Only(ids);
+
+  const int crowded = CrowdedGenerations(runs, blobs_, limits.table_bytes);
+  std::uint64_t bytes = 0;
+  for (int generation = 0; generation < kLevelCount; ++generation) {
+    std::vector<BlobFileId> chosen;
+    for (const BlobFile& blob : blobs_.files()) {
+      const bool is_small = blob.file->meta().bytes() < limits.table_bytes / kSmallBlobFileShare;
+      if (GenerationOf(blob) == generation && (generation < crowded || is_small)) {
+        chosen.push_back(blob.id);
+        bytes += blob.StoredBytes(referenced[blob.id]);
+      }
+    }
+    if (bytes < limits.relocated_bytes_max &&
+        (generation < crowded || chosen.size() >= kSmallBlobFilesCombined)) {
+      relocated_.insert(chosen.begin(), chosen.end());
+      generation_ = std::min(generation + 1, kLevelCount - 1);
+    }
+  }
+}
+
+Result<std::optional<Entry>> SeparatedValues::Load(const Entry& reference) {
+  const std::optional<BlobReference> parsed = ParseBlobReference(reference.kind, reference.value);
+  if (!parsed) {
+    return std::optional<Entry>();
+  }
+  std::optional<Error> failure;
+  value_.resize(parsed->bytes);
+  if (!SeparatedValue(blobs_, *parsed, failure).Read(value_)) {
+    return failure->code == ErrorCode::kNoSpace ? Result<std::optional<Entry>>(*failure)
+                                                : std::optional<Entry>();
+  }
+  bytes_read_ += blobs_.Find(parsed->file)->StoredBytes(parsed->bytes);
+  return std::optional(Entry{.key = reference.key,
+                             .sequence = reference.sequence,
+                             .kind = LoadedKind(reference.kind),
+                             .value = value_});
+}
+
+Result<void> SeparatedValues::AddTo(TableOutput& output, const Entry& reference) {
+  const std::optional<BlobReference> parsed =
+      relocated_.empty() ? std::nullopt : ParseBlobReference(reference.kind, reference.value);
+  if (!parsed || !relocated_.contains(parsed->file)) {
+    return output.Add(reference);
+  }
+  if (parsed->bytes < kLargeValueBytes) {
+    FIRN_TRY_ASSIGN(const std::optional<Entry> loaded, Load(reference));
+    return output.Add(loaded.value_or(reference));
+  }
+  std::optional<Error> failure;
+  SeparatedValue value(blobs_, *parsed, failure);
+  bytes_read_ += blobs_.Find(parsed->file)->StoredBytes(parsed->bytes);
+  const Result<void> added = output.AddSeparated({.key = reference.key,
+                                                  .sequence = reference.sequence,
+                                                  .kind = LoadedKind(reference.kind),
+                                                  .value = {}},
+                                                 parsed->bytes, value);
+  return failure && failure->code != ErrorCode::kNoSpace ? output.Add(reference) : added;
+}
+
+}  // namespace firn

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How a compaction treats separated values. It normally moves only their references. But each flush
+// adds a blob file that a key range may reference, and a scan reads from all of them in turn. So
+// when the inputs reference too many, the job relocates the values of the youngest generations into
+// a new file, in key order. A value is relocated once for each hundredfold growth of the data.
+// Small blob files of one generation are relocated too, several at a time.
+//
+// A value that cannot be read keeps its reference, so a damaged blob file stops no compaction.
+// Not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <unordered_set>
+#include <vector>
+
+#include "db/version/blob_set.h"
+#include "db/version/table_output.h"
+#include "firn/result.h"
+#include "format/entry.h"
+
+namespace firn {
+
+// The blob files that one table may reference before a compaction relocates values.
+inline constexpr std::size_t kBlobFilesPerTableMax = 128;
+
+class SeparatedValues {
+ public:
+  struct Limits {
+    std::uint64_t table_bytes = 0;
+    std::uint64_t relocated_bytes_max = 0;  // A larger relocation is left to a later compaction.
+  };
+  // `runs` are the sorted runs of the inputs.
+  SeparatedValues(const std::vector<TableList>& runs, const BlobSet& blobs, const Limits& limits);
+
+  // The generation of the blob files that the job writes.
+  int generation() const { return generation_; }
+
+  // Returns the entry with its value, which is valid until the next call, or nullopt if that is
+  // unreadable. Fails only with kNoSpace, for lack of descriptors.
+  Result<std::optional<Entry>> Load(const Entry& reference);
+  // Adds the reference, or the value if it is to be relocated.
+  Result<void> AddTo(TableOutput& output, const Entry& reference);
+
+  // The disk space of the values that were read.
+  std::uint64_t bytes_read() const { return bytes_read_; }
+
+ private:
+  BlobSet blobs_;
+  std::unordered_set<BlobFileId> relocated_;
+  int generation_ = 0;
+  std::string value_;
+  std::uint64_t bytes_read_ = 0;
+};
+
+}  // namespace firn

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "sstable/blob_file.h"
+
+#include <string>
+#include <utility>
+
+#include "base/check.h"
+#include "format/blob_reference.h"
+#include "sstable/block_format.h"
+
+namespace firn {
+
+namespace {
+
+// The block of a chunk has only a header and the key before it.
+constexpr std::size_t kChunkOverheadBytes = block_format::kHeaderBytes + sizeof(std::uint32_t);
+constexpr std::uint64_t kCopiedBytesBetweenPauses = std::uint64_t{1} << 20;
+
+}  // namespace
+
+Result<table_format::BlockExtent> FindChunk(const TableSections& file, std::uint32_t ordinal) {
+  const ChunkKey key(ordinal);
+  const std::uint32_t block = file.index.Find(key.view(), kSequenceMax);
+  if (block < file.index.block_count() &&
+      file.index.separators().CompareKey(block, key.view()) == 0) {
+    const table_format::BlockExtent extent = file.index.extent(block);
+    if (extent.raw_bytes > kChunkOverheadBytes &&
+        extent.raw_bytes <= kChunkOverheadBytes + kBlobChunkBytes) {
+      return extent;
+    }
+  }
+  return file.source->reader.At(file.source->description.index.offset,
+                                table_format::Corrupt("lacks chunk " + std::to_string(ordinal) +
+                                                      ", which a table references"));
+}
+
+Result<void> CopyChunks(const TableSections& from, std::span<const std::uint32_t> ordinals,
+                        TableWriter& to, const std::function<Result<void>()>& pause) {
+  const BlockReader& reader = from.source->reader;
+  const std::string sized(kBlobChunkBytes, '\0');  // CopyBlock needs only a value's size.
+  BlockWindow window;
+  std::uint64_t hinted_to = 0;
+  std::uint64_t unpaused = 0;
+  for (const std::uint32_t ordinal : ordinals) {
+    FIRN_TRY_ASSIGN(const table_format::BlockExtent extent, FindChunk(from, ordinal));
+    if (extent.end() + kCopiedBytesBetweenPauses / 2 > hinted_to) {
+      reader.WillRead(extent.offset, kCopiedBytesBetweenPauses);
+      hinted_to = extent.offset + kCopiedBytesBetweenPauses;
+    }
+    if (Result<void> read = window.Fill(reader, extent.offset, extent.end()); !read) {
+      return IndicatesDamage(read.error()) ? table_format::Corrupt(read.error().context)
+                                           : read.error();
+    }
+    const std::string_view stored = window.Stored(extent);
+    FIRN_TRY_ASSIGN(const Codec codec, reader.CheckBlock(extent, stored));
+    const std::string_view chunk(sized.data(), extent.raw_bytes - kChunkOverheadBytes);
+    FIRN_TRY(to.CopyBlock(ChunkKey(ordinal).EntryFor(chunk),
+                          {.content = stored.substr(0, stored.size() - table_format::kTrailerBytes),
+                           .codec = codec,
+                           .raw_bytes = extent.raw_bytes}));
+    if (unpaused += extent.stored_bytes; unpaused >= kCopiedBytesBetweenPauses) {
+      unpaused = 0;
+      FIRN_TRY(pause());
+    }
+  }
+  return {};
+}
+
+}  // namespace firn
