@@ -172,9 +172,6 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
   if (request.deletes_ranges && request.may_wait) [[unlikely]] {
     ThrottleRangeDeletes(operations);
   }
-  if (request.deletes_ranges && setup_.live->auto_compaction) [[unlikely]] {
-    FreeDeletedRanges(operations);
-  }
   return {};
 }
 
@@ -497,21 +494,6 @@ Result<FlushResult> WritePath::FlushActive() {
   }));
   uses_.memory.SizeCache();
   return uses_.flusher.Await(ticket);
-}
-
-// Flushes early if a deleted range covers a whole table. The table can be dropped once the
-// tombstone is in the manifest.
-void WritePath::FreeDeletedRanges(std::string_view operations) {
-  const std::shared_ptr<const Version> version = tree_.version();
-  bool frees_table = false;
-  static_cast<void>(VisitOperations(operations, [&](const BatchOperation& operation) {
-    frees_table = frees_table || (operation.kind == Kind::kRangeDelete &&
-                                  version->HasTableWithin(operation.Tombstone(kSequenceMax)));
-    return Result<void>();
-  }));
-  if (frees_table) {
-    static_cast<void>(FlushSoon());  // If the disk is full, a later flush does it.
-  }
 }
 
 Result<void> WritePath::FlushSoon() {

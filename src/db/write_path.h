@@ -104,7 +104,6 @@ class WritePath {
   // After kNoSpace from the log, frees what it can. Returns whether a retry may succeed.
   bool FreeSpaceFor(const Error& error);
   void StopUnlessFull(const Error& error);
-  void FreeDeletedRanges(std::string_view operations);
 
   // Commit leader only.
   Result<void> CommitRecord(Requests requests);

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A range delete costs one write, however many keys it covers. They are neither read nor rewritten,
-// seeks skip the gap, and covered tables are dropped immediately. See model_test.cc for random
+// seeks skip the gap, and covered tables are dropped within a tick. See model_test.cc for random
 // histories and crash_test.cc for crashes.
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <optional>
 #include <string>
 
 #include "db/database_iterator.h"
 #include "db/repair.h"
+#include "engine/cost_meter.h"
 #include "engine/script_runner.h"
 #include "engine/test_engine.h"
 
@@ -80,7 +82,7 @@ TEST_F(RangeDeletes, DropCoveredTablesWithoutReadingThem) {
   const std::uint64_t before = TableBytes();
   const std::uint64_t read = engine_.engine().GetStatistics().compaction_bytes_read;
   DeleteRange(User(100), User(19'900));
-  engine_.scheduler().RunUntilIdle();
+  CostMeter(engine_).Run(std::chrono::milliseconds(200));
   EXPECT_LT(TableBytes(), before / 4);
   EXPECT_LT(engine_.engine().GetStatistics().compaction_bytes_read - read, before / 4);
   EXPECT_EQ(Count(), 200u);

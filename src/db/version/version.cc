@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <span>
 #include <utility>
 
 #include "base/check.h"
@@ -193,24 +192,6 @@ void Version::InheritRangeTombstones(const Version& before, const VersionEdit& e
   const auto is_needed = [this](const RangeTombstone& range) { return MayHideAnything(range); };
   range_tombstones_ = before.range_tombstones_.Only(hid_removed, is_needed)
                           .With(edit.range_tombstones, edit.readers, is_needed);
-}
-
-bool Version::HasTableWithin(const RangeTombstone& range) const {
-  const auto is_within = [&range](const TableMeta& table) {
-    return range.lower <= table.smallest_key() &&
-           (!range.upper || table.largest_key() < *range.upper);
-  };
-  if (std::ranges::any_of(level0_, [&](const auto& table) { return is_within(table->meta()); })) {
-    return true;
-  }
-  return std::ranges::any_of(sorted_, [&](const SortedRun& run) {
-    // Only the first table that ends in the range can begin before it.
-    const std::size_t first = run.LowerBound(range.lower);
-    return std::ranges::any_of(
-        std::span(run.tables())
-            .subspan(first, std::min<std::size_t>(2, run.tables().size() - first)),
-        [&](const auto& table) { return is_within(table->meta()); });
-  });
 }
 
 bool Version::MayHideAnything(const RangeTombstone& tombstone) const {

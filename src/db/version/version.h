@@ -79,9 +79,6 @@ class Version {
   // Every live table, those without entries included, and every blob file.
   TableList AllFiles() const;
 
-  // Whether the range covers any table entirely.
-  bool HasTableWithin(const RangeTombstone& range) const;
-
   // The range tombstones that may still hide table entries.
   const RangeSet& range_tombstones() const { return range_tombstones_; }
   // range_tombstones() is complete up to this sequence, except for obsolete tombstones.
