@@ -2,35 +2,38 @@
 #include "format/range_fragments.h"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
-#include <string>
 
 #include "base/check.h"
+#include "format/mapped_allocator.h"
 
 namespace firn {
 
 namespace {
 
 // Balances copying a page against copying the list of pages.
-constexpr std::size_t kFragmentPageBytes = 16 << 10;
+constexpr std::size_t kFragmentPageBytes = 64 << 10;
 
 }  // namespace
 
 class RangeFragments::Page {
  public:
   explicit Page(std::span<const RangeFragment> fragments) {
-    std::size_t bytes = 0;
     for (const RangeFragment& fragment : fragments) {
-      bytes += BytesOf(fragment) - sizeof(Record);
+      bytes_ += BytesOf(fragment);
     }
-    FIRN_CHECK(bytes <= UINT32_MAX, bytes);
-    keys_.reserve(bytes);
-    records_.reserve(fragments.size());
-    for (const RangeFragment& fragment : fragments) {
-      const auto lower_at = static_cast<std::uint32_t>(keys_.size());
-      const auto upper_at = static_cast<std::uint32_t>(keys_.append(fragment.range.lower).size());
-      keys_.append(fragment.range.upper.value_or(""));
-      records_.push_back({fragment.range.sequence, fragment.replaced_at, lower_at, upper_at});
+    FIRN_CHECK(bytes_ <= UINT32_MAX, bytes_);
+    char* const storage = MappedAllocator<char>().allocate(bytes_);
+    records_ = {reinterpret_cast<Record*>(storage), fragments.size()};
+    char* end = storage + records_.size_bytes();
+    for (std::size_t i = 0; i < size(); ++i) {
+      const RangeTombstone& range = fragments[i].range;
+      char* const upper = std::ranges::copy(range.lower, end).out;
+      std::construct_at(&records_[i], Record{range.sequence, fragments[i].replaced_at,
+                                             static_cast<std::uint32_t>(end - storage),
+                                             static_cast<std::uint32_t>(upper - storage)});
+      end = std::ranges::copy(range.upper.value_or(""), upper).out;
     }
     Summarize();
   }
@@ -38,6 +41,7 @@ class RangeFragments::Page {
     if (counter_ != nullptr) {
       counter_->fetch_sub(memory_bytes(), std::memory_order_relaxed);
     }
+    MappedAllocator<char>().deallocate(storage(), bytes_);
   }
   Page(const Page&) = delete;
   Page& operator=(const Page&) = delete;
@@ -49,8 +53,8 @@ class RangeFragments::Page {
   std::size_t size() const { return records_.size(); }
   RangeFragment at(std::size_t i) const {
     const Record& record = records_[i];
-    const std::size_t end = i + 1 < size() ? records_[i + 1].lower_at : keys_.size();
-    const std::string_view upper(keys_.data() + record.upper_at, end - record.upper_at);
+    const std::size_t end = i + 1 < size() ? records_[i + 1].lower_at : bytes_;
+    const std::string_view upper(storage() + record.upper_at, end - record.upper_at);
     return {.range = {.lower = LowerOf(record),
                       .upper = upper.empty() ? std::nullopt : std::optional(upper),
                       .sequence = record.sequence},
@@ -67,9 +71,7 @@ class RangeFragments::Page {
 
   const RangeFragment& summary() const { return summary_; }
   std::uint64_t group_bits() const { return group_bits_; }
-  std::size_t memory_bytes() const {
-    return sizeof(Page) + records_.size() * sizeof(Record) + keys_.size();
-  }
+  std::size_t memory_bytes() const { return sizeof(Page) + bytes_; }
   void ChargeTo(const RangeMemoryCounter& counter) const {
     if (counter_ == nullptr) {
       counter_ = counter;
@@ -86,8 +88,9 @@ class RangeFragments::Page {
     std::uint32_t upper_at;
   };
 
+  char* storage() const { return reinterpret_cast<char*>(records_.data()); }
   std::string_view LowerOf(const Record& record) const {
-    return {keys_.data() + record.lower_at, record.upper_at - record.lower_at};
+    return {storage() + record.lower_at, record.upper_at - record.lower_at};
   }
   void Summarize() {
     summary_ = at(0);
@@ -104,8 +107,8 @@ class RangeFragments::Page {
   }
 
   Order first_;
-  std::vector<Record> records_;
-  std::string keys_;
+  std::span<Record> records_;  // Followed by the keys, in one allocation.
+  std::size_t bytes_ = 0;
   RangeFragment summary_;
   std::uint64_t group_bits_ = 0;
   mutable RangeMemoryCounter counter_;
@@ -115,7 +118,7 @@ class RangeFragments::Page {
 class RangeFragments::Builder {
  public:
   void Add(const RangeFragment& fragment) {
-    constexpr std::size_t kPendingBytesMax = 8 * kFragmentPageBytes;
+    constexpr std::size_t kPendingBytesMax = 4 * kFragmentPageBytes;
     pending_.push_back(fragment);
     pending_bytes_ += Page::BytesOf(fragment);
     if (pending_bytes_ >= kPendingBytesMax) {

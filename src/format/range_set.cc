@@ -8,6 +8,7 @@
 #include <span>
 #include <utility>
 
+#include "format/mapped_allocator.h"
 #include "format/range_tombstone.h"
 
 namespace firn {
@@ -93,8 +94,8 @@ class Fragmenter {
   const RangeSet::LiveSnapshots readers_;
   const RangeSet::Predicate& keep_;
   std::map<std::string_view, RangeTombstone> pieces_;  // Disjoint, by lower bound.
-  std::vector<RangeFragment> current_;
-  std::vector<RangeFragment> replaced_;
+  MappedVector<RangeFragment> current_;
+  MappedVector<RangeFragment> replaced_;
 };
 
 }  // namespace
@@ -103,23 +104,23 @@ RangeSet RangeSet::Of(std::vector<RangeTombstone> tombstones, LiveSnapshots read
   std::erase_if(tombstones, [](const RangeTombstone& tombstone) {
     return tombstone.IsEmpty() || tombstone.sequence.value == 0;
   });
-  return RangeSet().WithAll(std::move(tombstones), readers, KeepsEveryFragment);
+  return RangeSet().WithAll(tombstones, readers, KeepsEveryFragment);
 }
 
 RangeSet RangeSet::With(const RangeSet& newer, LiveSnapshots readers, const Predicate& keep) const {
   if (empty()) {  // Saves a copy of all tombstones when a database opens.
     return newer.Only(KeepsEveryFragment, keep).WithAll({}, readers, keep);
   }
-  std::vector<RangeTombstone> tombstones;
+  MappedVector<RangeTombstone> tombstones;
   newer.ForEach([&tombstones](const RangeTombstone& range) { tombstones.push_back(range); });
-  return WithAll(std::move(tombstones), readers, keep);
+  return WithAll(tombstones, readers, keep);
 }
 
 void RangeSet::Append(const RangeSet& newer) { *this = With(newer, {}, KeepsEveryFragment); }
 
-RangeSet RangeSet::WithAll(std::vector<RangeTombstone> tombstones, LiveSnapshots readers,
+RangeSet RangeSet::WithAll(std::span<RangeTombstone> tombstones, LiveSnapshots readers,
                            const Predicate& keep) const {
-  std::vector<RangeFragment> overlapped;
+  MappedVector<RangeFragment> overlapped;
   ForEachCluster(tombstones, [&](std::span<RangeTombstone>, const RangeTombstone& bounds) {
     current_.ForEachIn(bounds, [&overlapped](const RangeFragment& fragment) {
       if (overlapped.empty() || overlapped.back().range.lower != fragment.range.lower) {
@@ -127,11 +128,12 @@ RangeSet RangeSet::WithAll(std::vector<RangeTombstone> tombstones, LiveSnapshots
       }
     });
   });
+  MappedVector<RangeTombstone> all(tombstones.begin(), tombstones.end());
   for (const RangeFragment& fragment : overlapped) {
-    tombstones.push_back(fragment.range);
+    all.push_back(fragment.range);
   }
   Fragmenter fragmenter(readers, keep);
-  ForEachCluster(tombstones, [&](std::span<RangeTombstone> cluster, const RangeTombstone&) {
+  ForEachCluster(all, [&](std::span<RangeTombstone> cluster, const RangeTombstone&) {
     fragmenter.AddCluster(cluster);
   });
   // A reader of a page's summary reads each of its fragments.

@@ -69,7 +69,7 @@ class RangeSet {
   }
 
  private:
-  RangeSet WithAll(std::vector<RangeTombstone> tombstones, LiveSnapshots readers,
+  RangeSet WithAll(std::span<RangeTombstone> tombstones, LiveSnapshots readers,
                    const Predicate& keep) const;
 
   RangeFragments current_;

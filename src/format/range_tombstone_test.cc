@@ -171,7 +171,7 @@ TEST(RangeSet, DropsUnneededTombstones) {
 
 // Keys are so long that a page holds a few fragments, and there is a snapshot after most deletes.
 TEST(RangeSet, MatchesModelAcrossPagesAndSnapshots) {
-  const std::string padding(2000, ' ');
+  const std::string padding(8000, ' ');
   for (std::uint64_t seed = 0; seed < 6; ++seed) {
     Random random(seed);
     Model model;
@@ -235,7 +235,7 @@ TEST(RangeSet, SnapshotsAddLittleMemoryAndFewSearches) {
 }
 
 TEST(RangeSet, AChangeCopiesAndExaminesOnlyNearbyFragments) {
-  for (const std::size_t count : {3'000U, 30'000U}) {
+  for (const std::size_t count : {10'000U, 100'000U}) {
     const NumberedRanges ranges(count, false);
     const auto live = std::make_shared<std::atomic<std::size_t>>(0);
     RangeSet set = RangeSet::Of(ranges.all, {});
@@ -252,8 +252,8 @@ TEST(RangeSet, AChangeCopiesAndExaminesOnlyNearbyFragments) {
     changed.ChargeTo(live);
     EXPECT_EQ(changed.Newest(middle.lower, kSequenceMax), SequenceNumber{0});
     EXPECT_EQ(changed.Newest("1000002", kSequenceMax), SequenceNumber{count + 1});
-    EXPECT_LT(examined, 500u);
-    EXPECT_LT(live->load(), set.memory_bytes() + 40'000);
+    EXPECT_LT(examined, 2'000u);
+    EXPECT_LT(live->load(), set.memory_bytes() + 160'000);
     set = {};
     EXPECT_EQ(live->load(), changed.memory_bytes());
   }
