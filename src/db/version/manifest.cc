@@ -19,19 +19,31 @@ constexpr std::uint32_t kManifestVersion = 1;
 constexpr std::size_t kHeaderBytes = 8 + 4 + 4 + 8 + 4;
 constexpr std::size_t kFrameHeaderBytes = 4 + 4;
 
+// The edit is `encoded_edit`, followed by `more_bytes` with which the caller extends the checksum.
 std::uint32_t FrameChecksum(ManifestNumber number, std::uint64_t offset,
-                            std::string_view encoded_edit) {
+                            std::string_view encoded_edit, std::size_t more_bytes = 0) {
   std::string place;
   PutLittle(place, number.value);
   PutLittle(place, offset);
-  PutLittle(place, static_cast<std::uint32_t>(encoded_edit.size()));
+  PutLittle(place, static_cast<std::uint32_t>(encoded_edit.size() + more_bytes));
   return Crc32c(encoded_edit, Crc32c(place));
 }
 
-void PutFrame(std::string& out, ManifestNumber number, std::uint64_t offset,
-              std::string_view encoded_edit) {
-  PutLittle(out, static_cast<std::uint32_t>(encoded_edit.size()));
-  PutLittle(out, FrameChecksum(number, offset, encoded_edit));
+// Appends a frame up to the range tombstones that end its edit.
+void PutFrame(std::string& out, std::pair<ManifestNumber, std::uint64_t> place,
+              std::string_view encoded_edit, const RangeSet& range_tombstones) {
+  std::size_t more_bytes = 0;
+  EncodeInPieces(range_tombstones, [&more_bytes](std::string_view piece) {
+    more_bytes += piece.size();
+    return Result<void>();
+  }).value();
+  std::uint32_t checksum = FrameChecksum(place.first, place.second, encoded_edit, more_bytes);
+  EncodeInPieces(range_tombstones, [&checksum](std::string_view piece) {
+    checksum = Crc32c(piece, checksum);
+    return Result<void>();
+  }).value();
+  PutLittle(out, static_cast<std::uint32_t>(encoded_edit.size() + more_bytes));
+  PutLittle(out, checksum);
   out.append(encoded_edit);
 }
 
@@ -101,7 +113,7 @@ std::string EncodeManifestHeader(ManifestNumber number) {
 std::string EncodeManifestFrame(ManifestNumber number, std::uint64_t offset,
                                 std::string_view encoded_edit) {
   std::string out;
-  PutFrame(out, number, offset, encoded_edit);
+  PutFrame(out, {number, offset}, encoded_edit, {});
   return out;
 }
 
@@ -145,28 +157,48 @@ Result<ManifestContent> ReadManifest(FileSystem& files, const std::string& direc
 Result<std::unique_ptr<ManifestWriter>> ManifestWriter::Create(FileSystem& files,
                                                                const std::string& directory,
                                                                ManifestNumber number,
-                                                               std::span<const std::string> edits) {
+                                                               std::span<const std::string> edits,
+                                                               const RangeSet& range_tombstones) {
   FIRN_TRY_ASSIGN(std::unique_ptr<AppendableFile> file,
                   files.CreateAppendable(JoinPath(directory, ManifestFileName(number))));
   std::unique_ptr<ManifestWriter> writer(new ManifestWriter(std::move(file), number));
   const std::string header = EncodeManifestHeader(number);
   FIRN_TRY(writer->file_->Append(header));
   writer->bytes_ = header.size();
-  FIRN_TRY(writer->AppendEncoded(edits));
+  FIRN_TRY(writer->AppendEncoded(edits, range_tombstones));
   writer->first_bytes_ = writer->bytes_;
   FIRN_TRY(files.SyncDirectory(directory));
   return writer;
 }
 
-Result<void> ManifestWriter::AppendEncoded(std::span<const std::string> edits) {
+Result<void> ManifestWriter::Append(VersionEdit edit) {
+  const RangeSet range_tombstones = std::exchange(edit.range_tombstones, {});
+  const std::string encoded = Encode(edit);
+  return AppendEncoded({&encoded, 1}, range_tombstones);
+}
+
+Result<void> ManifestWriter::AppendEncoded(std::span<const std::string> edits,
+                                           const RangeSet& range_tombstones) {
+  constexpr std::size_t kBufferBytes = 64 << 10;
   std::string frames;
   for (const std::string& edit : edits) {
-    PutFrame(frames, position_.manifest, bytes_ + frames.size(), edit);
+    PutFrame(frames, {position_.manifest, bytes_ + frames.size()}, edit,
+             &edit == &edits.back() ? range_tombstones : RangeSet());
   }
+  std::uint64_t written = 0;
+  FIRN_TRY(EncodeInPieces(range_tombstones, [&](std::string_view piece) -> Result<void> {
+    if (!piece.empty() && frames.size() >= kBufferBytes) {
+      FIRN_TRY(file_->Append(frames));
+      written += frames.size();
+      frames.clear();
+    }
+    frames.append(piece);
+    return {};
+  }));
   FIRN_TRY(file_->Append(frames));
   FIRN_TRY(file_->Sync());
   file_->ReleaseDescriptor();
-  bytes_ += frames.size();
+  bytes_ += written + frames.size();
   position_.edit += edits.size();
   return {};
 }

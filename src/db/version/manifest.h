@@ -48,17 +48,16 @@ Result<ManifestContent> ReadManifest(FileSystem& files, const std::string& direc
 
 class ManifestWriter {
  public:
-  // Creates the file with the encoded initial edits, and syncs it and its directory.
+  // Creates the file with the encoded initial edits, and syncs it and its directory. The last edit
+  // also gets `range_tombstones`, which are streamed because they may take megabytes.
   static Result<std::unique_ptr<ManifestWriter>> Create(FileSystem& files,
                                                         const std::string& directory,
                                                         ManifestNumber number,
-                                                        std::span<const std::string> edits);
+                                                        std::span<const std::string> edits,
+                                                        const RangeSet& range_tombstones = {});
 
   // Appends and syncs one edit. After an error the manifest must not be used again.
-  Result<void> Append(const VersionEdit& edit) {
-    const std::string encoded = Encode(edit);
-    return AppendEncoded({&encoded, 1});
-  }
+  Result<void> Append(VersionEdit edit);
 
   ManifestPosition position() const { return position_; }
   std::uint64_t bytes() const { return bytes_; }
@@ -69,7 +68,7 @@ class ManifestWriter {
       : file_(std::move(file)), position_{.manifest = number, .edit = 0} {}
 
   // Syncs once for all edits.
-  Result<void> AppendEncoded(std::span<const std::string> edits);
+  Result<void> AppendEncoded(std::span<const std::string> edits, const RangeSet& range_tombstones);
 
   const std::unique_ptr<AppendableFile> file_;
   ManifestPosition position_;

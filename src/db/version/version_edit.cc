@@ -292,6 +292,21 @@ void PutAddedTable(std::string& out, int level, const TableMeta& table) {
   }
 }
 
+Result<void> EncodeInPieces(const RangeSet& range_tombstones,
+                            const std::function<Result<void>(std::string_view)>& take) {
+  constexpr std::size_t kPieceBytes = 64 << 10;
+  std::string piece;
+  Result<void> taken;
+  range_tombstones.ForEach([&](const RangeTombstone& tombstone) {
+    PutRangeTombstone(piece, tombstone);
+    if (piece.size() >= kPieceBytes) {
+      taken = taken ? take(piece) : taken;
+      piece.clear();
+    }
+  });
+  return taken ? take(piece) : taken;
+}
+
 std::string Encode(const VersionEdit& edit) {
   std::string out;
   for (const VersionEdit::Removed& removed : edit.removed) {

@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -60,6 +61,10 @@ struct VersionEdit {
 std::string Encode(const VersionEdit& edit);
 // Appends the encoding of one element of VersionEdit::added.
 void PutAddedTable(std::string& out, int level, const TableMeta& table);
+// Encodes the same fields as for VersionEdit::range_tombstones, in pieces of bounded size. Stops at
+// the first error of `take`.
+Result<void> EncodeInPieces(const RangeSet& range_tombstones,
+                            const std::function<Result<void>(std::string_view)>& take);
 // Fails with kCorruption (the caller adds the location), or kUnsupported for an unknown field.
 Result<VersionEdit> DecodeVersionEdit(std::string_view bytes);
 

@@ -90,7 +90,9 @@ Result<void> VersionSet::StartManifest() {
     FIRN_TRY(WriteSuper());
   }
   const ManifestNumber number = std::exchange(next_manifest_, next_manifest_.Next());
-  auto next = ManifestWriter::Create(*files_, directory_, number, FirstEdits());
+  RangeSet range_tombstones;
+  const std::vector<std::string> edits = FirstEdits(range_tombstones);
+  auto next = ManifestWriter::Create(*files_, directory_, number, edits, range_tombstones);
   if (!next) {
     static_cast<void>(files_->Delete(JoinPath(directory_, ManifestFileName(number))));
     return std::move(next).error();
@@ -226,12 +228,13 @@ Result<void> VersionSet::WriteSuper(const std::optional<CleanEnd>& clean_end) {
   return {};
 }
 
-std::vector<std::string> VersionSet::FirstEdits() {
+std::vector<std::string> VersionSet::FirstEdits(RangeSet& range_tombstones) {
   std::vector<std::string> edits = std::exchange(history_, {});
   // On a nearly full disk, the space is needed for the log.
   if (edits.empty() || files_->FreeBytes(directory_).value_or(UINT64_MAX) < 4 * kHistoryBytesMax) {
     edits.clear();
     edits.push_back(EncodeSnapshot());
+    range_tombstones = state_.version->range_tombstones();
     return edits;
   }
   VersionEdit allocated;
@@ -246,7 +249,6 @@ std::string VersionSet::EncodeSnapshot() const {
   state_.version->ForEachFile(
       [&snapshot](int level, const TableMeta& table) { PutAddedTable(snapshot, level, table); });
   VersionEdit rest;
-  rest.range_tombstones = state_.version->range_tombstones();
   rest.next_table = TableNumber{next_table_.load(std::memory_order_relaxed)};
   rest.min_wal = state_.min_wal;
   rest.last_sequence = state_.last_sequence;

@@ -98,7 +98,8 @@ class VersionSet {
   // Returns nullopt while a slot may be torn.
   std::optional<std::uint64_t> SettledSuperWrites() const;
   // Returns the encoded initial edits of a new manifest.
-  std::vector<std::string> FirstEdits();
+  // Sets `range_tombstones` to those that the last edit leaves out.
+  std::vector<std::string> FirstEdits(RangeSet& range_tombstones);
   std::string EncodeSnapshot() const;
 
   // Constant after construction.
