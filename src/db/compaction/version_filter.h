@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -64,7 +65,7 @@ class VersionFilter {
     hides_from_ =
         entry.kind == Kind::kMerge ? FirstOf(entry.value, entry.sequence) : SequenceNumber{};
     if (!range_tombstones_.empty() && reader < sequences_->size() &&
-        range_tombstones_.Newest(entry.key, (*sequences_)[reader]) > entry.sequence) {
+        NewestRangeTombstone(entry.key, (*sequences_)[reader]) > entry.sequence) {
       return false;
     }
     return entry.kind != Kind::kDelete || reader != 0 || !nothing_below(entry.key);
@@ -77,6 +78,15 @@ class VersionFilter {
   }
 
  private:
+  // Neighbouring keys usually have the same result.
+  SequenceNumber NewestRangeTombstone(std::string_view key, SequenceNumber as_of) {
+    if (cover_as_of_ != as_of || !cover_.Holds(key)) {
+      cover_ = range_tombstones_.At(key, as_of);
+      cover_as_of_ = as_of;
+    }
+    return cover_.sequence;
+  }
+
   // Index of the oldest reader that sees `sequence`, or the reader count if none does yet.
   std::size_t OldestReaderOf(SequenceNumber sequence) const {
     if (sequences_->size() == 1) {
@@ -89,6 +99,8 @@ class VersionFilter {
   const LiveSnapshots readers_;
   const std::vector<SequenceNumber> past_;
   const RangeSet range_tombstones_;
+  RangeCover cover_;
+  std::optional<SequenceNumber> cover_as_of_;
   const std::vector<SequenceNumber>* sequences_ = nullptr;  // Readers of the current key.
   bool is_forgotten_ = false;
   std::string key_;
