@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdio>
+#include <functional>
 #include <optional>
 #include <string>
 #include <thread>
@@ -236,6 +237,26 @@ void ExpectTheBudgetIsKept(const Load& load) {
   EXPECT_GE(run.watch().peak(), load.budget_bytes / 2) << "the budget was hardly used";
 }
 
+// Runs `work` with a budget of 64 MiB, and checks the peak that the kernel saw.
+void ExpectThePeakIsWithinTheBudget(const std::function<void(Database&)>& work) {
+  if (kIsSanitized) {
+    GTEST_SKIP() << "a sanitizer takes memory of its own for all that is allocated";
+  }
+  CallEverythingOnce();
+  ::malloc_trim(0);
+  const TemporaryDirectory directory;
+  ResidentMemory::ResetPeakRss();
+  const std::size_t baseline = ResidentMemory().Bytes();
+  Options options;
+  options.memory_budget_bytes = 64 * kMebi;
+  options.memtable_bytes = 16 * kMebi;
+  Database database = Database::Open(directory / "db", options).value();
+  work(database);
+  const std::size_t peak = ResidentMemory::Peak() - baseline;
+  std::printf("budget 64 MiB: peak %zu MiB, allowed 80\n", peak / kMebi);
+  EXPECT_LE(peak, 80 * kMebi);
+}
+
 TEST(MemoryBudget, MeasurementDetectsAllocations) {
   const ResidentMemory memory;
   const std::size_t before = memory.Bytes();
@@ -263,6 +284,42 @@ TEST(MemoryBudget, HoldsWhenSmall) {
                          .writers = 2,
                          .readers = 2,
                          .large_value_max = 100'000});
+}
+
+// With values, few keys share a block, which is the worst case for the index.
+TEST(MemoryBudget, HoldsWithLongKeys) {
+  ExpectThePeakIsWithinTheBudget([](Database& database) {
+    constexpr std::uint64_t kKeys = 15'000;
+    const auto key = [](std::uint64_t i) {
+      return std::string(16'000, static_cast<char>('a' + i % 20)) + std::to_string(i);
+    };
+    for (std::uint64_t i = 0; i < kKeys; ++i) {
+      database.Put(key(i), std::string(3'000, 'v')).value();
+    }
+    database.CompactRange().value();
+    for (std::uint64_t i = 0; i < kKeys; i += 7) {
+      ASSERT_TRUE(database.Get(key(i)).value().has_value());
+    }
+  });
+}
+
+TEST(MemoryBudget, HoldsWithManyRangeDeletes) {
+  ExpectThePeakIsWithinTheBudget([](Database& database) {
+    constexpr std::uint64_t kFiles = 400'000;
+    const auto file = [](std::uint64_t i) {
+      return "tablet/1/file/" + std::to_string(kFiles * 3 + i);
+    };
+    for (std::uint64_t i = 0; i < 2 * kFiles; ++i) {
+      database.Put(file(i) + "/meta", std::string(40, 'm')).value();
+    }
+    for (std::uint64_t i = 0; i < kFiles; ++i) {
+      const std::string name = file(2 * (i * 7919 % kFiles));
+      database.DeleteRange(name + "/", name + "0").value();
+    }
+    for (std::uint64_t i = 0; i < 2 * kFiles; i += 101) {
+      ASSERT_EQ(database.Get(file(i) + "/meta").value().has_value(), i % 2 == 1);
+    }
+  });
 }
 
 TEST(LongMemoryBudget, HoldsWithOneThread) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "engine/cost_meter.h"
+#include "engine/script_runner.h"
 #include "engine/test_engine.h"
 
 namespace firn::memory_cost_test {
@@ -129,6 +130,102 @@ TEST(MemoryCost, StatisticsIncludeRangeTombstonesUntilTheirLastReaderEnds) {
   EXPECT_GE(reported(), bytes - 1'000);
   iterator.reset();
   EXPECT_EQ(reported(), 0u);
+}
+
+// The writer never rests, and background work runs only while it waits.
+TEST(MemoryCost, RangeTombstonesStayWithinTheirShareUnderLoad) {
+  std::vector<std::uint64_t> written_each;
+  for (const std::uint64_t count : {1'000U, 10'000U}) {
+    Options options;
+    options.memory_budget_bytes = 1 << 20;
+    options.memtable_bytes = 128 << 10;
+    TestEngine engine;
+    engine.Open(options).value();
+    LoadRows(engine, 2 * count);
+    CostMeter cost(engine);
+    std::size_t peak = 0;
+    for (std::uint64_t i = 0; i < count; ++i) {
+      const std::uint64_t row = 2 * (i * 7919 % count);
+      DeleteRange(engine, Row(row), Row(row) + "/");
+      peak = std::max(peak, TombstonesOf(engine).memory_bytes());
+    }
+    EXPECT_LE(peak, options.memory_budget_bytes / 6);
+    cost.Run(5s);
+    EXPECT_TRUE(TombstonesOf(engine).empty());
+    written_each.push_back(cost.written() / count);
+    EXPECT_EQ(ReadAll(engine.engine()).value().size(), count);
+  }
+  EXPECT_LE(written_each[1], 3 * written_each[0]);
+}
+
+// Returns the delay of the last of so many range deletes that they take twice their share.
+std::chrono::nanoseconds DelayOfRangeDelete(bool holds_snapshot) {
+  Options options;
+  options.memory_budget_bytes = 1 << 20;
+  options.memtable_bytes = 256 << 10;
+  TestEngine engine;
+  engine.Open(options).value();
+  LoadRows(engine, 4'000);
+  std::optional<Snapshot> snapshot = engine.engine().TakeSnapshot();
+  for (std::uint64_t row = 0; row < 4'000; ++row) {
+    DeleteRange(engine, Row(row) + "/", Row(row) + "0");
+  }
+  engine.engine().Flush().value();
+  engine.scheduler().RunUntilIdle();
+  EXPECT_GT(TombstonesOf(engine).memory_bytes(), options.memory_budget_bytes / 8);
+  if (!holds_snapshot) {
+    snapshot.reset();
+    engine.scheduler().Advance(1s);  // The compactor notices, but does not run yet.
+  }
+  const std::chrono::nanoseconds before = engine.engine().GetStatistics().delay_debt;
+  engine.Put("other", "write").value();
+  EXPECT_EQ(engine.engine().GetStatistics().delay_debt, before);
+  DeleteRange(engine, Row(0), Row(1));
+  return engine.engine().GetStatistics().delay_debt - before;
+}
+
+TEST(MemoryCost, RangeDeletesAreThrottledOnlyIfCompactionsCanHelp) {
+  EXPECT_GT(DelayOfRangeDelete(false).count(), 0);
+  EXPECT_EQ(DelayOfRangeDelete(true).count(), 0);
+}
+
+TEST(MemoryCost, AcknowledgingAQueueByRangeCausesFewFlushes) {
+  for (const bool holds_snapshot : {false, true}) {
+    for (const std::uint64_t rounds : {200U, 2'000U}) {
+      TestEngine engine;
+      engine.Open(Options()).value();
+      LoadRows(engine, 40);
+      const std::optional<Snapshot> snapshot =
+          holds_snapshot ? std::optional(engine.engine().TakeSnapshot()) : std::nullopt;
+      const std::uint64_t before = engine.engine().GetStatistics().flushes;
+      CostMeter cost(engine);
+      for (std::uint64_t next = 40; next < 40 + rounds; ++next) {
+        engine.Put(Row(next), std::string(200, 'm')).value();
+        DeleteRange(engine, Row(0), Row(next - 39));
+        cost.Run(std::chrono::milliseconds(next % 10 == 0 ? 100 : 0));
+      }
+      EXPECT_LE(engine.engine().GetStatistics().flushes - before, 2u);
+      EXPECT_EQ(ReadAll(engine.engine()).value().size(), 40u);
+    }
+  }
+}
+
+// They are written in several pieces, first as an edit and then as the start of a manifest.
+TEST(MemoryCost, ManyRangeTombstonesSurviveReopening) {
+  Options options;
+  options.auto_compaction = false;
+  TestEngine engine;
+  engine.Open(options).value();
+  LoadRows(engine, 1'000);
+  for (std::uint64_t row = 0; row < 1'000; row += 2) {
+    DeleteRange(engine, Row(row), Row(row) + std::string(1'000, '/'));
+  }
+  for (int opens = 0; opens < 2; ++opens) {
+    engine.engine().Flush().value();
+    engine.Close().value();
+    engine.Open(options).value();
+    EXPECT_EQ(ReadAll(engine.engine()).value().size(), 500u);
+  }
 }
 
 TEST(MemoryCost, RangeDeletesAmongSnapshotsTakeFewSearches) {
