@@ -260,7 +260,9 @@ void Compactor::RunLane(Lane lane) {
   }
   if (std::optional<Decision> decision = TakeDecision(lane)) {
     const std::vector<TableNumber> inputs = NumbersOf(decision->plan);
-    const Result<CompactionResult> result = RunPlan(std::exchange(decision->plan, {}), lane);
+    const Result<CompactionResult> result = inputs.empty()
+                                                ? RewriteBlob(decision->blob_file, lane)
+                                                : RunPlan(std::exchange(decision->plan, {}), lane);
     // Damaged inputs are skipped immediately, and kNoSpace is transient. Only kIo, a write failure,
     // stops writes.
     const bool succeeded =
@@ -628,8 +630,6 @@ Result<CompactionResult> Compactor::CollectGarbage(const std::vector<BlobFileId>
     if (result) {
       sum.bytes_read += result->bytes_read;
       sum.bytes_written += result->bytes_written;
-      Add(uses_.counters.compaction_bytes_read, result->bytes_read);
-      Add(uses_.counters.compaction_bytes_written, result->bytes_written);
     } else if (result.error().code != ErrorCode::kCorruption &&
                result.error().code != ErrorCode::kNoSpace) {
       return result.error();
@@ -660,6 +660,8 @@ Result<CompactionResult> Compactor::RewriteBlob(BlobFileId id, Lane lane) {
                                      return Pause(lane, nullptr);
                                    }}));
   FIRN_TRY(tree_.Install({.edit = std::move(outcome.edit)}));
+  Add(uses_.counters.compaction_bytes_read, outcome.result.bytes_read);
+  Add(uses_.counters.compaction_bytes_written, outcome.result.bytes_written);
   return outcome.result;
 }
 

@@ -341,6 +341,53 @@ TEST(Cost, AColdKeyspaceBetweenBusyOnesIsLeftAlone) {
   });
 }
 
+TEST(Cost, DocumentsOfEverySizeAreCompressed) {
+  for (const std::size_t bytes : {600u, 6'000u, 300'000u}) {
+    Store store;
+    const std::uint64_t count = 600'000 / bytes;
+    for (std::uint64_t number = 0; number < count; ++number) {
+      std::string text;
+      while (text.size() < bytes) {
+        text += R"({"order":)" + std::to_string(store.random().Below(1'000'000)) +
+                R"(,"status":"shipped","currency":"EUR","gift_wrapped":false},)";
+      }
+      store.database().Put(KeyOf("", number), text.substr(0, bytes)).value();
+    }
+    store.Prepare();
+    EXPECT_LE(Ratio(store.meter().space(), count * bytes), 0.3) << bytes;
+  }
+}
+
+// Each key is written three times, in random order.
+void CheckLargeOverwrites(std::uint64_t keys, double rewritten_max) {
+  Store store;
+  std::vector<std::uint64_t> order;
+  for (std::uint64_t i = 0; i < 3 * keys; ++i) {
+    order.push_back(i % keys);
+    std::swap(order.back(), order[store.random().Below(order.size())]);
+  }
+  for (const std::uint64_t number : order) {
+    store.Put(KeyOf("", number), kLarge);
+  }
+  store.Rest();
+  const double rewritten =
+      Ratio(store.database().GetStatistics().compaction_bytes_written, 3 * keys * kLarge);
+  const double space = store.SpaceAmplification();
+  std::printf("compactions write %.3f of the load, and leave %.3f of the live data\n", rewritten,
+              space);
+  EXPECT_LE(rewritten, rewritten_max);
+  EXPECT_LE(space, 1.3);
+}
+
+TEST(Cost, LargeValuesAreCollectedLazily) { CheckLargeOverwrites(200, 0.25); }
+
+// The 4 GB of the benchmark, and ten times as much. That is enough blob files to have each value
+// relocated once (separated_values.h).
+TEST(LongCost, LargeValuesAreCollectedLazily) {
+  CheckLargeOverwrites(700, 0.25);
+  CheckLargeOverwrites(7'000, 1.25);
+}
+
 TEST(Cost, ReclaimingTakesABoundedShareUnderLoad) {
   Store store;
   store.Fill("old", 8'000, 1'000);

@@ -203,7 +203,8 @@ void Accountant::Survey(const Version& version, int level, const TableFile& tabl
   // After a restart, do not open a table that only adds a little to much data.
   const TableProperties& about = table.meta().properties;
   if (table.opened() == nullptr && table.partitioned() == nullptr && level > 0 &&
-      about.tombstone_count == 0 && 8 * table.data_bytes() < data_bytes) {
+      about.tombstone_count == 0 && 8 * table.data_bytes() < data_bytes &&
+      version.blob_files().empty()) {
     return;
   }
   const std::size_t stride = sampled / std::clamp(about.entry_count / 4 + 8 * about.tombstone_count,

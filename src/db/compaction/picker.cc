@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <tuple>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -57,6 +58,7 @@ struct Candidate {
   double cost = 0;
   Planner plan{};  // Called only for the best.
   double fullness = 0;
+  BlobFileId blob_file{};
 };
 
 class Picker {
@@ -70,6 +72,10 @@ class Picker {
         garbage += GarbageIn(*table) + GarbageBelow(*table);
       }
     }
+    for (const BlobFile& blob : version_.blob_files()) {
+      all += static_cast<double>(blob.file->meta().bytes());
+      garbage += static_cast<double>(blob.garbage_bytes());
+    }
     is_space_scarce_ = garbage > (all - garbage) * (at_rest() ? kGarbageAtRest : kGarbageUnderLoad);
   }
 
@@ -77,6 +83,9 @@ class Picker {
     for (int level = in_.first_level; level <= in_.last_level; ++level) {
       OfferObsolete(level);
       level == 0 ? OfferLevel0() : OfferSortedLevel(level);
+    }
+    if (in_.last_level == kLevelCount - 1 && is_space_scarce_) {
+      OfferBlobFiles();
     }
     if (in_.sweep != nullptr) {
       candidates_.push_back({.reason = PickReason::kSweep,
@@ -90,9 +99,9 @@ class Picker {
     std::ranges::sort(ranks);
     for (const auto& rank : ranks) {
       const Candidate& best = candidates_[std::get<std::size_t>(rank)];
-      std::optional<CompactionPlan> plan = best.plan();
-      if (plan && IsAllowed(plan->bounds())) {
-        return Decision{best.reason, best.gain, best.cost, *std::move(plan)};
+      std::optional<CompactionPlan> plan = best.plan ? best.plan() : CompactionPlan{};
+      if (plan && (!best.plan || IsAllowed(plan->bounds()))) {
+        return Decision{best.reason, best.gain, best.cost, *std::move(plan), best.blob_file};
       }
     }
     return std::nullopt;
@@ -325,6 +334,28 @@ class Picker {
     }
     Offer({PickReason::kReclaim, FilesSavedBy(tables.size()), mass.weight,
            [=, this] { return PlanInPlace(version_, level, tables); }});
+  }
+
+  // A damaged table may reference any part of a blob file.
+  void OfferBlobFiles() {
+    std::unordered_set<BlobFileId> pinned;
+    for (int level = 0; level <= version_.deepest_level(); ++level) {
+      for (const auto& table : version_.tables(level)) {
+        if (IsDamaged(*table)) {
+          for (const BlobUse& use : table->meta().properties.blob_uses) {
+            pinned.insert(use.file);
+          }
+        }
+      }
+    }
+    for (const BlobFile& blob : version_.blob_files()) {
+      if (!IsDamaged(*blob.file) && !pinned.contains(blob.id)) {
+        Offer({.reason = PickReason::kReclaim,
+               .gain = kScarceSpacePrice * static_cast<double>(blob.garbage_bytes()),
+               .cost = static_cast<double>(blob.live_bytes()),
+               .blob_file = blob.id});
+      }
+    }
   }
 
   const PickerInputs& in_;

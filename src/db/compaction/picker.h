@@ -59,7 +59,8 @@ struct Decision {
   PickReason reason;
   double gain = 0;
   double cost = 0;
-  CompactionPlan plan{};
+  CompactionPlan plan{};  // Has no inputs if a blob file is to be rewritten.
+  BlobFileId blob_file{};
 };
 
 // Returns the best compaction that conflicts with no running one, if any is worthwhile.

@@ -52,7 +52,9 @@ std::string Describe(const Decision& decision) {
                                    "reclaim",    "level full",   "sweep"};
   return std::string(kReasons.at(static_cast<std::size_t>(decision.reason))) + ", gain " +
          std::to_string(std::lround(decision.gain)) + ", cost " +
-         std::to_string(std::lround(decision.cost)) + ": " + Describe(decision.plan);
+         std::to_string(std::lround(decision.cost)) + ": " +
+         (decision.plan.inputs.empty() ? "blob file " + std::to_string(decision.blob_file.value)
+                                       : Describe(decision.plan));
 }
 
 KeyRange ParseRange(const std::string& word) {
@@ -172,9 +174,11 @@ class Shape {
       std::istringstream words(line);
       std::string word;
       words >> word;
-      const int level = word.at(1) - '0';
+      const bool are_blobs = word == "blobs:";
+      const int level = are_blobs ? 0 : word.at(1) - '0';
       while (words >> word) {
-        edit.added.push_back({.level = level, .table = TableOf(word)});
+        edit.added.push_back(
+            {.level = level, .table = are_blobs ? BlobFileOf(word) : TableOf(word)});
         if (word.back() == '!') {
           damaged.push_back(edit.added.back().table.name.number.value);
         }
@@ -196,6 +200,16 @@ class Shape {
     return "ok";
   }
 
+  static TableMeta BlobFileOf(const std::string& word) {
+    const std::uint64_t number = std::stoull(word);
+    TableMeta meta{.name = {.birth_level = 0, .number = {number}, .blob = {number}},
+                   .properties = {}};
+    meta.properties.entry_count = 1;
+    meta.properties.file_bytes = meta.properties.value_bytes =
+        std::stoull(word.substr(word.find('=') + 1));
+    return meta;
+  }
+
   static TableMeta TableOf(const std::string& word) {
     unsigned number = 0;
     char smallest[32];
@@ -211,6 +225,10 @@ class Shape {
     meta.properties.entry_count = entries;
     meta.properties.tombstone_count = tombstones;
     meta.properties.file_bytes = bytes;
+    if (const auto at = word.find('@'); at != std::string::npos) {
+      meta.properties.blob_uses = {{.file = {std::stoull(word.substr(at + 1))},
+                                    .bytes = std::stoull(word.substr(word.find('=', at) + 1))}};
+    }
     meta.properties.largest_sequence = {number};
     meta.properties.smallest_key = smallest;
     meta.properties.largest_key = largest;
