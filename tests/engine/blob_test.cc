@@ -212,11 +212,11 @@ TEST_F(Blobs, TablesReferenceABoundedNumberOfFiles) {
 TEST_F(Blobs, SmallFilesAreCombined) {
   options_.auto_compaction = true;
   Open();
-  const CostMeter meter(test_);
+  CostMeter meter(test_);
   for (std::uint64_t row = 0; row < 300; ++row) {
     Put(row, 8'000);
     engine().Flush().value();
-    test_.scheduler().RunUntilIdle();
+    meter.Run(std::chrono::milliseconds(100));
   }
   EXPECT_LT(engine().BlobFiles().size(), 30u);
   EXPECT_LT(meter.written(), meter.space() * 4);
