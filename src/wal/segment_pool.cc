@@ -20,6 +20,8 @@ namespace firn::wal {
 namespace {
 
 constexpr std::uint64_t kBytesMin = 1 << 20;
+// Opening must succeed on a disk that earlier opens have left nearly full.
+constexpr std::uint64_t kFirstBytesMin = 16 << 10;
 constexpr std::uint64_t kGrowth = 4;
 
 }  // namespace
@@ -82,7 +84,9 @@ Result<SegmentPool::Taken> SegmentPool::Take(std::uint64_t bytes) {
     last_taken_ = taken.number;
   }
   if (taken.file == nullptr) {
-    const std::uint64_t small = std::min(capacity, std::max(capacity_min, kBytesMin));
+    const std::uint64_t small = std::min(
+        capacity,
+        std::max(capacity_min, taken.number == setup_.first_segment ? kFirstBytesMin : kBytesMin));
     FIRN_TRY_ASSIGN(taken.file, Create(taken.number, capacity, small));
   }
   MutexLock lock(mutex_);
