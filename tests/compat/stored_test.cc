@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "compat/sample.h"
+#include "compat/sample_of_blobs.h"
 #include "compat/sample_of_kinds.h"
 #include "compat/sample_of_merges.h"
 #include "env/testing/temporary_directory.h"
@@ -125,6 +126,17 @@ TEST(StoredMerges, OpenWholeAndAreFolded) {
   ExpectHolds(database, SampleOfMerges());
   database.CompactRange().value();
   ExpectHolds(database, SampleOfMerges());
+  database.Verify().value();
+}
+
+TEST(StoredBlobs, OpenWholeAndSurviveCompaction) {
+  const TemporaryDirectory directory;
+  ASSERT_NO_FATAL_FAILURE(Unpack("blobs-c81e602", directory.path()));
+  Database database = Database::Open(directory.path(), {.create_if_missing = false}).value();
+  EXPECT_EQ(database.BlobFiles().size(), 3u);
+  ExpectHolds(database, SampleOfBlobs());
+  database.CompactRange().value();
+  ExpectHolds(database, SampleOfBlobs());
   database.Verify().value();
 }
 

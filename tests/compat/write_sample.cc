@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// write_sample DIRECTORY [kinds | merges]: writes one of the samples as a new database, to be
-// kept in an archive.
+// write_sample DIRECTORY [kinds | merges | blobs]: writes one of the samples as a new database, to
+// be kept in an archive.
 #include <cstdio>
 
 #include "compat/sample.h"
+#include "compat/sample_of_blobs.h"
 #include "compat/sample_of_kinds.h"
 #include "compat/sample_of_merges.h"
 
 int main(int count, char** arguments) {
   if (count != 2 && count != 3) {
-    std::fputs("usage: write_sample DIRECTORY [kinds | merges]\n", stderr);
+    std::fputs("usage: write_sample DIRECTORY [kinds | merges | blobs]\n", stderr);
     return 2;
   }
   if (count == 3 && std::string_view(arguments[2]) == "merges") {
@@ -20,7 +21,9 @@ int main(int count, char** arguments) {
   firn::Result<firn::Database> database = firn::Database::Open(
       arguments[1],
       {.error_if_exists = true, .memtable_bytes = std::size_t{1} << 20, .auto_compaction = false});
-  const auto write = count == 2 ? firn::compat::WriteSample : firn::compat::WriteKinds;
+  const auto write = count == 2                                  ? firn::compat::WriteSample
+                     : std::string_view(arguments[2]) == "blobs" ? firn::compat::WriteBlobs
+                                                                 : firn::compat::WriteKinds;
   firn::Result<void> done = database ? write(*database) : firn::Result<void>(database.error());
   if (done) {
     done = database->Close();
