@@ -73,7 +73,7 @@ struct FilterVerdict {
 };
 
 // A compaction filter, which lets the application drop obsolete data without a write. Called for
-// every value that a compaction writes, unless the value is newer than an open snapshot. The result
+// every value that a compaction keeps, unless the value is newer than an open snapshot. The result
 // is also visible to snapshots and to later Add and Merge operands. Runs on background threads and
 // must not call the database. `keyspace` is empty for the database itself.
 using EntryFilter = std::function<FilterVerdict(std::string_view keyspace, std::string_view key,
@@ -132,11 +132,13 @@ struct Options {
   // How the WAL is written. Use kWrite on storage that can shrink under the file.
   WalAppend wal_append = WalAppend::kAuto;
 
-  // Codec for data blocks. A block that shrinks by less than an eighth is stored uncompressed.
+  // Codec for data blocks and large values. A block that shrinks by less than an eighth is stored
+  // uncompressed.
   Compression compression = Compression::kLz4;
 
   // Approximate uncompressed size of a data block, 1 KiB to 1 MiB. Raise it for scans and better
-  // compression; lower it for point reads from a slow disk.
+  // compression; lower it for point reads from a slow disk. A value larger than half a block is
+  // stored in a blob file, which compactions do not rewrite.
   std::size_t block_bytes = 8 << 10;
 
   // Bloom filter bits per key, 0 (no filter) to 32. At 10, the false positive rate is about 1% per
