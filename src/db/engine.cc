@@ -210,6 +210,10 @@ void Engine::Tick() {
     memory_->ReleaseSpareMemory();
     ReleaseSpareSegments();
   }
+  may_shrink_log_ = may_shrink_log_ || !load_.is_at_rest();
+  if (load_.is_at_rest() && may_shrink_log_) {
+    may_shrink_log_ = ShrinkLog().has_value();  // On a full disk, try once.
+  }
   UpdateReserve();
   FlushDeletes();
   reclaimer_.Schedule();
@@ -220,6 +224,20 @@ void Engine::ReleaseSpareSegments() {
   if (Log* log = writes_.log()) {
     log->ReleaseSpareSegments();
   }
+}
+
+// The last flush of a load leaves a large segment that is nearly empty. Another flush replaces it
+// with a small one.
+Result<void> Engine::ShrinkLog() {
+  constexpr std::uint64_t kLargeSegmentBytes = std::uint64_t{16} << 20;
+  constexpr std::uint64_t kSegmentBytesPerUsed = 16;
+  const std::uint64_t bytes = writes_.log() != nullptr ? writes_.log()->segment_bytes() : 0;
+  if (bytes >= kLargeSegmentBytes && setup_.live->compact_when_idle &&
+      !background_error_.no_space() && UnflushedBytes() < bytes / kSegmentBytesPerUsed) {
+    ReleaseSpareSegments();
+    return writes_.FlushSoon();
+  }
+  return {};
 }
 
 void Engine::UpdateReserve() {
@@ -313,8 +331,11 @@ Result<void> Engine::FlushBeforeClosing() {
   }
   if (!is_worth_it || CurrentViewReference()->active->empty()) {
     flusher_.AwaitRunning();
+    static_cast<void>(ShrinkLog());  // Only space is at stake.
+    flusher_.AwaitRunning();
     return wal ? Result<void>() : flusher_.AwaitFewerThan(1);
   }
+  ReleaseSpareSegments();  // The segment that the flush starts stays on disk.
   const Result<FlushResult> flushed = writes_.FlushActive();
   return wal || flushed ? Result<void>() : flushed.error();
 }

@@ -233,6 +233,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void Tick();
   void ReleaseSpareSegments();
   void FlushDeletes();
+  Result<void> ShrinkLog();
   void UpdateReserve();
   // Prefaults memtable and log pages on a separate lane. Otherwise a writer waits for the kernel to
   // zero each page and allocate it in the file, which takes as long as ten writes.
@@ -284,6 +285,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   LoadMeter load_;  // Timer thread only.
   std::atomic<bool> is_silent_{false};
   HealthReporter health_;
+  bool may_shrink_log_ = true;
 };
 
 }  // namespace firn

@@ -178,6 +178,9 @@ Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
     FIRN_TRY(merge_helper.FinishKey(false));
   }
   FIRN_TRY(complete());
+  if (!is_one_table) {  // Only an explicit flush reports a table without entries.
+    std::erase_if(tables, [](const UnsyncedTable& table) { return table.meta.empty(); });
+  }
   frozen.memtable.reset();
   return Written{.frozen = std::move(frozen),
                  .tables = std::move(tables),
@@ -188,7 +191,7 @@ Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
 
 Result<FlushResult> Flusher::Install(Written written) {
   FIRN_TRY(KeepFiles(written.tables));
-  const TableMeta& first = written.tables.front().meta;
+  const TableMeta first = written.tables.empty() ? TableMeta{} : written.tables.front().meta;
   FlushResult result{.table = InfoOf(first), .filter_bits = first.properties.filter_bits};
   std::uint64_t bytes = 0;
   TreeChange change{
@@ -215,7 +218,7 @@ Result<FlushResult> Flusher::Install(Written written) {
       {.bytes_written = bytes, .took = now - std::max(written.start, last_install_)});
   last_install_ = now;
   uses_.events.Report({.kind = Event::Kind::kFlushed,
-                       .text = InMebibytes(bytes) + " to " + result.table.name,
+                       .text = InMebibytes(bytes) + (bytes > 0 ? " to " + result.table.name : ""),
                        .bytes = bytes,
                        .took = now - written.start});
   return result;

@@ -193,6 +193,7 @@ Result<WalNumber> Log::StartSegment(std::uint64_t record_bytes) {
                      : std::min(LogFile::kPartBytes, header.capacity) / 2;
   recorded_synced_ = synced;
   current_ = segment;
+  segment_bytes_.store(header.capacity, std::memory_order_relaxed);
   {
     MutexLock lock(mutex_);
     unsynced_.push_back(std::move(segment));

@@ -75,6 +75,8 @@ class Log {
   // For an idle log: deletes the spare segment and resets the segment size. Thread-safe.
   void ReleaseSpareSegments() { pool_.ReleaseSpareSegments(); }
 
+  // The size of the current segment's file. Thread-safe.
+  std::uint64_t segment_bytes() const { return segment_bytes_.load(std::memory_order_relaxed); }
   // Bytes from the start of the log to the end of the last record. Appender only.
   std::uint64_t end_position() const { return current_->start + offset_; }
   // The position up to which the log is durable. Thread-safe.
@@ -136,6 +138,7 @@ class Log {
   // Read by any thread.
   std::atomic<std::uint64_t> appended_{0};  // Position.
   std::atomic<std::uint64_t> synced_{0};    // Position.
+  std::atomic<std::uint64_t> segment_bytes_{0};
   std::atomic<bool> failed_{false};
   std::atomic<std::uint64_t> appended_bytes_{0};
   std::atomic<std::uint64_t> syncs_{0};

@@ -112,11 +112,13 @@ TEST_F(Idle, BacksOffOnAFullDisk) {
 TEST_F(Idle, AFewDeletionsAreNotWorthAFlush) {
   Open();
   Fill();
+  Pause();
+  const std::uint64_t flushes = engine_.engine().GetStatistics().flushes;
   for (int number = 0; number < kEntries / 30; ++number) {
     engine_.Delete(std::to_string(number)).value();
   }
   Pause();
-  EXPECT_EQ(engine_.engine().GetStatistics().flushes, 1u);
+  EXPECT_EQ(engine_.engine().GetStatistics().flushes, flushes);
 }
 
 TEST_F(Idle, DropsOldVersionsAfterSnapshotsAreReleased) {
@@ -141,6 +143,24 @@ TEST_F(Idle, DropsOldVersionsAfterSnapshotsAreReleased) {
 }
 
 // Covers both small values and large, streamed ones.
+TEST_F(Idle, GivesBackTheLogSegmentThatTheLastFlushStarted) {
+  for (const bool closes : {false, true}) {
+    Open();
+    Fill();
+    const std::uint64_t tables = TableBytes();
+    if (closes) {
+      engine_.Close().value();
+    } else {
+      Pause();
+      EXPECT_EQ(engine_.engine().CurrentViewReference()->version->empty_tables().size(), 0u);
+    }
+    EXPECT_LT(DiskBytes(), tables + 3 * kMebibyte) << closes;
+    if (!closes) {
+      engine_.Close().value();
+    }
+  }
+}
+
 TEST_F(Idle, ReclaimsExpiredEntriesEvenWithoutIdleCompaction) {
   Open(/*compact_when_idle=*/false);
   const auto soon =
