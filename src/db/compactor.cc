@@ -498,7 +498,7 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, Lane lane) {
       .readers = readers,
       .read_memory_bytes = uses_.memory.CompactionBufferBytes(),
       .filter_memory_bytes = uses_.memory.CompactionBufferBytes(),
-      .relocated_bytes_max = setup_.FreeBytes() / 4,
+      .relocated_bytes_max = tree_.blob_files().is_open() ? setup_.FreeBytes() / 4 : 0,
       .merges = setup_.merges.get(),
       .now = now,
       .has_operand_above =

@@ -130,7 +130,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // in the background, even without further writes.
   void NoteHistoryTrimmed(Retention retention);
   // See Environment::allows_blob_files.
-  void AllowBlobFiles() { tree_.AllowBlobFiles(); }
+  void AllowBlobFiles() { tree_.blob_files().Open(); }
+  bool has_met_large_values() const { return tree_.blob_files().was_asked(); }
   StoreSize store_size() const { return reclaimer_.size(); }
 
   Keyspaces& keyspaces() { return keyspaces_; }
@@ -232,8 +233,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Runs periodically on the timer thread.
   void Tick();
   void ReleaseSpareSegments();
-  void FlushDeletes();
   Result<void> ShrinkLog();
+  void FlushDeletes();
   void UpdateReserve();
   // Prefaults memtable and log pages on a separate lane. Otherwise a writer waits for the kernel to
   // zero each page and allocate it in the file, which takes as long as ten writes.
@@ -284,8 +285,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::optional<TimerId> timer_;
   LoadMeter load_;  // Timer thread only.
   std::atomic<bool> is_silent_{false};
-  HealthReporter health_;
   bool may_shrink_log_ = true;
+  HealthReporter health_;
 };
 
 }  // namespace firn

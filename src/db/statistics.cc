@@ -135,10 +135,7 @@ std::vector<BlobFileInfo> Engine::BlobFiles() const {
   const std::shared_ptr<const Version> version = CurrentViewReference()->version;
   std::vector<BlobFileInfo> files;
   for (const BlobFile& blob : version->blob_files()) {
-    const TableMeta& meta = blob.file->meta();
-    files.push_back({.name = Describe(meta.name),
-                     .size_bytes = meta.bytes(),
-                     .garbage_bytes = blob.garbage_bytes()});
+    files.push_back(InfoOf(blob));
   }
   return files;
 }

@@ -224,7 +224,7 @@ TableOutput::Setup Tree::output_setup() const {
           .codecs = setup_.codecs.get(),
           .seed = setup_.environment.seed,
           .now = setup_.UnixNow(),
-          .separates_values = allows_blob_files_.load(std::memory_order_relaxed)};
+          .blob_files = &blob_files_};
 }
 
 Result<BlobSet> Tree::BlobSetOf(const std::vector<TableMeta>& files) const {

@@ -5,7 +5,6 @@
 // deleted after their last reader. Thread-safe.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -73,8 +72,7 @@ class Tree {
   std::size_t tables_to_delete() const { return tables_->refused(); }
 
   TableOutput::Setup output_setup() const;
-  // Outputs that begin from now on separate large values.
-  void AllowBlobFiles() { allows_blob_files_.store(true, std::memory_order_relaxed); }
+  BlobFileGate& blob_files() const { return blob_files_; }
   // Gives access to the blob files among `files`, which are not in any Version.
   Result<BlobSet> BlobSetOf(const std::vector<TableMeta>& files) const;
   const TableDirectory& tables() const { return *tables_; }
@@ -114,7 +112,7 @@ class Tree {
   const std::unique_ptr<VersionSet> versions_;
   std::unique_ptr<CurrentView> view_;
   Backoff deletion_backoff_;
-  std::atomic<bool> allows_blob_files_{setup_.environment.allows_blob_files};
+  mutable BlobFileGate blob_files_{setup_.environment.allows_blob_files};
 
   Mutex mutex_;
   ConditionVariable free_;

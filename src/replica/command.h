@@ -66,12 +66,13 @@ struct GroupHeader {
 // The cluster level is the feature level that all members support. It is stored in a row (0 if
 // absent), written once every member reports support. From then on the log may use that level's
 // features (docs/format/replica-state.md, "Cluster level").
-inline constexpr std::uint64_t kClusterLevel = 1;  // The highest that this release supports.
+inline constexpr std::uint64_t kClusterLevel = 2;  // The highest that this release supports.
 inline constexpr std::uint64_t kLevelOfAuthors = 1;
 inline constexpr std::uint64_t kLevelOfWideGroups = 1;
 inline constexpr std::uint64_t kLevelOfJointChanges = 1;
 inline constexpr std::uint64_t kLevelOfPings = 1;
 inline constexpr std::uint64_t kLevelOfPeerUrls = 1;
+inline constexpr std::uint64_t kLevelOfBlobFiles = 2;  // In stores, which members exchange.
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"
     "l";

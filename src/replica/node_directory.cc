@@ -125,6 +125,7 @@ Result<std::shared_ptr<Engine>> OpenEngine(const NodeSetup& setup, std::uint64_t
   options.create_if_missing = creates;
   options.wal = false;
   Environment environment = setup.environment;
+  environment.allows_blob_files = false;  // Until StateMachine sees kLevelOfBlobFiles.
   environment.retention = [](const AppliedPoint& applied) -> Result<Retention> {
     if (applied.state.empty()) {
       return Retention{};

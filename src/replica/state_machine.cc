@@ -65,8 +65,8 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
   FIRN_TRY_ASSIGN(SessionTable sessions, SessionTable::Load(*engine));
   FIRN_TRY_ASSIGN(const TracedRead level, engine->Get(kClusterLevelKey, {}));
   std::unique_ptr<StateMachine> machine(
-      new StateMachine(std::move(engine), std::move(sessions), std::move(state),
-                       level.value ? DecodeClusterLevel(*level.value) : 0));
+      new StateMachine(std::move(engine), std::move(sessions), std::move(state)));
+  machine->SetClusterLevel(level.value.value_or(""));
   const auto rows = OpenRows(machine->engine(), etcd::LeaseRows());
   for (; rows->valid(); rows->Next()) {
     FIRN_TRY_ASSIGN(const std::uint64_t seconds, etcd::DecodeLeaseRow(rows->value()));
@@ -248,6 +248,13 @@ Result<bool> StateMachine::Holds(const Condition& condition, const Group& group)
   return true;
 }
 
+void StateMachine::SetClusterLevel(std::string_view row) {
+  cluster_level_ = DecodeClusterLevel(row);
+  if (cluster_level_ >= kLevelOfBlobFiles) {
+    engine_->AllowBlobFiles();
+  }
+}
+
 Outcome StateMachine::Write(const Command& command, Group& group) {
   const Result<void> visited =
       VisitOperations(command.operations, [&](const BatchOperation& operation) -> Result<void> {
@@ -257,7 +264,7 @@ Outcome StateMachine::Write(const Command& command, Group& group) {
               .revision = group.NextRevision()};
         }
         if (operation.key == kClusterLevelKey) {
-          cluster_level_ = DecodeClusterLevel(operation.value);
+          SetClusterLevel(operation.value);
         }
         ++group.count;
         return {};

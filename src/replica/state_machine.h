@@ -71,12 +71,10 @@ class StateMachine {
  private:
   struct Group;
 
-  StateMachine(std::shared_ptr<Engine> engine, SessionTable sessions, ReplicaState state,
-               std::uint64_t cluster_level)
-      : engine_(std::move(engine)),
-        sessions_(std::move(sessions)),
-        state_(std::move(state)),
-        cluster_level_(cluster_level) {}
+  StateMachine(std::shared_ptr<Engine> engine, SessionTable sessions, ReplicaState state)
+      : engine_(std::move(engine)), sessions_(std::move(sessions)), state_(std::move(state)) {}
+
+  void SetClusterLevel(std::string_view row);
 
   Result<Outcome> Run(const Command& command, Group& group);
   Result<Outcome> RunWrite(const Command& command, Group& group);
@@ -97,7 +95,7 @@ class StateMachine {
   etcd::Lessor lessor_;
   ReplicaTimings* timings_ = nullptr;
   ReplicaState state_;
-  std::uint64_t cluster_level_;  // Cached from its row.
+  std::uint64_t cluster_level_ = 0;  // Cached from its row.
 };
 
 }  // namespace firn

@@ -121,6 +121,9 @@ async def test_rolling_upgrade_while_clients_write(grown, release):
     async with grown(processes.Cluster(program=old, **SETTINGS), 3) as cluster:
         await replace_nodes(cluster, old)
         await all_agree(cluster)
+        async with asyncio.timeout(processes.SECONDS_MAX):
+            while not any("every member supports blob files" in node.log() for node in cluster.nodes):
+                await asyncio.sleep(processes.POLL_SECONDS)
 
 
 def post(node, path, fields):

@@ -26,6 +26,10 @@ def file_bytes(directory: pathlib.Path, pattern: str) -> int:
     return total
 
 
+def stored_bytes(directory: pathlib.Path) -> int:
+    return file_bytes(directory, "*.sst") + file_bytes(directory, "*.blob")
+
+
 def update(wire: Wire, first: int, rng: random.Random) -> int:
     """Writes incompressible values and returns the revision."""
     puts = [{"request_put": {"key": b"key%d" % (key % KEYS), "value": rng.randbytes(VALUE_BYTES)}}
@@ -44,7 +48,7 @@ def test_ten_mebibytes_under_updates_stay_below_sixty_on_every_member() -> None:
             if first % (KEYS // 2) == 0:  # Like Kubernetes, keeps one interval of history.
                 wire.call("KV/Compact", {"revision": previous})
                 previous = revision
-            samples += [(*sizes(connection), file_bytes(member.directory, "*.sst"),
+            samples += [(*sizes(connection), stored_bytes(member.directory),
                          file_bytes(member.directory, "*"))
                         for member, connection in ((leader, wire), (follower, follower_wire))]
         total, in_use, tables, directory = (max(column) / MIB for column in zip(*samples))
@@ -65,4 +69,4 @@ def test_compaction_lowers_the_size_in_use_and_defragmentation_the_total() -> No
         until(lambda: sizes(wire)[1] < MIB // 3, "the size in use drops")
         wire.call("Maintenance/Defragment", {})
         assert MIB // 4 < sizes(wire)[0] < MIB // 3
-        until(lambda: file_bytes(server.directory, "*.sst") < MIB // 3, "old tables are deleted")
+        until(lambda: stored_bytes(server.directory) < MIB // 3, "old tables are deleted")

@@ -23,10 +23,13 @@ namespace {
 
 Result<void> ServeStdio(const std::shared_ptr<FileSystem>& files, const std::string& directory,
                         int stop) {
-  FIRN_TRY_ASSIGN(
-      const std::shared_ptr<Engine> engine,
-      Engine::Open({.files = files, .scheduler = MakeThreadScheduler(), .seed = EntropySeed()},
-                   directory, node::NodeOptions()));
+  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> engine,
+                  Engine::Open({.files = files,
+                                .scheduler = MakeThreadScheduler(),
+                                .seed = EntropySeed(),
+                                // The specification reports the sizes of tables, with their values.
+                                .allows_blob_files = false},
+                               directory, node::NodeOptions()));
   node::PlainLog log(files, directory);
   node::Node dispatcher;
   AddHandlers(dispatcher, *engine, log);

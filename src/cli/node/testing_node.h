@@ -60,8 +60,9 @@ class TestingNode {
     scheduler_ = std::make_shared<SteppedScheduler>(1);
     Options options = NodeOptions();
     options.wal_append = WalAppend::kWrite;
-    Result<std::shared_ptr<Engine>> engine =
-        Engine::Open({.files = files_, .scheduler = scheduler_, .seed = 1}, kDirectory, options);
+    Result<std::shared_ptr<Engine>> engine = Engine::Open(
+        {.files = files_, .scheduler = scheduler_, .seed = 1, .allows_blob_files = false},
+        kDirectory, options);
     FIRN_CHECK(engine.has_value(), engine ? "" : engine.error().Describe());
     engine_ = *std::move(engine);
     log_ = std::make_unique<PlainLog>(files_, kDirectory);

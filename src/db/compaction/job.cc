@@ -199,8 +199,7 @@ class Job {
         tournament_(sources_.size(), EntryOrder{&sources_}),
         values_(RunsOf(plan), setup_.version->blobs(),
                 {.table_bytes = setup_.output.options.table_bytes,
-                 .relocated_bytes_max =
-                     setup_.output.separates_values ? setup_.relocated_bytes_max : 0}),
+                 .relocated_bytes_max = setup_.relocated_bytes_max}),
         filter_(setup_.readers, setup_.version->range_tombstones()),
         seen_by_all_(setup_.readers.SeenByAll(kSequenceMax)),
         merge_helper_(setup_.merges, setup_.now,

@@ -43,7 +43,7 @@ struct CompactionSetup {
   // An output is cut when its filter builder uses this much memory.
   std::size_t filter_memory_bytes = SIZE_MAX;
   // The disk space that relocating separated values may take (separated_values.h).
-  std::uint64_t relocated_bytes_max = UINT64_MAX;
+  std::uint64_t relocated_bytes_max = 0;
   const MergeRegistry* merges = nullptr;
   UnixTime now{0};  // Entries that have expired by this time are dropped.
   // Keeps expired entries that an operand above the inputs may change (docs/invariants.md I-C10).

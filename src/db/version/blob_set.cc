@@ -29,6 +29,13 @@ std::uint64_t BlobFile::StoredBytes(std::uint64_t value_bytes) const {
   return static_cast<std::uint64_t>(share * static_cast<double>(properties.file_bytes));
 }
 
+BlobFileInfo InfoOf(const BlobFile& blob) {
+  const TableMeta& meta = blob.file->meta();
+  return {.name = Describe(meta.name),
+          .size_bytes = meta.bytes(),
+          .garbage_bytes = blob.garbage_bytes()};
+}
+
 std::vector<BlobFile>::iterator BlobSet::LowerBound(BlobFileId id) {
   return std::ranges::lower_bound(files_, id, {}, &BlobFile::id);
 }

@@ -15,6 +15,7 @@
 #include "db/version/table_file.h"
 #include "db/version/version_edit.h"
 #include "firn/result.h"
+#include "firn/statistics.h"
 #include "format/blob_reference.h"
 #include "format/entry.h"
 
@@ -31,6 +32,8 @@ struct BlobFile {
   std::uint64_t live_bytes() const { return StoredBytes(referenced_bytes); }
   std::uint64_t garbage_bytes() const { return file->meta().bytes() - live_bytes(); }
 };
+
+BlobFileInfo InfoOf(const BlobFile& blob);
 
 class BlobSet {
  public:

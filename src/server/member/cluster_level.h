@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Gates log features that need every member's support, such as command authors (level 1). During a
-// rolling upgrade, older members would stop at an unknown entry. The level is therefore a row in
-// the replicated store, written once all members report support. It never decreases. Thread-safe.
+// Gates features that need every member's support: command authors (level 1) and blob files (level
+// 2). During a rolling upgrade, older members would stop at an unknown entry, or at a snapshot that
+// they cannot read. The level is therefore a row in the replicated store, raised to the highest
+// that all members report. It never decreases. Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -34,8 +35,9 @@ class ClusterLevel {
   };
   explicit ClusterLevel(Setup setup) : setup_(std::move(setup)) {}
 
-  // Reflects locally applied state, so later proposals follow the row in the log. Cheap.
-  bool is_raised() const { return setup_.replica.cluster_level() >= kClusterLevel; }
+  // Whether the level is at least 1, which some requests need. Reflects locally applied state, so
+  // later proposals follow the row in the log. Cheap.
+  bool is_raised() const { return setup_.replica.cluster_level() >= kLevelOfAuthors; }
 
   // Raises the level if every member supports it, and returns whether it is raised. Blocks, for a
   // few seconds if there is no leader. Returns false immediately during another thread's attempt
@@ -43,7 +45,7 @@ class ClusterLevel {
   bool Raise() FIRN_EXCLUDES(mutex_) { return RaiseFor(Trigger::kRequest); }
 
   // Call periodically. The leader raises the level in the background if the etcd API, including
-  // auth, is in use.
+  // auth, is in use, or if the store has large values.
   void MaybeRaiseInBackground();
 
  private:
@@ -51,9 +53,13 @@ class ClusterLevel {
   enum class Trigger : std::uint8_t { kRequest, kTimer };
 
   bool RaiseFor(Trigger trigger) FIRN_EXCLUDES(mutex_);
-  // Returns the reason for failure, or "" on success.
-  std::string TryToRaise();
-  std::string FindBlockingMember() const;
+  // Returns why the level is still below `wanted`, or "".
+  std::string TryToRaise(std::uint64_t wanted);
+  struct Support {
+    std::uint64_t level = kClusterLevel;
+    std::string obstacle{};  // The member that supports no more.
+  };
+  Support AskMembers(std::uint64_t wanted) const;
 
   const Setup setup_;
   Mutex mutex_;

@@ -11,6 +11,8 @@
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"
+#include "server/member/blocking_replica.h"
+#include "wal/operations.h"
 
 namespace firn::server::cluster_level_test {
 namespace {
@@ -75,6 +77,22 @@ class ClusterLevelTest : public testing::Test {
                                        .is_stopping = [] { return false; }});
   }
 
+  void RaiseInBackground() {
+    clock_.Advance(std::chrono::minutes(1));
+    level_->MaybeRaiseInBackground();
+    std::promise<void> ended;
+    workers_.Post([&ended] { ended.set_value(); });
+    ended.get_future().get();
+  }
+  void FlushLargeValue() {
+    std::string put;
+    EncodePut(put, "document", std::string(10'000, 'v'));
+    const BlockingReplica replica{*replica_, *scheduler_, std::chrono::seconds(60),
+                                  [] { return false; }};
+    ASSERT_EQ(replica.Write({.operations = put}).status, CommandStatus::kDone);
+    replica_->engine()->Flush().value();
+  }
+
   TemporaryDirectory directory_;
   NoPeers peers_;
   ManualClock clock_;
@@ -112,12 +130,23 @@ TEST_F(ClusterLevelTest, StaysRaisedThroughARestart) {
 
 TEST_F(ClusterLevelTest, IsNotRaisedWhileEtcdApiIsUnused) {
   answer_ = kClusterLevel;
-  level_->MaybeRaiseInBackground();
-  std::promise<void> ended;
-  workers_.Post([&ended] { ended.set_value(); });
-  ended.get_future().get();
+  RaiseInBackground();
   EXPECT_FALSE(level_->is_raised());
   EXPECT_TRUE(asked_.empty());
+}
+
+TEST_F(ClusterLevelTest, AllowsBlobFilesOnlyOnceEveryMemberCanReadThem) {
+  answer_ = kLevelOfAuthors;
+  FlushLargeValue();
+  RaiseInBackground();
+  EXPECT_EQ(replica_->cluster_level(), kLevelOfAuthors);
+  FlushLargeValue();
+  EXPECT_TRUE(replica_->engine()->BlobFiles().empty());
+  answer_ = kLevelOfBlobFiles;
+  RaiseInBackground();
+  EXPECT_EQ(replica_->cluster_level(), kLevelOfBlobFiles);
+  FlushLargeValue();
+  EXPECT_FALSE(replica_->engine()->BlobFiles().empty());
 }
 
 }  // namespace
