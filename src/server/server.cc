@@ -523,6 +523,7 @@ NodeReport Server::Report() const {
           .alarms = node_.replica->etcd().state.alarms,
           .engine = engine->GetStatistics(),
           .levels = engine->Levels(),
+          .blob_files = engine->BlobFiles(),
           .disk = DiskUsageOf(config_.data),
           .activity = measured_->activity.Get(ActivityTotals()),
           .peers = node_.transport->Statistics(),

@@ -91,6 +91,33 @@ async def test_backup_under_load_contains_all_earlier_writes(grown, tmp_path):
         assert run("get", "new", "--node", other.client_address) == "value\n"
 
 
+async def test_large_values_go_to_blob_files_and_survive_a_restore(grown, tmp_path):
+    async with grown(processes.Cluster(memtable="64KiB"), 1) as cluster:
+        node = cluster.nodes[0]
+        written = {}
+        async with cluster.client(timeout=SECONDS_MAX) as client, asyncio.timeout(SECONDS_MAX):
+            # The first flush asks for the cluster level that allows them.
+            while not list(node.directory.glob("data/store-*/*.blob")):
+                key = b"%d" % (len(written) % 1_000)
+                written[key] = os.urandom(20_000)
+                await client.Put(key=key, value=written[key])
+                await asyncio.sleep(processes.POLL_SECONDS)
+        run("flush", "--node", node.client_address)
+        assert ".blob" in run("levels", "--node", node.client_address)
+        run("backup", tmp_path / "backup", "--node", node.client_address)
+        new = processes.Node(tmp_path / "new", {}, processes.Loopback())
+        cluster.nodes.append(new)  # For cleanup.
+        run("restore", tmp_path / "backup", "--data", new.directory / "data")
+        store = next(new.directory.glob("data/store-*"))
+        assert ".blob" in run("levels", store)
+        assert "+ blob B" in run("inspect", "manifest", max(store.glob("MANIFEST-*")))
+        assert "no errors" in run("inspect", "table", next(store.glob("*.blob")))
+        new.start()
+        await new.ready()
+        async with firn.Client([new.client_address], timeout=SECONDS_MAX) as client:
+            assert {entry.key: entry.value async for entry in client.scan()} == written
+
+
 async def test_backup_works_through_pipes_and_truncation_is_detected(grown, tmp_path):
     async with grown(processes.Cluster(), 1) as cluster:
         await write_bulk_data(cluster)

@@ -240,6 +240,15 @@ py::dict ReportOf(const ScrubStatus& status) {
   return report;
 }
 
+py::list ReportOf(const std::vector<BlobFileInfo>& files) {
+  py::list report;
+  for (const BlobFileInfo& file : files) {
+    report.append(py::dict("name"_a = file.name, "size_bytes"_a = file.size_bytes,
+                           "garbage_bytes"_a = file.garbage_bytes));
+  }
+  return report;
+}
+
 py::list ReportOf(const std::vector<LevelInfo>& levels) {
   py::list report;
   for (const LevelInfo& level : levels) {
@@ -360,6 +369,8 @@ void DefineMaintenance(DatabaseClass& type) {
           },
           py::arg("lower") = "", py::arg("upper") = py::none())
       .def("levels", [](const Database& self) { return ReportOf((*self.held()->Use())->Levels()); })
+      .def("blob_files",
+           [](const Database& self) { return ReportOf((*self.held()->Use())->BlobFiles()); })
       .def("statistics",
            [](const Database& self) { return ReportOf((*self.held()->Use())->GetStatistics()); })
       .def("set_scrub",

@@ -7,7 +7,7 @@ import typing
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from firn.change import Change
-from firn.reports import LevelInfo, ScrubStatus, Statistics
+from firn.reports import BlobFileInfo, LevelInfo, ScrubStatus, Statistics
 from firn.views import Items, Keys, Values
 
 _Text = bytes | bytearray | memoryview | str
@@ -113,6 +113,7 @@ class Database(Reader):
     def scrub_status(self) -> ScrubStatus: ...
     def estimate(self, lower: _Text = "", upper: _Text | None = None) -> dict[str, int]: ...
     def levels(self) -> list[LevelInfo]: ...
+    def blob_files(self) -> list[BlobFileInfo]: ...
     def statistics(self) -> Statistics: ...
     def set_options(self, *, memory_budget_bytes: int = ..., memtable_bytes: int = ...,
                     durability: _Durability = ..., auto_compaction: bool = ...,

@@ -19,6 +19,12 @@ class LevelInfo(typing.TypedDict):
     sorted: bool
 
 
+class BlobFileInfo(typing.TypedDict):
+    name: str
+    size_bytes: int
+    garbage_bytes: int
+
+
 class ScrubStatus(typing.TypedDict):
     passes: int
     bytes_read: int

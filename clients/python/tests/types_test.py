@@ -41,8 +41,9 @@ def test_reports_have_the_declared_fields(tmp_path):
         return {name: each.__name__ for name, each in kind.__annotations__.items()}
 
     with firn.open(tmp_path / "db") as database:
-        database["key"] = "value"
+        database["key"] = "value" * 1_000
         database.flush()
+        assert fields(database.blob_files()[0]) == declared(reports.BlobFileInfo)
         level = database.levels()[0]
         assert fields(database.statistics()) == declared(reports.Statistics)
         assert fields(level) == declared(reports.LevelInfo)

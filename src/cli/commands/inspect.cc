@@ -138,6 +138,10 @@ int InspectTable(const std::string& path) {
   number("largest sequence", properties.largest_sequence.value);
   std::printf("%-18s %s\n", "smallest key", Printable(properties.smallest_key).c_str());
   std::printf("%-18s %s\n", "largest key", Printable(properties.largest_key).c_str());
+  for (const BlobUse& use : properties.blob_uses) {
+    std::printf("%-18s %" PRIu64 " bytes in blob file %" PRIu64 "\n", "references", use.bytes,
+                use.file.value);
+  }
   const Result<std::uint64_t> verified = (*table)->Verify();
   if (!verified) {
     return Fail("inspect table", verified.error());
@@ -153,13 +157,25 @@ void PrintNumber(const char* name, std::uint64_t value) {
 void PrintEdit(std::size_t number, const VersionEdit& edit) {
   std::printf("edit %zu\n", number);
   for (const VersionEdit::Removed& removed : edit.removed) {
-    std::printf("  - L%d %s\n", removed.level, Describe(removed.table).c_str());
+    const std::string place =
+        removed.table.is_blob_file() ? "blob" : "L" + std::to_string(removed.level);
+    std::printf("  - %s %s\n", place.c_str(), Describe(removed.table).c_str());
   }
   for (const VersionEdit::Added& added : edit.added) {
+    if (added.table.name.is_blob_file()) {
+      std::printf("  + blob %s %" PRIu64 " chunks %" PRIu64 " bytes\n",
+                  Describe(added.table.name).c_str(), added.table.properties.entry_count,
+                  added.table.bytes());
+      continue;
+    }
     std::printf("  + L%d %s %" PRIu64 " entries %" PRIu64 " bytes [%s .. %s]\n", added.level,
                 Describe(added.table.name).c_str(), added.table.properties.entry_count,
                 added.table.bytes(), Printable(added.table.smallest_key()).c_str(),
                 Printable(added.table.largest_key()).c_str());
+    for (const BlobUse& use : added.table.properties.blob_uses) {
+      std::printf("    references %" PRIu64 " bytes in blob file %" PRIu64 "\n", use.bytes,
+                  use.file.value);
+    }
   }
   edit.range_tombstones.ForEach([](const RangeTombstone& range) {
     std::printf("  range tombstone at sequence %" PRIu64 ": [%s .. %s)\n", range.sequence.value,
@@ -229,7 +245,7 @@ The file is only read, so the database may be in use. A write in progress may th
     });
   };
   add("wal", "Print the header and records of a write-ahead log segment", InspectWal);
-  add("table", "Print a table's properties and verify its blocks", InspectTable);
+  add("table", "Print the properties of a table or blob file and verify its blocks", InspectTable);
   add("manifest", "Print the version edits in a manifest", InspectManifest);
 }
 

@@ -102,6 +102,35 @@ Tables LiveTables(const Edits& edits) {
   return tables;
 }
 
+Edits WithoutBlobFiles(Edits edits) {
+  for (VersionEdit& edit : edits) {
+    std::erase_if(edit.removed, [](const auto& removed) { return removed.table.is_blob_file(); });
+    std::erase_if(edit.added, [](const auto& added) { return added.table.name.is_blob_file(); });
+  }
+  return edits;
+}
+
+Result<std::vector<BlobFileInfo>> LiveBlobFiles(Edits edits) {
+  FIRN_TRY_ASSIGN(VersionEdit all, Combine(std::move(edits)));
+  FIRN_TRY_ASSIGN(const std::shared_ptr<const Version> version,
+                  Version().Apply(std::move(all), nullptr));
+  std::vector<BlobFileInfo> files;
+  for (const BlobFile& blob : version->blob_files()) {
+    files.push_back(InfoOf(blob));
+  }
+  return files;
+}
+
+Json JsonOfBlobFiles(const std::vector<BlobFileInfo>& files) {
+  Json json = Json::array();
+  for (const BlobFileInfo& file : files) {
+    json.push_back({{"name", file.name},
+                    {"size_bytes", file.size_bytes},
+                    {"garbage_bytes", file.garbage_bytes}});
+  }
+  return json;
+}
+
 KeyScale::Range KeysOf(const TableMeta& table) {
   return {table.smallest_key(), table.largest_key(), table.properties.entry_count};
 }
@@ -177,6 +206,8 @@ Json StepsOf(const Edits& edits) {
 }
 
 constexpr std::string_view kPage =
+#include "cli/blob_file_table.h"
+#include "db/version/version.h"
 #include "levels_page.html.inc"
     ;
 constexpr std::string_view kMark = "/* steps */";
@@ -207,11 +238,14 @@ Result<void> DrawLevels(const ClientContext& context, const std::string& directo
   }
   FIRN_TRY(RequireSource(directory, PathKind::kDatabase));
   FIRN_TRY_ASSIGN(const ManifestContent manifest, ReadCurrentManifest(directory));
+  const Edits edits = WithoutBlobFiles(manifest.edits);
   if (!page.empty()) {
-    return WritePage(page, StepsOf(manifest.edits));
+    return WritePage(page, StepsOf(edits));
   }
-  context.Print(context.is_json ? JsonLine({{"steps", StepsOf(manifest.edits)}})
-                                : TextOf(LiveTables(manifest.edits)));
+  FIRN_TRY_ASSIGN(const std::vector<BlobFileInfo> blob_files, LiveBlobFiles(manifest.edits));
+  context.Print(context.is_json ? JsonLine({{"steps", StepsOf(edits)},
+                                            {"blob_files", JsonOfBlobFiles(blob_files)}})
+                                : TextOf(LiveTables(edits)) + BlobFileTable(blob_files));
   return {};
 }
 
@@ -275,7 +309,12 @@ void AddLevelsCommand(const ClientRoot& root) {
     for (const v1::Level& level : response.levels()) {
       levels.push_back(ToJson(context, level));
     }
-    return context.PrintResult({{"levels", levels}}, LevelsText(context, response));
+    std::vector<BlobFileInfo> blob_files;
+    for (const v1::BlobFile& file : response.blob_files()) {
+      blob_files.push_back({file.name(), file.size_bytes(), file.garbage_bytes()});
+    }
+    return context.PrintResult({{"levels", levels}, {"blob_files", JsonOfBlobFiles(blob_files)}},
+                               LevelsText(context, response) + BlobFileTable(blob_files));
   });
 }
 

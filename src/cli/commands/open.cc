@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "cli/blob_file_table.h"
 #include "cli/byte_count.h"
 #include "cli/command_line.h"
 #include "cli/commands/commands.h"
@@ -201,7 +202,8 @@ class Shell {
                           Escape(table.max_key)});
       }
     }
-    return TextTable(levels) + (tables.size() > 1 ? "\n" + TextTable(tables) : "");
+    return TextTable(levels) + (tables.size() > 1 ? "\n" + TextTable(tables) : "") +
+           BlobFileTable(database_.BlobFiles());
   }
 
   Result<std::string> Stats(const Words& /*words*/) { return Describe(database_.GetStatistics()); }

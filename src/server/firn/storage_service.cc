@@ -149,16 +149,20 @@ void AddStall(std::chrono::nanoseconds duration, const char* cause,
       std::chrono::duration_cast<std::chrono::microseconds>(duration).count()));
 }
 
-// Estimates the ratio of table bytes to the bytes left after a full compaction. Uses the deepest
+// Estimates the ratio of stored bytes to the bytes left after a full compaction. Uses the deepest
 // non-empty level for the latter, since newer data at worst overwrites it.
-double SpaceAmplification(const std::vector<LevelInfo>& levels) {
+double SpaceAmplification(const Engine& engine) {
   std::uint64_t total = 0;
   std::uint64_t deepest = 0;
-  for (const LevelInfo& level : levels) {
+  for (const LevelInfo& level : engine.Levels()) {
     total += level.total_bytes;
     if (level.total_bytes > 0) {
       deepest = level.total_bytes;
     }
+  }
+  for (const BlobFileInfo& file : engine.BlobFiles()) {
+    total += file.size_bytes;
+    deepest += file.size_bytes - file.garbage_bytes;
   }
   return deepest == 0 ? 1 : static_cast<double>(total) / static_cast<double>(deepest);
 }
@@ -180,6 +184,12 @@ void AnswerGetLevels(StorageService& service, CallContext& call, const v1::GetLe
         sstable.set_min_key(table.min_key);
         sstable.set_max_key(table.max_key);
       }
+    }
+    for (const BlobFileInfo& file : service.replica.engine()->BlobFiles()) {
+      v1::BlobFile& described = *response.add_blob_files();
+      described.set_name(file.name);
+      described.set_size_bytes(file.size_bytes);
+      described.set_garbage_bytes(file.garbage_bytes);
     }
     call.End({});
   });
@@ -204,7 +214,7 @@ void AnswerGetStorageStats(StorageService& service, CallContext& call,
   service.workers.Post([&service, &call, &response] {
     const std::shared_ptr<Engine> engine = service.replica.engine();
     const Statistics statistics = engine->GetStatistics();
-    response.set_space_amplification(SpaceAmplification(engine->Levels()));
+    response.set_space_amplification(SpaceAmplification(*engine));
     response.set_memory_budget(engine->options().memory_budget_bytes);
     response.set_read_amplification(statistics.ReadAmplification());
     response.set_write_amplification(statistics.WriteAmplification());

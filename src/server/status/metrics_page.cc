@@ -119,6 +119,22 @@ void AddReads(MetricsText& out, const Statistics& engine) {
       .Add(engine.table_bytes_read);
 }
 
+void AddBlobFiles(MetricsText& out, const std::vector<BlobFileInfo>& files) {
+  std::uint64_t bytes = 0;
+  std::uint64_t garbage = 0;
+  for (const BlobFileInfo& file : files) {
+    bytes += file.size_bytes;
+    garbage += file.garbage_bytes;
+  }
+  out.Gauge("firn_engine_blob_files", "Number of blob files, which hold the large values.");
+  out.Add(files.size());
+  out.Gauge("firn_engine_blob_bytes", "Total size of the blob files.");
+  out.Add(bytes);
+  out.Gauge("firn_engine_blob_garbage_bytes",
+            "Estimated bytes in blob files that no table references.");
+  out.Add(garbage);
+}
+
 void AddLevels(MetricsText& out, const std::vector<LevelInfo>& levels) {
   out.Gauge("firn_engine_level_tables", "Number of tables, by level.");
   for (const LevelInfo& level : levels) {
@@ -199,6 +215,7 @@ std::string RenderMetrics(const NodeReport& report) {
   AddWrites(out, report.engine);
   AddReads(out, report.engine);
   AddLevels(out, report.levels);
+  AddBlobFiles(out, report.blob_files);
   if (report.peers) {
     AddPeers(out, *report.peers);
   }

@@ -55,6 +55,7 @@ struct NodeReport {
   std::vector<etcd::Alarm> alarms{};
   Statistics engine{};
   std::vector<LevelInfo> levels{};
+  std::vector<BlobFileInfo> blob_files{};
   std::optional<DiskUsage> disk{};
   Activity activity{};
   std::optional<PeerTransportStatistics> peers{};

@@ -31,6 +31,8 @@ inline NodeReport ReportOfALeader() {
   report.engine.writes = 12;
   report.engine.delay_level0 = std::chrono::milliseconds(1500);
   report.levels.push_back({.level = 0, .tables = {}, .total_bytes = 4096});
+  report.blob_files.push_back(
+      {.name = "B0_002_002.blob", .size_bytes = 8192, .garbage_bytes = 512});
   report.peers.emplace();
   ++report.peers->Incoming(firn::HandshakeError::kOtherCluster);
   ++report.peers->Of(DropCause::kUrgentFull);
