@@ -134,6 +134,14 @@ class BlockCache {
   // Blocks larger than an eighth of the space for blocks are never cached.
   bool Accepts(std::size_t charge) const { return charge <= Room() / 8; }
 
+  // Whether to cache a large value that a scan has read. A full cache takes one in sixteen, so that
+  // a scan of more than it holds does not evict what the next scan starts with.
+  bool AdmitsScanned(std::size_t charge) {
+    constexpr std::uint32_t kScannedPerAdmitted = 16;
+    return HasRoom(charge) ||
+           scanned_.fetch_add(1, std::memory_order_relaxed) % kScannedPerAdmitted == 0;
+  }
+
   // A warm block survives the next clock sweep. A cold one, from a sequential read, survives only
   // if used again. Filter and index pieces serve many blocks, so they may stay unused many times
   // longer than blocks before they are evicted.
@@ -216,6 +224,7 @@ class BlockCache {
   std::atomic<std::size_t> metadata_shard_{0};
   std::atomic<std::uint32_t> insertions_{0};  // Logical clock for entry ages.
   std::atomic<std::uint32_t> block_count_{0};
+  std::atomic<std::uint32_t> scanned_{0};
   TableCounters counters_;
   std::array<Shard, kShards> shards_;
 };

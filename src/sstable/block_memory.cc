@@ -36,11 +36,11 @@ namespace {
 constexpr std::size_t kLine = 64;
 constexpr std::size_t kChunkBytes = std::size_t{2} << 20;
 constexpr std::size_t kPages = kChunkBytes / kPageBytes;
-constexpr std::size_t kSlotBytesMax = std::size_t{256} << 10;
+constexpr std::size_t kSlotBytesMax = std::size_t{272} << 10;  // Fits a chunk of a blob file.
 constexpr std::size_t kSmallSlotBytesMax = 1024;
 // Larger allocations get their own mapping, which the OS may back with huge pages.
 constexpr std::size_t kRunBytesMax = kChunkBytes;
-constexpr std::size_t kClasses = 145;
+constexpr std::size_t kClasses = 146;
 // A class this large uses huge pages, since one partly used chunk then wastes relatively little.
 constexpr std::size_t kChunksBeforeHugePages = 8;
 // Allocation trims the other classes each time it has taken this much from the OS.

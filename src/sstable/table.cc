@@ -132,7 +132,8 @@ Result<BlockReference> Table::PinBlock(std::uint32_t number, const ReadContext& 
     reader_.ReadAhead(index_.extent(number), order == ReadContext::Order::kForward);
   }
   FIRN_TRY_ASSIGN(auto loaded, reader_.Load(index_.extent(number)));
-  if (!read_context.fill_cache()) {
+  if (!read_context.fill_cache() ||
+      (order != ReadContext::Order::kRandom && !cache_->AdmitsScanned(loaded->charge()))) {
     return loaded;
   }
   return cache_->Insert(
