@@ -241,7 +241,7 @@ class Database {
                                  std::optional<std::string_view> upper) const;
 
   std::vector<LevelInfo> Levels() const;
-  // Oldest first. The sizes in Levels do not include these files.
+  // Oldest first. Levels counts the values in them, but not their garbage.
   std::vector<BlobFileInfo> BlobFiles() const;
   Statistics GetStatistics() const;
   // Returns the largest WriteOptions::applied_index that has been flushed to tables, or 0 if none.

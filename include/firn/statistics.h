@@ -27,9 +27,9 @@ struct TableInfo {
 struct LevelInfo {
   int level = 0;
   std::vector<TableInfo> tables{};  // Level 0 newest first, others in key order.
-  std::uint64_t total_bytes = 0;
-  std::uint64_t max_bytes = 0;  // The size above which the level is compacted.
-  bool sorted = false;          // Whether at most one table can hold a key. False for level 0.
+  std::uint64_t total_bytes = 0;    // Includes the values in blob files that the tables reference.
+  std::uint64_t max_bytes = 0;      // The size above which the level is compacted.
+  bool sorted = false;              // Whether at most one table can hold a key. False for level 0.
 };
 
 // Values larger than half a block are stored in blob files, and tables hold references to them.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What an engine reports about its work and its levels.
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -121,6 +122,10 @@ std::vector<LevelInfo> Engine::Levels() const {
                    .sorted = level > 0};
     for (const auto& table : version->tables(level)) {
       info.tables.push_back(InfoOf(table->meta()));
+      // Separated values do not count against the limit, so they add to both sizes.
+      const std::uint64_t separated = version->blobs().StoredBytesOf(table->meta());
+      info.total_bytes += separated;
+      info.max_bytes += std::min(separated, UINT64_MAX - info.max_bytes);
     }
     levels.push_back(std::move(info));
   }

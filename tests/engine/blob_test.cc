@@ -265,11 +265,13 @@ TEST_F(Blobs, AFilterSeesThemAndKeepsThemInPlace) {
   ExpectContent();
 }
 
-TEST_F(Blobs, TheyCountInEstimatesAndBackups) {
+TEST_F(Blobs, TheyCountInEstimatesLevelsAndBackups) {
   Open();
   PutAndFlush(100, 10'000);
   const std::uint64_t bytes = engine().Estimate({.lower = Key(0), .upper = Key(100)}).value().bytes;
   EXPECT_NEAR(static_cast<double>(bytes), static_cast<double>(CostMeter(test_).space()), 1'000);
+  EXPECT_NEAR(static_cast<double>(engine().Levels()[0].total_bytes), static_cast<double>(bytes),
+              1'000);
   EXPECT_GT(engine().Backup("/backups").value().bytes_copied, 500'000u);
   const BackupInfo second = engine().Backup("/backups").value();
   EXPECT_EQ(second.bytes_copied, 0u);
@@ -287,6 +289,16 @@ TEST_F(Blobs, AReadThatMustNotBlockGivesUpOnAnUncachedValue) {
   ASSERT_TRUE(test_.Get(Key(0)).has_value());  // Caches the table's block.
   EXPECT_FALSE(engine().GetInMemory(Key(1)).value().has_value());
   EXPECT_TRUE(engine().GetInMemory(Key(0)).value().value().value == expected_[Key(0)]);
+}
+
+TEST_F(Blobs, RepeatedScansOfMoreThanTheCacheHoldsStillUseIt) {
+  Open();
+  PutAndFlush(300, 20'000);
+  ReadAll(engine()).value();
+  const CostMeter meter(test_);
+  ReadAll(engine()).value();
+  EXPECT_GT(meter.read(), meter.space() / 10);
+  EXPECT_LT(meter.read(), meter.space() * 8 / 10);
 }
 
 TEST_F(Blobs, StayInTablesUntilTheyAreAllowedAndMoveWhenCompacted) {

@@ -41,9 +41,6 @@ class Idle : public testing::Test {
     for (const LevelInfo& level : engine_.engine().Levels()) {
       bytes += level.total_bytes;
     }
-    for (const BlobFileInfo& file : engine_.engine().BlobFiles()) {
-      bytes += file.size_bytes;
-    }
     return bytes;
   }
   void Fill() {

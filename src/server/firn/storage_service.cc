@@ -161,8 +161,7 @@ double SpaceAmplification(const Engine& engine) {
     }
   }
   for (const BlobFileInfo& file : engine.BlobFiles()) {
-    total += file.size_bytes;
-    deepest += file.size_bytes - file.garbage_bytes;
+    total += file.garbage_bytes;
   }
   return deepest == 0 ? 1 : static_cast<double>(total) / static_cast<double>(deepest);
 }

@@ -140,7 +140,8 @@ void AddLevels(MetricsText& out, const std::vector<LevelInfo>& levels) {
   for (const LevelInfo& level : levels) {
     out.Add(level.tables.size(), MetricLabel("level", std::to_string(level.level)));
   }
-  out.Gauge("firn_engine_level_bytes", "Total table size, by level.");
+  out.Gauge("firn_engine_level_bytes",
+            "Size of the tables and of the values that they reference, by level.");
   for (const LevelInfo& level : levels) {
     out.Add(level.total_bytes, MetricLabel("level", std::to_string(level.level)));
   }

@@ -75,14 +75,6 @@ Json SpansJson(const LevelInfo& level, const KeyScale& scale) {
   return spans;
 }
 
-std::uint64_t BlobBytes(const std::vector<BlobFileInfo>& files) {
-  std::uint64_t bytes = 0;
-  for (const BlobFileInfo& file : files) {
-    bytes += file.size_bytes;
-  }
-  return bytes;
-}
-
 Json LevelsJson(const std::vector<LevelInfo>& levels, bool with_spans) {
   Json json = Json::array();
   std::vector<KeyScale::Range> ranges;
@@ -165,7 +157,6 @@ std::string RenderStatus(const NodeReport& report, bool with_charts) {
                  {"failure", replica.failure ? Json(replica.failure->Describe()) : Json()},
                  {"members", MembersJson(report)},
                  {"levels", LevelsJson(report.levels, with_charts)},
-                 {"blob_bytes", BlobBytes(report.blob_files)},
                  {"written_bytes", engine.user_bytes},
                  {"delays", delays},
                  {"write_amplification", engine.WriteAmplification()},
