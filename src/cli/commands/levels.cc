@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "cli/blob_file_table.h"
 #include "cli/byte_count.h"
 #include "cli/client_command.h"
 #include "cli/commands/commands.h"
@@ -20,6 +21,7 @@
 #include "db/version/key_scale.h"
 #include "db/version/manifest.h"
 #include "db/version/superblock.h"
+#include "db/version/version.h"
 #include "env/posix_file_system.h"
 
 namespace firn::cli {
@@ -206,8 +208,6 @@ Json StepsOf(const Edits& edits) {
 }
 
 constexpr std::string_view kPage =
-#include "cli/blob_file_table.h"
-#include "db/version/version.h"
 #include "levels_page.html.inc"
     ;
 constexpr std::string_view kMark = "/* steps */";

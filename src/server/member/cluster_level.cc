@@ -111,7 +111,7 @@ ClusterLevel::Support ClusterLevel::AskMembers(std::uint64_t wanted) const {
     const std::uint64_t known = member.member.peer_urls.empty() ? 0 : kLevelOfPeerUrls;
     const Result<std::uint64_t> reported =
         known >= wanted ? Result<std::uint64_t>(known) : setup_.ask(member);
-    if (const std::uint64_t level = reported.value_or(known); level < support.level) {
+    if (const std::uint64_t level = reported ? *reported : known; level < support.level) {
       support = {.level = level,
                  .obstacle = "member " + std::to_string(member.id.value) +
                              (reported ? " runs an older release"
