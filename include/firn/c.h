@@ -310,6 +310,8 @@ FIRN_API firn_error* firn_estimate(const firn_database* database, const char* lo
 /* Returns one tab-separated line per table: level, name, bytes, entries, smallest and largest key.
  * Unprintable bytes in keys are escaped as \xNN, and keys over 64 bytes are truncated. */
 FIRN_API firn_value* firn_levels(const firn_database* database);
+/* Returns one tab-separated line per blob file: name, bytes and estimated bytes of garbage. */
+FIRN_API firn_value* firn_blob_files(const firn_database* database);
 /* Returns one "name: value" line per counter. */
 FIRN_API firn_value* firn_statistics(const firn_database* database);
 FIRN_API uint64_t firn_applied_index(const firn_database* database);

@@ -30,9 +30,15 @@ class ElectedCluster {
     }
     return reply;
   }
+  // The values start with `tag` and do not compress.
   void Fill(int count, std::size_t value_bytes, const std::string& tag) {
+    Random random(value_bytes);
     for (int i = 0; i < count; ++i) {
-      client.Put(leader(), "key" + std::to_string(i), tag + std::string(value_bytes, 'x'));
+      std::string value = tag;
+      while (value.size() < tag.size() + value_bytes) {
+        value += static_cast<char>(random.Below(256));
+      }
+      client.Put(leader(), "key" + std::to_string(i), value);
       world.Step();
     }
     EXPECT_EQ(Put("filled", tag).status, CommandStatus::kDone);

@@ -297,8 +297,9 @@ TEST_F(Blobs, RepeatedScansOfMoreThanTheCacheHoldsStillUseIt) {
   ReadAll(engine()).value();
   const CostMeter meter(test_);
   ReadAll(engine()).value();
-  EXPECT_GT(meter.read(), meter.space() / 10);
-  EXPECT_LT(meter.read(), meter.space() * 8 / 10);
+  const std::uint64_t scanned = 2 * meter.space();  // Once in each direction.
+  EXPECT_GT(meter.read(), scanned / 10);
+  EXPECT_LT(meter.read(), scanned * 8 / 10);
 }
 
 TEST_F(Blobs, StayInTablesUntilTheyAreAllowedAndMoveWhenCompacted) {

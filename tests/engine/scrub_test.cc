@@ -53,7 +53,7 @@ class Scrub : public testing::Test {
     return ReadWholeFile(test_.memory(), PathOf(name)).value();
   }
   void Flip(const std::string& name, std::uint64_t at) {
-    const std::string byte(1, static_cast<char>(Content(name)[at] ^ 4));
+    const std::string byte(1, static_cast<char>(Content(name).at(at) ^ 4));
     test_.memory().OpenSlotted(PathOf(name)).value()->Write(at, byte).value();
   }
   void RunFor(std::chrono::milliseconds time) {
@@ -154,9 +154,10 @@ TEST_F(Scrub, KeepsItsRateAndPauseAndLeavesTheCacheAlone) {
 }
 
 TEST_F(Scrub, ReachesTheLastBlockThoughEveryProcessIsShortLived) {
-  AddTable();
+    AddTable();
   AddTable(1, 100'000);  // One block, larger than what a run may read.
-  const std::string last = AddTable(100, 1000);
+  AddTable(100, 1000);
+  const std::string last = engine().BlobFiles().back().name;
   Flip(last, 100'000);
   for (int run = 0; run < 20 && Damage().empty(); ++run) {
     test_.CrashByKill();

@@ -299,6 +299,14 @@ firn_value* firn_levels(const firn_database* database) {
   }
   return ValueOf(std::move(text));
 }
+firn_value* firn_blob_files(const firn_database* database) {
+  std::string text;
+  for (const BlobFileInfo& file : database->database.BlobFiles()) {
+    text += file.name + "\t" + std::to_string(file.size_bytes) + "\t" +
+            std::to_string(file.garbage_bytes) + "\n";
+  }
+  return ValueOf(std::move(text));
+}
 firn_value* firn_statistics(const firn_database* database) {
   return ValueOf(Describe(database->database.GetStatistics()));
 }

@@ -190,6 +190,12 @@ static void TestTree(firn_database* database, const char* directory) {
   firn_value* levels = firn_levels(database);
   CHECK(firn_value_size(levels) > 0);
   firn_value_free(levels);
+    static const char large[20000] = "large";
+  OK(firn_put(database, "large", 5, large, sizeof large, NULL));
+  OK(firn_flush(database));
+  firn_value* blob_files = firn_blob_files(database);
+  CHECK(firn_value_size(blob_files) > 0 && firn_value_data(blob_files)[0] == 'B');
+  firn_value_free(blob_files);
   firn_value* statistics = firn_statistics(database);
   CHECK(firn_value_size(statistics) > 0);
   firn_value_free(statistics);
