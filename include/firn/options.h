@@ -87,7 +87,9 @@ struct Callbacks {
   std::function<void(const Event& event)> event{};
 };
 
-struct Options {
+// The tag is part of the symbols of functions that take Options, so that programs compiled with
+// fewer fields keep calling the functions that expect those.
+struct [[gnu::abi_tag("v3")]] Options {
   // Create the database if it does not exist. Turn off if a missing database means a wrong path.
   bool create_if_missing = true;
 
@@ -189,7 +191,13 @@ struct Options {
   std::shared_ptr<Resources> resources{};
 
   // Once merge operands have been written, every later Open needs the merge function too.
-  Callbacks callbacks{};
+    Callbacks callbacks{};
+
+  // The most threads that compact and compress at once, up to 1,024; 0 means one for each CPU that
+  // the process may use, and at least two. They start when there is work, and flushes have one of
+  // their own. Lower it to leave CPUs to other work; raise it for a disk that needs many requests
+  // in flight. With `resources`, their threads are used instead.
+  unsigned background_threads = 0;
 };
 
 // These options are stored with the keyspace. Opening it with different values updates them.
