@@ -5,12 +5,13 @@ find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 
 add_library(firn_bench_parts STATIC
-  blob_family.cc closed_loop.cc documents.cc engines.cc families.cc flush_families.cc
-  json_families.cc meter.cc options.cc report.cc runner.cc testbed.cc)
+  backpressure_families.cc blob_family.cc closed_loop.cc cold_read_family.cc
+  concurrency_families.cc documents.cc engines.cc families.cc flush_families.cc json_families.cc
+  meter.cc options.cc report.cc runner.cc slowdown.cc testbed.cc)
 target_include_directories(firn_bench_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(firn_bench_parts PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 target_link_libraries(firn_bench_parts
-  PRIVATE firn_build_flags CLI11::CLI11 PkgConfig::lz4 PkgConfig::zstd
+  PRIVATE firn_build_flags CLI11::CLI11 PkgConfig::lz4 PkgConfig::zstd ${CMAKE_DL_LIBS}
   PUBLIC firn_db firn_env firn_base nlohmann_json::nlohmann_json)
 foreach(header rocksdb/db.h leveldb/db.h lmdb.h)
   string(REGEX MATCH "^[a-z]+" engine ${header})
@@ -35,6 +36,15 @@ add_executable(firn_bench main.cc)
 set_target_properties(firn_bench PROPERTIES
   OUTPUT_NAME firn-bench RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 target_link_libraries(firn_bench PRIVATE firn_build_flags firn_bench_parts)
+
+# Replaces functions of libc and LZ4 in the jobs that preload it. Sanitizers intercept the same
+# functions and call them during their own startup, so it is built without firn_build_flags.
+add_library(firn_bench_slowdown MODULE slowdown_module.cc)
+set_target_properties(firn_bench_slowdown PROPERTIES PREFIX ""
+  OUTPUT_NAME firn-bench-slowdown LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
+target_include_directories(firn_bench_slowdown PRIVATE ${PROJECT_SOURCE_DIR}/src)
+target_link_libraries(firn_bench_slowdown PRIVATE Threads::Threads ${CMAKE_DL_LIBS})
+add_dependencies(firn_bench firn_bench_slowdown)
 configure_file(plot.py ${PROJECT_BINARY_DIR}/bin/firn-bench-plot.py COPYONLY)
 
 if(FIRN_TESTS)

@@ -131,6 +131,12 @@ class FirnEngine final : public Engine {
     }
   }
   static std::string Settings(const EngineOptions& options) {
+    if (const std::optional<Tuning>& tuning = options.tuning) {
+      return "memory_budget_bytes=" + std::to_string(tuning->memory_budget_bytes) +
+             ", memtable_bytes=" + std::to_string(tuning->memtable_bytes) +
+             ", background_threads=" + std::to_string(tuning->background_threads) +
+             ", compact_when_idle=false";
+    }
     if (options.default_options) {
       return "default options (memory_budget_bytes=" +
              std::to_string(Options().memory_budget_bytes) + "), with the family's codec";
@@ -189,6 +195,12 @@ class FirnEngine final : public Engine {
   static Options Convert(const EngineOptions& options) {
     Options firn;
     firn.compression = options.compression;
+    if (const std::optional<Tuning>& tuning = options.tuning) {
+      firn.memory_budget_bytes = tuning->memory_budget_bytes;
+      firn.memtable_bytes = tuning->memtable_bytes;
+      firn.background_threads = tuning->background_threads;
+      firn.compact_when_idle = false;
+    }
     if (options.default_options) {
       return firn;
     }
@@ -272,8 +284,13 @@ class RocksEngine final
              "(Zstd level 1 if this version has blob_compression_opts, else 3)";
     }
     if (options.default_options) {
-      return "block_cache=LRUCache(" + std::to_string(Options().memory_budget_bytes) +
-             ") with memtables charged to it, max_write_buffer_number=4, IncreaseParallelism(16), "
+      const std::string memory =
+          options.tuning
+              ? std::to_string(options.tuning->cache_bytes) +
+                    "), write_buffer_size=" + std::to_string(options.tuning->memtable_bytes)
+              : std::to_string(Options().memory_budget_bytes) + ") with memtables charged to it";
+      return "block_cache=LRUCache(" + memory +
+             ", max_write_buffer_number=4, IncreaseParallelism(16), "
              "max_subcompactions=8, level_compaction_dynamic_level_bytes, filter_policy=bloom(10), "
              "the family's codec (Zstd level 1, like Firn), reads by PinnableSlice";
     }
@@ -342,13 +359,17 @@ class RocksEngine final
   }
   static rocksdb::Options Tuned(const EngineOptions& options) {
     rocksdb::BlockBasedTableOptions table;
-    table.block_cache = rocksdb::NewLRUCache(Options().memory_budget_bytes);
+    table.block_cache = rocksdb::NewLRUCache(options.tuning ? options.tuning->cache_bytes
+                                                            : Options().memory_budget_bytes);
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
     rocksdb::Options rocks;
     rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-    // As in Firn, the cache gets whatever the memtables do not use.
-    rocks.write_buffer_manager =
-        std::make_shared<rocksdb::WriteBufferManager>(0, table.block_cache);
+    if (options.tuning) {
+      rocks.write_buffer_size = options.tuning->memtable_bytes;
+    } else {  // As in Firn, the cache gets whatever the memtables do not use.
+      rocks.write_buffer_manager =
+          std::make_shared<rocksdb::WriteBufferManager>(0, table.block_cache);
+    }
     rocks.max_write_buffer_number = 4;
     rocks.IncreaseParallelism(16);
     rocks.max_subcompactions = 8;

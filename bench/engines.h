@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -18,6 +19,15 @@ namespace firn::bench {
 // Follows an engine's name in the report if it ran with EngineOptions::blob_files.
 inline constexpr const char* kBlobSuffix = "-blob";
 
+// Replaces some of the default options, for the whole-machine families. Firn also skips its idle
+// compactions, which RocksDB does not have.
+struct Tuning {
+  std::size_t memtable_bytes;
+  std::size_t memory_budget_bytes;  // For Firn.
+  std::size_t cache_bytes;          // For RocksDB, in addition to four memtables.
+  unsigned background_threads = 0;  // For Firn. RocksDB always has 16 jobs.
+};
+
 struct EngineOptions {
   std::string directory;
   std::size_t memtable_bytes = std::size_t{64} << 20;
@@ -28,6 +38,7 @@ struct EngineOptions {
   // Ignores the sizes above. Firn runs with its default options, and RocksDB is tuned for a server
   // with as much memory as Firn's default budget.
   bool default_options = false;
+  std::optional<Tuning> tuning{};
   bool blob_files = false;
   unsigned keyspaces = 0;  // In addition to the database itself. Column families in RocksDB.
 };

@@ -103,14 +103,14 @@ void RunColdKeyspace(const Job& job) {
 }  // namespace
 
 Family FlushFamily() {
-  return {.name = "flushes", .run = RunFlushes, .sets = kFlushSets, .one_thread = true};
+  return {.name = "flushes", .run = RunFlushes, .sets = kFlushSets, .threads = kOneThread};
 }
 
 Family ColdKeyspaceFamily() {
   return {.name = "cold-keyspace",
           .run = RunColdKeyspace,
           .sets = kColdKeyspaceSets,
-          .one_thread = true};
+          .threads = kOneThread};
 }
 
 }  // namespace firn::bench

@@ -60,12 +60,10 @@ pid_t Spawn(Strings command, int output = STDOUT_FILENO, const MemoryCgroup& cgr
   const pid_t child = ::fork();
   Require(child >= 0, "cannot fork");
   if (child == 0) {
-    std::vector<char*> argv(command.size() + 1);
-    std::ranges::transform(command, argv.begin(), [](std::string& word) { return word.data(); });
     ::setpgid(0, 0);
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::dup2(output, STDOUT_FILENO) >= 0 && cgroup.Enter()) {
-      ::execvp(argv[0], argv.data());
+      Exec(std::move(command));
     }
     ::_exit(127);
   }
@@ -138,7 +136,11 @@ int Main(const Strings& arguments) {
   }
   const std::vector<Job> jobs = PlanJobs(*options);
   if (options->job >= 0) {
-    RunJob(jobs.at(static_cast<std::size_t>(options->job)));
+    const Job& job = jobs.at(static_cast<std::size_t>(options->job));
+    if (job.family->slowdown != Slowdown::kNone) {
+      PreloadSlowdown(arguments);
+    }
+    RunJob(job);
     return 0;
   }
   CatchInterrupts();

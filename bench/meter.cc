@@ -23,11 +23,7 @@ bool HasBusyThreads() {
 }
 
 // Excludes the caller, because the cost of polling grows with the engine's number of threads.
-double OtherThreadsCpuSeconds() {
-  timespec own{};
-  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &own);
-  return OwnCpuSeconds() - static_cast<double>(own.tv_sec) - Divide(own.tv_nsec, 1e9);
-}
+double OtherThreadsCpuSeconds() { return OwnCpuSeconds() - ThreadCpuSeconds(); }
 
 }  // namespace
 
@@ -70,6 +66,41 @@ Figures Meter::Read(std::uint64_t operations, std::uint64_t user_bytes,
     figures["write_amplification"] = Divide(written, user_bytes);
   }
   return figures;
+}
+
+double ThreadCpuSeconds() {
+  timespec own{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &own);
+  return static_cast<double>(own.tv_sec) + Divide(own.tv_nsec, 1e9);
+}
+
+ThreadMeter::ThreadMeter()
+    : others_at_start_(OtherThreadsCpuSeconds()), poller_([this](const std::stop_token& stop) {
+        while (!stop.stop_requested()) {
+          std::this_thread::sleep_for(std::chrono::milliseconds(100));
+          Poll();
+        }
+        poller_seconds_ = ThreadCpuSeconds();
+      }) {}
+
+void ThreadMeter::Poll() {
+  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
+    const pid_t id = std::stoi(task.path().filename());
+    if (double ns = 0;
+        id != own_id_ && id != ::gettid() && std::ifstream(task.path() / "schedstat") >> ns) {
+      seconds_[id] = ns / 1e9;
+    }
+  }
+}
+
+ThreadMeter::CpuSeconds ThreadMeter::Stop() {
+  poller_.request_stop();
+  poller_.join();
+  double busiest = 0;
+  for (const auto& [id, seconds] : seconds_) {
+    busiest = std::max(busiest, seconds);
+  }
+  return {.all = OtherThreadsCpuSeconds() - others_at_start_ - poller_seconds_, .busiest = busiest};
 }
 
 std::uint64_t DiskBytes(const std::string& directory) {

@@ -5,7 +5,9 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <string>
+#include <thread>
 
 #include "engines.h"
 #include "system.h"
@@ -28,6 +30,32 @@ class Meter {
   double device_reads_ = 0;
   double cpu_seconds_ = 0;
   SteadyClock::time_point start_;
+};
+
+// Returns the CPU time of the calling thread.
+double ThreadCpuSeconds();
+
+// Measures the CPU time of all threads but the constructing one. Polls, because a
+// thread's time disappears when it exits.
+class ThreadMeter {
+ public:
+  ThreadMeter();
+
+  struct CpuSeconds {
+    double all;
+    double busiest;
+  };
+  // Call once, on the constructing thread.
+  CpuSeconds Stop();
+
+ private:
+  void Poll();
+
+  const pid_t own_id_ = ::gettid();
+  const double others_at_start_;
+  std::map<pid_t, double> seconds_;  // By thread.
+  double poller_seconds_ = 0;
+  std::jthread poller_;
 };
 
 // Returns the space allocated to all files. Tolerates concurrent creation and deletion.

@@ -15,6 +15,7 @@ constexpr const char* kExamples = R"(Examples:
   firn bench --family classic --repeats 3 --engines firn,leveldb --entries 1000000
   firn bench --set 5000000x16+100,10000000x20+400 --threads 1,2 --json all.json --html all.html
   firn bench --default-options --repeats 1  large values, JSON and flushes, beside a tuned RocksDB
+  firn bench --whole-machine --repeats 1    concurrency and backpressure; takes an hour
   firn bench --add old.json --json all.json add five repeats to an earlier run
   firn bench cluster --help                 compare clusters with etcd
 
@@ -53,6 +54,9 @@ Strings FamilyNames(auto predicate) {
 void ApplyPresets(const Flags& flags, BenchOptions& options) {
   if (options.has_default_options) {
     flags.SetDefault("--family", options.families, FamilyNames(&Family::has_default_options));
+  }
+  if (options.is_whole_machine) {
+    flags.SetDefault("--family", options.families, FamilyNames(&Family::is_whole_machine));
   }
   if (options.is_short) {
     Strings engines = options.engines;
@@ -133,7 +137,8 @@ void PlanOwnSets(const BenchOptions& options, const Family& family, int repeat,
     job.entries = ScaledEntries(set.entries, options.scale);
     job.set = std::to_string(job.entries) + "x" + std::to_string(set.format.key_bytes) + "+" +
               std::to_string(set.format.value_bytes);
-    for (const unsigned threads : family.one_thread ? std::vector{1U} : options.threads) {
+    job.scale = options.scale;
+    for (const unsigned threads : family.threads.empty() ? options.threads : family.threads) {
       job.threads = threads;
       PlanFamily(options, family, job, out);
     }
@@ -147,9 +152,8 @@ std::optional<BenchOptions> ParseBenchOptions(const Strings& arguments) {
   BenchOptions o;
   std::ranges::transform(EngineKinds(), std::back_inserter(o.engines), &EngineKind::name);
   const CLI::IsMember is_family(FamilyNames([](const Family&) { return true; }));
-  o.families = FamilyNames([](const Family& family) {
-    return !family.larger_than_memory && !family.has_default_options();
-  });
+  o.families = FamilyNames(
+      [](const Family& family) { return !family.larger_than_memory && !family.has_own_sets(); });
   bool compress = false;
   std::uint64_t entries = 0;
   std::size_t cache_mib = o.engine.cache_bytes >> 20;
@@ -162,6 +166,8 @@ std::optional<BenchOptions> ParseBenchOptions(const Strings& arguments) {
                  "10 GB of data in a 2 GB cgroup (needs root); --entries scales both down");
   flags.add_flag("--default-options", o.has_default_options,
                  "The families that run Firn with its default options, beside a tuned RocksDB");
+  flags.add_flag("--whole-machine", o.is_whole_machine,
+                 "The families that measure concurrency and backpressure, beside that RocksDB");
   flags.Add("--scale", o.scale, "Scales the data of those families", Range(0.001, 100.0));
   flags.Add("--engines", o.engines, "Engines to run, in order", CLI::IsMember(o.engines));
   flags.Add("--family", o.families, "Families of rows to run", is_family);
@@ -172,7 +178,7 @@ std::optional<BenchOptions> ParseBenchOptions(const Strings& arguments) {
   flags.Add("--add", o.add, "Include the runs in these JSON reports of the same code");
   flags.Add("--reads", o.reads, "Point reads per row; also scales scans", Range(100, kEntriesMax));
   flags.Add("--syncs", o.syncs, "Puts in fillsync", Range(10, 10'000'000));
-  flags.Add("--minutes", o.sustained_minutes, "Duration of sustained overwrite", Range(0.01, 1e3));
+  flags.Add("--minutes", o.sustained_minutes, "Duration of the open-loop rows", Range(0.01, 1e3));
   flags.Add("--cache-mib", cache_mib, "Cache size, excluding memtables", Range(1, 1 << 20));
   flags.Add("--memtable-mib", memtable_mib, "Memtable size", Range(1, 4096));
   flags.Add("--bloom-bits", o.engine.bloom_bits_per_key, "Filter bits per key", Range(1, 32));
@@ -207,16 +213,17 @@ std::optional<BenchOptions> ParseBenchOptions(const Strings& arguments) {
 std::vector<EngineOptions> Configurations(const BenchOptions& options, const Family& family,
                                           const EngineKind& kind) {
   EngineOptions engine = options.engine;
-  if (!family.has_default_options()) {
+  if (!family.has_own_sets()) {
     return {engine};
   }
   engine.default_options = true;
+  engine.tuning = family.tuning;
   engine.compression = family.compression;
   std::vector<EngineOptions> all;
   if (kind.has_default_options) {
     all.push_back(engine);
   }
-  if (kind.has_blob_files) {
+  if (kind.has_blob_files && !family.is_whole_machine()) {
     all.emplace_back(engine).blob_files = true;
   }
   return all;

@@ -19,12 +19,13 @@ struct BenchOptions {
   std::uint64_t reads = 1'000'000;
   std::uint64_t syncs = 5'000;
   double sustained_minutes = 1;
-  double scale = 1;  // Of the data in the default-options families.
+  double scale = 1;  // Of the data in the default-options and whole-machine families.
   std::uint64_t seed = 1;
   EngineOptions engine;
   bool is_short = false;
   bool grows = false;
   bool has_default_options = false;
+  bool is_whole_machine = false;
   bool is_larger_than_memory = false;
   std::uint64_t memory_limit_bytes = 0;  // 0: none.
   std::string data = "/var/tmp";         // Not /tmp, which may be in memory.

@@ -102,6 +102,20 @@ TEST(BenchOptions, DefaultOptionsFamiliesScaleTheirOwnSetsAndRunRocksDbBothWays)
   }
 }
 
+TEST(BenchOptions, WholeMachineFamiliesChooseTheirThreadsAndUseNoBlobFiles) {
+  EXPECT_FALSE(Contains(Parsed({}).families, "steady"));
+  std::map<std::string_view, std::vector<unsigned>> threads;
+  for (const Job& job : PlanJobs(Parsed({"--whole-machine", "--repeats", "1", "--threads", "3"}))) {
+    EXPECT_TRUE(job.options.tuning && !job.options.blob_files);
+    if (job.EngineName() == "firn") {
+      threads[job.family->name].push_back(job.threads);
+    }
+  }
+  EXPECT_EQ(threads.size(), 7U);
+  EXPECT_EQ(threads["writers"], (std::vector{1U, 2U, 4U, 16U}));
+  EXPECT_EQ(threads["cores"], std::vector{1U});
+}
+
 TEST(BenchOptions, RejectInvalidArguments) {
   const std::vector<std::vector<std::string>> wrong = {{"--engines", "oracle"},
                                                        {"--family", "circus"},

@@ -22,9 +22,19 @@ constexpr std::pair<const char*, const char*> kSecondary[] = {
     {"disk reads/op", "device_reads_per_op"},
 };
 
+bool IsHigherBetter(std::string_view figure) {
+  return figure == "mb_per_second" || figure == "at_once" || figure == "slowest_over_mean";
+}
+
 std::string UnitOf(const std::string& figure) {
   const std::map<std::string, std::string> units = {{"us_per_op", "us/op"},
                                                     {"max_us", "max us"},
+                                                    {"p999_us", "p99.9 us"},
+                                                    {"mb_per_second", "MB/s"},
+                                                    {"cpu_seconds", "cpu s"},
+                                                    {"at_once", "at once"},
+                                                    {"slowest_over_mean", "x mean"},
+                                                    {"single_gets", "gets"},
                                                     {"open_ms", "ms"},
                                                     {"over_raw_loop", "x"},
                                                     {"written_mib", "MiB"},
@@ -89,7 +99,8 @@ std::string Report::Row::Baseline() const {
   std::string best = "-";
   for (const char* engine : {"rocksdb", "rocksdb-blob", "leveldb"}) {
     const auto median = samples.Median(engine, main_figure);
-    if (median && (best == "-" || median < samples.Median(best, main_figure))) {
+    const auto other = samples.Median(best, main_figure);
+    if (median && (!other || (IsHigherBetter(main_figure) ? median > other : median < other))) {
       best = engine;
     }
   }
@@ -97,7 +108,9 @@ std::string Report::Row::Baseline() const {
 }
 
 std::optional<double> Report::Row::Speedup() const {
-  return Ratio(samples.Median(Baseline(), main_figure), samples.Median("firn", main_figure));
+  const auto baseline = samples.Median(Baseline(), main_figure);
+  const auto firn = samples.Median("firn", main_figure);
+  return IsHigherBetter(main_figure) ? Ratio(firn, baseline) : Ratio(baseline, firn);
 }
 
 std::string Report::Section::Configuration() const {
@@ -184,8 +197,10 @@ std::vector<std::pair<std::string, std::string>> Report::Facts() const {
         continue;
       }
       for (const EngineOptions& engine : Configurations(options_, family, kind)) {
-        const std::string name = kind.NameWith(engine) + " " + kind.version +
-                                 (engine.default_options ? ", default-options families" : "");
+        std::string name = kind.NameWith(engine) + " " + kind.version;
+        if (family.has_own_sets()) {
+          name.append(", ").append(engine.tuning ? family.name : "default-options families");
+        }
         FindOrAdd(facts, {name, kind.settings(engine)}, std::identity());
       }
     }

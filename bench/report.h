@@ -30,7 +30,7 @@ class Report {
  private:
   struct Row {
     std::string name;
-    std::string main_figure;  // Lower is better.
+    std::string main_figure;  // Lower is better, except for rates and shares.
     Samples samples{};
 
     std::string Baseline() const;  // The best of "rocksdb", "rocksdb-blob" and "leveldb", or "-".

@@ -47,6 +47,19 @@ TEST_F(ReportTest, ComparesWithTheBetterOfRocksDbAndLevelDb) {
   EXPECT_EQ(Row(0)["better_peer"], "leveldb");
 }
 
+TEST_F(ReportTest, RatioIsAboveOneIfFirnHasTheHigherThroughput) {
+  for (const auto& [engine, rate] : {std::pair("firn", 60), {"rocksdb", 20}, {"leveldb", 10}}) {
+    report_.AddRun({{"set", "9x16+1"},
+                    {"threads", 1},
+                    {"family", "ceiling"},
+                    {"engine", engine},
+                    {"row", "put settled"},
+                    {"main_figure", "mb_per_second"},
+                    {"figures", {{"mb_per_second", rate}}}});
+  }
+  EXPECT_EQ(Row(0)["ratio"], 3);
+}
+
 TEST_F(ReportTest, ChoosesTheBetterConfigurationOfRocksDbForEachRow) {
   for (const auto& [row, with_blobs] : {std::pair("put", 4), std::pair("scan", 8)}) {
     Add("firn", row, 2);

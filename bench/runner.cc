@@ -9,6 +9,7 @@
 #include <future>
 #include <thread>
 
+#include "open_loop.h"
 #include "system.h"
 #include "testbed.h"
 
@@ -154,46 +155,29 @@ class Runner {
     return max_us;
   }
 
-  // Writes in an open loop at 80% of the sustainable rate. Latency counts from the scheduled time,
-  // so a stall also counts against the writes that it delays.
+  // Writes in an open loop at 80% of the sustainable rate.
   void SustainedOverwrite(std::uint64_t operations) {
-    auto start = SteadyClock::now();
+    const auto start = SteadyClock::now();
     Overwrite(operations, job_.seed, false);
     const double rate =
         0.8 * Divide(operations, Seconds(AwaitSettled(*data_.engine) - start).count());
-    ::prctl(PR_SET_TIMERSLACK, 1);
     Random random(job_.seed + 17);
-    Histogram all;
-    Histogram second;
-    std::vector<Figures> timeline;
-    double stalled_seconds = 0;
     std::atomic<bool> stop = false;
     meter_.Start();
     auto probe = std::async(std::launch::async, [&] { return ProbeDisk(stop); });
-    start = SteadyClock::now();
-    for (auto due = start; due - start < Seconds(job_.sustained_seconds); due += 250us) {
-      std::this_thread::sleep_until(due);
-      while (static_cast<double>(all.count()) < rate * Seconds(due - start).count()) {
-        data_.engine->Put(data_.maker.Key(random.Below(data_.entries)),
-                          data_.maker.Value(all.count() + 1), false);
-        const auto now = SteadyClock::now();
-        all.Add(now - due);
-        second.Add(now - due);
-        for (; now - start >= 1s * (std::ssize(timeline) + 1); second = {}) {
-          stalled_seconds += second.count() == 0 ? 1 : 0;
-          timeline.push_back({{"operations", second.count()},
-                              {"p99_us", Micros(second.Quantile(0.99))},
-                              {"max_us", Micros(second.max())}});
-        }
-      }
-    }
+    const Timeline timeline = RunOpenLoop(rate, Seconds(job_.sustained_seconds), [&](auto number) {
+      data_.engine->Put(data_.maker.Key(random.Below(data_.entries)), data_.maker.Value(number + 1),
+                        false);
+    });
     stop = true;
+    const Histogram& all = timeline.latencies();
     Figures figures = meter_.Read(all.count(), all.count() * data_.maker.bytes());
     figures.merge(all.Quantiles());
     figures["device_sync_max_us"] = probe.get();
     figures["rate_ops_per_second"] = rate;
-    figures["seconds_without_progress"] = stalled_seconds;
-    bed_.Print(figures, "max_us", "", timeline);
+    figures["seconds_without_progress"] = static_cast<double>(std::ranges::count_if(
+        timeline.seconds(), [](const Figures& second) { return second.at("operations") == 0; }));
+    bed_.Print(figures, "max_us", "", timeline.seconds());
   }
 
   // Each operation appends an entry, then finds the head with a new cursor and deletes it.

@@ -23,6 +23,7 @@ struct Job {
   EngineOptions options{};  // The directory must exist and be exclusive to this job.
   std::uint64_t seed = 1;
   double sustained_seconds = 60;
+  double scale = 1;  // Already applied to `entries`.
 
   std::string EngineName() const { return engine->NameWith(options); }
 };

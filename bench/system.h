@@ -57,6 +57,13 @@ inline std::string SiblingProgram(const char* name) {
   return std::filesystem::read_symlink("/proc/self/exe").replace_filename(name);
 }
 
+// Returns only on failure.
+inline void Exec(Strings command) {
+  std::vector<char*> argv(command.size() + 1);
+  std::ranges::transform(command, argv.begin(), [](std::string& word) { return word.data(); });
+  ::execvp(argv[0], argv.data());
+}
+
 // Returns "" if the file is unreadable.
 inline std::string ReadFile(const std::string& path) {
   return (std::ostringstream() << std::ifstream(path).rdbuf()).str();

@@ -34,6 +34,12 @@ void Testbed::OpenFresh(EntryMaker maker, std::uint64_t entries) {
   data_.engine = job_.engine->open(options_);
 }
 
+LoadResult Testbed::FillFresh() {
+  OpenFresh(EntryMaker(job_.format), job_.entries);
+  return RunLoad(data_, LoadOf({.name = "", .action = kPut, .order = kSequential}, job_.entries),
+                 &meter_);
+}
+
 Load Testbed::LoadOf(const Workload& workload, std::uint64_t operations) const {
   Load load{workload, std::max<std::uint64_t>(operations, job_.threads), job_.threads, job_.seed};
   load.timed = !IsReadOnly(load.action);

@@ -28,6 +28,9 @@ class Testbed {
 
   // Replaces the database with an empty one, for `entries` entries from `maker`.
   void OpenFresh(EntryMaker maker, std::uint64_t entries);
+  // Replaces the database with an empty one, and writes each of the job's entries once. Starts the
+  // meter before the first.
+  LoadResult FillFresh();
   // Returns a load with the job's threads and seed.
   Load LoadOf(const Workload& workload, std::uint64_t operations) const;
 
@@ -42,7 +45,7 @@ class Testbed {
 
   // Names the row that runs next.
   void Begin(std::string_view row);
-  // Reports a run of that row, with `suffix` added to its name. `main_figure` is lower if better.
+  // Reports a run of that row, with `suffix` added to its name.
   void Print(const Figures& figures, const char* main_figure = "us_per_op", const char* suffix = "",
              const std::vector<Figures>& timeline = {}) const;
   // Reports the time, bytes written and space of MeasureSettled as three rows, each of which has

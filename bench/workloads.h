@@ -4,11 +4,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 
+#include "engines.h"
 #include "firn/options.h"
 #include "keys.h"
+#include "slowdown.h"
 
 namespace firn::bench {
 
@@ -70,6 +73,8 @@ struct SetSize {
   EntryFormat format;
 };
 
+inline constexpr unsigned kOneThread[] = {1};
+
 struct Family {
   std::string_view name;
   std::span<const Workload> workloads{};
@@ -80,13 +85,17 @@ struct Family {
   bool larger_than_memory = false;  // Runs under a memory limit, and only on request.
   int turns = 1;                    // Runs per engine and repeat; each is one sample.
 
-  // A default-options family (families.h) has these instead of workloads, and ignores --set.
+  // A family of families.h has these instead of workloads, and ignores --set.
   void (*run)(const Job&) = nullptr;
   std::span<const SetSize> sets{};
   Compression compression = Compression::kLz4;
-  bool one_thread = false;  // Ignores --threads.
+  std::span<const unsigned> threads{};  // Replaces --threads.
+  std::optional<Tuning> tuning{};       // Makes it a whole-machine family.
+  Slowdown slowdown = Slowdown::kNone;
 
-  bool has_default_options() const { return run != nullptr; }
+  bool has_own_sets() const { return run != nullptr; }
+  bool is_whole_machine() const { return tuning.has_value(); }
+  bool has_default_options() const { return has_own_sets() && !is_whole_machine(); }
 };
 
 using enum Action;

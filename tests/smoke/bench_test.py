@@ -38,6 +38,21 @@ DEFAULT_OPTIONS_ROWS = {
     "flushes": ([224, 224], {"flush every 50 KB": "written_mib"}),
     "cold-keyspace": ([224], {"update its neighbors": "written_mib"}),
 }
+SLOWED = {"put settled": "mb_per_second"}
+WHOLE_MACHINE_ROWS = {
+    "ceiling": {"put settled": "mb_per_second", "put, CPU of the writer": "cpu_seconds",
+                "put, CPU of all background threads": "cpu_seconds",
+                "put, CPU of the busiest of them": "cpu_seconds"},
+    "cores": {**SLOWED, "put, threads that compress": "at_once"},
+    "slow-disk": {**SLOWED, "put, requests in flight": "at_once"},
+    "writers": {"put": "us_per_op"},
+    "cold": {"get": "us_per_op", "MultiGet of 32": "us_per_op",
+             "MultiGet of 32, in single gets": "single_gets", "seek+10": "us_per_op",
+             "seek+10000": "us_per_op"},
+    "tail": {"peak": "mb_per_second", "put at 80 % of peak": "p999_us",
+             "get at 80 % of peak": "p999_us"},
+    "steady": {"put": "mb_per_second", "put, slowest second": "slowest_over_mean"},
+}
 COSTS = {"us_per_op", "ops_per_second", "cpu_us_per_op", "rss_mib", "rss_peak_mib", "seconds"}
 
 
@@ -135,6 +150,22 @@ class Bench(unittest.TestCase):
                 self.assertGreater(one["figures"]["mb_per_second"], 0, key)
                 self.assertEqual(one["figures"]["operations"],
                                  3 * entries if one["family"] == "blobs" else entries, key)
+
+    def test_whole_machine_rows_report_every_figure(self):
+        done = run("--whole-machine", "--scale", "0.002", "--minutes", "0.01", "--repeats", "1",
+                   "--data", self.data, "--json", self.path("rows.json"),
+                   "--html", self.path("rows.html"))
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        report = json.loads(self.read("rows.json"))
+        rows = {}
+        for row in report["rows"]:
+            rows.setdefault(row["family"], {})[row["row"]] = row["main_figure"]
+            self.assertEqual(set(row["engines"]), {"firn", "rocksdb"} & set(report["versions"]))
+            if row["main_figure"] == "at_once":  # The module intercepts the calls of both engines.
+                self.assertGreater(min(one["median"] for one in row["engines"].values()), 0, row)
+        self.assertEqual(rows, WHOLE_MACHINE_ROWS)
+        for one in report["runs"]:
+            self.assertEqual(one["figures"].get("found_share", 1), 1, one)
 
     def check_row(self, runs, key):
         self.assertIn(key, runs)
