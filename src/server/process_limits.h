@@ -7,9 +7,6 @@
 
 namespace firn::server {
 
-// Returns the number of CPUs this process may run on, at least 1.
-std::size_t ProcessorCount();
-
 // Returns the open-file limit in effect.
 std::size_t DescriptorLimit();
 // Raises the open-file limit to the hard limit and returns the limit in effect.

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/process_limits.h"
+#include "env/usable_cpus.h"
 #include "server/service/client_port.h"
 
 namespace firn::server {
@@ -16,7 +16,7 @@ RpcServer::Options RpcOptionsOf(const Config& config, const Clock& clock, Reques
   return {.clock = clock,
           .budget = budget,
           .session = SessionOptionsFor(config.limits, std::move(methods)),
-          .loops = std::max<std::size_t>(1, ProcessorCount() / kProcessorsPerLoop),
+          .loops = std::max<std::size_t>(1, UsableCpus() / kProcessorsPerLoop),
           .tls = config.tls,
           .client_certificates = config.client_certificates};
 }

@@ -14,6 +14,7 @@
 #include "base/list_items.h"
 #include "base/random.h"
 #include "env/posix_file_system.h"
+#include "env/usable_cpus.h"
 #include "net/log.h"
 #include "net/port_reservation.h"
 #include "net/tls/tls_context.h"
@@ -336,7 +337,7 @@ Result<void> Server::StartReplica(const NodeSetup& setup, const std::string& pee
 // Creates what the services of both APIs share.
 void Server::PrepareServices(const std::optional<JwtCodec>& jwt) {
   const std::size_t worker_count =
-      config_.workers != 0 ? config_.workers : std::max(kWorkersMin, 2 * ProcessorCount());
+      config_.workers != 0 ? config_.workers : std::max(kWorkersMin, std::size_t{2} * UsableCpus());
   pools_.reset(new ThreadPools{.workers = WorkerPool("firn-worker", worker_count)});
   status_watch_.emplace(*node_.replica, clock_);
   auth_.reset(new Authentication{
