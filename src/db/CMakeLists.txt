@@ -7,7 +7,8 @@ firn_part(db
     history_reclaimer.cc insert_operation.cc iterator.cc keyspaces.cc known_tables.cc
     level_sizing.cc leveldb_guard.cc memory_budget.cc merged_value.cc merging_cursor.cc open.cc
     operand_search.cc option_table.cc point_read.cc read_only_file_system.cc read_path.cc
-    read_set.cc repair.cc run_cursor.cc scan_bounds.cc scrubber.cc shared_resources.cc
+    read_set.cc released_options.cc repair.cc run_cursor.cc scan_bounds.cc scrubber.cc
+    shared_resources.cc
     space_reserve.cc statistics.cc tombstone_skip_cache.cc transaction.cc tree.cc unlocked_files.cc
     verify.cc view.cc write_path.cc
   USES compaction version sstable memtable wal format env base)

@@ -55,6 +55,18 @@ def test_a_c_program_linked_with_0_2_runs(prefix, tmp_path):
         LD_PRELOAD=os.environ["FIRN_PRELOAD"])
 
 
+def test_a_cpp_program_compiled_with_the_headers_of_0_2_runs(prefix, tmp_path):
+    with tarfile.open(HERE / "headers-0.2.0.tar.xz") as archive:
+        archive.extractall(tmp_path)
+    library = next(prefix.rglob(SONAME))
+    for linked in ([library], [library.with_name("libfirn.a"), "-llz4", "-lzstd"]):
+        folder = tmp_path / linked[0].name
+        folder.mkdir()
+        run(os.environ["CXX"], "-std=c++20", *os.environ["CXXFLAGS"].split(), "-I", tmp_path,
+            HERE / "program_0.2.0.cc", *linked, "-o", folder / "program")
+        run(folder / "program", folder / "db", LD_LIBRARY_PATH=str(library.parent))
+
+
 def test_symbols_keep_their_versions_and_new_c_functions_get_new_ones(prefix):
     exported = set(run("nm", "-D", "--defined-only", next(prefix.rglob(SONAME))).split())
     assert set(RELEASED) - exported == set()
