@@ -62,6 +62,8 @@ export interface OpenOptions extends AbstractOpenOptions {
   memoryBudgetBytes?: number | undefined
   /** Bytes buffered in memory before they are flushed to a table. Defaults to 64 MiB. */
   writeBufferSize?: number | undefined
+  /** The most threads that compact at once, up to 1,024. Defaults to 0: one per usable CPU. */
+  backgroundThreads?: number | undefined
 }
 
 export interface ScrubOptions {

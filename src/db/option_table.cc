@@ -79,6 +79,7 @@ constexpr WithOptionTypes<OptionOfAny> kOptionTable[] = {
     Option("background_bytes_per_second", &Options::background_bytes_per_second)
         .Mutable(&MutableOptions::background_bytes_per_second,
                  &LiveOptions::background_bytes_per_second),
+    Option("background_threads", &Options::background_threads).Range(0, 1024),
     Option("keep_changes_for", &Options::keep_changes_for),
     Option("change_retention", &Options::keep_changes_for),
 };

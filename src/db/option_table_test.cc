@@ -45,6 +45,7 @@ TEST(OptionTable, AcceptsBothEndsOfEachReleasedRangeAndNothingBeyond) {
       {"wal_append", 0, 2},
       {"compression", 0, 2},
       {"sync_interval", 0, 3'600'000},
+      {"background_threads", 0, 1024},
   };
   for (const auto& [name, min, max] : ranges) {
     const std::string range =

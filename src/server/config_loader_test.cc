@@ -57,6 +57,15 @@ TEST_F(ConfigTest, FlagsOverrideEnvironmentWhichOverridesFile) {
   EXPECT_EQ(OriginOf(loaded, "listen"), "default");
 }
 
+TEST_F(ConfigTest, BackgroundThreadsReachTheEngineOptions) {
+  const std::string file = File("data = \"d\"\nbackground-threads = 3\n");
+  EXPECT_EQ(LoadConfig({.file = file}).value().config.engine.background_threads, 3U);
+  EXPECT_EQ(LoadConfig({.environment = {{"FIRN_BACKGROUND_THREADS", "5"}}, .file = file})
+                .value()
+                .config.engine.background_threads,
+            5U);
+}
+
 TEST_F(ConfigTest, TheEnvironmentMayNameTheFile) {
   const std::string file = File("data = \"of-file\"\n");
   EXPECT_EQ(LoadConfig({.environment = {{"FIRN_CONFIG", file}}}).value().config.data, "of-file");
@@ -162,6 +171,8 @@ TEST_F(ConfigTest, InvalidValueReportsExpectedFormat) {
 TEST_F(ConfigTest, RejectsInvalidEngineOptionsEarly) {
   EXPECT_EQ(ErrorOf({.flags = {{"level0-tables", "0"}}}),
             "level0-tables is 0, must be in the range 1 to 1000");
+  EXPECT_EQ(ErrorOf({.flags = {{"background-threads", "1025"}}}),
+            "background-threads is 1025, must be in the range 0 to 1024");
   EXPECT_NE(ErrorOf({.flags = {{"memtable", "1"}}}).find("memtable is 1"), std::string::npos);
 }
 

@@ -183,6 +183,14 @@ Options OptionsOf(const Napi::Object& given) {
     options.memtable_bytes =
         static_cast<std::size_t>(given.Get("writeBufferSize").ToNumber().Int64Value());
   }
+  if (const Napi::Value threads = given.Get("backgroundThreads"); threads.IsNumber()) {
+    options.background_threads = threads.ToNumber().Uint32Value();
+    if (options.background_threads != threads.ToNumber().DoubleValue()) {
+      throw ErrorOf(given.Env(), {ErrorCode::kInvalidArgument,
+                                  "option backgroundThreads is " + threads.ToString().Utf8Value() +
+                                      ", must be an integer in the range 0 to 1024"});
+    }
+  }
   return options;
 }
 

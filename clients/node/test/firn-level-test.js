@@ -101,3 +101,16 @@ test('an open database does not keep the process alive', async function (t) {
   const said = require('child_process').execFileSync(process.execPath, ['-e', program])
   t.is(String(said), '1\n')
 })
+
+test('backgroundThreads takes an integer from 0 to 1,024', async function (t) {
+  const open = (backgroundThreads) => {
+    const db = new FirnLevel(path.join(folder, 'threads'), { backgroundThreads })
+    return db.open().then(() => db.close(), (error) => error.cause)
+  }
+  for (const valid of [0, 1, 1024]) t.is(await open(valid), undefined)
+  for (const invalid of [1025, -1, 1.5, NaN, 2 ** 32]) {
+    const error = await open(invalid)
+    t.is(error.code, 'FIRN_INVALID_ARGUMENT')
+    t.match(error.message, new RegExp(`is ${invalid}, must be .*0 to 1024`))
+  }
+})

@@ -2,7 +2,9 @@
 import { ClassicLevel, FirnLevel, Level } from '..'
 
 export async function use (): Promise<void> {
-  const db = new FirnLevel<string, { age: number }>('folder', { valueEncoding: 'json', compression: false })
+  const db = new FirnLevel<string, { age: number }>('folder', {
+    valueEncoding: 'json', compression: false, backgroundThreads: 2
+  })
   await db.put('a', { age: 1 }, { sync: true })
   const value: { age: number } | undefined = await db.get('a')
   const size: number = await db.approximateSize('a', 'b')

@@ -188,7 +188,8 @@ def open(directory: _Path, *, create_if_missing: bool = True, error_if_exists: b
          table_bytes: int = ..., level0_tables_max: int = ..., level0_bytes_max: int = ...,
          level1_bytes_max: int = ..., level_ratio: int = ..., auto_compaction: bool = True,
          compact_when_idle: bool = True, background_bytes_per_second: int = 0,
-         change_retention: _Time = 0, keep_changes_for: _Time = 0) -> Database:
+         change_retention: _Time = 0, keep_changes_for: _Time = 0,
+         background_threads: int = 0) -> Database:
     """Opens the database in a directory, by default creating it if it is missing.
     `keep_changes_for` is an alias of `change_retention`."""
 

@@ -178,7 +178,8 @@ def test_the_scrub_names_a_damaged_table(tmp_path):
 
 def test_parses_and_validates_options(tmp_path):
     with firn.open(tmp_path / "a.db", compression="zstd", durability="disk", memtable_bytes=1 << 20,
-                   sync_interval=datetime.timedelta(milliseconds=5)) as database:
+                   sync_interval=datetime.timedelta(milliseconds=5),
+                   background_threads=3) as database:
         database.put("a", "1", durability="process", expire_after=3600)
         database.set_options(background_bytes_per_second=1 << 20)
         short = database.keyspace("short", expire_after=1e-9)
@@ -188,6 +189,7 @@ def test_parses_and_validates_options(tmp_path):
                                ({"compression": "lz5"}, firn.InvalidArgument, "none, lz4, zstd"),
                                ({"memtable_bytes": "many"}, TypeError, "memtable_bytes.*'many'"),
                                ({"sync_interval": float("nan")}, ValueError, "seconds"),
+                               ({"background_threads": 1025}, firn.InvalidArgument, "0 to 1024"),
                                ({"bloom_bits_per_key": 33}, firn.InvalidArgument, "0 to 32")):
         with pytest.raises(error, match=text):
             firn.open(tmp_path / "a.db", **wrong)

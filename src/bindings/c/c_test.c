@@ -268,6 +268,7 @@ int main(int argc, char** argv) {
   OK(firn_options_set(options, "memtable_bytes", 1 << 20));
   OK(firn_options_set(options, "keep_changes_for", 0));
   OK(firn_options_set(options, "change_retention", 3600 * 1000));
+  OK(firn_options_set(options, "background_threads", 3));
   FAILS(firn_options_set(options, "no_such_option", 1), FIRN_INVALID_ARGUMENT);
   firn_options_set_merge(options, Longer, NULL);
   firn_options_set_merge_operator(options, "unmerged", NULL, NULL, 0);

@@ -294,6 +294,7 @@ Options NodeOptions() {
   options.level0_bytes_max = std::uint64_t{40} << 20;
   options.level1_bytes_max = std::uint64_t{400} << 20;
   options.level_ratio = 10;
+  options.background_threads = 1;  // The tables must not depend on the number of CPUs.
   return options;
 }
 
