@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The interface for background work. Code submits tasks to lanes instead of starting threads, and
-// waits through the scheduler. ThreadScheduler (thread_scheduler.h) runs one thread per lane.
+// waits through the scheduler. ThreadScheduler (thread_scheduler.h) runs them on a pool of threads.
 // SteppedScheduler (testing/stepped_scheduler.h) runs all tasks on the calling thread in a seeded
 // order, and runs other tasks during waits. Thread-safe.
 #pragma once
@@ -18,19 +18,23 @@
 
 namespace firn {
 
-// A queue whose tasks run one after another. Each part defines the lanes that it needs.
+// A queue of tasks. Each part defines the lanes that it needs.
 struct Lane {
   // Decides the priority of the lane, and which lanes may share threads.
   enum class Work : std::uint8_t {
     kShort,       // Tasks that end soon.
     kLong,        // Long tasks that someone waits for.
+    kUrgent,      // Like kLong, while the program is held back by it and needs no CPU.
     kBackground,  // Long tasks at low priority.
     kOptional,    // Like kBackground, but never takes a thread from those.
   };
 
+  enum class Order : std::uint8_t { kSerial, kSideBySide };
+
   // Identifies the lane and names its thread. A literal of at most 15 bytes, the kernel's limit.
   std::string_view name;
   Work work = Work::kShort;
+  Order order = Order::kSerial;
 
   friend bool operator==(const Lane&, const Lane&) = default;
 };
@@ -49,8 +53,17 @@ class Scheduler {
     return {};
   }
 
-  // Runs `task` once, later, after the tasks submitted to the lane before it.
+  // Runs `task` once, later. On a serial lane, that is after the tasks submitted before it.
   virtual void Submit(Lane lane, std::function<void()> task) = 0;
+
+  // The number of threads that long work may keep busy.
+  virtual unsigned threads() const = 0;
+  // Asks an idle thread to call `step` until that returns false or other work needs the thread.
+  // Returns false if none is idle. The caller must be able to do all steps itself, and `step` may
+  // be called after the caller is gone. `work` is the caller's, kLong for the program's threads.
+  virtual bool OfferWork(Lane::Work work, std::function<bool()> step) = 0;
+  // Marks a point in a long task at which a simulation may run other tasks. Hold no mutex.
+  virtual void Yield() {}
 
   // Runs `task` every `interval` until cancelled. Missed ticks are skipped. Timer tasks share one
   // thread and must be short.

@@ -13,6 +13,7 @@
 #include <csignal>
 #include <ctime>
 #include <fstream>
+#include <latch>
 #include <string>
 #include <thread>
 #include <vector>
@@ -98,13 +99,53 @@ TEST(ThreadScheduler, LanesHaveNamesPrioritiesAndNoSignals) {
   const int own_priority = getpriority(PRIO_PROCESS, 0);
   scheduler.reset();
   for (std::size_t lane = 0; lane < std::size(lanes); ++lane) {
-    EXPECT_EQ(seen[lane].name, lanes[lane].name);
+    EXPECT_EQ(seen[lane].name, lanes[lane] == kSecondLane ? "firn-compact" : lanes[lane].name);
     EXPECT_EQ(seen[lane].priority, lane % 2 == 0 ? own_priority : std::max(own_priority, 10));
   }
   for (const Seen& lane : seen) {
     EXPECT_TRUE(sigismember(&lane.blocked, SIGTERM) && sigismember(&lane.blocked, SIGUSR1));
     EXPECT_FALSE(sigismember(&lane.blocked, SIGSEGV));
   }
+}
+
+TEST(ThreadScheduler, BackgroundTasksRunSideBySideUpToTheLimitAndDelayNoOtherLane) {
+  constexpr Lane kJobs{"jobs", Lane::Work::kBackground, Lane::Order::kSideBySide};
+  for (const bool is_shared : {false, true}) {
+    std::latch four_inside(4);
+    std::latch flushed(1);
+    std::atomic<int> started{0};
+    auto scheduler = is_shared ? MakeSharedThreads(4)->MakeScheduler() : MakeThreadScheduler(4);
+    for (int i = 0; i < 10; ++i) {
+      scheduler->Submit(kJobs, [&] {
+        if (++started <= 4) {
+          four_inside.count_down();
+        }
+        flushed.wait();
+      });
+    }
+    four_inside.wait();
+    EXPECT_FALSE(scheduler->OfferWork(Lane::Work::kBackground, [] { return false; }));
+    EXPECT_TRUE(scheduler->OfferWork(Lane::Work::kLong, [] { return false; }));
+    scheduler->Submit(kFirstLane, [&] {
+      EXPECT_EQ(started, 4);
+      flushed.count_down();
+    });
+    scheduler.reset();
+    EXPECT_EQ(started, 10);
+  }
+}
+
+TEST(ThreadScheduler, OfferedWorkGivesWayToATask) {
+  Event helping;
+  Event ran;
+  auto scheduler = MakeThreadScheduler(1);
+  ASSERT_TRUE(scheduler->OfferWork(Lane::Work::kBackground, [&] {
+    helping.Happen();
+    return true;
+  }));
+  helping.WaitIn(*scheduler);
+  scheduler->Submit(kSecondLane, [&] { ran.Happen(); });
+  ran.WaitIn(*scheduler);
 }
 
 TEST(ThreadScheduler, WaitsEndOnEventOrTimeout) {

@@ -10,16 +10,17 @@
 #include <algorithm>
 #include <ctime>
 #include <deque>
+#include <list>
 #include <map>
 #include <string>
 #include <string_view>
 #include <system_error>
 #include <thread>
 #include <utility>
-#include <vector>
 
 #include "base/check.h"
 #include "env/posix_descriptor.h"
+#include "env/usable_cpus.h"
 #include "firn/result.h"
 
 namespace firn {
@@ -64,34 +65,30 @@ Result<void> StartThread(std::thread& thread, Work work) {
   return {};
 }
 
-// A scheduler runs on a pool that is either its own, with one thread per lane, or shared. One mutex
-// guards the pool's queues, timers and thread lifetimes; tasks run without it.
+// A scheduler runs on a pool that is either its own or shared. One mutex guards the pool's queues,
+// timers and thread lifetimes; tasks run without it.
 
 namespace {
 
 using std::chrono::nanoseconds;
 
-// Threads that serve one queue.
+constexpr std::chrono::seconds kIdleThreadLifetime{10};
+
+bool HasLowPriority(Lane::Work work) {
+  return work == Lane::Work::kBackground || work == Lane::Work::kOptional;
+}
+
+// Threads that serve one queue. The first stays; the others are optional.
 struct ThreadGroup {
   std::string_view name;
-  std::size_t threads = 1;
-  bool low_priority = false;
+  std::size_t threads_max = 1;
+  Lane::Work work = Lane::Work::kShort;
+
+  bool has_low_priority() const { return HasLowPriority(work); }
 };
 
-// In a shared pool, lanes with similar tasks share threads.
-constexpr ThreadGroup SharedGroupOf(Lane::Work work) {
-  switch (work) {
-    case Lane::Work::kLong: return {"firn-flushes", 4};
-    case Lane::Work::kBackground: return {"firn-merges", 2, true};
-    case Lane::Work::kOptional: return {"firn-scrubs", 1, true};
-    case Lane::Work::kShort: break;
-  }
-  return {"firn-short", 2};
-}
-
-constexpr ThreadGroup PrivateGroupOf(Lane lane) {
-  return {lane.name, 1, SharedGroupOf(lane.work).low_priority};
-}
+// A new thread inherits the priority, and cannot raise it.
+thread_local bool is_low_priority_thread = false;
 
 // Unlike CLOCK_MONOTONIC, keeps running during suspend, so that staleness bounds and deadlines
 // still hold after a resume.
@@ -113,19 +110,23 @@ class BootTimeClock final : public Clock {
 // The tasks of one lane of one scheduler.
 struct Strand {
   std::deque<std::function<void()>> tasks;
-  bool is_active = false;  // Running or queued.
+  bool is_serial = true;
+  std::size_t active = 0;  // Tasks that run, or are ready to.
 };
 
 using Strands = std::map<std::string_view, Strand>;  // By lane.
 
 class ThreadPool final : public SharedThreads {
  public:
-  explicit ThreadPool(bool is_shared) : is_shared_(is_shared) {}
+  ThreadPool(bool is_shared, unsigned threads)
+      : is_shared_(is_shared), threads_max_(threads != 0 ? threads : std::max(2U, UsableCpus())) {}
   ~ThreadPool() override;
   std::shared_ptr<Scheduler> MakeScheduler() override;
 
   Result<void> Start(std::span<const Lane> lanes);
   void Submit(Strands& strands, Lane lane, std::function<void()> task);
+  bool OfferWork(Lane::Work work, std::function<bool()> step);
+  unsigned threads() const { return threads_max_; }
   // Drains a scheduler's tasks, including those submitted by other tasks.
   void Drain(const Strands& strands);
   TimerId Every(nanoseconds interval, std::function<void()> task);
@@ -133,10 +134,20 @@ class ThreadPool final : public SharedThreads {
   const Clock& clock() const { return clock_; }
 
  private:
+  using Threads = std::list<std::thread>;
+  struct Offer {
+    Lane::Work work;
+    std::function<bool()> step;
+  };
   struct Queue {
-    std::deque<Strand*> ready;
+    ThreadGroup group;
+    std::deque<Strand*> ready{};
+    std::deque<Offer> offers{};
     std::size_t threads = 0;
-    ConditionVariable changed;
+    std::size_t busy = 0;
+    ConditionVariable changed{};
+
+    std::size_t load() const { return busy + ready.size() + offers.size(); }
   };
   struct Timer {
     nanoseconds interval;
@@ -144,25 +155,33 @@ class ThreadPool final : public SharedThreads {
     std::function<void()> task;
   };
 
-  ThreadGroup GroupOf(Lane lane) const {
-    return is_shared_ ? SharedGroupOf(lane.work) : PrivateGroupOf(lane);
-  }
-  // After a failure, the next call starts the missing threads.
-  Result<Queue*> StartGroup(const ThreadGroup& group) FIRN_REQUIRES(mutex_);
+  ThreadGroup GroupOf(Lane lane) const;
+  Queue& QueueOf(const ThreadGroup& group) FIRN_REQUIRES(mutex_);
+  Result<void> AddThread(Queue& queue) FIRN_REQUIRES(mutex_);
+  // Returns false if the queue lacks a thread for `load` tasks at once, and none can start.
+  bool TryProvideFor(Queue& queue, std::size_t load) FIRN_REQUIRES(mutex_);
+  std::size_t LoadOf(Lane::Work work) const FIRN_REQUIRES(mutex_);
+  // Whether a thread may help with such work if the pool gets `more` tasks.
+  bool HasRoomForOffers(Lane::Work work, std::size_t more) const FIRN_REQUIRES(mutex_);
   Result<void> StartTimers() FIRN_REQUIRES(mutex_) {
     return StartThread(timer_thread_, [this] { RunTimers(); });
   }
   void StopTimers() FIRN_EXCLUDES(mutex_);
-  void RunTasks(const ThreadGroup& group, Queue& queue) FIRN_EXCLUDES(mutex_);
+  void RunTasks(Queue& queue, Threads::iterator self) FIRN_EXCLUDES(mutex_);
+  bool AwaitWork(Queue& queue) FIRN_REQUIRES(mutex_);
+  void RunTask(Queue& queue) FIRN_REQUIRES(mutex_);
+  void RunOffer(Queue& queue) FIRN_REQUIRES(mutex_);
   void RunTimers() FIRN_EXCLUDES(mutex_);
 
   const bool is_shared_;
+  const unsigned threads_max_;
   const BootTimeClock clock_{};
   Mutex mutex_;
   std::map<std::string_view, Queue> queues_ FIRN_GUARDED_BY(mutex_);  // By thread group.
   ConditionVariable task_ended_;
   bool stopping_ FIRN_GUARDED_BY(mutex_) = false;
-  std::vector<std::thread> threads_ FIRN_GUARDED_BY(mutex_);
+  Threads threads_ FIRN_GUARDED_BY(mutex_);
+  Threads ended_ FIRN_GUARDED_BY(mutex_);  // The last one, which the next one joins.
   std::map<TimerId, Timer> timers_ FIRN_GUARDED_BY(mutex_);
   TimerId last_timer_ FIRN_GUARDED_BY(mutex_) = 0;
   TimerId running_timer_ FIRN_GUARDED_BY(mutex_) = 0;
@@ -173,14 +192,15 @@ class ThreadPool final : public SharedThreads {
 
 ThreadPool::~ThreadPool() {
   StopTimers();
-  std::vector<std::thread> threads;
+  Threads threads;
   {
     MutexLock lock(mutex_);
     stopping_ = true;
     for (auto& [name, queue] : queues_) {
       queue.changed.NotifyAll();
     }
-    threads = std::move(threads_);
+    threads.splice(threads.end(), threads_);
+    threads.splice(threads.end(), ended_);
   }
   for (std::thread& thread : threads) {
     thread.join();
@@ -205,34 +225,60 @@ void ThreadPool::Drain(const Strands& strands) {
     StopTimers();  // They might submit more.
   }
   MutexLock lock(mutex_);
-  const auto is_active = [](const auto& entry) { return entry.second.is_active; };
+  const auto is_active = [](const auto& entry) { return entry.second.active > 0; };
   while (std::ranges::any_of(strands, is_active)) {  // A task may submit to any lane.
     task_ended_.Wait(mutex_);
   }
 }
 
-// A shared pool starts the threads that every database needs, whichever lanes are requested.
+ThreadGroup ThreadPool::GroupOf(Lane lane) const {
+  if (lane.work == Lane::Work::kBackground) {
+    return {"firn-compact", threads_max_, lane.work};
+  }
+  if (!is_shared_) {
+    return {lane.name, lane.order == Lane::Order::kSerial ? 1 : threads_max_, lane.work};
+  }
+  if (lane.work == Lane::Work::kOptional) {
+    return {"firn-scrubs", 1, lane.work};
+  }
+  // These wait for the disk much of the time.
+  return {lane.work == Lane::Work::kLong ? "firn-flushes" : "firn-short",
+          std::max(4U, threads_max_), lane.work};
+}
+
+ThreadPool::Queue& ThreadPool::QueueOf(const ThreadGroup& group) {
+  Queue& queue = queues_[group.name];
+  if (queue.threads == 0) {
+    queue.group = group;
+  }
+  return queue;
+}
+
 Result<void> ThreadPool::Start(std::span<const Lane> lanes) {
   MutexLock lock(mutex_);
-  if (is_shared_) {
-    for (const Lane::Work work : {Lane::Work::kLong, Lane::Work::kBackground, Lane::Work::kShort}) {
-      FIRN_TRY(StartGroup(SharedGroupOf(work)));
-    }
-  }
   for (const Lane lane : lanes) {
-    FIRN_TRY(StartGroup(GroupOf(lane)));
+    if (Queue& queue = QueueOf(GroupOf(lane)); queue.threads == 0) {
+      FIRN_TRY(AddThread(queue));
+    }
   }
   return StartTimers();
 }
 
-Result<ThreadPool::Queue*> ThreadPool::StartGroup(const ThreadGroup& group) {
-  Queue* queue = &queues_[group.name];
-  for (; queue->threads < group.threads; ++queue->threads) {
-    std::thread thread;
-    FIRN_TRY(StartThread(thread, [this, group, queue] { RunTasks(group, *queue); }));
-    threads_.push_back(std::move(thread));
+Result<void> ThreadPool::AddThread(Queue& queue) {
+  const auto thread = threads_.emplace(threads_.end());
+  Result<void> started = StartThread(*thread, [this, &queue, thread] { RunTasks(queue, thread); });
+  if (started) {
+    ++queue.threads;
+  } else {
+    threads_.erase(thread);
   }
-  return queue;
+  return started;
+}
+
+bool ThreadPool::TryProvideFor(Queue& queue, std::size_t load) {
+  return load <= queue.threads || (queue.threads < queue.group.threads_max && !stopping_ &&
+                                   (queue.group.has_low_priority() || !is_low_priority_thread) &&
+                                   AddThread(queue).has_value());
 }
 
 void ThreadPool::Submit(Strands& strands, Lane lane, std::function<void()> task) {
@@ -240,46 +286,119 @@ void ThreadPool::Submit(Strands& strands, Lane lane, std::function<void()> task)
   {
     MutexLock lock(mutex_);
     Strand& strand = strands[lane.name];
+    strand.is_serial = lane.order == Lane::Order::kSerial;
     strand.tasks.push_back(std::move(task));
-    if (std::exchange(strand.is_active, true)) {
+    if (strand.is_serial && strand.active > 0) {
       return;
     }
-    queue = StartGroup(GroupOf(lane)).value();
+    ++strand.active;
+    queue = &QueueOf(GroupOf(lane));
     queue->ready.push_back(&strand);
+    if (!TryProvideFor(*queue, queue->load()) && queue->threads == 0) {
+      AddThread(*queue).value();
+    }
   }
   queue->changed.NotifyOne();  // Outside the mutex, so that the woken thread does not block on it.
 }
 
-void ThreadPool::RunTasks(const ThreadGroup& group, Queue& queue) {
-  pthread_setname_np(pthread_self(), std::string(group.name).c_str());
-  if (group.low_priority) {
+std::size_t ThreadPool::LoadOf(Lane::Work work) const {
+  std::size_t load = 0;
+  for (const auto& [name, queue] : queues_) {
+    load += queue.group.work == work ? queue.load() : 0;
+  }
+  return load;
+}
+
+// Work that someone waits for displaces background work, but leaves a CPU to the program, whose
+// threads have the same priority.
+bool ThreadPool::HasRoomForOffers(Lane::Work work, std::size_t more) const {
+  const std::size_t program = work == Lane::Work::kUrgent ? 0 : 1;
+  const std::size_t others = HasLowPriority(work) ? LoadOf(Lane::Work::kBackground) : program;
+  return LoadOf(Lane::Work::kLong) + others + more <= threads_max_;
+}
+
+bool ThreadPool::OfferWork(Lane::Work work, std::function<bool()> step) {
+  Queue* queue = nullptr;
+  {
+    MutexLock lock(mutex_);
+    queue =
+        &QueueOf(HasLowPriority(work) ? GroupOf({.name = {}, .work = Lane::Work::kBackground})
+                                      : ThreadGroup{"firn-help", threads_max_, Lane::Work::kLong});
+    if (!HasRoomForOffers(work, 1) || !TryProvideFor(*queue, queue->load() + 1)) {
+      return false;
+    }
+    queue->offers.push_back({work, std::move(step)});
+  }
+  queue->changed.NotifyOne();
+  return true;
+}
+
+void ThreadPool::RunTasks(Queue& queue, Threads::iterator self) {
+  pthread_setname_np(pthread_self(), std::string(queue.group.name).c_str());
+  is_low_priority_thread = queue.group.has_low_priority();
+  if (is_low_priority_thread) {
     // On Linux, priority is per thread. Failure only affects performance.
     setpriority(PRIO_PROCESS, static_cast<id_t>(::syscall(SYS_gettid)), kLowPriority);
   }
-  mutex_.Lock();
-  for (;;) {
-    while (queue.ready.empty() && !stopping_) {
-      queue.changed.Wait(mutex_);
+  Threads earlier;
+  {
+    MutexLock lock(mutex_);
+    while (AwaitWork(queue)) {
+      ++queue.busy;
+      queue.ready.empty() ? RunOffer(queue) : RunTask(queue);
+      --queue.busy;
     }
-    if (queue.ready.empty()) {
-      break;
+    --queue.threads;
+    if (!stopping_) {
+      earlier.swap(ended_);
+      ended_.splice(ended_.end(), threads_, self);
     }
-    Strand& strand = *queue.ready.front();
-    queue.ready.pop_front();
-    std::function<void()> task = std::move(strand.tasks.front());
-    strand.tasks.pop_front();
-    mutex_.Unlock();
-    task();
-    task = nullptr;  // Destroy its captures outside the mutex, before the lane looks idle.
-    mutex_.Lock();
-    strand.is_active = !strand.tasks.empty();
-    if (strand.is_active) {
-      queue.ready.push_back(&strand);  // Round robin.
-      queue.changed.NotifyOne();
-    }
-    task_ended_.NotifyAll();
   }
+  for (std::thread& thread : earlier) {
+    thread.join();
+  }
+}
+
+// Returns false if the thread is to end.
+bool ThreadPool::AwaitWork(Queue& queue) {
+  const nanoseconds deadline = clock_.Now() + kIdleThreadLifetime;
+  while (queue.ready.empty() && queue.offers.empty()) {
+    const nanoseconds left = deadline - clock_.Now();
+    if (stopping_ || (queue.threads > 1 && left.count() <= 0)) {
+      return false;
+    }
+    queue.threads > 1 ? queue.changed.WaitFor(mutex_, left) : queue.changed.Wait(mutex_);
+  }
+  return true;
+}
+
+void ThreadPool::RunTask(Queue& queue) {
+  Strand& strand = *queue.ready.front();
+  queue.ready.pop_front();
+  std::function<void()> task = std::move(strand.tasks.front());
+  strand.tasks.pop_front();
   mutex_.Unlock();
+  task();
+  task = nullptr;  // Destroy its captures outside the mutex, before the lane looks idle.
+  mutex_.Lock();
+  if (strand.is_serial && !strand.tasks.empty()) {
+    queue.ready.push_back(&strand);  // Round robin.
+  } else {
+    --strand.active;
+  }
+  task_ended_.NotifyAll();
+}
+
+void ThreadPool::RunOffer(Queue& queue) {
+  Offer offer = std::move(queue.offers.front());
+  queue.offers.pop_front();
+  mutex_.Unlock();
+  for (bool is_wanted = true; is_wanted && offer.step();) {
+    MutexLock lock(mutex_);
+    is_wanted = HasRoomForOffers(offer.work, 0);
+  }
+  offer.step = nullptr;
+  mutex_.Lock();
 }
 
 TimerId ThreadPool::Every(nanoseconds interval, std::function<void()> task) {
@@ -338,6 +457,10 @@ class ThreadScheduler final : public Scheduler {
   void Submit(Lane lane, std::function<void()> task) override {
     pool_->Submit(strands_, lane, std::move(task));
   }
+  unsigned threads() const override { return pool_->threads(); }
+  bool OfferWork(Lane::Work work, std::function<bool()> step) override {
+    return pool_->OfferWork(work, std::move(step));
+  }
   TimerId Every(nanoseconds interval, std::function<void()> task) override {
     return pool_->Every(interval, std::move(task));
   }
@@ -375,12 +498,12 @@ std::shared_ptr<Scheduler> ThreadPool::MakeScheduler() {
 
 }  // namespace
 
-std::shared_ptr<Scheduler> MakeThreadScheduler() {
-  return std::make_shared<ThreadPool>(/*is_shared=*/false)->MakeScheduler();
+std::shared_ptr<Scheduler> MakeThreadScheduler(unsigned threads) {
+  return std::make_shared<ThreadPool>(/*is_shared=*/false, threads)->MakeScheduler();
 }
 
-std::shared_ptr<SharedThreads> MakeSharedThreads() {
-  return std::make_shared<ThreadPool>(/*is_shared=*/true);
+std::shared_ptr<SharedThreads> MakeSharedThreads(unsigned threads) {
+  return std::make_shared<ThreadPool>(/*is_shared=*/true, threads);
 }
 
 }  // namespace firn

@@ -9,14 +9,14 @@
 
 namespace firn {
 
-// Uses one thread per lane and one for timers, started by Start or on first use. The destructor
-// drains the submitted tasks and joins the threads.
-std::shared_ptr<Scheduler> MakeThreadScheduler();
+// Background lanes share up to `threads` threads of low priority; 0 means one for each usable CPU,
+// and at least two. Every other lane, and the timers, have a thread of their own, so that they
+// never wait for background work. Threads start when there is work, and all but one of a kind end
+// after a while without. The destructor drains the submitted tasks and joins the threads.
+std::shared_ptr<Scheduler> MakeThreadScheduler(unsigned threads = 0);
 
-// A thread pool shared by many schedulers, for applications with many databases. Each scheduler has
-// its own serial lanes, which the threads serve round robin. Compactions use separate low-priority
-// threads, so that they cannot delay flushes.
-
+// A pool shared by many schedulers, for applications with many databases. Each scheduler has its
+// own lanes, and all lanes with the same kind of work share threads, which serve them round robin.
 class SharedThreads : public std::enable_shared_from_this<SharedThreads> {
  public:
   virtual ~SharedThreads() = default;
@@ -24,6 +24,6 @@ class SharedThreads : public std::enable_shared_from_this<SharedThreads> {
   virtual std::shared_ptr<Scheduler> MakeScheduler() = 0;
 };
 
-std::shared_ptr<SharedThreads> MakeSharedThreads();
+std::shared_ptr<SharedThreads> MakeSharedThreads(unsigned threads = 0);
 
 }  // namespace firn

@@ -21,7 +21,7 @@ SteppedScheduler::~SteppedScheduler() { RunUntilIdle(); }
 bool SteppedScheduler::RunOne() {
   std::vector<LaneState*> runnable;
   for (auto& [name, lane] : lanes_) {
-    if (!lane.running && !lane.tasks.empty()) {
+    if (!lane.is_held && lane.running < lane.running_max && !lane.tasks.empty()) {
       runnable.push_back(&lane);
     }
   }
@@ -31,9 +31,9 @@ bool SteppedScheduler::RunOne() {
   LaneState& lane = *runnable[random_.Below(runnable.size())];
   const std::function<void()> task = std::move(lane.tasks.front());
   lane.tasks.pop_front();
-  lane.running = true;
+  lane.most_running = std::max(lane.most_running, ++lane.running);
   task();
-  lane.running = false;
+  --lane.running;
   return true;
 }
 
@@ -51,7 +51,29 @@ std::size_t SteppedScheduler::pending() const {
 }
 
 void SteppedScheduler::Submit(Lane lane, std::function<void()> task) {
-  lanes_[lane.name].tasks.push_back(std::move(task));
+  LaneState& state = lanes_[lane.name];
+  state.running_max = lane.order == Lane::Order::kSerial ? 1 : threads_;
+  state.tasks.push_back(std::move(task));
+}
+
+bool SteppedScheduler::OfferWork(Lane::Work work, std::function<bool()> step) {
+  constexpr Lane kHelpLane{"help", Lane::Work::kLong, Lane::Order::kSideBySide};
+  if (threads_ == 1 || lanes_[kHelpLane.name].tasks.size() + 1 >= threads_ ||
+      random_.Below(8) == 0) {
+    return false;
+  }
+  Submit(kHelpLane, [this, work, step = std::move(step)] {
+    if (step()) {
+      ++steps_helped_;
+      OfferWork(work, step);
+    }
+  });
+  return true;
+}
+
+void SteppedScheduler::Yield() {
+  while (threads_ > 1 && random_.Below(3) != 0 && RunOne()) {
+  }
 }
 
 TimerId SteppedScheduler::Every(nanoseconds interval, std::function<void()> task) {

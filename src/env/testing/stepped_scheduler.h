@@ -4,6 +4,9 @@
 // request or during a wait, and the seed picks the next lane. As with threads, each lane runs its
 // tasks serially: a waiting task blocks its own lane but not the others.
 //
+// With more than one simulated thread, it accepts offered work, and a task that yields may be
+// interrupted by others, which end before it continues.
+//
 // Aborts if the code under test deadlocks. Not thread-safe.
 #pragma once
 
@@ -20,7 +23,8 @@ namespace firn {
 
 class SteppedScheduler final : public Scheduler {
  public:
-  explicit SteppedScheduler(std::uint64_t seed) : random_(seed) {}
+  explicit SteppedScheduler(std::uint64_t seed, unsigned threads = 1)
+      : random_(seed), threads_(threads) {}
   ~SteppedScheduler() override;  // Runs the tasks already submitted.
 
   // Runs one task; false when none can run.
@@ -32,9 +36,16 @@ class SteppedScheduler final : public Scheduler {
   // Sets how far the wall clock is ahead of the right time.
   void SetWallClockError(std::chrono::milliseconds error) { clock_.error = error; }
   // While a lane is held its tasks wait, as behind one that hangs.
-  void HoldLane(Lane lane, bool is_held) { lanes_[lane.name].running = is_held; }
+  void HoldLane(Lane lane, bool is_held) { lanes_[lane.name].is_held = is_held; }
+  // The most tasks of the lane that have been under way at once.
+  unsigned MostAtOnce(Lane lane) { return lanes_[lane.name].most_running; }
+  // The steps of offered work that found something to do.
+  std::uint64_t steps_helped() const { return steps_helped_; }
 
   void Submit(Lane lane, std::function<void()> task) override;
+  unsigned threads() const override { return threads_; }
+  bool OfferWork(Lane::Work work, std::function<bool()> step) override;
+  void Yield() override;
   TimerId Every(std::chrono::nanoseconds interval, std::function<void()> task) override;
   void Cancel(TimerId timer) override;
   // Runs tasks, and when none can run moves on to the next timer.
@@ -56,7 +67,10 @@ class SteppedScheduler final : public Scheduler {
   };
   struct LaneState {
     std::deque<std::function<void()>> tasks;
-    bool running = false;
+    unsigned running = 0;
+    unsigned running_max = 1;
+    unsigned most_running = 0;
+    bool is_held = false;
   };
   struct Timer {
     std::chrono::nanoseconds interval;
@@ -69,6 +83,8 @@ class SteppedScheduler final : public Scheduler {
   void MoveTo(std::chrono::nanoseconds time);
 
   Random random_;
+  const unsigned threads_;
+  std::uint64_t steps_helped_ = 0;
   SkewedClock clock_;
   std::map<std::string_view, LaneState> lanes_;  // By name.
   std::map<TimerId, Timer> timers_;
