@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/key_head.h"
 #include "sstable/blob_census.h"
 #include "sstable/table_cursor.h"
 #include "sstable/table_scan.h"
@@ -198,6 +199,17 @@ std::string_view EntryChecker::Check(const Entry& entry, const Block& block) {
 }
 
 }  // namespace
+
+std::string Table::ApproximateKeyAt(double fraction) const {
+  const Block& separators = index_.separators();
+  const std::uint32_t block =
+      std::min(static_cast<std::uint32_t>(fraction * separators.count()), separators.count() - 1);
+  std::string key(separators.prefix());
+  key.resize(separators.KeyBytes(block) + kHeadBytes);
+  separators.StoreSuffix(block, key.data() + separators.prefix().size());
+  key.resize(separators.KeyBytes(block));
+  return key;
+}
 
 Result<std::uint64_t> Table::Verify() const {
   EntryChecker checker;

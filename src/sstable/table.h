@@ -82,6 +82,9 @@ class Table : public std::enable_shared_from_this<Table> {
                                            static_cast<double>(index_.block_count());
   }
 
+  // Returns a key with about this fraction of the table before it. Requires entries.
+  std::string ApproximateKeyAt(double fraction) const;
+
   // Reads the whole file and checks every block, the order of all entries, and that index, filter
   // and properties agree with them. Returns the bytes of data blocks read.
   Result<std::uint64_t> Verify() const;

@@ -13,12 +13,12 @@ namespace firn {
 using table_format::BlockExtent;
 
 Table::Scan::Scan(std::shared_ptr<const Table> table, Cached cached, std::uint64_t read_bytes,
-                  LargeValues large_values)
+                  LargeValues large_values, std::string_view from)
     : table_(std::move(table)),
       cached_(cached),
       read_bytes_(read_bytes),
       large_values_(large_values) {
-  EnterBlock(0);
+  from.empty() ? EnterBlock(0) : Seek(from);
 }
 
 void Table::Scan::Seek(std::string_view key) {

@@ -30,10 +30,11 @@ class Table::Scan {
 
   static constexpr std::uint64_t kReadBytes = std::uint64_t{512} << 10;
 
-  // Starts at the first entry. Reads and buffers about `read_bytes` at a time, at least one block.
+  // Starts at the first key >= `from`. Reads and buffers about `read_bytes` at a time, at least one
+  // block.
   explicit Scan(std::shared_ptr<const Table> table, Cached cached = Cached::kUse,
                 std::uint64_t read_bytes = kReadBytes,
-                LargeValues large_values = LargeValues::kLoaded);
+                LargeValues large_values = LargeValues::kLoaded, std::string_view from = {});
   Scan(const Scan&) = delete;
   Scan& operator=(const Scan&) = delete;
 

@@ -35,9 +35,8 @@ Result<std::unique_ptr<TableWriter>> TableWriter::Create(TableWriterOptions opti
 TableWriter::TableWriter(TableWriterOptions options, std::unique_ptr<AppendableFile> file)
     : options_(std::move(options)),
       file_(options_.files, options_.path, std::move(file)),
-      compressor_(options_.compression),
       expiries_(options_.now),
-      last_shrank_(compressor_.codec() != Codec::kNone) {
+      last_shrank_(options_.compression != Compression::kNone) {
   buffer_.reserve(kAppendBytes + 4 * options_.block_bytes);
   if (options_.bloom_bits_per_key != 0) {
     hashes_.reserve(options_.expected_entries);
@@ -102,35 +101,16 @@ bool TableWriter::TryAvoidLongSeparator(const Entry& entry) {
 }
 
 Result<void> TableWriter::AddBlock(const Entry& entry, Compression compression) {
-  const std::size_t start = buffer_.size();
-  std::string& raw = compression == Compression::kNone ? buffer_ : raw_;
-  raw_.clear();
+  Count(entry, CheckOrder(entry));
   block_.AddWithoutValue(entry);
-  block_.Finish(raw);
-  raw.append(entry.value);
-  if (compression == Compression::kNone) {
-    return EndBlockOf(entry, start, Codec::kNone, buffer_.size() - start);
-  }
-  return EndBlockOf(entry, start, AppendCompressed(CompressorFor(compression)), raw_.size());
+  return StoreBlock({last_key_, last_sequence_, std::nullopt, true}, compression, entry.value);
 }
 
 Result<void> TableWriter::CopyBlock(const Entry& entry, const StoredBlock& block) {
-  const std::size_t start = buffer_.size();
-  buffer_.append(block.content);
-  return EndBlockOf(entry, start, block.codec, block.raw_bytes);
-}
-
-// The entry's block is in the buffer from `start` on.
-Result<void> TableWriter::EndBlockOf(const Entry& entry, std::size_t start, Codec codec,
-                                     std::size_t raw_bytes) {
-  const std::uint64_t at = written_bytes_ + start;
-  table_format::PutTrailer(buffer_, start, codec, {options_.table_id, at});
-  index_.AddLast({.offset = at,
-                  .stored_bytes = static_cast<std::uint32_t>(buffer_.size() - start),
-                  .raw_bytes = static_cast<std::uint32_t>(raw_bytes)},
-                 entry.key);
+  FIRN_TRY(queue_.Drain());
   Count(entry, CheckOrder(entry));
-  return buffer_.size() >= kAppendBytes ? FlushBuffer() : Result<void>{};
+  queued_ends_.push_back({last_key_, last_sequence_, std::nullopt, true});
+  return TakeCompressed(block);
 }
 
 // Ends uncompressed blocks on a page boundary, so that reads touch as few pages as possible.
@@ -140,15 +120,6 @@ std::size_t TableWriter::RoomForBlock() const {
   const std::uint64_t distance = page_end > aim ? page_end - aim : aim - page_end;
   const bool aligns = !last_shrank_ && distance <= options_.block_bytes / 4;
   return static_cast<std::size_t>((aligns ? page_end : aim) - offset()) - kTrailerBytes;
-}
-
-// Pads the last buffered block to the page boundary if the gap is small.
-void TableWriter::PadBlock() {
-  const std::uint64_t end = offset() + kTrailerBytes;
-  const std::size_t missing = -end & (kPageBytes - 1);
-  if (!last_stands_alone_ && missing <= options_.block_bytes / kPaddingShare) {
-    buffer_.append(missing, '\0');
-  }
 }
 
 void TableWriter::Count(const Entry& entry, bool new_key) {
@@ -176,23 +147,81 @@ Result<void> TableWriter::FinishBlock(const Entry& next) {
   if (splits_key) {
     block_.MarkMultiVersion();
   }
-  if (buffer_.size() + block_.estimated_bytes() + kPageBytes > buffer_.capacity()) {
-    FIRN_TRY(FlushBuffer());  // Keeps one value from doubling the buffer.
-  }
-  FIRN_TRY_ASSIGN(const BlockExtent extent, StoreBlock());
-  index_.Add(extent, {.key = last_key_, .sequence = last_sequence_, .value = {}}, next.key);
+  FIRN_TRY(StoreBlock({last_key_, last_sequence_, std::string(next.key), last_stands_alone_},
+                      CompressionFor(last_key_)));
   if (splits_key) {
     block_.MarkMultiVersion();  // The next block, which was started by StoreBlock.
+  }
+  return {};
+}
+
+Result<void> TableWriter::StoreBlock(BlockEnd end, Compression compression,
+                                     std::string_view value) {
+  if (large_value_ == nullptr && compression != Compression::kNone) {
+    block_.Finish(queue_.buffer());
+    queue_.buffer().append(value);
+    const bool needs_offset = !last_shrank_ && !end.stands_alone;  // See RoomForBlock.
+    queued_ends_.push_back(std::move(end));
+    FIRN_TRY(queue_.Push(compression));
+    return needs_offset ? queue_.Drain() : Result<void>();
+  }
+  FIRN_TRY(queue_.Drain());
+  if (large_value_ != nullptr) {
+    return StoreLargeValue(end);
+  }
+  FIRN_TRY(MakeRoom(block_.estimated_bytes()));
+  const std::size_t start = buffer_.size();
+  block_.Finish(buffer_);
+  buffer_.append(value);
+  return EndBlock(end, start, Codec::kNone, 0);
+}
+
+Result<void> TableWriter::TakeCompressed(const StoredBlock& block) {
+  const BlockEnd end = std::move(queued_ends_.front());
+  queued_ends_.pop_front();
+  last_shrank_ = end.stands_alone ? last_shrank_ : block.codec != Codec::kNone;
+  FIRN_TRY(MakeRoom(block.content.size()));
+  const std::size_t start = buffer_.size();
+  buffer_.append(block.content);
+  return EndBlock(end, start, block.codec, block.raw_bytes);
+}
+
+// Keeps one value from doubling the buffer.
+Result<void> TableWriter::MakeRoom(std::size_t bytes) {
+  return buffer_.size() + bytes + kPageBytes > buffer_.capacity() ? FlushBuffer() : Result<void>();
+}
+
+// The block is in the buffer from `start` on. An uncompressed one is padded to the page boundary if
+// the gap is small.
+Result<void> TableWriter::EndBlock(const BlockEnd& end, std::size_t start, Codec codec,
+                                   std::size_t raw_bytes) {
+  if (codec == Codec::kNone) {
+    const std::size_t missing = -(offset() + kTrailerBytes) & (kPageBytes - 1);
+    if (!end.stands_alone && missing <= options_.block_bytes / kPaddingShare) {
+      buffer_.append(missing, '\0');
+    }
+    raw_bytes = buffer_.size() - start;
+  }
+  const std::uint64_t at = written_bytes_ + start;
+  table_format::PutTrailer(buffer_, start, codec, {options_.table_id, at});
+  return AddToIndex({.offset = at,
+                     .stored_bytes = static_cast<std::uint32_t>(buffer_.size() - start),
+                     .raw_bytes = static_cast<std::uint32_t>(raw_bytes)},
+                    end);
+}
+
+Result<void> TableWriter::AddToIndex(const BlockExtent& extent, const BlockEnd& end) {
+  if (end.next_key) {
+    index_.Add(extent, {.key = end.last_key, .sequence = end.last_sequence, .value = {}},
+               *end.next_key);
+  } else {
+    index_.AddLast(extent, end.last_key);
   }
   return buffer_.size() >= kAppendBytes ? FlushBuffer() : Result<void>{};
 }
 
-Result<BlockExtent> TableWriter::StoreBlock() {
-  return large_value_ == nullptr ? StoreSmallBlock() : StoreLargeValue();
-}
-
 // Streams the block, holding one piece in memory at a time.
-Result<BlockExtent> TableWriter::StoreLargeValue() {
+Result<void> TableWriter::StoreLargeValue(const BlockEnd& end) {
   const std::unique_ptr<ValueSource> value = std::move(large_value_);
   const std::uint64_t start = offset();
   Hasher64 content;
@@ -213,66 +242,16 @@ Result<BlockExtent> TableWriter::StoreLargeValue() {
   }
   const auto raw_bytes = static_cast<std::uint32_t>(offset() - start);
   table_format::PutTrailer(buffer_, content, {options_.table_id, start});
-  return BlockExtent{.offset = start,
+  return AddToIndex({.offset = start,
                      .stored_bytes = static_cast<std::uint32_t>(raw_bytes + kTrailerBytes),
-                     .raw_bytes = raw_bytes};
-}
-
-// Appends the block to the buffer, uncompressed unless it shrinks by an eighth.
-BlockExtent TableWriter::StoreSmallBlock() {
-  const std::size_t start = buffer_.size();
-  BlockExtent extent{.offset = offset()};
-  std::size_t raw_bytes = 0;
-  Codec codec = Codec::kNone;
-  Compressor& compressor = CompressorFor(CompressionFor(last_key_));
-  if (compressor.codec() == Codec::kNone) {
-    block_.Finish(buffer_);
-  } else {
-    raw_.clear();
-    block_.Finish(raw_);
-    raw_bytes = raw_.size();
-    codec = AppendCompressed(compressor);
-    last_shrank_ = last_stands_alone_ ? last_shrank_ : codec != Codec::kNone;
-  }
-  if (codec == Codec::kNone) {
-    PadBlock();
-    raw_bytes = buffer_.size() - start;
-  }
-  table_format::PutTrailer(buffer_, start, codec, {options_.table_id, extent.offset});
-  extent.stored_bytes = static_cast<std::uint32_t>(buffer_.size() - start);
-  extent.raw_bytes = static_cast<std::uint32_t>(raw_bytes);
-  return extent;
+                     .raw_bytes = raw_bytes},
+                    end);
 }
 
 // If a block spans keyspaces, the last one determines the codec.
 Compression TableWriter::CompressionFor(std::string_view key) const {
   return options_.codecs == nullptr ? options_.compression
                                     : options_.codecs->CodecFor(key, options_.compression);
-}
-
-Compressor& TableWriter::CompressorFor(Compression compression) {
-  if (compression == options_.compression) [[likely]] {
-    return compressor_;
-  }
-  std::unique_ptr<Compressor>& other = others_[static_cast<std::size_t>(compression)];
-  if (other == nullptr) {
-    other = std::make_unique<Compressor>(compression);
-  }
-  return *other;
-}
-
-// Appends raw_, compressed if that makes it an eighth smaller. Returns how it is stored.
-Codec TableWriter::AppendCompressed(Compressor& compressor) {
-  const std::size_t start = buffer_.size();
-  const std::size_t room = raw_.size() - (raw_.size() + 7) / 8;
-  buffer_.resize(start + room);
-  const std::size_t used = compressor.Compress(raw_, {buffer_.data() + start, room});
-  buffer_.resize(start + used);
-  if (used == 0) {
-    buffer_.append(raw_);
-    return Codec::kNone;
-  }
-  return compressor.codec();
 }
 
 Extent TableWriter::StoreSection(std::string_view bytes) {
@@ -301,8 +280,9 @@ Result<void> TableWriter::Append(std::size_t bytes) {
 
 std::uint64_t TableWriter::estimated_file_bytes() const {
   const std::uint64_t filter = hashes_.size() * options_.bloom_bits_per_key / 8;
-  return offset() + block_.estimated_bytes() + filter + index_.estimated_bytes() +
-         last_key_.size() + properties_.smallest_key.size() + table_format::kFooterBytes;
+  return offset() + queue_.estimated_bytes() + block_.estimated_bytes() + filter +
+         index_.estimated_bytes() + last_key_.size() + properties_.smallest_key.size() +
+         table_format::kFooterBytes;
 }
 
 Result<TableProperties> TableWriter::Finish() {
@@ -314,9 +294,10 @@ Result<TableProperties> TableWriter::Finish() {
 Result<TableProperties> TableWriter::Complete() {
   FIRN_CHECK(file_.is_open());
   if (!block_.empty()) {
-    FIRN_TRY_ASSIGN(const BlockExtent extent, StoreBlock());
-    index_.AddLast(extent, last_key_);
+    FIRN_TRY(StoreBlock({last_key_, last_sequence_, std::nullopt, last_stands_alone_},
+                        CompressionFor(last_key_)));
   }
+  FIRN_TRY(queue_.Drain());
   properties_.largest_key = last_key_;
   properties_.block_count = index_.block_count();
   FIRN_TRY(StoreDescription());
@@ -332,15 +313,15 @@ Result<void> TableWriter::StoreDescription() {
                                         .filter_probes = filter.probes(),
                                         .filter = StoreSection(filter.bytes()),
                                         .index = {}};
-  raw_.clear();
-  index_.Finish(raw_);
-  description.index = StoreSection(raw_);
+  std::string section;
+  index_.Finish(section);
+  description.index = StoreSection(section);
   description.sample = options_.stores_sample ? sampler_.Encode(options_.now) : std::string();
   blobs_.MoveTo(description);
   properties_.blob_uses = description.properties.blob_uses;
-  raw_.clear();
-  table_format::PutDescription(raw_, description);
-  const Extent properties = StoreSection(raw_);
+  section.clear();
+  table_format::PutDescription(section, description);
+  const Extent properties = StoreSection(section);
   table_format::PutFooter(
       buffer_,
       {.table_id = options_.table_id,

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Writes one table sequentially from sorted entries. Blocks are built, compressed and checksummed
-// in reused buffers and written in large appends. Large values are streamed through a small buffer.
-// The table is unreadable until Finish, which also syncs the file; the caller must sync the
+// Writes one table sequentially from sorted entries. Blocks are built in reused buffers, compressed
+// by a CompressionQueue, and written in large appends. Large values are streamed through a small
+// buffer. The table is unreadable until Finish, which also syncs the file; the caller must sync the
 // directory. Not thread-safe. Any call may block on I/O.
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,6 +26,7 @@
 #include "format/value_source.h"
 #include "sstable/blob_census.h"
 #include "sstable/block_memory.h"
+#include "sstable/compression_queue.h"
 #include "sstable/table_format.h"
 #include "sstable/table_index.h"
 #include "sstable/table_sample.h"
@@ -49,6 +51,7 @@ struct TableWriterOptions {
   // half_expired_at, or the table would be compacted again and again.
   UnixTime expiry_applied_to{0};
   bool stores_sample = false;  // See table_sample.h.
+  CompressionHelp help{};
 };
 
 class TableWriter {
@@ -71,11 +74,6 @@ class TableWriter {
   // with Add and AddLarge.
   Result<void> AddBlock(const Entry& entry, Compression compression);
   // Takes the block of such an entry as another file stores it. Uses only the size of entry.value.
-  struct StoredBlock {
-    std::string_view content;
-    Codec codec;
-    std::uint32_t raw_bytes;
-  };
   Result<void> CopyBlock(const Entry& entry, const StoredBlock& block);
 
   std::uint64_t separated_bytes() const { return blobs_.separated_bytes(); }
@@ -115,13 +113,21 @@ class TableWriter {
   std::size_t RoomForBlock() const;
   void Count(const Entry& entry, bool new_key);
   Result<void> FinishBlock(const Entry& next);
-  Result<table_format::BlockExtent> StoreBlock();
-  table_format::BlockExtent StoreSmallBlock();
-  Result<void> EndBlockOf(const Entry& entry, std::size_t start, Codec codec,
-                          std::size_t raw_bytes);
-  Result<table_format::BlockExtent> StoreLargeValue();
-  Codec AppendCompressed(Compressor& compressor);
-  void PadBlock();
+  // What the index needs to know about a block, and whether it may be padded.
+  struct BlockEnd {
+    std::string last_key;
+    SequenceNumber last_sequence;
+    std::optional<std::string> next_key;  // Unset if the index is to hold the last key.
+    bool stands_alone;
+  };
+  // Stores block_, followed by `value`.
+  Result<void> StoreBlock(BlockEnd end, Compression compression, std::string_view value = {});
+  Result<void> StoreLargeValue(const BlockEnd& end);
+  Result<void> TakeCompressed(const StoredBlock& block);
+  Result<void> MakeRoom(std::size_t bytes);
+  Result<void> EndBlock(const BlockEnd& end, std::size_t start, Codec codec, std::size_t raw_bytes);
+  Result<void> AddToIndex(const table_format::BlockExtent& extent, const BlockEnd& end);
+  Compression CompressionFor(std::string_view key) const;
   table_format::Extent StoreSection(std::string_view bytes);
   Result<void> FlushBuffer();
   Result<void> Append(std::size_t bytes);
@@ -130,11 +136,9 @@ class TableWriter {
 
   const TableWriterOptions options_;
   ProvisionalFile file_;
-  Compression CompressionFor(std::string_view key) const;
-  Compressor& CompressorFor(Compression compression);
-
-  Compressor compressor_;
-  std::array<std::unique_ptr<Compressor>, 3> others_;  // For keyspaces, indexed by Compression.
+  CompressionQueue queue_{options_.help,
+                          [this](const StoredBlock& block) { return TakeCompressed(block); }};
+  std::deque<BlockEnd> queued_ends_;
   BlockBuilder block_;
   TableIndexBuilder index_;
   TableProperties properties_;
@@ -144,7 +148,6 @@ class TableWriter {
   bool holds_operands_ = false;
   std::vector<std::uint64_t, block_memory::Allocator<std::uint64_t>> hashes_;
   std::string buffer_;  // Pending output, starting at offset written_bytes_.
-  std::string raw_;     // A block before it is compressed.
   std::string last_key_;
   SequenceNumber last_sequence_;
   bool last_stands_alone_ = false;  // The block consists of one value.

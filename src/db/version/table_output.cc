@@ -40,6 +40,7 @@ Result<std::unique_ptr<TableWriter>> TableOutput::Setup::CreateWriter(
       .now = now,
       .expiry_applied_to = expiry_applied_to,
       .stores_sample = !name.is_blob_file(),
+      .help = help,
   });
 }
 

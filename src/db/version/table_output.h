@@ -47,6 +47,7 @@ class TableOutput {
     UnixTime expiry_applied_to{0};       // See TableWriterOptions.
     BlobFileGate* blob_files = nullptr;  // If null, all values stay in the table.
     int blob_generation = 0;             // The birth_level of new blob files.
+    CompressionHelp help{};
 
     Result<std::unique_ptr<TableWriter>> CreateWriter(const TableName& name,
                                                       std::uint64_t expected_entries) const;
