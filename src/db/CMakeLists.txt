@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(db
   SOURCES backup.cc blob_repair.cc
-    bulk_load.cc change_log.cc checkpoint.cc commit_queue.cc compactor.cc
+    bulk_load.cc change_log.cc checkpoint.cc commit_queue.cc compaction_pacer.cc compactor.cc
     database.cc database_handle.cc database_iterator.cc destroy.cc directory.cc directory_format.cc
     directory_lock.cc engine.cc estimate.cc event_log.cc flusher.cc health_reporter.cc
     history_reclaimer.cc insert_operation.cc iterator.cc keyspaces.cc known_tables.cc

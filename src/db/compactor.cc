@@ -2,6 +2,7 @@
 #include "db/compactor.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -14,6 +15,7 @@
 #include "db/compaction/job.h"
 #include "db/compaction/picker.h"
 #include "db/compaction/salvage.h"
+#include "db/compaction/slice_merge.h"
 #include "db/lanes.h"
 #include "db/operand_search.h"
 #include "db/view.h"
@@ -107,13 +109,25 @@ void Compactor::StartLanes() {
   if (sweep_ && !PlanSweepStep(*tree_.version(), *sweep_)) {
     sweep_.reset();
   }
-  for (const Lane lane : {kFlushLane, kCompactionLane}) {
-    const bool reviews = lane == kFlushLane && (are_accounts_stale_ || is_memtable_unchecked_);
-    if (!stopped_ && manual_ == 0 && !running_.contains(lane.name) &&
-        StateOf(lane).backoff.IsDue(setup_.Now()) && (reviews || IsDue(lane))) {
-      StateOf(lane).task.Schedule();
-    }
+  if (stopped_ || manual_ > 0) {
+    return;
   }
+  if (JobsIn(kLevel0Lane) == 0 && level0_.backoff.IsDue(setup_.Now()) &&
+      (are_accounts_stale_ || is_memtable_unchecked_ || IsDue(kLevel0Lane))) {
+    level0_task_.Schedule();
+  }
+  if (!is_deep_task_queued_ && deep_.backoff.IsDue(setup_.Now()) && IsDue(kCompactionLane)) {
+    is_deep_task_queued_ = true;
+    ++deep_tasks_;
+    setup_.scheduler().Submit(kCompactionLane, [this] { RunDeepTask(); });
+  }
+}
+
+void Compactor::AwaitLanes() {
+  level0_task_.Await();
+  MutexLock lock(mutex_);
+  setup_.scheduler().Wait(mutex_, changed_,
+                          [this]() FIRN_REQUIRES(mutex_) { return deep_tasks_ == 0; });
 }
 
 void Compactor::Tick(bool is_at_rest) {
@@ -158,9 +172,7 @@ void Compactor::UpdateAccounts() {
   horizon_ = accountant_.horizon();
   are_accounts_stale_ |= horizon_.IsReached(*version, facts);
   next_review_ = setup_.Now() + accountant_.review_interval();
-  if (!running_.contains(kCompactionLane.name)) {
-    StartLanes();  // A level-0 job may hold up this lane for long.
-  }
+  StartLanes();  // A level-0 job may hold up this lane for long.
 }
 
 // Deletes free nothing while they are in a memtable. Under load it is flushed soon anyway.
@@ -214,8 +226,8 @@ bool Compactor::IsSweeping() const {
 Result<void> Compactor::ScanInputs(std::vector<CompactionInput> inputs,
                                    const std::function<void(const Entry&)>& visit) {
   const CompactionPlan plan{.inputs = std::move(inputs)};
-  Result<void> scanned = VisitInputs(plan, uses_.memory.CompactionBufferBytes(), visit,
-                                     [this] { return Pause(kFlushLane, nullptr); });
+  Result<void> scanned =
+      VisitInputs(plan, uses_.memory.CompactionBufferBytes(), visit, [this] { return Pause(); });
   if (!scanned && scanned.error().code == ErrorCode::kCorruption) {
     NoteDamage(NumbersOf(plan));
   }
@@ -224,90 +236,191 @@ Result<void> Compactor::ScanInputs(std::vector<CompactionInput> inputs,
 
 std::vector<PlanBounds> Compactor::RunningPlans() const {
   std::vector<PlanBounds> plans;
-  for (const auto& [lane, bounds] : running_) {
-    if (bounds) {
-      plans.push_back(*bounds);
+  for (const RunningJob& job : running_) {
+    if (job.bounds) {
+      plans.push_back(*job.bounds);
     }
   }
   return plans;
 }
 
-std::optional<Decision> Compactor::Pick(Lane lane) const {
-  if (auto damaged = PickDamaged(lane)) {
-    return Decision{.reason = PickReason::kDamaged, .plan = *std::move(damaged)};
-  }
-  const std::shared_ptr<const Version> version = tree_.version();
-  const Effort effort = is_at_rest_ ? Effort::kAtRest : Effort::kUnderLoad;
-  return PickCompaction(
-      {.version = *version,
-       .limits = setup_.limits,
-       .accounts = accounts_,
-       .running = RunningPlans(),
-       .first_level = lane == kFlushLane ? 0 : 1,
-       .last_level = lane == kFlushLane ? 0 : kLevelCount - 1,
-       .effort = setup_.live->compact_when_idle ? effort : Effort::kLeast,
-       .may_reclaim = !budget_.is_overdrawn(),
-       .has_range_debt = HasRangeDebt(),
-       .table_entries_max = uses_.memory.CompactionBufferBytes() / sizeof(std::uint64_t),
-       .sweep = sweep_ ? &*sweep_ : nullptr});
+std::size_t Compactor::JobsIn(Lane lane) const {
+  return static_cast<std::size_t>(std::ranges::count(running_, lane, &RunningJob::lane));
 }
 
-// Runs one job, then schedules the next.
-void Compactor::RunLane(Lane lane) {
-  if (lane == kFlushLane) {
-    UpdateAccounts();
-    FlushIfThatFreesMuch();
+std::optional<Decision> Compactor::Pick(Lane lane) const {
+  // The deeper levels leave a thread to level 0.
+  const std::size_t jobs = JobsIn(lane);
+  if (jobs > 0 && (lane == kLevel0Lane || jobs + 1 >= setup_.scheduler().threads())) {
+    return std::nullopt;
   }
-  if (std::optional<Decision> decision = TakeDecision(lane)) {
-    const std::vector<TableNumber> inputs = NumbersOf(decision->plan);
-    const Result<CompactionResult> result = inputs.empty()
-                                                ? RewriteBlob(decision->blob_file, lane)
-                                                : RunPlan(std::exchange(decision->plan, {}), lane);
-    // Damaged inputs are skipped immediately, and kNoSpace is transient. Only kIo, a write failure,
-    // stops writes.
-    const bool succeeded =
-        result.has_value() || (result.error().code == ErrorCode::kCorruption && NoteDamage(inputs));
-    if (succeeded) {
-      StateOf(lane).backoff.NoteSuccess();
-    } else {
-      StateOf(lane).backoff.NoteFailure(setup_.Now(), setup_.FreeBytes());
-      if (result.error().code == ErrorCode::kIo) {
-        uses_.background_error.Stop(result.error());
-      }
+  std::optional<Decision> decision;
+  if (auto damaged = PickDamaged(lane)) {
+    decision = Decision{.reason = PickReason::kDamaged, .plan = *std::move(damaged)};
+  } else {
+    const std::shared_ptr<const Version> version = tree_.version();
+    const Effort effort = is_at_rest_ ? Effort::kAtRest : Effort::kUnderLoad;
+    std::vector<BlobFileId> blob_files;
+    std::ranges::transform(running_, std::back_inserter(blob_files), &RunningJob::blob_file);
+    decision = PickCompaction(
+        {.version = *version,
+         .limits = setup_.limits,
+         .accounts = accounts_,
+         .running = RunningPlans(),
+         .blob_files_in_rewrite = std::move(blob_files),
+         .first_level = lane == kLevel0Lane ? 0 : 1,
+         .last_level = lane == kLevel0Lane ? 0 : kLevelCount - 1,
+         .effort = setup_.live->compact_when_idle ? effort : Effort::kLeast,
+         .may_reclaim = !budget_.is_overdrawn(),
+         .has_range_debt = HasRangeDebt(),
+         .table_entries_max = uses_.memory.CompactionBufferBytes() / sizeof(std::uint64_t),
+         .sweep = sweep_ ? &*sweep_ : nullptr});
+  }
+  if (decision && jobs > 0) {
+    const RunningJob job = JobFor(*decision, lane);
+    if (!HasAmpleSpace(job.space_bytes) || !uses_.memory.CanLend(job.borrowed_bytes)) {
+      return std::nullopt;
+    }
+  }
+  return decision;
+}
+
+Compactor::RunningJob Compactor::JobFor(const Decision& decision, Lane lane) const {
+  const CompactionPlan& plan = decision.plan;
+  const bool has_reserved_memory = std::ranges::none_of(running_, [lane](const RunningJob& job) {
+    return job.lane == lane && job.borrowed_bytes == 0;
+  });
+  return {.lane = lane,
+          .bounds = plan.inputs.empty() ? std::nullopt : std::optional(plan.bounds()),
+          .blob_file = decision.blob_file,
+          .space_bytes = std::max(plan.input_bytes(), static_cast<std::uint64_t>(decision.cost)),
+          .borrowed_bytes = has_reserved_memory ? 0 : MemoryFor(plan)};
+}
+
+// Work side by side holds several sets of outputs. They may take half of what is free, which leaves
+// the reserve alone.
+bool Compactor::HasAmpleSpace(std::uint64_t more_bytes) const {
+  for (const RunningJob& job : running_) {
+    more_bytes += job.space_bytes;
+  }
+  return !uses_.reserve.is_nearly_full() && more_bytes <= uses_.reserve.available_bytes() / 2;
+}
+
+std::size_t Compactor::MemoryFor(const CompactionPlan& plan) const {
+  const std::size_t buffer_bytes = uses_.memory.CompactionBufferBytes();
+  return MemoryOfSlice(plan, setup_.options.table_bytes, buffer_bytes, buffer_bytes);
+}
+
+// More slices than threads even out their sizes, and give work to threads that become idle later.
+std::size_t Compactor::SlicesMax(const CompactionPlan& plan, const RunningJob* job) const {
+  constexpr std::size_t kSlicesPerThread = 4;
+  const unsigned threads = setup_.scheduler().threads();
+  MutexLock lock(mutex_);
+  const bool can_split = threads > 1 && HasAmpleSpace(job == nullptr ? plan.input_bytes() : 0) &&
+                         uses_.memory.CanLend(MemoryFor(plan));
+  return can_split ? kSlicesPerThread * threads : 1;
+}
+
+HelperGate Compactor::GateFor(const CompactionPlan& plan, bool is_early) {
+  const std::size_t bytes = MemoryFor(plan);
+  const auto try_enter = [this, bytes, is_early] {
+    if (is_early && !MustRunFast()) {
+      return false;
     }
     {
       MutexLock lock(mutex_);
-      running_.erase(lane.name);
-      budget_.Spend(result && decision->reason == PickReason::kReclaim ? result->bytes_written : 0);
+      if (!uses_.memory.CanLend(bytes)) {
+        return false;
+      }
+      uses_.memory.Lend(bytes);
     }
-    DeleteInputs();
-    uses_.after_job();
-    StateOf(lane).has_job = false;
-  }
+    uses_.memory.SizeCache();
+    return true;
+  };
+  return {.try_enter = try_enter, .leave = [this, bytes] { uses_.memory.TakeBack(bytes); }};
+}
+
+void Compactor::RunLevel0Lane() {
+  UpdateAccounts();
+  FlushIfThatFreesMuch();
+  RunNextJob(kLevel0Lane);
   MutexLock lock(mutex_);
   StartLanes();
 }
 
-std::optional<Decision> Compactor::TakeDecision(Lane lane) {
+void Compactor::RunDeepTask() {
+  RunNextJob(kCompactionLane);
   MutexLock lock(mutex_);
+  StartLanes();
+  --deep_tasks_;
+  changed_.NotifyAll();
+}
+
+void Compactor::RunNextJob(Lane lane) {
+  auto taken = TakeDecision(lane);
+  if (!taken) {
+    return;
+  }
+  auto& [decision, job] = *taken;
+  if (job->borrowed_bytes > 0) {
+    uses_.memory.SizeCache();
+  }
+  const std::vector<TableNumber> inputs = NumbersOf(decision.plan);
+  const Result<CompactionResult> result = inputs.empty()
+                                              ? RewriteBlob(decision.blob_file)
+                                              : RunPlan(std::exchange(decision.plan, {}), &*job);
+  // Damaged inputs are skipped immediately, and kNoSpace is transient. Only kIo, a write failure,
+  // stops writes.
+  const bool succeeded =
+      result.has_value() || (result.error().code == ErrorCode::kCorruption && NoteDamage(inputs));
+  if (succeeded) {
+    StateOf(lane).backoff.NoteSuccess();
+  } else {
+    StateOf(lane).backoff.NoteFailure(setup_.Now(), setup_.FreeBytes());
+    if (result.error().code == ErrorCode::kIo) {
+      uses_.background_error.Stop(result.error());
+    }
+  }
+  {
+    MutexLock lock(mutex_);
+    uses_.memory.TakeBack(job->borrowed_bytes);
+    running_.erase(job);
+    if (decision.reason == PickReason::kReclaim) {
+      budget_.Spend(static_cast<double>(result ? result->bytes_written : 0) - decision.cost);
+    }
+  }
+  DeleteInputs();
+  uses_.after_job();
+  --StateOf(lane).jobs;
+}
+
+std::optional<std::pair<Decision, Compactor::RunningJobs::iterator>> Compactor::TakeDecision(
+    Lane lane) {
+  MutexLock lock(mutex_);
+  is_deep_task_queued_ = is_deep_task_queued_ && lane != kCompactionLane;
   if (stopped_ || manual_ > 0 || !setup_.live->auto_compaction ||
       !StateOf(lane).backoff.IsDue(setup_.Now())) {
     return std::nullopt;
   }
   std::optional<Decision> decision = Pick(lane);
-  if (decision) {
-    StateOf(lane).has_job = true;
-    running_[lane.name] =
-        decision->plan.inputs.empty() ? std::nullopt : std::optional(decision->plan.bounds());
+  if (!decision) {
+    return std::nullopt;
   }
-  return decision;
+  ++StateOf(lane).jobs;
+  const auto job = running_.insert(running_.end(), JobFor(*decision, lane));
+  uses_.memory.Lend(job->borrowed_bytes);
+  if (decision->reason == PickReason::kReclaim) {
+    budget_.Spend(decision->cost);  // In advance, or all threads would overdraw it.
+  }
+  StartLanes();
+  return std::pair(*std::move(decision), job);
 }
 
-// Lets the other lane compact the outputs so far.
-void Compactor::NotePartInstalled(Lane lane, std::string_view last_key) {
+// Lets other jobs compact the outputs so far.
+void Compactor::NotePartInstalled(RunningJob& job, std::string_view last_key) {
   MutexLock lock(mutex_);
-  if (const auto job = running_.find(lane.name); job != running_.end()) {
-    job->second->range.smallest.assign(last_key).push_back('\0');
+  if (std::string& smallest = job.bounds->range.smallest; smallest <= last_key) {
+    smallest.assign(last_key).push_back('\0');
     StartLanes();
   }
 }
@@ -340,7 +453,7 @@ std::optional<CompactionPlan> Compactor::PickDamaged(Lane lane) const {
     return std::nullopt;
   }
   const std::shared_ptr<const Version> version = tree_.version();
-  const bool is_deep = lane != kFlushLane;
+  const bool is_deep = lane != kLevel0Lane;
   for (int level = is_deep ? 1 : 0; level < (is_deep ? kLevelCount : 1); ++level) {
     for (const auto& table : version->tables(level)) {
       const auto found = damaged_.find(table->meta().name.number);
@@ -359,15 +472,14 @@ std::optional<CompactionPlan> Compactor::PickDamaged(Lane lane) const {
 }
 
 // If the table cannot be rewritten, or space is short, it stays and compactions skip all of it.
-Result<CompactionResult> Compactor::Salvage(const CompactionPlan& plan, Lane lane) {
+Result<CompactionResult> Compactor::Salvage(const CompactionPlan& plan, Lane::Work work) {
   const CompactionInput& input = plan.inputs.front();
   const TableMeta& table = input.tables.front()->meta();
-  TableOutput::Setup output = tree_.output_setup();
+  TableOutput::Setup output = tree_.output_setup(work);
   output.range_deletes_applied_to = table.range_deletes_applied_to;
   Result<SalvageOutcome> tried = SalvageTable(
-      table, input.level, {.output = output, .directory = setup_.directory, .pause = [this, lane] {
-                             return Pause(lane, nullptr);
-                           }});
+      table, input.level,
+      {.output = output, .directory = setup_.directory, .pause = [this] { return Pause(); }});
   if (!tried && tried.error().code == ErrorCode::kNoSpace) {
     tried = SalvageOutcome{.edit = std::nullopt, .unreadable = tried.error()};
   }
@@ -393,14 +505,14 @@ Result<CompactionResult> Compactor::Salvage(const CompactionPlan& plan, Lane lan
   return result;
 }
 
-Result<CompactionResult> Compactor::RunPlan(CompactionPlan plan, Lane lane) {
+Result<CompactionResult> Compactor::RunPlan(CompactionPlan plan, RunningJob* job) {
   FIRN_TRY(uses_.background_error.CheckWritable());
   uses_.reserve.MakeRoom(kEditBytes);
   const auto start = setup_.Now();
-  FIRN_TRY_ASSIGN(CompactionResult result, plan.salvages ? Salvage(plan, lane)
+  FIRN_TRY_ASSIGN(CompactionResult result, plan.salvages ? Salvage(plan, WorkOf(job))
                                            : plan.delete_only || plan.trivial_move
                                                ? MoveOrDrop(plan)
-                                               : Compact(std::move(plan), lane));
+                                               : Compact(std::move(plan), job));
   Add(uses_.counters.compactions, 1);
   Add(uses_.counters.compaction_bytes_read, result.bytes_read);
   Add(uses_.counters.compaction_bytes_written, result.bytes_written);
@@ -472,7 +584,7 @@ Result<CompactionResult> Compactor::MoveOrDrop(const CompactionPlan& plan) {
   return result;
 }
 
-Result<CompactionResult> Compactor::Compact(CompactionPlan planned, Lane lane) {
+Result<CompactionResult> Compactor::Compact(CompactionPlan planned, RunningJob* job) {
   FIRN_TRY_ASSIGN(CompactionPlan plan, FitToFreeSpace(std::move(planned)));
   const auto start = setup_.Now();
   const UnixTime now = tree_.ConfirmedNow();
@@ -480,12 +592,15 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, Lane lane) {
   std::ranges::sort(inputs);
   const LiveSnapshots readers = uses_.snapshots.CurrentSnapshots();
   std::shared_ptr<const Version> version = tree_.version();
-  TableOutput::Setup output = tree_.output_setup();
+  TableOutput::Setup output = tree_.output_setup(WorkOf(job));
   output.expiry_applied_to = now;
   output.range_deletes_applied_to = readers.SeenByAll(version->newest_range_tombstone());
-  IdleThrottle throttle{.works_since = start};
-  const bool is_early = lane == kFlushLane && !IsLevel0Full() && !HasRangeDebt();
+  CompactionPacer::Rests rests{.works_since = start};
+  const bool is_level0 = job != nullptr && job->lane == kLevel0Lane;
+  // When writes resume, they need the CPU more than an optional compaction does.
+  const bool is_early = is_level0 && !IsLevel0Full() && !HasRangeDebt();
   const auto install = [this, &readers](VersionEdit edit) {
+    setup_.scheduler().Yield();
     edit.readers = readers.SequencesOfRanges();
     return tree_.Install({.edit = std::move(edit), .oldest_readable = readers.latest()});
   };
@@ -507,24 +622,30 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, Lane lane) {
             return HasOperandAbove(*tree_.view().Get(), key, target_level, inputs);
           },
       .filter = uses_.filter,
+      .slices_max = SlicesMax(plan, job),
+      .helpers = GateFor(plan, is_early),
       .pause =
-          [this, lane, start, throttle = is_early ? &throttle : nullptr](std::uint64_t written) {
-            ApplyRateLimit(lane, written, start);
-            return Pause(lane, throttle);
+          [this, is_early, &rests](const CompactionProgress& progress) {
+            if (is_early) {
+              pacer_.Rest(rests, [this] { return MustRunFast(); });
+            }
+            return Pause(progress.bytes_written);
           },
-      .install = [this, lane, &install](VersionEdit part,
-                                        std::string_view last_key) -> Result<void> {
+      .install = [this, job, &install](VersionEdit part,
+                                       std::optional<std::string_view> last_key) -> Result<void> {
         FIRN_TRY(install(std::move(part)));
-        NotePartInstalled(lane, last_key);
+        if (job != nullptr && last_key) {
+          NotePartInstalled(*job, *last_key);
+        }
         DeleteInputs();
         return {};
       }};
   FIRN_TRY_ASSIGN(CompactionOutcome outcome, RunCompaction(std::move(plan), std::move(setup)));
   FIRN_TRY(install(std::move(outcome.edit)));
-  uses_.controller.NoteCompactionDone(lane == kFlushLane ? DelayCause::kLevel0 : DelayCause::kDebt,
+  uses_.controller.NoteCompactionDone(is_level0 ? DelayCause::kLevel0 : DelayCause::kDebt,
                                       {.bytes_read = outcome.result.bytes_read,
                                        .bytes_written = outcome.result.bytes_written,
-                                       .took = setup_.Now() - start - throttle.rested});
+                                       .took = setup_.Now() - start - rests.total});
   return outcome.result;
 }
 
@@ -579,8 +700,7 @@ Result<CompactionResult> Compactor::Run(const Planner& plan) {
     MutexLock lock(mutex_);
     ++manual_;  // Prevents new background jobs.
   }
-  level0_.task.Await();
-  deep_.task.Await();
+  AwaitLanes();
   {
     MutexLock lock(mutex_);
     setup_.scheduler().Wait(mutex_, changed_,
@@ -592,7 +712,6 @@ Result<CompactionResult> Compactor::Run(const Planner& plan) {
     manual_runs_ = true;
   }
   Result<CompactionResult> result = CompactionResult{};
-  // Runs on the caller's thread as the compaction lane, so the flush lane stays free.
   if (auto planned = plan(); !planned) {
     result = std::move(planned).error();
   } else if (*planned) {
@@ -626,7 +745,7 @@ Result<CompactionResult> Compactor::CollectGarbage(const std::vector<BlobFileId>
             version->blobs().Find(id)->live_bytes()) {
       continue;
     }
-    const Result<CompactionResult> result = RewriteBlob(id, kCompactionLane);
+    const Result<CompactionResult> result = RewriteBlob(id);
     if (result) {
       sum.bytes_read += result->bytes_read;
       sum.bytes_written += result->bytes_written;
@@ -639,7 +758,7 @@ Result<CompactionResult> Compactor::CollectGarbage(const std::vector<BlobFileId>
   return sum;
 }
 
-Result<CompactionResult> Compactor::RewriteBlob(BlobFileId id, Lane lane) {
+Result<CompactionResult> Compactor::RewriteBlob(BlobFileId id) {
   FIRN_TRY(uses_.background_error.CheckWritable());
   std::shared_ptr<const Version> version = tree_.version();
   if (const BlobFile* const blob = version->blobs().Find(id)) {
@@ -650,14 +769,13 @@ Result<CompactionResult> Compactor::RewriteBlob(BlobFileId id, Lane lane) {
     }
     uses_.reserve.MakeRoom(need);
   }
-  const auto start = setup_.Now();
+  std::uint64_t charged = 0;
   FIRN_TRY_ASSIGN(CompactionOutcome outcome,
                   RewriteBlobFile(std::move(version), id,
                                   {.output = tree_.output_setup(),
                                    .directory = setup_.directory,
-                                   .pause = [this, lane, start](std::uint64_t written) {
-                                     ApplyRateLimit(lane, written, start);
-                                     return Pause(lane, nullptr);
+                                   .pause = [this, &charged](std::uint64_t written) {
+                                     return Pause(written - std::exchange(charged, written));
                                    }}));
   FIRN_TRY(tree_.Install({.edit = std::move(outcome.edit)}));
   Add(uses_.counters.compaction_bytes_read, outcome.result.bytes_read);
@@ -672,7 +790,7 @@ Result<CompactionResult> Compactor::RunManualCompaction(CompactionPlan plan) {
   const int target_level = plan.target_level;
   if (!plan.meets_damage && setup_.FreeBytes() >= SpaceNeededFor(plan)) {
     const std::vector<TableNumber> inputs = NumbersOf(plan);
-    Result<CompactionResult> result = RunPlan(std::move(plan), kCompactionLane);
+    Result<CompactionResult> result = RunPlan(std::move(plan), nullptr);
     if (result || result.error().code != ErrorCode::kCorruption || !NoteDamage(inputs)) {
       return result;
     }
@@ -709,17 +827,12 @@ Result<CompactionResult> Compactor::RunInSteps(const KeyRange& range, int level,
 // Runs one step and salvages any damaged tables that it finds.
 Result<void> Compactor::RunStep(CompactionPlan plan, CompactionResult& sum) {
   const std::vector<TableNumber> inputs = NumbersOf(plan);
-  Result<CompactionResult> result = RunPlan(std::move(plan), kCompactionLane);
+  Result<CompactionResult> result = RunPlan(std::move(plan), nullptr);
   if (!result && (result.error().code != ErrorCode::kCorruption || !NoteDamage(inputs))) {
     return std::move(result).error();
   }
   if (result) {
-    sum.tables_merged += result->tables_merged;
-    sum.tables_written += result->tables_written;
-    sum.tables_moved += result->tables_moved;
-    sum.entries_dropped += result->entries_dropped;
-    sum.bytes_read += result->bytes_read;
-    sum.bytes_written += result->bytes_written;
+    Add(sum, *result);
   }
   DeleteInputs();
   return RewriteDamaged();
@@ -727,13 +840,13 @@ Result<void> Compactor::RunStep(CompactionPlan plan, CompactionResult& sum) {
 
 // Requires exclusive access to the tree.
 Result<void> Compactor::RewriteDamaged() {
-  for (const Lane lane : {kFlushLane, kCompactionLane}) {
+  for (const Lane lane : {kLevel0Lane, kCompactionLane}) {
     const auto pick = [this, lane] {
       MutexLock lock(mutex_);
       return PickDamaged(lane);
     };
     while (std::optional<CompactionPlan> damaged = pick()) {
-      FIRN_TRY(RunPlan(*std::exchange(damaged, std::nullopt), kCompactionLane));
+      FIRN_TRY(RunPlan(*std::exchange(damaged, std::nullopt), nullptr));
       DeleteInputs();
     }
   }
@@ -744,9 +857,9 @@ Result<void> Compactor::RewriteDamaged() {
 std::uint64_t Compactor::pending() const {
   MutexLock lock(mutex_);
   const bool level0 =
-      level0_.has_job || IsDue(kFlushLane) || (level0_.task.is_scheduled() && HasRangeDebt());
-  const bool deep = deep_.has_job || IsDue(kCompactionLane);
-  return (level0 ? 1u : 0u) + (deep ? 1u : 0u) + (manual_runs_ ? 1u : 0u);
+      level0_.jobs > 0 || IsDue(kLevel0Lane) || (level0_task_.is_scheduled() && HasRangeDebt());
+  const std::size_t deep = std::max<std::size_t>(deep_.jobs, IsDue(kCompactionLane) ? 1 : 0);
+  return (level0 ? 1u : 0u) + deep + (manual_runs_ ? 1u : 0u);
 }
 
 bool Compactor::is_running() const {
@@ -760,77 +873,26 @@ void Compactor::Stop() {
     stopped_ = true;
     changed_.NotifyAll();
   }
-  level0_.task.Stop();
-  deep_.task.Stop();
+  level0_task_.Stop();
+  AwaitLanes();
   MutexLock lock(mutex_);
   setup_.scheduler().Wait(mutex_, changed_,
                           [this]() FIRN_REQUIRES(mutex_) { return !manual_runs_; });
 }
 
-// Compactions yield to flushes, throttle themselves when they run early, and obey the user's rate
-// limit.
-
-namespace {
-
-// An early compaction works for at least kWorkSlice, then sleeps kSleepRatio times as long.
-constexpr std::chrono::milliseconds kWorkSlice{10};
-constexpr int kSleepRatio = 4;
-// Sleep granularity. Bounds the delay of flushes and cancellation.
-constexpr std::chrono::milliseconds kSleepStep{2};
-
-}  // namespace
-
-Result<void> Compactor::Pause(Lane lane, IdleThrottle* throttle) {
-  if (cancel_requested_.load(std::memory_order_relaxed)) {
+Result<void> Compactor::Pause(std::uint64_t bytes_written) {
+  pacer_.Charge(bytes_written);
+  setup_.scheduler().Yield();
+  if (pacer_.is_cancelled()) {
     return Error{ErrorCode::kClosed, "the database was closed during a compaction"};
   }
-  if (lane == kFlushLane) {
-    // Writers wait for flushes, which would otherwise queue behind this job.
-    uses_.flusher.WritePending();
-  }
-  if (throttle != nullptr) {
-    Throttle(*throttle);
-  }
   return uses_.background_error.CheckWritable();
-}
-
-// Runs flushes and checks for cancellation after every nap.
-void Compactor::ApplyRateLimit(Lane lane, std::uint64_t written, std::chrono::nanoseconds since) {
-  const std::uint64_t rate = setup_.live->background_bytes_per_second;
-  if (rate == 0) {
-    return;
-  }
-  const auto due = std::chrono::nanoseconds(
-      static_cast<std::int64_t>(1e9 * static_cast<double>(written) / static_cast<double>(rate)));
-  while (setup_.Now() - since < due && !cancel_requested_.load(std::memory_order_relaxed) &&
-         setup_.live->background_bytes_per_second == rate) {
-    setup_.scheduler().Pause(std::min<std::chrono::nanoseconds>(kSleepStep, due));
-    if (lane == kFlushLane) {
-      uses_.flusher.WritePending();
-    }
-  }
-}
-
-// When writes resume, they need the CPU more than an optional compaction does.
-void Compactor::Throttle(IdleThrottle& throttle) {
-  const auto now = setup_.Now();
-  const auto worked = now - throttle.works_since;
-  if (worked < kWorkSlice) {
-    return;
-  }
-  while (setup_.Now() - now < worked * kSleepRatio && !MustRunFast()) {
-    setup_.scheduler().Pause(kSleepStep);
-    uses_.flusher.WritePending();
-  }
-  throttle.works_since = setup_.Now();
-  throttle.rested += throttle.works_since - now;
 }
 
 // Whether the running level-0 compaction is holding anything up, or the CPU is idle anyway.
 bool Compactor::MustRunFast() const {
   MutexLock lock(mutex_);
-  return is_at_rest_ || sweep_ || stopped_ || manual_ > 0 ||
-         cancel_requested_.load(std::memory_order_relaxed) || IsLevel0Full();
+  return is_at_rest_ || sweep_ || stopped_ || manual_ > 0 || IsLevel0Full();
 }
 
 bool Compactor::HasRangeDebt() const {

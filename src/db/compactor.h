@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs background and manual compactions. Picks jobs after every flush and compaction, one at a
-// time per lane: level 0 shares the flush lane, and deeper levels run at low priority. The flush
-// lane also keeps the accounts that the picker decides by. Under load, compactions that only
-// reclaim get a bounded share of the bandwidth.
+// Runs background and manual compactions. Picks jobs after every flush and compaction. One lane
+// keeps the accounts that the picker decides by, and compacts level 0. Jobs in deeper levels run
+// side by side if their bounds do not conflict. Under load, compactions that only reclaim get a
+// bounded share of the bandwidth.
+//
+// One job of each kind can always run. Further jobs, and threads that merge slices of one, need
+// memory that the budget can lend and ample disk space.
 //
 // An unreadable table is salvaged immediately, and compactions skip its damaged
 // remainder (damage.h). When space is short, compactions take smaller inputs. One that does not fit
@@ -13,6 +16,7 @@
 #include <atomic>
 #include <chrono>
 #include <functional>
+#include <list>
 #include <map>
 #include <optional>
 #include <string_view>
@@ -24,10 +28,10 @@
 #include "db/compaction/job.h"
 #include "db/compaction/picker.h"
 #include "db/compaction/write_controller.h"
+#include "db/compaction_pacer.h"
 #include "db/counters.h"
 #include "db/engine_setup.h"
 #include "db/event_log.h"
-#include "db/flusher.h"
 #include "db/lanes.h"
 #include "db/load_meter.h"
 #include "db/memory_budget.h"
@@ -45,13 +49,12 @@ class Compactor {
  public:
   struct Dependencies {
     const SnapshotList& snapshots;
-    const MemoryBudget& memory;
+    MemoryBudget& memory;
     SpaceReserve& reserve;
     WriteController& controller;
     BackgroundError& background_error;
     WriteCounters& counters;
     EventLog& events;
-    Flusher& flusher;     // Level-0 jobs run its flushes while they occupy its lane.
     StoredFilter filter;  // Null if the program has no filter.
     // Runs after each background job, once its inputs are deleted.
     std::function<void()> after_job;
@@ -77,7 +80,7 @@ class Compactor {
   // Drops the history before `retention.since` in the background. No reader may need it.
   void StartSweep(Retention retention);
   bool IsSweeping() const;
-  // Visits the tables' entries in order, yielding to flushes. Flush lane only. Fails like Run.
+  // Visits the tables' entries in order. Fails like Run.
   Result<void> ScanInputs(std::vector<CompactionInput> inputs,
                           const std::function<void(const Entry&)>& visit);
 
@@ -94,70 +97,87 @@ class Compactor {
   std::uint64_t pending() const;
   bool is_running() const;
 
-  // Makes running jobs end at their next pause, so that flushes need not wait for them.
-  void RequestCancel() { cancel_requested_.store(true, std::memory_order_relaxed); }
+  // Makes running jobs end at their next pause.
+  void RequestCancel() { pacer_.Cancel(); }
   // Waits for running jobs and starts no more. Call after RequestCancel.
   void Stop();
 
  private:
-  void RunLane(Lane lane);
+  // A background job. Where one is expected, null stands for a manual compaction.
+  struct RunningJob {
+    Lane lane;
+    std::optional<PlanBounds> bounds;  // Unset if it rewrites a blob file.
+    BlobFileId blob_file;
+    std::uint64_t space_bytes;
+    std::size_t borrowed_bytes;
+  };
+  using RunningJobs = std::list<RunningJob>;
+  static Lane::Work WorkOf(const RunningJob* job) {
+    return job != nullptr ? job->lane.work : Lane::Work::kLong;
+  }
+
+  void RunLevel0Lane();
+  void RunDeepTask();
+  void RunNextJob(Lane lane);
   void StartLanes() FIRN_REQUIRES(mutex_);
+  void AwaitLanes();
   AccountingFacts CurrentFacts() const;
   void UpdateAccounts();
   void FlushIfThatFreesMuch();
-  std::optional<Decision> TakeDecision(Lane lane);
-  void NotePartInstalled(Lane lane, std::string_view last_key);
+  std::optional<std::pair<Decision, RunningJobs::iterator>> TakeDecision(Lane lane);
+  RunningJob JobFor(const Decision& decision, Lane lane) const FIRN_REQUIRES(mutex_);
+  std::size_t JobsIn(Lane lane) const FIRN_REQUIRES(mutex_);
+  bool HasAmpleSpace(std::uint64_t more_bytes) const FIRN_REQUIRES(mutex_);
+  std::size_t MemoryFor(const CompactionPlan& plan) const;
+  std::size_t SlicesMax(const CompactionPlan& plan, const RunningJob* job) const;
+  HelperGate GateFor(const CompactionPlan& plan, bool is_early);
+  void NotePartInstalled(RunningJob& job, std::string_view last_key);
   std::vector<PlanBounds> RunningPlans() const FIRN_REQUIRES(mutex_);
-  Result<CompactionResult> RunPlan(CompactionPlan plan, Lane lane);
+  Result<CompactionResult> RunPlan(CompactionPlan plan, RunningJob* job);
   Result<CompactionResult> RunManualCompaction(CompactionPlan plan);
   Result<CompactionResult> RunInSteps(const KeyRange& range, int level, int target_level);
   Result<void> RunStep(CompactionPlan plan, CompactionResult& sum);
   Result<CompactionResult> CollectGarbage(const std::vector<BlobFileId>& blob_files,
                                           CompactionResult sum);
-  Result<CompactionResult> RewriteBlob(BlobFileId id, Lane lane);
+  Result<CompactionResult> RewriteBlob(BlobFileId id);
   Result<void> RewriteDamaged();
   bool NoteDamage(const std::vector<TableNumber>& inputs);
   std::optional<CompactionPlan> PickDamaged(Lane lane) const FIRN_REQUIRES(mutex_);
-  Result<CompactionResult> Salvage(const CompactionPlan& plan, Lane lane);
+  Result<CompactionResult> Salvage(const CompactionPlan& plan, Lane::Work work);
   void DeleteInputs();
   Result<CompactionResult> MoveOrDrop(const CompactionPlan& plan);
-  Result<CompactionResult> Compact(CompactionPlan plan, Lane lane);
-  // Paces a level-0 compaction that started before the level was full.
-  struct IdleThrottle {
-    std::chrono::nanoseconds works_since;
-    std::chrono::nanoseconds rested{0};
-  };
-  Result<void> Pause(Lane lane, IdleThrottle* throttle);
-  void ApplyRateLimit(Lane lane, std::uint64_t written, std::chrono::nanoseconds since);
-  void Throttle(IdleThrottle& throttle);
+  Result<CompactionResult> Compact(CompactionPlan plan, RunningJob* job);
+  Result<void> Pause(std::uint64_t bytes_written = 0);
   bool MustRunFast() const;
   bool IsLevel0Full() const;
   bool HasRangeDebt() const;
   std::uint64_t SpaceNeededFor(const CompactionPlan& plan) const;
   Result<CompactionPlan> FitToFreeSpace(CompactionPlan plan);
+  // Returns the best job that the lane may start now.
   std::optional<Decision> Pick(Lane lane) const FIRN_REQUIRES(mutex_);
   bool IsDue(Lane lane) const FIRN_REQUIRES(mutex_) { return Pick(lane).has_value(); }
-  // State of each of the two compaction lanes.
   struct LaneState {
-    RepeatingTask task;                // Runs one job, then requeues behind pending flushes.
     Backoff backoff{};                 // For failed jobs.
-    std::atomic<bool> has_job{false};  // Until its inputs are deleted.
+    std::atomic<std::size_t> jobs{0};  // Until their inputs are deleted.
   };
-  LaneState& StateOf(Lane lane) { return lane == kFlushLane ? level0_ : deep_; }
+  LaneState& StateOf(Lane lane) { return lane == kLevel0Lane ? level0_ : deep_; }
 
   const EngineSetup& setup_;
   Tree& tree_;
   const Dependencies uses_;
-  std::atomic<bool> cancel_requested_{false};
-  LaneState level0_{{setup_.scheduler(), kFlushLane, [this] { RunLane(kFlushLane); },
-                     RepeatingTask::Again::kBehindOthers}};
-  LaneState deep_{{setup_.scheduler(), kCompactionLane, [this] { RunLane(kCompactionLane); },
-                   RepeatingTask::Again::kBehindOthers}};
+  CompactionPacer pacer_{setup_};
+  LaneState level0_;
+  LaneState deep_;
+  RepeatingTask level0_task_{setup_.scheduler(), kLevel0Lane, [this] { RunLevel0Lane(); },
+                             RepeatingTask::Again::kBehindOthers};
   mutable Mutex mutex_;
   ConditionVariable changed_;
-  // By lane name. A job without bounds rewrites a blob file.
-  std::map<std::string_view, std::optional<PlanBounds>> running_ FIRN_GUARDED_BY(mutex_);
-  Accountant accountant_{setup_.limits.small_table_bytes, uses_.filter != nullptr};  // Flush lane.
+  RunningJobs running_ FIRN_GUARDED_BY(mutex_);
+  // A task of the compaction lane picks its job when it starts, and then submits the next task.
+  std::size_t deep_tasks_ FIRN_GUARDED_BY(mutex_) = 0;
+  bool is_deep_task_queued_ FIRN_GUARDED_BY(mutex_) = false;
+  Accountant accountant_{setup_.limits.small_table_bytes,
+                         uses_.filter != nullptr};  // Level-0 lane.
   Accounts accounts_ FIRN_GUARDED_BY(mutex_);
   Accountant::Horizon horizon_ FIRN_GUARDED_BY(mutex_);
   bool are_accounts_stale_ FIRN_GUARDED_BY(mutex_) = true;

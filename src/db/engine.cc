@@ -48,7 +48,6 @@ Engine::Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::St
                   .background_error = background_error_,
                   .counters = write_counters_,
                   .events = events_,
-                  .flusher = flusher_,
                   .filter = setup_.options.callbacks.filter
                                 ? std::bind_front(&Keyspaces::Filter, &keyspaces_)
                                 : StoredFilter(),

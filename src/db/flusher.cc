@@ -113,6 +113,11 @@ void Flusher::GiveUp(std::uint64_t ticket, const Error& error) {
   changed_.NotifyAll();
 }
 
+bool Flusher::HoldsWritersBack() const {
+  MutexLock lock(mutex_);
+  return uses_.controller.under_pressure() || writers_waiting_ > 0 || !expected_.empty();
+}
+
 // A busy writer either writes during the sync, is throttled, or is stalled on this flush.
 bool Flusher::NoWritesSince(std::uint64_t writes) const {
   MutexLock lock(mutex_);
@@ -142,6 +147,7 @@ Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
   FlushCut cut(entries);
   TableOutput::Setup setup = tree_.output_setup();
   setup.range_deletes_applied_to = readers.SeenByAll(range_tombstones.newest());
+  setup.help.is_urgent = [this] { return HoldsWritersBack(); };
   TableOutput output(setup);
   FIRN_TRY(output.Begin(0, entries));
   VersionFilter filter(readers, range_tombstones);

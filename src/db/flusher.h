@@ -48,10 +48,6 @@ class Flusher {
   // be available again.
   void Schedule();
 
-  // Writes the waiting memtables on this thread. Flush lane only; long tasks call it to yield to
-  // flushes.
-  void WritePending();
-
   // Waits until the memtable of `ticket` is flushed, and returns its table. Requires
   // Expect(ticket). kNoSpace if the disk is full, kReadOnly if writes have stopped.
   Result<FlushResult> Await(std::uint64_t ticket);
@@ -80,6 +76,7 @@ class Flusher {
     std::chrono::nanoseconds start;
   };
 
+  void WritePending();
   // Returns the oldest waiting memtable, if a flush may start.
   std::optional<FrozenMemtable> TakeNext();
   // Writes one table, or a few with disjoint ranges (FlushCut).
@@ -90,6 +87,7 @@ class Flusher {
   Result<void> KeepFiles(std::vector<UnsyncedTable>& tables) const;
   bool IsOldest(std::uint64_t ticket) const;
   void GiveUp(std::uint64_t ticket, const Error& error);
+  bool HoldsWritersBack() const;
   bool NoWritesSince(std::uint64_t writes) const;
   void NoteFailure(const Error& error);
   void DropOldEmptyTables(VersionEdit& edit) const;

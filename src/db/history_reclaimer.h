@@ -75,8 +75,7 @@ class HistoryReclaimer {
   const EngineSetup& setup_;
   const Tree& tree_;
   const Dependencies uses_;
-  // The compaction lane has low priority and would fall behind a busy writer.
-  RepeatingTask task_{setup_.scheduler(), kFlushLane, [this] { Run(); },
+  RepeatingTask task_{setup_.scheduler(), kHistoryLane, [this] { Run(); },
                       RepeatingTask::Again::kBehindOthers};
 
   // Accessed only by the task. The next scan waits for this time or this many written bytes.

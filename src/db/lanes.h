@@ -7,10 +7,15 @@
 
 namespace firn {
 
-// Flushes and level 0: writers wait for it.
+// Writers wait for it.
 inline constexpr Lane kFlushLane{"firn-flush", Lane::Work::kLong};
+// Keeps the accounts of the picker, and compacts level 0.
+inline constexpr Lane kLevel0Lane{"firn-level0", Lane::Work::kBackground};
 // Compactions of the deeper levels.
-inline constexpr Lane kCompactionLane{"firn-compact", Lane::Work::kBackground};
+inline constexpr Lane kCompactionLane{"firn-compact", Lane::Work::kBackground,
+                                      Lane::Order::kSideBySide};
+// Measures trimmed history. At low priority it would fall behind a busy writer.
+inline constexpr Lane kHistoryLane{"firn-history", Lane::Work::kLong};
 // Prepares memory ahead of writers and readers: 1 ms per task at most.
 inline constexpr Lane kPrepareLane{"firn-prepare"};
 // Syncs flushed tables and publishes them.

@@ -61,7 +61,7 @@ class ReclaimBudget {
     bytes_ = is_at_rest ? 0 : std::min(bytes_, bytes_max_);
     is_at_rest_ = is_at_rest;
   }
-  void Spend(std::uint64_t bytes) { bytes_ -= is_at_rest_ ? 0 : static_cast<double>(bytes); }
+  void Spend(double bytes) { bytes_ -= is_at_rest_ ? 0 : bytes; }
   bool is_overdrawn() const { return bytes_ < 0; }
 
  private:

@@ -74,7 +74,7 @@ std::size_t MemoryBudget::MemtablesMax() const {
   const std::size_t share =
       std::min(budget() / 4 * 3, budget() - ReservedBytes(budget()) - CacheMin(budget()));
   const std::size_t resident =
-      std::min(cache_->resident_bytes() + range_tombstone_bytes(), share / 2);
+      std::min(cache_->resident_bytes() + range_tombstone_bytes() + lent_bytes_, share / 2);
   return std::max<std::size_t>(2, (share - resident) / MemtableMemory());
 }
 
@@ -98,12 +98,20 @@ void MemoryBudget::SizeCacheAhead(const Memtable& active) {
 void MemoryBudget::SizeCache(std::size_t next_memtable_bytes) {
   // Count the active memtable as full, and spare chunks as part of the next one.
   const std::size_t next = std::max(chunks_->surplus_bytes(), next_memtable_bytes);
-  const std::size_t taken =
-      MemtableMemory() + next + FrozenBytes() + range_tombstone_bytes() + ReservedBytes(budget());
+  const std::size_t taken = MemtableMemory() + next + FrozenBytes() + range_tombstone_bytes() +
+                            lent_bytes_ + ReservedBytes(budget());
   cache_->SetCapacity(std::max(CacheMin(budget()), budget() - std::min(budget(), taken)));
 }
 
 std::size_t MemoryBudget::CompactionBufferBytes() const { return budget() / kCompactionShare; }
+
+bool MemoryBudget::CanLend(std::size_t bytes) {
+  const std::size_t lent = lent_bytes_ + bytes;
+  const std::size_t needed = MemtableMemory() + std::max(MemtableMemory(), FrozenBytes()) +
+                             range_tombstone_bytes() + ReservedBytes(budget()) +
+                             std::max(CacheMin(budget()), cache_->resident_bytes());
+  return lent <= budget() / 4 && needed + lent <= budget();
+}
 
 void MemoryBudget::ReleaseSpareMemory() {
   cache_->ReleaseUnused();

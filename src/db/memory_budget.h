@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Divides Options::memory_budget_bytes, and owns the cache and memtable memory. Compaction
-// readahead gets a sixteenth, and fixed overhead 18 MiB. Memtables have first claim on the rest, up
-// to three quarters of the budget, and leave an eighth for the cache. Range tombstones, and the
-// indexes and filters of open tables (BlockCache::AddResident), come next. Cached blocks get the
-// remainder, which varies constantly. Untracked memory must fit in the extra quarter that options.h
-// allows: an eighth for block fragmentation, plus iterators, tables being written, and freed memory
-// that the allocator retains. Thread-safe.
+// readahead gets a sixteenth, and fixed overhead 18 MiB. Compactions beyond two borrow up to a
+// quarter. Memtables have first claim on the rest, up to three quarters of the budget, and leave an
+// eighth for the cache. Range tombstones, and the indexes and filters of open tables
+// (BlockCache::AddResident), come next. Cached blocks get the remainder, which varies constantly.
+// Untracked memory must fit in the extra quarter that options.h allows: an eighth for block
+// fragmentation, plus iterators, tables being written, and freed memory that the allocator retains.
+// Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -85,9 +86,14 @@ class MemoryBudget {
 
   // Compactions.
 
-  // Readahead budget of one compaction; two may run at once. Its output filter may use as much
+  // Readahead budget of one compaction; that of two is reserved. Its output filter may use as much
   // again, which is not reserved because it peaks only briefly.
   std::size_t CompactionBufferBytes() const;
+  // Further compactions, and slices of one, borrow all their memory from the cache. Only one thread
+  // at a time may borrow. It should call SizeCache before it uses the memory.
+  bool CanLend(std::size_t bytes);
+  void Lend(std::size_t bytes) { lent_bytes_ += bytes; }
+  void TakeBack(std::size_t bytes) { lent_bytes_ -= bytes; }
 
   // Frees spare cache and memtable memory. Call when idle.
   void ReleaseSpareMemory();
@@ -103,6 +109,7 @@ class MemoryBudget {
   const std::shared_ptr<BlockCache> cache_;
   const std::shared_ptr<ChunkPool> chunks_;
   std::atomic<std::size_t> memtable_bytes_;
+  std::atomic<std::size_t> lent_bytes_{0};
   const RangeMemoryCounter range_bytes_ = std::make_shared<std::atomic<std::size_t>>(0);
   Mutex mutex_;
   // A flushed memtable leaves the View, but an iterator, pinned value or reader may keep it alive.

@@ -101,8 +101,13 @@ Result<bool> Tree::Install(const TreeChange& change) {
   }
   {
     MutexLock lock(mutex_);
-    setup_.scheduler().Wait(mutex_, free_, [this]() FIRN_REQUIRES(mutex_) { return !installing_; });
+    const bool is_flush = change.drops_oldest_frozen;
+    is_flush_waiting_ = is_flush_waiting_ || is_flush;
+    setup_.scheduler().Wait(mutex_, free_, [this, is_flush]() FIRN_REQUIRES(mutex_) {
+      return !installing_ && (is_flush || !is_flush_waiting_);
+    });
     installing_ = true;
+    is_flush_waiting_ = false;
   }
   const std::shared_ptr<const Version> before = versions_->version();
   VersionEdit edit = WithoutStaleRemovals(change.edit, *before);
@@ -123,7 +128,7 @@ Result<bool> Tree::Install(const TreeChange& change) {
   }
   MutexLock lock(mutex_);
   installing_ = false;
-  free_.NotifyOne();
+  free_.NotifyAll();
   return installed;
 }
 
@@ -216,7 +221,8 @@ void Tree::DeleteRemoved() {
   }
 }
 
-TableOutput::Setup Tree::output_setup() const {
+TableOutput::Setup Tree::output_setup(Lane::Work work) const {
+  constexpr std::size_t kCompressionShare = 32;
   return {.files = setup_.files(),
           .tables = *tables_,
           .versions = *versions_,
@@ -224,7 +230,10 @@ TableOutput::Setup Tree::output_setup() const {
           .codecs = setup_.codecs.get(),
           .seed = setup_.environment.seed,
           .now = setup_.UnixNow(),
-          .blob_files = &blob_files_};
+          .blob_files = &blob_files_,
+          .help = {.scheduler = &setup_.scheduler(),
+                   .work = work,
+                   .memory_bytes = setup_.options.memory_budget_bytes / kCompressionShare}};
 }
 
 Result<BlobSet> Tree::BlobSetOf(const std::vector<TableMeta>& files) const {

@@ -59,10 +59,10 @@ class Tree {
   // Freezes the active memtable and replaces it with `active`. Commit leader only.
   void Freeze(FrozenMemtable frozen, std::shared_ptr<Memtable> active);
 
-  // Serialized; blocks on disk I/O. An error leaves memory unchanged. After kNoSpace the new tables
-  // are deleted and a later change may succeed. Any other error makes the database read-only and
-  // keeps all files. Returns false if a bulk load was rolled back; the caller then owns the new
-  // tables again.
+  // Serialized, flushes first; blocks on disk I/O. An error leaves memory unchanged. After kNoSpace
+  // the new tables are deleted and a later change may succeed. Any other error makes the database
+  // read-only and keeps all files. Returns false if a bulk load was rolled back; the caller then
+  // owns the new tables again.
   Result<bool> Install(const TreeChange& change);
 
   // Deletes removed tables that have no readers. A failure only wastes space, and is retried with
@@ -71,7 +71,8 @@ class Tree {
   // The number of tables whose deletion failed.
   std::size_t tables_to_delete() const { return tables_->refused(); }
 
-  TableOutput::Setup output_setup() const;
+  // `work` is that of the thread that writes.
+  TableOutput::Setup output_setup(Lane::Work work = Lane::Work::kLong) const;
   BlobFileGate& blob_files() const { return blob_files_; }
   // Gives access to the blob files among `files`, which are not in any Version.
   Result<BlobSet> BlobSetOf(const std::vector<TableMeta>& files) const;
@@ -117,6 +118,7 @@ class Tree {
   Mutex mutex_;
   ConditionVariable free_;
   bool installing_ FIRN_GUARDED_BY(mutex_) = false;
+  bool is_flush_waiting_ FIRN_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace firn

@@ -2,501 +2,163 @@
 #include "db/compaction/job.h"
 
 #include <algorithm>
-#include <cstddef>
-#include <cstdint>
-#include <memory>
+#include <iterator>
 #include <optional>
-#include <span>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "base/loser_tree.h"
-#include "db/compaction/held_outputs.h"
-#include "db/compaction/merge_helper.h"
-#include "db/compaction/plan.h"
+#include "base/mutex.h"
 #include "db/compaction/run_scan.h"
 #include "db/compaction/separated_values.h"
-#include "db/compaction/version_filter.h"
-#include "firn/result.h"
-#include "format/blob_reference.h"
-#include "format/entry.h"
-#include "format/keyspace.h"
-#include "sstable/table_cursor.h"
+#include "db/compaction/slice_merge.h"
+#include "db/compaction/slices.h"
 
 namespace firn {
-
 namespace {
-
-constexpr std::uint64_t kEntriesBetweenPauses = 1024;
-constexpr std::uint64_t kValueBytesBetweenPauses = std::uint64_t{1} << 20;
-// Limits an output's overlap with the next level, in table sizes, to bound the cost of compacting
-// it later.
-constexpr std::uint64_t kGrandparentTablesMax = 10;
-// If outputs and inputs have similar sizes, their boundaries may rarely align. After this many
-// outputs, one is cut short to align them.
-constexpr std::size_t kOutputsBetweenParts = 3;
-// A keyspace gets tables of its own if it fills this fraction of one.
-constexpr std::uint64_t kKeyspaceTableShare = 16;
-
-// A table's key range and size. Does not keep the file alive.
-struct Extent {
-  TableName name;
-  KeyRange range;
-  std::uint64_t bytes = 0;
-};
-
-std::vector<Extent> ExtentsOf(const TableList& tables) {
-  std::vector<Extent> extents;
-  extents.reserve(tables.size());
-  for (const auto& table : tables) {
-    extents.push_back({.name = table->meta().name, .range = {}, .bytes = table->meta().bytes()});
-    extents.back().range.Extend(table->meta());
-  }
-  return extents;
-}
-
-// Advances through sorted extents as keys ascend.
-class ExtentCursor {
- public:
-  explicit ExtentCursor(std::vector<Extent> extents) : extents_(std::move(extents)) {}
-
-  // Skips the extents that end before `key`. Returns their size, or nullopt if there are none.
-  std::optional<std::uint64_t> PassUntil(std::string_view key) {
-    std::optional<std::uint64_t> bytes;
-    for (; next_ < extents_.size() && extents_[next_].range.largest < key; ++next_) {
-      bytes = bytes.value_or(0) + extents_[next_].bytes;
-    }
-    return bytes;
-  }
-  // Whether the next extent begins at or before `key`.
-  bool NextBeginsBy(std::string_view key) const {
-    return next_ < extents_.size() && extents_[next_].range.smallest <= key;
-  }
-  std::span<const Extent> passed() const { return std::span(extents_).first(next_); }
-  std::span<const Extent> all() const { return extents_; }
-
- private:
-  std::vector<Extent> extents_;
-  std::size_t next_ = 0;
-};
-
-// Answers whether a table older than the outputs may hold a key. Keys must come in order.
-class DeeperTables {
- public:
-  DeeperTables(const Version& version, const CompactionPlan& plan) {
-    for (const auto& table : plan.target_level == 0 ? version.tables(0) : TableList()) {
-      if (std::ranges::count(plan.inputs.front().tables, table) == 0) {
-        levels_.emplace_back(ExtentsOf({table}));
-      }
-    }
-    for (int level = plan.target_level + 1; level < kLevelCount; ++level) {
-      if (!version.tables(level).empty()) {
-        levels_.emplace_back(ExtentsOf(version.tables(level)));
-      }
-    }
-  }
-
-  bool NoneHolds(std::string_view key) {
-    for (ExtentCursor& level : levels_) {
-      level.PassUntil(key);
-      if (level.NextBeginsBy(key)) {
-        return false;
-      }
-    }
-    return true;
-  }
-
- private:
-  std::vector<ExtentCursor> levels_;
-};
-
-// Decides where to cut outputs: by size, and preferably at a table boundary. A boundary in the
-// level below aligns the inputs of later compactions; one in the target level lets a part be
-// installed.
-class OutputCutter {
- public:
-  OutputCutter(std::vector<Extent> grandparents, std::uint64_t table_bytes)
-      : grandparents_(std::move(grandparents)), table_bytes_(table_bytes) {}
-
-  // Whether to start a new output at the first entry of `key`. `input_ended`: an input of the
-  // target level ended with the previous key.
-  bool CutBefore(std::string_view key, std::uint64_t output_bytes, bool input_ended) {
-    const std::optional<std::uint64_t> below = grandparents_.PassUntil(key);
-    overlapped_ += below.value_or(0);
-    const bool crossed = input_ended || below.has_value();
-    const bool cut = output_bytes >= table_bytes_ ||
-                     (crossed && output_bytes >= table_bytes_ / 2) ||
-                     overlapped_ > kGrandparentTablesMax * table_bytes_;
-    if (cut) {
-      overlapped_ = 0;
-    }
-    return cut;
-  }
-
- private:
-  ExtentCursor grandparents_;
-  const std::uint64_t table_bytes_;
-  std::uint64_t overlapped_ = 0;
-};
-
-// The tables that a job removes.
-struct Inputs {
-  std::vector<Extent> replaced;  // Inputs in the target level, replaced part by part.
-  std::vector<VersionEdit::Removed> others;
-  std::vector<VersionEdit::Removed> empty;
-};
-
-Inputs InputsOf(const CompactionPlan& plan) {
-  const bool in_parts = plan.in_parts && plan.inputs.front().level + 1 == plan.target_level;
-  Inputs inputs;
-  for (const CompactionInput& input : plan.inputs) {
-    if (in_parts && input.level == plan.target_level) {
-      inputs.replaced = ExtentsOf(input.tables);
-      continue;
-    }
-    for (const auto& table : input.tables) {
-      inputs.others.push_back({.level = input.level, .table = table->meta().name});
-    }
-  }
-  for (const auto& table : plan.empty_tables) {
-    inputs.empty.push_back({.level = 0, .table = table->meta().name, .may_be_gone = true});
-  }
-  return inputs;
-}
-
-// Estimates the entries in a full output. An overestimate costs only address space.
-std::uint64_t ExpectedEntries(const CompactionPlan& plan, const CompactionSetup& setup) {
-  std::uint64_t entries = 0;
-  for (const CompactionInput& input : plan.inputs) {
-    for (const auto& table : input.tables) {
-      entries += table->meta().properties.entry_count;
-    }
-  }
-  const double outputs = std::max(1.0, static_cast<double>(plan.input_bytes()) /
-                                           static_cast<double>(setup.output.options.table_bytes));
-  const auto each = static_cast<std::uint64_t>(1.1 * static_cast<double>(entries) / outputs);
-  return std::min<std::uint64_t>(each, setup.filter_memory_bytes / sizeof(std::uint64_t));
-}
-
-TableOutput::Setup WithBlobGeneration(TableOutput::Setup output, int generation) {
-  output.blob_generation = generation;
-  return output;
-}
 
 class Job {
  public:
-  // Retains neither plan nor version, so that only sources_ keeps the inputs alive.
-  Job(const CompactionPlan& plan, CompactionSetup setup)
-      : setup_(std::move(setup)),
-        target_level_(plan.target_level),
-        expected_entries_(ExpectedEntries(plan, setup_)),
-        inputs_(InputsOf(plan)),
-        replaced_(std::move(inputs_.replaced)),
-        sources_(SourcesOf(plan, setup_.read_memory_bytes)),
-        tournament_(sources_.size(), EntryOrder{&sources_}),
-        values_(RunsOf(plan), setup_.version->blobs(),
-                {.table_bytes = setup_.output.options.table_bytes,
-                 .relocated_bytes_max = setup_.relocated_bytes_max}),
-        filter_(setup_.readers, setup_.version->range_tombstones()),
-        seen_by_all_(setup_.readers.SeenByAll(kSequenceMax)),
-        merge_helper_(setup_.merges, setup_.now,
-                      [this](const Entry& entry) { return Write(entry, false); }),
-        deeper_(*setup_.version, plan),
-        left_out_(ExtentsOf(plan.left_out)),
-        cutter_(ExtentsOf(plan.grandparents), setup_.output.options.table_bytes),
-        output_(WithBlobGeneration(setup_.output, values_.generation())),
-        held_(plan.holds, setup_.output, plan.inputs.front().level) {
+  Job(CompactionPlan plan, CompactionSetup setup) : setup_(std::move(setup)) {
+    const SeparatedValues values(RunsOf(plan), setup_.version->blobs(),
+                                 {.table_bytes = setup_.output.options.table_bytes,
+                                  .relocated_bytes_max = setup_.relocated_bytes_max});
+    std::vector<Slice> slices =
+        SlicesOf(plan, setup_.slices_max, setup_.output.options.table_bytes);
+    plan.in_parts = slices.front().plan.in_parts;
+    NoteInputs(plan);
+    opened_ = std::move(slices.back().opened);
+    MutexLock lock(mutex_);
+    for (const Slice& slice : slices) {
+      merges_.push_back(SliceMerge::Make(slice, SetupOf(merges_.size()), values));
+      progress_.push_back({.upper = slice.upper});
+    }
+    outcomes_.resize(slices.size());
     setup_.version.reset();
   }
 
   Result<CompactionOutcome> Run() {
-    Result<void> merged = MergeAll();
+    const CompressionHelp& help = setup_.output.help;
+    const auto merge = [this](std::size_t slice) { return Merge(slice); };
+    const Result<void> merged =
+        merges_.size() == 1
+            ? merge(0)
+            : ForEachInParallel(*help.scheduler, help.work, merges_.size(), merge, setup_.helpers);
+    CompactionOutcome all;
+    for (CompactionOutcome& outcome : outcomes_) {
+      std::ranges::move(outcome.edit.added, std::back_inserter(all.edit.added));
+      std::ranges::move(outcome.edit.removed, std::back_inserter(all.edit.removed));
+      Add(all.result, outcome.result);
+    }
     if (!merged) {
-      // Ignore cleanup errors. The next open removes leftover files.
-      std::vector<VersionEdit::Added> outputs = outcome_.edit.added;
-      outputs.insert(outputs.end(), held_.added().begin(), held_.added().end());
-      for (const VersionEdit::Added& added : outputs) {
-        static_cast<void>(
-            setup_.output.files.Delete(setup_.output.tables.PathOf(added.table.name)));
-      }
-      return std::move(merged).error();
+      DeleteOutputs(all.edit, setup_.output);
+      return merged.error();
     }
-    Replace(replaced_.all());
-    outcome_.edit.added.insert(outcome_.edit.added.end(), held_.added().begin(),
-                               held_.added().end());
-    outcome_.result.tables_merged += inputs_.others.size();
-    for (const auto* removed : {&inputs_.others, &inputs_.empty}) {
-      outcome_.edit.removed.insert(outcome_.edit.removed.end(), removed->begin(), removed->end());
-    }
-    for (const RunScan& source : sources_) {
-      outcome_.result.bytes_read += source.bytes_read();
-    }
-    outcome_.result.bytes_read += values_.bytes_read();
-    return std::move(outcome_);
+    all.result.tables_merged += static_cast<std::uint64_t>(
+        std::ranges::count(removed_, false, &VersionEdit::Removed::may_be_gone));
+    all.edit.removed.insert(all.edit.removed.end(), removed_.begin(), removed_.end());
+    return all;
   }
 
  private:
-  RunScan& current() { return sources_[tournament_.winner()]; }
+  // How far a slice has replaced the target level.
+  struct Progress {
+    std::optional<std::string> upper;
+    std::optional<std::string> last_key{};
 
-  Result<void> MergeAll() {
-    for (RunScan& source : sources_) {
-      FIRN_TRY(source.OpenNext());
-    }
-    tournament_.Rebuild();
-    for (std::uint64_t count = 1; !sources_.empty() && current().valid(); ++count) {
-      FIRN_TRY(Take(current().entry()));
-      FIRN_TRY(current().Next());
-      tournament_.Replay();
-      if (count % kEntriesBetweenPauses == 0 ||
-          values_.bytes_read() >= values_read_at_pause_ + kValueBytesBetweenPauses) {
-        values_read_at_pause_ = values_.bytes_read();
-        FIRN_TRY(setup_.pause(outcome_.result.bytes_written + output_.written_bytes()));
+    bool is_complete() const { return last_key && upper == *last_key + '\0'; }
+  };
+
+  void NoteInputs(const CompactionPlan& plan) {
+    for (const CompactionInput& input : plan.inputs) {
+      if (input.level != plan.target_level || plan.ReplacedInParts().empty()) {
+        for (const auto& table : input.tables) {
+          removed_.push_back({.level = input.level, .table = table->meta().name});
+        }
       }
     }
-    if (merge_helper_.has_pending()) {
-      FIRN_TRY(FinishMerge());
+    for (const auto& table : plan.empty_tables) {
+      removed_.push_back({.level = 0, .table = table->meta().name, .may_be_gone = true});
     }
-    FIRN_TRY(FinishOutput());
-    FIRN_TRY(held_.Finish());
-    for (const VersionEdit::Added& added : held_.added()) {
-      outcome_.result.bytes_written += added.table.bytes();
-      outcome_.result.tables_written += added.table.name.is_blob_file() ? 0 : 1;
-    }
-    return setup_.output.files.SyncDirectory(setup_.directory);
   }
 
-  Result<void> Take(const Entry& merged) {
-    if (merged.kind == Kind::kMerge) {
-      has_met_operand_ = true;
-      operand_key_.assign(merged.key);
-    }
-    if (merge_helper_.has_pending() && merged.key != merge_helper_.key()) {
-      FIRN_TRY(FinishMerge());
-    }
-    if (!held_.empty()) {
-      held_.Enter(merged.key);
-    }
-    bool is_streamed = current().value_is_deferred();
-    bool is_expired = false;
-    FIRN_TRY_ASSIGN(Entry entry, Unexpired(merged, is_expired));
-    is_streamed = is_streamed && !is_expired;
-    // Do not filter a value that pending operands are about to change.
-    if (setup_.filter && !is_expired && !merge_helper_.has_pending()) {
-      FIRN_TRY_ASSIGN(entry, Filtered(entry, is_streamed));
-    }
-    const bool keep = filter_.Keep(entry, [this](std::string_view key) { return NoneBelow(key); });
-    if (!keep) {
-      ++outcome_.result.entries_dropped;
-      return {};
-    }
-    if (!held_.empty() || (entry.kind != Kind::kMerge && !merge_helper_.has_pending())) [[likely]] {
-      return Write(entry, is_streamed);
-    }
-    return Merge(entry, is_streamed);
+  CompactionSetup SetupOf(std::size_t slice) {
+    CompactionSetup setup = setup_;
+    setup.pause = [this](const CompactionProgress& progress) -> Result<void> {
+      FIRN_TRY(setup_.pause(progress));
+      MutexLock lock(mutex_);
+      return status_;
+    };
+    setup.install = [this, slice](VersionEdit part, std::optional<std::string_view> last_key) {
+      return Install(slice, std::move(part), std::string(*last_key));
+    };
+    return setup;
   }
 
-  // Takes an operand, or the entry below waiting operands. A large value is never folded.
-  Result<void> Merge(const Entry& entry, bool is_streamed) {
-    std::optional<Entry> loaded;
-    if (!IsBlobReference(entry.kind) && !is_streamed) {
-      loaded = entry;
-    } else if (!is_streamed && SeparatedBytes(entry) < kLargeValueBytes &&
-               merge_helper_.AwaitsValueIn(filter_.stripe())) {
-      FIRN_TRY_ASSIGN(loaded, values_.Load(entry));
+  Result<void> Merge(std::size_t slice) {
+    Result<CompactionOutcome> outcome = std::exchange(merges_[slice], nullptr)->Run();
+    MutexLock lock(mutex_);
+    if (outcome) {
+      outcomes_[slice] = *std::move(outcome);
+    } else if (status_) {
+      status_ = std::move(outcome).error();
     }
-    if (loaded) {
-      return merge_helper_.AddEntry(*loaded, filter_.stripe());
-    }
-    FIRN_TRY(merge_helper_.WritePending());
-    return Write(entry, is_streamed);
+    return status_;
   }
 
-  bool NoneBelow(std::string_view key) { return !held_.MayBeInDamaged() && deeper_.NoneHolds(key); }
-
-  Result<void> FinishMerge() { return merge_helper_.FinishKey(NoneBelow(merge_helper_.key())); }
-
-  // Applies the compaction filter to a value that every reader sees. A large value is read here,
-  // and again if it is kept.
-  Result<Entry> Filtered(const Entry& entry, bool& is_streamed) {
-    if (entry.kind == Kind::kDelete || entry.kind == Kind::kMerge ||
-        entry.sequence > seen_by_all_) {
-      return entry;
-    }
-    const std::size_t head = HasExpiry(entry.kind) ? kExpiryBytes : 0;
-    std::string large;
-    std::string_view value = entry.value;
-    if (is_streamed) {
-      large.resize(value.size());
-      FIRN_TRY(current().OpenValue()->Read(large));
-      value = large;
-    } else if (IsBlobReference(entry.kind)) {
-      FIRN_TRY_ASSIGN(const std::optional<Entry> loaded, values_.Load(entry));
-      if (!loaded) {
-        return entry;
-      }
-      value = loaded->value;
-    }
-    FilterVerdict verdict = setup_.filter(entry.key, value.substr(head));
-    Entry filtered = entry;
-    if (verdict.action == FilterVerdict::Action::kDelete) {
-      filtered.kind = Kind::kDelete;
-      filtered.value = {};
-    } else if (verdict.action == FilterVerdict::Action::kReplace &&
-               verdict.value.size() <= kValueBytesMax) {
-      replaced_value_.assign(value, 0, head).append(verdict.value);
-      filtered.kind = LoadedKind(entry.kind);
-      filtered.value = replaced_value_;
-      is_streamed = false;
-    }
-    return filtered;
-  }
-
-  // Turns an expired entry into a tombstone. If an operand written before the expiry may apply to
-  // it, only the value is dropped.
-  Result<Entry> Unexpired(const Entry& entry, bool& is_expired) {
-    if (!HasExpiry(entry.kind)) [[likely]] {
-      return entry;
-    }
-    expiry_.assign(entry.value.substr(0, kExpiryBytes));
-    if (current().value_is_deferred()) {
-      expiry_.resize(kExpiryBytes);
-      FIRN_TRY(current().OpenValue()->Read(expiry_));
-    }
-    if (!IsExpired(expiry_, setup_.now)) {
-      return entry;
-    }
-    is_expired = true;
-    const bool is_changed = (has_met_operand_ && entry.key == operand_key_) ||
-                            (setup_.has_operand_above && setup_.has_operand_above(entry.key));
-    return Entry{.key = entry.key,
-                 .sequence = entry.sequence,
-                 .kind = is_changed ? Kind::kPutWithExpiry : Kind::kDelete,
-                 .value = is_changed ? std::string_view(expiry_) : std::string_view()};
-  }
-
-  // `is_streamed`: the value is not loaded and must be streamed from the input.
-  Result<void> Write(const Entry& entry, bool is_streamed) {
-    if (held_.Holds(entry.sequence)) {
-      FIRN_TRY_ASSIGN(TableOutput* const output, held_.OutputFor(entry));
-      return AddTo(*output, entry, is_streamed);
-    }
-    // A key's versions stay in one table, and no table spans a damaged one.
-    const bool passed_damage = held_.TakePassedTarget();
-    if (output_.begun() && entry.key != last_key_ && (EndsBefore(entry.key) || passed_damage)) {
-      FIRN_TRY(FinishOutput());
-      FIRN_TRY(InstallPart());
-    }
-    if (!output_.begun()) {
-      FIRN_TRY(output_.Begin(target_level_, expected_entries_));
-    }
-    last_key_.assign(entry.key);
-    return AddTo(output_, entry, is_streamed);
-  }
-
-  Result<void> AddTo(TableOutput& output, const Entry& entry, bool is_streamed) {
-    if (is_streamed && entry.kind != Kind::kDelete) {
-      return output.AddLarge(entry, current().OpenValue());
-    }
-    return IsBlobReference(entry.kind) ? values_.AddTo(output, entry) : output.Add(entry);
-  }
-
-  // Whether to cut the output before `key`. Level 0 counts its tables, so it gets only one.
-  bool EndsBefore(std::string_view key) {
-    if (target_level_ == 0) {
-      return false;
-    }
-    const bool input_ended = replaced_.PassUntil(key).has_value();
-    const bool part_is_late = outcome_.edit.added.size() >= kOutputsBetweenParts;
-    left_out_.PassUntil(last_key_);
-    return cutter_.CutBefore(key, output_.bytes(), input_ended) || (input_ended && part_is_late) ||
-           left_out_.NextBeginsBy(key) || SeparatesKeyspaces(key) ||
-           output_.filter_memory_bytes() >= setup_.filter_memory_bytes;
-  }
-
-  // Whether `key` begins a keyspace, and that or the output so far is large. A busy keyspace then
-  // does not drag a cold neighbour into its compactions.
-  bool SeparatesKeyspaces(std::string_view key) const {
-    if (!IsKeyspaceKey(key) || last_key_.starts_with(key.substr(0, kKeyspacePrefixBytes))) {
-      return false;
-    }
-    const std::string end = KeyspacePrefix(NumberOf(key) + 1);
-    std::uint64_t ahead = 0;
-    for (const RunScan& source : sources_) {
-      ahead += source.WeightBefore(end);
-    }
-    return std::max(output_.bytes(), ahead) >=
-           setup_.output.options.table_bytes / kKeyspaceTableShare;
-  }
-
-  Result<void> FinishOutput() {
-    if (!output_.begun()) {
-      return {};
-    }
-    FIRN_TRY_ASSIGN(std::vector<TableMeta> files, output_.Finish());
-    for (TableMeta& file : files) {
-      outcome_.result.bytes_written += file.bytes();
-      outcome_.edit.added.push_back({.level = target_level_, .table = std::move(file)});
-    }
-    ++outcome_.result.tables_written;
+  Result<void> Install(std::size_t slice, VersionEdit part, std::string last_key) {
+    FIRN_TRY(setup_.install(std::move(part), DoneUpTo(slice, last_key)));
+    MutexLock lock(mutex_);
+    progress_[slice].last_key = std::move(last_key);
     return {};
   }
 
-  // After an output ends, replaces the target-level inputs that are fully consumed. Stops doing so
-  // after the first operand: the upper level still holds it, so a read would apply it twice, or
-  // miss the value that a later compaction folds it into.
-  Result<void> InstallPart() {
-    if (has_met_operand_ || replaced_.passed().size() == replaced_count_ ||
-        replaced_.NextBeginsBy(last_key_)) {
-      return {};
+  // The key up to which all slices are installed, once this one is up to `last_key`.
+  std::optional<std::string> DoneUpTo(std::size_t slice, const std::string& last_key) {
+    MutexLock lock(mutex_);
+    std::optional<std::string> done;
+    for (std::size_t i = 0; i < progress_.size(); ++i) {
+      const Progress progress{progress_[i].upper, i == slice ? last_key : progress_[i].last_key};
+      done = progress.last_key ? progress.last_key : done;
+      if (!progress.is_complete()) {
+        break;
+      }
     }
-    FIRN_TRY(setup_.output.files.SyncDirectory(setup_.directory));
-    Replace(replaced_.passed());
-    return setup_.install(std::exchange(outcome_.edit, {}), last_key_);
-  }
-
-  // `inputs` starts at the first input, so some may already be replaced.
-  void Replace(std::span<const Extent> inputs) {
-    for (const Extent& input : inputs.subspan(replaced_count_)) {
-      outcome_.edit.removed.push_back({.level = target_level_, .table = input.name});
-    }
-    outcome_.result.tables_merged += inputs.size() - replaced_count_;
-    replaced_count_ = inputs.size();
+    return done;
   }
 
   CompactionSetup setup_;
-  const int target_level_;
-  const std::uint64_t expected_entries_;
-  Inputs inputs_;
-  ExtentCursor replaced_;
-  std::size_t replaced_count_ = 0;
-  std::vector<RunScan> sources_;
-  LoserTree<EntryOrder> tournament_;
-  SeparatedValues values_;
-  std::uint64_t values_read_at_pause_ = 0;
-  VersionFilter filter_;
-  const SequenceNumber seen_by_all_;
-  MergeHelper merge_helper_;
-  bool has_met_operand_ = false;
-  std::string operand_key_;     // Key of the last operand.
-  std::string expiry_;          // Encoded expiry of the last expiring entry.
-  std::string replaced_value_;  // Set by the compaction filter.
-  DeeperTables deeper_;
-  ExtentCursor left_out_;
-  OutputCutter cutter_;
-  TableOutput output_;
-  HeldOutputs held_;
-  std::string last_key_;
-  CompactionOutcome outcome_;
+  std::vector<VersionEdit::Removed> removed_;  // By the last edit.
+  std::vector<std::shared_ptr<const Table>> opened_;
+  // A slice uses its own element of these two.
+  std::vector<std::unique_ptr<SliceMerge>> merges_;
+  std::vector<CompactionOutcome> outcomes_;
+  Mutex mutex_;
+  std::vector<Progress> progress_ FIRN_GUARDED_BY(mutex_);
+  Result<void> status_ FIRN_GUARDED_BY(mutex_);  // The first failure.
 };
 
 }  // namespace
 
+void Add(CompactionResult& sum, const CompactionResult& more) {
+  sum.tables_merged += more.tables_merged;
+  sum.tables_written += more.tables_written;
+  sum.tables_moved += more.tables_moved;
+  sum.entries_dropped += more.entries_dropped;
+  sum.bytes_read += more.bytes_read;
+  sum.bytes_written += more.bytes_written;
+}
+
+void DeleteOutputs(const VersionEdit& edit, const TableOutput::Setup& output) {
+  for (const VersionEdit::Added& added : edit.added) {
+    static_cast<void>(output.files.Delete(output.tables.PathOf(added.table.name)));
+  }
+}
+
 Result<CompactionOutcome> RunCompaction(CompactionPlan plan, CompactionSetup setup) {
-  Job job(plan, std::move(setup));
-  plan = {};
+  Job job(std::move(plan), std::move(setup));
   return job.Run();
 }
 

@@ -11,17 +11,22 @@
 // until the end. If the job fails, its installed parts remain, and the next job sees entries that
 // are in both levels (docs/invariants.md I-C5).
 //
+// A large job is split into slices (slices.h). The caller merges them in order, and idle threads
+// take the next ones. Each slice installs its own parts. If one fails, the others stop.
+//
 // Entries that must not pass a damaged table stay in the upper level (damage.h).
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "db/compaction/live_snapshots.h"
 #include "db/compaction/plan.h"
 #include "db/version/table_output.h"
+#include "env/parallel.h"
 #include "firn/options.h"
 #include "firn/result.h"
 #include "firn/statistics.h"
@@ -33,12 +38,19 @@ namespace firn {
 // Callbacks::filter, for keys as they are stored.
 using StoredFilter = std::function<FilterVerdict(std::string_view key, std::string_view value)>;
 
+inline constexpr std::uint64_t kEntriesBetweenPauses = 1024;
+
+struct CompactionProgress {
+  std::uint64_t bytes_read = 0;
+  std::uint64_t bytes_written = 0;
+};
+
 struct CompactionSetup {
   TableOutput::Setup output;
   std::string directory;
   std::shared_ptr<const Version> version;  // The version that the plan is based on.
   LiveSnapshots readers;
-  // Readahead budget, shared by all inputs.
+  // Readahead budget of a slice, shared by its inputs.
   std::size_t read_memory_bytes = 0;
   // An output is cut when its filter builder uses this much memory.
   std::size_t filter_memory_bytes = SIZE_MAX;
@@ -49,12 +61,18 @@ struct CompactionSetup {
   // Keeps expired entries that an operand above the inputs may change (docs/invariants.md I-C10).
   std::function<bool(std::string_view key)> has_operand_above{};
   StoredFilter filter{};  // Null keeps everything.
-  // Called about every thousand entries or megabyte of separated values, with the bytes written so
-  // far. An error aborts the job.
-  std::function<Result<void>(std::uint64_t written)> pause;
-  // Installs the part that ends with `last_key`. The caller takes ownership of its outputs, even on
-  // failure.
-  std::function<Result<void>(VersionEdit part, std::string_view last_key)> install;
+  // The most slices, and the threads that may merge them. output.help names the pool.
+  std::size_t slices_max = 1;
+  HelperGate helpers{};
+
+  // These two may be called by several threads at once.
+
+  // Called after each output, and about every thousand entries or megabyte of separated values.
+  // An error aborts the job.
+  std::function<Result<void>(const CompactionProgress& since_last_call)> pause;
+  // Installs a part. The caller takes ownership of its outputs, even on failure. With it, the job
+  // is done with the target level up to `last_key`, if set.
+  std::function<Result<void>(VersionEdit part, std::optional<std::string_view> last_key)> install;
 };
 
 struct CompactionOutcome {
@@ -62,9 +80,14 @@ struct CompactionOutcome {
   CompactionResult result;
 };
 
+void Add(CompactionResult& sum, const CompactionResult& more);
+
 // Blocks until done. kCorruption names the damaged input, which is marked so that it is not picked
 // again. Also fails with kNoSpace or kIo.
 Result<CompactionOutcome> RunCompaction(CompactionPlan plan, CompactionSetup setup);
+
+// For an edit that is not installed. Ignores errors: the next open removes leftover files.
+void DeleteOutputs(const VersionEdit& edit, const TableOutput::Setup& output);
 
 // Reads the plan's inputs in entry order and writes nothing. Of a large value only the size is
 // valid. Memory, pauses and damage are handled as in a compaction.

@@ -87,8 +87,8 @@ class JobTest : public testing::Test {
         .version = versions_->version(),
         .readers = {.sequences = {{last_sequence_}}, .retention = {}},
         .read_memory_bytes = 1 << 20,
-        .pause = [](std::uint64_t) { return Result<void>(); },
-        .install = [this, failing](const VersionEdit& part, std::string_view) -> Result<void> {
+        .pause = [](const CompactionProgress&) { return Result<void>(); },
+        .install = [this, failing](const VersionEdit& part, auto) -> Result<void> {
           if (++parts_ >= failing) {
             return Error{ErrorCode::kNoSpace, "no space for the edit"};
           }

@@ -290,8 +290,11 @@ class Picker {
   void OfferSortedLevel(int level) {
     const TableSpan all = version_.tables(level);
     const Obstacles obstacles(version_, level);
-    const double fullness = static_cast<double>(version_.bytes(level)) /
-                            static_cast<double>(TargetBytes(version_, level, in_.limits));
+    auto staying = static_cast<double>(version_.bytes(level));
+    for (const PlanBounds& job : in_.running) {
+      staying -= job.level == level ? static_cast<double>(job.leaving_bytes) : 0;
+    }
+    const double fullness = staying / static_cast<double>(TargetBytes(version_, level, in_.limits));
     for (std::size_t i = 0; i < all.size(); ++i) {
       if (IsDamaged(*all[i])) {
         continue;
@@ -338,7 +341,8 @@ class Picker {
 
   // A damaged table may reference any part of a blob file.
   void OfferBlobFiles() {
-    std::unordered_set<BlobFileId> pinned;
+    std::unordered_set<BlobFileId> pinned(in_.blob_files_in_rewrite.begin(),
+                                          in_.blob_files_in_rewrite.end());
     for (int level = 0; level <= version_.deepest_level(); ++level) {
       for (const auto& table : version_.tables(level)) {
         if (IsDamaged(*table)) {

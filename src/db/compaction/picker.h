@@ -32,6 +32,7 @@ struct PickerInputs {
   const LevelLimits& limits;
   const Accounts& accounts;  // A table without an account gains nothing.
   std::vector<PlanBounds> running{};
+  std::vector<BlobFileId> blob_files_in_rewrite{};
   // The levels that the plan may start from. Blob files belong to the last.
   int first_level = 0;
   int last_level = kLevelCount - 1;

@@ -62,6 +62,20 @@ KeyRange CompactionPlan::range() const {
   return range;
 }
 
+PlanBounds CompactionPlan::bounds() const {
+  PlanBounds bounds{inputs.front().level, target_level, range()};
+  for (const auto& table : inputs.front().tables) {
+    bounds.leaving_bytes += bounds.level < target_level ? table->meta().bytes() : 0;
+  }
+  return bounds;
+}
+
+TableSpan CompactionPlan::ReplacedInParts() const {
+  const bool replaces =
+      in_parts && inputs.front().level + 1 == target_level && inputs.back().level == target_level;
+  return replaces ? TableSpan(inputs.back().tables) : TableSpan();
+}
+
 KeyRange RangeOf(TableSpan tables) {
   KeyRange range;
   for (const auto& table : tables) {

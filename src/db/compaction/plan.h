@@ -28,6 +28,7 @@ struct PlanBounds {
   int level = 0;
   int target_level = 0;
   KeyRange range;
+  std::uint64_t leaving_bytes = 0;  // What moves out of `level`.
 
   // Whether the two must not run side by side. Level 0 has one job at a time.
   bool ConflictsWith(const PlanBounds& other) const;
@@ -53,7 +54,9 @@ struct CompactionPlan {
 
   std::uint64_t input_bytes() const;
   KeyRange range() const;
-  PlanBounds bounds() const { return {inputs.front().level, target_level, range()}; }
+  PlanBounds bounds() const;
+  // The inputs that are replaced as the job proceeds.
+  TableSpan ReplacedInParts() const;
 };
 
 KeyRange RangeOf(TableSpan tables);

@@ -53,7 +53,7 @@ class ValueOfTable final : public ValueSource {
 std::vector<TableList> RunsOf(const CompactionPlan& plan) {
   std::vector<TableList> runs;
   for (const CompactionInput& input : plan.inputs) {
-    if (input.level > 0) {
+    if (input.level > 0 && !input.tables.empty()) {
       runs.push_back(input.tables);
       continue;
     }
@@ -64,7 +64,8 @@ std::vector<TableList> RunsOf(const CompactionPlan& plan) {
   return runs;
 }
 
-std::vector<RunScan> SourcesOf(const CompactionPlan& plan, std::size_t memory_bytes) {
+std::vector<RunScan> SourcesOf(const CompactionPlan& plan, std::size_t memory_bytes,
+                               const KeyBounds& bounds) {
   std::vector<TableList> runs = RunsOf(plan);
   const std::uint64_t read_bytes = std::clamp<std::uint64_t>(
       memory_bytes / std::max<std::size_t>(1, runs.size()), kReadBytesMin, Table::Scan::kReadBytes);
@@ -74,7 +75,7 @@ std::vector<RunScan> SourcesOf(const CompactionPlan& plan, std::size_t memory_by
   std::vector<RunScan> sources;
   sources.reserve(runs.size());
   for (TableList& run : runs) {
-    sources.emplace_back(std::move(run), read_bytes, shared);
+    sources.emplace_back(std::move(run), read_bytes, shared, bounds);
   }
   return sources;
 }
@@ -89,12 +90,14 @@ Result<void> RunScan::OpenNext() {
     if (next_table_ == tables_.size()) {
       return {};
     }
-    Result<std::shared_ptr<const Table>> table = tables_[next_table_++]->Open();
+    const TableFile& file = *tables_[next_table_++];
+    passes_upper_ = bounds_.upper && file.meta().largest_key() >= *bounds_.upper;
+    Result<std::shared_ptr<const Table>> table = file.Open();
     if (!table) {
       return MarkDamaged(std::move(table).error());
     }
     scan_ = std::make_unique<Table::Scan>(*std::move(table), Table::Scan::Cached::kUse, read_bytes_,
-                                          Table::Scan::LargeValues::kDeferred);
+                                          Table::Scan::LargeValues::kDeferred, bounds_.lower);
     FIRN_TRY(MarkDamaged(scan_->status()));
   } while (!scan_->valid());
   return Load();
@@ -102,6 +105,12 @@ Result<void> RunScan::OpenNext() {
 
 Result<void> RunScan::Load() {
   entry_ = scan_->entry();
+  if (passes_upper_ && entry_.key >= *bounds_.upper) {
+    bytes_read_ += scan_->bytes_read();
+    scan_.reset();
+    tables_.clear();
+    return {};
+  }
   head_ = KeyHead(entry_.key, shared_prefix_);
   return {};
 }

@@ -9,6 +9,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -21,12 +23,21 @@
 
 namespace firn {
 
+struct KeyBounds {
+  std::string_view lower{};
+  std::optional<std::string_view> upper{};  // Exclusive.
+};
+
 // Walks tables that follow each other in key order as if they were one.
 class RunScan {
  public:
-  // Reads about `read_bytes` at once.
-  RunScan(TableList tables, std::uint64_t read_bytes, std::size_t shared_prefix)
-      : tables_(std::move(tables)), read_bytes_(read_bytes), shared_prefix_(shared_prefix) {}
+  // Reads about `read_bytes` at once. The bounds must outlive the scan.
+  RunScan(TableList tables, std::uint64_t read_bytes, std::size_t shared_prefix,
+          const KeyBounds& bounds)
+      : tables_(std::move(tables)),
+        read_bytes_(read_bytes),
+        bounds_(bounds),
+        shared_prefix_(shared_prefix) {}
 
   // Positions on the first entry of the next table. Must be called first.
   Result<void> OpenNext();
@@ -39,7 +50,7 @@ class RunScan {
   // Estimates the weight (see TableMeta) of the entries from the current one up to `key`.
   std::uint64_t WeightBefore(std::string_view key) const;
   std::uint64_t head() const { return head_; }
-  std::uint64_t bytes_read() const { return bytes_read_; }
+  std::uint64_t bytes_read() const { return bytes_read_ + (valid() ? scan_->bytes_read() : 0); }
 
  private:
   Result<void> Load();
@@ -47,6 +58,8 @@ class RunScan {
 
   TableList tables_;
   std::uint64_t read_bytes_;
+  KeyBounds bounds_;
+  bool passes_upper_ = false;  // The open table does.
   std::size_t next_table_ = 0;
   std::unique_ptr<Table::Scan> scan_;
   Entry entry_;
@@ -58,7 +71,8 @@ class RunScan {
 // Each level-0 table is one run, as is each sorted level.
 std::vector<TableList> RunsOf(const CompactionPlan& plan);
 // The sources share about `memory_bytes` of read buffers.
-std::vector<RunScan> SourcesOf(const CompactionPlan& plan, std::size_t memory_bytes);
+std::vector<RunScan> SourcesOf(const CompactionPlan& plan, std::size_t memory_bytes,
+                               const KeyBounds& bounds = {});
 
 struct EntryOrder {
   const std::vector<RunScan>* sources;

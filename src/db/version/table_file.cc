@@ -49,9 +49,15 @@ Result<std::shared_ptr<const Table>> TableFile::Open() const {
     if (table_.whole != nullptr) {
       return table_.whole;
     }
+    if (std::shared_ptr<const Table> table = lent_.lock()) {
+      return table;
+    }
   }
   FIRN_TRY_ASSIGN(TableSections sections, ReadSections());
-  return Table::Make(std::move(sections));
+  std::shared_ptr<const Table> table = Table::Make(std::move(sections));
+  MutexLock lock(mutex_);
+  lent_ = table;
+  return table;
 }
 
 Result<TableSections> TableFile::ReadSections() const {

@@ -86,6 +86,8 @@ class TableFile {
   mutable std::atomic<const PartitionedTable*> partitioned_{nullptr};
   mutable Mutex mutex_;
   mutable OpenTable table_ FIRN_GUARDED_BY(mutex_);
+  // The last result of Open, which the slices of a compaction share.
+  mutable std::weak_ptr<const Table> lent_ FIRN_GUARDED_BY(mutex_);
 };
 
 using TableList = std::vector<std::shared_ptr<const TableFile>>;

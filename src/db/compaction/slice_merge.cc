@@ -1,0 +1,500 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/compaction/slice_merge.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "base/loser_tree.h"
+#include "db/compaction/held_outputs.h"
+#include "db/compaction/merge_helper.h"
+#include "db/compaction/plan.h"
+#include "db/compaction/run_scan.h"
+#include "db/compaction/version_filter.h"
+#include "firn/result.h"
+#include "format/blob_reference.h"
+#include "format/entry.h"
+#include "format/keyspace.h"
+#include "sstable/table_cursor.h"
+
+namespace firn {
+
+namespace {
+
+constexpr std::uint64_t kValueBytesBetweenPauses = std::uint64_t{1} << 20;
+// Limits an output's overlap with the next level, in table sizes, to bound the cost of compacting
+// it later.
+constexpr std::uint64_t kGrandparentTablesMax = 10;
+// If outputs and inputs have similar sizes, their boundaries may rarely align. After this many
+// outputs, one is cut short to align them.
+constexpr std::size_t kOutputsBetweenParts = 3;
+// A keyspace gets tables of its own if it fills this fraction of one.
+constexpr std::uint64_t kKeyspaceTableShare = 16;
+
+// A table's key range and size. Does not keep the file alive.
+struct Extent {
+  TableName name;
+  KeyRange range;
+  std::uint64_t bytes = 0;
+};
+
+std::vector<Extent> ExtentsOf(TableSpan tables) {
+  std::vector<Extent> extents;
+  extents.reserve(tables.size());
+  for (const auto& table : tables) {
+    extents.push_back({.name = table->meta().name, .range = {}, .bytes = table->meta().bytes()});
+    extents.back().range.Extend(table->meta());
+  }
+  return extents;
+}
+
+// Advances through sorted extents as keys ascend.
+class ExtentCursor {
+ public:
+  explicit ExtentCursor(std::vector<Extent> extents) : extents_(std::move(extents)) {}
+
+  // Skips the extents that end before `key`. Returns their size, or nullopt if there are none.
+  std::optional<std::uint64_t> PassUntil(std::string_view key) {
+    std::optional<std::uint64_t> bytes;
+    for (; next_ < extents_.size() && extents_[next_].range.largest < key; ++next_) {
+      bytes = bytes.value_or(0) + extents_[next_].bytes;
+    }
+    return bytes;
+  }
+  // Whether the next extent begins at or before `key`.
+  bool NextBeginsBy(std::string_view key) const {
+    return next_ < extents_.size() && extents_[next_].range.smallest <= key;
+  }
+  std::span<const Extent> passed() const { return std::span(extents_).first(next_); }
+  std::span<const Extent> all() const { return extents_; }
+
+ private:
+  std::vector<Extent> extents_;
+  std::size_t next_ = 0;
+};
+
+// Answers whether a table older than the outputs may hold a key. Keys must come in order.
+class DeeperTables {
+ public:
+  DeeperTables(const Version& version, const CompactionPlan& plan, const KeyRange& range) {
+    for (const auto& table : plan.target_level == 0 ? version.tables(0) : TableList()) {
+      if (std::ranges::count(plan.inputs.front().tables, table) == 0) {
+        levels_.emplace_back(ExtentsOf({&table, 1}));
+      }
+    }
+    for (int level = plan.target_level + 1; level < kLevelCount; ++level) {
+      if (const TableSpan tables = OverlapIn(version, level, range); !tables.empty()) {
+        levels_.emplace_back(ExtentsOf(tables));
+      }
+    }
+  }
+
+  bool NoneHolds(std::string_view key) {
+    for (ExtentCursor& level : levels_) {
+      level.PassUntil(key);
+      if (level.NextBeginsBy(key)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+ private:
+  std::vector<ExtentCursor> levels_;
+};
+
+// Decides where to cut outputs: by size, and preferably at a table boundary. A boundary in the
+// level below aligns the inputs of later compactions; one in the target level lets a part be
+// installed.
+class OutputCutter {
+ public:
+  OutputCutter(std::vector<Extent> grandparents, std::uint64_t table_bytes)
+      : grandparents_(std::move(grandparents)), table_bytes_(table_bytes) {}
+
+  // Whether to start a new output at the first entry of `key`. `input_ended`: an input of the
+  // target level ended with the previous key.
+  bool CutBefore(std::string_view key, std::uint64_t output_bytes, bool input_ended) {
+    const std::optional<std::uint64_t> below = grandparents_.PassUntil(key);
+    overlapped_ += below.value_or(0);
+    const bool crossed = input_ended || below.has_value();
+    const bool cut = output_bytes >= table_bytes_ ||
+                     (crossed && output_bytes >= table_bytes_ / 2) ||
+                     overlapped_ > kGrandparentTablesMax * table_bytes_;
+    if (cut) {
+      overlapped_ = 0;
+    }
+    return cut;
+  }
+
+ private:
+  ExtentCursor grandparents_;
+  const std::uint64_t table_bytes_;
+  std::uint64_t overlapped_ = 0;
+};
+
+KeyRange RangeOf(const Slice& slice) {
+  KeyRange range = slice.plan.range();
+  range.smallest = std::max(range.smallest, slice.lower);
+  range.largest = std::min(range.largest, slice.upper.value_or(range.largest));
+  return range;
+}
+
+// Estimates the entries in a full output. An overestimate costs only address space.
+std::uint64_t ExpectedEntries(const CompactionPlan& plan, std::uint64_t table_bytes, std::size_t filter_memory_bytes) {
+  std::uint64_t entries = 0;
+  for (const CompactionInput& input : plan.inputs) {
+    for (const auto& table : input.tables) {
+      entries += table->meta().properties.entry_count;
+    }
+  }
+  const double outputs = std::max(1.0, static_cast<double>(plan.input_bytes()) /
+                                           static_cast<double>(table_bytes));
+  const auto each = static_cast<std::uint64_t>(1.1 * static_cast<double>(entries) / outputs);
+  return std::min<std::uint64_t>(each, filter_memory_bytes / sizeof(std::uint64_t));
+}
+
+TableOutput::Setup WithBlobGeneration(TableOutput::Setup output, int generation) {
+  output.blob_generation = generation;
+  return output;
+}
+
+class Merger final : public SliceMerge {
+ public:
+  Merger(const Slice& slice, CompactionSetup setup, SeparatedValues values)
+      : setup_(std::move(setup)),
+        lower_(slice.lower),
+        upper_(slice.upper),
+        target_level_(slice.plan.target_level),
+        expected_entries_(ExpectedEntries(slice.plan, setup_.output.options.table_bytes, setup_.filter_memory_bytes)),
+        replaced_(ExtentsOf(slice.plan.ReplacedInParts())),
+        sources_(SourcesOf(slice.plan, setup_.read_memory_bytes, {lower_, upper_})),
+        tournament_(sources_.size(), EntryOrder{&sources_}),
+        values_(std::move(values)),
+        filter_(setup_.readers, setup_.version->range_tombstones()),
+        seen_by_all_(setup_.readers.SeenByAll(kSequenceMax)),
+        merge_helper_(setup_.merges, setup_.now,
+                      [this](const Entry& entry) { return Write(entry, false); }),
+        deeper_(*setup_.version, slice.plan, RangeOf(slice)),
+        left_out_(ExtentsOf(slice.plan.left_out)),
+        cutter_(ExtentsOf(slice.plan.grandparents), setup_.output.options.table_bytes),
+        output_(WithBlobGeneration(setup_.output, values_.generation())),
+        held_(slice.plan.holds, setup_.output, slice.plan.inputs.front().level) {
+    setup_.version.reset();
+  }
+
+  Result<CompactionOutcome> Run() override {
+    Result<void> merged = MergeAll();
+    outcome_.edit.added.insert(outcome_.edit.added.end(), held_.added().begin(),
+                               held_.added().end());
+    if (!merged) {
+      DeleteOutputs(outcome_.edit, setup_.output);
+      return std::move(merged).error();
+    }
+    outcome_.result.bytes_read = bytes_read();
+    Replace(replaced_.all());
+    if (upper_ && !has_met_operand_ && !outcome_.edit.removed.empty()) {
+      // The bound is the last key and a zero byte.
+      FIRN_TRY(setup_.install(std::exchange(outcome_.edit, {}),
+                              std::string_view(*upper_).substr(0, upper_->size() - 1)));
+    }
+    return std::move(outcome_);
+  }
+
+private:
+  RunScan& current() { return sources_[tournament_.winner()]; }
+
+  std::uint64_t bytes_read() const {
+    std::uint64_t bytes = values_.bytes_read();
+    for (const RunScan& source : sources_) {
+      bytes += source.bytes_read();
+    }
+    return bytes;
+  }
+
+  Result<void> Pause() {
+    values_read_at_pause_ = values_.bytes_read();
+    const CompactionProgress before = reported_;
+    reported_ = {.bytes_read = bytes_read(),
+                 .bytes_written = std::max(before.bytes_written,  // That was an estimate.
+                                           outcome_.result.bytes_written + output_.written_bytes())};
+    return setup_.pause({.bytes_read = reported_.bytes_read - before.bytes_read,
+                         .bytes_written = reported_.bytes_written - before.bytes_written});
+  }
+
+  Result<void> MergeAll() {
+    for (RunScan& source : sources_) {
+      FIRN_TRY(source.OpenNext());
+    }
+    tournament_.Rebuild();
+    for (std::uint64_t count = 1; !sources_.empty() && current().valid(); ++count) {
+      FIRN_TRY(Take(current().entry()));
+      FIRN_TRY(current().Next());
+      tournament_.Replay();
+      if (count % kEntriesBetweenPauses == 0 ||
+          values_.bytes_read() >= values_read_at_pause_ + kValueBytesBetweenPauses) {
+        FIRN_TRY(Pause());
+      }
+    }
+    if (merge_helper_.has_pending()) {
+      FIRN_TRY(FinishMerge());
+    }
+    FIRN_TRY(FinishOutput());
+    FIRN_TRY(held_.Finish());
+    for (const VersionEdit::Added& added : held_.added()) {
+      outcome_.result.bytes_written += added.table.bytes();
+      outcome_.result.tables_written += added.table.name.is_blob_file() ? 0 : 1;
+    }
+    return setup_.output.files.SyncDirectory(setup_.directory);
+  }
+
+  Result<void> Take(const Entry& merged) {
+    if (merged.kind == Kind::kMerge) {
+      has_met_operand_ = true;
+      operand_key_.assign(merged.key);
+    }
+    if (merge_helper_.has_pending() && merged.key != merge_helper_.key()) {
+      FIRN_TRY(FinishMerge());
+    }
+    if (!held_.empty()) {
+      held_.Enter(merged.key);
+    }
+    bool is_streamed = current().value_is_deferred();
+    bool is_expired = false;
+    FIRN_TRY_ASSIGN(Entry entry, Unexpired(merged, is_expired));
+    is_streamed = is_streamed && !is_expired;
+    // Do not filter a value that pending operands are about to change.
+    if (setup_.filter && !is_expired && !merge_helper_.has_pending()) {
+      FIRN_TRY_ASSIGN(entry, Filtered(entry, is_streamed));
+    }
+    const bool keep = filter_.Keep(entry, [this](std::string_view key) { return NoneBelow(key); });
+    if (!keep) {
+      ++outcome_.result.entries_dropped;
+      return {};
+    }
+    if (!held_.empty() || (entry.kind != Kind::kMerge && !merge_helper_.has_pending())) [[likely]] {
+      return Write(entry, is_streamed);
+    }
+    return Merge(entry, is_streamed);
+  }
+
+  // Takes an operand, or the entry below waiting operands. A large value is never folded.
+  Result<void> Merge(const Entry& entry, bool is_streamed) {
+    std::optional<Entry> loaded;
+    if (!IsBlobReference(entry.kind) && !is_streamed) {
+      loaded = entry;
+    } else if (!is_streamed && SeparatedBytes(entry) < kLargeValueBytes &&
+               merge_helper_.AwaitsValueIn(filter_.stripe())) {
+      FIRN_TRY_ASSIGN(loaded, values_.Load(entry));
+    }
+    if (loaded) {
+      return merge_helper_.AddEntry(*loaded, filter_.stripe());
+    }
+    FIRN_TRY(merge_helper_.WritePending());
+    return Write(entry, is_streamed);
+  }
+
+  bool NoneBelow(std::string_view key) { return !held_.MayBeInDamaged() && deeper_.NoneHolds(key); }
+
+  Result<void> FinishMerge() { return merge_helper_.FinishKey(NoneBelow(merge_helper_.key())); }
+
+  // Applies the compaction filter to a value that every reader sees. A large value is read here,
+  // and again if it is kept.
+  Result<Entry> Filtered(const Entry& entry, bool& is_streamed) {
+    if (entry.kind == Kind::kDelete || entry.kind == Kind::kMerge ||
+        entry.sequence > seen_by_all_) {
+      return entry;
+    }
+    const std::size_t head = HasExpiry(entry.kind) ? kExpiryBytes : 0;
+    std::string large;
+    std::string_view value = entry.value;
+    if (is_streamed) {
+      large.resize(value.size());
+      FIRN_TRY(current().OpenValue()->Read(large));
+      value = large;
+    } else if (IsBlobReference(entry.kind)) {
+      FIRN_TRY_ASSIGN(const std::optional<Entry> loaded, values_.Load(entry));
+      if (!loaded) {
+        return entry;
+      }
+      value = loaded->value;
+    }
+    FilterVerdict verdict = setup_.filter(entry.key, value.substr(head));
+    Entry filtered = entry;
+    if (verdict.action == FilterVerdict::Action::kDelete) {
+      filtered.kind = Kind::kDelete;
+      filtered.value = {};
+    } else if (verdict.action == FilterVerdict::Action::kReplace &&
+               verdict.value.size() <= kValueBytesMax) {
+      replaced_value_.assign(value, 0, head).append(verdict.value);
+      filtered.kind = LoadedKind(entry.kind);
+      filtered.value = replaced_value_;
+      is_streamed = false;
+    }
+    return filtered;
+  }
+
+  // Turns an expired entry into a tombstone. If an operand written before the expiry may apply to
+  // it, only the value is dropped.
+  Result<Entry> Unexpired(const Entry& entry, bool& is_expired) {
+    if (!HasExpiry(entry.kind)) [[likely]] {
+      return entry;
+    }
+    expiry_.assign(entry.value.substr(0, kExpiryBytes));
+    if (current().value_is_deferred()) {
+      expiry_.resize(kExpiryBytes);
+      FIRN_TRY(current().OpenValue()->Read(expiry_));
+    }
+    if (!IsExpired(expiry_, setup_.now)) {
+      return entry;
+    }
+    is_expired = true;
+    const bool is_changed = (has_met_operand_ && entry.key == operand_key_) ||
+                            (setup_.has_operand_above && setup_.has_operand_above(entry.key));
+    return Entry{.key = entry.key,
+                 .sequence = entry.sequence,
+                 .kind = is_changed ? Kind::kPutWithExpiry : Kind::kDelete,
+                 .value = is_changed ? std::string_view(expiry_) : std::string_view()};
+  }
+
+  // `is_streamed`: the value is not loaded and must be streamed from the input.
+  Result<void> Write(const Entry& entry, bool is_streamed) {
+    if (held_.Holds(entry.sequence)) {
+      FIRN_TRY_ASSIGN(TableOutput* const output, held_.OutputFor(entry));
+      return AddTo(*output, entry, is_streamed);
+    }
+    // A key's versions stay in one table, and no table spans a damaged one.
+    const bool passed_damage = held_.TakePassedTarget();
+    if (output_.begun() && entry.key != last_key_ && (EndsBefore(entry.key) || passed_damage)) {
+      FIRN_TRY(FinishOutput());
+      FIRN_TRY(InstallPart());
+    }
+    if (!output_.begun()) {
+      FIRN_TRY(output_.Begin(target_level_, expected_entries_));
+    }
+    last_key_.assign(entry.key);
+    return AddTo(output_, entry, is_streamed);
+  }
+
+  Result<void> AddTo(TableOutput& output, const Entry& entry, bool is_streamed) {
+    if (is_streamed && entry.kind != Kind::kDelete) {
+      return output.AddLarge(entry, current().OpenValue());
+    }
+    return IsBlobReference(entry.kind) ? values_.AddTo(output, entry) : output.Add(entry);
+  }
+
+  // Whether to cut the output before `key`. Level 0 counts its tables, so it gets only one.
+  bool EndsBefore(std::string_view key) {
+    if (target_level_ == 0) {
+      return false;
+    }
+    const bool input_ended = replaced_.PassUntil(key).has_value();
+    const bool part_is_late = outcome_.edit.added.size() >= kOutputsBetweenParts;
+    left_out_.PassUntil(last_key_);
+    return cutter_.CutBefore(key, output_.bytes(), input_ended) || (input_ended && part_is_late) ||
+           left_out_.NextBeginsBy(key) || SeparatesKeyspaces(key) ||
+           output_.filter_memory_bytes() >= setup_.filter_memory_bytes;
+  }
+
+  // Whether `key` begins a keyspace, and that or the output so far is large. A busy keyspace then
+  // does not drag a cold neighbour into its compactions.
+  bool SeparatesKeyspaces(std::string_view key) const {
+    if (!IsKeyspaceKey(key) || last_key_.starts_with(key.substr(0, kKeyspacePrefixBytes))) {
+      return false;
+    }
+    const std::string end = KeyspacePrefix(NumberOf(key) + 1);
+    std::uint64_t ahead = 0;
+    for (const RunScan& source : sources_) {
+      ahead += source.WeightBefore(end);
+    }
+    return std::max(output_.bytes(), ahead) >=
+           setup_.output.options.table_bytes / kKeyspaceTableShare;
+  }
+
+  Result<void> FinishOutput() {
+    if (!output_.begun()) {
+      return {};
+    }
+    FIRN_TRY_ASSIGN(std::vector<TableMeta> files, output_.Finish());
+    for (TableMeta& file : files) {
+      outcome_.result.bytes_written += file.bytes();
+      outcome_.edit.added.push_back({.level = target_level_, .table = std::move(file)});
+    }
+    ++outcome_.result.tables_written;
+    return Pause();
+  }
+
+  // After an output ends, replaces the target-level inputs that are fully consumed. Stops doing so
+  // after the first operand: the upper level still holds it, so a read would apply it twice, or
+  // miss the value that a later compaction folds it into.
+  Result<void> InstallPart() {
+    if (has_met_operand_ || replaced_.passed().size() == replaced_count_ ||
+        replaced_.NextBeginsBy(last_key_)) {
+      return {};
+    }
+    FIRN_TRY(setup_.output.files.SyncDirectory(setup_.directory));
+    Replace(replaced_.passed());
+    return setup_.install(std::exchange(outcome_.edit, {}), last_key_);
+  }
+
+  // `inputs` starts at the first input, so some may already be replaced.
+  void Replace(std::span<const Extent> inputs) {
+    for (const Extent& input : inputs.subspan(replaced_count_)) {
+      outcome_.edit.removed.push_back({.level = target_level_, .table = input.name});
+    }
+    outcome_.result.tables_merged += inputs.size() - replaced_count_;
+    replaced_count_ = inputs.size();
+  }
+
+  CompactionSetup setup_;
+ const std::string lower_;
+ const std::optional<std::string> upper_;
+ const int target_level_;
+  const std::uint64_t expected_entries_;
+  ExtentCursor replaced_;
+  std::size_t replaced_count_ = 0;
+  std::vector<RunScan> sources_;
+  LoserTree<EntryOrder> tournament_;
+  SeparatedValues values_;
+  std::uint64_t values_read_at_pause_ = 0;
+ CompactionProgress reported_;
+  VersionFilter filter_;
+  const SequenceNumber seen_by_all_;
+  MergeHelper merge_helper_;
+  bool has_met_operand_ = false;
+  std::string operand_key_;     // Key of the last operand.
+  std::string expiry_;          // Encoded expiry of the last expiring entry.
+  std::string replaced_value_;  // Set by the compaction filter.
+  DeeperTables deeper_;
+  ExtentCursor left_out_;
+  OutputCutter cutter_;
+  TableOutput output_;
+  HeldOutputs held_;
+  std::string last_key_;
+  CompactionOutcome outcome_;
+};
+
+}  // namespace
+
+std::unique_ptr<SliceMerge> SliceMerge::Make(const Slice& slice, CompactionSetup setup,
+                                             SeparatedValues values) {
+  return std::make_unique<Merger>(slice, std::move(setup), std::move(values));
+}
+
+std::size_t MemoryOfSlice(const CompactionPlan& plan, std::uint64_t table_bytes,
+                          std::size_t read_memory_bytes, std::size_t filter_memory_bytes) {
+  constexpr std::uint64_t kWriteBufferBytes = std::uint64_t{1} << 20;  // Of a table and a blob file.
+  const std::uint64_t read_bytes = std::min(
+      {plan.input_bytes(), RunsOf(plan).size() * Table::Scan::kReadBytes, read_memory_bytes});
+  return read_bytes + std::min(kWriteBufferBytes, table_bytes) +
+         ExpectedEntries(plan, table_bytes, filter_memory_bytes) * sizeof(std::uint64_t);
+}
+
+}  // namespace firn

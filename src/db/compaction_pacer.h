@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Slows compactions down: all of them together to the user's rate limit, and an optional one to a
+// fifth of the time. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+
+#include "base/mutex.h"
+#include "db/engine_setup.h"
+
+namespace firn {
+
+class CompactionPacer {
+ public:
+  explicit CompactionPacer(const EngineSetup& setup) : setup_(setup) {}
+
+  // Ends all sleeps, now and later.
+  void Cancel() { is_cancelled_.store(true, std::memory_order_relaxed); }
+  bool is_cancelled() const { return is_cancelled_.load(std::memory_order_relaxed); }
+
+  // Sleeps until Options::background_bytes_per_second allows for bytes that were just written.
+  void Charge(std::uint64_t bytes);
+
+  // The rests of one job, which all its threads take together.
+  struct Rests {
+    std::chrono::nanoseconds works_since;  // In the future during a rest.
+    std::chrono::nanoseconds total{0};
+  };
+  // Rests if the job has worked for a while, until it `must_hurry`.
+  void Rest(Rests& rests, const std::function<bool()>& must_hurry);
+
+ private:
+  const EngineSetup& setup_;
+  std::atomic<bool> is_cancelled_{false};
+  Mutex mutex_;  // Also guards Rests.
+  std::uint64_t rate_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::chrono::nanoseconds paid_until_ FIRN_GUARDED_BY(mutex_){0};
+};
+
+}  // namespace firn
