@@ -39,6 +39,7 @@ Options TinyOptions() {
   options.level0_tables_max = 3;
   options.level0_bytes_max = 64 << 10;
   options.level_ratio = 3;
+  options.background_threads = 8;
   options.sync_interval = std::chrono::milliseconds(5);
   return options;
 }

@@ -29,7 +29,7 @@ struct Crash {
 class CrashTrial {
  public:
   CrashTrial(const Script& script, WalAppend way, std::uint64_t seed, unsigned scale)
-      : script_(script), random_(seed), scale_(scale), runner_(MakeOptions(script, way), seed) {}
+      : script_(script), random_(seed), scale_(scale), runner_(script.OptionsFor(way), seed) {}
 
   void Run() {
     runner_.Watch([this](const Operation& operation) { OnOperation(operation); });
@@ -46,13 +46,6 @@ class CrashTrial {
   std::uint64_t trials() const { return trials_; }
 
  private:
-  static Options MakeOptions(const Script& script, WalAppend way) {
-    Options options = SmallOptions();
-    options.wal = script.wal;
-    options.wal_append = way;
-    return options;
-  }
-
   static bool ChangesTheDisk(const Operation& operation) {
     switch (operation.kind) {
       case OperationKind::kSync:

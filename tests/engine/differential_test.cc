@@ -57,6 +57,7 @@ class Comparison {
       : seed_(seed), random_(seed), engine_(seed), key_count_(std::array{4u, 30u, 300u}[seed % 3]) {
     options_.auto_compaction = !random_.OneIn(3);
     options_.table_bytes = 4 << 10;
+    options_.background_threads = seed % 2 == 1 ? 8 : 1;
     options_.memtable_bytes = random_.OneIn(2) ? 16 << 10 : 128 << 10;
     options_.change_retention() = std::chrono::seconds(random_.OneIn(4) ? 1 : 0);
     Open();

@@ -19,7 +19,7 @@ bool NamesAFile(const Error& error) { return error.context.find('/') != std::str
 class FaultTrial {
  public:
   FaultTrial(const Script& script, WalAppend way, const Fault& fault)
-      : fault_(fault), runner_(MakeOptions(way)) {
+      : fault_(fault), runner_(script.OptionsFor(way)) {
     runner_.engine().files().Plant(fault);
     script.run(runner_, 1);
     hit_ = runner_.engine().files().faults_hit() > 0;
@@ -31,12 +31,6 @@ class FaultTrial {
   bool hit() const { return hit_; }
 
  private:
-  static Options MakeOptions(WalAppend way) {
-    Options options = SmallOptions();
-    options.wal_append = way;
-    return options;
-  }
-
   void Judge() {
     EXPECT_EQ(runner_.wrong(), "");
     for (const Error& error : runner_.errors()) {

@@ -81,6 +81,7 @@ inline Options KillOptions(WalAppend way) {
   options.level0_tables_max = 3;
   options.level0_bytes_max = 96 << 10;
   options.level_ratio = 3;
+  options.background_threads = 8;
   options.sync_interval = std::chrono::milliseconds(10);
   options.wal_append = way;
   return options;

@@ -39,6 +39,8 @@ struct Load {
   int readers = 0;                  // If 0, writers read between writes.
   std::size_t large_value_max = 0;  // Maximum size of one value in a thousand.
   WalAppend way = WalAppend::kAuto;
+  std::size_t table_bytes = Options().table_bytes;
+  unsigned background_threads = 0;
 };
 
 // Watches the memory of one run. Thread-safe.
@@ -94,6 +96,8 @@ class Run {
     options.memory_budget_bytes = load.budget_bytes;
     options.memtable_bytes = load.memtable_bytes;
     options.wal_append = load.way;
+    options.table_bytes = load.table_bytes;
+    options.background_threads = load.background_threads;
     database_.emplace(Database::Open(directory, options).value());
     watch_.emplace(*database_, baseline);
   }
@@ -255,6 +259,14 @@ void ExpectThePeakIsWithinTheBudget(const std::function<void(Database&)>& work) 
   const std::size_t peak = ResidentMemory::Peak() - baseline;
   std::printf("budget 64 MiB: peak %zu MiB, allowed 80\n", peak / kMebi);
   EXPECT_LE(peak, 80 * kMebi);
+}
+
+TEST(MemoryBudget, HoldsWithSixteenBackgroundThreads) {
+  ExpectTheBudgetIsKept({.budget_bytes = 96 * kMebi,
+                         .memtable_bytes = 4 * kMebi,
+                         .user_bytes = 600 * kMebi,
+                         .table_bytes = 2 * kMebi,
+                         .background_threads = 16});
 }
 
 TEST(MemoryBudget, MeasurementDetectsAllocations) {

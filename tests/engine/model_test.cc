@@ -38,6 +38,10 @@ Options RandomOptions(std::uint64_t seed) {
   options.level0_bytes_max = std::uint64_t{16 << 10} << random.Below(6);
   options.level_ratio = static_cast<unsigned>(2 + random.Below(9));
   options.level1_bytes_max = random.OneIn(2) ? 0 : std::uint64_t{16 << 10} << random.Below(8);
+  options.background_threads = 1U << random.Below(5);
+  if (options.background_threads > 2) {  // Jobs side by side borrow memory.
+    options.memory_budget_bytes += 16 * options.table_bytes;
+  }
   if (!options.auto_compaction) {
     options.memtable_bytes = std::max<std::size_t>(options.memtable_bytes, 256 << 10);
     options.memory_budget_bytes = std::max(options.memory_budget_bytes, 4 * options.memtable_bytes);
@@ -53,7 +57,7 @@ std::string Describe(const Options& options) {
        << static_cast<int>(options.wal_append) << ", table " << options.table_bytes << ", level 0 "
        << options.level0_tables_max << "/" << options.level0_bytes_max << ", level 1 "
        << options.level1_bytes_max << ", ratio " << options.level_ratio << ", auto "
-       << options.auto_compaction;
+       << options.auto_compaction << ", threads " << options.background_threads;
   return text.str();
 }
 

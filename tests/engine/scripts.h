@@ -17,6 +17,14 @@ struct Script {
   std::string name;
   std::function<void(ScriptRunner& runner, unsigned scale)> run;
   bool wal = true;
+  bool is_side_by_side = false;
+
+  Options OptionsFor(WalAppend way) const {
+    Options options = is_side_by_side ? SideBySideOptions() : SmallOptions();
+    options.wal = wal;
+    options.wal_append = way;
+    return options;
+  }
 
   friend void PrintTo(const Script& script, std::ostream* out) { *out << script.name; }
 };
@@ -216,6 +224,24 @@ inline void BlobFiles(ScriptRunner& runner, unsigned scale) {
   runner.Compact();
 }
 
+// Compactions are split, and run beside each other and beside flushes. See SideBySideOptions.
+inline void SideBySide(ScriptRunner& runner, unsigned scale) {
+  runner.Open();
+  for (unsigned round = 0; round < 5 * scale; ++round) {
+    History::Write write;
+    for (int i = 0; i < 40; ++i) {
+      write.push_back({ScriptRunner::Key(runner.random().Below(400)),
+                       runner.random().OneIn(8) ? std::nullopt : std::optional(runner.Value(300))});
+    }
+    runner.Write(std::move(write), round % 2 == 0);
+    runner.Flush();
+    if (round % 5 != 1) {
+      runner.Run();
+    }
+  }
+  runner.Compact();
+}
+
 inline std::vector<Script> AllScripts() {
   return {{"PutsOfMixedDurability", PutsOfMixedDurability},
           {"Batches", Batches},
@@ -230,6 +256,7 @@ inline std::vector<Script> AllScripts() {
           {"OpeningForLittle", OpeningForLittle},
           {"DeletedRanges", DeletedRanges},
           {"BlobFiles", BlobFiles},
+          {.name = "SideBySide", .run = SideBySide, .is_side_by_side = true},
           {"NoLogButAppliedIndexes", NoLogButAppliedIndexes, false}};
 }
 

@@ -37,6 +37,16 @@ inline Options SmallOptions() {
   return options;
 }
 
+// Even smaller tables and levels, and threads to compact them side by side.
+inline Options SideBySideOptions() {
+  Options options = SmallOptions();
+  options.background_threads = 8;
+  options.table_bytes = 4 << 10;
+  options.level0_tables_max = 2;
+  options.level1_bytes_max = 8 << 10;
+  return options;
+}
+
 class TestEngine {
  public:
   explicit TestEngine(std::uint64_t seed = 1, std::shared_ptr<MemoryFileSystem> memory = nullptr)
@@ -44,25 +54,26 @@ class TestEngine {
         memory_(memory != nullptr ? std::move(memory) : std::make_shared<MemoryFileSystem>()),
         files_(std::make_shared<FaultyFileSystem>(memory_)) {}
 
-  // The clock keeps its value across reopens.
+  // The clock keeps its value across reopens. Simulates one thread unless the options ask for more.
   Result<void> Open(const Options& options, const MergeOperators& merge_operators = {}) {
     const auto elapsed = scheduler_ ? scheduler_->clock().Now() : std::chrono::nanoseconds(0);
-    scheduler_ = std::make_shared<SteppedScheduler>(seed_);
+    scheduler_ =
+        std::make_shared<SteppedScheduler>(seed_, std::max(1U, options.background_threads));
     scheduler_->Advance(elapsed);
     scheduler_->SetWallClockError(wall_clock_error_);
-    auto engine =
-        Engine::Open({.files = files_,
-                      .scheduler = scheduler_,
-                      .seed = seed_,
-                      .manifest_bytes_max = manifest_bytes_max_,
-                      .retention = retention_,
-                      .after_change =
-                          [memory = memory_](const Version& version, const VersionEdit& change) {
-                            CheckOrder(memory, version, change);
-                          },
-                      .merge_operators = merge_operators,
-                      .holds_reserve = true},
-                     kTestDirectory, options);
+    auto engine = Engine::Open({.files = files_,
+                                .scheduler = scheduler_,
+                                .seed = seed_,
+                                .manifest_bytes_max = manifest_bytes_max_,
+                                .retention = retention_,
+                                .after_change =
+                                    [memory = memory_, checks_all = options.background_threads > 1](
+                                        const Version& version, const VersionEdit& change) {
+                                      CheckOrder(memory, version, change, checks_all);
+                                    },
+                                .merge_operators = merge_operators,
+                                .holds_reserve = true},
+                               kTestDirectory, options);
     if (!engine) {
       return std::move(engine).error();
     }
@@ -140,16 +151,16 @@ class TestEngine {
   FaultyFileSystem& files() { return *files_; }
 
  private:
-  // Checks version order after each change that adds tables, or one in 16 for a large tree.
-  // Bypasses injected faults and tolerates damaged tables.
+  // Checks version order after each change that adds tables, or one in 16 for a large tree
+  // unless `checks_all`. Bypasses injected faults and tolerates damaged tables.
   static void CheckOrder(std::shared_ptr<MemoryFileSystem> memory, const Version& version,
-                         const VersionEdit& change) {
+                         const VersionEdit& change, bool checks_all) {
     constexpr std::uint64_t kEntriesOfLarge = 10'000;
     std::uint64_t entries = 0;
     version.ForEachTable(
         [&entries](int, const TableMeta& table) { entries += table.properties.entry_count; });
-    if (change.added.empty() ||
-        (entries > kEntriesOfLarge && change.added.front().table.name.number.value % 16 != 0)) {
+    if (change.added.empty() || (!checks_all && entries > kEntriesOfLarge &&
+                                 change.added.front().table.name.number.value % 16 != 0)) {
       return;
     }
     KeyRange range;
