@@ -307,8 +307,15 @@ bool Compactor::HasAmpleSpace(std::uint64_t more_bytes) const {
 }
 
 std::size_t Compactor::MemoryFor(const CompactionPlan& plan) const {
-  const std::size_t buffer_bytes = uses_.memory.CompactionBufferBytes();
-  return MemoryOfSlice(plan, setup_.options.table_bytes, buffer_bytes, buffer_bytes);
+  return MemoryOfSlice(plan, setup_.options.table_bytes, ReadMemoryBytes(),
+                       uses_.memory.CompactionBufferBytes());
+}
+
+// Many threads keep the disk busy with smaller reads.
+std::size_t Compactor::ReadMemoryBytes() const {
+  constexpr std::size_t kFullBuffers = 4;
+  return uses_.memory.CompactionBufferBytes() * kFullBuffers /
+         std::max<std::size_t>(kFullBuffers, setup_.scheduler().threads());
 }
 
 // More slices than threads even out their sizes, and give work to threads that become idle later.
@@ -611,7 +618,7 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, RunningJob* 
       .directory = setup_.directory,
       .version = std::move(version),
       .readers = readers,
-      .read_memory_bytes = uses_.memory.CompactionBufferBytes(),
+      .read_memory_bytes = ReadMemoryBytes(),
       .filter_memory_bytes = uses_.memory.CompactionBufferBytes(),
       .relocated_bytes_max = tree_.blob_files().is_open() ? setup_.FreeBytes() / 4 : 0,
       .merges = setup_.merges.get(),

@@ -129,6 +129,7 @@ class Compactor {
   std::size_t JobsIn(Lane lane) const FIRN_REQUIRES(mutex_);
   bool HasAmpleSpace(std::uint64_t more_bytes) const FIRN_REQUIRES(mutex_);
   std::size_t MemoryFor(const CompactionPlan& plan) const;
+  std::size_t ReadMemoryBytes() const;
   std::size_t SlicesMax(const CompactionPlan& plan, const RunningJob* job) const;
   HelperGate GateFor(const CompactionPlan& plan, bool is_early);
   void NotePartInstalled(RunningJob& job, std::string_view last_key);

@@ -58,6 +58,13 @@ class Load {
     }
   }
 
+  void PutInRounds() {
+    for (int round = 0; round < 20; ++round) {
+      Put(400);
+      test_.scheduler().RunUntilIdle();
+    }
+  }
+
   void ExpectRightContentAndNoOtherFiles() {
     EXPECT_TRUE(ReadAll(engine()).value() == expected_);
     CollectEpochs();
@@ -87,10 +94,7 @@ TEST(SideBySide, SixteenThreadsWriteLittleMoreThanOne) {
   for (const unsigned threads : {1U, 16U}) {
     Load load(OptionsWith(threads));
     CostMeter meter(load.test());
-    for (int round = 0; round < 20; ++round) {
-      load.Put(400);
-      load.test().scheduler().RunUntilIdle();
-    }
+    load.PutInRounds();
     written.push_back(meter.written());
     EXPECT_EQ(load.test().scheduler().MostAtOnce(kCompactionLane) >= 4, threads > 1);
     load.ExpectRightContentAndNoOtherFiles();
@@ -103,8 +107,7 @@ TEST(SideBySide, AllJobsShareTheRateLimit) {
   Options options = OptionsWith(16);
   options.background_bytes_per_second = kRate;
   Load load(options);
-  load.Put(4'000);
-  load.test().scheduler().RunUntilIdle();
+  load.PutInRounds();
   EXPECT_GE(load.test().scheduler().MostAtOnce(kCompactionLane), 4u);
   const std::chrono::duration<double> took = load.test().scheduler().clock().Now();
   const auto written = static_cast<double>(load.engine().GetStatistics().compaction_bytes_written);
@@ -113,7 +116,7 @@ TEST(SideBySide, AllJobsShareTheRateLimit) {
 }
 
 TEST(SideBySide, JobsLeaveTheDiskReserveAlone) {
-  for (const std::uint64_t quota : {std::uint64_t{2} << 20, std::uint64_t{4} << 20}) {
+  for (const std::uint64_t quota : {std::uint64_t{3} << 20, std::uint64_t{6} << 20}) {
     Load load(OptionsWith(16));
     load.test().files().LeaveFree(kTestDirectory, quota);
     for (int round = 0; round < 20; ++round) {

@@ -64,11 +64,15 @@ std::vector<TableList> RunsOf(const CompactionPlan& plan) {
   return runs;
 }
 
+std::uint64_t ReadBytesOfEach(std::size_t runs, std::size_t memory_bytes) {
+  return std::clamp<std::uint64_t>(memory_bytes / std::max<std::size_t>(1, runs), kReadBytesMin,
+                                   Table::Scan::kReadBytes);
+}
+
 std::vector<RunScan> SourcesOf(const CompactionPlan& plan, std::size_t memory_bytes,
                                const KeyBounds& bounds) {
   std::vector<TableList> runs = RunsOf(plan);
-  const std::uint64_t read_bytes = std::clamp<std::uint64_t>(
-      memory_bytes / std::max<std::size_t>(1, runs.size()), kReadBytesMin, Table::Scan::kReadBytes);
+  const std::uint64_t read_bytes = ReadBytesOfEach(runs.size(), memory_bytes);
   // All keys share the common prefix of the bounds.
   const KeyRange range = plan.range();
   const std::size_t shared = CommonPrefix(range.smallest, range.largest);

@@ -71,6 +71,7 @@ class RunScan {
 // Each level-0 table is one run, as is each sorted level.
 std::vector<TableList> RunsOf(const CompactionPlan& plan);
 // The sources share about `memory_bytes` of read buffers.
+std::uint64_t ReadBytesOfEach(std::size_t runs, std::size_t memory_bytes);
 std::vector<RunScan> SourcesOf(const CompactionPlan& plan, std::size_t memory_bytes,
                                const KeyBounds& bounds = {});
 

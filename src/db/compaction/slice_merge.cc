@@ -148,15 +148,16 @@ KeyRange RangeOf(const Slice& slice) {
 }
 
 // Estimates the entries in a full output. An overestimate costs only address space.
-std::uint64_t ExpectedEntries(const CompactionPlan& plan, std::uint64_t table_bytes, std::size_t filter_memory_bytes) {
+std::uint64_t ExpectedEntries(const CompactionPlan& plan, std::uint64_t table_bytes,
+                              std::size_t filter_memory_bytes) {
   std::uint64_t entries = 0;
   for (const CompactionInput& input : plan.inputs) {
     for (const auto& table : input.tables) {
       entries += table->meta().properties.entry_count;
     }
   }
-  const double outputs = std::max(1.0, static_cast<double>(plan.input_bytes()) /
-                                           static_cast<double>(table_bytes));
+  const double outputs =
+      std::max(1.0, static_cast<double>(plan.input_bytes()) / static_cast<double>(table_bytes));
   const auto each = static_cast<std::uint64_t>(1.1 * static_cast<double>(entries) / outputs);
   return std::min<std::uint64_t>(each, filter_memory_bytes / sizeof(std::uint64_t));
 }
@@ -173,7 +174,8 @@ class Merger final : public SliceMerge {
         lower_(slice.lower),
         upper_(slice.upper),
         target_level_(slice.plan.target_level),
-        expected_entries_(ExpectedEntries(slice.plan, setup_.output.options.table_bytes, setup_.filter_memory_bytes)),
+        expected_entries_(ExpectedEntries(slice.plan, setup_.output.options.table_bytes,
+                                          setup_.filter_memory_bytes)),
         replaced_(ExtentsOf(slice.plan.ReplacedInParts())),
         sources_(SourcesOf(slice.plan, setup_.read_memory_bytes, {lower_, upper_})),
         tournament_(sources_.size(), EntryOrder{&sources_}),
@@ -208,7 +210,7 @@ class Merger final : public SliceMerge {
     return std::move(outcome_);
   }
 
-private:
+ private:
   RunScan& current() { return sources_[tournament_.winner()]; }
 
   std::uint64_t bytes_read() const {
@@ -222,9 +224,10 @@ private:
   Result<void> Pause() {
     values_read_at_pause_ = values_.bytes_read();
     const CompactionProgress before = reported_;
-    reported_ = {.bytes_read = bytes_read(),
-                 .bytes_written = std::max(before.bytes_written,  // That was an estimate.
-                                           outcome_.result.bytes_written + output_.written_bytes())};
+    reported_ = {
+        .bytes_read = bytes_read(),
+        .bytes_written = std::max(before.bytes_written,  // That was an estimate.
+                                  outcome_.result.bytes_written + output_.written_bytes())};
     return setup_.pause({.bytes_read = reported_.bytes_read - before.bytes_read,
                          .bytes_written = reported_.bytes_written - before.bytes_written});
   }
@@ -454,9 +457,9 @@ private:
   }
 
   CompactionSetup setup_;
- const std::string lower_;
- const std::optional<std::string> upper_;
- const int target_level_;
+  const std::string lower_;
+  const std::optional<std::string> upper_;
+  const int target_level_;
   const std::uint64_t expected_entries_;
   ExtentCursor replaced_;
   std::size_t replaced_count_ = 0;
@@ -464,7 +467,7 @@ private:
   LoserTree<EntryOrder> tournament_;
   SeparatedValues values_;
   std::uint64_t values_read_at_pause_ = 0;
- CompactionProgress reported_;
+  CompactionProgress reported_;
   VersionFilter filter_;
   const SequenceNumber seen_by_all_;
   MergeHelper merge_helper_;
@@ -490,9 +493,11 @@ std::unique_ptr<SliceMerge> SliceMerge::Make(const Slice& slice, CompactionSetup
 
 std::size_t MemoryOfSlice(const CompactionPlan& plan, std::uint64_t table_bytes,
                           std::size_t read_memory_bytes, std::size_t filter_memory_bytes) {
-  constexpr std::uint64_t kWriteBufferBytes = std::uint64_t{1} << 20;  // Of a table and a blob file.
-  const std::uint64_t read_bytes = std::min(
-      {plan.input_bytes(), RunsOf(plan).size() * Table::Scan::kReadBytes, read_memory_bytes});
+  constexpr std::uint64_t kWriteBufferBytes = std::uint64_t{1}
+                                              << 20;  // Of a table and a blob file.
+  const std::size_t runs = RunsOf(plan).size();
+  const std::uint64_t read_bytes =
+      std::min(plan.input_bytes(), runs * ReadBytesOfEach(runs, read_memory_bytes));
   return read_bytes + std::min(kWriteBufferBytes, table_bytes) +
          ExpectedEntries(plan, table_bytes, filter_memory_bytes) * sizeof(std::uint64_t);
 }
