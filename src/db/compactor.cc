@@ -97,12 +97,17 @@ std::vector<TableNumber> NumbersIn(const Version& version, int level, const KeyR
 }  // namespace
 
 void Compactor::Schedule() {
+  // At low priority, compactions get a tenth of a CPU that others want.
+  constexpr double kOverdueFullness = 1.5;
   MutexLock lock(mutex_);
+  is_overdue_ = setup_.scheduler().threads() > 1 &&
+                Fullness(*tree_.version(), 0, setup_.limits) >= kOverdueFullness;
+  level0_task_.MoveTo(lane());
   are_accounts_stale_ = true;
-  StartLanes();
+  StartTasks();
 }
 
-void Compactor::StartLanes() {
+void Compactor::StartTasks() {
   if (!setup_.live->auto_compaction || uses_.background_error.stopped()) {
     return;
   }
@@ -112,18 +117,18 @@ void Compactor::StartLanes() {
   if (stopped_ || manual_ > 0) {
     return;
   }
-  if (JobsIn(kLevel0Lane) == 0 && level0_.backoff.IsDue(setup_.Now()) &&
-      (are_accounts_stale_ || is_memtable_unchecked_ || IsDue(kLevel0Lane))) {
+  if (JobsIn(Depth::kLevel0) == 0 && level0_.backoff.IsDue(setup_.Now()) &&
+      (are_accounts_stale_ || is_memtable_unchecked_ || IsDue(Depth::kLevel0))) {
     level0_task_.Schedule();
   }
-  if (!is_deep_task_queued_ && deep_.backoff.IsDue(setup_.Now()) && IsDue(kCompactionLane)) {
+  if (!is_deep_task_queued_ && deep_.backoff.IsDue(setup_.Now()) && IsDue(Depth::kDeep)) {
     is_deep_task_queued_ = true;
     ++deep_tasks_;
-    setup_.scheduler().Submit(kCompactionLane, [this] { RunDeepTask(); });
+    setup_.scheduler().Submit(lane(), [this] { RunDeepTask(); });
   }
 }
 
-void Compactor::AwaitLanes() {
+void Compactor::AwaitTasks() {
   level0_task_.Await();
   MutexLock lock(mutex_);
   setup_.scheduler().Wait(mutex_, changed_,
@@ -147,7 +152,7 @@ void Compactor::Tick(bool is_at_rest) {
   const bool retries = level0_.backoff.waiting() || deep_.backoff.waiting() || !damaged_.empty();
   if (comes_to_rest || are_accounts_stale_ || is_memtable_unchecked_ || retries ||
       was_overdrawn != budget_.is_overdrawn()) {
-    StartLanes();
+    StartTasks();
   }
 }
 
@@ -172,7 +177,7 @@ void Compactor::UpdateAccounts() {
   horizon_ = accountant_.horizon();
   are_accounts_stale_ |= horizon_.IsReached(*version, facts);
   next_review_ = setup_.Now() + accountant_.review_interval();
-  StartLanes();  // A level-0 job may hold up this lane for long.
+  StartTasks();  // A level-0 job may hold up this task for long.
 }
 
 // Deletes free nothing while they are in a memtable. Under load it is flushed soon anyway.
@@ -244,18 +249,18 @@ std::vector<PlanBounds> Compactor::RunningPlans() const {
   return plans;
 }
 
-std::size_t Compactor::JobsIn(Lane lane) const {
-  return static_cast<std::size_t>(std::ranges::count(running_, lane, &RunningJob::lane));
+std::size_t Compactor::JobsIn(Depth depth) const {
+  return static_cast<std::size_t>(std::ranges::count(running_, depth, &RunningJob::depth));
 }
 
-std::optional<Decision> Compactor::Pick(Lane lane) const {
+std::optional<Decision> Compactor::Pick(Depth depth) const {
   // The deeper levels leave a thread to level 0.
-  const std::size_t jobs = JobsIn(lane);
-  if (jobs > 0 && (lane == kLevel0Lane || jobs + 1 >= setup_.scheduler().threads())) {
+  const std::size_t jobs = JobsIn(depth);
+  if (jobs > 0 && (depth == Depth::kLevel0 || jobs + 1 >= setup_.scheduler().threads())) {
     return std::nullopt;
   }
   std::optional<Decision> decision;
-  if (auto damaged = PickDamaged(lane)) {
+  if (auto damaged = PickDamaged(depth)) {
     decision = Decision{.reason = PickReason::kDamaged, .plan = *std::move(damaged)};
   } else {
     const std::shared_ptr<const Version> version = tree_.version();
@@ -268,8 +273,8 @@ std::optional<Decision> Compactor::Pick(Lane lane) const {
          .accounts = accounts_,
          .running = RunningPlans(),
          .blob_files_in_rewrite = std::move(blob_files),
-         .first_level = lane == kLevel0Lane ? 0 : 1,
-         .last_level = lane == kLevel0Lane ? 0 : kLevelCount - 1,
+         .first_level = depth == Depth::kLevel0 ? 0 : 1,
+         .last_level = depth == Depth::kLevel0 ? 0 : kLevelCount - 1,
          .effort = setup_.live->compact_when_idle ? effort : Effort::kLeast,
          .may_reclaim = !budget_.is_overdrawn(),
          .has_range_debt = HasRangeDebt(),
@@ -277,7 +282,7 @@ std::optional<Decision> Compactor::Pick(Lane lane) const {
          .sweep = sweep_ ? &*sweep_ : nullptr});
   }
   if (decision && jobs > 0) {
-    const RunningJob job = JobFor(*decision, lane);
+    const RunningJob job = JobFor(*decision, depth);
     if (!HasAmpleSpace(job.space_bytes) || !uses_.memory.CanLend(job.borrowed_bytes)) {
       return std::nullopt;
     }
@@ -285,12 +290,12 @@ std::optional<Decision> Compactor::Pick(Lane lane) const {
   return decision;
 }
 
-Compactor::RunningJob Compactor::JobFor(const Decision& decision, Lane lane) const {
+Compactor::RunningJob Compactor::JobFor(const Decision& decision, Depth depth) const {
   const CompactionPlan& plan = decision.plan;
-  const bool has_reserved_memory = std::ranges::none_of(running_, [lane](const RunningJob& job) {
-    return job.lane == lane && job.borrowed_bytes == 0;
+  const bool has_reserved_memory = std::ranges::none_of(running_, [depth](const RunningJob& job) {
+    return job.depth == depth && job.borrowed_bytes == 0;
   });
-  return {.lane = lane,
+  return {.depth = depth,
           .bounds = plan.inputs.empty() ? std::nullopt : std::optional(plan.bounds()),
           .blob_file = decision.blob_file,
           .space_bytes = std::max(plan.input_bytes(), static_cast<std::uint64_t>(decision.cost)),
@@ -304,6 +309,14 @@ bool Compactor::HasAmpleSpace(std::uint64_t more_bytes) const {
     more_bytes += job.space_bytes;
   }
   return !uses_.reserve.is_nearly_full() && more_bytes <= uses_.reserve.available_bytes() / 2;
+}
+
+TableOutput::Setup Compactor::OutputFor(const RunningJob* job) const {
+  TableOutput::Setup output = tree_.output_setup();
+  if (job != nullptr) {
+    output.help.work = [this] { return lane().work; };
+  }
+  return output;
 }
 
 std::size_t Compactor::MemoryFor(const CompactionPlan& plan) const {
@@ -347,24 +360,24 @@ HelperGate Compactor::GateFor(const CompactionPlan& plan, bool is_early) {
   return {.try_enter = try_enter, .leave = [this, bytes] { uses_.memory.TakeBack(bytes); }};
 }
 
-void Compactor::RunLevel0Lane() {
+void Compactor::RunLevel0Task() {
   UpdateAccounts();
   FlushIfThatFreesMuch();
-  RunNextJob(kLevel0Lane);
+  RunNextJob(Depth::kLevel0);
   MutexLock lock(mutex_);
-  StartLanes();
+  StartTasks();
 }
 
 void Compactor::RunDeepTask() {
-  RunNextJob(kCompactionLane);
+  RunNextJob(Depth::kDeep);
   MutexLock lock(mutex_);
-  StartLanes();
+  StartTasks();
   --deep_tasks_;
   changed_.NotifyAll();
 }
 
-void Compactor::RunNextJob(Lane lane) {
-  auto taken = TakeDecision(lane);
+void Compactor::RunNextJob(Depth depth) {
+  auto taken = TakeDecision(depth);
   if (!taken) {
     return;
   }
@@ -381,9 +394,9 @@ void Compactor::RunNextJob(Lane lane) {
   const bool succeeded =
       result.has_value() || (result.error().code == ErrorCode::kCorruption && NoteDamage(inputs));
   if (succeeded) {
-    StateOf(lane).backoff.NoteSuccess();
+    StateOf(depth).backoff.NoteSuccess();
   } else {
-    StateOf(lane).backoff.NoteFailure(setup_.Now(), setup_.FreeBytes());
+    StateOf(depth).backoff.NoteFailure(setup_.Now(), setup_.FreeBytes());
     if (result.error().code == ErrorCode::kIo) {
       uses_.background_error.Stop(result.error());
     }
@@ -398,28 +411,28 @@ void Compactor::RunNextJob(Lane lane) {
   }
   DeleteInputs();
   uses_.after_job();
-  --StateOf(lane).jobs;
+  --StateOf(depth).jobs;
 }
 
 std::optional<std::pair<Decision, Compactor::RunningJobs::iterator>> Compactor::TakeDecision(
-    Lane lane) {
+    Depth depth) {
   MutexLock lock(mutex_);
-  is_deep_task_queued_ = is_deep_task_queued_ && lane != kCompactionLane;
+  is_deep_task_queued_ = is_deep_task_queued_ && depth != Depth::kDeep;
   if (stopped_ || manual_ > 0 || !setup_.live->auto_compaction ||
-      !StateOf(lane).backoff.IsDue(setup_.Now())) {
+      !StateOf(depth).backoff.IsDue(setup_.Now())) {
     return std::nullopt;
   }
-  std::optional<Decision> decision = Pick(lane);
+  std::optional<Decision> decision = Pick(depth);
   if (!decision) {
     return std::nullopt;
   }
-  ++StateOf(lane).jobs;
-  const auto job = running_.insert(running_.end(), JobFor(*decision, lane));
+  ++StateOf(depth).jobs;
+  const auto job = running_.insert(running_.end(), JobFor(*decision, depth));
   uses_.memory.Lend(job->borrowed_bytes);
   if (decision->reason == PickReason::kReclaim) {
     budget_.Spend(decision->cost);  // In advance, or all threads would overdraw it.
   }
-  StartLanes();
+  StartTasks();
   return std::pair(*std::move(decision), job);
 }
 
@@ -428,7 +441,7 @@ void Compactor::NotePartInstalled(RunningJob& job, std::string_view last_key) {
   MutexLock lock(mutex_);
   if (std::string& smallest = job.bounds->range.smallest; smallest <= last_key) {
     smallest.assign(last_key).push_back('\0');
-    StartLanes();
+    StartTasks();
   }
 }
 
@@ -455,12 +468,12 @@ bool Compactor::NoteDamage(const std::vector<TableNumber>& inputs) {
   return true;
 }
 
-std::optional<CompactionPlan> Compactor::PickDamaged(Lane lane) const {
+std::optional<CompactionPlan> Compactor::PickDamaged(Depth depth) const {
   if (damaged_.empty()) {
     return std::nullopt;
   }
   const std::shared_ptr<const Version> version = tree_.version();
-  const bool is_deep = lane != kLevel0Lane;
+  const bool is_deep = depth != Depth::kLevel0;
   for (int level = is_deep ? 1 : 0; level < (is_deep ? kLevelCount : 1); ++level) {
     for (const auto& table : version->tables(level)) {
       const auto found = damaged_.find(table->meta().name.number);
@@ -479,10 +492,10 @@ std::optional<CompactionPlan> Compactor::PickDamaged(Lane lane) const {
 }
 
 // If the table cannot be rewritten, or space is short, it stays and compactions skip all of it.
-Result<CompactionResult> Compactor::Salvage(const CompactionPlan& plan, Lane::Work work) {
+Result<CompactionResult> Compactor::Salvage(const CompactionPlan& plan, const RunningJob* job) {
   const CompactionInput& input = plan.inputs.front();
   const TableMeta& table = input.tables.front()->meta();
-  TableOutput::Setup output = tree_.output_setup(work);
+  TableOutput::Setup output = OutputFor(job);
   output.range_deletes_applied_to = table.range_deletes_applied_to;
   Result<SalvageOutcome> tried = SalvageTable(
       table, input.level,
@@ -516,7 +529,7 @@ Result<CompactionResult> Compactor::RunPlan(CompactionPlan plan, RunningJob* job
   FIRN_TRY(uses_.background_error.CheckWritable());
   uses_.reserve.MakeRoom(kEditBytes);
   const auto start = setup_.Now();
-  FIRN_TRY_ASSIGN(CompactionResult result, plan.salvages ? Salvage(plan, WorkOf(job))
+  FIRN_TRY_ASSIGN(CompactionResult result, plan.salvages ? Salvage(plan, job)
                                            : plan.delete_only || plan.trivial_move
                                                ? MoveOrDrop(plan)
                                                : Compact(std::move(plan), job));
@@ -599,11 +612,11 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, RunningJob* 
   std::ranges::sort(inputs);
   const LiveSnapshots readers = uses_.snapshots.CurrentSnapshots();
   std::shared_ptr<const Version> version = tree_.version();
-  TableOutput::Setup output = tree_.output_setup(WorkOf(job));
+  TableOutput::Setup output = OutputFor(job);
   output.expiry_applied_to = now;
   output.range_deletes_applied_to = readers.SeenByAll(version->newest_range_tombstone());
   CompactionPacer::Rests rests{.works_since = start};
-  const bool is_level0 = job != nullptr && job->lane == kLevel0Lane;
+  const bool is_level0 = job != nullptr && job->depth == Depth::kLevel0;
   // When writes resume, they need the CPU more than an optional compaction does.
   const bool is_early = is_level0 && !IsLevel0Full() && !HasRangeDebt();
   const auto install = [this, &readers](VersionEdit edit) {
@@ -707,7 +720,7 @@ Result<CompactionResult> Compactor::Run(const Planner& plan) {
     MutexLock lock(mutex_);
     ++manual_;  // Prevents new background jobs.
   }
-  AwaitLanes();
+  AwaitTasks();
   {
     MutexLock lock(mutex_);
     setup_.scheduler().Wait(mutex_, changed_,
@@ -847,10 +860,10 @@ Result<void> Compactor::RunStep(CompactionPlan plan, CompactionResult& sum) {
 
 // Requires exclusive access to the tree.
 Result<void> Compactor::RewriteDamaged() {
-  for (const Lane lane : {kLevel0Lane, kCompactionLane}) {
-    const auto pick = [this, lane] {
+  for (const Depth depth : {Depth::kLevel0, Depth::kDeep}) {
+    const auto pick = [this, depth] {
       MutexLock lock(mutex_);
-      return PickDamaged(lane);
+      return PickDamaged(depth);
     };
     while (std::optional<CompactionPlan> damaged = pick()) {
       FIRN_TRY(RunPlan(*std::exchange(damaged, std::nullopt), nullptr));
@@ -864,8 +877,8 @@ Result<void> Compactor::RewriteDamaged() {
 std::uint64_t Compactor::pending() const {
   MutexLock lock(mutex_);
   const bool level0 =
-      level0_.jobs > 0 || IsDue(kLevel0Lane) || (level0_task_.is_scheduled() && HasRangeDebt());
-  const std::size_t deep = std::max<std::size_t>(deep_.jobs, IsDue(kCompactionLane) ? 1 : 0);
+      level0_.jobs > 0 || IsDue(Depth::kLevel0) || (level0_task_.is_scheduled() && HasRangeDebt());
+  const std::size_t deep = std::max<std::size_t>(deep_.jobs, IsDue(Depth::kDeep) ? 1 : 0);
   return (level0 ? 1u : 0u) + deep + (manual_runs_ ? 1u : 0u);
 }
 
@@ -881,7 +894,7 @@ void Compactor::Stop() {
     changed_.NotifyAll();
   }
   level0_task_.Stop();
-  AwaitLanes();
+  AwaitTasks();
   MutexLock lock(mutex_);
   setup_.scheduler().Wait(mutex_, changed_,
                           [this]() FIRN_REQUIRES(mutex_) { return !manual_runs_; });

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs background and manual compactions. Picks jobs after every flush and compaction. One lane
+// Runs background and manual compactions. Picks jobs after every flush and compaction. One task
 // keeps the accounts that the picker decides by, and compacts level 0. Jobs in deeper levels run
 // side by side if their bounds do not conflict. Under load, compactions that only reclaim get a
 // bounded share of the bandwidth.
@@ -93,7 +93,7 @@ class Compactor {
   // Rechecks free space after a compaction ran out of it.
   void RecheckFreeSpace();
 
-  // Jobs that run, wait for their lane, or are due.
+  // Jobs that run, wait for a thread, or are due.
   std::uint64_t pending() const;
   bool is_running() const;
 
@@ -103,30 +103,30 @@ class Compactor {
   void Stop();
 
  private:
+  enum class Depth : std::uint8_t { kLevel0, kDeep };
   // A background job. Where one is expected, null stands for a manual compaction.
   struct RunningJob {
-    Lane lane;
+    Depth depth;
     std::optional<PlanBounds> bounds;  // Unset if it rewrites a blob file.
     BlobFileId blob_file;
     std::uint64_t space_bytes;
     std::size_t borrowed_bytes;
   };
   using RunningJobs = std::list<RunningJob>;
-  static Lane::Work WorkOf(const RunningJob* job) {
-    return job != nullptr ? job->lane.work : Lane::Work::kLong;
-  }
 
-  void RunLevel0Lane();
+  Lane lane() const { return is_overdue_ ? kOverdueLane : kCompactionLane; }
+  TableOutput::Setup OutputFor(const RunningJob* job) const;
+  void RunLevel0Task();
   void RunDeepTask();
-  void RunNextJob(Lane lane);
-  void StartLanes() FIRN_REQUIRES(mutex_);
-  void AwaitLanes();
+  void RunNextJob(Depth depth);
+  void StartTasks() FIRN_REQUIRES(mutex_);
+  void AwaitTasks();
   AccountingFacts CurrentFacts() const;
   void UpdateAccounts();
   void FlushIfThatFreesMuch();
-  std::optional<std::pair<Decision, RunningJobs::iterator>> TakeDecision(Lane lane);
-  RunningJob JobFor(const Decision& decision, Lane lane) const FIRN_REQUIRES(mutex_);
-  std::size_t JobsIn(Lane lane) const FIRN_REQUIRES(mutex_);
+  std::optional<std::pair<Decision, RunningJobs::iterator>> TakeDecision(Depth depth);
+  RunningJob JobFor(const Decision& decision, Depth depth) const FIRN_REQUIRES(mutex_);
+  std::size_t JobsIn(Depth depth) const FIRN_REQUIRES(mutex_);
   bool HasAmpleSpace(std::uint64_t more_bytes) const FIRN_REQUIRES(mutex_);
   std::size_t MemoryFor(const CompactionPlan& plan) const;
   std::size_t ReadMemoryBytes() const;
@@ -143,8 +143,8 @@ class Compactor {
   Result<CompactionResult> RewriteBlob(BlobFileId id);
   Result<void> RewriteDamaged();
   bool NoteDamage(const std::vector<TableNumber>& inputs);
-  std::optional<CompactionPlan> PickDamaged(Lane lane) const FIRN_REQUIRES(mutex_);
-  Result<CompactionResult> Salvage(const CompactionPlan& plan, Lane::Work work);
+  std::optional<CompactionPlan> PickDamaged(Depth depth) const FIRN_REQUIRES(mutex_);
+  Result<CompactionResult> Salvage(const CompactionPlan& plan, const RunningJob* job);
   void DeleteInputs();
   Result<CompactionResult> MoveOrDrop(const CompactionPlan& plan);
   Result<CompactionResult> Compact(CompactionPlan plan, RunningJob* job);
@@ -154,31 +154,32 @@ class Compactor {
   bool HasRangeDebt() const;
   std::uint64_t SpaceNeededFor(const CompactionPlan& plan) const;
   Result<CompactionPlan> FitToFreeSpace(CompactionPlan plan);
-  // Returns the best job that the lane may start now.
-  std::optional<Decision> Pick(Lane lane) const FIRN_REQUIRES(mutex_);
-  bool IsDue(Lane lane) const FIRN_REQUIRES(mutex_) { return Pick(lane).has_value(); }
-  struct LaneState {
+  // Returns the best job of that depth that may start now.
+  std::optional<Decision> Pick(Depth depth) const FIRN_REQUIRES(mutex_);
+  bool IsDue(Depth depth) const FIRN_REQUIRES(mutex_) { return Pick(depth).has_value(); }
+  struct DepthState {
     Backoff backoff{};                 // For failed jobs.
     std::atomic<std::size_t> jobs{0};  // Until their inputs are deleted.
   };
-  LaneState& StateOf(Lane lane) { return lane == kLevel0Lane ? level0_ : deep_; }
+  DepthState& StateOf(Depth depth) { return depth == Depth::kLevel0 ? level0_ : deep_; }
 
   const EngineSetup& setup_;
   Tree& tree_;
   const Dependencies uses_;
   CompactionPacer pacer_{setup_};
-  LaneState level0_;
-  LaneState deep_;
-  RepeatingTask level0_task_{setup_.scheduler(), kLevel0Lane, [this] { RunLevel0Lane(); },
+  std::atomic<bool> is_overdue_{false};
+  DepthState level0_;
+  DepthState deep_;
+  RepeatingTask level0_task_{setup_.scheduler(), kCompactionLane, [this] { RunLevel0Task(); },
                              RepeatingTask::Again::kBehindOthers};
   mutable Mutex mutex_;
   ConditionVariable changed_;
   RunningJobs running_ FIRN_GUARDED_BY(mutex_);
-  // A task of the compaction lane picks its job when it starts, and then submits the next task.
+  // A deep task picks its job when it starts, and then submits the next task.
   std::size_t deep_tasks_ FIRN_GUARDED_BY(mutex_) = 0;
   bool is_deep_task_queued_ FIRN_GUARDED_BY(mutex_) = false;
   Accountant accountant_{setup_.limits.small_table_bytes,
-                         uses_.filter != nullptr};  // Level-0 lane.
+                         uses_.filter != nullptr};  // Level-0 task.
   Accounts accounts_ FIRN_GUARDED_BY(mutex_);
   Accountant::Horizon horizon_ FIRN_GUARDED_BY(mutex_);
   bool are_accounts_stale_ FIRN_GUARDED_BY(mutex_) = true;

@@ -147,7 +147,7 @@ Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
   FlushCut cut(entries);
   TableOutput::Setup setup = tree_.output_setup();
   setup.range_deletes_applied_to = readers.SeenByAll(range_tombstones.newest());
-  setup.help.is_urgent = [this] { return HoldsWritersBack(); };
+  setup.help.work = [this] { return HoldsWritersBack() ? Lane::Work::kUrgent : kFlushLane.work; };
   TableOutput output(setup);
   FIRN_TRY(output.Begin(0, entries));
   VersionFilter filter(readers, range_tombstones);

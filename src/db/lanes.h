@@ -9,11 +9,11 @@ namespace firn {
 
 // Writers wait for it.
 inline constexpr Lane kFlushLane{"firn-flush", Lane::Work::kLong};
-// Keeps the accounts of the picker, and compacts level 0.
-inline constexpr Lane kLevel0Lane{"firn-level0", Lane::Work::kBackground};
-// Compactions of the deeper levels.
+// Compactions, and the accounts of the picker.
 inline constexpr Lane kCompactionLane{"firn-compact", Lane::Work::kBackground,
                                       Lane::Order::kSideBySide};
+// The same, while they are far behind.
+inline constexpr Lane kOverdueLane{"firn-overdue", Lane::Work::kOverdue, Lane::Order::kSideBySide};
 // Measures trimmed history. At low priority it would fall behind a busy writer.
 inline constexpr Lane kHistoryLane{"firn-history", Lane::Work::kLong};
 // Prepares memory ahead of writers and readers: 1 ms per task at most.

@@ -467,7 +467,8 @@ Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std:
   FIRN_TRY(CheckOptions(options));
   const std::string path = environment.files->CanonicalPath(directory);
   // Writers depend on these lanes.
-  constexpr std::array kLanes = {kFlushLane, kSyncLane, kCompactionLane, kPrepareLane};
+  constexpr std::array kLanes = {kFlushLane, kSyncLane, kCompactionLane, kOverdueLane,
+                                 kPrepareLane};
   FIRN_TRY(environment.scheduler->Start(kLanes));
   if (environment.copies == nullptr) {
     environment.copies = environment.files;

@@ -221,7 +221,7 @@ void Tree::DeleteRemoved() {
   }
 }
 
-TableOutput::Setup Tree::output_setup(Lane::Work work) const {
+TableOutput::Setup Tree::output_setup() const {
   constexpr std::size_t kCompressionShare = 32;
   return {.files = setup_.files(),
           .tables = *tables_,
@@ -232,7 +232,7 @@ TableOutput::Setup Tree::output_setup(Lane::Work work) const {
           .now = setup_.UnixNow(),
           .blob_files = &blob_files_,
           .help = {.scheduler = &setup_.scheduler(),
-                   .work = work,
+
                    .memory_bytes = setup_.options.memory_budget_bytes / kCompressionShare}};
 }
 

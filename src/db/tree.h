@@ -71,8 +71,7 @@ class Tree {
   // The number of tables whose deletion failed.
   std::size_t tables_to_delete() const { return tables_->refused(); }
 
-  // `work` is that of the thread that writes.
-  TableOutput::Setup output_setup(Lane::Work work = Lane::Work::kLong) const;
+  TableOutput::Setup output_setup() const;
   BlobFileGate& blob_files() const { return blob_files_; }
   // Gives access to the blob files among `files`, which are not in any Version.
   Result<BlobSet> BlobSetOf(const std::vector<TableMeta>& files) const;

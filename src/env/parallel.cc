@@ -12,7 +12,7 @@ namespace {
 // Outlives the call if a helper comes late. Such a helper finds no piece, and uses no reference.
 class Pieces : public std::enable_shared_from_this<Pieces> {
  public:
-  Pieces(Scheduler& scheduler, Lane::Work work, std::size_t count,
+  Pieces(Scheduler& scheduler, const CurrentWork& work, std::size_t count,
          const std::function<Result<void>(std::size_t)>& run, const HelperGate& gate)
       : scheduler_(scheduler), work_(work), run_(run), gate_(gate), end_(count) {}
 
@@ -37,7 +37,7 @@ class Pieces : public std::enable_shared_from_this<Pieces> {
       is_last = next_ == end_;
     }
     if (!is_last &&
-        scheduler_.OfferWork(work_, [self = shared_from_this()] { return self->Help(); })) {
+        scheduler_.OfferWork(work_(), [self = shared_from_this()] { return self->Help(); })) {
       scheduler_.Yield();
     }
     Result<void> ran = run_(index);
@@ -69,7 +69,7 @@ class Pieces : public std::enable_shared_from_this<Pieces> {
   }
 
   Scheduler& scheduler_;
-  const Lane::Work work_;
+  const CurrentWork& work_;
   const std::function<Result<void>(std::size_t)>& run_;
   const HelperGate& gate_;
   Mutex mutex_;
@@ -82,10 +82,15 @@ class Pieces : public std::enable_shared_from_this<Pieces> {
 
 }  // namespace
 
-Result<void> ForEachInParallel(Scheduler& scheduler, Lane::Work work, std::size_t count,
+Result<void> ForEachInParallel(Scheduler& scheduler, const CurrentWork& work, std::size_t count,
                                const std::function<Result<void>(std::size_t index)>& run,
                                const HelperGate& gate) {
   return std::make_shared<Pieces>(scheduler, work, count, run, gate)->RunAll();
+}
+
+Result<void> ForEachInParallel(Scheduler& scheduler, Lane::Work work, std::size_t count,
+                               const std::function<Result<void>(std::size_t index)>& run) {
+  return ForEachInParallel(scheduler, [work] { return work; }, count, run, {});
 }
 
 }  // namespace firn

@@ -21,7 +21,9 @@ struct HelperGate {
 // is running. After an error no further call starts, and the first error is returned. The caller
 // never waits for a thread to become free. `work` is as for Scheduler::OfferWork.
 Result<void> ForEachInParallel(Scheduler& scheduler, Lane::Work work, std::size_t count,
+                               const std::function<Result<void>(std::size_t index)>& run);
+Result<void> ForEachInParallel(Scheduler& scheduler, const CurrentWork& work, std::size_t count,
                                const std::function<Result<void>(std::size_t index)>& run,
-                               const HelperGate& gate = {});
+                               const HelperGate& gate);
 
 }  // namespace firn

@@ -87,7 +87,7 @@ TEST(ForEachInParallel, HelpersPassTheGate) {
     --inside;
     return Result<void>();
   };
-  ASSERT_TRUE(ForEachInParallel(*scheduler, Lane::Work::kLong, 1000, run, gate));
+  ASSERT_TRUE(ForEachInParallel(*scheduler, [] { return Lane::Work::kLong; }, 1000, run, gate));
   EXPECT_EQ(permits, 2);
 }
 

@@ -20,7 +20,7 @@ class RepeatingTask {
 
   RepeatingTask(Scheduler& scheduler, Lane lane, std::function<void()> run,
                 Again again = Again::kAtOnce)
-      : scheduler_(scheduler), lane_(lane), again_(again), run_(std::move(run)) {}
+      : scheduler_(scheduler), again_(again), run_(std::move(run)), lane_(lane) {}
 
   // Does not wait.
   void Schedule() FIRN_EXCLUDES(mutex_) {
@@ -33,6 +33,12 @@ class RepeatingTask {
       is_scheduled_ = true;
     }
     Submit();
+  }
+
+  // Takes effect when the task is next queued.
+  void MoveTo(Lane lane) FIRN_EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    lane_ = lane;
   }
 
   bool is_scheduled() const FIRN_EXCLUDES(mutex_) {
@@ -56,8 +62,12 @@ class RepeatingTask {
   }
 
  private:
+  Lane lane() const FIRN_EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    return lane_;
+  }
   void Submit() {
-    scheduler_.Submit(lane_, [this] { Run(); });
+    scheduler_.Submit(lane(), [this] { Run(); });
   }
 
   void Run() FIRN_EXCLUDES(mutex_) {
@@ -87,11 +97,11 @@ class RepeatingTask {
   }
 
   Scheduler& scheduler_;
-  const Lane lane_;
   const Again again_;
   const std::function<void()> run_;
   mutable Mutex mutex_;
   ConditionVariable ended_;
+  Lane lane_ FIRN_GUARDED_BY(mutex_);
   bool is_wanted_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_scheduled_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_stopped_ FIRN_GUARDED_BY(mutex_) = false;

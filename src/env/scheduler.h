@@ -26,6 +26,7 @@ struct Lane {
     kLong,        // Long tasks that someone waits for.
     kUrgent,      // Like kLong, while the program is held back by it and needs no CPU.
     kBackground,  // Long tasks at low priority.
+    kOverdue,     // Like kBackground, at normal priority: on a busy machine it has fallen behind.
     kOptional,    // Like kBackground, but never takes a thread from those.
   };
 
@@ -38,6 +39,9 @@ struct Lane {
 
   friend bool operator==(const Lane&, const Lane&) = default;
 };
+
+// For work whose priority changes while it runs.
+using CurrentWork = std::function<Lane::Work()>;
 
 using TimerId = std::uint64_t;
 

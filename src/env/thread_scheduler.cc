@@ -78,6 +78,8 @@ bool HasLowPriority(Lane::Work work) {
   return work == Lane::Work::kBackground || work == Lane::Work::kOptional;
 }
 
+bool IsAwaited(Lane::Work work) { return work != Lane::Work::kOverdue && !HasLowPriority(work); }
+
 // Threads that serve one queue. The first stays; the others are optional.
 struct ThreadGroup {
   std::string_view name;
@@ -235,6 +237,9 @@ ThreadGroup ThreadPool::GroupOf(Lane lane) const {
   if (lane.work == Lane::Work::kBackground) {
     return {"firn-compact", threads_max_, lane.work};
   }
+  if (lane.work == Lane::Work::kOverdue) {
+    return {"firn-overdue", threads_max_, lane.work};
+  }
   if (!is_shared_) {
     return {lane.name, lane.order == Lane::Order::kSerial ? 1 : threads_max_, lane.work};
   }
@@ -313,7 +318,8 @@ std::size_t ThreadPool::LoadOf(Lane::Work work) const {
 // threads have the same priority.
 bool ThreadPool::HasRoomForOffers(Lane::Work work, std::size_t more) const {
   const std::size_t program = work == Lane::Work::kUrgent ? 0 : 1;
-  const std::size_t others = HasLowPriority(work) ? LoadOf(Lane::Work::kBackground) : program;
+  const std::size_t others =
+      IsAwaited(work) ? program : LoadOf(Lane::Work::kBackground) + LoadOf(Lane::Work::kOverdue);
   return LoadOf(Lane::Work::kLong) + others + more <= threads_max_;
 }
 
@@ -321,9 +327,8 @@ bool ThreadPool::OfferWork(Lane::Work work, std::function<bool()> step) {
   Queue* queue = nullptr;
   {
     MutexLock lock(mutex_);
-    queue =
-        &QueueOf(HasLowPriority(work) ? GroupOf({.name = {}, .work = Lane::Work::kBackground})
-                                      : ThreadGroup{"firn-help", threads_max_, Lane::Work::kLong});
+    queue = &QueueOf(IsAwaited(work) ? ThreadGroup{"firn-help", threads_max_, Lane::Work::kLong}
+                                     : GroupOf({.name = {}, .work = work}));
     if (!HasRoomForOffers(work, 1) || !TryProvideFor(*queue, queue->load() + 1)) {
       return false;
     }

@@ -10,9 +10,10 @@
 namespace firn {
 
 // Background lanes share up to `threads` threads of low priority; 0 means one for each usable CPU,
-// and at least two. Every other lane, and the timers, have a thread of their own, so that they
-// never wait for background work. Threads start when there is work, and all but one of a kind end
-// after a while without. The destructor drains the submitted tasks and joins the threads.
+// and at least two. Overdue lanes share as many of normal priority. Every other lane, and the
+// timers, have a thread of their own, so that they never wait for background work. Threads start
+// when there is work, and all but one of a kind end after a while without. The destructor drains
+// the submitted tasks and joins the threads.
 std::shared_ptr<Scheduler> MakeThreadScheduler(unsigned threads = 0);
 
 // A pool shared by many schedulers, for applications with many databases. Each scheduler has its

@@ -156,9 +156,8 @@ Result<void> CompressionQueue::Push(Compression compression) {
     return {};
   }
   Submit();
-  const Lane::Work work = help_.is_urgent && help_.is_urgent() ? Lane::Work::kUrgent : help_.work;
-  const bool is_offered =
-      help_.scheduler->OfferWork(work, [shared = shared_] { return shared->CompressNext(); });
+  const bool is_offered = help_.scheduler->OfferWork(
+      help_.work(), [shared = shared_] { return shared->CompressNext(); });
   help_.scheduler->Yield();
   // Each helper has a batch to work on and one to follow.
   for (Shared::State state = shared_->state();

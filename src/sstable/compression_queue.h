@@ -28,9 +28,8 @@ struct StoredBlock {
 
 struct CompressionHelp {
   Scheduler* scheduler = nullptr;  // If null, the writer compresses each block at once.
-  Lane::Work work = Lane::Work::kLong;
-  std::size_t memory_bytes = 0;       // For queued blocks. One batch may exceed it.
-  std::function<bool()> is_urgent{};  // See Lane::Work::kUrgent. May be null.
+  CurrentWork work = [] { return Lane::Work::kLong; };
+  std::size_t memory_bytes = 0;  // For queued blocks. One batch may exceed it.
 };
 
 class CompressionQueue {

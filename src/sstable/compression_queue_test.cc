@@ -30,7 +30,7 @@ void ExpectRoundTrip(Scheduler& scheduler, std::uint64_t seed, int count) {
   std::vector<std::string> given;
   std::size_t taken = 0;
   std::size_t held_bytes = 0;
-  CompressionQueue queue({&scheduler, Lane::Work::kLong, kMemoryBytes},
+  CompressionQueue queue({.scheduler = &scheduler, .memory_bytes = kMemoryBytes},
                          [&](const StoredBlock& block) {
                            std::string raw(block.content);
                            if (block.codec != Codec::kNone) {
@@ -68,7 +68,7 @@ TEST(CompressionQueue, MayBeAbandonedWhileThreadsCompress) {
   for (int round = 0; round < 20; ++round) {
     int left = round;
     CompressionQueue queue(
-        {scheduler.get(), Lane::Work::kLong, kMemoryBytes}, [&](const StoredBlock&) {
+        {.scheduler = scheduler.get(), .memory_bytes = kMemoryBytes}, [&](const StoredBlock&) {
           return left-- > 0 ? Result<void>() : Error{ErrorCode::kNoSpace, "full"};
         });
     Result<void> pushed;
