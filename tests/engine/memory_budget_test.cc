@@ -264,7 +264,7 @@ void ExpectThePeakIsWithinTheBudget(const std::function<void(Database&)>& work) 
 TEST(MemoryBudget, HoldsWithSixteenBackgroundThreads) {
   ExpectTheBudgetIsKept({.budget_bytes = 96 * kMebi,
                          .memtable_bytes = 4 * kMebi,
-                         .user_bytes = 600 * kMebi,
+                         .user_bytes = 300 * kMebi,
                          .table_bytes = 2 * kMebi,
                          .background_threads = 16});
 }

@@ -85,7 +85,7 @@ class Load {
 TEST(SideBySide, TheScriptOfTheCrashAndFaultTestsOverlapsJobsAndSlices) {
   ScriptRunner runner(SideBySideOptions());
   SideBySide(runner, 1);
-  EXPECT_GE(runner.engine().scheduler().MostAtOnce(kCompactionLane), 2u);
+  EXPECT_GE(runner.engine().scheduler().MostAtOnce(kCompactionLane), 3u);
   EXPECT_GE(runner.engine().scheduler().steps_helped(), 10u);
 }
 
@@ -96,10 +96,20 @@ TEST(SideBySide, SixteenThreadsWriteLittleMoreThanOne) {
     CostMeter meter(load.test());
     load.PutInRounds();
     written.push_back(meter.written());
-    EXPECT_EQ(load.test().scheduler().MostAtOnce(kCompactionLane) >= 4, threads > 1);
+    EXPECT_EQ(load.test().scheduler().MostAtOnce(kCompactionLane) >= 5, threads > 1);
     load.ExpectRightContentAndNoOtherFiles();
   }
   EXPECT_LT(written[1], written[0] * 12 / 10);
+}
+
+TEST(SideBySide, CompactionsThatFallBehindGetNormalPriority) {
+  Load load(OptionsWith(2));
+  load.engine().SetOptions({.auto_compaction = false}).value();
+  load.PutInRounds();
+  load.engine().SetOptions({.auto_compaction = true}).value();
+  load.test().scheduler().RunUntilIdle();
+  EXPECT_GT(load.test().scheduler().MostAtOnce(kOverdueLane), 0u);
+  EXPECT_LT(load.engine().Levels().front().tables.size(), 3u);
 }
 
 TEST(SideBySide, AllJobsShareTheRateLimit) {
@@ -116,13 +126,17 @@ TEST(SideBySide, AllJobsShareTheRateLimit) {
 }
 
 TEST(SideBySide, JobsLeaveTheDiskReserveAlone) {
-  for (const std::uint64_t quota : {std::uint64_t{3} << 20, std::uint64_t{6} << 20}) {
-    Load load(OptionsWith(16));
+  for (const std::uint64_t quota : {2'500'000U, 5'000'000U}) {
+    Options options = OptionsWith(16);
+    options.wal = false;
+    Load load(options);
     load.test().files().LeaveFree(kTestDirectory, quota);
     for (int round = 0; round < 20; ++round) {
       load.Put(400);
       CostMeter(load.test()).Run(std::chrono::milliseconds(100));
+      EXPECT_FALSE(load.engine().is_low_on_space());
     }
+    EXPECT_GE(load.test().scheduler().MostAtOnce(kCompactionLane), 3u);
     EXPECT_EQ(load.test().files().faults_hit(), 0u);
     load.ExpectRightContentAndNoOtherFiles();
   }
@@ -192,6 +206,7 @@ TEST_F(SideBySideOnThreads, FlushesGoOnWhileEveryThreadCompacts) {
 TEST_F(SideBySideOnThreads, AllThreadsWorkOnAManualCompaction) {
   Options options = OptionsWith(16);
   options.auto_compaction = false;
+  options.memory_budget_bytes = 64 << 20;
   Database database = Open(16, options);
   PutAndFlush(database, 3'000);
   const std::jthread release([this] {
