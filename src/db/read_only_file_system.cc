@@ -28,6 +28,9 @@ class ZeroFillingFile final : public ReadableFile {
   void WillRead(std::uint64_t offset, std::uint64_t length) const override {
     file_->WillRead(offset, length);
   }
+  bool TryRead(std::uint64_t offset, std::span<char> out) const override {
+    return file_->TryRead(offset, out);
+  }
 
  private:
   Result<std::size_t> ReadPieces(std::uint64_t offset, std::span<char> out) const {

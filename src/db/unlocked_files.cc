@@ -23,6 +23,9 @@ class ExplainedFile final : public ReadableFile {
   void WillRead(std::uint64_t offset, std::uint64_t length) const override {
     base_->WillRead(offset, length);
   }
+  bool TryRead(std::uint64_t offset, std::span<char> out) const override {
+    return base_->TryRead(offset, out);
+  }
 
  private:
   const std::shared_ptr<const UnlockedFiles> state_;

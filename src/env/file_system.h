@@ -37,6 +37,12 @@ class ReadableFile {
   // Hints that the range will be read soon, so that the device can prefetch it. There is no other
   // readahead. Never blocks or fails.
   virtual void WillRead(std::uint64_t /*offset*/, std::uint64_t /*length*/) const {}
+  // Fills `out` if that needs no wait for the device. Otherwise calls WillRead and returns false,
+  // and the caller uses Read later. Also returns false after an error, which Read then reports.
+  virtual bool TryRead(std::uint64_t offset, std::span<char> out) const {
+    const Result<std::size_t> count = Read(offset, out);
+    return count && *count == out.size();
+  }
 };
 
 // A sequentially written file, for tables and manifests. Appends may be buffered until Sync or

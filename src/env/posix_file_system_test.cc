@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "env/posix_file_system.h"
 
+#include <fcntl.h>
 #include <gtest/gtest.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -23,6 +25,9 @@
 namespace {
 
 std::atomic<bool> knows_no_directory_sync{false};
+std::atomic<int> nowait_error{0};
+std::atomic<int> nowait_reads{0};
+std::atomic<int> read_hints{0};
 
 }  // namespace
 
@@ -34,6 +39,23 @@ extern "C" int fsync(int descriptor) {
     return -1;
   }
   return static_cast<int>(::syscall(SYS_fsync, descriptor));
+}
+
+// Overrides libc to simulate data outside the page cache, and systems without RWF_NOWAIT.
+extern "C" ssize_t preadv2(int descriptor, const iovec* buffers, int count, off_t offset,
+                           int flags) {
+  ++nowait_reads;
+  if (nowait_error != 0) {
+    errno = nowait_error;
+    return -1;
+  }
+  EXPECT_EQ(flags, RWF_NOWAIT);
+  return ::preadv(descriptor, buffers, count, offset);
+}
+
+extern "C" int posix_fadvise(int descriptor, off_t offset, off_t length, int advice) noexcept {
+  read_hints += advice == POSIX_FADV_WILLNEED ? 1 : 0;
+  return ::syscall(SYS_fadvise64, descriptor, offset, length, advice) == 0 ? 0 : errno;
 }
 
 namespace firn::posix_file_system_test {
@@ -123,6 +145,40 @@ TEST_F(PosixFiles, ReadsAreShortOnlyAtTheEnd) {
   EXPECT_EQ(std::string(bytes, 6), "456789");
   EXPECT_EQ(file->Read(10, bytes).value(), 0u);
   EXPECT_EQ(file->Size().value(), 10u);
+}
+
+TEST_F(PosixFiles, TryReadHintsOnlyIfItCannotRead) {
+  Put("a", "0123456789");
+  const auto file = files_.OpenReadable(directory_ / "a").value();
+  std::string got(4, '\0');
+  read_hints = 0;
+  EXPECT_TRUE(file->TryRead(3, got));
+  EXPECT_EQ(got, "3456");
+  EXPECT_EQ(read_hints, 0);
+  EXPECT_FALSE(file->TryRead(8, got));  // A short read.
+  for (const int error : {EAGAIN, EIO}) {
+    nowait_error = error;
+    EXPECT_FALSE(file->TryRead(3, got));
+  }
+  nowait_error = 0;
+  EXPECT_EQ(read_hints, 3);
+  EXPECT_TRUE(file->TryRead(3, got));
+}
+
+TEST_F(PosixFiles, TryReadOnlyHintsWhereTheSystemRejectsIt) {
+  Put("a", "0123456789");
+  for (const int error : {EOPNOTSUPP, ENOSYS, EPERM}) {
+    const auto file = files_.OpenReadable(directory_ / "a").value();
+    std::string got(4, '\0');
+    nowait_reads = read_hints = 0;
+    nowait_error = error;
+    EXPECT_FALSE(file->TryRead(3, got));
+    EXPECT_FALSE(file->TryRead(3, got));
+    nowait_error = 0;
+    EXPECT_EQ(nowait_reads, 1);
+    EXPECT_EQ(read_hints, 2);
+    EXPECT_EQ(file->Read(3, got).value(), 4u);
+  }
 }
 
 TEST_F(PosixFiles, ErrorsNameOperationPathAndReason) {

@@ -19,6 +19,7 @@
 
 #include <fcntl.h>
 #include <sys/resource.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -26,6 +27,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <unordered_set>
+#include <utility>
 #include <vector>
 
 #include "base/check.h"
@@ -80,6 +82,7 @@ class PosixReadableFile final : public ReadableFile {
   Result<std::uint64_t> Size() const override;
   Result<std::uint64_t> NextData(std::uint64_t offset) const override;
   void WillRead(std::uint64_t offset, std::uint64_t length) const override;
+  bool TryRead(std::uint64_t offset, std::span<char> out) const override;
 
   bool is_open() const { return (readers_.load(std::memory_order_relaxed) & kNotOpen) == 0; }
   std::uint64_t last_used() const { return last_used_.load(std::memory_order_relaxed); }
@@ -116,6 +119,7 @@ class PosixReadableFile final : public ReadableFile {
   mutable std::atomic<std::uint32_t> readers_{0};
   mutable std::atomic<int> descriptor_;
   mutable std::atomic<std::uint64_t> last_used_{0};
+  mutable std::atomic<bool> supports_nowait_{true};
   mutable Mutex open_mutex_;
 };
 
@@ -246,6 +250,25 @@ void PosixReadableFile::WillRead(std::uint64_t offset, std::uint64_t length) con
   const Reading reading(*this);
   ::posix_fadvise(descriptor_.load(std::memory_order_relaxed), static_cast<off_t>(offset),
                   static_cast<off_t>(length), POSIX_FADV_WILLNEED);
+}
+
+// Data in the page cache costs one system call, as with Read. If the file system or a sandbox
+// rejects RWF_NOWAIT, every range counts as absent: reads still overlap, at two calls each.
+bool PosixReadableFile::TryRead(std::uint64_t offset, std::span<char> out) const {
+  if (supports_nowait_.load(std::memory_order_relaxed) && StartReading()) {
+    const Reading reading(*this);
+    const iovec buffer{.iov_base = out.data(), .iov_len = out.size()};
+    const ssize_t count = ::preadv2(descriptor_.load(std::memory_order_relaxed), &buffer, 1,
+                                    static_cast<off_t>(offset), RWF_NOWAIT);
+    if (std::cmp_equal(count, out.size())) {
+      return true;
+    }
+    if (count < 0 && (errno == EOPNOTSUPP || errno == ENOSYS || errno == EPERM)) {
+      supports_nowait_.store(false, std::memory_order_relaxed);
+    }
+  }
+  WillRead(offset, out.size());
+  return false;
 }
 
 }  // namespace

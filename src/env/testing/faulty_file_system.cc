@@ -43,6 +43,13 @@ struct FaultInjector {
     return hook;
   }
 
+  bool InterceptsReads() {
+    MutexLock lock(mutex);
+    return hook != nullptr || std::ranges::any_of(faults, [](const auto& planted) {
+             return planted.first.kind == OperationKind::kRead;
+           });
+  }
+
   std::optional<Fault> Match(OperationKind kind, const std::string& path) {
     MutexLock lock(mutex);
     ++counts[static_cast<std::size_t>(kind)];
@@ -101,6 +108,7 @@ struct FaultInjector {
   std::size_t open_files FIRN_GUARDED_BY(mutex) = 0;
   std::atomic<std::uint64_t> bytes_read{0};
   std::atomic<std::uint64_t> bytes_appended{0};
+  SimulatedPageCache page_cache;
 };
 
 namespace {
@@ -144,7 +152,19 @@ struct FaultyReadable final : Faulty<ReadableFile> {
     FIRN_TRY(injector->Before(OperationKind::kRead, path));
     FIRN_TRY_ASSIGN(const std::size_t bytes, base->Read(offset, out));
     injector->bytes_read += bytes;
+    injector->page_cache.Read(pages, offset, bytes);
     return bytes;
+  }
+  void WillRead(std::uint64_t offset, std::uint64_t length) const override {
+    const std::uint64_t size = base->Size().value_or(0);
+    injector->page_cache.Hint(pages, offset, std::min(length, size - std::min(size, offset)));
+  }
+  bool TryRead(std::uint64_t offset, std::span<char> out) const override {
+    if (!injector->InterceptsReads() && injector->page_cache.Holds(pages, offset, out.size())) {
+      return ReadableFile::TryRead(offset, out);
+    }
+    WillRead(offset, out.size());
+    return false;
   }
   Result<std::uint64_t> Size() const override {
     FIRN_TRY(injector->Before(OperationKind::kRead, path));
@@ -154,6 +174,8 @@ struct FaultyReadable final : Faulty<ReadableFile> {
     FIRN_TRY(injector->Before(OperationKind::kRead, path));
     return base->NextData(offset);
   }
+
+  mutable SimulatedPageCache::Pages pages;
 };
 
 struct FaultyAppendable final : Faulty<AppendableFile> {
@@ -259,6 +281,7 @@ std::uint64_t FaultyFileSystem::open_files() const {
 }
 std::uint64_t FaultyFileSystem::bytes_read() const { return injector_->bytes_read; }
 std::uint64_t FaultyFileSystem::bytes_appended() const { return injector_->bytes_appended; }
+SimulatedPageCache& FaultyFileSystem::page_cache() { return injector_->page_cache; }
 
 Result<std::unique_ptr<ReadableFile>> FaultyFileSystem::OpenReadable(const std::string& path) {
   return OpenWrapped<FaultyReadable>(injector_, OperationKind::kOpen, path,

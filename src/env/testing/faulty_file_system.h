@@ -20,6 +20,7 @@
 
 #include "base/mutex.h"
 #include "env/file_system.h"
+#include "env/testing/simulated_page_cache.h"
 
 namespace firn {
 
@@ -84,6 +85,9 @@ class FaultyFileSystem final : public FileSystem {
   std::uint64_t open_files() const;
   std::uint64_t bytes_read() const;
   std::uint64_t bytes_appended() const;  // To tables and manifests; logs are not appended to.
+  // Decides whether TryRead succeeds. While a hook or a read fault is set it never does, so that
+  // they see every read.
+  SimulatedPageCache& page_cache();
 
   Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) override;
   Result<std::unique_ptr<AppendableFile>> CreateAppendable(const std::string& path) override;
