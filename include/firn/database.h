@@ -186,7 +186,8 @@ class Database {
                                          const ReadOptions& options = {}) const;
   Result<std::optional<PinnedValue>> GetPinned(std::string_view key,
                                                const ReadOptions& options = {}) const;
-  // Reads all keys from one consistent state. Results are in the same order as `keys`.
+  // Reads all keys from one consistent state. Results are in the same order as `keys`. Disk reads
+  // overlap, so keys that are not cached take a fraction of the time of separate Gets.
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
                                                            const ReadOptions& options = {}) const;
 

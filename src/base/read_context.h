@@ -24,6 +24,17 @@ class ReadOwner : public std::enable_shared_from_this<ReadOwner> {
   virtual ~ReadOwner() = default;
 };
 
+// The progress of a table lookup that requested data from the device and stopped, so that its
+// caller can start other reads before it waits. Repeating the lookup with this state resumes it.
+struct Suspension {
+  // The reads of a lookup, in order.
+  enum class Step : std::uint8_t { kNone, kFilter, kIndex, kBlock };
+
+  Step awaited = Step::kNone;
+  bool passed_filter = false;              // Partitioned tables only, as is the next.
+  RefPointer<const RefCounted> partition;  // Do not release under an EpochGuard.
+};
+
 class ReadContext {
  public:
   using BlockReference = RefPointer<const RefCounted>;
@@ -43,11 +54,39 @@ class ReadContext {
   enum class Order : std::uint8_t { kRandom, kForward, kBackward };
   void SetOrder(Order order) { order_ = order; }
   Order order() const { return order_; }
+  // For a sequential reader that knows better what it needs.
+  void SkipReadahead() { skips_readahead_ = true; }
+  bool reads_ahead() const { return order_ != Order::kRandom && !skips_readahead_; }
 
   // Makes the read fail instead of blocking on disk I/O.
   void StayInMemory() { stays_in_memory_ = true; }
   bool stays_in_memory() const { return stays_in_memory_; }
   bool has_given_up() const { return has_given_up_; }
+
+  // Lets a table lookup suspend into `suspension`, unless it is null, or resume from it. A
+  // suspended lookup fails with an arbitrary error code. Clear the state before a lookup in another
+  // table.
+  void SetSuspension(Suspension* suspension) {
+    suspension_ = suspension;
+    is_suspended_ = false;
+    if (resumed_step() != Suspension::Step::kNone) {
+      LeaveEpoch();
+    }
+  }
+  Suspension* suspension() const { return suspension_; }
+  bool is_suspended() const { return is_suspended_; }
+  Suspension::Step resumed_step() const {
+    return suspension_ != nullptr ? suspension_->awaited : Suspension::Step::kNone;
+  }
+  // A lookup suspends at most once at each step. Then it waits.
+  bool MaySuspendAt(Suspension::Step step) const {
+    return suspension_ != nullptr && suspension_->awaited < step;
+  }
+  Error SuspendAt(Suspension::Step step) {
+    suspension_->awaited = step;
+    is_suspended_ = true;
+    return Error{ErrorCode::kBusy, {}};
+  }
 
   bool in_epoch() const { return in_epoch_; }
 
@@ -112,8 +151,11 @@ class ReadContext {
   bool in_epoch_ = true;
   bool fill_cache_ = true;
   Order order_ = Order::kRandom;
+  bool skips_readahead_ = false;
   bool stays_in_memory_ = false;
   bool has_given_up_ = false;
+  bool is_suspended_ = false;
+  Suspension* suspension_ = nullptr;
   const ReadOwner* owner_ = nullptr;
   const RefCounted* looked_at_ = nullptr;
   const RefCounted* index_in_use_ = nullptr;

@@ -223,6 +223,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<void> CheckInvariants() const;
 
  private:
+  class MultiGetCall;
+
   Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::Start tree);
   void StartBackgroundWork();
   Result<void> PersistChangeLog(std::chrono::seconds stored_retention, bool has_skipped);

@@ -80,6 +80,26 @@ Result<Found> PointRead::Find(ReadContext& read_context, ReadTrace& trace) const
   return found;
 }
 
+Result<Found> PointRead::Resume(ReadContext& read_context, ReadTrace& trace) const {
+  const bool is_in_level0 = trace.source == 0;
+  Result<Found> found =
+      FindIn(is_in_level0 ? PrefetchIndex(version_.level0_newest_first()[trace.level0_table].get())
+                          : levels_[static_cast<std::size_t>(trace.source) - 1],
+             read_context);
+  if (read_context.is_suspended()) {
+    return found;
+  }
+  *read_context.suspension() = {};
+  if (!Settles(found)) {
+    found = is_in_level0 ? FindInLevel0(trace.level0_table + 1, read_context, trace)
+                         : FindInDeeperLevels(read_context, trace);
+  }
+  if (!version_.range_tombstones().empty() && found && *found) {
+    HideUnderRanges(**found);
+  }
+  return found;
+}
+
 // Turns a table entry into a tombstone if a newer range tombstone covers it.
 [[gnu::cold, gnu::noinline]] void PointRead::HideUnderRanges(KeyState& found) const {
   const SequenceNumber deleted = version_.range_tombstones().Newest(lookup_.key, lookup_.reader);
@@ -98,18 +118,33 @@ Result<Found> PointRead::FindInTables(ReadContext& read_context, ReadTrace& trac
       table->PrefetchFilter(lookup_);
     }
   }
-  for (const auto& file : version_.level0_newest_first()) {
-    if (!MayHold(file->meta(), lookup_.key)) {
+  return FindInLevel0(0, read_context, trace);
+}
+
+// Goes on to the deeper levels.
+[[gnu::always_inline]] inline Result<Found> PointRead::FindInLevel0(std::size_t first,
+                                                                    ReadContext& read_context,
+                                                                    ReadTrace& trace) const {
+  const TableList& files = version_.level0_newest_first();
+  for (std::size_t i = first; i < files.size(); ++i) {
+    if (!MayHold(files[i]->meta(), lookup_.key)) {
       continue;
     }
-    const Place place = PrefetchIndex(file.get());
+    const Place place = PrefetchIndex(files[i].get());
     if (place.MayHold(lookup_)) {
+      trace.level0_table = i;
       if (Result<Found> found = FindIn(place, read_context); Settles(found)) {
         return found;
       }
     }
   }
-  for (const Place& place : sorted_levels()) {
+  return FindInDeeperLevels(read_context, trace);
+}
+
+// Searches the levels below that of the trace.
+[[gnu::always_inline]] inline Result<Found> PointRead::FindInDeeperLevels(ReadContext& read_context,
+                                                                          ReadTrace& trace) const {
+  for (const Place& place : sorted_levels().subspan(static_cast<std::size_t>(trace.source))) {
     ++trace.source;
     ++trace.levels_checked;
     if (place.MayHold(lookup_)) {

@@ -27,6 +27,7 @@ struct ReadTrace {
 
   int source = kNowhere;   // A level, or one of the above.
   int levels_checked = 0;  // Counted from level 0, including levels without a candidate table.
+  std::size_t level0_table = 0;  // The last one searched, counted from the newest.
 };
 
 // One point read, split into prefetch steps and a lookup so that several reads can overlap their
@@ -46,6 +47,8 @@ class PointRead {
   // `read_context` belongs to a reader of the view and pins the value. Leaves the epoch if it reads
   // from disk. Fails with kCorruption or kIo at the first unreadable table.
   Result<Found> Find(ReadContext& read_context, ReadTrace& trace) const;
+  // Continues a Find or Resume that was suspended, with the same Suspension and trace.
+  Result<Found> Resume(ReadContext& read_context, ReadTrace& trace) const;
 
  private:
   // A candidate table, and the key's approximate position in it.
@@ -61,6 +64,8 @@ class PointRead {
 
   Place PrefetchIndex(const TableFile* file) const;
   Result<Found> FindInTables(ReadContext& read_context, ReadTrace& trace) const;
+  Result<Found> FindInLevel0(std::size_t first, ReadContext& read_context, ReadTrace& trace) const;
+  Result<Found> FindInDeeperLevels(ReadContext& read_context, ReadTrace& trace) const;
   void HideUnderRanges(KeyState& found) const;
   Result<Found> FindIn(const Place& place, ReadContext& read_context) const;
   std::span<const Place> sorted_levels() const {

@@ -11,15 +11,13 @@
 #include "base/check.h"
 #include "base/fork.h"
 #include "db/engine.h"
+#include "db/multi_get.h"
 #include "db/point_read.h"
 #include "db/snapshot_handle.h"
 
 namespace firn {
 
 namespace {
-
-// MultiGet prefetches this many reads together, more than a CPU's outstanding cache misses.
-constexpr std::size_t kReadsAtOnce = 16;
 
 // Keeps a value alive beyond its ReadContext. Pins a computed value, a block (independent of cache
 // and table), or the view that owns the memtable. A forked child never releases that view.
@@ -172,33 +170,8 @@ Result<std::vector<std::optional<std::string>>> Engine::MultiGet(
   FIRN_TRY(CheckReadable(options.snapshot));
   // One reference serves all keys, since a disk read would leave the epoch anyway.
   const ViewHold hold = tree_.view().Hold();
-  const View& view = *hold.view;
   const SequenceNumber sequence = ReadSequence(options.snapshot, snapshots_);  // After the View.
-  std::vector<std::optional<std::string>> values;
-  values.reserve(keys.size());
-  std::vector<PointRead> reads;
-  reads.reserve(std::min(keys.size(), kReadsAtOnce));
-  while (values.size() < keys.size()) {
-    reads.clear();
-    const auto rest = keys.subspan(values.size());
-    for (std::string_view key : rest.first(std::min(rest.size(), kReadsAtOnce))) {
-      reads.emplace_back(view, Lookup(key, sequence));
-    }
-    for (const PointRead& read : reads) {
-      read.PrefetchBlocks();
-    }
-    for (const PointRead& read : reads) {
-      ReadContext read_context;
-      read_context.SetOwner(&view);
-      read_context.SetFillCache(options.fill_cache);
-      ReadTrace trace;
-      FIRN_TRY_ASSIGN(const Found newest, read.Find(read_context, trace));
-      FIRN_TRY_ASSIGN(const Found found, ValueOf(view, read.lookup(), newest, read_context));
-      CountRead(trace, found.has_value());
-      values.push_back(found ? std::optional(read_context.ToString(found->value)) : std::nullopt);
-    }
-  }
-  return values;
+  return MultiGetCall(*this, *hold.view, sequence, options.fill_cache).Run(keys);
 }
 
 Result<std::optional<std::string>> Engine::GetIn(const View& view, std::string_view key,

@@ -51,6 +51,19 @@ Result<void> BlockReader::Read(std::uint64_t offset, std::span<char> out) const 
   return {};
 }
 
+Result<bool> BlockReader::Read(std::uint64_t offset, std::span<char> out, OnMiss on_miss) const {
+  if (on_miss == OnMiss::kWait) {
+    FIRN_TRY(Read(offset, out));
+    return true;
+  }
+  if (!file_->TryRead(offset, out)) {
+    return false;
+  }
+  counters_.Add(TableCounter::kFileReads);
+  counters_.Add(TableCounter::kFileBytesRead, out.size());
+  return true;
+}
+
 // Needs no state: the block that crosses into a window asks for the next ones.
 void BlockReader::ReadAhead(const BlockExtent& extent, bool forward) const {
   constexpr std::uint64_t kWindowBytes = std::uint64_t{128} << 10;
@@ -84,7 +97,7 @@ Result<BlockReference> BlockReader::Finish(const BlockExtent& extent,
   return BlockReference(std::move(block));
 }
 
-Result<BlockReference> BlockReader::Load(const BlockExtent& extent) const {
+Result<BlockReference> BlockReader::Load(const BlockExtent& extent, OnMiss on_miss) const {
   if (extent.compressed()) {
     std::array<char, kStackBytes> on_stack;
     std::unique_ptr<char[]> on_heap;
@@ -93,12 +106,16 @@ Result<BlockReference> BlockReader::Load(const BlockExtent& extent) const {
       on_heap = std::make_unique_for_overwrite<char[]>(extent.stored_bytes);
       stored = on_heap.get();
     }
-    FIRN_TRY(Read(extent.offset, {stored, extent.stored_bytes}));
-    return Unpack(extent, {stored, extent.stored_bytes});
+    FIRN_TRY_ASSIGN(const bool is_read,
+                    Read(extent.offset, {stored, extent.stored_bytes}, on_miss));
+    return is_read ? Unpack(extent, {stored, extent.stored_bytes}) : BlockReference();
   }
   // The trailer is read along with the block and stays in the buffer.
   auto block = CachedBlock::Make(extent.stored_bytes);
-  FIRN_TRY(Read(extent.offset, block->room()));
+  FIRN_TRY_ASSIGN(const bool is_read, Read(extent.offset, block->room(), on_miss));
+  if (!is_read) {
+    return BlockReference();
+  }
   FIRN_TRY(CheckBlock(extent, {block->room().data(), extent.stored_bytes}));
   return Finish(extent, std::move(block));
 }

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/read_context.h"
 #include "env/file_system.h"
 #include "firn/result.h"
 #include "sstable/block_cache.h"
@@ -29,6 +30,16 @@ inline bool IndicatesDamage(const Error& error) {
 // Called on a reader's thread when it finds a table corrupt, or fails twice to read it.
 using DamageListener = std::function<void(const Error& error)>;
 
+// What a read does if its data is not in the page cache.
+enum class OnMiss : std::uint8_t {
+  kWait,
+  kRequest,  // Starts the device's read and returns no data.
+};
+
+inline OnMiss OnMissAt(Suspension::Step step, const ReadContext& read_context) {
+  return read_context.MaySuspendAt(step) ? OnMiss::kRequest : OnMiss::kWait;
+}
+
 class BlockReader {
  public:
   BlockReader(std::string name, std::unique_ptr<ReadableFile> file, std::uint64_t table_id,
@@ -41,6 +52,8 @@ class BlockReader {
 
   // Fills `out`. A short read is kCorruption.
   Result<void> Read(std::uint64_t offset, std::span<char> out) const;
+  // Returns whether it filled `out`.
+  Result<bool> Read(std::uint64_t offset, std::span<char> out, OnMiss on_miss) const;
   // Hints that this range will be read next.
   void WillRead(std::uint64_t offset, std::uint64_t length) const {
     file_->WillRead(offset, length);
@@ -49,8 +62,9 @@ class BlockReader {
   // For a reader that takes blocks one by one in this direction: hints at the ones that follow.
   void ReadAhead(const table_format::BlockExtent& extent, bool forward) const;
 
-  // Reads one block from the file.
-  Result<BlockReference> Load(const table_format::BlockExtent& extent) const;
+  // Reads one block from the file. Returns null if it only requested the block.
+  Result<BlockReference> Load(const table_format::BlockExtent& extent,
+                              OnMiss on_miss = OnMiss::kWait) const;
   // Builds a block from bytes that were already read.
   Result<BlockReference> Unpack(const table_format::BlockExtent& extent,
                                 std::string_view stored) const;

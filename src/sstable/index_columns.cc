@@ -63,11 +63,32 @@ IndexColumns::IndexColumns(std::string_view index) : head_(index.substr(0, forma
   prefix_ =
       index.substr(prefix_at, LoadLittle<std::uint32_t>(index.data() + format::kPrefixBytesAt));
   tails_at_ = prefix_at + prefix_.size();
-  const std::uint64_t tails =
-      tail_ends_.width == 0
-          ? count * tail_ends_.stride
-          : LoadInteger(index.data() + tail_ends_.at + count * tail_ends_.width, tail_ends_.width);
-  values_at_ = tails_at_ + tails;
+  values_at_ = tails_at_ + StartOf(tail_ends_, index, count);
+}
+
+std::uint64_t IndexColumns::StartOf(const Ends& ends, std::string_view index, std::uint64_t entry) {
+  return ends.width == 0 ? entry * ends.stride
+                         : LoadInteger(index.data() + ends.at + entry * ends.width, ends.width);
+}
+
+IndexColumns::Position IndexColumns::PositionOf(std::string_view index, std::uint32_t entry) const {
+  return {.entry = entry,
+          .tail = static_cast<std::uint32_t>(StartOf(tail_ends_, index, entry)),
+          .value = static_cast<std::uint32_t>(StartOf(value_ends_, index, entry))};
+}
+
+std::array<IndexColumns::Range, IndexColumns::kColumns> IndexColumns::RangesOf(
+    const Position& first, const Position& last) const {
+  const auto slice = [&first](std::uint64_t column, std::uint64_t width, std::uint64_t end) {
+    return Range{column + first.entry * width, column + end * width};
+  };
+  return {slice(format::kHeaderBytes, head_width_, last.entry),
+          slice(lengths_at_, length_width_, last.entry),
+          slice(stamps_at_, stamp_width_, last.entry),
+          slice(tail_ends_.at, tail_ends_.width, last.entry + 1),
+          slice(value_ends_.at, value_ends_.width, last.entry + 1),
+          Range{tails_at_ + first.tail, tails_at_ + last.tail},
+          Range{values_at_ + first.value, values_at_ + last.value}};
 }
 
 // Rebases the end offsets from the start of the index to the first entry of the slice.

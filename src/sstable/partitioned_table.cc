@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <new>
 #include <string>
 #include <utility>
@@ -13,8 +14,8 @@
 
 namespace firn {
 
-using table_format::Extent;
 using table_format::kTrailerBytes;
+using Step = Suspension::Step;
 
 namespace {
 
@@ -80,15 +81,18 @@ PartitionedTable::PartitionedTable(const TableSections& sections)
     checksums_.push_back(Crc32c(PieceOf(stored, piece)));
   }
   const Block& separators = sections.index.separators();
+  const std::string_view index = stored.substr(source_->description.filter.stored_bytes);
   std::vector<std::uint32_t> fences;
   for (std::uint32_t first = 0; first < separators.count(); first = fences.back() + 1) {
-    starts_.push_back({.block = first, .offset = sections.index.extent(first).offset});
+    starts_.push_back({.position = columns_.PositionOf(index, first),
+                       .offset = sections.index.extent(first).offset});
     fences.push_back(LastOfPartition(separators, first));
   }
   fences_ = PartitionFences(separators, fences);
   partitions_ = std::vector<CacheSlot<IndexPartition>>(starts_.size());
   filter_pieces_ = std::vector<BlockSlot>((filter_lines_ + kLinesPerPiece - 1) / kLinesPerPiece);
-  starts_.push_back({.block = separators.count(), .offset = source_->description.filter.offset});
+  starts_.push_back({.position = columns_.PositionOf(index, separators.count()),
+                     .offset = source_->description.filter.offset});
 }
 
 PartitionedTable::~PartitionedTable() {
@@ -104,14 +108,20 @@ std::size_t PartitionedTable::resident_bytes() const {
          properties().largest_key.capacity();
 }
 
-Result<void> PartitionedTable::ReadStored(std::uint64_t at, std::span<char> out) const {
-  const Extent& index = source_->description.index;
+IndexColumns::Range PartitionedTable::PiecesOf(std::uint64_t at, std::uint64_t bytes) const {
+  const table_format::Description& description = source_->description;
+  const std::uint64_t end = (at + bytes + kPieceBytes - 1) / kPieceBytes * kPieceBytes;
+  return {.begin = at / kPieceBytes * kPieceBytes,
+          .end = std::min(end, description.index.end() - description.filter.offset)};
+}
+
+Result<bool> PartitionedTable::ReadStored(std::uint64_t at, std::span<char> out,
+                                          OnMiss on_miss) const {
   const std::uint64_t begin = source_->description.filter.offset;
-  const std::size_t first = at / kPieceBytes;
-  const std::size_t pieces = (at + out.size() - 1) / kPieceBytes - first + 1;
-  const std::uint64_t from = first * kPieceBytes;
-  const auto bytes = static_cast<std::size_t>(
-      std::min<std::uint64_t>(pieces * kPieceBytes, index.end() - begin - from));
+  const auto [from, to] = PiecesOf(at, out.size());
+  const auto bytes = static_cast<std::size_t>(to - from);
+  const std::size_t first = from / kPieceBytes;
+  const std::size_t pieces = (bytes + kPieceBytes - 1) / kPieceBytes;
   std::array<char, kPiecesOnStack * kPieceBytes> on_stack;
   std::unique_ptr<char[]> on_heap;
   char* read = on_stack.data();
@@ -119,7 +129,10 @@ Result<void> PartitionedTable::ReadStored(std::uint64_t at, std::span<char> out)
     on_heap = std::make_unique_for_overwrite<char[]>(bytes);
     read = on_heap.get();
   }
-  FIRN_TRY(source_->reader.Read(begin + from, {read, bytes}));
+  FIRN_TRY_ASSIGN(const bool is_read, source_->reader.Read(begin + from, {read, bytes}, on_miss));
+  if (!is_read) {
+    return false;
+  }
   for (std::size_t piece = 0; piece < pieces; ++piece) {
     if (Crc32c(PieceOf({read, bytes}, piece)) != checksums_[first + piece]) {
       return source_->reader.At(
@@ -128,19 +141,24 @@ Result<void> PartitionedTable::ReadStored(std::uint64_t at, std::span<char> out)
     }
   }
   std::copy_n(read + (at - from), out.size(), out.data());
-  return {};
+  return true;
 }
 
-Result<BlockReference> PartitionedTable::LoadFilterPiece(std::size_t piece, bool fill_cache) const {
+Result<BlockReference> PartitionedTable::LoadFilterPiece(std::size_t piece,
+                                                         ReadContext& read_context) const {
   if (BlockReference cached = BlockCache::Pin(filter_pieces_[piece])) {
     return cached;
   }
   const std::size_t at = piece * kPieceBytes;
   const std::size_t bytes = std::min(kPieceBytes, filter_lines_ * kBloomLineBytes - at);
   auto loaded = CachedBlock::Make(bytes);
-  FIRN_TRY(ReadStored(at, loaded->room()));
+  FIRN_TRY_ASSIGN(const bool is_read,
+                  ReadStored(at, loaded->room(), OnMissAt(Step::kFilter, read_context)));
+  if (!is_read) {
+    return read_context.SuspendAt(Step::kFilter);
+  }
   BlockReference filled = std::move(loaded);
-  return fill_cache
+  return read_context.fill_cache()
              ? cache().Insert(filter_pieces_[piece], std::move(filled), BlockCache::kMetadata)
              : std::move(filled);
 }
@@ -162,6 +180,9 @@ Result<PartitionedTable::FilterResult> PartitionedTable::ProbeFilter(
   if (filter_lines_ == 0) {
     return FilterResult::kSkipped;
   }
+  if (read_context.resumed_step() > Step::kFilter) [[unlikely]] {
+    return read_context.suspension()->passed_filter ? FilterResult::kMaybe : FilterResult::kSkipped;
+  }
   const std::size_t line = BloomFilter::LineOf(lookup.hash, filter_lines_);
   const std::size_t piece = line / kLinesPerPiece;
   const CachedBlock* block =
@@ -170,7 +191,7 @@ Result<PartitionedTable::FilterResult> PartitionedTable::ProbeFilter(
   if (!ExpectsKeys()) {
     if (block == nullptr) {
       FIRN_TRY(read_context.PrepareForDisk());
-      FIRN_TRY_ASSIGN(loaded, LoadFilterPiece(piece, read_context.fill_cache()));
+      FIRN_TRY_ASSIGN(loaded, LoadFilterPiece(piece, read_context));
       block = loaded.get();
     }
     block->MarkUsed();
@@ -185,20 +206,55 @@ Result<PartitionedTable::FilterResult> PartitionedTable::ProbeFilter(
              : FilterResult::kAbsent;
 }
 
-Result<PartitionReference> PartitionedTable::Load(std::size_t partition, bool fill_cache) const {
+void PartitionedTable::RequestPartition(std::size_t partition) const {
+  const table_format::Extent& filter = source_->description.filter;
+  for (const auto& [begin, end] :
+       columns_.RangesOf(starts_[partition].position, starts_[partition + 1].position)) {
+    if (begin < end) {
+      const auto [from, to] = PiecesOf(filter.stored_bytes + begin, end - begin);
+      source_->reader.WillRead(filter.offset + from, to - from);
+    }
+  }
+}
+
+// The first column that the page cache lacks requests all of them, so that they cost one wait.
+Result<std::string> PartitionedTable::ReadPartition(std::size_t partition, OnMiss on_miss) const {
+  const std::uint64_t index_at = source_->description.filter.stored_bytes;
+  bool is_requested = false;
+  const auto read = [&](std::uint64_t at, std::span<char> out) -> Result<void> {
+    if (!is_requested) {
+      FIRN_TRY_ASSIGN(const bool is_read, ReadStored(index_at + at, out, OnMiss::kRequest));
+      if (is_read) {
+        return {};
+      }
+      RequestPartition(partition);
+      is_requested = true;
+    }
+    if (on_miss == OnMiss::kRequest) {
+      return Error{ErrorCode::kBusy, {}};  // Only stops Cut.
+    }
+    FIRN_TRY(ReadStored(index_at + at, out, OnMiss::kWait));
+    return {};
+  };
+  Result<std::string> bytes = columns_.Cut(starts_[partition].position.entry,
+                                           starts_[partition + 1].position.entry, std::cref(read));
+  if (is_requested && on_miss == OnMiss::kRequest) {
+    return std::string();
+  }
+  return bytes;
+}
+
+Result<PartitionReference> PartitionedTable::Load(std::size_t partition, bool fill_cache,
+                                                  OnMiss on_miss) const {
   if (PartitionReference cached = BlockCache::Pin(partitions_[partition])) {
     cached->MarkUsed();
     return cached;
   }
-  const Start& start = starts_[partition];
-  const Start& end = starts_[partition + 1];
-  const std::uint64_t index_at = source_->description.filter.stored_bytes;
-  FIRN_TRY_ASSIGN(
-      const std::string bytes,
-      columns_.Cut(start.block, end.block, [this, index_at](std::uint64_t at, std::span<char> out) {
-        return ReadStored(index_at + at, out);
-      }));
-  auto index = TableIndex::Parse(bytes, end.offset, start.offset);
+  FIRN_TRY_ASSIGN(const std::string bytes, ReadPartition(partition, on_miss));
+  if (bytes.empty()) {
+    return PartitionReference();
+  }
+  auto index = TableIndex::Parse(bytes, starts_[partition + 1].offset, starts_[partition].offset);
   if (!index) {
     return source_->reader.At(source_->description.index.offset, index.error());
   }
@@ -206,6 +262,56 @@ Result<PartitionReference> PartitionedTable::Load(std::size_t partition, bool fi
   return fill_cache
              ? cache().Insert(partitions_[partition], std::move(loaded), BlockCache::kMetadata)
              : std::move(loaded);
+}
+
+bool PartitionedTable::RequestBlock(std::string_view key, bool fill_cache) const {
+  const std::size_t number = LowerBound(key);
+  if (number == partition_count()) {
+    return true;
+  }
+  const Result<PartitionReference> partition = Load(number, fill_cache, OnMiss::kRequest);
+  if (!partition || !*partition) {
+    return false;  // The read that follows reports any error.
+  }
+  (*partition)->table().RequestBlock(key);
+  return true;
+}
+
+Result<PartitionReference> PartitionedTable::PinPartition(std::size_t number,
+                                                          ReadContext& read_context) const {
+  if (read_context.resumed_step() == Step::kBlock) {
+    return PartitionReference::Share(
+        static_cast<const IndexPartition*>(read_context.suspension()->partition.get()));
+  }
+  FIRN_TRY(read_context.PrepareForDisk());
+  Result<PartitionReference> loaded =
+      Load(number, read_context.fill_cache(), OnMissAt(Step::kIndex, read_context));
+  if (loaded && !*loaded) {
+    return read_context.SuspendAt(Step::kIndex);
+  }
+  return loaded;
+}
+
+Result<Found> PartitionedTable::SearchPartition(std::size_t number, const Lookup& lookup,
+                                                ReadContext& read_context,
+                                                TableReadTrace& trace) const {
+  const IndexPartition* partition =
+      read_context.in_epoch() ? partitions_[number].load(std::memory_order_acquire) : nullptr;
+  PartitionReference loaded;
+  if (partition == nullptr) {
+    FIRN_TRY_ASSIGN(loaded, PinPartition(number, read_context));
+    partition = loaded.get();
+  } else {
+    read_context.Protect(*partition);
+    partition->MarkUsed();
+  }
+  Result<Found> found = partition->table().Search(lookup, std::nullopt, read_context, trace);
+  if (read_context.is_suspended()) [[unlikely]] {
+    read_context.suspension()->partition = PartitionReference::Share(partition);
+  } else {
+    RecordOutcome(found && found->has_value());
+  }
+  return found;
 }
 
 Result<Found> PartitionedTable::Find(const Lookup& lookup, ReadContext& read_context,
@@ -226,20 +332,10 @@ Result<Found> PartitionedTable::Find(const Lookup& lookup, ReadContext& read_con
   if (number == partition_count()) {
     return Found{};
   }
-  const IndexPartition* partition =
-      read_context.in_epoch() ? partitions_[number].load(std::memory_order_acquire) : nullptr;
-  PartitionReference loaded;
-  if (partition == nullptr) {
-    FIRN_TRY(read_context.PrepareForDisk());
-    FIRN_TRY_ASSIGN(loaded, Load(number, read_context.fill_cache()));
-    partition = loaded.get();
-  } else {
-    read_context.Protect(*partition);
-    partition->MarkUsed();
-  }
-  Result<Found> found = partition->table().Search(lookup, std::nullopt, read_context, trace);
-  RecordOutcome(found && found->has_value());
-  if (answer == FilterResult::kMaybe) {
+  Result<Found> found = SearchPartition(number, lookup, read_context, trace);
+  if (read_context.is_suspended()) [[unlikely]] {
+    read_context.suspension()->passed_filter = answer == FilterResult::kMaybe;
+  } else if (answer == FilterResult::kMaybe) {
     counters.Add(TableCounter::kFilterPassed);
     if (found && !found->has_value()) {
       counters.Add(TableCounter::kFilterFalsePositives);

@@ -66,7 +66,12 @@ class PartitionedTable {
     return static_cast<double>(LowerBound(key)) / static_cast<double>(partition_count());
   }
   // Loads from the cache or the file. Do not call under an EpochGuard. Errors: kCorruption, kIo.
-  Result<PartitionReference> Load(std::size_t partition, bool fill_cache) const;
+  // Returns null if it only requested the partition.
+  Result<PartitionReference> Load(std::size_t partition, bool fill_cache,
+                                  OnMiss on_miss = OnMiss::kWait) const;
+  // Like Table::RequestBlock. Requests the key's partition instead if the page cache lacks it, and
+  // then returns false. Do not call under an EpochGuard.
+  bool RequestBlock(std::string_view key, bool fill_cache) const;
 
   const TableProperties& properties() const { return source_->description.properties; }
   std::uint64_t creation() const { return source_->description.creation; }
@@ -75,7 +80,7 @@ class PartitionedTable {
  private:
   // Where a partition begins.
   struct Start {
-    std::uint32_t block;
+    IndexColumns::Position position;
     std::uint64_t offset;  // The block's file offset.
   };
 
@@ -84,9 +89,18 @@ class PartitionedTable {
   void RecordOutcome(bool found) const;
   // True if most recent lookups were hits, so reading the filter costs more than it saves.
   bool ExpectsKeys() const;
-  Result<BlockReference> LoadFilterPiece(std::size_t piece, bool fill_cache) const;
+  Result<BlockReference> LoadFilterPiece(std::size_t piece, ReadContext& read_context) const;
+  Result<Found> SearchPartition(std::size_t number, const Lookup& lookup, ReadContext& read_context,
+                                TableReadTrace& trace) const;
+  Result<PartitionReference> PinPartition(std::size_t number, ReadContext& read_context) const;
+  // Returns the partition's entries as a block, or nothing if it only requested them.
+  Result<std::string> ReadPartition(std::size_t partition, OnMiss on_miss) const;
+  void RequestPartition(std::size_t partition) const;
+  // Widens a range of the stored filter and index to whole pieces.
+  IndexColumns::Range PiecesOf(std::uint64_t at, std::uint64_t bytes) const;
   // Reads and verifies stored filter and index bytes. `at` is relative to the filter's start.
-  Result<void> ReadStored(std::uint64_t at, std::span<char> out) const;
+  // Returns whether it filled `out`.
+  Result<bool> ReadStored(std::uint64_t at, std::span<char> out, OnMiss on_miss) const;
   BlockCache& cache() const { return *source_->cache; }
 
   const std::shared_ptr<const TableSource> source_;

@@ -62,7 +62,7 @@ Result<Found> Table::Find(const Lookup& lookup, ReadContext& read_context,
 
 Result<Found> Table::Search(const Lookup& lookup, std::optional<Block::Range> near,
                             ReadContext& read_context, TableReadTrace& trace) const {
-  if (!filter_.empty()) {
+  if (!filter_.empty() && read_context.resumed_step() == Suspension::Step::kNone) {
     cache_->counters().Add(TableCounter::kFilterPassed);
   }
   if (lookup.sequence < smallest_sequence_) {
@@ -90,6 +90,14 @@ bool Table::PrefetchBlock(const Lookup& lookup, std::optional<Block::Range> near
     CachedBlock::Prefetch(slots_[number].address());
   }
   return true;
+}
+
+void Table::RequestBlock(std::string_view key) const {
+  const std::uint32_t number = index_.Find(key, kSequenceMax);
+  if (number < index_.block_count() && slots_[number].address() == nullptr) {
+    const table_format::BlockExtent extent = index_.extent(number);
+    reader_.WillRead(extent.offset, extent.stored_bytes);
+  }
 }
 
 Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
@@ -120,19 +128,24 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
   return Found{block->block().state(entry)};
 }
 
-Result<BlockReference> Table::PinBlock(std::uint32_t number, const ReadContext& read_context,
+Result<BlockReference> Table::PinBlock(std::uint32_t number, ReadContext& read_context,
                                        TableReadTrace& trace) const {
   if (auto pinned = BlockCache::Pin(slots_[number])) {
     cache_->counters().Add(TableCounter::kCacheHits);
     return pinned;
   }
-  cache_->counters().Add(TableCounter::kCacheMisses);
-  ++trace.file_reads;
+  constexpr auto kStep = Suspension::Step::kBlock;
   const ReadContext::Order order = read_context.order();
-  if (order != ReadContext::Order::kRandom) {
+  if (read_context.reads_ahead() && read_context.resumed_step() != kStep) {
     reader_.ReadAhead(index_.extent(number), order == ReadContext::Order::kForward);
   }
-  FIRN_TRY_ASSIGN(auto loaded, reader_.Load(index_.extent(number)));
+  Result<BlockReference> read = reader_.Load(index_.extent(number), OnMissAt(kStep, read_context));
+  if (read && !*read) {
+    return read_context.SuspendAt(kStep);
+  }
+  cache_->counters().Add(TableCounter::kCacheMisses);
+  ++trace.file_reads;
+  FIRN_TRY_ASSIGN(auto loaded, std::move(read));
   if (!read_context.fill_cache() ||
       (order != ReadContext::Order::kRandom && !cache_->AdmitsScanned(loaded->charge()))) {
     return loaded;

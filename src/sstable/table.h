@@ -74,6 +74,8 @@ class Table : public std::enable_shared_from_this<Table> {
   bool PrefetchBlock(const Lookup& lookup, std::optional<Block::Range> near) const;
   // A cheaper step 1 for a table that is unlikely to hold the key.
   void PrefetchFilter(const Lookup& lookup) const { filter_.Prefetch(lookup.hash); }
+  // Requests the block of the key's newest version from the device, unless it is cached.
+  void RequestBlock(std::string_view key) const;
 
   // Estimates the fraction of the table before `key`, from 0 to 1.
   double ApproximateFractionBefore(std::string_view key) const {
@@ -108,7 +110,7 @@ class Table : public std::enable_shared_from_this<Table> {
   Result<Found> FindInBlock(const Lookup& lookup, std::uint32_t number, ReadContext& read_context,
                             TableReadTrace& trace) const;
   // Loads from the cache or the file. Do not call under an EpochGuard.
-  Result<BlockReference> PinBlock(std::uint32_t number, const ReadContext& read_context,
+  Result<BlockReference> PinBlock(std::uint32_t number, ReadContext& read_context,
                                   TableReadTrace& trace) const;
   std::span<BlockSlot> slots() const { return slots_; }
 

@@ -13,6 +13,9 @@ namespace firn {
 
 namespace {
 
+// A value of many chunks keeps this many requests in flight.
+constexpr std::uint32_t kChunksAhead = 16;
+
 Error BlobSetError(const TableName& name, const std::string& what) {
   return {ErrorCode::kCorruption, "version: " + Describe(name) + " " + what};
 }
@@ -146,6 +149,25 @@ Result<std::string_view> BlobSet::LoadChunk(const BlobReference& reference, std:
   return chunk->value;
 }
 
+std::uint32_t BlobSet::RequestChunks(const BlobReference& reference, std::uint32_t first,
+                                     std::uint32_t end, bool fill_cache) const {
+  const BlobFile* const blob = Find(reference.file);
+  if (blob == nullptr) {
+    return first;
+  }
+  const Table* const whole = blob->file->opened();
+  const PartitionedTable* const partitioned = blob->file->partitioned();
+  for (; first < std::min(end, reference.chunk_count()); ++first) {
+    const ChunkKey key(reference.ordinal + first);
+    if (whole != nullptr) {
+      whole->RequestBlock(key.view());
+    } else if (partitioned == nullptr || !partitioned->RequestBlock(key.view(), fill_cache)) {
+      break;
+    }
+  }
+  return first;
+}
+
 Result<KeyState> BlobSet::Load(const KeyState& reference, ReadContext& read_context) const {
   const std::optional<BlobReference> parsed = ParseBlobReference(reference.kind, reference.value);
   if (!parsed) {
@@ -156,10 +178,19 @@ Result<KeyState> BlobSet::Load(const KeyState& reference, ReadContext& read_cont
     FIRN_TRY_ASSIGN(loaded.value, LoadChunk(*parsed, 0, read_context));
     return loaded;
   }
+  const bool fill_cache = read_context.fill_cache();
+  std::uint32_t requested = 0;
   std::string value;
-  value.reserve(parsed->bytes);
   for (std::uint32_t index = 0; index < parsed->chunk_count(); ++index) {
+    // A hint for a chunk in the page cache costs little beside copying the chunk.
+    if (!read_context.stays_in_memory()) {
+      read_context.LeaveEpoch();
+      requested =
+          RequestChunks(*parsed, std::max(requested, index), index + kChunksAhead, fill_cache);
+    }
     FIRN_TRY_ASSIGN(const std::string_view chunk, LoadChunk(*parsed, index, read_context));
+    read_context.SetSuspension(nullptr);
+    value.reserve(parsed->bytes);
     value.append(chunk);
   }
   loaded.value = read_context.KeepValue(std::move(value));

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One call of MultiGet. Keys start in groups whose CPU cache misses overlap. A key that needs data
+// from the device requests it and is suspended. Suspended keys resume in turn after the others have
+// started, so the call waits once for each read of the key that needs the most. Not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <list>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/read_context.h"
+#include "db/engine.h"
+#include "db/merged_value.h"
+#include "db/point_read.h"
+
+namespace firn {
+
+class Engine::MultiGetCall {
+ public:
+  using Values = std::vector<std::optional<std::string>>;
+
+  // `engine` and `view` must outlive the call.
+  MultiGetCall(const Engine& engine, const View& view, SequenceNumber sequence, bool fill_cache)
+      : engine_(engine), view_(view), sequence_(sequence), fill_cache_(fill_cache) {}
+
+  // Fails with the error of the first key, in the order of `keys`, that cannot be read.
+  Result<Values> Run(std::span<const std::string_view> keys) &&;
+
+ private:
+  // The search below a key's newest version, if that is an operand.
+  struct Operands {
+    Operands(const View& view, const Lookup& lookup) : chain(view, lookup) {}
+
+    OperandChain chain;
+    std::optional<PointRead> older;
+    ReadTrace trace;
+  };
+  struct Progress {
+    std::size_t index;  // The key's position in the call.
+    ReadTrace trace{};
+    Suspension suspension{};
+    Found reference{};  // Set once only the separated value is missing. Its bytes are below.
+    std::string reference_bytes{};
+    std::unique_ptr<Operands> operands{};
+  };
+  struct SuspendedRead {
+    PointRead read;
+    Progress progress;
+  };
+
+  // Starts or resumes a read. Returns false if it is suspended.
+  bool Advance(const PointRead& read, Progress& progress);
+  // Reads one version. Returns false if it is an operand, so that an older one must follow.
+  Result<bool> ReadVersion(const PointRead& newest, Progress& progress, ReadContext& read_context);
+  Result<Found> ValueOf(const PointRead& read, const Found& version, const Progress& progress,
+                        ReadContext& read_context) const;
+  void ResumeOldest();
+
+  const Engine& engine_;
+  const View& view_;
+  const SequenceNumber sequence_;
+  const bool fill_cache_;
+  Values values_;
+  std::list<SuspendedRead> suspended_;  // Oldest request first.
+  std::optional<Error> error_;
+  std::size_t end_ = 0;  // The key that failed, or the number of keys. Later keys are not read.
+};
+
+}  // namespace firn
