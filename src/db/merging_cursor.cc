@@ -138,14 +138,17 @@ void MergingCursor::SeekToFirst() { Seek(bounds_.lower); }
 
 void MergingCursor::SeekToLast() {
   if (!bounds_.upper) {
+    PrefetchFor({SeekTarget::kLast});
     MoveAll(Direction::kBackward, [](auto& cursor) { cursor.SeekToLast(); });
     return;
   }
+  PrefetchFor({SeekTarget::kAtOrBefore, *bounds_.upper});
   MoveAll(Direction::kBackward, [this](auto& cursor) { SeekBefore(cursor, *bounds_.upper); });
 }
 
-// Every source takes each step before one takes the next, so that their cache misses overlap.
-void MergingCursor::PrefetchFor(std::string_view key) {
+// Every source takes each step before one takes the next, so that their cache misses and disk
+// reads overlap.
+void MergingCursor::PrefetchFor(const SeekTarget& target) {
   auto runs = [this](auto&& step) {
     for (MergeSource& source : sources_) {
       if (RunCursor* run = source.run()) {
@@ -153,16 +156,20 @@ void MergingCursor::PrefetchFor(std::string_view key) {
       }
     }
   };
-  auto memtables = [this](auto&& step) {
+  auto memtables = [this, &target](auto&& step) {
+    if (target.kind != SeekTarget::kAtOrAfter) {
+      return;
+    }
     for (MergeSource& source : sources_) {
       if (Memtable::Cursor* memtable = source.memtable()) {
         step(*memtable);
       }
     }
   };
-  runs([key](RunCursor& run) { run.PrefetchIndex(key); });
+  const std::string_view key = target.key;
+  runs([&target](RunCursor& run) { run.PrefetchIndex(target); });
   memtables([key](Memtable::Cursor& memtable) { memtable.PrefetchLeaf(key); });
-  runs([key](RunCursor& run) { run.FindBlock(key); });
+  runs([&target](RunCursor& run) { run.FindBlock(target); });
   runs([](RunCursor& run) { run.PrefetchBlock(); });
   memtables([key](Memtable::Cursor& memtable) { memtable.FindRecord(key); });
 }
@@ -179,10 +186,11 @@ void MergingCursor::PrefetchOnward() {
 void MergingCursor::Seek(std::string_view key) {
   const std::string_view target = std::max<std::string_view>(key, bounds_.lower);
   if (target.empty()) {
+    PrefetchFor({SeekTarget::kFirst});
     MoveAll(Direction::kForward, [](auto& cursor) { cursor.SeekToFirst(); });
     return;
   }
-  PrefetchFor(target);
+  PrefetchFor({SeekTarget::kAtOrAfter, target});
   MoveAll(Direction::kForward, [target](auto& cursor) { cursor.Seek(target); });
 }
 
@@ -191,6 +199,7 @@ void MergingCursor::SeekForPrev(std::string_view key) {
     SeekToLast();
     return;
   }
+  PrefetchFor({SeekTarget::kAtOrBefore, key});
   MoveAll(Direction::kBackward, [key](auto& cursor) { cursor.SeekForPrev(key); });
 }
 

@@ -150,7 +150,7 @@ class MergingCursor {
   bool JumpAhead(std::optional<std::string> end, SequenceNumber hidden_up_to);
   bool JumpBack(std::string end, SequenceNumber hidden_up_to);
   void FindPrefix();
-  void PrefetchFor(std::string_view key);
+  void PrefetchFor(const SeekTarget& target);
   void PrefetchOnward();
   void LoadWinner();
   bool LoadValueOf(RunCursor& run);

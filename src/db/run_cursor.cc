@@ -27,7 +27,7 @@ bool RunCursor::EnterTable(std::size_t index) {
 }
 
 // Makes that partition of the current table the current one; a whole table is its only partition.
-bool RunCursor::EnterPartition(std::size_t index) {
+bool RunCursor::EnterPartition(std::size_t index, OnMiss on_miss) {
   if (cursor_ && partition_ == index) {
     return true;
   }
@@ -38,9 +38,13 @@ bool RunCursor::EnterPartition(std::size_t index) {
     cursor_.emplace(*whole, setup_.as_of, setup_.fill_cache, setup_.large_values);
     return true;
   }
-  Result<PartitionReference> loaded = file().partitioned()->Load(index, setup_.fill_cache);
+  Result<PartitionReference> loaded = file().partitioned()->Load(index, setup_.fill_cache, on_miss);
   if (!loaded) {
     open_error_ = std::move(loaded).error();
+    return false;
+  }
+  if (!*loaded) {
+    awaits_partition_ = true;
     return false;
   }
   loaded_ = *std::move(loaded);
@@ -53,53 +57,75 @@ std::size_t RunCursor::PartitionCount() const {
   return table == nullptr ? 1 : table->partition_count();
 }
 
-// The partition of the current table that holds the first key at or after `key`, or the last one.
-std::size_t RunCursor::PartitionFor(std::string_view key) const {
+// Returns an index that EnterTable rejects if no table can hold the target.
+std::size_t RunCursor::TableFor(const SeekTarget& target) const {
+  const TableList& tables = run_->tables();
+  if (!target.has_key()) {
+    return target.kind == SeekTarget::kFirst ? 0 : tables.size() - 1;
+  }
+  const std::size_t index = run_->LowerBound(target.key);
+  if (target.kind == SeekTarget::kAtOrBefore &&
+      (index == tables.size() || target.key < tables[index]->meta().smallest_key())) {
+    return index - 1;  // Index 0 wraps around.
+  }
+  return index;
+}
+
+// The partition of the current table in which the seek starts.
+std::size_t RunCursor::PartitionFor(const SeekTarget& target) const {
   const PartitionedTable* table = file().partitioned();
-  return table == nullptr ? 0 : std::min(table->LowerBound(key), table->partition_count() - 1);
+  if (table == nullptr || target.kind == SeekTarget::kFirst) {
+    return 0;
+  }
+  const std::size_t last = table->partition_count() - 1;
+  return target.has_key() ? std::min(table->LowerBound(target.key), last) : last;
+}
+
+void RunCursor::PrefetchIndex(const SeekTarget& target) {
+  is_seek_prepared_ = true;
+  if (EnterTable(TableFor(target)) && EnterPartition(PartitionFor(target), OnMiss::kRequest)) {
+    cursor_->PrefetchIndex(target);
+  }
+}
+
+void RunCursor::AwaitPartition(const SeekTarget& target) {
+  awaits_partition_ = false;
+  if (EnterPartition(partition_)) {
+    cursor_->PrefetchIndex(target);
+  }
+}
+
+// Returns whether cursor_ is in the table and partition of the target.
+bool RunCursor::FinishPreparing(const SeekTarget& target) {
+  if (std::exchange(is_seek_prepared_, false)) {
+    return cursor_.has_value();
+  }
+  return EnterTable(TableFor(target)) && EnterPartition(PartitionFor(target));
 }
 
 void RunCursor::SeekToFirst() {
-  if (EnterTable(0) && EnterPartition(0)) {
+  if (FinishPreparing({SeekTarget::kFirst})) {
     cursor_->SeekToFirst();
     SkipForward();
   }
 }
 
 void RunCursor::SeekToLast() {
-  if (EnterTable(run_->tables().size() - 1) && EnterPartition(PartitionCount() - 1)) {
+  if (FinishPreparing({SeekTarget::kLast})) {
     cursor_->SeekToLast();
     SkipBackward();
   }
 }
 
-void RunCursor::PrefetchIndex(std::string_view key) {
-  is_seek_prepared_ = true;
-  if (EnterTable(run_->LowerBound(key)) && EnterPartition(PartitionFor(key))) {
-    cursor_->PrefetchIndex(key);
-  }
-}
-
 void RunCursor::Seek(std::string_view key) {
-  if (!is_seek_prepared_) {
-    PrefetchIndex(key);
-    FindBlock(key);
-    PrefetchBlock();
-  }
-  is_seek_prepared_ = false;
-  if (cursor_) {
+  if (FinishPreparing({SeekTarget::kAtOrAfter, key})) {
     cursor_->Seek(key);
     SkipForward();
   }
 }
 
 void RunCursor::SeekForPrev(std::string_view key) {
-  std::size_t index = run_->LowerBound(key);
-  const TableList& tables = run_->tables();
-  if (index == tables.size() || key < tables[index]->meta().smallest_key()) {
-    --index;  // Index 0 wraps around, which EnterTable rejects.
-  }
-  if (EnterTable(index) && EnterPartition(PartitionFor(key))) {
+  if (FinishPreparing({SeekTarget::kAtOrBefore, key})) {
     cursor_->SeekForPrev(key);
     SkipBackward();
   }

@@ -32,14 +32,17 @@ class RunCursor {
   void SeekToLast();
   void Seek(std::string_view key);
   void SeekForPrev(std::string_view key);
-  // See Table::Cursor.
-  void PrefetchIndex(std::string_view key);
-  void FindBlock(std::string_view key) {
+  // See Table::Cursor. The first step may also request an index partition from the disk.
+  void PrefetchIndex(const SeekTarget& target);
+  void FindBlock(const SeekTarget& target) {
+    if (awaits_partition_) [[unlikely]] {
+      AwaitPartition(target);
+    }
     if (cursor_) {
-      cursor_->FindBlock(key);
+      cursor_->FindBlock(target);
     }
   }
-  void PrefetchBlock() const {
+  void PrefetchBlock() {
     if (cursor_) {
       cursor_->PrefetchBlock();
     }
@@ -79,9 +82,12 @@ class RunCursor {
  private:
   const TableFile& file() const { return *run_->tables()[table_]; }
   bool EnterTable(std::size_t index);
-  bool EnterPartition(std::size_t index);
+  bool EnterPartition(std::size_t index, OnMiss on_miss = OnMiss::kWait);
+  void AwaitPartition(const SeekTarget& target);
+  bool FinishPreparing(const SeekTarget& target);
   std::size_t PartitionCount() const;
-  std::size_t PartitionFor(std::string_view key) const;
+  std::size_t TableFor(const SeekTarget& target) const;
+  std::size_t PartitionFor(const SeekTarget& target) const;
   void SkipForward();
   void SkipBackward();
 
@@ -90,7 +96,8 @@ class RunCursor {
   std::size_t table_ = 0;      // Index of the table that cursor_ is in.
   std::size_t partition_ = 0;  // Partition index within that table.
   bool is_seek_prepared_ = false;
-  PartitionReference loaded_;  // Pins the current partition of a partitioned table.
+  bool awaits_partition_ = false;  // partition_ is requested but not loaded.
+  PartitionReference loaded_;      // Pins the current partition of a partitioned table.
   std::optional<Table::Cursor> cursor_;
   std::optional<Error> open_error_;
 };

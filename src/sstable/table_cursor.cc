@@ -147,32 +147,51 @@ void Table::Cursor::StepBefore(std::string_view key) {
   } while (EnterPreviousBlock() && block_->CompareKey(position_, key) == 0);
 }
 
+void Table::Cursor::PrefetchBlock() {
+  if (const void* cached = CachedAt(next_block_)) {
+    CachedBlock::Prefetch(cached);
+  } else if (next_block_ < table_->index_.block_count()) {
+    RequestBlock();
+  }
+}
+
+// Reads the block of the next seek if the page cache holds it, and otherwise requests it.
+void Table::Cursor::RequestBlock() {
+  const BlockExtent extent = table_->index_.extent(next_block_);
+  if ((block_ != nullptr && number_ == next_block_) || window_.Holds(extent) ||
+      MayHoldLargeValue(extent)) {
+    return;
+  }
+  if (auto loaded = table_->reader_.Load(extent, OnMiss::kRequest)) {  // The seek reports errors.
+    read_early_ = *std::move(loaded);
+  }
+}
+
+// Returns the block that the seek starts in, which FindBlock may have found already.
+std::uint32_t Table::Cursor::TakeBlockOf(const SeekTarget& target) {
+  if (next_block_ == kNowhere) {
+    PrefetchIndex(target);
+    FindBlock(target);
+    CachedBlock::Prefetch(CachedAt(next_block_));
+  }
+  return std::exchange(next_block_, kNowhere);
+}
+
 void Table::Cursor::SeekToFirst() {
-  if (EnterBlock(0, Move::kSeek)) {
+  if (EnterBlock(TakeBlockOf({SeekTarget::kFirst}), Move::kSeek)) {
     SettleForward();
   }
 }
 
 void Table::Cursor::SeekToLast() {
-  if (EnterBlock(table_->index_.block_count() - 1, Move::kSeek)) {
+  if (EnterBlock(TakeBlockOf({SeekTarget::kLast}), Move::kSeek)) {
     position_ = block_->count() - 1;
     SettleBackward();
   }
 }
 
-void Table::Cursor::PrefetchBlock() const {
-  if (next_block_ < table_->index_.block_count()) {
-    CachedBlock::Prefetch(table_->slots_[next_block_].address());
-  }
-}
-
 void Table::Cursor::Seek(std::string_view key) {
-  if (next_block_ == kNowhere) {
-    PrefetchIndex(key);
-    FindBlock(key);
-    PrefetchBlock();
-  }
-  if (EnterBlock(std::exchange(next_block_, kNowhere), Move::kSeek)) {
+  if (EnterBlock(TakeBlockOf({SeekTarget::kAtOrAfter, key}), Move::kSeek)) {
     values_until_prefetch_ = 1 + kBytesBeforeExpecting * block_->count() / holder_->memory_bytes();
     position_ = block_->LowerBound(key, as_of_);
     SettleForward();
@@ -180,10 +199,7 @@ void Table::Cursor::Seek(std::string_view key) {
 }
 
 void Table::Cursor::SeekForPrev(std::string_view key) {
-  const std::uint32_t count = table_->index_.block_count();
-  const std::uint32_t number =
-      table_->index_.Find(key, SequenceNumber{}, table_->PrefetchIndex(key));
-  if (!EnterBlock(number == count ? number - 1 : number, Move::kSeek)) {
+  if (!EnterBlock(TakeBlockOf({SeekTarget::kAtOrBefore, key}), Move::kSeek)) {
     return;
   }
   const std::uint32_t above = block_->UpperBound(key);
@@ -247,6 +263,7 @@ Result<BlockReference> Table::Cursor::Fetch(std::uint32_t number, Move move) {
     counters.Add(TableCounter::kCacheHits);
     if (move == Move::kSeek) {
       cached->MarkUsed();
+      read_early_ = {};  // Another thread may have cached the block since.
     }
     return cached;
   }
@@ -285,8 +302,11 @@ Result<BlockReference> Table::Cursor::Load(std::uint32_t number, Move move) {
       extent.stored_bytes <= kReadaheadBytesMax) {
     FIRN_TRY(ReadAhead(number, move));
   }
-  FIRN_TRY_ASSIGN(auto loaded, window_.Holds(extent) ? reader.Unpack(extent, window_.Stored(extent))
-                                                     : reader.Load(extent));
+  BlockReference loaded = std::exchange(read_early_, {});
+  if (!loaded) {
+    FIRN_TRY_ASSIGN(loaded, window_.Holds(extent) ? reader.Unpack(extent, window_.Stored(extent))
+                                                  : reader.Load(extent));
+  }
   if (!fill_cache_) {
     return loaded;
   }

@@ -24,6 +24,16 @@
 
 namespace firn {
 
+// One of a cursor's four seeks, and its key if it has one.
+struct SeekTarget {
+  enum Kind : std::uint8_t { kFirst, kLast, kAtOrAfter, kAtOrBefore };
+
+  Kind kind;
+  std::string_view key{};
+
+  bool has_key() const { return kind == kAtOrAfter || kind == kAtOrBefore; }
+};
+
 // A VisibleCursor. Moving may read from disk. Not thread-safe. Do not use under an EpochGuard.
 class Table::Cursor {
  public:
@@ -47,12 +57,26 @@ class Table::Cursor {
   void SeekToLast();
   void Seek(std::string_view key);
   void SeekForPrev(std::string_view key);
-  // The first steps of Seek(key), which must follow. They prefetch what the next step reads: part
-  // of the index, the block's slot and the block. To seek in several tables, run each step on all
-  // of them so that their cache misses overlap.
-  void PrefetchIndex(std::string_view key) { near_ = table_->PrefetchIndex(key); }
-  void FindBlock(std::string_view key) { next_block_ = table_->index_.Find(key, as_of_, near_); }
-  void PrefetchBlock() const;
+  // The first steps of the seek to `target`, which must follow. They prefetch what the next step
+  // reads: part of the index, the block's slot and the block, which may be on disk. To seek in
+  // several tables, run each step on all of them so that their cache misses and disk reads overlap.
+  void PrefetchIndex(const SeekTarget& target) {
+    if (target.has_key()) {
+      near_ = table_->PrefetchIndex(target.key);
+    }
+  }
+  void FindBlock(const SeekTarget& target) {
+    const TableIndex& index = table_->index_;
+    if (target.kind == SeekTarget::kAtOrAfter) [[likely]] {
+      next_block_ = index.Find(target.key, as_of_, near_);
+    } else if (target.kind == SeekTarget::kAtOrBefore) {
+      next_block_ =
+          std::min(index.Find(target.key, SequenceNumber{}, near_), index.block_count() - 1);
+    } else {
+      next_block_ = target.kind == SeekTarget::kFirst ? 0 : index.block_count() - 1;
+    }
+  }
+  void PrefetchBlock();
   // Each requires valid().
   void Next() {
     if (simple_ && position_ + 1 < block_->count()) [[likely]] {
@@ -132,6 +156,8 @@ class Table::Cursor {
   void SettleBackward();
   void EnterBlockOfVersion();
   void StepBefore(std::string_view key);
+  std::uint32_t TakeBlockOf(const SeekTarget& target);
+  void RequestBlock();
   void Expect(Move move, std::size_t values) const;
   const void* CachedAt(std::uint32_t number) const;
   Result<BlockReference> Fetch(std::uint32_t number, Move move);
@@ -145,12 +171,13 @@ class Table::Cursor {
   bool leaves_values_out_ = false;
   bool value_is_deferred_ = false;
   bool simple_ = false;
-  Block::Range near_;                              // The index range from PrefetchIndex.
-  std::uint32_t next_block_ = kNowhere;            // Target of the next Seek.
-  std::uint32_t number_ = 0;                       // Current block number.
-  std::uint32_t position_ = 0;                     // Entry index within the block.
-  const Block* block_ = nullptr;                   // Null if the cursor is invalid.
-  BlockReference holder_;                          // Keeps block_ alive.
+  Block::Range near_;                    // The index range from PrefetchIndex.
+  std::uint32_t next_block_ = kNowhere;  // Target of the next Seek.
+  std::uint32_t number_ = 0;             // Current block number.
+  std::uint32_t position_ = 0;           // Entry index within the block.
+  const Block* block_ = nullptr;         // Null if the cursor is invalid.
+  BlockReference holder_;                // Keeps block_ alive.
+  BlockReference read_early_;            // The block of the next seek, from the page cache.
   mutable std::uint32_t key_position_ = kNowhere;  // The position that key_ was built for.
   mutable std::size_t key_bytes_ = 0;
   mutable KeyBuffer key_;             // Starts with the prefix of the block.

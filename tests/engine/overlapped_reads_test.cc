@@ -336,6 +336,22 @@ TEST_F(OverlappedReads, ReadsThatMustNotBlockLeaveTheDiskAlone) {
   EXPECT_EQ(cost.hints + cost.bytes_read, 0u);
 }
 
+TEST_F(OverlappedReads, SeeksWaitOnceForAllRuns) {
+  Load(8000, 400);
+  for (const Cost& seek : Seeks([this] { Evict(); })) {
+    EXPECT_EQ(seek.rounds, 1u);
+    EXPECT_LE(seek.bytes_read, kRuns * options_.block_bytes);
+  }
+}
+
+TEST_F(OverlappedReads, SeeksWaitOnceMoreForPartitionedIndexes) {
+  Load(20'000, 400);
+  Partition();
+  for (const Cost& seek : Seeks([this] { Evict(); })) {
+    EXPECT_EQ(seek.rounds, 2u);
+  }
+}
+
 TEST_F(OverlappedReads, MultiGetReportsTheFirstDamagedKey) {
   Load(1000, kSeparatedBytes);
   const Keys keys = SomeKeys(32);
@@ -350,6 +366,20 @@ TEST_F(OverlappedReads, MultiGetReportsTheFirstDamagedKey) {
   EXPECT_FALSE(test_.Get(keys[23]).has_value());  // Now it fails without a wait.
   EXPECT_EQ(TryMultiGet(keys).error().Describe(), first.Describe());
   EXPECT_EQ(test_.Handle().GetStatistics().damaged_tables, 2u);
+}
+
+TEST_F(OverlappedReads, SeeksReportDamageFromDiskAndFromThePageCache) {
+  Load(2000, 400);
+  test_.Close().value();
+  Damage(Key(1001));
+  test_.Open(options_).value();
+  Evict();
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    Iterator at = test_.engine().NewIterator({});
+    at.Seek(Key(1001));
+    EXPECT_FALSE(at.valid());
+    EXPECT_EQ(at.status().error().code, ErrorCode::kCorruption);
+  }
 }
 
 TEST_F(OverlappedReads, EveryFailedReadIsReported) {
