@@ -9,6 +9,9 @@
 //
 // Neither is thread-safe, but separate instances may be used concurrently. Moving may read from
 // disk. Keys and values are views that remain valid until the next move.
+//
+// A seek reads from all tables at once. A scan reads ahead, more as it goes on, and requests large
+// values from blob files together. An upper or lower bound stops those requests.
 #pragma once
 
 #include <iterator>

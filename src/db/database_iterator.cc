@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "db/upcoming_values.h"
 #include "firn/iterator.h"
 
 namespace firn::internal {
@@ -18,7 +19,10 @@ constexpr std::uint64_t kLongWalk = 64;
 // Shorter runs of tombstones paired with hidden entries are not worth looking for.
 constexpr std::uint64_t kManyPairs = 8;
 // Most seeks are not followed by a scan.
-constexpr unsigned kValuesBeforeReadahead = 2;
+constexpr unsigned kValuesBeforeSequential = 2;
+// Limits on the values that a scan requests ahead of the current one.
+constexpr unsigned kValuesAheadMax = 64;
+constexpr std::uint64_t kValueBytesAheadMax = std::uint64_t{4} << 20;
 
 }  // namespace
 
@@ -102,17 +106,54 @@ Result<std::string_view> DatabaseIterator::LoadSeparated(const KeyState& referen
   std::string().swap(own_bytes_);
   ReadContext read_context;
   read_context.SetFillCache(setup_->fill_cache);
-  if (++values_loaded_ > kValuesBeforeReadahead) {
+  if (++values_loaded_ > kValuesBeforeSequential) {
     read_context.SetOrder(forward ? ReadContext::Order::kForward : ReadContext::Order::kBackward);
   }
-  FIRN_TRY_ASSIGN(const KeyState loaded,
-                  setup_->hold.view->version->blobs().Load(reference, read_context));
+  if (values_loaded_ <= kValuesAheadMax) {  // Readahead in each blob file pays only in long scans.
+    read_context.SkipReadahead();
+  }
+  const BlobSet& blobs = setup_->hold.view->version->blobs();
+  Suspension suspension;
+  if (values_loaded_ > std::max(values_requested_, 1u)) {
+    read_context.SetSuspension(&suspension);
+  }
+  Result<KeyState> read = blobs.Load(reference, read_context);
+  while (read_context.is_suspended()) {
+    if (suspension.awaited == Suspension::Step::kBlock) {
+      RequestUpcomingValues(forward);
+    }
+    read_context.SetSuspension(&suspension);
+    read = blobs.Load(reference, read_context);
+  }
+  FIRN_TRY_ASSIGN(const KeyState loaded, std::move(read));
   if (const std::unique_ptr<std::string> joined = read_context.TakeValue()) {
     own_bytes_ = std::move(*joined);
     return std::string_view(own_bytes_);
   }
   *own_block_ = read_context.block();
   return loaded.value;
+}
+
+// Requests as many values as the scan has read since its seek, so it wastes at most half.
+void DatabaseIterator::RequestUpcomingValues(bool forward) {
+  const std::vector<const Table::Cursor*> cursors = merge_->TableCursors();
+  const ScanPosition scan{.cursors = cursors,
+                          .forward = forward,
+                          .bounds = setup_->bounds,
+                          .as_of = setup_->sequence,
+                          .now = setup_->values.now};
+  values_requested_ = values_loaded_;
+  std::uint64_t bytes = 0;
+  for (const BlobReference& value :
+       UpcomingValues(scan, std::min(values_loaded_, kValuesAheadMax))) {
+    bytes += value.bytes;
+    if (bytes > kValueBytesAheadMax) {
+      break;
+    }
+    const std::uint32_t chunks = value.chunk_count();
+    setup_->hold.view->version->blobs().RequestChunks(value, 0, chunks, setup_->fill_cache);
+    ++values_requested_;
+  }
 }
 
 // A seek costs several steps, and is useless if the tombstone and the hidden entries share a

@@ -131,7 +131,7 @@ class DatabaseIterator {
     return target_;
   }
   void NoteSeek(std::optional<std::string_view> target, bool forward) {
-    values_loaded_ = 0;
+    values_loaded_ = values_requested_ = 0;
     if (reads_ != nullptr) [[unlikely]] {
       StartReadRange(target, forward);
     }
@@ -173,6 +173,7 @@ class DatabaseIterator {
   [[gnu::visibility("hidden")]] Result<bool> LoadOwnValue(bool forward);
   [[gnu::visibility("hidden")]] Result<std::string_view> LoadSeparated(const KeyState& reference,
                                                                        bool forward);
+  [[gnu::visibility("hidden")]] void RequestUpcomingValues(bool forward);
   [[gnu::visibility("hidden")]] void StartReadRange(std::optional<std::string_view> target,
                                                     bool forward);
   [[gnu::visibility("hidden")]] void ExtendReadRange(bool forward);
@@ -189,7 +190,8 @@ class DatabaseIterator {
   std::string_view own_value_;  // The loaded, decoded or merged value.
   std::string own_bytes_;       // Holds it, unless a block does.
   ForkSafe<ReadContext::BlockReference> own_block_;
-  unsigned values_loaded_ = 0;  // Since the last seek.
+  unsigned values_loaded_ = 0;     // Since the last seek.
+  unsigned values_requested_ = 0;  // The value of values_loaded_ after the last requested one.
   bool has_own_value_ = false;
   bool lacks_value_ = false;           // usable_ holds the reason until the next move.
   std::uint64_t passed_in_range_ = 0;  // Range-deleted entries skipped one by one.

@@ -295,6 +295,16 @@ bool MergingCursor::LoadValueOf(RunCursor& run) {
   return run.valid();
 }
 
+std::vector<const Table::Cursor*> MergingCursor::TableCursors() {
+  std::vector<const Table::Cursor*> cursors;
+  for (MergeSource& source : sources_) {
+    if (RunCursor* run = source.run(); run != nullptr && source.valid()) {
+      cursors.push_back(&run->table_cursor());
+    }
+  }
+  return cursors;
+}
+
 // Null when no other source is left.
 const MergeSource* MergingCursor::RunnerUp() {
   const MergeSource& candidate = sources_[tree_.runner_up()];

@@ -126,6 +126,8 @@ class MergingCursor {
   KeyState state() const { return current_->state(); }
   std::string_view value() const { return current_->value(); }
   Result<void> status() const { return error_ ? Result<void>(*error_) : Result<void>(); }
+  // The table cursors of the valid sources, newest first.
+  std::vector<const Table::Cursor*> TableCursors();
 
  private:
   enum class Direction { kForward, kBackward };

@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -136,6 +137,14 @@ class Table::Cursor {
   // Take one of the steps counted above.
   void NextInBlock() { ++position_; }
   void PrevInBlock() { --position_; }
+
+  // Returns the entry `steps` after or before the current one, which may be invisible, or nullopt
+  // beyond the block. Builds its key in `key_buffer`. Requires valid().
+  std::optional<Entry> Peek(std::uint32_t steps, bool forward, std::string& key_buffer) const {
+    const std::uint32_t position = forward ? position_ + steps : position_ - steps;  // May wrap.
+    return position < block_->count() ? std::optional(block_->EntryAt(position, key_buffer))
+                                      : std::nullopt;
+  }
 
   // Pins the current block, so that the value stays valid after the cursor moves.
   BlockReference block() const { return holder_; }

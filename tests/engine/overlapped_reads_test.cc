@@ -352,6 +352,33 @@ TEST_F(OverlappedReads, SeeksWaitOnceMoreForPartitionedIndexes) {
   }
 }
 
+TEST_F(OverlappedReads, ScansRequestSeparatedValuesTogether) {
+  constexpr std::uint64_t kPagesOfValue = 3 * SimulatedPageCache::kPageBytes;
+  Load(1200, kSeparatedBytes);
+  for (const bool forward : {true, false}) {
+    Evict();
+    const Cost one = Scan(600, 1, forward);
+    EXPECT_EQ(one.rounds, 2u);
+    EXPECT_EQ(one.hints, kRuns);
+    Evict();
+    const Cost ten = Scan(600, 10, forward);
+    EXPECT_EQ(ten.rounds, 4u);
+    EXPECT_LE(ten.device_bytes, one.device_bytes + 9 * kPagesOfValue);
+    Evict();
+    EXPECT_LE(Scan(600, 500, forward).rounds, 16u);
+  }
+}
+
+TEST_F(OverlappedReads, ScansRequestNoValuesThatTheyWillNotRead) {
+  Load(400, kSeparatedBytes);
+  for (std::uint64_t row = 0; row < 400; ++row) {  // Hides all of them.
+    test_.Put(Key(row), content_[Key(row)] = IncompressibleBytes(random_, kSeparatedBytes)).value();
+  }
+  Evict();
+  const std::string end = Key(106);
+  EXPECT_EQ(Scan(100, 400, true, {.upper = end}).hints, kRuns + 1 + 5);
+}
+
 TEST_F(OverlappedReads, MultiGetReportsTheFirstDamagedKey) {
   Load(1000, kSeparatedBytes);
   const Keys keys = SomeKeys(32);
