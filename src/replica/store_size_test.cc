@@ -152,7 +152,8 @@ TEST(StoreSizeTest, WaitsForAReaderOfCompactedRevisions) {
   store.Update(2 * kKeys);
   store.CompactAllBut(0);
   store.Settle(std::chrono::seconds(2));
-  EXPECT_EQ(store.engine().GetStatistics().compactions, 0u);
+  EXPECT_EQ(store.engine().GetStatistics().compaction_bytes_written, 0u);
+  EXPECT_GT(store.total(), 2.9);
   EXPECT_EQ(FillOf(*reader), 'a');
   reader.reset();
   store.Settle();
