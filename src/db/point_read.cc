@@ -126,13 +126,13 @@ Result<Found> PointRead::FindInTables(ReadContext& read_context, ReadTrace& trac
                                                                     ReadContext& read_context,
                                                                     ReadTrace& trace) const {
   const TableList& files = version_.level0_newest_first();
-  for (std::size_t i = first; i < files.size(); ++i) {
-    if (!MayHold(files[i]->meta(), lookup_.key)) {
+  for (const auto& file : std::span(files).subspan(first)) {
+    if (!MayHold(file->meta(), lookup_.key)) {
       continue;
     }
-    const Place place = PrefetchIndex(files[i].get());
+    const Place place = PrefetchIndex(file.get());
     if (place.MayHold(lookup_)) {
-      trace.level0_table = i;
+      trace.level0_table = static_cast<std::size_t>(&file - files.data());
       if (Result<Found> found = FindIn(place, read_context); Settles(found)) {
         return found;
       }
