@@ -75,6 +75,9 @@ FIRN_API void firn_options_free(firn_options* options);
 /* Memory and threads that several databases share. May be freed while they are open. */
 typedef struct firn_resources firn_resources;
 FIRN_API firn_resources* firn_resources_new(size_t memory_budget_bytes);
+/* `background_threads` is as the option of that name, for all the databases together. */
+FIRN_API firn_resources* firn_resources_new_with_threads(size_t memory_budget_bytes,
+                                                         unsigned background_threads);
 FIRN_API void firn_options_set_resources(firn_options* options, const firn_resources* resources);
 FIRN_API void firn_resources_free(firn_resources* resources);
 

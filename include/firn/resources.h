@@ -25,6 +25,10 @@ class Resources {
   // The budget covers all the databases together, and the active ones get most of it. Their own
   // Options::memory_budget_bytes is ignored.
   static std::shared_ptr<Resources> Make(std::size_t memory_budget_bytes);
+  // As above, with a limit on the threads of all the databases together. It replaces their own
+  // Options::background_threads and has the same range, which Database::Open checks.
+  static std::shared_ptr<Resources> Make(std::size_t memory_budget_bytes,
+                                         unsigned background_threads);
   ~Resources();
 
   internal::SharedResources& shared() const { return *shared_; }

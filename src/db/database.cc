@@ -25,7 +25,7 @@ namespace firn {
 const internal::DatabaseHandle& internal::ClosedHandle() {
   struct Closed {
     internal::DatabaseHandle handle{MakeClosedEngine(
-        {.files = std::make_shared<VolatileFileSystem>(), .scheduler = MakeThreadScheduler()})};
+        {.files = std::make_shared<VolatileFileSystem>(), .scheduler = MakeThreadScheduler(1)})};
   };
   static constinit OncePerProcess<Closed> closed;
   return closed.Get().handle;
@@ -42,13 +42,16 @@ Result<Database> Database::Open(const std::string& directory, const Options& opt
 
 Result<Database> Database::Open(const std::string& directory, const Options& options,
                                 const MergeOperators& merge_operators) {
+  Options used = options;
+  if (used.resources != nullptr) {
+    used.background_threads = used.resources->shared().background_threads();
+  }
   Environment environment{.files = PosixFileSystem(),
-                          .scheduler = options.resources != nullptr
-                                           ? options.resources->shared().MakeScheduler()
-                                           : MakeThreadScheduler(),
+                          .scheduler = used.resources != nullptr
+                                           ? used.resources->shared().MakeScheduler()
+                                           : MakeThreadScheduler(used.background_threads),
                           .seed = EntropySeed(),
                           .merge_operators = merge_operators};
-  Options used = options;
   if (options.in_memory) {
     environment.copies = std::exchange(environment.files, std::make_shared<VolatileFileSystem>());
     used.wal = false;

@@ -13,8 +13,13 @@ Resources::Resources(std::unique_ptr<internal::SharedResources> shared)
 Resources::~Resources() = default;
 
 std::shared_ptr<Resources> Resources::Make(std::size_t memory_budget_bytes) {
-  return std::shared_ptr<Resources>(
-      new Resources(std::make_unique<internal::SharedResources>(memory_budget_bytes)));
+  return Make(memory_budget_bytes, 0);
+}
+
+std::shared_ptr<Resources> Resources::Make(std::size_t memory_budget_bytes,
+                                           unsigned background_threads) {
+  return std::shared_ptr<Resources>(new Resources(
+      std::make_unique<internal::SharedResources>(memory_budget_bytes, background_threads)));
 }
 
 namespace internal {

@@ -19,9 +19,12 @@ namespace firn::internal {
 
 class SharedResources {
  public:
-  explicit SharedResources(std::size_t budget_bytes)
-      : budget_bytes_(budget_bytes), threads_(MakeSharedThreads()) {}
+  SharedResources(std::size_t budget_bytes, unsigned background_threads)
+      : budget_bytes_(budget_bytes),
+        background_threads_(background_threads),
+        threads_(MakeSharedThreads(background_threads)) {}
 
+  unsigned background_threads() const { return background_threads_; }
   std::shared_ptr<Scheduler> MakeScheduler() { return threads_->MakeScheduler(); }
 
   // Registers the database until Leave, which waits for running calls into it.
@@ -39,6 +42,7 @@ class SharedResources {
   void Divide() FIRN_REQUIRES(mutex_);
 
   const std::size_t budget_bytes_;
+  const unsigned background_threads_;
   const std::shared_ptr<SharedThreads> threads_;
   Mutex mutex_;
   std::map<Engine*, State> members_ FIRN_GUARDED_BY(mutex_);

@@ -109,7 +109,8 @@ class Server {
 
   const Config config_;
   const Events events_;
-  const std::shared_ptr<Scheduler> scheduler_ = MakeThreadScheduler();
+  const std::shared_ptr<Scheduler> scheduler_ =
+      MakeThreadScheduler(config_.engine.background_threads);
   const Clock& clock_;
   const std::chrono::nanoseconds started_;
   const DescriptorBudget descriptors_;

@@ -14,8 +14,10 @@
 #include <vector>
 
 #include "base/random.h"
+#include "db/shared_resources.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
+#include "env/usable_cpus.h"
 #include "firn/resources.h"
 #include "firn/tuple_key.h"
 #include "format/keyspace.h"
@@ -228,6 +230,15 @@ TEST(Resources, AreSharedByManyDatabases) {
   for (int i = 0; i < 40'000; i += 997) {
     EXPECT_TRUE(databases[static_cast<std::size_t>(i % 40)].Get(Number(i)).value());
   }
+}
+
+TEST(Resources, LimitTheirThreads) {
+  EXPECT_EQ(Resources::Make(32 << 20, 5)->shared().MakeScheduler()->threads(), 5U);
+  EXPECT_EQ(Resources::Make(32 << 20)->shared().MakeScheduler()->threads(),
+            std::max(2U, UsableCpus()));
+  const Options options{.in_memory = true, .resources = Resources::Make(32 << 20, 1025)};
+  EXPECT_EQ(Database::Open("db", options).error().context,
+            "option background_threads is 1025, must be in the range 0 to 1024");
 }
 
 TEST(EmptyKey, BehavesLikeAnyOtherKey) {

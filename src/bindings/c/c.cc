@@ -397,6 +397,10 @@ firn_error* firn_options_set(firn_options* options, const char* name, uint64_t v
 firn_resources* firn_resources_new(size_t memory_budget_bytes) {
   return new firn_resources{Resources::Make(memory_budget_bytes)};
 }
+firn_resources* firn_resources_new_with_threads(size_t memory_budget_bytes,
+                                                unsigned background_threads) {
+  return new firn_resources{Resources::Make(memory_budget_bytes, background_threads)};
+}
 void firn_resources_free(firn_resources* resources) { delete resources; }
 void firn_options_set_resources(firn_options* options, const firn_resources* resources) {
   options->options.resources = resources == nullptr ? nullptr : resources->resources;

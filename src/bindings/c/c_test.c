@@ -259,9 +259,24 @@ static void TestOptionLimits(void) {
   firn_options_free(options);
 }
 
+static void LimitThreads(const char* directory) {
+  firn_database* database = NULL;
+  firn_options* options = firn_options_new();
+  OK(firn_options_set(options, "in_memory", 1));
+  OK(firn_options_set(options, "background_threads", 1025));
+  FAILS(firn_open(directory, options, &database), FIRN_INVALID_ARGUMENT);
+  OK(firn_options_set(options, "background_threads", 0));
+  firn_resources* resources = firn_resources_new_with_threads(64 << 20, 1025);
+  firn_options_set_resources(options, resources);
+  firn_resources_free(resources);
+  FAILS(firn_open(directory, options, &database), FIRN_INVALID_ARGUMENT);
+  firn_options_free(options);
+}
+
 int main(int argc, char** argv) {
   const char* directory = argc > 1 ? argv[1] : "c_test.db";
   firn_error_free(firn_destroy(directory)); /* Clean up after an earlier run. */
+  LimitThreads(directory);
   int opened = 0;
   firn_resources* resources = firn_resources_new(64 << 20);
   firn_options* options = firn_options_new();

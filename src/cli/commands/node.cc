@@ -23,13 +23,14 @@ namespace {
 
 Result<void> ServeStdio(const std::shared_ptr<FileSystem>& files, const std::string& directory,
                         int stop) {
+  const Options options = node::NodeOptions();
   FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> engine,
                   Engine::Open({.files = files,
-                                .scheduler = MakeThreadScheduler(),
+                                .scheduler = MakeThreadScheduler(options.background_threads),
                                 .seed = EntropySeed(),
                                 // The specification reports the sizes of tables, with their values.
                                 .allows_blob_files = false},
-                               directory, node::NodeOptions()));
+                               directory, options));
   node::PlainLog log(files, directory);
   node::Node dispatcher;
   AddHandlers(dispatcher, *engine, log);
