@@ -19,7 +19,8 @@ namespace internal {
 class SharedResources;
 }  // namespace internal
 
-// Thread-safe. Each database that uses it keeps it alive.
+// Thread-safe. Each database that uses it keeps it alive. In a forked child it stands for a
+// separate budget and separate threads, with the same limits.
 class Resources {
  public:
   // The budget covers all the databases together, and the active ones get most of it. Their own
@@ -36,7 +37,7 @@ class Resources {
  private:
   explicit Resources(std::unique_ptr<internal::SharedResources> shared);
 
-  const std::unique_ptr<internal::SharedResources> shared_;
+  std::unique_ptr<internal::SharedResources> shared_;
 };
 
 }  // namespace firn

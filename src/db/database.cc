@@ -44,6 +44,9 @@ Result<Database> Database::Open(const std::string& directory, const Options& opt
                                 const MergeOperators& merge_operators) {
   Options used = options;
   if (used.resources != nullptr) {
+    while (used.resources->shared().is_inherited()) {
+      used.resources = used.resources->shared().Replacement();
+    }
     used.background_threads = used.resources->shared().background_threads();
   }
   Environment environment{.files = PosixFileSystem(),

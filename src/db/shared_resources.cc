@@ -10,7 +10,12 @@ namespace firn {
 
 Resources::Resources(std::unique_ptr<internal::SharedResources> shared)
     : shared_(std::move(shared)) {}
-Resources::~Resources() = default;
+
+Resources::~Resources() {
+  if (shared_->is_inherited()) {
+    [[maybe_unused]] const auto* const abandoned = shared_.release();  // See base/fork.h.
+  }
+}
 
 std::shared_ptr<Resources> Resources::Make(std::size_t memory_budget_bytes) {
   return Make(memory_budget_bytes, 0);
@@ -31,6 +36,19 @@ constexpr std::size_t kActiveWeight = 16;
 constexpr std::size_t kBudgetMin = std::size_t{64} << 10;
 
 }  // namespace
+
+// Takes no mutex, because a thread of the parent may have held it.
+std::shared_ptr<Resources> SharedResources::Replacement() {
+  std::shared_ptr<Resources>* replacement = replacement_.load();
+  if (replacement == nullptr) {
+    auto fresh = std::make_unique<std::shared_ptr<Resources>>(
+        Resources::Make(budget_bytes_, background_threads_));
+    if (replacement_.compare_exchange_strong(replacement, fresh.get())) {
+      replacement = fresh.release();
+    }
+  }
+  return *replacement;
+}
 
 void SharedResources::Join(Engine* database) {
   MutexLock lock(mutex_);

@@ -4,12 +4,14 @@
 // idle databases to active ones. Thread-safe.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
 
+#include "base/fork.h"
 #include "base/mutex.h"
 #include "db/engine.h"
 #include "env/scheduler.h"
@@ -23,6 +25,10 @@ class SharedResources {
       : budget_bytes_(budget_bytes),
         background_threads_(background_threads),
         threads_(MakeSharedThreads(background_threads)) {}
+
+  bool is_inherited() const { return mark_.is_inherited(); }
+  // Returns the resources that a forked child uses instead, because it lacks the threads of these.
+  std::shared_ptr<Resources> Replacement();
 
   unsigned background_threads() const { return background_threads_; }
   std::shared_ptr<Scheduler> MakeScheduler() { return threads_->MakeScheduler(); }
@@ -44,6 +50,8 @@ class SharedResources {
   const std::size_t budget_bytes_;
   const unsigned background_threads_;
   const std::shared_ptr<SharedThreads> threads_;
+  const ProcessMark mark_;
+  std::atomic<std::shared_ptr<Resources>*> replacement_{nullptr};  // Never freed.
   Mutex mutex_;
   std::map<Engine*, State> members_ FIRN_GUARDED_BY(mutex_);
   std::chrono::nanoseconds balanced_at_ FIRN_GUARDED_BY(mutex_){0};

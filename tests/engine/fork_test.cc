@@ -23,6 +23,7 @@
 
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
+#include "firn/resources.h"
 
 // Disables leak checks in children, where memory owned by the parent's threads looks leaked.
 static const pid_t test_process = ::getpid();
@@ -305,8 +306,8 @@ TEST_F(Forked, ReopensAfterAKillWhileAChildIsRunning) {
 }
 
 // Writes and reads enough to cause flushes, compactions and cache evictions.
-bool UseOwnDatabase(const std::string& directory) {
-  Result<Database> opened = Database::Open(directory, SmallTables());
+bool UseOwnDatabase(const std::string& directory, const Options& options = SmallTables()) {
+  Result<Database> opened = Database::Open(directory, options);
   if (!ExpectValue(opened, "open a database in a child")) {
     return false;
   }
@@ -345,6 +346,19 @@ TEST_F(Forked, ChildrenAndTheirChildrenOpenDatabasesOfTheirOwn) {
              }) == kRight;
     });
   });
+}
+
+TEST_F(Forked, ChildrenAndTheirChildrenCanUseAndDestroyInheritedResources) {
+  Options options = SmallTables();
+  options.resources = Resources::Make(16 << 20);
+  const std::function<int(int)> use_and_fork = [&](int generation) {
+    const bool is_right =
+        UseOwnDatabase(directory_ / std::to_string(generation), options) &&
+        (generation == 2 || RunInChild([&] { return use_and_fork(generation + 1); }) == kRight);
+    options.resources.reset();
+    return is_right ? kRight : kWrong;
+  };
+  EXPECT_EQ(use_and_fork(0), kRight);
 }
 
 TEST_F(Forked, ThreadsForkAtTheSameTimeAndExecutePrograms) {
