@@ -227,7 +227,8 @@ class Database {
   // Restores a backup into a new directory.
   static Result<void> Restore(const std::string& backup, const std::string& directory);
   // Reads every block of every live table and checks every checksum. Returns the bytes read, or
-  // the first kCorruption.
+  // the first kCorruption in the order of the tables. Like Backup, it works on several files at
+  // once, up to Options::background_threads.
   Result<std::uint64_t> Verify() const;
   // Starts, changes or stops the background scrub, which is off after Open. It continues where an
   // earlier process stopped. Damage is reported as Event::Kind::kDamaged, in

@@ -3,7 +3,8 @@ firn_part(db
   SOURCES backup.cc blob_repair.cc
     bulk_load.cc change_log.cc checkpoint.cc commit_queue.cc compaction_pacer.cc compactor.cc
     database.cc database_handle.cc database_iterator.cc destroy.cc directory.cc directory_format.cc
-    directory_lock.cc engine.cc estimate.cc event_log.cc flusher.cc health_reporter.cc
+    directory_lock.cc engine.cc estimate.cc event_log.cc file_jobs.cc
+    flusher.cc health_reporter.cc
     history_reclaimer.cc insert_operation.cc iterator.cc keyspaces.cc known_tables.cc
     level_sizing.cc leveldb_guard.cc memory_budget.cc merged_value.cc merging_cursor.cc
     multi_get.cc open.cc
@@ -15,7 +16,8 @@ firn_part(db
   USES compaction version sstable memtable wal format env base)
 if(FIRN_TESTS)
   firn_test(db_test
-    SOURCES commit_queue_test.cc flush_cut_test.cc flusher_test.cc level_sizing_test.cc
+    SOURCES commit_queue_test.cc file_jobs_test.cc
+      flush_cut_test.cc flusher_test.cc level_sizing_test.cc
       option_table_test.cc prepared_memory_test.cc publisher_test.cc tombstone_skip_cache_test.cc
       tree_test.cc view_test.cc
     LINKS firn_db

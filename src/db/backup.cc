@@ -2,6 +2,8 @@
 //
 // Makes and restores backups. A backup can be on any file system. It is a complete database, and
 // hard-links unchanged tables from the previous backup.
+#include "db/backup.h"
+
 #include <algorithm>
 #include <charconv>
 #include <optional>
@@ -12,8 +14,10 @@
 #include "base/check.h"
 #include "db/directory.h"
 #include "db/engine.h"
+#include "db/file_jobs.h"
 #include "db/version/manifest.h"
 #include "env/posix_file_system.h"
+#include "env/thread_scheduler.h"
 #include "firn/database.h"
 
 namespace firn {
@@ -45,15 +49,6 @@ std::optional<std::string> EndOf(FileSystem& files, const std::string& path) {
   std::string end(kEndBytes, '\0');
   const auto got = (*file)->Read(*size - std::min(*size, kEndBytes), end);
   return got ? std::optional(std::to_string(*size) + end) : std::nullopt;
-}
-
-// Tables are immutable, so a hard link suffices within one file system.
-Result<void> LinkOrCopy(FileSystem& files, const std::string& from, const std::string& to) {
-  if (files.Link(from, to)) {
-    return {};
-  }
-  FIRN_TRY(CopyFile(files, from, files, to));
-  return {};
 }
 
 // Whether the directory holds part of a backup and nothing else. A complete backup has no LOCK, so
@@ -106,11 +101,30 @@ Result<std::string> CreateNextDirectory(FileSystem& files, const std::string& fo
   }
 }
 
-Result<void> CopyBackup(FileSystem& files, const std::string& from, const std::string& to) {
+Result<void> CopyBackup(FileSystem& files, Scheduler& scheduler, const std::string& from,
+                        const std::string& to) {
   FIRN_TRY_ASSIGN(const DirectoryListing listing, ListDirectory(files, from));
+  // Tables are immutable, so a hard link suffices within one file system.
+  std::vector<std::string> unlinked;
+  std::uint64_t unlinked_bytes = 0;
   for (const TableName& table : listing.tables) {
-    FIRN_TRY(LinkOrCopy(files, JoinPath(from, Describe(table)), JoinPath(to, Describe(table))));
+    if (const std::string name = Describe(table);
+        !files.Link(JoinPath(from, name), JoinPath(to, name))) {
+      FIRN_TRY_ASSIGN(const auto file, files.OpenReadable(JoinPath(from, name)));
+      FIRN_TRY_ASSIGN(const std::uint64_t bytes, file->Size());
+      unlinked.push_back(name);
+      unlinked_bytes += bytes;
+    }
   }
+  const auto copy = [&](std::size_t index) -> Result<void> {
+    const std::string& name = unlinked[index];
+    FIRN_TRY(CopyFile(files, JoinPath(from, name), files, JoinPath(to, name)));
+    return {};
+  };
+  const FileJobs jobs{
+      .count = unlinked.size(), .total_bytes = unlinked_bytes, .memory_bytes = kCopyBufferBytes};
+  FIRN_TRY(RunFileJobs(
+      {.scheduler = scheduler, .memory_budget_bytes = Options().memory_budget_bytes}, jobs, copy));
   for (const ManifestNumber manifest : listing.manifests) {
     const std::string name = ManifestFileName(manifest);
     FIRN_TRY(CopyFile(files, JoinPath(from, name), files, JoinPath(to, name)));
@@ -146,47 +160,46 @@ Result<BackupInfo> Engine::Backup(const std::string& folder) {
   // On a file system without locks the backup goes ahead, and nothing there counts as abandoned.
   const std::string lock_path = JoinPath(info.directory, kLockFileName);
   const auto lock = files.Lock(lock_path);
-  const auto copy = [&](const std::string& from, const std::string& to) -> Result<void> {
+  const auto link = [&](const std::string& from, const std::string& to) -> Result<bool> {
     ++info.tables;
-    const std::string name = from.substr(from.find_last_of('/') + 1);
-    const std::string before = JoinPath(previous, name);
-    if (!previous.empty()) {
-      const auto end = EndOf(files, before);
-      if (end && end == EndOf(setup_.files(), from) && files.Link(before, to)) {
-        ++info.tables_shared;
-        return {};
-      }
-    }
-    FIRN_TRY_ASSIGN(const std::uint64_t bytes, CopyFile(setup_.files(), from, files, to));
-    info.bytes_copied += bytes;
-    return {};
+    const std::string before = JoinPath(previous, from.substr(from.find_last_of('/') + 1));
+    const auto end = previous.empty() ? std::nullopt : EndOf(files, before);
+    const bool is_shared = end && end == EndOf(setup_.files(), from) && files.Link(before, to);
+    info.tables_shared += is_shared ? 1 : 0;
+    return is_shared;
   };
-  if (Result<void> copied = CopyTo(info.directory, *version, copy); !copied) {
+  Result<std::uint64_t> copied = CopyTo(info.directory, *version, link);
+  if (!copied) {
     DeleteCopy(files, info.directory);
     return std::move(copied).error();
   }
+  info.bytes_copied = *copied;
   static_cast<void>(files.Delete(lock_path));
   return info;
 }
 
-Result<void> Database::Restore(const std::string& backup, const std::string& directory) {
-  const std::shared_ptr<FileSystem> files = PosixFileSystem();
-  const std::string from = files->CanonicalPath(backup);
-  const std::string to = files->CanonicalPath(directory);
-  if (!files->OpenReadable(JoinPath(from, kSuperFileName))) {
+Result<void> RestoreBackup(FileSystem& files, Scheduler& scheduler, const std::string& backup,
+                           const std::string& directory) {
+  const std::string from = files.CanonicalPath(backup);
+  const std::string to = files.CanonicalPath(directory);
+  if (!files.OpenReadable(JoinPath(from, kSuperFileName))) {
     return Error{ErrorCode::kNotFound, from + ": no backup found"};
   }
-  FIRN_TRY(Superblock::Read(*files, from));
-  if (const auto names = files->List(to); names && !names->empty()) {
+  FIRN_TRY(Superblock::Read(files, from));
+  if (const auto names = files.List(to); names && !names->empty()) {
     return Error{ErrorCode::kAlreadyExists, to + ": a restored database needs a new directory"};
   } else if (!names) {
-    FIRN_TRY(files->CreateDirectory(to));
+    FIRN_TRY(files.CreateDirectory(to));
   }
-  Result<void> copied = CopyBackup(*files, from, to);
+  Result<void> copied = CopyBackup(files, scheduler, from, to);
   if (!copied) {
-    DeleteCopy(*files, to);
+    DeleteCopy(files, to);
   }
   return copied;
+}
+
+Result<void> Database::Restore(const std::string& backup, const std::string& directory) {
+  return RestoreBackup(*PosixFileSystem(), *MakeThreadScheduler(), backup, directory);
 }
 
 }  // namespace firn

@@ -37,10 +37,9 @@ Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& dir
 
 Result<std::uint64_t> CopyFile(FileSystem& from_files, const std::string& from,
                                FileSystem& to_files, const std::string& to) {
-  constexpr std::size_t kBufferBytes = std::size_t{1} << 20;
   FIRN_TRY_ASSIGN(const auto source, from_files.OpenReadable(from));
   FIRN_TRY_ASSIGN(const auto copy, to_files.CreateAppendable(to));
-  std::string buffer(kBufferBytes, '\0');
+  std::string buffer(kCopyBufferBytes, '\0');
   std::uint64_t offset = 0;
   for (std::size_t got = buffer.size(); got == buffer.size(); offset += got) {
     FIRN_TRY_ASSIGN(got, source->Read(offset, buffer));

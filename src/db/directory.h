@@ -43,6 +43,7 @@ struct DirectoryListing {
 };
 Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& directory);
 
+inline constexpr std::size_t kCopyBufferBytes = std::size_t{1} << 20;
 // Copies and syncs a file, and returns its size. The caller syncs the directory.
 Result<std::uint64_t> CopyFile(FileSystem& from_files, const std::string& from,
                                FileSystem& to_files, const std::string& to);

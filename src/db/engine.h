@@ -39,6 +39,7 @@
 #include "db/database_iterator.h"
 #include "db/engine_setup.h"
 #include "db/event_log.h"
+#include "db/file_jobs.h"
 #include "db/flusher.h"
 #include "db/health_reporter.h"
 #include "db/history_reclaimer.h"
@@ -159,6 +160,9 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // See Database::Backup.
   Result<BackupInfo> Backup(const std::string& folder);
   Result<std::uint64_t> Verify() const;
+  // Opens side by side the tables that a scan of `prefix` would open one after another as it
+  // starts.
+  void OpenTablesAt(std::string_view prefix) const;
   // See Database::SetScrub.
   Result<void> SetScrub(const ScrubOptions& options);
   ScrubStatus GetScrubStatus() const;
@@ -245,12 +249,18 @@ class Engine : public std::enable_shared_from_this<Engine> {
   [[gnu::cold]] Error ClosedError() const;
   std::size_t UnflushedBytes() const;
   Result<void> FlushBeforeClosing();
-  // Links or copies a table under another path.
-  using TableCopier = std::function<Result<void>(const std::string& from, const std::string& to)>;
+  FileJobLimits file_job_limits() const {
+    return {.scheduler = setup_.scheduler(),
+            .memory_budget_bytes = memory_->budget(),
+            .leaves_threads = !setup_.options.read_only};
+  }
+  // Links a table under another path, or returns false to have it copied.
+  using TableLinker = std::function<Result<bool>(const std::string& from, const std::string& to)>;
   // Returns a version that holds every acknowledged write.
   Result<std::shared_ptr<const Version>> FlushForCopy();
-  Result<void> CopyTo(const std::string& directory, const Version& version,
-                      const TableCopier& copy) const;
+  // Returns the bytes of the tables that it copied.
+  Result<std::uint64_t> CopyTo(const std::string& directory, const Version& version,
+                               const TableLinker& link) const;
 
   // The read path (read_path.cc).
   Result<void> CheckReadable(const Snapshot* snapshot) const;

@@ -89,6 +89,7 @@ Error DroppedKeyspace(const internal::Keyspace& keyspace) {
 }
 
 void Keyspaces::Load() {
+  engine_.OpenTablesAt(kKeyspaceMark);
   ScanOptions options;
   options.prefix = kKeyspaceMark;
   const auto rows = engine_.NewSequencedIterator(options);

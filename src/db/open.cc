@@ -469,7 +469,9 @@ Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std:
   // Writers depend on these lanes.
   constexpr std::array kLanes = {kFlushLane, kSyncLane, kCompactionLane, kOverdueLane,
                                  kPrepareLane};
-  FIRN_TRY(environment.scheduler->Start(kLanes));
+  constexpr std::array kReaderLanes = {kPrepareLane};
+  FIRN_TRY(options.read_only ? environment.scheduler->Start(kReaderLanes)
+                             : environment.scheduler->Start(kLanes));
   if (environment.copies == nullptr) {
     environment.copies = environment.files;
   }
@@ -490,6 +492,31 @@ Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std:
   Result<std::shared_ptr<Engine>> engine = Opener(std::move(environment), path, options).Run();
   FIRN_TRY(state->Check());  // Check first, because a writer may have caused any error.
   return engine;
+}
+
+void Engine::OpenTablesAt(std::string_view prefix) const {
+  const std::shared_ptr<const Version> version = CurrentViewReference()->version;
+  TableList tables;
+  FileJobs jobs;
+  const auto add_first_of = [&](const SortedRun& run) {
+    const std::size_t first = run.LowerBound(prefix);
+    if (first < run.tables().size() &&
+        run.tables()[first]->meta().smallest_key().substr(0, prefix.size()) <= prefix) {
+      const std::size_t bytes =
+          tables.emplace_back(run.tables()[first])->meta().EstimatedOpenBytes();
+      ++jobs.count;
+      jobs.total_bytes += bytes;
+      jobs.memory_bytes = std::max(jobs.memory_bytes, bytes);
+    }
+  };
+  std::ranges::for_each(version->level0_runs(), add_first_of);
+  for (int level = 1; level < kLevelCount; ++level) {
+    add_first_of(version->sorted_level(level));
+  }
+  // After a failure, the scan opens the table again and reports the error.
+  static_cast<void>(RunFileJobs(file_job_limits(), jobs, [&tables](std::size_t index) {
+    return tables[index]->OpenForReads();
+  }));
 }
 
 }  // namespace firn

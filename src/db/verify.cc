@@ -2,6 +2,7 @@
 //
 // Checks a whole database on request.
 #include <algorithm>
+#include <atomic>
 #include <utility>
 
 #include "base/check.h"
@@ -10,10 +11,19 @@
 #include "db/directory.h"
 #include "db/engine.h"
 #include "sstable/blob_file.h"
+#include "sstable/table_scan.h"
 
 namespace firn {
 
 namespace {
+
+// Estimates the read buffer, a block as stored and as decoded, and the filter and index.
+std::size_t MemoryToVerify(const TableMeta& table) {
+  const TableProperties& properties = table.properties;
+  const std::uint64_t block_bytes = (properties.key_bytes + properties.value_bytes) /
+                                    std::max<std::uint64_t>(1, properties.block_count);
+  return Table::Scan::kReadBytes + 2 * block_bytes + table.EstimatedOpenBytes();
+}
 
 // Checks that the blob file has every chunk that a table references.
 Result<void> CheckReferences(const Version& version, const BlobFile& blob) {
@@ -33,22 +43,28 @@ Result<std::uint64_t> Engine::Verify() const {
   if (const auto unrecovered_writes = CurrentViewReference()->unrecovered_writes) {
     return unrecovered_writes->error;
   }
-  std::uint64_t bytes = 0;
   const std::shared_ptr<const Version> version = CurrentViewReference()->version;
-  for (const auto& file : version->AllFiles()) {
+  const TableList files = version->AllFiles();
+  FileJobs jobs{.count = files.size() + version->blob_files().size()};
+  for (const auto& file : files) {
+    jobs.total_bytes += file->meta().bytes();
+    jobs.memory_bytes = std::max(jobs.memory_bytes, MemoryToVerify(file->meta()));
+  }
+  std::atomic<std::uint64_t> bytes = 0;
+  FIRN_TRY(RunFileJobs(file_job_limits(), jobs, [&](std::size_t index) -> Result<void> {
     FIRN_TRY(CheckOpen());
-    FIRN_TRY_ASSIGN(const std::shared_ptr<const Table> table, file->Open());
+    if (index >= files.size()) {
+      return CheckReferences(*version, version->blob_files()[index - files.size()]);
+    }
+    FIRN_TRY_ASSIGN(const std::shared_ptr<const Table> table, files[index]->Open());
     FIRN_TRY_ASSIGN(const std::uint64_t table_bytes, table->Verify());
     bytes += table_bytes;
-  }
-  for (const BlobFile& blob : version->blob_files()) {
-    FIRN_TRY(CheckOpen());
-    FIRN_TRY(CheckReferences(*version, blob));
-  }
+    return {};
+  }));
   Result<void> ordered = CheckVersionOrder(
       {.version = *version, .open = [](const TableFile& table) { return table.Open(); }});
   if (ordered) {
-    return bytes;
+    return bytes.load();
   }
   // Tables report their own damage, so without any the order is wrong.
   if (ordered.error().code == ErrorCode::kCorruption && tree_.damage().empty()) {

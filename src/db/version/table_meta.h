@@ -60,6 +60,11 @@ struct TableMeta {
   std::uint64_t weight() const {
     return bytes() + properties.separated_bytes() / kSeparatedBytesPerWeight;
   }
+  // The size of the filter and index, without reading them.
+  std::uint64_t EstimatedOpenBytes() const {
+    constexpr std::uint64_t kBytesPerBlock = 48;
+    return properties.filter_bits / 8 + properties.block_count * kBytesPerBlock;
+  }
   std::string_view smallest_key() const { return properties.smallest_key; }
   std::string_view largest_key() const { return properties.largest_key; }
 };
