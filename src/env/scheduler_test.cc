@@ -135,6 +135,25 @@ TEST(ThreadScheduler, BackgroundTasksRunSideBySideUpToTheLimitAndDelayNoOtherLan
   }
 }
 
+TEST(ThreadScheduler, ATaskOfLowPriorityGetsHelpersOfNormalPriority) {
+  constexpr Lane kOverdue{"overdue", Lane::Work::kOverdue};
+  const int own_priority = getpriority(PRIO_PROCESS, 0);
+  std::atomic<bool> has_enough{false};
+  auto scheduler = MakeThreadScheduler(8);
+  ASSERT_TRUE(scheduler->Start({&kOverdue, 1}));
+  scheduler->Submit(kSecondLane, [&, raw = scheduler.get()] {
+    const auto step = [&] {
+      EXPECT_EQ(getpriority(PRIO_PROCESS, static_cast<id_t>(::syscall(SYS_gettid))), own_priority);
+      return !has_enough;
+    };
+    for (int helpers = 0; helpers < 4; std::this_thread::yield()) {
+      helpers += raw->OfferWork(kOverdue.work, step) ? 1 : 0;
+    }
+    has_enough = true;
+  });
+  scheduler.reset();
+}
+
 TEST(ThreadScheduler, OfferedWorkGivesWayToATask) {
   Event helping;
   Event ran;

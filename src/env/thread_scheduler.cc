@@ -147,6 +147,7 @@ class ThreadPool final : public SharedThreads {
     std::deque<Offer> offers{};
     std::size_t threads = 0;
     std::size_t busy = 0;
+    bool lacks_thread = false;  // A thread of low priority leaves starting it to one of these.
     ConditionVariable changed{};
 
     std::size_t load() const { return busy + ready.size() + offers.size(); }
@@ -162,6 +163,7 @@ class ThreadPool final : public SharedThreads {
   Result<void> AddThread(Queue& queue) FIRN_REQUIRES(mutex_);
   // Returns false if the queue lacks a thread for `load` tasks at once, and none can start.
   bool TryProvideFor(Queue& queue, std::size_t load) FIRN_REQUIRES(mutex_);
+  void StartLackingThread(Queue& queue) FIRN_REQUIRES(mutex_);
   std::size_t LoadOf(Lane::Work work) const FIRN_REQUIRES(mutex_);
   // Whether a thread may help with such work if the pool gets `more` tasks.
   bool HasRoomForOffers(Lane::Work work, std::size_t more) const FIRN_REQUIRES(mutex_);
@@ -281,9 +283,17 @@ Result<void> ThreadPool::AddThread(Queue& queue) {
 }
 
 bool ThreadPool::TryProvideFor(Queue& queue, std::size_t load) {
-  return load <= queue.threads || (queue.threads < queue.group.threads_max && !stopping_ &&
-                                   (queue.group.has_low_priority() || !is_low_priority_thread) &&
-                                   AddThread(queue).has_value());
+  if (load <= queue.threads || queue.threads >= queue.group.threads_max || stopping_) {
+    return load <= queue.threads;
+  }
+  queue.lacks_thread = is_low_priority_thread && !queue.group.has_low_priority();
+  return !queue.lacks_thread && AddThread(queue).has_value();
+}
+
+void ThreadPool::StartLackingThread(Queue& queue) {
+  if (std::exchange(queue.lacks_thread, false)) {
+    TryProvideFor(queue, queue.threads + 1);
+  }
 }
 
 void ThreadPool::Submit(Strands& strands, Lane lane, std::function<void()> task) {
@@ -349,6 +359,7 @@ void ThreadPool::RunTasks(Queue& queue, Threads::iterator self) {
   {
     MutexLock lock(mutex_);
     while (AwaitWork(queue)) {
+      StartLackingThread(queue);
       ++queue.busy;
       queue.ready.empty() ? RunOffer(queue) : RunTask(queue);
       --queue.busy;
@@ -400,6 +411,7 @@ void ThreadPool::RunOffer(Queue& queue) {
   mutex_.Unlock();
   for (bool is_wanted = true; is_wanted && offer.step();) {
     MutexLock lock(mutex_);
+    StartLackingThread(queue);
     is_wanted = HasRoomForOffers(offer.work, 0);
   }
   offer.step = nullptr;
