@@ -139,6 +139,7 @@ TEST(ThreadScheduler, ATaskOfLowPriorityGetsHelpersOfNormalPriority) {
   constexpr Lane kOverdue{"overdue", Lane::Work::kOverdue};
   const int own_priority = getpriority(PRIO_PROCESS, 0);
   std::atomic<bool> has_enough{false};
+  Event ended;
   auto scheduler = MakeThreadScheduler(8);
   ASSERT_TRUE(scheduler->Start({&kOverdue, 1}));
   scheduler->Submit(kSecondLane, [&, raw = scheduler.get()] {
@@ -150,21 +151,24 @@ TEST(ThreadScheduler, ATaskOfLowPriorityGetsHelpersOfNormalPriority) {
       helpers += raw->OfferWork(kOverdue.work, step) ? 1 : 0;
     }
     has_enough = true;
+    ended.Happen();
   });
-  scheduler.reset();
+  ended.WaitIn(*scheduler);
 }
 
 TEST(ThreadScheduler, OfferedWorkGivesWayToATask) {
   Event helping;
-  Event ran;
+  Event left;
   auto scheduler = MakeThreadScheduler(1);
-  ASSERT_TRUE(scheduler->OfferWork(Lane::Work::kBackground, [&] {
+  Scheduler* const raw = scheduler.get();
+  std::shared_ptr<void> until_left(nullptr, [&](void*) { left.Happen(); });
+  ASSERT_TRUE(scheduler->OfferWork(Lane::Work::kBackground, [&, held = std::move(until_left)] {
     helping.Happen();
     return true;
   }));
   helping.WaitIn(*scheduler);
-  scheduler->Submit(kSecondLane, [&] { ran.Happen(); });
-  ran.WaitIn(*scheduler);
+  scheduler->Submit(kSecondLane, [&] { left.WaitIn(*raw); });
+  left.WaitIn(*scheduler);
 }
 
 TEST(ThreadScheduler, WaitsEndOnEventOrTimeout) {

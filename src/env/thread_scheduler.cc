@@ -89,6 +89,17 @@ struct ThreadGroup {
   bool has_low_priority() const { return HasLowPriority(work); }
 };
 
+// Helpers are kept apart from the threads that run tasks. Each thread that has written a table
+// retains about a megabyte in its malloc arena, and there are often far fewer tasks than helpers.
+ThreadGroup HelpersOf(Lane::Work work, std::size_t threads) {
+  if (IsAwaited(work)) {
+    return {"firn-help", threads, Lane::Work::kLong};
+  }
+  return work == Lane::Work::kOverdue
+             ? ThreadGroup{"firn-help-late", threads, work}
+             : ThreadGroup{"firn-help-nice", threads, Lane::Work::kBackground};
+}
+
 // A new thread inherits the priority, and cannot raise it.
 thread_local bool is_low_priority_thread = false;
 
@@ -147,7 +158,6 @@ class ThreadPool final : public SharedThreads {
     std::deque<Offer> offers{};
     std::size_t threads = 0;
     std::size_t busy = 0;
-    bool lacks_thread = false;  // A thread of low priority leaves starting it to one of these.
     ConditionVariable changed{};
 
     std::size_t load() const { return busy + ready.size() + offers.size(); }
@@ -163,7 +173,6 @@ class ThreadPool final : public SharedThreads {
   Result<void> AddThread(Queue& queue) FIRN_REQUIRES(mutex_);
   // Returns false if the queue lacks a thread for `load` tasks at once, and none can start.
   bool TryProvideFor(Queue& queue, std::size_t load) FIRN_REQUIRES(mutex_);
-  void StartLackingThread(Queue& queue) FIRN_REQUIRES(mutex_);
   std::size_t LoadOf(Lane::Work work) const FIRN_REQUIRES(mutex_);
   // Whether a thread may help with such work if the pool gets `more` tasks.
   bool HasRoomForOffers(Lane::Work work, std::size_t more) const FIRN_REQUIRES(mutex_);
@@ -189,6 +198,8 @@ class ThreadPool final : public SharedThreads {
   std::map<TimerId, Timer> timers_ FIRN_GUARDED_BY(mutex_);
   TimerId last_timer_ FIRN_GUARDED_BY(mutex_) = 0;
   TimerId running_timer_ FIRN_GUARDED_BY(mutex_) = 0;
+  // A thread of low priority has left it to the timer thread to enlarge this queue.
+  Queue* lacking_ FIRN_GUARDED_BY(mutex_) = nullptr;
   bool timers_stopping_ FIRN_GUARDED_BY(mutex_) = false;
   std::thread timer_thread_ FIRN_GUARDED_BY(mutex_);
   ConditionVariable timers_changed_;
@@ -286,14 +297,12 @@ bool ThreadPool::TryProvideFor(Queue& queue, std::size_t load) {
   if (load <= queue.threads || queue.threads >= queue.group.threads_max || stopping_) {
     return load <= queue.threads;
   }
-  queue.lacks_thread = is_low_priority_thread && !queue.group.has_low_priority();
-  return !queue.lacks_thread && AddThread(queue).has_value();
-}
-
-void ThreadPool::StartLackingThread(Queue& queue) {
-  if (std::exchange(queue.lacks_thread, false)) {
-    TryProvideFor(queue, queue.threads + 1);
+  if (is_low_priority_thread && !queue.group.has_low_priority()) {
+    lacking_ = &queue;
+    timers_changed_.NotifyAll();
+    return false;
   }
+  return AddThread(queue).has_value();
 }
 
 void ThreadPool::Submit(Strands& strands, Lane lane, std::function<void()> task) {
@@ -337,8 +346,7 @@ bool ThreadPool::OfferWork(Lane::Work work, std::function<bool()> step) {
   Queue* queue = nullptr;
   {
     MutexLock lock(mutex_);
-    queue = &QueueOf(IsAwaited(work) ? ThreadGroup{"firn-help", threads_max_, Lane::Work::kLong}
-                                     : GroupOf({.name = {}, .work = work}));
+    queue = &QueueOf(HelpersOf(work, threads_max_));
     if (!HasRoomForOffers(work, 1) || !TryProvideFor(*queue, queue->load() + 1)) {
       return false;
     }
@@ -359,7 +367,6 @@ void ThreadPool::RunTasks(Queue& queue, Threads::iterator self) {
   {
     MutexLock lock(mutex_);
     while (AwaitWork(queue)) {
-      StartLackingThread(queue);
       ++queue.busy;
       queue.ready.empty() ? RunOffer(queue) : RunTask(queue);
       --queue.busy;
@@ -411,7 +418,7 @@ void ThreadPool::RunOffer(Queue& queue) {
   mutex_.Unlock();
   for (bool is_wanted = true; is_wanted && offer.step();) {
     MutexLock lock(mutex_);
-    StartLackingThread(queue);
+
     is_wanted = HasRoomForOffers(offer.work, 0);
   }
   offer.step = nullptr;
@@ -439,6 +446,9 @@ void ThreadPool::RunTimers() {
   pthread_setname_np(pthread_self(), "firn-timers");
   mutex_.Lock();
   while (!timers_stopping_) {
+    if (Queue* const queue = std::exchange(lacking_, nullptr)) {
+      TryProvideFor(*queue, queue->threads + 1);
+    }
     const auto next =
         std::min_element(timers_.begin(), timers_.end(),
                          [](const auto& a, const auto& b) { return a.second.due < b.second.due; });

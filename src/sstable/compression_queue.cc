@@ -5,11 +5,13 @@
 #include <array>
 #include <deque>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "base/mutex.h"
+#include "sstable/block_memory.h"
 
 namespace firn {
 namespace {
@@ -54,7 +56,7 @@ struct CompressionQueue::Batch {
     Compression compression;
     StoredBlock stored{};
   };
-  std::string bytes;
+  std::basic_string<char, std::char_traits<char>, block_memory::Allocator<char>> bytes;
   std::vector<Item> items;
   bool is_compressed = false;
 };
@@ -137,22 +139,23 @@ CompressionQueue::CompressionQueue(const CompressionHelp& help, Sink sink)
 
 CompressionQueue::~CompressionQueue() { shared_->Abandon(); }
 
-std::string& CompressionQueue::buffer() {
+Result<void> CompressionQueue::Push(std::string_view start, std::string_view rest,
+                                    Compression compression) {
+  const std::size_t batch_bytes = std::min(kHandoverBytes, help_.memory_bytes / kBatchesMin);
+  const std::size_t bytes = start.size() + rest.size();
   if (open_ == nullptr) {
     open_ = spare_ != nullptr ? std::move(spare_) : std::make_unique<Batch>();
   }
-  return open_->bytes;
-}
-
-Result<void> CompressionQueue::Push(Compression compression) {
-  const std::size_t start = open_->items.empty() ? 0 : open_->items.back().end;
-  const std::size_t bytes = open_->bytes.size() - start;
-  open_->items.push_back({.start = start, .end = start + bytes, .compression = compression});
+  auto& buffer = open_->bytes;
+  buffer.reserve(std::max(batch_bytes + batch_bytes / 8, buffer.size() + bytes));
+  open_->items.push_back(
+      {.start = buffer.size(), .end = buffer.size() + bytes, .compression = compression});
+  buffer.append(start).append(rest);
   queued_bytes_ += bytes;
   if (help_.scheduler == nullptr || help_.scheduler->threads() == 1) {
     return Drain();
   }
-  if (open_->bytes.size() + bytes <= std::min(kHandoverBytes, help_.memory_bytes / kBatchesMin)) {
+  if (buffer.size() + bytes <= batch_bytes) {
     return {};
   }
   Submit();

@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <string>
 #include <string_view>
 
 #include "env/scheduler.h"
@@ -42,9 +41,8 @@ class CompressionQueue {
   CompressionQueue(const CompressionQueue&) = delete;
   CompressionQueue& operator=(const CompressionQueue&) = delete;
 
-  // Append the next block here, then call Push. It stays raw unless it shrinks by an eighth.
-  std::string& buffer();
-  Result<void> Push(Compression compression);
+  // Copies a block, given in two parts. It stays raw unless it shrinks by an eighth.
+  Result<void> Push(std::string_view start, std::string_view rest, Compression compression);
   // Passes all blocks to the sink.
   Result<void> Drain();
 

@@ -42,9 +42,12 @@ void ExpectRoundTrip(Scheduler& scheduler, std::uint64_t seed, int count) {
                            return Result<void>();
                          });
   for (int i = 0; i < count; ++i) {
-    queue.buffer().append(given.emplace_back(MakeBlock(random)));
+    const std::string_view block = given.emplace_back(MakeBlock(random));
     held_bytes += given.back().size();
-    queue.Push(random.Below(2) == 0 ? Compression::kLz4 : Compression::kZstd).value();
+    queue
+        .Push(block.substr(0, 1), block.substr(1),
+              random.Below(2) == 0 ? Compression::kLz4 : Compression::kZstd)
+        .value();
     EXPECT_LE(held_bytes, kMemoryBytes + (64 << 10));
   }
   queue.Drain().value();
@@ -73,8 +76,7 @@ TEST(CompressionQueue, MayBeAbandonedWhileThreadsCompress) {
         });
     Result<void> pushed;
     while (pushed) {
-      queue.buffer().append(MakeBlock(random));
-      pushed = queue.Push(Compression::kZstd);
+      pushed = queue.Push(MakeBlock(random), {}, Compression::kZstd);
     }
     EXPECT_EQ(pushed.error().code, ErrorCode::kNoSpace);
   }

@@ -158,11 +158,11 @@ Result<void> TableWriter::FinishBlock(const Entry& next) {
 Result<void> TableWriter::StoreBlock(BlockEnd end, Compression compression,
                                      std::string_view value) {
   if (large_value_ == nullptr && compression != Compression::kNone) {
-    block_.Finish(queue_.buffer());
-    queue_.buffer().append(value);
+    raw_.clear();
+    block_.Finish(raw_);
     const bool needs_offset = !last_shrank_ && !end.stands_alone;  // See RoomForBlock.
     queued_ends_.push_back(std::move(end));
-    FIRN_TRY(queue_.Push(compression));
+    FIRN_TRY(queue_.Push(raw_, value, compression));
     return needs_offset ? queue_.Drain() : Result<void>();
   }
   FIRN_TRY(queue_.Drain());

@@ -148,6 +148,7 @@ class TableWriter {
   bool holds_operands_ = false;
   std::vector<std::uint64_t, block_memory::Allocator<std::uint64_t>> hashes_;
   std::string buffer_;  // Pending output, starting at offset written_bytes_.
+  std::string raw_;     // A block on its way to the queue.
   std::string last_key_;
   SequenceNumber last_sequence_;
   bool last_stands_alone_ = false;  // The block consists of one value.

@@ -269,6 +269,13 @@ TEST(MemoryBudget, HoldsWithSixteenBackgroundThreads) {
                          .background_threads = 16});
 }
 
+TEST(MemoryBudget, HoldsWhenSmallWithSixteenBackgroundThreads) {
+  ExpectTheBudgetIsKept({.budget_bytes = 40 * kMebi,
+                         .memtable_bytes = 4 * kMebi,
+                         .user_bytes = 300 * kMebi,
+                         .background_threads = 16});
+}
+
 TEST(MemoryBudget, MeasurementDetectsAllocations) {
   const ResidentMemory memory;
   const std::size_t before = memory.Bytes();
