@@ -71,12 +71,6 @@ def option(statement: str, comment: str) -> list[str]:
     return [code(name), code(re.sub("std::|chrono::", "", kind)), default, comment]
 
 
-def options_header() -> str:
-    """Returns firn/options.h without ABI tags, and without the comments that explain them."""
-    return re.sub(r"(?m)(?:^//.*\n)*^struct \[\[gnu::abi_tag.*?\]\]", "struct",
-                  source("include/firn/options.h"))
-
-
 def option_table() -> dict[str, tuple[str, str, bool]]:
     """Maps each row of the table of options to its member, its range, and whether it is mutable."""
     def limit(text: str) -> str:
@@ -127,7 +121,7 @@ class Reference:
                 yield from self.verbs(*words, entry.name)
 
     def options(self, old: str) -> str:
-        header = options_header()
+        header = source("include/firn/options.h")
         comments = dict(declarations(header))
         text = ""
         known: dict[str, str] = {}  # A field without a comment repeats an earlier one.

@@ -119,10 +119,13 @@ class Database {
   //   kCorruption       names the file and offset
   //   kIo               includes failure to start a thread
   //   kNotFound, kAlreadyExists, kNoSpace
-  static Result<Database> Open(const std::string& directory, const Options& options = {});
+  // The tags give programs that were compiled with fewer options the functions that expect those.
+  [[gnu::abi_tag("v3")]] static Result<Database> Open(const std::string& directory,
+                                                      const Options& options = {});
   // As above, with a merge operator per keyspace. The keyspaces need not exist yet.
-  static Result<Database> Open(const std::string& directory, const Options& options,
-                               const MergeOperators& merge_operators);
+  [[gnu::abi_tag("v3")]] static Result<Database> Open(const std::string& directory,
+                                                      const Options& options,
+                                                      const MergeOperators& merge_operators);
 
   // Deletes the database in `directory`, and the directory itself if it is then empty. Returns
   // kNotFound if there is no database, or kBusy if it is open.

@@ -87,9 +87,7 @@ struct Callbacks {
   std::function<void(const Event& event)> event{};
 };
 
-// The tag is part of the symbols of functions that take Options, so that programs compiled with
-// fewer fields keep calling the functions that expect those.
-struct [[gnu::abi_tag("v3")]] Options {
+struct Options {
   // Create the database if it does not exist. Turn off if a missing database means a wrong path.
   bool create_if_missing = true;
 
@@ -154,6 +152,12 @@ struct [[gnu::abi_tag("v3")]] Options {
   // are small. Lower it when point reads of recent data dominate; raise it when writes do.
   unsigned level0_tables_max = 12;
 
+  // The most threads that compact and compress at once, up to 1,024; 0 means one for each CPU that
+  // the process may use, and at least two. They start when there is work, and flushes have one of
+  // their own. Lower it to leave CPUs to other work; raise it for a disk that needs many requests
+  // in flight. With `resources`, their threads are used instead.
+  unsigned background_threads = 0;
+
   // Size of level 0 that triggers a compaction into level 1. 0 means the larger of 80 MiB and eight
   // memtables.
   std::uint64_t level0_bytes_max = 0;
@@ -191,13 +195,7 @@ struct [[gnu::abi_tag("v3")]] Options {
   std::shared_ptr<Resources> resources{};
 
   // Once merge operands have been written, every later Open needs the merge function too.
-    Callbacks callbacks{};
-
-  // The most threads that compact and compress at once, up to 1,024; 0 means one for each CPU that
-  // the process may use, and at least two. They start when there is work, and flushes have one of
-  // their own. Lower it to leave CPUs to other work; raise it for a disk that needs many requests
-  // in flight. With `resources`, their threads are used instead.
-  unsigned background_threads = 0;
+  Callbacks callbacks{};
 };
 
 // These options are stored with the keyspace. Opening it with different values updates them.

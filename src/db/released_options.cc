@@ -3,9 +3,10 @@
 // Entry points for programs that were compiled when Options had fewer fields. They keep the symbols
 // of that release, read only its fields, and leave the newer ones at their defaults.
 //
-// The first new field after a release changes the ABI tag of Options. Freeze that release's layout
-// here, as a struct that holds the previous one and the fields added since, and forward its
-// symbols.
+// The first new field after a release changes the ABI tag of Database::Open. Freeze that release's
+// layout here, and forward its symbols. Options itself has no tag, which would break forward
+// declarations. Old and new code in one process may therefore share its implicit constructors, so
+// a new field must take the place of padding.
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -17,7 +18,7 @@
 
 namespace firn::released {
 
-// Options of release 0.2.0, which had no ABI tag. Never change it.
+// Options of release 0.2.0. Never change it.
 struct OptionsV2 {
   bool create_if_missing;
   bool error_if_exists;
@@ -44,6 +45,8 @@ struct OptionsV2 {
   std::shared_ptr<Resources> resources;
   Callbacks callbacks;
 };
+
+static_assert(sizeof(OptionsV2) == sizeof(Options));
 
 namespace {
 

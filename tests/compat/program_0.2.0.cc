@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A program that is compiled with the headers of release 0.2.0 and runs with the current library.
-// It passes Options in that layout, followed by garbage.
+// It passes Options in that layout, with garbage in its padding and after it.
 #include <firn/change_stream.h>
 #include <firn/database.h>
 #include <firn/options.h>
 #include <firn/resources.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <chrono>
@@ -31,7 +32,9 @@ firn::Result<firn::Database> Open(const std::string& directory, const firn::Opti
                                   const Operators&... operators) {
   alignas(firn::Options) std::array<unsigned char, 2 * sizeof(firn::Options)> memory;
   memory.fill(0xFF);
-  const auto* const copy = new (memory.data()) firn::Options(options);
+  auto* const copy = new (memory.data()) firn::Options(options);
+  std::fill(reinterpret_cast<char*>(&copy->level0_tables_max + 1),
+            reinterpret_cast<char*>(&copy->level0_bytes_max), '\xFF');
   firn::Result<firn::Database> database = firn::Database::Open(directory, *copy, operators...);
   copy->~Options();
   return database;

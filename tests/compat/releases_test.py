@@ -29,7 +29,8 @@ def test_every_earlier_release_has_fixtures_and_an_upgrade_test():
 
 def test_options_gain_a_field_only_with_a_new_abi_tag():
     header = (ROOT / "include/firn/options.h").read_text()
-    tag, body = re.search(r'(?ms)abi_tag\("(\w+)"\)\]\] Options \{$(.*?)^\};', header).groups()
+    body = re.search(r"(?ms)^struct Options \{$(.*?)^\};", header)[1]
+    (tag,) = set(re.findall(r'abi_tag\("(\w+)"\)', (ROOT / "include/firn/database.h").read_text()))
     fields = re.findall(r"(?m)^ +[\w:<>]+ \w+(?: = .*|\{.*\});$", body)
     assert (tag, len(fields)) == ("v3", 25), (
         "if this tag has been released, follow src/db/released_options.cc; then update this test")
