@@ -34,7 +34,8 @@ class Specimen {
   explicit Specimen(const SpecimenKind& kind) : options_(MakeOptions(kind)), runner_(options_) {
     Grow();
     if (kind.closed) {
-      runner_.Close();  // Flushes frozen memtables, leaving one segment.
+      runner_.Flush();  // Each turn then leaves a segment.
+      runner_.Close();
       for (int turn = 0; turn < 3; ++turn) {
         runner_.Open();
         WriteSome(runner_, 20, 40, 90);
