@@ -92,6 +92,7 @@ class Picker {
                              .plan = [this] { return PlanSweepStep(version_, *in_.sweep); }});
     }
     std::vector<std::tuple<PickReason, double, double, std::size_t>> ranks;
+    ranks.reserve(candidates_.size());
     for (const Candidate& each : candidates_) {
       ranks.emplace_back(each.reason, -each.fullness, -each.gain / std::max(each.cost, 1.0),
                          ranks.size());
@@ -207,7 +208,7 @@ class Picker {
           .inputs = {{level, tables}}, .target_level = level, .delete_only = true};
       candidates_.push_back({.reason = PickReason::kObsolete,
                              .gain = Mass().Add(tables).data,
-                             .plan = [plan] { return plan; }});
+                             .plan = [plan] { return std::optional(plan); }});
     }
   }
 
@@ -253,7 +254,7 @@ class Picker {
       const CompactionPlan plan{.inputs = {{0, tables}}, .target_level = 1, .trivial_move = true};
       candidates_.push_back({.reason = PickReason::kIsolated,
                              .gain = Mass().Add(tables).weight,
-                             .plan = [plan] { return plan; }});
+                             .plan = [plan] { return std::optional(plan); }});
     }
   }
 
