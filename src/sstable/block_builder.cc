@@ -264,7 +264,7 @@ void BlockBuilder::Finish(std::string& out) {
 }
 
 void BlockBuilder::Clear() {
-  auto clear = [](std::string& buffer) {
+  auto clear = [](auto& buffer) {
     buffer.clear();
     if (buffer.capacity() > kKeepBytes) {
       buffer.shrink_to_fit();

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "format/entry.h"
+#include "sstable/block_memory.h"
 
 namespace firn {
 
@@ -91,7 +92,7 @@ class BlockBuilder {
   char* StoreTails(const Layout& layout, char* out) const;
   void Clear();
 
-  std::string keys_;
+  block_memory::String keys_;  // Megabytes in the index of long keys.
   std::string values_;
   std::vector<std::size_t> key_ends_{0};
   std::vector<std::uint32_t> value_ends_{0};

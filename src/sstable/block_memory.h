@@ -14,6 +14,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <utility>
 
 namespace firn::block_memory {
@@ -59,6 +60,8 @@ struct Allocator {
   void deallocate(T* memory, std::size_t count) { block_memory::Free(memory, count * sizeof(T)); }
   friend bool operator==(const Allocator&, const Allocator&) = default;
 };
+
+using String = std::basic_string<char, std::char_traits<char>, Allocator<char>>;
 
 // A reusable buffer that is overwritten on each use. Not thread-safe.
 class Buffer {

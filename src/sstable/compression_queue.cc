@@ -56,7 +56,7 @@ struct CompressionQueue::Batch {
     Compression compression;
     StoredBlock stored{};
   };
-  std::basic_string<char, std::char_traits<char>, block_memory::Allocator<char>> bytes;
+  block_memory::String bytes;
   std::vector<Item> items;
   bool is_compressed = false;
 };

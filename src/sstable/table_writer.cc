@@ -254,12 +254,17 @@ Compression TableWriter::CompressionFor(std::string_view key) const {
                                     : options_.codecs->CodecFor(key, options_.compression);
 }
 
-Extent TableWriter::StoreSection(std::string_view bytes) {
+// An index may be far larger than the buffer.
+Result<Extent> TableWriter::StoreSection(std::string_view bytes) {
   const std::uint64_t at = offset();
-  const std::size_t start = buffer_.size();
-  buffer_.append(bytes);
-  table_format::PutTrailer(buffer_, start, Codec::kNone, {options_.table_id, at});
-  return {.offset = at, .stored_bytes = buffer_.size() - start};
+  Hasher64 content;
+  content.Add(bytes);
+  for (; !bytes.empty(); bytes.remove_prefix(std::min(bytes.size(), kAppendBytes))) {
+    FIRN_TRY(MakeRoom(std::min(bytes.size(), kAppendBytes)));
+    buffer_.append(bytes.substr(0, kAppendBytes));
+  }
+  table_format::PutTrailer(buffer_, content, {options_.table_id, at});
+  return Extent{.offset = at, .stored_bytes = offset() - at};
 }
 
 // Writes the buffer out up to the middle of a page. With page-aligned appends, the kernel caches
@@ -308,20 +313,21 @@ Result<TableProperties> TableWriter::Complete() {
 Result<void> TableWriter::StoreDescription() {
   const BloomFilter filter(hashes_, options_.bloom_bits_per_key);
   properties_.filter_bits = filter.bits();
+  FIRN_TRY_ASSIGN(const Extent filter_extent, StoreSection(filter.bytes()));
   table_format::Description description{.properties = properties_,
                                         .creation = options_.creation,
                                         .filter_probes = filter.probes(),
-                                        .filter = StoreSection(filter.bytes()),
+                                        .filter = filter_extent,
                                         .index = {}};
   std::string section;
   index_.Finish(section);
-  description.index = StoreSection(section);
+  FIRN_TRY_ASSIGN(description.index, StoreSection(section));
   description.sample = options_.stores_sample ? sampler_.Encode(options_.now) : std::string();
   blobs_.MoveTo(description);
   properties_.blob_uses = description.properties.blob_uses;
   section.clear();
   table_format::PutDescription(section, description);
-  const Extent properties = StoreSection(section);
+  FIRN_TRY_ASSIGN(const Extent properties, StoreSection(section));
   table_format::PutFooter(
       buffer_,
       {.table_id = options_.table_id,

@@ -128,7 +128,7 @@ class TableWriter {
   Result<void> EndBlock(const BlockEnd& end, std::size_t start, Codec codec, std::size_t raw_bytes);
   Result<void> AddToIndex(const table_format::BlockExtent& extent, const BlockEnd& end);
   Compression CompressionFor(std::string_view key) const;
-  table_format::Extent StoreSection(std::string_view bytes);
+  Result<table_format::Extent> StoreSection(std::string_view bytes);
   Result<void> FlushBuffer();
   Result<void> Append(std::size_t bytes);
   Result<void> StoreDescription();

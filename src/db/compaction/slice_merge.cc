@@ -498,7 +498,18 @@ std::size_t MemoryOfSlice(const CompactionPlan& plan, std::uint64_t table_bytes,
   const std::size_t runs = RunsOf(plan).size();
   const std::uint64_t read_bytes =
       std::min(plan.input_bytes(), runs * ReadBytesOfEach(runs, read_memory_bytes));
+  // With long keys the index outweighs the filter. It is held twice when an output ends.
+  std::uint64_t index_bytes = 0;
+  for (const TableList& run : RunsOf(plan)) {
+    for (const auto& table : run) {
+      const TableProperties& about = table->meta().properties;
+      const std::uint64_t key_bytes =
+          about.key_bytes / std::max<std::uint64_t>(1, about.entry_count);
+      index_bytes = std::max(index_bytes, key_bytes * about.block_count);
+    }
+  }
   return read_bytes + std::min(kWriteBufferBytes, table_bytes) +
+         2 * std::min<std::uint64_t>(index_bytes, filter_memory_bytes) +
          ExpectedEntries(plan, table_bytes, filter_memory_bytes) * sizeof(std::uint64_t);
 }
 
