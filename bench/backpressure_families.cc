@@ -56,6 +56,23 @@ void RunTail(const Job& job) {
   print(gets.get());
 }
 
+// Returns the lowest ratio of a second's operations to the mean of the seconds that are at most
+// `reach` from it.
+double SlowestOverMean(const std::vector<Figures>& seconds, std::size_t reach) {
+  std::vector<double> sums = {0};
+  for (const Figures& second : seconds) {
+    sums.push_back(sums.back() + second.at("operations"));
+  }
+  double lowest = 1;
+  for (std::size_t i = 0; i < seconds.size(); ++i) {
+    const std::size_t begin = i - std::min(i, reach);
+    const std::size_t end = std::min(i + reach + 1, seconds.size());
+    const double mean = Divide(std::max(sums[end] - sums[begin], 1.0), end - begin);
+    lowest = std::min(lowest, (sums[i + 1] - sums[i]) / mean);
+  }
+  return lowest;
+}
+
 void RunSteady(const Job& job) {
   Testbed bed(job);
   Dataset& data = bed.data();
@@ -75,10 +92,12 @@ void RunSteady(const Job& job) {
   figures.merge(timeline.latencies().Quantiles());
   figures["mb_per_second"] = Divide(puts * data.maker.bytes(), 1e6 * figures["seconds"]);
   bed.Print(figures, "mb_per_second", "", timeline.seconds());
-  const auto operations = [](const Figures& second) { return second.at("operations"); };
-  const double slowest = operations(std::ranges::min(timeline.seconds(), {}, operations));
-  bed.Print({{"slowest_over_mean", slowest / figures["ops_per_second"]}}, "slowest_over_mean",
-            ", slowest second");
+  // A growing store needs more compaction for each write. The second row leaves that trend out.
+  for (const auto& [reach, suffix] : {std::pair(timeline.seconds().size(), ", slowest second"),
+                                      {10, ", slowest among its neighbors"}}) {
+    bed.Print({{"slowest_over_mean", SlowestOverMean(timeline.seconds(), reach)}},
+              "slowest_over_mean", suffix);
+  }
 }
 
 }  // namespace

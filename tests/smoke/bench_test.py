@@ -51,7 +51,8 @@ WHOLE_MACHINE_ROWS = {
              "seek+10000": "us_per_op"},
     "tail": {"peak": "mb_per_second", "put at 80 % of peak": "p999_us",
              "get at 80 % of peak": "p999_us"},
-    "steady": {"put": "mb_per_second", "put, slowest second": "slowest_over_mean"},
+    "steady": {"put": "mb_per_second", "put, slowest second": "slowest_over_mean",
+               "put, slowest among its neighbors": "slowest_over_mean"},
 }
 COSTS = {"us_per_op", "ops_per_second", "cpu_us_per_op", "rss_mib", "rss_peak_mib", "seconds"}
 
