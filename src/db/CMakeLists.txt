@@ -19,7 +19,7 @@ if(FIRN_TESTS)
     SOURCES commit_queue_test.cc file_jobs_test.cc
       flush_cut_test.cc flusher_test.cc level_sizing_test.cc
       option_table_test.cc prepared_memory_test.cc publisher_test.cc tombstone_skip_cache_test.cc
-      tree_test.cc view_test.cc
+      tree_test.cc view_test.cc write_path_test.cc
     LINKS firn_db
     SLOW OpeningAhead.KeepsWholeOnly*
     CONCURRENT CommitQueue.* CurrentView.* Publisher.*)

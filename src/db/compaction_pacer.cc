@@ -55,7 +55,6 @@ void CompactionPacer::Rest(Rests& rests, const std::function<bool()>& must_hurry
   if (begins_rest) {
     MutexLock lock(mutex_);
     rests.works_since = setup_.Now();
-    rests.total += rests.works_since - now;
   }
 }
 

@@ -28,7 +28,6 @@ class CompactionPacer {
   // The rests of one job, which all its threads take together.
   struct Rests {
     std::chrono::nanoseconds works_since;  // In the future during a rest.
-    std::chrono::nanoseconds total{0};
   };
   // Rests if the job has worked for a while, until it `must_hurry`.
   void Rest(Rests& rests, const std::function<bool()>& must_hurry);

@@ -617,6 +617,7 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, RunningJob* 
   output.range_deletes_applied_to = readers.SeenByAll(version->newest_range_tombstone());
   CompactionPacer::Rests rests{.works_since = start};
   const bool is_level0 = job != nullptr && job->depth == Depth::kLevel0;
+  WriteController::Job report(uses_.controller, plan);
   // When writes resume, they need the CPU more than an optional compaction does.
   const bool is_early = is_level0 && !IsLevel0Full() && !HasRangeDebt();
   const auto install = [this, &readers](VersionEdit edit) {
@@ -645,14 +646,16 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, RunningJob* 
       .slices_max = SlicesMax(plan, job),
       .helpers = GateFor(plan, is_early),
       .pause =
-          [this, is_early, &rests](const CompactionProgress& progress) {
+          [this, is_early, &rests, &report](const CompactionProgress& progress) {
+            report.NoteRead(progress.bytes_read);
             if (is_early) {
               pacer_.Rest(rests, [this] { return MustRunFast(); });
             }
             return Pause(progress.bytes_written);
           },
-      .install = [this, job, &install](VersionEdit part,
-                                       std::optional<std::string_view> last_key) -> Result<void> {
+      .install = [this, job, &install, &report](
+                     VersionEdit part, std::optional<std::string_view> last_key) -> Result<void> {
+        report.NoteInstalled(part);
         FIRN_TRY(install(std::move(part)));
         if (job != nullptr && last_key) {
           NotePartInstalled(*job, *last_key);
@@ -662,10 +665,6 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, RunningJob* 
       }};
   FIRN_TRY_ASSIGN(CompactionOutcome outcome, RunCompaction(std::move(plan), std::move(setup)));
   FIRN_TRY(install(std::move(outcome.edit)));
-  uses_.controller.NoteCompactionDone(is_level0 ? DelayCause::kLevel0 : DelayCause::kDebt,
-                                      {.bytes_read = outcome.result.bytes_read,
-                                       .bytes_written = outcome.result.bytes_written,
-                                       .took = setup_.Now() - start - rests.total});
   return outcome.result;
 }
 

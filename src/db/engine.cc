@@ -155,8 +155,7 @@ void Engine::AfterInstall(const TreeChange& change) {
   memory_->NoteRangeTombstones(tree_.version()->range_tombstones());
   writes_.NoteRangeTombstones(tree_.version()->range_tombstones());
   memory_->SizeCache();
-  controller_.SetPressure(
-      PressureOf(*tree_.version(), setup_.limits, setup_.live->auto_compaction));
+  UpdateBackpressure();
   if (change.edit.min_wal && writes_.log() != nullptr) {
     // These segments are flushed. A cleanup failure surfaces at the next open.
     if (Result<void> released = writes_.log()->Release(*change.edit.min_wal); !released) {
@@ -169,6 +168,11 @@ void Engine::AfterInstall(const TreeChange& change) {
   }
   compactor_.Schedule();
   reserve_.Update(*CurrentViewReference(), SpaceReserve::Files::kKeep);  // A tick may be too late.
+}
+
+// Without compactions, no delay would let them catch up.
+void Engine::UpdateBackpressure() {
+  controller_.SetSizes(setup_.live->auto_compaction ? SizesOf(*tree_.version()) : LevelSizes{});
 }
 
 // After a crash, a replica resumes from its tables and may read history that it had since
@@ -354,6 +358,7 @@ Result<void> Engine::SetOptions(const MutableOptions& changed) {
     memory_->Resize(options.memory_budget_bytes, options.memtable_bytes);
   }
   ApplyChanges(changed, *setup_.live);
+  UpdateBackpressure();
   compactor_.Schedule();
   return {};
 }

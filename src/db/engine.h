@@ -242,6 +242,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<void> ShrinkLog();
   void FlushDeletes();
   void UpdateReserve();
+  void UpdateBackpressure();
   // Prefaults memtable and log pages on a separate lane. Otherwise a writer waits for the kernel to
   // zero each page and allocate it in the file, which takes as long as ten writes.
   void PrepareMemory();
@@ -277,7 +278,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   BackgroundError background_error_;
   mutable SnapshotList snapshots_;
   Tree tree_;
-  WriteController controller_;
+  WriteController controller_{setup_.limits, setup_.scheduler().clock()};
   SpaceReserve reserve_{setup_, background_error_};
   WriteCounters write_counters_;
   EventLog events_{setup_};

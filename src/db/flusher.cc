@@ -220,8 +220,7 @@ Result<FlushResult> Flusher::Install(Written written) {
   Add(uses_.counters.flushes, 1);
   Add(uses_.counters.flush_bytes_written, bytes);
   const auto now = setup_.Now();
-  uses_.controller.NoteFlushed(
-      {.bytes_written = bytes, .took = now - std::max(written.start, last_install_)});
+  uses_.controller.NoteFlushed(now - std::max(written.start, last_install_));
   last_install_ = now;
   uses_.events.Report({.kind = Event::Kind::kFlushed,
                        .text = InMebibytes(bytes) + (bytes > 0 ? " to " + result.table.name : ""),

@@ -227,8 +227,12 @@ Result<bool> WritePath::MakeRoom(Requests requests) {
   if (!would_overflow && !uses_.memory.IsFull(*active_)) [[likely]] {
     return true;
   }
-  if (!MayFreeze()) {
+  const std::size_t free_memtables = FreeMemtables();
+  if (free_memtables == 0) {
     return !would_overflow || !requests.front()->may_wait;
+  }
+  if (free_memtables == 1) {
+    uses_.controller.NoteLastFreeze(UserBytes() - user_bytes_at_switch_);
   }
   FIRN_TRY(SwitchMemtable());
   return true;
@@ -342,8 +346,9 @@ void WritePath::StopUnlessFull(const Error& error) {
   }
 }
 
-bool WritePath::MayFreeze() const {
-  return tree_.view().Get()->frozen_newest_first.size() + 1 < uses_.memory.MemtablesMax();
+std::size_t WritePath::FreeMemtables() const {
+  const std::size_t used = tree_.view().Get()->frozen_newest_first.size() + 1;
+  return std::max(used, uses_.memory.MemtablesMax()) - used;
 }
 
 // Whether a large write would take the memtable far beyond its limit.
@@ -375,6 +380,7 @@ Result<void> WritePath::SwitchMemtable() {
   active_is_full_.store(false, std::memory_order_relaxed);
   uses_.flusher.Schedule();
   ++active_ticket_;
+  user_bytes_at_switch_ = UserBytes();
   return {};
 }
 
@@ -387,14 +393,13 @@ Result<void> WritePath::AwaitMemory() {
   }
   uses_.flusher.Schedule();
   Result<void> room = uses_.flusher.AwaitFewerThan(uses_.memory.MemtablesMax() - 1);
-  Add(uses_.counters.delays, 1);
-  Add(uses_.counters.delay_memtables_ns,
-      static_cast<std::uint64_t>((setup_.Now() - start).count()));
+  uses_.controller.NoteStall();
+  CountDelay({.duration = setup_.Now() - start, .cause = DelayCause::kMemtables});
   return room;
 }
 
 void WritePath::ThrottleWriter(std::uint64_t bytes) {
-  if (const auto delay = uses_.controller.Charge(bytes, setup_.Now())) {
+  if (const auto delay = uses_.controller.Charge(bytes)) {
     setup_.scheduler().Pause(delay->duration);
     CountDelay(*delay);
   }
@@ -429,9 +434,8 @@ void WritePath::ThrottleRangeDeletes(std::string_view operations) {
 }
 
 std::optional<std::chrono::nanoseconds> WritePath::ChargeNonBlockingWrite(std::uint64_t bytes) {
-  const auto delay = uses_.controller.under_pressure()
-                         ? uses_.controller.ChargeInBursts(bytes, setup_.Now())
-                         : std::nullopt;
+  const auto delay =
+      uses_.controller.under_pressure() ? uses_.controller.ChargeInBursts(bytes) : std::nullopt;
   if (!delay) {
     return std::nullopt;
   }
@@ -441,8 +445,9 @@ std::optional<std::chrono::nanoseconds> WritePath::ChargeNonBlockingWrite(std::u
 
 void WritePath::CountDelay(const WriteController::Delay& delay) {
   Add(uses_.counters.delays, 1);
-  Add(delay.cause == DelayCause::kLevel0 ? uses_.counters.delay_level0_ns
-                                         : uses_.counters.delay_debt_ns,
+  Add(delay.cause == DelayCause::kMemtables ? uses_.counters.delay_memtables_ns
+      : delay.cause == DelayCause::kLevel0  ? uses_.counters.delay_level0_ns
+                                            : uses_.counters.delay_debt_ns,
       static_cast<std::uint64_t>(delay.duration.count()));
 }
 

@@ -3,7 +3,7 @@
 // The write path, from request to memtable. A writer first stalls if memory is full. The commit
 // leader (commit_queue.h) then commits it in a group; see CommitRecord. A durable write syncs
 // outside the queue, so that the next group can form, and becomes visible only afterwards. Finally,
-// the writer is throttled if compaction is behind. Owns the log. Thread-safe after Start.
+// the writer is throttled if background work is behind. Owns the log. Thread-safe after Start.
 #pragma once
 
 #include <atomic>
@@ -114,7 +114,11 @@ class WritePath {
   void Publish(Requests requests);
   Result<void> SwitchMemtable();
   bool WouldOverflow(std::size_t bytes) const;
-  bool MayFreeze() const;  // False if too many memtables await a flush.
+  std::size_t FreeMemtables() const;  // How many more the memory budget allows.
+  bool MayFreeze() const { return FreeMemtables() > 0; }
+  std::uint64_t UserBytes() const {
+    return uses_.counters.user_bytes.load(std::memory_order_relaxed);
+  }
 
   const EngineSetup& setup_;
   Tree& tree_;
@@ -126,6 +130,7 @@ class WritePath {
   // Accessed only by the commit leader.
   std::shared_ptr<Memtable> active_;
   std::uint64_t active_ticket_ = 1;
+  std::uint64_t user_bytes_at_switch_ = 0;
   std::uint64_t last_sequence_ = 0;
   AppliedPoint applied_;
   bool closed_ = false;

@@ -199,11 +199,16 @@ TEST(DriverLog, LeaderThrottlesWritesButNotReadsWhileCompactionIsBehind) {
   ASSERT_TRUE(engine.SetOptions({.auto_compaction = false}));
   Client client;
   const auto is_answered = [&] { return client.writes().back().reply.has_value(); };
-  for (int table = 0; table < 20; ++table) {
+  for (int table = 0; table < 30; ++table) {
     client.Put(node, "key", "value");
     ASSERT_TRUE(cluster.StepUntil(is_answered));
     ASSERT_TRUE(engine.Flush());
   }
+  node.files().Plant({.kind = OperationKind::kCreate,
+                      .name_part = "L1_",
+                      .for_ever = true,
+                      .code = ErrorCode::kNoSpace});
+  ASSERT_TRUE(engine.SetOptions({.auto_compaction = true}));
   std::string batch;
   for (int i = 0; i < 16; ++i) {
     EncodePut(batch, "key" + std::to_string(i), std::string(1 << 20, 'v'));

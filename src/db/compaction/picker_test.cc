@@ -10,7 +10,7 @@
 #include <sstream>
 
 #include "base/printable.h"
-#include "db/compaction/write_controller.h"
+#include "db/compaction/backlog.h"
 #include "golden/golden.h"
 
 namespace firn::picker_test {
@@ -103,23 +103,16 @@ class Shape {
       }
       return text;
     }
-    if (command.name == "pressure") {
-      const WritePressure pressure =
-          PressureOf(*version_, limits_, command.Get("merges", "on") == "on");
-      return std::string("pace ") + Percent(pressure.pace) +
-             (pressure.pace_cause == DelayCause::kLevel0 ? " for level 0" : " for debt") +
-             Limit(", level 0 ", pressure.level0) + Limit(", debt ", pressure.debt);
+    if (command.name == "backlog") {
+      const Backlog backlog = BacklogOf(SizesOf(*version_), limits_);
+      return std::to_string(std::llround(backlog.bytes)) +
+             (backlog.cause == DelayCause::kLevel0 ? " for level 0" : " for debt");
     }
     const auto plan = Plan(command);
     return plan ? Describe(*plan) : "nothing";
   }
 
  private:
-  static std::string Percent(double part) { return std::to_string(std::lround(part * 100)) + " %"; }
-  static std::string Limit(const std::string& name, const WritePressure::Part& part) {
-    return part.value > 0 ? name + Percent(part.value) + " of " + Percent(part.share) : "";
-  }
-
   std::string SetAccount(const golden::Command& command) {
     const auto number = [&command](const char* name) { return std::stod(command.Get(name, "0")); };
     accounts_[{std::stoull(command.words.at(0))}] = {

@@ -3,8 +3,7 @@
 
 #include <algorithm>
 #include <cmath>
-
-#include "db/compaction/damage.h"
+#include <numeric>
 
 namespace firn {
 namespace {
@@ -14,27 +13,19 @@ using std::chrono::microseconds;
 using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
 
-// Pressure rises from 0 at `soft` to 1 at `hard`.
-struct Ramp {
-  double soft;
-  double hard;
-};
-// Multiples of the level-0 triggers (bytes and tables) and of the level-1 target size.
-constexpr Ramp kPaceLevel0Bytes = {.soft = 1.25, .hard = 2};
-constexpr Ramp kPaceLevel0Tables = {.soft = 2, .hard = 4};
-constexpr Ramp kPaceDebt = {.soft = 5, .hard = 15};
-// Absorbing a burst and compacting it once is cheaper than compacting it repeatedly.
-constexpr Ramp kLevel0Bytes = {.soft = 4, .hard = 8};
-constexpr Ramp kLevel0Tables = {.soft = 2.5, .hard = 5.5};
-constexpr Ramp kDebt = {.soft = 20, .hard = 60};
-
-// The fraction of the drain rate that writers get at full pressure. A large backlog must shrink
-// even while one long compaction works through it.
-constexpr double kLeastShareOfPace = 0.75;
-constexpr double kLeastShareOfLevel = 0.25;
-
-constexpr double kSmoothingSeconds = 5;
+// What writers may write while compactions clear their backlog, in multiples of the level-0 limit.
+// Under a sustained load, about as much awaits compaction. More would take more space and slow
+// down reads; less would throttle bursts earlier and make the rate less steady.
+constexpr double kBytesPerBacklog = 5;
+// Writers keep this share of the sustainable rate however large the backlog is, as after a bulk
+// load without compactions.
+constexpr double kLeastShare = 0.25;
 constexpr double kRateMin = 1e6;
+// The speed is averaged over the time that the backlog takes, which spans jobs of all kinds.
+constexpr double kAveragingSecondsMin = 2;
+// Writers should wait briefly for a flush, rather than the flush for them.
+constexpr double kFlushLead = 1.1;
+
 // At the same rate, many short pauses affect more writes than a few long ones: 1 in 1,000 writes of
 // 420 bytes paused for 1 ms, but 1 in 50 writes of 1 KB for 0.25 ms. Pauses are therefore long
 // enough to be rare. If records are too large for that, they pause briefly and often instead.
@@ -46,101 +37,120 @@ constexpr nanoseconds kFrequentPause = microseconds(250);
 constexpr nanoseconds kLongestPause = milliseconds(20);
 constexpr nanoseconds kLongestPauseOfLargeRecords = std::chrono::seconds(1);
 
-double Climb(const Ramp& ramp, double multiple) {
-  return std::clamp((multiple - ramp.soft) / (ramp.hard - ramp.soft), 0.0, 1.0);
-}
-
-double Multiple(std::uint64_t value, std::uint64_t unit) {
-  return static_cast<double>(value) / static_cast<double>(unit);
-}
-
-void Smooth(double& rate, std::uint64_t bytes, nanoseconds took) {
-  const double seconds = std::max(1e-6, duration<double>(took).count());
-  const double weight = 1 - std::exp(-seconds / kSmoothingSeconds);
-  rate = std::max(rate + weight * (static_cast<double>(bytes) / seconds - rate), kRateMin);
-}
-
-// A level-0 compaction also reads all of level 1.
-double ShareOfLevel0(const Version& version) {
-  const auto level0 = static_cast<double>(version.bytes(0));
-  return level0 > 0 ? level0 / (level0 + static_cast<double>(version.bytes(1))) : 1;
-}
-
-// A byte that enters level 1 moves down through every overfull level, each time rewriting its share
-// of the next.
-double ShareOfDebt(const Version& version, const LevelLimits& limits) {
-  double read = 0;
-  for (int level = 1; level + 1 < kLevelCount && Fullness(version, level, limits) > 1; ++level) {
-    read += 1 + static_cast<double>(version.bytes(level + 1)) /
-                    static_cast<double>(version.bytes(level));
-  }
-  return read > 0 ? 1 / read : 1;
-}
-
 }  // namespace
 
-WritePressure PressureOf(const Version& version, const LevelLimits& limits,
-                         bool compactions_enabled) {
-  const Level0Load load = LoadOfLevel0(version);
-  const double bytes = Multiple(load.bytes, limits.MaxBytes(0));
-  const double tables = Multiple(load.tables, limits.level0_tables_max);
-  const double debt = Multiple(CompactionDebt(version, limits), limits.MaxBytes(1));
-  const double level0_pace =
-      std::max(Climb(kPaceLevel0Bytes, bytes), Climb(kPaceLevel0Tables, tables));
-  const double debt_pace = Climb(kPaceDebt, debt);
-  WritePressure pressure{
-      .pace = std::max(level0_pace, debt_pace),
-      .pace_cause = level0_pace >= debt_pace ? DelayCause::kLevel0 : DelayCause::kDebt};
-  if (compactions_enabled) {
-    const double level0 = std::max(Climb(kLevel0Bytes, bytes), Climb(kLevel0Tables, tables));
-    // A waiting level 0 depends on how fast level 1 drains.
-    const double waiting = Level0Waits(version, limits) ? level0 : 0;
-    pressure.level0 = {.value = level0, .share = ShareOfLevel0(version)};
-    pressure.debt = {.value = std::max(Climb(kDebt, debt), waiting),
-                     .share = ShareOfDebt(version, limits)};
+WriteController::Job::Job(WriteController& controller, const CompactionPlan& plan)
+    : controller_(controller) {
+  Progress progress{.target_level = static_cast<std::size_t>(plan.target_level),
+                    .input_bytes = std::max(1.0, static_cast<double>(plan.input_bytes()))};
+  for (const CompactionInput& input : plan.inputs) {
+    if (input.level != plan.target_level) {
+      for (const auto& table : input.tables) {
+        progress.above.bytes[static_cast<std::size_t>(input.level)] +=
+            static_cast<double>(table->meta().bytes());
+        progress.above.level0_tables += input.level == 0 ? 1 : 0;
+      }
+    }
   }
-  return pressure;
+  MutexLock lock(controller.mutex_);
+  controller.Measure(0);
+  progress_ = controller.jobs_.insert(controller.jobs_.end(), progress);
 }
 
-double AllowedRate(double pressure, double drain_bytes_per_second, double least_share) {
-  return drain_bytes_per_second * (1 / pressure - 1 + least_share);
+WriteController::Job::~Job() {
+  MutexLock lock(controller_.mutex_);
+  controller_.Measure(0);
+  controller_.jobs_.erase(progress_);
+  controller_.UpdateLimit();
 }
 
-void WriteController::SetPressure(WritePressure pressure) {
+void WriteController::Job::NoteRead(std::uint64_t bytes) {
+  MutexLock lock(controller_.mutex_);
+  progress_->bytes_read += static_cast<double>(bytes);
+  controller_.Measure(static_cast<double>(bytes));
+  controller_.UpdateLimit();
+}
+
+void WriteController::Job::NoteInstalled(const VersionEdit& part) {
+  MutexLock lock(controller_.mutex_);
+  for (const VersionEdit::Added& added : part.added) {
+    progress_->bytes_installed +=
+        added.table.name.is_blob_file() ? 0 : static_cast<double>(added.table.bytes());
+  }
+  controller_.UpdateLimit();
+}
+
+void WriteController::SetSizes(const LevelSizes& sizes) {
   MutexLock lock(mutex_);
-  pressure_ = pressure;
-  under_pressure_.store(pressure.pace > 0 || pressure.level0.value > 0 || pressure.debt.value > 0,
-                        std::memory_order_relaxed);
+  Measure(0);
+  sizes_ = sizes;
+  UpdateLimit();
 }
 
-void WriteController::NoteFlushed(const Work& work) {
-  MutexLock lock(mutex_);
-  Smooth(written_rate_, work.bytes_written, work.took);
+// Without a backlog, jobs rest or leave threads idle, which says nothing about their speed.
+void WriteController::Measure(double bytes_read) {
+  const nanoseconds now = clock_.Now();
+  const double seconds = duration<double>(now - std::exchange(measured_at_, now)).count();
+  if (backlog_.bytes > 0 && !jobs_.empty()) {
+    const double window =
+        std::max(kAveragingSecondsMin, backlog_.bytes * busy_seconds_ / std::max(bytes_read_, 1.0));
+    const double kept = std::exp(-seconds / window);
+    bytes_read_ = kept * bytes_read_ + bytes_read;
+    busy_seconds_ = kept * busy_seconds_ + seconds;
+  }
 }
 
-void WriteController::NoteCompactionDone(DelayCause part, const Work& work) {
-  MutexLock lock(mutex_);
-  Smooth(written_rate_, work.bytes_written, work.took);
-  Smooth(read_rates_[static_cast<std::size_t>(part)], work.bytes_read, work.took);
-}
-
-std::optional<WriteController::Limit> WriteController::CurrentLimit() const {
-  std::optional<Limit> slowest;
-  auto consider = [&slowest](double pressure, double drain, double least_share, DelayCause cause) {
-    if (pressure <= 0) {
-      return;
+LevelSizes WriteController::CurrentSizes() const {
+  LevelSizes sizes = sizes_;
+  for (const Progress& job : jobs_) {
+    const double done = std::min(1.0, job.bytes_read / job.input_bytes);
+    // The upper level keeps its tables until the end, so installed parts are in both levels.
+    const double arrived = done - std::min(done, job.bytes_installed / job.input_bytes);
+    for (std::size_t level = 0; level < job.target_level; ++level) {
+      sizes.bytes[level] -= std::min(sizes.bytes[level], done * job.above.bytes[level]);
+      sizes.bytes[job.target_level] += arrived * job.above.bytes[level];
     }
-    const double rate = AllowedRate(pressure, drain, least_share);
-    if (!slowest || rate < slowest->bytes_per_second) {
-      slowest = {.bytes_per_second = rate, .cause = cause};
+    sizes.level0_tables -= done * job.above.level0_tables;
+  }
+  return sizes;
+}
+
+void WriteController::UpdateLimit() {
+  backlog_ = BacklogOf(CurrentSizes(), limits_);
+  limit_ = flush_limit_;
+  if (backlog_.bytes > 0) {
+    const double speed = bytes_read_ / busy_seconds_;
+    const double allowed = kBytesPerBacklog * static_cast<double>(limits_.MaxBytes(0));
+    const double rate = std::max({speed * allowed / backlog_.bytes,
+                                  speed * kLeastShare / backlog_.bytes_per_flushed_byte, kRateMin});
+    if (!limit_ || rate < limit_->bytes_per_second) {
+      limit_ = {.bytes_per_second = rate, .cause = backlog_.cause};
     }
-  };
-  const WritePressure::Part& level0 = pressure_.level0;
-  const WritePressure::Part& debt = pressure_.debt;
-  consider(pressure_.pace, written_rate_, kLeastShareOfPace, pressure_.pace_cause);
-  consider(level0.value, level0.share * read_rates_[0], kLeastShareOfLevel, DelayCause::kLevel0);
-  consider(debt.value, debt.share * read_rates_[1], kLeastShareOfLevel, DelayCause::kDebt);
-  return slowest;
+  }
+  under_pressure_.store(limit_.has_value(), std::memory_order_relaxed);
+}
+
+void WriteController::NoteFlushed(nanoseconds took) {
+  MutexLock lock(mutex_);
+  flush_took_ = took;
+  flush_limit_.reset();
+  UpdateLimit();
+}
+
+void WriteController::NoteStall() {
+  MutexLock lock(mutex_);
+  held_at_ = clock_.Now();
+}
+
+// The first memtables of a burst are not paced, because it may end before it runs out of memory.
+void WriteController::NoteLastFreeze(std::uint64_t user_bytes) {
+  MutexLock lock(mutex_);
+  if (held_at_ && clock_.Now() - *held_at_ < flush_took_) {
+    const double rate = static_cast<double>(user_bytes) / duration<double>(flush_took_).count();
+    flush_limit_ = {.bytes_per_second = std::max(kFlushLead * rate, kRateMin),
+                    .cause = DelayCause::kMemtables};
+    UpdateLimit();
+  }
 }
 
 nanoseconds WriteController::Limit::CostOf(std::uint64_t bytes) const {
@@ -148,37 +158,38 @@ nanoseconds WriteController::Limit::CostOf(std::uint64_t bytes) const {
       static_cast<std::int64_t>(static_cast<double>(bytes) / bytes_per_second * 1e9));
 }
 
-std::optional<WriteController::Delay> WriteController::ChargeInBursts(std::uint64_t bytes,
-                                                                      nanoseconds now) {
+std::optional<WriteController::Delay> WriteController::ChargeInBursts(std::uint64_t bytes) {
   constexpr nanoseconds kBurst = milliseconds(50);
+  const nanoseconds now = clock_.Now();
   MutexLock lock(mutex_);
-  const std::optional<Limit> limit = CurrentLimit();
-  if (!limit) {
+  if (!limit_) {
     return std::nullopt;
   }
-  next_free_ =
-      std::min(std::max(next_free_, now) + limit->CostOf(bytes), now + kLongestPauseOfLargeRecords);
+  next_free_ = std::min(std::max(next_free_, now) + limit_->CostOf(bytes),
+                        now + kLongestPauseOfLargeRecords);
   const nanoseconds wait = next_free_ - now - kBurst;
-  return wait < kBurst / 2 ? std::nullopt : std::optional(Delay{wait, limit->cause});
+  return wait < kBurst / 2 ? std::nullopt : std::optional(Delay{wait, limit_->cause});
 }
 
-std::optional<WriteController::Delay> WriteController::Charge(std::uint64_t bytes,
-                                                              nanoseconds now) {
+std::optional<WriteController::Delay> WriteController::Charge(std::uint64_t bytes) {
+  const nanoseconds now = clock_.Now();
   MutexLock lock(mutex_);
-  const std::optional<Limit> limit = CurrentLimit();
-  if (!limit) {
+  if (!limit_) {
     return std::nullopt;
   }
-  const nanoseconds cost = limit->CostOf(bytes);
+  const nanoseconds cost = limit_->CostOf(bytes);
   next_free_ = std::max(next_free_, now) + cost;
   const nanoseconds wait = next_free_ - now;
   const nanoseconds rare = std::max(kRarePauseMin, kWritesForAPause * cost);
   if (wait < (rare <= kLongestPause ? rare : kFrequentPause)) {
     return std::nullopt;
   }
+  if (limit_->cause == DelayCause::kMemtables) {
+    held_at_ = now;
+  }
   return Delay{
       .duration = std::min(wait, std::clamp(cost, kLongestPause, kLongestPauseOfLargeRecords)),
-      .cause = limit->cause};
+      .cause = limit_->cause};
 }
 
 }  // namespace firn

@@ -1,48 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Throttles writers while compaction is behind. As a pressure rises from 0 to 1 between two
-// thresholds, the write rate falls smoothly from unlimited to a fraction of a drain rate. The
-// strictest of three pressures applies:
-//   pace    Level 0 or the debt exceeds its trigger. The drain rate is the write throughput of
-//           flushes and compactions, so that flushes keep up and writers do not stall on memory.
-//   level0  Level 0 or the debt is many times its trigger. The drain rate is that of level 0 or
-//   debt    level 1: compaction read throughput times the fraction of the input that leaves the
-//           level. This bounds both, however fast the writer.
+// Paces writers while background work is behind. The lower of two rates applies:
+//   compaction  Writers may write a fixed number of bytes in the time that compactions need for
+//               their backlog (backlog.h), at the measured speed of all jobs together. The backlog
+//               therefore settles where writers add work as fast as compactions retire it. Running
+//               jobs count with their progress, so the rate does not jump when one ends.
+//   flush       Once writers have outrun a flush, the last free memtable must last as long as that
+//               flush took.
 // Writes never stop here. Only a lack of memory stalls them, and that is decided elsewhere.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <list>
 #include <optional>
 
+#include "base/clock.h"
 #include "base/mutex.h"
-#include "db/compaction/levels.h"
+#include "db/compaction/backlog.h"
+#include "db/compaction/plan.h"
 
 namespace firn {
-
-enum class DelayCause : std::uint8_t { kLevel0, kDebt };
-
-struct WritePressure {
-  // `value` ranges from 0 (no throttling) to 1 (maximum).
-  struct Part {
-    double value = 0;
-    double share = 1;  // Fraction of the compaction input that leaves the level.
-  };
-  double pace = 0;
-  DelayCause pace_cause = DelayCause::kLevel0;
-  Part level0{};
-  Part debt{};
-};
-
-// A pure function of the tree's shape. Without background compaction no level drains, so only the
-// pace applies.
-WritePressure PressureOf(const Version& version, const LevelLimits& limits,
-                         bool compactions_enabled);
-
-// Allowed bytes per second for a pressure above 0. At 1, this is `least_share` of the drain rate.
-double AllowedRate(double pressure, double drain_bytes_per_second, double least_share);
 
 // Thread-safe.
 class WriteController {
@@ -51,24 +30,26 @@ class WriteController {
     std::chrono::nanoseconds duration;
     DelayCause cause;
   };
+  class Job;
 
-  // Call after every change to the tree.
-  void SetPressure(WritePressure pressure);
-  struct Work {
-    std::uint64_t bytes_read = 0;
-    std::uint64_t bytes_written = 0;
-    std::chrono::nanoseconds took{0};
-  };
-  // Call after every flush or compaction. Rates are smoothed over about 5 s.
-  void NoteFlushed(const Work& work);
-  void NoteCompactionDone(DelayCause part, const Work& work);
+  WriteController(const LevelLimits& limits, const Clock& clock) : limits_(limits), clock_(clock) {}
+
+  // Call after every change to the tree. Empty sizes turn the compaction rate off.
+  void SetSizes(const LevelSizes& sizes);
+
+  // Call after each flush, with the time for which it held up the next one.
+  void NoteFlushed(std::chrono::nanoseconds took);
+  // Call after a writer has waited for a flush.
+  void NoteStall();
+  // Call before freezing a full memtable of `user_bytes`, if no other can be frozen after it.
+  void NoteLastFreeze(std::uint64_t user_bytes);
 
   bool under_pressure() const { return under_pressure_.load(std::memory_order_relaxed); }
-  // Charges a write of `bytes` made at `now`; returns how long its writer has to pause, if at all.
-  std::optional<Delay> Charge(std::uint64_t bytes, std::chrono::nanoseconds now);
+  // Charges a write of `bytes`; returns how long its writer has to pause, if at all.
+  std::optional<Delay> Charge(std::uint64_t bytes);
   // Like Charge, for a writer that resumes on a coarse timer. It may run ahead of the allowed rate,
   // so that resuming up to 50 ms late costs it no throughput.
-  std::optional<Delay> ChargeInBursts(std::uint64_t bytes, std::chrono::nanoseconds now);
+  std::optional<Delay> ChargeInBursts(std::uint64_t bytes);
 
  private:
   struct Limit {
@@ -77,15 +58,56 @@ class WriteController {
 
     std::chrono::nanoseconds CostOf(std::uint64_t bytes) const;
   };
-  std::optional<Limit> CurrentLimit() const FIRN_REQUIRES(mutex_);
+  struct Progress {
+    LevelSizes above{};  // The inputs that move down.
+    std::size_t target_level = 0;
+    double input_bytes = 0;
+    double bytes_read = 0;
+    double bytes_installed = 0;
+  };
 
+  // Adds `bytes_read`, and the time since the last call, to the speed of compactions.
+  void Measure(double bytes_read) FIRN_REQUIRES(mutex_);
+  // The sizes as if every running job had installed what it has read.
+  LevelSizes CurrentSizes() const FIRN_REQUIRES(mutex_);
+  void UpdateLimit() FIRN_REQUIRES(mutex_);
+
+  const LevelLimits limits_;
+  const Clock& clock_;
   std::atomic<bool> under_pressure_{false};
   Mutex mutex_;
-  WritePressure pressure_ FIRN_GUARDED_BY(mutex_);
-  // Bytes per second. Starts with a conservative guess.
-  double written_rate_ FIRN_GUARDED_BY(mutex_) = 64e6;
-  std::array<double, 2> read_rates_ FIRN_GUARDED_BY(mutex_) = {64e6, 64e6};  // By DelayCause.
+  LevelSizes sizes_ FIRN_GUARDED_BY(mutex_);
+  std::list<Progress> jobs_ FIRN_GUARDED_BY(mutex_);
+  Backlog backlog_ FIRN_GUARDED_BY(mutex_);
+  // Decaying sums, whose ratio is the speed. They start with a conservative guess.
+  double bytes_read_ FIRN_GUARDED_BY(mutex_) = 64e6;
+  double busy_seconds_ FIRN_GUARDED_BY(mutex_) = 1;
+  std::chrono::nanoseconds measured_at_ FIRN_GUARDED_BY(mutex_){0};
+
+  std::chrono::nanoseconds flush_took_ FIRN_GUARDED_BY(mutex_){0};
+  // When a flush last stalled or paced a writer.
+  std::optional<std::chrono::nanoseconds> held_at_ FIRN_GUARDED_BY(mutex_);
+  std::optional<Limit> flush_limit_ FIRN_GUARDED_BY(mutex_);
+
+  std::optional<Limit> limit_ FIRN_GUARDED_BY(mutex_);
   std::chrono::nanoseconds next_free_ FIRN_GUARDED_BY(mutex_){0};
+};
+
+// Reports one compaction. Destroy it once the job has failed or is installed. Thread-safe.
+class WriteController::Job {
+ public:
+  Job(WriteController& controller, const CompactionPlan& plan);
+  ~Job();
+  Job(const Job&) = delete;
+  Job& operator=(const Job&) = delete;
+
+  void NoteRead(std::uint64_t bytes);
+  // Call for each part that is installed before the job ends.
+  void NoteInstalled(const VersionEdit& part);
+
+ private:
+  WriteController& controller_;
+  std::list<Progress>::iterator progress_;
 };
 
 }  // namespace firn

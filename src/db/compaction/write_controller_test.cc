@@ -3,6 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <deque>
+
 namespace firn::write_controller_test {
 namespace {
 
@@ -10,148 +13,205 @@ using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
 using std::chrono::seconds;
 
-TEST(WriteController, DoesNotThrottleWithoutPressure) {
-  WriteController controller;
-  EXPECT_FALSE(controller.under_pressure());
-  controller.SetPressure({.pace = 0.5});
-  EXPECT_TRUE(controller.under_pressure());
-  controller.SetPressure({});
-  EXPECT_FALSE(controller.under_pressure());
+constexpr std::uint64_t kGiga = 1'000'000'000;
+constexpr double kInitialSpeed = 64e6;
+
+TableMeta TableOf(int level, std::uint64_t bytes) {
+  TableMeta meta{.name = {.birth_level = level, .number = {1}}, .properties = {}};
+  meta.properties.entry_count = 1;
+  meta.properties.file_bytes = bytes;
+  return meta;
 }
 
-TEST(WriteController, RateFallsSmoothlyToBelowDrainRate) {
-  double last = 1e18;
-  for (double pressure = 0.01; pressure <= 1.0; pressure += 0.01) {
-    const double rate = AllowedRate(pressure, 100e6, 0.75);
-    EXPECT_LT(rate, last);
-    last = rate;
+// Compacts a table of `bytes` from `level` into the next.
+CompactionPlan PlanOf(int level, std::uint64_t bytes) {
+  VersionEdit edit;
+  edit.added.push_back({.level = level, .table = TableOf(level, bytes)});
+  return {.inputs = {{level, Version().Apply(edit, nullptr).value()->tables(level)}},
+          .target_level = level + 1};
+}
+
+class WriteControllerTest : public testing::Test {
+ protected:
+  // Level 0 holds 2 GB without a backlog. With 5 GB more, writers get the speed of compactions.
+  void SetLevel0(double bytes) { controller_.SetSizes({.bytes = {bytes}}); }
+  void SetRate(double bytes_per_second) { SetLevel0(2e9 + 5e9 * kInitialSpeed / bytes_per_second); }
+
+  // Charges a write at the current time, and then lets its delay pass.
+  nanoseconds Write(std::uint64_t bytes) {
+    const auto delay = controller_.Charge(bytes);
+    clock_.Advance(delay ? delay->duration : nanoseconds(0));
+    return delay ? delay->duration : nanoseconds(0);
   }
-  EXPECT_GT(AllowedRate(0.01, 100e6, 0.75), 9e9);
-  EXPECT_NEAR(AllowedRate(1, 100e6, 0.75), 75e6, 1);
+  double RateInMegabytes() { return 1e10 / static_cast<double>(Write(10'000'000).count()); }
+
+  struct Pauses {
+    int count = 0;
+    nanoseconds longest{0};
+  };
+  static constexpr int kWrites = 50'000;
+  Pauses PausesOf(std::uint64_t record_bytes, double bytes_per_second) {
+    SetRate(bytes_per_second);
+    clock_.Advance(seconds(1));
+    Pauses pauses;
+    for (int i = 0; i < kWrites; ++i) {
+      const nanoseconds pause = Write(record_bytes);
+      pauses.count += pause.count() > 0 ? 1 : 0;
+      pauses.longest = std::max(pauses.longest, pause);
+    }
+    return pauses;
+  }
+
+  ManualClock clock_;
+  WriteController controller_{{.level0_bytes_max = kGiga, .level1_bytes_max = 2 * kGiga}, clock_};
+};
+
+TEST_F(WriteControllerTest, DoesNotThrottleWithoutABacklog) {
+  SetLevel0(2.1e9);
+  EXPECT_TRUE(controller_.under_pressure());
+  SetLevel0(2e9);
+  EXPECT_FALSE(controller_.under_pressure());
+  EXPECT_FALSE(controller_.Charge(kGiga));
+}
+
+TEST_F(WriteControllerTest, RateIsInverseToTheBacklog) {
+  SetLevel0(4.5e9);
+  EXPECT_NEAR(RateInMegabytes(), 128, 1);
+  SetLevel0(7e9);
+  EXPECT_NEAR(RateInMegabytes(), 64, 1);
+}
+
+TEST_F(WriteControllerTest, WritersKeepAQuarterOfTheSustainableRate) {
+  controller_.SetSizes({.level0_tables = 1e6});
+  EXPECT_NEAR(RateInMegabytes(), 16, 1);
+}
+
+TEST_F(WriteControllerTest, SpeedsOfJobsSideBySideAddUpWhileTheyRun) {
+  SetLevel0(7e9);
+  std::deque<WriteController::Job> jobs;
+  while (jobs.size() < 4) {
+    jobs.emplace_back(controller_, PlanOf(3, 100 * kGiga));
+  }
+  for (int second = 0; second < 200; ++second) {
+    clock_.Advance(seconds(1));
+    for (WriteController::Job& job : jobs) {
+      job.NoteRead(50'000'000);
+    }
+  }
+  EXPECT_NEAR(RateInMegabytes(), 200, 5);
+}
+
+TEST_F(WriteControllerTest, TimeWithoutJobsOrWithoutABacklogDoesNotLowerTheSpeed) {
+  {
+    WriteController::Job resting(controller_, PlanOf(0, kGiga));
+    clock_.Advance(seconds(1000));
+    resting.NoteRead(1000);
+  }
+  SetLevel0(7e9);
+  clock_.Advance(seconds(1000));
+  const WriteController::Job job(controller_, PlanOf(0, kGiga));
+  SetLevel0(7e9);
+  EXPECT_NEAR(RateInMegabytes(), 64, 1);
+}
+
+TEST_F(WriteControllerTest, ProgressCountsUntilTheJobFails) {
+  SetLevel0(4e9);
+  {
+    WriteController::Job job(controller_, PlanOf(0, 4 * kGiga));
+    job.NoteRead(kGiga);
+    EXPECT_TRUE(controller_.under_pressure());
+    job.NoteRead(kGiga);
+    EXPECT_FALSE(controller_.under_pressure());
+  }
+  EXPECT_TRUE(controller_.under_pressure());
+}
+
+TEST_F(WriteControllerTest, InstalledPartsCountOnce) {
+  WriteController::Job job(controller_, PlanOf(0, 4 * kGiga));
+  job.NoteRead(3 * kGiga);
+  controller_.SetSizes({.bytes = {4e9, 5e9 + 3e9}});  // The part is in both levels.
+  EXPECT_TRUE(controller_.under_pressure());
+  VersionEdit part;
+  part.added.push_back({.level = 1, .table = TableOf(1, 3 * kGiga)});
+  job.NoteInstalled(part);
+  EXPECT_FALSE(controller_.under_pressure());
+}
+
+TEST_F(WriteControllerTest, PacesAgainstFlushesOnlyWhileWritersOutrunThem) {
+  controller_.NoteFlushed(seconds(1));
+  controller_.NoteLastFreeze(100'000'000);
+  EXPECT_FALSE(controller_.under_pressure());
+
+  controller_.NoteFlushed(seconds(1));
+  controller_.NoteStall();
+  for (int flush = 0; flush < 3; ++flush) {  // Being paced counts like a stall.
+    controller_.NoteLastFreeze(100'000'000);
+    for (int write = 0; write < 10; ++write) {
+      EXPECT_NEAR(RateInMegabytes(), 110, 1);
+    }
+    controller_.NoteFlushed(seconds(1));
+    EXPECT_FALSE(controller_.under_pressure());
+  }
+
+  clock_.Advance(seconds(2));
+  controller_.NoteLastFreeze(100'000'000);
+  EXPECT_FALSE(controller_.under_pressure());
 }
 
 // A writer that obeys the delays gets the allowed rate, in steps of at most 20 ms.
-TEST(WriteController, ThrottledWriterGetsAllowedRate) {
-  WriteController controller;
-  controller.SetPressure({.pace = 1});
-  nanoseconds now = seconds(1);
-  const nanoseconds start = now;
-  std::uint64_t bytes = 0;
-  while (now < start + seconds(10)) {
-    bytes += 100'000;
-    if (const auto delay = controller.Charge(100'000, now)) {
-      ASSERT_LE(delay->duration, milliseconds(20));
-      ASSERT_EQ(delay->cause, DelayCause::kLevel0);
-      now += delay->duration;
-    }
-    now += nanoseconds(1000);
+TEST_F(WriteControllerTest, ThrottledWriterGetsAllowedRate) {
+  SetRate(48e6);
+  double bytes = 0;
+  for (; clock_.Now() < seconds(10); bytes += 100'000) {
+    ASSERT_LE(Write(100'000), milliseconds(20));
+    clock_.Advance(nanoseconds(1000));
   }
-  EXPECT_NEAR(static_cast<double>(bytes) / 10, 0.75 * 64e6, 1e6);
+  EXPECT_NEAR(bytes / 10, 48e6, 1e6);
 }
 
-struct Pauses {
-  int count = 0;
-  nanoseconds longest{0};
-};
-constexpr int kWrites = 50'000;
-
-Pauses PausesOf(std::uint64_t record_bytes, std::uint64_t drain_bytes_per_second) {
-  WriteController controller;
-  controller.NoteFlushed({.bytes_written = 100 * drain_bytes_per_second, .took = seconds(100)});
-  controller.SetPressure({.pace = 0.5});
-  Pauses pauses;
-  nanoseconds now{0};
-  for (int i = 0; i < kWrites; ++i) {
-    if (const auto delay = controller.Charge(record_bytes, now)) {
-      ++pauses.count;
-      pauses.longest = std::max(pauses.longest, delay->duration);
-      now += delay->duration;
-    }
-  }
-  return pauses;
-}
-
-TEST(WriteController, PausesAreRareOrShort) {
+TEST_F(WriteControllerTest, PausesAreRareOrShort) {
   for (const std::uint64_t bytes : {100u, 400u, 1'000u, 4'000u, 100'000u}) {
-    const Pauses pauses = PausesOf(bytes, 300'000'000);
+    const Pauses pauses = PausesOf(bytes, 525e6);
     ASSERT_GT(pauses.count, 0);
     EXPECT_TRUE(pauses.count <= kWrites / 1000 || pauses.longest < milliseconds(1)) << bytes;
   }
 }
 
-TEST(WriteController, SmallRecordsPauseAtMostOncePerThousand) {
-  for (const std::uint64_t drain : {50'000'000u, 100'000'000u, 300'000'000u}) {
+TEST_F(WriteControllerTest, SmallRecordsPauseAtMostOncePerThousand) {
+  for (const double rate : {87.5e6, 175e6, 525e6}) {
     for (const std::uint64_t bytes : {100u, 400u, 1'000u}) {
-      const Pauses pauses = PausesOf(bytes, drain);
+      const Pauses pauses = PausesOf(bytes, rate);
       EXPECT_GT(pauses.count, 0);
-      EXPECT_LE(pauses.count, kWrites / 1000) << bytes << " at " << drain;
-      EXPECT_LE(pauses.longest, milliseconds(drain < 100'000'000 ? 20 : 13));
+      EXPECT_LE(pauses.count, kWrites / 1000) << bytes << " at " << rate;
+      EXPECT_LE(pauses.longest, milliseconds(rate < 175e6 ? 20 : 13));
     }
   }
 }
 
-TEST(WriteController, LargeRecordsPauseBriefly) {
+TEST_F(WriteControllerTest, LargeRecordsPauseBriefly) {
   for (const std::uint64_t bytes : {10'000u, 100'000u}) {
-    const Pauses pauses = PausesOf(bytes, 300'000'000);
+    const Pauses pauses = PausesOf(bytes, 525e6);
     EXPECT_GT(pauses.count, kWrites / 1000);
     EXPECT_LT(pauses.longest, milliseconds(1));
   }
 }
 
-TEST(WriteController, HugeRecordCanExceedLongestPause) {
-  WriteController controller;
-  controller.SetPressure({.pace = 1});
-  nanoseconds now{0};
-  const int records = 10;
-  for (int i = 0; i < records; ++i) {
-    const auto delay = controller.Charge(4'800'000, now);
-    ASSERT_TRUE(delay.has_value());
-    now += delay->duration;
+TEST_F(WriteControllerTest, HugeRecordCanExceedLongestPause) {
+  SetRate(48e6);
+  for (int i = 0; i < 10; ++i) {
+    EXPECT_NEAR(static_cast<double>(Write(4'800'000).count()), 100e6, 1e5);
   }
-  EXPECT_NEAR(static_cast<double>(now.count()), records * 100e6, 1e6);
 }
 
-TEST(WriteController, PaceFollowsFlushAndCompactionThroughput) {
-  WriteController controller;
-  controller.SetPressure({.pace = 1, .pace_cause = DelayCause::kDebt});
-  for (int i = 0; i < 100; ++i) {
-    controller.NoteFlushed({.bytes_written = 10'000'000, .took = seconds(1)});
-    controller.NoteCompactionDone(DelayCause::kLevel0,
-                                  {.bytes_written = 10'000'000, .took = seconds(1)});
-  }
-  const auto delay = controller.Charge(75'000, nanoseconds(0));
-  ASSERT_TRUE(delay.has_value());
-  EXPECT_NEAR(static_cast<double>(delay->duration.count()), 10e6, 1e5);
-  EXPECT_EQ(delay->cause, DelayCause::kDebt);
-}
-
-TEST(WriteController, DrainRateIsShareOfCompactionReadRate) {
-  WriteController controller;
-  controller.SetPressure(
-      {.pace = 0.01, .level0 = {.value = 1, .share = 0.5}, .debt = {.value = 1, .share = 0.1}});
-  for (int i = 0; i < 100; ++i) {
-    controller.NoteCompactionDone(
-        DelayCause::kLevel0, {.bytes_read = 20'000'000, .bytes_written = 1, .took = seconds(1)});
-    controller.NoteCompactionDone(
-        DelayCause::kDebt, {.bytes_read = 200'000'000, .bytes_written = 1, .took = seconds(1)});
-  }
-  const auto delay = controller.Charge(25'000, nanoseconds(0));
-  ASSERT_TRUE(delay.has_value());
-  EXPECT_NEAR(static_cast<double>(delay->duration.count()), 10e6, 1e5);
-  EXPECT_EQ(delay->cause, DelayCause::kLevel0);
-}
-
-TEST(WriteController, WriterOnACoarseTimerGetsTheAllowedRate) {
-  using std::chrono::milliseconds;
-  WriteController controller;
-  EXPECT_FALSE(controller.ChargeInBursts(1 << 30, {}));
-  controller.SetPressure({.pace = 1});  // Three quarters of the initial 64 MB/s.
+TEST_F(WriteControllerTest, WriterOnACoarseTimerGetsTheAllowedRate) {
+  EXPECT_FALSE(controller_.ChargeInBursts(1 << 30));
+  SetRate(48e6);
   double written = 0;
-  std::chrono::nanoseconds resume_at{0};
-  for (milliseconds now{0}; now < milliseconds(10'000); now += milliseconds(50)) {
-    for (; now >= resume_at; written += 64'000) {
-      if (const auto delay = controller.ChargeInBursts(64'000, now)) {
-        resume_at = now + delay->duration;
+  nanoseconds resume_at{0};
+  for (; clock_.Now() < seconds(10); clock_.Advance(milliseconds(50))) {
+    for (; clock_.Now() >= resume_at; written += 64'000) {
+      if (const auto delay = controller_.ChargeInBursts(64'000)) {
+        resume_at = clock_.Now() + delay->duration;
       }
     }
   }
