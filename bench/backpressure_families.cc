@@ -18,21 +18,13 @@ constexpr SetSize kSteadySets[] = {{200'000'000, kHashedFormat}};
 constexpr double kSteadySeconds = 600;
 
 // Puts and gets have a thread each, so that a stalled put delays no get.
-void RunTail(const Job& job) {
-  Testbed bed(job);
+void MeasureTail(const Job& job, Testbed& bed, double per_second, const std::string& load) {
   Dataset& data = bed.data();
-  bed.Begin("load");
-  bed.MeasureSettled(bed.FillFresh());
-  bed.Begin("peak");
-  const Load mix = bed.LoadOf({.name = "", .action = kMix, .mix = kTailMix}, 2 * job.entries);
-  const Figures peak = bed.MeasureSettled(RunLoad(data, mix, &bed.meter()));
-  bed.Print(peak, "mb_per_second");
-
   const auto run = [&](unsigned percent, const auto& operation) {
     EntryMaker maker = data.maker;
     Random random(job.seed + percent);
-    return RunOpenLoop(0.8 * peak.at("ops_per_second") * percent / 100,
-                       Seconds(job.sustained_seconds), [&](std::uint64_t number) {
+    return RunOpenLoop(per_second * percent / 100, Seconds(job.sustained_seconds),
+                       [&](std::uint64_t number) {
                          operation(maker.Key(random.Below(data.entries)), maker.Value(number));
                        });
   };
@@ -42,7 +34,7 @@ void RunTail(const Job& job) {
     figures["rate_ops_per_second"] = Divide(latencies.count(), job.sustained_seconds);
     bed.Print(figures, "p999_us", "", timeline.seconds());
   };
-  bed.Begin("put at 80 % of peak");
+  bed.Begin("put at " + load);
   auto gets = std::async(std::launch::async, [&] {
     std::uint64_t digest = 0;
     return run(kTailMix.read, [&](std::string_view key, std::string_view /*value*/) {
@@ -52,8 +44,21 @@ void RunTail(const Job& job) {
   print(run(kTailMix.update, [&](std::string_view key, std::string_view value) {
     data.engine->Put(key, value, false);
   }));
-  bed.Begin("get at 80 % of peak");
+  bed.Begin("get at " + load);
   print(gets.get());
+}
+
+void RunTail(const Job& job) {
+  Testbed bed(job);
+  bed.Begin("load");
+  bed.MeasureSettled(bed.FillFresh());
+  bed.Begin("peak");
+  const Load mix = bed.LoadOf({.name = "", .action = kMix, .mix = kTailMix}, 2 * job.entries);
+  const Figures peak = bed.MeasureSettled(RunLoad(bed.data(), mix, &bed.meter()));
+  bed.Print(peak, "mb_per_second");
+  MeasureTail(job, bed, 0.8 * peak.at("ops_per_second"), "80 % of peak");
+  AwaitSettled(*bed.data().engine);
+  MeasureTail(job, bed, 60'000, "60,000 op/s");
 }
 
 // Returns the lowest ratio of a second's operations to the mean of the seconds that are at most

@@ -50,7 +50,8 @@ WHOLE_MACHINE_ROWS = {
              "MultiGet of 32, in single gets": "single_gets", "seek+10": "us_per_op",
              "seek+10000": "us_per_op"},
     "tail": {"peak": "mb_per_second", "put at 80 % of peak": "p999_us",
-             "get at 80 % of peak": "p999_us"},
+             "get at 80 % of peak": "p999_us", "put at 60,000 op/s": "p999_us",
+             "get at 60,000 op/s": "p999_us"},
     "steady": {"put": "mb_per_second", "put, slowest second": "slowest_over_mean",
                "put, slowest among its neighbors": "slowest_over_mean"},
 }
