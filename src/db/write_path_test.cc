@@ -75,7 +75,7 @@ TEST_F(Backpressure, PausesWritersBeforeTheyRunOutOfMemtables) {
   engine_.Open(options).value();
   engine_.files().SetHook([this](const Operation& operation) {
     if (operation.kind == OperationKind::kSync && operation.path.ends_with(".sst")) {
-      engine_.scheduler().Advance(milliseconds(100));
+      engine_.scheduler().Advance(milliseconds(500));
     }
   });
   Put(40'000);

@@ -23,8 +23,9 @@ constexpr double kLeastShare = 0.25;
 constexpr double kRateMin = 1e6;
 // The speed is averaged over the time that the backlog takes, which spans jobs of all kinds.
 constexpr double kAveragingSecondsMin = 2;
-// Writers should wait briefly for a flush, rather than the flush for them.
-constexpr double kFlushLead = 1.1;
+// Writers fill the last memtable this much early. They then wait briefly for the flush, which
+// leaves it the CPU and the disk, rather than the next flush for them.
+constexpr nanoseconds kFlushLead = milliseconds(150);
 
 // At the same rate, many short pauses affect more writes than a few long ones: 1 in 1,000 writes of
 // 420 bytes paused for 1 ms, but 1 in 50 writes of 1 KB for 0.25 ms. Pauses are therefore long
@@ -132,7 +133,8 @@ void WriteController::UpdateLimit() {
 
 void WriteController::NoteFlushed(nanoseconds took) {
   MutexLock lock(mutex_);
-  flush_took_ = took;
+  // Expecting another slow flush would waste time if it is fast; the opposite costs only a stall.
+  flush_took_ = std::min(took, std::exchange(last_flush_took_, took));
   flush_limit_.reset();
   UpdateLimit();
 }
@@ -145,10 +147,10 @@ void WriteController::NoteStall() {
 // The first memtables of a burst are not paced, because it may end before it runs out of memory.
 void WriteController::NoteLastFreeze(std::uint64_t user_bytes) {
   MutexLock lock(mutex_);
-  if (held_at_ && clock_.Now() - *held_at_ < flush_took_) {
-    const double rate = static_cast<double>(user_bytes) / duration<double>(flush_took_).count();
-    flush_limit_ = {.bytes_per_second = std::max(kFlushLead * rate, kRateMin),
-                    .cause = DelayCause::kMemtables};
+  if (flush_took_ > kFlushLead && held_at_ && clock_.Now() - *held_at_ < flush_took_) {
+    const double rate =
+        static_cast<double>(user_bytes) / duration<double>(flush_took_ - kFlushLead).count();
+    flush_limit_ = {.bytes_per_second = std::max(rate, kRateMin), .cause = DelayCause::kMemtables};
     UpdateLimit();
   }
 }
@@ -178,7 +180,8 @@ std::optional<WriteController::Delay> WriteController::Charge(std::uint64_t byte
     return std::nullopt;
   }
   const nanoseconds cost = limit_->CostOf(bytes);
-  next_free_ = std::max(next_free_, now) + cost;
+  // A writer that wakes up late makes up for it. One that was idle earns nothing.
+  next_free_ = (now - next_free_ > kLongestPause ? now : next_free_) + cost;
   const nanoseconds wait = next_free_ - now;
   const nanoseconds rare = std::max(kRarePauseMin, kWritesForAPause * cost);
   if (wait < (rare <= kLongestPause ? rare : kFrequentPause)) {

@@ -5,8 +5,8 @@
 //               their backlog (backlog.h), at the measured speed of all jobs together. The backlog
 //               therefore settles where writers add work as fast as compactions retire it. Running
 //               jobs count with their progress, so the rate does not jump when one ends.
-//   flush       Once writers have outrun a flush, the last free memtable must last as long as that
-//               flush took.
+//   flush       Once writers have outrun a flush, the last free memtable must last almost as long
+//               as a flush takes.
 // Writes never stop here. Only a lack of memory stalls them, and that is decided elsewhere.
 #pragma once
 
@@ -84,7 +84,9 @@ class WriteController {
   double busy_seconds_ FIRN_GUARDED_BY(mutex_) = 1;
   std::chrono::nanoseconds measured_at_ FIRN_GUARDED_BY(mutex_){0};
 
-  std::chrono::nanoseconds flush_took_ FIRN_GUARDED_BY(mutex_){0};
+  std::chrono::nanoseconds flush_took_ FIRN_GUARDED_BY(mutex_){0};  // The faster of the last two.
+  std::chrono::nanoseconds last_flush_took_ FIRN_GUARDED_BY(mutex_) =
+      std::chrono::nanoseconds::max();
   // When a flush last stalled or paced a writer.
   std::optional<std::chrono::nanoseconds> held_at_ FIRN_GUARDED_BY(mutex_);
   std::optional<Limit> flush_limit_ FIRN_GUARDED_BY(mutex_);

@@ -147,7 +147,7 @@ TEST_F(WriteControllerTest, PacesAgainstFlushesOnlyWhileWritersOutrunThem) {
   for (int flush = 0; flush < 3; ++flush) {  // Being paced counts like a stall.
     controller_.NoteLastFreeze(100'000'000);
     for (int write = 0; write < 10; ++write) {
-      EXPECT_NEAR(RateInMegabytes(), 110, 1);
+      EXPECT_NEAR(RateInMegabytes(), 100 / 0.85, 1);
     }
     controller_.NoteFlushed(seconds(1));
     EXPECT_FALSE(controller_.under_pressure());
@@ -167,6 +167,23 @@ TEST_F(WriteControllerTest, ThrottledWriterGetsAllowedRate) {
     clock_.Advance(nanoseconds(1000));
   }
   EXPECT_NEAR(bytes / 10, 48e6, 1e6);
+}
+
+TEST_F(WriteControllerTest, WriterThatOversleepsGetsAllowedRate) {
+  SetRate(48e6);
+  double bytes = 0;
+  for (; clock_.Now() < seconds(10); bytes += 100'000) {
+    clock_.Advance(milliseconds(Write(100'000).count() > 0 ? 5 : 0));
+  }
+  EXPECT_NEAR(bytes / 10, 48e6, 1e6);
+}
+
+TEST_F(WriteControllerTest, OneSlowFlushDoesNotSetThePace) {
+  controller_.NoteFlushed(seconds(1));
+  controller_.NoteFlushed(seconds(5));
+  controller_.NoteStall();
+  controller_.NoteLastFreeze(100'000'000);
+  EXPECT_NEAR(RateInMegabytes(), 100 / 0.85, 1);
 }
 
 TEST_F(WriteControllerTest, PausesAreRareOrShort) {
