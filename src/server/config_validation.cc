@@ -130,7 +130,8 @@ Result<void> CheckEngine(Options options) {
   std::string text = checked.error().context;
   for (const auto& [option, setting] :
        {std::pair{"memory_budget_bytes", "memory"}, std::pair{"memtable_bytes", "memtable"},
-        std::pair{"level0_tables_max", "level0-tables"}, std::pair{"background_threads", "background-threads"}}) {
+        std::pair{"level0_tables_max", "level0-tables"},
+        std::pair{"background_threads", "background-threads"}}) {
     for (std::size_t at = 0; (at = text.find(option)) != std::string::npos;) {
       text.replace(at, std::string_view(option).size(), setting);
     }

@@ -154,7 +154,7 @@ TEST_F(Scrub, KeepsItsRateAndPauseAndLeavesTheCacheAlone) {
 }
 
 TEST_F(Scrub, ReachesTheLastBlockThoughEveryProcessIsShortLived) {
-    AddTable();
+  AddTable();
   AddTable(1, 100'000);  // One block, larger than what a run may read.
   AddTable(100, 1000);
   const std::string last = engine().BlobFiles().back().name;
