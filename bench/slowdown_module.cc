@@ -6,12 +6,19 @@
 // holds tables and blob files; logs and manifests keep their speed. Writes are sent a MiB at a time
 // and at each sync. A page is read once per descriptor: a read waits for it, a readahead hint
 // does not.
+//
+// With SLOWDOWN_READS in the environment, the module slows any program, such as the server in
+// bench/pods. Then only reads are slow, their size is irrelevant, and a page is evicted after a
+// second, as on a machine with far more data than memory.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
+#include <cstdlib>
 #include <filesystem>
 #include <string>
 #include <thread>
@@ -36,6 +43,12 @@ constexpr nanoseconds kTimePerByte{100};  // 10 MB/s, for one thread or request.
 constexpr nanoseconds kRequestLatency = std::chrono::milliseconds(1);
 constexpr std::size_t kWriteRequestBytes = 1 << 20;
 constexpr std::size_t kPageBytes = 4096;
+constexpr std::chrono::seconds kPageLifetime{1};
+
+bool SlowsOnlyReads() {
+  static const bool is_set = std::getenv("SLOWDOWN_READS") != nullptr;
+  return is_set;
+}
 
 // liblz4 calls its own exported functions, so only the outermost call counts.
 thread_local int compress_depth = 0;
@@ -65,6 +78,10 @@ class SlowDisk {
       file.pages.resize(std::max(file.pages.size(), end));
       const auto first = file.pages.begin() + static_cast<std::ptrdiff_t>(begin / kPageBytes);
       const auto last = file.pages.begin() + static_cast<std::ptrdiff_t>(end);
+      if (SlowsOnlyReads()) {
+        const Time evicted = std::chrono::steady_clock::now() - kPageLifetime;
+        std::replace_if(first, last, [&](Time arrival) { return arrival < evicted; }, Time());
+      }
       if (const auto missing = std::count(first, last, Time()); missing > 0) {
         std::replace(first, last, Time(), Request(static_cast<std::size_t>(missing) * kPageBytes));
       }
@@ -78,12 +95,18 @@ class SlowDisk {
     }
   }
   Time Write(int descriptor, std::size_t bytes) {
+    if (SlowsOnlyReads()) {
+      return {};
+    }
     return WithFile(descriptor, [&](File& file) {
       file.unsent += bytes;
       return file.unsent >= kWriteRequestBytes ? Request(std::exchange(file.unsent, 0)) : Time();
     });
   }
   Time Sync(int descriptor) {
+    if (SlowsOnlyReads()) {
+      return {};
+    }
     return WithFile(descriptor, [](File& file) { return Request(std::exchange(file.unsent, 0)); });
   }
   void Close(int descriptor) {
@@ -99,7 +122,8 @@ class SlowDisk {
   };
 
   static Time Request(std::size_t bytes) {
-    const nanoseconds time = kRequestLatency + static_cast<std::int64_t>(bytes) * kTimePerByte;
+    const auto charged = static_cast<std::int64_t>(SlowsOnlyReads() ? 0 : bytes);
+    const nanoseconds time = kRequestLatency + charged * kTimePerByte;
     firn_bench_slowdown.busy_ns += time.count();
     return std::chrono::steady_clock::now() + time;
   }
@@ -111,7 +135,7 @@ class SlowDisk {
     return extension == ".sst" || extension == ".blob";
   }
   Time WithFile(int descriptor, const auto& action) {
-    if (firn_bench_slowdown.kind != Slowdown::kDisk) {
+    if (firn_bench_slowdown.kind != Slowdown::kDisk && !SlowsOnlyReads()) {
       return {};
     }
     MutexLock lock(mutex_);
@@ -153,6 +177,7 @@ int SlowCompressWithState(void*, const char*, char*, int, int,
                           int) asm("LZ4_compress_fast_extState");
 int SlowCompressStream(void*, const char*, char*, int, int, int) asm("LZ4_compress_fast_continue");
 ssize_t SlowPread(int, void*, std::size_t, off_t) asm("pread");
+ssize_t SlowPreadv2(int, const iovec*, int, off_t, int) asm("preadv2");
 ssize_t SlowPwrite(int, const void*, std::size_t, off_t) asm("pwrite");
 ssize_t SlowWrite(int, const void*, std::size_t) asm("write");
 int SlowAdvise(int, off_t, off_t, int) asm("posix_fadvise");
@@ -162,6 +187,7 @@ int SlowDataSync(int) asm("fdatasync");
 int SlowClose(int) asm("close");
 // Code that is compiled with _FILE_OFFSET_BITS=64 calls these.
 [[gnu::alias("pread")]] decltype(SlowPread) SlowPread64 asm("pread64");
+[[gnu::alias("preadv2")]] decltype(SlowPreadv2) SlowPreadv64v2 asm("preadv64v2");
 [[gnu::alias("pwrite")]] decltype(SlowPwrite) SlowPwrite64 asm("pwrite64");
 [[gnu::alias("posix_fadvise")]] decltype(SlowAdvise) SlowAdvise64 asm("posix_fadvise64");
 #pragma GCC visibility pop
@@ -179,6 +205,21 @@ int SlowCompressWithState(void* state, const char* in, char* out, int bytes, int
 int SlowCompressStream(void* state, const char* in, char* out, int bytes, int room, int speed) {
   static const auto real = Real(SlowCompressStream, "LZ4_compress_fast_continue");
   return Compress(bytes, [&] { return real(state, in, out, bytes, room, speed); });
+}
+
+ssize_t SlowPreadv2(int file, const iovec* buffers, int count, off_t offset, int flags) {
+  static const auto real = Real(SlowPreadv2, "preadv2");
+  std::size_t bytes = 0;
+  for (int i = 0; i < count; ++i) {
+    bytes += buffers[i].iov_len;
+  }
+  const Time arrival = offset < 0 ? Time() : Disk().Read(file, offset, bytes);
+  if ((flags & RWF_NOWAIT) != 0 && arrival > std::chrono::steady_clock::now()) {
+    errno = EAGAIN;
+    return -1;
+  }
+  Await(arrival);
+  return real(file, buffers, count, offset, flags);
 }
 // NOLINTEND(readability-function-size)
 
