@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Runs one member of Firn or etcd on loopback, and reads its counters from /proc.
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+const startTimeout = 10 * time.Minute
+
+type server struct {
+	options    *options
+	program    string
+	isSlowDisk bool
+
+	address string
+	client  *client
+	process *os.Process
+	exited  chan struct{}
+	peakRSS float64 // Of the processes that have ended.
+}
+
+func (s *server) isEtcd() bool { return filepath.Base(s.program) == "etcd" }
+
+// All builds of Firn share a store, so that only the first has to fill it.
+func (s *server) directory() string {
+	if s.isEtcd() {
+		return filepath.Join(s.options.data, "etcd")
+	}
+	return filepath.Join(s.options.data, "firn")
+}
+
+func freeAddresses(count int) (addresses []string, err error) {
+	for range count {
+		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return nil, err
+		}
+		defer listener.Close()
+		addresses = append(addresses, listener.Addr().String())
+	}
+	return addresses, nil
+}
+
+func (s *server) command(peer string) []string {
+	words := append([]string{s.program, "serve", "--data=" + s.directory(),
+		"--etcd-listen=" + s.address, "--listen=127.0.0.1:0", "--peer-listen=127.0.0.1:0",
+		"--http-listen", "", "--memory=" + s.options.memory}, s.options.firnArguments...)
+	if s.isEtcd() {
+		words = []string{s.program, "--data-dir=" + s.directory(),
+			"--listen-client-urls=http://" + s.address, "--advertise-client-urls=http://" + s.address,
+			"--listen-peer-urls=http://" + peer, "--quota-backend-bytes=1000000000000",
+			"--logger=zap", "--log-level=error"}
+	}
+	if !s.isSlowDisk {
+		return words
+	}
+	// strace stops only the calls that it delays, and with -D the server keeps its process ID.
+	slow := []string{"strace", "-D", "-f", "-qq", "--seccomp-bpf", "-o", os.DevNull,
+		"-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_enter=2000"}
+	if !s.isEtcd() {
+		slow = append(slow, "-E", "LD_PRELOAD="+s.options.slowdown, "-E", "SLOWDOWN_READS=1")
+	}
+	return append(slow, words...)
+}
+
+// start returns the time until the server has answered a linearizable read.
+func (s *server) start() (time.Duration, error) {
+	addresses, err := freeAddresses(2)
+	if err != nil {
+		return 0, err
+	}
+	s.address = addresses[0]
+	log, err := os.OpenFile(s.directory()+".log", os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err != nil {
+		return 0, err
+	}
+	defer log.Close()
+	words := s.command(addresses[1])
+	command := exec.Command(words[0], words[1:]...)
+	command.Stdout, command.Stderr = log, log
+	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	began := time.Now()
+	if err := command.Start(); err != nil {
+		return 0, err
+	}
+	exited := make(chan struct{})
+	s.process, s.exited = command.Process, exited
+	go func() {
+		command.Wait()
+		close(exited)
+	}()
+	for time.Since(began) < startTimeout {
+		if s.client, err = dial(s.address); err == nil {
+			if _, err = s.revision(); err == nil {
+				return time.Since(began), nil
+			}
+			s.client.close()
+		}
+		select {
+		case <-exited:
+			return 0, fmt.Errorf("the server exited; run with --data and see %s", log.Name())
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
+	return 0, fmt.Errorf("the server did not start within %v: %w", startTimeout, err)
+}
+
+func (s *server) kill() {
+	if s.process != nil {
+		s.peakRSS = s.peakMemory()
+		s.process.Kill()
+		<-s.exited
+		s.process = nil
+	}
+}
+
+func (s *server) revision() (int64, error) {
+	response, err := s.client.call(rangeMethod, getRequest([]byte("/")))
+	return response.revision(), err
+}
+
+func (s *server) compact(revision int64) error {
+	_, err := s.client.call(compactMethod, compactRequest(revision))
+	if err != nil && strings.Contains(err.Error(), "compacted") {
+		return nil // Nothing was written since the last time.
+	}
+	return err
+}
+
+// readProc returns "" if the process or thread has ended.
+func (s *server) readProc(file string) string {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", s.process.Pid, file))
+	return string(text)
+}
+
+// numberAfter returns the word with this index after the label, or 0.
+func numberAfter(text, label string, index int) float64 {
+	_, rest, _ := strings.Cut(text, label)
+	if words := strings.Fields(rest); index < len(words) {
+		number, _ := strconv.ParseFloat(words[index], 64)
+		return number
+	}
+	return 0
+}
+
+func (s *server) peakMemory() float64 {
+	return max(s.peakRSS, numberAfter(s.readProc("status"), "VmHWM:", 0)*1024)
+}
+
+type usage struct {
+	cpuSeconds float64
+	// Through system calls, from the page cache and from sockets too.
+	bytesRead, bytesWritten float64
+}
+
+func (s *server) usageSince(before usage) usage {
+	const ticksPerSecond = 100
+	stat, io := s.readProc("stat"), s.readProc("io")
+	return usage{
+		(numberAfter(stat, ") ", 11)+numberAfter(stat, ") ", 12))/ticksPerSecond - before.cpuSeconds,
+		numberAfter(io, "rchar:", 0) - before.bytesRead,
+		numberAfter(io, "wchar:", 0) - before.bytesWritten}
+}
+
+func (s *server) usage() usage { return s.usageSince(usage{}) }
+
+type thread struct{ id, name string }
+
+func (s *server) threadCPUSeconds() map[thread]float64 {
+	seconds := map[thread]float64{}
+	tasks, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", s.process.Pid))
+	for _, task := range tasks {
+		name := strings.TrimSpace(s.readProc("task/" + task.Name() + "/comm"))
+		nanoseconds := numberAfter(s.readProc("task/"+task.Name()+"/schedstat"), "", 0)
+		seconds[thread{task.Name(), name}] = nanoseconds / 1e9
+	}
+	return seconds
+}
+
+// settle waits until the server has been nearly idle for the quiet period.
+func (s *server) settle() error {
+	for began := time.Now(); time.Since(began) < startTimeout; {
+		before := s.usage()
+		time.Sleep(s.options.quiet)
+		used := s.usageSince(before)
+		if limit := s.options.quiet.Seconds(); used.cpuSeconds < 0.05*limit &&
+			used.bytesRead+used.bytesWritten < 1e6*limit {
+			return nil
+		}
+	}
+	return fmt.Errorf("the server is still busy after %v without load", startTimeout)
+}
+
+func (s *server) diskBytes() (total float64, err error) {
+	err = filepath.Walk(s.directory(), func(_ string, info fs.FileInfo, err error) error {
+		if err == nil {
+			total += float64(info.Sys().(*syscall.Stat_t).Blocks) * 512
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	})
+	return total, err
+}

@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: Apache-2.0
+"""bench/pods: it reports every figure, reuses a store, and rejects wrong flags."""
+import pathlib
+import shutil
+import subprocess
+
+import pytest
+
+from firn_process import PROGRAM
+
+SOURCE = pathlib.Path(__file__).resolve().parents[2] / "bench/pods"
+SMALL = ["--leases=50", "--in-flight=8", "--garbage=50", "--duration=400ms", "--quiet=200ms",
+         "--compact-every=300ms", "--memory=32MiB"]
+
+
+@pytest.fixture(scope="module")
+def pods(tmp_path_factory):
+    if not shutil.which("go"):
+        pytest.skip("Go is not installed")
+    program = tmp_path_factory.mktemp("build") / "pods"
+    subprocess.run(["go", "build", "-buildvcs=false", "-o", program], cwd=SOURCE, check=True)
+    return lambda *words: subprocess.run([program, *SMALL, *words, PROGRAM], capture_output=True,
+                                         text=True, timeout=300, check=False)
+
+
+def test_reports_every_figure(pods, tmp_path):
+    done = pods("--pods=600", f"--data={tmp_path}")
+    assert done.returncode == 0, done.stderr
+    figures = {name.strip(): float(cell.split()[0]) for _, name, cell, _ in
+               (line.split("|") for line in done.stdout.splitlines()[2:])}
+    for name in ("updates a second", "events a second", "paced: watch lag p99, ms",
+                 "restart after kill -9, s", "first page, median of 5, ms", "on disk, MB",
+                 "lease update: CPU of the busiest thread, µs", "first byte of a snapshot, s",
+                 "peak RSS, MiB"):
+        assert figures[name] > 0, name
+    assert figures["paced: events that never arrived"] == 0
+    assert "Compact: MB read" in figures
+
+
+def test_grows_a_kept_store_but_does_not_shrink_it(pods, tmp_path):
+    for count in (100, 200):
+        done = pods(f"--pods={count}", "--steps=list", f"--data={tmp_path}")
+        assert done.returncode == 0, done.stderr
+    done = pods("--pods=150", f"--data={tmp_path}")
+    assert done.returncode == 1 and "use another --data" in done.stderr
+
+
+@pytest.mark.parametrize("flag", ["--steps=dance", "--disks=wet", "--pods=3", "--duration=0s"])
+def test_rejects_wrong_flags(pods, flag):
+    done = pods(flag)
+    assert done.returncode == 2 and flag.split("=")[0] in done.stderr
