@@ -598,7 +598,7 @@ bool Raft::HasEntriesFor(const PeerProgress& peer) const {
 
 // Returns whether it sent an append. One without entries carries the commit index, and its
 // rejection shows that earlier ones were lost.
-bool Raft::SendAppend(PeerProgress& peer) {
+bool Raft::SendAppend(PeerProgress& peer, bool may_carry_entries) {
   if (peer.id == id() || peer.is_paused()) {
     return false;
   }
@@ -612,7 +612,7 @@ bool Raft::SendAppend(PeerProgress& peer) {
   message.commit = commit();
   MessageWriter writer(message, buffer_);
   PeerProgress::InFlight sent{.last = message.index};
-  const bool has_entries = HasEntriesFor(peer);
+  const bool has_entries = may_carry_entries && HasEntriesFor(peer);
   while (has_entries && sent.last < log_.LastIndex()) {
     const std::optional<EntryView> entry = log_.ViewAt(sent.last.Next());
     if (!entry) {
@@ -629,7 +629,7 @@ bool Raft::SendAppend(PeerProgress& peer) {
 
   peer.sent_commit = commit();
   if (peer.state == ReplicationState::kProbe) {
-    peer.awaits_reply = has_entries;
+    peer.awaits_reply = HasEntriesFor(peer);
     peer.retry_tick = ticks_ + config_.probe_retry_ticks;
     return true;
   }
@@ -693,9 +693,12 @@ void Raft::OnAppendAccepted(PeerProgress& peer, LogIndex index) {
 
 void Raft::OnHeartbeatReply(PeerProgress& peer, const RaftMessage& reply) {
   if (ticks_ >= peer.retry_tick) {
-    peer.awaits_reply = false;
+    // Heartbeats overtake appends, so the entries of the last probe may still be on their way.
+    const bool repeats_probe = std::exchange(peer.awaits_reply, false) &&
+                               peer.state == ReplicationState::kProbe &&
+                               config_.probe_retry_ticks > 0;
     if (peer.match < log_.LastIndex() || peer.state == ReplicationState::kProbe) {
-      SendAppend(peer);
+      SendAppend(peer, !repeats_probe);
     }
   }
   if (const std::uint64_t answered = RoundOf(reply); answered != 0) {

@@ -60,8 +60,8 @@ struct RaftConfig {
   std::uint64_t unapplied_bytes_max = std::uint64_t{8} << 20;  // Of a leader's proposals.
   std::uint64_t in_flight_bytes_max = std::uint64_t{8} << 20;  // For each peer.
   std::uint64_t in_flight_messages_max = 8;
-  // An unanswered probe is repeated after so many ticks. With 0 every heartbeat reply triggers an
-  // append, and each read causes a heartbeat (I-R25).
+  // An unanswered probe is repeated after so many ticks, without its entries. With 0 every
+  // heartbeat reply triggers a full append, and each read causes a heartbeat (I-R25).
   std::uint64_t probe_retry_ticks = 5;
 };
 
@@ -211,7 +211,7 @@ class Raft {
   void BroadcastHeartbeat();
   bool IsWindowFull(const PeerProgress& peer) const;
   bool HasEntriesFor(const PeerProgress& peer) const;
-  bool SendAppend(PeerProgress& peer);
+  bool SendAppend(PeerProgress& peer, bool may_carry_entries = true);
   void SendSnapshot(PeerProgress& peer);
   void OnAppendRejected(PeerProgress& peer, const RaftMessage& reply);
   void OnAppendAccepted(PeerProgress& peer, LogIndex index);

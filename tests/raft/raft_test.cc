@@ -218,6 +218,19 @@ TEST_F(RaftTest, ReadsDoNotMakeItSendMoreToALaggingFollower) {
   EXPECT_EQ(first.reads.size(), 200U);
 }
 
+TEST_F(RaftTest, SendsALargeEntryOnceWhileHeartbeatsOvertakeIt) {
+  HoldAppendsToThird();
+  leader.ReportUnreachable({3});
+  for (int i = 0; i < 10; ++i) {
+    Write(1, i == 0 ? 100 * kMessageBytes : 1);
+    Tick(7);
+  }
+  EXPECT_EQ(HeldBytes(), 100 * kMessageBytes);
+  HoldNothing();  // All of them are lost.
+  Tick(5);
+  EXPECT_EQ(third.entries, first.entries);
+}
+
 TEST_F(RaftTest, RecoversFromTheLossOfAWholeWindow) {
   HoldAppendsToThird();
   Write(30, kMessageBytes);
