@@ -346,19 +346,24 @@ void Driver::TransferLeadership(NodeId to) {
 
 // The snapshot message may have been lost, so Raft must resend it. A peer that is already fetching
 // the same checkpoint simply continues.
-void Driver::PeerUnreachable(NodeId peer) {
+void Driver::MessagesLost(NodeId peer) {
   raft_->ReportUnreachable(peer);
-  last_heard_.erase(peer);
-  forwarder_.ExpireSoon(Term{}, peer);
+  forwarder_.Resend(peer);
   if (source_.IsAwaitedBy(peer)) {
     raft_->ReportSnapshot(peer, false);
   }
+}
+
+void Driver::PeerUnreachable(NodeId peer) {
+  forwarder_.ExpireSoon(Term{}, peer);
+  MessagesLost(peer);
+  last_heard_.erase(peer);
   if (peer == state_.leader) {
     SuspectLeader();
   }
 }
 
-// When a leader's process dies, its connections close long before an election timeout. The voters
+// When a leader's process dies, its port refuses dials long before an election timeout. The voters
 // then campaign two ticks apart, which avoids a split vote. A false alarm is harmless: the pre-vote
 // fails unless a majority has lost the leader too.
 void Driver::SuspectLeader() {

@@ -81,6 +81,9 @@ class Driver final : private RaftHost {
   void TransferLeadership(NodeId to);  // 0 picks the most up-to-date voter.
   // Fails pending commands. Those already in the log get kUnknown.
   void GiveUpWaiting() { proposals_.AbortPending(); }
+  // Recent messages to the peer may have been lost, but it may well be up.
+  void MessagesLost(NodeId peer);
+  // The peer is probably down.
   void PeerUnreachable(NodeId peer);
 
   // Does all pending work without waiting. Errors are fatal: the node must stop.

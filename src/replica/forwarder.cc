@@ -22,6 +22,8 @@ constexpr std::uint64_t kInFlightMax = 10'000;
 constexpr std::uint64_t kInFlightBytesMax = std::uint64_t{8} << 20;
 
 constexpr std::uint64_t kForwardTimeoutTicks = 60;
+// The timeout grows with the bytes in flight, which travel to the leader and on to its followers.
+constexpr std::uint64_t kForwardedBytesPerTick = 64 << 10;
 // Grace period for replies from a former leader.
 constexpr std::uint64_t kGraceTicks = 2;
 
@@ -92,25 +94,47 @@ Forwarder::~Forwarder() {
   }
 }
 
+// An oversized command travels beside the others. Otherwise steady small writes would starve it.
+bool Forwarder::HasRoomFor(std::uint64_t bytes) const {
+  return waiting_.size() < kInFlightMax &&
+         (bytes > kInFlightBytesMax
+              ? oversized_bytes_ == 0
+              : waiting_bytes_ - oversized_bytes_ + bytes <= kInFlightBytesMax);
+}
+
 void Forwarder::Send(const Command& command, Term term, NodeId leader, CommandWaiter& waiter) {
   const std::uint64_t bytes = command.operations.size() + command.condition.value.size();
-  if (waiting_.size() >= kInFlightMax ||
-      (!waiting_.empty() && waiting_bytes_ + bytes > kInFlightBytesMax)) {
+  if (!HasRoomFor(bytes)) {
     return waiter.OnReply({.status = CommandStatus::kOverloaded});
   }
   waiting_bytes_ += bytes;
+  oversized_bytes_ += bytes > kInFlightBytesMax ? bytes : 0;
   GroupBuilder group({});
   group.Add(command);
   const ForwardedCommand forwarded{
       .id = {.boot = boot_, .number = ++numbers_}, .term = term, .group = group.Take()};
-  waiting_[forwarded.id.number] = {
-      .waiter = &waiter, .term = term, .leader = leader, .bytes = bytes};
-  peers_.Send({.kind = PeerMessageKind::kForward, .to = leader, .bytes = Encode(forwarded)});
+  Waiting& waiting = waiting_[forwarded.id.number];
+  waiting = {.waiter = &waiter,
+             .term = term,
+             .message = {PeerMessageKind::kForward, leader, Encode(forwarded)},
+             .bytes = bytes,
+             .ticks_left = kForwardTimeoutTicks + waiting_bytes_ / kForwardedBytesPerTick};
+  peers_.Send(waiting.message);
+}
+
+void Forwarder::Resend(NodeId leader) {
+  for (const auto& [number, waiting] : waiting_) {
+    if (waiting.message.to == leader && waiting.ticks_left > kGraceTicks) {
+      peers_.Send(waiting.message);
+    }
+  }
 }
 
 void Forwarder::Complete(std::uint64_t number, const CommandReply& reply) {
   if (const auto waiting = waiting_.extract(number)) {
-    waiting_bytes_ -= waiting.mapped().bytes;
+    const std::uint64_t bytes = waiting.mapped().bytes;
+    waiting_bytes_ -= bytes;
+    oversized_bytes_ -= bytes > kInFlightBytesMax ? bytes : 0;
     waiting.mapped().waiter->OnReply(reply);
   }
 }
@@ -176,15 +200,15 @@ void Forwarder::ReceiveReply(std::string_view bytes) {
 
 void Forwarder::ExpireSoon(Term term, NodeId unreachable) {
   for (auto& [number, waiting] : waiting_) {
-    if (waiting.term < term || waiting.leader == unreachable) {
-      waiting.ticks = std::max(waiting.ticks, kForwardTimeoutTicks - kGraceTicks);
+    if (waiting.term < term || waiting.message.to == unreachable) {
+      waiting.ticks_left = std::min(waiting.ticks_left, kGraceTicks);
     }
   }
 }
 
 void Forwarder::Tick() {
   for (auto next = waiting_.begin(); next != waiting_.end();) {
-    if (auto& [number, waiting] = *next++; ++waiting.ticks >= kForwardTimeoutTicks) {
+    if (auto& [number, waiting] = *next++; --waiting.ticks_left == 0) {
       Complete(number, {.status = CommandStatus::kUnknown});
     }
   }

@@ -63,6 +63,9 @@ class Forwarder {
   // leader still replies.
   void ExpireSoon(Term term, NodeId unreachable = {});
 
+  // Repeats the commands that await this leader's reply. It ignores those that it already has.
+  void Resend(NodeId leader);
+
   // Copies the command.
   void Send(const Command& command, Term term, NodeId leader, CommandWaiter& waiter);
   struct Accepted {
@@ -78,9 +81,9 @@ class Forwarder {
   struct Waiting {
     CommandWaiter* waiter = nullptr;
     Term term;
-    NodeId leader;
+    PeerMessage message;
     std::uint64_t bytes = 0;
-    std::uint64_t ticks = 0;
+    std::uint64_t ticks_left = 0;
   };
 
   void Complete(std::uint64_t number, const CommandReply& reply);
@@ -91,6 +94,7 @@ class Forwarder {
     std::set<std::uint64_t> accepted;
   };
 
+  bool HasRoomFor(std::uint64_t bytes) const;
   bool RecordAccepted(const ForwardId& id);
   bool WasAccepted(const ForwardId& id) const;
   void SendReply(NodeId to, const ForwardId& id, const CommandReply& reply);
@@ -101,6 +105,7 @@ class Forwarder {
   std::uint64_t numbers_ = 0;
   std::map<std::uint64_t, Waiting> waiting_;
   std::uint64_t waiting_bytes_ = 0;
+  std::uint64_t oversized_bytes_ = 0;  // Of the one command that exceeds the limit by itself.
   // Commands accepted as leader of this term. Kept until the node leads in another.
   Term accepted_term_;
   std::map<std::uint64_t, Window> windows_;  // By boot.

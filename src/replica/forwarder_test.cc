@@ -36,6 +36,24 @@ TEST(Forwarding, StatusIsUnknownWithoutAReply) {
   EXPECT_EQ(write.reply->status, CommandStatus::kUnknown);
 }
 
+TEST(Forwarding, LostMessagesCostNeitherAWriteNorTheLeader) {
+  ElectedCluster cluster(3);
+  cluster.client.forwards = true;
+  const NodeId leader = cluster.leader().id();
+  TestReplica& follower = cluster.world.node(leader.value % 3 + 1);
+  const Write& delivered = cluster.client.Put(follower, "a", "1");
+  cluster.world.fault_rates.loss = 100;
+  const Write& lost = cluster.client.Put(follower, "b", "2");
+  cluster.world.fault_rates.loss = 0;
+  follower.driver().MessagesLost(leader);
+  EXPECT_EQ(follower.driver().state().leader, leader);
+  const Write& later = cluster.client.Put(follower, "c", "3");
+  for (const Write* write : {&delivered, &lost, &later}) {
+    ASSERT_TRUE(cluster.world.StepUntil([&] { return write->reply.has_value(); }));
+    EXPECT_EQ(write->reply->status, CommandStatus::kDone) << write->key;
+  }
+}
+
 class SentMessages final : public PeerSender {
  public:
   void Send(const RaftMessage&) override {}
@@ -54,6 +72,35 @@ class SentMessages final : public PeerSender {
 
   std::vector<PeerMessage> messages;
 };
+
+TEST(Forwarding, OneOversizedCommandTravelsBesideSmallOnesAndGetsMoreTime) {
+  std::vector<std::pair<std::string, CommandStatus>> ended;
+  SentMessages to_leader;
+  Forwarder follower(to_leader, 1, Term{});
+  const auto put = [&](const std::string& key, std::size_t bytes) {
+    std::string operations;
+    EncodePut(operations, key, std::string(bytes, 'x'));
+    follower.Send({.operations = operations}, Term{2}, NodeId{2},
+                  NewWaiter([&ended, key](const CommandReply& reply) {
+                    ended.emplace_back(key, reply.status);
+                  }));
+  };
+  put("before", 1);
+  put("large", 15 << 20);
+  put("behind", 1);
+  put("too much", 15 << 20);
+  for (int tick = 0; tick < 200; ++tick) {
+    follower.Tick();
+  }
+  EXPECT_EQ(ended, (decltype(ended){{"too much", CommandStatus::kOverloaded},
+                                    {"before", CommandStatus::kUnknown}}));
+  for (int tick = 0; tick < 200; ++tick) {
+    follower.Tick();
+  }
+  EXPECT_EQ(ended.size(), 4u);
+  put("next", 15 << 20);
+  EXPECT_EQ(to_leader.messages.size(), 4u);
+}
 
 TEST(Forwarding, DelayedDuplicateNeverReportsAnAcceptedCommandAsRejected) {
   std::string operations;

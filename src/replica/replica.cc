@@ -226,6 +226,10 @@ void Replica::Receive(NodeId from, PeerMessageKind kind, std::string bytes) {
   Enqueue(PeerInput{from, kind, std::move(bytes)});
 }
 
+void Replica::MessagesLost(NodeId peer) {
+  Enqueue([this, peer] { driver_->MessagesLost(peer); });
+}
+
 void Replica::PeerUnreachable(NodeId peer) {
   Enqueue([this, peer] { driver_->PeerUnreachable(peer); });
 }

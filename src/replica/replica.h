@@ -98,6 +98,7 @@ class Replica final : private DriverHost {
   void TransferLeadership(NodeId to);
   // Queues a peer's message, or drops it if the queue is full.
   void Receive(NodeId from, PeerMessageKind kind, std::string bytes);
+  void MessagesLost(NodeId peer);
   void PeerUnreachable(NodeId peer);
   // Call before shutdown to fail commands that are blocked, for example on a full disk.
   void GiveUpWaiting();
