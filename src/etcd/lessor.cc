@@ -26,6 +26,16 @@ void Lessor::SetDue(Leases::value_type& lease, std::uint64_t due_ms) {
   by_due_.emplace(due_ms, lease.first);
 }
 
+void Lessor::NoteChanges(std::span<const LeaseChange> changes) {
+  for (const LeaseChange& change : changes) {
+    switch (change.kind) {
+      case LeaseChange::Kind::kGrant: Grant(change.lease, change.seconds); break;
+      case LeaseChange::Kind::kRevoke: Revoke(change.lease); break;
+      case LeaseChange::Kind::kPartialRevoke: NotePartialRevoke(change.lease); break;
+    }
+  }
+}
+
 void Lessor::Grant(std::uint64_t lease, std::uint64_t seconds) {
   Revoke(lease);
   const auto added = leases_.emplace(lease, Lease{.seconds = seconds}).first;

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstdint>
 #include <set>
+#include <span>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -16,8 +17,18 @@
 
 namespace firn::etcd {
 
+// What an applied command has done to a lease.
+struct LeaseChange {
+  enum class Kind : std::uint8_t { kGrant, kRevoke, kPartialRevoke };
+
+  Kind kind = Kind::kGrant;
+  std::uint64_t lease = 0;
+  std::uint64_t seconds = 0;  // For kGrant.
+};
+
 class Lessor {
  public:
+  void NoteChanges(std::span<const LeaseChange> changes);
   void Grant(std::uint64_t lease, std::uint64_t seconds);
   void Revoke(std::uint64_t lease);
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(replica
-  SOURCES backup_source.cc checkpoint_fetcher.cc checkpoint_files.cc checkpoint_source.cc
+  SOURCES applier.cc backup_source.cc checkpoint_fetcher.cc checkpoint_files.cc checkpoint_source.cc
     checkpoint_transfer.cc command.cc consistency_checker.cc disk_health.cc driver.cc
     etcd_rows.cc forwarder.cc historical_reader.cc identity.cc lease_keeper.cc log_loss.cc
     log_reserve.cc log_scrubber.cc log_trimmer.cc member.cc membership_rules.cc node_directory.cc
@@ -11,7 +11,7 @@ firn_part(replica
 if(FIRN_TESTS)
   firn_test(replica_test SHARDS 3
     SOURCES adaptive_batcher_test.cc author_test.cc consistency_checker_test.cc driver_etcd_test.cc
-      driver_leadership_test.cc driver_log_test.cc driver_test.cc forwarder_test.cc
+      driver_health_test.cc driver_leadership_test.cc driver_log_test.cc driver_test.cc forwarder_test.cc
       full_disk_test.cc identity_test.cc membership_change_test.cc membership_rules_test.cc
       proposals_test.cc raft_log_test.cc read_index_queue_test.cc recovery_test.cc repair_test.cc
       replica_state_test.cc replica_test.cc restoration_test.cc state_machine_etcd_test.cc

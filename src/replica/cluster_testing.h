@@ -101,11 +101,7 @@ class TestCluster {
       if (node->is_paused) {
         continue;
       }
-      for (int task = 0; task < 4 && !node->disk_is_stuck &&
-                         random_.Below(100) >= std::max(fault_rates.disk_idle, node->disk_idle);
-           ++task) {
-        node->scheduler().RunOne();
-      }
+      RunTasks(*node);
       if ((now_ + id.value) % 5 == 0) {
         const Result<void> ticked = node->driver().Tick(kTickMs);
         if (!ticked && on_error) {
@@ -184,6 +180,16 @@ class TestCluster {
                                                          .violation = setup_.violation,
                                                          .scrubs_often = setup_.scrubs_often},
                                       *senders_[id]);
+  }
+  void RunTasks(TestReplica& node) {
+    SteppedScheduler& scheduler = node.scheduler();
+    scheduler.HoldLane(kApplyLane, node.apply_idle > 0 && random_.Below(100) < node.apply_idle);
+    for (int task = 0; task < 4 && !node.disk_is_stuck &&
+                       random_.Below(100) >= std::max(fault_rates.disk_idle, node.disk_idle);
+         ++task) {
+      scheduler.RunOne();
+    }
+    scheduler.HoldLane(kApplyLane, false);
   }
   bool IsIsolated(NodeId id) const { return std::ranges::find(isolated, id) != isolated.end(); }
 

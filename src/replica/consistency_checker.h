@@ -46,7 +46,12 @@ class ConsistencyChecker {
  public:
   explicit ConsistencyChecker(const DriverContext& context) : context_(context) {}
 
-  // Call after applying each entry.
+  // Whether the state right after this entry is compared.
+  bool IsComparedAt(LogIndex index) const {
+    return index.value % context_.config.history_checksum_interval == 0 ||
+           index.value % context_.config.row_checksum_interval == 0;
+  }
+  // Call after applying an entry for which IsComparedAt holds, before the next one.
   void NoteApplied(const StateMachine& machine);
   void Receive(NodeId from, const ChecksumReport& sum);
   // Compares the checksums. On kCorruption this node must stop; the message lists each node's sum.

@@ -100,7 +100,7 @@ Driver::~Driver() {
 
 Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   ++ticks_;
-  FIRN_TRY(machine().engine().CheckWritable());
+  FIRN_TRY(engine()->CheckWritable());
   // The election timer waits for this node's vote, or a slow disk would lose every election.
   if (state_.hard.vote == NodeId{} ||
       (state_.hard.term == durable_vote_.term && state_.hard.vote == durable_vote_.vote)) {
@@ -108,7 +108,7 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   }
   FIRN_TRY(WatchDisk());
   WatchStore();
-  FIRN_TRY(WatchLog());
+  WatchLog();
   HandOverIfUnfit();
   NoteState();
   proposals_.Tick(elapsed_ms);
@@ -133,8 +133,8 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
     StartWrite();
   }
   replacer_.SweepRetired();
-  FIRN_TRY(SyncLogPeriodically());
-  return MaintainLog();
+  is_maintenance_due_ = true;
+  return SyncLogPeriodically();
 }
 
 void Driver::Receive(NodeId from, PeerMessageKind kind, std::string_view bytes) {
@@ -214,7 +214,7 @@ void Driver::Send(const RaftMessage& message) {
 void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
   // Older members would stop on a command with an author. The sender of a forwarded command has
   // seen the cluster level rise, even if this node has not applied that yet.
-  if (route != Route::kForwarded && machine().cluster_level() < kLevelOfAuthors) {
+  if (route != Route::kForwarded && applier_.cluster_level() < kLevelOfAuthors) {
     command.author = {};
   }
   if (is_store_broken_) {
@@ -275,7 +275,7 @@ void Driver::ChangeMembership(const MembershipRequest& request,
                                                        .self = config_.id,
                                                        .commit = state_.hard.commit,
                                                        .peers = peers,
-                                                       .cluster_level = machine().cluster_level()});
+                                                       .cluster_level = applier_.cluster_level()});
   if (const auto* settled = std::get_if<MembershipReply>(&checked)) {
     reply(*settled);
     if (settled->status == CommandStatus::kNotLeader) {
@@ -404,8 +404,16 @@ Result<void> Driver::Turn() {
   if (std::optional<Result<RaftLog::Places>> written = write_.Take()) {
     FIRN_TRY(FinishWrite(*std::move(written)));
   }
+  if (const std::optional<Applier::Batch> batch = applier_.Take()) {
+    FIRN_TRY(FinishBatch(*batch));
+  }
+  if (!applier_.is_busy() && std::exchange(is_maintenance_due_, false)) {
+    FIRN_TRY(MaintainLog());
+  }
   source_.Turn();
-  FIRN_TRY_ASSIGN(const bool has_caught_up, replacer_.Turn(raft_->AppliableIndex()));
+  FIRN_TRY_ASSIGN(const bool has_caught_up, replacer_.Turn({.applied = applied(),
+                                                            .appliable = raft_->AppliableIndex(),
+                                                            .is_applying = applier_.is_busy()}));
   if (has_caught_up) {
     SwitchStore();
     raft_->OnRestored(applied(), replica_state().membership);
@@ -443,11 +451,11 @@ void Driver::ProposeGroup() {
     return;
   }
   throttled_until_.reset();
-  std::string group = proposals_.BuildGroup(machine().allows_wide_groups());
+  std::string group = proposals_.BuildGroup(applier_.allows_wide_groups());
   const std::size_t bytes = group.size();
   const ProposalStatus status = raft_->Propose(std::move(group));
   if (status == ProposalStatus::kAppended) {
-    if (const auto delay = machine().engine().ChargeNonBlockingWrite(bytes)) {
+    if (const auto delay = engine()->ChargeNonBlockingWrite(bytes)) {
       throttled_until_ = clock_.Now() + *delay;
     }
   }
@@ -459,7 +467,8 @@ void Driver::BeginWrite() {
   if (writing_ != nullptr) {
     return;
   }
-  if (const CheckpointFetcher::Fetched* fetched = replacer_.undecided()) {
+  if (const CheckpointFetcher::Fetched* fetched = replacer_.undecided();
+      fetched != nullptr && !applier_.is_busy()) {
     StepFetched(*fetched);
   }
   if (!raft_->HasWrite()) {
@@ -543,53 +552,90 @@ Result<void> Driver::FinishWrite(Result<RaftLog::Places> written) {
 }
 
 bool Driver::MayApply() const {
-  return applied() < raft_->AppliableIndex() && machine().HasRoom() && !is_store_broken_ &&
-         !replacer_.is_switching();
+  return !applier_.is_busy() && applied() < raft_->AppliableIndex() && engine()->HasRoom() &&
+         !is_store_broken_ && !is_next_entry_unreadable_ && replacer_.undecided() == nullptr &&
+         !replacer_.is_about_to_switch(applied());
 }
 
+// A membership change reads no row, and Raft must follow it at once, so it is applied here.
 Result<void> Driver::ApplyCommitted() {
-  for (std::uint64_t bytes = 0; MayApply();) {
-    if (bytes >= kAppliedBytesPerTurn) {
-      context_.host.Wake();
-      break;
+  while (MayApply()) {
+    if (std::vector<StoredEntry> batch = NextBatch(); !batch.empty()) {
+      applier_.Start(std::move(batch));
+    } else if (const Result<LogEntry> change = log().Read(applied().Next())) {
+      FIRN_TRY(ApplyChange(*change));
+    } else {
+      FIRN_TRY(OnEntryUnreadable(change.error()));
     }
-    const Result<LogEntry> entry = log().Read(applied().Next());
-    if (!entry && (entry.error().code == ErrorCode::kCorruption ||
-                   entry.error().code == ErrorCode::kNotFound)) {
-      scrubber_.SetDamage(
-          Error{ErrorCode::kCorruption, LogPath(context_.node) + ": " + entry.error().context});
-      break;
-    }
-    FIRN_TRY(entry);
-    if (const Result<void> done = Apply(*entry); !done) {
-      FIRN_TRY(OnApplyFailed(*entry, done.error()));
-    }
-    bytes += entry->data.size();
   }
   CountStall();
   NoteState();
   return {};
 }
 
-Result<void> Driver::Apply(const LogEntry& entry) {
-  const std::chrono::nanoseconds start = clock_.Now();
-  FIRN_TRY(entry.kind == EntryKind::kData ? ApplyGroup(entry) : ApplyChange(entry));
+std::vector<StoredEntry> Driver::NextBatch() const {
+  std::vector<StoredEntry> batch;
+  const LogIndex first = applied().Next();
+  const LogIndex last = raft_->AppliableIndex();
+  for (LogIndex index = first; index <= last && log().KindAt(index) == EntryKind::kData &&
+                               log().BytesOf(first, index) < kAppliedBytesPerBatch;
+       index = index.Next()) {
+    batch.push_back(log().Find(index));
+    if (checker_.IsComparedAt(index)) {
+      break;
+    }
+  }
+  return batch;
+}
+
+Result<void> Driver::FinishBatch(const Applier::Batch& batch) {
+  for (const Applier::AppliedEntry& group : batch.applied) {
+    FinishGroup(group);
+  }
+  NoteState();
+  if (batch.store_error) {
+    return OnApplyFailed(raft_->applied().Next(), *batch.store_error);
+  }
+  return batch.log_error ? OnEntryUnreadable(*batch.log_error) : Result<void>();
+}
+
+void Driver::FinishGroup(const Applier::AppliedEntry& group) {
+  if (ReplicaTimings* timings = config_.timings) {
+    timings->etcd.NoteApplied(group.start, group.end);
+    if (!group.entry.data.empty()) {
+      AddLatency(timings->applies, group.end - group.start);
+      timings->groups.Add(group.result.outcomes.size());
+    }
+  }
+  leases_.NoteApplied(group.result.lease_changes);
+  proposals_.CompleteApplied(group.result);
+  NoteApplied(group.entry);
+}
+
+void Driver::NoteApplied(const LogEntry& entry) {
   if (change_ && entry.index >= change_->index && !replica_state().membership.is_joint()) {
     FinishChange(CommandStatus::kDone);
   }
-  if (config_.timings != nullptr) {
-    config_.timings->etcd.NoteApplied(start, clock_.Now());
-  }
   proposals_.NoteApplied();
-  checker_.NoteApplied(machine());
+  if (entry.index == applied()) {
+    checker_.NoteApplied(machine());
+  }
   raft_->OnApplied(entry.view());
+}
+
+Result<void> Driver::OnEntryUnreadable(const Error& error) {
+  if (error.code != ErrorCode::kCorruption && error.code != ErrorCode::kNotFound) {
+    return error;
+  }
+  scrubber_.SetDamage(Error{ErrorCode::kCorruption, LogPath(context_.node) + ": " + error.context});
+  is_next_entry_unreadable_ = true;
   return {};
 }
 
 // An entry cannot be skipped, so one that needs a damaged table waits for another member's store.
-Result<void> Driver::OnApplyFailed(const LogEntry& entry, const Error& error) {
-  store_damage_ = machine().engine().damage();
-  if (!store_damage_ || applied() >= entry.index) {
+Result<void> Driver::OnApplyFailed(LogIndex index, const Error& error) {
+  store_damage_ = engine()->damage();
+  if (!store_damage_ || applied() >= index) {
     return error;
   }
   if (raft_->peers().size() < 2) {
@@ -605,38 +651,16 @@ Result<void> Driver::OnApplyFailed(const LogEntry& entry, const Error& error) {
 
 // The engine cannot see this wait, because the driver never blocks in it.
 void Driver::CountStall() {
-  const bool is_stalled = applied() < raft_->AppliableIndex() && !machine().HasRoom();
+  const bool is_stalled = applied() < raft_->AppliableIndex() && !engine()->HasRoom();
   if (!is_stalled && !stall_counted_to_) {
     return;
   }
   const std::chrono::nanoseconds now = clock_.Now();
-  machine().shared_engine()->NoteStall(now - stall_counted_to_.value_or(now), !is_stalled);
+  engine()->NoteStall(now - stall_counted_to_.value_or(now), !is_stalled);
   stall_counted_to_ = is_stalled ? std::optional(now) : std::nullopt;
   if (is_stalled && config_.timings != nullptr) {
     config_.timings->etcd.NoteStall(now);
   }
-}
-
-Result<void> Driver::ApplyGroup(const LogEntry& entry) {
-  machine().set_timings(config_.timings);  // A snapshot may have replaced the machine.
-  leases_.AdvanceClock();
-  const etcd::StoreState before = replica_state().etcd;
-  const std::uint64_t level_before = machine().cluster_level();
-  const std::chrono::nanoseconds start = clock_.Now();
-  Result<StateMachine::Applied> result = machine().Apply(entry);
-  if (!result) {
-    machine().AbandonEntry(before);
-  }
-  FIRN_TRY_ASSIGN(const StateMachine::Applied applied, std::move(result));
-  if (config_.timings != nullptr && !entry.data.empty()) {
-    AddLatency(config_.timings->applies, clock_.Now() - start);
-    config_.timings->groups.Add(applied.outcomes.size());
-  }
-  if (replica_state().etcd != before || machine().cluster_level() != level_before) {
-    context_.host.OnStoreChanged(machine());
-  }
-  proposals_.CompleteApplied(applied);
-  return {};
 }
 
 // Raft sends to a new member at once, so the transport learns of it first. A joint change is
@@ -645,8 +669,9 @@ Result<void> Driver::ApplyChange(const LogEntry& entry) {
   FIRN_TRY_ASSIGN(const MembershipChange change, DecodeMembershipChange(entry.view()));
   const std::size_t members_before = replica_state().members.size();
   FIRN_TRY(machine().ApplyChange(entry, change));
+  applier_.Refresh();
   newest_change_ = entry.index;
-  context_.host.OnStoreChanged(machine());
+  context_.host.OnMembersChanged(replica_state());
   context_.peers.SetMembers(replica_state().members);
   FIRN_TRY(raft_->ApplyChange(change));
   // The commit index reaches the disk only with a later entry. Without one, a restart would
@@ -655,6 +680,7 @@ Result<void> Driver::ApplyChange(const LogEntry& entry) {
     raft_->Propose({});
     change_->index = raft_->log().LastIndex();
   }
+  NoteApplied(entry);
   return {};
 }
 
@@ -665,7 +691,7 @@ std::optional<StateSnapshot> Driver::Snapshot() {
   // The peer must be able to continue from the log, so the snapshot covers unreadable entries too.
   const LogIndex trimmed{log().FirstIndex().value - 1};
   const LogIndex unreadable = std::min(log().last_unreadable(), applied());
-  return source_.Get(machine().shared_engine(), std::max({trimmed, unreadable, newest_change_}));
+  return source_.Get(engine(), std::max({trimmed, unreadable, newest_change_}));
 }
 
 // A store that Raft does not need can still replace a damaged one.
@@ -686,10 +712,12 @@ void Driver::SwitchStore() {
   store_damage_.reset();
   is_store_broken_ = false;
   replacer_.Switch();
+  applier_.Refresh();
   newest_change_ = std::max(newest_change_, applied());
 }
 
 Result<void> Driver::MaintainLog() {
+  FIRN_TRY(ReopenDamagedLog());
   if (node_.store_damage) {  // The log is blank, and only in memory.
     return {};
   }
@@ -698,7 +726,7 @@ Result<void> Driver::MaintainLog() {
   // A node that loses its log must still know from its store that it is not alone.
   if (flushed.index < newest_change_ && flushed.membership.IsSoleVoter(config_.id) &&
       has_other_voters()) {
-    FIRN_TRY(machine().engine().FlushSoon());
+    FIRN_TRY(engine()->FlushSoon());
   }
   // A replacement store may need the entries since it was offered.
   const bool awaits_store = replacer_.is_catching_up() || (store_damage_ && is_fetching());
@@ -717,8 +745,7 @@ void Driver::ReceiveFetch(NodeId from, const FetchRequest& request) {
   if (store_damage_ || applied() < *index_min) {
     return;
   }
-  if (const auto snapshot =
-          source_.Get(machine().shared_engine(), std::max(*index_min, newest_change_))) {
+  if (const auto snapshot = source_.Get(engine(), std::max(*index_min, newest_change_))) {
     source_.NoteSent(from);
     repair_.Offer(from, state_.hard.term, *snapshot);
   }
@@ -740,24 +767,27 @@ void Driver::WatchStore() {
   apply_stall_ticks_ = has_applied || applied() >= raft_->commit() ? 0 : apply_stall_ticks_ + 1;
   leases_.SetPaused(apply_stall_ticks_ > 0);
   if (!is_store_broken_) {
-    store_damage_ = machine().engine().damage();
+    store_damage_ = engine()->damage();
   }
   if (store_damage_ && !is_fetching()) {
     repair_.Ask(raft_->membership(), Previous(log().FirstIndex()));
   }
 }
 
-// A damaged log is reopened as at a start, once it is idle and the leadership is handed over.
-Result<void> Driver::WatchLog() {
+void Driver::WatchLog() {
   if (std::exchange(unreadable_seen_, log().last_unreadable()) < log().last_unreadable()) {
     scrubber_.Hurry();
   }
   log_damage_ticks_ = log_damage() ? log_damage_ticks_ + 1 : 0;
+}
+
+// A damaged log is reopened as at a start, once it is idle and the leadership is handed over.
+Result<void> Driver::ReopenDamagedLog() {
   const bool may_hand_over =
       is_leader() && has_other_voters() && log_damage_ticks_ < 2 * config_.election_ticks;
   if (!log_damage() || may_hand_over || writing_ != nullptr || raft_->HasWrite() ||
       replacer_.has_fetched() || scrubber_.is_busy() || disk_.is_busy() || trimmer_.is_busy() ||
-      sync_.is_in_flight() || !machine().HasRoom()) {
+      sync_.is_in_flight() || !engine()->HasRoom()) {
     return {};
   }
   context_.node.warn(log_damage()->context + "; reopening the log");
@@ -765,6 +795,7 @@ Result<void> Driver::WatchLog() {
   NoteState();
   FIRN_TRY(ReopenLog(context_.node, node_));
   scrubber_.SetDamage(std::nullopt);
+  is_next_entry_unreadable_ = false;
   return StartRaft();
 }
 

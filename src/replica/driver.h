@@ -6,7 +6,8 @@
 //
 //   write  One LogWrite at a time runs on the log lane. Commands that arrive meanwhile share the
 //          next entry, so batches grow with the load and with the latency of the disk.
-//   apply  Committed entries go to the state machine while its memtables have room.
+//   apply  One batch of committed entries at a time runs on the apply lane, while the memtables
+//          have room. Whatever else changes the state machine happens between two batches.
 //
 // Leases, log trimming, store replacement and the health of the disk each have a class of their
 // own. Only the driver calls Raft.
@@ -27,9 +28,11 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "db/engine.h"
 #include "firn/result.h"
 #include "raft/raft.h"
+#include "replica/applier.h"
 #include "replica/checkpoint_fetcher.h"
 #include "replica/checkpoint_source.h"
 #include "replica/checkpoint_transfer.h"
@@ -109,8 +112,8 @@ class Driver final : private RaftHost {
   bool is_leader() const { return state_.role == RaftRole::kLeader; }
   const RaftState& state() const { return state_; }
   const Raft& raft() const { return *raft_; }
-  const ReplicaState& replica_state() const { return machine().state(); }
-  LogIndex applied() const { return machine().state().index; }
+  const ReplicaState& replica_state() const { return applier_.state(); }
+  LogIndex applied() const { return applier_.state().index; }
   LogIndex durable_last() const { return log().LastIndex(); }
   std::uint64_t waiting_bytes() const { return proposals_.waiting_bytes(); }
   // The leader's view of its peers; may be a few ticks old.
@@ -143,7 +146,11 @@ class Driver final : private RaftHost {
 
   Driver(const DriverContext& context, NodeParts& node) : context_(context), node_(node) {}
 
-  StateMachine& machine() const { return *node_.machine; }
+  StateMachine& machine() const {
+    FIRN_CHECK(!applier_.is_busy());
+    return *node_.machine;
+  }
+  const std::shared_ptr<Engine>& engine() const { return node_.machine->shared_engine(); }
   RaftLog& log() const { return *node_.log; }
 
   // RaftHost.
@@ -175,10 +182,13 @@ class Driver final : private RaftHost {
 
   Result<void> ApplyCommitted();
   bool MayApply() const;
-  Result<void> Apply(const LogEntry& entry);
-  Result<void> OnApplyFailed(const LogEntry& entry, const Error& error);
+  std::vector<StoredEntry> NextBatch() const;
+  Result<void> FinishBatch(const Applier::Batch& batch);
+  void FinishGroup(const Applier::AppliedEntry& group);
+  void NoteApplied(const LogEntry& entry);
+  Result<void> OnEntryUnreadable(const Error& error);
+  Result<void> OnApplyFailed(LogIndex index, const Error& error);
   void CountStall();
-  Result<void> ApplyGroup(const LogEntry& entry);
   Result<void> ApplyChange(const LogEntry& entry);
 
   // State snapshots.
@@ -189,11 +199,12 @@ class Driver final : private RaftHost {
   void ReceiveFetch(NodeId from, const FetchRequest& request);
   void ReceiveChunk(NodeId from, const Chunk& chunk);
   void WatchStore();
-  Result<void> WatchLog();
+  void WatchLog();
+  Result<void> ReopenDamagedLog();
   void HandOverIfUnfit();
   bool has_other_voters() const { return !raft_->membership().IsSoleVoter(config_.id); }
 
-  // Scrubs and trims the log.
+  // Scrubs and trims the log, and reopens a damaged one. Runs between batches, once a tick.
   Result<void> MaintainLog();
   Result<void> WatchDisk();
   // Syncs the log periodically at process durability.
@@ -222,15 +233,18 @@ class Driver final : private RaftHost {
 
   std::optional<Error> store_damage_ = node_.store_damage;
   bool is_store_broken_ = store_damage_.has_value();  // It cannot apply the next entry.
+  bool is_next_entry_unreadable_ = false;             // Until the log is reopened.
   std::uint64_t log_damage_ticks_ = 0;                // Since the log was found damaged.
   LogIndex unreadable_seen_;                          // RaftLog::last_unreadable at the last tick.
   LogIndex applied_at_tick_;
   std::uint64_t apply_stall_ticks_ = 0;  // Since committed entries were last applied.
   std::uint64_t next_hand_over_ = 0;     // A tick.
+  bool is_maintenance_due_ = false;
 
+  Applier applier_{context_, node_};
   Proposals proposals_{config_};
   ReadIndexQueue reads_{context_};
-  LeaseKeeper leases_{{clock_, state_, node_.machine, proposals_, reads_}};
+  LeaseKeeper leases_{{clock_, state_, node_.machine, applier_, proposals_, reads_}};
   Forwarder forwarder_{context_.peers, config_.boot, durable_vote_.term};
   ConsistencyChecker checker_{context_};
   CheckpointSource source_{context_};

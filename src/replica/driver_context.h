@@ -14,8 +14,8 @@
 
 namespace firn {
 
-// A turn applies about this much, so that ticks and messages never wait for a long backlog.
-inline constexpr std::uint64_t kAppliedBytesPerTurn = std::uint64_t{1} << 20;
+// A batch applies about this much, so that no reply waits for the rest of a long backlog.
+inline constexpr std::uint64_t kAppliedBytesPerBatch = std::uint64_t{1} << 20;
 
 struct DriverConfig {
   NodeId id{};
@@ -44,9 +44,12 @@ class DriverHost {
   virtual ~DriverHost() = default;
   // Requests a Driver::Turn. Called on any thread; must be quick and not call back.
   virtual void Wake() = 0;
-  // Called when the store is replaced or the etcd state, membership or cluster level changes,
-  // before any reply that depends on it.
+  // Called when the store is replaced or the etcd state or cluster level changes, before any reply
+  // that depends on it. Runs on the apply lane, or on the driver's thread while that lane is idle.
   virtual void OnStoreChanged(const StateMachine& machine) = 0;
+  // Called on the driver's thread when the members may have changed, before any reply that depends
+  // on it.
+  virtual void OnMembersChanged(const ReplicaState& state) = 0;
 };
 
 // The references must outlive the driver.

@@ -9,6 +9,8 @@ namespace firn {
 
 // The main loop: one task for the replica's whole lifetime.
 inline constexpr Lane kReplicaLane{"firn-replica", Lane::Work::kLong};
+// Applies committed entries, which may wait for the store's disk.
+inline constexpr Lane kApplyLane{"firn-apply"};
 // Writes and syncs of the log: acknowledgements wait for it.
 inline constexpr Lane kRaftLogLane{"firn-raft-log"};
 // Periodic syncs of the log at process durability.

@@ -32,6 +32,13 @@ void LeaseKeeper::AdvanceClock() {
   }
 }
 
+void LeaseKeeper::NoteApplied(std::span<const etcd::LeaseChange> changes) {
+  if (!changes.empty()) {
+    AdvanceClock();
+    lessor().NoteChanges(changes);
+  }
+}
+
 // Confirms leadership first, because a newer leader would not know about the renewal.
 void LeaseKeeper::Answer(const etcd::AskLease& question, CommandWaiter& waiter) {
   const auto answer = [this, question, term = setup_.raft.hard.term,
@@ -56,9 +63,9 @@ void LeaseKeeper::RevokeExpired() {
   if (revocations_in_flight_ > 0) {
     return;
   }
-  const bool is_wide = setup_.machine->allows_wide_groups();
+  const bool is_wide = setup_.applier.allows_wide_groups();
   for (const std::uint64_t lease : lessor().TakeExpired(is_wide ? kRevokedAtOnce : 1)) {
-    const std::uint64_t sequence = is_wide ? FirstRevisionAfter(setup_.machine->state()) - 1 : 0;
+    const std::uint64_t sequence = is_wide ? FirstRevisionAfter(setup_.applier.state()) - 1 : 0;
     const auto command = std::make_shared<const std::string>(
         etcd::Encode(etcd::Revoke{.lease = lease, .has_expired = true, .expired_at = sequence}));
     ++revocations_in_flight_;

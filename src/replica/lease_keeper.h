@@ -9,10 +9,12 @@
 #include <chrono>
 #include <cstddef>
 #include <memory>
+#include <span>
 
 #include "base/clock.h"
 #include "etcd/command.h"
 #include "raft/raft.h"
+#include "replica/applier.h"
 #include "replica/proposals.h"
 #include "replica/read_index_queue.h"
 #include "replica/requests.h"
@@ -27,6 +29,7 @@ class LeaseKeeper {
     const Clock& clock;
     const RaftState& raft;
     const std::unique_ptr<StateMachine>& machine;  // A snapshot replaces it.
+    const Applier& applier;
     Proposals& proposals;
     ReadIndexQueue& reads;
   };
@@ -36,8 +39,10 @@ class LeaseKeeper {
 
   // Gives every lease its full time, because renewals went to the previous leader.
   void BeginToLead();
-  // Counts the time since the last call. Call at each tick, and before applying an entry.
+  // Counts the time since the last call. Call at each tick.
   void AdvanceClock();
+  // Call for each applied entry, before its commands are answered.
+  void NoteApplied(std::span<const etcd::LeaseChange> changes);
   // Time does not count while the node cannot apply entries, since clients cannot renew then.
   void SetPaused(bool is_paused) { is_paused_ = is_paused; }
 

@@ -254,18 +254,27 @@ Term RaftLog::TermAt(LogIndex index) const {
 }
 
 Result<LogEntry> RaftLog::Read(LogIndex index) const {
+  StoredEntry stored = Find(index);
+  FIRN_TRY(Load(stored));
+  return std::move(stored.entry);
+}
+
+StoredEntry RaftLog::Find(LogIndex index) const {
   FIRN_CHECK(index > start_.index && index <= LastIndex(), index, LastIndex());
   const Slot& slot = At(index);
-  LogEntry entry{.term = slot.term, .index = index, .kind = slot.kind, .data = {}};
-  if (slot.data) {
-    entry.data = *slot.data;
-    return entry;
+  return {.entry = {slot.term, index, slot.kind, slot.data.value_or("")},
+          .place = slot.data ? std::nullopt : std::optional(slot.place)};
+}
+
+Result<void> RaftLog::Load(StoredEntry& stored) const {
+  if (stored.place) {
+    FIRN_TRY_ASSIGN(const std::string payload,
+                    ReadLogRecord(setup_.files, setup_.directory, *stored.place));
+    FIRN_TRY_ASSIGN(const RaftLogRecord record, DecodeRaftLogRecord(payload));
+    stored.entry.data = record.data;
+    stored.place.reset();
   }
-  FIRN_TRY_ASSIGN(const std::string payload,
-                  ReadLogRecord(setup_.files, setup_.directory, slot.place));
-  FIRN_TRY_ASSIGN(const RaftLogRecord record, DecodeRaftLogRecord(payload));
-  entry.data = record.data;
-  return entry;
+  return {};
 }
 
 std::optional<EntryView> RaftLog::ViewAt(LogIndex index) {

@@ -61,6 +61,12 @@ struct RaftLogSetup {
   WalNumber min_live{1};  // The min_live_segment() persisted before segments were released.
 };
 
+// An entry whose data may still have to be read: see RaftLog::Load.
+struct StoredEntry {
+  LogEntry entry;
+  std::optional<LogPlace> place;  // Empty once `entry` has its data.
+};
+
 class RaftLog final : public RaftStorage {
  public:
   // kCorruption for a bad record (naming the file and offset) or a gap between `flushed` and the
@@ -108,6 +114,9 @@ class RaftLog final : public RaftStorage {
 
   // The index must be in the log. kCorruption or kIo if the entry is unreadable.
   Result<LogEntry> Read(LogIndex index) const;
+  // Read in two steps. Find does no I/O. Load is thread-safe.
+  StoredEntry Find(LogIndex index) const;
+  Result<void> Load(StoredEntry& stored) const;
   std::optional<EntryView> ViewAt(LogIndex index) override;
   // The highest index that ViewAt failed to read, or 0.
   LogIndex last_unreadable() const { return last_unreadable_; }

@@ -201,7 +201,6 @@ void Replica::ChangeMembership(const MembershipRequest& request,
                                const std::function<void(const MembershipReply&)>& reply) {
   const auto published = [this, reply](const MembershipReply& given) {
     if (given.status == CommandStatus::kDone) {
-      are_members_stale_ = true;
       Publish(std::nullopt);
     }
     reply(given);
@@ -245,22 +244,17 @@ void Replica::OnStoreChanged(const StateMachine& machine) {
     etcd_ = machine.state().etcd;
     is_auth_enabled_ = etcd_.auth_enabled;
     cluster_level_ = machine.cluster_level();
-    const auto is_same = [](const MemberStatus& shown, const auto& record) {
-      return shown.member == record.second;
-    };
-    // Before any read that follows the change.
-    if (membership_ != machine.state().membership ||
-        !std::ranges::equal(status_.members, machine.state().members, is_same)) {
-      membership_ = machine.state().membership;
-      status_.members = DescribeMembers(
-          machine.state(), driver_ ? driver_->progress() : std::vector<PeerProgress>());
-    }
-    is_sole_member_ = is_sole_member_ && HasOneMember(machine.state());
   }
   MutexLock lock(hub_mutex_);
   if (hub_ != nullptr) {
     hub_->NoteRevision();
   }
+}
+
+void Replica::OnMembersChanged(const ReplicaState& state) {
+  MutexLock lock(mutex_);
+  status_.members = DescribeMembers(state, driver_->progress());
+  is_sole_member_ = is_sole_member_ && HasOneMember(state);
 }
 
 void Replica::SetWatchHub(etcd::WatchHub* hub) {
@@ -286,8 +280,7 @@ ReplicaStatus Replica::Status() const {
   return status_;
 }
 
-// The member list rarely changes, so it is copied only on a tick and before replying to a
-// membership change.
+// The members and their progress are copied only on a tick.
 void Replica::Publish(std::optional<Error> failure) {
   const ReplicaState& state = driver_->replica_state();
   MutexLock lock(mutex_);

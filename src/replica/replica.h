@@ -141,6 +141,7 @@ class Replica final : private DriverHost {
   // DriverHost.
   void Wake() override FIRN_EXCLUDES(mutex_);
   void OnStoreChanged(const StateMachine& machine) override FIRN_EXCLUDES(mutex_);
+  void OnMembersChanged(const ReplicaState& state) override FIRN_EXCLUDES(mutex_);
 
   // False once the node has stopped.
   bool Enqueue(Input input) FIRN_EXCLUDES(mutex_);
@@ -178,7 +179,6 @@ class Replica final : private DriverHost {
   std::size_t received_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // Peer messages in inputs_.
   ReplicaStatus status_ FIRN_GUARDED_BY(mutex_);
   std::shared_ptr<Engine> engine_ FIRN_GUARDED_BY(mutex_);
-  Membership membership_ FIRN_GUARDED_BY(mutex_);  // As of the last OnStoreChanged.
   etcd::StoreState etcd_ FIRN_GUARDED_BY(mutex_);
   // Whatever any client has seen was applied here first, so reads need no read index. Cleared
   // before a second member receives anything.

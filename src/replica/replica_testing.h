@@ -75,6 +75,7 @@ class TestReplica : private DriverHost {
   // simulates a request that arrives just as it resumes.
   bool is_paused = false;
   unsigned disk_idle = 0;         // Overrides FaultRates::disk_idle if higher.
+  unsigned apply_idle = 0;        // Chance that applying waits for a read in a step, in percent.
   std::function<void()> on_stop;  // Called before any stop or crash. May be null.
   std::vector<std::string> Listing() { return memory_->List(kNodeDirectory).value(); }
   MemoryFileSystem& disk() { return *memory_; }  // Also while it is down.
@@ -169,6 +170,7 @@ class TestReplica : private DriverHost {
 
  private:
   void Wake() override {}
+  void OnMembersChanged(const ReplicaState&) override {}
   void OnStoreChanged(const StateMachine& changed) override {
     installs_ += std::exchange(engine_, &changed.engine()) != &changed.engine() ? 1 : 0;
   }

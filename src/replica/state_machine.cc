@@ -41,6 +41,7 @@ struct StateMachine::Group {
   bool trims_history = false;
   std::uint64_t etcd_count_max = kGroupOperationsMax;  // What the other commands leave.
   std::optional<EtcdRows> etcd_rows;                   // Set if the group has etcd commands.
+  std::vector<etcd::LeaseChange> lease_changes;
   // Only kept for a group that has conditions. Views of the entry.
   std::unordered_map<std::string_view, Written> written;
 };
@@ -108,6 +109,7 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
       FIRN_TRY_ASSIGN(applied.outcomes[i], Run(commands[i], group));
     }
     group.count += sessions_.Expire(state_.clock_ms, group.operations);
+    applied.lease_changes = std::move(group.lease_changes);
   }
   FIRN_CHECK(group.is_wide || group.count < std::uint64_t{1} << kOrdinalBits, group.count);
   state_.revision_floor = group.NextRevision();
@@ -207,12 +209,13 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
   }
   const auto* revoke = std::get_if<etcd::Revoke>(&request.command);
   const auto* grant = std::get_if<etcd::Grant>(&request.command);
+  using enum etcd::LeaseChange::Kind;
   if (grant != nullptr && result.error == etcd::TxnError::kNone) {
-    lessor_.Grant(grant->lease, grant->seconds);
+    group.lease_changes.push_back({kGrant, grant->lease, grant->seconds});
   } else if (revoke != nullptr && result.error == etcd::TxnError::kNone) {
-    lessor_.Revoke(revoke->lease);
+    group.lease_changes.push_back({kRevoke, revoke->lease});
   } else if (revoke != nullptr && result.error == etcd::TxnError::kTooManyKeys) {
-    lessor_.NotePartialRevoke(revoke->lease);
+    group.lease_changes.push_back({kPartialRevoke, revoke->lease});
   }
   if (before == etcd::StoreState{.alarms = before.alarms}) {
     engine_->SetRetention(RetentionOf(state_));
@@ -295,7 +298,8 @@ Result<void> StateMachine::ApplyChange(const LogEntry& entry, const MembershipCh
 
 Result<void> StateMachine::Replay(const LogEntry& entry) {
   if (entry.kind == EntryKind::kData) {
-    FIRN_TRY(Apply(entry));
+    FIRN_TRY_ASSIGN(const Applied applied, Apply(entry));
+    lessor_.NoteChanges(applied.lease_changes);
     return {};
   }
   FIRN_TRY_ASSIGN(const MembershipChange change, DecodeMembershipChange(entry.view()));

@@ -33,8 +33,9 @@ class StateMachine {
                                                     const ReplicaState& initial);
 
   struct Applied {
-    std::uint64_t proposal = 0;     // 0: the entry carries no group.
-    std::vector<Outcome> outcomes;  // One per command.
+    std::uint64_t proposal = 0;                      // 0: the entry carries no group.
+    std::vector<Outcome> outcomes;                   // One per command.
+    std::vector<etcd::LeaseChange> lease_changes{};  // For lessor().
   };
   // Applies the next entry, which must be kData. Errors are fatal: an entry cannot be skipped.
   Result<Applied> Apply(const LogEntry& entry);
@@ -63,7 +64,7 @@ class StateMachine {
   const std::shared_ptr<Engine>& shared_engine() const { return engine_; }
   const SessionTable& sessions() const { return sessions_; }
   std::uint64_t cluster_level() const { return cluster_level_; }
-  bool allows_wide_groups() const { return cluster_level_ >= kLevelOfWideGroups; }
+  // Apply does not touch it, so another thread may use it meanwhile. Replay keeps it current.
   etcd::Lessor& lessor() { return lessor_; }
   // Where to count etcd commands, or null.
   void set_timings(ReplicaTimings* timings) { timings_ = timings; }

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/store_replacer.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "replica/state_machine.h"
 
 namespace firn {
 namespace {
 
-// Twice what the driver applies to the current store in a turn, so that the fetched one gains on
-// it.
-constexpr std::uint64_t kReplayedBytesPerTurn = 2 * kAppliedBytesPerTurn;
+// Several batches of the current store, so that the fetched one gains on it.
+constexpr std::uint64_t kReplayedBytesAtOnce = 4 * kAppliedBytesPerBatch;
 
 }  // namespace
 
@@ -27,12 +28,13 @@ Result<LogPlace> StoreReplacer::WriteInstall(VoteRecord record,
 
 void StoreReplacer::CatchUp() {
   is_catching_up_ = true;
+  replayed_ = fetched_->machine->state().index;
   context_.host.Wake();
 }
 
 // The log is applied to the fetched store until it has caught up with the damaged one, which serves
 // meanwhile. One write to VOTE then switches them (I-R9, I-R34).
-Result<bool> StoreReplacer::Turn(LogIndex appliable) {
+Result<bool> StoreReplacer::Turn(const Progress& current) {
   if (std::optional<CheckpointFetcher::Fetched> fetched = fetcher_.Turn()) {
     fetched_ = std::move(fetched);
   }
@@ -43,28 +45,47 @@ Result<bool> StoreReplacer::Turn(LogIndex appliable) {
     }
     return **switched;
   }
-  if (is_catching_up_ && !is_switching() && ReplayLog() &&
-      fetched_->machine->state().index <= appliable) {
+  if (const std::optional<Result<void>> replayed = replay_.Take()) {
+    replayed_ = fetched_->machine->state().index;
+    if (!*replayed) {
+      scrubber_.Hurry();
+      Drop();
+    }
+  }
+  if (!is_catching_up_ || is_busy()) {
+    return false;
+  }
+  if (replayed_ < current.applied) {
+    StartReplay(std::min(current.applied, node_.log->LastIndex()));
+  } else if (!current.is_applying && replayed_ <= current.appliable) {
     StartSwitch();
   }
   return false;
 }
 
-bool StoreReplacer::ReplayLog() {
+bool StoreReplacer::is_about_to_switch(LogIndex applied) const {
+  return is_catching_up_ &&
+         node_.log->BytesOf(replayed_.Next(), applied.Next()) <= kReplayedBytesAtOnce;
+}
+
+void StoreReplacer::StartReplay(LogIndex last) {
   StateMachine& next = *fetched_->machine;
-  for (std::uint64_t bytes = 0; next.state().index < node_.machine->state().index;) {
-    if (bytes >= kReplayedBytesPerTurn || !next.HasRoom()) {
-      return false;
-    }
-    const Result<LogEntry> entry = node_.log->Read(next.state().index.Next());
-    if (!entry || !next.Replay(*entry)) {
-      scrubber_.Hurry();
-      Drop();
-      return false;
-    }
-    bytes += entry->data.size();
+  if (replayed_ >= last || !next.HasRoom()) {
+    return;
   }
-  return true;
+  std::vector<StoredEntry> entries;
+  for (LogIndex index = replayed_.Next();
+       index <= last && node_.log->BytesOf(replayed_.Next(), index) < kReplayedBytesAtOnce;
+       index = index.Next()) {
+    entries.push_back(node_.log->Find(index));
+  }
+  replay_.Start([&next, &log = *node_.log, entries = std::move(entries)]() mutable -> Result<void> {
+    for (auto stored = entries.begin(); stored != entries.end() && next.HasRoom(); ++stored) {
+      FIRN_TRY(log.Load(*stored));
+      FIRN_TRY(next.Replay(stored->entry));
+    }
+    return {};
+  });
 }
 
 void StoreReplacer::StartSwitch() {
@@ -86,6 +107,7 @@ void StoreReplacer::Switch() {
   node_.store_damage.reset();
   node_.machine = std::move(fetched_->machine);
   context_.host.OnStoreChanged(*node_.machine);
+  context_.host.OnMembersChanged(node_.machine->state());
   context_.peers.SetMembers(node_.machine->state().members);
   fetcher_.Report(fetched_->from, fetched_->checkpoint, true);
   fetched_.reset();
@@ -100,7 +122,7 @@ void StoreReplacer::Drop() {
 }
 
 void StoreReplacer::FreeDiskSpace() {
-  if (!is_switching()) {
+  if (!is_busy()) {
     fetcher_.FreeDiskSpace();
     Drop();
   }

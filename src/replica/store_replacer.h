@@ -45,9 +45,15 @@ class StoreReplacer {
   }
   void Receive(NodeId from, const Chunk& chunk) { fetcher_.Receive(from, chunk); }
   void Tick() { fetcher_.Tick(); }
-  // Collects a finished fetch, and lets a store catch up, at most to `appliable`. Returns true once
+  // How far the current store is.
+  struct Progress {
+    LogIndex applied;
+    LogIndex appliable;
+    bool is_applying = false;
+  };
+  // Collects a finished fetch, and lets a store catch up with the current one. Returns true once
   // VOTE names that store; call Switch then. Errors are fatal.
-  Result<bool> Turn(LogIndex appliable);
+  Result<bool> Turn(const Progress& current);
 
   // The fetched store that awaits a decision or is being installed, or null.
   const CheckpointFetcher::Fetched* undecided() const {
@@ -61,7 +67,7 @@ class StoreReplacer {
   // Puts the fetched store into the node, and tells the host, the transport and the sender.
   void Switch();
 
-  // Gives up a fetch or a fetched store, unless VOTE is about to name it. Not during an install.
+  // Gives up a fetch or a fetched store, unless a job is using it. Not during an install.
   void FreeDiskSpace();
   // Closes the stores that are no longer in use, and deletes those that have no reader left.
   void SweepRetired();
@@ -71,8 +77,9 @@ class StoreReplacer {
   bool is_fetching() const { return fetched_ || fetcher_.is_fetching(); }
   // The log must not be trimmed meanwhile.
   bool is_catching_up() const { return is_catching_up_; }
-  // Nothing may be applied to the current store meanwhile.
-  bool is_switching() const { return switch_.is_in_flight(); }
+  // Whether the fetched store has all but caught up. Nothing may be applied to the current store
+  // meanwhile.
+  bool is_about_to_switch(LogIndex applied) const;
   // Whether the offered store is too large for the free disk space.
   bool lacks_space() const { return fetcher_.lacks_space(); }
 
@@ -84,8 +91,8 @@ class StoreReplacer {
     std::weak_ptr<Engine> engine = to_close;
   };
 
-  // Returns whether the fetched store has caught up.
-  bool ReplayLog();
+  bool is_busy() const { return replay_.is_in_flight() || switch_.is_in_flight(); }
+  void StartReplay(LogIndex last);
   void StartSwitch();
 
   const DriverContext& context_;
@@ -94,9 +101,12 @@ class StoreReplacer {
   std::uint64_t store_ = node_.vote_file->record().store;  // The number of the one in use.
   std::optional<CheckpointFetcher::Fetched> fetched_;
   bool is_catching_up_ = false;
+  LogIndex replayed_;  // The fetched store's index, as of the last replay that has ended.
   std::vector<RetiredStore> retired_;
   CheckpointFetcher fetcher_{context_, store_ + 1};
-  LaneTask<Result<bool>> switch_{context_, kRaftLogLane};  // Last: its job uses `fetched_`.
+  // Declared last: their jobs use `fetched_`.
+  LaneTask<Result<void>> replay_{context_, kTransferLane};
+  LaneTask<Result<bool>> switch_{context_, kRaftLogLane};
 };
 
 }  // namespace firn

@@ -65,6 +65,20 @@ class EtcdMeasurements {
     counters_.Add(Counter::kProposalsFailed, is_applied ? 0 : 1);
   }
   void NoteLogSync(std::chrono::nanoseconds latency) { AddLatency(log_syncs_, latency); }
+  void NoteCommand(const etcd::Command& command, const etcd::TxnResult& result) {
+    if (result.error != etcd::TxnError::kNone) {
+      return;
+    }
+    if (const auto* txn = std::get_if<etcd::Txn>(&command)) {
+      std::size_t next = 0;
+      CountOperations(*txn, result, next);
+    } else if (const auto* revoke = std::get_if<etcd::Revoke>(&command)) {
+      counters_.Add(Counter::kLeasesRevoked);
+      counters_.Add(Counter::kLeasesExpired, revoke->has_expired ? 1 : 0);
+    } else if (std::holds_alternative<etcd::Grant>(command)) {
+      counters_.Add(Counter::kLeasesGranted);
+    }
+  }
 
   std::uint64_t Sum(Counter counter) const { return counters_.Sum(counter); }
   Histogram::Values log_syncs() const { return log_syncs_.Get(); }
@@ -87,20 +101,6 @@ class EtcdMeasurements {
       sampled_at_ = now;
       AddLatency(commits_, latency);
       counters_.Add(Counter::kSlowApplies, latency > kCommitInterval ? 1 : 0);
-    }
-  }
-  void NoteCommand(const etcd::Command& command, const etcd::TxnResult& result) {
-    if (result.error != etcd::TxnError::kNone) {
-      return;
-    }
-    if (const auto* txn = std::get_if<etcd::Txn>(&command)) {
-      std::size_t next = 0;
-      CountOperations(*txn, result, next);
-    } else if (const auto* revoke = std::get_if<etcd::Revoke>(&command)) {
-      counters_.Add(Counter::kLeasesRevoked);
-      counters_.Add(Counter::kLeasesExpired, revoke->has_expired ? 1 : 0);
-    } else if (std::holds_alternative<etcd::Grant>(command)) {
-      counters_.Add(Counter::kLeasesGranted);
     }
   }
 

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/applier.h"
+
+#include <utility>
+
+#include "base/check.h"
+
+namespace firn {
+
+void Applier::Start(std::vector<StoredEntry> entries) {
+  task_.Start([this, entries = std::move(entries)]() mutable { return Run(entries); });
+}
+
+std::optional<Applier::Batch> Applier::Take() {
+  std::optional<Batch> batch = task_.Take();
+  if (batch) {
+    Refresh();
+  }
+  return batch;
+}
+
+void Applier::Refresh() {
+  FIRN_CHECK(!is_busy());
+  node_.machine->set_timings(context_.config.timings);
+  state_ = node_.machine->state();
+  cluster_level_ = node_.machine->cluster_level();
+}
+
+Applier::Batch Applier::Run(std::vector<StoredEntry>& entries) const {
+  const Clock& clock = context_.scheduler.clock();
+  Batch batch;
+  for (StoredEntry& stored : entries) {
+    if (!node_.machine->HasRoom()) {
+      break;
+    }
+    if (Result<void> loaded = node_.log->Load(stored); !loaded) {
+      batch.log_error = std::move(loaded).error();
+      break;
+    }
+    const std::chrono::nanoseconds start = clock.Now();
+    Result<StateMachine::Applied> result = Apply(stored.entry);
+    if (!result) {
+      batch.store_error = std::move(result).error();
+      break;
+    }
+    batch.applied.push_back({std::move(stored.entry), *std::move(result), start, clock.Now()});
+  }
+  return batch;
+}
+
+Result<StateMachine::Applied> Applier::Apply(const LogEntry& entry) const {
+  StateMachine& machine = *node_.machine;
+  const etcd::StoreState before = machine.state().etcd;
+  const std::uint64_t level_before = machine.cluster_level();
+  Result<StateMachine::Applied> result = machine.Apply(entry);
+  if (!result) {
+    machine.AbandonEntry(before);
+  } else if (machine.state().etcd != before || machine.cluster_level() != level_before) {
+    context_.host.OnStoreChanged(machine);
+  }
+  return result;
+}
+
+}  // namespace firn

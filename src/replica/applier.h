@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Applies committed groups on the apply lane, so that Raft never waits for the store (I-R22). It
+// runs one batch of entries at a time. While it is busy, the state machine belongs to the lane: the
+// driver's thread may use only its engine and its lessor, and the copy of its state that is kept
+// here.
+//
+// Runs on the driver's thread, except for the batch.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "firn/result.h"
+#include "replica/driver_context.h"
+#include "replica/lane_task.h"
+#include "replica/lanes.h"
+#include "replica/node_directory.h"
+#include "replica/raft_log.h"
+#include "replica/state_machine.h"
+
+namespace firn {
+
+class Applier {
+ public:
+  Applier(const DriverContext& context, const NodeParts& node) : context_(context), node_(node) {
+    Refresh();
+  }
+
+  struct AppliedEntry {
+    LogEntry entry;
+    StateMachine::Applied result;
+    std::chrono::nanoseconds start{};
+    std::chrono::nanoseconds end{};
+  };
+  // A batch ends early when the memtables are full, or at an entry with one of these errors.
+  struct Batch {
+    std::vector<AppliedEntry> applied;
+    std::optional<Error> log_error;
+    std::optional<Error> store_error;
+  };
+
+  // The entries must follow state().index, and hold no membership change.
+  void Start(std::vector<StoredEntry> entries);
+  // Returns the batch once, after it has ended. state() then includes it.
+  std::optional<Batch> Take();
+  bool is_busy() const { return task_.is_in_flight(); }
+
+  // Call after changing or replacing the idle state machine.
+  void Refresh();
+  const ReplicaState& state() const { return state_; }
+  std::uint64_t cluster_level() const { return cluster_level_; }
+  bool allows_wide_groups() const { return cluster_level_ >= kLevelOfWideGroups; }
+
+ private:
+  Batch Run(std::vector<StoredEntry>& entries) const;
+  Result<StateMachine::Applied> Apply(const LogEntry& entry) const;
+
+  const DriverContext& context_;
+  const NodeParts& node_;
+  ReplicaState state_;
+  std::uint64_t cluster_level_ = 0;
+  LaneTask<Batch> task_{context_, kApplyLane};
+};
+
+}  // namespace firn
