@@ -429,6 +429,7 @@ Result<void> Driver::Turn() {
   }
   ProposeGroup();
   BeginWrite();
+  prefetcher_.Turn(engine());
   reads_.CompleteApplied(applied());
   return checker_.Turn(replica_state().membership);
 }
@@ -475,6 +476,9 @@ void Driver::BeginWrite() {
     return;
   }
   LogWrite& write = raft_->BeginWrite();
+  for (const LogEntry& entry : write.entries) {
+    prefetcher_.Add(entry);
+  }
   if (write.snapshot || !write.entries.empty() || write.hard.term != durable_vote_.term ||
       write.hard.vote != durable_vote_.vote || write.loss.kind != durable_vote_.loss.kind) {
     writing_ = &write;
@@ -606,6 +610,9 @@ void Driver::FinishGroup(const Applier::AppliedEntry& group) {
       AddLatency(timings->applies, group.end - group.start);
       timings->groups.Add(group.result.outcomes.size());
     }
+  }
+  if (group.result.has_read_disk) {
+    prefetcher_.NoteColdEntry();
   }
   leases_.NoteApplied(group.result.lease_changes);
   proposals_.CompleteApplied(group.result);

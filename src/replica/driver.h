@@ -49,6 +49,7 @@
 #include "replica/proposals.h"
 #include "replica/read_index_queue.h"
 #include "replica/requests.h"
+#include "replica/row_prefetcher.h"
 #include "replica/store_repair.h"
 #include "replica/store_replacer.h"
 
@@ -242,6 +243,7 @@ class Driver final : private RaftHost {
   bool is_maintenance_due_ = false;
 
   Applier applier_{context_, node_};
+  RowPrefetcher prefetcher_{context_};
   Proposals proposals_{config_};
   ReadIndexQueue reads_{context_};
   LeaseKeeper leases_{{clock_, state_, node_.machine, applier_, proposals_, reads_}};

@@ -43,7 +43,7 @@ Result<std::optional<etcd::RowStore::Row>> EtcdRows::Get(std::string_view name) 
     return written.value ? std::optional(Row{.value = *written.value, .sequence = written.sequence})
                          : std::nullopt;
   }
-  FIRN_TRY_ASSIGN(TracedRead read, engine_.Get(name, {}));
+  FIRN_TRY_ASSIGN(TracedRead read, stored_.Get(name));
   return RowOf(std::move(read));
 }
 
@@ -111,7 +111,7 @@ class EtcdRows::Cursor final : public etcd::RowCursor {
 };
 
 std::unique_ptr<etcd::RowCursor> EtcdRows::Open(const etcd::RowRange& range) const {
-  return std::make_unique<Cursor>(engine_, written_, range);
+  return std::make_unique<Cursor>(stored_.engine(), written_, range);
 }
 
 void EtcdRows::Put(std::string_view name, std::string_view value) {

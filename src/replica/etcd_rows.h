@@ -12,9 +12,9 @@
 #include <string>
 #include <string_view>
 
-#include "db/engine.h"
 #include "etcd/rows.h"
 #include "etcd/store.h"
+#include "replica/group_reader.h"
 
 namespace firn {
 
@@ -29,8 +29,8 @@ class EtcdRows final : public etcd::RowStore {
     bool is_wide = false;  // Limited in bytes instead of by `count_max`.
   };
 
-  EtcdRows(const Engine& engine, const Operations& operations)
-      : engine_(engine), operations_(operations) {}
+  EtcdRows(GroupReader& stored, const Operations& operations)
+      : stored_(stored), operations_(operations) {}
 
   Result<std::optional<Row>> Get(std::string_view name) const override;
   std::unique_ptr<etcd::RowCursor> Open(const etcd::RowRange& range) const override;
@@ -50,7 +50,7 @@ class EtcdRows final : public etcd::RowStore {
   using WrittenRows = std::map<std::string, Written, std::less<>>;
   class Cursor;
 
-  const Engine& engine_;
+  GroupReader& stored_;
   const Operations operations_;
   WrittenRows written_;
 };

@@ -11,6 +11,8 @@ namespace firn {
 inline constexpr Lane kReplicaLane{"firn-replica", Lane::Work::kLong};
 // Applies committed entries, which may wait for the store's disk.
 inline constexpr Lane kApplyLane{"firn-apply"};
+// Loads the rows that entries will read once they are committed.
+inline constexpr Lane kPrefetchLane{"firn-prefetch"};
 // Writes and syncs of the log: acknowledgements wait for it.
 inline constexpr Lane kRaftLogLane{"firn-raft-log"};
 // Periodic syncs of the log at process durability.

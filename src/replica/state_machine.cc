@@ -11,6 +11,7 @@
 #include "etcd/command.h"
 #include "raft/message.h"
 #include "replica/etcd_rows.h"
+#include "replica/group_reader.h"
 #include "replica/historical_reader.h"
 #include "wal/operations.h"
 
@@ -40,7 +41,8 @@ struct StateMachine::Group {
   bool is_wide = false;
   bool trims_history = false;
   std::uint64_t etcd_count_max = kGroupOperationsMax;  // What the other commands leave.
-  std::optional<EtcdRows> etcd_rows;                   // Set if the group has etcd commands.
+  std::optional<GroupReader> stored;
+  std::optional<EtcdRows> etcd_rows;  // Set if the group has etcd commands.
   std::vector<etcd::LeaseChange> lease_changes;
   // Only kept for a group that has conditions. Views of the entry.
   std::unordered_map<std::string_view, Written> written;
@@ -101,6 +103,7 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
     for (const Command& command : commands) {
       group.Reserve(command);
     }
+    group.stored.emplace(*engine_, commands);
     applied.proposal = header.proposal;
     group.is_wide = header.is_wide;
     state_.clock_ms += std::min(header.elapsed_ms, kElapsedMax);
@@ -110,6 +113,7 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
     }
     group.count += sessions_.Expire(state_.clock_ms, group.operations);
     applied.lease_changes = std::move(group.lease_changes);
+    applied.has_read_disk = group.stored->has_read_disk();
   }
   FIRN_CHECK(group.is_wide || group.count < std::uint64_t{1} << kOrdinalBits, group.count);
   state_.revision_floor = group.NextRevision();
@@ -194,11 +198,12 @@ Result<Outcome> StateMachine::RunWrite(const Command& command, Group& group) {
 
 Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
   if (!group.etcd_rows) {
-    group.etcd_rows.emplace(*engine_, EtcdRows::Operations{.encoded = group.operations,
-                                                           .count = group.count,
-                                                           .first_revision = group.first_revision,
-                                                           .count_max = group.etcd_count_max,
-                                                           .is_wide = group.is_wide});
+    group.etcd_rows.emplace(*group.stored,
+                            EtcdRows::Operations{.encoded = group.operations,
+                                                 .count = group.count,
+                                                 .first_revision = group.first_revision,
+                                                 .count_max = group.etcd_count_max,
+                                                 .is_wide = group.is_wide});
   }
   FIRN_TRY_ASSIGN(const etcd::Request request, etcd::DecodeRequest(command.operations));
   const etcd::StoreState before = state_.etcd;
@@ -228,7 +233,7 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
                  .details = etcd::Encode(result)};
 }
 
-Result<bool> StateMachine::Holds(const Condition& condition, const Group& group) const {
+Result<bool> StateMachine::Holds(const Condition& condition, Group& group) {
   if (condition.kind == Condition::Kind::kNone) {
     return true;
   }
@@ -238,7 +243,7 @@ Result<bool> StateMachine::Holds(const Condition& condition, const Group& group)
     value = found->second.value;
     revision = found->second.revision;
   } else {
-    FIRN_TRY_ASSIGN(TracedRead read, engine_->Get(condition.key, {}));
+    FIRN_TRY_ASSIGN(TracedRead read, group.stored->Get(condition.key));
     value = std::move(read.value);
     revision = read.sequence.value;
   }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Applies committed entries to the engine in order and deterministically, so every node has the
 // same data and revisions. An operation's revision is (entry index << 16 | position in the entry),
-// and is also its sequence number in the engine. Each entry is one memtable write; only a condition
-// on an uncached key waits for the disk. A wide group may use more than 65,536 revisions. Later
+// and is also its sequence number in the engine. Each entry is one memtable write; only reads of
+// uncached rows wait for the disk. A wide group may use more than 65,536 revisions. Later
 // entries then continue after its last one, until their index has caught up.
 //
 // Not thread-safe, but any thread may read the engine.
@@ -36,6 +36,7 @@ class StateMachine {
     std::uint64_t proposal = 0;                      // 0: the entry carries no group.
     std::vector<Outcome> outcomes;                   // One per command.
     std::vector<etcd::LeaseChange> lease_changes{};  // For lessor().
+    bool has_read_disk = false;
   };
   // Applies the next entry, which must be kData. Errors are fatal: an entry cannot be skipped.
   Result<Applied> Apply(const LogEntry& entry);
@@ -83,7 +84,7 @@ class StateMachine {
   SessionTable::Use UseBy(const Author& author) const {
     return {.user = author.user, .now_ms = state_.clock_ms};
   }
-  Result<bool> Holds(const Condition& condition, const Group& group) const;
+  static Result<bool> Holds(const Condition& condition, Group& group);
   Outcome Write(const Command& command, Group& group);
   Result<Outcome> RunEtcd(const Command& command, Group& group);
   Result<void> Commit(const Group& group);
