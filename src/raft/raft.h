@@ -122,7 +122,8 @@ class Raft {
   LogWrite& BeginWrite();
   void FinishWrite();
 
-  // Entries up to here are committed and durable on this node (I-R1).
+  // Entries up to here are committed and durable on this node. An owner that can restart its log
+  // behind its state machine may go on to commit(), except for membership changes (I-R1).
   LogIndex AppliableIndex() const;
   // For a membership entry, before OnApplied. kInvalidArgument if the change is impossible.
   Result<void> ApplyChange(const MembershipChange& change);

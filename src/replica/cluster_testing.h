@@ -184,12 +184,15 @@ class TestCluster {
   void RunTasks(TestReplica& node) {
     SteppedScheduler& scheduler = node.scheduler();
     scheduler.HoldLane(kApplyLane, node.apply_idle > 0 && random_.Below(100) < node.apply_idle);
+    const auto write_age = node.driver().write_overdue_ticks() * kTickMs;
+    scheduler.HoldLane(kRaftLogLane, write_age < node.sync_ms);
     for (int task = 0; task < 4 && !node.disk_is_stuck &&
                        random_.Below(100) >= std::max(fault_rates.disk_idle, node.disk_idle);
          ++task) {
       scheduler.RunOne();
     }
     scheduler.HoldLane(kApplyLane, false);
+    scheduler.HoldLane(kRaftLogLane, false);
   }
   bool IsIsolated(NodeId id) const { return std::ranges::find(isolated, id) != isolated.end(); }
 

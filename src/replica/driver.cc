@@ -16,6 +16,9 @@ namespace {
 // While a write is in flight, queued commands are proposed only once they reach this size.
 constexpr std::uint64_t kGroupBytesEager = 64 << 10;
 
+// A leader whose own disk is the slow one holds at most this much for its next write.
+constexpr std::uint64_t kUnwrittenBytesMax = std::uint64_t{16} << 20;
+
 // The progress of peers is copied for the status every few ticks.
 constexpr std::uint64_t kProgressTicks = 4;
 
@@ -434,7 +437,7 @@ Result<void> Driver::Turn() {
   return checker_.Turn(replica_state().membership);
 }
 
-// While a write is in flight, only a large group is worth an entry.
+// While an uncommitted entry is being written, only a large group is worth another.
 void Driver::ProposeGroup() {
   // A leader appends nothing behind its own removal. With the longest log it would refuse the votes
   // that the others need, and could not campaign itself. Nor does it append to a damaged log.
@@ -443,8 +446,9 @@ void Driver::ProposeGroup() {
       log_damage()) {
     return;
   }
-  if (!is_leader() || !proposals_.IsGroupDue() ||
-      (writing_ != nullptr && proposals_.waiting_bytes() < kGroupBytesEager)) {
+  const bool is_waiting = writing_ != nullptr && raft_->commit() < raft_->log().LastIndex();
+  if (!is_leader() || !proposals_.IsGroupDue() || proposed_bytes_ >= kUnwrittenBytesMax ||
+      (is_waiting && proposals_.waiting_bytes() < kGroupBytesEager)) {
     return;
   }
   // Backpressure from compaction (I-C4) delays proposals. Delaying applies would block reads too.
@@ -456,6 +460,7 @@ void Driver::ProposeGroup() {
   const std::size_t bytes = group.size();
   const ProposalStatus status = raft_->Propose(std::move(group));
   if (status == ProposalStatus::kAppended) {
+    proposed_bytes_ += bytes;
     if (const auto delay = engine()->ChargeNonBlockingWrite(bytes)) {
       throttled_until_ = clock_.Now() + *delay;
     }
@@ -476,6 +481,7 @@ void Driver::BeginWrite() {
     return;
   }
   LogWrite& write = raft_->BeginWrite();
+  proposed_bytes_ = 0;
   for (const LogEntry& entry : write.entries) {
     prefetcher_.Add(entry);
   }
@@ -555,8 +561,15 @@ Result<void> Driver::FinishWrite(Result<RaftLog::Places> written) {
   return {};
 }
 
+// A leader does not wait for its own disk once a quorum has a group. Its tables may then be ahead
+// of its log after a crash, and the log restarts behind them, as after a snapshot (I-R1).
+bool Driver::IsAppliable(LogIndex index) const {
+  return index <= raft_->AppliableIndex() || (is_leader() && index <= raft_->commit() &&
+                                              raft_->log().KindAt(index) == EntryKind::kData);
+}
+
 bool Driver::MayApply() const {
-  return !applier_.is_busy() && applied() < raft_->AppliableIndex() && engine()->HasRoom() &&
+  return !applier_.is_busy() && IsAppliable(applied().Next()) && engine()->HasRoom() &&
          !is_store_broken_ && !is_next_entry_unreadable_ && replacer_.undecided() == nullptr &&
          !replacer_.is_about_to_switch(applied());
 }
@@ -579,12 +592,13 @@ Result<void> Driver::ApplyCommitted() {
 
 std::vector<StoredEntry> Driver::NextBatch() const {
   std::vector<StoredEntry> batch;
-  const LogIndex first = applied().Next();
-  const LogIndex last = raft_->AppliableIndex();
-  for (LogIndex index = first; index <= last && log().KindAt(index) == EntryKind::kData &&
-                               log().BytesOf(first, index) < kAppliedBytesPerBatch;
+  std::uint64_t bytes = 0;
+  for (LogIndex index = applied().Next(); bytes < kAppliedBytesPerBatch && IsAppliable(index) &&
+                                          raft_->log().KindAt(index) == EntryKind::kData;
        index = index.Next()) {
-    batch.push_back(log().Find(index));
+    const LogEntry* unwritten = raft_->log().FindUnwritten(index);
+    batch.push_back(unwritten != nullptr ? StoredEntry{*unwritten, {}} : log().Find(index));
+    bytes += unwritten != nullptr ? unwritten->data.size() : log().BytesOf(index, index.Next());
     if (checker_.IsComparedAt(index)) {
       break;
     }
@@ -658,7 +672,7 @@ Result<void> Driver::OnApplyFailed(LogIndex index, const Error& error) {
 
 // The engine cannot see this wait, because the driver never blocks in it.
 void Driver::CountStall() {
-  const bool is_stalled = applied() < raft_->AppliableIndex() && !engine()->HasRoom();
+  const bool is_stalled = IsAppliable(applied().Next()) && !engine()->HasRoom();
   if (!is_stalled && !stall_counted_to_) {
     return;
   }

@@ -182,6 +182,7 @@ class Driver final : private RaftHost {
   Result<void> FinishWrite(Result<RaftLog::Places> written);
 
   Result<void> ApplyCommitted();
+  bool IsAppliable(LogIndex index) const;
   bool MayApply() const;
   std::vector<StoredEntry> NextBatch() const;
   Result<void> FinishBatch(const Applier::Batch& batch);
@@ -224,8 +225,9 @@ class Driver final : private RaftHost {
   std::optional<std::chrono::nanoseconds> stall_counted_to_;  // Set while applying is stalled.
   std::optional<std::chrono::nanoseconds> throttled_until_;   // No proposals before this time.
 
-  LogWrite* writing_ = nullptr;  // From Raft::BeginWrite to FinishWrite.
-  bool retry_write_ = false;     // The disk was full; retry at the next tick.
+  LogWrite* writing_ = nullptr;       // From Raft::BeginWrite to FinishWrite.
+  std::uint64_t proposed_bytes_ = 0;  // Since the last write began.
+  bool retry_write_ = false;          // The disk was full; retry at the next tick.
   VoteRecord durable_vote_ = node_.vote_file->record();
   bool is_unsynced_ = false;  // Entries were written since SyncLogPeriodically last started a sync.
   LogIndex newest_change_;    // The last membership change applied in this run.

@@ -53,5 +53,42 @@ TEST_F(SlowMembers, ALeaderWhoseStoreHangsKeepsReplicating) {
   EXPECT_EQ(write.reply->status, CommandStatus::kDone);
 }
 
+TEST_F(SlowMembers, ALeaderAnswersWithoutWaitingForItsOwnDisk) {
+  const int healthy = WriteFor(kSecond);
+  first_.sync_ms = 400;
+  EXPECT_GE(WriteFor(5 * kSecond), 4 * healthy);
+  EXPECT_TRUE(HadNoElection());
+}
+
+TEST_F(SlowMembers, ALeaderRestartsFromTablesThatAreAheadOfItsLog) {
+  first_.sync_ms = 10'000;
+  ASSERT_GT(WriteFor(30), 0);
+  const std::optional<std::string> value = ValueAt(first_, "key");
+  first_.scheduler().HoldLane(kRaftLogLane, true);
+  first_.machine().engine().Flush().value();
+  first_.scheduler().HoldLane(kRaftLogLane, false);
+  ASSERT_GT(first_.machine().engine().AppliedIndex(), first_.durable_last().value);
+  first_.LosePower(world_.random());
+  first_.sync_ms = 0;
+  first_.Start();
+  EXPECT_EQ(ValueAt(first_, "key"), value);
+  EXPECT_EQ(cluster_.Put("filled", "later").status, CommandStatus::kDone);
+  cluster_.ExpectSame(first_.id().value);
+  EXPECT_EQ(first_.installs(), 0u);
+}
+
+TEST_F(SlowMembers, ALeaderHoldsABoundedAmountForItsStuckDisk) {
+  first_.sync_ms = 10'000;
+  const LogIndex before = first_.durable_last();
+  const Write& write = cluster_.client.Put(first_, "key", std::string(17 << 20, 'v'));
+  world_.Step();
+  const Write& second = cluster_.client.Put(first_, "key", write.value);
+  ASSERT_TRUE(world_.StepUntil([&] { return write.reply.has_value(); }, kSecond / 2));
+  cluster_.client.Put(first_, "key", "third");
+  world_.Steps(kSecond / 4);
+  ASSERT_FALSE(second.reply && second.reply->status != CommandStatus::kDone);
+  EXPECT_EQ(first_.driver().raft().log().LastIndex().value, before.value + 2);
+}
+
 }  // namespace
 }  // namespace firn::driver_health_test

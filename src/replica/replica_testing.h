@@ -75,6 +75,7 @@ class TestReplica : private DriverHost {
   // simulates a request that arrives just as it resumes.
   bool is_paused = false;
   unsigned disk_idle = 0;         // Overrides FaultRates::disk_idle if higher.
+  unsigned sync_ms = 0;           // How long a write of the log takes, rounded to ticks.
   unsigned apply_idle = 0;        // Chance that applying waits for a read in a step, in percent.
   std::function<void()> on_stop;  // Called before any stop or crash. May be null.
   std::vector<std::string> Listing() { return memory_->List(kNodeDirectory).value(); }

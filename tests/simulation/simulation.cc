@@ -126,6 +126,7 @@ class World {
       cluster_.node(id).disk_idle = random_.OneIn(4) ? 97 : 0;
       cluster_.node(id).disk_is_stuck = random_.OneIn(12);
       cluster_.node(id).is_paused = random_.OneIn(12);
+      cluster_.node(id).sync_ms = random_.OneIn(6) ? 400 : 0;
       cluster_.node(id).apply_idle = random_.OneIn(12) ? 100 : random_.OneIn(6) ? 90 : 0;
     }
     if (random_.Below(8) < calmness_) {
@@ -332,6 +333,7 @@ class World {
       cluster_.node(id).disk_idle = 0;
       cluster_.node(id).disk_is_stuck = false;
       cluster_.node(id).is_paused = false;
+      cluster_.node(id).sync_ms = 0;
       cluster_.node(id).apply_idle = 0;
       if (cluster_.node(id).is_up()) {
         cluster_.node(id).files().ClearFaults();
