@@ -41,6 +41,7 @@ struct PeerProgress {
 
   NodeId id{};
   LogIndex match{};             // The member has our log up to here on its disk.
+  LogIndex applied{};           // As last reported. 0 from earlier releases.
   LogIndex next{};              // The next entry to send.
   LogIndex pending_snapshot{};  // Its index, in kSnapshot.
   bool is_learner = false;

@@ -184,7 +184,12 @@ void Raft::OnReply(PeerProgress& peer, const RaftMessage& reply) {
     reply.is_rejection ? OnAppendRejected(peer, reply) : OnAppendAccepted(peer, reply.index);
   } else if (is(RaftRole::kLeader, kHeartbeatReply)) {
     peer.recently_active = reply.context != kVoteLostContext;
-    reply.is_rejection ? OnDoubtReported(peer, reply) : void(peer.doubt = {});
+    if (reply.is_rejection) {
+      OnDoubtReported(peer, reply);
+    } else {
+      peer.doubt = {};
+      peer.applied = reply.index;
+    }
     OnHeartbeatReply(peer, reply);
   } else if (is(RaftRole::kFollower, kReadIndexReply)) {
     host_.OnReadIndex(reply.index, ReadContextOf(reply));
@@ -507,6 +512,12 @@ void Raft::OnHeartbeat(const RaftMessage& message) {
   CommitUpTo(message.commit);
   RaftMessage reply = MessageTo(message.from, kHeartbeatReply);
   reply.context = message.context;
+  if (config_.heartbeats_carry_progress) {
+    reply.index = applied_;
+    if (message.hint == LogIndex{}) {  // Not the echo of a doubt that has ended since.
+      announced_commit_ = std::max(announced_commit_, message.index);
+    }
+  }
   Send(reply);
 }
 
@@ -578,6 +589,8 @@ void Raft::BroadcastHeartbeat() {
       heartbeat.hint = {peer.doubt.id};
       heartbeat.log_term = log_.last().term;
       heartbeat.index = log_.last().index;
+    } else if (config_.heartbeats_carry_progress) {
+      heartbeat.index = commit();
     }
     Send(heartbeat);
   }

@@ -54,6 +54,8 @@ struct RaftConfig {
   bool pre_vote = true;      // §9.6
   bool check_quorum = true;  // §6.2, and followers of a live leader ignore candidates (§4.2.3).
   bool rejections_carry_commit = true;  // Of votes. etcd's Raft has no such rule.
+  // Heartbeats carry the leader's commit index, and their replies the applied index. Not in etcd's.
+  bool heartbeats_carry_progress = true;
 
   // Byte limits count the data of entries, and one entry always fits.
   std::uint64_t message_bytes_max = std::uint64_t{1} << 20;
@@ -152,6 +154,8 @@ class Raft {
   bool is_leader() const { return state_.role == RaftRole::kLeader; }
   Term term() const { return state_.hard.term; }
   LogIndex commit() const { return state_.hard.commit; }
+  // The highest commit index that a leader has announced. The log may not reach it yet.
+  LogIndex known_commit() const { return std::max(commit(), announced_commit_); }
   LogIndex applied() const { return applied_; }
   const LogOverlay& log() const { return log_; }
   const Membership& membership() const { return membership_; }
@@ -242,6 +246,7 @@ class Raft {
   Term written_term_;  // As of the last BeginWrite.
   LogOverlay log_;
   LogIndex applied_;
+  LogIndex announced_commit_;
   Membership membership_;
   std::vector<PeerProgress> peers_;
   std::string buffer_;  // The message being sent.

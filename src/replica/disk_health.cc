@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/disk_health.h"
 
-#include <algorithm>
 #include <string>
 
 namespace firn {
@@ -10,6 +9,8 @@ namespace {
 // Election timeouts between attempts to hand over by a leader that is low on space. It still serves
 // deletes, and the disks of a cluster tend to fill together.
 constexpr std::uint64_t kLowSpaceHandOverInterval = 120;
+// Election timeouts after which a write counts as hung, and no longer as slow.
+constexpr std::uint64_t kHungWriteTimeout = 10;
 
 }  // namespace
 
@@ -31,15 +32,16 @@ Result<DiskHealth::Verdict> DiskHealth::Tick(const Activity& activity) {
   full_ticks_ = IsFull() ? full_ticks_ + 1 : 0;
   low_ticks_ = IsLowOnSpace() && activity.is_leader ? low_ticks_ + 1 : 0;
   const std::uint64_t timeout = context_.config.election_ticks;
-  const std::uint64_t overdue_ticks = std::max(write_ticks_, full_ticks_);
   const bool should_hand_over =
-      overdue_ticks == timeout || (low_ticks_ == timeout && ticks_ >= next_low_space_hand_over_);
+      full_ticks_ == timeout || (low_ticks_ == timeout && ticks_ >= next_low_space_hand_over_);
   if (should_hand_over) {
     next_low_space_hand_over_ = ticks_ + kLowSpaceHandOverInterval * timeout;
   }
   low_ticks_ %= timeout;
   RefillReserve(activity.is_log_damaged);
-  return Verdict{.is_stalled = overdue_ticks >= 2 * timeout, .should_hand_over = should_hand_over};
+  return Verdict{
+      .is_stalled = write_ticks_ >= kHungWriteTimeout * timeout || full_ticks_ >= 2 * timeout,
+      .should_hand_over = should_hand_over};
 }
 
 // The store's reserve comes first: a compaction may be about to use the free space.

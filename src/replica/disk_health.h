@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Judges a node's disk: stalled, full, or low on space. A leader with a stalled or full disk
-// prevents the election of a healthy one, so it first transfers leadership and, failing that, steps
-// down. A lasting stall stops the node; a full disk does not, since space may be freed.
+// Judges a node's disk: hung, full, or low on space. A leader with a hung or full disk prevents the
+// election of a healthy one, so it steps down if no member has taken over. A lasting hang stops the
+// node; a full disk does not, since space may be freed. MemberLags judges disks that are only slow.
 //
 // Runs on the driver's thread. The log's reserve is refilled on the log lane.
 #pragma once
@@ -28,8 +28,8 @@ class DiskHealth {
     bool is_log_damaged = false;  // It is about to be reopened, so no task may start on it.
   };
   struct Verdict {
-    bool is_stalled = false;  // For Raft::ReportDisk.
-    bool should_hand_over = false;
+    bool is_stalled = false;        // For Raft::ReportDisk.
+    bool should_hand_over = false;  // For lack of space.
   };
   // kIo once a write has been in flight for DriverConfig::disk_timeout_ticks.
   Result<Verdict> Tick(const Activity& activity);

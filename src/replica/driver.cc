@@ -2,6 +2,7 @@
 #include "replica/driver.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "base/check.h"
@@ -27,8 +28,8 @@ constexpr std::uint64_t kChangeTimeout = 10;  // Election timeouts.
 // Sync interval at process durability: 100 ms at the server's tick rate.
 constexpr std::uint64_t kSyncTicks = 2;
 
-// Election timeouts for which a leader may apply nothing before it hands over: longer than a flush
-// takes on a busy disk.
+// Election timeouts for which a node may apply nothing before it counts as stale: longer than a
+// flush takes on a busy disk.
 constexpr std::uint64_t kApplyStallTimeout = 8;
 // Election timeouts between an unfit leader's attempts to hand over. Each one pauses writes.
 constexpr std::uint64_t kHandOverInterval = 6;
@@ -104,11 +105,7 @@ Driver::~Driver() {
 Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   ++ticks_;
   FIRN_TRY(engine()->CheckWritable());
-  // The election timer waits for this node's vote, or a slow disk would lose every election.
-  if (state_.hard.vote == NodeId{} ||
-      (state_.hard.term == durable_vote_.term && state_.hard.vote == durable_vote_.vote)) {
-    raft_->Tick();
-  }
+  TickRaft();
   FIRN_TRY(WatchDisk());
   WatchStore();
   WatchLog();
@@ -138,6 +135,20 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   replacer_.SweepRetired();
   is_maintenance_due_ = true;
   return SyncLogPeriodically();
+}
+
+// The election timer waits for this node's vote, or a slow disk would lose every election. A
+// candidate then waits as long again, because the disks of the voters may be as slow as its own.
+void Driver::TickRaft() {
+  if (state_.hard.vote != NodeId{} &&
+      (state_.hard.term != durable_vote_.term || state_.hard.vote != durable_vote_.vote)) {
+    ++vote_ticks_;
+  } else if (state_.role == RaftRole::kCandidate && vote_ticks_ > 0) {
+    --vote_ticks_;
+  } else {
+    vote_ticks_ = 0;
+    raft_->Tick();
+  }
 }
 
 void Driver::Receive(NodeId from, PeerMessageKind kind, std::string_view bytes) {
@@ -318,6 +329,7 @@ void Driver::NoteState() {
   if (begins) {
     inherited_change_ = raft_->LastChangeUpTo(raft_->log().LastIndex());
     leases_.BeginToLead();
+    lags_.Reset();
     NoteProgress();
   }
 }
@@ -329,22 +341,26 @@ void Driver::FinishChange(CommandStatus status) {
 }
 
 void Driver::TransferLeadership(NodeId to) {
-  if (!is_leader()) {
-    return;
+  if (is_leader()) {
+    raft_->TransferLeadership(to != NodeId{} ? to : PickSuccessor([](NodeId) { return true; }));
   }
-  if (to == NodeId{}) {
-    NoteProgress();
-    std::pair<bool, LogIndex> best;
-    for (const PeerProgress& peer : progress_) {
-      const std::pair fitness(!repair_.IsDamaged(peer.id), peer.match);
-      if (!peer.is_learner && peer.recently_active && peer.id != config_.id && peer.doubt.id == 0 &&
-          (fitness.first || !store_damage_) && (to == NodeId{} || fitness > best)) {
-        to = peer.id;
-        best = fitness;
-      }
+}
+
+NodeId Driver::PickSuccessor(const std::function<bool(NodeId)>& is_eligible) {
+  NoteProgress();
+  NodeId successor;
+  std::tuple<bool, bool, LogIndex> best;
+  for (const PeerProgress& peer : progress_) {
+    const bool is_intact = !repair_.IsDamaged(peer.id);
+    const std::tuple fitness(is_intact, lags_.KeepsUp(peer.id), peer.match);
+    if (!peer.is_learner && peer.recently_active && peer.id != config_.id && peer.doubt.id == 0 &&
+        (is_intact || !store_damage_) && is_eligible(peer.id) &&
+        (successor == NodeId{} || fitness > best)) {
+      successor = peer.id;
+      best = fitness;
     }
   }
-  raft_->TransferLeadership(to);
+  return successor;
 }
 
 // The snapshot message may have been lost, so Raft must resend it. A peer that is already fetching
@@ -785,7 +801,8 @@ void Driver::ReceiveChunk(NodeId from, const Chunk& chunk) {
 void Driver::WatchStore() {
   repair_.Tick();
   const bool has_applied = std::exchange(applied_at_tick_, applied()) != applied();
-  apply_stall_ticks_ = has_applied || applied() >= raft_->commit() ? 0 : apply_stall_ticks_ + 1;
+  apply_stall_ticks_ =
+      has_applied || applied() >= raft_->known_commit() ? 0 : apply_stall_ticks_ + 1;
   leases_.SetPaused(apply_stall_ticks_ > 0);
   if (!is_store_broken_) {
     store_damage_ = engine()->damage();
@@ -820,20 +837,31 @@ Result<void> Driver::ReopenDamagedLog() {
   return StartRaft();
 }
 
+bool Driver::is_stale() const {
+  return has_other_voters() && apply_stall_ticks_ >= kApplyStallTimeout * config_.election_ticks;
+}
+
 bool Driver::is_apply_stuck() const {
-  return is_store_broken_ || (has_other_voters() && !disk_.IsFull() &&
-                              apply_stall_ticks_ >= kApplyStallTimeout * config_.election_ticks);
+  return is_store_broken_ || (is_stale() && !disk_.IsFull() && !is_fetching());
 }
 
 // It does not step down: the other members may be no better off.
 void Driver::HandOverIfUnfit() {
   if (!is_leader()) {
     next_hand_over_ = std::min(next_hand_over_, ticks_ + config_.election_ticks);
-  } else if ((store_damage_ || log_damage() || is_apply_stuck()) && ticks_ >= next_hand_over_) {
-    TransferLeadership({});
-    if (raft_->transferee() != NodeId{}) {
-      next_hand_over_ = ticks_ + kHandOverInterval * config_.election_ticks;
-    }
+    return;
+  }
+  lags_.Tick({.last = raft_->log().LastIndex(), .commit = raft_->commit(), .applied = applied()},
+             raft_->peers());
+  const bool is_damaged = store_damage_ || log_damage();
+  if ((!is_damaged && !lags_.is_leader_behind()) || ticks_ < next_hand_over_) {
+    return;
+  }
+  raft_->TransferLeadership(PickSuccessor([&](NodeId peer) {
+    return is_damaged || (lags_.IsFarAheadOfLeader(peer) && !repair_.IsDamaged(peer));
+  }));
+  if (raft_->transferee() != NodeId{}) {
+    next_hand_over_ = ticks_ + kHandOverInterval * config_.election_ticks;
   }
 }
 

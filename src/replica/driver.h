@@ -45,6 +45,7 @@
 #include "replica/lease_keeper.h"
 #include "replica/log_scrubber.h"
 #include "replica/log_trimmer.h"
+#include "replica/member_lags.h"
 #include "replica/node_opener.h"
 #include "replica/proposals.h"
 #include "replica/read_index_queue.h"
@@ -134,7 +135,11 @@ class Driver final : private RaftHost {
   const std::optional<Error>& log_damage() const { return scrubber_.damage(); }
   // Why the node is in doubt about its log or its vote (I-R32), or null.
   const std::string* doubt() const { return raft_->loss() ? &node_.loss_reason : nullptr; }
-  // Whether the store is too damaged to apply entries, or has applied none for a long time.
+  // Whether the node knows of committed entries and has applied none for a long time, whatever the
+  // cause: its disk, its store, or its connection to the leader.
+  bool is_stale() const;
+  // Whether it is stale although it neither lacks space nor fetches a store, or is too damaged to
+  // apply entries.
   bool is_apply_stuck() const;
 
  private:
@@ -170,6 +175,11 @@ class Driver final : private RaftHost {
   // unreachable since.
   bool IsActive(NodeId peer) const;
 
+  void TickRaft();
+  void HandOverIfUnfit();
+  // The best of the voters that `is_eligible`, or 0.
+  NodeId PickSuccessor(const std::function<bool(NodeId)>& is_eligible);
+
   // After each call that may change Raft's role or term.
   void NoteState();
   // Replies to the pending membership change, if any.
@@ -203,7 +213,6 @@ class Driver final : private RaftHost {
   void WatchStore();
   void WatchLog();
   Result<void> ReopenDamagedLog();
-  void HandOverIfUnfit();
   bool has_other_voters() const { return !raft_->membership().IsSoleVoter(config_.id); }
 
   // Scrubs and trims the log, and reopens a damaged one. Runs between batches, once a tick.
@@ -221,6 +230,7 @@ class Driver final : private RaftHost {
   RaftState state_;
   std::map<NodeId, std::uint64_t> last_heard_;  // Tick of each peer's last Raft message.
   std::uint64_t ticks_ = 0;
+  std::uint64_t vote_ticks_ = 0;  // How long the last vote took to write; counts down again.
   std::vector<PeerProgress> progress_;
   std::optional<std::chrono::nanoseconds> stall_counted_to_;  // Set while applying is stalled.
   std::optional<std::chrono::nanoseconds> throttled_until_;   // No proposals before this time.
@@ -255,6 +265,7 @@ class Driver final : private RaftHost {
   StoreRepair repair_{context_};
   LogScrubber scrubber_{context_, node_};
   StoreReplacer replacer_{context_, node_, scrubber_};
+  MemberLags lags_{config_.id, config_.election_ticks};
   DiskHealth disk_{context_, node_};
   LogTrimmer trimmer_{context_, node_};
   // Declared last: their destructors wait for tasks that use the members above.

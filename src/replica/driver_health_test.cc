@@ -90,5 +90,60 @@ TEST_F(SlowMembers, ALeaderHoldsABoundedAmountForItsStuckDisk) {
   EXPECT_EQ(first_.driver().raft().log().LastIndex().value, before.value + 2);
 }
 
+TEST_F(SlowMembers, SlowSyncsOnAllMembersCauseNoElection) {
+  for (const unsigned sync_ms : {700U, 1'500U, 3'000U}) {
+    for (std::uint64_t id = 1; id <= 3; ++id) {
+      world_.node(id).sync_ms = sync_ms;
+    }
+    EXPECT_GE(WriteFor(12 * kSecond), 12'000 / sync_ms / 2) << sync_ms;
+    EXPECT_TRUE(HadNoElection()) << sync_ms;
+  }
+}
+
+TEST_F(SlowMembers, ElectALeaderThoughVotesTakeLongerThanAnElectionTimeout) {
+  Follower(0).sync_ms = Follower(1).sync_ms = 1'500;
+  first_.Kill();
+  EXPECT_TRUE(world_.StepUntil([&] { return world_.Leader() != nullptr; }, 15 * kSecond));
+}
+
+TEST_F(SlowMembers, ALeaderThatCannotApplyHandsOverToTheMemberThatCan) {
+  first_.apply_idle = Follower(0).apply_idle = 100;
+  WriteFor(6 * kSecond);
+  EXPECT_EQ(world_.Leader(), &Follower(1));
+  EXPECT_GT(WriteFor(10 * kSecond), 0);
+  EXPECT_EQ(TermOf(Follower(1)), term_.Next());
+}
+
+TEST_F(SlowMembers, ALeaderThatCannotApplyStaysIfNoMemberCan) {
+  first_.apply_idle = Follower(0).apply_idle = Follower(1).apply_idle = 100;
+  WriteFor(15 * kSecond);
+  EXPECT_TRUE(HadNoElection());
+  EXPECT_TRUE(first_.driver().is_apply_stuck());
+}
+
+TEST_F(SlowMembers, ASlowLeaderStaysIfTheQuorumNeedsItsDisk) {
+  Follower().Kill();
+  first_.sync_ms = 1'500;
+  EXPECT_GT(WriteFor(15 * kSecond), 0);
+  EXPECT_TRUE(HadNoElection());
+}
+
+TEST_F(SlowMembers, AFollowerThatTheLeaderCannotHearKnowsThatItIsStale) {
+  world_.cut = {{Follower().id(), first_.id()}};
+  world_.Steps(6 * kSecond);
+  EXPECT_FALSE(Follower().driver().is_stale()) << "it has missed nothing";
+  WriteFor(6 * kSecond);
+  EXPECT_TRUE(Follower().driver().is_stale());
+  EXPECT_FALSE(Follower(1).driver().is_stale());
+  world_.cut.clear();
+  EXPECT_TRUE(world_.StepUntil([&] { return !Follower().driver().is_stale(); }));
+}
+
+TEST_F(SlowMembers, AFollowerWhoseLogHangsKnowsThatItIsStale) {
+  Follower().sync_ms = 10'000;
+  WriteFor(6 * kSecond);
+  EXPECT_TRUE(Follower().driver().is_apply_stuck());
+}
+
 }  // namespace
 }  // namespace firn::driver_health_test

@@ -291,11 +291,13 @@ void Replica::Publish(std::optional<Error> failure) {
   status_.write_overdue_ticks = driver_->write_overdue_ticks();
   status_.needs_space = driver_->needs_space();
   status_.checksum = state.checksum;
+  status_.is_stale = driver_->is_stale();
   status_.is_apply_stuck = driver_->is_apply_stuck();
   const std::optional<Error>& damage = driver_->store_damage();
   status_.store_damage = damage ? std::string_view(damage->context) : "";
   status_.doubt = driver_->doubt() != nullptr ? std::string_view(*driver_->doubt()) : "";
-  status_.is_catching_up = catch_up_ != CatchUp::kDone;
+  status_.is_catching_up =
+      catch_up_ != CatchUp::kDone || (status_.is_stale && driver_->is_fetching());
   is_sole_member_ =
       !status_.is_catching_up && !failure && driver_->is_leader() && HasOneMember(state);
   status_.failure = std::move(failure);

@@ -60,12 +60,14 @@ struct ReplicaStatus {
   std::uint64_t write_overdue_ticks = 0;
   bool needs_space = false;    // The disk is full.
   std::uint64_t checksum = 0;  // Covers all applied entries.
-  // Writes that were acknowledged before this process started may still be missing here.
+  // Writes that were acknowledged before this process started may still be missing here, or the
+  // node is stale and fetches a snapshot.
   bool is_catching_up = false;
   std::optional<Error> failure;  // Why the node stopped.
   // These name the file, and are empty if all is well.
   std::string store_damage;  // The store awaits another member's copy.
   std::string doubt;         // The node may have lost entries or its vote, and awaits a leader.
+  bool is_stale = false;     // See Driver.
   bool is_apply_stuck = false;
 };
 

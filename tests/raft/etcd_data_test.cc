@@ -419,6 +419,7 @@ class InteractionRunner {
                               .pre_vote = given.Is("prevote"),
                               .check_quorum = given.Is("checkquorum"),
                               .rejections_carry_commit = false,
+                              .heartbeats_carry_progress = false,
                               .in_flight_messages_max = given.Number("inflight", 1'000),
                               .probe_retry_ticks = 0};
       members_.emplace_back(config, initial, given);

@@ -142,9 +142,11 @@ void EtcdApi::Shutdown(std::chrono::milliseconds drain) {
 
 void EtcdApi::Poll(bool serves) {
   port_->health().SetServing(serves);
-  gate_.Poll(serves || !setup_.replica.Status().is_catching_up);
+  const ReplicaStatus status = setup_.replica.Status();
+  gate_.Poll(serves || !status.is_catching_up);
   setup_.passwords.Poll();
-  setup_.services.open_streams().NoteLeader(setup_.replica.etcd().leader.value != 0);
+  // The watchers of a stale member would hear nothing, just as without a leader.
+  setup_.services.open_streams().NoteLeader(status.raft.leader != NodeId{} && !status.is_stale);
   CompactWhenDue();
   if (serves && !is_published_ && !is_publishing_.exchange(true)) {
     Publish();

@@ -53,8 +53,10 @@ std::optional<HealthProblem> ReadinessProblem(const NodeReport& report) {
     return HealthProblem{"draining", "the node is draining", "point clients at the other members"};
   }
   if (report.replica.is_apply_stuck) {
-    return HealthProblem{"unavailable", "the node cannot apply writes to its store",
-                         "check its disk and its log, and point clients at the other members"};
+    return HealthProblem{
+        "unavailable", "the node cannot apply writes to its store",
+        "check its disk, its log and its connection to the leader, and point clients "
+        "at the other members"};
   }
   if (report.replica.raft.leader == NodeId{}) {
     return HealthProblem{"no_quorum", "no leader is known",

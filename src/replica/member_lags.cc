@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/member_lags.h"
+
+#include <algorithm>
+
+namespace firn {
+namespace {
+
+// In election timeouts. Clients do not wait for the leader's own log, so a brief stall of it is not
+// worth an election. Applying may wait for a flush, which takes longer on a busy disk.
+constexpr std::uint64_t kWriteLagMax = 2;
+constexpr std::uint64_t kApplyLagMax = 8;
+
+// With equal disks, a member that just misses a sync lags twice as much as one that makes it.
+constexpr double kLeadOfSuccessor = 4;
+// A peak is remembered four times as long as it took to build up.
+constexpr double kPeakDecayPerTick = 0.25;
+
+// A minute of ticks. The lag of a member that is down saturates there.
+constexpr std::size_t kSamplesMax = 1'200;
+
+}  // namespace
+
+void MemberLags::Reset() {
+  samples_.clear();
+  peaks_.clear();
+  leader_lag_ = 0;
+  is_leader_behind_ = false;
+}
+
+void MemberLags::Tick(const Leader& leader, std::span<const PeerProgress> members) {
+  ++ticks_;
+  if (samples_.empty() || samples_.back().last < leader.last) {
+    samples_.push_back({ticks_, leader.last});
+  }
+  if (samples_.size() > kSamplesMax) {
+    samples_.pop_front();
+  }
+  for (const PeerProgress& member : members) {
+    const std::uint64_t write_lag = AgeOfEntryAfter(member.match);
+    if (member.id == self_) {
+      const std::uint64_t apply_lag = AgeOfEntryAfter(leader.applied);
+      leader_lag_ = std::max(write_lag, apply_lag);
+      is_leader_behind_ = write_lag >= kWriteLagMax * election_ticks_ ||
+                          apply_lag >= kApplyLagMax * election_ticks_;
+      continue;
+    }
+    const LogIndex applied = member.applied != LogIndex{} ? member.applied : leader.commit;
+    const auto lag = static_cast<double>(std::max(write_lag, AgeOfEntryAfter(applied)));
+    double& peak = peaks_[member.id];
+    peak = std::max(lag, peak - kPeakDecayPerTick);
+  }
+}
+
+std::uint64_t MemberLags::AgeOfEntryAfter(LogIndex index) const {
+  const auto sample = std::ranges::upper_bound(samples_, index, {}, &Sample::last);
+  return sample == samples_.end() ? 0 : ticks_ - sample->tick;
+}
+
+double MemberLags::PeakOf(NodeId member) const {
+  const auto peak = peaks_.find(member);
+  return peak == peaks_.end() ? 0 : peak->second;
+}
+
+bool MemberLags::IsFarAheadOfLeader(NodeId member) const {
+  return kLeadOfSuccessor * PeakOf(member) <= static_cast<double>(leader_lag_);
+}
+
+bool MemberLags::KeepsUp(NodeId member) const {
+  return PeakOf(member) < static_cast<double>(kWriteLagMax * election_ticks_);
+}
+
+}  // namespace firn

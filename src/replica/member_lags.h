@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How far each member is behind the leader's log, in ticks: the age of the oldest entry that it has
+// not yet written, or not yet applied. A leader judges its own health only by comparison with the
+// others, because a slow disk is no reason to hand over to another slow disk (I-R19).
+//
+// Not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <span>
+
+#include "raft/progress.h"
+#include "raft/types.h"
+
+namespace firn {
+
+class MemberLags {
+ public:
+  MemberLags(NodeId self, std::uint64_t election_ticks)
+      : self_(self), election_ticks_(election_ticks) {}
+
+  struct Leader {
+    LogIndex last;
+    LogIndex commit;
+    LogIndex applied;
+  };
+  // Call at each tick of a leader. `members` includes it.
+  void Tick(const Leader& leader, std::span<const PeerProgress> members);
+  // Call when this node begins to lead.
+  void Reset();
+
+  // Whether the leader is so far behind that a better member should take over.
+  bool is_leader_behind() const { return is_leader_behind_; }
+  // Whether the member's recent lags are all a small part of the leader's current one.
+  bool IsFarAheadOfLeader(NodeId member) const;
+  // Whether the member has recently kept up well enough to lead.
+  bool KeepsUp(NodeId member) const;
+
+ private:
+  struct Sample {
+    std::uint64_t tick = 0;
+    LogIndex last;
+  };
+
+  std::uint64_t AgeOfEntryAfter(LogIndex index) const;
+  double PeakOf(NodeId member) const;
+
+  const NodeId self_;
+  const std::uint64_t election_ticks_;
+  std::uint64_t ticks_ = 0;
+  std::deque<Sample> samples_;      // The end of the log at each tick at which it had grown.
+  std::map<NodeId, double> peaks_;  // The highest recent lag of each member.
+  std::uint64_t leader_lag_ = 0;
+  bool is_leader_behind_ = false;
+};
+
+}  // namespace firn
