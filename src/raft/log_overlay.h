@@ -23,7 +23,11 @@ class RaftStorage {
   // From FirstIndex() - 1 to LastIndex(); 0 outside.
   virtual Term TermAt(LogIndex index) const = 0;
   virtual EntryKind KindAt(LogIndex index) const = 0;
-  // Valid until the next call. If the entry cannot be read, the peer gets a snapshot instead.
+  // Whether ViewAt need not wait for a disk. If it would, the storage starts to read the entry, and
+  // its owner calls Raft::ResumeReplication once it has.
+  virtual bool Prepare(LogIndex /*index*/) { return true; }
+  // For a prepared entry. Valid until the next call. If the entry cannot be read, the peer gets a
+  // snapshot instead.
   virtual std::optional<EntryView> ViewAt(LogIndex index) = 0;
 
  protected:
@@ -60,6 +64,9 @@ class LogOverlay {
   // These take an index from FirstIndex() to LastIndex().
   const LogEntry* FindUnwritten(LogIndex index) const;
   EntryKind KindAt(LogIndex index) const;
+  bool Prepare(LogIndex index) {
+    return FindUnwritten(index) != nullptr || storage_.Prepare(index);
+  }
   std::optional<EntryView> ViewAt(LogIndex index);
 
   // Replaces everything from the entry's index on.

@@ -619,14 +619,17 @@ bool Raft::SendAppend(PeerProgress& peer, bool may_carry_entries) {
     SendSnapshot(peer);
     return false;
   }
+  const bool has_entries = may_carry_entries && HasEntriesFor(peer);
+  if (has_entries && !log_.Prepare(peer.next)) {
+    return false;
+  }
   RaftMessage message = MessageTo(peer.id, kAppend);
   message.index = Previous(peer.next);
   message.log_term = log_.TermAt(message.index);
   message.commit = commit();
   MessageWriter writer(message, buffer_);
   PeerProgress::InFlight sent{.last = message.index};
-  const bool has_entries = may_carry_entries && HasEntriesFor(peer);
-  while (has_entries && sent.last < log_.LastIndex()) {
+  while (has_entries && sent.last < log_.LastIndex() && log_.Prepare(sent.last.Next())) {
     const std::optional<EntryView> entry = log_.ViewAt(sent.last.Next());
     if (!entry) {
       SendSnapshot(peer);
@@ -731,6 +734,13 @@ bool Raft::AdvanceCommit() {
   StartReadRounds();
   BroadcastAppend();
   return true;
+}
+
+void Raft::ResumeReplication() {
+  for (PeerProgress& peer : peers_) {
+    while (is_leader() && HasEntriesFor(peer) && SendAppend(peer)) {
+    }
+  }
 }
 
 void Raft::ReportUnreachable(NodeId peer_id) {

@@ -146,6 +146,8 @@ class Raft {
   void StepDown() { ChangeRole(RaftRole::kFollower, term()); }
   // While its disk is stalled a node neither leads nor campaigns, unless it is the only voter.
   void ReportDisk(bool is_stalled);
+  // Sends the entries that the peers have room for. See RaftStorage::Prepare.
+  void ResumeReplication();
   void ReportUnreachable(NodeId peer_id);
   void ReportSnapshot(NodeId peer_id, bool is_installed);
 

@@ -3,7 +3,7 @@ firn_part(replica
   SOURCES applier.cc backup_source.cc checkpoint_fetcher.cc checkpoint_files.cc checkpoint_source.cc
     checkpoint_transfer.cc command.cc consistency_checker.cc disk_health.cc driver.cc
     etcd_rows.cc forwarder.cc group_reader.cc historical_reader.cc identity.cc lease_keeper.cc log_loss.cc
-    log_reserve.cc log_scrubber.cc log_trimmer.cc member.cc member_lags.cc membership_rules.cc node_directory.cc
+    log_read_ahead.cc log_reserve.cc log_scrubber.cc log_trimmer.cc member.cc member_lags.cc membership_rules.cc node_directory.cc
     node_opener.cc proposals.cc raft_log.cc read_index_queue.cc recovery.cc replica.cc
     replica_state.cc restoration.cc row_prefetcher.cc session_table.cc state_machine.cc store_repair.cc
     store_replacer.cc store_size.cc unfinished_node.cc unsynced_marker.cc vote_file.cc

@@ -85,8 +85,8 @@ Result<void> Driver::StartRaft() {
                         .election_ticks = config_.election_ticks,
                         .message_bytes_max = config_.group_bytes_max};
   FIRN_TRY_ASSIGN(
-      raft_,
-      Raft::Start(raft, {hard, state.index, state.membership, durable_vote_.loss}, log(), *this));
+      raft_, Raft::Start(raft, {hard, state.index, state.membership, durable_vote_.loss}, storage_,
+                         *this));
   if (state.membership.IsSoleVoter(config_.id)) {
     raft_->ScheduleElection(1);
   }
@@ -115,6 +115,7 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   leases_.AdvanceClock();
   reads_.Tick();
   forwarder_.Tick();
+  storage_.Tick();
   replacer_.Tick();
   for (const NodeId peer : source_.Tick()) {
     raft_->ReportSnapshot(peer, false);
@@ -429,6 +430,9 @@ Result<void> Driver::Turn() {
   if (!applier_.is_busy() && std::exchange(is_maintenance_due_, false)) {
     FIRN_TRY(MaintainLog());
   }
+  if (storage_.Turn()) {
+    raft_->ResumeReplication();
+  }
   source_.Turn();
   FIRN_TRY_ASSIGN(const bool has_caught_up, replacer_.Turn({.applied = applied(),
                                                             .appliable = raft_->AppliableIndex(),
@@ -727,7 +731,7 @@ std::optional<StateSnapshot> Driver::Snapshot() {
   }
   // The peer must be able to continue from the log, so the snapshot covers unreadable entries too.
   const LogIndex trimmed{log().FirstIndex().value - 1};
-  const LogIndex unreadable = std::min(log().last_unreadable(), applied());
+  const LogIndex unreadable = std::min(storage_.last_unreadable(), applied());
   return source_.Get(engine(), std::max({trimmed, unreadable, newest_change_}));
 }
 
@@ -813,7 +817,7 @@ void Driver::WatchStore() {
 }
 
 void Driver::WatchLog() {
-  if (std::exchange(unreadable_seen_, log().last_unreadable()) < log().last_unreadable()) {
+  if (std::exchange(unreadable_seen_, storage_.last_unreadable()) < storage_.last_unreadable()) {
     scrubber_.Hurry();
   }
   log_damage_ticks_ = log_damage() ? log_damage_ticks_ + 1 : 0;
@@ -825,7 +829,7 @@ Result<void> Driver::ReopenDamagedLog() {
       is_leader() && has_other_voters() && log_damage_ticks_ < 2 * config_.election_ticks;
   if (!log_damage() || may_hand_over || writing_ != nullptr || raft_->HasWrite() ||
       replacer_.has_fetched() || scrubber_.is_busy() || disk_.is_busy() || trimmer_.is_busy() ||
-      sync_.is_in_flight() || !engine()->HasRoom()) {
+      storage_.is_busy() || sync_.is_in_flight() || !engine()->HasRoom()) {
     return {};
   }
   context_.node.warn(log_damage()->context + "; reopening the log");
@@ -834,6 +838,7 @@ Result<void> Driver::ReopenDamagedLog() {
   FIRN_TRY(ReopenLog(context_.node, node_));
   scrubber_.SetDamage(std::nullopt);
   is_next_entry_unreadable_ = false;
+  storage_.Reset();
   return StartRaft();
 }
 

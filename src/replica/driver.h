@@ -43,6 +43,7 @@
 #include "replica/lane_task.h"
 #include "replica/lanes.h"
 #include "replica/lease_keeper.h"
+#include "replica/log_read_ahead.h"
 #include "replica/log_scrubber.h"
 #include "replica/log_trimmer.h"
 #include "replica/member_lags.h"
@@ -226,6 +227,7 @@ class Driver final : private RaftHost {
   const DriverConfig& config_ = context_.config;
   const Clock& clock_ = context_.scheduler.clock();
   NodeParts& node_;
+  LogReadAhead storage_{context_, node_};
   std::unique_ptr<Raft> raft_;
   RaftState state_;
   std::map<NodeId, std::uint64_t> last_heard_;  // Tick of each peer's last Raft message.
@@ -248,7 +250,7 @@ class Driver final : private RaftHost {
   bool is_store_broken_ = store_damage_.has_value();  // It cannot apply the next entry.
   bool is_next_entry_unreadable_ = false;             // Until the log is reopened.
   std::uint64_t log_damage_ticks_ = 0;                // Since the log was found damaged.
-  LogIndex unreadable_seen_;                          // RaftLog::last_unreadable at the last tick.
+  LogIndex unreadable_seen_;                          // The last unreadable entry at the last tick.
   LogIndex applied_at_tick_;
   std::uint64_t apply_stall_ticks_ = 0;  // Since committed entries were last applied.
   std::uint64_t next_hand_over_ = 0;     // A tick.

@@ -145,5 +145,18 @@ TEST_F(SlowMembers, AFollowerWhoseLogHangsKnowsThatItIsStale) {
   EXPECT_TRUE(Follower().driver().is_apply_stuck());
 }
 
+TEST_F(SlowMembers, ALeaderReadsOldEntriesForAPeerOnALane) {
+  Follower().Kill();
+  cluster_.Fill(60, 1'000, "new");  // More than the log caches, and less than it keeps.
+  first_.scheduler().HoldLane(kLogFilesLane, true);
+  Follower().Start();
+  EXPECT_GT(WriteFor(kSecond), 0);
+  EXPECT_EQ(ValueAt(Follower(), "key0"), std::nullopt);
+
+  first_.scheduler().HoldLane(kLogFilesLane, false);
+  cluster_.ExpectSame(Follower().id().value);
+  EXPECT_EQ(Follower().installs(), 0u);
+}
+
 }  // namespace
 }  // namespace firn::driver_health_test

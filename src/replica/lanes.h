@@ -15,6 +15,8 @@ inline constexpr Lane kApplyLane{"firn-apply"};
 inline constexpr Lane kPrefetchLane{"firn-prefetch"};
 // Writes and syncs of the log: acknowledgements wait for it.
 inline constexpr Lane kRaftLogLane{"firn-raft-log"};
+// Reads and deletes old segments of the log.
+inline constexpr Lane kLogFilesLane{"firn-log-files"};
 // Periodic syncs of the log at process durability.
 inline constexpr Lane kLogSyncLane{"firn-log-sync"};
 // Whole-store work: checkpoint transfers and consistency checks.

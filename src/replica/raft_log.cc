@@ -197,7 +197,6 @@ void RaftLog::Adopt(std::span<LogEntry> entries, const Places& places) {
   }
   const LogIndex first = entries.front().index;
   FIRN_CHECK(first > start_.index && first <= LastIndex().Next(), first, LastIndex());
-  viewed_.reset();
   Truncate(first);
   for (std::size_t i = 0; i < entries.size(); ++i) {
     const std::uint64_t size = entries[i].data.size();
@@ -277,15 +276,10 @@ Result<void> RaftLog::Load(StoredEntry& stored) const {
   return {};
 }
 
-std::optional<EntryView> RaftLog::ViewAt(LogIndex index) {
-  if (const Slot& slot = At(index); slot.data) {
-    return EntryView{slot.term, index, slot.kind, *slot.data};
-  }
-  if (Result<LogEntry> entry = Read(index)) {
-    return viewed_.emplace(*std::move(entry)).view();
-  }
-  last_unreadable_ = std::max(last_unreadable_, index);
-  return std::nullopt;
+std::optional<EntryView> RaftLog::ViewCached(LogIndex index) const {
+  const Slot& slot = At(index);
+  return slot.data ? std::optional(EntryView{slot.term, index, slot.kind, *slot.data})
+                   : std::nullopt;
 }
 
 void RaftLog::Trim(LogIndex index) {

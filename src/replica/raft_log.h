@@ -20,7 +20,6 @@
 #include "env/file_system.h"
 #include "env/two_slot_file.h"
 #include "firn/result.h"
-#include "raft/log_overlay.h"
 #include "raft/types.h"
 #include "wal/log.h"
 #include "wal/log_replay.h"
@@ -67,7 +66,7 @@ struct StoredEntry {
   std::optional<LogPlace> place;  // Empty once `entry` has its data.
 };
 
-class RaftLog final : public RaftStorage {
+class RaftLog {
  public:
   // kCorruption for a bad record (naming the file and offset) or a gap between `flushed` and the
   // first entry. kUnsupported, kIo, kNoSpace.
@@ -103,12 +102,12 @@ class RaftLog final : public RaftStorage {
   // Moves in the entries that Write made durable. The first must be at most LastIndex() + 1.
   void Adopt(std::span<LogEntry> entries, const Places& places);
 
-  LogIndex FirstIndex() const override { return start_.index.Next(); }
-  LogIndex LastIndex() const override { return {start_.index.value + slots_.size()}; }
+  LogIndex FirstIndex() const { return start_.index.Next(); }
+  LogIndex LastIndex() const { return {start_.index.value + slots_.size()}; }
   // Returns 0 outside [FirstIndex() - 1, LastIndex()].
-  Term TermAt(LogIndex index) const override;
+  Term TermAt(LogIndex index) const;
   // The index must be in the log.
-  EntryKind KindAt(LogIndex index) const override { return At(index).kind; }
+  EntryKind KindAt(LogIndex index) const { return At(index).kind; }
   // The highest commit index found when the log was opened.
   LogIndex recovered_commit() const { return recovered_commit_; }
 
@@ -117,9 +116,8 @@ class RaftLog final : public RaftStorage {
   // Read in two steps. Find does no I/O. Load is thread-safe.
   StoredEntry Find(LogIndex index) const;
   Result<void> Load(StoredEntry& stored) const;
-  std::optional<EntryView> ViewAt(LogIndex index) override;
-  // The highest index that ViewAt failed to read, or 0.
-  LogIndex last_unreadable() const { return last_unreadable_; }
+  // Empty if the entry is not cached. Valid until the log changes.
+  std::optional<EntryView> ViewCached(LogIndex index) const;
 
   // Payload bytes of the entries [low, high), clamped to the log.
   std::uint64_t BytesOf(LogIndex low, LogIndex high) const;
@@ -183,8 +181,6 @@ class RaftLog final : public RaftStorage {
   std::uint64_t bytes_ = 0;
   WalNumber start_segment_;  // The segment that holds start_.
   LogIndex recovered_commit_;
-  LogIndex last_unreadable_;
-  std::optional<LogEntry> viewed_;  // The entry that ViewAt last read from disk.
 };
 
 // The payload of a log record. Start records have no data.
