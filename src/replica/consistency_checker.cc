@@ -3,6 +3,7 @@
 #include "replica/consistency_checker.h"
 
 #include <algorithm>
+#include <bit>
 #include <memory>
 #include <utility>
 
@@ -17,6 +18,10 @@ namespace {
 
 // Comparison points to keep. A node that lags further is compared at later ones.
 constexpr std::size_t kPointsMax = 64;
+
+// The interval between row hashes doubles with the size of the store from here on, so that the
+// bytes read for each entry stay constant. Members of different sizes meet at the longer interval.
+constexpr std::uint64_t kBytesPerRowInterval = std::uint64_t{256} << 20;
 
 }  // namespace
 
@@ -58,12 +63,18 @@ std::function<Result<std::uint64_t>()> PrepareRowHash(const Engine& engine, Rete
   };
 }
 
+std::uint64_t RowHashInterval(std::uint64_t shortest, std::uint64_t store_bytes) {
+  return shortest * std::bit_ceil(store_bytes / kBytesPerRowInterval + 1);
+}
+
 void ConsistencyChecker::NoteApplied(const StateMachine& machine) {
   const ReplicaState& state = machine.state();
   if (state.index.value % context_.config.history_checksum_interval == 0) {
     Announce({ChecksumReport::Kind::kHistory, state.index, state.checksum}, state.membership);
   }
-  if (state.index.value % context_.config.row_checksum_interval == 0 && !hash_.is_in_flight()) {
+  const std::uint64_t interval = context_.config.row_checksum_interval;
+  if (state.index.value % interval == 0 && !hash_.is_in_flight() &&
+      state.index.value % RowHashInterval(interval, machine.engine().store_size().total) == 0) {
     hashing_ = state.index;
     hash_.Start([engine = machine.shared_engine(),
                  hash = PrepareRowHash(machine.engine(), RetentionOf(state))] { return hash(); });

@@ -42,6 +42,9 @@ Result<ChecksumReport> DecodeChecksumReport(std::string_view bytes);
 std::function<Result<std::uint64_t>()> PrepareRowHash(const Engine& engine,
                                                       Retention retention = {});
 
+// The entries between two row hashes of a store of this size: `shortest` times a power of two.
+std::uint64_t RowHashInterval(std::uint64_t shortest, std::uint64_t store_bytes);
+
 class ConsistencyChecker {
  public:
   explicit ConsistencyChecker(const DriverContext& context) : context_(context) {}

@@ -116,6 +116,15 @@ TEST(ConsistencyChecker, ANodeWhoseRowsHaveChangedStopsItself) {
       << stopped->second.context;
 }
 
+TEST(RowHashInterval, KeepsTheBytesReadForEachEntryBounded) {
+  constexpr std::uint64_t kShortest = DriverConfig().row_checksum_interval;
+  EXPECT_EQ(RowHashInterval(kShortest, 0), kShortest);
+  for (std::uint64_t bytes = 1'000'000; bytes < 1'000'000'000'000; bytes *= 10) {
+    EXPECT_LE(bytes / RowHashInterval(kShortest, bytes), 256u) << bytes;
+    EXPECT_EQ(RowHashInterval(kShortest, 10 * bytes) % RowHashInterval(kShortest, bytes), 0u);
+  }
+}
+
 }  // namespace
 
 }  // namespace firn::consistency_checker_test

@@ -20,6 +20,10 @@ constexpr std::uint64_t kGroupBytesEager = 64 << 10;
 // A leader whose own disk is the slow one holds at most this much for its next write.
 constexpr std::uint64_t kUnwrittenBytesMax = std::uint64_t{16} << 20;
 
+// A follower applies at most this many times as fast as its compactions would let a leader write.
+// That bounds their backlog, and never delays a follower that is as fast as its leader.
+constexpr std::uint64_t kFollowerRateFactor = 2;
+
 // The progress of peers is copied for the status every few ticks.
 constexpr std::uint64_t kProgressTicks = 4;
 
@@ -471,21 +475,24 @@ void Driver::ProposeGroup() {
       (is_waiting && proposals_.waiting_bytes() < kGroupBytesEager)) {
     return;
   }
-  // Backpressure from compaction (I-C4) delays proposals. Delaying applies would block reads too.
-  if (throttled_until_ && clock_.Now() < *throttled_until_) {
+  if (IsThrottled()) {
     return;
   }
-  throttled_until_.reset();
   std::string group = proposals_.BuildGroup(applier_.allows_wide_groups());
   const std::size_t bytes = group.size();
   const ProposalStatus status = raft_->Propose(std::move(group));
   if (status == ProposalStatus::kAppended) {
     proposed_bytes_ += bytes;
-    if (const auto delay = engine()->ChargeNonBlockingWrite(bytes)) {
-      throttled_until_ = clock_.Now() + *delay;
-    }
+    Throttle(bytes);
   }
   proposals_.OnProposed(status);
+}
+
+// Backpressure from compaction (I-C4). It delays a leader's proposals, since delaying its applies
+// would block reads too. A follower can only delay its applies.
+void Driver::Throttle(std::uint64_t bytes) {
+  const auto delay = engine()->ChargeNonBlockingWrite(bytes);
+  throttled_until_ = delay ? std::optional(clock_.Now() + *delay) : std::nullopt;
 }
 
 // A fetched snapshot is stepped right before a write begins, so that write has no entries.
@@ -591,7 +598,7 @@ bool Driver::IsAppliable(LogIndex index) const {
 bool Driver::MayApply() const {
   return !applier_.is_busy() && IsAppliable(applied().Next()) && engine()->HasRoom() &&
          !is_store_broken_ && !is_next_entry_unreadable_ && replacer_.undecided() == nullptr &&
-         !replacer_.is_about_to_switch(applied());
+         !replacer_.is_about_to_switch(applied()) && (is_leader() || !IsThrottled());
 }
 
 // A membership change reads no row, and Raft must follow it at once, so it is applied here.
@@ -644,6 +651,9 @@ void Driver::FinishGroup(const Applier::AppliedEntry& group) {
       AddLatency(timings->applies, group.end - group.start);
       timings->groups.Add(group.result.outcomes.size());
     }
+  }
+  if (!is_leader()) {
+    Throttle(group.entry.data.size() / kFollowerRateFactor);
   }
   if (group.result.has_read_disk) {
     prefetcher_.NoteColdEntry();

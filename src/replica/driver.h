@@ -171,6 +171,8 @@ class Driver final : private RaftHost {
   void ReceiveRaft(NodeId from, std::string_view bytes);
   CommandWaiter& OnceAppliedHere(CommandWaiter& waiter);
   void ProposeGroup();
+  void Throttle(std::uint64_t bytes);
+  bool IsThrottled() const { return throttled_until_ && clock_.Now() < *throttled_until_; }
   void SuspectLeader();
   // Whether the peer sent a Raft message within the last election timeout and has not been reported
   // unreachable since.
@@ -235,7 +237,7 @@ class Driver final : private RaftHost {
   std::uint64_t vote_ticks_ = 0;  // How long the last vote took to write; counts down again.
   std::vector<PeerProgress> progress_;
   std::optional<std::chrono::nanoseconds> stall_counted_to_;  // Set while applying is stalled.
-  std::optional<std::chrono::nanoseconds> throttled_until_;   // No proposals before this time.
+  std::optional<std::chrono::nanoseconds> throttled_until_;   // See Throttle.
 
   LogWrite* writing_ = nullptr;       // From Raft::BeginWrite to FinishWrite.
   std::uint64_t proposed_bytes_ = 0;  // Since the last write began.

@@ -32,7 +32,7 @@ struct DriverConfig {
   bool delays_batches = false;
   std::uint64_t disk_timeout_ticks = 600;           // A write that takes longer stops the node.
   std::uint64_t history_checksum_interval = 1'024;  // Entries between checksum comparisons.
-  std::uint64_t row_checksum_interval = std::uint64_t{1} << 20;  // Entries between row hashes.
+  std::uint64_t row_checksum_interval = std::uint64_t{1} << 20;  // See RowHashInterval.
   std::uint64_t scrub_round_ticks = 200;                         // See LogScrubber.
   std::uint64_t scrub_rounds_per_reread = 5;
   ReplicaTimings* timings = nullptr;  // Optional. Must outlive the driver.

@@ -158,5 +158,48 @@ TEST_F(SlowMembers, ALeaderReadsOldEntriesForAPeerOnALane) {
   EXPECT_EQ(Follower().installs(), 0u);
 }
 
+TEST_F(SlowMembers, ASlowSnapshotDoesNotPinTheLogWithoutLimit) {
+  const auto overwrite = [&](int count) {
+    for (int i = 0; i < count; ++i) {
+      cluster_.client.Put(first_, "key", std::string(4'000, 'v'));
+      world_.Step();
+    }
+  };
+  Follower().Kill();
+  overwrite(100);
+  world_.Steps(kSecond);
+  Follower().Start();
+  Follower().scheduler().HoldLane(kTransferLane, true);
+  ASSERT_TRUE(world_.StepUntil([&] { return Follower().driver().is_fetching(); }));
+  const LogIndex offered = first_.driver().applied();
+  overwrite(200);  // Twice the bound.
+  world_.Steps(kSecond / 2);
+  EXPECT_GT(first_.driver().raft().log().FirstIndex(), offered.Next());
+
+  Follower().scheduler().HoldLane(kTransferLane, false);
+  cluster_.ExpectSame(Follower().id().value);
+}
+
+TEST_F(SlowMembers, AFollowerThatCannotCompactSlowsDownItsApplies) {
+  Engine& engine = Follower().machine().engine();
+  Follower().files().Plant({.kind = OperationKind::kCreate,
+                            .name_part = "L1_",
+                            .for_ever = true,
+                            .code = ErrorCode::kNoSpace});
+  engine.SetOptions({.auto_compaction = false}).value();
+  for (int table = 0; table < 30; ++table) {
+    cluster_.Put("key", "value");
+    ASSERT_TRUE(cluster_.CatchesUp(Follower().id().value));
+    engine.Flush().value();
+  }
+  engine.SetOptions({.auto_compaction = true}).value();
+  cluster_.Put("key", std::string(15 << 20, 'v'));
+  ASSERT_TRUE(cluster_.CatchesUp(Follower().id().value));
+  EXPECT_GT(engine.GetStatistics().delay_level0.count(), 0);
+  cluster_.Put("key", "later");
+  EXPECT_LT(Follower().driver().applied(), Follower(1).driver().raft().log().LastIndex());
+  EXPECT_TRUE(cluster_.CatchesUp(Follower().id().value));
+}
+
 }  // namespace
 }  // namespace firn::driver_health_test

@@ -52,7 +52,12 @@ Result<void> LogTrimmer::FlushIfDue(const ReplicaState& flushed, bool needs_spac
 LogIndex LogTrimmer::LastUnneeded(LogIndex flushed, const Demands& demands) const {
   const std::uint64_t bytes_kept = context_.config.log_bytes_kept;
   LogIndex last = std::min(node_.log->TrimPoint(demands.needs_space ? 0 : bytes_kept), flushed);
-  if (demands.pinned) {
+  // A peer that needs more log than the store holds is slower than the writers, and would pin the
+  // log for ever. It gets a newer snapshot instead (I-R10).
+  const std::uint64_t pinned_bytes_max =
+      std::max(kKeptForLaggingPeers * bytes_kept,
+               demands.needs_space ? 0 : node_.machine->engine().store_size().total);
+  if (demands.pinned && *demands.pinned >= node_.log->TrimPoint(pinned_bytes_max)) {
     last = std::min(last, *demands.pinned);
   }
   // Keep entries for responsive peers: a snapshot costs more, and needs space for a second store.

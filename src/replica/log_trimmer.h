@@ -5,17 +5,17 @@
 // that recovery needs as of the start of its flush, so trimmed entries are deleted only after the
 // next flush.
 //
-// Runs on the driver's thread. Segments are deleted on the flush lane.
+// Runs on the driver's thread. Segments are deleted on a lane.
 #pragma once
 
 #include <optional>
 #include <span>
 
-#include "db/lanes.h"
 #include "firn/result.h"
 #include "raft/progress.h"
 #include "replica/driver_context.h"
 #include "replica/lane_task.h"
+#include "replica/lanes.h"
 #include "replica/node_directory.h"
 #include "replica/replica_state.h"
 
@@ -47,7 +47,7 @@ class LogTrimmer {
   const DriverContext& context_;
   const NodeParts& node_;
   WalNumber released_;  // Segments below this one are deleted, or being deleted.
-  LaneTask<Result<void>> release_{context_, kFlushLane};
+  LaneTask<Result<void>> release_{context_, kLogFilesLane};
 };
 
 }  // namespace firn
