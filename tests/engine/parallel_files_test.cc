@@ -42,6 +42,13 @@ void WriteTables(Database& database, int tables, std::size_t value_bytes = 1'000
 
 Options ManualOptions() { return {.compression = Compression::kNone, .auto_compaction = false}; }
 
+// For tests that count open files: a log opens and closes its segments in the background.
+Options OptionsWithoutLog() {
+  Options options = ManualOptions();
+  options.wal = false;
+  return options;
+}
+
 class ParallelFiles : public testing::Test {
  protected:
   ~ParallelFiles() override { files_->SetHook({}); }
@@ -178,15 +185,14 @@ TEST_F(ParallelFiles, BackupCopiesNewTablesSideBySide) {
 }
 
 TEST_F(ParallelFiles, AFailedBackupLeavesNothing) {
-  Database database = OpenFilled();
+  Database database = OpenFilled(OptionsWithoutLog());
   ExpectFailuresLeaveNothing("/backups/000001",
                              [&] { return database.Backup("/backups").has_value(); });
 }
 
 TEST_F(ParallelFiles, ACheckpointFromMemoryIsCopiedSideBySideOrNotAtAll) {
-  Options options = ManualOptions();
+  Options options = OptionsWithoutLog();
   options.in_memory = true;
-  options.wal = false;
   Database database = OpenFilled(options);
   ExpectFailuresLeaveNothing("/copy", [&] { return database.Checkpoint("/copy").has_value(); });
   RequireAtOnce(OperationKind::kSync, 4);
@@ -195,7 +201,7 @@ TEST_F(ParallelFiles, ACheckpointFromMemoryIsCopiedSideBySideOrNotAtAll) {
 }
 
 TEST_F(ParallelFiles, RestoreFromAnotherFileSystemCopiesSideBySideOrNotAtAll) {
-  Database database = OpenFilled();
+  Database database = OpenFilled(OptionsWithoutLog());
   const std::string backup = database.Backup("/backups").value().directory;
   files_->Plant({.kind = OperationKind::kLink, .for_ever = true});
   const auto restore = [&] {
