@@ -40,24 +40,15 @@ void SocketAddress::SetPort(std::uint16_t port) {
   }
 }
 
-Result<std::vector<SocketAddress>> Resolve(const std::string& address) {
-  const std::size_t colon = address.rfind(':');
-  if (colon == std::string::npos || colon == 0 || colon + 1 == address.size()) {
-    return Error{ErrorCode::kInvalidArgument, "listen on " + address + ": expected host:port"};
-  }
-  std::string host = address.substr(0, colon);
-  if (host.front() == '[' && host.back() == ']') {
-    host = host.substr(1, host.size() - 2);
-  }
+Result<std::vector<SocketAddress>> LookUp(const std::string& host, const std::string& port) {
   addrinfo hints{};
   hints.ai_family = AF_UNSPEC;
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
   addrinfo* head = nullptr;
-  const int failed = ::getaddrinfo(host.c_str(), address.substr(colon + 1).c_str(), &hints, &head);
+  const int failed = ::getaddrinfo(host.c_str(), port.c_str(), &hints, &head);
   if (failed != 0) {
-    return Error{ErrorCode::kIo,
-                 "listen on " + address + ": " + ::gai_strerror(failed) + "; check the host"};
+    return Error{ErrorCode::kIo, ::gai_strerror(failed)};
   }
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> list(head, &::freeaddrinfo);
   std::vector<SocketAddress> resolved;
@@ -71,6 +62,23 @@ Result<std::vector<SocketAddress>> Resolve(const std::string& address) {
     }
   }
   return resolved;
+}
+
+Result<std::vector<SocketAddress>> Resolve(const std::string& address) {
+  const std::size_t colon = address.rfind(':');
+  if (colon == std::string::npos || colon == 0 || colon + 1 == address.size()) {
+    return Error{ErrorCode::kInvalidArgument, "listen on " + address + ": expected host:port"};
+  }
+  std::string host = address.substr(0, colon);
+  if (host.front() == '[' && host.back() == ']') {
+    host = host.substr(1, host.size() - 2);
+  }
+  Result<std::vector<SocketAddress>> found = LookUp(host, address.substr(colon + 1));
+  if (!found) {
+    return Error{ErrorCode::kIo,
+                 "listen on " + address + ": " + found.error().context + "; check the host"};
+  }
+  return found;
 }
 
 Result<posix::Descriptor> BindTo(const SocketAddress& at, const std::string& address) {

@@ -24,7 +24,9 @@ struct SocketAddress {
   friend bool operator==(const SocketAddress& a, const SocketAddress& b);
 };
 
-// Returns the host's distinct addresses. Fails with kInvalidArgument if `address` is not
+// Returns the host's distinct addresses. kIo has the system's reason alone.
+Result<std::vector<SocketAddress>> LookUp(const std::string& host, const std::string& port);
+// The same for an address to listen on. Fails with kInvalidArgument if `address` is not
 // "host:port", or kIo if the host is unknown.
 Result<std::vector<SocketAddress>> Resolve(const std::string& address);
 

@@ -15,6 +15,7 @@
 #include <asio/write.hpp>
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "net/network_address.h"
@@ -45,16 +46,41 @@ void PeerStream::Connect(const std::string& address, std::function<void()> next)
   if (!parsed) {
     return Refuse(HandshakeError::kUnreachable, parsed.error().context);
   }
-  const auto attempt = [this, next = std::move(next)](const Endpoints& found) {
-    AttemptConnect(found, next);
-  };
-  const std::string port = std::to_string(parsed->port);
   asio::error_code not_numeric;
   const auto numeric = asio::ip::make_address(parsed->host, not_numeric);
-  if (not_numeric) {
-    return resolver_.async_resolve(parsed->host, port, HandshakeStep("resolve", attempt));
+  if (!not_numeric) {
+    return Connect(asio::ip::tcp::endpoint(numeric, parsed->port), next);
   }
-  attempt(Endpoints::create(asio::ip::tcp::endpoint(numeric, parsed->port), parsed->host, port));
+  // The resolver's thread must not keep the connection alive.
+  const auto resolved = [weak = weak_from_this(), port = parsed->port,
+                         next = std::move(next)](const server::NameResolver::Addresses& found) {
+    if (const auto self = weak.lock(); self && !self->is_closed_) {
+      self->OnResolved(found, port, next);
+    }
+  };
+  lookup_.emplace(*core_.config.resolver, parsed->host,
+                  [&io = core_.io, resolved](const server::NameResolver::Addresses& found) {
+                    asio::post(io, std::bind_front(resolved, found));
+                  });
+}
+
+void PeerStream::Connect(const asio::ip::tcp::endpoint& endpoint,
+                         const std::function<void()>& next) {
+  AttemptConnect({endpoint}, next);
+}
+
+void PeerStream::OnResolved(const server::NameResolver::Addresses& addresses, std::uint16_t port,
+                            const std::function<void()>& next) {
+  if (!addresses) {
+    return Refuse(HandshakeError::kUnreachable, "resolve: " + addresses.error().context);
+  }
+  Endpoints endpoints;
+  for (const server::SocketAddress& address : *addresses) {
+    asio::ip::tcp::endpoint& endpoint = endpoints.emplace_back();
+    std::memcpy(endpoint.data(), &address.storage, address.length);
+    endpoint.port(port);
+  }
+  AttemptConnect(endpoints, next);
 }
 
 // The kernel repeats an unanswered SYN only after seconds, so fresh attempts run beside the first
@@ -142,7 +168,7 @@ void PeerStream::WriteSome(const std::vector<asio::const_buffer>& buffers, IoHan
 void PeerStream::Shutdown() {
   is_closed_ = true;
   timer_.cancel();
-  resolver_.cancel();
+  lookup_.reset();
   CloseAttempts(0);
   asio::error_code ignored;
   socket_.close(ignored);

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "net/name_resolver.h"
 #include "raft/types.h"
 #include "replica/peer/handshake.h"
 #include "replica/peer/transport_core.h"
@@ -59,6 +60,7 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
 
   // Resolves the address, connects and calls Secure.
   void Connect(const std::string& address, std::function<void()> next);
+  void Connect(const asio::ip::tcp::endpoint& endpoint, const std::function<void()>& next);
   // Sets socket options and, if TLS is enabled, performs its handshake. Call once connected.
   void Secure(asio::ssl::stream_base::handshake_type side, std::function<void()> next);
   void ReadPreamble(std::function<void(const Preamble&)> next);
@@ -81,8 +83,10 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   bool is_closed_ = false;
 
  private:
-  using Endpoints = asio::ip::tcp::resolver::results_type;
+  using Endpoints = std::vector<asio::ip::tcp::endpoint>;
 
+  void OnResolved(const server::NameResolver::Addresses& addresses, std::uint16_t port,
+                  const std::function<void()>& next);
   void AttemptConnect(const Endpoints& endpoints, const std::function<void()>& next);
   void CloseAttempts(std::size_t kept);
   void FailHandshake(const std::string& step, const asio::error_code& error);
@@ -94,7 +98,7 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
 
   std::optional<asio::ssl::stream<asio::ip::tcp::socket&>> tls_;
   asio::steady_timer timer_;
-  asio::ip::tcp::resolver resolver_{core_.io};
+  std::optional<server::NameResolver::Request> lookup_;
   std::vector<std::shared_ptr<asio::ip::tcp::socket>> attempts_;  // The first and the latest.
   asio::steady_timer attempt_timer_{core_.io};
   std::string handshake_output_;

@@ -20,6 +20,7 @@
 #include <string_view>
 
 #include "firn/result.h"
+#include "net/name_resolver.h"
 #include "net/tls/tls_settings.h"
 #include "net/worker_pool.h"
 #include "raft/types.h"
@@ -47,6 +48,7 @@ struct PeerTransportConfig {
   // Every node's certificate must name the host of its address and chain to the CA. Without TLS,
   // anyone who reaches the port is trusted.
   server::TlsFiles tls;
+  server::NameResolver* resolver = &server::NameResolver::System();
 
   std::size_t frame_bytes_max = std::size_t{192} << 20;  // A batch may have 128 MiB.
   // Queue limits per peer, for Raft messages and for all others.
@@ -106,7 +108,7 @@ class PeerTransport final : public PeerSender {
   // Starts accepting and dialling. Call once. Messages sent earlier are queued.
   void Start(PeerEvents events);
   // Closes all connections. Once it returns, no events fire and nothing is sent. Waits for a
-  // running handler and for DNS lookups, so it must not be called from a handler.
+  // running handler, so it must not be called from a handler.
   void Stop();
 
   void Send(const RaftMessage& message) override;

@@ -8,6 +8,7 @@
 #include <memory>
 #include <thread>
 
+#include "net/name_resolver_testing.h"
 #include "replica/peer/peer_testing.h"
 
 namespace firn::peer_transport_test {
@@ -117,6 +118,24 @@ TEST(PeerTransport, ResolvesHostNames) {
   one.transport().SetMembers({{kTwo, member}});
   one.Send(kTwo, PeerMessageKind::kRaft, "by name");
   EXPECT_EQ(two.Take().bytes, "by name");
+}
+
+TEST(PeerTransport, AHangingNameDelaysNeitherOtherPeersNorStop) {
+  TestResolver names;
+  names.Hang("three");
+  auto config = TestNode::Config(1);
+  config.resolver = &names.resolver();
+  TestNode one(config);
+  TestNode two(2);
+  const Member three{.directory = {}, .peer_address = "three:1", .client_address = {}};
+  one.transport().SetMembers({{kThree, three}});
+  names.AwaitLookups("three");
+  Member member = two.member();
+  member.peer_address.replace(0, member.peer_address.find(':'), "two");
+  one.transport().SetMembers({{kTwo, member}, {kThree, three}});
+  one.Send(kTwo, PeerMessageKind::kRaft, "by name");
+  EXPECT_EQ(two.Take().bytes, "by name");
+  one.transport().Stop();
 }
 
 TEST(PeerTransport, SendsOnlyToMembers) {
