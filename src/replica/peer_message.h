@@ -27,6 +27,33 @@ enum class PeerMessageKind : std::uint8_t {
   kPing = 8,          // Measures the round-trip time. The transport handles it.
 };
 
+// In order of priority. Control messages travel apart from the others, and overtake them.
+enum class SendClass : std::uint8_t {
+  kControl,  // Always small: heartbeats, votes, acknowledgements and requests.
+  kEntries,  // Appends. Those without entries too, or they would overtake and be rejected.
+  kBulk,     // Forwarded commands and checkpoint chunks.
+};
+
+constexpr SendClass ClassOf(PeerMessageKind kind) {
+  switch (kind) {
+    case PeerMessageKind::kFetch:
+    case PeerMessageKind::kInstalled:
+    case PeerMessageKind::kPing:
+    case PeerMessageKind::kChecksum: return SendClass::kControl;
+    case PeerMessageKind::kRaft: return SendClass::kEntries;
+    case PeerMessageKind::kForward:
+    case PeerMessageKind::kForwardReply:
+    case PeerMessageKind::kChunk: return SendClass::kBulk;
+  }
+  return SendClass::kBulk;
+}
+
+constexpr SendClass ClassOf(RaftMessageKind kind) {
+  return kind == RaftMessageKind::kAppend || kind == RaftMessageKind::kSnapshot
+             ? SendClass::kEntries
+             : SendClass::kControl;
+}
+
 struct PeerMessage {
   PeerMessageKind kind = PeerMessageKind::kRaft;
   NodeId to;

@@ -328,6 +328,7 @@ Result<void> Server::StartReplica(const NodeSetup& setup, const std::string& pee
                       NodeId from, PeerMessageKind kind,
                       std::string bytes) { node_.replica->Receive(from, kind, std::move(bytes)); },
        .unreachable = [this](NodeId peer) { node_.replica->PeerUnreachable(peer); },
+       .lost = [this](NodeId peer) { node_.replica->MessagesLost(peer); },
        .claimed = [this](const std::string& by) { OnClaim(by); },
        .call =
            std::bind_front(AnswerPeerCall, std::ref(*node_.replica), std::cref(*node_.transport))});

@@ -49,8 +49,8 @@ Error Malformed(std::string_view what) {
   return {ErrorCode::kCorruption, std::string(what) + " is malformed"};
 }
 
-Result<void> CheckFeatures(std::uint32_t features) {
-  if (features != 0) {
+Result<void> CheckFeatures(std::uint32_t features, std::uint32_t supported) {
+  if ((features & ~supported) != 0) {
     return Error{ErrorCode::kUnsupported, "handshake requires unsupported features " +
                                               std::to_string(features) +
                                               ": upgrade this node first"};
@@ -84,7 +84,7 @@ std::string_view Name(HandshakeError error) {
 
 std::string Encode(const Hello& hello) {
   std::string fields;
-  PutLittle(fields, std::uint32_t{0});  // Feature bits.
+  PutLittle(fields, static_cast<std::uint32_t>(hello.channel));
   PutLittle(fields, hello.cluster);
   PutLittle(fields, hello.from.value);
   PutLittle(fields, hello.to.value);
@@ -152,7 +152,8 @@ Result<Hello> DecodeHello(std::string_view body) {
   hello.address = in.String();
   const auto to_member = in.Little<std::uint8_t>();
   hello.to_member = to_member == 1;
-  FIRN_TRY(CheckFeatures(features));
+  FIRN_TRY(CheckFeatures(features, static_cast<std::uint32_t>(PeerChannel::kControl)));
+  hello.channel = static_cast<PeerChannel>(features);
   if (!in.ok() || !in.done() || to_member > 1 || hello.directory.size() > kDirectoryBytesMax ||
       hello.to_directory.size() > kDirectoryBytesMax || hello.address.size() > kAddressBytesMax) {
     return Malformed("hello");
@@ -169,7 +170,7 @@ Result<Answer> DecodeAnswer(std::string_view body) {
   answer.node = {in.Little<std::uint64_t>()};
   answer.directory = in.String();
   const auto why = in.Little<std::uint8_t>();
-  FIRN_TRY(CheckFeatures(features));
+  FIRN_TRY(CheckFeatures(features, 0));
   if (why != 0) {
     answer.refused = {.why = static_cast<HandshakeError>(why), .text = std::string(in.String())};
   }

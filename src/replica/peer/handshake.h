@@ -51,6 +51,13 @@ struct Refused {
   friend bool operator==(const Refused&, const Refused&) = default;
 };
 
+// A node dials each peer twice, so that heartbeats and votes never wait behind data. The values are
+// the hello's feature bits.
+enum class PeerChannel : std::uint8_t {
+  kData = 0,     // Also carries the control messages while the other one is not open.
+  kControl = 1,  // Releases before 0.3.0 refuse it.
+};
+
 // Sent by the dialler.
 struct Hello {
   std::uint64_t cluster = 0;
@@ -62,6 +69,7 @@ struct Hello {
   // Whether the dialler considers the acceptor a member, rather than just dialling back. Without
   // this, two non-members would keep each other connected forever.
   bool to_member = true;
+  PeerChannel channel = PeerChannel::kData;
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };

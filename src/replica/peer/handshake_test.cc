@@ -132,6 +132,8 @@ TEST(Handshake, RejectsInvalidFields) {
   EXPECT_FALSE(DecodeHello(BodyAround(fields + std::string(3, '\0') + '\x02')));
   std::string features = fields + std::string(4, '\0');
   features[0] = 1;
+  EXPECT_EQ(DecodeHello(BodyAround(features)).value().channel, PeerChannel::kControl);
+  features[0] = 3;
   EXPECT_EQ(DecodeHello(BodyAround(features)).error().code, ErrorCode::kUnsupported);
 
   fields.resize(4 + 2 * 8 + 1);

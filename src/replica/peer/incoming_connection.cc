@@ -127,9 +127,9 @@ Answer IncomingConnection::AnswerTo(const Hello& hello) {
 
 void IncomingConnection::SendAnswer(const Answer& answer) {
   if (is_open_) {
-    core_.stats.Update([](PeerTransportStatistics& all) {
+    core_.stats.Update([this](PeerTransportStatistics& all) {
       --all.incoming_handshakes;
-      ++all.incoming_open;
+      ++all.IncomingOpen(hello_.channel);
     });
   }
   WriteHandshake(Encode(answer), [this, answer](const asio::error_code& error, std::size_t) {
@@ -198,14 +198,20 @@ void IncomingConnection::Refuse(HandshakeError why, const std::string& text) {
   End();
 }
 
+// A control connection ends with its data connection, which is counted and logged for both.
 void IncomingConnection::Disconnect(LossCause cause, const std::string& text) {
+  const bool is_data = hello_.channel == PeerChannel::kData;
   core_.stats.Update([&](PeerTransportStatistics& all) {
-    ++all.Of(cause);
-    --all.incoming_open;
-    all.by_peer[hello_.from].receive_failures += cause == LossCause::kNotNeeded ? 0 : 1;
+    --all.IncomingOpen(hello_.channel);
+    if (is_data) {
+      ++all.Of(cause);
+      all.by_peer[hello_.from].receive_failures += cause == LossCause::kNotNeeded ? 0 : 1;
+    }
   });
-  core_.Log("peer " + std::to_string(hello_.from.value) + " from " + from_ +
-            ": connection ended: " + text);
+  if (is_data || (cause != LossCause::kClosed && cause != LossCause::kNotNeeded)) {
+    core_.Log("peer " + std::to_string(hello_.from.value) + " from " + from_ +
+              (is_data ? ": connection ended: " : ": control connection ended: ") + text);
+  }
   End();
 }
 

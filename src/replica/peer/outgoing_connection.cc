@@ -18,13 +18,14 @@ namespace {
 
 using asio::ip::tcp;
 
-// Frames are dequeued in batches of this size, so that urgent ones never wait long.
+// Frames are dequeued in batches of this size, so that those of a higher class never wait long.
 constexpr std::size_t kTakeBytes = std::size_t{256} << 10;
 constexpr std::size_t kBuffersMax = 64;  // Asio's limit per write.
 
 }  // namespace
 
-OutgoingConnection::OutgoingConnection(TransportCore& core, const PeerToDial& peer, PeerLink& link)
+OutgoingConnection::OutgoingConnection(TransportCore& core, const PeerToDial& peer,
+                                       PeerChannel channel, PeerLink& link)
     : PeerStream(core, tcp::socket(core.io)),
       peer_(peer.id),
       address_(peer.address),
@@ -34,10 +35,11 @@ OutgoingConnection::OutgoingConnection(TransportCore& core, const PeerToDial& pe
              .address = core.advertised,
              .to = peer.id,
              .to_directory = peer.directory,
-             .to_member = peer.is_member},
+             .to_member = peer.is_member,
+             .channel = channel},
       link_(&link) {}
 
-void OutgoingConnection::Dial() {
+void OutgoingConnection::Dial(const std::optional<tcp::endpoint>& endpoint) {
   core_.stats.Update([](PeerTransportStatistics& all) { ++all.dials; });
   SetTimer(core_.config.handshake_timeout, [this] {
     if (!is_open_) {
@@ -45,7 +47,14 @@ void OutgoingConnection::Dial() {
              "no answer in " + std::to_string(core_.config.handshake_timeout.count()) + " ms");
     }
   });
-  Connect(address_, [this] { SendHello(); });
+  const auto connected = [this] { SendHello(); };
+  endpoint ? Connect(*endpoint, connected) : Connect(address_, connected);
+}
+
+std::optional<tcp::endpoint> OutgoingConnection::endpoint() const {
+  asio::error_code error;
+  const tcp::endpoint remote = socket_.remote_endpoint(error);
+  return error ? std::nullopt : std::optional(remote);
 }
 
 void OutgoingConnection::SendHello() {
@@ -82,10 +91,10 @@ void OutgoingConnection::OnAnswer() {
 
 void OutgoingConnection::Open() {
   is_open_ = true;
-  core_.stats.Update([](PeerTransportStatistics& all) { ++all.outgoing_open; });
+  core_.stats.Update([this](PeerTransportStatistics& all) { ++all.OutgoingOpen(hello_.channel); });
   WatchForEnd();
   SetTimer(core_.config.heartbeat, [this] { OnHeartbeat(); });
-  link_->OnOpened();
+  link_->OnOpened(hello_.channel);
   Pump();
 }
 
@@ -105,7 +114,7 @@ void OutgoingConnection::Pump() {
   if (!is_open_ || is_writing_) {
     return;
   }
-  core_.queues.Take(peer_, kTakeBytes, frames_);
+  core_.queues.Take(peer_, link_->ClassesOf(hello_.channel), kTakeBytes, frames_);
   if (!frames_.empty()) {
     Write();
   }
@@ -170,12 +179,14 @@ void OutgoingConnection::OnHeartbeat() {
 
 void OutgoingConnection::Refuse(HandshakeError why, const std::string& text) {
   core_.stats.Update([&](PeerTransportStatistics& all) { ++all.Outgoing(why); });
-  End(text, NeedsOperator(why));
+  End({.reason = text, .refusal = why});
 }
 
 void OutgoingConnection::Disconnect(LossCause cause, const std::string& text) {
-  core_.stats.Update([&](PeerTransportStatistics& all) { ++all.Of(cause); });
-  End("connection lost: " + text);
+  if (hello_.channel == PeerChannel::kData) {
+    core_.stats.Update([&](PeerTransportStatistics& all) { ++all.Of(cause); });
+  }
+  End({.reason = "connection lost: " + text, .is_reset = cause == LossCause::kClosed});
 }
 
 // The kernel applies the same timeout to unacknowledged data, and may fire first.
@@ -200,17 +211,18 @@ void OutgoingConnection::Close() {
   if (is_open_) {
     Disconnect(LossCause::kNotNeeded, "not needed");
   } else {
-    End("not needed");
+    End({.reason = "not needed"});
   }
 }
 
-void OutgoingConnection::End(const std::string& reason, bool is_refusal) {
+void OutgoingConnection::End(const ConnectionEnd& end) {
   if (std::exchange(is_open_, false)) {
-    core_.stats.Update([](PeerTransportStatistics& all) { --all.outgoing_open; });
+    core_.stats.Update(
+        [this](PeerTransportStatistics& all) { --all.OutgoingOpen(hello_.channel); });
   }
   Shutdown();
   if (link_ != nullptr) {
-    link_->OnEnded(reason, is_refusal);
+    link_->OnEnded(hello_.channel, end);
   }
 }
 

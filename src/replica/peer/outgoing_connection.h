@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <deque>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,17 +25,29 @@ struct PeerToDial {
   friend bool operator==(const PeerToDial&, const PeerToDial&) = default;
 };
 
+// Why a connection or an attempt ended.
+struct ConnectionEnd {
+  std::string reason;
+  std::optional<HandshakeError> refusal{};  // If it never opened.
+  bool is_reset = false;                    // It was open, and the peer or the network closed it.
+};
+
 class PeerLink;
 
 class OutgoingConnection final : public PeerStream {
  public:
   // `link` must call Close before it is destroyed.
-  OutgoingConnection(TransportCore& core, const PeerToDial& peer, PeerLink& link);
+  OutgoingConnection(TransportCore& core, const PeerToDial& peer, PeerChannel channel,
+                     PeerLink& link);
 
-  void Dial();
+  // Connects to `endpoint` if there is one, and otherwise resolves the peer's address.
+  void Dial(const std::optional<asio::ip::tcp::endpoint>& endpoint);
   // Starts sending the peer's queued frames, if the connection is open and idle.
   void Pump();
   void Close();
+
+  // Where it is connected. Nothing if it is not.
+  std::optional<asio::ip::tcp::endpoint> endpoint() const;
 
  private:
   void SendHello();
@@ -50,7 +63,7 @@ class OutgoingConnection final : public PeerStream {
   void Disconnect(LossCause cause, const std::string& text);
   void OnIoError(const asio::error_code& error);
   void OnStalled();
-  void End(const std::string& reason, bool is_refusal = false);
+  void End(const ConnectionEnd& end);
 
   const NodeId peer_;
   const std::string address_;

@@ -21,6 +21,12 @@ std::shared_ptr<server::ConnectionLimiter> LimiterFor(std::size_t total) {
       server::ConnectionLimiter::Policy{.total = total});
 }
 
+std::function<void()> EvictionOf(std::shared_ptr<IncomingConnection> connection) {
+  return [connection = std::move(connection)] {
+    connection->Disconnect(LossCause::kCrowdedOut, "evicted to make room for a member");
+  };
+}
+
 }  // namespace
 
 PeerAcceptor::PeerAcceptor(TransportCore& core, std::function<void(NodeId)> on_change)
@@ -113,27 +119,33 @@ void PeerAcceptor::StartHandshake(tcp::socket socket) {
 }
 
 std::optional<Refused> PeerAcceptor::Admit(IncomingConnection& connection) {
-  const NodeId peer = connection.hello().from;
+  const auto shared = std::static_pointer_cast<IncomingConnection>(connection.shared_from_this());
+  std::optional<Refused> refused =
+      connection.hello().channel == PeerChannel::kData ? AdmitData(shared) : AdmitControl(shared);
+  if (!refused) {
+    std::erase_if(handshakes_, [&](const Admitted& other) { return other.connection == shared; });
+  }
+  return refused;
+}
+
+std::optional<Refused> PeerAcceptor::AdmitData(const Connection& connection) {
+  const NodeId peer = connection->hello().from;
   if (const auto older = open_.find(peer); older != open_.end()) {
     const Connection replaced = older->second.connection;
-    if (std::optional<Refused> duplicate = CheckDuplicate(connection.hello(), replaced->hello())) {
+    if (std::optional<Refused> duplicate = CheckDuplicate(connection->hello(), replaced->hello())) {
       return duplicate;
     }
     replaced->Disconnect(LossCause::kReplaced, "the peer reconnected");
   }
-  const auto shared = std::static_pointer_cast<IncomingConnection>(connection.shared_from_this());
-  const auto evict = [shared] {
-    shared->Disconnect(LossCause::kCrowdedOut, "evicted to make room for a member");
-  };
-  auto slot = open_limiter_->Admit(
-      {.evict = evict, .rank = peer.value, .may_evict = core_.members.contains(peer)});
+  auto slot = open_limiter_->Admit({.evict = EvictionOf(connection),
+                                    .rank = peer.value,
+                                    .may_evict = core_.members.contains(peer)});
   if (slot == nullptr) {
-    return Refused{HandshakeError::kTooMany, "all " + std::to_string(core_.config.connections_max) +
-                                                 " peer connections are in use"};
+    return TooMany();
   }
-  open_[peer] = {shared, std::move(slot)};
+  open_[peer] = {connection, std::move(slot)};
   ProtectIfMember(peer);
-  const std::string& address = connection.hello().address;
+  const std::string& address = connection->hello().address;
   core_.reach.Update(peer, [&](PeerReach& reach) {
     reach.has_incoming = true;
     reach.advertised = address;
@@ -141,10 +153,39 @@ std::optional<Refused> PeerAcceptor::Admit(IncomingConnection& connection) {
   if (!address.empty()) {
     core_.fallback_addresses[peer] = address;
   }
-  std::erase_if(handshakes_,
-                [&](const Admitted& other) { return other.connection.get() == &connection; });
   AnnounceChange(peer);
   return std::nullopt;
+}
+
+// The data connection has passed the checks for copies, and is closed if the membership
+// contradicts it.
+std::optional<Refused> PeerAcceptor::AdmitControl(const Connection& connection) {
+  const Hello& hello = connection->hello();
+  const auto data = open_.find(hello.from);
+  if (data == open_.end() || data->second.connection->hello().address != hello.address ||
+      data->second.connection->hello().directory != hello.directory) {
+    return Refused{HandshakeError::kTooMany, NodeLabel(hello.from) + " has no data connection"};
+  }
+  CloseControl(hello.from, LossCause::kReplaced, "the peer reconnected");
+  auto slot = open_limiter_->Admit(
+      {.evict = EvictionOf(connection), .rank = UINT64_MAX, .may_evict = false});
+  if (slot == nullptr) {
+    return TooMany();
+  }
+  controls_[hello.from] = {connection, std::move(slot)};
+  return std::nullopt;
+}
+
+Refused PeerAcceptor::TooMany() const {
+  return {HandshakeError::kTooMany,
+          "all " + std::to_string(core_.config.connections_max) + " peer connections are in use"};
+}
+
+void PeerAcceptor::CloseControl(NodeId peer, LossCause cause, const std::string& text) {
+  if (const auto control = controls_.find(peer); control != controls_.end()) {
+    const Connection connection = control->second.connection;
+    connection->Disconnect(cause, text);
+  }
 }
 
 // A peer that has moved is gone from its old address. If it is still connected there while another
@@ -167,9 +208,13 @@ void PeerAcceptor::ProtectIfMember(NodeId peer) {
 void PeerAcceptor::Remove(IncomingConnection& connection) {
   std::erase_if(handshakes_,
                 [&](const Admitted& other) { return other.connection.get() == &connection; });
-  if (std::erase_if(
-          open_, [&](const auto& entry) { return entry.second.connection.get() == &connection; })) {
+  const auto is_it = [&](const auto& entry) {
+    return entry.second.connection.get() == &connection;
+  };
+  std::erase_if(controls_, is_it);
+  if (std::erase_if(open_, is_it)) {
     const NodeId peer = connection.hello().from;
+    CloseControl(peer, LossCause::kNotNeeded, "its data connection ended");
     core_.reach.Update(peer, [](PeerReach& reach) { reach.has_incoming = false; });
     AnnounceChange(peer);
   }

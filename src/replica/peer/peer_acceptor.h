@@ -2,8 +2,9 @@
 //
 // Accepts connections and bounds their number. In a flood, the oldest pending handshake is evicted,
 // so a real peer, which needs only a round trip, still gets through. A peer that reconnects
-// replaces its old connection, and members evict non-members. Runs on the transport's thread,
-// except for Listen and address.
+// replaces its old connection, and members evict non-members. A control connection needs its peer's
+// data connection, and is evicted before any member's data connection. Runs on the transport's
+// thread, except for Listen and address.
 #pragma once
 
 #include <asio/ip/tcp.hpp>
@@ -58,6 +59,10 @@ class PeerAcceptor {
   asio::error_code ListenOn(const asio::ip::tcp::endpoint& wanted);
   void StartHandshake(asio::ip::tcp::socket socket);
   void PauseAccepting();
+  std::optional<Refused> AdmitData(const Connection& connection);
+  std::optional<Refused> AdmitControl(const Connection& connection);
+  Refused TooMany() const;
+  void CloseControl(NodeId peer, LossCause cause, const std::string& text);
   std::optional<Refused> CheckDuplicate(const Hello& hello, const Hello& older) const;
   void ProtectIfMember(NodeId peer);
   void AnnounceChange(NodeId peer);
@@ -69,9 +74,10 @@ class PeerAcceptor {
   std::string address_;
   bool is_closed_ = false;
   const std::shared_ptr<server::ConnectionLimiter> handshake_limiter_;  // All are idle.
-  const std::shared_ptr<server::ConnectionLimiter> open_limiter_;       // Non-members are idle.
+  const std::shared_ptr<server::ConnectionLimiter> open_limiter_;       // Members' data is busy.
   std::list<Admitted> handshakes_;
-  std::map<NodeId, Admitted> open_;
+  std::map<NodeId, Admitted> open_;  // Data connections.
+  std::map<NodeId, Admitted> controls_;
 };
 
 }  // namespace firn

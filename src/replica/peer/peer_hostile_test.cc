@@ -202,6 +202,41 @@ TEST(PeerHandshake, ReconnectReplacesTheOldConnection) {
   EXPECT_EQ(one.statistics().incoming_open, 1u);
 }
 
+TEST(PeerHandshake, ControlConnectionLivesOnlyBesideItsDataConnection) {
+  TestNode one(1);
+  Hello hello = TestHello(2, 1);
+  hello.channel = PeerChannel::kControl;
+  EXPECT_EQ(WhyRefused(one, hello), HandshakeError::kTooMany);
+  const RawSocket data = ConnectAs(2, one);
+  const RawSocket older = ConnectAs(2, one, PeerChannel::kControl);
+  const RawSocket control = ConnectAs(2, one, PeerChannel::kControl);
+  older.AwaitEnd();
+  hello.address = "copy:7201";
+  EXPECT_EQ(WhyRefused(one, hello), HandshakeError::kTooMany);
+  for (const RawSocket* socket : {&data, &control}) {
+    EXPECT_TRUE(socket->Write(EncodeFrame(PeerMessageKind::kRaft, "open")));
+    EXPECT_EQ(one.Take(), (Received{kTwo, PeerMessageKind::kRaft, "open"}));
+  }
+  data.EndWriting();
+  control.AwaitEnd();
+  EXPECT_EQ(one.statistics().incoming_control_open, 0u);
+}
+
+TEST(PeerHandshake, ControlConnectionsNeverKeepAMemberOut) {
+  auto config = TestNode::Config(1);
+  config.connections_max = 2;
+  TestNode one(config);
+  one.transport().SetMembers({{kTwo, {}}, {kThree, {}}});
+  const RawSocket data = ConnectAs(2, one);
+  const RawSocket control = ConnectAs(2, one, PeerChannel::kControl);
+  const RawSocket member = ConnectAs(3, one);
+  control.AwaitEnd();
+  Hello hello = TestHello(2, 1);
+  hello.channel = PeerChannel::kControl;
+  EXPECT_EQ(WhyRefused(one, hello), HandshakeError::kTooMany);
+  EXPECT_EQ(one.statistics().incoming_open, 2u);
+}
+
 TEST(PeerFrames, MalformedFrameClosesTheConnection) {
   const auto crafted = [](std::uint32_t length, std::uint8_t kind) {
     std::string frame;
@@ -294,6 +329,7 @@ TEST(PeerFrames, AreDroppedForAStalledPeer) {
   });
   one.Send(three.id(), PeerMessageKind::kRaft, "not for you");
   EXPECT_EQ(three.Take().bytes, "not for you");
+  one.AwaitLosses(kTwo, 1);
   one.AwaitUnreachable(kTwo);
   one.AwaitLog("connection lost: the peer read nothing for 50 ms");
   EXPECT_GE(one.statistics().Of(LossCause::kStalled), 1u);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A connection is stable once it outlasts the maximum backoff. If connecting alone reset the
-// backoff, two processes with the same identity would evict each other in a tight loop.
+// Only a connection that lasts a while resets the backoff. If connecting alone did, a peer that
+// accepts and closes, or two processes with the same identity, would cause a tight loop.
 #include "replica/peer/peer_link.h"
 
 #include <algorithm>
@@ -10,13 +10,13 @@
 namespace firn {
 
 PeerLink::PeerLink(TransportCore& core, PeerToDial peer)
-    : core_(core), peer_(std::move(peer)), timer_(core.io), backoff_(core.config.redial_min) {}
+    : core_(core), peer_(std::move(peer)), data_(core.io), control_(core.io) {}
 
 bool PeerLink::Adopt(const PeerToDial& peer) {
   PeerToDial moved = peer_;
   moved.address = peer.address;
   const bool is_same_address =
-      peer.address == peer_.address || (is_open_ && peer.address == dialled_);
+      peer.address == peer_.address || (data_.is_open && peer.address == dialled_);
   if (moved != peer || !is_same_address) {
     return false;
   }
@@ -32,90 +32,139 @@ std::string PeerLink::NextAddress() const {
 }
 
 void PeerLink::Dial() {
-  if (is_closed_) {
-    return;
-  }
+  is_unreachable_ = false;
   dialled_ = NextAddress();
-  PeerToDial at = peer_;
-  at.address = dialled_;
-  connection_ = std::make_shared<OutgoingConnection>(core_, at, *this);
-  connection_->Dial();
+  endpoint_.reset();
+  Connect(PeerChannel::kData);
 }
 
-void PeerLink::OnOpened() {
-  is_open_ = true;
-  core_.reach.Update(peer_.id, [this](PeerReach& reach) { reach.address = dialled_; });
-  Report("connected");
-  timer_.expires_after(core_.config.redial_max);
-  timer_.async_wait([self = shared_from_this()](const asio::error_code& error) {
+// A timer that has fired cannot be cancelled, so the attempt may no longer be wanted.
+void PeerLink::Connect(PeerChannel channel) {
+  ChannelState& state = StateOf(channel);
+  if (is_closed_ || state.connection != nullptr ||
+      (channel == PeerChannel::kControl && !data_.is_open)) {
+    return;
+  }
+  PeerToDial at = peer_;
+  at.address = dialled_;
+  const auto connection = std::make_shared<OutgoingConnection>(core_, at, channel, *this);
+  state.connection = connection;
+  connection->Dial(endpoint_);
+}
+
+void PeerLink::ConnectLater(PeerChannel channel) {
+  ChannelState& state = StateOf(channel);
+  const auto half = static_cast<std::uint64_t>(state.backoff.count()) / 2;
+  state.timer.expires_after(std::chrono::milliseconds(half + core_.random.Below(half + 1)));
+  state.backoff = std::clamp(2 * state.backoff, core_.config.redial_min, core_.config.redial_max);
+  state.timer.async_wait([self = shared_from_this(), channel](const asio::error_code& error) {
     if (!error) {
-      self->backoff_ = self->core_.config.redial_min;
+      const bool starts_over = channel == PeerChannel::kData && self->is_unreachable_;
+      starts_over ? self->Dial() : self->Connect(channel);
     }
   });
 }
 
-void PeerLink::OnEnded(const std::string& reason, bool is_refusal) {
-  connection_ = nullptr;
-  if (!is_open_) {
-    backoff_ = std::min(backoff_, core_.config.connect_interval);
+SendClasses PeerLink::ClassesOf(PeerChannel channel) const {
+  if (channel == PeerChannel::kControl) {
+    return {.last = SendClass::kControl};
   }
-  NoteEnd();
+  return {.first = control_.is_open ? SendClass::kEntries : SendClass::kControl};
+}
+
+void PeerLink::OnOpened(PeerChannel channel) {
+  ChannelState& state = StateOf(channel);
+  state.is_open = true;
+  state.timer.expires_after(core_.config.connect_interval);
+  state.timer.async_wait([self = shared_from_this(), channel](const asio::error_code& error) {
+    if (!error) {
+      self->StateOf(channel).backoff = {};
+    }
+  });
+  if (channel == PeerChannel::kData) {
+    endpoint_ = state.connection->endpoint();
+    core_.reach.Update(peer_.id, [this](PeerReach& reach) { reach.address = dialled_; });
+    Report(channel, "connected");
+    Connect(PeerChannel::kControl);
+  }
+}
+
+void PeerLink::OnEnded(PeerChannel channel, const ConnectionEnd& end) {
+  StateOf(channel).connection = nullptr;
+  channel == PeerChannel::kData ? OnDataEnded(end) : OnControlEnded(end);
+}
+
+void PeerLink::OnDataEnded(const ConnectionEnd& end) {
+  if (end.refusal) {
+    data_.backoff =
+        std::min(std::max(data_.backoff, core_.config.redial_min), core_.config.connect_interval);
+  }
+  is_unreachable_ = !end.is_reset;
+  CloseConnections();
   const std::size_t dropped = core_.queues.Clear(peer_.id);
   core_.stats.Update([&](PeerTransportStatistics& all) {
     all.Of(DropCause::kUnreachable) += dropped;
     ++all.by_peer[peer_.id].send_failures;
   });
-  Report(reason, is_refusal);
-  DialLater();
-  core_.events.unreachable(peer_.id);
+  Report(PeerChannel::kData, end.reason, end.refusal && NeedsOperator(*end.refusal));
+  ConnectLater(PeerChannel::kData);
+  is_unreachable_ ? core_.events.unreachable(peer_.id) : core_.events.lost(peer_.id);
 }
 
-void PeerLink::NoteEnd() {
-  if (std::exchange(is_open_, false)) {
-    core_.reach.Update(peer_.id, [](PeerReach& reach) { reach.address.clear(); });
+// Nothing is reported as lost: the next heartbeat, or a timeout, makes up for any control message.
+void PeerLink::OnControlEnded(const ConnectionEnd& end) {
+  control_.is_open = false;
+  Pump();
+  if (end.refusal == HandshakeError::kVersion) {  // An upgrade ends the data connection too.
+    return Report(PeerChannel::kControl,
+                  "it runs an earlier release, so heartbeats share a connection with data");
   }
-}
-
-void PeerLink::DialLater() {
-  const auto half = static_cast<std::uint64_t>(backoff_.count()) / 2;
-  const std::chrono::milliseconds pause(half + core_.random.Below(half + 1));
-  backoff_ = std::min(2 * backoff_, core_.config.redial_max);
-  timer_.expires_after(pause);
-  timer_.async_wait([self = shared_from_this()](const asio::error_code& error) {
-    if (!error) {
-      self->Dial();
-    }
-  });
+  if (!end.is_reset && end.refusal != HandshakeError::kUnreachable) {
+    Report(PeerChannel::kControl, end.reason, end.refusal && NeedsOperator(*end.refusal));
+  }
+  ConnectLater(PeerChannel::kControl);
 }
 
 void PeerLink::Pump() {
-  if (connection_ != nullptr) {
-    connection_->Pump();
+  for (const ChannelState* state : {&control_, &data_}) {
+    if (state->connection != nullptr) {
+      state->connection->Pump();
+    }
   }
 }
 
 void PeerLink::RedialNow() {
-  if (connection_ == nullptr && timer_.cancel() > 0) {
+  if (is_unreachable_ && data_.timer.cancel() > 0) {
     Dial();
-  } else if (connection_ != nullptr && !is_open_ && NextAddress() != dialled_) {
-    std::exchange(connection_, nullptr)->Close();  // That address may never respond.
+  } else if (data_.connection != nullptr && !data_.is_open && NextAddress() != dialled_) {
+    CloseConnections();  // That address may never respond.
     Dial();
   }
 }
 
 void PeerLink::Close() {
   is_closed_ = true;
-  timer_.cancel();
-  NoteEnd();
-  if (const auto connection = std::exchange(connection_, nullptr)) {
-    connection->Close();
+  CloseConnections();
+}
+
+void PeerLink::CloseConnections() {
+  if (data_.is_open) {
+    core_.reach.Update(peer_.id, [](PeerReach& reach) { reach.address.clear(); });
+  }
+  for (ChannelState* state : {&control_, &data_}) {
+    state->is_open = false;
+    state->timer.cancel();
+    if (const auto connection = std::exchange(state->connection, nullptr)) {
+      connection->Close();
+    }
   }
 }
 
-void PeerLink::Report(const std::string& what, bool is_refusal) {
-  if (std::string& reported = reported_[dialled_]; what != reported) {
+void PeerLink::Report(PeerChannel channel, const std::string& what, bool is_refusal) {
+  if (std::string& reported = reported_[{dialled_, channel}]; what != reported) {
     reported = what;
-    core_.Log("peer " + std::to_string(peer_.id.value) + " at " + dialled_ + ": " + what,
+    core_.Log("peer " + std::to_string(peer_.id.value) + " at " + dialled_ + ": " +
+                  (channel == PeerChannel::kControl ? "no control connection: " : "") + what,
               is_refusal);
   }
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keeps one peer connected. Redials with exponential backoff and jitter, which resets once a
-// connection is stable. Attempts alternate between the peer's registered and last seen addresses.
-// When a connection fails, its queued frames are dropped and Raft is notified. Runs on the
-// transport's thread.
+// Keeps one peer connected: first for data, and while that connection is open, for control
+// messages. A reset is redialled at once, and only if that fails is the peer reported unreachable.
+// Further attempts back off, and alternate between the peer's registered and last seen addresses.
+// When the data connection ends, the queued frames are dropped. Runs on the transport's thread.
 #pragma once
 
 #include <asio/steady_timer.hpp>
@@ -11,7 +11,9 @@
 #include <chrono>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "replica/peer/outgoing_connection.h"
 
@@ -26,28 +28,46 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void Dial();
   // Sends the peer's queued frames.
   void Pump();
-  // Skips the backoff, because the peer is known to be up or has a new address.
+  // Skips the pause after a failed dial, because the peer is known to be up or has a new address.
   void RedialNow();
   void Close();
 
-  // For its connection.
-  void OnOpened();
-  void OnEnded(const std::string& reason, bool is_refusal);
+  // For its connections.
+  SendClasses ClassesOf(PeerChannel channel) const;
+  void OnOpened(PeerChannel channel);
+  void OnEnded(PeerChannel channel, const ConnectionEnd& end);
 
  private:
+  struct ChannelState {
+    explicit ChannelState(asio::io_context& io) : timer(io) {}
+
+    std::shared_ptr<OutgoingConnection> connection;  // Null between attempts.
+    asio::steady_timer timer;  // Until the next attempt, or until the connection counts as stable.
+    std::chrono::milliseconds backoff{0};
+    bool is_open = false;
+  };
+
+  ChannelState& StateOf(PeerChannel channel) {
+    return channel == PeerChannel::kData ? data_ : control_;
+  }
   std::string NextAddress() const;
-  void NoteEnd();
-  void DialLater();
-  void Report(const std::string& what, bool is_refusal = false);
+  void Connect(PeerChannel channel);
+  void ConnectLater(PeerChannel channel);
+  void OnDataEnded(const ConnectionEnd& end);
+  void OnControlEnded(const ConnectionEnd& end);
+  void CloseConnections();
+  void Report(PeerChannel channel, const std::string& what, bool is_refusal = false);
 
   TransportCore& core_;
   PeerToDial peer_;
-  std::string dialled_;                             // The address of the latest attempt.
-  std::shared_ptr<OutgoingConnection> connection_;  // Null between attempts.
-  asio::steady_timer timer_;  // Until the next attempt, or until the connection counts as stable.
-  std::chrono::milliseconds backoff_;
-  std::map<std::string, std::string> reported_;  // The last message logged per address.
-  bool is_open_ = false;
+  std::string dialled_;  // The address of the latest attempt.
+  // Where the data connection is open, or was until a reset. Dialling it needs no name server.
+  std::optional<asio::ip::tcp::endpoint> endpoint_;
+  bool is_unreachable_ = false;  // The next attempt starts from NextAddress.
+  ChannelState data_;
+  ChannelState control_;
+  // The last message logged for each address and channel.
+  std::map<std::pair<std::string, PeerChannel>, std::string> reported_;
   bool is_closed_ = false;
 };
 

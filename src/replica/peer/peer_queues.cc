@@ -37,7 +37,7 @@ PeerQueues::PushResult PeerQueues::Add(Push push) {
   Peer& peer = found->second;
   const bool is_taken = peer.queue.Push(push.send_class, std::move(push.frame));
   peer.is_touched = true;
-  peer.has_lost = peer.has_lost || (!is_taken && push.send_class == SendClass::kUrgent);
+  peer.has_lost = peer.has_lost || (!is_taken && push.send_class != SendClass::kBulk);
   return {.pushed = is_taken ? Pushed::kTaken : Pushed::kFull,
           .is_first = !std::exchange(is_touched_, true)};
 }
@@ -54,11 +54,12 @@ std::vector<PeerQueues::Touched> PeerQueues::TakeTouched() {
   return touched;
 }
 
-void PeerQueues::Take(NodeId peer, std::size_t bytes, std::deque<std::string>& frames) {
+void PeerQueues::Take(NodeId peer, SendClasses classes, std::size_t bytes,
+                      std::deque<std::string>& frames) {
   MutexLock lock(mutex_);
   const auto found = peers_.find(peer);
   if (found != peers_.end()) {
-    found->second.queue.Take(bytes, frames);
+    found->second.queue.Take(classes, bytes, frames);
   }
 }
 

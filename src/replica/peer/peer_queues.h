@@ -33,7 +33,7 @@ class PeerQueues {
   };
   struct Touched {
     NodeId peer;
-    bool has_lost = false;  // An urgent frame was dropped.
+    bool has_lost = false;  // A frame other than a bulk one was dropped.
   };
 
   // Set the valid destinations: members and known non-members. All other queues are discarded.
@@ -44,7 +44,8 @@ class PeerQueues {
   std::vector<Touched> TakeTouched() FIRN_EXCLUDES(mutex_);
 
   // As in SendQueue. No-ops for an unknown peer.
-  void Take(NodeId peer, std::size_t bytes, std::deque<std::string>& frames) FIRN_EXCLUDES(mutex_);
+  void Take(NodeId peer, SendClasses classes, std::size_t bytes, std::deque<std::string>& frames)
+      FIRN_EXCLUDES(mutex_);
   std::size_t Clear(NodeId peer) FIRN_EXCLUDES(mutex_);
 
  private:

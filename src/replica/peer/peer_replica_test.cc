@@ -150,7 +150,8 @@ class PeerReplicaTest : public testing::TestWithParam<bool> {
         {.receive = [&replica](
                         NodeId from, PeerMessageKind kind,
                         std::string bytes) { replica.Receive(from, kind, std::move(bytes)); },
-         .unreachable = [&replica](NodeId peer) { replica.PeerUnreachable(peer); }});
+         .unreachable = [&replica](NodeId peer) { replica.PeerUnreachable(peer); },
+         .lost = [&replica](NodeId peer) { replica.MessagesLost(peer); }});
   }
 
   TemporaryDirectory directory_;

@@ -49,8 +49,10 @@ struct PeerTraffic {
 
 struct PeerTransportStatistics {
   // Gauges.
-  std::uint64_t outgoing_open = 0;
+  std::uint64_t outgoing_open = 0;  // Data connections, like `losses`.
   std::uint64_t incoming_open = 0;
+  std::uint64_t outgoing_control_open = 0;
+  std::uint64_t incoming_control_open = 0;
   std::uint64_t incoming_handshakes = 0;  // Accepted, handshake pending.
 
   std::uint64_t dials = 0;
@@ -68,6 +70,12 @@ struct PeerTransportStatistics {
   std::array<std::uint64_t, kHandshakeErrorCount> refused_outgoing{};
   std::map<NodeId, PeerTraffic> by_peer{};
 
+  std::uint64_t& OutgoingOpen(PeerChannel channel) {
+    return channel == PeerChannel::kData ? outgoing_open : outgoing_control_open;
+  }
+  std::uint64_t& IncomingOpen(PeerChannel channel) {
+    return channel == PeerChannel::kData ? incoming_open : incoming_control_open;
+  }
   std::uint64_t& Of(DropCause cause) { return drops.at(static_cast<std::size_t>(cause)); }
   std::uint64_t& Of(LossCause cause) { return losses.at(static_cast<std::size_t>(cause)); }
   std::uint64_t& Incoming(HandshakeError why) {

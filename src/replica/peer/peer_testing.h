@@ -65,6 +65,7 @@ class TestNode {
                });
              },
          .unreachable = [this](NodeId peer) { Note([&] { ++unreachable_[peer]; }); },
+         .lost = [this](NodeId peer) { Note([&] { ++lost_[peer]; }); },
          .claimed =
              [this](const std::string& by) { Note([&] { log_ += "claimed by " + by + "\n"; }); }});
   }
@@ -102,6 +103,13 @@ class TestNode {
   void AwaitUnreachable(NodeId peer) {
     Await([&]() FIRN_REQUIRES(mutex_) { return unreachable_[peer] > 0; });
   }
+  bool was_unreachable(NodeId peer) {
+    MutexLock lock(mutex_);
+    return unreachable_[peer] > 0;
+  }
+  void AwaitLosses(NodeId peer, int count) {
+    Await([&]() FIRN_REQUIRES(mutex_) { return lost_[peer] >= count; });
+  }
 
  private:
   template <typename Change>
@@ -124,6 +132,7 @@ class TestNode {
   std::deque<Received> received_;
   std::string log_;
   std::map<NodeId, int> unreachable_;
+  std::map<NodeId, int> lost_;
   std::unique_ptr<PeerTransport> transport_;
 };
 
@@ -159,21 +168,34 @@ inline std::optional<Answer> ReadAnswer(const RawSocket& socket) {
 }
 
 // Connects to `node` and completes the handshake as node `from`.
-inline RawSocket ConnectAs(std::uint64_t from, TestNode& node) {
+inline RawSocket ConnectAs(std::uint64_t from, TestNode& node,
+                           PeerChannel channel = PeerChannel::kData) {
   RawSocket socket = RawSocket::Connect(node.transport().address());
-  EXPECT_TRUE(socket.Write(Encode(TestHello(from, node.id().value))));
+  Hello hello = TestHello(from, node.id().value);
+  hello.channel = channel;
+  EXPECT_TRUE(socket.Write(Encode(hello)));
   const std::optional<Answer> answer = ReadAnswer(socket);
   EXPECT_TRUE(answer && !answer->refused);
   return socket;
 }
 
-// Accepts the next connection and completes the handshake as node `as`.
-inline RawSocket AcceptAs(std::uint64_t as, const RawSocket& listener) {
-  RawSocket socket = listener.Accept();
-  const Preamble preamble = DecodePreamble(socket.Read(kPreambleBytes)).value();
-  const Hello hello = DecodeHello(socket.Read(preamble.body_bytes)).value();
-  EXPECT_TRUE(socket.Write(Encode(CheckHello(hello, TestIdentity(as), ""))));
-  return socket;
+// Accepts the next connection of this channel, and answers its hello as node `as`.
+inline RawSocket AcceptAs(std::uint64_t as, const RawSocket& listener,
+                          PeerChannel channel = PeerChannel::kData,
+                          const std::optional<Refused>& refused = std::nullopt) {
+  for (;;) {
+    RawSocket socket = listener.Accept();
+    const Result<Preamble> preamble = DecodePreamble(socket.Read(kPreambleBytes));
+    if (!preamble) {
+      continue;  // The dialler gave up on it.
+    }
+    const Hello hello = DecodeHello(socket.Read(preamble->body_bytes)).value();
+    if (hello.channel == channel) {
+      EXPECT_TRUE(socket.Write(Encode(refused ? RejectHello(TestIdentity(as), *refused)
+                                              : CheckHello(hello, TestIdentity(as), ""))));
+      return socket;
+    }
+  }
 }
 
 }  // namespace firn

@@ -18,7 +18,6 @@
 #include "replica/peer/peer_acceptor.h"
 #include "replica/peer/peer_link.h"
 #include "replica/peer/peer_tls.h"
-#include "replica/peer/send_queue.h"
 
 namespace firn {
 
@@ -111,14 +110,15 @@ void PeerTransport::Stop() {
 }
 
 void PeerTransport::Send(const RaftMessage& message) {
-  Send(message.to, PeerMessageKind::kRaft, message.bytes);
+  Send(message.to, PeerMessageKind::kRaft, ClassOf(message.kind), message.bytes);
 }
 
 void PeerTransport::Send(const PeerMessage& message) {
-  Send(message.to, message.kind, message.bytes);
+  Send(message.to, message.kind, ClassOf(message.kind), message.bytes);
 }
 
-void PeerTransport::Send(NodeId to, PeerMessageKind kind, std::string_view bytes) {
+void PeerTransport::Send(NodeId to, PeerMessageKind kind, SendClass send_class,
+                         std::string_view bytes) {
   if (has_stopped_.load(std::memory_order_relaxed)) {
     return;
   }
@@ -129,14 +129,13 @@ void PeerTransport::Send(NodeId to, PeerMessageKind kind, std::string_view bytes
                std::to_string(core_->config.frame_bytes_max));
     return;
   }
-  const SendClass send_class = ClassOf(kind);
   const PeerQueues::PushResult result =
       core_->queues.Add({.to = to, .send_class = send_class, .frame = EncodeFrame(kind, bytes)});
   switch (result.pushed) {
     case PeerQueues::Pushed::kTaken: break;
     case PeerQueues::Pushed::kUnknownPeer: Drop(DropCause::kUnknownPeer); break;
     case PeerQueues::Pushed::kFull:
-      Drop(send_class == SendClass::kUrgent ? DropCause::kUrgentFull : DropCause::kBulkFull);
+      Drop(send_class == SendClass::kBulk ? DropCause::kBulkFull : DropCause::kUrgentFull);
       break;
   }
   if (result.is_first) {
@@ -151,7 +150,7 @@ void PeerTransport::Ping() {
     for (const auto& [id, member] : core_->members) {
       // Otherwise the ping would also measure the wait for a connection.
       if (const PeerReach reach = ReachOf(id); reach.has_incoming && !reach.address.empty()) {
-        Send(id, PeerMessageKind::kPing, payload);
+        Send({PeerMessageKind::kPing, id, payload});
       }
     }
   });
@@ -162,7 +161,7 @@ void PeerTransport::OnPing(NodeId from, std::string payload) {
     return;
   }
   if (std::exchange(payload.front(), kPingReply) == kPingRequest) {
-    return Send(from, PeerMessageKind::kPing, payload);
+    return Send({PeerMessageKind::kPing, from, std::move(payload)});
   }
   const std::uint64_t now = PingTime();
   if (const auto sent = LoadLittle<std::uint64_t>(payload.data() + 1); sent <= now) {
@@ -189,7 +188,7 @@ void PeerTransport::Flush() {
     if (touched.has_lost) {
       core_->stats.Update(
           [&](PeerTransportStatistics& all) { ++all.by_peer[touched.peer].send_failures; });
-      core_->events.unreachable(touched.peer);
+      core_->events.lost(touched.peer);
     }
   }
 }

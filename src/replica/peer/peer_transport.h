@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The transport between cluster nodes: framed messages over TCP, with optional mutual TLS
-// (docs/protocol/peer.md). Each node dials every other member, sends on the connections it dialled,
-// and reads from those it accepted. Messages to an unreachable or slow peer are dropped. Each
-// peer's queue is bounded in bytes, so a stalled peer delays no other.
+// (docs/protocol/peer.md). Each node dials every other member, once for data and once for control
+// messages. It sends on the connections it dialled, and reads from those it accepted. Messages to
+// an unreachable or slow peer are dropped. Each peer's queue is bounded in bytes, so a stalled peer
+// delays no other.
 //
 // Thread-safe. All I/O runs on one dedicated thread. Send costs a copy, a checksum and a brief
 // lock.
@@ -64,7 +65,8 @@ struct PeerTransportConfig {
   std::chrono::milliseconds redial_min{20};            // Doubles with each failure, with jitter.
   std::chrono::milliseconds redial_max{1'000};
   // The longest pause between attempts to reach a peer that is down. A node that has lost its disk
-  // relies on it to notice its cluster (docs/decisions/0027-cluster-bootstrap.md).
+  // relies on it to notice its cluster (docs/decisions/0027-cluster-bootstrap.md). A connection
+  // that lasts this long resets the backoff.
   std::chrono::milliseconds connect_interval{60};
   std::chrono::milliseconds accept_pause{100};  // After a failed accept.
 
@@ -77,8 +79,10 @@ struct PeerTransportConfig {
 // Called on the transport's thread; must be quick.
 struct PeerEvents {
   std::function<void(NodeId from, PeerMessageKind kind, std::string bytes)> receive;
-  // Recent messages to this peer may have been lost.
+  // The peer is probably down: a dial failed, or it stopped reading. Messages to it were dropped.
   std::function<void(NodeId)> unreachable;
+  // Recent messages to this peer may have been lost, to a reset or a full queue.
+  std::function<void(NodeId)> lost = [](NodeId) {};
   // A member of another cluster has dialled this node as one of its own. The text identifies the
   // dialler. May be null.
   std::function<void(const std::string&)> claimed = nullptr;
@@ -132,7 +136,7 @@ class PeerTransport final : public PeerSender {
  private:
   explicit PeerTransport(PeerTransportConfig config);
 
-  void Send(NodeId to, PeerMessageKind kind, std::string_view bytes);
+  void Send(NodeId to, PeerMessageKind kind, SendClass send_class, std::string_view bytes);
   void OnPing(NodeId from, std::string payload);
   void Drop(DropCause cause);
   void Flush();

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Encoded frames for one peer. Raft frames, which are few and small, go before forwarded commands
-// and checkpoint chunks. Each class has its own byte limit, above which frames are rejected and
-// senders must retry. An empty class accepts a frame of any size. Not thread-safe.
+// Encoded frames for one peer, in classes of falling priority. Each class has its own byte limit,
+// above which frames are rejected and senders must retry. One frame of any size may wait outside
+// the limit, so that a large frame and small ones never crowd each other out. Not thread-safe.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -14,12 +15,14 @@
 
 namespace firn {
 
-enum class SendClass : std::uint8_t { kUrgent = 0, kBulk = 1 };
-
-SendClass ClassOf(PeerMessageKind kind);
+// The classes from `first` to `last`.
+struct SendClasses {
+  SendClass first = SendClass::kControl;
+  SendClass last = SendClass::kBulk;
+};
 
 struct SendQueueLimits {
-  std::size_t urgent_bytes_max = 0;
+  std::size_t urgent_bytes_max = 0;  // For kControl and for kEntries.
   std::size_t bulk_bytes_max = 0;
 };
 
@@ -30,25 +33,23 @@ class SendQueue {
   // Returns false if the class is full.
   bool Push(SendClass send_class, std::string frame);
 
-  // Appends frames to `frames`, urgent ones first, until they total `bytes` or the queue is empty.
-  // Returns the bytes moved.
-  std::size_t Take(std::size_t bytes, std::deque<std::string>& frames);
+  // Appends frames of these classes to `frames`, by priority, until they total `bytes` or none is
+  // left. Returns the bytes moved.
+  std::size_t Take(SendClasses classes, std::size_t bytes, std::deque<std::string>& frames);
 
   // Returns the number of frames dropped.
   std::size_t Clear();
 
-  bool empty() const { return urgent_.frames.empty() && bulk_.frames.empty(); }
-  std::size_t bytes() const { return urgent_.bytes + bulk_.bytes; }
-
  private:
   struct Part {
     std::deque<std::string> frames;
-    std::size_t bytes = 0;
+    std::size_t bytes = 0;  // Without the frame that waits outside the limit.
+    // That frame's position in `frames`, from 1. 0 if there is none.
+    std::size_t exempt_position = 0;
   };
 
   SendQueueLimits limits_;
-  Part urgent_;
-  Part bulk_;
+  std::array<Part, 3> parts_;  // By SendClass.
 };
 
 }  // namespace firn

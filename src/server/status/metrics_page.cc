@@ -159,9 +159,12 @@ void AddByCause(MetricsText& out, const std::array<std::uint64_t, Count>& counts
 void AddPeers(MetricsText& out, const PeerTransportStatistics& peers) {
   const std::string incoming = MetricLabel("direction", "incoming");
   const std::string outgoing = MetricLabel("direction", "outgoing");
-  out.Gauge("firn_peer_connections", "Open peer connections.");
+  out.Gauge("firn_peer_connections", "Open peer connections, without control connections.");
   out.Add(peers.incoming_open, incoming);
   out.Add(peers.outgoing_open, outgoing);
+  out.Gauge("firn_peer_control_connections", "Open peer connections for heartbeats and votes.");
+  out.Add(peers.incoming_control_open, incoming);
+  out.Add(peers.outgoing_control_open, outgoing);
   out.Gauge("firn_peer_handshakes", "Incoming peer handshakes in progress.")
       .Add(peers.incoming_handshakes);
   out.Counter("firn_peer_dials_total", "Outgoing peer connection attempts.").Add(peers.dials);
