@@ -109,6 +109,11 @@ class Engine : public std::enable_shared_from_this<Engine> {
                                                const ReadOptions& options) const;
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
                                                            const ReadOptions& options) const;
+  // Like MultiGet for keys with history, each at its own sequence, which an open snapshot must pin.
+  // Returns only the leading values that fit in `bytes_max`, but at least one.
+  Result<std::vector<std::optional<std::string>>> MultiGetAt(
+      std::span<const std::string_view> keys, std::span<const SequenceNumber> sequences,
+      std::size_t bytes_max) const;
   // Reads in a transaction's view, at its snapshot.
   Result<std::optional<std::string>> GetIn(const View& view, std::string_view key,
                                            SequenceNumber as_of, ReadSet& reads) const;

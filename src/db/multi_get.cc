@@ -18,15 +18,15 @@ constexpr std::size_t kSuspendedMax = 128;
 }  // namespace
 
 Result<Engine::MultiGetCall::Values> Engine::MultiGetCall::Run(
-    std::span<const std::string_view> keys) && {
+    std::span<const std::string_view> keys, std::span<const SequenceNumber> sequences) && {
   values_.resize(keys.size());
   end_ = keys.size();
   std::vector<PointRead> reads;
   reads.reserve(std::min(keys.size(), kReadsAtOnce));
   for (std::size_t first = 0; first < end_; first += kReadsAtOnce) {
     reads.clear();
-    for (std::string_view key : keys.subspan(first, std::min(end_ - first, kReadsAtOnce))) {
-      reads.emplace_back(view_, Lookup(key, sequence_));
+    for (std::size_t i = first; i < std::min(end_, first + kReadsAtOnce); ++i) {
+      reads.emplace_back(view_, Lookup(keys[i], sequences[std::min(i, sequences.size() - 1)]));
     }
     for (const PointRead& read : reads) {
       read.PrefetchBlocks();
@@ -46,7 +46,18 @@ Result<Engine::MultiGetCall::Values> Engine::MultiGetCall::Run(
   if (error_) {
     return *std::move(error_);
   }
+  values_.resize(end_);
   return std::move(values_);
+}
+
+void Engine::MultiGetCall::Store(std::size_t index, std::string value) {
+  bytes_ += value.size();
+  values_[index] = std::move(value);
+  while (bytes_ > bytes_max_ && end_ > 1) {
+    if (const std::optional<std::string> dropped = std::exchange(values_[--end_], std::nullopt)) {
+      bytes_ -= dropped->size();
+    }
+  }
 }
 
 void Engine::MultiGetCall::ResumeOldest() {
@@ -109,7 +120,7 @@ Result<bool> Engine::MultiGetCall::ReadVersion(const PointRead& newest, Progress
   }
   engine_.CountRead(progress.trace, found.has_value());
   if (found) {
-    values_[progress.index] = read_context.ToString(found->value);
+    Store(progress.index, read_context.ToString(found->value));
   }
   return true;
 }

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <list>
 #include <memory>
 #include <optional>
@@ -26,11 +27,15 @@ class Engine::MultiGetCall {
   using Values = std::vector<std::optional<std::string>>;
 
   // `engine` and `view` must outlive the call.
-  MultiGetCall(const Engine& engine, const View& view, SequenceNumber sequence, bool fill_cache)
-      : engine_(engine), view_(view), sequence_(sequence), fill_cache_(fill_cache) {}
+  MultiGetCall(const Engine& engine, const View& view, bool fill_cache,
+               std::size_t bytes_max = SIZE_MAX)
+      : engine_(engine), view_(view), fill_cache_(fill_cache), bytes_max_(bytes_max) {}
 
-  // Fails with the error of the first key, in the order of `keys`, that cannot be read.
-  Result<Values> Run(std::span<const std::string_view> keys) &&;
+  // Takes a sequence for each key, or one for all. Omits the last values if they exceed
+  // `bytes_max`. Fails with the error of the first key, in the order of `keys`, that cannot be
+  // read.
+  Result<Values> Run(std::span<const std::string_view> keys,
+                     std::span<const SequenceNumber> sequences) &&;
 
  private:
   // The search below a key's newest version, if that is an operand.
@@ -61,15 +66,17 @@ class Engine::MultiGetCall {
   Result<Found> ValueOf(const PointRead& read, const Found& version, const Progress& progress,
                         ReadContext& read_context) const;
   void ResumeOldest();
+  void Store(std::size_t index, std::string value);
 
   const Engine& engine_;
   const View& view_;
-  const SequenceNumber sequence_;
   const bool fill_cache_;
+  const std::size_t bytes_max_;
   Values values_;
+  std::size_t bytes_ = 0;               // In `values_`.
   std::list<SuspendedRead> suspended_;  // Oldest request first.
   std::optional<Error> error_;
-  std::size_t end_ = 0;  // The key that failed, or the number of keys. Later keys are not read.
+  std::size_t end_ = 0;  // The first key that failed or does not fit. Later keys are not read.
 };
 
 }  // namespace firn

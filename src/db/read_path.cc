@@ -171,7 +171,16 @@ Result<std::vector<std::optional<std::string>>> Engine::MultiGet(
   // One reference serves all keys, since a disk read would leave the epoch anyway.
   const ViewHold hold = tree_.view().Hold();
   const SequenceNumber sequence = ReadSequence(options.snapshot, snapshots_);  // After the View.
-  return MultiGetCall(*this, *hold.view, sequence, options.fill_cache).Run(keys);
+  return MultiGetCall(*this, *hold.view, options.fill_cache).Run(keys, {&sequence, 1});
+}
+
+Result<std::vector<std::optional<std::string>>> Engine::MultiGetAt(
+    std::span<const std::string_view> keys, std::span<const SequenceNumber> sequences,
+    std::size_t bytes_max) const {
+  FIRN_CHECK(keys.size() == sequences.size(), keys.size(), sequences.size());
+  FIRN_TRY(CheckOpen());
+  const ViewHold hold = tree_.view().Hold();
+  return MultiGetCall(*this, *hold.view, /*fill_cache=*/true, bytes_max).Run(keys, sequences);
 }
 
 Result<std::optional<std::string>> Engine::GetIn(const View& view, std::string_view key,
