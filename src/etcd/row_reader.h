@@ -3,12 +3,15 @@
 // The interfaces through which the rows of rows.h are read, now or at an earlier sequence.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "etcd/rows.h"
 #include "firn/result.h"
@@ -53,9 +56,20 @@ class RowReader {
 // Provides readers at retained sequences. Thread-safe.
 class History {
  public:
+  struct RowAt {
+    std::string name;
+    std::uint64_t sequence = 0;
+  };
+  using Values = std::vector<std::optional<std::string>>;
+
   virtual ~History() = default;
   // Returns null if `sequence` is no longer retained. A future sequence reads the current state.
   virtual std::unique_ptr<RowReader> At(std::uint64_t sequence) const = 0;
+  // Like At, but the reader's Get fails with kBusy instead of waiting for the disk.
+  virtual std::unique_ptr<RowReader> InMemoryAt(std::uint64_t sequence) const = 0;
+  // Reads rows with overlapping disk requests. Returns the leading values that fit in `bytes_max`,
+  // but at least one. The caller must hold a reader at or before all sequences.
+  virtual Result<Values> ReadTogether(std::span<const RowAt> rows, std::size_t bytes_max) const = 0;
 };
 
 }  // namespace firn::etcd

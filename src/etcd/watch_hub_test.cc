@@ -3,9 +3,15 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <functional>
 #include <map>
+#include <set>
 #include <string>
+#include <vector>
 
+#include "base/check.h"
+#include "base/random.h"
 #include "env/testing/stepped_scheduler.h"
 #include "etcd/testing_rows.h"
 
@@ -26,12 +32,17 @@ std::string Describe(const Event& event) {
 class Listener final : public WatchReceiver {
  public:
   void Take(WatchNotification notification) override {
+    if (on_take) {
+      on_take(notification);
+    }
     heard += std::to_string(notification.watch) + ":";
     for (const SharedEvent& event : notification.events) {
       heard += " " + *event;
     }
     if (notification.compacted != 0) {
       heard += " compacted " + std::to_string(notification.compacted);
+    } else if (!notification.failure.empty()) {
+      heard += " failed";
     } else if (notification.events.empty()) {
       heard += " progress " + std::to_string(notification.revision);
     }
@@ -42,19 +53,102 @@ class Listener final : public WatchReceiver {
 
   std::string heard;
   bool has_room = true;
+  std::function<void(const WatchNotification&)> on_take;
 };
 
-class MemoryHistory final : public History {
+struct Disk {
+  Result<void> Wait() {
+    ++waits;
+    if (const std::function<void()> during = std::exchange(during_next_wait, nullptr)) {
+      during();
+    }
+    return is_broken ? Result<void>(Error{ErrorCode::kIo, "broken"}) : Result<void>();
+  }
+
+  std::uint64_t flushed = 0;  // Rows up to this sequence are not in memory.
+  std::function<void()> during_next_wait;
+  bool is_broken = false;
+  int waits = 0;
+  std::size_t most_bytes = 0;  // That one wait has read.
+};
+
+class RowsWithDisk final : public RowReader {
  public:
-  explicit MemoryHistory(const MemoryRows& rows, const StoreState& state)
-      : rows_(rows), state_(state) {}
-  std::unique_ptr<RowReader> At(std::uint64_t sequence) const override {
-    return sequence < state_.compacted_sequence ? nullptr : rows_.ReaderAt(sequence);
+  RowsWithDisk(std::unique_ptr<RowReader> rows, Disk& disk, bool stays_in_memory,
+               std::function<void()> unpin)
+      : rows_(std::move(rows)),
+        disk_(disk),
+        stays_in_memory_(stays_in_memory),
+        unpin_(std::move(unpin)) {}
+  ~RowsWithDisk() override { unpin_(); }
+
+  Result<std::optional<Row>> Get(std::string_view name) const override {
+    FIRN_TRY_ASSIGN(std::optional<Row> row, rows_->Get(name));
+    if (row && row->sequence <= disk_.flushed) {
+      if (stays_in_memory_) {
+        return Error{ErrorCode::kBusy, "on disk"};
+      }
+      FIRN_TRY(disk_.Wait());
+    }
+    return row;
+  }
+  std::unique_ptr<RowCursor> Open(const RowRange& range) const override {
+    static_cast<void>(disk_.Wait());
+    return rows_->Open(range);
   }
 
  private:
+  const std::unique_ptr<RowReader> rows_;
+  Disk& disk_;
+  const bool stays_in_memory_;
+  const std::function<void()> unpin_;
+};
+
+// Like the engine, keeps compacted history while a reader at an earlier sequence is open.
+class MemoryHistory final : public History {
+ public:
+  MemoryHistory(const MemoryRows& rows, const StoreState& state, Disk& disk)
+      : rows_(rows), state_(state), disk_(disk) {}
+
+  std::unique_ptr<RowReader> At(std::uint64_t sequence) const override {
+    return Open(sequence, false);
+  }
+  std::unique_ptr<RowReader> InMemoryAt(std::uint64_t sequence) const override {
+    return Open(sequence, true);
+  }
+  Result<Values> ReadTogether(std::span<const RowAt> rows, std::size_t bytes_max) const override {
+    FIRN_TRY(disk_.Wait());
+    Values values;
+    std::size_t bytes = 0;
+    for (const RowAt& wanted : rows) {
+      EXPECT_TRUE(IsPinned(wanted.sequence));
+      const std::optional<RowReader::Row> row = rows_.GetAt(wanted.name, wanted.sequence);
+      if (row && (bytes += row->value.size()) > bytes_max && !values.empty()) {
+        break;
+      }
+      values.push_back(row ? std::optional(row->value) : std::nullopt);
+      disk_.most_bytes = std::max(disk_.most_bytes, bytes);
+    }
+    return values;
+  }
+  bool IsPinned(std::uint64_t sequence) const {
+    return !pins_.empty() && *pins_.begin() <= sequence;
+  }
+
+ private:
+  std::unique_ptr<RowReader> Open(std::uint64_t sequence, bool stays_in_memory) const {
+    if (sequence < state_.compacted_sequence && !IsPinned(sequence)) {
+      return nullptr;
+    }
+    const auto pin = pins_.insert(std::min(sequence, rows_.sequence()));
+    return std::make_unique<RowsWithDisk>(rows_.ReaderAt(sequence), disk_, stays_in_memory,
+                                          [this, pin] { pins_.erase(pin); });
+  }
+
   const MemoryRows& rows_;
   const StoreState& state_;
+  Disk& disk_;
+  mutable std::multiset<std::uint64_t> pins_;
 };
 
 class WatchHubTest : public testing::Test {
@@ -85,19 +179,29 @@ class WatchHubTest : public testing::Test {
   }
   WatcherPointer Watch(WatchRequest request) { return hub_.Add(listener_, std::move(request)); }
 
-  std::shared_ptr<SteppedScheduler> scheduler_ = std::make_shared<SteppedScheduler>(1);
+  WatcherPointer WatchPrevious(std::int64_t id, std::string_view key, std::string_view end = {}) {
+    return Watch({.id = id,
+                  .key = std::string(key),
+                  .end = std::string(end),
+                  .start = state_.revision + 1,
+                  .wants_previous = true});
+  }
+  void Flush() { disk_.flushed = rows_.sequence(); }
+  void Compact() {
+    EXPECT_TRUE(store_.Compact(static_cast<std::int64_t>(state_.revision)).has_value());
+  }
+
+  std::shared_ptr<SteppedScheduler> scheduler_ = std::make_shared<SteppedScheduler>(1, 2);
   MemoryRows rows_;
   StoreState state_;
   Store store_{rows_, state_};
+  Disk disk_;
+  std::shared_ptr<MemoryHistory> history_ = std::make_shared<MemoryHistory>(rows_, state_, disk_);
   std::shared_ptr<Listener> listener_ = std::make_shared<Listener>();
+  EncodeEvent encode_ = Describe;
   WatchHub hub_{{.scheduler = scheduler_,
-                 .store =
-                     [this] {
-                       return WatchedStore{
-                           .history = std::make_shared<MemoryHistory>(rows_, state_),
-                           .state = state_};
-                     },
-                 .encode = Describe}};
+                 .store = [this] { return WatchedStore{.history = history_, .state = state_}; },
+                 .encode = [this](const Event& event) { return encode_(event); }}};
 };
 
 TEST_F(WatchHubTest, DeliversKeyAndRangeEventsOnce) {

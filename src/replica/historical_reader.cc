@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 
@@ -63,6 +64,25 @@ std::unique_ptr<HistoricalReader> RowsAt(const std::shared_ptr<Engine>& engine,
   std::optional<Snapshot> snapshot =
       engine->SnapshotAt({std::min(sequence, engine->LatestSequence().value)});
   return snapshot ? std::make_unique<HistoricalReader>(engine, *std::move(snapshot)) : nullptr;
+}
+
+std::unique_ptr<etcd::RowReader> EtcdHistory::InMemoryAt(std::uint64_t sequence) const {
+  std::unique_ptr<HistoricalReader> rows = RowsAt(engine_, sequence);
+  if (rows != nullptr) {
+    rows->StayInMemory();
+  }
+  return rows;
+}
+
+Result<etcd::History::Values> EtcdHistory::ReadTogether(std::span<const RowAt> rows,
+                                                        std::size_t bytes_max) const {
+  std::vector<std::string_view> names;
+  std::vector<SequenceNumber> sequences;
+  for (const RowAt& row : rows) {
+    names.push_back(row.name);
+    sequences.push_back({row.sequence});
+  }
+  return engine_->MultiGetAt(names, sequences, bytes_max);
 }
 
 }  // namespace firn

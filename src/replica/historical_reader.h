@@ -4,9 +4,11 @@
 // (db/compaction/version_filter.h).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <utility>
 
@@ -53,6 +55,8 @@ class EtcdHistory final : public etcd::History {
   std::unique_ptr<etcd::RowReader> At(std::uint64_t sequence) const override {
     return RowsAt(engine_, sequence);
   }
+  std::unique_ptr<etcd::RowReader> InMemoryAt(std::uint64_t sequence) const override;
+  Result<Values> ReadTogether(std::span<const RowAt> rows, std::size_t bytes_max) const override;
 
  private:
   const std::shared_ptr<Engine> engine_;
