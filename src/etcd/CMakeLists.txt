@@ -2,7 +2,7 @@
 # The storage semantics of the etcd API, without its wire protocol.
 firn_part(etcd
   SOURCES auth.cc bolt_reader.cc bolt_writer.cc command.cc event_reader.cc import.cc lessor.cc
-    range.cc row_reader.cc rows.cc store.cc txn.cc watch_hub.cc watcher_index.cc
+    range.cc row_reader.cc rows.cc store.cc txn.cc watch_hub.cc watcher_index.cc watcher_queue.cc
   USES env base)
 if(FIRN_TESTS)
   firn_test(etcd_test

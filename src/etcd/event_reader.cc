@@ -2,6 +2,7 @@
 
 #include "etcd/event_reader.h"
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -13,114 +14,247 @@ namespace {
 
 // A batch ends once its encoded events reach this size.
 constexpr std::size_t kBatchBytesMax = std::size_t{1} << 20;
+// A reader finds no further revision once it has this many changes.
+constexpr std::size_t kFoundChangesMax = 1'000;
+constexpr std::size_t kReadAheadChangesMax = 256;
+constexpr std::size_t kRowsPerVersion = 2;
+constexpr std::uint64_t kLatestSequence = std::numeric_limits<std::uint64_t>::max();
 
-// A KeyValue that owns its bytes.
-struct OwnedKey {
-  std::string key;
-  std::string value;
-  KeyRow row;
-  bool exists = false;
+// A replay must not return a compacted value, even if the engine still has it.
+bool GetsPrevious(const Watcher& watcher, std::uint64_t revision) {
+  return watcher.request.wants_previous && revision > watcher.compacted;
+}
 
-  KeyValue view() const { return {.key = key, .row = row, .value = value}; }
-};
-
-Result<OwnedKey> Read(const RowReader& rows, std::string_view key) {
-  OwnedKey owned{.key = std::string(key), .value = {}, .row = {}};
-  FIRN_TRY(ReadRange(rows, {.key = key}, {}, [&owned](const KeyValue& kv) {
-    owned.exists = true;
-    owned.row = kv.row;
-    owned.row.value = {};
-    owned.value = kv.value;
-  }));
-  return owned;
+// Returns nullopt if the key does not exist. The result points into the arguments.
+Result<std::optional<KeyValue>> DecodeKeyValue(
+    std::string_view key, const std::array<std::optional<std::string>, kRowsPerVersion>& rows) {
+  const auto& [key_row, value_row] = rows;
+  if (!key_row) {
+    return std::optional<KeyValue>();
+  }
+  FIRN_TRY_ASSIGN(const KeyRow row, DecodeKeyRow(*key_row));
+  if (row.has_value_row && !value_row) {
+    return Error{ErrorCode::kCorruption, "etcd row: the value of a key is missing"};
+  }
+  return std::optional(
+      KeyValue{.key = key,
+               .row = row,
+               .value = row.has_value_row ? std::string_view(*value_row) : row.value});
 }
 
 }  // namespace
 
-// Tries the current state first, because most keys have not changed again.
-Result<SharedEvent> EventReader::Encode(const Change& change, std::uint64_t revision,
-                                        bool with_previous) {
-  OwnedKey now{.key = std::string(change.key), .value = {}, .row = {.mod_revision = revision}};
-  if (!change.is_delete) {
-    FIRN_TRY_ASSIGN(now, Read(*rows_, change.key));
-    if (!now.exists || now.row.mod_revision != revision || change.sequence != 0) {
-      const std::unique_ptr<RowReader> then =
-          history_.At(change.sequence != 0 ? change.sequence : sequence_);
-      if (then == nullptr) {
-        return Error{ErrorCode::kCorruption, "etcd row: a pinned revision is missing"};
-      }
-      FIRN_TRY_ASSIGN(now, Read(*then, change.key));
-    }
-  }
-  Event event{.is_delete = change.is_delete, .key = now.view()};
-  OwnedKey previous;
-  const bool is_created = !change.is_delete && now.row.create_revision == revision;
-  if (with_previous && !is_created && previous_sequence_ != 0) {
-    if (const std::unique_ptr<RowReader> before = history_.At(previous_sequence_)) {
-      FIRN_TRY_ASSIGN(previous, Read(*before, change.key));
-      if (previous.exists) {
-        event.previous = previous.view();
-      }
-    }
-  }
-  return std::make_shared<const std::string>(encode_(event));
+Result<void> EventReader::FindChanges(std::uint64_t first, std::uint64_t last) {
+  found_ = first - 1;
+  FIRN_TRY(FindInMemory(last));
+  const bool continues = found_ < last && changes_.size() < kFoundChangesMax;
+  return continues && source_ == Source::kDisk ? FindOnDisk(last) : Result<void>();
 }
 
-// Encodes the event at most twice, however many watchers share it.
-Result<void> EventReader::QueueEvent(const Change& change, std::uint64_t revision) {
-  SharedEvent plain;
-  SharedEvent with_previous;
-  for (Watcher* watcher : watchers_.Find(change.key)) {
-    const WatchRequest& request = watcher->request;
-    const bool is_wanted = change.is_delete ? request.wants_deletes : request.wants_puts;
-    if (!is_wanted || watcher->next > revision || watcher->is_removed) {
-      continue;
+// Uses no cursor, because that would read a block of every level to position itself.
+Result<void> EventReader::FindInMemory(std::uint64_t last) {
+  const std::unique_ptr<RowReader> rows = history_.InMemoryAt(kLatestSequence);
+  if (rows == nullptr) {
+    return {};
+  }
+  if (const auto before = rows->Get(HistoryRowName(found_)); !before) {
+    if (source_ == Source::kDisk) {
+      return {};
     }
-    // A replay must not return a compacted value, even if the engine still has it.
-    const bool gets_previous =
-        request.wants_previous && (watcher->is_synced || std::cmp_greater(revision, compacted_));
-    SharedEvent& event = gets_previous ? with_previous : plain;
-    if (event == nullptr) {
-      FIRN_TRY_ASSIGN(event, Encode(change, revision, gets_previous));
-      bytes_ += event->size();
+    sequence_.reset();
+  } else if (*before) {
+    sequence_ = (*before)->sequence;
+  }
+  for (bool continues = true; continues && found_ < last;) {
+    const auto row = rows->Get(HistoryRowName(found_ + 1));
+    if (!row || !*row) {
+      break;
     }
-    if (watcher->pending.empty()) {
-      watcher->pending_from = revision;
-      touched_.push_back(watcher);
-    }
-    watcher->pending.push_back(event);
+    FIRN_TRY_ASSIGN(continues, AddRevision((*row)->value, (*row)->sequence));
   }
   return {};
 }
 
-Result<std::uint64_t> EventReader::ReadRevisions(std::uint64_t first, std::uint64_t last) {
-  rows_ = history_.At(std::numeric_limits<std::uint64_t>::max());
-  if (rows_ == nullptr) {
-    return first - 1;
+Result<void> EventReader::FindOnDisk(std::uint64_t last) {
+  const std::unique_ptr<RowReader> rows = history_.At(kLatestSequence);
+  if (rows == nullptr) {
+    return {};
   }
   const std::unique_ptr<RowCursor> row =
-      rows_->Open({.from = HistoryRowName(first - 1), .to = HistoryRowName(last + 1)});
-  if (row->valid() && row->name() == HistoryRowName(first - 1)) {
+      rows->Open({.from = HistoryRowName(found_), .to = HistoryRowName(last + 1)});
+  if (row->valid() && row->name() == HistoryRowName(found_)) {
     sequence_ = row->sequence();
     row->Next();
   }
-  std::uint64_t revision = first;
-  // Pins the history from the first revision on.
-  const std::unique_ptr<RowReader> pin = row->valid() && row->name() == HistoryRowName(revision)
-                                             ? history_.At(row->sequence())
-                                             : nullptr;
-  for (; pin != nullptr && revision <= last && bytes_ < kBatchBytesMax; ++revision, row->Next()) {
-    if (!row->valid() || row->name() != HistoryRowName(revision)) {
+  for (; row->valid() && row->name() == HistoryRowName(found_ + 1); row->Next()) {
+    FIRN_TRY_ASSIGN(const bool continues, AddRevision(row->value(), row->sequence()));
+    if (!continues) {
       break;
     }
-    previous_sequence_ = std::exchange(sequence_, row->sequence());
-    FIRN_TRY_ASSIGN(const std::vector<Change> changes, DecodeChanges(row->value()));
-    for (const Change& change : changes) {
-      FIRN_TRY(QueueEvent(change, revision));
+  }
+  return row->status();
+}
+
+Result<bool> EventReader::AddRevision(std::string_view row, std::uint64_t sequence) {
+  if (pin_ == nullptr && sequence_.value_or(0) != 0) {
+    pin_ = history_.At(*sequence_);
+    sequence_ = pin_ != nullptr ? *sequence_ : 0;
+  }
+  if (pin_ == nullptr) {
+    pin_ = history_.At(sequence);
+  }
+  if (pin_ == nullptr) {
+    return false;
+  }
+  FIRN_TRY_ASSIGN(const std::vector<Change> changes, DecodeChanges(row));
+  ++found_;
+  for (const Change& change : changes) {
+    AddChange(change, sequence);
+  }
+  sequence_ = sequence;
+  return changes_.size() < kFoundChangesMax;
+}
+
+void EventReader::AddChange(const Change& change, std::uint64_t sequence) {
+  std::vector<Watcher*> watchers = watchers_.Find(change.key);
+  std::erase_if(watchers, [&](const Watcher* watcher) {
+    const WatchRequest& request = watcher->request;
+    const bool is_wanted = change.is_delete ? request.wants_deletes : request.wants_puts;
+    return !is_wanted || found_ < watcher->next || found_ > watcher->until || watcher->is_removed;
+  });
+  if (watchers.empty()) {
+    return;
+  }
+  const bool needs_previous =
+      sequence_ != std::uint64_t{0} && std::ranges::any_of(watchers, [&](const Watcher* each) {
+        return GetsPrevious(*each, found_);
+      });
+  changes_.push_back({.is_delete = change.is_delete,
+                      .key = std::string(change.key),
+                      .revision = found_,
+                      .watchers = std::move(watchers),
+                      .current = {.sequence = change.sequence != 0 ? change.sequence : sequence,
+                                  .missing = change.is_delete ? 0 : kRowsPerVersion},
+                      .previous = {.sequence = sequence_.value_or(0),
+                                   .missing = needs_previous ? kRowsPerVersion : 0}});
+}
+
+Result<std::uint64_t> EventReader::ReadBatch() {
+  touched_.clear();
+  const std::size_t bytes_before = bytes_;
+  for (std::uint64_t revision = 0; !changes_.empty(); changes_.pop_front()) {
+    WatchedChange& change = changes_.front();
+    // Only the first batch reads ahead for a new revision, so that others get their turn.
+    const std::size_t bytes = IsLoaded(change) ? bytes_ - bytes_before : bytes_;
+    if (std::exchange(revision, change.revision) != change.revision && bytes >= kBatchBytesMax) {
+      return change.revision - 1;
+    }
+    while (source_ == Source::kDisk && !IsLoaded(change)) {
+      FIRN_TRY(ReadAhead());
+    }
+    FIRN_TRY(QueueEvent(change));
+  }
+  return found_;
+}
+
+// Asks for the value row without knowing that there is one, which saves a round trip to the disk.
+Result<void> EventReader::ReadAhead() {
+  std::vector<History::RowAt> rows;
+  std::vector<KeyVersion*> owners;
+  for (std::size_t i = 0; i < std::min(changes_.size(), kReadAheadChangesMax); ++i) {
+    WatchedChange& change = changes_[i];
+    for (KeyVersion* version : {&change.current, &change.previous}) {
+      for (std::size_t left = version->missing; left > 0; --left) {
+        rows.push_back(
+            {.name = left == kRowsPerVersion ? KeyRowName(change.key) : ValueRowName(change.key),
+             .sequence = version->sequence});
+        owners.push_back(version);
+      }
     }
   }
-  FIRN_TRY(row->status());
-  return revision - 1;
+  FIRN_TRY_ASSIGN(History::Values values, history_.ReadTogether(rows, kReadAheadBytesMax));
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    KeyVersion& version = *owners[i];
+    version.rows[kRowsPerVersion - version.missing--] = std::move(values[i]);
+  }
+  return {};
+}
+
+// Treats any error as a miss. The reader from disk meets it again, and reports it.
+bool EventReader::LoadFromMemory(std::string_view key, KeyVersion& version) {
+  if (version.missing == 0 || version.sequence == 0) {
+    return version.missing == 0;
+  }
+  std::unique_ptr<RowReader>& rows = in_memory_[version.sequence];
+  if (rows == nullptr) {
+    rows = history_.InMemoryAt(version.sequence);
+  }
+  const auto load = [&rows](const std::string& name, std::optional<std::string>& value) {
+    Result<std::optional<RowReader::Row>> row = rows->Get(name);
+    if (row && *row) {
+      value = std::move((*row)->value);
+    }
+    return row.has_value();
+  };
+  auto& [key_row, value_row] = version.rows;
+  if (rows == nullptr || !load(KeyRowName(key), key_row)) {
+    return false;
+  }
+  const Result<KeyRow> decoded = key_row ? DecodeKeyRow(*key_row) : KeyRow{};
+  if (!decoded || (decoded->has_value_row && !load(ValueRowName(key), value_row))) {
+    return false;
+  }
+  version.missing = 0;
+  return true;
+}
+
+// Encodes the event at most twice, however many watchers share it.
+Result<void> EventReader::QueueEvent(WatchedChange& change) {
+  std::optional<SharedEvent> plain;
+  std::optional<SharedEvent> with_previous;
+  for (Watcher* watcher : change.watchers) {
+    if (watcher->needs_disk) {
+      continue;
+    }
+    const bool gets_previous = GetsPrevious(*watcher, change.revision);
+    std::optional<SharedEvent>& event = gets_previous ? with_previous : plain;
+    if (!event) {
+      FIRN_TRY_ASSIGN(event, Encode(change, gets_previous));
+    }
+    if (watcher->pending_from == 0) {
+      watcher->pending_from = change.revision;
+      touched_.push_back(watcher);
+    }
+    if (*event == nullptr) {
+      watcher->needs_disk = true;
+    } else {
+      watcher->pending.push_back(*event);
+    }
+  }
+  return {};
+}
+
+Result<SharedEvent> EventReader::Encode(WatchedChange& change, bool with_previous) {
+  Event event{.is_delete = change.is_delete,
+              .key = {.key = change.key, .row = {.mod_revision = change.revision}}};
+  if (!LoadFromMemory(change.key, change.current)) {
+    return SharedEvent();
+  }
+  if (!change.is_delete) {
+    FIRN_TRY_ASSIGN(const std::optional<KeyValue> current,
+                    DecodeKeyValue(change.key, change.current.rows));
+    event.key = current.value_or(KeyValue{.key = change.key});
+  }
+  const bool is_created = !change.is_delete && event.key.row.create_revision == change.revision;
+  if (with_previous && !is_created) {
+    if (!LoadFromMemory(change.key, change.previous)) {
+      return SharedEvent();
+    }
+    FIRN_TRY_ASSIGN(event.previous, DecodeKeyValue(change.key, change.previous.rows));
+  }
+  SharedEvent encoded = std::make_shared<const std::string>(encode_(event));
+  bytes_ += encoded->size();
+  return encoded;
 }
 
 }  // namespace firn::etcd

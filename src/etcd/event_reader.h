@@ -5,12 +5,16 @@
 // to applying a write. Not thread-safe.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "etcd/range.h"
@@ -38,33 +42,76 @@ struct WatchedStore {
 
 class EventReader {
  public:
-  // Reads one batch. The arguments must outlive the reader.
-  EventReader(const WatchedStore& store, const EncodeEvent& encode, const WatcherIndex& watchers)
-      : history_(*store.history),
-        compacted_(store.state.compacted),
-        encode_(encode),
-        watchers_(watchers) {}
+  enum class Source : std::uint8_t {
+    kMemory,  // Never waits for the disk, and sets Watcher::needs_disk instead.
+    kDisk,    // Reads the rows of many events at once.
+  };
+  // The most that a reader holds in rows that it has not encoded yet, unless one row is larger.
+  static constexpr std::size_t kReadAheadBytesMax = std::size_t{4} << 20;
 
-  // Appends the undelivered events of revisions [first, last], which the store must have reached,
-  // to each watcher. Returns the last revision read, stopping early at a compacted revision or when
-  // the batch is full.
-  Result<std::uint64_t> ReadRevisions(std::uint64_t first, std::uint64_t last);
-  // The watchers that got events.
+  // The arguments must outlive the reader.
+  EventReader(const WatchedStore& store, const EncodeEvent& encode, const WatcherIndex& watchers,
+              Source source)
+      : history_(*store.history), encode_(encode), watchers_(watchers), source_(source) {}
+
+  // Call first, and once. Finds the undelivered changes of revisions [first, last], which the store
+  // must have reached. Stops early after many changes, at a compacted revision, or at one that the
+  // source lacks.
+  Result<void> FindChanges(std::uint64_t first, std::uint64_t last);
+  // Appends a batch of their events to the watchers, whole revisions only. Returns the last
+  // revision read, which is `first - 1` if not even the first was found.
+  Result<std::uint64_t> ReadBatch();
+  // The watchers that the last batch has events for.
   const std::vector<Watcher*>& touched() const { return touched_; }
+  // Whether rows of another batch have been read already.
+  bool has_read_ahead() const { return !changes_.empty() && IsLoaded(changes_.front()); }
+  // Pins the history that revision `first` and later ones need.
+  const std::shared_ptr<const RowReader>& pin() const { return pin_; }
 
  private:
-  Result<void> QueueEvent(const Change& change, std::uint64_t revision);
-  Result<SharedEvent> Encode(const Change& change, std::uint64_t revision, bool with_previous);
+  // The 'k' and 'v' rows of a key at one sequence. They are loaded in this order.
+  struct KeyVersion {
+    std::uint64_t sequence = 0;
+    std::size_t missing = 0;  // Rows that are needed, but not loaded yet.
+    std::array<std::optional<std::string>, 2> rows{};
+  };
+  struct WatchedChange {
+    bool is_delete = false;
+    std::string key;
+    std::uint64_t revision = 0;
+    std::vector<Watcher*> watchers;
+    KeyVersion current{};
+    KeyVersion previous{};
+  };
+  static bool IsLoaded(const WatchedChange& change) {
+    return change.current.missing == 0 && change.previous.missing == 0;
+  }
+
+  Result<void> FindInMemory(std::uint64_t last);
+  Result<void> FindOnDisk(std::uint64_t last);
+  // Takes the history row of the revision after `found_`. Returns whether to continue.
+  Result<bool> AddRevision(std::string_view row, std::uint64_t sequence);
+  void AddChange(const Change& change, std::uint64_t sequence);
+
+  Result<void> ReadAhead();
+  // Returns false if a row is not in memory.
+  bool LoadFromMemory(std::string_view key, KeyVersion& version);
+  Result<void> QueueEvent(WatchedChange& change);
+  // Returns null if a row is not in memory.
+  Result<SharedEvent> Encode(WatchedChange& change, bool with_previous);
 
   const History& history_;
-  const std::int64_t compacted_;
   const EncodeEvent& encode_;
   const WatcherIndex& watchers_;
-  std::unique_ptr<RowReader> rows_;      // Reads the current state.
-  std::uint64_t sequence_ = 0;           // The sequence of the revision being read.
-  std::uint64_t previous_sequence_ = 0;  // 0 if unknown.
+  const Source source_;
+  std::shared_ptr<const RowReader> pin_;
+  std::uint64_t found_ = 0;  // The last revision whose changes were found.
+  // The sequence of `found_`. It is 0 if that state is gone, and empty if its row is on disk.
+  std::optional<std::uint64_t> sequence_ = 0;
+  std::deque<WatchedChange> changes_;                              // Found, but not yet queued.
+  std::map<std::uint64_t, std::unique_ptr<RowReader>> in_memory_;  // By sequence.
   std::vector<Watcher*> touched_;
-  std::size_t bytes_ = 0;
+  std::size_t bytes_ = 0;  // Of all batches.
 };
 
 }  // namespace firn::etcd

@@ -3,20 +3,48 @@
 
 #include <algorithm>
 #include <iterator>
-#include <limits>
+#include <optional>
 #include <utility>
+
+#include "base/check.h"
 
 namespace firn::etcd {
 
 namespace {
 
-// The feed task itself catches up watchers that lag by fewer revisions.
+// A watcher that lags by fewer revisions counts as synced.
 constexpr std::uint64_t kMissedMax = 1'000;
-// Limits for one catch-up batch.
-constexpr std::uint64_t kBatchRevisionsMax = 1'000;
-constexpr std::size_t kBatchWatchersMax = 512;
 // Checks for idle watchers per progress interval.
 constexpr int kChecksPerInterval = 10;
+
+std::uint64_t CompactedRevisionOf(const WatchedStore& store) {
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(store.state.compacted, 0));
+}
+
+// Nothing was written at revision 1.
+std::uint64_t FirstToRead(const Watcher& watcher) {
+  return std::max<std::uint64_t>(watcher.next, 2);
+}
+
+bool IsHistoryInMemory(const WatchedStore& store, std::uint64_t revision) {
+  const std::unique_ptr<RowReader> rows = store.history->InMemoryAt(store.state.sequence);
+  if (rows == nullptr) {
+    return false;
+  }
+  const Result<std::optional<RowReader::Row>> row = rows->Get(HistoryRowName(revision));
+  return row && *row;
+}
+
+void DropPending(Watcher& watcher) {
+  watcher.pending.clear();
+  watcher.pending_from = 0;
+}
+
+template <typename Item>
+void MoveAll(std::vector<Item>& from, std::vector<Item>& to) {
+  std::ranges::move(from, std::back_inserter(to));
+  from.clear();
+}
 
 }  // namespace
 
@@ -32,6 +60,7 @@ void WatchHub::Stop() {
     setup_.scheduler->Cancel(timer);
   }
   feed_.Stop();
+  fetch_.Stop();
   catch_up_.Stop();
 }
 
@@ -52,7 +81,6 @@ void WatchHub::Remove(Watcher& watcher) {
     has_removed_ = true;
   }
   feed_.Schedule();
-  catch_up_.Schedule();
 }
 
 void WatchHub::AskProgress(std::shared_ptr<WatchReceiver> receiver,
@@ -71,122 +99,184 @@ void WatchHub::NoteRevision() {
   }
 }
 
-void WatchHub::HandToFeed(std::vector<WatcherPointer> watchers) {
+void WatchHub::NoteRoom() {
   {
     MutexLock lock(mutex_);
-    std::ranges::move(watchers, std::back_inserter(to_feed_));
+    has_new_room_ = true;
   }
   feed_.Schedule();
 }
 
-void WatchHub::HandToCatchUp(std::vector<WatcherPointer> watchers) {
+void WatchHub::HandToFeed(Watchers watchers) {
   {
     MutexLock lock(mutex_);
-    std::ranges::move(watchers, std::back_inserter(to_catch_up_));
+    MoveAll(watchers, to_feed_);
   }
-  catch_up_.Schedule();
+  feed_.Schedule();
 }
 
 void WatchHub::Feed() {
-  std::vector<WatcherPointer> arrived;
-  std::vector<ProgressRequest> progress_requests;
+  Watchers arrived;
   bool has_removed = false;
+  bool has_new_room = false;
   {
     MutexLock lock(mutex_);
     arrived = std::exchange(to_feed_, {});
-    progress_requests = std::exchange(progress_requests_, {});
+    MoveAll(progress_requests_, waiting_requests_);
     has_removed = std::exchange(has_removed_, false);
+    has_new_room = std::exchange(has_new_room_, false);
   }
   if (has_removed) {
-    synced_.DropRemoved();
+    in_feed_.DropRemoved();
+  }
+  if (has_removed || has_new_room) {
+    MoveAll(blocked_, arrived);
   }
   const WatchedStore store = setup_.store();
-  NotifySynced(store);
+  NotifyFeed(store, arrived);
+  pin_ = store.history->At(store.state.sequence);
   AdmitWatchers(store, std::move(arrived));
-  pin_ = synced_.empty() ? nullptr : store.history->At(store.state.sequence);
-  for (const ProgressRequest& question : progress_requests) {
-    SendProgress(question);
+  for (ProgressRequest& question : std::exchange(waiting_requests_, {})) {
+    if (!AnswerProgress(store, question)) {
+      waiting_requests_.push_back(std::move(question));
+    }
   }
   SendPeriodicProgress();
+  if (in_feed_.empty()) {
+    pin_ = nullptr;
+  }
 }
 
-// Moves watchers to the catch-up task if their receiver is full or the history is unavailable.
-void WatchHub::NotifySynced(const WatchedStore& store) {
-  while (position_ < store.state.revision && !synced_.empty()) {
-    EventReader reader(store, setup_.encode, synced_);
-    const Result<std::uint64_t> reached = reader.ReadRevisions(position_ + 1, store.state.revision);
-    std::vector<WatcherPointer> unsynced;
+void WatchHub::NotifyFeed(const WatchedStore& store, Watchers& behind) {
+  while (position_ < store.state.revision && !in_feed_.empty()) {
+    EventReader reader(store, setup_.encode, in_feed_, EventReader::Source::kMemory);
+    const Result<void> found = reader.FindChanges(position_ + 1, store.state.revision);
+    const Result<std::uint64_t> reached = found ? reader.ReadBatch() : found.error();
     if (!reached || *reached == position_) {
-      for (Watcher* watcher : synced_.All()) {
-        watcher->next = std::max(watcher->next, position_ + 1);
-        unsynced.push_back(watcher->shared_from_this());
+      for (Watcher* watcher : in_feed_.All()) {
+        watcher->needs_disk = true;
+        behind.push_back(LeaveFeed(*watcher, position_ + 1));
       }
-      MarkUnsynced(std::move(unsynced));
       break;
     }
     const std::chrono::nanoseconds now = Now();
     for (Watcher* watcher : reader.touched()) {
-      if (watcher->receiver->HasRoom()) {
+      if (!watcher->needs_disk && watcher->receiver->HasRoom()) {
         watcher->receiver->Take(watcher->Drain(store.state.revision, now));
       } else {
         watcher->next = watcher->pending_from;
-        unsynced.push_back(watcher->shared_from_this());
+        behind.push_back(LeaveFeed(*watcher, watcher->next));
       }
     }
     position_ = *reached;
-    MarkUnsynced(std::move(unsynced));
   }
   position_ = store.state.revision;
 }
 
-void WatchHub::MarkUnsynced(std::vector<WatcherPointer> watchers) {
-  for (const WatcherPointer& watcher : watchers) {
-    watcher->pending.clear();
-    watcher->is_synced = false;
-    synced_.Remove(*watcher);
-  }
-  if (!watchers.empty()) {
-    HandToCatchUp(std::move(watchers));
+WatcherPointer WatchHub::LeaveFeed(Watcher& watcher, std::uint64_t next) {
+  WatcherPointer owner = watcher.shared_from_this();
+  in_feed_.Remove(watcher);
+  DropPending(watcher);
+  watcher.place = Watcher::Place::kBehind;
+  watcher.next = std::max(watcher.next, next);
+  watcher.pin = pin_;
+  return owner;
+}
+
+// The store advances while other tasks read, so the last few revisions are delivered here, where
+// `position_` cannot move.
+void WatchHub::AdmitWatchers(const WatchedStore& store, Watchers arrived) {
+  while (!arrived.empty()) {
+    Routes routes;
+    for (WatcherPointer& watcher : arrived) {
+      Route(store, std::move(watcher), routes);
+    }
+    fetch_.Add(std::move(routes.fetch));
+    catch_up_.Add(std::move(routes.catch_up));
+    SyncWatchers(store, routes.from_memory, EventReader::Source::kMemory);
+    arrived = std::move(routes.from_memory);
   }
 }
 
-// The store advances during catch-up, so the last few revisions are delivered here, where
-// `position_` cannot move.
-void WatchHub::AdmitWatchers(const WatchedStore& store, std::vector<WatcherPointer> arrived) {
-  std::vector<WatcherPointer> unsynced;
-  while (!arrived.empty()) {
-    std::vector<WatcherPointer> missed;
-    for (WatcherPointer& watcher : arrived) {
-      if (watcher->is_removed) {
-        continue;
-      }
-      if (watcher->next > position_) {
-        watcher->is_synced = true;
-        watcher->notified_at = Now();
-        synced_.Add(std::move(watcher));
-      } else if (position_ - watcher->next < kMissedMax && watcher->receiver->HasRoom()) {
-        missed.push_back(std::move(watcher));
-      } else {
-        unsynced.push_back(std::move(watcher));
+void WatchHub::Route(const WatchedStore& store, WatcherPointer watcher, Routes& routes) {
+  std::shared_ptr<const RowReader> pin = std::move(watcher->pin);
+  const bool needs_disk = std::exchange(watcher->needs_disk, false);
+  if (watcher->is_removed) {
+    return;
+  }
+  watcher->place = Watcher::Place::kBehind;
+  watcher->until = std::min(position_, watcher->pause_at);
+  const bool is_behind = FirstToRead(*watcher) <= watcher->until;
+  if (is_behind && !watcher->receiver->HasRoom()) {
+    watcher->is_synced = false;
+    return blocked_.push_back(std::move(watcher));
+  }
+  if (!CheckCompaction(store, *watcher)) {
+    return;
+  }
+  if (!watcher->is_synced) {
+    if (watcher->next + kMissedMax <= position_) {
+      return routes.catch_up.push_back(std::move(watcher));
+    }
+    watcher->is_synced = true;
+    watcher->notified_at = Now();
+    pin = is_behind ? store.history->At(store.state.compacted_sequence) : nullptr;
+  }
+  if (is_behind) {
+    watcher->pin = std::move(pin);
+    const bool tries_memory = !needs_disk && position_ - watcher->next < kMissedMax &&
+                              IsHistoryInMemory(store, FirstToRead(*watcher));
+    (tries_memory ? routes.from_memory : routes.fetch).push_back(std::move(watcher));
+  } else if (watcher->pause_at != kNoRevisionLimit) {
+    watcher->pin = std::move(pin);
+    watcher->place = Watcher::Place::kPaused;  // The progress request owns it.
+  } else {
+    watcher->until = kNoRevisionLimit;
+    watcher->place = Watcher::Place::kFeed;
+    in_feed_.Add(std::move(watcher));
+  }
+}
+
+// A client resumes all watches of its stream after the revision in the answer. No watcher may
+// therefore be behind that revision, and none may have received an event beyond it.
+bool WatchHub::AnswerProgress(const WatchedStore& store, ProgressRequest& question) {
+  const auto any = [&question](const auto& holds) {
+    return std::ranges::any_of(question.watchers, [&](const WatcherPointer& watcher) {
+      return !watcher->is_removed && holds(*watcher);
+    });
+  };
+  if (question.revision == 0) {
+    if (any([](const Watcher& watcher) { return watcher.pause_at != kNoRevisionLimit; })) {
+      return false;
+    }
+    question.revision = position_;
+  }
+  const bool all_synced = !any([&](const Watcher& watcher) {
+    return !watcher.is_synced || watcher.request.start > question.revision + 1;
+  });
+  if (all_synced &&
+      any([](const Watcher& each) { return each.place == Watcher::Place::kBehind; })) {
+    for (const WatcherPointer& watcher : question.watchers) {
+      watcher->pause_at = question.revision;
+      if (!watcher->is_removed && watcher->place == Watcher::Place::kFeed) {
+        LeaveFeed(*watcher, position_ + 1)->place = Watcher::Place::kPaused;
       }
     }
-    SyncWatchers(store, missed);
-    arrived = std::move(missed);
+    return false;
   }
-  if (!unsynced.empty()) {
-    HandToCatchUp(std::move(unsynced));
-  }
-}
-
-void WatchHub::SendProgress(const ProgressRequest& question) const {
-  const bool all_synced =
-      std::ranges::all_of(question.watchers, [this](const WatcherPointer& watcher) {
-        return watcher->is_removed || (watcher->is_synced && watcher->next <= position_ + 1);
-      });
   if (all_synced) {
     question.receiver->Take(
-        {.watch = kAllWatches, .revision = position_, .question = question.number});
+        {.watch = kAllWatches, .revision = question.revision, .question = question.number});
   }
+  Watchers resumed;
+  for (const WatcherPointer& watcher : question.watchers) {
+    watcher->pause_at = kNoRevisionLimit;
+    if (watcher->place == Watcher::Place::kPaused) {
+      resumed.push_back(watcher);
+    }
+  }
+  AdmitWatchers(store, std::move(resumed));
+  return true;
 }
 
 void WatchHub::SendPeriodicProgress() {
@@ -195,7 +285,7 @@ void WatchHub::SendPeriodicProgress() {
     return;
   }
   progress_checked_at_ = now;
-  for (Watcher* watcher : synced_.All()) {
+  for (Watcher* watcher : in_feed_.All()) {
     if (watcher->request.wants_progress && watcher->next <= position_ + 1 &&
         now - watcher->notified_at >= setup_.progress_interval) {
       watcher->receiver->Take(watcher->Drain(position_, now));
@@ -203,94 +293,103 @@ void WatchHub::SendPeriodicProgress() {
   }
 }
 
-void WatchHub::CatchUp() {
-  {
-    MutexLock lock(mutex_);
-    std::ranges::move(std::exchange(to_catch_up_, {}), std::back_inserter(unsynced_));
-  }
-  std::erase_if(unsynced_,
-                [](const WatcherPointer& watcher) { return watcher->is_removed.load(); });
-  std::vector<WatcherPointer> batch;
-  std::vector<WatcherPointer> waiting;
-  for (WatcherPointer& watcher : unsynced_) {
-    const bool in_batch = batch.size() < kBatchWatchersMax && watcher->receiver->HasRoom();
-    (in_batch ? batch : waiting).push_back(std::move(watcher));
-  }
-  unsynced_ = std::move(waiting);
-  if (batch.empty()) {
-    return;
-  }
+void WatchHub::ReadFromDisk(Watchers watchers) {
   const WatchedStore store = setup_.store();
-  SyncWatchers(store, batch);
-  std::vector<WatcherPointer> caught_up;
-  for (WatcherPointer& watcher : batch) {
-    (watcher->next > store.state.revision ? caught_up : unsynced_).push_back(std::move(watcher));
+  Watchers served;
+  for (const WatcherPointer& watcher : watchers) {
+    if (!watcher->is_removed && watcher->receiver->HasRoom() && CheckCompaction(store, *watcher)) {
+      served.push_back(watcher);
+    }
   }
-  if (!caught_up.empty()) {
-    HandToFeed(std::move(caught_up));
-  }
-  if (!unsynced_.empty()) {
-    catch_up_.Schedule();
-  }
+  SyncWatchers(store, served, EventReader::Source::kDisk);
+  HandToFeed(std::move(watchers));
 }
 
+bool WatchHub::CheckCompaction(const WatchedStore& store, Watcher& watcher) {
+  if (watcher.is_synced) {
+    return true;
+  }
+  watcher.compacted = CompactedRevisionOf(store);
+  if (watcher.next >= watcher.compacted) {
+    return true;
+  }
+  EndWatch(watcher, {.compacted = watcher.compacted}, store);
+  return false;
+}
+
+// The client learns of the end first, because a progress answer ignores removed watchers.
 void WatchHub::EndWatch(Watcher& watcher, WatchNotification why, const WatchedStore& store) {
-  if (!watcher.is_removed.exchange(true)) {
-    watcher_count_.fetch_sub(1);
+  if (!watcher.is_removed) {
     why.watch = watcher.request.id;
     why.revision = store.state.revision;
     watcher.receiver->Take(std::move(why));
   }
+  if (!watcher.is_removed.exchange(true)) {
+    watcher_count_.fetch_sub(1);
+  }
 }
 
-void WatchHub::SyncWatchers(const WatchedStore& store, std::vector<WatcherPointer>& watchers) {
-  const auto compacted =
-      static_cast<std::uint64_t>(std::max<std::int64_t>(store.state.compacted, 0));
-  std::erase_if(watchers, [&](const WatcherPointer& watcher) {
-    if (watcher->next >= compacted) {
-      return false;
-    }
-    EndWatch(*watcher, {.compacted = compacted}, store);
-    return true;
-  });
+void WatchHub::SyncWatchers(const WatchedStore& store, const Watchers& watchers,
+                            EventReader::Source source) {
   if (watchers.empty()) {
     return;
   }
   WatcherIndex index;
-  std::uint64_t first = std::numeric_limits<std::uint64_t>::max();
+  std::uint64_t first = kNoRevisionLimit;
+  std::uint64_t last = 0;
   for (const WatcherPointer& watcher : watchers) {
-    first = std::min(first, watcher->next);
+    first = std::min(first, FirstToRead(*watcher));
+    last = std::max(last, watcher->until);
     index.Add(watcher);
   }
-  first = std::max<std::uint64_t>(first, 2);  // Nothing was written at 1.
-  const std::uint64_t last = std::min(first + kBatchRevisionsMax - 1, store.state.revision);
-  EventReader reader(store, setup_.encode, index);
-  const Result<std::uint64_t> reached =
-      first > last ? Result<std::uint64_t>(last) : reader.ReadRevisions(first, last);
-  if (!reached && setup_.on_error) {
+  EventReader reader(store, setup_.encode, index, source);
+  const Result<void> found =
+      reader.FindChanges(first, std::min(last, first + WatcherQueue::kBatchRevisionsMax - 1));
+  const Result<std::uint64_t> reached = found ? Deliver(reader, watchers) : found.error();
+  if (reached && *reached >= first) {
+    return;
+  }
+  if (!reached && source == EventReader::Source::kDisk && setup_.on_error) {
     setup_.on_error(reached.error());
   }
-  const bool is_lost = !reached || (*reached < first && first <= last);
-  const std::chrono::nanoseconds now = Now();
-  for (Watcher* watcher : reader.touched()) {
-    if (is_lost) {
-      watcher->pending.clear();
+  for (const WatcherPointer& watcher : watchers) {
+    DropPending(*watcher);
+    if (FirstToRead(*watcher) > first) {
+      continue;
+    }
+    if (source == EventReader::Source::kMemory) {
+      watcher->needs_disk = true;
+    } else if (reached) {
+      EndWatch(*watcher, {.compacted = std::max(CompactedRevisionOf(store), first + 1)}, store);
     } else {
-      watcher->receiver->Take(watcher->Drain(store.state.revision, now));
+      // A client skips what it believes to be compacted, but another member can still read it.
+      EndWatch(*watcher, {.failure = reached.error().Describe()}, store);
     }
   }
-  std::erase_if(watchers, [&](const WatcherPointer& watcher) {
-    if (is_lost && watcher->next <= first) {
-      // A client skips what it believes to be compacted, but another member can still read it.
-      EndWatch(*watcher,
-               reached ? WatchNotification{.compacted = std::max(compacted, first + 1)}
-                       : WatchNotification{.failure = reached.error().Describe()},
-               store);
-      return true;
+}
+
+Result<std::uint64_t> WatchHub::Deliver(EventReader& reader, const Watchers& watchers) {
+  for (;;) {
+    FIRN_TRY_ASSIGN(const std::uint64_t reached, reader.ReadBatch());
+    const std::chrono::nanoseconds now = Now();
+    for (const WatcherPointer& watcher : watchers) {
+      if (watcher->needs_disk) {
+        watcher->next = std::max(watcher->next, watcher->pending_from);
+        DropPending(*watcher);
+        continue;
+      }
+      if (!watcher->pending.empty()) {
+        watcher->receiver->Take(watcher->Drain(watcher->until, now));
+      }
+      if (watcher->next <= reached) {
+        watcher->next = std::min(reached, watcher->until) + 1;
+        watcher->pin = reader.pin();
+      }
     }
-    watcher->next = std::max(watcher->next, is_lost ? first : *reached + 1);
-    return false;
-  });
+    if (!reader.has_read_ahead()) {
+      return reached;
+    }
+  }
 }
 
 }  // namespace firn::etcd

@@ -322,5 +322,336 @@ TEST_F(WatchHubTest, DeliversNothingAfterRemoval) {
   EXPECT_EQ(listener_->Heard(), "2: a=1@2\n");
 }
 
+TEST_F(WatchHubTest, NeedsNoDiskForNewValuesOrRecentOldOnes) {
+  Put("a", "0");
+  Flush();
+  Watch(1, "a");
+  WatchPrevious(2, "b");
+  Settle();
+  Put("a", "1");
+  Put("b", "2");
+  Put("b", "3");
+  Delete("b");
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "1: a=1@3\n2: b=2@4 b=3<2@5 -b<3@6\n");
+  EXPECT_EQ(disk_.waits, 0);
+}
+
+TEST_F(WatchHubTest, DeliversEventsThatWereFlushedBeforeTheFeedRan) {
+  const WatcherPointer watcher = WatchPrevious(1, "a");
+  Settle();
+  Put("a", "1");
+  Put("a", "2");
+  Flush();
+  hub_.AskProgress(listener_, {watcher}, 1);
+  scheduler_->HoldLane(WatchHub::kFetchLane, true);
+  Settle();
+  EXPECT_EQ(disk_.waits, 0);
+  scheduler_->HoldLane(WatchHub::kFetchLane, false);
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "1: a=1@2 a=2<1@3\n-1: progress 3\n");
+}
+
+TEST_F(WatchHubTest, AHangingReadDelaysNoOtherWatcher) {
+  Put("a", "0");
+  Put("b", "0");
+  Flush();
+  WatchPrevious(1, "a");
+  Watch(2, "a");
+  WatchPrevious(3, "b");
+  Settle();
+  disk_.during_next_wait = [this] {
+    Put("a", "2");
+    Settle();
+    Put("b", "3");  // Needs the disk too.
+    Settle();
+    EXPECT_EQ(listener_->Heard(), "2: a=1@4\n2: a=2@5\n3: b=3<0@6\n");
+  };
+  Put("a", "1");
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "1: a=1<0@4\n1: a=2<1@5\n");
+}
+
+TEST_F(WatchHubTest, ANewWatcherReadsItsHistoryOffTheFeed) {
+  Put("a", "0");
+  Put("a", "1");
+  Flush();
+  Put("b", "2");
+  disk_.during_next_wait = [this] {
+    Put("b", "3");
+    Settle();
+    EXPECT_EQ(listener_->Heard(), "2: b=2@4\n2: b=3@5\n");
+  };
+  Watch(1, "a", {}, 2);
+  Watch(2, "b", {}, 4);
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "1: a=0@2 a=1@3\n");
+}
+
+TEST_F(WatchHubTest, CatchingUpDoesNotDelayPreviousValues) {
+  Put("a", "0");
+  for (int i = 0; i < 1'000; ++i) {
+    Put("b", "0");
+  }
+  Flush();
+  scheduler_->HoldLane(WatchHub::kCatchUpLane, true);
+  const WatcherPointer far_back = Watch(1, "a", {}, 2);
+  WatchPrevious(2, "a");
+  Put("a", "1");
+  hub_.AskProgress(listener_, {far_back}, 1);
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "2: a=1<0@1003\n");
+  scheduler_->HoldLane(WatchHub::kCatchUpLane, false);
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "1: a=0@2\n1: a=1@1003\n");
+}
+
+TEST_F(WatchHubTest, WatchersShareOneWaitForTheirPreviousValues) {
+  constexpr int kKeys = 100;
+  for (int i = 0; i < kKeys; ++i) {
+    Put(std::to_string(i), std::string(1'000, '0'));
+  }
+  Flush();
+  Put("x", "");
+  for (int i = 0; i < kKeys; ++i) {
+    WatchPrevious(i, std::to_string(i));
+    WatchPrevious(kKeys + i, kOpen, kOpen);
+  }
+  Settle();
+  int encoded = 0;
+  encode_ = [&encoded](const Event& event) { return ++encoded, Describe(event); };
+  for (int i = 0; i < kKeys; ++i) {
+    Put(std::to_string(i), std::string(1'000, '1'));
+  }
+  Settle();
+  EXPECT_EQ(std::ranges::count(listener_->Heard(), '<'), kKeys + kKeys * kKeys);
+  EXPECT_EQ(disk_.waits, 1);
+  EXPECT_EQ(encoded, kKeys);
+}
+
+TEST_F(WatchHubTest, BoundsWhatItReadsAheadAndSendsAtOnce) {
+  constexpr std::size_t kValueBytes = 300 << 10;
+  constexpr int kKeys = 40;
+  for (int i = 0; i < kKeys; ++i) {
+    Put(std::to_string(i), std::string(kValueBytes, '0'));
+  }
+  Flush();
+  WatchPrevious(1, kOpen, kOpen);
+  Settle();
+  encode_ = [](const Event& event) { return std::string(event.previous.value().value); };
+  std::size_t events = 0;
+  listener_->on_take = [&](const WatchNotification& notification) {
+    EXPECT_LE(notification.events.size(), 4u);
+    events += notification.events.size();
+    listener_->has_room = false;
+  };
+  for (int i = 0; i < kKeys; ++i) {
+    Put(std::to_string(i), "small");
+  }
+  Settle();
+  EXPECT_EQ(events, EventReader::kReadAheadBytesMax / kValueBytes);
+  while (!std::exchange(listener_->has_room, true)) {
+    hub_.NoteRoom();
+    Settle();
+  }
+  EXPECT_EQ(events, std::size_t{kKeys});
+  EXPECT_LE(disk_.most_bytes, EventReader::kReadAheadBytesMax);
+}
+
+TEST_F(WatchHubTest, WaitingForTheDiskSurvivesACompaction) {
+  Put("a", "0");
+  Flush();
+  WatchPrevious(1, "a");
+  Settle();
+  scheduler_->HoldLane(WatchHub::kFetchLane, true);
+  for (const char* value : {"1", "2"}) {
+    Put("a", value);
+    Settle();
+  }
+  Compact();
+  scheduler_->HoldLane(WatchHub::kFetchLane, false);
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "1: a=1<0@3\n1: a=2<1@4\n");
+  EXPECT_FALSE(history_->IsPinned(state_.sequence - 1));
+}
+
+TEST_F(WatchHubTest, AFullReceiverPinsNoHistory) {
+  Put("a", "0");
+  Flush();
+  WatchPrevious(1, "a");
+  Settle();
+  listener_->has_room = false;
+  Put("a", "1");
+  Put("a", "2");
+  Settle();
+  EXPECT_FALSE(history_->IsPinned(state_.sequence));
+  Compact();
+  listener_->has_room = true;
+  hub_.NoteRoom();
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "1: compacted 4\n");
+}
+
+TEST_F(WatchHubTest, ProgressWaitsForTheDiskAndPrecedesLaterEvents) {
+  Put("a", "0");
+  Flush();
+  const std::vector<WatcherPointer> both = {WatchPrevious(1, "a"), Watch(2, "b")};
+  Settle();
+  scheduler_->HoldLane(WatchHub::kFetchLane, true);
+  Put("a", "1");
+  hub_.AskProgress(listener_, both, 1);
+  Settle();
+  Put("b", "2");
+  hub_.AskProgress(listener_, both, 2);
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "");
+  scheduler_->HoldLane(WatchHub::kFetchLane, false);
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "1: a=1<0@3\n-1: progress 3\n2: b=2@4\n-1: progress 4\n");
+}
+
+TEST_F(WatchHubTest, RemovingTheWatcherThatWaitsEndsThePause) {
+  Put("a", "0");
+  Flush();
+  const std::vector<WatcherPointer> both = {WatchPrevious(1, "a"), Watch(2, "b")};
+  Settle();
+  scheduler_->HoldLane(WatchHub::kFetchLane, true);
+  Put("a", "1");
+  hub_.AskProgress(listener_, both, 1);
+  Settle();
+  Put("b", "2");
+  hub_.Remove(*both.front());
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "-1: progress 3\n2: b=2@4\n");
+  scheduler_->HoldLane(WatchHub::kFetchLane, false);
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "");
+  EXPECT_FALSE(history_->IsPinned(state_.sequence - 1));
+}
+
+TEST_F(WatchHubTest, AFailedReadEndsOnlyTheWatchThatNeedsIt) {
+  Put("a", "0");
+  Flush();
+  WatchPrevious(1, "a");
+  Watch(2, "a");
+  Settle();
+  disk_.is_broken = true;
+  Put("a", "1");
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "2: a=1@3\n1: failed\n");
+  EXPECT_EQ(hub_.watcher_count(), 1);
+}
+
+// Several watchers of one stream, while anything may happen during a read.
+class RandomWatchTest : public WatchHubTest, public testing::WithParamInterface<std::uint64_t> {
+ protected:
+  struct Expected {
+    WatcherPointer watcher;
+    std::map<std::uint64_t, std::string> events;  // Not yet delivered, by revision.
+  };
+
+  void Change() {
+    const std::string key(1, static_cast<char>('a' + random_.Below(6)));
+    std::string& stored = values_[key];
+    const std::string before = stored.substr(0, 3);
+    const bool is_delete = !before.empty() && random_.OneIn(4);
+    stored = is_delete ? "" : std::to_string(100 + random_.Below(900));
+    is_delete ? Delete(key) : Put(key, stored + std::string(random_.Below(2) * 300, '.'));
+    for (Expected& each : expected_) {
+      const WatchRequest& request = each.watcher->request;
+      if (key >= request.key && key < request.end) {
+        each.events[state_.revision] =
+            (is_delete ? "-" + key : key + "=" + stored) +
+            (request.wants_previous && !before.empty() ? "<" + before : "") + "@" +
+            std::to_string(state_.revision);
+      }
+    }
+  }
+
+  void Check(const WatchNotification& notification) {
+    if (notification.watch == kAllWatches) {
+      ++answers_;
+      EXPECT_GE(notification.revision, std::max(last_delivered_, notification.question));
+      for (const Expected& each : expected_) {
+        EXPECT_TRUE(each.events.empty() || each.events.begin()->first > notification.revision);
+      }
+      return;
+    }
+    auto& events = expected_.at(static_cast<std::size_t>(notification.watch)).events;
+    EXPECT_FALSE(notification.events.empty());
+    for (const SharedEvent& event : notification.events) {
+      ASSERT_FALSE(events.empty()) << *event;
+      EXPECT_EQ(*event, events.begin()->second);
+      EXPECT_LE(events.begin()->first, notification.revision);
+      last_delivered_ = std::max(last_delivered_, events.begin()->first);
+      events.erase(events.begin());
+    }
+  }
+
+  void Step() {
+    switch (random_.Below(12)) {
+      case 0: return Flush();
+      case 1: return Ask();
+      case 2: return has_slow_client_ ? ToggleRoom() : Compact();
+      case 3:
+        disk_.during_next_wait = [this] {
+          for (std::uint64_t steps = random_.Below(20); steps > 0; --steps) {
+            Step();
+          }
+        };
+        return;
+      default: random_.OneIn(2) ? Change() : static_cast<void>(scheduler_->RunOne());
+    }
+  }
+  void Ask() {
+    std::vector<WatcherPointer> watchers;
+    for (const Expected& each : expected_) {
+      watchers.push_back(each.watcher);
+    }
+    ++questions_;
+    hub_.AskProgress(listener_, watchers, state_.revision);
+  }
+  void ToggleRoom() {
+    listener_->has_room = !listener_->has_room;
+    hub_.NoteRoom();
+  }
+
+  Random random_{GetParam()};
+  const bool has_slow_client_ = GetParam() % 2 == 0;
+  std::map<std::string, std::string> values_;
+  std::vector<Expected> expected_;
+  std::uint64_t last_delivered_ = 0;
+  int questions_ = 0;
+  int answers_ = 0;
+};
+
+TEST_P(RandomWatchTest, DeliversEveryEventOnceAndTrueProgress) {
+  listener_->on_take = [this](const WatchNotification& notification) { Check(notification); };
+  for (std::int64_t id = 0; id < 5; ++id) {
+    const char first = static_cast<char>('a' + id);
+    expected_.push_back({.watcher = Watch({.id = id,
+                                           .key = {first},
+                                           .end = {static_cast<char>(first + 2)},
+                                           .start = 2,
+                                           .wants_previous = id != 2}),
+                         .events = {}});
+  }
+  Settle();
+  for (int step = 0; step < 400 && !HasFailure(); ++step) {
+    Step();
+  }
+  disk_.during_next_wait = nullptr;
+  listener_->has_room = true;
+  hub_.NoteRoom();
+  Settle();
+  for (const Expected& each : expected_) {
+    EXPECT_TRUE(each.events.empty());
+  }
+  EXPECT_TRUE(has_slow_client_ || answers_ == questions_) << answers_ << " of " << questions_;
+  EXPECT_GT(disk_.waits, 0);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, RandomWatchTest, testing::Range<std::uint64_t>(1, 21));
+
 }  // namespace
 }  // namespace firn::etcd::watch_hub_test

@@ -6,12 +6,15 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "etcd/row_reader.h"
 #include "etcd/rows.h"
 
 namespace firn::etcd {
@@ -53,13 +56,22 @@ struct WatchRequest {
   KeyInterval keys() const { return {.key = key, .end = end}; }
 };
 
+inline constexpr std::uint64_t kNoRevisionLimit = std::numeric_limits<std::uint64_t>::max();
+
 struct Watcher : std::enable_shared_from_this<Watcher> {
+  enum class Place : std::uint8_t {
+    kFeed,    // At the feed's position.
+    kBehind,  // Waits for the disk, or for room in its receiver.
+    kPaused,  // Has reached `pause_at`.
+  };
+
   Watcher(std::shared_ptr<WatchReceiver> to, WatchRequest watch)
       : receiver(std::move(to)), request(std::move(watch)), next(request.start) {}
 
   // Moves the pending events into a notification.
   WatchNotification Drain(std::uint64_t revision, std::chrono::nanoseconds now) {
     notified_at = now;
+    pending_from = 0;
     return {.watch = request.id, .revision = revision, .events = std::exchange(pending, {})};
   }
 
@@ -67,11 +79,23 @@ struct Watcher : std::enable_shared_from_this<Watcher> {
   const WatchRequest request;
   std::atomic<bool> is_removed{false};
 
+  // Only the feed task may access these.
+  Place place = Place::kBehind;
+  std::uint64_t pause_at = kNoRevisionLimit;  // The revision of a waiting progress request.
+
+  // Only the feed task changes this, and only while it owns the watcher. A synced watcher is at the
+  // feed's position, or behind it only because of the disk.
+  bool is_synced = false;
+
   // Only the task that currently owns the watcher may access the fields below.
-  std::uint64_t next;      // The first undelivered revision.
-  bool is_synced = false;  // Served by the feed task.
+  std::uint64_t next;                      // The first undelivered revision.
+  std::uint64_t until = kNoRevisionLimit;  // The last revision that its owner may deliver.
+  std::uint64_t compacted = 0;             // The store's, when the watcher was last not synced.
+  std::shared_ptr<const RowReader> pin{};  // Pins the history while it is synced but behind.
   std::vector<SharedEvent> pending{};
-  std::uint64_t pending_from = 0;  // The revision of the first pending event.
+  std::uint64_t pending_from = 0;  // The revision of the first pending event, or 0.
+  bool needs_disk = false;         // An event that was not in memory is missing from `pending`.
+  std::size_t slot = 0;            // Its position in a group of its WatcherIndex.
   std::chrono::nanoseconds notified_at{0};
 };
 using WatcherPointer = std::shared_ptr<Watcher>;

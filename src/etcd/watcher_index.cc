@@ -7,6 +7,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/check.h"
+
 namespace firn::etcd {
 
 namespace {
@@ -44,6 +46,7 @@ WatcherIndex::Watchers& WatcherIndex::GroupOf(const WatchRequest& request) {
 
 void WatcherIndex::Add(WatcherPointer watcher) {
   Watchers& group = GroupOf(watcher->request);
+  watcher->slot = group.size();
   group.push_back(std::move(watcher));
   ++size_;
 }
@@ -52,12 +55,11 @@ void WatcherIndex::Remove(const Watcher& watcher) {
   const auto keep_alive = watcher.shared_from_this();
   const WatchRequest& request = watcher.request;
   Watchers& group = GroupOf(request);
-  const auto found = std::ranges::find(group, &watcher, &WatcherPointer::get);
-  if (found != group.end()) {
-    *found = std::move(group.back());
-    group.pop_back();
-    --size_;
-  }
+  FIRN_CHECK(watcher.slot < group.size() && group[watcher.slot].get() == &watcher);
+  group.back()->slot = watcher.slot;
+  std::swap(group[watcher.slot], group.back());
+  group.pop_back();
+  --size_;
   if (!group.empty()) {
     return;
   }

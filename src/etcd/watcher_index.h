@@ -19,6 +19,7 @@ namespace firn::etcd {
 
 class WatcherIndex {
  public:
+  // A watcher may be in only one index at a time.
   void Add(WatcherPointer watcher);
   void Remove(const Watcher& watcher);
   // Drops watchers marked `is_removed`.
