@@ -171,7 +171,7 @@ func (s *server) usageSince(before usage) usage {
 	stat, io := s.readProc("stat"), s.readProc("io")
 	return usage{
 		(numberAfter(stat, ") ", 11)+numberAfter(stat, ") ", 12))/ticksPerSecond - before.cpuSeconds,
-		numberAfter(io, "rchar:", 0) - before.bytesRead,
+		numberAfter(io, "rchar:", 0) - s.scrubbedBytes() - before.bytesRead,
 		numberAfter(io, "wchar:", 0) - before.bytesWritten}
 }
 
@@ -179,15 +179,31 @@ func (s *server) usage() usage { return s.usageSince(usage{}) }
 
 type thread struct{ id, name string }
 
-func (s *server) threadCPUSeconds() map[thread]float64 {
-	seconds := map[thread]float64{}
+func (s *server) threads() (threads []thread) {
 	tasks, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", s.process.Pid))
 	for _, task := range tasks {
 		name := strings.TrimSpace(s.readProc("task/" + task.Name() + "/comm"))
-		nanoseconds := numberAfter(s.readProc("task/"+task.Name()+"/schedstat"), "", 0)
-		seconds[thread{task.Name(), name}] = nanoseconds / 1e9
+		threads = append(threads, thread{task.Name(), name})
+	}
+	return threads
+}
+
+func (s *server) threadCPUSeconds() map[thread]float64 {
+	seconds := map[thread]float64{}
+	for _, each := range s.threads() {
+		seconds[each] = numberAfter(s.readProc("task/"+each.id+"/schedstat"), "", 0) / 1e9
 	}
 	return seconds
+}
+
+// scrubbedBytes is what Firn has reread to find damage, which it does whatever the load.
+func (s *server) scrubbedBytes() (total float64) {
+	for _, each := range s.threads() {
+		if each.name == "firn-scrub" {
+			total += numberAfter(s.readProc("task/"+each.id+"/io"), "rchar:", 0)
+		}
+	}
+	return total
 }
 
 // settle waits until the server has been nearly idle for the quiet period.
