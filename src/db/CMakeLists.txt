@@ -5,7 +5,7 @@ firn_part(db
     database.cc database_handle.cc database_iterator.cc destroy.cc directory.cc directory_format.cc
     directory_lock.cc engine.cc estimate.cc event_log.cc file_jobs.cc
     flusher.cc health_reporter.cc
-    history_reclaimer.cc insert_operation.cc iterator.cc keyspaces.cc known_tables.cc
+    history_accountant.cc insert_operation.cc iterator.cc keyspaces.cc known_tables.cc
     level_sizing.cc leveldb_guard.cc memory_budget.cc merged_value.cc merging_cursor.cc
     multi_get.cc open.cc
     operand_search.cc option_table.cc point_read.cc read_only_file_system.cc read_path.cc

@@ -94,6 +94,35 @@ std::vector<TableNumber> NumbersIn(const Version& version, int level, const KeyR
   return numbers;
 }
 
+// Adds to `all` how much the parts of one job grow the tree, until the job ends. Thread-safe.
+class InstalledParts {
+ public:
+  explicit InstalledParts(std::atomic<std::int64_t>& all) : all_(all) {}
+  ~InstalledParts() { all_ -= bytes_; }
+  InstalledParts(const InstalledParts&) = delete;
+  InstalledParts& operator=(const InstalledParts&) = delete;
+
+  void Add(const VersionEdit& part, const Version& before) {
+    std::int64_t bytes = 0;
+    for (const VersionEdit::Added& added : part.added) {
+      if (!added.table.name.is_blob_file()) {
+        bytes += static_cast<std::int64_t>(added.table.uncompressed_bytes());
+      }
+    }
+    before.ForEachTable([&](int, const TableMeta& table) {
+      if (std::ranges::count(part.removed, table.name, &VersionEdit::Removed::table) > 0) {
+        bytes -= static_cast<std::int64_t>(table.uncompressed_bytes());
+      }
+    });
+    bytes_ += bytes;
+    all_ += bytes;
+  }
+
+ private:
+  std::atomic<std::int64_t>& all_;
+  std::atomic<std::int64_t> bytes_{0};
+};
+
 }  // namespace
 
 void Compactor::Schedule() {
@@ -108,13 +137,14 @@ void Compactor::Schedule() {
 }
 
 void Compactor::StartTasks() {
-  if (!setup_.live->auto_compaction || uses_.background_error.stopped()) {
+  if (stopped_ || manual_ > 0 || uses_.background_error.stopped()) {
     return;
   }
-  if (sweep_ && !PlanSweepStep(*tree_.version(), *sweep_)) {
-    sweep_.reset();
-  }
-  if (stopped_ || manual_ > 0) {
+  are_accounts_stale_ |= history_.IsDue();
+  if (!setup_.live->auto_compaction) {
+    if (are_accounts_stale_ && history_.has_trimmed()) {
+      level0_task_.Schedule();  // Only to update the size in use.
+    }
     return;
   }
   if (JobsIn(Depth::kLevel0) == 0 && level0_.backoff.IsDue(setup_.Now()) &&
@@ -136,6 +166,7 @@ void Compactor::AwaitTasks() {
 }
 
 void Compactor::Tick(bool is_at_rest) {
+  FlushIfThatReleasesHistory();
   const AccountingFacts facts = CurrentFacts();
   const std::shared_ptr<const View> view = tree_.view().Get();
   MutexLock lock(mutex_);
@@ -151,6 +182,7 @@ void Compactor::Tick(bool is_at_rest) {
   }
   const bool retries = level0_.backoff.waiting() || deep_.backoff.waiting() || !damaged_.empty();
   if (comes_to_rest || are_accounts_stale_ || is_memtable_unchecked_ || retries ||
+      history_.IsDue() ||
       was_overdrawn != budget_.is_overdrawn()) {
     StartTasks();
   }
@@ -172,6 +204,7 @@ void Compactor::UpdateAccounts() {
   const std::shared_ptr<const Version> version = tree_.version();
   const AccountingFacts facts = CurrentFacts();
   Accounts accounts = accountant_.Update(*version, facts);
+  history_.Update(accounts);
   MutexLock lock(mutex_);
   accounts_.swap(accounts);
   horizon_ = accountant_.horizon();
@@ -187,7 +220,8 @@ void Compactor::FlushIfThatFreesMuch() {
   bool is_at_rest = false;
   {
     MutexLock lock(mutex_);
-    if (stopped_ || are_accounts_stale_ || !std::exchange(is_memtable_unchecked_, false)) {
+    if (stopped_ || are_accounts_stale_ || !setup_.live->auto_compaction ||
+        !std::exchange(is_memtable_unchecked_, false)) {
       return;
     }
     is_at_rest = is_at_rest_ && setup_.live->compact_when_idle;
@@ -212,31 +246,26 @@ void Compactor::FlushIfThatFreesMuch() {
   }
 }
 
-void Compactor::StartSweep(Retention retention) {
-  TableNumber last;
-  tree_.version()->ForEachTable(
-      [&last](int, const TableMeta& table) { last = std::max(last, table.name.number); });
-  {
-    MutexLock lock(mutex_);
-    sweep_ = Sweep{.retention = std::move(retention), .last_table = last};
+void Compactor::FlushIfThatReleasesHistory() {
+  if (setup_.live->auto_compaction && history_.IsFlushDue(uses_.memory.memtable_bytes())) {
+    static_cast<void>(uses_.flush_soon());  // Retried at the next tick.
   }
-  Schedule();
 }
 
-bool Compactor::IsSweeping() const {
-  MutexLock lock(mutex_);
-  return sweep_.has_value();
+void Compactor::NoteHistoryTrimmed(Retention retention) {
+  history_.NoteTrimmed(std::move(retention));
+  if (history_.IsDue()) {
+    Schedule();
+  }
 }
 
-Result<void> Compactor::ScanInputs(std::vector<CompactionInput> inputs,
-                                   const std::function<void(const Entry&)>& visit) {
-  const CompactionPlan plan{.inputs = std::move(inputs)};
-  Result<void> scanned =
-      VisitInputs(plan, uses_.memory.CompactionBufferBytes(), visit, [this] { return Pause(); });
-  if (!scanned && scanned.error().code == ErrorCode::kCorruption) {
-    NoteDamage(NumbersOf(plan));
-  }
-  return scanned;
+// A job counts a part before it installs it, and forgets its parts after its inputs are gone.
+StoreSize Compactor::store_size() const {
+  const std::int64_t before = duplicated_bytes_;
+  std::uint64_t total = UncompressedBytesOf(*tree_.view().Get());
+  const std::int64_t duplicated = std::max({std::int64_t{0}, before, duplicated_bytes_.load()});
+  total -= std::min(total, static_cast<std::uint64_t>(duplicated));
+  return {.total = total, .in_use = history_.BytesInUse(total)};
 }
 
 std::vector<PlanBounds> Compactor::RunningPlans() const {
@@ -278,8 +307,7 @@ std::optional<Decision> Compactor::Pick(Depth depth) const {
          .effort = setup_.live->compact_when_idle ? effort : Effort::kLeast,
          .may_reclaim = !budget_.is_overdrawn(),
          .has_range_debt = HasRangeDebt(),
-         .table_entries_max = uses_.memory.CompactionBufferBytes() / sizeof(std::uint64_t),
-         .sweep = sweep_ ? &*sweep_ : nullptr});
+         .table_entries_max = uses_.memory.CompactionBufferBytes() / sizeof(std::uint64_t)});
   }
   if (decision && jobs > 0) {
     const RunningJob job = JobFor(*decision, depth);
@@ -362,6 +390,7 @@ HelperGate Compactor::GateFor(const CompactionPlan& plan, bool is_early) {
 
 void Compactor::RunLevel0Task() {
   UpdateAccounts();
+  FlushIfThatReleasesHistory();
   FlushIfThatFreesMuch();
   RunNextJob(Depth::kLevel0);
   MutexLock lock(mutex_);
@@ -618,6 +647,7 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, RunningJob* 
   CompactionPacer::Rests rests{.works_since = start};
   const bool is_level0 = job != nullptr && job->depth == Depth::kLevel0;
   WriteController::Job report(uses_.controller, plan);
+  InstalledParts parts(duplicated_bytes_);
   // When writes resume, they need the CPU more than an optional compaction does.
   const bool is_early = is_level0 && !IsLevel0Full() && !HasRangeDebt();
   const auto install = [this, &readers](VersionEdit edit) {
@@ -653,9 +683,10 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, RunningJob* 
             }
             return Pause(progress.bytes_written);
           },
-      .install = [this, job, &install, &report](
+      .install = [this, job, &install, &report, &parts](
                      VersionEdit part, std::optional<std::string_view> last_key) -> Result<void> {
         report.NoteInstalled(part);
+        parts.Add(part, *tree_.version());
         FIRN_TRY(install(std::move(part)));
         if (job != nullptr && last_key) {
           NotePartInstalled(*job, *last_key);
@@ -911,7 +942,7 @@ Result<void> Compactor::Pause(std::uint64_t bytes_written) {
 // Whether the running level-0 compaction is holding anything up, or the CPU is idle anyway.
 bool Compactor::MustRunFast() const {
   MutexLock lock(mutex_);
-  return is_at_rest_ || sweep_ || stopped_ || manual_ > 0 || IsLevel0Full();
+  return is_at_rest_ || stopped_ || manual_ > 0 || IsLevel0Full();
 }
 
 bool Compactor::HasRangeDebt() const {

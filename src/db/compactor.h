@@ -32,6 +32,7 @@
 #include "db/counters.h"
 #include "db/engine_setup.h"
 #include "db/event_log.h"
+#include "db/history_accountant.h"
 #include "db/lanes.h"
 #include "db/load_meter.h"
 #include "db/memory_budget.h"
@@ -77,12 +78,10 @@ class Compactor {
   // or kClosed.
   Result<CompactionResult> Run(const Planner& plan);
 
-  // Drops the history before `retention.since` in the background. No reader may need it.
-  void StartSweep(Retention retention);
-  bool IsSweeping() const;
-  // Visits the tables' entries in order. Fails like Run.
-  Result<void> ScanInputs(std::vector<CompactionInput> inputs,
-                          const std::function<void(const Entry&)>& visit);
+  // See Engine::NoteHistoryTrimmed.
+  void NoteHistoryTrimmed(Retention retention);
+  // Reads no file.
+  StoreSize store_size() const;
 
   // Whether to flush the active memtable because its tombstones slow reads, or because the disk is
   // nearly full. False while level-0 compactions wait for space.
@@ -124,6 +123,7 @@ class Compactor {
   AccountingFacts CurrentFacts() const;
   void UpdateAccounts();
   void FlushIfThatFreesMuch();
+  void FlushIfThatReleasesHistory();
   std::optional<std::pair<Decision, RunningJobs::iterator>> TakeDecision(Depth depth);
   RunningJob JobFor(const Decision& decision, Depth depth) const FIRN_REQUIRES(mutex_);
   std::size_t JobsIn(Depth depth) const FIRN_REQUIRES(mutex_);
@@ -180,6 +180,7 @@ class Compactor {
   bool is_deep_task_queued_ FIRN_GUARDED_BY(mutex_) = false;
   Accountant accountant_{setup_.limits.small_table_bytes,
                          uses_.filter != nullptr};  // Level-0 task.
+  HistoryAccountant history_{setup_, tree_, uses_.snapshots, uses_.counters};
   Accounts accounts_ FIRN_GUARDED_BY(mutex_);
   Accountant::Horizon horizon_ FIRN_GUARDED_BY(mutex_);
   bool are_accounts_stale_ FIRN_GUARDED_BY(mutex_) = true;
@@ -192,7 +193,8 @@ class Compactor {
   std::atomic<std::uint64_t> hopeful_plans_{0};  // Those that fit only if tombstones free space.
   // Damaged tables awaiting salvage, with the earliest time to try.
   std::map<TableNumber, std::chrono::nanoseconds> damaged_ FIRN_GUARDED_BY(mutex_);
-  std::optional<Sweep> sweep_ FIRN_GUARDED_BY(mutex_);
+  // What the installed parts of running jobs have added to the tree, while their inputs remain.
+  std::atomic<std::int64_t> duplicated_bytes_{0};
   int manual_ FIRN_GUARDED_BY(mutex_) = 0;  // Manual compactions, waiting or running.
   bool manual_runs_ FIRN_GUARDED_BY(mutex_) = false;
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;

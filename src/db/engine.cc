@@ -62,13 +62,6 @@ Engine::Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::St
                .counters = write_counters_,
                .flusher = flusher_,
                .is_compacting = [this] { return compactor_.pending() > 0; }}),
-      reclaimer_(setup_, tree_,
-                 {.snapshots = snapshots_,
-                  .memory = *memory_,
-                  .background_error = background_error_,
-                  .counters = write_counters_,
-                  .compactor = compactor_,
-                  .flush_soon = [this] { return writes_.FlushSoon(); }}),
       health_(setup_, {.tree = tree_,
                        .background_error = background_error_,
                        .reserve = reserve_,
@@ -164,7 +157,6 @@ void Engine::AfterInstall(const TreeChange& change) {
   }
   if (change.edit.replica_state && setup_.environment.retention) {
     FollowReplica({.index = *change.edit.applied_index, .state = *change.edit.replica_state});
-    reclaimer_.Schedule();
   }
   compactor_.Schedule();
   reserve_.Update(*CurrentViewReference(), SpaceReserve::Files::kKeep);  // A tick may be too late.
@@ -219,7 +211,6 @@ void Engine::Tick() {
   }
   UpdateReserve();
   FlushDeletes();
-  reclaimer_.Schedule();
   tree_.DeleteRemoved();
 }
 
@@ -295,7 +286,6 @@ Result<void> Engine::Close() {
     setup_.scheduler().Cancel(*timer_);
   }
   scrubber_.Stop();
-  reclaimer_.Stop();
   Result<void> result = FlushBeforeClosing();
   compactor_.Stop();
   flusher_.Stop();
@@ -397,7 +387,7 @@ void Engine::SetRetention(Retention retention) {
 
 void Engine::NoteHistoryTrimmed(Retention retention) {
   history_trimmed_.store(retention.since > snapshots_.retained_since());
-  reclaimer_.NoteTrimmed(std::move(retention));
+  compactor_.NoteHistoryTrimmed(std::move(retention));
 }
 
 Result<FlushResult> Engine::Flush() {

@@ -6,7 +6,6 @@
 //   WritePath         commits writes to the log and the active memtable
 //   Flusher           writes frozen memtables to level 0
 //   Compactor         compacts tables into deeper levels
-//   HistoryReclaimer  has trimmed history compacted away
 //   Scrubber          rereads the files to find damage
 //   Tree              holds the visible memtables and tables; flushes and compactions change it
 //   MemoryBudget      divides memory among memtables, cache and compactions
@@ -42,7 +41,6 @@
 #include "db/file_jobs.h"
 #include "db/flusher.h"
 #include "db/health_reporter.h"
-#include "db/history_reclaimer.h"
 #include "db/keyspaces.h"
 #include "db/lanes.h"
 #include "db/load_meter.h"
@@ -138,7 +136,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // See Environment::allows_blob_files.
   void AllowBlobFiles() { tree_.blob_files().Open(); }
   bool has_met_large_values() const { return tree_.blob_files().was_asked(); }
-  StoreSize store_size() const { return reclaimer_.size(); }
+  StoreSize store_size() const { return compactor_.store_size(); }
 
   Keyspaces& keyspaces() { return keyspaces_; }
   const Tree& tree() const { return tree_; }
@@ -294,7 +292,6 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Starts a new cache line, because readers use what follows.
   alignas(64) Keyspaces keyspaces_{*this, *setup_.codecs, setup_.merges.get()};
   mutable ReadCounters read_counters_;
-  HistoryReclaimer reclaimer_;
   Scrubber scrubber_{setup_, tree_, memory_->cache()};
   RepeatingTask preparer_{setup_.scheduler(), kPrepareLane, [this] { PrepareMemory(); }};
 

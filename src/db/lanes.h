@@ -14,8 +14,6 @@ inline constexpr Lane kCompactionLane{"firn-compact", Lane::Work::kBackground,
                                       Lane::Order::kSideBySide};
 // The same, while they are far behind.
 inline constexpr Lane kOverdueLane{"firn-overdue", Lane::Work::kOverdue, Lane::Order::kSideBySide};
-// Measures trimmed history. At low priority it would fall behind a busy writer.
-inline constexpr Lane kHistoryLane{"firn-history", Lane::Work::kLong};
 // Prepares memory ahead of writers and readers: 1 ms per task at most.
 inline constexpr Lane kPrepareLane{"firn-prepare"};
 // Syncs flushed tables and publishes them.

@@ -472,9 +472,6 @@ Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std:
   constexpr std::array kReaderLanes = {kPrepareLane};
   FIRN_TRY(options.read_only ? environment.scheduler->Start(kReaderLanes)
                              : environment.scheduler->Start(kLanes));
-  if (environment.retention) {
-    FIRN_TRY(environment.scheduler->Start({&kHistoryLane, 1}));
-  }
   if (environment.copies == nullptr) {
     environment.copies = environment.files;
   }

@@ -10,7 +10,9 @@
 #include <vector>
 
 #include "replica/historical_reader.h"
+#include "replica/pod_store_testing.h"
 #include "replica/state_machine_testing.h"
+#include "sstable/table_scan.h"
 
 namespace firn::store_size_test {
 namespace {
@@ -171,6 +173,128 @@ TEST(StoreSizeTest, ResumesReclaimingWhenAFullDiskHasSpaceAgain) {
   store.files().SetQuota(std::nullopt);
   store.Settle(std::chrono::seconds(10));
   EXPECT_LT(store.total(), 1.1);
+}
+
+double TotalOf(PodStore& store) { return static_cast<double>(StoreSizeOf(store.engine()).total); }
+double InUseOf(PodStore& store) { return static_cast<double>(StoreSizeOf(store.engine()).in_use); }
+
+TEST(StoreSizeTest, CompactAndRestartReadLittleAtTenTimesThePods) {
+  std::vector<std::uint64_t> read_by_compact;
+  for (const std::uint64_t pods : {2'000u, 20'000u}) {
+    PodStore store;
+    store.PutPods(0, pods);
+    store.CompactHistory();
+    ASSERT_TRUE(Defragment(store.engine()));
+    store.Settle();
+    store.PutPods(0, 100);
+    const std::uint64_t before = store.files().bytes_read();
+    store.CompactHistory();
+    store.Settle();
+    read_by_compact.push_back(store.files().bytes_read() - before);
+    store.Restart();
+    store.Settle();
+    if (pods > 2'000) {  // Properties and some indexes.
+      std::uint64_t table_bytes = 0;
+      store.engine().tree().version()->ForEachTable(
+          [&table_bytes](int, const TableMeta& table) { table_bytes += table.bytes(); });
+      EXPECT_LT(store.files().bytes_read(), table_bytes / 4);
+    }
+  }
+  EXPECT_LE(read_by_compact[1], 2 * read_by_compact[0]);
+}
+
+TEST(StoreSizeTest, EstimatesTheSizeInUseFromSamples) {
+  Options options = PodOptions();
+  options.auto_compaction = false;
+  PodStore store(options);
+  store.PutPods(0, 10'000);
+  ASSERT_TRUE(Defragment(store.engine()));
+  const double live = TotalOf(store);
+  for (const std::uint64_t updated : {1'000u, 5'000u}) {
+    store.PutPods(0, updated);
+    store.CompactHistory();
+    store.Settle();
+    EXPECT_NEAR(InUseOf(store) / live, 1, 0.1) << updated;
+  }
+  EXPECT_GT(TotalOf(store) / live, 1.5);
+}
+
+TEST(StoreSizeTest, ReclaimsSeparatedValuesUnderLoadAndAtRest) {
+  PodStore store;
+  store.PutPods(0, 5'000);
+  const double live = TotalOf(store);
+  for (std::uint64_t first = 0; first < 15'000; first += 500) {
+    store.PutPods(first % 5'000, first % 5'000 + 500);
+    store.CompactHistory();
+    store.scheduler().Advance(std::chrono::milliseconds(100));
+    store.scheduler().RunUntilIdle();
+    ASSERT_LT(TotalOf(store) / live, 1.6) << first;
+  }
+  store.Settle();
+  double on_disk = 0;
+  store.engine().tree().version()->ForEachFile(
+      [&on_disk](int, const TableMeta& file) { on_disk += static_cast<double>(file.bytes()); });
+  EXPECT_LT(on_disk / live, 1.3);
+}
+
+// Replaces a table by a copy without a sample, as releases up to 0.2.0 wrote them.
+void RemoveSample(Engine& engine, int level, const TableFile& table) {
+  const TableOutput::Setup output = engine.tree().output_setup();
+  const TableName name{level, output.versions.NewTableNumber()};
+  const std::unique_ptr<TableWriter> writer =
+      TableWriter::Create({.files = output.files,
+                           .path = output.tables.PathOf(name),
+                           .creation = name.number.value})
+          .value();
+  for (Table::Scan scan(table.Open().value()); scan.valid(); scan.Next()) {
+    writer->Add(scan.entry()).value();
+  }
+  TreeChange change;
+  change.edit.removed.push_back({.level = level, .table = table.meta().name});
+  change.edit.added.push_back(
+      {.level = level, .table = {.name = name, .properties = writer->Finish().value()}});
+  const_cast<Tree&>(engine.tree()).Install(change).value();
+}
+
+TEST(StoreSizeTest, ReclaimsHistoryInTablesWithoutASample) {
+  PodStore store;
+  store.PutPods(0, 4'000);
+  const double live = TotalOf(store);
+  store.PutPods(0, 4'000);
+  ASSERT_TRUE(Defragment(store.engine()));
+  const int level = store.engine().tree().version()->deepest_level();
+  for (const auto& table : TableList(store.engine().tree().version()->tables(level))) {
+    RemoveSample(store.engine(), level, *table);
+  }
+  store.Settle();
+  EXPECT_GT(TotalOf(store) / live, 1.9);
+  store.CompactHistory();
+  store.Settle();
+  EXPECT_LT(TotalOf(store) / live, 1.05);
+}
+
+TEST(StoreSizeTest, DoesNotGrowWhileACompactionIsInstalledInParts) {
+  Options options = PodOptions();
+  options.table_bytes = 32 << 10;
+  options.auto_compaction = false;
+  PodStore store(options);
+  store.PutPods(0, 2'000);
+  ASSERT_TRUE(Defragment(store.engine()));
+  store.PutPods(2'000, 4'000);
+  ASSERT_TRUE(store.engine().Flush());
+  const double before = TotalOf(store);
+  double largest = 0;
+  std::uint64_t largest_tree = 0;
+  store.files().SetHook([&](const Operation&) {
+    largest = std::max(largest, TotalOf(store));
+    largest_tree =
+        std::max(largest_tree, UncompressedBytesOf(*store.engine().CurrentViewReference()));
+  });
+  ASSERT_TRUE(store.engine().CompactLevel(0));
+  store.files().SetHook(nullptr);
+  EXPECT_GT(static_cast<double>(largest_tree) / before, 1.3);
+  EXPECT_NEAR(largest / before, 1, 0.01);
+  EXPECT_NEAR(TotalOf(store) / before, 1, 0.01);
 }
 
 }  // namespace

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(compaction
-  SOURCES accounting.cc backlog.cc blob_rewrite.cc damage.cc held_outputs.cc job.cc levels.cc merge_helper.cc
-    picker.cc plan.cc run_scan.cc salvage.cc separated_values.cc slice_merge.cc slices.cc sweep.cc version_order.cc
-    write_controller.cc
+  SOURCES accounting.cc backlog.cc blob_rewrite.cc damage.cc held_outputs.cc history_sample.cc
+    job.cc levels.cc merge_helper.cc picker.cc plan.cc run_scan.cc salvage.cc separated_values.cc
+    slice_merge.cc slices.cc version_order.cc write_controller.cc
   USES version sstable format env base)
 if(FIRN_TESTS)
   firn_test(compaction_test

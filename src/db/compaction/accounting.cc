@@ -150,6 +150,7 @@ Accounts Accountant::Update(const Version& version, const AccountingFacts& facts
   auto before = std::exchange(records_, {});
   horizon_ = {.ranges_seen = facts.readers.SeenByAll(version.newest_range_tombstone()),
               .history_since = facts.readers.retention.since};
+  retention_ = facts.readers.retention;
   sampled_entries_ = 0;
   Accounts accounts;
   int reads_left = kTablesPerUpdate;
@@ -215,7 +216,7 @@ void Accountant::Survey(const Version& version, int level, const TableFile& tabl
     const TableSample& sample = records_.at(other->meta().name.number).sample;
     for (const SampledEntry& entry : sample.entries) {
       if (++turn % stride != 0 || entry.replaced_at.value != 0 || entry.key < about.smallest_key ||
-          entry.key > about.largest_key) {
+          entry.key > about.largest_key || retention_.Keeps(entry.key)) {
         continue;
       }
       const Kind kind = KindIn(&table, entry.key).value_or(Kind::kMerge);
@@ -272,10 +273,9 @@ void Accountant::Assess(const Version& version, const AccountingFacts& facts,
   for (const SampledEntry& entry : record.sample.entries) {
     if (is_expired(entry.expires)) {
       account.expired += each;
-    } else if (retention.Forgets(entry.key) ||
-               (meets_ranges && ranges.Newest(entry.key, horizon.ranges_seen) > entry.sequence) ||
-               (entry.replaced_at.value != 0 &&
-                is_seen_by_all(entry.replaced_at, retention.Keeps(entry.key)))) {
+    } else if ((meets_ranges && ranges.Newest(entry.key, horizon.ranges_seen) > entry.sequence) ||
+               (entry.replaced_at.value != 0 && !retention.Keeps(entry.key) &&
+                is_seen_by_all(entry.replaced_at, false))) {
       account.garbage += each;
     }
   }
@@ -302,7 +302,7 @@ Accountant::Freed Accountant::FreedBy(const Version& version,
       freed.of += static_cast<double>(table->data_bytes());
       for (const SampledEntry& entry : record->second.sample.entries) {
         const Found found = find(Lookup(entry.key, oldest_reader));
-        if (found && found->kind != Kind::kMerge &&
+        if (found && found->kind != Kind::kMerge && !retention_.Keeps(entry.key) &&
             version.range_tombstones().Newest(entry.key, kSequenceMax) <= entry.sequence) {
           const std::size_t left =
               found->kind == Kind::kDelete ? 0 : entry.key.size() + found->value.size();

@@ -4,6 +4,7 @@
 // weighted by bytes (sstable/table_sample.h), and one question finds all garbage: which sampled
 // entries would a compaction drop? Expiry, range tombstones and released snapshots answer it in
 // memory. What a table hides in older ones takes a bounded number of lookups, once.
+// Keys with history are left to HistoryAccountant, which adds to the same accounts.
 #pragma once
 
 #include <chrono>
@@ -32,13 +33,16 @@ struct TableAccount {
   double tombstone_bytes = 0;        // Part of the garbage if the table is bottommost.
   std::size_t range_tombstones = 0;  // Those that stay in memory until it is rewritten.
   bool is_obsolete = false;          // Certainly holds nothing but garbage.
-  bool is_aged = false;              // The compaction filter has not seen it for a long time.
+  bool is_aged = false;              // Due for the compaction filter, or for a first sample.
   // In older tables.
   bool is_bottommost = false;  // None overlaps it.
   double deleted = 0;
   double overwritten = 0;
   int depth = 0;                         // The deepest level with such data.
   std::vector<TableNumber> untouched{};  // Tables of the next level that it spans without a key.
+  // Trimmed history, which none of the above includes.
+  double history = 0;        // In the table itself.
+  double history_below = 0;  // What it hides in older tables.
 };
 using Accounts = std::unordered_map<TableNumber, TableAccount>;
 
@@ -102,6 +106,7 @@ class Accountant {
   const bool has_filter_;
   std::unordered_map<TableNumber, Record> records_;
   Horizon horizon_;
+  Retention retention_;  // As of the last Update.
   std::size_t sampled_entries_ = 0;
 };
 

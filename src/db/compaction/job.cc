@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/loser_tree.h"
 #include "base/mutex.h"
 #include "db/compaction/run_scan.h"
 #include "db/compaction/separated_values.h"
@@ -160,30 +159,6 @@ void DeleteOutputs(const VersionEdit& edit, const TableOutput::Setup& output) {
 Result<CompactionOutcome> RunCompaction(CompactionPlan plan, CompactionSetup setup) {
   Job job(std::move(plan), std::move(setup));
   return job.Run();
-}
-
-Result<void> VisitInputs(const CompactionPlan& plan, std::size_t read_memory_bytes,
-                         const std::function<void(const Entry&)>& visit,
-                         const std::function<Result<void>()>& pause) {
-  if (plan.inputs.empty()) {
-    return {};
-  }
-  std::vector<RunScan> sources = SourcesOf(plan, read_memory_bytes);
-  LoserTree<EntryOrder> tournament(sources.size(), EntryOrder{&sources});
-  for (RunScan& source : sources) {
-    FIRN_TRY(source.OpenNext());
-  }
-  tournament.Rebuild();
-  for (std::uint64_t count = 1; sources[tournament.winner()].valid(); ++count) {
-    RunScan& source = sources[tournament.winner()];
-    visit(source.entry());
-    FIRN_TRY(source.Next());
-    tournament.Replay();
-    if (count % kEntriesBetweenPauses == 0) {
-      FIRN_TRY(pause());
-    }
-  }
-  return {};
 }
 
 }  // namespace firn

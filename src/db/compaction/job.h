@@ -89,10 +89,4 @@ Result<CompactionOutcome> RunCompaction(CompactionPlan plan, CompactionSetup set
 // For an edit that is not installed. Ignores errors: the next open removes leftover files.
 void DeleteOutputs(const VersionEdit& edit, const TableOutput::Setup& output);
 
-// Reads the plan's inputs in entry order and writes nothing. Of a large value only the size is
-// valid. Memory, pauses and damage are handled as in a compaction.
-Result<void> VisitInputs(const CompactionPlan& plan, std::size_t read_memory_bytes,
-                         const std::function<void(const Entry&)>& visit,
-                         const std::function<Result<void>()>& pause);
-
 }  // namespace firn

@@ -17,6 +17,9 @@ namespace {
 constexpr double kGarbageAtRest = 1.0 / 6;
 constexpr double kGarbageUnderLoad = 0.75;
 constexpr double kScarceSpacePrice = 16;
+// Trimmed history counts toward etcd's quota, so it is dropped once it is a quarter of the data that
+// a compaction covers, at any effort.
+constexpr double kLiveBytesPerHistoryByte = 3;
 // Gains for reads: for each byte that leaves level 0, and for each one that a queue's head skips.
 constexpr double kLevel0Price = 10;
 constexpr double kSmallLevel0Price = 2;
@@ -69,7 +72,7 @@ class Picker {
     for (int level = 0; level <= version_.deepest_level(); ++level) {
       all += static_cast<double>(version_.bytes(level));
       for (const auto& table : version_.tables(level)) {
-        garbage += GarbageIn(*table) + GarbageBelow(*table);
+        garbage += GarbageIn(*table) + GarbageBelow(*table) + HistoryFreedBy(*table, true);
       }
     }
     for (const BlobFile& blob : version_.blob_files()) {
@@ -86,10 +89,6 @@ class Picker {
     }
     if (in_.last_level == kLevelCount - 1 && is_space_scarce_) {
       OfferBlobFiles();
-    }
-    if (in_.sweep != nullptr) {
-      candidates_.push_back({.reason = PickReason::kSweep,
-                             .plan = [this] { return PlanSweepStep(version_, *in_.sweep); }});
     }
     std::vector<std::tuple<PickReason, double, double, std::size_t>> ranks;
     ranks.reserve(candidates_.size());
@@ -129,6 +128,10 @@ class Picker {
                ? 0
                : account.deleted + std::max(0.0, account.overwritten - replacements);
   }
+  double HistoryFreedBy(const TableFile& table, bool moves_down) const {
+    const TableAccount& account = AccountOf(table);
+    return account.history + (moves_down ? account.history_below : 0);
+  }
 
   // Offers a compaction for what it frees. Only a rewrite applies range tombstones and the filter,
   // and a table of a sorted level may move down without one.
@@ -137,13 +140,16 @@ class Picker {
     const bool is_rewritten = source.level == 0 || !source.moves_down;
     // A separated value is only handed on to the collection of blob files, which may wait.
     const double price = mass.weight / mass.data;
+    const double history_price = kLiveBytesPerHistoryByte * mass.bytes / mass.data;
     double freed = 0;
+    double history = 0;
     double range_tombstones = 0;
     bool is_aged = false;
     for (const auto& table : source.tables) {
       const TableAccount& account = AccountOf(*table);
       const TableProperties& about = table->meta().properties;
       freed += GarbageIn(*table) + (source.moves_down ? GarbageBelow(*table) : 0);
+      history += HistoryFreedBy(*table, source.moves_down);
       range_tombstones += is_rewritten ? static_cast<double>(account.range_tombstones) : 0;
       is_aged = is_aged || (is_rewritten && account.is_aged);
       if (source.moves_down && in_.effort != Effort::kLeast &&
@@ -151,9 +157,10 @@ class Picker {
         candidate.gain += kSkippedPrice * (account.tombstone_bytes + price * account.deleted);
       }
     }
-    candidate.cost = mass.WrittenWithout(freed);
+    candidate.cost = mass.WrittenWithout(freed + history);
     candidate.gain +=
-        freed * (is_space_scarce_ ? kScarceSpacePrice : price) +
+        (is_space_scarce_ ? (freed + history) * kScarceSpacePrice
+                          : freed * price + history * history_price) +
         (is_aged ? candidate.cost + 1 : 0) +
         (at_rest() || in_.has_range_debt ? range_tombstones * kRangeTombstoneGain : 0);
     if (in_.has_range_debt && range_tombstones > 0) {
@@ -308,8 +315,9 @@ class Picker {
           own.weight < FilesSavedBy(kNeighbours)) {
         OfferNeighbours(level, all.subspan(i, kNeighbours));
       }
+      const TableAccount& account = AccountOf(*all[i]);
       if (level + 1 == kLevelCount || obstacles.Keeps(*all[i]) ||
-          (fullness <= 1 && AccountOf(*all[i]).is_bottommost)) {
+          (fullness <= 1 && account.is_bottommost)) {
         continue;
       }
       Mass mass = own;
@@ -319,7 +327,7 @@ class Picker {
       if (fullness > 1) {
         candidates_.push_back({PickReason::kLevelFull, own.bytes, mass.bytes, plan, fullness});
       }
-      if (GarbageBelow(*all[i]) + AccountOf(*all[i]).tombstone_bytes > 0) {
+      if (GarbageBelow(*all[i]) + account.history_below + account.tombstone_bytes > 0) {
         OfferGain({level, table, true}, WithDeeperLevels(mass, level, table), plan);
       }
     }

@@ -16,7 +16,6 @@
 #include "db/compaction/accounting.h"
 #include "db/compaction/levels.h"
 #include "db/compaction/plan.h"
-#include "db/compaction/sweep.h"
 
 namespace firn {
 
@@ -40,7 +39,6 @@ struct PickerInputs {
   bool may_reclaim = true;      // False once reclaiming has used up its share of the bandwidth.
   bool has_range_debt = false;  // Range tombstones exceed their share of the memory.
   std::uint64_t table_entries_max = UINT64_MAX;  // The most that fit in one output.
-  const Sweep* sweep = nullptr;
 };
 
 // In order of precedence.
@@ -53,7 +51,6 @@ enum class PickReason : std::uint8_t {
   kRangeDebt,
   kReclaim,  // The gain is at least the cost.
   kLevelFull,
-  kSweep,
 };
 
 struct Decision {

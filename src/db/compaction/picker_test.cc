@@ -49,7 +49,7 @@ std::string Describe(const CompactionPlan& plan) {
 std::string Describe(const Decision& decision) {
   constexpr std::array kReasons = {"damaged",    "obsolete",     "isolated",
                                    "small runs", "level 0 full", "range debt",
-                                   "reclaim",    "level full",   "sweep"};
+                                   "reclaim",    "level full"};
   return std::string(kReasons.at(static_cast<std::size_t>(decision.reason))) + ", gain " +
          std::to_string(std::lround(decision.gain)) + ", cost " +
          std::to_string(std::lround(decision.cost)) + ": " +
@@ -68,7 +68,7 @@ KeyRange ParseRange(const std::string& word) {
 //             5 tombstones; the default is one entry. "@9=500" references 500 bytes of blob file 9,
 //             and '!' marks damage. Higher numbers hold newer writes. "blobs: 9=2000 …"
 //   account N [garbage= expired= deleted= overwritten= tombstones= depth= ranges= untouched=N
-//             obsolete=1 aged=1]
+//             history= history-below= obsolete=1 aged=1]
 //   pick [effort=least|load|rest] [running=1-2:a..f] [budget=spent] [range-debt=1]
 //   oldest-of-level0 BYTES, plan-level N, plan-range [from..to], debt, targets, pressure
 //   [merges=off]
@@ -125,7 +125,9 @@ class Shape {
         .deleted = number("deleted"),
         .overwritten = number("overwritten"),
         .depth = static_cast<int>(number("depth")),
-        .untouched = {{static_cast<std::uint64_t>(number("untouched"))}}};
+        .untouched = {{static_cast<std::uint64_t>(number("untouched"))}},
+        .history = number("history"),
+        .history_below = number("history-below")};
     return "ok";
   }
 

@@ -56,6 +56,10 @@ struct TableMeta {
   }
   bool empty() const { return properties.entry_count == 0; }
   std::uint64_t bytes() const { return properties.file_bytes; }
+  // Keys and values, separated ones included.
+  std::uint64_t uncompressed_bytes() const {
+    return properties.key_bytes + properties.value_bytes + properties.separated_bytes();
+  }
   // The size to compare with Options::table_bytes.
   std::uint64_t weight() const {
     return bytes() + properties.separated_bytes() / kSeparatedBytesPerWeight;
