@@ -182,8 +182,7 @@ void Compactor::Tick(bool is_at_rest) {
   }
   const bool retries = level0_.backoff.waiting() || deep_.backoff.waiting() || !damaged_.empty();
   if (comes_to_rest || are_accounts_stale_ || is_memtable_unchecked_ || retries ||
-      history_.IsDue() ||
-      was_overdrawn != budget_.is_overdrawn()) {
+      history_.IsDue() || was_overdrawn != budget_.is_overdrawn()) {
     StartTasks();
   }
 }

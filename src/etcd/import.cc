@@ -27,6 +27,9 @@ Result<void> Write(const ImportedKey& key, std::uint64_t revision, RowStore& row
   }
   if (key.is_delete) {
     rows.Delete(name);
+    if (before) {
+      rows.CountKey(key.key, -1);
+    }
     return {};
   }
   const KeyRow row{
@@ -43,6 +46,9 @@ Result<void> Write(const ImportedKey& key, std::uint64_t revision, RowStore& row
     rows.Put(LeaseKeyRowName(key.lease, key.key), {});
   }
   rows.Put(name, Encode(row));
+  if (!before) {
+    rows.CountKey(key.key, +1);
+  }
   return {};
 }
 

@@ -93,8 +93,7 @@ Result<RangeSummary> ReadPlain(const RowReader& rows, const KeyInterval& keys,
     }
     if (options.limit > 0 && summary.count > options.limit) {
       summary.has_more = true;
-      summary.count = options.count.value_or(summary.count);
-      return !options.count.has_value();  // Keep counting unless the total is known.
+      return !options.count;
     }
     if (room == 0) {
       --summary.count;
@@ -110,6 +109,9 @@ Result<RangeSummary> ReadPlain(const RowReader& rows, const KeyInterval& keys,
     room -= std::min(room, name.size() + value.size() + kMetadataBytes);
     return true;
   }));
+  if (summary.has_more && options.count) {
+    FIRN_TRY_ASSIGN(summary.count, options.count());
+  }
   return summary;
 }
 
@@ -142,6 +144,10 @@ Result<std::vector<Candidate>> Collect(const RowReader& rows, const KeyInterval&
 
 Result<RangeSummary> ReadRange(const RowReader& rows, const KeyInterval& keys,
                                const RangeOptions& options, const KeyVisitor& visit) {
+  if (options.count_only && options.count && !keys.is_one_key()) {
+    FIRN_TRY_ASSIGN(const std::int64_t count, options.count());
+    return RangeSummary{.count = count};
+  }
   if (options.is_plain() || options.count_only) {
     return ReadPlain(rows, keys, options, visit);
   }

@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -36,8 +35,8 @@ struct RangeOptions {
   bool count_only = false;
   Order order = Order::kNone;
   Target target = Target::kKey;
-  // The number of keys in the range, if known. Avoids reading keys beyond the limit.
-  std::optional<std::int64_t> count{};
+  // Counts the keys of the range, if set. A plain read then visits none beyond the limit.
+  std::function<Result<std::int64_t>()> count{};
   Bounds created{};
   Bounds modified{};
   // A plain read pauses after about this many bytes and sets `resume_key`. 0: never.

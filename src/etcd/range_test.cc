@@ -54,7 +54,9 @@ TEST_F(RangeTest, ReturnsAndCountsKeysInOrder) {
 TEST_F(RangeTest, CountsKeysBeyondTheLimit) {
   EXPECT_EQ(Read({.limit = 2}), "a7 bl +4");
   EXPECT_EQ(Read({.limit = 4}), "a7 bl c5 dl 4");
-  EXPECT_EQ(Read({.limit = 2, .count = 9}), "a7 bl +9") << "it is believed";
+  const auto nine = []() -> Result<std::int64_t> { return 9; };
+  EXPECT_EQ(Read({.limit = 2, .count = nine}), "a7 bl +9") << "it is believed";
+  EXPECT_EQ(Read({.count_only = true, .count = nine}), "9");
   EXPECT_EQ(Read({.limit = 1, .order = RangeOptions::Order::kDescending}), "dl +4");
 }
 

@@ -172,6 +172,7 @@ void Store::RecordChange(bool is_delete, std::string_view key) {
 
 void Store::DeleteKey(std::string_view key, const KeyRow& row) {
   rows_.Delete(KeyRowName(key));
+  rows_.CountKey(key, -1);
   if (row.has_value_row) {
     rows_.Delete(ValueRowName(key));
   }
@@ -233,6 +234,9 @@ Result<void> Store::RunPut(const Put& put) {
     }
   }
   rows_.Put(KeyRowName(put.key), Encode(row));
+  if (!before) {
+    rows_.CountKey(put.key, +1);
+  }
   RecordChange(false, put.key);
   return {};
 }

@@ -42,6 +42,8 @@ class RowStore : public RowReader {
  public:
   virtual void Put(std::string_view name, std::string_view value) = 0;
   virtual void Delete(std::string_view name) = 0;
+  // Reports that the last write created (+1) or deleted (-1) this key; see KeyCounts.
+  virtual void CountKey(std::string_view /*key*/, int /*change*/) {}
   // The sequence of the last write. A read at it sees exactly the writes so far.
   virtual std::uint64_t sequence() const = 0;
   // How many more rows may be written.

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "etcd/key_counts.h"
 #include "etcd/store.h"
 
 namespace firn::etcd {
@@ -46,6 +47,12 @@ class MemoryRows final : public RowStore {
   void Delete(std::string_view name) override {
     rows_[std::string(name)][++sequence_] = std::nullopt;
   }
+  void CountKey(std::string_view key, int change) override {
+    if (key_counts_ != nullptr) {
+      key_counts_->Note(key, change, sequence_);
+    }
+  }
+  void set_key_counts(KeyCounts* counts) { key_counts_ = counts; }
   std::uint64_t sequence() const override { return sequence_; }
   std::uint64_t room() const override { return room_; }
   void set_room(std::uint64_t room) { room_ = room; }
@@ -114,6 +121,7 @@ class MemoryRows final : public RowStore {
   std::uint64_t sequence_ = 0;
   std::uint64_t room_ = 60'000;
   ByteBudget budget_;
+  KeyCounts* key_counts_ = nullptr;
 };
 
 }  // namespace firn::etcd

@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "etcd/key_counts.h"
 #include "etcd/rows.h"
 #include "etcd/store.h"
 #include "replica/group_reader.h"
@@ -29,13 +30,16 @@ class EtcdRows final : public etcd::RowStore {
     bool is_wide = false;  // Limited in bytes instead of by `count_max`.
   };
 
-  EtcdRows(GroupReader& stored, const Operations& operations)
-      : stored_(stored), operations_(operations) {}
+  EtcdRows(GroupReader& stored, const Operations& operations, etcd::KeyCounts& key_counts)
+      : stored_(stored), operations_(operations), key_counts_(key_counts) {}
 
   Result<std::optional<Row>> Get(std::string_view name) const override;
   std::unique_ptr<etcd::RowCursor> Open(const etcd::RowRange& range) const override;
   void Put(std::string_view name, std::string_view value) override;
   void Delete(std::string_view name) override;
+  void CountKey(std::string_view key, int change) override {
+    key_counts_.Note(key, change, sequence());
+  }
   std::uint64_t sequence() const override {
     return operations_.first_revision + operations_.count - 1;
   }
@@ -52,6 +56,7 @@ class EtcdRows final : public etcd::RowStore {
 
   GroupReader& stored_;
   const Operations operations_;
+  etcd::KeyCounts& key_counts_;
   WrittenRows written_;
 };
 

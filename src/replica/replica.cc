@@ -241,6 +241,7 @@ void Replica::OnStoreChanged(const StateMachine& machine) {
   {
     MutexLock lock(mutex_);
     engine_ = machine.shared_engine();
+    key_counts_ = machine.key_counts();
     etcd_ = machine.state().etcd;
     is_auth_enabled_ = etcd_.auth_enabled;
     cluster_level_ = machine.cluster_level();
@@ -267,7 +268,8 @@ EtcdNow Replica::etcd() const {
   return {.engine = engine_,
           .state = etcd_,
           .term = status_.raft.hard.term,
-          .leader = status_.raft.leader};
+          .leader = status_.raft.leader,
+          .key_counts = key_counts_};
 }
 
 std::shared_ptr<Engine> Replica::engine() const {

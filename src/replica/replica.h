@@ -38,6 +38,7 @@ struct EtcdNow {
   etcd::StoreState state;
   Term term;
   NodeId leader;  // 0: none is known.
+  std::shared_ptr<etcd::KeyCounts> key_counts{};
 };
 
 struct MemberStatus {
@@ -181,6 +182,7 @@ class Replica final : private DriverHost {
   std::size_t received_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // Peer messages in inputs_.
   ReplicaStatus status_ FIRN_GUARDED_BY(mutex_);
   std::shared_ptr<Engine> engine_ FIRN_GUARDED_BY(mutex_);
+  std::shared_ptr<etcd::KeyCounts> key_counts_ FIRN_GUARDED_BY(mutex_);
   etcd::StoreState etcd_ FIRN_GUARDED_BY(mutex_);
   // Whatever any client has seen was applied here first, so reads need no read index. Cleared
   // before a second member receives anything.

@@ -203,7 +203,8 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
                                                  .count = group.count,
                                                  .first_revision = group.first_revision,
                                                  .count_max = group.etcd_count_max,
-                                                 .is_wide = group.is_wide});
+                                                 .is_wide = group.is_wide},
+                            *key_counts_);
   }
   FIRN_TRY_ASSIGN(const etcd::Request request, etcd::DecodeRequest(command.operations));
   const etcd::StoreState before = state_.etcd;

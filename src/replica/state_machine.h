@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "db/engine.h"
+#include "etcd/key_counts.h"
 #include "etcd/lessor.h"
 #include "etcd/store.h"
 #include "firn/result.h"
@@ -63,6 +64,7 @@ class StateMachine {
 
   Engine& engine() const { return *engine_; }
   const std::shared_ptr<Engine>& shared_engine() const { return engine_; }
+  const std::shared_ptr<etcd::KeyCounts>& key_counts() const { return key_counts_; }
   const SessionTable& sessions() const { return sessions_; }
   std::uint64_t cluster_level() const { return cluster_level_; }
   // Apply does not touch it, so another thread may use it meanwhile. Replay keeps it current.
@@ -97,6 +99,8 @@ class StateMachine {
   etcd::Lessor lessor_;
   ReplicaTimings* timings_ = nullptr;
   ReplicaState state_;
+  const std::shared_ptr<etcd::KeyCounts> key_counts_ =
+      std::make_shared<etcd::KeyCounts>(state_.etcd);
   std::uint64_t cluster_level_ = 0;  // Cached from its row.
 };
 

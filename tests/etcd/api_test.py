@@ -166,3 +166,26 @@ def test_snapshot_and_downgrade_report_versions(firn: Firn) -> None:
     for fields, error in (({"version": "3."}, "format"),
                           ({"version": "3.5"}, "invalid"), ({"version": "3.6.0"}, "export")):
         assert error in post(firn, "maintenance/downgrade", **fields)["message"]
+
+
+def test_counts_of_large_ranges_are_exact_at_every_revision_and_after_a_restart(firn: Firn) -> None:
+    rng = random.Random(1)
+    keys: set[bytes] = set()
+    revisions = {}
+    for _ in range(2):
+        with Wire(firn.address) as wire:
+            for _ in range(20):
+                new = {b"%05d" % rng.randrange(100_000) for _ in range(120)}
+                wire.call("KV/Txn", {"success": [{"request_put": {"key": key}} for key in new]})
+                low = b"%03d" % rng.randrange(1000)
+                deleted = wire.call("KV/DeleteRange", {"key": low, "range_end": low + b"~"})
+                keys = {key for key in keys | new if not key.startswith(low)}
+                revisions[int(deleted["header"]["revision"])] = keys
+                revision = rng.choice(list(revisions)[-5:])
+                start = b"%05d" % rng.randrange(30_000)
+                asked = {"key": start, "range_end": b"9", "revision": revision}
+                expected = sum(start <= key < b"9" for key in revisions[revision])
+                for how in ({"limit": 1}, {"count_only": True}):
+                    assert int(wire.call("KV/Range", {**asked, **how})["count"]) == expected
+        firn.kill()
+        firn.start()

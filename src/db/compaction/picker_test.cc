@@ -47,9 +47,8 @@ std::string Describe(const CompactionPlan& plan) {
 
 // "reclaim, gain 900, cost 100: L1: 7 -> L1"
 std::string Describe(const Decision& decision) {
-  constexpr std::array kReasons = {"damaged",    "obsolete",     "isolated",
-                                   "small runs", "level 0 full", "range debt",
-                                   "reclaim",    "level full"};
+  constexpr std::array kReasons = {"damaged",      "obsolete",   "isolated", "small runs",
+                                   "level 0 full", "range debt", "reclaim",  "level full"};
   return std::string(kReasons.at(static_cast<std::size_t>(decision.reason))) + ", gain " +
          std::to_string(std::lround(decision.gain)) + ", cost " +
          std::to_string(std::lround(decision.cost)) + ": " +

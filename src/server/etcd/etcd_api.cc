@@ -148,6 +148,7 @@ void EtcdApi::Poll(bool serves) {
   // The watchers of a stale member would hear nothing, just as without a leader.
   setup_.services.open_streams().NoteLeader(status.raft.leader != NodeId{} && !status.is_stale);
   CompactWhenDue();
+  setup_.services.kv().SplitKeyCounts();
   if (serves && !is_published_ && !is_publishing_.exchange(true)) {
     Publish();
   }

@@ -58,6 +58,7 @@ class EtcdServices {
 
   const MethodTable& table() const { return table_; }
   const EtcdNode& node() const { return node_; }
+  const EtcdKvService& kv() const { return kv_; }
   OpenStreams& open_streams() { return open_streams_; }
   // May block.
   std::string RenderMetrics() const { return RenderEtcdMetrics(metrics_); }

@@ -289,6 +289,17 @@ void AnswerCompact(EtcdKvService& service, CallContext& call,
 
 }  // namespace
 
+// A failed split only makes counts slower.
+void EtcdKvService::SplitKeyCounts() const {
+  const EtcdNow now = replica.etcd();
+  const std::shared_ptr<const HistoricalReader> rows =
+      now.state.revision > 1 ? RowsAt(now.engine, now.state.sequence) : nullptr;
+  if (rows != nullptr && now.key_counts->BeginSplit()) {
+    workers.Post(
+        [now, rows] { static_cast<void>(now.key_counts->Split(*rows, now.state.sequence)); });
+  }
+}
+
 std::span<const Method> EtcdKvService::Methods() {
   static constexpr Method kMethods[] = {
       {.path = "/etcdserverpb.KV/Range",

@@ -20,6 +20,8 @@ namespace firn::server {
 
 struct EtcdKvService {
   static std::span<const Method> Methods();
+  // Has a worker split the segments of KeyCounts that have grown. Call periodically.
+  void SplitKeyCounts() const;
 
   EtcdNode& node;
   Replica& replica;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Caches how many keys remain after a page. Every response reports the total for its range, so a
-// paginating client such as Kubernetes would otherwise force a recount per page. Thread-safe.
+// Caches how many keys remain after a page. Every response reports the total for its range, and a
+// long list outlasts the log of KeyCounts, so it would otherwise scan for each page. Thread-safe.
 #pragma once
 
 #include <compare>

@@ -141,7 +141,9 @@ Result<etcd::RangeSummary> RangeSender::ReadChunk(const EtcdNow& now, std::int64
   etcd::RangeOptions options = OptionsOf(request_);
   options.chunk_bytes = kRangeChunkBytes;
   options.limit -= options.limit > 0 ? sent_ : 0;
-  return etcd::ReadRange(*rows, {.key = request_.key(), .end = request_.range_end()}, options,
+  const etcd::KeyInterval keys{.key = request_.key(), .end = request_.range_end()};
+  options.count = [&] { return now.key_counts->Count(*rows, sequence, keys); };
+  return etcd::ReadRange(*rows, keys, options,
                          [&chunk](const etcd::KeyValue& kv) { FillKey(kv, *chunk.add_kvs()); });
 }
 

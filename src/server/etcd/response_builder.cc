@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/check.h"
@@ -68,18 +69,19 @@ Result<void> ResponseBuilder::BuildAt(const etcdserverpb::RangeRequest& request,
   }
   FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(sequence));
   etcd::RangeOptions options = OptionsOf(request);
-  const bool is_page = options.is_plain() && options.limit > 0 && !request.range_end().empty();
-  if (is_page) {
-    options.count =
+  const etcd::KeyInterval keys{.key = request.key(), .end = request.range_end()};
+  options.count = [&]() -> Result<std::int64_t> {
+    const std::optional<std::int64_t> known =
         counts_.Find({.sequence = sequence, .from = request.key(), .end = request.range_end()});
-  }
-  FIRN_TRY_ASSIGN(
-      const etcd::RangeSummary summary,
-      etcd::ReadRange(*rows, {.key = request.key(), .end = request.range_end()}, options,
-                      [&response](const etcd::KeyValue& kv) { FillKey(kv, *response.add_kvs()); }));
+    return known ? *known : now_.key_counts->Count(*rows, sequence, keys);
+  };
+  FIRN_TRY_ASSIGN(const etcd::RangeSummary summary,
+                  etcd::ReadRange(*rows, keys, options, [&response](const etcd::KeyValue& kv) {
+                    FillKey(kv, *response.add_kvs());
+                  }));
   response.set_count(summary.count);
   response.set_more(summary.has_more);
-  if (is_page && summary.has_more && response.kvs_size() > 0) {
+  if (options.is_plain() && summary.has_more && response.kvs_size() > 0) {
     const std::string& last = response.kvs(response.kvs_size() - 1).key();
     counts_.Remember({.sequence = sequence, .from = last + '\0', .end = request.range_end()},
                      summary.count - response.kvs_size());
