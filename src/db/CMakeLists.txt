@@ -12,7 +12,7 @@ firn_part(db
     read_set.cc released_options.cc repair.cc run_cursor.cc scan_bounds.cc scrubber.cc
     shared_resources.cc
     space_reserve.cc statistics.cc tombstone_skip_cache.cc transaction.cc tree.cc unlocked_files.cc
-    upcoming_values.cc verify.cc view.cc write_path.cc
+    upcoming_values.cc verify.cc version_scan.cc view.cc write_path.cc
   USES compaction version sstable memtable wal format env base)
 if(FIRN_TESTS)
   firn_test(db_test

@@ -45,7 +45,18 @@ std::string Write(const Buckets& buckets) {
       writer.Add(key, value).value();
     }
   }
-  return writer.Finish().value() + body;
+  const std::string header = writer.Finish().value();
+  BoltWriter layout(nullptr);
+  for (const auto& [name, pairs] : buckets) {
+    layout.BeginBucket(name).value();
+    for (const auto& [key, value] : pairs) {
+      layout.AddSized(key, value.size()).value();
+    }
+  }
+  EXPECT_TRUE(layout.Finish().value() == header);
+  EXPECT_EQ(layout.file_bytes(), header.size() + body.size());
+  EXPECT_TRUE(header.starts_with(BoltWriter::Preamble()));
+  return header + body;
 }
 
 Result<Pairs> ReadBucket(const std::string& file, const std::string& name) {

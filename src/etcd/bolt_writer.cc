@@ -12,6 +12,33 @@ namespace firn::etcd {
 
 using namespace bolt;
 
+namespace {
+
+// The page's head, and the fields of the meta that are the same in every file.
+std::string StartOfMetaPage(std::uint64_t id) {
+  std::string page;
+  PutLittle(page, id);
+  PutLittle(page, kMetaPage);
+  PutLittle(page, std::uint16_t{0});
+  PutLittle(page, std::uint32_t{0});
+  PutLittle(page, kMagic);
+  PutLittle(page, kVersion);
+  PutLittle(page, static_cast<std::uint32_t>(kPageBytes));
+  PutLittle(page, std::uint32_t{0});
+  return page;
+}
+
+}  // namespace
+
+std::string BoltWriter::Preamble() { return StartOfMetaPage(0); }
+
+std::uint64_t BoltWriter::file_bytes() const { return next_page_ * kPageBytes; }
+
+std::uint64_t BoltWriter::AllocatePages(std::size_t element_bytes) {
+  const std::size_t pages = (kPageHeadBytes + element_bytes + kPageBytes - 1) / kPageBytes;
+  return std::exchange(next_page_, next_page_ + pages);
+}
+
 Result<void> BoltWriter::BeginBucket(std::string_view name) {
   FIRN_TRY(EndBucket());
   bucket_ = name;
@@ -21,8 +48,11 @@ Result<void> BoltWriter::BeginBucket(std::string_view name) {
 
 Result<std::uint64_t> BoltWriter::WritePage(std::uint16_t flags, std::size_t count,
                                             std::string_view elements) {
-  const std::size_t pages = (kPageHeadBytes + elements.size() + kPageBytes - 1) / kPageBytes;
-  const std::uint64_t id = next_page_;
+  const std::uint64_t id = AllocatePages(elements.size());
+  if (!append_) {
+    return id;
+  }
+  const std::size_t pages = next_page_ - id;
   std::string page;
   PutLittle(page, id);
   PutLittle(page, flags);
@@ -30,23 +60,32 @@ Result<std::uint64_t> BoltWriter::WritePage(std::uint16_t flags, std::size_t cou
   PutLittle(page, static_cast<std::uint32_t>(pages - 1));
   page += elements;
   page.resize(pages * kPageBytes, '\0');
-  next_page_ += pages;
   FIRN_TRY(append_(page));
   return id;
 }
 
 Result<void> BoltWriter::WriteLeaf() {
-  std::string heads;
-  std::string data;
-  for (std::size_t i = 0; i < leaf_.size(); ++i) {
-    const Element& element = leaf_[i];
-    PutLittle(heads, element.flags);
-    PutLittle(heads, static_cast<std::uint32_t>((leaf_.size() - i) * kElementBytes + data.size()));
-    PutLittle(heads, static_cast<std::uint32_t>(element.key.size()));
-    PutLittle(heads, static_cast<std::uint32_t>(element.value.size()));
-    data.append(element.key).append(element.value);
+  std::uint64_t page = 0;
+  if (append_) {
+    std::string elements;
+    elements.reserve(leaf_bytes_);
+    std::size_t data_bytes = 0;
+    for (std::size_t i = 0; i < leaf_.size(); ++i) {
+      const Element& element = leaf_[i];
+      PutLittle(elements, element.flags);
+      PutLittle(elements,
+                static_cast<std::uint32_t>((leaf_.size() - i) * kElementBytes + data_bytes));
+      PutLittle(elements, static_cast<std::uint32_t>(element.key.size()));
+      PutLittle(elements, static_cast<std::uint32_t>(element.value.size()));
+      data_bytes += element.key.size() + element.value.size();
+    }
+    for (const Element& element : leaf_) {
+      elements.append(element.key).append(element.value);
+    }
+    FIRN_TRY_ASSIGN(page, WritePage(kLeafPage, leaf_.size(), elements));
+  } else {
+    page = AllocatePages(leaf_bytes_);
   }
-  FIRN_TRY_ASSIGN(const std::uint64_t page, WritePage(kLeafPage, leaf_.size(), heads + data));
   children_.push_back({.first_key = leaf_.empty() ? "" : leaf_.front().key, .page = page});
   leaf_.clear();
   leaf_bytes_ = 0;
@@ -84,11 +123,17 @@ Result<std::uint64_t> BoltWriter::WriteBranches() {
 }
 
 Result<void> BoltWriter::Add(std::string_view key, std::string_view value) {
-  const std::size_t bytes = kElementBytes + key.size() + value.size();
+  FIRN_TRY(AddSized(key, value.size()));
+  leaf_.back().value = value;
+  return {};
+}
+
+Result<void> BoltWriter::AddSized(std::string_view key, std::size_t value_bytes) {
+  const std::size_t bytes = kElementBytes + key.size() + value_bytes;
   if (leaf_.size() > 1 && kPageHeadBytes + leaf_bytes_ + bytes > kPageBytes) {
     FIRN_TRY(WriteLeaf());
   }
-  leaf_.push_back({.key = std::string(key), .value = std::string(value)});
+  leaf_.push_back({.key = std::string(key), .value = {}});
   leaf_bytes_ += bytes;
   return {};
 }
@@ -110,25 +155,20 @@ Result<void> BoltWriter::EndBucket() {
 Result<std::string> BoltWriter::Finish() {
   FIRN_TRY(EndBucket());
   leaf_ = std::exchange(buckets_, {});
+  for (const Element& bucket : leaf_) {
+    leaf_bytes_ += kElementBytes + bucket.key.size() + bucket.value.size();
+  }
   FIRN_TRY(WriteLeaf());
   const std::uint64_t root = children_.front().page;
   std::string head;
   for (std::uint64_t id = 0; id < 2; ++id) {
-    PutLittle(head, id);
-    PutLittle(head, kMetaPage);
-    PutLittle(head, std::uint16_t{0});
-    PutLittle(head, std::uint32_t{0});
-    std::string meta;
-    PutLittle(meta, kMagic);
-    PutLittle(meta, kVersion);
-    PutLittle(meta, static_cast<std::uint32_t>(kPageBytes));
-    PutLittle(meta, std::uint32_t{0});
+    std::string meta = StartOfMetaPage(id);
     PutLittle(meta, root);
     PutLittle(meta, std::uint64_t{0});
     PutLittle(meta, std::uint64_t{2});  // The freelist page.
     PutLittle(meta, next_page_);
     PutLittle(meta, id);
-    PutLittle(meta, MetaSum(meta));
+    PutLittle(meta, MetaSum(std::string_view(meta).substr(kPageHeadBytes)));
     head += meta;
     head.resize((id + 1) * kPageBytes, '\0');
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Writes a bbolt file (bolt.h) sequentially, except for the header pages, which are known last.
+// To send those first, add the same keys twice: to a writer that only measures, and to a real one.
 // Buckets and keys must be added in sorted order. Not thread-safe.
 #pragma once
 
@@ -20,12 +21,20 @@ class BoltWriter {
  public:
   // Receives the bytes that follow the header.
   using Append = std::function<Result<void>(std::string_view bytes)>;
+  // Without `append`, it only measures.
   explicit BoltWriter(Append append) : append_(std::move(append)) {}
+
+  // The first bytes of every header.
+  static std::string Preamble();
 
   Result<void> BeginBucket(std::string_view name);
   Result<void> Add(std::string_view key, std::string_view value);
+  // Like Add, for a writer that only measures.
+  Result<void> AddSized(std::string_view key, std::size_t value_bytes);
   // Returns the header, which goes before the appended bytes.
   Result<std::string> Finish();
+  // Includes the header.
+  std::uint64_t file_bytes() const;
 
  private:
   struct Element {
@@ -43,6 +52,7 @@ class BoltWriter {
   Result<void> WriteLeaf();
   // Writes the levels above the leaves, and returns the root.
   Result<std::uint64_t> WriteBranches();
+  std::uint64_t AllocatePages(std::size_t element_bytes);
   Result<std::uint64_t> WritePage(std::uint16_t flags, std::size_t count,
                                   std::string_view elements);
 

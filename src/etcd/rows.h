@@ -84,6 +84,8 @@ std::string_view KeyOfRow(std::string_view name);
 std::string_view KeyOfLeaseRow(std::string_view name);
 // The lease in the name of an 'l' row.
 std::uint64_t LeaseOfRow(std::string_view name);
+// The revision in the name of an 'h' row.
+inline std::uint64_t RevisionOfRow(std::string_view name) { return LeaseOfRow(name); }
 
 // A key range in etcd's convention. An empty `end` means one key, and "\0" means all keys from
 // `key` on. Any other `end` is an exclusive bound.

@@ -7,9 +7,10 @@ import shutil
 import subprocess
 import threading
 
+import grpc
 import pytest
 
-from servers import ETCD, PROGRAM, Etcd, Firn
+from servers import ETCD, PROGRAM, Etcd, Firn, until
 from wire import Wire
 
 ALL = {"key": b"\0", "range_end": b"\0"}
@@ -95,6 +96,22 @@ def test_export_succeeds_during_compactions(tmp_path):
         finally:
             is_done.set()
             compactor.join()
+
+
+def test_stalled_download_ends_and_releases_its_history():
+    value = os.urandom(1 << 20)
+    with Firn(scan_idle="3s") as server, Wire(server.address) as wire:
+        for _ in range(48):
+            last = wire.call("KV/Put", {"key": b"key", "value": value})["header"]["revision"]
+        with Wire(server.address) as slow:
+            parts = slow.stream("Maintenance/Snapshot", iter([{}]), timeout=120)
+            assert int(next(parts)["remaining_bytes"]) > 48 << 20
+            assert int(next(parts)["remaining_bytes"]) > 48 << 20
+            wire.call("KV/Compact", {"revision": int(last)})
+            until(lambda: int(wire.call("Maintenance/Status", {})["dbSize"]) < 4 << 20,
+                  "the compacted revisions are dropped", server)
+            with pytest.raises(grpc.RpcError):
+                list(parts)
 
 
 def test_import_requires_an_empty_cluster(etcdctl, tmp_path):

@@ -13,6 +13,7 @@ _TYPES = {
     "Lease/LeaseLeases": "LeaseLeases", "Watch/Watch": "Watch",
     "Lease/LeaseKeepAlive": "LeaseKeepAlive", "Maintenance/Status": "Status",
     "Maintenance/HashKV": "HashKV", "Cluster/MemberList": "MemberList",
+    "Maintenance/Snapshot": "Snapshot",
 }
 
 

@@ -7,13 +7,13 @@ firn_part(etcd_api
     json_encoding.cc json_gateway.cc kv_conversion.cc kv_service.cc kv_validation.cc
     lease_service.cc lock_service.cc lock_waiter.cc login_throttle.cc maintenance_service.cc
     metrics_ports.cc open_streams.cc password_workers.cc passwords.cc quota.cc range_sender.cc
-    response_builder.cc snapshot_export.cc watch_service.cc
+    response_builder.cc snapshot_export.cc snapshot_plan.cc snapshot_sender.cc watch_service.cc
   USES service status access member peer http rpc etcd replica db env base
   LINKS firn_etcd_messages crypt nlohmann_json::nlohmann_json)
 if(FIRN_TESTS)
   firn_test(etcd_api_test
     SOURCES auto_compaction_test.cc catch_up_gate_test.cc login_throttle_test.cc
-      password_workers_test.cc passwords_test.cc
+      password_workers_test.cc passwords_test.cc snapshot_export_test.cc
     LINKS firn_etcd_api
     CONCURRENT *)
 endif()

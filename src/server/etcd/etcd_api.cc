@@ -45,12 +45,12 @@ Result<std::unique_ptr<EtcdApi>> EtcdApi::Start(Setup setup) {
   return api;
 }
 
-// Deletes snapshot files left behind by a crash.
+// Releases up to 0.2.0 spool snapshots to files, which a crash leaves behind.
 void EtcdApi::DeleteStaleSnapshots() const {
   const std::shared_ptr<FileSystem> files = setup_.replica.engine()->files();
   const Result<std::vector<std::string>> names = files->List(setup_.directory);
   for (const std::string& name : names ? *names : std::vector<std::string>()) {
-    if (name.starts_with(kSnapshotPrefix)) {
+    if (name.starts_with("etcd-snapshot-")) {
       static_cast<void>(files->Delete(JoinPath(setup_.directory, name)));
     }
   }

@@ -33,7 +33,7 @@ class EtcdApi {
     const Availability& availability;
     etcd::WatchHub& hub;
     PasswordWorkers& passwords;
-    std::string directory;  // For temporary files.
+    std::string directory;  // The data directory.
     std::shared_ptr<Scheduler> scheduler;
     std::unique_ptr<ClientListener> listener;  // Bound, not started.
     std::string name;                          // The node name reported to clients.

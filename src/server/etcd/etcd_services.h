@@ -50,7 +50,7 @@ class EtcdServices {
     StreamWatch& streams;
     CallCounts& counts;
     EtcdMeasurements& measurements;
-    std::string directory;  // For temporary files.
+    std::string directory;  // The data directory.
     std::uint64_t seed = 0;
     std::function<MembershipReply(const MembershipRequest&)> change_at_leader;
   };

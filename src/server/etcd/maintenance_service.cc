@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/etcd/maintenance_service.h"
 
-#include <openssl/evp.h>
-
 #include <algorithm>
-#include <atomic>
 #include <chrono>
 #include <memory>
 #include <string>
@@ -25,7 +22,7 @@
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/etcd_version.h"
 #include "server/etcd/proto_conversion.h"
-#include "server/etcd/snapshot_export.h"
+#include "server/etcd/snapshot_sender.h"
 #include "server/member/status_queries.h"
 #include "server/service/handlers.h"
 
@@ -267,131 +264,6 @@ void AnswerDowngrade(EtcdMaintenanceService& service, CallContext& call,
   }
   call.End(NotImplemented("downgrade: `firn etcd export` writes a file that etcd can restore"));
 }
-
-constexpr std::size_t kChunkBytes = std::size_t{32} << 10;  // etcd's chunk size.
-
-class Sha256 {
- public:
-  Sha256() { EVP_DigestInit_ex(context_.get(), EVP_sha256(), nullptr); }
-  void Add(std::string_view bytes) { EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size()); }
-  std::string Take() {
-    std::string sum(static_cast<std::size_t>(EVP_MD_size(EVP_sha256())), '\0');
-    EVP_DigestFinal_ex(context_.get(), reinterpret_cast<unsigned char*>(sum.data()), nullptr);
-    return sum;
-  }
-
- private:
-  const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context_{EVP_MD_CTX_new(),
-                                                                    EVP_MD_CTX_free};
-};
-
-// Sends a file that etcd can restore. Spools it to disk, because its header is known last,
-// then streams it with backpressure.
-class SnapshotSender final
-    : public TypedStream<EtcdMaintenanceService, etcdserverpb::SnapshotRequest,
-                         etcdserverpb::SnapshotResponse>,
-      public std::enable_shared_from_this<SnapshotSender> {
- public:
-  using TypedStream::TypedStream;
-  ~SnapshotSender() override {
-    if (!path_.empty()) {
-      static_cast<void>(files_->Delete(path_));
-    }
-  }
-
-  void Receive(const etcdserverpb::SnapshotRequest&, const Verdict&) override {
-    if (std::exchange(has_begun_, true)) {
-      return outbox_->End(
-          {RpcCode::kInvalidArgument, "Snapshot accepts only one request per call"});
-    }
-    service_.copying.Post([self = shared_from_this()] {
-      if (const Result<void> written = self->WriteFile(); !written) {
-        return self->outbox_->End(EtcdStatusOf(written.error()));
-      }
-      self->SendSome();
-    });
-  }
-  void ReceiveEnd() override {
-    if (!has_begun_) {
-      outbox_->End(kErrNotOneRequest);
-    }
-  }
-  void HasRoomAgain() override {
-    service_.copying.Post([self = shared_from_this()] { self->SendSome(); });
-  }
-  void Leave() override { has_left_ = true; }
-
- private:
-  Result<void> WriteFile() {
-    FIRN_TRY_ASSIGN(const PinnedStore store, PinStore(service_.replica));
-    now_ = store.now;
-    files_ = now_.engine->files();
-    const std::string path =
-        JoinPath(service_.snapshot_directory,
-                 std::string(kSnapshotPrefix) +
-                     std::to_string(static_cast<std::uint64_t>(service_.ids.Next())));
-    FIRN_TRY_ASSIGN(const std::unique_ptr<AppendableFile> file, files_->CreateAppendable(path));
-    path_ = path;
-    FIRN_TRY_ASSIGN(
-        head_, ExportSnapshot(store, [this, &file](std::string_view bytes) {
-          return has_left_ ? Result<void>(Error{ErrorCode::kClosed, "the client disconnected"})
-                           : file->Append(bytes);
-        }));
-    FIRN_TRY(file->Close());
-    FIRN_TRY_ASSIGN(file_, files_->OpenReadable(path_));
-    FIRN_TRY_ASSIGN(file_bytes_, file_->Size());
-    return {};
-  }
-
-  Result<std::string> Read(std::uint64_t offset) const {
-    if (offset < head_.size()) {
-      return head_.substr(offset, kChunkBytes);
-    }
-    std::string part(kChunkBytes, '\0');
-    FIRN_TRY_ASSIGN(const std::size_t size, file_->Read(offset - head_.size(), part));
-    part.resize(size);
-    return part;
-  }
-
-  void Send(const std::string& part, std::uint64_t remaining) {
-    etcdserverpb::SnapshotResponse response;
-    service_.node.FillHeader(*response.mutable_header(), now_.state.revision);
-    response.set_remaining_bytes(remaining);
-    response.set_blob(part);
-    response.set_version(kEtcdClusterVersion);
-    outbox_->Put(Encode(response));
-  }
-
-  void SendSome() {
-    const std::uint64_t bytes = head_.size() + file_bytes_;
-    while (file_ != nullptr && !has_left_ && outbox_->HasRoom()) {
-      const Result<std::string> part = Read(offset_);
-      if (!part) {
-        return outbox_->End(EtcdStatusOf(part.error()));
-      }
-      if (part->empty()) {
-        Send(sum_.Take(), 0);
-        file_.reset();
-        return outbox_->End(RpcStatus{});
-      }
-      sum_.Add(*part);
-      offset_ += part->size();
-      Send(*part, bytes - offset_);
-    }
-  }
-
-  bool has_begun_ = false;
-  std::atomic<bool> has_left_{false};
-  // Owned by the copying task.
-  EtcdNow now_;
-  std::shared_ptr<FileSystem> files_;
-  std::string path_;
-  std::string head_;
-  std::unique_ptr<ReadableFile> file_;
-  std::uint64_t file_bytes_ = 0;
-  std::uint64_t offset_ = 0;
-  Sha256 sum_;
-};
 
 }  // namespace
 

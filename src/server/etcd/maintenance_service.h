@@ -4,22 +4,17 @@
 #pragma once
 
 #include <span>
-#include <string>
-#include <string_view>
 
 #include "net/worker_pool.h"
 #include "replica/replica.h"
 #include "server/etcd/etcd_node.h"
-#include "server/etcd/lease_ids.h"
 #include "server/member/cluster_level.h"
 #include "server/member/status_watch.h"
 #include "server/service/limits.h"
 #include "server/service/method.h"
+#include "server/service/stream_watch.h"
 
 namespace firn::server {
-
-// Name prefix of temporary snapshot files.
-inline constexpr std::string_view kSnapshotPrefix = "etcd-snapshot-";
 
 struct EtcdMaintenanceService {
   static std::span<const Method> Methods();
@@ -31,8 +26,7 @@ struct EtcdMaintenanceService {
   WorkerPool& copying;  // Backups and snapshots, part by part.
   StatusWatch& status_watch;
   ClusterLevel& level;
-  LeaseIds& ids;
-  const std::string snapshot_directory;  // Where snapshots are written before they are sent.
+  StreamWatch& streams;
 };
 
 }  // namespace firn::server

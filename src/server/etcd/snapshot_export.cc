@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,6 +21,12 @@ namespace firn::server {
 namespace {
 
 using etcd::BigEndian;
+
+// What one step reads side by side.
+constexpr std::size_t kExportBatchVersions = 1'024;
+constexpr std::uint64_t kExportBatchBytes = std::uint64_t{2} << 20;
+constexpr std::size_t kMeasuredPerStep = 65'536;
+constexpr std::size_t kLeasesPerStep = 4'096;
 
 // Encodes a key for the "key" bucket.
 std::string RevisionKey(std::uint64_t revision, std::uint64_t change) {
@@ -52,132 +59,174 @@ Result<void> ExportAuth(const etcd::AuthState& auth, const etcd::StoreState& sta
   return {};
 }
 
-Result<std::string> KeyAt(const etcd::RowReader& rows, std::string_view key) {
-  mvccpb::KeyValue proto;
-  FIRN_TRY(etcd::ReadRange(rows, {.key = key}, {},
-                           [&proto](const etcd::KeyValue& kv) { FillKey(kv, proto); }));
-  return proto.SerializeAsString();
-}
-
-// Exports the keys at one sequence in revision order, as etcd stores them.
-Result<void> ExportKeys(const HistoricalReader& rows, etcd::BoltWriter& writer) {
-  std::vector<std::pair<std::uint64_t, std::string>> keys;
-  FIRN_TRY(etcd::ReadRange(
-      rows, etcd::kAllKeys, {.keys_only = true},
-      [&keys](const etcd::KeyValue& kv) { keys.emplace_back(kv.row.mod_revision, kv.key); }));
-  std::ranges::sort(keys);
-  std::uint64_t revision = 0;
-  std::uint64_t change = 0;
-  for (const auto& [modified, key] : keys) {
-    change = modified == revision ? change + 1 : 0;
-    revision = modified;
-    FIRN_TRY_ASSIGN(const std::string proto, KeyAt(rows, key));
-    FIRN_TRY(writer.Add(RevisionKey(revision, change), proto));
-  }
-  return {};
-}
-
-// Exports the changes listed in one history row.
-Result<void> ExportRevision(const EtcdNow& now, std::uint64_t revision, const etcd::RowCursor& row,
-                            etcd::BoltWriter& writer) {
-  FIRN_TRY_ASSIGN(const std::vector<etcd::Change> changes, etcd::DecodeChanges(row.value()));
-  std::uint64_t number = 0;
-  for (const etcd::Change& change : changes) {
-    const std::string name = RevisionKey(revision, number++);
-    if (change.is_delete) {
-      mvccpb::KeyValue proto;
-      proto.set_key(change.key.data(), change.key.size());
-      FIRN_TRY(writer.Add(name + "t", proto.SerializeAsString()));
-      continue;
-    }
-    const auto rows = RowsAt(now.engine, change.sequence != 0 ? change.sequence : row.sequence());
-    if (rows == nullptr) {
-      return Error{ErrorCode::kCorruption, "etcd row: a pinned revision is missing"};
-    }
-    FIRN_TRY_ASSIGN(const std::string proto, KeyAt(*rows, change.key));
-    FIRN_TRY(writer.Add(name, proto));
-  }
-  return {};
-}
-
-// The revision that is exported in full. Later ones are exported as changes.
-std::uint64_t FirstRevision(const etcd::StoreState& state) {
-  return static_cast<std::uint64_t>(std::max<std::int64_t>(1, state.compacted));
-}
-
-Result<void> ExportHistory(const PinnedStore& store, etcd::BoltWriter& writer) {
-  if (store.first == nullptr) {
-    return {};
-  }
-  FIRN_TRY(ExportKeys(*store.first, writer));
-  etcd::RowCursor& row = *store.changes;
-  for (std::uint64_t revision = FirstRevision(store.now.state) + 1;
-       revision <= store.now.state.revision; ++revision, row.Next()) {
-    if (!row.valid() || row.name() != etcd::HistoryRowName(revision)) {
-      FIRN_TRY(row.status());
-      return Error{ErrorCode::kCorruption,
-                   "etcd row: revision " + std::to_string(revision) + " is missing"};
-    }
-    FIRN_TRY(ExportRevision(store.now, revision, row, writer));
-  }
-  return {};
-}
-
-Result<void> ExportLeases(const HistoricalReader& rows, etcd::BoltWriter& writer) {
-  FIRN_TRY(writer.BeginBucket("lease"));
-  return rows.Scan(
-      etcd::LeaseRows(), [&writer](std::string_view name, std::string_view value) -> Result<bool> {
-        FIRN_TRY_ASSIGN(const std::uint64_t seconds, etcd::DecodeLeaseRow(value));
-        leasepb::Lease proto;
-        proto.set_id(static_cast<std::int64_t>(etcd::LeaseOfRow(name)));
-        proto.set_ttl(static_cast<std::int64_t>(seconds));
-        FIRN_TRY(writer.Add(BigEndian(etcd::LeaseOfRow(name)), proto.SerializeAsString()));
-        return true;
-      });
+Error ChangedDuringExport() {
+  return {ErrorCode::kCorruption,
+          "etcd row: a pinned revision changed while a snapshot was sent; take another snapshot"};
 }
 
 }  // namespace
 
-Result<PinnedStore> PinStore(const Replica& replica) {
+Result<std::unique_ptr<SnapshotExport>> SnapshotExport::Begin(const std::function<EtcdNow()>& now) {
   constexpr int kTriesMax = 100;
   for (int tries = 0; tries < kTriesMax; ++tries) {
-    PinnedStore store{.now = replica.etcd()};
-    const etcd::StoreState& state = store.now.state;
+    std::unique_ptr<SnapshotExport> source(new SnapshotExport(now()));
+    const etcd::StoreState& state = source->now_.state;
     if (state.revision == 1) {
-      return store;
+      return source;
     }
-    store.first = RowsAt(store.now.engine, state.compacted_sequence);
-    const std::unique_ptr<HistoricalReader> last = RowsAt(store.now.engine, state.sequence);
-    if (store.first == nullptr || last == nullptr) {
-      continue;
-    }
-    // The cursor pins its rows, but a compaction may have dropped them before it was opened.
-    store.changes = last->Open({.from = etcd::HistoryRowName(FirstRevision(state) + 1),
-                                .to = etcd::HistoryRowName(state.revision + 1)});
-    if (replica.etcd().state.compacted == state.compacted) {
-      return store;
+    source->first_ = RowsAt(source->now_.engine, state.compacted_sequence);
+    source->view_ = source->now_.engine->CurrentViewReference();
+    // No snapshot pins the 'h' rows. The View has them, unless a compaction came before it.
+    if (source->first_ != nullptr && now().state.compacted == state.compacted) {
+      return source;
     }
   }
   return Error{ErrorCode::kBusy,
                "concurrent compactions kept the snapshot from starting; try again"};
 }
 
-Result<std::string> ExportSnapshot(const PinnedStore& store, etcd::BoltWriter::Append append) {
-  const EtcdNow& now = store.now;
-  const HistoricalReader rows(now.engine, now.engine->TakeSnapshot());
-  etcd::BoltWriter writer(std::move(append));
-  FIRN_TRY_ASSIGN(const etcd::AuthState auth, etcd::ReadAuth(rows));
-  FIRN_TRY(ExportAuth(auth, now.state, writer));
-  FIRN_TRY(writer.BeginBucket("key"));
-  FIRN_TRY(ExportHistory(store, writer));
-  FIRN_TRY(ExportLeases(rows, writer));
+Result<std::string> SnapshotExport::Next() {
+  if (stage_ == Stage::kPreamble) {
+    stage_ = Stage::kPlan;
+    return etcd::BoltWriter::Preamble();
+  }
+  FIRN_TRY(stage_ == Stage::kPlan ? StepPlan() : StepPass());
+  return std::exchange(output_, {});
+}
+
+Result<void> SnapshotExport::StepPlan() {
+  if (!plan_) {
+    plan_.emplace(std::exchange(view_, nullptr), now_.state);
+  }
+  FIRN_TRY_ASSIGN(const bool is_complete, plan_->Step());
+  return is_complete ? BeginPass(Stage::kLayout, nullptr) : Result<void>();
+}
+
+Result<void> SnapshotExport::BeginPass(Stage stage, etcd::BoltWriter::Append append) {
+  stage_ = stage;
+  pass_ = std::make_unique<Pass>(std::move(append));
+  FIRN_TRY_ASSIGN(const etcd::AuthState auth, etcd::ReadAuth(latest_));
+  FIRN_TRY(ExportAuth(auth, now_.state, pass_->writer));
+  return pass_->writer.BeginBucket("key");
+}
+
+Result<void> SnapshotExport::StepPass() {
+  if (pass_->versions < plan_->versions().size()) {
+    return stage_ == Stage::kLayout ? MeasureVersions() : WriteVersions();
+  }
+  FIRN_TRY_ASSIGN(const bool has_more, WriteLeases());
+  return has_more ? Result<void>() : FinishPass();
+}
+
+Result<void> SnapshotExport::MeasureVersions() {
+  const std::string put = RevisionKey(0, 0);
+  const std::string tombstone = put + "t";
+  const std::size_t end = std::min(plan_->versions().size(), pass_->versions + kMeasuredPerStep);
+  while (pass_->versions < end) {
+    const PlannedVersion& version = plan_->versions()[pass_->versions++];
+    FIRN_TRY(pass_->writer.AddSized(version.is_delete ? tombstone : put, version.bytes));
+  }
+  return {};
+}
+
+Result<void> SnapshotExport::WriteVersions() {
+  std::vector<std::string> names;
+  std::vector<SequenceNumber> sequences;
+  std::uint64_t bytes = 0;
+  for (std::size_t i = pass_->versions;
+       i < plan_->versions().size() && names.size() < kExportBatchVersions &&
+       bytes < kExportBatchBytes;
+       ++i) {
+    const PlannedVersion& version = plan_->versions()[i];
+    names.push_back(etcd::KeyRowName(plan_->KeyOf(version)));
+    sequences.push_back({std::max(version.sequence, now_.state.compacted_sequence)});
+    bytes += version.bytes;
+  }
+  const auto read = [this](const std::vector<std::string>& rows,
+                           std::span<const SequenceNumber> at) {
+    return now_.engine->MultiGetAt(std::vector<std::string_view>(rows.begin(), rows.end()), at,
+                                   SIZE_MAX);
+  };
+  FIRN_TRY_ASSIGN(const auto key_rows, read(names, sequences));
+  std::vector<etcd::KeyValue> batch;
+  std::vector<std::string> value_names;
+  std::vector<SequenceNumber> value_sequences;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    etcd::KeyValue& kv = batch.emplace_back(etcd::KeyValue{.key = etcd::KeyOfRow(names[i])});
+    if (const std::optional<std::string>& row = key_rows[i]) {
+      FIRN_TRY_ASSIGN(kv.row, etcd::DecodeKeyRow(*row));
+      kv.value = kv.row.value;
+    }
+    if (kv.row.has_value_row) {
+      value_names.push_back(etcd::ValueRowName(kv.key));
+      value_sequences.push_back(sequences[i]);
+    }
+  }
+  FIRN_TRY_ASSIGN(const auto values, read(value_names, value_sequences));
+  auto value = values.begin();
+  for (etcd::KeyValue& kv : batch) {
+    if (kv.row.has_value_row) {
+      const std::optional<std::string>& row = *value++;
+      kv.value = row ? std::string_view(*row) : std::string_view();
+    }
+    FIRN_TRY(WriteVersion(plan_->versions()[pass_->versions++], kv));
+  }
+  return {};
+}
+
+// A missing row changes the size.
+Result<void> SnapshotExport::WriteVersion(const PlannedVersion& version, const etcd::KeyValue& kv) {
+  mvccpb::KeyValue proto;
+  FillKey(kv, proto);
+  const std::string bytes = proto.SerializeAsString();
+  if (bytes.size() != version.bytes) {
+    return ChangedDuringExport();
+  }
+  const std::uint64_t revision =
+      version.is_delete ? plan_->revisions_of_deletes()[pass_->deletes++] : kv.row.mod_revision;
+  pass_->change = std::exchange(pass_->revision, revision) == revision ? pass_->change + 1 : 0;
+  return pass_->writer.Add(RevisionKey(revision, pass_->change) + (version.is_delete ? "t" : ""),
+                           bytes);
+}
+
+Result<bool> SnapshotExport::WriteLeases() {
+  if (!pass_->leases) {
+    FIRN_TRY(pass_->writer.BeginBucket("lease"));
+    pass_->leases = latest_.Open(etcd::LeaseRows());
+  }
+  etcd::RowCursor& row = *pass_->leases;
+  for (std::size_t count = 0; count < kLeasesPerStep && row.valid(); ++count, row.Next()) {
+    FIRN_TRY_ASSIGN(const std::uint64_t seconds, etcd::DecodeLeaseRow(row.value()));
+    const std::uint64_t id = etcd::LeaseOfRow(row.name());
+    leasepb::Lease proto;
+    proto.set_id(static_cast<std::int64_t>(id));
+    proto.set_ttl(static_cast<std::int64_t>(seconds));
+    FIRN_TRY(pass_->writer.Add(BigEndian(id), proto.SerializeAsString()));
+  }
+  FIRN_TRY(row.status());
+  return row.valid();
+}
+
+Result<void> SnapshotExport::FinishPass() {
+  etcd::BoltWriter& writer = pass_->writer;
   FIRN_TRY(writer.BeginBucket("meta"));
-  if (now.state.compacted > 0) {
-    const std::string compacted = RevisionKey(static_cast<std::uint64_t>(now.state.compacted), 0);
+  if (now_.state.compacted > 0) {
+    const std::string compacted = RevisionKey(static_cast<std::uint64_t>(now_.state.compacted), 0);
     FIRN_TRY(writer.Add("finishedCompactRev", compacted));
     FIRN_TRY(writer.Add("scheduledCompactRev", compacted));
   }
-  return writer.Finish();
+  FIRN_TRY_ASSIGN(const std::string header, writer.Finish());
+  if (stage_ == Stage::kContent) {
+    stage_ = Stage::kDone;
+    return header == header_ ? Result<void>() : ChangedDuringExport();
+  }
+  header_ = header;
+  file_bytes_ = writer.file_bytes();
+  output_ = header.substr(etcd::BoltWriter::Preamble().size());
+  return BeginPass(Stage::kContent, [this](std::string_view bytes) -> Result<void> {
+    output_ += bytes;
+    return {};
+  });
 }
 
 }  // namespace firn::server

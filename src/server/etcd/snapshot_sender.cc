@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/etcd/snapshot_sender.h"
+
+#include <cstddef>
+#include <utility>
+
+#include "base/check.h"
+#include "replica/store_size.h"
+#include "server/etcd/etcd_error.h"
+#include "server/etcd/etcd_version.h"
+#include "server/etcd/proto_conversion.h"
+
+namespace firn::server {
+namespace {
+
+constexpr std::size_t kSnapshotChunkBytes = std::size_t{32} << 10;  // As in etcd.
+
+}  // namespace
+
+SnapshotSender::~SnapshotSender() {
+  if (slot_) {
+    service_.streams.Remove(*slot_);
+  }
+}
+
+void SnapshotSender::Receive(const etcdserverpb::SnapshotRequest&, const Verdict&) {
+  if (slot_) {
+    return outbox_->End({RpcCode::kInvalidArgument, "Snapshot accepts only one request per call"});
+  }
+  slot_ = service_.streams.Add([&copying = service_.copying, weak = weak_from_this()] {
+    copying.Post([weak] {
+      if (const std::shared_ptr<SnapshotSender> self = weak.lock()) {
+        self->Cancel();
+      }
+    });
+  });
+  slot_ ? ScheduleStep() : outbox_->End(kErrTooManyRequests);
+}
+
+void SnapshotSender::ReceiveEnd() {
+  if (!slot_) {
+    outbox_->End(kErrNotOneRequest);
+  }
+}
+
+void SnapshotSender::Cancel() {
+  has_left_ = true;
+  export_.reset();
+  outbox_->Abort(kErrTimeout);
+}
+
+void SnapshotSender::ScheduleStep() {
+  service_.copying.Post([self = shared_from_this()] {
+    if (self->has_left_) {
+      return;
+    }
+    if (const std::optional<RpcStatus> end = self->Step()) {
+      self->has_left_ = true;
+      self->export_.reset();
+      self->outbox_->End(*end);
+    } else if (self->outbox_->HasRoom()) {
+      self->ScheduleStep();
+    }
+  });
+}
+
+Result<void> SnapshotSender::BeginExport() {
+  FIRN_TRY_ASSIGN(export_, SnapshotExport::Begin([this] { return service_.replica.etcd(); }));
+  estimated_bytes_ = StoreSizeOf(*service_.replica.engine()).in_use;
+  EVP_DigestInit_ex(sum_.get(), EVP_sha256(), nullptr);
+  return {};
+}
+
+// Returns a status if the stream is over.
+std::optional<RpcStatus> SnapshotSender::Step() {
+  if (const Result<void> begun = export_ ? Result<void>() : BeginExport(); !begun) {
+    return EtcdStatusOf(begun.error());
+  }
+  if (unsent_.empty() && export_->is_done()) {
+    std::string sum(static_cast<std::size_t>(EVP_MD_size(EVP_sha256())), '\0');
+    EVP_DigestFinal_ex(sum_.get(), reinterpret_cast<unsigned char*>(sum.data()), nullptr);
+    Send(sum, 0);
+    return RpcStatus{};
+  }
+  if (unsent_.empty()) {
+    Result<std::string> next = export_->Next();
+    if (!next) {
+      return EtcdStatusOf(next.error());
+    }
+    unsent_ = part_ = *std::move(next);
+  }
+  service_.streams.Touch(*slot_);
+  if (const std::string_view chunk = unsent_.substr(0, kSnapshotChunkBytes); !chunk.empty()) {
+    unsent_.remove_prefix(chunk.size());
+    sent_bytes_ += chunk.size();
+    EVP_DigestUpdate(sum_.get(), chunk.data(), chunk.size());
+    Send(chunk, export_->file_bytes().value_or(estimated_bytes_) - sent_bytes_);
+  }
+  return std::nullopt;
+}
+
+void SnapshotSender::Send(std::string_view blob, std::uint64_t remaining_bytes) {
+  etcdserverpb::SnapshotResponse response;
+  service_.node.FillHeader(*response.mutable_header(), export_->revision());
+  response.set_remaining_bytes(remaining_bytes);
+  response.set_blob(blob.data(), blob.size());
+  response.set_version(kEtcdClusterVersion);
+  outbox_->Put(Encode(response));
+}
+
+}  // namespace firn::server

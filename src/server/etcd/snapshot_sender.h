@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Serves Snapshot: sends a SnapshotExport and its SHA-256. One task on the copying thread does each
+// step, and only while the outbox has room. The export pins history, so a stream counts as an open
+// scan, and ends if its client stalls.
+#pragma once
+
+#include <openssl/evp.h>
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "etcd/rpc.pb.h"
+#include "server/etcd/maintenance_service.h"
+#include "server/etcd/snapshot_export.h"
+#include "server/service/stream_handler.h"
+
+namespace firn::server {
+
+class SnapshotSender final
+    : public TypedStream<EtcdMaintenanceService, etcdserverpb::SnapshotRequest,
+                         etcdserverpb::SnapshotResponse>,
+      public std::enable_shared_from_this<SnapshotSender> {
+ public:
+  using TypedStream::TypedStream;
+  ~SnapshotSender() override;
+  void Receive(const etcdserverpb::SnapshotRequest& request, const Verdict& verdict) override;
+  void ReceiveEnd() override;
+  void HasRoomAgain() override { ScheduleStep(); }
+  void Leave() override { has_left_ = true; }
+
+ private:
+  void ScheduleStep();
+  std::optional<RpcStatus> Step();
+  Result<void> BeginExport();
+  void Send(std::string_view blob, std::uint64_t remaining_bytes);
+  void Cancel();
+
+  std::atomic<bool> has_left_{false};
+  std::optional<std::uint64_t> slot_;
+  // Owned by the copying thread.
+  std::unique_ptr<SnapshotExport> export_;
+  std::uint64_t estimated_bytes_ = 0;
+  std::string part_;
+  std::string_view unsent_;  // The rest of `part_`.
+  std::uint64_t sent_bytes_ = 0;
+  const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> sum_{EVP_MD_CTX_new(), EVP_MD_CTX_free};
+};
+
+}  // namespace firn::server
