@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -134,8 +133,7 @@ func measure(o *options) error {
 	return nil
 }
 
-// measureInDirectory removes a temporary directory even after an interrupt. The kernel kills the
-// server when the thread that started it ends.
+// measureInDirectory removes a temporary directory even after an interrupt.
 func measureInDirectory(o *options) (err error) {
 	if o.data == "" {
 		if o.data, err = os.MkdirTemp("/var/tmp", "firn-bench-"); err != nil {
@@ -147,10 +145,7 @@ func measureInDirectory(o *options) (err error) {
 	}
 	interrupts, result := make(chan os.Signal, 1), make(chan error)
 	signal.Notify(interrupts, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
-	go func() {
-		runtime.LockOSThread()
-		result <- measure(o)
-	}()
+	go func() { result <- measure(o) }()
 	select {
 	case err = <-result:
 		return err

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -54,26 +55,42 @@ func freeAddresses(count int) (addresses []string, err error) {
 	return addresses, nil
 }
 
-func (s *server) command(peer string) []string {
-	words := append([]string{s.program, "serve", "--data=" + s.directory(),
-		"--etcd-listen=" + s.address, "--listen=127.0.0.1:0", "--peer-listen=127.0.0.1:0",
-		"--http-listen", "", "--memory=" + s.options.memory}, s.options.firnArguments...)
+func (s *server) command(peer string) *exec.Cmd {
 	if s.isEtcd() {
-		words = []string{s.program, "--data-dir=" + s.directory(),
-			"--listen-client-urls=http://" + s.address, "--advertise-client-urls=http://" + s.address,
-			"--listen-peer-urls=http://" + peer, "--quota-backend-bytes=1000000000000",
-			"--logger=zap", "--log-level=error"}
+		return exec.Command(s.program, "--data-dir="+s.directory(),
+			"--listen-client-urls=http://"+s.address, "--advertise-client-urls=http://"+s.address,
+			"--listen-peer-urls=http://"+peer, "--quota-backend-bytes=1000000000000",
+			"--logger=zap", "--log-level=error")
 	}
-	if !s.isSlowDisk {
-		return words
+	command := exec.Command(s.program, append([]string{"serve", "--data=" + s.directory(),
+		"--etcd-listen=" + s.address, "--listen=127.0.0.1:0", "--peer-listen=127.0.0.1:0",
+		"--http-listen", "", "--memory=" + s.options.memory}, s.options.firnArguments...)...)
+	if s.isSlowDisk {
+		command.Env = append(os.Environ(), "LD_PRELOAD="+s.options.slowdown, "SLOWDOWN_READS=1")
 	}
-	// strace stops only the calls that it delays, and with -D the server keeps its process ID.
-	slow := []string{"strace", "-D", "-f", "-qq", "--seccomp-bpf", "-o", os.DevNull,
-		"-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_enter=2000"}
-	if !s.isEtcd() {
-		slow = append(slow, "-E", "LD_PRELOAD="+s.options.slowdown, "-E", "SLOWDOWN_READS=1")
-	}
-	return append(slow, words...)
+	return command
+}
+
+// launch uses a thread of its own, which ends with the server, or kills it if the benchmark ends.
+func (s *server) launch(command *exec.Cmd) error {
+	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	started, exited := make(chan error), make(chan struct{})
+	go func() {
+		runtime.LockOSThread()
+		defer close(exited)
+		var err error
+		if s.isSlowDisk {
+			err = slowDownSyncs()
+		}
+		if err == nil {
+			err = command.Start()
+		}
+		started <- err
+		command.Wait()
+	}()
+	err := <-started
+	s.process, s.exited = command.Process, exited
+	return err
 }
 
 // start returns the time until the server has answered a linearizable read.
@@ -88,20 +105,12 @@ func (s *server) start() (time.Duration, error) {
 		return 0, err
 	}
 	defer log.Close()
-	words := s.command(addresses[1])
-	command := exec.Command(words[0], words[1:]...)
+	command := s.command(addresses[1])
 	command.Stdout, command.Stderr = log, log
-	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	began := time.Now()
-	if err := command.Start(); err != nil {
+	if err := s.launch(command); err != nil {
 		return 0, err
 	}
-	exited := make(chan struct{})
-	s.process, s.exited = command.Process, exited
-	go func() {
-		command.Wait()
-		close(exited)
-	}()
 	for time.Since(began) < startTimeout {
 		if s.client, err = dial(s.address); err == nil {
 			if _, err = s.revision(); err == nil {
@@ -110,7 +119,7 @@ func (s *server) start() (time.Duration, error) {
 			s.client.close()
 		}
 		select {
-		case <-exited:
+		case <-s.exited:
 			return 0, fmt.Errorf("the server exited; run with --data and see %s", log.Name())
 		case <-time.After(10 * time.Millisecond):
 		}
