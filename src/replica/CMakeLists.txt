@@ -10,11 +10,10 @@ firn_part(replica
   USES etcd db version wal raft backup env base)
 if(FIRN_TESTS)
   firn_test(replica_test SHARDS 3
-    SOURCES adaptive_batcher_test.cc author_test.cc consistency_checker_test.cc
-      count_cost_test.cc driver_etcd_test.cc
-      driver_health_test.cc driver_leadership_test.cc driver_log_test.cc driver_test.cc
-      forwarder_test.cc full_disk_test.cc group_reader_test.cc historical_reader_test.cc
-      identity_test.cc membership_change_test.cc membership_rules_test.cc
+    SOURCES adaptive_batcher_test.cc author_test.cc bad_link_test.cc consistency_checker_test.cc
+      count_cost_test.cc driver_etcd_test.cc driver_health_test.cc driver_leadership_test.cc
+      driver_log_test.cc driver_test.cc forwarder_test.cc full_disk_test.cc group_reader_test.cc
+      historical_reader_test.cc identity_test.cc membership_change_test.cc membership_rules_test.cc
       proposals_test.cc raft_log_test.cc read_index_queue_test.cc recovery_test.cc repair_test.cc
       replica_state_test.cc replica_test.cc restoration_test.cc state_machine_etcd_test.cc
       state_machine_test.cc state_snapshot_test.cc store_size_test.cc vote_file_test.cc

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <deque>
 #include <map>
 #include <memory>
 #include <set>
@@ -33,6 +34,8 @@ struct FaultRates {
   std::uint64_t delay_max = 1;  // Maximum message delay, in steps.
   unsigned disk_idle = 0;       // Chance that a disk does nothing in a step.
 };
+
+inline constexpr std::uint64_t kWideLink = UINT64_MAX;
 
 struct ClusterSetup {
   std::uint64_t nodes = 1;
@@ -69,13 +72,30 @@ class TestCluster {
   FaultRates fault_rates;
   std::vector<NodeId> isolated;
   std::set<std::pair<NodeId, NodeId>> cut;  // Blocked (from, to) links.
+  // What a node can send in a step, to all peers together. Data queues for it in order, and control
+  // messages overtake the queue.
+  std::uint64_t link_bytes_per_step = kWideLink;
 
   TestReplica& node(std::uint64_t id) { return *nodes_.at({id}); }
   std::size_t size() const { return nodes_.size(); }
   std::uint64_t now() const { return now_; }  // In steps.
   Random& random() { return random_; }
 
-  std::uint64_t chunks() const { return chunks_; }  // Checkpoint chunks delivered.
+  std::uint64_t chunks() const { return chunks_; }          // Checkpoint chunks delivered.
+  std::uint64_t data_bytes() const { return data_bytes_; }  // Sent, without control messages.
+
+  // Resets all connections. What is on its way is lost, and the redials succeed at once.
+  void ResetConnections() {
+    wire_.clear();
+    uplinks_.clear();
+    for (auto& [id, node] : nodes_) {
+      for (auto peer = nodes_.begin(); peer != nodes_.end() && node->is_up(); ++peer) {
+        if (peer->first != id) {
+          node->driver().MessagesLost(peer->first);
+        }
+      }
+    }
+  }
 
   // The leader of the newest term among the nodes that are up, or null.
   TestReplica* Leader() {
@@ -112,6 +132,7 @@ class TestCluster {
       }
       Turn(*node);
     }
+    Transmit();
     Deliver();
   }
   void Steps(int count) {
@@ -152,11 +173,12 @@ class TestCluster {
     Sender(TestCluster& cluster, NodeId from) : cluster_(cluster), from_(from) {}
     void Send(const RaftMessage& message) override {
       cluster_.nodes_.at(from_)->NotePromise(message);
-      cluster_.Post(
-          from_,
-          {.kind = PeerMessageKind::kRaft, .to = message.to, .bytes = std::string(message.bytes)});
+      cluster_.Enqueue({from_, {PeerMessageKind::kRaft, message.to, std::string(message.bytes)}},
+                       ClassOf(message.kind));
     }
-    void Send(const PeerMessage& message) override { cluster_.Post(from_, message); }
+    void Send(const PeerMessage& message) override {
+      cluster_.Enqueue({from_, message}, ClassOf(message.kind));
+    }
     void SetMembers(const std::map<NodeId, Member>& members) override {
       (void)members;  // The simulated network reaches every node.
     }
@@ -168,6 +190,10 @@ class TestCluster {
   struct Letter {
     NodeId from;
     PeerMessage message;
+  };
+  struct Uplink {
+    std::deque<Letter> queue;
+    std::uint64_t sent = 0;  // Bytes of the first letter.
   };
 
   void Add(NodeId id, const Membership& membership) {
@@ -195,6 +221,31 @@ class TestCluster {
     scheduler.HoldLane(kRaftLogLane, false);
   }
   bool IsIsolated(NodeId id) const { return std::ranges::find(isolated, id) != isolated.end(); }
+
+  void Enqueue(Letter letter, SendClass send_class) {
+    const bool is_data = send_class != SendClass::kControl;
+    data_bytes_ += is_data ? letter.message.bytes.size() : 0;
+    if (is_data && link_bytes_per_step != kWideLink) {
+      uplinks_[letter.from].queue.push_back(std::move(letter));
+    } else {
+      Post(letter.from, letter.message);
+    }
+  }
+
+  void Transmit() {
+    for (auto& [from, link] : uplinks_) {
+      for (std::uint64_t room = link_bytes_per_step; !link.queue.empty(); link.queue.pop_front()) {
+        const std::uint64_t rest = link.queue.front().message.bytes.size() - link.sent;
+        if (rest > room) {
+          link.sent += room;
+          break;
+        }
+        room -= rest;
+        link.sent = 0;
+        Post(from, link.queue.front().message);
+      }
+    }
+  }
 
   void Post(NodeId from, const PeerMessage& message) {
     if (random_.Below(100) < fault_rates.loss) {
@@ -246,11 +297,13 @@ class TestCluster {
   ClusterSetup setup_;
   Random random_;
   std::map<NodeId, std::unique_ptr<Sender>> senders_;
+  std::map<NodeId, Uplink> uplinks_;
   std::multimap<std::uint64_t, Letter> wire_;
   SafetyMonitor monitor_;
   std::map<LogIndex, std::uint64_t> checksums_;
   std::uint64_t now_ = 0;
   std::uint64_t chunks_ = 0;
+  std::uint64_t data_bytes_ = 0;
   std::map<NodeId, std::unique_ptr<TestReplica>> nodes_;  // Last: their destructors send messages.
 };
 

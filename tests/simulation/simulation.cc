@@ -22,6 +22,8 @@ constexpr int kCalmSteps = 600;                // No faults, clients still activ
 constexpr int kAwaySteps = 150;                // The first calm steps, with one node isolated.
 constexpr int kRestStepsMax = 3'000;           // Time limit for convergence.
 constexpr std::uint64_t kCalmInstallsMax = 3;  // Per node.
+constexpr int kBadLinkSteps = 300;             // Resets and narrow links, and no other fault.
+constexpr std::uint64_t kNarrowLinkBytes = 4 << 10;  // Per step.
 
 class World {
  public:
@@ -63,6 +65,7 @@ class World {
         ChangeFaults();
       }
       MaybeCrash();
+      MaybeReset();
       MaybeSpoilDisk();
       MaybeDamageFiles();
       MaybeHoldInstallation();
@@ -71,6 +74,9 @@ class World {
       StepAll(false);
     }
     Calm();
+    if (has_bad_links_ && !IsOver()) {
+      EndureBadLinks();
+    }
     if (!IsOver()) {
       CheckHistories();
     }
@@ -120,6 +126,8 @@ class World {
                             .duplication = static_cast<unsigned>(random_.Below(50)),
                             .delay_max = 1 + random_.Below(random_.OneIn(6) ? 300 : 5),
                             .disk_idle = static_cast<unsigned>(random_.Below(90))};
+    cluster_.link_bytes_per_step =
+        has_bad_links_ && random_.OneIn(3) ? kNarrowLinkBytes : kWideLink;
     cluster_.isolated.clear();
     cluster_.cut.clear();
     for (std::uint64_t id = 1; id <= cluster_.size(); ++id) {
@@ -147,6 +155,32 @@ class World {
         break;
       default: break;
     }
+  }
+
+  void MaybeReset() {
+    if (has_bad_links_ && random_.OneIn(50)) {
+      cluster_.ResetConnections();
+    }
+  }
+
+  // Bad links alone must cost no election, and must not stop the writes.
+  void EndureBadLinks() {
+    TestReplica& leader = *cluster_.Leader();
+    const Term term = leader.driver().state().hard.term;
+    const LogIndex applied = leader.driver().applied();
+    cluster_.link_bytes_per_step = kNarrowLinkBytes;
+    for (int step = 0; step < kBadLinkSteps && !IsOver(); ++step) {
+      MaybeReset();
+      StepAll(false);
+    }
+    cluster_.link_bytes_per_step = kWideLink;
+    if (!leader.is_up() || !leader.driver().is_leader() ||
+        leader.driver().state().hard.term != term) {
+      Violation("bad links cost an election:" + DescribeNodes());
+    } else if (leader.driver().applied().value < applied.value + kBadLinkSteps / 30) {
+      Violation("bad links stop the writes:" + DescribeNodes());
+    }
+    ComeToRest();
   }
 
   void MaybeCrash() {
@@ -326,6 +360,7 @@ class World {
   // isolated and catches up. Then the cluster must converge.
   void Calm() {
     cluster_.fault_rates = {};
+    cluster_.link_bytes_per_step = kWideLink;
     cluster_.isolated.clear();
     cluster_.cut.clear();
     std::vector<std::uint64_t> installs;
@@ -352,17 +387,7 @@ class World {
     }
     cluster_.isolated.clear();
     slow.disk_idle = 0;
-    int rest = 0;
-    while (rest < kRestStepsMax && !IsOver() && !IsAtRest()) {
-      Restart(true);
-      StepAll(true);
-      ++rest;
-    }
-    if (IsOver()) {
-      return;
-    }
-    if (!IsAtRest()) {
-      Violation("the cluster does not come to rest: " + Unrest() + DescribeNodes());
+    if (!ComeToRest()) {
       return;
     }
     for (std::size_t i = 0; i < installs.size(); ++i) {
@@ -370,6 +395,18 @@ class World {
         Violation("node " + std::to_string(i + 1) + " got the whole state again and again");
       }
     }
+  }
+
+  // Returns false after a violation.
+  bool ComeToRest() {
+    for (int rest = 0; rest < kRestStepsMax && !IsOver() && !IsAtRest(); ++rest) {
+      Restart(true);
+      StepAll(true);
+    }
+    if (!IsOver() && !IsAtRest()) {
+      Violation("the cluster does not come to rest: " + Unrest() + DescribeNodes());
+    }
+    return !IsOver();
   }
 
   bool IsAtRest() {
@@ -471,6 +508,7 @@ class World {
   const SimulationSetup setup_;
   Random random_;
   const std::uint64_t calmness_ = 1 + random_.Below(6);  // Higher means fewer faults.
+  const bool has_bad_links_ = setup_.seed % 3 == 0;
   SimulationReport report_;
   Observations seen_;
   std::vector<std::unique_ptr<SimulatedClient>> clients_;
