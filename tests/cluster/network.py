@@ -99,6 +99,11 @@ class Host:
         """Drops incoming peer traffic only."""
         _run("tc", "qdisc", "add", "dev", self.link(PEERS), *DROP_ALL)
 
+    def throttle(self, megabits):
+        """Limits outgoing peer traffic, to all peers together."""
+        self._inside("tc", "qdisc", "add", "dev", PEERS, "root", "tbf", "rate", f"{megabits}mbit",
+                     "burst", "128kb", "latency", "20ms")
+
     def end(self):
         """The namespace and its links disappear when its last process exits."""
         self._keeper.kill()
