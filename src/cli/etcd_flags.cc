@@ -20,6 +20,7 @@
 #include "net/tls/certificate_authority.h"
 #include "net/tls/certificate_names.h"
 #include "net/tls/pem_pair.h"
+#include "net/tls/tls_context.h"
 
 namespace firn::cli {
 
@@ -164,6 +165,12 @@ class FlagTranslator {
     return {};
   }
 
+  bool HasUsablePeerCertificate() const {
+    return Has("peer-cert-file") && Has("peer-key-file") && Has("peer-trusted-ca-file") &&
+           server::CheckTlsFiles(
+               {Get("peer-cert-file"), Get("peer-key-file"), Get("peer-trusted-ca-file")});
+  }
+
   // `prefix` is "" or "peer-". The URLs decide whether TLS is on.
   Result<void> ResolveTls(const std::string& prefix, const std::string& urls) {
     const std::string dashes = "--" + prefix;
@@ -172,7 +179,9 @@ class FlagTranslator {
       return BadFlag(dashes + "client-cert-auth needs an https URL to listen on and " + dashes +
                      "trusted-ca-file");
     }
-    if (!has_https) {
+    if (!has_https && prefix == "peer-" && HasUsablePeerCertificate()) {
+      Set("peer-listen-plaintext", "true");  // Other members may have https URLs.
+    } else if (!has_https) {
       for (const char* name : {"cert-file", "key-file", "trusted-ca-file"}) {
         Drop(prefix + name, "no listen URL uses https");
       }

@@ -52,6 +52,7 @@ struct Config {
   TlsFiles tls;
   ClientCertificates client_certificates = ClientCertificates::kIgnored;
   TlsFiles peer_tls;
+  bool peer_listen_plaintext = false;
   std::string server_authority;  // CA of other servers' client ports. Default: see `tls-ca`.
   std::chrono::milliseconds drain{10'000};
   std::chrono::milliseconds tick{50};
@@ -67,6 +68,8 @@ struct Config {
   Limits limits;
   // Set by `firn etcd serve`: the process reports readiness, reloads and exits as etcd does.
   bool acts_as_etcd = false;
+
+  bool peer_port_has_tls() const { return peer_tls.is_on() && !peer_listen_plaintext; }
 };
 
 inline Error InvalidConfig(const std::string& what) { return {ErrorCode::kInvalidArgument, what}; }

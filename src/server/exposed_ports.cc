@@ -66,7 +66,7 @@ Result<void> CheckExposure(const Config& config, std::vector<std::string>& warni
       {"etcd-listen", config.etcd_listen, config.tls.is_on(), true, kClients},
       {"etcd-http-listen", config.etcd_http_listen, config.tls.is_on(), true, kClients},
       {"peer-listen", config.peer_listen,
-       config.peer_tls.is_on() && !config.peer_tls.policy.trusts_any_issuer, true,
+       config.peer_port_has_tls() && !config.peer_tls.policy.trusts_any_issuer, true,
        "without peer certificates: anyone can impersonate a member and read or change all data, "
        "even with auth enabled"},
       {"http-listen", config.http_listen, false, false,

@@ -92,6 +92,24 @@ std::string CurrentAddress(const PeerTransport& peers, const MemberStatus& membe
   return connected.empty() ? member.member.peer_address : connected;
 }
 
+Result<PeerReply> AskAt(const std::string& address, const TlsFiles& tls,
+                        const PeerRequest& request) {
+  FIRN_TRY_ASSIGN(const std::string reply,
+                  CallPeer(address, tls, EncodeRequest(request),
+                           request.change ? kPeerChangeTimeout : kPeerProbeTimeout));
+  return DecodePeerReply(reply);
+}
+
+// A connected member is called the way it was dialled.
+Result<PeerReply> AskMember(const LocalNode& node, const MemberStatus& member,
+                            const PeerRequest& request) {
+  const PeerReach reach = node.peers->ReachOf(member.id);
+  if (reach.address.empty()) {
+    return AskPeer(node.config, member.member.peer_address, request);
+  }
+  return AskAt(reach.address, reach.has_tls ? node.config.peer_tls : TlsFiles(), request);
+}
+
 // A node outside the cluster may only take the place that its certificate names. Members check
 // their clients' permissions themselves, as they do for forwarded writes.
 std::optional<MembershipReply> CheckCaller(const PeerCall& call, const Identity& identity,
@@ -187,8 +205,7 @@ MembershipReply TryChange(const LocalNode& node, const MembershipRequest& reques
   if (may_be_mixed && leader->member.peer_urls.empty() && request.kind != ChangeKind::kAdd) {
     return ChangeOverClientPort(node, request, status);
   }
-  const auto reply = AskPeer(node.config, CurrentAddress(*node.peers, *leader),
-                             {node.replica->identity(), request});
+  const auto reply = AskMember(node, *leader, {node.replica->identity(), request});
   return reply ? reply->change : MembershipReply{CommandStatus::kUnknown};
 }
 
@@ -216,10 +233,7 @@ std::string Encode(const PeerReply& reply) {
 
 Result<PeerReply> AskPeer(const Config& config, const std::string& address,
                           const PeerRequest& request) {
-  FIRN_TRY_ASSIGN(const std::string reply,
-                  CallPeer(address, config.peer_tls, EncodeRequest(request),
-                           request.change ? kPeerChangeTimeout : kPeerProbeTimeout));
-  return DecodePeerReply(reply);
+  return AskAt(address, config.peer_port_has_tls() ? config.peer_tls : TlsFiles(), request);
 }
 
 bool AnswerPeerCall(Replica& replica, const PeerTransport& peers, const PeerCall& call) {
@@ -253,7 +267,7 @@ Result<PeerReply> ProbeMember(const LocalNode& node, const MemberStatus& member)
       by_peer_port ? CurrentAddress(*node.peers, member) : member.member.client_address;
   PeerReply view;
   if (by_peer_port) {
-    FIRN_TRY_ASSIGN(view, AskPeer(node.config, address));
+    FIRN_TRY_ASSIGN(view, AskMember(node, member, {}));
   } else {
     FIRN_TRY_ASSIGN(const auto cluster, ClusterClient::Make(node, {address}));
     FIRN_TRY_ASSIGN(const auto status, cluster.Probe(address));

@@ -297,6 +297,7 @@ PeerTransportConfig Server::PeerConfigFor(const std::string& peer_address) const
   peer_config.listen = peer_address;
   peer_config.advertise = advertised_.peer;
   peer_config.tls = config_.peer_tls;
+  peer_config.listens_in_plaintext = config_.peer_listen_plaintext;
   // Each open connection may cause an outgoing one.
   const std::size_t fifth = std::max<std::size_t>(descriptors_.for_peers() / 5, 4);
   peer_config.connections_max = std::min(peer_config.connections_max, 2 * fifth);

@@ -273,6 +273,9 @@ std::span<const Setting> Settings() {
       Define("peer-tls-unverified", kSwitch,
              "Encrypt peer traffic without a CA; anyone can then act as a member",
              &Config::peer_tls, &TlsFiles::policy, &TlsPolicy::trusts_any_issuer),
+      Define("peer-listen-plaintext", kSwitch,
+             "Use the peer certificate only to dial members that require TLS",
+             &Config::peer_listen_plaintext),
       Define("reflection", kSwitch, "Enable gRPC server reflection", &Config::reflection),
 
       Define("memory", kBytes, "Memory budget for memtables, the block cache and filters",

@@ -13,7 +13,7 @@ from typing import Any
 import grpc
 import pytest
 
-from servers import FirnServer, NotReady, until
+from servers import FirnAsEtcd, FirnServer, NotReady, until
 from wire import message_of
 
 pytestmark = pytest.mark.skipif(not shutil.which("etcdctl"), reason="needs etcd-client")
@@ -254,6 +254,44 @@ def test_reports_etcds_errors(cluster: Cluster) -> None:
     a.takes_writes()
     a.ctl("member", "remove", "2")
     assert "not enough started members" in a.run("member", "remove", "1").stderr
+
+
+def test_converts_to_peer_tls_one_member_at_a_time(cluster: Cluster,
+                                                   tmp_path: pathlib.Path) -> None:
+    files = certificate(tmp_path, "IP:127.0.0.1")
+    tls = [f"--peer-{flag}-file={files['peer_tls_' + part]}"
+           for flag, part in (("cert", "certificate"), ("key", "key"), ("trusted-ca", "ca"))]
+    urls = {name: cluster.new_url() for name in "abc"}
+    initial = ",".join(f"{name}={url}" for name, url in urls.items())
+    nodes: dict[str, FirnAsEtcd] = {}
+
+    def start(name: str, *flags: str) -> FirnAsEtcd:
+        nodes[name] = cluster.enter_context(FirnAsEtcd(
+            f"--name={name}", f"--data-dir={tmp_path / name}", f"--listen-peer-urls={urls[name]}",
+            f"--initial-advertise-peer-urls={urls[name]}", f"--initial-cluster={initial}", *flags,
+            waits=False))
+        return nodes[name]
+
+    def succeeds(name: str, *words: str) -> None:
+        until(lambda: subprocess.run(["etcdctl", f"--endpoints={nodes[name].address}", *words],
+                                     env={"PATH": os.environ["PATH"]}, capture_output=True,
+                                     check=False).returncode == 0, " ".join(words), *nodes.values())
+
+    for node in [start(name) for name in urls]:
+        node.await_ready()
+    for name in urls:
+        nodes[name].kill()
+        start(name, *tls).await_ready()
+    for name, other in ("ab", "bc", "ca"):
+        urls[name] = urls[name].replace("http:", "https:")
+        succeeds(other, "member", "update", f"{int(nodes[name].addresses['node']):x}",
+                 "--peer-urls", urls[name])
+        nodes[name].kill()
+        succeeds(other, "put", "k", "v")
+        start(name, *tls).await_ready()
+        succeeds(name, "put", "k", "v")
+    assert "connected without TLS" in nodes["a"].log()
+    assert "without TLS, as" not in nodes["c"].log()
 
 
 def test_rejects_a_wrong_name_token_or_certificate(cluster: Cluster,

@@ -110,7 +110,7 @@ void PrintBanner(const server::Server& node, const server::Config& config) {
               Describe(node.start_kind()), cluster.c_str(), config.data.c_str());
   std::printf("  clients  %s%s\n", addresses.client.c_str(), config.tls.is_on() ? "  (TLS)" : "");
   std::printf("  peers    %s%s\n", addresses.peer.c_str(),
-              config.peer_tls.is_on() ? "  (TLS)" : "");
+              config.peer_port_has_tls() ? "  (TLS)" : "");
   if (!addresses.http.empty()) {
     std::printf("  status   http://%s\n", addresses.http.c_str());
   }

@@ -22,6 +22,8 @@ constexpr std::size_t kDirectoryBytesMax = 64;
 constexpr std::size_t kAddressBytesMax = 300;
 constexpr std::size_t kReasonBytesMax = 400;
 constexpr std::size_t kChecksumBytes = 4;
+constexpr std::uint32_t kControlFeature = 1;
+constexpr std::uint32_t kPlaintextFeature = 2;
 constexpr auto kLastOnWire = HandshakeError::kTooMany;
 
 std::string Frame(const std::string& fields, std::string_view magic = kMagic) {
@@ -84,7 +86,8 @@ std::string_view Name(HandshakeError error) {
 
 std::string Encode(const Hello& hello) {
   std::string fields;
-  PutLittle(fields, static_cast<std::uint32_t>(hello.channel));
+  PutLittle(fields, (hello.channel == PeerChannel::kControl ? kControlFeature : 0) |
+                        (hello.listens_in_plaintext ? kPlaintextFeature : 0));
   PutLittle(fields, hello.cluster);
   PutLittle(fields, hello.from.value);
   PutLittle(fields, hello.to.value);
@@ -152,8 +155,9 @@ Result<Hello> DecodeHello(std::string_view body) {
   hello.address = in.String();
   const auto to_member = in.Little<std::uint8_t>();
   hello.to_member = to_member == 1;
-  FIRN_TRY(CheckFeatures(features, static_cast<std::uint32_t>(PeerChannel::kControl)));
-  hello.channel = static_cast<PeerChannel>(features);
+  FIRN_TRY(CheckFeatures(features, kControlFeature | kPlaintextFeature));
+  hello.channel = (features & kControlFeature) != 0 ? PeerChannel::kControl : PeerChannel::kData;
+  hello.listens_in_plaintext = (features & kPlaintextFeature) != 0;
   if (!in.ok() || !in.done() || to_member > 1 || hello.directory.size() > kDirectoryBytesMax ||
       hello.to_directory.size() > kDirectoryBytesMax || hello.address.size() > kAddressBytesMax) {
     return Malformed("hello");

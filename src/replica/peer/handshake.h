@@ -51,11 +51,10 @@ struct Refused {
   friend bool operator==(const Refused&, const Refused&) = default;
 };
 
-// A node dials each peer twice, so that heartbeats and votes never wait behind data. The values are
-// the hello's feature bits.
+// A node dials each peer twice, so that heartbeats and votes never wait behind data.
 enum class PeerChannel : std::uint8_t {
-  kData = 0,     // Also carries the control messages while the other one is not open.
-  kControl = 1,  // Releases before 0.3.0 refuse it.
+  kData,     // Also carries the control messages while the other one is not open.
+  kControl,  // Releases before 0.3.0 refuse it.
 };
 
 // Sent by the dialler.
@@ -70,6 +69,8 @@ struct Hello {
   // this, two non-members would keep each other connected forever.
   bool to_member = true;
   PeerChannel channel = PeerChannel::kData;
+  // Set only on a TLS connection, whose certificate proves who asks to be dialled without TLS.
+  bool listens_in_plaintext = false;
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };

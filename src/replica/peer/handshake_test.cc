@@ -133,7 +133,9 @@ TEST(Handshake, RejectsInvalidFields) {
   std::string features = fields + std::string(4, '\0');
   features[0] = 1;
   EXPECT_EQ(DecodeHello(BodyAround(features)).value().channel, PeerChannel::kControl);
-  features[0] = 3;
+  features[0] = 2;
+  EXPECT_TRUE(DecodeHello(BodyAround(features)).value().listens_in_plaintext);
+  features[0] = 5;
   EXPECT_EQ(DecodeHello(BodyAround(features)).error().code, ErrorCode::kUnsupported);
 
   fields.resize(4 + 2 * 8 + 1);

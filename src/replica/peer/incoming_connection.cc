@@ -27,7 +27,7 @@ std::string RemoteAddress(const tcp::socket& socket) {
 
 IncomingConnection::IncomingConnection(TransportCore& core, tcp::socket socket,
                                        PeerAcceptor& acceptor)
-    : PeerStream(core, std::move(socket)),
+    : PeerStream(core, std::move(socket), core.listens_with_tls()),
       acceptor_(acceptor),
       from_(RemoteAddress(socket_)),
       decoder_(core.config.frame_bytes_max) {}

@@ -26,7 +26,7 @@ constexpr std::size_t kBuffersMax = 64;  // Asio's limit per write.
 
 OutgoingConnection::OutgoingConnection(TransportCore& core, const PeerToDial& peer,
                                        PeerChannel channel, PeerLink& link)
-    : PeerStream(core, tcp::socket(core.io)),
+    : PeerStream(core, tcp::socket(core.io), peer.has_tls),
       peer_(peer.id),
       address_(peer.address),
       hello_{.cluster = core.config.identity.cluster,
@@ -36,7 +36,8 @@ OutgoingConnection::OutgoingConnection(TransportCore& core, const PeerToDial& pe
              .to = peer.id,
              .to_directory = peer.directory,
              .to_member = peer.is_member,
-             .channel = channel},
+             .channel = channel,
+             .listens_in_plaintext = peer.has_tls && !core.listens_with_tls()},
       link_(&link) {}
 
 void OutgoingConnection::Dial(const std::optional<tcp::endpoint>& endpoint) {
@@ -179,7 +180,7 @@ void OutgoingConnection::OnHeartbeat() {
 
 void OutgoingConnection::Refuse(HandshakeError why, const std::string& text) {
   core_.stats.Update([&](PeerTransportStatistics& all) { ++all.Outgoing(why); });
-  End({.reason = text, .refusal = why});
+  End({.reason = text, .refusal = why, .was_connected = socket_.is_open()});
 }
 
 void OutgoingConnection::Disconnect(LossCause cause, const std::string& text) {

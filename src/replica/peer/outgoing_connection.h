@@ -21,6 +21,7 @@ struct PeerToDial {
   std::string directory;   // Empty when not known.
   std::string address;     // "host:port"
   bool is_member = false;  // False for a non-member that has dialled this node.
+  bool has_tls = false;    // PeerLink chooses it for each attempt.
 
   friend bool operator==(const PeerToDial&, const PeerToDial&) = default;
 };
@@ -30,6 +31,7 @@ struct ConnectionEnd {
   std::string reason;
   std::optional<HandshakeError> refusal{};  // If it never opened.
   bool is_reset = false;                    // It was open, and the peer or the network closed it.
+  bool was_connected = false;               // Something listens at the address.
 };
 
 class PeerLink;

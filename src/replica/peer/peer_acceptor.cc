@@ -153,6 +153,11 @@ std::optional<Refused> PeerAcceptor::AdmitData(const Connection& connection) {
   if (!address.empty()) {
     core_.fallback_addresses[peer] = address;
   }
+  if (connection->hello().listens_in_plaintext) {
+    core_.plaintext_peers.insert(peer);
+  } else {
+    core_.plaintext_peers.erase(peer);
+  }
   AnnounceChange(peer);
   return std::nullopt;
 }

@@ -31,9 +31,17 @@ std::string PeerLink::NextAddress() const {
   return has_choice && dialled_ == peer_.address ? seen->second : peer_.address;
 }
 
+// A node that requires TLS waives it only at the peer's authenticated request, never after a
+// failure, which an attacker could cause. One that listens in plaintext tries both ways.
+bool PeerLink::NeedsTls() const {
+  return core_.listens_with_tls() ? !core_.plaintext_peers.contains(peer_.id)
+                                  : core_.config.tls.is_on() && tls_addresses_.contains(dialled_);
+}
+
 void PeerLink::Dial() {
   is_unreachable_ = false;
   dialled_ = NextAddress();
+  has_tls_ = NeedsTls();
   endpoint_.reset();
   Connect(PeerChannel::kData);
 }
@@ -47,6 +55,7 @@ void PeerLink::Connect(PeerChannel channel) {
   }
   PeerToDial at = peer_;
   at.address = dialled_;
+  at.has_tls = has_tls_;
   const auto connection = std::make_shared<OutgoingConnection>(core_, at, channel, *this);
   state.connection = connection;
   connection->Dial(endpoint_);
@@ -83,8 +92,12 @@ void PeerLink::OnOpened(PeerChannel channel) {
   });
   if (channel == PeerChannel::kData) {
     endpoint_ = state.connection->endpoint();
-    core_.reach.Update(peer_.id, [this](PeerReach& reach) { reach.address = dialled_; });
-    Report(channel, "connected");
+    core_.reach.Update(peer_.id, [this](PeerReach& reach) {
+      reach.address = dialled_;
+      reach.has_tls = has_tls_;
+    });
+    Report(channel, core_.listens_with_tls() && !has_tls_ ? "connected without TLS, as it asked"
+                                                          : "connected");
     Connect(PeerChannel::kControl);
   }
 }
@@ -98,6 +111,11 @@ void PeerLink::OnDataEnded(const ConnectionEnd& end) {
   if (end.refusal) {
     data_.backoff =
         std::min(std::max(data_.backoff, core_.config.redial_min), core_.config.connect_interval);
+    if (end.was_connected && !has_tls_) {
+      tls_addresses_.insert(dialled_);
+    } else {
+      tls_addresses_.erase(dialled_);
+    }
   }
   is_unreachable_ = !end.is_reset;
   CloseConnections();
@@ -161,7 +179,7 @@ void PeerLink::CloseConnections() {
 }
 
 void PeerLink::Report(PeerChannel channel, const std::string& what, bool is_refusal) {
-  if (std::string& reported = reported_[{dialled_, channel}]; what != reported) {
+  if (std::string& reported = reported_[{dialled_, channel, has_tls_}]; what != reported) {
     reported = what;
     core_.Log("peer " + std::to_string(peer_.id.value) + " at " + dialled_ + ": " +
                   (channel == PeerChannel::kControl ? "no control connection: " : "") + what,

@@ -12,8 +12,9 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
-#include <utility>
+#include <tuple>
 
 #include "replica/peer/outgoing_connection.h"
 
@@ -51,6 +52,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
     return channel == PeerChannel::kData ? data_ : control_;
   }
   std::string NextAddress() const;
+  bool NeedsTls() const;
   void Connect(PeerChannel channel);
   void ConnectLater(PeerChannel channel);
   void OnDataEnded(const ConnectionEnd& end);
@@ -60,14 +62,16 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   TransportCore& core_;
   PeerToDial peer_;
-  std::string dialled_;  // The address of the latest attempt.
+  std::string dialled_;                  // The address of the latest attempt.
+  bool has_tls_ = false;                 // Of the latest attempt.
+  std::set<std::string> tls_addresses_;  // See NeedsTls.
   // Where the data connection is open, or was until a reset. Dialling it needs no name server.
   std::optional<asio::ip::tcp::endpoint> endpoint_;
   bool is_unreachable_ = false;  // The next attempt starts from NextAddress.
   ChannelState data_;
   ChannelState control_;
-  // The last message logged for each address and channel.
-  std::map<std::pair<std::string, PeerChannel>, std::string> reported_;
+  // The last message logged for each address, channel and use of TLS.
+  std::map<std::tuple<std::string, PeerChannel, bool>, std::string> reported_;
   bool is_closed_ = false;
 };
 

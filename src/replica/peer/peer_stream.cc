@@ -23,9 +23,9 @@
 
 namespace firn {
 
-PeerStream::PeerStream(TransportCore& core, asio::ip::tcp::socket socket)
+PeerStream::PeerStream(TransportCore& core, asio::ip::tcp::socket socket, bool may_use_tls)
     : core_(core), socket_(std::move(socket)), timer_(core.io) {
-  if (const server::TlsContext native = core.tls->context()) {
+  if (const server::TlsContext native = core.tls->context(); native && may_use_tls) {
     SSL_CTX_up_ref(native.get());  // Asio's context takes over one reference.
     asio::ssl::context context(native.get());
     tls_.emplace(socket_, context);  // The stream holds a reference of its own.

@@ -33,7 +33,8 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
  protected:
   using IoHandler = std::function<void(const asio::error_code&, std::size_t bytes)>;
 
-  PeerStream(TransportCore& core, asio::ip::tcp::socket socket);
+  // `may_use_tls` has no effect without a certificate.
+  PeerStream(TransportCore& core, asio::ip::tcp::socket socket, bool may_use_tls);
 
   // Wraps a handler so that it keeps the connection alive, and does nothing after Shutdown.
   template <typename Handler>

@@ -19,7 +19,7 @@ namespace firn {
 bool NamesPeer(const x509_st& certificate, NodeId node, const std::string& address);
 
 // kIo names an unusable file and the cause. kInvalidArgument if the certificate does not name this
-// node at `advertised`, since every peer would reject it. A caller advertises no address.
+// node at `advertised`, since every peer would reject it. Without an address, any name will do.
 Result<std::unique_ptr<server::TlsReloader>> LoadPeerTls(const server::TlsFiles& files,
                                                          const Identity& self,
                                                          const std::string& advertised);

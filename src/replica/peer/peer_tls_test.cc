@@ -2,8 +2,10 @@
 // Which certificates a transport accepts, and how it reports the others.
 #include <gtest/gtest.h>
 
+#include <array>
 #include <fstream>
 #include <memory>
+#include <optional>
 
 #include "env/testing/temporary_directory.h"
 #include "net/socket_testing.h"
@@ -161,6 +163,53 @@ TEST_F(PeerTlsTest, PlaintextAndTlsNodesRejectEachOther) {
   secure.AwaitLog("refused: TLS: ");
   plain.AwaitLog("refused: not a firn peer handshake");
   EXPECT_EQ(secure.statistics().incoming_open + plain.statistics().incoming_open, 0u);
+}
+
+TEST_F(PeerTlsTest, NodesConvertOneAtATimeInBothDirections) {
+  std::array configs = {Config(1, Files("node-1", Pair(1))), Config(2, Files("node-2", Pair(2)))};
+  std::array<std::optional<TestNode>, 2> nodes;
+  const auto restart = [&](std::size_t index, bool in_plaintext) {
+    configs[index].listens_in_plaintext = in_plaintext;
+    configs[index].listen = nodes[index].emplace(configs[index]).transport().address();
+  };
+  const auto expect_connected = [&] {
+    Introduce({&*nodes[0], &*nodes[1]});
+    for (const std::size_t to : {0u, 1u}) {
+      TestNode& sender = *nodes[1 - to];
+      const std::string word = std::to_string(nodes[to]->statistics().frames_received);
+      do {
+        while (!nodes[to]->has_received()) {
+          sender.Send(nodes[to]->id(), PeerMessageKind::kRaft, word);
+        }
+      } while (nodes[to]->Take().bytes != word);
+      EXPECT_EQ(sender.transport().ReachOf(nodes[to]->id()).has_tls,
+                !configs[to].listens_in_plaintext);
+    }
+  };
+  restart(0, true);
+  restart(1, true);
+  expect_connected();
+  for (const bool in_plaintext : {false, true}) {
+    for (const std::size_t index : {0u, 1u}) {
+      restart(index, in_plaintext);
+      expect_connected();
+    }
+  }
+}
+
+TEST_F(PeerTlsTest, NeverFallsBackToPlaintextWithoutAnAuthenticatedRequest) {
+  TestNode one(Config(1, Files("node-1", Pair(1))));
+  Hello hello = TestHello(2, 1);
+  hello.listens_in_plaintext = true;
+  RawTls three(RawSocket::Connect(one.transport().address()), Files("node-3", Pair(3)));
+  EXPECT_TRUE(three.Write(Encode(hello)));
+  one.AwaitLog("(certificate, 1 so far)");
+  const RawSocket listener = RawSocket::Listen();
+  one.transport().SetMembers(
+      {{kTwo, {.directory = {}, .peer_address = listener.address(), .client_address = {}}}});
+  for (int attempt = 0; attempt < 5; ++attempt) {
+    EXPECT_NE(listener.Accept().Read(8), "FIRNPEER");
+  }
 }
 
 TEST_F(PeerTlsTest, ErrorsNameUnusableFiles) {

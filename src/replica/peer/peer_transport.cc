@@ -69,7 +69,8 @@ Result<std::unique_ptr<PeerTransport>> PeerTransport::Listen(PeerTransportConfig
     FIRN_TRY(transport->acceptor_->Listen());
     TransportCore& core = *transport->core_;
     core.advertised = core.config.advertise.empty() ? transport->address() : core.config.advertise;
-    FIRN_TRY_ASSIGN(core.tls, LoadPeerTls(core.config.tls, core.config.identity, core.advertised));
+    const std::string named = core.listens_with_tls() ? core.advertised : "";
+    FIRN_TRY_ASSIGN(core.tls, LoadPeerTls(core.config.tls, core.config.identity, named));
     return transport;
   } catch (const std::exception& error) {  // Asio throws if it cannot get a file descriptor.
     return Error{ErrorCode::kIo, std::string("peer transport: ") + error.what()};
@@ -77,7 +78,7 @@ Result<std::unique_ptr<PeerTransport>> PeerTransport::Listen(PeerTransportConfig
 }
 
 std::string PeerTransport::address() const { return acceptor_->address(); }
-bool PeerTransport::has_tls() const { return core_->config.tls.is_on(); }
+bool PeerTransport::has_tls() const { return core_->listens_with_tls(); }
 
 void PeerTransport::Start(PeerEvents events) {
   core_->events = std::move(events);

@@ -38,6 +38,7 @@ struct PeerReach {
   bool has_incoming = false;
   std::string advertised;  // The address in its hello.
   std::string address;     // The address of the open outgoing connection, if any.
+  bool has_tls = false;    // That connection uses TLS.
 
   bool is_connected() const { return has_incoming || !address.empty(); }
 };
@@ -49,6 +50,8 @@ struct PeerTransportConfig {
   // Every node's certificate must name the host of its address and chain to the CA. Without TLS,
   // anyone who reaches the port is trusted.
   server::TlsFiles tls;
+  // Accepts no TLS, and uses `tls` only to dial the peers that require it.
+  bool listens_in_plaintext = false;
   server::NameResolver* resolver = &server::NameResolver::System();
 
   std::size_t frame_bytes_max = std::size_t{192} << 20;  // A batch may have 128 MiB.
@@ -107,7 +110,7 @@ class PeerTransport final : public PeerSender {
 
   // The bound address, "host:port".
   std::string address() const;
-  bool has_tls() const;
+  bool has_tls() const;  // Whether the port requires it.
 
   // Starts accepting and dialling. Call once. Messages sent earlier are queued.
   void Start(PeerEvents events);

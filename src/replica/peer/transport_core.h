@@ -8,6 +8,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -67,6 +68,8 @@ struct TransportCore {
         queues({.urgent_bytes_max = config.urgent_bytes_max,
                 .bulk_bytes_max = config.bulk_bytes_max}) {}
 
+  bool listens_with_tls() const { return config.tls.is_on() && !config.listens_in_plaintext; }
+
   void Log(const std::string& line, bool is_refusal = false) const {
     if (config.log) {
       config.log(line, is_refusal);
@@ -84,6 +87,7 @@ struct TransportCore {
   // Addresses that members advertised or Suggest supplied. Tried only if the registered address
   // fails, and verified in the same way.
   std::map<NodeId, std::string> fallback_addresses;
+  std::set<NodeId> plaintext_peers;          // By their latest hellos.
   std::unique_ptr<server::TlsReloader> tls;  // Set before the first connection.
   asio::io_context io{1};  // Declared last: destroying its pending handlers may use the rest.
 };
