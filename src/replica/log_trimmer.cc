@@ -53,10 +53,11 @@ LogIndex LogTrimmer::LastUnneeded(LogIndex flushed, const Demands& demands) cons
   const std::uint64_t bytes_kept = context_.config.log_bytes_kept;
   LogIndex last = std::min(node_.log->TrimPoint(demands.needs_space ? 0 : bytes_kept), flushed);
   // A peer that needs more log than the store holds is slower than the writers, and would pin the
-  // log for ever. It gets a newer snapshot instead (I-R10).
+  // log for ever. It gets a newer snapshot instead (I-R10). Trimming less than a segment frees
+  // nothing.
   const std::uint64_t pinned_bytes_max =
-      std::max(kKeptForLaggingPeers * bytes_kept,
-               demands.needs_space ? 0 : node_.machine->engine().store_size().total);
+      std::max({kKeptForLaggingPeers * bytes_kept, context_.node.log_segment_bytes,
+                demands.needs_space ? 0 : node_.machine->engine().store_size().total});
   if (demands.pinned && *demands.pinned >= node_.log->TrimPoint(pinned_bytes_max)) {
     last = std::min(last, *demands.pinned);
   }
