@@ -79,10 +79,10 @@ TEST_F(BadLinkTest, LargeValueTravelsBesideASnapshot) {
   EXPECT_EQ(other.installs(), 1u);
 }
 
-TEST_F(BadLinkTest, ResetsCostNoElectionAndNoWriteThatIsStillOnItsWay) {
+TEST_F(BadLinkTest, ResetsCostNoElectionAndNoWrite) {
   for (int round = 0; round < 20; ++round) {
     const Write& write = cluster.client.Put(round % 2 == 0 ? leader : follower, "k", "v");
-    world.Steps(round % 3);
+    world.Steps(round / 2);  // Strikes at each stage of the write.
     world.ResetConnections();
     ExpectDone(write);
     world.Steps(round);

@@ -21,6 +21,9 @@ constexpr std::size_t kWindowsMax = 64;
 constexpr std::uint64_t kInFlightMax = 10'000;
 constexpr std::uint64_t kInFlightBytesMax = std::uint64_t{8} << 20;
 
+// Kept in case a reset loses them: thousands of ordinary replies.
+constexpr std::size_t kRecentReplyBytesMax = 128 << 10;
+
 constexpr std::uint64_t kForwardTimeoutTicks = 60;
 // The timeout grows with the bytes in flight, which travel to the leader and on to its followers.
 constexpr std::uint64_t kForwardedBytesPerTick = 64 << 10;
@@ -122,10 +125,19 @@ void Forwarder::Send(const Command& command, Term term, NodeId leader, CommandWa
   peers_.Send(waiting.message);
 }
 
-void Forwarder::Resend(NodeId leader) {
+void Forwarder::Resend(NodeId peer) {
   for (const auto& [number, waiting] : waiting_) {
-    if (waiting.message.to == leader && waiting.ticks_left > kGraceTicks) {
+    if (waiting.message.to == peer && waiting.ticks_left > kGraceTicks) {
       peers_.Send(waiting.message);
+    }
+  }
+  // Only once, because a peer that is down is reported again and again.
+  for (PeerMessage& reply : std::exchange(recent_replies_, {})) {
+    if (reply.to == peer) {
+      recent_reply_bytes_ -= reply.bytes.size();
+      peers_.Send(reply);
+    } else {
+      recent_replies_.push_back(std::move(reply));
     }
   }
 }
@@ -189,7 +201,13 @@ bool Forwarder::WasAccepted(const ForwardId& id) const {
 }
 
 void Forwarder::SendReply(NodeId to, const ForwardId& id, const CommandReply& reply) {
-  peers_.Send({PeerMessageKind::kForwardReply, to, Encode(ForwardedReply{id, reply})});
+  recent_replies_.push_back(
+      {PeerMessageKind::kForwardReply, to, Encode(ForwardedReply{id, reply})});
+  peers_.Send(recent_replies_.back());
+  recent_reply_bytes_ += recent_replies_.back().bytes.size();
+  for (; recent_reply_bytes_ > kRecentReplyBytesMax; recent_replies_.pop_front()) {
+    recent_reply_bytes_ -= recent_replies_.front().bytes.size();
+  }
 }
 
 void Forwarder::ReceiveReply(std::string_view bytes) {

@@ -9,6 +9,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -63,8 +64,9 @@ class Forwarder {
   // leader still replies.
   void ExpireSoon(Term term, NodeId unreachable = {});
 
-  // Repeats the commands that await this leader's reply. It ignores those that it already has.
-  void Resend(NodeId leader);
+  // Repeats the commands that await this peer's reply, and the latest replies to it. It ignores
+  // those that it already has.
+  void Resend(NodeId peer);
 
   // Copies the command.
   void Send(const Command& command, Term term, NodeId leader, CommandWaiter& waiter);
@@ -109,6 +111,8 @@ class Forwarder {
   // Commands accepted as leader of this term. Kept until the node leads in another.
   Term accepted_term_;
   std::map<std::uint64_t, Window> windows_;  // By boot.
+  std::deque<PeerMessage> recent_replies_;
+  std::size_t recent_reply_bytes_ = 0;
 };
 
 }  // namespace firn

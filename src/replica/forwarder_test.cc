@@ -102,6 +102,26 @@ TEST(Forwarding, OneOversizedCommandTravelsBesideSmallOnesAndGetsMoreTime) {
   EXPECT_EQ(to_leader.messages.size(), 4u);
 }
 
+TEST(Forwarding, RepeatsItsLatestRepliesOnceAfterALoss) {
+  SentMessages replies;
+  Forwarder leader(replies, 2, Term{1});
+  GroupBuilder group({});
+  group.Add({.kind = Command::Kind::kOpenSession});
+  ForwardedCommand command{.id = {}, .term = Term{2}, .group = group.Take()};
+  for (command.id.number = 1; command.id.number <= 20'000; ++command.id.number) {
+    leader.Receive({1}, Encode(command), Term{2})->reply({.status = CommandStatus::kDone});
+  }
+  const std::string last = std::exchange(replies.messages, {}).back().bytes;
+  leader.Resend({3});
+  EXPECT_TRUE(replies.messages.empty());
+  leader.Resend({1});
+  ASSERT_GT(replies.messages.size(), 1'000u);
+  EXPECT_LT(replies.messages.size(), 10'000u);
+  EXPECT_EQ(std::exchange(replies.messages, {}).back().bytes, last);
+  leader.Resend({1});
+  EXPECT_TRUE(replies.messages.empty());
+}
+
 TEST(Forwarding, DelayedDuplicateNeverReportsAnAcceptedCommandAsRejected) {
   std::string operations;
   EncodePut(operations, "k", "v");
