@@ -15,24 +15,45 @@ namespace {
 
 constexpr std::string_view kNodeScheme = "firn:node:";
 
-// Returns the certificate's `firn:node:` URIs.
-std::vector<std::string> NodeUris(const x509_st& certificate) {
+// `type` is GEN_DNS or GEN_URI.
+std::vector<std::string> AlternativeNames(const x509_st& certificate, int type) {
   const openssl::Names names(static_cast<GENERAL_NAMES*>(
       X509_get_ext_d2i(&certificate, NID_subject_alt_name, nullptr, nullptr)));
-  std::vector<std::string> uris;
+  std::vector<std::string> texts;
   for (int i = 0; names != nullptr && i < sk_GENERAL_NAME_num(names.get()); ++i) {
-    const GENERAL_NAME* name = sk_GENERAL_NAME_value(names.get(), i);
-    if (name->type != GEN_URI) {
-      continue;
-    }
-    const ASN1_IA5STRING* uri = name->d.uniformResourceIdentifier;
-    const std::string_view text(reinterpret_cast<const char*>(ASN1_STRING_get0_data(uri)),
-                                static_cast<std::size_t>(ASN1_STRING_length(uri)));
-    if (text.starts_with(kNodeScheme)) {
-      uris.emplace_back(text);
+    if (const GENERAL_NAME* name = sk_GENERAL_NAME_value(names.get(), i); name->type == type) {
+      texts.emplace_back(reinterpret_cast<const char*>(ASN1_STRING_get0_data(name->d.ia5)),
+                         static_cast<std::size_t>(ASN1_STRING_length(name->d.ia5)));
     }
   }
+  return texts;
+}
+
+// Returns the certificate's `firn:node:` URIs.
+std::vector<std::string> NodeUris(const x509_st& certificate) {
+  std::vector<std::string> uris = AlternativeNames(certificate, GEN_URI);
+  std::erase_if(uris, [](const std::string& uri) { return !uri.starts_with(kNodeScheme); });
   return uris;
+}
+
+bool IsSameHost(std::string_view one, std::string_view other) {
+  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
+  return std::ranges::equal(one, other, {}, lower, lower);
+}
+
+// A wildcard is a whole first label, and stands for exactly one. OpenSSL's X509_check_host also
+// takes a part of a label, and a host that begins with a dot for all its subdomains.
+bool MatchesHost(std::string_view name, std::string_view host) {
+  if (IsSameHost(name, host)) {
+    return true;
+  }
+  host.remove_suffix(host.ends_with('.') ? 1 : 0);
+  const std::size_t dot = host.find('.');
+  if (!name.starts_with("*.") || dot == 0 || dot == std::string_view::npos) {
+    return IsSameHost(name, host);
+  }
+  return host.substr(0, dot).find('*') == std::string_view::npos &&
+         IsSameHost(name.substr(1), host.substr(dot));
 }
 
 }  // namespace
@@ -43,9 +64,13 @@ bool NamesHost(const x509_st& certificate, const std::string& address) {
     host = host.substr(1, host.size() - 2);
   }
   auto& subject = const_cast<x509_st&>(certificate);  // OpenSSL only fills its own cache.
-  return !host.empty() && (X509_check_ip_asc(&subject, host.c_str(), 0) == 1 ||
-                           X509_check_host(&subject, host.data(), host.size(),
-                                           X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, nullptr) == 1);
+  const int has_address = X509_check_ip_asc(&subject, host.c_str(), 0);
+  const bool is_address = has_address >= 0;
+  const auto matches = [&](const std::string& name) {
+    return is_address ? name == host : MatchesHost(name, host);
+  };
+  return has_address == 1 ||
+         (!host.empty() && std::ranges::any_of(AlternativeNames(certificate, GEN_DNS), matches));
 }
 
 std::string NodeUri(NodeId node) {

@@ -89,6 +89,7 @@ Result<void> CheckChain(const std::string& authorities, const std::vector<Certif
   if (trusted == nullptr || context == nullptr || others == nullptr) {
     return InvalidInput("out of memory while verifying a certificate");
   }
+  server::PrepareAuthorities(*trusted);
   for (const Certificate& authority : ReadCertificates(authorities)) {
     X509_STORE_add_cert(trusted.get(), authority.get());
   }
@@ -96,8 +97,7 @@ Result<void> CheckChain(const std::string& authorities, const std::vector<Certif
     sk_X509_push(others.get(), each.get());
   }
   if (X509_STORE_CTX_init(context.get(), trusted.get(), chain.front().get(), others.get()) != 1 ||
-      X509_STORE_CTX_set_purpose(context.get(), X509_PURPOSE_SSL_CLIENT) != 1 ||
-      !server::VerifyCertificate(*context, policy)) {
+      !server::VerifyCertificate(*context, server::CertificateUse::kClient, policy)) {
     const int why = X509_STORE_CTX_get_error(context.get());
     return InvalidInput(std::string("certificate verification failed: ") +
                         X509_verify_cert_error_string(why));

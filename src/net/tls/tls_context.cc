@@ -27,7 +27,11 @@ int SetupSlot() {
 }
 
 int VerifyWithPolicy(X509_STORE_CTX* store, void* policy) {
-  return VerifyCertificate(*store, *static_cast<const TlsPolicy*>(policy)) ? 1 : 0;
+  const auto* const connection = static_cast<const SSL*>(
+      X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  const auto use =
+      SSL_is_server(connection) == 1 ? CertificateUse::kClient : CertificateUse::kServer;
+  return VerifyCertificate(*store, use, *static_cast<const TlsPolicy*>(policy)) ? 1 : 0;
 }
 
 // `protocol` points to a std::string. Rejects clients that offer only others, per RFC 7301.
@@ -94,6 +98,7 @@ Result<TlsContext> MakeBareContext(const TlsSetup& setup) {
   SSL_CTX_set_min_proto_version(context.get(), version_min);
   FIRN_TRY(SelectVersionsAndCiphers(*context, setup.files.policy));
   FIRN_TRY(CheckRevocationList(setup.files.policy));
+  PrepareAuthorities(*SSL_CTX_get_cert_store(context.get()));
   SSL_CTX_set_cert_verify_callback(context.get(), VerifyWithPolicy, &owned.files.policy);
   if (setup.client_certificates != ClientCertificates::kIgnored) {
     const bool is_required = setup.client_certificates == ClientCertificates::kRequired;
@@ -129,6 +134,19 @@ std::string TakeOpenSslReason() {
   return library == nullptr ? reason : std::string(reason) + " (" + library + ")";
 }
 
+// A client with several certificates chooses by these names. A list that would not fit into one
+// handshake message of a common client is left out.
+void NameAuthorities(SSL_CTX& context, const std::string& path) {
+  constexpr int kNamesMax = 64;
+  STACK_OF(X509_NAME)* const names = SSL_load_client_CA_file(path.c_str());
+  ERR_clear_error();
+  if (sk_X509_NAME_num(names) > kNamesMax) {
+    sk_X509_NAME_pop_free(names, X509_NAME_free);
+  } else {
+    SSL_CTX_set_client_CA_list(&context, names);
+  }
+}
+
 // Operators know the peer port's files by other names than the client port's.
 Result<void> LoadFiles(SSL_CTX& context, const TlsSetup& setup) {
   const TlsFiles& files = setup.files;
@@ -145,12 +163,17 @@ Result<void> LoadFiles(SSL_CTX& context, const TlsSetup& setup) {
   if (SSL_CTX_use_certificate_chain_file(&context, files.certificate.c_str()) != 1) {
     return unusable("peer certificate " + files.certificate, mismatch);
   }
-  if (SSL_CTX_use_PrivateKey_file(&context, files.key.c_str(), SSL_FILETYPE_PEM) != 1) {
+  // A key of another type would load, as the first half of a second pair.
+  if (SSL_CTX_use_PrivateKey_file(&context, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
+      SSL_CTX_check_private_key(&context) != 1) {
     return unusable("peer key " + files.key, mismatch);
   }
   if (needs_authority &&
       SSL_CTX_load_verify_locations(&context, files.authority.c_str(), nullptr) != 1) {
     return unusable("peer CA " + files.authority, files.authority + " contains no certificate");
+  }
+  if (needs_authority && setup.role == TlsRole::kServer) {
+    NameAuthorities(context, files.authority);
   }
   return {};
 }

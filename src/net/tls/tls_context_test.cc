@@ -48,6 +48,24 @@ TEST_F(TlsContextTest, ErrorsNameTheUnusableFile) {
             "peer key " + files_.key + ": key values mismatch (x509 certificate routines)");
 }
 
+TEST_F(TlsContextTest, RefusesAKeyOfAnotherType) {
+  const openssl::Key key(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"));
+  WritePem(directory_ / "renewed",
+           {.certificate = "", .key = openssl::PrivateKeyToPem(*key).value()})
+      .value();
+  files_.key = directory_ / "renewed.key";
+  EXPECT_FALSE(Make(TlsRole::kServer));
+  EXPECT_FALSE(Make(TlsRole::kPeer));
+}
+
+TEST_F(TlsContextTest, NamesItsAuthoritiesToClients) {
+  const TlsContext context = Make(TlsRole::kServer).value();
+  const STACK_OF(X509_NAME)* names = SSL_CTX_get_client_CA_list(context.get());
+  ASSERT_EQ(sk_X509_NAME_num(names), 1);
+  const openssl::Certificate authority = ParseCertificate(TestAuthority().certificate);
+  EXPECT_EQ(X509_NAME_cmp(sk_X509_NAME_value(names, 0), X509_get_subject_name(authority.get())), 0);
+}
+
 TEST_F(TlsContextTest, NeedsNoAuthorityToTrustAnyIssuer) {
   files_.authority.clear();
   EXPECT_FALSE(Make(TlsRole::kPeer));

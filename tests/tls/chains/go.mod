@@ -1,0 +1,3 @@
+module firn/tests/tls/chains
+
+go 1.22

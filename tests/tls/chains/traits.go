@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"fmt"
+	"net"
+	"time"
+)
+
+// A trait is one way in which a chain departs from a plainly valid one.
+type trait struct {
+	name  string
+	apply func(*plan)
+}
+
+func chainTraits() []trait {
+	traits := []trait{
+		{"no key IDs", func(p *plan) { p.hasKeyIDs = false }},
+		{"a twin of the authority", func(p *plan) { p.hasTwin = true }},
+		{"a twin of the authority, no key IDs", func(p *plan) { p.hasTwin, p.hasKeyIDs = true, false }},
+		{"key encipherment alone", func(p *plan) { p.templates[leaf].KeyUsage = x509.KeyUsageKeyEncipherment }},
+		{"no key usage", func(p *plan) { p.templates[leaf].KeyUsage = 0 }},
+		{"a leaf that is a CA", func(p *plan) { p.templates[leaf].IsCA = true }},
+		{"a host as common name", func(p *plan) { p.templates[leaf].Subject.CommonName = "b.y.org" }},
+		{"an unknown critical extension", func(p *plan) {
+			p.templates[leaf].ExtraExtensions = []pkix.Extension{{Id: []int{1, 2, 3}, Critical: true, Value: []byte{5, 0}}}
+		}},
+	}
+	for _, trusted := range [][]int{{}, {upper}, {issuer}, {leaf}, {root, upper, issuer}, {issuer, root}} {
+		traits = append(traits, trait{fmt.Sprint("trusts ", trusted), func(p *plan) { p.trusted = trusted }})
+	}
+	for _, presented := range [][]int{{}, {issuer}, {upper}, {upper, issuer}, {issuer, upper, root}} {
+		traits = append(traits, trait{fmt.Sprint("presents ", presented), func(p *plan) { p.presented = presented }})
+	}
+	for at := root; at <= leaf; at++ {
+		add := func(name string, apply func(*x509.Certificate)) {
+			traits = append(traits, trait{fmt.Sprint(at, ": ", name), func(p *plan) { apply(&p.templates[at]) }})
+		}
+		addCertificateTraits(add)
+		if at != leaf {
+			addAuthorityTraits(add)
+		}
+	}
+	return traits
+}
+
+func addCertificateTraits(add func(string, func(*x509.Certificate))) {
+	add("expired", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Hour) })
+	add("not yet valid", func(c *x509.Certificate) { c.NotBefore = time.Now().Add(time.Hour) })
+	for _, usages := range [][]x509.ExtKeyUsage{
+		{x509.ExtKeyUsageAny}, {x509.ExtKeyUsageClientAuth}, {x509.ExtKeyUsageServerAuth},
+		{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}, {x509.ExtKeyUsageCodeSigning}} {
+		add(fmt.Sprint("extended key usages ", usages), func(c *x509.Certificate) { c.ExtKeyUsage = usages })
+	}
+}
+
+func addAuthorityTraits(add func(string, func(*x509.Certificate))) {
+	add("no CA", func(c *x509.Certificate) { c.IsCA, c.MaxPathLen, c.MaxPathLenZero = false, 0, false })
+	add("may not sign", func(c *x509.Certificate) { c.KeyUsage = x509.KeyUsageDigitalSignature })
+	add("no key usage", func(c *x509.Certificate) { c.KeyUsage = 0 })
+	add("path length 0", func(c *x509.Certificate) { c.MaxPathLenZero = c.IsCA })
+	add("permits the host", func(c *x509.Certificate) { c.PermittedDNSDomains = []string{"x.svc"} })
+	add("permits another host", func(c *x509.Certificate) { c.PermittedDNSDomains = []string{"y.svc"} })
+	add("excludes the host", func(c *x509.Certificate) { c.ExcludedDNSDomains = []string{"x.svc"} })
+}
+
+// Every name of a certificate with every host.
+func nameTraits() []trait {
+	names := []string{"ab.x.svc", "AB.X.svc", "ab.x.svc.", "*.x.svc", "a*.x.svc", "*b.x.svc", "*.*.svc",
+		"ab.*.svc", "*.svc", "a_b.x.svc", "*.0.0.1", "10.0.0.1", "fd00::1"}
+	hosts := []string{"ab.x.svc", "Ab.x.SVC", "ab.x.svc.", "x.svc", "c.ab.x.svc", ".x.svc", ".svc", "*.x.svc",
+		"a_b.x.svc", "10.0.0.1", "fd00:0::1"}
+	var traits []trait
+	for _, name := range names {
+		for _, host := range hosts {
+			traits = append(traits, trait{name + " for " + host, func(p *plan) {
+				p.host, p.templates[leaf].DNSNames = host, []string{name}
+				if address := net.ParseIP(name); address != nil {
+					p.templates[leaf].DNSNames, p.templates[leaf].IPAddresses = nil, []net.IP{address}
+				}
+			}})
+		}
+	}
+	return append(traits, trait{"the host only as common name", func(p *plan) {
+		p.templates[leaf].DNSNames, p.templates[leaf].Subject.CommonName = nil, p.host
+	}})
+}
+
+func differingTraits() []trait {
+	return []trait{
+		{"address as a DNS name", func(p *plan) {
+			p.host, p.templates[leaf].DNSNames = "10.0.0.1", []string{"10.0.0.1"}
+		}},
+		{"root without basic constraints", func(p *plan) { p.templates[root].BasicConstraintsValid = false }},
+		{"RSA key of 1024 bits", func(p *plan) { p.leafKey = must(rsa.GenerateKey(rand.Reader, 1024)) }},
+		{"leaf with its issuer's name and no key IDs", func(p *plan) {
+			p.templates[leaf].Subject, p.hasKeyIDs = p.templates[issuer].Subject, false
+		}},
+	}
+}
