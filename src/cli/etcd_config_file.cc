@@ -3,12 +3,17 @@
 
 #include <yaml.h>
 
+#include <charconv>
+#include <cmath>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 
 #include "base/check.h"
+#include "cli/etcd_flag_table.h"
 #include "cli/go_flag_values.h"
 #include "env/posix_file_system.h"
 
@@ -16,13 +21,26 @@ namespace firn::cli {
 
 namespace {
 
+// Helm prints a large integer as a float, such as 8.589934592e+09.
+std::string PlainText(const std::string& text) {
+  constexpr double kExactMax = 0x1p53;
+  double number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (text.find("e+") != std::string::npos && error == std::errc() &&
+      end == text.data() + text.size() && std::abs(number) <= kExactMax &&
+      number == std::trunc(number)) {
+    return std::to_string(static_cast<std::int64_t>(number));
+  }
+  return IsAmong(text, "~ null Null NULL") ? "" : text;
+}
+
 // Returns a scalar, or a list of scalars joined by commas.
 std::optional<std::string> YamlText(yaml_document_t& document, int index, bool may_be_list) {
   const yaml_node_t& node = *yaml_document_get_node(&document, index);
   if (node.type == YAML_SCALAR_NODE) {
     const std::string text(reinterpret_cast<const char*>(node.data.scalar.value),
                            node.data.scalar.length);
-    return node.data.scalar.style == YAML_PLAIN_SCALAR_STYLE && IsAmong(text, "~ null") ? "" : text;
+    return node.data.scalar.style == YAML_PLAIN_SCALAR_STYLE ? PlainText(text) : text;
   }
   if (node.type != YAML_SEQUENCE_NODE || !may_be_list) {
     return std::nullopt;
@@ -38,27 +56,60 @@ std::optional<std::string> YamlText(yaml_document_t& document, int index, bool m
   return list;
 }
 
+// The node of each value by its key.
+using Mapping = std::map<std::string, int>;
+
+// Adds the keys that are still missing, and then those that "<<" merges in. `seen` ends cycles.
+Result<void> ReadMapping(yaml_document_t& document, int index, std::set<int>& seen, Mapping& keys) {
+  const yaml_node_t* const node = yaml_document_get_node(&document, index);
+  if (node == nullptr || node->type != YAML_MAPPING_NODE) {
+    return BadFlag("expected a YAML mapping");
+  }
+  if (!seen.insert(index).second) {
+    return {};
+  }
+  Mapping own;
+  for (const auto& pair : std::span(node->data.mapping.pairs.start, node->data.mapping.pairs.top)) {
+    own[YamlText(document, pair.key, false).value_or("")] = pair.value;
+  }
+  const auto merge = own.extract("<<");
+  keys.merge(own);
+  if (!merge) {
+    return {};
+  }
+  const yaml_node_t& merged = *yaml_document_get_node(&document, merge.mapped());
+  if (merged.type != YAML_SEQUENCE_NODE) {
+    return ReadMapping(document, merge.mapped(), seen, keys);
+  }
+  for (const int item :
+       std::span(merged.data.sequence.items.start, merged.data.sequence.items.top)) {
+    FIRN_TRY(ReadMapping(document, item, seen, keys));
+  }
+  return {};
+}
+
 // Appends the keys of `section`, which is empty at the top level, under the names of their flags.
-Result<void> FlattenYaml(yaml_document_t& document, const yaml_node_t* node,
-                         const std::string& section, server::Assignments& flags) {
-  static const std::map<std::string, std::string> prefixes = {{"", ""},
-                                                              {"client-transport-security", ""},
+// The value of an unknown key may have any shape, and is dropped.
+Result<void> FlattenYaml(yaml_document_t& document, int index, const std::string& section,
+                         server::Assignments& flags) {
+  static const std::map<std::string, std::string> prefixes = {{"client-transport-security", ""},
                                                               {"peer-transport-security", "peer-"},
                                                               {"socket-options", "socket-"},
                                                               {"discovery-config", "discovery-"}};
-  const auto prefix = prefixes.find(section);
-  if (node == nullptr || node->type != YAML_MAPPING_NODE || prefix == prefixes.end()) {
-    return BadFlag(section.empty() ? "expected a YAML mapping" : section + ": unexpected value");
+  const std::string prefix = section.empty() ? "" : prefixes.at(section);
+  std::set<int> seen;
+  Mapping keys;
+  if (const Result<void> read = ReadMapping(document, index, seen, keys); !read) {
+    return BadFlag((section.empty() ? "" : section + ": ") + read.error().context);
   }
-  for (const auto& pair : std::span(node->data.mapping.pairs.start, node->data.mapping.pairs.top)) {
-    std::string key = YamlText(document, pair.key, false).value_or("");
-    if (key.starts_with("allowed-")) {
-      key.insert(0, prefix->second.empty() ? "client-cert-" : "cert-");
-    }
-    if (const std::optional<std::string> text = YamlText(document, pair.value, true)) {
-      flags.emplace_back(prefix->second + key, *text);
-    } else if (section.empty() && !key.empty()) {
-      FIRN_TRY(FlattenYaml(document, yaml_document_get_node(&document, pair.value), key, flags));
+  for (const auto& [key, value] : keys) {
+    const char* const infix = prefix.empty() ? "client-cert-" : "cert-";
+    const std::string flag = prefix + (key.starts_with("allowed-") ? infix : "") + key;
+    const std::optional<std::string> text = YamlText(document, value, true);
+    if (!text && section.empty() && prefixes.contains(key)) {
+      FIRN_TRY(FlattenYaml(document, value, key, flags));
+    } else if (text || !FindEtcdFlag(flag)) {
+      flags.emplace_back(flag, text.value_or(""));
     } else {
       return BadFlag(key + ": unexpected value");
     }
@@ -81,8 +132,8 @@ Result<server::Assignments> ReadYamlFlags(const std::string& path) {
                    (parser.problem != nullptr ? parser.problem : "out of memory"));
   }
   server::Assignments flags;
-  const Result<void> read =
-      FlattenYaml(document, yaml_document_get_root_node(&document), "", flags);
+  constexpr int kRoot = 1;
+  const Result<void> read = FlattenYaml(document, kRoot, "", flags);
   yaml_document_delete(&document);
   if (!read) {
     return BadFlag(path + ": " + read.error().context);

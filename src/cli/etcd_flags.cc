@@ -66,8 +66,8 @@ class FlagTranslator {
 
   Result<void> Store(const KnownFlag& flag, const std::string& text) {
     if (flag.is_boolean) {  // In Go's or YAML's spelling.
-      const bool is_on = IsAmong(text, "1 t T true TRUE True yes on");
-      if (!is_on && !IsAmong(text, "0 f F false FALSE False no off")) {
+      const bool is_on = IsAmong(text, "1 t T true TRUE True y Y yes Yes YES on On ON");
+      if (!is_on && !IsAmong(text, "0 f F false FALSE False n N no No NO off Off OFF")) {
         return BadFlag("--" + flag.name + ": '" + text + "' is not true or false");
       }
       flags_[flag.name] = is_on ? "true" : "false";

@@ -120,6 +120,27 @@ def test_a_configuration_file_replaces_the_flags(tmp_path: Path) -> None:
         assert done.returncode == 2 and str(file) in done.stderr
 
 
+def test_a_configuration_file_may_be_yaml_as_helm_and_ansible_print_it(tmp_path: Path) -> None:
+    file = tmp_path / "etcd.yaml"
+    file.write_text("""
+        quota-backend-bytes: 8.589934592e+09
+        name: "1e+3"
+        unsafe-no-fsync: Yes
+        enable-grpc-gateway: OFF
+        discovery-srv: NULL
+        labels: {rack: [{row: 1}]}
+        listen-client-urls: https://127.0.0.1:1
+        files: &files {cert-file: c, key-file: shared, trusted-ca-file: ca}
+        client-transport-security: &self
+          key-file: own
+          trusted-ca-file:
+          <<: [*files, *self]""")
+    done = dry_run(f"--config-file {file}")
+    assert_settings(done, "etcd-quota=8GiB name=1e+3 durability=process etcd-gateway=false "
+                    "tls-certificate=c tls-key=own tls-client-ca=")
+    assert re.findall(r"ignoring what=(\S+)", done.stderr) == ["files", "labels"]
+
+
 @pytest.mark.parametrize("flags, message", {
     "--nmae a": "not defined: -nmae",
     "--data-dir": "needs an argument",
