@@ -49,6 +49,10 @@ class ReadContext {
   void SetFillCache(bool fill) { fill_cache_ = fill; }
   bool fill_cache() const { return fill_cache_; }
 
+  // Keeps a lookup that the engine makes for itself out of the statistics of reads.
+  void SetUncounted() { is_counted_ = false; }
+  bool is_counted() const { return is_counted_; }
+
   // Says where the next read of the same file will be. A sequential read triggers readahead, and
   // its blocks leave the cache first.
   enum class Order : std::uint8_t { kRandom, kForward, kBackward };
@@ -150,6 +154,7 @@ class ReadContext {
   EpochGuard guard_;
   bool in_epoch_ = true;
   bool fill_cache_ = true;
+  bool is_counted_ = true;
   Order order_ = Order::kRandom;
   bool skips_readahead_ = false;
   bool stays_in_memory_ = false;

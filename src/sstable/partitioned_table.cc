@@ -322,9 +322,11 @@ Result<Found> PartitionedTable::Find(const Lookup& lookup, ReadContext& read_con
   FIRN_TRY_ASSIGN(const FilterResult answer, ProbeFilter(lookup, read_context));
   trace.filter_checked |= answer != FilterResult::kSkipped;
   trace.filter_excluded = answer == FilterResult::kAbsent;
-  TableCounters& counters = cache().counters();
+  const auto count = [&](TableCounter counter) {
+    cache().counters().Add(counter, read_context.is_counted() ? 1 : 0);
+  };
   if (trace.filter_excluded) {
-    counters.Add(TableCounter::kFilterUseful);
+    count(TableCounter::kFilterUseful);
     RecordOutcome(false);
     return Found{};
   }
@@ -336,9 +338,9 @@ Result<Found> PartitionedTable::Find(const Lookup& lookup, ReadContext& read_con
   if (read_context.is_suspended()) [[unlikely]] {
     read_context.suspension()->passed_filter = answer == FilterResult::kMaybe;
   } else if (answer == FilterResult::kMaybe) {
-    counters.Add(TableCounter::kFilterPassed);
+    count(TableCounter::kFilterPassed);
     if (found && !found->has_value()) {
-      counters.Add(TableCounter::kFilterFalsePositives);
+      count(TableCounter::kFilterFalsePositives);
     }
   }
   return found;

@@ -56,14 +56,18 @@ Result<Found> Table::Find(const Lookup& lookup, ReadContext& read_context,
   }
   const Block::Range near = PrefetchIndex(lookup);
   trace.filter_checked |= !filter_.empty();
-  trace.filter_excluded = !MayContain(lookup);
-  return trace.filter_excluded ? Found{} : Search(lookup, near, read_context, trace);
+  trace.filter_excluded = !filter_.MayContain(lookup.hash);
+  if (trace.filter_excluded) {
+    Count(TableCounter::kFilterUseful, read_context);
+    return Found{};
+  }
+  return Search(lookup, near, read_context, trace);
 }
 
 Result<Found> Table::Search(const Lookup& lookup, std::optional<Block::Range> near,
                             ReadContext& read_context, TableReadTrace& trace) const {
   if (!filter_.empty() && read_context.resumed_step() == Suspension::Step::kNone) {
-    cache_->counters().Add(TableCounter::kFilterPassed);
+    Count(TableCounter::kFilterPassed, read_context);
   }
   if (lookup.sequence < smallest_sequence_) {
     return Found{};
@@ -75,7 +79,7 @@ Result<Found> Table::Search(const Lookup& lookup, std::optional<Block::Range> ne
   }
   auto found = FindInBlock(lookup, number, read_context, trace);
   if (found && !found->has_value() && !filter_.empty()) {
-    cache_->counters().Add(TableCounter::kFilterFalsePositives);
+    Count(TableCounter::kFilterFalsePositives, read_context);
   }
   return found;
 }
@@ -108,7 +112,7 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
     if (block != nullptr) [[likely]] {
       CachedBlock::Prefetch(block);
       read_context.LookAt(*block);
-      cache_->counters().Add(TableCounter::kCacheHits);
+      Count(TableCounter::kCacheHits, read_context);
     } else {
       FIRN_TRY(read_context.PrepareForDisk());
     }
@@ -120,7 +124,7 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
   }
   block->MarkUsed();
   ++trace.blocks_searched;
-  cache_->counters().Add(TableCounter::kBlocksSearched);
+  Count(TableCounter::kBlocksSearched, read_context);
   const std::uint32_t entry = block->block().Find(lookup.key, lookup.sequence);
   if (entry == block->block().count()) {
     return Found{};
@@ -131,7 +135,7 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
 Result<BlockReference> Table::PinBlock(std::uint32_t number, ReadContext& read_context,
                                        TableReadTrace& trace) const {
   if (auto pinned = BlockCache::Pin(slots_[number])) {
-    cache_->counters().Add(TableCounter::kCacheHits);
+    Count(TableCounter::kCacheHits, read_context);
     return pinned;
   }
   constexpr auto kStep = Suspension::Step::kBlock;
@@ -143,7 +147,7 @@ Result<BlockReference> Table::PinBlock(std::uint32_t number, ReadContext& read_c
   if (read && !*read) {
     return read_context.SuspendAt(kStep);
   }
-  cache_->counters().Add(TableCounter::kCacheMisses);
+  Count(TableCounter::kCacheMisses, read_context);
   ++trace.file_reads;
   FIRN_TRY_ASSIGN(auto loaded, std::move(read));
   if (!read_context.fill_cache() ||

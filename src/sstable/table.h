@@ -105,6 +105,11 @@ class Table : public std::enable_shared_from_this<Table> {
   class Scan;
 
  private:
+  void Count(TableCounter counter, const ReadContext& read_context) const {
+    if (read_context.is_counted()) [[likely]] {
+      cache_->counters().Add(counter);
+    }
+  }
   // Narrows the index search and prefetches the heads and slots it will touch.
   Block::Range PrefetchIndex(std::string_view key) const;
   Result<Found> FindInBlock(const Lookup& lookup, std::uint32_t number, ReadContext& read_context,

@@ -52,6 +52,7 @@ std::optional<Kind> KindIn(const TableFile* table, std::string_view key) {
   }
   ReadContext context;  // The caller's Version keeps the table alive.
   context.SetFillCache(false);
+  context.SetUncounted();
   const Found found = table->Find(Lookup(key, kSequenceMax), context).value_or(std::nullopt);
   return found ? std::optional(found->kind) : std::nullopt;
 }
