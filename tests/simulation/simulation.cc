@@ -22,7 +22,9 @@ constexpr int kCalmSteps = 600;                // No faults, clients still activ
 constexpr int kAwaySteps = 150;                // The first calm steps, with one node isolated.
 constexpr int kRestStepsMax = 3'000;           // Time limit for convergence.
 constexpr std::uint64_t kCalmInstallsMax = 3;  // Per node.
-constexpr int kBadLinkSteps = 300;             // Resets and narrow links, and no other fault.
+constexpr int kSlowSyncSteps = 500;            // Slow syncs on all members, and no other fault.
+constexpr int kHandOverSteps = 600;  // Time limit for replacing a leader that cannot apply.
+constexpr int kBadLinkSteps = 300;   // Resets and narrow links, and no other fault.
 constexpr std::uint64_t kNarrowLinkBytes = 4 << 10;  // Per step.
 
 class World {
@@ -76,6 +78,12 @@ class World {
     Calm();
     if (has_bad_links_ && !IsOver()) {
       EndureBadLinks();
+    }
+    if (has_slow_members_ && !IsOver()) {
+      EndureSlowSyncs();
+    }
+    if (has_slow_members_ && !IsOver()) {
+      EndureHangingApplies();
     }
     if (!IsOver()) {
       CheckHistories();
@@ -179,6 +187,43 @@ class World {
       Violation("bad links cost an election:" + DescribeNodes());
     } else if (leader.driver().applied().value < applied.value + kBadLinkSteps / 30) {
       Violation("bad links stop the writes:" + DescribeNodes());
+    }
+    ComeToRest();
+  }
+
+  // Syncs that are slow on all members must cost no election, and must not stop the writes.
+  void EndureSlowSyncs() {
+    TestReplica& leader = *cluster_.Leader();
+    const Term term = leader.driver().state().hard.term;
+    const LogIndex applied = leader.driver().applied();
+    const auto sync_ms = static_cast<unsigned>(300 + random_.Below(900));
+    for (TestReplica* member : Members(leader)) {
+      member->sync_ms = sync_ms;
+    }
+    for (int step = 0; step < kSlowSyncSteps && !IsOver(); ++step) {
+      StepAll(false);
+    }
+    for (TestReplica* member : Members(leader)) {
+      member->sync_ms = 0;
+    }
+    if (!leader.driver().is_leader() || leader.driver().state().hard.term != term) {
+      Violation("slow syncs cost an election:" + DescribeNodes());
+    } else if (leader.driver().applied() == applied) {
+      Violation("slow syncs stop the writes:" + DescribeNodes());
+    }
+    ComeToRest();
+  }
+
+  // The members that can apply must take over from a leader that cannot.
+  void EndureHangingApplies() {
+    TestReplica& hanging = *cluster_.Leader();
+    hanging.apply_idle = 100;
+    for (int step = 0; step < kHandOverSteps && !IsOver(); ++step) {
+      StepAll(false);
+    }
+    hanging.apply_idle = 0;
+    if (cluster_.Leader() == nullptr || cluster_.Leader() == &hanging) {
+      Violation("no member takes over from a leader that cannot apply:" + DescribeNodes());
     }
     ComeToRest();
   }
@@ -509,6 +554,7 @@ class World {
   Random random_;
   const std::uint64_t calmness_ = 1 + random_.Below(6);  // Higher means fewer faults.
   const bool has_bad_links_ = setup_.seed % 3 == 0;
+  const bool has_slow_members_ = setup_.seed % 3 == 1;
   SimulationReport report_;
   Observations seen_;
   std::vector<std::unique_ptr<SimulatedClient>> clients_;

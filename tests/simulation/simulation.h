@@ -6,8 +6,8 @@
 // It checks that each key's history is linearizable, multi-key writes are atomic, retries apply
 // once, permissions and session ownership are enforced, each term has one leader, nodes agree at
 // every index, acknowledged writes are durable on a quorum, and the cluster converges and
-// repairs its damaged files once the faults stop. Resets and narrow links alone must cost no
-// election.
+// repairs its damaged files once the faults stop. Resets, narrow links or equally slow syncs alone
+// must cost no election, and a leader whose applies hang must be replaced.
 #pragma once
 
 #include <cstdint>
