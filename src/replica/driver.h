@@ -260,10 +260,11 @@ class Driver final : private RaftHost {
 
   Applier applier_{context_, node_};
   RowPrefetcher prefetcher_{context_};
+  // Outlives the queues, whose destructors reply to forwarded commands.
+  Forwarder forwarder_{context_.peers, config_.boot, durable_vote_.term};
   Proposals proposals_{config_};
   ReadIndexQueue reads_{context_};
   LeaseKeeper leases_{{clock_, state_, node_.machine, applier_, proposals_, reads_}};
-  Forwarder forwarder_{context_.peers, config_.boot, durable_vote_.term};
   ConsistencyChecker checker_{context_};
   CheckpointSource source_{context_};
   StoreRepair repair_{context_};

@@ -135,6 +135,20 @@ TEST_F(EtcdDriverTest, CountsATtlFromTheGrantOrRenewalNotThePreviousTick) {
   }
 }
 
+TEST_F(EtcdDriverTest, ALeaderThatStopsAnswersAForwardedRenewal) {
+  Apply(etcd::Grant{.lease = kLease, .seconds = 3'600});
+  const std::string renewal = etcd::Encode(etcd::AskLease{.lease = kLease, .renews = true});
+  TestReplica& stopping = leader();
+  TestReplica& asking = follower();
+  std::optional<CommandStatus> status;
+  asking.Submit({.kind = Command::Kind::kEtcd, .operations = renewal}, true,
+                [&status](const CommandReply& reply) { status = reply.status; });
+  cluster_.Step();  // The leader now confirms its leadership.
+  stopping.Stop();
+  ASSERT_TRUE(cluster_.StepUntil([&] { return status.has_value(); }, 10));
+  EXPECT_NE(status, CommandStatus::kDone);
+}
+
 TEST_F(EtcdDriverTest, WritersDoNotQueueBehindExpiringLeases) {
   RaiseLevel();
   EXPECT_LE(WriteWhileLeasesExpire(3'000), 2u);
