@@ -104,7 +104,8 @@ Result<void> FlattenYaml(yaml_document_t& document, int index, const std::string
   }
   for (const auto& [key, value] : keys) {
     const char* const infix = prefix.empty() ? "client-cert-" : "cert-";
-    const std::string flag = prefix + (key.starts_with("allowed-") ? infix : "") + key;
+    const std::string flag =
+        std::string(prefix).append(key.starts_with("allowed-") ? infix : "").append(key);
     const std::optional<std::string> text = YamlText(document, value, true);
     if (!text && section.empty() && prefixes.contains(key)) {
       FIRN_TRY(FlattenYaml(document, value, key, flags));
