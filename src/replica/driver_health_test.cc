@@ -114,6 +114,20 @@ TEST_F(SlowMembers, ALeaderThatCannotApplyHandsOverToTheMemberThatCan) {
   EXPECT_EQ(TermOf(Follower(1)), term_.Next());
 }
 
+TEST_F(SlowMembers, MembersThatWereDownTakeOverOnceTheyHaveCaughtUp) {
+  for (std::uint64_t nth = 0; nth < 2; ++nth) {
+    Follower(nth).Kill();
+    cluster_.Put("filled", std::to_string(nth));
+    world_.Steps(20 * kSecond);
+    Follower(nth).Start();
+    cluster_.ExpectSame(Follower(nth).id().value);
+  }
+  ASSERT_TRUE(HadNoElection());
+  first_.apply_idle = 100;
+  WriteFor(5 * kSecond);
+  EXPECT_NE(world_.Leader(), &first_);
+}
+
 TEST_F(SlowMembers, ALeaderThatCannotApplyStaysIfNoMemberCan) {
   first_.apply_idle = Follower(0).apply_idle = Follower(1).apply_idle = 100;
   WriteFor(15 * kSecond);

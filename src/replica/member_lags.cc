@@ -15,6 +15,9 @@ constexpr std::uint64_t kApplyLagMax = 8;
 constexpr double kLeadOfSuccessor = 4;
 // A peak is remembered four times as long as it took to build up.
 constexpr double kPeakDecayPerTick = 0.25;
+// In election timeouts. A member that was down for long is not distrusted for longer than this
+// peak.
+constexpr std::uint64_t kRememberedPeakMax = 4;
 
 // A minute of ticks. The lag of a member that is down saturates there.
 constexpr std::size_t kSamplesMax = 1'200;
@@ -48,7 +51,8 @@ void MemberLags::Tick(const Leader& leader, std::span<const PeerProgress> member
     const LogIndex applied = member.applied != LogIndex{} ? member.applied : leader.commit;
     const auto lag = static_cast<double>(std::max(write_lag, AgeOfEntryAfter(applied)));
     double& peak = peaks_[member.id];
-    peak = std::max(lag, peak - kPeakDecayPerTick);
+    const auto remembered_max = static_cast<double>(kRememberedPeakMax * election_ticks_);
+    peak = std::max(lag, std::min(peak, remembered_max) - kPeakDecayPerTick);
   }
 }
 
