@@ -207,6 +207,7 @@ class TestCluster {
                                                          .scrubs_often = setup_.scrubs_often},
                                       *senders_[id]);
   }
+  // The lanes stay held until the next step, also while a test waits for something else.
   void RunTasks(TestReplica& node) {
     SteppedScheduler& scheduler = node.scheduler();
     scheduler.HoldLane(kApplyLane, node.apply_idle > 0 && random_.Below(100) < node.apply_idle);
@@ -217,8 +218,6 @@ class TestCluster {
          ++task) {
       scheduler.RunOne();
     }
-    scheduler.HoldLane(kApplyLane, false);
-    scheduler.HoldLane(kRaftLogLane, false);
   }
   bool IsIsolated(NodeId id) const { return std::ranges::find(isolated, id) != isolated.end(); }
 

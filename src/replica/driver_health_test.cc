@@ -64,9 +64,7 @@ TEST_F(SlowMembers, ALeaderRestartsFromTablesThatAreAheadOfItsLog) {
   first_.sync_ms = 10'000;
   ASSERT_GT(WriteFor(30), 0);
   const std::optional<std::string> value = ValueAt(first_, "key");
-  first_.scheduler().HoldLane(kRaftLogLane, true);
   first_.machine().engine().Flush().value();
-  first_.scheduler().HoldLane(kRaftLogLane, false);
   ASSERT_GT(first_.machine().engine().AppliedIndex(), first_.durable_last().value);
   first_.LosePower(world_.random());
   first_.sync_ms = 0;

@@ -54,6 +54,11 @@ class TestReplica : private DriverHost {
     Start();
   }
 
+  ~TestReplica() override {
+    on_stop = nullptr;
+    Stop();
+  }
+
   bool is_up() const { return driver_ != nullptr; }
   Driver& driver() { return *driver_; }
   void Submit(const Command& command, bool may_forward, CommandCallback reply) {
@@ -113,6 +118,10 @@ class TestReplica : private DriverHost {
   void Stop() {
     if (on_stop) {
       on_stop();
+    }
+    if (scheduler_ != nullptr) {  // The driver waits for its tasks.
+      scheduler_->HoldLane(kApplyLane, false);
+      scheduler_->HoldLane(kRaftLogLane, false);
     }
     driver_.reset();
     parts_.reset();
