@@ -8,6 +8,8 @@ import pytest
 import pytest_asyncio
 
 import firn
+from firn.caller import World
+from firn.transport import GrpcTransport
 from firn.v1 import kv_pb2, kv_pb2_grpc, storage_pb2, storage_pb2_grpc
 
 
@@ -143,7 +145,14 @@ async def test_stalled_stream_times_out(node):
 
 
 async def test_unsent_request_is_not_ambiguous():
-    async with firn.Client(await dead_address(), timeout=0.1, request_ids=False) as client:
+    waits = []  # Only these take time, so no attempt is cut short by the deadline.
+
+    async def wait(seconds):
+        waits.append(seconds)
+
+    world = World(GrpcTransport(None, ""), clock=lambda: 20.0 * len(waits), sleep=wait)
+    async with firn.Client(await dead_address(), world=world, timeout=70, attempt_timeout=40,
+                           request_ids=False) as client:
         with pytest.raises(firn.Unavailable, match="[Cc]onnect"):
             await client.RemoveMember(node_id=3)
         with pytest.raises(firn.Unavailable, match="[Cc]onnect"):
