@@ -160,14 +160,13 @@ TEST(ThreadScheduler, OfferedWorkGivesWayToATask) {
   Event helping;
   Event left;
   auto scheduler = MakeThreadScheduler(1);
-  Scheduler* const raw = scheduler.get();
   std::shared_ptr<void> until_left(nullptr, [&](void*) { left.Happen(); });
   ASSERT_TRUE(scheduler->OfferWork(Lane::Work::kBackground, [&, held = std::move(until_left)] {
     helping.Happen();
     return true;
   }));
   helping.WaitIn(*scheduler);
-  scheduler->Submit(kSecondLane, [&] { left.WaitIn(*raw); });
+  scheduler->Submit(kSecondLane, [&left, raw = scheduler.get()] { left.WaitIn(*raw); });
   left.WaitIn(*scheduler);
 }
 
