@@ -35,8 +35,8 @@ FORMER_NAME = re.compile(rf"\b({'|'.join(GLOSSARY)})\b")
 SOURCE_PATH = re.compile(r"`([\w/]+\.(?:h|cc))`")
 
 # The top-level folders of src, as docs/internals/README.md lists them. Each uses only earlier ones.
-LAYERS = ("base env format wal memtable sstable db bindings net rpc raft etcd replica client "
-          "server cli").split()
+LAYERS = ("base env format wal memtable sstable archive db bindings net rpc raft etcd replica "
+          "client server cli").split()
 SERVICES = ("src/server/",)
 # Third-party headers that only some places may include.
 GUARDED_HEADERS = [
@@ -55,7 +55,7 @@ GUARDED_HEADERS = [
     ("toml++/", ("src/server/config_loader.cc",)),
 ]
 TEST_CODE = re.compile(r"(^fuzz/|tests?/|_test|testing).*\.(cc|h|py|js)$|CMakeLists\.txt$")
-FOR_TESTS = re.compile(r"(env/testing/|golden/|(^|/)testing_|_testing\.h$|^gtest/)")
+FOR_TESTS = re.compile(r"((env|stores)/testing/|golden/|(^|/)testing_|_testing\.h$|^gtest/)")
 # Time, randomness and threads go through interfaces, so that tests can control them.
 # Each row: pattern, what to use instead, places that are exempt.
 SYSTEM_FACILITIES = [
