@@ -124,7 +124,7 @@ std::span<const EtcdFlags> EtcdFlagTable() {
       {kCombined,
        "version? dry-run? config-file heartbeat-interval election-timeout auto-compaction-mode "
        "auto-compaction-retention auto-tls? peer-auto-tls? peer-client-cert-auth? "
-       "peer-client-cert-file peer-client-key-file"},
+       "peer-client-cert-file peer-client-key-file force-new-cluster?"},
 
       {kIgnored,
        "backend-batch-interval backend-batch-limit backend-bbolt-freelist-type memory-mlock? "
@@ -171,8 +171,6 @@ std::span<const EtcdFlags> EtcdFlagTable() {
 
       {kUnsupported, "discovery discovery-srv discovery-token discovery-endpoints",
        "list the members in --initial-cluster"},
-      {kUnsupported, "force-new-cluster?",
-       "run `firn recover` on the data directory once, then start without this flag"},
       {kUnsupported, "proxy", "connect clients to the members directly", Verbatim, "off"},
       {kUnsupported, "host-whitelist", "Firn does not filter by the Host header; use TLS", Verbatim,
        "*"},

@@ -16,7 +16,6 @@
 #include "cli/etcd_config_file.h"
 #include "cli/etcd_flag_table.h"
 #include "cli/go_flag_values.h"
-#include "env/file_system.h"
 #include "net/tls/certificate_authority.h"
 #include "net/tls/certificate_names.h"
 #include "net/tls/pem_pair.h"
@@ -284,13 +283,8 @@ class FlagTranslator {
     if (request && std::cmp_greater(*request, server::Limits().batch_bytes_max)) {
       Set("batch-max", std::to_string(*request));
     }
-    const std::string member = JoinPath(Get("data-dir"), "member");
-    if (::access(member.c_str(), F_OK) == 0) {
-      return BadFlag(member +
-                     " holds etcd's own data, which Firn cannot open in place: run `etcdctl "
-                     "snapshot save FILE` against etcd, start Firn with an empty --data-dir, then "
-                     "run `firn etcd import FILE`");
-    }
+    result_.data = {.wal_directory = Get("wal-dir"),
+                    .forces_new_cluster = IsOn("force-new-cluster")};
     return {};
   }
 

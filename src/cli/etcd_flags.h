@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/etcd_data_directory.h"
 #include "env/posix_descriptor.h"
 #include "firn/result.h"
 #include "server/config_loader.h"
@@ -19,12 +20,13 @@ struct EtcdInvocation {
   Action action = Action::kServe;
   server::Assignments settings;
   server::Assignments ignored;  // Flags and variables, each with the reason.
+  EtcdDataFlags data;
   // In-memory files with generated certificates. The settings refer to them.
   std::vector<posix::Descriptor> certificates;
 };
 
-// `environment` holds the ETCD_* variables. Fails for a flag that is unknown, invalid or refused,
-// and if the data directory holds etcd's own data. Writes nothing to disk.
+// `environment` holds the ETCD_* variables. Fails for a flag that is unknown, invalid or refused.
+// Writes nothing to disk.
 Result<EtcdInvocation> TranslateEtcdFlags(const std::vector<std::string>& arguments,
                                           const server::Assignments& environment);
 

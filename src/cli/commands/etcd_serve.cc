@@ -44,6 +44,9 @@ int ServeAsEtcd(const std::vector<std::string>& arguments) {
   if (!loaded) {
     return FailUsage("etcd serve", loaded.error());
   }
+  if (const auto usable = CheckEtcdDataDirectory(loaded->config.data, invocation->data); !usable) {
+    return FailUsage("etcd serve", usable.error());
+  }
   if (invocation->action == EtcdInvocation::Action::kDryRun) {
     return ShowConfig(sources);
   }
