@@ -44,7 +44,8 @@ enum {
   FIRN_READ_ONLY = 8, /* Reopen the database. */
   FIRN_UNSUPPORTED = 9,
   FIRN_CLOSED = 10,
-  FIRN_CONFLICT = 11 /* Retry the transaction. */
+  FIRN_CONFLICT = 11,   /* Retry the transaction. */
+  FIRN_UNAVAILABLE = 12 /* The archive's object store is failing. Retry later. */
 };
 
 typedef struct firn_error firn_error;

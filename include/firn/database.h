@@ -32,6 +32,7 @@
 // Nothing it does with the inherited handles affects the parent. It may open its own databases.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -54,6 +55,9 @@
 
 #pragma GCC visibility push(default)
 namespace firn {
+
+struct ArchiveOptions;
+struct ArchiveStatus;
 
 namespace internal {
 class DatabaseHandle;
@@ -126,6 +130,13 @@ class Database {
   [[gnu::abi_tag("v3")]] static Result<Database> Open(const std::string& directory,
                                                       const Options& options,
                                                       const MergeOperators& merge_operators);
+  // As above, with a continuous archive (firn/archive.h). If `directory` has no database and the
+  // store has one, restores its newest state first. Only the first open with a store needs it to
+  // answer; it returns kAlreadyExists if the store has the archive of another database.
+  [[gnu::abi_tag("v3")]] static Result<Database> Open(const std::string& directory,
+                                                      const Options& options,
+                                                      const MergeOperators& merge_operators,
+                                                      const ArchiveOptions& archive);
 
   // Deletes the database in `directory`, and the directory itself if it is then empty. Returns
   // kNotFound if there is no database, or kBusy if it is open.
@@ -239,6 +250,11 @@ class Database {
   // read-only.
   Result<void> SetScrub(const ScrubOptions& options = {});
   ScrubStatus GetScrubStatus() const;
+
+  // Waits until a restore from the archive has every acknowledged write. Returns kUnavailable, with
+  // the cause, after `timeout`. Both return kInvalidArgument if the database has no archive.
+  Result<void> SyncArchive(std::chrono::milliseconds timeout = std::chrono::minutes(1));
+  Result<ArchiveStatus> GetArchiveStatus() const;
 
   // Estimates the size of [lower, upper) without reading the data. Overwritten and deleted entries
   // count until compaction drops them.

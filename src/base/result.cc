@@ -22,6 +22,7 @@ std::string_view Name(ErrorCode code) {
     case ErrorCode::kUnsupported: return "unsupported";
     case ErrorCode::kClosed: return "closed";
     case ErrorCode::kConflict: return "conflict";
+    case ErrorCode::kUnavailable: return "unavailable";
   }
   return "unknown error";
 }

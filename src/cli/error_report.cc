@@ -50,6 +50,7 @@ const char* AdviceForCode(const std::string& command, ErrorCode code) {
     case ErrorCode::kUnsupported: return "use the version of firn that wrote the file";
     case ErrorCode::kClosed:
     case ErrorCode::kConflict: return "retry the command";
+    case ErrorCode::kUnavailable: return "check the object store and its credentials, then retry";
   }
   return "";
 }

@@ -87,7 +87,14 @@ Result<bool> Engine::IngestTables(std::vector<TableMeta>& tables, SequenceNumber
     }
     change.ingested_at = sequence;
     std::vector<TableMeta> installed = std::exchange(tables, {});
-    FIRN_TRY_ASSIGN(is_installed, tree_.Install(change));
+    if (observer() != nullptr) {
+      observer()->OnIngestBegin();
+    }
+    const Result<bool> outcome = tree_.Install(change);
+    if (observer() != nullptr) {
+      observer()->OnIngestEnd();
+    }
+    FIRN_TRY_ASSIGN(is_installed, outcome);
     if (!is_installed) {
       tables = std::move(installed);
     }

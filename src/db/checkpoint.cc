@@ -39,8 +39,11 @@ Result<AppliedPoint> Engine::Checkpoint(const std::string& directory) {
     if (setup_.options.in_memory) {
       return false;
     }
-    FIRN_TRY(files.Link(from, to));
-    return true;
+    const Result<void> linked = files.Link(from, to);
+    if (!linked && linked.error().code != ErrorCode::kNotFound) {
+      return linked.error();
+    }
+    return linked.has_value();  // A table that is only in the archive is downloaded.
   };
   FIRN_TRY_ASSIGN(const std::shared_ptr<const Version> version, FlushForCopy());
   FIRN_TRY(files.CreateDirectory(canonical_path));

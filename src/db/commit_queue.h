@@ -44,6 +44,7 @@ struct CommitRequest {
   bool may_wait = true;
   bool requires_log_sync = false;  // Invisible until the log is synced.
   bool defers_visibility = false;  // The writer defers visibility (Engine::HoldBack).
+  bool is_replayed = false;        // Its operands have their write times already.
   const std::function<Result<void>()>* exclusive = nullptr;
 
   bool deletes_ranges = false;

@@ -43,6 +43,13 @@ Result<Database> Database::Open(const std::string& directory, const Options& opt
 Result<Database> Database::Open(const std::string& directory, const Options& options,
                                 const MergeOperators& merge_operators) {
   Options used = options;
+  Environment environment = SystemEnvironment(used, merge_operators);
+  FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
+                  Engine::Open(std::move(environment), directory, used));
+  return DatabaseOf(std::move(engine));
+}
+
+Environment SystemEnvironment(Options& used, const MergeOperators& merge_operators) {
   if (used.resources != nullptr) {
     while (used.resources->shared().is_inherited()) {
       used.resources = used.resources->shared().Replacement();
@@ -55,15 +62,17 @@ Result<Database> Database::Open(const std::string& directory, const Options& opt
                                            : MakeThreadScheduler(used.background_threads),
                           .seed = EntropySeed(),
                           .merge_operators = merge_operators};
-  if (options.in_memory) {
+  if (used.in_memory) {
     environment.copies = std::exchange(environment.files, std::make_shared<VolatileFileSystem>());
     used.wal = false;
     used.durability = Durability::kProcess;
   }
-  environment.logs_events = !options.in_memory;
-  environment.holds_reserve = !options.in_memory;
-  FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
-                  Engine::Open(std::move(environment), directory, used));
+  environment.logs_events = !used.in_memory;
+  environment.holds_reserve = !used.in_memory;
+  return environment;
+}
+
+Database DatabaseOf(std::shared_ptr<Engine> engine) {
   engine->keyspaces().Load();
   return Database(std::make_unique<internal::DatabaseHandle>(std::move(engine)));
 }

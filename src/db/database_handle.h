@@ -90,6 +90,15 @@ class DatabaseHandle {
 
 }  // namespace firn::internal
 
+namespace firn {
+
+// The first and the last step of Database::Open. SystemEnvironment has real files and threads, and
+// adjusts the options to them.
+Environment SystemEnvironment(Options& used, const MergeOperators& merge_operators);
+Database DatabaseOf(std::shared_ptr<Engine> engine);
+
+}  // namespace firn
+
 inline const firn::internal::DatabaseHandle& firn::Database::handle() const {
   return handle_ != nullptr ? *handle_ : internal::ClosedHandle();
 }

@@ -27,6 +27,9 @@ Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& dir
       listing.has_super = true;
     } else if (name == kUnfinishedRepairFileName) {
       listing.has_repair_mark = true;
+    } else if (name.starts_with(kArchiveFilePrefix)) {
+      listing.has_archive = true;
+      listing.notes.push_back(name);
     } else if (name == kLockFileName || name == kCurrentFileName || name == kEventsFileName ||
                name == kOlderEventsFileName || name == kScrubFileName || IsReserveFileName(name)) {
       listing.notes.push_back(name);

@@ -24,6 +24,8 @@ inline constexpr std::string_view kEventsFileName = "EVENTS.log";
 inline constexpr std::string_view kOlderEventsFileName = "EVENTS.old.log";
 // How far the scrub has come.
 inline constexpr std::string_view kScrubFileName = "SCRUB";
+// Starts the names of the archive's local files (docs/format/archive.md).
+inline constexpr std::string_view kArchiveFilePrefix = "ARCHIVE-";
 // The numbered files of the SpaceReserve.
 inline constexpr std::string_view kReserveFilePrefix = "RESERVE-";
 inline bool IsReserveFileName(std::string_view name) {
@@ -39,6 +41,7 @@ struct DirectoryListing {
   bool has_super = false;
   bool has_repair_mark = false;    // Ignored if SUPER is valid.
   bool has_leveldb_guard = false;  // Possibly incomplete (leveldb_guard.h).
+  bool has_archive = false;
   std::vector<std::string> notes;  // LOCK, event logs and others on which no data depends.
 };
 Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& directory);

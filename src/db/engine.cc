@@ -100,6 +100,13 @@ Result<void> Engine::Start(Recovered recovered) {
     FIRN_TRY_ASSIGN(Retention retention, setup_.environment.retention(Applied()));
     snapshots_.SetRetention(std::move(retention));
   }
+  if (observer() != nullptr) {
+    FIRN_TRY(observer()->OnStart({.tree = tree_.flushed(),
+                                  .last_sequence = recovered.last_sequence,
+                                  .flush_soon = [this] { return FlushSoon(); },
+                                  .confirmed_now = [this] { return tree_.ConfirmedNow(); },
+                                  .report = [this](const Event& event) { events_.Report(event); }}));
+  }
   is_open_.store(true, std::memory_order_relaxed);
   if (read_only) {
     background_error_.Stop({ErrorCode::kReadOnly, "the database was opened read-only"});
@@ -157,6 +164,9 @@ void Engine::AfterInstall(const TreeChange& change) {
   }
   if (change.edit.replica_state && setup_.environment.retention) {
     FollowReplica({.index = *change.edit.applied_index, .state = *change.edit.replica_state});
+  }
+  if (observer() != nullptr) {
+    observer()->OnInstall(tree_.flushed());
   }
   compactor_.Schedule();
   reserve_.Update(*CurrentViewReference(), SpaceReserve::Files::kKeep);  // A tick may be too late.
@@ -286,12 +296,19 @@ Result<void> Engine::Close() {
     setup_.scheduler().Cancel(*timer_);
   }
   scrubber_.Stop();
+  if (observer() != nullptr) {
+    observer()->OnClosing();
+  }
   Result<void> result = FlushBeforeClosing();
   compactor_.Stop();
   flusher_.Stop();
   preparer_.Stop();
   memory_->Stop();
   Result<void> closed = writes_.Close();
+  if (observer() != nullptr) {
+    const Result<void> observed = observer()->OnClosed(result && closed);
+    result = result && closed ? observed : result;
+  }
   if (!setup_.options.read_only) {
     ReleaseSpareSegments();
     if (closed) {

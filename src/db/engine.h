@@ -225,6 +225,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<void> CheckWritable() const { return background_error_.CheckWritable(); }
   const Options& options() const { return setup_.options; }
   const std::shared_ptr<FileSystem>& files() const { return setup_.environment.files; }
+  EngineObserver* observer() const { return setup_.environment.observer.get(); }  // May be null.
   MemoryBudget& memory() const { return *memory_; }
   // kCorruption when an invariant of the tree, or between it and the directory, is broken.
   Result<void> CheckInvariants() const;

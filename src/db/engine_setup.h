@@ -13,6 +13,7 @@
 #include <string>
 
 #include "db/compaction/levels.h"
+#include "db/engine_observer.h"
 #include "db/version/version_set.h"
 #include "env/file_system.h"
 #include "env/scheduler.h"
@@ -44,6 +45,7 @@ struct Environment {
   // If false, large values stay in tables, which release 0.2.0 can read, until
   // Engine::AllowBlobFiles.
   bool allows_blob_files = true;
+  std::shared_ptr<EngineObserver> observer{};  // Not for a read-only database.
 };
 
 // Options that may change while the database is open. option_table.cc sets them.

@@ -70,6 +70,7 @@ std::string_view Name(Event::Kind kind) {
     case Event::Kind::kNoSpace: return "no space";
     case Event::Kind::kSpaceAgain: return "space again";
     case Event::Kind::kReadOnly: return "read-only";
+    case Event::Kind::kArchive: return "archive";
   }
   return "unknown";
 }

@@ -185,6 +185,11 @@ class Opener {
     std::ranges::sort(listing_.tables);
     std::vector<TableName> missing;
     std::ranges::set_difference(live, listing_.tables, std::back_inserter(missing));
+    if (!missing.empty() && listing_.has_archive && setup_.environment.observer == nullptr) {
+      return Error{ErrorCode::kInvalidArgument,
+                   tables_->PathOf(missing.front()) +
+                       ": not on this disk: open the database with its archive, or restore that"};
+    }
     if (!missing.empty()) {
       return Error{ErrorCode::kCorruption, tables_->PathOf(missing.front()) + ": missing"};
     }

@@ -56,6 +56,9 @@ class Tree {
   const CurrentView& view() const { return *view_; }
   std::shared_ptr<const Version> version() const { return view_->Get()->version; }
 
+  // Only before the first Install, and from `after_install`.
+  FlushedTree flushed() const { return {version(), versions_->last_sequence()}; }
+
   // Freezes the active memtable and replaces it with `active`. Commit leader only.
   void Freeze(FrozenMemtable frozen, std::shared_ptr<Memtable> active);
 

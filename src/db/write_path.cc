@@ -141,9 +141,9 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
   request.requires_log_sync =
       options.durability.value_or(setup_.live->durability) == Durability::kDisk && log_ != nullptr;
   // Operands carry their write time, which expiring values need.
-  const std::string stamped =
-      request.has_operands ? WithWriteTimes(operations, setup_.UnixNow()) : std::string();
-  const std::size_t bytes = request.has_operands ? stamped.size() : request.user_bytes();
+  const bool stamps = request.has_operands && !request.is_replayed;
+  const std::string stamped = stamps ? WithWriteTimes(operations, setup_.UnixNow()) : std::string();
+  const std::size_t bytes = stamps ? stamped.size() : request.user_bytes();
 
   do {  // Several large writes may wait for memory that only one of them gets.
     request.Renew();
@@ -151,7 +151,7 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
         request.may_wait) [[unlikely]] {
       FIRN_TRY(AwaitMemory());
     }
-    request.operations = request.has_operands ? std::string_view(stamped) : operations;
+    request.operations = stamps ? std::string_view(stamped) : operations;
     Commit(request);
     request.operations = operations;
   } while (request.memtable_full);
@@ -211,9 +211,23 @@ Result<void> WritePath::CommitRecord(Requests requests) {
     insertion_points_.push_back(request->operations.empty() ? active_->Expect(request->key)
                                                             : InsertionPoint{});
   }
-  FIRN_TRY(AppendToLog(requests));
+  EngineObserver* const observer = setup_.environment.observer.get();
+  if (log_ != nullptr || observer != nullptr) {
+    EncodeRecord(requests);
+  }
+  FIRN_TRY(AppendToLog());
+  const ReplicaWrite* const replica = requests.front()->replica;
+  const SequenceNumber first{replica != nullptr ? replica->first_sequence.value
+                                                : last_sequence_ + 1};
   for (std::size_t i = 0; i < requests.size(); ++i) {
     Insert(*requests[i], insertion_points_[i]);
+  }
+  if (observer != nullptr) [[unlikely]] {
+    observer->OnCommit({.first = first,
+                        .last = {last_sequence_},
+                        .parts = append_parts_,
+                        .applied_index = applied_.index,
+                        .applied_state = applied_.state});
   }
   Publish(requests);
   active_is_full_.store(uses_.memory.IsFull(*active_), std::memory_order_relaxed);
@@ -249,10 +263,7 @@ void WritePath::Publish(Requests requests) {
   }
 }
 
-Result<void> WritePath::AppendToLog(Requests requests) {
-  if (log_ == nullptr) {
-    return {};
-  }
+void WritePath::EncodeRecord(Requests requests) {
   append_parts_.clear();
   // Sized beforehand: the parts point into it.
   append_heads_.resize(requests.size() * kOperationHeadBytesMax);
@@ -268,6 +279,12 @@ Result<void> WritePath::AppendToLog(Requests requests) {
     append_parts_.emplace_back(start, static_cast<std::size_t>(head - start));
     append_parts_.push_back(request->key);
     append_parts_.push_back(request->value);
+  }
+}
+
+Result<void> WritePath::AppendToLog() {
+  if (log_ == nullptr) {
+    return {};
   }
   const SequenceNumber first{last_sequence_ + 1};
   Result<void> appended = log_->Append(first, append_parts_);

@@ -108,7 +108,8 @@ class WritePath {
   // Commit leader only.
   Result<void> CommitRecord(Requests requests);
   Result<bool> MakeRoom(Requests requests);
-  Result<void> AppendToLog(Requests requests);
+  void EncodeRecord(Requests requests);
+  Result<void> AppendToLog();
   void Insert(const CommitRequest& request, const InsertionPoint& expected);
   void RecordChange(SequenceNumber first, std::string_view operations);
   void Publish(Requests requests);
@@ -134,7 +135,7 @@ class WritePath {
   std::uint64_t last_sequence_ = 0;
   AppliedPoint applied_;
   bool closed_ = false;
-  std::vector<std::string_view> append_parts_;
+  std::vector<std::string_view> append_parts_;  // The record, for the log and the observer.
   std::vector<char> append_heads_;
   std::vector<InsertionPoint> insertion_points_;  // One per request in the record.
 

@@ -43,6 +43,7 @@ inline const char* CodeOf(ErrorCode code) {
     case ErrorCode::kNotFound: return "FIRN_NOT_FOUND";
     case ErrorCode::kAlreadyExists: return "FIRN_ALREADY_EXISTS";
     case ErrorCode::kConflict: return "FIRN_CONFLICT";
+    case ErrorCode::kUnavailable: return "FIRN_UNAVAILABLE";
     case ErrorCode::kInvalidArgument: return "FIRN_INVALID_ARGUMENT";
   }
   return "FIRN_ERROR";

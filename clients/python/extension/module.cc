@@ -15,9 +15,9 @@ namespace {
 // In the order of ErrorCode.
 constexpr std::array kExceptions = {
     "InvalidArgument", "NotFound", "AlreadyExists", "Busy",   "Corruption", "IoError",
-    "NoSpace",         "ReadOnly", "Unsupported",   "Closed", "Conflict",
+    "NoSpace",         "ReadOnly", "Unsupported",   "Closed", "Conflict", "StoreUnavailable",
 };
-static_assert(kExceptions.size() == static_cast<std::size_t>(ErrorCode::kConflict) + 1);
+static_assert(kExceptions.size() == static_cast<std::size_t>(ErrorCode::kUnavailable) + 1);
 
 void Translate(std::exception_ptr thrown) {
   try {

@@ -24,7 +24,7 @@ __path__ = pkgutil.extend_path(__path__, __name__)
 from firn.change import Change  # noqa: E402
 from firn.errors import (AlreadyExists, Busy, Closed, Conflict, Corruption,  # noqa: E402
                          DatabaseError, InvalidArgument, IoError, NoSpace, NotFound, ReadOnly,
-                         Unsupported)
+                         StoreUnavailable, Unsupported)
 from firn.failures import (FirnError, InvalidRequest, Refused, ScanExpired,  # noqa: E402
                            ServerFailure, Unavailable, UnknownOutcome)
 from firn.tuple_key import parse_tuple_key, tuple_key, tuple_range  # noqa: E402
@@ -42,8 +42,9 @@ __all__ = ["AlreadyExists", "BackOff", "Batch", "BulkLoad", "Busy", "Change", "C
            "Client", "Closed", "Conflict", "Corruption", "Database", "DatabaseError", "FirnError",
            "InvalidArgument", "InvalidRequest", "IoError", "NoSpace", "NotFound", "Options",
            "ReadOnly", "Reader", "Refused", "Scan", "ScanExpired", "ServerFailure", "Snapshot",
-           "Tls", "Transaction", "Unavailable", "UnknownOutcome", "Unsupported", "destroy",
-           "find_leader", "open", "parse_tuple_key", "restore", "tuple_key", "tuple_range"]
+           "StoreUnavailable", "Tls", "Transaction", "Unavailable", "UnknownOutcome", "Unsupported",
+           "destroy", "find_leader", "open", "parse_tuple_key", "restore", "tuple_key",
+           "tuple_range"]
 
 
 def _import_lazily(name: str) -> object:

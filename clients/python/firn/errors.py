@@ -49,3 +49,7 @@ class Closed(DatabaseError):
 
 class Conflict(DatabaseError):
     """Another writer changed data that the transaction read. Retry the transaction."""
+
+
+class StoreUnavailable(DatabaseError):
+    """The archive's object store is failing. Retry later; there is no need to reopen."""

@@ -128,7 +128,7 @@ firn_entry EntryOf(const BatchEntry& entry, std::uint64_t sequence) {
 using namespace firn;
 using namespace firn::c;
 
-static_assert(FIRN_CONFLICT == static_cast<int>(ErrorCode::kConflict) + 1);
+static_assert(FIRN_UNAVAILABLE == static_cast<int>(ErrorCode::kUnavailable) + 1);
 static_assert(FIRN_REPLACE == static_cast<int>(FilterVerdict::Action::kReplace));
 
 int firn_error_code(const firn_error* error) { return error->code; }

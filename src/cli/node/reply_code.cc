@@ -13,6 +13,7 @@ ReplyCode ReplyCodeOf(ErrorCode code) {
     case ErrorCode::kNoSpace:
     case ErrorCode::kReadOnly:
     case ErrorCode::kConflict:
+    case ErrorCode::kUnavailable:
     case ErrorCode::kClosed: return ReplyCode::kTemporarilyUnavailable;
     case ErrorCode::kCorruption:
     case ErrorCode::kIo: return ReplyCode::kCrash;

@@ -81,6 +81,7 @@ std::pair<RpcCode, const char*> CodeAndAdvice(ErrorCode code) {
       return {RpcCode::kUnimplemented, "try a node that runs a newer version"};
     case ErrorCode::kClosed: return {RpcCode::kUnavailable, "try another node"};
     case ErrorCode::kConflict: return {RpcCode::kAborted, "retry"};
+    case ErrorCode::kUnavailable: return {RpcCode::kUnavailable, "retry, or try another node"};
   }
   return {RpcCode::kInternal, "try another node"};
 }

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Receives everything that changes an engine's data, in order. The archive is built on it.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string_view>
+
+#include "base/strong_id.h"
+#include "db/version/version.h"
+#include "firn/event.h"
+#include "firn/result.h"
+
+namespace firn {
+
+// One record of the commit leader. Each operation takes one sequence.
+struct CommittedRecord {
+  SequenceNumber first;
+  SequenceNumber last;
+  std::span<const std::string_view> parts;  // Concatenated, the operations (wal/operations.h).
+  std::uint64_t applied_index = 0;          // The AppliedPoint after the record.
+  std::string_view applied_state;
+};
+
+// The tables of a database, and the newest write that has left the memtables.
+struct FlushedTree {
+  std::shared_ptr<const Version> version;
+  SequenceNumber last_sequence;
+};
+
+class EngineObserver {
+ public:
+  // The functions may be called from OnStart until OnClosed returns, but not from another callback.
+  struct Start {
+    FlushedTree tree;
+    SequenceNumber last_sequence;
+    std::function<Result<void>()> flush_soon;
+    std::function<UnixTime()> confirmed_now;
+    std::function<void(const Event& event)> report;
+  };
+
+  virtual ~EngineObserver() = default;
+
+  // The first call, before any write or background work. The directory is locked. An error fails
+  // the open, and no other call follows.
+  virtual Result<void> OnStart(Start start) = 0;
+  // Called by the commit leader before the record is visible, so it must be quick.
+  virtual void OnCommit(const CommittedRecord& record) = 0;
+  // After every change of the tree, and before the next.
+  virtual void OnInstall(FlushedTree tree) = 0;
+  // These enclose the installation of a bulk load, whose entries are in no record.
+  virtual void OnIngestBegin() = 0;
+  virtual void OnIngestEnd() = 0;
+  // Close has begun, and may still flush. Once this returns, do not call `flush_soon`.
+  virtual void OnClosing() = 0;
+  // The last call, after the last write and flush. Close returns its error.
+  virtual Result<void> OnClosed(bool are_writes_durable) = 0;
+};
+
+}  // namespace firn
