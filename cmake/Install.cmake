@@ -9,6 +9,14 @@ install(TARGETS firn firn_shared EXPORT FirnTargets
   LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT library NAMELINK_COMPONENT development
   INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}
   FILE_SET HEADERS DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
+if(TARGET firn_s3)
+  install(TARGETS firn_s3_static firn_s3_shared EXPORT FirnS3Targets
+    ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT development
+    LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT s3 NAMELINK_COMPONENT development)
+  if(NOT CMAKE_INSTALL_PREFIX STREQUAL /usr)  # A program may link it without libfirn.so.
+    set_target_properties(firn_s3_shared PROPERTIES INSTALL_RPATH $ORIGIN)
+  endif()
+endif()
 if(TARGET firn_cli)
   install(TARGETS firn_cli RUNTIME DESTINATION bin COMPONENT program)
   find_program(FIRN_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
@@ -52,3 +60,11 @@ string(APPEND FIRN_PC_CODECS "-llz4 -lzstd")
 configure_file(cmake/firn.pc.in firn.pc @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/firn.pc
   DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
+
+if(TARGET firn_s3)
+  install(EXPORT FirnS3Targets NAMESPACE firn:: DESTINATION ${FIRN_PACKAGE_DIR}
+    COMPONENT development)
+  configure_file(cmake/firn-s3.pc.in firn-s3.pc @ONLY)
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/firn-s3.pc
+    DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
+endif()

@@ -15,7 +15,7 @@ import unittest
 from shared_object import run
 
 BUILD = pathlib.Path(sys.argv[1])
-PACKAGES = ("firn", "firn-leveldb", "libfirn0.2", "libfirn-dev")
+PACKAGES = ("firn", "firn-leveldb", "libfirn0.2", "libfirn-s3-0.2", "libfirn-dev")
 OPTION = re.compile(r"^  (?:-\w,)?(--[\w-]+)", re.M)
 # Prints bash's completions for the last word.
 COMPLETE = """source "$1"; shift; compopt() { :; }
@@ -62,6 +62,9 @@ class Packages(unittest.TestCase):
         for library in ("libc6", "libgrpc++1.51", "libzstd1"):
             self.assertIn(f"{library} (>=", self.field("firn", "Depends"))
         self.assertNotIn("libgrpc", self.field("libfirn0.2", "Depends"))
+        self.assertNotIn("libcurl", self.field("libfirn0.2", "Depends"))
+        for package in ("firn", "libfirn-s3-0.2"):
+            self.assertIn("libcurl4 (>=", self.field(package, "Depends"))
         self.assertIn("libsnappy", self.field("firn-leveldb", "Depends"))
         self.assertIn(f"libfirn0.2 (= {self.field('firn', 'Version')})",
                       self.field("libfirn-dev", "Depends"))

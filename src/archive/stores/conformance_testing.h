@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstring>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -126,6 +127,7 @@ TEST_P(ObjectStoreConformance, ReturnsTheErrorOfTheContentAndStoresNothing) {
   const Error damage{ErrorCode::kCorruption, "table 7 is damaged"};
   for (const std::uint64_t size : {10UL, 11UL << 20}) {
     const auto read = [&](std::uint64_t offset, std::span<char> out) {
+      std::memset(out.data(), 0, out.size());
       return offset + out.size() == size ? damage : Result<void>();
     };
     EXPECT_EQ(store_.Put("t", {size, read}, kIfAbsent).error(), damage);

@@ -1,0 +1,45 @@
+# SPDX-License-Identifier: Apache-2.0
+# libfirn_s3 for embedders: firn::s3 and firn::s3_shared, which bring in the matching libfirn. The
+# server needs it. Otherwise it is built if its dependencies are installed.
+pkg_check_modules(curl QUIET IMPORTED_TARGET libcurl>=7.88)
+pkg_check_modules(expat QUIET IMPORTED_TARGET expat)
+find_package(nlohmann_json QUIET)
+if(curl_FOUND AND expat_FOUND AND nlohmann_json_FOUND)
+  set(can_build ON)
+else()
+  set(can_build OFF)
+endif()
+set(FIRN_S3 AUTO CACHE STRING "Build libfirn_s3, the object store in a bucket: ON, OFF or AUTO")
+set(packages "libcurl4-openssl-dev (7.88 or later), libexpat1-dev and nlohmann-json3-dev")
+if(NOT FIRN_SERVER AND NOT FIRN_S3)
+  return()
+elseif(NOT can_build AND NOT FIRN_SERVER AND FIRN_S3 STREQUAL AUTO)
+  message(STATUS "Firn is built without libfirn_s3, which needs ${packages}")
+  return()
+elseif(NOT can_build)
+  message(FATAL_ERROR "libfirn_s3 needs ${packages}")
+endif()
+add_subdirectory(src/archive/s3)
+
+function(firn_s3_library target name kind)
+  add_library(${target} ${kind} $<TARGET_OBJECTS:firn_s3>)
+  add_library(firn::${name} ALIAS ${target})
+  set_target_properties(${target} PROPERTIES
+    OUTPUT_NAME firn_s3 LINKER_LANGUAGE CXX EXPORT_NAME ${name}
+    VERSION ${PROJECT_VERSION} SOVERSION ${FIRN_COMPATIBLE_VERSION})
+  target_link_libraries(${target} PRIVATE PkgConfig::curl PkgConfig::expat
+    $<BUILD_INTERFACE:firn_build_flags>)
+endfunction()
+
+firn_s3_library(firn_s3_static s3 STATIC)
+target_link_libraries(firn_s3_static PUBLIC firn)
+
+# libfirn.so hides its utilities, so this library has copies of those that it uses.
+firn_s3_library(firn_s3_shared s3_shared SHARED)
+set(exports ${PROJECT_SOURCE_DIR}/cmake/firn_s3.map)
+target_link_libraries(firn_s3_shared PUBLIC firn_shared PRIVATE firn_env)
+target_link_options(firn_s3_shared PRIVATE -Wl,--version-script=${exports})
+set_target_properties(firn_s3_shared PROPERTIES LINK_DEPENDS ${exports})
+if(NOT FIRN_SANITIZE)
+  target_link_options(firn_s3_shared PRIVATE -Wl,--no-undefined)
+endif()

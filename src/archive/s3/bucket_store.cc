@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/s3/bucket_store.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "archive/s3/answers.h"
+#include "archive/s3/bucket_client.h"
+#include "archive/s3/upload.h"
+#include "archive/stores/objects.h"
+#include "base/check.h"
+#include "base/fork.h"
+#include "env/thread_scheduler.h"
+
+namespace firn::s3 {
+namespace {
+
+class BucketStore final : public ObjectStore {
+ public:
+  BucketStore(Settings settings, std::shared_ptr<Scheduler> scheduler)
+      : url_(settings.url), client_(std::move(settings), std::move(scheduler)) {}
+
+  Result<void> CheckCredentialSource() { return client_->CheckCredentialSource(); }
+
+  Result<void> Put(std::string_view name, const ObjectContent& content,
+                   Overwrite overwrite) override {
+    FIRN_TRY_ASSIGN(const std::string key, KeyOf(name));
+    std::optional<Error> unreadable;
+    const auto read = [&](std::uint64_t offset, std::span<char> out) -> Result<void> {
+      if (Result<void> result = content.read(offset, out); !result) {
+        unreadable = std::move(result).error();
+        return Error{ErrorCode::kInvalidArgument};  // Not retried.
+      }
+      return {};
+    };
+    const Result<void> put = Upload(*client_, key, {content.bytes, read}, overwrite);
+    if (put) {
+      return {};
+    }
+    return unreadable ? *unreadable : NotMissing(Named("put", name, put.error()));
+  }
+
+  Result<std::string> Get(std::string_view name, std::uint64_t offset,
+                          std::uint64_t length) override {
+    constexpr std::uint64_t kBeyondAnyObject = std::uint64_t{1} << 50;
+    FIRN_TRY_ASSIGN(const std::string key, KeyOf(name));
+    offset = std::min(offset, kBeyondAnyObject);
+    // HTTP has no empty range.
+    const std::uint64_t asked = std::clamp<std::uint64_t>(length, 1, kBeyondAnyObject);
+    BucketRequest request{.key = key, .returns_object = true};
+    if (offset > 0 || asked < kBeyondAnyObject) {
+      request.headers["range"] =
+          "bytes=" + std::to_string(offset) + "-" +
+          (asked < kBeyondAnyObject ? std::to_string(offset + asked - 1) : "");
+    }
+    std::optional<std::string> bytes;
+    request.accept = [&](HttpResponse& response) {
+      bytes = TakeRange(response, offset, asked);
+      return bytes.has_value();
+    };
+    if (const Result<void> sent = client_->Send(request); !sent) {
+      return Named("get", name, sent.error());
+    }
+    return length == 0 ? std::string() : *std::move(bytes);
+  }
+
+  Result<std::vector<ObjectInfo>> List(std::string_view prefix, std::string_view after,
+                                       std::size_t limit) override {
+    FIRN_TRY(CheckProcess());
+    std::vector<ObjectInfo> found;
+    if (!IsObjectName(std::string(prefix) + "x")) {  // No name starts like this.
+      return found;
+    }
+    std::string token;
+    while (found.size() < limit) {
+      Result<ListPage> page = ReadPage(prefix, after, limit - found.size(), token);
+      if (!page) {
+        return NotMissing(Named("list", prefix, page.error()));
+      }
+      for (ObjectInfo& object : page->objects) {
+        const bool is_inside = object.name.starts_with(url_.prefix);
+        object.name.erase(0, url_.prefix.size());
+        if (is_inside && IsObjectName(object.name) && object.name.starts_with(prefix) &&
+            object.name > after) {
+          found.push_back(std::move(object));
+        }
+      }
+      token = std::move(page->next_token);
+      if (token.empty()) {
+        break;
+      }
+    }
+    std::ranges::sort(found, {}, &ObjectInfo::name);
+    found.resize(std::min(found.size(), limit));
+    return found;
+  }
+
+  Result<void> Delete(std::string_view name) override {
+    FIRN_TRY_ASSIGN(const std::string key, KeyOf(name));
+    const Result<void> sent = client_->Send({.method = "DELETE", .key = key});
+    if (!sent && sent.error().code != ErrorCode::kNotFound) {
+      return Named("delete", name, sent.error());
+    }
+    return {};
+  }
+
+  std::string Url() const override { return url_.Describe(); }
+
+ private:
+  // A child would share its parent's connections.
+  Result<void> CheckProcess() const {
+    if (client_.is_inherited()) {
+      return Error{ErrorCode::kClosed, Url() + " was opened before a fork: open it again"};
+    }
+    return {};
+  }
+
+  Result<std::string> KeyOf(std::string_view name) const {
+    FIRN_TRY(CheckProcess());
+    FIRN_TRY(CheckObjectName(*this, name));
+    return url_.prefix + std::string(name);
+  }
+
+  Error Named(std::string_view verb, std::string_view name, const Error& cause) const {
+    const std::string& endpoint = client_->settings().options.endpoint;
+    return {cause.code, std::string(verb) + " " + Url() + "/" + std::string(name) +
+                            (endpoint.empty() ? "" : " at " + endpoint) + ": " + cause.context};
+  }
+
+  // S3 may answer NoSuchKey to a conditional put that races with a delete.
+  static Error NotMissing(Error error) {
+    error.code = error.code == ErrorCode::kNotFound ? ErrorCode::kIo : error.code;
+    return error;
+  }
+
+  Result<ListPage> ReadPage(std::string_view prefix, std::string_view after, std::size_t wanted,
+                            const std::string& token) {
+    constexpr std::size_t kPageKeysMax = 1000;
+    BucketRequest request{.query = {{"list-type", "2"},
+                                    {"max-keys", std::to_string(std::min(wanted, kPageKeysMax))},
+                                    {"prefix", url_.prefix + std::string(prefix)}}};
+    if (!token.empty()) {
+      request.query["continuation-token"] = token;
+    } else if (!after.empty() && after >= prefix) {
+      request.query["start-after"] = url_.prefix + std::string(after);
+    }
+    std::optional<ListPage> page;
+    request.accept = [&](HttpResponse& response) {
+      page = ParseListPage(response.body);
+      return page && (token.empty() || page->next_token != token);
+    };
+    FIRN_TRY(client_->Send(request));
+    return *std::move(page);
+  }
+
+  const BucketUrl url_;
+  ForkSafe<BucketClient> client_;
+};
+
+}  // namespace
+
+Result<std::shared_ptr<ObjectStore>> OpenBucketStore(const BucketUrl& url, const S3Options& options,
+                                                     Environment environment,
+                                                     std::shared_ptr<Scheduler> scheduler) {
+  const auto named = [&](const Error& cause) {
+    return Error{ErrorCode::kInvalidArgument, url.Describe() + ": " + cause.context};
+  };
+  Result<Settings> settings = ResolveSettings(url, options, std::move(environment));
+  if (!settings) {
+    return named(settings.error());
+  }
+  auto store = std::make_shared<BucketStore>(*std::move(settings), std::move(scheduler));
+  if (const Result<void> checked = store->CheckCredentialSource(); !checked) {
+    return named(checked.error());
+  }
+  return {std::move(store)};
+}
+
+}  // namespace firn::s3
+
+namespace firn {
+
+Result<std::shared_ptr<ObjectStore>> OpenObjectStore(std::string_view url,
+                                                     const S3Options& options) {
+  FIRN_TRY_ASSIGN(const s3::StoreUrl parsed, s3::ParseStoreUrl(url));
+  if (const auto* directory = std::get_if<std::string>(&parsed)) {
+    return OpenDirectoryStore(*directory);
+  }
+  return s3::OpenBucketStore(std::get<s3::BucketUrl>(parsed), options, s3::ProcessEnvironment(),
+                             MakeThreadScheduler(1));
+}
+
+}  // namespace firn

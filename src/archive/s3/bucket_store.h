@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The ObjectStore below a prefix of a bucket.
+#pragma once
+
+#include <memory>
+
+#include "archive/s3/profile.h"
+#include "archive/s3/store_url.h"
+#include "env/scheduler.h"
+#include "firn/object_store.h"
+#include "firn/s3.h"
+
+namespace firn::s3 {
+
+// The scheduler times the backoff and the renewal of credentials. It gets no tasks.
+Result<std::shared_ptr<ObjectStore>> OpenBucketStore(const BucketUrl& url, const S3Options& options,
+                                                     Environment environment,
+                                                     std::shared_ptr<Scheduler> scheduler);
+
+}  // namespace firn::s3

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/s3/credential_source.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "archive/s3/command_output.h"
+#include "archive/s3/xml.h"
+#include "archive/stores/objects.h"
+#include "base/check.h"
+#include "base/printable.h"
+
+namespace firn::s3 {
+namespace {
+
+Result<Credentials> FromOrigin(const std::string& origin, Result<Credentials> credentials) {
+  if (credentials) {
+    return credentials;
+  }
+  return Error{credentials.error().code,
+               "credentials from " + origin + ": " + credentials.error().context};
+}
+
+// The key and the token become headers, which a line break would split.
+Result<Credentials> CheckedCredentials(Credentials credentials,
+                                       const std::string& expiration = {}) {
+  if (credentials.access_key_id.empty() || credentials.secret_access_key.empty()) {
+    return Error{ErrorCode::kInvalidArgument, "expected both an access key ID and a secret key"};
+  }
+  const auto is_visible = [](char c) { return c > ' ' && c <= '~'; };
+  if (!std::ranges::all_of(credentials.access_key_id + credentials.session_token, is_visible)) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "the access key ID or the session token has a space or a non-ASCII character"};
+  }
+  credentials.expires_at = ParseTimestamp(expiration);
+  if (!expiration.empty() && !credentials.expires_at) {
+    return Error{ErrorCode::kInvalidArgument, "expected an Expiration like 2030-01-31T12:00:00Z"};
+  }
+  return credentials;
+}
+
+Result<CredentialSource> FixedSource(const std::string& origin, Credentials keys) {
+  FIRN_TRY_ASSIGN(keys, FromOrigin(origin, CheckedCredentials(std::move(keys))));
+  return CredentialSource([keys] { return keys; });
+}
+
+struct WebIdentity {
+  std::string token_file;
+  std::string role;
+  std::string session;
+};
+
+// The token file is read for each request, because its owner replaces it.
+Result<Credentials> AssumeRole(const WebIdentity& identity, const std::string& endpoint,
+                               HttpClient& http) {
+  const Result<std::string> file = ReadSmallFile(identity.token_file);
+  if (!file) {
+    return Error{ErrorCode::kIo, file.error().context};
+  }
+  const std::string token(Trimmed(*file));
+  const std::string form =
+      CanonicalQuery({{"Action", "AssumeRoleWithWebIdentity"},
+                      {"RoleArn", identity.role},
+                      {"RoleSessionName", FirstNonEmpty({identity.session, "firn"})},
+                      {"Version", "2011-06-15"},
+                      {"WebIdentityToken", token}});
+  const ObjectContent body = ContentOf(form);
+  FIRN_TRY_ASSIGN(const HttpResponse response,
+                  http.Send({.method = "POST", .url = endpoint + "/", .body = &body}));
+  if (response.status == 200) {
+    return ParseStsCredentials(response.body);
+  }
+  const XmlElement error = ParseXml(response.body).value_or(XmlElement());
+  const std::string code = error.TextOf("Code");
+  const bool is_transient = response.status >= 500 || response.status == 429 ||
+                            code == "Throttling" || code == "IDPCommunicationError" ||
+                            code == "ExpiredTokenException";
+  return Error{is_transient ? ErrorCode::kIo : ErrorCode::kInvalidArgument,
+               "HTTP " + std::to_string(response.status) + " " +
+                   Redacted(code + ": " + error.TextOf("Message"), {token})};
+}
+
+Result<CredentialSource> WebIdentitySource(const WebIdentity& identity, const Settings& settings,
+                                           HttpClient& http) {
+  if (identity.role.empty()) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "a web identity token needs a role: set AWS_ROLE_ARN or role_arn"};
+  }
+  if (settings.sts_endpoint.empty()) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "the bucket has its own endpoint, so a web identity token needs one too: set "
+                 "AWS_ENDPOINT_URL_STS"};
+  }
+  return CredentialSource([identity, &settings, &http] {
+    return FromOrigin(settings.sts_endpoint, AssumeRole(identity, settings.sts_endpoint, http));
+  });
+}
+
+Result<CredentialSource> ProfileSource(const Profile& profile, const Settings& settings,
+                                       HttpClient& http) {
+  const std::string origin = "profile \"" + Printable(profile.name()) + "\"";
+  if (const std::string file = profile.Key("web_identity_token_file"); !file.empty()) {
+    return WebIdentitySource(
+        {profile.ExpandHome(file), profile.Key("role_arn"), profile.Key("role_session_name")},
+        settings, http);
+  }
+  const Credentials keys{profile.Key("aws_access_key_id"), profile.Key("aws_secret_access_key"),
+                         profile.Key("aws_session_token")};
+  const std::string command = profile.Key("credential_process");
+  // The keys beside a role are those of another identity.
+  const bool uses_sso = !(profile.Key("sso_session") + profile.Key("sso_start_url")).empty();
+  if (!profile.Key("role_arn").empty() || (uses_sso && command.empty() && keys == Credentials())) {
+    return Error{ErrorCode::kInvalidArgument,
+                 origin +
+                     " assumes a role or uses SSO: use another profile, with "
+                     "credential_process = aws configure export-credentials --profile " +
+                     Printable(profile.name())};
+  }
+  if (keys != Credentials()) {
+    return FixedSource(origin + " in " + profile.files(), keys);
+  }
+  if (command.empty()) {
+    return Error{
+        ErrorCode::kInvalidArgument,
+        "no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or add them to " +
+            origin + " in " + profile.files() + ". Instance metadata is not consulted"};
+  }
+  return CredentialSource([origin, command, &settings] {
+    const auto output = CommandOutput(command, settings.environment, settings.options.timeout);
+    return FromOrigin("the credential_process of " + origin,
+                      output ? ParseProcessCredentials(*output) : output.error());
+  });
+}
+
+}  // namespace
+
+Result<Credentials> ParseProcessCredentials(std::string_view json) {
+  const auto object = nlohmann::json::parse(json, nullptr, /*allow_exceptions=*/false);
+  const auto version = object.find("Version");
+  if (version == object.end() || *version != 1) {
+    return Error{ErrorCode::kInvalidArgument, R"(expected a JSON object with "Version": 1)"};
+  }
+  const auto text = [&](const char* name) {
+    const auto found = object.find(name);
+    return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
+  };
+  return CheckedCredentials({text("AccessKeyId"), text("SecretAccessKey"), text("SessionToken")},
+                            text("Expiration"));
+}
+
+Result<Credentials> ParseStsCredentials(std::string_view xml) {
+  const XmlElement answer = ParseXml(xml).value_or(XmlElement());
+  const auto text = [&](const char* name) { return std::string(Trimmed(answer.TextOf(name))); };
+  return CheckedCredentials({text("AccessKeyId"), text("SecretAccessKey"), text("SessionToken")},
+                            text("Expiration"));
+}
+
+Result<CredentialSource> FindCredentialSource(const Settings& settings, HttpClient& http) {
+  const S3Options& options = settings.options;
+  if (settings.is_anonymous) {
+    return CredentialSource([] { return Credentials(); });
+  }
+  if (const Credentials keys{options.access_key_id, options.secret_access_key,
+                             options.session_token};
+      keys != Credentials()) {
+    return FixedSource("the options", keys);
+  }
+  FIRN_TRY_ASSIGN(const Profile profile, Profile::Load(settings.environment, options.profile));
+  if (!options.profile.empty()) {
+    return ProfileSource(profile, settings, http);
+  }
+  if (const Credentials keys{profile.Variable("AWS_ACCESS_KEY_ID"),
+                             profile.Variable("AWS_SECRET_ACCESS_KEY"),
+                             profile.Variable("AWS_SESSION_TOKEN")};
+      !keys.access_key_id.empty() || !keys.secret_access_key.empty()) {
+    return FixedSource("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", keys);
+  }
+  if (const std::string file = profile.Variable("AWS_WEB_IDENTITY_TOKEN_FILE"); !file.empty()) {
+    return WebIdentitySource(
+        {file, profile.Setting("role_arn"), profile.Setting("role_session_name")}, settings, http);
+  }
+  return ProfileSource(profile, settings, http);
+}
+
+}  // namespace firn::s3

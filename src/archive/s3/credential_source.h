@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Where credentials come from. The first source that is configured wins: the options, the keys in
+// variables, a web identity token in variables, and the profile. A profile that the URL or the
+// options name overrides the variables. Instance metadata is never consulted.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "archive/s3/http_client.h"
+#include "archive/s3/settings.h"
+#include "firn/result.h"
+
+namespace firn::s3 {
+
+struct Credentials {
+  std::string access_key_id{};  // Empty for anonymous requests.
+  std::string secret_access_key{};
+  std::string session_token{};
+  std::optional<std::chrono::seconds> expires_at{};  // Since the Unix epoch.
+
+  friend bool operator==(const Credentials&, const Credentials&) = default;
+};
+
+using CredentialSource = std::function<Result<Credentials>()>;
+
+// Reads the profile, but runs no process and makes no request. The source refers to the arguments.
+Result<CredentialSource> FindCredentialSource(const Settings& settings, HttpClient& http);
+
+// The output of a credential_process, and the answer to AssumeRoleWithWebIdentity.
+Result<Credentials> ParseProcessCredentials(std::string_view json);
+Result<Credentials> ParseStsCredentials(std::string_view xml);
+
+}  // namespace firn::s3

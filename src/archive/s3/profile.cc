@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/s3/profile.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/check.h"
+#include "base/printable.h"
+#include "env/posix_descriptor.h"
+
+namespace firn::s3 {
+namespace {
+
+std::string_view Unquoted(std::string_view text) {
+  const bool is_quoted =
+      text.size() >= 2 && (text[0] == '"' || text[0] == '\'') && text.back() == text[0];
+  return is_quoted ? text.substr(1, text.size() - 2) : text;
+}
+
+// "profile dev" for `[ profile  "dev" ]`.
+std::string IniSectionName(std::string_view line) {
+  const std::string_view title = Trimmed(line.substr(1, line.find(']') - 1));
+  const std::string_view kind = title.substr(0, title.find_first_of(" \t"));
+  const std::string_view name = Unquoted(Trimmed(title.substr(kind.size())));
+  return name.empty() ? std::string(kind) : std::string(kind).append(" ").append(name);
+}
+
+std::string_view IniValue(std::string_view key, std::string_view text) {
+  if (key == "credential_process") {  // Its quotes and comments are the shell's.
+    return Trimmed(text);
+  }
+  for (const std::string_view comment : {" #", " ;", "\t#", "\t;"}) {
+    text = text.substr(0, text.find(comment));
+  }
+  return Unquoted(Trimmed(text));
+}
+
+class IniParser {
+ public:
+  // Returns false if the line is malformed.
+  bool Parse(std::string_view raw) {
+    const std::string_view line = Trimmed(raw);
+    if (line.empty() || line[0] == '#' || line[0] == ';') {
+      return true;
+    }
+    if (line[0] == '[') {
+      section_ = &file_[IniSectionName(line)];
+      parent_.clear();
+      return line.find(']') != line.npos;
+    }
+    const std::size_t separator = line.find_first_of("=:");
+    const std::string key = LowerCase(Trimmed(line.substr(0, separator)));
+    if (section_ == nullptr || separator == line.npos || !IsWord(key, "-_.")) {
+      return false;
+    }
+    const std::string_view value = IniValue(key, line.substr(separator + 1));
+    const std::size_t indent = raw.find(line[0]);
+    if (!parent_.empty() && indent > parent_indent_) {
+      (*section_)[parent_ + key] = value;
+    } else {
+      (*section_)[key] = value;
+      parent_ = value.empty() ? key + "." : "";
+      parent_indent_ = indent;
+    }
+    return true;
+  }
+
+  IniFile TakeFile() { return std::move(file_); }
+
+ private:
+  IniFile file_;
+  StringMap* section_ = nullptr;
+  std::string parent_;
+  std::size_t parent_indent_ = 0;
+};
+
+std::string AwsVariableOf(std::string_view key) {
+  std::string name = "AWS_";
+  for (const char c : key) {
+    name += c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+  }
+  return name;
+}
+
+}  // namespace
+
+Environment ProcessEnvironment() {
+  Environment environment;
+  for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
+    const std::string_view text = *entry;
+    if (const std::size_t equals = text.find('='); equals != text.npos) {
+      environment.emplace(text.substr(0, equals), text.substr(equals + 1));
+    }
+  }
+  return environment;
+}
+
+Result<std::string> ReadSmallFile(const std::string& path) {
+  constexpr std::size_t kBytesMax = 1 << 20;
+  FIRN_TRY_ASSIGN(const posix::Descriptor file, posix::OpenDescriptor("open", path, O_RDONLY));
+  std::string text;
+  std::array<char, 4096> buffer{};
+  while (text.size() <= kBytesMax) {
+    const ssize_t count =
+        posix::RetryOnEintr([&] { return ::read(file.get(), buffer.data(), buffer.size()); });
+    if (count <= 0) {
+      return count == 0 ? Result<std::string>(text) : posix::SystemError("read", path, errno);
+    }
+    text.append(buffer.data(), static_cast<std::size_t>(count));
+  }
+  return Error{ErrorCode::kInvalidArgument, path + ": larger than 1 MiB"};
+}
+
+Result<IniFile> ParseIni(std::string_view text) {
+  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+  if (text.find('\0') != text.npos) {
+    return Error{ErrorCode::kInvalidArgument, "not UTF-8 text: save it as UTF-8"};
+  }
+  text.remove_prefix(text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
+  IniParser parser;
+  for (std::size_t number = 1; !text.empty(); ++number) {
+    const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+    if (!parser.Parse(line)) {
+      return Error{
+          ErrorCode::kInvalidArgument,
+          "line " + std::to_string(number) + ": expected [PROFILE], or NAME = VALUE below one"};
+    }
+    text.remove_prefix(line.size());
+    text.remove_prefix(text.starts_with("\r\n") ? 2 : std::min<std::size_t>(1, text.size()));
+  }
+  return parser.TakeFile();
+}
+
+Result<IniFile> Profile::Read(std::string_view variable, const std::string& usual_path) {
+  const std::string named = Variable(variable);
+  const std::string path = ExpandHome(named.empty() ? usual_path : named);
+  files_.append(files_.empty() ? "" : " or ").append(path);
+  const Result<std::string> text = path.starts_with("~/") ? std::string() : ReadSmallFile(path);
+  if (!text) {
+    // A service often may not enter its home directory, and needs nothing from it.
+    const ErrorCode code = text.error().code;
+    const bool is_optional =
+        code == ErrorCode::kNotFound || (named.empty() && code != ErrorCode::kNoSpace);
+    return is_optional ? Result<IniFile>(IniFile()) : text.error();
+  }
+  Result<IniFile> file = ParseIni(*text);
+  if (!file) {
+    return Error{file.error().code, path + ": " + file.error().context};
+  }
+  return file;
+}
+
+Result<Profile> Profile::Load(const Environment& environment, const std::string& name) {
+  Profile profile;
+  profile.environment_ = environment;
+  profile.name_ = FirstNonEmpty(
+      {name, profile.Variable("AWS_PROFILE"), profile.Variable("AWS_DEFAULT_PROFILE"), "default"});
+  FIRN_TRY_ASSIGN(IniFile secrets,
+                  profile.Read("AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials"));
+  FIRN_TRY_ASSIGN(IniFile config, profile.Read("AWS_CONFIG_FILE", "~/.aws/config"));
+  const std::string title = "profile " + profile.name_;
+  const bool is_default = profile.name_ == "default";
+  if (!is_default && !secrets.contains(profile.name_) && !config.contains(title)) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "no profile \"" + Printable(profile.name_) + "\" in " + profile.files_};
+  }
+  profile.keys_ = std::move(secrets[profile.name_]);  // A merge keeps existing keys.
+  profile.keys_.merge(config[title]);
+  if (is_default) {
+    profile.keys_.merge(config["default"]);
+  }
+  profile.services_ = std::move(config["services " + profile.Key("services")]);
+  return profile;
+}
+
+// A variable that is filled from a file often ends with a newline.
+std::string Profile::Variable(std::string_view name) const {
+  return std::string(Trimmed(ValueOf(environment_, name)));
+}
+
+std::string Profile::Setting(std::string_view name) const {
+  return FirstNonEmpty({Variable(AwsVariableOf(name)), Key(name)});
+}
+
+std::string Profile::Endpoint(std::string_view service) const {
+  if (LowerCase(Setting("ignore_configured_endpoint_urls")) == "true") {
+    return {};
+  }
+  const std::string name(service);
+  return FirstNonEmpty({Variable(AwsVariableOf("endpoint_url_" + name)),
+                        Variable("AWS_ENDPOINT_URL"), ValueOf(services_, name + ".endpoint_url"),
+                        Key(name + ".endpoint_url"), Key("endpoint_url")});
+}
+
+std::string Profile::ExpandHome(const std::string& path) const {
+  const std::string home = Variable("HOME");
+  return path.starts_with("~/") && !home.empty() ? home + path.substr(1) : path;
+}
+
+}  // namespace firn::s3

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the URL, the options, the variables and the profile say about a bucket, in that order.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "archive/s3/http_client.h"
+#include "archive/s3/profile.h"
+#include "archive/s3/store_url.h"
+#include "firn/result.h"
+#include "firn/s3.h"
+
+namespace firn::s3 {
+
+// S3's limits for an upload.
+inline constexpr std::uint64_t kPartBytesMin = std::uint64_t{5} << 20;
+inline constexpr std::uint64_t kPartBytesMax = std::uint64_t{5} << 30;
+inline constexpr std::uint64_t kPartsMax = 10'000;
+
+struct Settings {
+  BucketUrl url{};
+  S3Options options{};  // With the endpoint, region and profile that apply. No endpoint means AWS.
+  Environment environment{};
+  HttpOptions http{};
+  std::string sts_endpoint{};  // Empty if the bucket is not at AWS and none is configured.
+  bool is_virtual_host = false;
+  bool is_anonymous = false;
+  bool sends_checksums = true;
+
+  // The URL below which the bucket's objects are, without a final slash.
+  std::string BucketAddress(std::string_view region) const;
+};
+
+Result<Settings> ResolveSettings(BucketUrl url, const S3Options& options, Environment environment);
+
+// A region becomes part of a host name and of a signature.
+bool IsRegion(std::string_view name);
+
+}  // namespace firn::s3

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/s3/store_url.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/check.h"
+#include "base/list_items.h"
+
+namespace firn::s3 {
+namespace {
+
+Error BadUrl(std::string_view cause) {
+  return {ErrorCode::kInvalidArgument, "invalid URL of an object store: " + std::string(cause)};
+}
+
+Result<StringMap> ParseUrlParameters(std::string_view query) {
+  constexpr std::array kNames = {"addressing", "anonymous", "endpoint", "profile", "region"};
+  StringMap parameters;
+  for (const std::string& item : ListItems(query, '&')) {
+    const std::string name = item.substr(0, item.find('='));
+    if (std::ranges::find(kNames, name) == kNames.end()) {
+      return BadUrl("unknown parameter: use endpoint, region, profile, addressing or anonymous");
+    }
+    const auto value = PercentDecoded(item.substr(std::min(item.size(), name.size() + 1)));
+    if (!value || value->empty() || !parameters.emplace(name, *value).second) {
+      return BadUrl("give the parameter " + name + " one value, and write % as %25");
+    }
+  }
+  return parameters;
+}
+
+Result<StoreUrl> ParseBucketUrl(std::string_view rest) {
+  std::string_view path = rest.substr(0, rest.find('?'));
+  BucketUrl url{.bucket = std::string(path.substr(0, path.find('/')))};
+  if (!IsWord(url.bucket, "-_.") || !IsWord(url.bucket.substr(0, 1), "")) {
+    return BadUrl(
+        "expected s3://BUCKET/PREFIX. Name a server with ?endpoint=URL, and keep credentials in "
+        "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+  }
+  FIRN_TRY_ASSIGN(url.parameters,
+                  ParseUrlParameters(rest.substr(std::min(rest.size(), path.size() + 1))));
+  path = path.substr(0, path.find_last_not_of('/') + 1);
+  const std::string folders = std::string(path.substr(url.bucket.size())) + "/";
+  const auto has = [&](std::string_view part) { return folders.find(part) != folders.npos; };
+  const auto is_control = [](unsigned char c) { return c < ' '; };
+  if (has("//") || has("/./") || has("/../") || std::ranges::any_of(folders, is_control)) {
+    return BadUrl(R"(the prefix has a control character, or a part that is empty, "." or "..")");
+  }
+  url.prefix = folders.substr(1);
+  return StoreUrl(std::move(url));
+}
+
+Result<StoreUrl> ParseFileUrl(std::string_view rest) {
+  constexpr std::string_view kThisHost = "localhost";
+  std::optional<std::string> path =
+      PercentDecoded(rest.substr(rest.starts_with(kThisHost) ? kThisHost.size() : 0));
+  if (!path || !path->starts_with('/')) {
+    return BadUrl("expected file:///DIRECTORY, with three slashes, or a plain path");
+  }
+  return StoreUrl(*std::move(path));
+}
+
+}  // namespace
+
+std::string BucketUrl::Describe() const {
+  std::string text = "s3://" + bucket + "/" + prefix;
+  text.pop_back();
+  return text;
+}
+
+Result<StoreUrl> ParseStoreUrl(std::string_view url) {
+  // A misspelled URL must not become a local directory that is mistaken for a bucket.
+  const std::string_view trimmed = Trimmed(url);
+  const std::string scheme = LowerCase(trimmed.substr(0, trimmed.find(':')));
+  const std::string_view rest = trimmed.substr(scheme.size());
+  if (rest.starts_with("://") && scheme == "s3") {
+    return ParseBucketUrl(rest.substr(3));
+  }
+  if (rest.starts_with("://") && scheme == "file") {
+    return ParseFileUrl(rest.substr(3));
+  }
+  const bool has_scheme = rest.starts_with("://") && scheme.find('/') == scheme.npos;
+  const bool lacks_slashes = !rest.empty() && (scheme == "s3" || scheme == "file");
+  if (trimmed.empty() || has_scheme || lacks_slashes || scheme.starts_with("s3//")) {
+    return BadUrl("expected s3://BUCKET/PREFIX, file:///DIRECTORY or a path");
+  }
+  return StoreUrl(std::string(url));
+}
+
+}  // namespace firn::s3
