@@ -13,6 +13,7 @@ target_link_libraries(firn_golden PRIVATE firn_build_flags PUBLIC GTest::gtest)
 
 add_subdirectory(compat)
 add_subdirectory(engine)
+add_subdirectory(readers)
 if(FIRN_SERVER)
   add_subdirectory(smoke)
   add_subdirectory(access)

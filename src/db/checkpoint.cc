@@ -17,6 +17,10 @@ namespace firn {
 // and must never be linked. The returned version pins its files.
 Result<std::shared_ptr<const Version>> Engine::FlushForCopy() {
   FIRN_TRY(CheckOpen());
+  if (follower_ != nullptr) {
+    return Error{ErrorCode::kReadOnly,
+                 "a reader cannot make checkpoints or backups: make them in the writer's process"};
+  }
   // Entries applied without a write, such as membership changes, must also reach the manifest.
   FIRN_TRY_ASSIGN(const std::uint64_t applied, writes_.LastAppliedIndex());
   if (const auto view = CurrentViewReference(); !view->active->empty() ||

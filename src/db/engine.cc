@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/epoch.h"
+#include "db/follower.h"
 #include "db/option_table.h"
 #include "db/shared_resources.h"
 #include "db/snapshot_handle.h"
@@ -101,11 +102,12 @@ Result<void> Engine::Start(Recovered recovered) {
     snapshots_.SetRetention(std::move(retention));
   }
   if (observer() != nullptr) {
-    FIRN_TRY(observer()->OnStart({.tree = tree_.flushed(),
-                                  .last_sequence = recovered.last_sequence,
-                                  .flush_soon = [this] { return FlushSoon(); },
-                                  .confirmed_now = [this] { return tree_.ConfirmedNow(); },
-                                  .report = [this](const Event& event) { events_.Report(event); }}));
+    FIRN_TRY(
+        observer()->OnStart({.tree = tree_.flushed(),
+                             .last_sequence = recovered.last_sequence,
+                             .flush_soon = [this] { return FlushSoon(); },
+                             .confirmed_now = [this] { return tree_.ConfirmedNow(); },
+                             .report = [this](const Event& event) { events_.Report(event); }}));
   }
   is_open_.store(true, std::memory_order_relaxed);
   if (read_only) {
@@ -120,6 +122,17 @@ Result<void> Engine::Start(Recovered recovered) {
     return stored;
   }
   return setup_.environment.scrub ? SetScrub(*setup_.environment.scrub) : Result<void>();
+}
+
+Result<void> Engine::StartFollowing(std::unique_ptr<FollowSource> source,
+                                    std::chrono::milliseconds poll_interval) {
+  follower_ = std::make_unique<Follower>(
+      setup_, tree_, Follower::Dependencies{snapshots_, *memory_, keyspaces_}, std::move(source));
+  writes_.Start(nullptr, {}, 1);
+  background_error_.Stop({ErrorCode::kReadOnly, "this is a reader: write in the writer's process"});
+  is_open_.store(true, std::memory_order_relaxed);
+  keyspaces_.Load();
+  return follower_->Start(poll_interval);
 }
 
 // Flushes the rows of the change log that the next replay could not rebuild.
@@ -294,6 +307,9 @@ Result<void> Engine::Close() {
   }
   if (timer_) {
     setup_.scheduler().Cancel(*timer_);
+  }
+  if (follower_ != nullptr) {
+    follower_->Stop();
   }
   scrubber_.Stop();
   if (observer() != nullptr) {

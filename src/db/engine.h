@@ -6,6 +6,7 @@
 //   WritePath         commits writes to the log and the active memtable
 //   Flusher           writes frozen memtables to level 0
 //   Compactor         compacts tables into deeper levels
+//   Follower          in a reader, replaces those three and tracks another process's writes
 //   Scrubber          rereads the files to find damage
 //   Tree              holds the visible memtables and tables; flushes and compactions change it
 //   MemoryBudget      divides memory among memtables, cache and compactions
@@ -58,6 +59,9 @@
 
 namespace firn {
 
+class Follower;
+class FollowSource;
+
 // The result of a point read, with its trace.
 struct TracedRead {
   std::optional<std::string> value;
@@ -87,6 +91,11 @@ class Engine : public std::enable_shared_from_this<Engine> {
   static std::shared_ptr<Engine> Create(EngineSetup setup, std::unique_ptr<MemoryBudget> memory,
                                         Tree::Start tree);
   Result<void> Start(Recovered recovered);
+  // Instead of Start, makes an empty engine a reader (open_reader.h).
+  Result<void> StartFollowing(std::unique_ptr<FollowSource> source,
+                              std::chrono::milliseconds poll_interval);
+  // Null unless this is a reader.
+  Follower* follower() const { return follower_.get(); }
 
   Result<void> Close();
   bool IsOpen() const { return is_open_.load(std::memory_order_relaxed) && !is_inherited(); }
@@ -216,7 +225,9 @@ class Engine : public std::enable_shared_from_this<Engine> {
     return write_counters_.writes.load(std::memory_order_relaxed);
   }
   // The latest visible sequence.
-  SequenceNumber LatestSequence() const { return snapshots_.latest(); }
+  SequenceNumber LatestSequence() const {
+    return follower_ == nullptr ? snapshots_.latest() : tree_.ReadableSequence();
+  }
   // Whether background work hit a full disk and has not succeeded since.
   bool lacks_space() const { return background_error_.no_space().has_value(); }
   // Whether only the reserve is left. The owner of an external log should accept only deletes.
@@ -269,6 +280,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
 
   // The read path (read_path.cc).
   Result<void> CheckReadable(const Snapshot* snapshot) const;
+  // Returns the View to read, and sets `sequence`.
+  ViewHold HoldForRead(const Snapshot* snapshot, SequenceNumber& sequence) const;
   Result<Found> Find(std::string_view key, const ReadOptions& options, ReadContext& read_context,
                      ReadTrace& trace) const;
   // Resolves the newest version to a value, or nullopt if it is deleted or expired.
@@ -303,6 +316,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::atomic<bool> is_silent_{false};
   bool may_shrink_log_ = true;
   HealthReporter health_;
+  std::unique_ptr<Follower> follower_;
 };
 
 }  // namespace firn

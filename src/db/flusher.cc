@@ -62,8 +62,6 @@ void Flusher::WritePending() {
   }
 }
 
-// Uses Peek, because Get may still return the View from before the freeze, which may have no frozen
-// memtable.
 bool Flusher::IsOldest(std::uint64_t ticket) const {
   const EpochGuard guard;
   return tree_.view().Peek()->frozen_newest_first.back().ticket == ticket;

@@ -89,6 +89,10 @@ Error DroppedKeyspace(const internal::Keyspace& keyspace) {
 }
 
 void Keyspaces::Load() {
+  if (engine_.follower() != nullptr) {  // The writer may create one at any time.
+    exist_.store(true, std::memory_order_release);
+    return;
+  }
   engine_.OpenTablesAt(kKeyspaceMark);
   ScanOptions options;
   options.prefix = kKeyspaceMark;
@@ -198,6 +202,20 @@ Result<void> Keyspaces::Drop(std::string_view name) {
   }
   if (opened != opened_.end()) {
     opened_.erase(opened);
+  }
+  return {};
+}
+
+Result<void> Keyspaces::NoteDropped() {
+  MutexLock lock(mutex_);
+  for (auto entry = opened_.begin(); entry != opened_.end();) {
+    FIRN_TRY_ASSIGN(const std::optional<Row> row, ReadRow(engine_, entry->first));
+    if (row && row->number == entry->second->number) {
+      ++entry;
+    } else {
+      entry->second->is_dropped.store(true, std::memory_order_seq_cst);
+      entry = opened_.erase(entry);
+    }
   }
   return {};
 }

@@ -36,6 +36,8 @@ class Keyspaces {
   Result<void> SetOptions(std::string_view name, const KeyspaceOptions& options);
   // Deletes the keyspace and its keys, or fails with kNotFound. Its handles then return kNotFound.
   Result<void> Drop(std::string_view name);
+  // For a reader: makes the handles of keyspaces that the writer has dropped return kNotFound.
+  Result<void> NoteDropped();
   // Whether the tree may contain keyspace rows. Call Load once at open, before creating any
   // handle.
   const std::atomic<bool>& exist() const { return exist_; }

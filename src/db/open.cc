@@ -463,8 +463,9 @@ class Opener {
 
 }  // namespace
 
-std::shared_ptr<Engine> MakeClosedEngine(Environment environment) {
-  return Opener(std::move(environment), "", {}).MakeClosed();
+std::shared_ptr<Engine> MakeClosedEngine(Environment environment, const std::string& directory,
+                                         const Options& options) {
+  return Opener(std::move(environment), directory, options).MakeClosed();
 }
 
 Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std::string& directory,

@@ -15,12 +15,14 @@
 #pragma once
 
 #include <memory>
+#include <string>
 
 #include "db/engine.h"
 
 namespace firn {
 
-// An engine that never starts: it has no files or threads, and fails every call with kClosed.
-std::shared_ptr<Engine> MakeClosedEngine(Environment environment);
+// An empty engine that has touched no file, and fails every call with kClosed.
+std::shared_ptr<Engine> MakeClosedEngine(Environment environment, const std::string& directory = "",
+                                         const Options& options = {});
 
 }  // namespace firn

@@ -42,10 +42,6 @@ internal::Pin PinOf(ReadContext& read_context) {
           }};
 }
 
-SequenceNumber ReadSequence(const Snapshot* snapshot, const SnapshotList& snapshots) {
-  return snapshot != nullptr ? snapshot->handle().sequence() : snapshots.latest();
-}
-
 }  // namespace
 
 Result<void> Engine::CheckReadable(const Snapshot* snapshot) const {
@@ -55,17 +51,32 @@ Result<void> Engine::CheckReadable(const Snapshot* snapshot) const {
   return CheckOpen();
 }
 
+// Takes the sequence before the View, so that the View has every write up to it. The View may
+// already lack versions for that sequence, but is complete at its own (docs/invariants.md I-E2).
+ViewHold Engine::HoldForRead(const Snapshot* snapshot, SequenceNumber& sequence) const {
+  sequence = snapshot != nullptr ? snapshot->handle().sequence() : snapshots_.latest();
+  if (snapshot != nullptr && snapshot->handle().view() != nullptr) {
+    return {.lock = nullptr, .view = snapshot->handle().view()};
+  }
+  ViewHold hold = tree_.view().Hold();
+  if (snapshot == nullptr) {
+    sequence = std::max(sequence, hold.view->oldest_readable);
+  }
+  return hold;
+}
+
 Result<Found> Engine::Find(std::string_view key, const ReadOptions& options,
                            ReadContext& read_context, ReadTrace& trace) const {
   read_context.SetFillCache(options.fill_cache);
-  // Compactions may drop versions that the latest sequence does not see (docs/invariants.md I-E2).
-  // Retry if the View may already lack versions for the chosen sequence.
-  SequenceNumber sequence;
-  const View* view = nullptr;
-  do {
-    sequence = ReadSequence(options.snapshot, snapshots_);
-    view = tree_.view().Peek();
-  } while (options.snapshot == nullptr && sequence < view->oldest_readable);
+  // Like HoldForRead, under the caller's epoch.
+  SequenceNumber sequence = snapshots_.latest();
+  const View* view = tree_.view().Peek();
+  sequence = std::max(sequence, view->oldest_readable);
+  if (options.snapshot != nullptr) {
+    const internal::SnapshotHandle& snapshot = options.snapshot->handle();
+    sequence = snapshot.sequence();
+    view = snapshot.view() != nullptr ? snapshot.view().get() : view;
+  }
   read_context.SetOwner(view);
   const Lookup lookup(key, sequence);
   Result<Found> found = FindNewest(*view, lookup, read_context, trace);
@@ -169,8 +180,8 @@ Result<std::vector<std::optional<std::string>>> Engine::MultiGet(
     std::span<const std::string_view> keys, const ReadOptions& options) const {
   FIRN_TRY(CheckReadable(options.snapshot));
   // One reference serves all keys, since a disk read would leave the epoch anyway.
-  const ViewHold hold = tree_.view().Hold();
-  const SequenceNumber sequence = ReadSequence(options.snapshot, snapshots_);  // After the View.
+  SequenceNumber sequence;
+  const ViewHold hold = HoldForRead(options.snapshot, sequence);
   return MultiGetCall(*this, *hold.view, options.fill_cache).Run(keys, {&sequence, 1});
 }
 
@@ -217,10 +228,12 @@ std::unique_ptr<internal::DatabaseIterator> Engine::NewSequencedIterator(
   if (usable) {
     usable = CheckReadable(options.snapshot);
   }
-  // Take the View before the sequence, so that the sequence is at least its oldest_readable.
-  const SequenceNumber complete = snapshots_.latest();
-  ViewHold hold = tree_.view().Hold();
-  const SequenceNumber sequence = ReadSequence(options.snapshot, snapshots_);
+  const Snapshot* const snapshot = usable ? options.snapshot : nullptr;
+  const SequenceNumber latest = snapshots_.latest();
+  SequenceNumber sequence;
+  ViewHold hold = HoldForRead(snapshot, sequence);
+  // A reader's snapshot has a View that lacks later writes.
+  const SequenceNumber complete = snapshot != nullptr && follower_ == nullptr ? latest : sequence;
   if (view != nullptr) {
     hold.view = std::move(view);
   }

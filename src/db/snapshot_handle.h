@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Implements firn::Snapshot. Like an iterator, it shares ownership of its data and the directory
-// lock, so it may outlive its Database without the files changing.
+// lock, so it may outlive its Database without the files changing. A reader's snapshot also keeps
+// its View, because the writer's compactions do not know of it.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 
+#include "base/fork.h"
 #include "db/engine.h"
 
 namespace firn::internal {
@@ -17,18 +20,24 @@ class SnapshotHandle {
       : engine_(std::move(engine)),
         lock_(engine_->tree().view().Hold().lock),
         list_(list),
-        sequence_(taken) {}
-  ~SnapshotHandle() { list_.Release(sequence_); }
+        taken_(taken),
+        view_(engine_->follower() != nullptr ? engine_->CurrentViewReference() : nullptr),
+        sequence_(*view_ != nullptr ? std::max(taken, (*view_)->oldest_readable) : taken) {}
+  ~SnapshotHandle() { list_.Release(taken_); }
   SnapshotHandle(const SnapshotHandle&) = delete;
   SnapshotHandle& operator=(const SnapshotHandle&) = delete;
 
   SequenceNumber sequence() const { return sequence_; }
+  // Null unless the engine is a reader.
+  const std::shared_ptr<const View>& view() const { return *view_; }
   const Engine* engine() const { return engine_.get(); }
 
  private:
   const std::shared_ptr<const Engine> engine_;
   const std::shared_ptr<const FileLock> lock_;
   SnapshotList& list_;
+  const SequenceNumber taken_;
+  const ForkSafe<std::shared_ptr<const View>> view_;
   const SequenceNumber sequence_;
 };
 

@@ -24,7 +24,8 @@ class internal::OpenTransaction {
 
   // The View changes with other writes, but the snapshot fixes what is visible.
   std::shared_ptr<const View> ViewWithOwnWrites() const {
-    std::shared_ptr<const View> view = engine->CurrentViewReference();
+    const std::shared_ptr<const View>& pinned = snapshot.handle().view();
+    std::shared_ptr<const View> view = pinned != nullptr ? pinned : engine->CurrentViewReference();
     return own_writes == nullptr ? view : WithOwnWrites(*view, own_writes, last_own);
   }
 

@@ -115,7 +115,9 @@ Result<bool> Tree::Install(const TreeChange& change) {
     tables_->DeleteLater(unused);
   }
   Result<bool> installed = true;
-  if (Result<void> logged = versions_->Log(edit); logged) {
+  // Readers in other processes must not see a bulk load that may yet be rolled back.
+  if (Result<void> logged = change.ingested_at ? versions_->Append(edit) : versions_->Log(edit);
+      logged) {
     HandOver(std::move(opened), *versions_->version());
     installed = Publish(change, edit, *before);
   } else {
@@ -158,6 +160,9 @@ Result<bool> Tree::Publish(const TreeChange& change, const VersionEdit& edit,
       return std::move(logged).error();
     }
     return false;
+  } else if (Result<void> announced = versions_->Announce(); !announced) {
+    uses_.background_error.Stop(announced.error());
+    return std::move(announced).error();
   }
   MarkRemoved(before, edit);
   if (setup_.environment.after_change) {
@@ -165,6 +170,30 @@ Result<bool> Tree::Publish(const TreeChange& change, const VersionEdit& edit,
   }
   uses_.after_install(change);
   return true;
+}
+
+Result<std::shared_ptr<const Version>> Tree::VersionAfter(VersionEdit edit) {
+  for (const VersionEdit::Added& added : edit.added) {
+    NoteLostBlocks(added.table);
+  }
+  return version()->Apply(std::move(edit), tables_);
+}
+
+void Tree::Replace(std::shared_ptr<const Version> version, std::vector<FrozenMemtable> frozen,
+                   std::shared_ptr<Memtable> active, SequenceNumber sequence) {
+  view_->Change([&](View& view) {
+    view.version = std::move(version);
+    view.frozen_newest_first = std::move(frozen);
+    view.active = std::move(active);
+    view.oldest_readable = sequence;
+    view.skip_cache = std::make_shared<TombstoneSkipCache>();  // There may have been a bulk load.
+  });
+}
+
+SequenceNumber Tree::ReadableSequence() const {
+  const SequenceNumber latest = uses_.snapshots.latest();
+  const EpochGuard guard;
+  return std::max(latest, view_->Peek()->oldest_readable);
 }
 
 void Tree::NoteLostBlocks(const TableMeta& table) {

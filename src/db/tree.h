@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/mutex.h"
 #include "base/strong_id.h"
@@ -67,6 +68,14 @@ class Tree {
   // read-only and keeps all files. Returns false if a bulk load was rolled back; the caller then
   // owns the new tables again.
   Result<bool> Install(const TreeChange& change);
+
+  // For a Follower, which changes no file. Returns the current version after `edit`.
+  Result<std::shared_ptr<const Version>> VersionAfter(VersionEdit edit);
+  // Publishes a View that is complete up to `sequence`, and cannot be read below it.
+  void Replace(std::shared_ptr<const Version> version, std::vector<FrozenMemtable> frozen,
+               std::shared_ptr<Memtable> active, SequenceNumber sequence);
+  // The sequence at which a read would start now.
+  SequenceNumber ReadableSequence() const;
 
   // Deletes removed tables that have no readers. A failure only wastes space, and is retried with
   // backoff.

@@ -76,6 +76,9 @@ Result<std::uint64_t> Engine::Verify() const {
 Result<void> Engine::CheckInvariants() const {
   const std::shared_ptr<const View> view = CurrentViewReference();
   FIRN_TRY(view->version->CheckInvariants());
+  if (follower_ != nullptr) {  // The writer may have deleted its tables.
+    return {};
+  }
   FIRN_TRY_ASSIGN(DirectoryListing listing, ListDirectory(setup_.files(), setup_.directory));
   std::ranges::sort(listing.tables);
   for (const auto& table : view->version->AllFiles()) {

@@ -64,8 +64,18 @@ ViewHold CurrentView::Hold() const {
             .view = std::static_pointer_cast<const View>(Peek()->shared_from_this())};
   }
   Stripe& stripe = stripes_[internal::ThreadStripe() % kStripes];
-  MutexLock lock(stripe.mutex);
-  return stripe.hold;
+  ViewHold hold;
+  {
+    MutexLock lock(stripe.mutex);
+    hold = stripe.hold;
+  }
+  // A change is under way, and an earlier read may have seen its View.
+  if (hold.view.get() != Peek()) [[unlikely]] {
+    const std::shared_ptr<const View> outdated = std::move(hold.view);  // Outlives the guard.
+    const EpochGuard guard;
+    hold.view = std::static_pointer_cast<const View>(Peek()->shared_from_this());
+  }
+  return hold;
 }
 
 void CurrentView::PublishToStripes(const std::shared_ptr<const View>& view) {

@@ -50,7 +50,7 @@ struct View final : ReadOwner {
   std::vector<FrozenMemtable> frozen_newest_first;
   std::shared_ptr<const Version> version;
   // Versions hidden from readers at or above this sequence may be gone. A reader without a snapshot
-  // that chose an older sequence chooses again (docs/invariants.md I-E2).
+  // that chose an older sequence takes this one (docs/invariants.md I-E2).
   SequenceNumber oldest_readable;
   std::shared_ptr<const UnrecoveredWrites> unrecovered_writes;  // Usually null.
   // Shared by all Views between two bulk loads.
@@ -88,8 +88,8 @@ class CurrentView {
 
   // Returns the current View, valid while the caller holds its epoch guard.
   const View* Peek() const { return current_.load(std::memory_order_acquire); }
-  // Return owning references. During Change they may return the previous View. A forked child gets
-  // the View from the time of the fork, without the lock.
+  // Return owning references. A forked child gets the View from the time of the fork, without the
+  // lock.
   std::shared_ptr<const View> Get() const { return Hold().view; }
   ViewHold Hold() const;
 

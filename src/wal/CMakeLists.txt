@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(wal
-  SOURCES log.cc log_format.cc log_replay.cc log_salvage.cc operations.cc segment_pool.cc
-    segment_reader.cc wal_file_name.cc write_batch.cc
+  SOURCES log.cc log_format.cc log_replay.cc log_salvage.cc log_tail.cc operations.cc
+    segment_pool.cc segment_reader.cc wal_file_name.cc write_batch.cc
   USES format env base)
 if(FIRN_TESTS)
   firn_test(wal_test SHARDS 2

@@ -132,6 +132,9 @@ class ScriptRunner {
     engine_.files().SetHook(hook_);
   }
 
+  // Makes the script keep its files across kills.
+  void ExpectReaders() { has_readers_ = true; }
+
   // Script steps. All but Open do nothing while the database is not open.
   void Open() {
     if (Note(engine_.Open(options_)) && write_failed_) {
@@ -232,7 +235,7 @@ class ScriptRunner {
   }
   void KillAndReopen() {
     if (is_open()) {
-      engine_.CrashByKill();
+      has_readers_ ? engine_.CrashInPlace() : engine_.CrashByKill();
       engine_.files().SetHook(hook_);
       Open();
     }
@@ -301,6 +304,7 @@ class ScriptRunner {
   History history_;
   std::vector<Error> errors_;
   bool write_failed_ = false;
+  bool has_readers_ = false;
   std::string wrong_;
 };
 

@@ -89,6 +89,16 @@ class TestEngine {
 
   // Simulates a kill. Unsynced data survives in the page cache.
   void CrashByKill() { Replace(memory_->CloneAfterKill()); }
+  // Like CrashByKill, but keeps the files, for other processes that have them open.
+  void CrashInPlace() {
+    files_->SetHook(nullptr);
+    for (std::size_t kind = 0; kind < kOperationKinds; ++kind) {
+      files_->Plant({.kind = static_cast<OperationKind>(kind), .for_ever = true});
+    }
+    engine_.reset();
+    scheduler_->RunUntilIdle();
+    Replace(memory_);
+  }
   // Simulates power loss. `survival_percent` percent of the unsynced data survives.
   void CrashByPowerLoss(Random& random, std::optional<unsigned> survival_percent = std::nullopt) {
     Replace(memory_->CloneAfterPowerLoss(random, survival_percent));
@@ -148,6 +158,7 @@ class TestEngine {
   Engine& engine() { return *engine_; }
   SteppedScheduler& scheduler() { return *scheduler_; }
   MemoryFileSystem& memory() { return *memory_; }
+  const std::shared_ptr<MemoryFileSystem>& shared_memory() const { return memory_; }
   FaultyFileSystem& files() { return *files_; }
 
  private:

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/version/manifest.h"
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -83,6 +84,67 @@ std::optional<std::string_view> ReadFrame(Decoder& in, ManifestNumber number,
   return encoded_edit;
 }
 
+// `bytes` start at `offset` of the file, which is 0 or the end of a frame.
+Result<ManifestContent> ParseEdits(std::string_view bytes, ManifestNumber number,
+                                   std::uint64_t offset, std::uint64_t edits_max) {
+  Decoder in(bytes);
+  if (offset == 0) {
+    FIRN_TRY(CheckHeader(in, bytes, number));
+  }
+  ManifestContent content{.edits = {}, .valid_bytes = offset == 0 ? kHeaderBytes : offset};
+  while (content.edits.size() < edits_max) {
+    const std::optional<std::string_view> encoded_edit = ReadFrame(in, number, content.valid_bytes);
+    if (!encoded_edit) {
+      break;
+    }
+    Result<VersionEdit> edit = DecodeVersionEdit(*encoded_edit);
+    if (!edit) {
+      return Error{edit.error().code, ManifestFileName(number) + " @" +
+                                          std::to_string(content.valid_bytes) + ": " +
+                                          edit.error().context};
+    }
+    content.edits.push_back(*std::move(edit));
+    content.valid_bytes += kFrameHeaderBytes + encoded_edit->size();
+  }
+  return content;
+}
+
+struct ManifestRead {
+  std::string path;
+  ManifestPosition durable;
+  ManifestPrefix known;
+};
+
+Result<std::string> ReadFileFrom(FileSystem& files, const std::string& path, std::uint64_t offset) {
+  FIRN_TRY_ASSIGN(const std::unique_ptr<ReadableFile> file, files.OpenReadable(path));
+  FIRN_TRY_ASSIGN(const std::uint64_t size, file->Size());
+  std::string bytes(size - std::min(size, offset), '\0');
+  FIRN_TRY_ASSIGN(const std::size_t count, file->Read(offset, bytes));
+  bytes.resize(count);
+  return bytes;
+}
+
+Result<ManifestContent> ReadEdits(FileSystem& files, const ManifestRead& read,
+                                  std::uint64_t edits_max) {
+  const Result<std::string> bytes = ReadFileFrom(files, read.path, read.known.bytes);
+  if (!bytes) {
+    const bool missing = bytes.error().code == ErrorCode::kNotFound;
+    return missing ? Error{ErrorCode::kCorruption,
+                           read.path + ": file is missing, but SUPER refers to it"}
+                   : bytes.error();
+  }
+  FIRN_TRY_ASSIGN(ManifestContent content,
+                  ParseEdits(*bytes, read.durable.manifest, read.known.bytes, edits_max));
+  const std::uint64_t edits = read.known.edits + content.edits.size();
+  if (edits < read.durable.edit) {
+    return Error{ErrorCode::kCorruption, read.path + " @" + std::to_string(content.valid_bytes) +
+                                             ": damaged after " + std::to_string(edits) +
+                                             " edits, " + std::to_string(read.durable.edit) +
+                                             " were durable"};
+  }
+  return content;
+}
+
 }  // namespace
 
 std::string ManifestFileName(ManifestNumber number) {
@@ -118,40 +180,19 @@ std::string EncodeManifestFrame(ManifestNumber number, std::uint64_t offset,
 }
 
 Result<ManifestContent> ParseManifest(std::string_view bytes, ManifestNumber number) {
-  Decoder in(bytes);
-  FIRN_TRY(CheckHeader(in, bytes, number));
-  ManifestContent content{.edits = {}, .valid_bytes = kHeaderBytes};
-  while (const auto encoded_edit = ReadFrame(in, number, content.valid_bytes)) {
-    Result<VersionEdit> edit = DecodeVersionEdit(*encoded_edit);
-    if (!edit) {
-      return Error{edit.error().code, ManifestFileName(number) + " @" +
-                                          std::to_string(content.valid_bytes) + ": " +
-                                          edit.error().context};
-    }
-    content.edits.push_back(*std::move(edit));
-    content.valid_bytes += kFrameHeaderBytes + encoded_edit->size();
-  }
-  return content;
+  return ParseEdits(bytes, number, 0, UINT64_MAX);
 }
 
 Result<ManifestContent> ReadManifest(FileSystem& files, const std::string& directory,
                                      ManifestPosition durable) {
-  const std::string path = JoinPath(directory, ManifestFileName(durable.manifest));
-  Result<std::string> bytes = ReadWholeFile(files, path);
-  if (!bytes) {
-    const bool missing = bytes.error().code == ErrorCode::kNotFound;
-    return missing
-               ? Error{ErrorCode::kCorruption, path + ": file is missing, but SUPER refers to it"}
-               : bytes.error();
-  }
-  FIRN_TRY_ASSIGN(ManifestContent content, ParseManifest(*bytes, durable.manifest));
-  if (content.edits.size() < durable.edit) {
-    return Error{ErrorCode::kCorruption, path + " @" + std::to_string(content.valid_bytes) +
-                                             ": damaged after " +
-                                             std::to_string(content.edits.size()) + " edits, " +
-                                             std::to_string(durable.edit) + " were durable"};
-  }
-  return content;
+  return ReadEdits(files, {JoinPath(directory, ManifestFileName(durable.manifest)), durable, {}},
+                   UINT64_MAX);
+}
+
+Result<ManifestContent> ReadDurableEdits(FileSystem& files, const std::string& directory,
+                                         ManifestPosition durable, ManifestPrefix known) {
+  return ReadEdits(files, {JoinPath(directory, ManifestFileName(durable.manifest)), durable, known},
+                   durable.edit - known.edits);
 }
 
 Result<std::unique_ptr<ManifestWriter>> ManifestWriter::Create(FileSystem& files,

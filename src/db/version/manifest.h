@@ -46,6 +46,15 @@ Result<ManifestContent> ParseManifest(std::string_view bytes, ManifestNumber num
 Result<ManifestContent> ReadManifest(FileSystem& files, const std::string& directory,
                                      ManifestPosition durable);
 
+// The start of a manifest, up to the end of a frame.
+struct ManifestPrefix {
+  std::uint64_t edits = 0;
+  std::uint64_t bytes = 0;
+};
+// Like ReadManifest, but returns only the edits after `known` and up to `durable`.
+Result<ManifestContent> ReadDurableEdits(FileSystem& files, const std::string& directory,
+                                         ManifestPosition durable, ManifestPrefix known);
+
 class ManifestWriter {
  public:
   // Creates the file with the encoded initial edits, and syncs it and its directory. The last edit

@@ -128,6 +128,11 @@ Result<void> VersionSet::StartManifestFrom(const VersionEdit& edit) {
 }
 
 Result<void> VersionSet::Log(const VersionEdit& edit) {
+  FIRN_TRY(Append(edit));
+  return Announce();
+}
+
+Result<void> VersionSet::Append(const VersionEdit& edit) {
   FIRN_CHECK(manifest_ != nullptr);
   if (other_manifest_) {
     FIRN_TRY(WriteSuper());
@@ -143,9 +148,13 @@ Result<void> VersionSet::Log(const VersionEdit& edit) {
     return appended;
   }
   state_ = std::move(next);
-  // The edit is now committed, because recovery applies every complete edit. SUPER only adds a
-  // minimum count. If updating it runs out of space, as it can on copy-on-write file systems, the
-  // next edit catches up.
+  return {};
+}
+
+// The edits are committed, because recovery applies every complete edit. SUPER only adds a minimum
+// count. If updating it runs out of space, as it can on copy-on-write file systems, the next edit
+// catches up.
+Result<void> VersionSet::Announce() {
   if (Result<void> written = WriteSuper();
       !written && written.error().code != ErrorCode::kNoSpace) {
     return Error{ErrorCode::kIo, written.error().context};

@@ -56,6 +56,10 @@ class VersionSet {
   // kNoSpace the edit is not committed, and a later one may succeed. Any other failure is fatal and
   // leaves the outcome unknown, so neither inputs nor outputs may be deleted.
   Result<void> Log(const VersionEdit& edit);
+  // The two halves of Log. Append commits the edit. Announce counts all edits so far in SUPER,
+  // which shows them to readers in other processes.
+  Result<void> Append(const VersionEdit& edit);
+  Result<void> Announce();
 
   // Records the end of the synced log in SUPER. Must be the last call. Fails with kIo; records
   // nothing if the disk is full.

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Implements firn::Reader, and opens its engine.
+#include "firn/reader.h"
+
+#include <array>
+#include <utility>
+
+#include "base/check.h"
+#include "db/database_handle.h"
+#include "db/directory_source.h"
+#include "db/follower.h"
+#include "db/open.h"
+#include "db/open_reader.h"
+#include "db/option_table.h"
+#include "env/posix_file_system.h"
+#include "env/thread_scheduler.h"
+
+namespace firn {
+namespace {
+
+Result<void> CheckReaderOptions(const Options& options, const ReaderOptions& reader_options) {
+  const auto invalid = [](const std::string& what) {
+    return Error{ErrorCode::kInvalidArgument, "option " + what};
+  };
+  if (options.in_memory) {
+    return invalid("in_memory does not apply to a reader, which follows a database's files");
+  }
+  if (options.error_if_exists) {
+    return invalid("error_if_exists does not apply to a reader, which needs an existing database");
+  }
+  if (options.resources != nullptr) {
+    return invalid("resources does not apply to a reader: set memory_budget_bytes instead");
+  }
+  const std::chrono::milliseconds interval = reader_options.poll_interval;
+  if (interval.count() < 0 || interval > std::chrono::hours(1)) {
+    return invalid("poll_interval is " + std::to_string(interval.count()) +
+                   " ms: it must be from 0 to an hour");
+  }
+  return CheckOptions(options);
+}
+
+}  // namespace
+
+Result<std::shared_ptr<Engine>> OpenReader(Followed followed, std::shared_ptr<Scheduler> scheduler,
+                                           Options options, const ReaderOptions& reader_options) {
+  FIRN_TRY(CheckReaderOptions(options, reader_options));
+  options.read_only = true;
+  FIRN_TRY(scheduler->Start(std::array{kPrepareLane}));
+  const std::shared_ptr<FileSystem> files = followed.source->table_files();
+  std::shared_ptr<Engine> engine =
+      MakeClosedEngine({.files = files,
+                        .scheduler = std::move(scheduler),
+                        .copies = files,
+                        .merge_operators = reader_options.merge_operators},
+                       followed.directory, options);
+  FIRN_TRY(engine->StartFollowing(std::move(followed.source), reader_options.poll_interval));
+  return engine;
+}
+
+Result<Reader> Reader::Open(const std::string& directory, const Options& options,
+                            const ReaderOptions& reader_options) {
+  FIRN_TRY(CheckReaderOptions(options, reader_options));
+  const std::string path = PosixFileSystem()->CanonicalPath(directory);
+  FIRN_TRY_ASSIGN(
+      std::shared_ptr<Engine> engine,
+      OpenReader({MakeDirectorySource(PosixFileSystem(), path), path},
+                 MakeThreadScheduler(options.background_threads), options, reader_options));
+  return Reader(std::move(engine));
+}
+
+Reader::Reader(std::shared_ptr<Engine> engine)
+    : engine_(std::move(engine)), database_(std::make_unique<internal::DatabaseHandle>(engine_)) {}
+
+Result<void> Reader::CatchUp(std::chrono::milliseconds timeout) {
+  FIRN_TRY((engine_ != nullptr ? *engine_ : internal::ClosedHandle().engine()).CheckOpen());
+  return engine_->follower()->CatchUp(timeout);
+}
+
+ReaderStatus Reader::GetStatus() const {
+  const Engine& engine = engine_ != nullptr ? *engine_ : internal::ClosedHandle().engine();
+  const Result<void> open = engine.CheckOpen();
+  return open ? engine.follower()->GetStatus() : ReaderStatus{.error = open.error()};
+}
+
+}  // namespace firn
