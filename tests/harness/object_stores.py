@@ -3,6 +3,7 @@
 telemetry. `./dev soak` installs both."""
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 
@@ -91,12 +92,22 @@ class SeaweedFs(S3Server):
             while name not in ports:
                 if (port := free_port()) not in ports.values():
                     ports[name] = port
-        return (["server", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", f"-dir={self.directory}/data",
+        self._ports = ports
+        return (["-logtostderr", "server", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", f"-dir={self.directory}/data",
                  "-master.telemetry=false", "-master.peers=none", "-master.volumeSizeLimitMB=1024",
                  "-volume.max=100", "-s3", f"-s3.config={config}", "-s3.port.iceberg=0",
                  f"-filer.localSocket={self.directory}/filer.sock",
                  f"-s3.localSocket={self.directory}/s3.sock",
                  *(f"-{name}={port}" for name, port in ports.items())], {})
+
+    def kill(self):
+        """Also removes the sockets that no flag can move out of /tmp."""
+        super().kill()
+        for name, port in self._ports.items():
+            if name.endswith(".grpc"):  # Each is named after the service's other port.
+                for number in (port, self._ports[name.removesuffix(".grpc")]):
+                    pathlib.Path(f"/tmp/seaweedfs-{name.split('.')[0]}-grpc-{number}.sock").unlink(
+                        missing_ok=True)
 
 
 S3_SERVERS = (Minio, SeaweedFs)

@@ -14,5 +14,6 @@ if(FIRN_TESTS)
     SOURCES bucket_store_test.cc conformance_test.cc credentials_test.cc settings_test.cc
       testing_http_server.cc testing_mock_s3.cc
     LINKS firn_s3 OpenSSL::SSL
+    EXTENDED BucketConformance.ListsMoreThanAPage
     CONCURRENT *Concurrent*)
 endif()

@@ -55,12 +55,17 @@ class BucketStore final : public ObjectStore {
           (asked < kBeyondAnyObject ? std::to_string(offset + asked - 1) : "");
     }
     std::optional<std::string> bytes;
+    bool is_folder = false;  // SeaweedFS returns one as an empty object with an empty ETag.
     request.accept = [&](HttpResponse& response) {
+      is_folder = response.body.empty() && ValueOf(response.headers, "etag") == R"("")";
       bytes = TakeRange(response, offset, asked);
       return bytes.has_value();
     };
     if (const Result<void> sent = client_->Send(request); !sent) {
       return Named("get", name, sent.error());
+    }
+    if (is_folder) {
+      return Named("get", name, {ErrorCode::kNotFound, "a folder, not an object"});
     }
     return length == 0 ? std::string() : *std::move(bytes);
   }
@@ -74,7 +79,9 @@ class BucketStore final : public ObjectStore {
     }
     std::string token;
     while (found.size() < limit) {
-      Result<ListPage> page = ReadPage(prefix, after, limit - found.size(), token);
+      // Later pages are full ones, so that many skipped keys do not cost a request each.
+      const std::size_t wanted = token.empty() ? limit : SIZE_MAX;
+      Result<ListPage> page = ReadPage(prefix, after, wanted, token);
       if (!page) {
         return NotMissing(Named("list", prefix, page.error()));
       }

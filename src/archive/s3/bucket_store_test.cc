@@ -160,6 +160,11 @@ TEST_F(Bucket, BelievesOnlyS3ThatAnObjectIsMissing) {
   EXPECT_TRUE(FailsWith(GetAll(*Open(), "a"), kIo, "check that the endpoint is an S3 server"));
 }
 
+TEST_F(Bucket, TakesAFolderOfSeaweedFsForNoObject) {
+  bucket_.Then({200, "", {{"ETag", R"("")"}}});
+  EXPECT_EQ(FailureOf(GetAll(*Open(), "a")), kNotFound);
+}
+
 TEST_F(Bucket, FindsItsOwnObjectAfterALostAnswer) {
   bucket_.ThenApplyAnd(kLost);
   EXPECT_EQ(FailureOf(PutBytes(*Open(), "a", "bytes", kIfAbsent)), kAlreadyExists);

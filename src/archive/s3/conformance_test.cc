@@ -38,5 +38,22 @@ std::shared_ptr<ObjectStore> OpenEmptyPrefix() {
 INSTANTIATE_TEST_SUITE_P(Bucket, ObjectStoreConformance,
                          testing::Values(StoreUnderTest{"bucket", OpenEmptyPrefix}));
 
+TEST(BucketConformance, ListsMoreThanAPage) {
+  constexpr int kThreads = 4;
+  constexpr int kObjectsEach = 260;
+  const auto store = OpenEmptyPrefix();
+  RunInThreads(kThreads, [&](int thread) {
+    for (int i = 0; i < kObjectsEach; ++i) {
+      PutBytes(*store, "log/" + std::to_string(i % 3) + "/" + std::to_string(i * kThreads + thread),
+               "")
+          .value();
+    }
+  });
+  const std::vector<std::string> names = NamesOf(ListAll(*store, "").value());
+  ASSERT_EQ(names.size(), kThreads * kObjectsEach);
+  EXPECT_EQ(NamesOf(store->List("log/", names[9], 1010).value()),
+            std::vector(names.begin() + 10, names.begin() + 1020));
+}
+
 }  // namespace
 }  // namespace firn

@@ -91,7 +91,27 @@ TEST_P(ObjectStoreConformance, TreatsAFolderAsNoObject) {
   EXPECT_EQ(GetAll(store_, "a/b").value(), "bytes");
 }
 
-TEST_P(ObjectStoreConformance, ListsInBytewiseOrder) {
+TEST_P(ObjectStoreConformance, ContinuesAListingAfterEachName) {
+  const std::vector<std::string> names = {"log/1/1", "log/1/2", "log/10/1", "log/2", "log/3/a.b"};
+  for (const std::string& name : names) {
+    PutBytes(store_, name, "").value();
+  }
+  PutBytes(store_, "log0", "").value();
+  for (const std::string prefix : {"log/", "log/1/"}) {
+    std::vector<std::string> expected;
+    std::ranges::copy_if(names, std::back_inserter(expected),
+                         [&](const std::string& name) { return name.starts_with(prefix); });
+    std::string after;
+    for (const std::string& name : expected) {
+      EXPECT_EQ(NamesOf(store_.List(prefix, after, 1).value()), std::vector{name}) << prefix;
+      after = name;
+    }
+    EXPECT_TRUE(store_.List(prefix, after, 1).value().empty()) << prefix;
+  }
+}
+
+// The folder "a" sorts as "a/": after "a", "a-b" and "a.b".
+TEST_P(ObjectStoreConformance, SortsFoldersAmongNamesThatStartAlike) {
   const std::vector<std::string> names = {"A",     "a-b",   "a.b/c", "a/0", "a/b-c",
                                           "a/b/c", "a/b/d", "a0",    "a_b", "b/a"};
   for (const std::string& name : names) {
