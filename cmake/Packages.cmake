@@ -29,7 +29,7 @@ endfunction()
 firn_package_documents(service firn libxxhash-dev libcli11-dev nlohmann-json3-dev
   libtomlplusplus-dev libasio-dev node-llhttp)
 firn_package_documents(library ${library_package} libxxhash-dev)
-firn_package_documents(s3 ${s3_package} nlohmann-json3-dev)
+firn_package_documents(s3 ${s3_package} libxxhash-dev nlohmann-json3-dev)
 firn_package_documents(development libfirn-dev libxxhash-dev nlohmann-json3-dev)
 if(TARGET firn_leveldb)
   firn_package_documents(leveldb firn-leveldb libxxhash-dev libleveldb-dev)

@@ -55,6 +55,8 @@ class Installed(unittest.TestCase):
         run("cmake", "--build", build)
         self.check(build / "consumer")
         self.check(build / "consumer_shared")
+        for name in ("bucket", "bucket_shared"):
+            self.assertEqual(run(build / name), "s3://bucket/app\n")
 
     def test_shared_library_needs_no_codec_packages(self):
         nothing = {"PKG_CONFIG_LIBDIR": str(self.root)}

@@ -15,13 +15,13 @@ from shared_object import defined, dynamic, exported, run, words_of_headers
 
 SOURCE = pathlib.Path(sys.argv[1])
 ARGUMENTS = sys.argv[2:]
-SERVER_PACKAGES = ("CLI11", "nlohmann_json", "GTest", "Protobuf", "gRPC")
+SERVER_PACKAGES = ("CLI11", "GTest", "Protobuf", "gRPC")
 # The shared library's allowed dependencies. xxHash is compiled in.
 MAY_NEED = r"lib(lz4|zstd|stdc\+\+|m|gcc_s|c)\.so\.\d+|ld-linux-[\w-]+\.so\.\d+"
 INSTALLED = r"""include/firn/\w+\.h
-|lib/libfirn\.(a|so|so\.\d+\.\d+|so\.\d+\.\d+\.\d+)
-|lib/cmake/Firn/Firn(Config|ConfigVersion|Targets|Targets-\w+)\.cmake
-|lib/pkgconfig/firn\.pc"""
+|lib/libfirn(_s3)?\.(a|so|so\.\d+\.\d+|so\.\d+\.\d+\.\d+)
+|lib/cmake/Firn/Firn(Config|ConfigVersion|(S3)?Targets(-\w+)?)\.cmake
+|lib/pkgconfig/firn(-s3)?\.pc"""
 
 
 class LibraryOnly(unittest.TestCase):
@@ -92,6 +92,23 @@ class LibraryOnly(unittest.TestCase):
                     SOURCE / "tests/install/consumer/main.cc", self.archive, "-llz4", "-lzstd",
                     "-o", program)
                 self.assertEqual(run(program, f"{program}.db"), "user:1=Alice\n")
+
+    def test_library_for_buckets_exports_only_its_api_and_links_statically(self):
+        names = exported(self.prefix / "lib/libfirn_s3.so")
+        self.assertEqual([name for name in names
+                          if not name.startswith(("firn::OpenObjectStore(", "firn_"))], [])
+        program = self.prefix.parent / "bucket"
+        run("clang++-19", "-std=c++20", "-I", self.prefix / "include",
+            SOURCE / "tests/install/consumer/bucket.cc", self.prefix / "lib/libfirn_s3.a",
+            self.archive, "-lcurl", "-lexpat", "-llz4", "-lzstd", "-o", program)
+        self.assertEqual(run(program), "s3://bucket/app\n")
+
+    def test_builds_without_buckets_if_their_dependencies_are_missing(self):
+        with tempfile.TemporaryDirectory() as build:
+            output = run("cmake", "-S", SOURCE, "-B", build, "-G", "Ninja", "-DFIRN_SERVER=OFF",
+                         "-DFIRN_TESTS=OFF", "-DCMAKE_DISABLE_FIND_PACKAGE_nlohmann_json=ON")
+            self.assertIn("without libfirn_s3", output)
+            self.assertNotIn("firn_s3", run("ninja", "-C", build, "-t", "targets", "all"))
 
     def test_static_library_contains_no_test_hooks(self):
         names = defined(self.archive)

@@ -48,7 +48,7 @@ def _shell(tmp_path: pathlib.Path) -> Iterator[Shell]:
 @pytest.fixture(name="installed")
 def _installed(shell: Shell) -> Shell:
     """A shell in which the libraries of FIRN_BUILD are installed."""
-    for component in ("library", "development", "leveldb"):
+    for component in ("library", "s3", "development", "leveldb"):
         shell.run(f"cmake --install {shlex.quote(os.environ['FIRN_BUILD'])} --prefix ~/.local"
                   f" --component {component}")
     shell.follow(CMAKE, "Set the search paths")
@@ -89,6 +89,11 @@ def test_recipes_print_what_their_comments_say(installed: Shell) -> None:
                            " $(pkg-config --cflags --libs firn); ./all")
     assert output and output.splitlines() == re.findall(r"// Prints: (.*)", body)
     assert not (installed.directory / "cache").exists()
+
+
+def test_own_object_store_links_the_library_for_buckets(installed: Shell) -> None:
+    save_files("object-stores.md", installed.directory)
+    assert installed.follow("object-stores.md") == "notes/1 has 6 bytes\n"
 
 
 def test_ported_rocksdb_program_prints_the_same_on_new_and_copied_data(installed: Shell) -> None:
