@@ -157,6 +157,16 @@ DirectoryStore::~DirectoryStore() {
   }
 }
 
+Result<void> DirectoryStore::CheckMounted() {
+  if (MutexLock lock(mutex_); !claimed_drafts_) {
+    return {};
+  }
+  if (const auto drafts = files_->List(drafts_); !drafts && IsAbsent(drafts.error())) {
+    return Error{ErrorCode::kIo, drafts_ + " has disappeared: mount its file system again"};
+  }
+  return {};
+}
+
 Result<void> DirectoryStore::EnsureDirectory(const std::string& path) {
   {
     MutexLock lock(mutex_);
@@ -234,6 +244,7 @@ Error DirectoryStore::PutError(std::string_view name, const Error& cause) {
 Result<void> DirectoryStore::Put(std::string_view name, const ObjectContent& content,
                                  Overwrite overwrite) {
   FIRN_TRY(CheckObjectName(*this, name));
+  FIRN_TRY(CheckMounted());
   const std::string path = JoinPath(directory_, name);
   const std::string folder = posix::ParentOf(path);
   for (const std::string& needed : {drafts_, folder}) {
@@ -268,6 +279,7 @@ Result<std::string> DirectoryStore::Get(std::string_view name, std::uint64_t off
   const std::string path = JoinPath(directory_, name);
   Result<std::string> bytes = ReadRange(*files_, path, offset, length);
   if (!bytes && (IsAbsent(bytes.error()) || files_->List(path))) {
+    FIRN_TRY(CheckMounted());
     return Error{ErrorCode::kNotFound, "get " + path + ": no such object"};
   }
   return bytes;
@@ -275,6 +287,7 @@ Result<std::string> DirectoryStore::Get(std::string_view name, std::uint64_t off
 
 Result<std::vector<ObjectInfo>> DirectoryStore::List(std::string_view prefix,
                                                      std::string_view after, std::size_t limit) {
+  FIRN_TRY(CheckMounted());
   const std::string folder(prefix.substr(0, prefix.rfind('/') + 1));
   const std::string_view name = std::string_view(folder).substr(0, folder.size() - 1);
   if (!folder.empty() && !IsObjectName(name)) {
@@ -299,7 +312,7 @@ Result<void> DirectoryStore::Delete(std::string_view name) {
   if (deleted) {
     return files_->SyncDirectory(posix::ParentOf(path));
   }
-  return IsAbsent(deleted.error()) || files_->List(path) ? Result<void>() : std::move(deleted);
+  return IsAbsent(deleted.error()) || files_->List(path) ? CheckMounted() : std::move(deleted);
 }
 
 Result<std::shared_ptr<ObjectStore>> OpenDirectoryStore(const std::string& directory) {

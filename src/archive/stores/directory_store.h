@@ -5,6 +5,9 @@
 // put-if-absent holds between processes and on NFS. The first Put of a store deletes the drafts of
 // stores that have crashed.
 //
+// Once a store has written, it takes the loss of "~drafts" for an unmounted file system. Calls then
+// fail with kIo, rather than report missing objects or write to the disk below the mount point.
+//
 // Unlike a bucket, a directory cannot hold both "a" and "a/b". Thread-safe.
 #pragma once
 
@@ -42,6 +45,7 @@ class DirectoryStore final : public ObjectStore {
   std::string Url() const override { return directory_; }
 
  private:
+  Result<void> CheckMounted();
   Result<void> EnsureDirectory(const std::string& path);
   void ClaimDrafts();
   Result<void> Publish(const std::string& draft, const std::string& path, Overwrite overwrite);

@@ -86,7 +86,7 @@ TEST(DirectoryStore, ListsAtTheCostOfTheResult) {
   files->SetHook([&](const Operation& operation) { touched.push_back(operation.path); });
   EXPECT_EQ(NamesOf(store.List("log/", "log/150", 1).value()), Names{"log/151"});
   touched.erase(std::unique(touched.begin(), touched.end()), touched.end());
-  EXPECT_EQ(touched, (Names{"/store/log", "/store/log/150", "/store/log/151"}));
+  EXPECT_EQ(touched, (Names{"/store/~drafts", "/store/log", "/store/log/150", "/store/log/151"}));
   files->SetHook({});
 }
 
@@ -94,8 +94,25 @@ TEST(DirectoryStore, RecreatesDeletedDirectories) {
   const TemporaryDirectory directory;
   const auto store = OpenDirectoryStore(directory / "store").value();
   PutBytes(*store, "log/1", "").value();
-  std::filesystem::remove_all(directory / "store");
+  std::filesystem::remove_all(directory / "store/log");
   EXPECT_EQ(FailureOf(PutBytes(*store, "log/2", "")), ErrorCode::kIo);
+  EXPECT_EQ(FailureOf(PutBytes(*store, "log/2", "")), std::nullopt);
+}
+
+TEST(DirectoryStore, FailsWhileItsFileSystemIsUnmounted) {
+  const TemporaryDirectory directory;
+  const auto store = OpenDirectoryStore(directory / "store").value();
+  PutBytes(*store, "log/1", "bytes").value();
+  std::filesystem::rename(directory / "store", directory / "away");
+  std::filesystem::create_directory(directory / "store");
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    EXPECT_EQ(FailureOf(PutBytes(*store, "log/2", "")), ErrorCode::kIo);
+    EXPECT_EQ(FailureOf(GetAll(*store, "log/1")), ErrorCode::kIo);
+    EXPECT_EQ(FailureOf(ListAll(*store, "")), ErrorCode::kIo);
+    EXPECT_EQ(FailureOf(store->Delete("log/1")), ErrorCode::kIo);
+  }
+  std::filesystem::rename(directory / "away", directory / "store");  // Replaces an empty one.
+  EXPECT_EQ(GetAll(*store, "log/1").value(), "bytes");
   EXPECT_EQ(FailureOf(PutBytes(*store, "log/2", "")), std::nullopt);
 }
 
