@@ -21,6 +21,19 @@ std::string_view Unquoted(std::string_view text) {
   return is_quoted ? text.substr(1, text.size() - 2) : text;
 }
 
+// Text that is pasted from a web page has no-break spaces.
+std::string WithPlainSpaces(std::string_view line) {
+  std::string plain;
+  for (const char c : line) {
+    if (c == '\xA0' && plain.ends_with('\xC2')) {
+      plain.back() = ' ';
+    } else {
+      plain += c;
+    }
+  }
+  return plain;
+}
+
 // "profile dev" for `[ profile  "dev" ]`.
 std::string IniSectionName(std::string_view line) {
   const std::string_view title = Trimmed(line.substr(1, line.find(']') - 1));
@@ -124,7 +137,7 @@ Result<IniFile> ParseIni(std::string_view text) {
   IniParser parser;
   for (std::size_t number = 1; !text.empty(); ++number) {
     const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
-    if (!parser.Parse(line)) {
+    if (!parser.Parse(WithPlainSpaces(line))) {
       return Error{
           ErrorCode::kInvalidArgument,
           "line " + std::to_string(number) + ": expected [PROFILE], or NAME = VALUE below one"};
