@@ -37,8 +37,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     return 0;
   }
   for (const char* bucket : {"key", "lease", "meta"}) {
-    static_cast<void>(reader->VisitBucket(
-        bucket, [](std::string_view, std::string_view) { return firn::Result<void>(); }));
+    const auto ignore = [](std::string_view, std::string_view) { return firn::Result<void>(); };
+    static_cast<void>(reader->VisitBucket(bucket, ignore));
+    static_cast<void>(reader->VisitLast(bucket, ignore));
   }
   return 0;
 }

@@ -37,7 +37,7 @@ foreach(name kv storage cluster)
 endforeach()
 
 # Messages only: the services in src/server/etcd list their methods themselves.
-foreach(name auth election import kv lease lock rpc)
+foreach(name auth election import kv lease lock rpc wal)
   set(cpp ${PROTO_CPP}/etcd/${name})
   set(python ${PROTO_PYTHON}/etcd/${name})
   add_custom_command(

@@ -24,7 +24,8 @@ pkg_check_modules(editline REQUIRED IMPORTED_TARGET libedit)
 pkg_check_modules(yaml REQUIRED IMPORTED_TARGET yaml-0.1)
 add_executable(firn_cli
   etcd_config_file.cc etcd_connection.cc etcd_data_directory.cc etcd_flag_table.cc etcd_flags.cc
-  go_flag_values.cc leveldb_reader.cc new_cluster.cc setting_flags.cc)
+  go_flag_values.cc leveldb_reader.cc new_cluster.cc restore_backup.cc restore_etcd_snapshot.cc
+  setting_flags.cc)
 # Each unit parses CLI11 and gRPC, which takes longer than the code in it. So releases join these
 # sources too; the clang preset compiles them one by one.
 if(CMAKE_BUILD_TYPE STREQUAL Release)

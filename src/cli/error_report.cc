@@ -29,6 +29,10 @@ const char* AdviceForCode(const std::string& command, ErrorCode code) {
   if (command.starts_with("etcd ") && code == ErrorCode::kIo) {
     return "resolve the problem above and retry";
   }
+  if (command == "etcd serve" && code == ErrorCode::kCorruption) {
+    return "if the cluster has other members, remove this one ('etcdctl member remove') and add it "
+           "again with an empty --data-dir; if not, keep the directory and restore a snapshot";
+  }
   if (command == "import leveldb" && code == ErrorCode::kCorruption) {
     return "restore the LevelDB database from a backup, or run LevelDB's RepairDB on a copy";
   }

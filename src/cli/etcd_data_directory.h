@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What `firn etcd serve` does with the contents of --data-dir.
+// What `firn etcd serve` does with the contents of --data-dir, before the node starts.
+// server/takeover/member_folder.h has the layout, and docs/etcd/takeover.md the rules.
 #pragma once
 
 #include <string>
 
+#include "env/posix_descriptor.h"
 #include "firn/result.h"
+#include "server/config.h"
 
 namespace firn::cli {
 
@@ -14,7 +17,13 @@ struct EtcdDataFlags {
   bool forces_new_cluster = false;
 };
 
-// Fails if the node cannot start in `directory`. Changes nothing.
-Result<void> CheckEtcdDataDirectory(const std::string& directory, const EtcdDataFlags& flags);
+// Replaces `config.data` with the node's directory, and sets `config.etcd_directory` if the node is
+// to take etcd's data over. Carries out --force-new-cluster. Returns a lock to hold while the node
+// runs. kConflict, with what to do, if the directory must not be served.
+Result<posix::Descriptor> PrepareEtcdDataDirectory(const EtcdDataFlags& flags,
+                                                   server::Config& config);
+
+// Returns member/firn below a --data-dir that has it, and otherwise the directory itself.
+std::string NodeOfDataDirectory(const std::string& directory);
 
 }  // namespace firn::cli

@@ -19,12 +19,19 @@ NodeSetup NewNodeSetup(const std::string& directory) {
 }
 
 void PrintNewCluster(const std::string& directory, const Identity& identity,
-                     const std::string& details) {
-  std::printf(
-      "%s: node %llu, the first of cluster %s%s\n"
-      "start it with 'firn serve --data %s', then others with empty directories and --join\n",
-      directory.c_str(), static_cast<unsigned long long>(identity.node.value),
-      FormatId(identity.cluster).c_str(), details.c_str(), directory.c_str());
+                     const std::string& details, FlagStyle style) {
+  std::printf("%s: node %llu, the first of cluster %s%s\n", directory.c_str(),
+              static_cast<unsigned long long>(identity.node.value),
+              FormatId(identity.cluster).c_str(), details.c_str());
+  if (style == FlagStyle::kEtcd) {
+    std::printf(
+        "start it with its usual flags and this directory as --data-dir, then add the others with "
+        "'etcdctl member add'\n");
+  } else {
+    std::printf(
+        "start it with 'firn serve --data %s', then others with empty directories and --join\n",
+        directory.c_str());
+  }
 }
 
 }  // namespace firn::cli

@@ -53,7 +53,8 @@ class Listing {
       case DirectoryFormat::kRocksDB: return PathKind::kRocksDB;
       case DirectoryFormat::kNone: break;
     }
-    if (Below("member").Has("snap") || Below("member").Has("wal")) {
+    if (const Listing member = Below("member");
+        member.Has("snap") || member.Has("wal") || member.Has("firn")) {
       return PathKind::kEtcd;
     }
     if (std::ranges::all_of(names_, [this](const auto& name) { return IsDemoNode(name); })) {
@@ -133,14 +134,15 @@ class Listing {
   std::vector<std::string> names_;
 };
 
+constexpr std::size_t kBoltMagicOffset = 16;
+constexpr std::string_view kBoltMagic = "\xed\xda\x0c\xed";
+
 Result<PathKind> KindOfFile(const std::string& path) {
-  constexpr std::size_t kBoltMagicOffset = 16;
-  constexpr std::string_view kBoltMagic = "\xed\xda\x0c\xed";
   std::string head(kBoltMagicOffset + kBoltMagic.size(), '\0');
   FIRN_TRY_ASSIGN(const auto file, PosixFileSystem()->OpenReadable(path));
   FIRN_TRY(file->Read(0, head));
   return head.starts_with(kBackupMagic) ? PathKind::kBackupFile
-         : head.ends_with(kBoltMagic)   ? PathKind::kEtcdSnapshot
+         : IsEtcdSnapshot(head)         ? PathKind::kEtcdSnapshot
                                         : PathKind::kOtherFile;
 }
 
@@ -159,11 +161,10 @@ const char* DescribeKind(PathKind kind) {
     case PathKind::kRocksDB:
       return "is a RocksDB database, which Firn cannot read; copy its keys with a bulk load";
     case PathKind::kEtcd:
-      return "is etcd's data directory; migrate it with 'etcdctl snapshot save' and 'firn etcd "
-             "import'";
+      return "is laid out as etcd's data directory, which 'firn etcd serve --data-dir' runs on";
     case PathKind::kOtherDirectory: return "holds other files";
     case PathKind::kBackupFile: return "is a backup file, which 'firn restore' reads";
-    case PathKind::kEtcdSnapshot: return "is an etcd snapshot, which 'firn etcd import' reads";
+    case PathKind::kEtcdSnapshot: return "is an etcd snapshot, which 'firn restore' reads";
     case PathKind::kOtherFile: break;
   }
   return "is not a directory";
@@ -178,6 +179,10 @@ const char* DescribeAbsence(PathKind wanted, PathKind found) {
 }
 
 }  // namespace
+
+bool IsEtcdSnapshot(std::string_view head) {
+  return head.size() >= kBoltMagicOffset && head.substr(kBoltMagicOffset).starts_with(kBoltMagic);
+}
 
 Result<PathKind> RecognizePath(const std::string& path) {
   std::error_code error;

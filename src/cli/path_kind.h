@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <initializer_list>
 #include <string>
+#include <string_view>
 
 #include "firn/result.h"
 
@@ -22,12 +23,15 @@ enum class PathKind : std::uint8_t {
   kDemo,            // Written by `firn demo`.
   kLevelDB,
   kRocksDB,
-  kEtcd,
+  kEtcd,  // Written by etcd or by `firn etcd serve`.
   kOtherDirectory,
   kBackupFile,
   kEtcdSnapshot,
   kOtherFile,
 };
+
+// Whether a file that begins with these bytes is one.
+bool IsEtcdSnapshot(std::string_view head);
 
 // Fails if the path cannot be read.
 Result<PathKind> RecognizePath(const std::string& path);

@@ -90,8 +90,8 @@ Result<std::string> BoltReader::ReadPage(std::uint64_t id, std::vector<bool>& se
   return size == page.size() ? Result<std::string>(std::move(page)) : damaged(" is truncated");
 }
 
-Result<void> BoltReader::VisitPage(std::string_view page, int depth, std::vector<bool>& seen,
-                                   const VisitElement& visit) const {
+Result<void> BoltReader::VisitPage(std::string_view page, int depth,
+                                   const Traversal& traversal) const {
   if (depth > kTreeDepthMax) {
     return Damaged("the page tree is too deep");
   }
@@ -101,13 +101,13 @@ Result<void> BoltReader::VisitPage(std::string_view page, int depth, std::vector
       kPageHeadBytes + count * kElementBytes > page.size()) {
     return Damaged("invalid page header");
   }
-  for (std::size_t i = 0; i < count; ++i) {
+  for (std::size_t i = traversal.is_last_only && count > 0 ? count - 1U : 0U; i < count; ++i) {
     const std::size_t at = kPageHeadBytes + i * kElementBytes;
     const char* element = page.data() + at;
     if ((flags & kBranchPage) != 0) {
       FIRN_TRY_ASSIGN(const std::string child,
-                      ReadPage(LoadLittle<std::uint64_t>(element + 8), seen));
-      FIRN_TRY(VisitPage(child, depth + 1, seen, visit));
+                      ReadPage(LoadLittle<std::uint64_t>(element + 8), traversal.seen));
+      FIRN_TRY(VisitPage(child, depth + 1, traversal));
       continue;
     }
     const std::uint64_t key = at + LoadLittle<std::uint32_t>(element + 4);
@@ -116,34 +116,45 @@ Result<void> BoltReader::VisitPage(std::string_view page, int depth, std::vector
     if (key + key_size + value_size > page.size()) {
       return Damaged("a key extends past the end of its page");
     }
-    FIRN_TRY(visit(LoadLittle<std::uint32_t>(element), page.substr(key, key_size),
-                   page.substr(key + key_size, value_size)));
+    FIRN_TRY(traversal.visit(LoadLittle<std::uint32_t>(element), page.substr(key, key_size),
+                             page.substr(key + key_size, value_size)));
   }
   return {};
 }
 
 // A small bucket is stored inline in its parent's value.
-Result<void> BoltReader::VisitBucket(std::string_view name, const Visit& visit) const {
-  const VisitElement visit_key = [&visit](std::uint32_t, std::string_view key,
-                                          std::string_view value) { return visit(key, value); };
+Result<void> BoltReader::Traverse(std::string_view name, const Visit& visit,
+                                  bool is_last_only) const {
   std::vector<bool> seen(meta_.pages);
+  const Traversal keys{seen,
+                       [&visit](std::uint32_t, std::string_view key, std::string_view value) {
+                         return visit(key, value);
+                       },
+                       is_last_only};
+  const auto visit_bucket = [&](std::uint32_t flags, std::string_view key,
+                                std::string_view value) -> Result<void> {
+    if ((flags & kBucketElement) == 0 || key != name) {
+      return {};
+    }
+    if (value.size() < kBucketBytes) {
+      return Damaged("truncated bucket");
+    }
+    std::string page(value.substr(kBucketBytes));
+    if (const auto root = LoadLittle<std::uint64_t>(value.data()); root != 0) {
+      FIRN_TRY_ASSIGN(page, ReadPage(root, seen));
+    }
+    return page.size() < kPageHeadBytes ? Damaged("truncated bucket") : VisitPage(page, 1, keys);
+  };
   FIRN_TRY_ASSIGN(const std::string buckets, ReadPage(meta_.root, seen));
-  return VisitPage(
-      buckets, 0, seen,
-      [&](std::uint32_t flags, std::string_view key, std::string_view value) -> Result<void> {
-        if ((flags & kBucketElement) == 0 || key != name) {
-          return {};
-        }
-        if (value.size() < kBucketBytes) {
-          return Damaged("truncated bucket");
-        }
-        std::string page(value.substr(kBucketBytes));
-        if (const auto root = LoadLittle<std::uint64_t>(value.data()); root != 0) {
-          FIRN_TRY_ASSIGN(page, ReadPage(root, seen));
-        }
-        return page.size() < kPageHeadBytes ? Damaged("truncated bucket")
-                                            : VisitPage(page, 1, seen, visit_key);
-      });
+  return VisitPage(buckets, 0, {seen, visit_bucket});
+}
+
+Result<void> BoltReader::VisitBucket(std::string_view name, const Visit& visit) const {
+  return Traverse(name, visit, false);
+}
+
+Result<void> BoltReader::VisitLast(std::string_view name, const Visit& visit) const {
+  return Traverse(name, visit, true);
 }
 
 }  // namespace firn::etcd

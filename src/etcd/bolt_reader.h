@@ -25,6 +25,10 @@ class BoltReader {
   using Visit = std::function<Result<void>(std::string_view key, std::string_view value)>;
   // Visits a bucket's keys in order; a missing bucket is empty. Views are valid during the visit.
   Result<void> VisitBucket(std::string_view name, const Visit& visit) const;
+  // Visits only its last key, and reads only the pages that lead to it.
+  Result<void> VisitLast(std::string_view name, const Visit& visit) const;
+  // Grows with every commit.
+  std::uint64_t transaction() const { return meta_.txid; }
 
  private:
   struct Meta {
@@ -35,6 +39,11 @@ class BoltReader {
   };
   using VisitElement = std::function<Result<void>(std::uint32_t flags, std::string_view key,
                                                   std::string_view value)>;
+  struct Traversal {
+    std::vector<bool>& seen;
+    VisitElement visit;
+    bool is_last_only = false;
+  };
 
   BoltReader(std::shared_ptr<const ReadableFile> file, const Meta& meta)
       : file_(std::move(file)), meta_(meta) {}
@@ -42,8 +51,8 @@ class BoltReader {
   static Result<Meta> ReadMeta(const ReadableFile& file, std::uint64_t offset);
   // `seen` marks the pages read so far. A valid tree references each page once.
   Result<std::string> ReadPage(std::uint64_t id, std::vector<bool>& seen) const;
-  Result<void> VisitPage(std::string_view page, int depth, std::vector<bool>& seen,
-                         const VisitElement& visit) const;
+  Result<void> VisitPage(std::string_view page, int depth, const Traversal& traversal) const;
+  Result<void> Traverse(std::string_view name, const Visit& visit, bool is_last_only) const;
 
   std::shared_ptr<const ReadableFile> file_;
   Meta meta_;

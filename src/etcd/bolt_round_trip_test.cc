@@ -22,9 +22,12 @@ class TextFile final : public ReadableFile {
     const std::string_view part =
         offset >= text_.size() ? "" : std::string_view(text_).substr(offset, out.size());
     std::ranges::copy(part, out.begin());
+    bytes_read += part.size();
     return part.size();
   }
   Result<std::uint64_t> Size() const override { return text_.size(); }
+
+  mutable std::size_t bytes_read = 0;
 
  private:
   const std::string text_;
@@ -90,6 +93,23 @@ TEST(BoltFile, RoundTripsBuckets) {
     EXPECT_EQ(ReadBucket(file, name).value(), pairs) << name;
   }
   EXPECT_EQ(ReadBucket(file, "none").value(), Pairs());
+}
+
+TEST(BoltFile, FindsTheLastKeyByReadingAFewPages) {
+  const Buckets buckets = SomeBuckets();
+  const auto file = std::make_shared<TextFile>(Write(buckets));
+  const BoltReader reader = BoltReader::Open(file).value();
+  for (const auto& [name, pairs] : buckets) {
+    file->bytes_read = 0;
+    Pairs visited;
+    const auto note = [&visited](std::string_view key, std::string_view value) {
+      visited.emplace(key, value);
+      return Result<void>();
+    };
+    reader.VisitLast(name, note).value();
+    EXPECT_EQ(visited, pairs.empty() ? Pairs() : Pairs{*pairs.rbegin()});
+    EXPECT_LT(file->bytes_read, file->Size().value() / 100);
+  }
 }
 
 TEST(BoltFile, HandlesCorruptionWithoutCrashing) {

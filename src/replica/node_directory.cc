@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "etcd/command.h"
 #include "replica/historical_reader.h"
 #include "replica/unsynced_marker.h"
 #include "wal/segment_reader.h"
@@ -40,26 +39,6 @@ std::uint64_t RestoredEtcdRevision(std::uint64_t revision, std::uint64_t now_ms)
   return by_clock > revision ? by_clock : revision + kGapIfClockIsBehind + by_clock;
 }
 
-// A store that never served etcd's API stays at revision 1, so that it still accepts an import.
-Result<void> BumpEtcdRevision(StateMachine& machine, std::uint64_t now_ms) {
-  const std::string prefix(etcd::kRowPrefix);
-  if (const auto rows = OpenRows(machine.engine(), {.from = prefix, .to = prefix + '\xff'});
-      !rows->valid()) {
-    return rows->status();
-  }
-  const ReplicaState& state = machine.state();
-  const std::string command = etcd::Encode(
-      etcd::Import{.revisions = {}, .compacted = RestoredEtcdRevision(state.etcd.revision, now_ms)},
-      state.etcd.auth_revision);
-  GroupBuilder group({});
-  group.Add({.kind = Command::Kind::kEtcd, .operations = command});
-  FIRN_TRY(machine.Apply({.term = state.term,
-                          .index = state.index.Next(),
-                          .kind = EntryKind::kData,
-                          .data = group.Take()}));
-  return {};
-}
-
 std::optional<std::uint64_t> StoreNumber(std::string_view name) {
   if (!name.starts_with(kStorePrefix)) {
     return std::nullopt;
@@ -69,6 +48,11 @@ std::optional<std::uint64_t> StoreNumber(std::string_view name) {
   const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), number);
   return error == std::errc() && end == name.data() + name.size() ? std::optional(number)
                                                                   : std::nullopt;
+}
+
+bool IsKeptByCreateNode(std::string_view name) {
+  return name == kJoinFileName || name == kOriginFileName || name == kForcedFileName ||
+         IsIgnoredEntry(name);
 }
 
 bool IsStoreOrCheckpoint(std::string_view name) {
@@ -101,19 +85,19 @@ Result<void> ClearDirectory(FileSystem& files, const std::string& directory) {
     return files.CreateDirectory(directory);
   }
   FIRN_TRY_ASSIGN(const auto present, std::move(names));
+  if (HasIdentity(files, directory)) {
+    return Error{ErrorCode::kAlreadyExists, directory + ": already contains a node"};
+  }
   for (const std::string& name : present) {
-    if (name == kIdentityFileName) {
-      return Error{ErrorCode::kAlreadyExists, directory + ": already contains a node"};
-    }
-    if (!IsStoreOrCheckpoint(name) && name != kLogFolder && name != kJoinFileName &&
-        !IsIgnoredEntry(name)) {
+    if (!IsStoreOrLog(name) && name != kIdentityFileName && !IsKeptByCreateNode(name)) {
       return Error{ErrorCode::kAlreadyExists,
                    JoinPath(directory, name) + ": unexpected file; use an empty directory"};
     }
   }
   for (const std::string& name : present) {
-    if (name != kJoinFileName && !IsIgnoredEntry(name)) {
-      FIRN_TRY(RemoveDirectory(files, JoinPath(directory, name)));
+    const std::string path = JoinPath(directory, name);
+    if (!IsKeptByCreateNode(name)) {
+      FIRN_TRY(name == kIdentityFileName ? files.Delete(path) : RemoveDirectory(files, path));
     }
   }
   return {};
@@ -176,7 +160,15 @@ Result<std::vector<std::uint64_t>> StoresFrom(const NodeSetup& setup, std::uint6
   return numbers;
 }
 
+bool IsStoreOrLog(std::string_view name) { return IsStoreOrCheckpoint(name) || name == kLogFolder; }
+
 bool IsIgnoredEntry(std::string_view name) { return name == "lost+found" || name.starts_with('.'); }
+
+bool HasIdentity(FileSystem& files, const std::string& directory) {
+  const Result<std::string> bytes = ReadWholeFile(files, JoinPath(directory, kIdentityFileName));
+  return bytes ? bytes->find_first_not_of('\0') != std::string::npos
+               : bytes.error().code != ErrorCode::kNotFound;
+}
 
 Result<void> RemoveDirectory(FileSystem& files, const std::string& path) {
   FIRN_TRY_ASSIGN(const auto names, files.List(path));
@@ -217,31 +209,72 @@ Result<void> RemoveLeftovers(const NodeSetup& setup, std::uint64_t store) {
 }
 
 Result<void> CreateNode(const NodeSetup& setup, const Identity& identity,
-                        const ReplicaState& initial) {
+                        const ReplicaState& initial, const FillStore& fill) {
   if (HasRun(setup)) {
     return Error{ErrorCode::kAlreadyExists, setup.directory + ": already contains a node"};
   }
   FIRN_TRY(ClearDirectory(*setup.environment.files, setup.directory));
+  ReplicaState state;
   {
     FIRN_TRY_ASSIGN(const auto machine, CreateStore(setup, initial));
+    if (fill) {
+      FIRN_TRY(fill(*machine));
+      FIRN_TRY(machine->engine().Flush());
+    }
+    state = machine->state();
     FIRN_TRY(machine->engine().Close());
   }
-  return BeginLog(setup, identity, initial);
+  return BeginLog(setup, identity, state);
+}
+
+Result<void> ApplyOffline(StateMachine& machine, const etcd::Command& command) {
+  if (!machine.HasRoom()) {
+    FIRN_TRY(machine.engine().Flush());
+  }
+  const ReplicaState& state = machine.state();
+  const std::string encoded = etcd::Encode(command, state.etcd.auth_revision);
+  GroupBuilder group({.is_wide = true});
+  group.Add({.kind = Command::Kind::kEtcd, .operations = encoded});
+  FIRN_TRY_ASSIGN(const auto applied, machine.Apply({.term = state.term,
+                                                     .index = state.index.Next(),
+                                                     .kind = EntryKind::kData,
+                                                     .data = group.Take()}));
+  FIRN_TRY_ASSIGN(const auto result, etcd::DecodeResult(applied.outcomes.front().details));
+  if (result.error == etcd::TxnError::kNone) {
+    return {};
+  }
+  return Error{ErrorCode::kConflict, result.error == etcd::TxnError::kTooManyKeys
+                                         ? "a revision is too large to copy"
+                                         : "etcd's data is inconsistent (refusal " +
+                                               std::to_string(static_cast<int>(result.error)) +
+                                               ")"};
+}
+
+// A store that never served etcd's API stays at revision 1, so that it still accepts an import.
+Result<void> BumpEtcdRevision(StateMachine& machine, const Clock& clock) {
+  const std::string prefix(etcd::kRowPrefix);
+  if (const auto rows = OpenRows(machine.engine(), {.from = prefix, .to = prefix + '\xff'});
+      !rows->valid()) {
+    return rows->status();
+  }
+  const std::uint64_t revision =
+      RestoredEtcdRevision(machine.state().etcd.revision, MillisecondsSince2025(clock));
+  return ApplyOffline(machine, etcd::Import{.revisions = {}, .compacted = revision});
 }
 
 Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity) {
   ReplicaState state;
   {
     FIRN_TRY_ASSIGN(const auto machine, OpenStore(setup, kFirstStore));
-    const std::uint64_t now_ms = MillisecondsSince2025(setup.environment.scheduler->clock());
-    FIRN_TRY(BumpEtcdRevision(*machine, now_ms));
+    const Clock& clock = setup.environment.scheduler->clock();
+    FIRN_TRY(BumpEtcdRevision(*machine, clock));
     state = machine->state();
     // An index has too few bits for the whole clock; this part of it wraps every twelve days.
-    state.index.value += kUnseenEntriesMax + now_ms % kUnseenEntriesMax;
+    state.index.value += kUnseenEntriesMax + MillisecondsSince2025(clock) % kUnseenEntriesMax;
     state.revision_floor = 0;
-    const Member former = state.members[identity.node];  // Its addresses may still be valid.
-    state.members = {{identity.node,
-                      {FormatId(identity.directory), former.peer_address, former.client_address}}};
+    Member self = state.members[identity.node];  // Its addresses may still be valid.
+    self.directory = FormatId(identity.directory);
+    state.members = {{identity.node, self}};
     state.membership = {.voters = {identity.node}, .learners = {}};
     state.largest_node = std::max(state.largest_node, identity.node);
     state.min_log_segment = ReplicaState().min_log_segment;
@@ -264,8 +297,8 @@ Result<Identity> IdentifyNode(const NodeSetup& setup) {
   if (vote && (*vote)->record().identity != Identity()) {
     return (*vote)->record().identity;
   }
-  if (identity.error().code == ErrorCode::kNotFound && !HasRun(setup)) {
-    return identity;
+  if (!HasIdentity(files, setup.directory) && !HasRun(setup)) {
+    return Error{ErrorCode::kNotFound, identity.error().context};
   }
   return Error{ErrorCode::kCorruption,
                identity.error().context +

@@ -18,7 +18,9 @@
 #include <string_view>
 #include <vector>
 
+#include "base/clock.h"
 #include "env/file_system.h"
+#include "etcd/command.h"
 #include "firn/options.h"
 #include "firn/result.h"
 #include "replica/identity.h"
@@ -30,8 +32,10 @@
 namespace firn {
 
 inline constexpr std::string_view kCheckpointPrefix = "checkpoint-";
-// May exist before the node is created, and is left untouched.
+// These may exist before the node is created, and are left untouched.
 inline constexpr std::string_view kJoinFileName = "JOIN";
+inline constexpr std::string_view kOriginFileName = "ORIGIN";
+inline constexpr std::string_view kForcedFileName = "FORCED";
 // Marks a directory whose data was deliberately taken from another cluster (recovery.h).
 inline constexpr std::string_view kRecoveredFileName = "RECOVERED";
 inline constexpr std::uint64_t kFirstStore = 1;
@@ -68,13 +72,23 @@ struct NodeParts {
 // Creates the directory of a new node: either a cluster's first, as its only member, or a joining
 // one, with no membership and index 0. Removes leftovers of an interrupted attempt. kAlreadyExists
 // if the directory holds a node or unrelated files; kIo, kNoSpace.
+//
+// `fill` gives the first node's store its data. An interrupted attempt then looks like a damaged
+// node, so the caller must remove it.
+using FillStore = std::function<Result<void>(StateMachine&)>;
 Result<void> CreateNode(const NodeSetup& setup, const Identity& identity,
-                        const ReplicaState& initial);
+                        const ReplicaState& initial, const FillStore& fill = nullptr);
+
+// Applies a command as the next entry of a store that no replica is using. kConflict if the store
+// refuses it.
+Result<void> ApplyOffline(StateMachine& machine, const etcd::Command& command);
+// Skips the etcd revisions that a lost cluster may have issued, and marks the history as compacted.
+Result<void> BumpEtcdRevision(StateMachine& machine, const Clock& clock);
 
 // Bootstraps a single-node cluster from another cluster's store. The directory must hold it as its
-// first store, and no log. Preserves values, revisions and sessions. The log index jumps far ahead,
-// so that later revisions the old cluster may have issued are never reused. The etcd revision jumps
-// too, and its history is marked as compacted.
+// first store, and no log. Preserves values, revisions and sessions, and the node's name and peer
+// URLs. The log index jumps far ahead, so that later revisions the old cluster may have issued are
+// never reused. The etcd revision jumps too, and its history is marked as compacted.
 Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity);
 
 // Syncs everything for a clean shutdown; log writes must have stopped. Without this call, the next
@@ -102,9 +116,14 @@ Result<std::unique_ptr<StateMachine>> CreateStore(const NodeSetup& setup,
 // Removes all checkpoints, and the stores before this one.
 Result<void> RemoveLeftovers(const NodeSetup& setup, std::uint64_t store);
 
+// Whether the entry is a store, a checkpoint or the Raft log.
+bool IsStoreOrLog(std::string_view name);
 // Whether a directory with only this entry still counts as empty: lost+found, and the dotfiles that
 // packages and version control use as placeholders.
 bool IsIgnoredEntry(std::string_view name);
+
+// Whether the directory has an IDENTITY with content. A crash may leave the file blank.
+bool HasIdentity(FileSystem& files, const std::string& directory);
 
 // Removes a directory that has only files in it.
 Result<void> RemoveDirectory(FileSystem& files, const std::string& path);

@@ -90,6 +90,8 @@ Result<void> Recovery::ReadLog() {
     }
     FIRN_TRY_ASSIGN(flushed, DecodeReplicaState(applied.state));
   }
+  has_peer_urls_ = std::ranges::any_of(
+      flushed.members, [](const auto& member) { return !member.second.peer_urls.empty(); });
   const RaftLogSetup log = LogSetupOf(from_, flushed);
   FIRN_TRY_ASSIGN(log_, RaftLog::Inspect(log));
   last_ = {.index = log_->LastIndex(), .term = log_->TermAt(log_->LastIndex())};

@@ -30,6 +30,8 @@ class Recovery {
   const LogStart& last() const { return last_; }
   // Names the damaged file if the log may have gone further. Usually empty.
   const std::string& damage() const { return damage_; }
+  // Whether the members were managed as etcd's are.
+  bool has_peer_urls() const { return has_peer_urls_; }
 
   // Copies the store, blocking until done, and returns the new node's identity. Call once.
   Result<Identity> Finish();
@@ -51,6 +53,7 @@ class Recovery {
   std::unique_ptr<RaftLog> log_;  // Only read.
   LogStart last_;
   std::string damage_;
+  bool has_peer_urls_ = false;
 };
 
 }  // namespace firn

@@ -10,17 +10,6 @@
 
 namespace firn {
 
-namespace {
-
-// Whether the directory ever held a node. A crash may have left IDENTITY without content.
-bool HasIdentity(FileSystem& files, const std::string& directory) {
-  const Result<std::string> bytes = ReadWholeFile(files, JoinPath(directory, kIdentityFileName));
-  return bytes ? bytes->find_first_not_of('\0') != std::string::npos
-               : bytes.error().code != ErrorCode::kNotFound;
-}
-
-}  // namespace
-
 Result<std::unique_ptr<UnfinishedNode>> UnfinishedNode::Begin(NodeSetup setup,
                                                               std::uint64_t former) {
   std::unique_ptr<UnfinishedNode> node(new UnfinishedNode(std::move(setup)));

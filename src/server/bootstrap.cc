@@ -17,11 +17,14 @@
 #include "server/claims.h"
 #include "server/cluster_client.h"
 #include "server/founding_rules.h"
-#include "server/initial_cluster.h"
+#include "server/initial_members.h"
 #include "server/join_file.h"
 #include "server/peer_calls.h"
 #include "server/pre_join_service.h"
 #include "server/service/client_port.h"
+#include "server/takeover/etcd_directory.h"
+#include "server/takeover/member_folder.h"
+#include "server/takeover_founder.h"
 
 namespace firn::server {
 
@@ -70,22 +73,12 @@ class Bootstrapper {
   Result<void> StartPreJoinService(const std::string& why);
 
   // With --initial-cluster.
-  struct Survey {
-    std::optional<PeerReply> cluster;  // The view of a leader, or else of any member.
-    std::string address;               // Where that member is.
-    Deferrals waiting;
-    std::string problems;
-  };
   Result<BootstrapResult> RunWithPeerUrls(const std::optional<JoinAttempt>& earlier);
-  Result<void> ReadInitialCluster();
   Result<BootstrapResult> DiscoverPeers();
   Result<std::unique_ptr<PeerTransport>> AnswerProbes();
-  Survey ProbePeers() const;
   Result<void> Defer(const std::string& name);
   // kBusy means that a later attempt may succeed.
   Result<BootstrapResult> TakePlace(const PeerReply& seen, std::string address);
-  bool is_new() const { return config_.initial_cluster_state == ClusterState::kNew; }
-  const Member& own() const { return initial_.at(own_id_.value - 1); }
 
   const BootstrapOptions& setup_;
   const Config& config_ = setup_.local.config;
@@ -93,10 +86,9 @@ class Bootstrapper {
   JoinAttempt attempt_;
   Mutex deferral_mutex_;  // The peer port reads attempt_.defers_to.
   std::vector<std::string> list_;
-  std::vector<Member> initial_;  // In a new cluster, their ids count from 1.
-  NodeId own_id_ = kFirstNode;
+  std::optional<InitialMembers> initial_;
+  const EtcdDirectory* const etcd_ = config_.etcd_directory.get();
   const std::uint64_t token_hash_ = Hash64(config_.initial_cluster_token);
-  std::uint64_t settings_hash_ = token_hash_;
   RequestBudget budget_{config_.limits.RequestBudgetBytes()};
   std::unique_ptr<ClientPort> port_;  // Null unless the pre-join service is running.
 };
@@ -138,38 +130,45 @@ Result<std::string> Bootstrapper::FindFormerPeer(std::uint64_t directory) {
   }
   PeerTransportConfig peer_config = setup_.peer_config;
   peer_config.identity = {
-      .cluster = initial_.empty() ? NewId() : 0, .node = kFirstNode, .directory = directory};
+      .cluster = initial_ ? 0 : NewId(), .node = kFirstNode, .directory = directory};
   return ListenForCallers(setup_.local, std::move(peer_config),
                           list_.empty() ? kShortListen : kLongListen);
 }
 
 Result<BootstrapResult> Bootstrapper::CreateUnlessClaimed(std::uint64_t directory) {
+  if (etcd_ != nullptr && etcd_->is_restored) {  // Members of the lost cluster may still run.
+    return CreateCluster(directory);
+  }
   FIRN_TRY_ASSIGN(const std::string caller, FindFormerPeer(directory));
   return caller.empty() ? CreateCluster(directory) : RejectUntilStopped(caller);
 }
 
 Result<BootstrapResult> Bootstrapper::CreateCluster(std::uint64_t directory) {
-  const std::uint64_t fixed = initial_.empty() ? 0 : kTokenBits;
+  const std::uint64_t fixed = initial_ ? kTokenBits : 0;
   const Identity identity{.cluster = (NewId() & ~fixed) | (token_hash_ & fixed),
-                          .node = own_id_,
+                          .node = initial_ ? initial_->own_id() : kFirstNode,
                           .directory = directory};
   ReplicaState initial;
   initial.index = kFirstIndex;
   initial.term = kFirstTerm;
-  initial.membership = {.voters = {own_id_}, .learners = {}};
-  initial.members[own_id_].peer_address = setup_.advertised.peer;
-  for (NodeId id = kFirstNode; id.value <= initial_.size(); ++id.value) {
-    initial.members[id] = initial_[id.value - 1];
-    if (id != own_id_) {
+  initial.membership = {.voters = {identity.node}, .learners = {}};
+  if (initial_) {
+    initial.members = initial_->ById();
+  }
+  Member& self = initial.members[identity.node];
+  self.directory = FormatId(directory);
+  self.peer_address = self.peer_address.empty()
+                          ? setup_.advertised.peer
+                          : WithFormerPort(self.peer_address, setup_.advertised.peer);
+  self.client_address = setup_.advertised.client;
+  for (const auto& [id, member] : initial.members) {
+    if (id != identity.node) {
       initial.membership.learners.push_back(id);
     }
   }
-  Member& self = initial.members[own_id_];
-  self.directory = FormatId(directory);
-  self.peer_address = WithFormerPort(self.peer_address, setup_.advertised.peer);
-  self.client_address = setup_.advertised.client;
   initial.largest_node = initial.members.rbegin()->first;
-  FIRN_TRY(CreateNode(setup_.node, identity, initial));
+  FIRN_TRY(etcd_ == nullptr ? CreateNode(setup_.node, identity, initial)
+                            : CreateNodeFromEtcd(setup_, identity, initial));
   return BootstrapResult{.identity = identity, .start_kind = StartKind::kFounded};
 }
 
@@ -177,9 +176,10 @@ Error Bootstrapper::RejectUntilStopped(const std::string& caller) {
   const std::string why =
       caller + " considers this node a member, but " + config_.data +
       " is empty: mount the disk and restart, or if the data is lost, " +
-      (initial_.empty()
+      (!initial_
            ? "restart with --join and a member's client address"
-           : "remove the member, add it again and restart with --initial-cluster-state existing");
+           : "remove the member, add it again and restart with --initial-cluster-state existing") +
+      (etcd_ == nullptr ? "" : " and without etcd's outdated files");
   Log(LogLevel::kError, "refusing to create a new cluster", {{"why", why}});
   if (const Result<void> opened = StartPreJoinService(why); !opened) {
     return opened.error();
@@ -275,35 +275,11 @@ Result<BootstrapResult> Bootstrapper::Join(const ClusterClient& members, std::ui
   return BootstrapResult{.identity = identity, .start_kind = StartKind::kJoined};
 }
 
-Result<void> Bootstrapper::ReadInitialCluster() {
-  FIRN_TRY_ASSIGN(initial_, ParseInitialCluster(config_.initial_cluster));
-  const auto self = std::ranges::find(initial_, config_.name, &Member::name);
-  if (self == initial_.end() || config_.name.empty()) {
-    return Error{ErrorCode::kInvalidArgument,
-                 "couldn't find local name \"" + config_.name +
-                     "\" in the initial cluster configuration: set --name to one of its names"};
-  }
-  if (!is_new() && initial_.size() == 1) {
-    return Error{
-        ErrorCode::kInvalidArgument,
-        "--initial-cluster lists no other member: add the members of the existing cluster"};
-  }
-  own_id_ = {static_cast<std::uint64_t>(self - initial_.begin()) + 1};
-  for (const Member& member : initial_) {
-    std::vector<std::string> urls = SplitAddresses(member.peer_urls);
-    std::ranges::sort(urls);
-    for (const std::string& url : urls) {
-      attempt_.join_list += (attempt_.join_list.empty() ? "" : ",") + member.name + "=" + url;
-    }
-  }
-  settings_hash_ = Mix64(token_hash_, Hash64(attempt_.join_list));
-  return {};
-}
-
 Result<BootstrapResult> Bootstrapper::RunWithPeerUrls(const std::optional<JoinAttempt>& earlier) {
-  FIRN_TRY(ReadInitialCluster());
-  if (initial_.size() == 1) {
-    if (earlier) {
+  FIRN_TRY_ASSIGN(initial_, InitialMembers::Of(config_));
+  attempt_.join_list = initial_->list();
+  if (initial_->size() == 1) {
+    if (earlier && etcd_ == nullptr) {
       return Error{ErrorCode::kInvalidArgument,
                    config_.data + " has begun to join " + earlier->join_list +
                        ": restore those settings, or empty it to create a new cluster"};
@@ -326,7 +302,7 @@ Result<BootstrapResult> Bootstrapper::DiscoverPeers() {
   FIRN_TRY_ASSIGN(std::unique_ptr<PeerTransport> port, AnswerProbes());
   std::chrono::nanoseconds warn_at = scheduler_.clock().Now() + kDiscoveryTimeout;
   for (; !setup_.local.is_stopping(); scheduler_.Pause(kPeerProbeInterval)) {
-    Survey survey = ProbePeers();
+    InitialMembers::Survey survey = initial_->Probe(attempt_.defers_to);
     if (survey.cluster) {
       port.reset();
       Result<BootstrapResult> joined = TakePlace(*survey.cluster, survey.address);
@@ -334,14 +310,16 @@ Result<BootstrapResult> Bootstrapper::DiscoverPeers() {
         return joined;
       }
       survey.problems += "; " + joined.error().context;
-    } else if (is_new() && port != nullptr) {
-      if (MayFound(config_.name, survey.waiting, initial_.size())) {
+    } else if (!survey.first.empty() && port != nullptr) {
+      if (survey.may_found) {
         port.reset();
         return CreateUnlessClaimed(attempt_.directory);
       }
-      FIRN_TRY(Defer(survey.waiting.begin()->first));
+      FIRN_TRY(Defer(survey.first));
     }
-    const std::string why = "waiting for the members of --initial-cluster" + survey.problems;
+    const std::string why =
+        std::string("waiting for the members of ") +
+        (etcd_ == nullptr ? "--initial-cluster" : "etcd's cluster to start Firn") + survey.problems;
     setup_.on_wait(why);
     if (scheduler_.clock().Now() >= warn_at) {
       warn_at += std::chrono::minutes(1);
@@ -353,13 +331,12 @@ Result<BootstrapResult> Bootstrapper::DiscoverPeers() {
 
 Result<std::unique_ptr<PeerTransport>> Bootstrapper::AnswerProbes() {
   PeerTransportConfig peer_config = setup_.peer_config;
-  peer_config.identity = {.cluster = 0, .node = own_id_, .directory = attempt_.directory};
+  peer_config.identity = {
+      .cluster = 0, .node = initial_->own_number(), .directory = attempt_.directory};
   FIRN_TRY_ASSIGN(auto port, PeerTransport::Listen(std::move(peer_config)));
   const auto answer = [this](const PeerCall& call) {
     MutexLock lock(deferral_mutex_);
-    call.reply(Encode(PeerReply{.node = own_id_,
-                                .settings_hash = is_new() ? settings_hash_ : 0,
-                                .defers_to = attempt_.defers_to}));
+    call.reply(Encode(initial_->WaitingReply(attempt_.defers_to)));
     return true;
   };
   port->Start({.receive = [](NodeId, PeerMessageKind, const std::string&) {},
@@ -368,36 +345,8 @@ Result<std::unique_ptr<PeerTransport>> Bootstrapper::AnswerProbes() {
   return port;
 }
 
-Bootstrapper::Survey Bootstrapper::ProbePeers() const {
-  Survey survey;
-  survey.waiting[config_.name] = attempt_.defers_to;
-  for (NodeId id = kFirstNode; id.value <= initial_.size(); ++id.value) {
-    if (id == own_id_) {
-      continue;
-    }
-    const Member& other = initial_[id.value - 1];
-    const Result<PeerReply> reply = AskPeer(config_, other.peer_address);
-    if (!reply) {
-      survey.problems += "; " + reply.error().context;
-    } else if (reply->cluster != 0) {
-      if (!survey.cluster || reply->members.contains(reply->leader)) {
-        survey.cluster = *reply;
-        survey.address = other.peer_address;
-      }
-      if (reply->leader == reply->node) {
-        break;
-      }
-    } else if (reply->settings_hash == settings_hash_ && reply->node == id) {
-      survey.waiting[other.name] = reply->defers_to;
-    } else {
-      survey.problems += "; " + other.name + " has another name, initial cluster, state or token";
-    }
-  }
-  return survey;
-}
-
 Result<void> Bootstrapper::Defer(const std::string& name) {
-  if (name == config_.name || !attempt_.defers_to.empty()) {
+  if (name == initial_->own_name() || !attempt_.defers_to.empty()) {
     return {};
   }
   JoinAttempt deferred = attempt_;
@@ -409,7 +358,8 @@ Result<void> Bootstrapper::Defer(const std::string& name) {
 }
 
 Result<BootstrapResult> Bootstrapper::TakePlace(const PeerReply& seen, std::string address) {
-  if (is_new() && ((seen.cluster ^ token_hash_) & kTokenBits) != 0) {
+  if (etcd_ == nullptr && config_.initial_cluster_state == ClusterState::kNew &&
+      ((seen.cluster ^ token_hash_) & kTokenBits) != 0) {
     return Error{ErrorCode::kInvalidArgument,
                  "cluster ID mismatch: " + address +
                      " belongs to a cluster with another token; check --initial-cluster-token and "
@@ -422,15 +372,8 @@ Result<BootstrapResult> Bootstrapper::TakePlace(const PeerReply& seen, std::stri
   if (!view || view->cluster != seen.cluster || view->leader != view->node) {
     return Error{ErrorCode::kBusy, view ? "the cluster has no leader" : view.error().context};
   }
-  const auto place = std::ranges::find_if(view->members, [this](const auto& entry) {
-    return IsAtAnyOf(entry.second, own().peer_urls);
-  });
-  if (place == view->members.end()) {  // Operators may start a node before they announce it.
-    return Error{ErrorCode::kBusy, "the cluster has no member at " + own().peer_urls +
-                                       ": announce it with `etcdctl member add`"};
-  }
-  const Identity identity{
-      .cluster = seen.cluster, .node = place->first, .directory = attempt_.directory};
+  FIRN_TRY_ASSIGN(const NodeId place, initial_->PlaceAmong(view->members));
+  const Identity identity{.cluster = seen.cluster, .node = place, .directory = attempt_.directory};
   const MembershipRequest start{MembershipRequest::Kind::kStart,
                                 identity.node,
                                 {FormatId(identity.directory), "", setup_.advertised.client}};
@@ -440,6 +383,9 @@ Result<BootstrapResult> Bootstrapper::TakePlace(const PeerReply& seen, std::stri
   }
   if (!reply || reply->change.status != CommandStatus::kDone) {
     return Error{ErrorCode::kBusy, "the leader at " + address + " has not admitted this node yet"};
+  }
+  if (etcd_ != nullptr) {
+    FIRN_TRY(WriteOrigin(config_.data, {etcd_->fingerprint, *seen.origin}));
   }
   ReplicaState initial;  // As in Join.
   initial.members = reply->members;
@@ -464,7 +410,11 @@ Result<void> Bootstrapper::StartPreJoinService(const std::string& why) {
 }  // namespace
 
 Result<BootstrapResult> Bootstrap(const BootstrapOptions& setup) {
-  return Bootstrapper(setup).Run();
+  FIRN_TRY_ASSIGN(BootstrapResult result, Bootstrapper(setup).Run());
+  if (const std::optional<Origin> origin = ReadOrigin(setup.node.directory)) {
+    result.origin = origin->founder;
+  }
+  return result;
 }
 
 }  // namespace firn::server

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "firn/result.h"
@@ -17,6 +18,7 @@
 #include "replica/peer/peer_transport.h"
 #include "server/local_node.h"
 #include "server/server_addresses.h"
+#include "server/takeover/takeover_rules.h"
 
 namespace firn::server {
 
@@ -25,6 +27,7 @@ enum class StartKind : std::uint8_t { kRestarted, kFounded, kJoined };
 struct BootstrapResult {
   Identity identity;
   StartKind start_kind = StartKind::kRestarted;
+  std::optional<EtcdPosition> origin{};  // Set if the cluster began with etcd's data.
 };
 
 struct BootstrapOptions {

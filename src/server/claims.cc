@@ -9,6 +9,7 @@
 #include "env/posix_file_system.h"
 #include "net/log.h"
 #include "replica/node_directory.h"
+#include "server/takeover/member_folder.h"
 
 namespace firn::server {
 
@@ -40,17 +41,20 @@ Result<std::string> ListenForCallers(const LocalNode& node, PeerTransportConfig 
   return caller;
 }
 
-void RecordClaim(const std::string& data, const std::string& by, Availability& availability) {
+void RecordClaim(const Config& config, const std::string& by, Availability& availability) {
+  const std::string& data = config.data;
   if (ReadWholeFile(*PosixFileSystem(), JoinPath(data, kRecoveredFileName))) {
     return;  // The node was recovered from that cluster, which still has live members.
   }
   if (!availability.Claim(by)) {
     return;
   }
+  const std::string rejoin =
+      config.acts_as_etcd ? " and add the member again" : " and start it with --join";
   Log(LogLevel::kError, "rejecting all requests",
-      {{"why",
-        by + " considers this node a member: if this node lost its disk, stop it, empty " + data +
-            " and start it with --join; otherwise remove it from that cluster and restart it"}});
+      {{"why", by + " considers this node a member: if this node lost its disk, stop it, empty " +
+                   FolderToDiscard(data) + rejoin +
+                   "; otherwise remove it from that cluster and restart it"}});
   if (const Result<void> noted = ReplaceFile(JoinPath(data, kClaimFileName), by); !noted) {
     Log(LogLevel::kWarning, "cannot persist the claim for the next startup",
         {{"why", noted.error().context}});
@@ -68,7 +72,7 @@ Result<void> RecheckClaim(const LocalNode& node, PeerTransportConfig peer_config
   if (by.empty()) {
     return PosixFileSystem()->Delete(path);
   }
-  RecordClaim(node.config.data, by, availability);
+  RecordClaim(node.config, by, availability);
   return {};
 }
 

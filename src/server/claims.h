@@ -26,7 +26,7 @@ inline constexpr std::chrono::milliseconds kLongListen{1'500};
 Result<std::string> ListenForCallers(const LocalNode& node, PeerTransportConfig peer_config,
                                      std::chrono::milliseconds duration);
 
-void RecordClaim(const std::string& data, const std::string& by, Availability& availability);
+void RecordClaim(const Config& config, const std::string& by, Availability& availability);
 // Call before opening the peer port.
 Result<void> RecheckClaim(const LocalNode& node, PeerTransportConfig peer_config,
                           Availability& availability);

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "firn/options.h"
@@ -18,6 +19,8 @@
 namespace firn::server {
 
 enum class ClusterState : std::uint8_t { kNew, kExisting };
+
+struct EtcdDirectory;
 
 struct Config {
   std::string data = "firn-data";
@@ -68,6 +71,7 @@ struct Config {
   Limits limits;
   // Set by `firn etcd serve`: the process reports readiness, reloads and exits as etcd does.
   bool acts_as_etcd = false;
+  std::shared_ptr<const EtcdDirectory> etcd_directory;  // Set if the node takes etcd's data over.
 
   bool peer_port_has_tls() const { return peer_tls.is_on() && !peer_listen_plaintext; }
 };

@@ -11,7 +11,9 @@
 #include "server/initial_cluster.h"
 #include "server/join_file.h"
 #include "server/member/status_queries.h"
+#include "server/moved_members.h"
 #include "server/peer_calls.h"
+#include "server/takeover/member_folder.h"
 
 namespace firn::server {
 
@@ -20,6 +22,7 @@ namespace {
 constexpr std::chrono::milliseconds kJoinPollInterval{10};
 constexpr int kPublicationPolls = 300;
 constexpr int kPollsPerRemovalCheck = 300;
+constexpr int kPollsPerSearch = 20;
 
 bool HasMajorityOfAnnouncedVoters(const ReplicaStatus& status) {
   const auto is_pending = [](const MemberStatus& each) {
@@ -42,7 +45,8 @@ bool WasRemovedWhileJoining(const LocalNode& node, const std::vector<Member>& in
 
 }  // namespace
 
-Result<void> FinishJoining(LocalNode node, std::function<bool()> is_stopping) {
+Result<void> FinishJoining(LocalNode node, PeerTransport& transport,
+                           std::function<bool()> is_stopping) {
   const Config& config = node.config;
   FIRN_TRY_ASSIGN(const std::optional<JoinAttempt> attempt, ReadJoinFile(config.data));
   if (!attempt || !attempt->has_peer_urls()) {
@@ -50,6 +54,9 @@ Result<void> FinishJoining(LocalNode node, std::function<bool()> is_stopping) {
   }
   FIRN_TRY_ASSIGN(const auto initial, ParseInitialCluster(attempt->join_list));
   Log(LogLevel::kInfo, "catching up with the other members");
+  // A takeover creates a cluster, whatever state etcd's member was first started with.
+  const bool is_existing =
+      config.initial_cluster_state == ClusterState::kExisting && !ReadOrigin(config.data);
   node.is_stopping = std::move(is_stopping);
   for (int poll = 1; !node.is_stopping(); ++poll) {
     const ReplicaStatus status = node.replica->Status();
@@ -58,15 +65,17 @@ Result<void> FinishJoining(LocalNode node, std::function<bool()> is_stopping) {
     }
     const MemberStatus* own = FindMember(status, node.replica->identity().node);
     if (own == nullptr || status.is_catching_up || status.raft.leader == NodeId{}) {
+      if (poll % kPollsPerSearch == 0 && status.raft.leader == NodeId{}) {
+        SuggestListedPeers(node, transport);
+      }
       if (poll % kPollsPerRemovalCheck == 0 && WasRemovedWhileJoining(node, initial)) {
         return Error{ErrorCode::kInvalidArgument,
-                     "this member was removed from its cluster: delete " + config.data +
-                         " and add the member again"};
+                     "this member was removed from its cluster: delete " +
+                         FolderToDiscard(config.data) + " and add the member again"};
       }
     } else if (own->is_learner && own->member.wants_vote) {
       ChangeAtLeader(node, {MembershipRequest::Kind::kPromote, own->id, {}});
-    } else if (config.initial_cluster_state == ClusterState::kExisting ||
-               HasMajorityOfAnnouncedVoters(status)) {
+    } else if (is_existing || HasMajorityOfAnnouncedVoters(status)) {
       return DeleteJoinFile(config.data);
     }
     node.scheduler.Pause(kJoinPollInterval);

@@ -13,7 +13,8 @@ namespace firn::server {
 
 // Blocks until a node that has taken an announced place has caught up and has the vote it was
 // announced with, and in a new cluster until a majority has. Returns at once for any other node.
-Result<void> FinishJoining(LocalNode node, std::function<bool()> is_stopping);
+Result<void> FinishJoining(LocalNode node, PeerTransport& transport,
+                           std::function<bool()> is_stopping);
 
 // Waits briefly for a new member's name and client URLs to appear in etcd's member list.
 void AwaitPublication(const LocalNode& node);

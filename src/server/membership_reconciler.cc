@@ -10,7 +10,9 @@
 #include "replica/membership_rules.h"
 #include "server/join_file.h"
 #include "server/member/status_queries.h"
+#include "server/moved_members.h"
 #include "server/peer_calls.h"
+#include "server/takeover/member_folder.h"
 
 namespace firn::server {
 
@@ -44,6 +46,9 @@ Result<void> MembershipReconciler::Run() {
   FIRN_TRY_ASSIGN(const auto prober, ClusterClient::Make(node_, {advertised_.client}));
   FIRN_TRY(FindMovedMembers(prober));
   FIRN_TRY(PublishAddresses());
+  if (node_.uses_peer_urls()) {
+    FIRN_TRY(PublishPeerUrls(node_, advertised_.peer));
+  }
   FIRN_TRY(RequestPromotion());
   WarnAboutOtherClusters(prober);
   AwaitRemoval(prober);
@@ -54,28 +59,35 @@ Result<void> MembershipReconciler::Run() {
 // stays unknown, so reaching any member that can relay our address is enough. Nodes that start
 // later do their own probing.
 Result<void> MembershipReconciler::FindMovedMembers(const ClusterClient& prober) {
-  if (join_list_.empty()) {
+  if (join_list_.empty() && !node_.uses_peer_urls()) {
     return {};
   }
-  const Identity& self = replica_.identity();
   bool has_found_member = false;
   for (int round = 0; replica_.Status().raft.leader == NodeId{}; ++round) {
     if (has_found_member && round >= kProbeRounds) {
       return {};
     }
-    for (const std::string& address : join_list_) {
-      const auto other = prober.Probe(address);
-      if (other && other->cluster_id() == self.cluster && other->node_id() != self.node.value &&
-          !other->peer_address().empty()) {
-        transport_.Suggest({other->node_id()}, other->peer_address());
-        has_found_member = true;
-      }
-    }
+    has_found_member |=
+        join_list_.empty() ? SuggestListedPeers(node_, transport_) : SuggestJoinList(prober);
     if (!prober.Pause()) {
       return Error{ErrorCode::kClosed, "the node is stopping"};
     }
   }
   return {};
+}
+
+bool MembershipReconciler::SuggestJoinList(const ClusterClient& prober) {
+  const Identity& self = replica_.identity();
+  bool has_found_member = false;
+  for (const std::string& address : join_list_) {
+    const auto other = prober.Probe(address);
+    if (other && other->cluster_id() == self.cluster && other->node_id() != self.node.value &&
+        !other->peer_address().empty()) {
+      transport_.Suggest({other->node_id()}, other->peer_address());
+      has_found_member = true;
+    }
+  }
+  return has_found_member;
 }
 
 Result<void> MembershipReconciler::PublishAddresses() {
@@ -105,7 +117,7 @@ Result<void> MembershipReconciler::PublishAddresses() {
   return {};
 }
 
-// As in etcd, only an administrator changes a member's peer URLs.
+// Leaves the peer URLs of a member that has some to PublishPeerUrls.
 Result<void> MembershipReconciler::PublishOverPeerPort(const MemberStatus& self) {
   const MembershipRequest request{
       MembershipRequest::Kind::kAdd,
@@ -175,7 +187,7 @@ void MembershipReconciler::AwaitRemoval(const ClusterClient& prober) {
     if (is_unlisted || (leaderless >= kLeaderlessRounds && PeerConfirmsRemoval())) {
       on_removed_();
       Log(LogLevel::kError, "this node was removed from its cluster",
-          {{"advice", "delete " + node_.config.data +
+          {{"advice", "delete " + FolderToDiscard(node_.config.data) +
                           (node_.uses_peer_urls() ? " and add the member again to rejoin"
                                                   : " and restart with --join to rejoin")}});
       return;

@@ -27,6 +27,7 @@ class MembershipReconciler {
  private:
   Result<void> Run();
   Result<void> FindMovedMembers(const ClusterClient& prober);
+  bool SuggestJoinList(const ClusterClient& prober);  // Returns whether a member responded.
   Result<void> PublishAddresses();
   Result<void> PublishOverPeerPort(const MemberStatus& self);
   Result<void> RequestPromotion();

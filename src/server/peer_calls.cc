@@ -69,6 +69,9 @@ Result<PeerReply> DecodePeerReply(std::string_view bytes) {
   reply.change.error = static_cast<MembershipError>(in.Little<std::uint8_t>());
   reply.settings_hash = in.Varint();
   reply.defers_to = in.String();
+  if (in.ok() && !in.done() && in.Little<std::uint8_t>() != 0) {
+    reply.origin = {in.Varint(), in.Varint(), in.Varint(), in.Varint()};
+  }
   if (!in.ok()) {
     return MalformedMessage("peer reply", bytes);
   }
@@ -228,6 +231,13 @@ std::string Encode(const PeerReply& reply) {
   PutLittle(out, static_cast<std::uint8_t>(reply.change.error));
   PutVarint(out, reply.settings_hash);
   PutString(out, reply.defers_to);
+  out.push_back(reply.origin ? '\1' : '\0');
+  if (const auto& origin = reply.origin) {
+    for (const std::uint64_t number :
+         {origin->cluster, origin->applied, origin->last_write, origin->revision}) {
+      PutVarint(out, number);
+    }
+  }
   return out;
 }
 
@@ -236,17 +246,19 @@ Result<PeerReply> AskPeer(const Config& config, const std::string& address,
   return AskAt(address, config.peer_port_has_tls() ? config.peer_tls : TlsFiles(), request);
 }
 
-bool AnswerPeerCall(Replica& replica, const PeerTransport& peers, const PeerCall& call) {
+bool AnswerPeerCall(Replica& replica, const PeerTransport& peers,
+                    const std::optional<EtcdPosition>& origin, const PeerCall& call) {
   const Result<PeerRequest> decoded = DecodePeerRequest(call.request);
   if (!decoded) {
     return false;
   }
   const PeerRequest& request = *decoded;
   const ReplicaStatus status = replica.Status();
-  const auto finish = [before = ViewOf(replica.identity(), status),
+  const auto finish = [before = ViewOf(replica.identity(), status), origin,
                        send = call.reply](const MembershipReply& outcome) {
     PeerReply reply = before;
     reply.change = outcome;
+    reply.origin = origin;
     send(Encode(reply));
   };
   if (!request.change || status.raft.role != RaftRole::kLeader ||

@@ -14,6 +14,7 @@
 #include "replica/replica.h"
 #include "server/config.h"
 #include "server/local_node.h"
+#include "server/takeover/takeover_rules.h"
 
 namespace firn::server {
 
@@ -33,6 +34,8 @@ struct PeerReply {
   // Set by a waiting node: a hash of its initial cluster and token, and see initial_cluster.h.
   std::uint64_t settings_hash = 0;
   std::string defers_to{};
+  // Set by a node that takes etcd's data over: its own files while it waits, then the founder's.
+  std::optional<EtcdPosition> origin{};
 };
 std::string Encode(const PeerReply& reply);
 
@@ -41,7 +44,8 @@ Result<PeerReply> AskPeer(const Config& config, const std::string& address,
                           const PeerRequest& request = {});
 
 // A member's handler for PeerEvents::call.
-bool AnswerPeerCall(Replica& replica, const PeerTransport& peers, const PeerCall& call);
+bool AnswerPeerCall(Replica& replica, const PeerTransport& peers,
+                    const std::optional<EtcdPosition>& origin, const PeerCall& call);
 
 // Asks another member for its view of the cluster, on the port that this node is set up to use.
 // kNotFound if another node responds.

@@ -253,7 +253,7 @@ Result<void> Server::Open() {
   FIRN_TRY(StartFirn(std::move(listener)));
   StartTimers();
   SetStartupStatus("catching up with the other members");
-  FIRN_TRY(FinishJoining(AsMember(), events_.is_stopping));
+  FIRN_TRY(FinishJoining(AsMember(), *node_.transport, events_.is_stopping));
   FIRN_TRY(StartEtcd(std::move(etcd_listener)));
   if (start_kind() != StartKind::kRestarted) {
     AwaitPublication(AsMember());
@@ -331,8 +331,8 @@ Result<void> Server::StartReplica(const NodeSetup& setup, const std::string& pee
        .unreachable = [this](NodeId peer) { node_.replica->PeerUnreachable(peer); },
        .lost = [this](NodeId peer) { node_.replica->MessagesLost(peer); },
        .claimed = [this](const std::string& by) { OnClaim(by); },
-       .call =
-           std::bind_front(AnswerPeerCall, std::ref(*node_.replica), std::cref(*node_.transport))});
+       .call = std::bind_front(AnswerPeerCall, std::ref(*node_.replica),
+                               std::cref(*node_.transport), bootstrap_.origin)});
   return {};
 }
 
@@ -541,7 +541,7 @@ NodeReport Server::Report() const {
 // A multi-node cluster ignores claims.
 void Server::OnClaim(const std::string& by) {
   if (node_.replica->Status().members.size() == 1) {
-    RecordClaim(config_.data, by, availability_);
+    RecordClaim(config_, by, availability_);
   }
 }
 

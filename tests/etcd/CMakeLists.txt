@@ -10,10 +10,12 @@ endfunction()
 
 firn_etcd_tests(quick api twin gateway guarantees flags monitoring)
 firn_etcd_tests(slow endings)
-firn_etcd_tests(extended members disk_space snapshot settings alerts)
+firn_etcd_tests(extended members disk_space snapshot settings alerts runbooks takeover interrupted)
 firn_etcd_tests(outside release kubeadm suites clients kubernetes patroni
   kubernetes_pages kubernetes_storage)
 set_tests_properties(etcd.kubeadm etcd.kubernetes_pages PROPERTIES RESOURCE_LOCK kubernetes_download)
 set_tests_properties(etcd.release PROPERTIES RUN_SERIAL ON)  # Some of its tests assert latencies.
+firn_python_test(etcd.takeover.release outside PYTEST takeover_test.py recovery_pages_test.py
+  ENVIRONMENT FIRN_GO_FOLDER=${PROJECT_BINARY_DIR}/go FIRN_ETCD=release)
 firn_python_test(etcd.twin.long outside PYTEST twin_test.py
   ENVIRONMENT FIRN_TWIN_SEQUENCES=20000 FIRN_TWIN_SEED=100000)

@@ -152,11 +152,9 @@ def test_a_configuration_file_may_be_yaml_as_helm_and_ansible_print_it(tmp_path:
     "--listen-client-urls unix://a:0": "Unix sockets",
     "--heartbeat-interval 0": "positive",
     "--auto-compaction-retention 1d": "retention in hours",
-    "--data-dir {}": "firn etcd import",
 }.items())
-def test_a_refusal_gives_its_reason(flags: str, message: str, tmp_path: Path) -> None:
-    (tmp_path / "member").mkdir()
-    done = dry_run(flags.format(tmp_path), ETCD_NAME="a")
+def test_a_refusal_gives_its_reason(flags: str, message: str) -> None:
+    done = dry_run(flags, ETCD_NAME="a")
     assert done.returncode == 2 and message in done.stderr
 
 

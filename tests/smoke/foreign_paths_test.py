@@ -18,7 +18,8 @@ COMMANDS = {
     f"serve --data PATH {PORTS}": {"node", "empty"},
     f"serve --data PATH {PORTS} --join 127.0.0.1:1": {"node", "empty"},
     "etcd serve --data-dir PATH --listen-client-urls http://127.0.0.1:0 "
-    "--listen-peer-urls http://127.0.0.1:0": {"node", "empty"},
+    "--listen-peer-urls http://127.0.0.1:0": {"node", "empty", "site", "checkpoints",
+                                              "lookalike"},
     "node --data PATH": {"database", "empty"},
     "open PATH": {"database"},
     "open PATH --read-only": {"database"},

@@ -2,226 +2,37 @@
 //
 // `firn etcd import` replays a snapshot of etcd into an empty cluster.
 #include <cstdio>
-#include <memory>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include "base/check.h"
-#include "base/coding.h"
-#include "base/random.h"
 #include "cli/command_line.h"
 #include "cli/commands/commands.h"
 #include "cli/etcd_connection.h"
-#include "env/posix_file_system.h"
-#include "etcd/auth.pb.h"
-#include "etcd/bolt.h"
-#include "etcd/bolt_reader.h"
 #include "etcd/command.h"
 #include "etcd/import.pb.h"
-#include "etcd/kv.pb.h"
-#include "etcd/lease.pb.h"
-#include "etcd/range.h"
 #include "firn/result.h"
+#include "server/takeover/snapshot_import.h"
 
 namespace firn::cli {
 
 namespace {
 
-// Batch size of one import command.
-constexpr std::size_t kImportBatchBytes = std::size_t{512} << 10;
-constexpr std::size_t kImportBatchKeys = 2'000;
-
 constexpr std::uint64_t kRevisionBumpMax = std::uint64_t{1} << 52;
 
-std::uint64_t FromBigEndian(std::string_view bytes) {
-  std::uint64_t value = 0;
-  for (const char byte : bytes.substr(0, sizeof value)) {
-    value = value << 8 | static_cast<std::uint8_t>(byte);
-  }
-  return value;
-}
-
-Error Unreadable(const std::string& bucket) {
-  return {ErrorCode::kCorruption,
-          "etcd snapshot: malformed record in bucket " + bucket + "; take a new snapshot"};
-}
-
-// Replays an etcd snapshot into a cluster in revision order.
-class Importer {
- public:
-  Importer(EtcdConnection& connection, const etcd::BoltReader& snapshot)
-      : connection_(connection), snapshot_(snapshot) {}
-
-  Result<void> Run(std::uint64_t revision_bump) {
-    FIRN_TRY(snapshot_.VisitBucket("meta", [this](std::string_view key, std::string_view value) {
-      if (key == "finishedCompactRev" || key == "scheduledCompactRev") {
-        compacted_ = std::max(compacted_, FromBigEndian(value));
-      }
-      return Result<void>();
-    }));
-    FIRN_TRY(Propose(etcd::Import{.begins = true, .revisions = {}}));
-    FIRN_TRY(snapshot_.VisitBucket("key", [this](std::string_view key, std::string_view value) {
-      return AddChange(key, value);
-    }));
-    FIRN_TRY(Flush(compacted_ >= last_revision_ ? compacted_ : 0));
-    if (revision_bump != 0) {
-      compacted_ = last_revision() + revision_bump;
-      FIRN_TRY(Flush(compacted_));
-    }
-    // Import leases after keys. If a lease expired mid-import, its later keys would never expire.
-    FIRN_TRY(ImportBucket<leasepb::Lease>("lease"));
-    return ImportUsers();
-  }
-
-  std::uint64_t key_count() const { return key_count_; }
-  std::uint64_t last_revision() const { return std::max(last_revision_, compacted_); }
-
- private:
-  // One change in a buffered revision.
-  struct Key {
-    bool is_delete = false;
-    mvccpb::KeyValue value;
-  };
-  struct Revision {
-    std::uint64_t number = 0;
-    std::vector<Key> keys;
-  };
-
-  Result<void> Propose(const etcd::Command& command) {
+server::ImportTarget ClusterAt(EtcdConnection& connection) {
+  const auto propose = [&connection](const etcd::Command& command) -> Result<void> {
     v1::ImportRequest request;
     request.set_command(etcd::Encode(command));
     v1::ImportResponse response;
-    FIRN_TRY(connection_.Call("/firn.v1.EtcdService/Import", request, response));
+    FIRN_TRY(connection.Call("/firn.v1.EtcdService/Import", request, response));
     return response.refusal().empty() ? Result<void>()
                                       : Error{ErrorCode::kAlreadyExists, response.refusal()};
-  }
-
-  template <typename Message>
-  Result<void> ImportBucket(const std::string& bucket) {
-    return snapshot_.VisitBucket(bucket, [&](std::string_view, std::string_view value) {
-      Message message;
-      return message.ParseFromArray(value.data(), static_cast<int>(value.size()))
-                 ? ImportRecord(message)
-                 : Unreadable(bucket);
-    });
-  }
-
-  Result<void> ImportRecord(const leasepb::Lease& lease) {
-    return Propose(etcd::Grant{.lease = static_cast<std::uint64_t>(lease.id()),
-                               .seconds = static_cast<std::uint64_t>(lease.ttl())});
-  }
-
-  Result<void> AddChange(std::string_view name, std::string_view value) {
-    Key key{.is_delete = name.ends_with('t') && name.size() > 17, .value = {}};
-    if (name.size() < 17 ||
-        !key.value.ParseFromArray(value.data(), static_cast<int>(value.size()))) {
-      return Unreadable("key");
-    }
-    const std::uint64_t revision = FromBigEndian(name);
-    if (revision != last_revision_) {
-      const bool ends_compacted = compacted_ >= last_revision_ && compacted_ < revision;
-      if (ends_compacted && compacted_ > 0) {
-        FIRN_TRY(Flush(compacted_));
-      } else if (bytes_ > kImportBatchBytes || keys_ > kImportBatchKeys) {
-        FIRN_TRY(Flush(0));
-      }
-      pending_.push_back({.number = revision, .keys = {}});
-      last_revision_ = revision;
-    }
-    bytes_ += value.size();
-    ++keys_;
-    ++key_count_;
-    pending_.back().keys.push_back(std::move(key));
-    return {};
-  }
-
-  // A revision is sent in a single request, however many keys it deleted.
-  Error WithAdviceOnSize(Error error) const {
-    error.context += "; revision " + std::to_string(last_revision_) + " changes " +
-                     std::to_string(pending_.back().keys.size()) +
-                     " keys: compact past it before taking the snapshot, or raise "
-                     "--etcd-request-max, then import into a new cluster";
-    return error;
-  }
-
-  Result<void> Flush(std::uint64_t compacted) {
-    etcd::Import import{.revisions = {}, .compacted = compacted};
-    for (const Revision& revision : pending_) {
-      import.revisions.push_back({.number = revision.number, .keys = {}});
-      for (const Key& key : revision.keys) {
-        import.revisions.back().keys.push_back(
-            {.is_delete = key.is_delete,
-             .key = key.value.key(),
-             .create_revision = static_cast<std::uint64_t>(key.value.create_revision()),
-             .version = static_cast<std::uint64_t>(key.value.version()),
-             .lease = static_cast<std::uint64_t>(key.value.lease()),
-             .value = key.value.value()});
-      }
-    }
-    if (!pending_.empty() || compacted != 0) {
-      if (const Result<void> sent = Propose(import); !sent) {
-        return keys_ > 2 * kImportBatchKeys ? WithAdviceOnSize(sent.error()) : sent.error();
-      }
-    }
-    pending_.clear();
-    bytes_ = 0;
-    keys_ = 0;
-    return {};
-  }
-
-  Result<void> ImportRecord(const authpb::Role& role) {
-    using Kind = etcd::ChangeAuth::Kind;
-    FIRN_TRY(Propose(etcd::ChangeAuth{.kind = Kind::kAddRole, .name = role.name()}));
-    for (const authpb::Permission& permission : role.keypermission()) {
-      FIRN_TRY(Propose(etcd::ChangeAuth{
-          .kind = Kind::kGrantPermission,
-          .name = role.name(),
-          .keys = {.key = permission.key(), .end = permission.range_end()},
-          .permission = static_cast<etcd::Permission::Kind>(permission.permtype())}));
-    }
-    return {};
-  }
-
-  Result<void> ImportRecord(const authpb::User& user) {
-    using Kind = etcd::ChangeAuth::Kind;
-    FIRN_TRY(Propose(
-        etcd::ChangeAuth{.kind = Kind::kAddUser, .name = user.name(), .text = user.password()}));
-    for (const std::string& role : user.roles()) {
-      FIRN_TRY(
-          Propose(etcd::ChangeAuth{.kind = Kind::kGrantRole, .name = user.name(), .text = role}));
-    }
-    return {};
-  }
-
-  // Runs last, because enabling authentication blocks anonymous requests.
-  Result<void> ImportUsers() {
-    FIRN_TRY(ImportBucket<authpb::Role>("authRoles"));
-    FIRN_TRY(ImportBucket<authpb::User>("authUsers"));
-    bool is_enabled = false;
-    FIRN_TRY(snapshot_.VisitBucket("auth", [&](std::string_view key, std::string_view value) {
-      is_enabled = is_enabled || (key == "authEnabled" && value == "\1");
-      return Result<void>();
-    }));
-    if (!is_enabled) {
-      return {};
-    }
-    std::string secret;
-    for (int i = 0; i < 4; ++i) {
-      PutLittle(secret, EntropySeed());
-    }
-    return Propose(etcd::ChangeAuth{.kind = etcd::ChangeAuth::Kind::kEnable, .text = secret});
-  }
-
-  EtcdConnection& connection_;
-  const etcd::BoltReader& snapshot_;
-  std::uint64_t compacted_ = 0;
-  std::uint64_t last_revision_ = 1;  // An empty store is at revision 1.
-  std::vector<Revision> pending_;
-  std::size_t bytes_ = 0;
-  std::size_t keys_ = 0;
-  std::uint64_t key_count_ = 0;
-};
+  };
+  return {.apply = propose,
+          .advice_on_size =
+              "compact past it before taking the snapshot, or raise "
+              "--etcd-request-max, then import into a new cluster"};
+}
 
 }  // namespace
 
@@ -234,14 +45,12 @@ void AddEtcdImportCommand(const Command& parent) {
       "clients have seen writes after the snapshot",
       0, CLI::Range(std::uint64_t{0}, kRevisionBumpMax).description(""));
   RunConnected(command, [&](EtcdConnection& connection) -> Result<int> {
-    FIRN_TRY_ASSIGN(std::unique_ptr<ReadableFile> file, PosixFileSystem()->OpenReadable(path));
-    FIRN_TRY_ASSIGN(const etcd::BoltReader snapshot,
-                    etcd::BoltReader::Open(std::shared_ptr<const ReadableFile>(std::move(file))));
-    Importer importer(connection, snapshot);
-    FIRN_TRY(importer.Run(revision_bump));
+    FIRN_TRY_ASSIGN(const auto snapshot, server::BoltFile::Open(path));
+    FIRN_TRY_ASSIGN(const auto imported,
+                    server::ImportSnapshot(snapshot, ClusterAt(connection), revision_bump));
     std::printf("%s: %llu changes up to revision %llu\n", path.c_str(),
-                static_cast<unsigned long long>(importer.key_count()),
-                static_cast<unsigned long long>(importer.last_revision()));
+                static_cast<unsigned long long>(imported.changes),
+                static_cast<unsigned long long>(imported.revision));
     return kOk;
   });
 }

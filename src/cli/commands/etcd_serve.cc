@@ -6,9 +6,7 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
-#include <filesystem>
 #include <optional>
-#include <system_error>
 #include <vector>
 
 #include "cli/command_line.h"
@@ -44,16 +42,15 @@ int ServeAsEtcd(const std::vector<std::string>& arguments) {
   if (!loaded) {
     return FailUsage("etcd serve", loaded.error());
   }
-  if (const auto usable = CheckEtcdDataDirectory(loaded->config.data, invocation->data); !usable) {
-    return FailUsage("etcd serve", usable.error());
-  }
   if (invocation->action == EtcdInvocation::Action::kDryRun) {
     return ShowConfig(sources);
   }
   loaded->config.acts_as_etcd = true;
-  std::error_code reported_by_start;
-  std::filesystem::create_directories(std::filesystem::path(loaded->config.data).parent_path(),
-                                      reported_by_start);
+  server::SetLogLevel(loaded->config.log_level);
+  const auto lock = PrepareEtcdDataDirectory(invocation->data, loaded->config);
+  if (!lock) {
+    return Fail("etcd serve", lock.error());
+  }
   const Result<int> signal = Serve(*loaded, sources);
   if (!signal) {
     return Fail("etcd serve", signal.error());

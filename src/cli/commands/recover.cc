@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "cli/command_line.h"
 #include "cli/commands/commands.h"
+#include "cli/etcd_data_directory.h"
 #include "cli/file_owner.h"
 #include "cli/new_cluster.h"
 #include "cli/path_kind.h"
@@ -67,12 +68,13 @@ Exit codes: 0 success, 1 failure, 2 usage error or not confirmed.)");
       std::fputs("firn recover: standard input is not a terminal; use --yes to confirm\n", stderr);
       return kUsage;
     }
-    const std::string source = ResolvePath(from).string();
+    const std::string node = NodeOfDataDirectory(from);
+    const std::string source = ResolvePath(node).string();
     const std::string target = ResolvePath(to).string();
-    if (IsWithin(target, source)) {
+    if (IsWithin(target, ResolvePath(from))) {
       return Error{ErrorCode::kInvalidArgument, to + ": the target must be outside " + from};
     }
-    FIRN_TRY(RequireSource(from, PathKind::kNode));
+    FIRN_TRY(RequireSource(node, PathKind::kNode));
     FIRN_TRY(RequireTarget(to, {PathKind::kUnfinishedNode}));
     const auto owner = IntendedOwner(to, from);
     FIRN_TRY_ASSIGN(const auto recovery, Recovery::Begin(NewNodeSetup(target), source));
@@ -83,7 +85,8 @@ Exit codes: 0 success, 1 failure, 2 usage error or not confirmed.)");
     }
     FIRN_TRY_ASSIGN(const Identity identity, recovery->Finish());
     FIRN_TRY(TransferOwnership(target, owner));
-    PrintNewCluster(to, identity, "");
+    PrintNewCluster(to, identity, "",
+                    recovery->has_peer_urls() ? FlagStyle::kEtcd : FlagStyle::kFirn);
     return kOk;
   });
 }

@@ -239,7 +239,6 @@ Result<int> Serve(const server::LoadedConfig& loaded, const server::ConfigSource
   for (const std::string& warning : loaded.warnings) {
     Log(LogLevel::kWarning, "settings", {{"what", warning}});
   }
-  FIRN_TRY(RequireTarget(config.data, {PathKind::kNode, PathKind::kUnfinishedNode}));
   constexpr mode_t kReadable = 0644;
   const mode_t ready_file_mode = kReadable & ~KeepNewFilesPrivate();
   RestrictDataDirectory(config.data);
@@ -302,7 +301,9 @@ int RunServe(const server::ConfigSources& sources) {
   if (!loaded) {
     return FailUsage("serve", loaded.error());
   }
-  const Result<int> served = Serve(*loaded, sources);
+  const Result<void> usable =
+      RequireTarget(loaded->config.data, {PathKind::kNode, PathKind::kUnfinishedNode});
+  const Result<int> served = usable ? Serve(*loaded, sources) : usable.error();
   return served ? kOk : Fail("serve", served.error());
 }
 

@@ -8,8 +8,8 @@
 
 namespace firn::cli {
 
-// Blocks until the node has stopped. Returns the signal that stopped it, or 0 if it stopped by
-// itself. SIGHUP reads `sources` again.
+// The caller has checked what the data directory is. Blocks until the node has stopped. Returns the
+// signal that stopped it, or 0 if it stopped by itself. SIGHUP reads `sources` again.
 Result<int> Serve(const server::LoadedConfig& loaded, const server::ConfigSources& sources);
 
 }  // namespace firn::cli

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The sources of `firn restore`, one file each. Each prints its result, and removes its partial
+// output if it fails.
+#pragma once
+
+#include <string>
+
+#include "firn/result.h"
+#include "server/stop_signals.h"
+
+namespace firn::cli {
+
+struct RestoreRequest {
+  std::string source;
+  std::string directory;  // Empty to verify the source only.
+  bool shows_progress = false;
+  const server::StopSignals& signals;  // A signal aborts the restore with kClosed.
+};
+
+// From a file or, for "-", from standard input.
+Result<void> RestoreBackup(const RestoreRequest& request);
+Result<void> RestoreEtcdSnapshot(const RestoreRequest& request);
+
+}  // namespace firn::cli

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/moved_members.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string_view>
+#include <vector>
+
+#include "base/check.h"
+#include "env/posix_file_system.h"
+#include "net/log.h"
+#include "replica/membership_rules.h"
+#include "server/initial_cluster.h"
+#include "server/member/status_queries.h"
+#include "server/peer_calls.h"
+
+namespace firn::server {
+
+namespace {
+
+constexpr std::string_view kAdvertisedFileName = "ADVERTISED";
+// Another member may have to give up the address first.
+constexpr int kUrlRefusalsMax = 50;
+constexpr std::chrono::milliseconds kUrlRetryInterval{200};
+
+std::vector<Member> ListedMembers(const Config& config) {
+  return ParseInitialCluster(config.initial_cluster).value_or(std::vector<Member>());
+}
+
+bool IsOnLoopback(const std::string& address) {
+  return address.starts_with("localhost:") || address.starts_with("127.") ||
+         address.starts_with("[::1]");
+}
+
+bool LeadsToSelf(const LocalNode& node, const std::string& address) {
+  const Identity& self = node.replica->identity();
+  const Result<PeerReply> reply = AskPeer(node.config, address);
+  return reply && reply->cluster == self.cluster && reply->node == self.node;
+}
+
+// `before` is empty at the first start after a takeover, a recovery or an upgrade.
+bool HasMoved(const LocalNode& node, const Member& registered, const std::string& advertised,
+              const std::string& before) {
+  if (IsAtAnyOf(registered, "http://" + advertised)) {
+    return false;
+  }
+  if (IsOnLoopback(advertised) != IsOnLoopback(registered.peer_address)) {
+    return !IsOnLoopback(advertised);  // etcd's default for a missing flag, also in a restore.
+  }
+  return !before.empty() ||
+         (!LeadsToSelf(node, registered.peer_address) && LeadsToSelf(node, advertised));
+}
+
+std::string UrlsAt(const Config& config, const std::string& advertised) {
+  const std::string url = (config.peer_port_has_tls() ? "https://" : "http://") + advertised;
+  const std::vector<Member> listed = ListedMembers(config);
+  const auto own = std::ranges::find(listed, config.name, &Member::name);
+  return own != listed.end() && IsAtAnyOf(*own, url) ? own->peer_urls : url;
+}
+
+// Returns false if the leader keeps refusing.
+Result<bool> UpdateOwnUrls(const LocalNode& node, const std::string& urls) {
+  const MembershipRequest request{
+      MembershipRequest::Kind::kUpdate, node.replica->identity().node, {"", "", "", urls}};
+  for (int refusals = 0; !node.is_stopping(); node.scheduler.Pause(kUrlRetryInterval)) {
+    const MembershipReply reply = ChangeAtLeader(node, request);
+    if (reply.status == CommandStatus::kDone) {
+      Log(LogLevel::kInfo, "member addresses updated", {{"peers", urls}});
+      return true;
+    }
+    if (reply.status == CommandStatus::kRefused &&
+        (++refusals == kUrlRefusalsMax || reply.error == MembershipError::kNotFound)) {
+      Log(LogLevel::kWarning, "the member list keeps this member's old peer URL",
+          {{"why", reply.reason}, {"advice", "run `etcdctl member update` with " + urls}});
+      return false;
+    }
+  }
+  return Error{ErrorCode::kClosed, "the node is stopping"};
+}
+
+}  // namespace
+
+// --initial-cluster is often outdated, and then lists addresses at which nobody ever responds.
+bool SuggestListedPeers(const LocalNode& node, PeerTransport& transport) {
+  const Identity& self = node.replica->identity();
+  const ReplicaStatus status = node.replica->Status();
+  bool has_asked = false;
+  for (const Member& listed : ListedMembers(node.config)) {
+    const auto is_there = [&listed](const MemberStatus& each) {
+      return each.member.name == listed.name && IsAtAnyOf(each.member, listed.peer_urls);
+    };
+    if (listed.name == node.config.name || std::ranges::any_of(status.members, is_there)) {
+      continue;
+    }
+    has_asked = true;
+    const Result<PeerReply> reply = AskPeer(node.config, listed.peer_address);
+    if (reply && reply->cluster == self.cluster && reply->node != self.node) {
+      transport.Suggest(reply->node, listed.peer_address);
+    }
+  }
+  return !has_asked || std::ranges::any_of(status.members, [&](const MemberStatus& each) {
+    return transport.ReachOf(each.id).is_connected();
+  });
+}
+
+Result<void> PublishPeerUrls(const LocalNode& node, const std::string& advertised) {
+  const std::string path = JoinPath(node.config.data, kAdvertisedFileName);
+  const std::string before = ReadWholeFile(*PosixFileSystem(), path).value_or(std::string());
+  const ReplicaStatus status = node.replica->Status();
+  const MemberStatus* self = FindMember(status, node.replica->identity().node);
+  if (self == nullptr || before == advertised) {
+    return {};
+  }
+  if (HasMoved(node, self->member, advertised, before)) {
+    FIRN_TRY_ASSIGN(const bool is_updated, UpdateOwnUrls(node, UrlsAt(node.config, advertised)));
+    if (!is_updated) {
+      return {};
+    }
+  }
+  static_cast<void>(ReplaceFile(path, advertised));  // On a full disk, the next start checks again.
+  return {};
+}
+
+}  // namespace firn::server

@@ -1,0 +1,346 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Starts Firn on directories that a real etcd, or its restore, has written."""
+import pathlib
+import shutil
+import signal
+import threading
+import urllib.request
+from collections.abc import Iterator
+
+import grpc
+import pytest
+
+from hosts import Host, Site, has_etcdutl, run, start_etcd, start_firn, stop
+from servers import PROGRAM, until
+from wire import Wire
+
+
+@pytest.fixture(name="site")
+def _site() -> Iterator[Site]:
+    with Site() as site:
+        yield site
+
+
+def fill(host: Host) -> int:
+    """Writes keys with a partly compacted history. Returns the last revision."""
+    host.call("Lease/LeaseGrant", ID=7, TTL=600)
+    with Wire(host.address) as wire:
+        for number in range(30):
+            wire.call("KV/Put", {"key": b"key%d" % (number % 12), "value": b"v" * (number * 37),
+                                 "lease": 7 if number % 5 == 0 else 0})
+    host.call("KV/Compact", revision=15)
+    return int(host.call("KV/DeleteRange", key=b"key4")["header"]["revision"])
+
+
+def save(host: Host, name: str = "night.db") -> pathlib.Path:
+    host.ctl("snapshot", "save", host.directory / name)
+    return host.directory / name
+
+
+def ids(host: Host) -> dict[str, str]:
+    return {url: member["ID"] for url, member in host.members().items()}
+
+
+def test_serves_a_stopped_etcds_data_and_leaves_its_files_alone(site: Site) -> None:
+    [host] = site.cluster("a")
+    last = fill(host.etcd().ready())
+    host.call("Lease/LeaseGrant", ID=8, TTL=600)  # etcd 3.4 records no index for it.
+    before = host.keys(), host.keys(20), ids(host)
+    host.stop()
+    files = host.etcds_files()
+    host.firn().ready()
+    assert (host.keys(), host.keys(20), ids(host)) == before
+    assert {lease["ID"] for lease in host.call("Lease/LeaseLeases")["leases"]} == {"7", "8"}
+    with pytest.raises(grpc.RpcError, match="compacted"):
+        host.keys(14)
+    assert host.put("new") == last + 1
+    after = host.keys()
+    host.kill()
+    assert host.firn().ready().keys() == after
+    host.stop()
+    assert host.etcds_files() == files
+
+    assert host.etcd().ready().keys() == before[0]
+    assert "in use by a running etcd" in run(PROGRAM, "etcd", "serve", "--data-dir", host.data,
+                                             "--listen-client-urls=http://127.0.0.1:0",
+                                             "--listen-peer-urls=http://127.0.0.1:0").stderr
+    host.put("back")
+    latest = host.keys()
+    host.stop()
+    assert "etcd has run" in host.refusal()
+    (host.data / "member/firn").rename(host.directory / "kept")
+    assert host.firn().ready().keys() == latest
+    host.stop()
+    shutil.rmtree(host.data / "member")
+    (host.data / "member").mkdir()
+    (host.directory / "kept").rename(host.data / "member/firn")
+    assert host.firn().ready().keys() == after
+
+
+def test_keeps_users_and_finds_a_separate_wal(site: Site) -> None:
+    [host] = site.cluster("a")
+    wal = f"--wal-dir={host.directory}/wal"
+    host.etcd(wal).ready().put("cfg/a")
+    for words in ("user add root:r", "user grant-role root root", "user add ann:a", "role add cfg",
+                  "role grant-permission cfg read cfg/ --prefix", "user grant-role ann cfg",
+                  "auth enable", "--user=root:r put secret v", "--user=ann:a get cfg/a"):
+        host.ctl(*words.split())
+    host.stop()
+    assert "check --data-dir and --wal-dir" in host.refusal()
+    host.firn(wal).ready()
+    assert host.ctl("--user=ann:a", "get", "cfg/a")["count"] == 1
+    assert "permission denied" in host.try_ctl("--user=ann:a", "get", "secret").stderr
+
+
+def test_refuses_a_database_that_is_behind_its_log(site: Site) -> None:
+    [host] = site.cluster("a")
+    host.etcd().ready().put("early")
+    host.stop()
+    database = host.data / "member/snap/db"
+    behind = database.read_bytes()
+    host.etcd().ready().put("acknowledged")
+    keys = host.keys()
+    host.stop()
+    database.write_bytes(behind)  # As after a power loss.
+    for flags in ((), ("--force-new-cluster",)):
+        assert "start etcd again" in host.refusal(*flags)
+    assert sorted(path.name for path in (host.data / "member").iterdir()) == ["snap", "wal"]
+    assert host.etcd().ready().keys() == keys
+    host.stop()
+    assert host.firn().ready().keys() == keys
+
+
+def test_refuses_damaged_files_alarms_and_v2_keys(site: Site) -> None:
+    [host] = site.cluster("a")
+    host.etcd().ready().put("needle")
+    host.stop()
+    [log] = (host.data / "member/wal").glob("*.wal")
+    with log.open("r+b", buffering=0) as file:
+        offset = file.read(1 << 16).index(b"needle")
+        for byte, is_damaged in ((b"N", True), (b"n", False)):
+            file.seek(offset)
+            file.write(byte)
+            assert not is_damaged or "does not match its checksum" in host.refusal()
+    host.etcd().ready()
+    alarm = '{"action": "ACTIVATE", "alarm": "CORRUPT", "memberID": "%s"}' % ids(host)[host.url]
+    urllib.request.urlopen(f"http://{host.address}/v3/maintenance/alarm", alarm.encode()).close()
+    host.stop()
+    assert "CORRUPT alarm" in host.refusal()
+    if not has_etcdutl():  # Later releases have no v2 API.
+        shutil.rmtree(host.data)
+        host.etcd("--enable-v2").ready()
+        urllib.request.urlopen(f"http://{host.address}/v2/keys/queue", b"value=1").close()
+        host.stop()
+        assert "keys of the v2 API" in host.refusal()
+
+
+@pytest.mark.parametrize("snapshot_count", [5, 100_000])
+def test_a_cluster_keeps_its_members_whatever_the_flags_list(site: Site,
+                                                             snapshot_count: int) -> None:
+    """As with kubeadm, each member's flags list only those that came before it."""
+    a, b, learner = hosts = [site.cluster(name)[0] for name in "abc"]
+    snapshots = f"--snapshot-count={snapshot_count}"
+    fill(a.etcd(snapshots).ready())
+    a.add(b)
+    b.etcd("--initial-cluster-state=existing", snapshots).ready()
+    a.add(learner, "--learner")
+    learner.etcd("--initial-cluster-state=existing", snapshots).await_log("ready to serve")
+    a.put("last")
+    before, members = a.keys(), ids(a)
+    stop(hosts[::-1])
+    a.firn().await_log("joining a cluster")
+    start_firn([b, learner], "--initial-cluster-state=existing")
+    for host in hosts:
+        assert (host.ready().keys(), ids(host)) == (before, members)
+    assert [url for url, one in a.members().items() if one.get("isLearner")] == [learner.url]
+
+
+def test_a_member_that_was_stopped_first_does_not_decide(site: Site) -> None:
+    a, b, c = hosts = site.cluster("abc")
+    start_etcd(hosts)
+    a.put("early")
+    a.stop()
+    until(lambda: b.try_ctl("put", "late", "v").returncode == 0, "a leader", b)
+    keys = b.keys()
+    assert c.keys() == keys
+    stop([b, c])
+    a.firn().await_log("not in a cluster yet")
+    assert b.firn().ready().keys() == a.ready().keys() == keys
+    assert "copying etcd's data" in b.log() and "copying" not in a.log()
+    a.put("more")
+    assert c.firn().ready().keys() == a.keys()
+
+
+def test_waits_until_some_database_has_what_the_logs_may_have_committed(site: Site) -> None:
+    a, b, c = hosts = site.cluster("abc")
+    start_etcd(hosts)
+    a.put("early")
+    stop(hosts)
+    behind = {host: (host.data / "member/snap/db").read_bytes() for host in (a, b)}
+    start_etcd(hosts)
+    c.put("acknowledged")
+    [keys] = {str(host.keys()) for host in hosts}
+    stop(hosts)
+    for host, content in behind.items():
+        (host.data / "member/snap/db").write_bytes(content)
+        host.firn()
+    until(lambda: "which no database has" in a.log() + b.log(), "the reason", a, b)
+    c.firn()
+    assert {str(host.ready().keys()) for host in hosts} == {keys}
+
+
+def test_members_are_exchanged_one_by_one_under_load(site: Site) -> None:
+    hosts = site.cluster("abc")
+    start_etcd(hosts)
+    acknowledged: dict[bytes, str] = {}
+    done = threading.Event()
+
+    def write(host: Host) -> None:
+        for number in range(10**9):
+            if done.is_set():
+                return
+            try:
+                with Wire(host.address) as wire:
+                    key = b"%s%d" % (host.name.encode(), number)
+                    acknowledged[key] = wire.call("KV/Put", {"key": key}, 1)["header"]["revision"]
+            except grpc.RpcError:
+                done.wait(0.05)
+
+    writers = [threading.Thread(target=write, args=[host]) for host in hosts]
+    for writer in writers:
+        writer.start()
+    try:
+        for host in hosts[:2]:
+            count = len(acknowledged)
+            until(lambda count=count: len(acknowledged) > count + 30, "writes", *hosts)
+            host.stop()
+            host.firn()
+        hosts[2].stop()
+        hosts[2].firn()
+        until(lambda: any(text in host.log() for host in hosts
+                          for text in ("ready to serve", "put any key, stop etcd")), "a verdict")
+    finally:
+        done.set()
+        for writer in writers:
+            writer.join()
+    if not any((host.data / "member/firn/ORIGIN").exists() for host in hosts):
+        stop(hosts)  # Two logs end in a write that neither applied. Follows the advice.
+        start_etcd(hosts)
+        hosts[0].put("any")
+        stop(hosts)
+        start_firn(hosts)
+    with Wire(hosts[0].ready().address) as wire:
+        assert {key: wire.call("KV/Range", {"key": key})["kvs"][0]["mod_revision"]
+                for key in acknowledged} == acknowledged
+
+
+def test_takes_over_a_cluster_whose_addresses_have_all_changed(site: Site) -> None:
+    hosts = site.cluster("abc")
+    start_etcd(hosts)
+    fill(hosts[0])
+    keys = hosts[0].keys()
+    stop(hosts)
+    for host in hosts:
+        host.move()
+    start_firn(hosts)
+    until(lambda: set(hosts[0].members()) == {host.url for host in hosts}, "new URLs", *hosts)
+    assert hosts[2].keys() == keys
+
+
+def test_forces_a_new_cluster_from_one_member_of_etcd(site: Site) -> None:
+    a, _, _ = hosts = site.cluster("abc")
+    start_etcd(hosts)
+    last = fill(a)
+    keys = a.keys()
+    stop(hosts)
+    a.firn("--force-new-cluster").ready()
+    assert (a.keys(), list(a.members())) == (keys, [a.url])
+    revision = a.put("new")
+    assert revision > last + 10**9
+    a.stop()
+    assert a.firn("--force-new-cluster").ready().put("new") == revision + 1
+
+
+def test_three_restored_directories_form_a_cluster_while_an_old_member_runs(site: Site) -> None:
+    a, b, c = hosts = site.cluster("abc")
+    start_firn(hosts)
+    last = fill(a)
+    keys, members, snapshot = a.keys(), ids(a), save(a)
+    a.put("lost")
+    other = save(a, "other.db")
+    stop([a, b])
+    a.restore(snapshot)
+    b.restore(other)
+    for host in (a, b):
+        host.firn()
+    a.await_log("restore every member from the same file")
+    assert "c did not start from etcd's data" in a.log()
+    b.stop()
+    b.restore(snapshot)
+    b.firn().ready()
+    c.stop()
+    c.restore(snapshot)
+    c.firn()
+    for host in hosts:
+        assert (host.ready().keys(), ids(host)) == (keys, members)
+    assert c.put("new") == last + 1
+    a.kill()
+    until(lambda: b.try_ctl("put", "k", "v").returncode == 0, "a quorum without a", b, c)
+
+
+def test_empty_members_do_not_outvote_a_restored_one(site: Site) -> None:
+    [source] = site.cluster("s")
+    source.firn().ready().put("k")
+    a, b, c = hosts = site.cluster("abc")
+    c.restore(save(source))
+    c.firn().await_log("joining a cluster")
+    for host in (a, b):
+        host.firn()
+    a.await_log("c has etcd's data, and this node has none")
+    b.stop()
+    b.restore(source.directory / "night.db")
+    b.firn()
+    assert all(host.ready().keys() == source.keys() for host in hosts)
+
+
+def test_a_restore_with_default_flags_gets_the_members_own_url(site: Site) -> None:
+    [host] = site.cluster("a")
+    last = fill(host.etcd().ready())
+    keys, snapshot = host.keys(), save(host)
+    host.stop()
+    bump = ["--bump-revision=1000", "--mark-compacted"] if has_etcdutl() else []
+    url = f"http://{site.new_address()}"
+    host.restore(snapshot, "--name=default", f"--initial-cluster=default={url}",
+                 f"--initial-advertise-peer-urls={url}", *bump)
+    assert host.firn().ready().keys() == keys
+    until(lambda: list(host.members()) == [host.url], "its URL", host)
+    assert host.members()[host.url]["name"] == "a"
+    assert host.put("new") == last + 1 + (1000 if bump else 0)
+    if bump:
+        with pytest.raises(grpc.RpcError, match="compacted"):
+            host.keys(last)
+
+
+@pytest.mark.parametrize("server", [Host.etcd, Host.firn])
+def test_firn_restore_takes_an_etcd_snapshot(site: Site, server) -> None:
+    [host] = site.cluster("a")
+    last = fill(server(host).ready())
+    keys, snapshot = host.keys(), save(host)
+    host.stop(signal.SIGKILL)
+    shutil.rmtree(host.data)
+    said = run(PROGRAM, "restore", snapshot, "--check").stdout
+    assert "whole" in said and f"up to revision {last}" in said
+    content = snapshot.read_bytes()
+    for damaged in (content.replace(b"key7", b"KEY7"), content[:-5], content[:-4096 - 32]):
+        (host.directory / "damaged").write_bytes(damaged)
+        done = run(PROGRAM, "restore", host.directory / "damaged", "--data", host.data)
+        assert done.returncode == 1 and "corrupt etcd snapshot" in done.stderr
+        assert not host.data.exists()
+    assert "save it to a file" in run("sh", "-c", f"cat {snapshot} | {PROGRAM} restore - --check"
+                                      ).stderr
+    assert "etcdctl member add" in run(PROGRAM, "restore", snapshot, "--data", host.data).stdout
+    assert host.firn().ready().keys() == keys
+    assert host.put("new") > last + 10**9
+    [other] = site.cluster("b")
+    host.add(other)
+    assert other.firn("--initial-cluster-state=existing").ready().keys() == host.keys()
