@@ -47,7 +47,8 @@ namespace firn {
 
 struct ReaderOptions {
   // How often the reader looks for new writes, up to an hour. This bounds its lag while it has the
-  // CPU to keep up. Raise it to save idle CPU. At 0, only CatchUp advances the reader.
+  // CPU to keep up. While the writer is idle, the reader sleeps instead. At 0, only CatchUp
+  // advances the reader.
   std::chrono::milliseconds poll_interval{4};
 
   // As for Database::Open.
@@ -82,7 +83,7 @@ class Reader {
   [[gnu::visibility("hidden")]] explicit Reader(std::shared_ptr<Engine> engine);
 
   // Serves reads, snapshots, keyspaces and changes. Writes, checkpoints and backups return
-  // kReadOnly. Closing or destroying it stops the reader.
+  // kReadOnly. It may be moved elsewhere; closing or destroying it stops the reader.
   Database& database() { return database_; }
   const Database& database() const { return database_; }
 

@@ -8,9 +8,12 @@
 
 #include "base/check.h"
 #include "db/directory.h"
+#include "db/directory_lock.h"
 #include "db/pinned_files.h"
 #include "db/version/manifest.h"
 #include "db/version/superblock.h"
+#include "env/directory_watch.h"
+#include "env/posix_file_system.h"
 
 namespace firn {
 namespace {
@@ -93,6 +96,17 @@ class DirectorySource final : public FollowSource {
     return tree_ == before ? std::shared_ptr<const void>() : std::move(pin);
   }
 
+  std::shared_ptr<DirectoryWatch> WatchIfAtRest() override {
+    if (files_ != PosixFileSystem() ||
+        (!tail_.is_at_rest() && IsBeingWritten(*files_, directory_).value_or(true))) {
+      return nullptr;
+    }
+    if (watch_ == nullptr) {
+      watch_ = DirectoryWatch::Create(directory_);
+    }
+    return watch_;
+  }
+
  private:
   static Result<std::string> ReadSlots(const ReadableFile& super) {
     std::string slots(2 * kSlotBytes, '\0');
@@ -159,6 +173,7 @@ class DirectorySource final : public FollowSource {
 
   LogTail tail_{*files_, directory_};
   SequenceNumber last_record_;  // The first sequence of the last record that tail_ returned.
+  std::shared_ptr<DirectoryWatch> watch_;
 };
 
 }  // namespace

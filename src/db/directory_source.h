@@ -12,7 +12,7 @@
 
 namespace firn {
 
-// `directory` must be canonical.
+// `directory` must be canonical. Only one of the real file system can be watched.
 std::unique_ptr<FollowSource> MakeDirectorySource(std::shared_ptr<FileSystem> files,
                                                   std::string directory);
 

@@ -14,6 +14,8 @@
 
 namespace firn {
 
+class DirectoryWatch;
+
 class FollowSource {
  public:
   virtual ~FollowSource() = default;
@@ -40,6 +42,10 @@ class FollowSource {
   // Keeps a file of the last tree readable while the result lives. May return null. If the file is
   // gone because the tree has changed, returns an error.
   virtual Result<std::shared_ptr<const void>> Pin(const TableName& name) = 0;
+
+  // Returns a watch if, after all that has been read, the next write is certain to trigger it. The
+  // follower then stops polling. It is always the same watch.
+  virtual std::shared_ptr<DirectoryWatch> WatchIfAtRest() { return nullptr; }
 };
 
 }  // namespace firn

@@ -9,6 +9,7 @@
 #include "base/epoch.h"
 #include "db/change_log.h"
 #include "db/insert_operation.h"
+#include "env/directory_watch.h"
 #include "format/keyspace.h"
 #include "wal/operations.h"
 
@@ -18,6 +19,7 @@ namespace {
 constexpr std::chrono::seconds kRefreshInterval{1};
 constexpr std::chrono::seconds kTidyInterval{1};
 constexpr std::chrono::milliseconds kRetryDelay{50};
+constexpr std::chrono::milliseconds kSleepCheckInterval{50};
 constexpr std::chrono::seconds kOpenTimeout{60};
 
 // Inserts whole records into one memtable. Their bytes must stay valid until Drain.
@@ -101,22 +103,45 @@ Follower::Follower(const EngineSetup& setup, Tree& tree, const Dependencies& use
 Result<void> Follower::Start(std::chrono::milliseconds poll_interval) {
   uses_.memory.SizeCache();
   FIRN_TRY(CatchUp(kOpenTimeout));
+  poll_interval_ = poll_interval;
   if (poll_interval.count() > 0) {
-    timer_ = setup_.scheduler().Every(poll_interval, [this] { Poll(); });
+    StartPolling();
   }
   return {};
 }
 
 void Follower::Stop() {
   is_stopped_ = true;
-  if (timer_) {
-    setup_.scheduler().Cancel(*timer_);
-  }
   {
     MutexLock lock(mutex_);
     source_.reset();
   }
+  {
+    MutexLock lock(status_mutex_);
+    if (armed_ != nullptr) {
+      armed_->Interrupt();
+    }
+  }
+  sleeper_.Stop();
+  StopPolling();
   tidier_.Stop();
+}
+
+void Follower::StartPolling() {
+  MutexLock lock(mutex_);
+  may_sleep_at_ = setup_.Now() + kSleepCheckInterval;
+  timer_ = setup_.scheduler().Every(poll_interval_, [this] { Poll(); });
+}
+
+void Follower::StopPolling() {
+  std::optional<TimerId> timer;
+  {
+    MutexLock lock(mutex_);
+    timer.swap(timer_);
+  }
+  if (timer) {
+    setup_.scheduler().Cancel(*timer);
+  }
 }
 
 Result<void> Follower::CatchUp(std::chrono::milliseconds timeout) {
@@ -144,8 +169,9 @@ Result<void> Follower::CatchUp(std::chrono::milliseconds timeout) {
 
 ReaderStatus Follower::GetStatus() const {
   MutexLock lock(status_mutex_);
+  const bool is_current = armed_ != nullptr && !armed_->Await({});
   return {.sequence = tree_.ReadableSequence().value,
-          .lag = setup_.Now() - caught_up_at_,
+          .lag = is_current ? std::chrono::nanoseconds(0) : setup_.Now() - caught_up_at_,
           .error = error_};
 }
 
@@ -155,12 +181,46 @@ void Follower::Poll() {
     return error_.has_value();
   }();
   MutexLock lock(mutex_);
-  const std::chrono::nanoseconds waited = setup_.Now() - refreshed_at_;
-  if (!has_failed || waited >= kRetryDelay) {
-    static_cast<void>(Advance(has_failed || waited >= kRefreshInterval, [this] {
-      return waiting_ > 0;  // That call takes over.
-    }));
+  const std::chrono::nanoseconds now = setup_.Now();
+  if (has_failed && now - refreshed_at_ < kRetryDelay) {
+    return;
   }
+  const bool refreshes = has_failed || now - refreshed_at_ >= kRefreshInterval;
+  const auto has_successor = [this] { return waiting_ > 0; };
+  if (Advance(refreshes, has_successor).value_or(false) && now >= may_sleep_at_) {
+    may_sleep_at_ = now + kSleepCheckInterval;
+    if (source_->WatchIfAtRest() != nullptr) {
+      sleeper_.Schedule();
+    }
+  }
+}
+
+// Still looks once a second, in case the file system does not report all changes.
+void Follower::Sleep() {
+  StopPolling();
+  while (const std::shared_ptr<DirectoryWatch> watch = ArmWatch()) {
+    const bool has_changed = watch->Await(kRefreshInterval);
+    MutexLock lock(status_mutex_);
+    armed_ = nullptr;
+    if (has_changed) {
+      break;
+    }
+  }
+  StartPolling();
+  Poll();
+}
+
+std::shared_ptr<DirectoryWatch> Follower::ArmWatch() {
+  MutexLock lock(mutex_);
+  std::shared_ptr<DirectoryWatch> watch = is_stopped_ ? nullptr : source_->WatchIfAtRest();
+  if (watch == nullptr || !watch->Arm() ||
+      !Advance(/*refreshes=*/true, [this] { return waiting_ > 0; }).value_or(false) ||
+      source_->WatchIfAtRest() == nullptr) {
+    return nullptr;
+  }
+  MutexLock status_lock(status_mutex_);
+  armed_ = watch;
+  return watch;
 }
 
 Result<bool> Follower::Advance(bool refreshes, const std::function<bool()>& gives_up) {

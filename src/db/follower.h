@@ -4,7 +4,8 @@
 // It takes the place of the write path, the flusher and the compactor. Each round reads a chunk of
 // the log, then the tree, and only then applies the chunk, so that no write is visible before a
 // bulk load that preceded it. The memtables hold exactly the writes after the flushed sequence,
-// because an operand that was also in a table would be applied twice. Thread-safe.
+// because an operand that was also in a table would be applied twice. While the writer is
+// idle, it sleeps instead of polling (I-E25). Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -31,6 +32,8 @@ namespace firn {
 
 class Follower {
  public:
+  static constexpr Lane kSleepLane{"firn-follow"};
+
   struct Dependencies {
     SnapshotList& snapshots;
     MemoryBudget& memory;
@@ -50,7 +53,13 @@ class Follower {
  private:
   using Pins = std::map<TableName, std::shared_ptr<const void>>;
 
+  void StartPolling() FIRN_EXCLUDES(mutex_);
+  void StopPolling() FIRN_EXCLUDES(mutex_);
   void Poll();
+  // Stops the polls until the writer changes something.
+  void Sleep();
+  // Catches up. Returns a watch that the next write will trigger, or null if there is none.
+  std::shared_ptr<DirectoryWatch> ArmWatch();
   // Runs rounds until the reader has caught up, which it returns, or until `gives_up`.
   Result<bool> Advance(bool refreshes, const std::function<bool()>& gives_up) FIRN_REQUIRES(mutex_);
   // Returns whether the reader has caught up.
@@ -75,7 +84,8 @@ class Follower {
   const EngineSetup& setup_;
   Tree& tree_;
   const Dependencies uses_;
-  std::optional<TimerId> timer_;
+  std::chrono::milliseconds poll_interval_{0};
+  RepeatingTask sleeper_{setup_.scheduler(), kSleepLane, [this] { Sleep(); }};
   RepeatingTask tidier_{setup_.scheduler(), kPrepareLane, [this] { Tidy(); }};
   std::atomic<bool> is_stopped_{false};
   std::atomic<bool> is_idle_{false};
@@ -83,6 +93,8 @@ class Follower {
   std::atomic<unsigned> waiting_{0};        // Calls of CatchUp that wait for the mutex.
 
   Mutex mutex_;
+  std::optional<TimerId> timer_ FIRN_GUARDED_BY(mutex_);
+  std::chrono::nanoseconds may_sleep_at_ FIRN_GUARDED_BY(mutex_){0};
   std::unique_ptr<FollowSource> source_ FIRN_GUARDED_BY(mutex_);  // Null once stopped.
   std::shared_ptr<const VersionEdit> installed_ FIRN_GUARDED_BY(mutex_);
   std::shared_ptr<const Pins> pins_ FIRN_GUARDED_BY(mutex_) = std::make_shared<Pins>();
@@ -99,6 +111,7 @@ class Follower {
 
   mutable Mutex status_mutex_;
   std::chrono::nanoseconds caught_up_at_ FIRN_GUARDED_BY(status_mutex_){0};
+  std::shared_ptr<DirectoryWatch> armed_ FIRN_GUARDED_BY(status_mutex_);  // Set while asleep.
   std::optional<Error> error_ FIRN_GUARDED_BY(status_mutex_);
 };
 

@@ -46,7 +46,7 @@ Result<std::shared_ptr<Engine>> OpenReader(Followed followed, std::shared_ptr<Sc
                                            Options options, const ReaderOptions& reader_options) {
   FIRN_TRY(CheckReaderOptions(options, reader_options));
   options.read_only = true;
-  FIRN_TRY(scheduler->Start(std::array{kPrepareLane}));
+  FIRN_TRY(scheduler->Start(std::array{kPrepareLane, Follower::kSleepLane}));
   const std::shared_ptr<FileSystem> files = followed.source->table_files();
   std::shared_ptr<Engine> engine =
       MakeClosedEngine({.files = files,

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(env
-  SOURCES descriptor_table.cc file_system.cc parallel.cc posix_descriptor.cc
+  SOURCES descriptor_table.cc directory_watch.cc file_system.cc parallel.cc posix_descriptor.cc
     posix_direct_file.cc
     posix_file_system.cc posix_log_file.cc posix_readable_file.cc thread_scheduler.cc
     two_slot_file.cc usable_cpus.cc volatile_file_system.cc

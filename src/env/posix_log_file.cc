@@ -12,6 +12,7 @@
 // Two kinds of records bypass the mapping and use pwrite. Large records do, because each mapped
 // page costs a fault and is zeroed first. So do the first records after a sync: it write-protects
 // the pages it wrote, so a store would fault and the next sync would have to protect them again.
+// A file's first writes do too. Idle readers rely on both: only a system call wakes them (I-E25).
 //
 // Each new mapped page would stall the writer for about 5 microseconds, so Prepare readies pages
 // ahead of it by writing zeros with pwrite and then touching them. The kernel handles one large
@@ -70,6 +71,8 @@ constexpr std::size_t kPwriteBytesMin = 2 << 10;
 constexpr std::size_t kPwriteBytesMax = 1 << 20;
 // Records that use pwrite after a sync: enough to cover the gap between frequent syncs.
 constexpr int kPwritesAfterSync = 32;
+// Writes that use pwrite in a new file: the header, a marker and a record.
+constexpr int kFirstPwrites = 3;
 
 Result<void> WriteZeros(int descriptor, const std::string& path, std::uint64_t begin,
                         std::uint64_t end) {
@@ -134,6 +137,10 @@ class MappedLogFile final : public LogFile {
                    (length <= kPwriteBytesMax && (length >= kPwriteBytesMin || pwrites_left_ > 0));
     if (offset + length > claimed_) [[unlikely]] {
       Claim(offset, offset + length);
+    }
+    if (first_pwrites_left_ > 0) [[unlikely]] {  // After Claim, since it predicts nothing.
+      --first_pwrites_left_;
+      uses_pwrite_ = uses_pwrite_ || length <= kPwriteBytesMax;
     }
     if (uses_pwrite_) {
       pwrites_left_ = std::max(pwrites_left_ - 1, 0);
@@ -292,6 +299,7 @@ class MappedLogFile final : public LogFile {
   int pwrites_left_ = 0;        // Remaining records that use pwrite even if small.
   std::uint64_t claimed_ = 0;   // The writer owns everything below this offset.
   std::uint64_t unmapped_ = 0;
+  int first_pwrites_left_ = kFirstPwrites;
 
   std::atomic<bool> was_synced_{false};  // Since the last Lend.
   std::atomic<std::uint64_t> paused_until_{0};

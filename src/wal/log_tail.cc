@@ -138,6 +138,7 @@ Result<void> LogTail::Accept(const wal::RecordHeader& header, std::string_view p
   } else if (header.kind != wal::RecordKind::kMarker) {
     return wal::UnexpectedKind({end_.segment, end_.offset}, header.kind);
   }
+  ends_in_batch_ = header.kind == wal::RecordKind::kBatch;
   end_.offset += bytes;
   end_.position += bytes;
   end_.running_crc = header.running_crc;
@@ -208,6 +209,7 @@ void LogTail::Enter(Segment segment) {
   const bool has_records = file_ != nullptr && end_.offset > wal::kFirstRecord;
   room_left_behind_ = has_records ? capacity_ - std::min(capacity_, end_.offset) : UINT64_MAX;
   file_ = std::move(segment.file);
+  ends_in_batch_ = false;
   capacity_ = segment.header.capacity;
   end_ = {.segment = segment.header.number,
           .offset = wal::kFirstRecord,

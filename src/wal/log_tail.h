@@ -51,6 +51,9 @@ class LogTail {
   // kCorruption at damage that replay would report too, and other errors if a segment is released
   // meanwhile.
   Result<TailChunk> Read();
+  // Whether the last Read ended at a marker or before a segment's first record. The writer then
+  // makes its next append with a system call.
+  bool is_at_rest() const { return file_ == nullptr || !ends_in_batch_; }
   // Set once the log has continued at a point before records that Read returned.
   const std::optional<Error>& lost_records() const { return lost_records_; }
 
@@ -86,6 +89,7 @@ class LogTail {
   std::unique_ptr<ReadableFile> file_;  // Null before the first live segment is found.
   std::uint64_t capacity_ = 0;
   LogEnd end_;
+  bool ends_in_batch_ = false;
   // The space that the writer left in the previous segment. Reset by the first batch.
   std::uint64_t room_left_behind_ = 0;
   std::pair<WalNumber, std::uint64_t> furthest_batch_end_;

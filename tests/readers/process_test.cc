@@ -15,8 +15,11 @@
 #include <thread>
 #include <vector>
 
+#include "db/directory_source.h"
 #include "engine/test_engine.h"
 #include "engine/test_run.h"
+#include "env/directory_watch.h"
+#include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/reader.h"
 
@@ -187,6 +190,53 @@ TEST(ReaderProcess, StopsWhenItsDatabaseIsReplaced) {
   EXPECT_EQ(reader.CatchUp().error().code, ErrorCode::kNotFound);
   EXPECT_EQ(reader.database().Get("k").value(), "first");
   EXPECT_EQ(Reader::Open(directory).value().database().Get("k").value(), "second");
+}
+
+TEST(ReaderProcess, IsWokenByEveryWriteAfterRest) {
+  const TemporaryDirectory directory;
+  const auto scheduler = std::make_shared<SteppedScheduler>(1);
+  const auto writer = Engine::Open({.files = PosixFileSystem(), .scheduler = scheduler},
+                                   directory.path(), TestOptions(WalAppend::kMapped))
+                          .value();
+  Database database(std::make_unique<internal::DatabaseHandle>(writer));
+  const auto source = MakeDirectorySource(PosixFileSystem(), directory.path());
+  Random random(1);
+  int rests = 0;
+  for (int step = 0; step < 600; ++step) {
+    if (random.OneIn(40)) {
+      writer->FlushSoon().value();
+    } else if (random.OneIn(10)) {
+      scheduler->Advance(std::chrono::milliseconds(random.Below(400)));
+      scheduler->RunUntilIdle();
+    }
+    source->Refresh().value();
+    source->ReadTree().value();
+    while (!source->ReadLog(writer->LatestSequence()).value().is_last) {
+    }
+    const std::shared_ptr<DirectoryWatch> watch = source->WatchIfAtRest();
+    ASSERT_TRUE(watch == nullptr || (watch->Arm() && !watch->Await({})));
+    database.Put("k", std::string(random.OneIn(100) ? 3 << 20 : 10, 'v')).value();
+    ASSERT_TRUE(watch == nullptr || watch->Await({})) << step;
+    rests += watch != nullptr ? 1 : 0;
+  }
+  EXPECT_GT(rests, 20);
+  EXPECT_LT(rests, 100);
+}
+
+// Only a reader that sleeps has a lag of exactly 0.
+TEST(ReaderOnThreads, SleepsWhileTheWriterIsIdle) {
+  const TemporaryDirectory directory;
+  Options options = TestOptions();
+  options.sync_interval = std::chrono::milliseconds(5);
+  Database database = Database::Open(directory.path(), options).value();
+  Reader reader = Reader::Open(directory.path(), options).value();
+  for (std::uint64_t number = 1; number <= 3; ++number) {
+    WriteNext(database, number);
+    while (reader.GetStatus().lag.count() > 0) {
+      std::this_thread::yield();
+    }
+    EXPECT_EQ(CheckPrefix(reader.database(), number), number);
+  }
 }
 
 TEST(ReaderOnThreads, ShowsWholeBatchesAndNeverGoesBack) {
