@@ -45,6 +45,14 @@ declare class FirnLevel<KDefault = string, VDefault = string>
   /** Returns the scrub's counters, and the first known damage, which names the file. */
   scrubStatus (): { passes: number, bytesRead: number, damage?: string }
 
+  /**
+   * In a reader, resolves once reads see every write that was acknowledged before this call.
+   * Rejects with LEVEL_LOCKED if the writer outpaces it for `timeout` ms, by default 30,000.
+   */
+  catchUp (options?: { timeout?: number | undefined }): Promise<void>
+
+  readerStatus (): ReaderStatus
+
   /** Returns human-readable statistics, regardless of `property`. */
   getProperty (property: string): string
 
@@ -64,6 +72,19 @@ export interface OpenOptions extends AbstractOpenOptions {
   writeBufferSize?: number | undefined
   /** The most threads that compact at once, up to 1,024. Defaults to 0: one per usable CPU. */
   backgroundThreads?: number | undefined
+  /** Follow a database that another process may be writing. Give it the writer's memory options. */
+  reader?: boolean | undefined
+  /** Milliseconds between a reader's looks for new writes. Defaults to 4; at 0, call `catchUp`. */
+  pollInterval?: number | undefined
+}
+
+export interface ReaderStatus {
+  /** The last write that reads see. */
+  sequence: number
+  /** Reads see every write that was acknowledged at least this many milliseconds ago. */
+  lag: number
+  /** Why the reader does not follow the writer. */
+  error?: Error & { code: string }
 }
 
 export interface ScrubOptions {

@@ -27,6 +27,14 @@ function checkLocation (location) {
   }
 }
 
+function checkCounts (options) {
+  for (const [name, value] of Object.entries(options)) {
+    if (value !== undefined && !(Number.isSafeInteger(value) && value >= 0)) {
+      throw new TypeError(`The option '${name}' must be a non-negative integer`)
+    }
+  }
+}
+
 class FirnLevel extends AbstractLevel {
   #location
 
@@ -50,7 +58,8 @@ class FirnLevel extends AbstractLevel {
   }
 
   async _open (options) {
-    if (options.createIfMissing) await mkdir(this.#location, { recursive: true })
+    checkCounts({ pollInterval: options.pollInterval })
+    if (options.createIfMissing && !options.reader) await mkdir(this.#location, { recursive: true })
     return this[kNative].open(this.#location, options)
   }
 
@@ -126,11 +135,7 @@ class FirnLevel extends AbstractLevel {
 
   // Starts or changes the background search for damage. A rate of 0 stops it.
   setScrub ({ bytesPerSecond, pause } = {}) {
-    for (const [name, value] of Object.entries({ bytesPerSecond, pause })) {
-      if (value !== undefined && !(Number.isSafeInteger(value) && value >= 0)) {
-        throw new TypeError(`The option '${name}' must be a non-negative integer`)
-      }
-    }
+    checkCounts({ bytesPerSecond, pause })
     this.#checkOpen()
     this[kNative].setScrub(bytesPerSecond, pause)
   }
@@ -138,6 +143,19 @@ class FirnLevel extends AbstractLevel {
   scrubStatus () {
     this.#checkOpen()
     return this[kNative].scrubStatus()
+  }
+
+  // In a reader, resolves once reads see every write that was acknowledged before this call.
+  async catchUp ({ timeout = 30_000 } = {}) {
+    checkCounts({ timeout })
+    if (this.status === 'opening') return this.deferAsync(() => this.catchUp({ timeout }))
+    this.#checkOpen()
+    return this[kNative].catchUp(timeout)
+  }
+
+  readerStatus () {
+    this.#checkOpen()
+    return this[kNative].readerStatus()
   }
 
   // Returns human-readable statistics for 'leveldb.stats' or any other name.

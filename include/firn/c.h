@@ -126,6 +126,16 @@ FIRN_API void firn_database_free(firn_database* database); /* Also closes the da
 FIRN_API firn_error* firn_destroy(const char* directory);
 FIRN_API firn_error* firn_restore(const char* backup, const char* directory);
 
+/* Readers: see firn/reader.h. A reader is a database handle that follows a writer in another
+ * process. Its options also include poll_interval. The other two functions take a reader or one of
+ * its keyspaces, and return FIRN_INVALID_ARGUMENT for any other database. */
+FIRN_API firn_error* firn_open_reader(const char* directory, const firn_options* options,
+                                      firn_database** reader);
+FIRN_API firn_error* firn_catch_up(firn_database* reader, uint64_t timeout_milliseconds);
+/* Stores the reader's position. Returns why it does not follow the writer, or NULL if it does. */
+FIRN_API firn_error* firn_get_reader_status(const firn_database* reader, uint64_t* sequence,
+                                            uint64_t* lag_microseconds);
+
 /* Opens a keyspace handle. `options` may be NULL; only compression and expire_after apply. */
 FIRN_API firn_error* firn_keyspace(const firn_database* database, const char* name,
                                    size_t name_size, const firn_options* options,

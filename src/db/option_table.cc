@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "db/engine_setup.h"
+#include "firn/reader.h"
 
 namespace firn {
 namespace {
@@ -153,6 +154,10 @@ std::optional<OptionField> FindOption(MutableOptions& options, std::string_view 
 std::optional<OptionField> FindOption(KeyspaceOptions& options, std::string_view name) {
   return FindField(
       name, {{"compression", &options.compression}, {"expire_after", &options.expire_after}});
+}
+
+std::optional<OptionField> FindOption(ReaderOptions& options, std::string_view name) {
+  return FindField(name, {{"poll_interval", &options.poll_interval}});
 }
 
 std::optional<OptionField> FindOption(ScrubOptions& options, std::string_view name) {

@@ -21,6 +21,7 @@
 namespace firn {
 
 struct LiveOptions;
+struct ReaderOptions;
 
 // Instantiates `List` with every type that an option can have.
 template <template <typename...> typename List>
@@ -37,6 +38,7 @@ using OptionField = WithOptionTypes<FieldOfAny>;
 std::optional<OptionField> FindOption(Options& options, std::string_view name);
 std::optional<OptionField> FindOption(MutableOptions& options, std::string_view name);
 std::optional<OptionField> FindOption(KeyspaceOptions& options, std::string_view name);
+std::optional<OptionField> FindOption(ReaderOptions& options, std::string_view name);
 std::optional<OptionField> FindOption(ScrubOptions& options, std::string_view name);
 std::optional<OptionField> FindOption(WriteOptions& options, std::string_view name);
 

@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/reader.h"
 #include "values.h"
 #include "work_queue.h"
 
@@ -194,6 +196,36 @@ Options OptionsOf(const Napi::Object& given) {
   return options;
 }
 
+// A database and, if it follows a writer, its reader.
+struct Opened {
+  Database database;
+  std::shared_ptr<Reader> reader{};
+};
+
+Result<Opened> OpenedOf(Result<Database> database) {
+  return database ? Result<Opened>(Opened{*std::move(database)}) : std::move(database).error();
+}
+
+Result<Opened> OpenedOf(Result<Reader> opened) {
+  if (!opened) {
+    return std::move(opened).error();
+  }
+  auto reader = std::make_shared<Reader>(*std::move(opened));
+  return Opened{std::move(reader->database()), reader};
+}
+
+// Returns a function that opens the database on any thread. index.js has checked the options'
+// types.
+std::function<Result<Opened>()> OpenerOf(const std::string& location, const Napi::Object& given) {
+  const Options options = OptionsOf(given);
+  if (given.Get("reader").ToBoolean()) {
+    ReaderOptions reader;
+    ReadDuration(given.Get("pollInterval"), reader.poll_interval);
+    return [=] { return OpenedOf(Reader::Open(location, options, reader)); };
+  }
+  return [=] { return OpenedOf(Database::Open(location, options)); };
+}
+
 // Deletes the first `limit` keys that the scan's snapshot has in the range, or all if negative.
 Result<void> ClearSome(Database& database, const ScanOptions& scan, std::int64_t limit) {
   WriteBatch batch;
@@ -228,7 +260,8 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
          InstanceMethod<&Self::Estimate>("estimate"), InstanceMethod<&Self::Compact>("compact"),
          InstanceMethod<&Self::Describe>("describe"), InstanceMethod<&Self::NewScan>("scan"),
          InstanceMethod<&Self::NewSnapshot>("snapshot"),
-         InstanceMethod<&Self::SetScrub>("setScrub"),
+         InstanceMethod<&Self::SetScrub>("setScrub"), InstanceMethod<&Self::CatchUp>("catchUp"),
+         InstanceMethod<&Self::GetReaderStatus>("readerStatus"),
          InstanceMethod<&Self::GetScrubStatus>("scrubStatus")});
   }
   explicit HeldDatabase(const Info& info) : Napi::ObjectWrap<HeldDatabase>(info) {}
@@ -242,16 +275,17 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
     const auto self = std::make_shared<Napi::Reference<Napi::Value>>(Napi::Persistent(info.This()));
     return writes_->AddWithValue(
         Env(),
-        [directory = BytesOf(info[0]), options = OptionsOf(info[1].As<Napi::Object>())] {
-          Result<Database> opened = Database::Open(directory, options);
+        [open = OpenerOf(BytesOf(info[0]), info[1].As<Napi::Object>())]() -> Result<Opened> {
+          Result<Opened> opened = open();
           if (!opened && opened.error().code == ErrorCode::kNotFound) {
-            return Result<Database>(Error{
-                ErrorCode::kNotFound, "the database does not exist: " + opened.error().context});
+            return Error{ErrorCode::kNotFound,
+                         "the database does not exist: " + opened.error().context};
           }
           return opened;
         },
-        [this, self](Napi::Env env, Database& opened) {
-          database_ = std::make_shared<Database>(std::move(opened));
+        [this, self](Napi::Env env, Opened& opened) {
+          database_ = std::make_shared<Database>(std::move(opened.database));
+          reader_ = std::move(opened.reader);
           return env.Undefined();
         });
   }
@@ -262,6 +296,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
     const auto deferred = Napi::Promise::Deferred::New(env);
     const auto self = std::make_shared<Napi::Reference<Napi::Value>>(Napi::Persistent(info.This()));
     reads_->WhenIdle([this, env, deferred, self] {
+      reader_ = nullptr;
       deferred.Resolve(writes_->Add(env, [database = std::exchange(database_, {})]() mutable {
         // Drops the reference here, off the JavaScript thread.
         return database ? std::exchange(database, {})->Close() : Result<void>();
@@ -399,9 +434,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
     if (info[0].IsNumber()) {
       options.bytes_per_second = static_cast<std::uint64_t>(info[0].ToNumber().Int64Value());
     }
-    if (info[1].IsNumber()) {
-      options.pause = std::chrono::milliseconds(info[1].ToNumber().Int64Value());
-    }
+    ReadDuration(info[1], options.pause);
     if (const Result<void> set = database()->SetScrub(options); !set) {
       throw ErrorOf(info.Env(), set.error());
     }
@@ -414,6 +447,31 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
     report.Set("bytesRead", static_cast<double>(status.bytes_read));
     if (status.damage) {
       report.Set("damage", status.damage->context);
+    }
+    return report;
+  }
+
+  const std::shared_ptr<Reader>& reader() const {
+    if (database() != nullptr && reader_ == nullptr) {
+      throw ErrorOf(Env(), {ErrorCode::kInvalidArgument,
+                            "the database is not a reader: open it with the option reader"});
+    }
+    return reader_;
+  }
+
+  Napi::Value CatchUp(const Info& info) {  // timeout in milliseconds
+    const std::chrono::milliseconds timeout(info[0].ToNumber().Int64Value());
+    return reads_->Add(Env(),
+                       [following = reader(), timeout] { return following->CatchUp(timeout); });
+  }
+
+  Napi::Value GetReaderStatus(const Info& info) {
+    const ReaderStatus status = reader()->GetStatus();
+    const Napi::Object report = Napi::Object::New(info.Env());
+    report.Set("sequence", static_cast<double>(status.sequence));
+    report.Set("lag", std::chrono::duration<double, std::milli>(status.lag).count());
+    if (status.error) {
+      report.Set("error", ErrorOf(info.Env(), *status.error).Value());
     }
     return report;
   }
@@ -436,6 +494,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
   }
 
   std::shared_ptr<Database> database_;  // Null unless open.
+  std::shared_ptr<Reader> reader_;      // Null unless open as a reader.
   const std::shared_ptr<WorkQueue> reads_ = std::make_shared<WorkQueue>(4);
   const std::shared_ptr<WorkQueue> writes_ = std::make_shared<WorkQueue>(1);
 };

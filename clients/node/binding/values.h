@@ -5,6 +5,7 @@
 
 #include <napi.h>
 
+#include <chrono>
 #include <string>
 #include <string_view>
 
@@ -28,6 +29,15 @@ inline Napi::Value ValueOf(Napi::Env env, std::string_view bytes, bool as_text) 
     return Napi::String::New(env, bytes.data(), bytes.size());
   }
   return Napi::Buffer<char>::Copy(env, bytes.data(), bytes.size());
+}
+
+// Leaves `duration` as it is unless the value is a number, of milliseconds.
+template <typename Duration>
+void ReadDuration(const Napi::Value& value, Duration& duration) {
+  if (value.IsNumber()) {
+    duration =
+        std::chrono::ceil<Duration>(std::chrono::milliseconds(value.ToNumber().Int64Value()));
+  }
 }
 
 // Uses abstract-level's error codes where they exist.

@@ -25,6 +25,7 @@ const OPERATIONS = {
   compactRange: 'db.compactRange("a", "z")',
   approximateSize: 'db.approximateSize("a", "z")',
   'open and close': 'db.close().then(() => db.open())',
+  catchUp: '(globalThis.reader ??= new FirnLevel(location, { reader: true })).catchUp()',
   destroy: 'FirnLevel.destroy(location + "-other")',
   'failing get': 'db.get("a", { valueEncoding: "json" }).catch(() => {})'
 }

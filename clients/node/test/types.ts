@@ -14,5 +14,8 @@ export async function use (): Promise<void> {
   await db.batch([{ type: 'put', key: 'b', value: { age: 2 } }, { type: 'del', key: 'a' }])
   const text: string | undefined = new ClassicLevel('other').getSync('a')
   const bytes: Buffer | undefined = await new Level<string, Buffer>('third', { valueEncoding: 'buffer' }).get('a')
+  const reader = new FirnLevel('folder', { reader: true, pollInterval: 100 })
+  await reader.catchUp({ timeout: 1000 })
+  console.log(reader.readerStatus().lag + 1, reader.readerStatus().error?.code.length)
   await FirnLevel.destroy(String(text) + String(bytes))
 }

@@ -21,11 +21,6 @@ namespace {
 
 using py::literals::operator""_a;
 
-// Accepts str, bytes or any object with __fspath__.
-std::string PathOf(const py::object& path) {
-  return Call(py::module_::import("os").attr("fsencode"), path).cast<std::string>();
-}
-
 Text TextOf(const py::handle& bytes) {
   try {
     return py::cast<Text>(bytes);
@@ -232,12 +227,8 @@ py::dict ReportOf(const Statistics& statistics) {
 }
 
 py::dict ReportOf(const ScrubStatus& status) {
-  py::dict report("passes"_a = status.passes, "bytes_read"_a = status.bytes_read,
-                  "damage"_a = py::none());
-  if (status.damage) {  // The text has a path, which need not be UTF-8.
-    report["damage"] = BytesOf(status.damage->context).attr("decode")("utf-8", "replace");
-  }
-  return report;
+  return py::dict("passes"_a = status.passes, "bytes_read"_a = status.bytes_read,
+                  "damage"_a = TextOrNone(status.damage));
 }
 
 py::list ReportOf(const std::vector<BlobFileInfo>& files) {
@@ -415,23 +406,29 @@ std::unique_ptr<Database> Database::Open(const std::string& directory, const Opt
       Error error = std::move(database).error();
       error.context +=
           ". Only one process can open a database for writing: run a single worker process with "
-          "threads, let all processes open it with read_only=True, or start 'firn serve' and use "
+          "threads, let the others read it with firn.open_reader, or start 'firn serve' and use "
           "firn.Client";
       return error;
     }
     return database;
   });
+  return Adopt(OpenDatabase(std::move(opened)), directory);
+}
+
+std::unique_ptr<Database> Database::Adopt(OpenDatabase database, std::string name) {
   return std::unique_ptr<Database>(
-      new Database(std::make_shared<Dependents>(), std::move(opened), directory, true));
+      new Database(std::make_shared<Dependents>(), std::move(database), std::move(name), true));
 }
 
 std::unique_ptr<Database> Database::Keyspace(const std::string& name,
                                              const KeyspaceOptions* options) const {
+  const std::shared_ptr<OpenDatabase> parent = held_->Use();
   firn::Database keyspace = Do([&](firn::Database& database) {
     return options == nullptr ? database.Keyspace(name) : database.Keyspace(name, *options);
   });
-  return std::unique_ptr<Database>(
-      new Database(dependents(), std::move(keyspace), name_ + "/" + name, false));
+  return std::unique_ptr<Database>(new Database(dependents(),
+                                                OpenDatabase(std::move(keyspace), parent->reader()),
+                                                name_ + "/" + name, false));
 }
 
 // Idempotent.

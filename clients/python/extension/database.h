@@ -16,6 +16,7 @@
 
 #include "failure.h"
 #include "firn/database.h"
+#include "firn/reader.h"
 #include "gil.h"
 #include "values.h"
 
@@ -115,22 +116,33 @@ py::object ReadOne(const firn::Database& database, std::string_view key, const S
 // Closing can be slow, so the last owner releases the GIL first.
 class OpenDatabase {
  public:
-  explicit OpenDatabase(firn::Database database)
-      : database_(std::make_shared<firn::Database>(std::move(database))) {}
+  explicit OpenDatabase(firn::Database database, std::shared_ptr<firn::Reader> reader = nullptr)
+      : database_(std::make_shared<firn::Database>(std::move(database))),
+        reader_(std::move(reader)) {}
+  static OpenDatabase Of(firn::Reader opened) {
+    auto reader = std::make_shared<firn::Reader>(std::move(opened));
+    return OpenDatabase(std::move(reader->database()), reader);
+  }
   OpenDatabase(OpenDatabase&&) = default;
   OpenDatabase& operator=(OpenDatabase&&) = delete;
   ~OpenDatabase() {
     if (database_ != nullptr) {
-      WithoutGil([this] { database_.reset(); });
+      WithoutGil([this] {
+        database_.reset();
+        reader_.reset();
+      });
     }
   }
   firn::Database& operator*() const { return *database_; }
   firn::Database* operator->() const { return database_.get(); }
   // For native threads.
   const std::shared_ptr<firn::Database>& shared() const { return database_; }
+  // Null unless this is a reader or one of its keyspaces.
+  const std::shared_ptr<firn::Reader>& reader() const { return reader_; }
 
  private:
   std::shared_ptr<firn::Database> database_;
+  std::shared_ptr<firn::Reader> reader_;
 };
 
 using HeldDatabase = std::shared_ptr<Held<OpenDatabase>>;
@@ -139,6 +151,7 @@ using HeldDatabase = std::shared_ptr<Held<OpenDatabase>>;
 class Database final : public Reader {
  public:
   static std::unique_ptr<Database> Open(const std::string& directory, const Options& options);
+  static std::unique_ptr<Database> Adopt(OpenDatabase database, std::string name);
 
   py::object Get(std::string_view key) const override { return ReadOne(**held_->Use(), key, {}); }
   Iterator NewIterator(const ScanOptions& options) const override {
@@ -164,10 +177,10 @@ class Database final : public Reader {
   const std::string& name() const { return name_; }
 
  private:
-  Database(std::shared_ptr<Dependents> dependents, firn::Database database, std::string name,
+  Database(std::shared_ptr<Dependents> dependents, OpenDatabase database, std::string name,
            bool is_root)
       : Reader(std::move(dependents)),
-        held_(Reader::dependents()->Add(OpenDatabase(std::move(database)), "database")),
+        held_(Reader::dependents()->Add(std::move(database), "database")),
         name_(std::move(name)),
         is_root_(is_root) {}
 
@@ -183,5 +196,6 @@ DatabaseClass DefineDatabase(py::module_& module);
 // These also add the methods that create their objects to `database`.
 void DefineSnapshot(py::module_& module, DatabaseClass& database);
 void DefineChanges(py::module_& module, DatabaseClass& database);
+void DefineFollowing(py::module_& module, DatabaseClass& database);
 
 }  // namespace firn::python

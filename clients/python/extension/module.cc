@@ -15,7 +15,7 @@ namespace {
 // In the order of ErrorCode.
 constexpr std::array kExceptions = {
     "InvalidArgument", "NotFound", "AlreadyExists", "Busy",   "Corruption", "IoError",
-    "NoSpace",         "ReadOnly", "Unsupported",   "Closed", "Conflict", "StoreUnavailable",
+    "NoSpace",         "ReadOnly", "Unsupported",   "Closed", "Conflict",   "StoreUnavailable",
 };
 static_assert(kExceptions.size() == static_cast<std::size_t>(ErrorCode::kUnavailable) + 1);
 
@@ -39,7 +39,7 @@ void DisablePickling(const py::module_& module) {
     throw py::type_error("cannot pickle or copy a firn." +
                          py::type::of(self).attr("__name__").cast<std::string>() +
                          ": give the worker process the path, and open the database there. Several "
-                         "processes can do so at once with firn.open(path, read_only=True)");
+                         "processes can do so at once with firn.open_reader(path)");
   };
   for (const auto& [name, member] : module.attr("__dict__").cast<py::dict>()) {
     if (py::isinstance<py::type>(member)) {
@@ -58,6 +58,7 @@ PYBIND11_MODULE(_engine, module) {
   auto database = firn::python::DefineDatabase(module);
   firn::python::DefineSnapshot(module, database);
   firn::python::DefineChanges(module, database);
+  firn::python::DefineFollowing(module, database);
   firn::python::DisablePickling(module);
   // Import eagerly: an import runs Python code, which may terminate a daemon thread (gil.h).
   for (const char* const used : {"firn.change", "firn.errors", "firn.views"}) {

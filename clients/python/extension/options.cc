@@ -59,16 +59,19 @@ void Parse(const py::handle& value, std::optional<T>& field) {
   }
 }
 
+// Parses the arguments that the struct has, and removes them.
 template <typename Struct>
-Struct ParseOptions(const py::kwargs& arguments) {
+Struct TakeOptions(const py::kwargs& arguments) {
   Struct options;
-  for (const auto& argument : arguments) {
+  const py::kwargs given = CopyOf(arguments);
+  for (const auto& argument : given) {
     const auto name = py::cast<std::string>(argument.first);
     const py::handle value = argument.second;
     const std::optional<OptionField> field = FindOption(options, name);
     if (!field) {
-      throw py::type_error("unknown option '" + name + "'");
+      continue;
     }
+    PyDict_DelItem(arguments.ptr(), argument.first.ptr());
     try {
       std::visit([value](auto* each) { Parse(value, *each); }, *field);
     } catch (const py::cast_error&) {
@@ -79,7 +82,32 @@ Struct ParseOptions(const py::kwargs& arguments) {
   return options;
 }
 
+template <typename Struct>
+Struct ParseOptions(const py::kwargs& arguments) {
+  const py::kwargs rest = CopyOf(arguments);
+  Struct options = TakeOptions<Struct>(rest);
+  if (!rest.empty()) {
+    throw py::type_error("unknown option '" + py::cast<std::string>(rest.begin()->first) + "'");
+  }
+  return options;
+}
+
 }  // namespace
+
+std::chrono::milliseconds DurationOf(const py::handle& seconds) {
+  std::chrono::milliseconds duration{0};
+  try {
+    Parse(seconds, duration);
+  } catch (const py::cast_error&) {
+    throw py::type_error("a duration is a number of seconds or a timedelta, not " +
+                         py::cast<std::string>(py::repr(seconds)));
+  }
+  return duration;
+}
+
+ReaderOptions TakeReaderOptions(const py::kwargs& arguments) {
+  return TakeOptions<ReaderOptions>(arguments);
+}
 
 Options OptionsOf(const py::kwargs& arguments) {
   if (arguments.contains("change_retention") && arguments.contains("keep_changes_for")) {

@@ -6,13 +6,24 @@
 
 #include <pybind11/pybind11.h>
 
+#include <chrono>
+
 #include "firn/options.h"
+#include "firn/reader.h"
 
 namespace firn::python {
 
 namespace py = pybind11;
 
+inline py::kwargs CopyOf(const py::kwargs& arguments) {
+  return py::reinterpret_steal<py::kwargs>(PyDict_Copy(arguments.ptr()));
+}
+
+std::chrono::milliseconds DurationOf(const py::handle& seconds);
+
 Options OptionsOf(const py::kwargs& arguments);
+// Removes the options that it returns from `arguments`.
+ReaderOptions TakeReaderOptions(const py::kwargs& arguments);
 MutableOptions MutableOptionsOf(const py::kwargs& arguments);
 ScrubOptions ScrubOptionsOf(const py::kwargs& arguments);
 KeyspaceOptions KeyspaceOptionsOf(const py::kwargs& arguments);

@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "gil.h"
@@ -32,6 +33,16 @@ inline py::bytes BytesOf(std::string_view text) { return {text.data(), text.size
 
 inline py::object BytesOrNone(std::optional<std::string_view> text) {
   return text ? py::object(BytesOf(*text)) : py::none();
+}
+
+// An error's text may have a path, which need not be UTF-8.
+inline py::object TextOrNone(const std::optional<Error>& error) {
+  return error ? BytesOf(error->context).attr("decode")("utf-8", "replace") : py::none();
+}
+
+// Accepts str, bytes or any object with __fspath__.
+inline std::string PathOf(const py::object& path) {
+  return Call(py::module_::import("os").attr("fsencode"), path).cast<std::string>();
 }
 
 [[noreturn]] inline void ThrowKeyError(std::string_view key) {

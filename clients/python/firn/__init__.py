@@ -31,7 +31,7 @@ from firn.tuple_key import parse_tuple_key, tuple_key, tuple_range  # noqa: E402
 
 if typing.TYPE_CHECKING:
     from firn._engine import (Batch, BulkLoad, ChangeStream, Database, Reader, Scan, Snapshot,
-                              Transaction, destroy, open, restore)
+                              Transaction, destroy, open, open_reader, restore)
     from firn.client import Client, find_leader
     from firn.options import BackOff, Options, Tls
 
@@ -43,8 +43,8 @@ __all__ = ["AlreadyExists", "BackOff", "Batch", "BulkLoad", "Busy", "Change", "C
            "InvalidArgument", "InvalidRequest", "IoError", "NoSpace", "NotFound", "Options",
            "ReadOnly", "Reader", "Refused", "Scan", "ScanExpired", "ServerFailure", "Snapshot",
            "StoreUnavailable", "Tls", "Transaction", "Unavailable", "UnknownOutcome", "Unsupported",
-           "destroy", "find_leader", "open", "parse_tuple_key", "restore", "tuple_key",
-           "tuple_range"]
+           "destroy", "find_leader", "open", "open_reader", "parse_tuple_key", "restore",
+           "tuple_key", "tuple_range"]
 
 
 def _import_lazily(name: str) -> object:

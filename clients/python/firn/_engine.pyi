@@ -7,7 +7,7 @@ import typing
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from firn.change import Change
-from firn.reports import BlobFileInfo, LevelInfo, ScrubStatus, Statistics
+from firn.reports import BlobFileInfo, LevelInfo, ReaderStatus, ScrubStatus, Statistics
 from firn.views import Items, Keys, Values
 
 _Text = bytes | bytearray | memoryview | str
@@ -111,6 +111,10 @@ class Database(Reader):
     def set_scrub(self, *, bytes_per_second: int = ..., pause: _Time = ...) -> None:
         """Starts or changes the background search for damage. A rate of 0 stops it."""
     def scrub_status(self) -> ScrubStatus: ...
+    def catch_up(self, timeout: _Time = 30) -> None:
+        """In a reader, waits until reads see every write that was acknowledged before this call.
+        Raises Busy if the writer outpaces the reader until the timeout."""
+    def reader_status(self) -> ReaderStatus: ...
     def estimate(self, lower: _Text = "", upper: _Text | None = None) -> dict[str, int]: ...
     def levels(self) -> list[LevelInfo]: ...
     def blob_files(self) -> list[BlobFileInfo]: ...
@@ -192,6 +196,11 @@ def open(directory: _Path, *, create_if_missing: bool = True, error_if_exists: b
          background_threads: int = 0) -> Database:
     """Opens the database in a directory, by default creating it if it is missing.
     `keep_changes_for` is an alias of `change_retention`."""
+
+def open_reader(directory: _Path, *, poll_interval: _Time = 0.004, memory_budget_bytes: int = ...,
+                memtable_bytes: int = ...) -> Database:
+    """Opens a database that another process may be writing, and follows it. Give it the writer's
+    memory options. With a `poll_interval` of 0, only `catch_up` advances it."""
 
 def destroy(directory: _Path) -> None:
     """Deletes a database, which must not be open."""

@@ -31,6 +31,12 @@ class ScrubStatus(typing.TypedDict):
     damage: str | None  # The first known damage.
 
 
+class ReaderStatus(typing.TypedDict):
+    sequence: int  # The last write that reads see.
+    lag: float  # Reads see every write that was acknowledged at least this many seconds ago.
+    error: str | None  # Why the reader does not follow the writer.
+
+
 class Statistics(typing.TypedDict):
     """The delays are in seconds."""
     writes: int

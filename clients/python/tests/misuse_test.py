@@ -304,7 +304,7 @@ def test_busy_error_suggests_alternatives(database, tmp_path):
     program = "import sys, firn; firn.open(sys.argv[1])"
     done = subprocess.run([sys.executable, "-c", program, tmp_path / "a.db"], capture_output=True,
                           text=True, check=False, timeout=TIMEOUT)
-    assert "Busy" in done.stderr and "read_only=True" in done.stderr and "firn serve" in done.stderr
+    assert "Busy" in done.stderr and "open_reader" in done.stderr and "firn serve" in done.stderr
     assert not database
 
 

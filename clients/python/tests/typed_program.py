@@ -19,6 +19,10 @@ def embedded(names: dict[str, str]) -> None:
         database.put("key", 7)  # type: ignore[arg-type]
         database.set_options(wal=False)  # type: ignore[call-arg]
     firn.open("my.db", compression="snappy")  # type: ignore[arg-type]
+    with firn.open_reader("my.db", poll_interval=0.1) as reader:
+        reader.catch_up(timeout=1)
+        assert_type(reader.reader_status()["error"], str | None)
+    firn.open("my.db", poll_interval=0.1)  # type: ignore[call-arg]
     firn.opne("my.db")  # type: ignore[attr-defined]
 
 

@@ -49,6 +49,8 @@ def test_reports_have_the_declared_fields(tmp_path):
         assert fields(level) == declared(reports.LevelInfo)
         assert fields(level["tables"][0]) == declared(reports.TableInfo)
         assert database.scrub_status().keys() == reports.ScrubStatus.__annotations__.keys()
+        with firn.open_reader(tmp_path / "db") as reader:
+            assert reader.reader_status().keys() == reports.ReaderStatus.__annotations__.keys()
 
 
 def test_stub_matches_the_extension(tmp_path, monkeypatch):

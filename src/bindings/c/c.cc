@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <initializer_list>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,6 +18,7 @@
 #include "db/option_table.h"
 #include "firn/c.h"
 #include "firn/database.h"
+#include "firn/reader.h"
 #include "firn/resources.h"
 
 struct firn_error {
@@ -33,6 +35,7 @@ struct firn_value {
 struct firn_options {
   firn::Options options;
   firn::KeyspaceOptions keyspace;
+  firn::ReaderOptions reader;
   firn::MergeOperators merge_operators;
 };
 struct firn_write_options {
@@ -43,6 +46,7 @@ struct firn_resources {
 };
 struct firn_database {
   firn::Database database;
+  std::shared_ptr<firn::Reader> reader{};  // Set for a reader and its keyspaces.
 };
 struct firn_snapshot {
   firn::Snapshot snapshot;
@@ -104,6 +108,24 @@ inline WriteOptions Or(const firn_write_options* options) {
   return options == nullptr ? WriteOptions() : options->options;
 }
 
+inline std::chrono::milliseconds Milliseconds(std::uint64_t count) {
+  return std::chrono::milliseconds(std::min<std::uint64_t>(count, INT64_MAX));
+}
+
+ReaderOptions ReaderOptionsOf(const firn_options& options) {
+  ReaderOptions reader = options.reader;
+  reader.merge_operators = options.merge_operators;
+  return reader;
+}
+firn_database* HandleOf(Reader opened) {
+  auto reader = std::make_shared<Reader>(std::move(opened));
+  return new firn_database{std::move(reader->database()), reader};
+}
+firn_error* NotAReader() {
+  return ErrorOf(
+      {ErrorCode::kInvalidArgument, "the database is not a reader: open it with firn_open_reader"});
+}
+
 firn_entry EntryOf(const BatchEntry& entry, std::uint64_t sequence) {
   const std::string_view value =
       entry.kind == BatchEntry::Kind::kDeleteRange ? entry.upper.value_or("") : entry.value;
@@ -155,12 +177,36 @@ firn_error* firn_restore(const char* backup, const char* directory) {
   return ErrorOf(Database::Restore(backup, directory));
 }
 
+firn_error* firn_open_reader(const char* directory, const firn_options* options,
+                             firn_database** reader) {
+  const firn_options given = options == nullptr ? firn_options() : *options;
+  return Give(Reader::Open(directory, given.options, ReaderOptionsOf(given)), reader, HandleOf);
+}
+firn_error* firn_catch_up(firn_database* reader, uint64_t timeout_milliseconds) {
+  return reader->reader == nullptr
+             ? NotAReader()
+             : ErrorOf(reader->reader->CatchUp(Milliseconds(timeout_milliseconds)));
+}
+firn_error* firn_get_reader_status(const firn_database* reader, uint64_t* sequence,
+                                   uint64_t* lag_microseconds) {
+  const ReaderStatus status =
+      reader->reader != nullptr ? reader->reader->GetStatus() : ReaderStatus();
+  *sequence = status.sequence;
+  *lag_microseconds = static_cast<uint64_t>(status.lag / std::chrono::microseconds(1));
+  if (reader->reader == nullptr) {
+    return NotAReader();
+  }
+  return status.error ? ErrorOf(*status.error) : nullptr;
+}
+
 firn_error* firn_keyspace(const firn_database* database, const char* name, size_t name_size,
                           const firn_options* options, firn_database** keyspace) {
   return Give(options == nullptr
                   ? database->database.Keyspace(View(name, name_size))
                   : database->database.Keyspace(View(name, name_size), options->keyspace),
-              keyspace, [](Database opened) { return new firn_database{std::move(opened)}; });
+              keyspace, [database](Database opened) {
+                return new firn_database{std::move(opened), database->reader};
+              });
 }
 firn_error* firn_drop_keyspace(firn_database* database, const char* name, size_t name_size) {
   return ErrorOf(database->database.DropKeyspace(View(name, name_size)));
@@ -268,9 +314,8 @@ firn_error* firn_verify(const firn_database* database, uint64_t* bytes_read) {
 }
 firn_error* firn_set_scrub(firn_database* database, uint64_t bytes_per_second,
                            uint64_t pause_milliseconds) {
-  const std::chrono::milliseconds pause(std::min<std::uint64_t>(pause_milliseconds, INT64_MAX));
-  return ErrorOf(
-      database->database.SetScrub({.bytes_per_second = bytes_per_second, .pause = pause}));
+  return ErrorOf(database->database.SetScrub(
+      {.bytes_per_second = bytes_per_second, .pause = Milliseconds(pause_milliseconds)}));
 }
 firn_error* firn_get_scrub_status(const firn_database* database, uint64_t* passes,
                                   uint64_t* bytes_read) {
@@ -391,7 +436,8 @@ firn_options* firn_options_new(void) { return new firn_options; }
 void firn_options_free(firn_options* options) { delete options; }
 firn_error* firn_options_set(firn_options* options, const char* name, uint64_t value) {
   return SetOption(name, value,
-                   {FindOption(options->options, name), FindOption(options->keyspace, name)});
+                   {FindOption(options->options, name), FindOption(options->keyspace, name),
+                    FindOption(options->reader, name)});
 }
 
 firn_resources* firn_resources_new(size_t memory_budget_bytes) {

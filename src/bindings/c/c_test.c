@@ -273,6 +273,36 @@ static void LimitThreads(const char* directory) {
   firn_options_free(options);
 }
 
+static void TestReader(firn_database* writer, const char* directory) {
+  uint64_t sequence = 0;
+  uint64_t lag = 0;
+  FAILS(firn_catch_up(writer, 1000), FIRN_INVALID_ARGUMENT);
+  FAILS(firn_get_reader_status(writer, &sequence, &lag), FIRN_INVALID_ARGUMENT);
+  firn_database* reader = NULL;
+  FAILS(firn_open_reader("/no/such/database", NULL, &reader), FIRN_NOT_FOUND);
+  firn_options* options = firn_options_new();
+  OK(firn_options_set(options, "poll_interval", 0));
+  firn_options_set_merge_operator(options, "", Longer, NULL, 0);
+  OK(firn_open_reader(directory, options, &reader));
+  firn_options_free(options);
+  OK(firn_merge(writer, "followed", 8, "abc", 3, NULL));
+  CHECK(Holds(reader, "followed", NULL));
+
+  firn_database* users = NULL;
+  OK(firn_keyspace(reader, "users", 5, NULL, &users));
+  OK(firn_catch_up(users, UINT64_MAX));
+  CHECK(Holds(reader, "followed", "abc"));
+  OK(firn_get_reader_status(reader, &sequence, &lag));
+  firn_snapshot* snapshot = firn_take_snapshot(writer);
+  CHECK(sequence == firn_snapshot_sequence(snapshot) && lag > 0);
+  firn_snapshot_free(snapshot);
+  FAILS(firn_put(reader, "k", 1, "v", 1, NULL), FIRN_READ_ONLY);
+  firn_database_free(reader);
+  FAILS(firn_catch_up(users, 1000), FIRN_CLOSED);
+  FAILS(firn_get_reader_status(users, &sequence, &lag), FIRN_CLOSED);
+  firn_database_free(users);
+}
+
 int main(int argc, char** argv) {
   const char* directory = argc > 1 ? argv[1] : "c_test.db";
   firn_error_free(firn_destroy(directory)); /* Clean up after an earlier run. */
@@ -325,6 +355,7 @@ int main(int argc, char** argv) {
   TestTree(database, directory);
   TestOptionLimits();
   TestChanges(database);
+  TestReader(database, directory);
   OK(firn_drop_keyspace(database, "users", 5));
   FAILS(firn_put(users, "k", 1, "1", 1, NULL), FIRN_NOT_FOUND);
   firn_database_free(users);
