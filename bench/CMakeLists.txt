@@ -47,7 +47,18 @@ target_link_libraries(firn_bench_slowdown PRIVATE Threads::Threads ${CMAKE_DL_LI
 add_dependencies(firn_bench firn_bench_slowdown)
 configure_file(plot.py ${PROJECT_BINARY_DIR}/bin/firn-bench-plot.py COPYONLY)
 
+add_executable(firn_bench_reader reader/main.cc)
+set_target_properties(firn_bench_reader PROPERTIES
+  OUTPUT_NAME firn-bench-reader RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
+target_include_directories(firn_bench_reader PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(firn_bench_reader PRIVATE firn_build_flags firn_db)
+
 if(FIRN_TESTS)
+  add_test(NAME smoke.bench.reader COMMAND sh -c
+    [[folder=$(mktemp -d) && trap 'rm -r "$folder"' EXIT && "$0" "$folder/db" 1000 0.05]]
+    $<TARGET_FILE:firn_bench_reader>)
+  set_tests_properties(smoke.bench.reader PROPERTIES LABELS quick
+    PASS_REGULAR_EXPRESSION "unpaced.*gets of the reader.*idle reader.*peak RSS")
   firn_test(bench_test
     SOURCES documents_test.cc keys_test.cc options_test.cc report_test.cc stats_test.cc
     LINKS firn_bench_parts PkgConfig::lz4 PkgConfig::zstd)

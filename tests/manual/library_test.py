@@ -17,11 +17,13 @@ from collections.abc import Iterator
 import plyvel
 import pytest
 
+import firn
 from pages import DOCS, HEADING_OR_BLOCK, Shell, sections
 
 CMAKE, RECIPES, ROCKSDB, LEVELDB, PYTHON, NODEJS = (
     f"library/{name}.md"
     for name in ("cmake", "recipes", "from-rocksdb", "from-leveldb", "python", "nodejs"))
+READERS = "library/readers.md"
 FILE_NAME = re.compile(r"(?://|#) ([\w/]+\.\w+)\n")
 ALICE = "user:1 is Alice\n"
 VISITS = 60
@@ -109,9 +111,9 @@ def test_leveldb_program_keeps_its_data_and_rolls_back(installed: Shell) -> None
     assert installed.run("echo 'get runs' | firn open data.firn --read-only") == "2\n"
 
 
-def get(port: int) -> str:
+def get(port: int, path: str = "/") -> str:
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as server:
-        server.request("GET", "/")
+        server.request("GET", path)
         return server.getresponse().read().decode()
 
 
@@ -164,9 +166,22 @@ def test_read_only_workers_switch_to_a_new_checkpoint(web: Shell) -> None:
     assert {get(8002) for _ in range(VISITS)} == {"price 12\n"}
 
 
+def test_workers_read_a_live_database_without_a_server(web: Shell) -> None:
+    save_files(READERS, web.directory)
+    assert web.follow(READERS) == "price 10\nprice 12\n"
+    with firn.open(web.directory / "shop.db") as writer:
+        for price in range(VISITS):
+            writer["price"] = str(price)
+            if price % 10 == 0:
+                writer.compact_range()
+            assert get(8003, "/?fresh") == f"price {price}\n"
+    log = web.run("kill $!; wait $!; cat shop.log")
+    assert "Booting worker" in log and "Traceback" not in log
+
+
 def check_nodejs(shell: Shell) -> None:
     assert shell.follow(NODEJS, "Store and read data") == "alice@example.com is Alice\n"
-    assert shell.follow(NODEJS, "Several processes") == "LEVEL_LOCKED\n"
+    assert shell.follow(NODEJS, "Several processes") == "LEVEL_LOCKED\nhello\n"
     old = plyvel.DB(str(shell.directory / "data"), create_if_missing=True)
     old.put(b"!users!2", b"Bob")
     old.close()
