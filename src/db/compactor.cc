@@ -16,6 +16,7 @@
 #include "db/compaction/picker.h"
 #include "db/compaction/salvage.h"
 #include "db/compaction/slice_merge.h"
+#include "db/compaction/transient_error.h"
 #include "db/lanes.h"
 #include "db/operand_search.h"
 #include "db/view.h"
@@ -528,14 +529,14 @@ Result<CompactionResult> Compactor::Salvage(const CompactionPlan& plan, const Ru
   Result<SalvageOutcome> tried = SalvageTable(
       table, input.level,
       {.output = output, .directory = setup_.directory, .pause = [this] { return Pause(); }});
-  if (!tried && tried.error().code == ErrorCode::kNoSpace) {
+  if (!tried && IsTransient(tried.error())) {
     tried = SalvageOutcome{.edit = std::nullopt, .unreadable = tried.error()};
   }
   FIRN_TRY_ASSIGN(SalvageOutcome outcome, std::move(tried));
   CompactionResult result;
   if (!outcome.edit) {
-    const ErrorCode code = outcome.unreadable->code;
-    const bool is_transient = code == ErrorCode::kIo || code == ErrorCode::kNoSpace;
+    const bool is_transient =
+        outcome.unreadable->code == ErrorCode::kIo || IsTransient(*outcome.unreadable);
     MutexLock lock(mutex_);
     damaged_[table.name.number] =
         is_transient ? setup_.Now() + kSalvageRetryDelay : std::chrono::nanoseconds::max();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "db/compaction/transient_error.h"
 #include "sstable/blob_file.h"
 
 namespace firn {
@@ -14,7 +15,7 @@ namespace {
 // kIo would be mistaken for a write failure.
 template <typename T>
 Result<T> WithReadErrorAsCorruption(Result<T> read) {
-  if (!read && read.error().code != ErrorCode::kNoSpace) {
+  if (!read && !IsTransient(read.error())) {
     return Error{ErrorCode::kCorruption, read.error().context};
   }
   return read;

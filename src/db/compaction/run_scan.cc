@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/key_head.h"
 #include "db/compaction/plan.h"
+#include "db/compaction/transient_error.h"
 #include "firn/result.h"
 #include "format/entry.h"
 #include "sstable/table_cursor.h"
@@ -24,9 +25,9 @@ namespace {
 constexpr std::uint64_t kReadBytesMin = std::uint64_t{16} << 10;
 
 // Marks the table that failed. A read error becomes kCorruption, because kIo would be mistaken for
-// a write failure. Running out of file descriptors is transient and is not damage.
+// a write failure.
 Result<void> MarkIfDamaged(const TableFile& table, Result<void> result) {
-  if (result || result.error().code == ErrorCode::kNoSpace) {
+  if (result || IsTransient(result.error())) {
     return result;
   }
   table.MarkDamaged();

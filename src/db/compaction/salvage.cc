@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "db/compaction/transient_error.h"
 #include "sstable/blob_census.h"
 #include "sstable/block.h"
 #include "sstable/damaged_table.h"
@@ -85,7 +86,7 @@ class Salvage {
 
   Result<SalvageOutcome> Run() {
     if (Result<void> opened = Open(); !opened) {
-      if (opened.error().code == ErrorCode::kNoSpace) {  // Out of descriptors.
+      if (IsTransient(opened.error())) {
         return std::move(opened).error();
       }
       return SalvageOutcome{.edit = std::nullopt, .unreadable = std::move(opened).error()};
@@ -95,7 +96,7 @@ class Salvage {
         static_cast<void>(
             setup_.output.files.Delete(setup_.output.tables.PathOf(added.table.name)));
       }
-      if (table_->read_error()) {
+      if (table_->read_error() && !IsTransient(*table_->read_error())) {
         return SalvageOutcome{.edit = std::nullopt, .unreadable = table_->read_error()};
       }
       return std::move(written).error();

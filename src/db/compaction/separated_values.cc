@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/read_context.h"
+#include "db/compaction/transient_error.h"
 #include "format/blob_reference.h"
 #include "format/value_source.h"
 
@@ -139,8 +140,7 @@ Result<std::optional<Entry>> SeparatedValues::Load(const Entry& reference) {
   std::optional<Error> failure;
   value_.resize(parsed->bytes);
   if (!SeparatedValue(blobs_, *parsed, failure).Read(value_)) {
-    return failure->code == ErrorCode::kNoSpace ? Result<std::optional<Entry>>(*failure)
-                                                : std::optional<Entry>();
+    return IsTransient(*failure) ? Result<std::optional<Entry>>(*failure) : std::optional<Entry>();
   }
   bytes_read_ += blobs_.Find(parsed->file)->StoredBytes(parsed->bytes);
   return std::optional(Entry{.key = reference.key,
@@ -167,7 +167,7 @@ Result<void> SeparatedValues::AddTo(TableOutput& output, const Entry& reference)
                                                   .kind = LoadedKind(reference.kind),
                                                   .value = {}},
                                                  parsed->bytes, value);
-  return failure && failure->code != ErrorCode::kNoSpace ? output.Add(reference) : added;
+  return failure && !IsTransient(*failure) ? output.Add(reference) : added;
 }
 
 }  // namespace firn
