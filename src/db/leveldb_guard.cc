@@ -9,6 +9,7 @@
 #include "db/directory_format.h"
 #include "db/version/manifest.h"
 #include "db/version/superblock.h"
+#include "env/forwarding_file_system.h"
 
 namespace firn {
 namespace {
@@ -94,59 +95,24 @@ Result<void> CopyCurrentManifest(FileSystem& files, const std::string& directory
   return files.SyncDirectory(JoinPath(directory, kGuardDirectoryName));
 }
 
-class SpareManifestFiles final : public FileSystem {
+class SpareManifestFiles final : public ForwardingFileSystem {
  public:
   SpareManifestFiles(std::shared_ptr<FileSystem> files, std::string directory)
-      : files_(std::move(files)), directory_(std::move(directory)) {}
+      : ForwardingFileSystem(std::move(files)), directory_(std::move(directory)) {}
 
   Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) override {
     const std::string_view name = NameIn(path);
-    return files_->OpenReadable(ParseManifestName(name) ? FindManifest(*files_, directory_, name)
-                                                        : path);
+    return base().OpenReadable(ParseManifestName(name) ? FindManifest(base(), directory_, name)
+                                                       : path);
   }
 
   // The database also works without a spare, for example on a file system without hard links.
   Result<std::unique_ptr<AppendableFile>> CreateAppendable(const std::string& path) override {
-    Result<std::unique_ptr<AppendableFile>> file = files_->CreateAppendable(path);
+    Result<std::unique_ptr<AppendableFile>> file = base().CreateAppendable(path);
     if (file && ParseManifestName(NameIn(path))) {
       static_cast<void>(LinkSpare(path));
     }
     return file;
-  }
-
-  Result<std::unique_ptr<SlottedFile>> OpenSlotted(const std::string& path) override {
-    return files_->OpenSlotted(path);
-  }
-  Result<std::unique_ptr<LogFile>> CreateLog(const std::string& path, std::uint64_t capacity,
-                                             WalAppend mode) override {
-    return files_->CreateLog(path, capacity, mode);
-  }
-  Result<std::unique_ptr<LogFile>> RecycleLog(const std::string& from, const std::string& path,
-                                              std::uint64_t capacity, WalAppend mode) override {
-    return files_->RecycleLog(from, path, capacity, mode);
-  }
-  Result<void> Delete(const std::string& path) override { return files_->Delete(path); }
-  Result<void> Link(const std::string& from, const std::string& to) override {
-    return files_->Link(from, to);
-  }
-  Result<std::vector<std::string>> List(const std::string& path) override {
-    return files_->List(path);
-  }
-  Result<void> CreateDirectory(const std::string& path) override {
-    return files_->CreateDirectory(path);
-  }
-  Result<void> DeleteDirectory(const std::string& path) override {
-    return files_->DeleteDirectory(path);
-  }
-  Result<void> SyncDirectory(const std::string& path) override {
-    return files_->SyncDirectory(path);
-  }
-  Result<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
-    return files_->Lock(path);
-  }
-  Result<bool> IsLocked(const std::string& path) override { return files_->IsLocked(path); }
-  Result<std::uint64_t> FreeBytes(const std::string& path) override {
-    return files_->FreeBytes(path);
   }
 
  private:
@@ -154,20 +120,19 @@ class SpareManifestFiles final : public FileSystem {
 
   // Keeps only one other spare: that of the manifest which SUPER still names.
   Result<void> LinkSpare(const std::string& manifest) {
-    const Result<SuperSlot> super = Superblock::Read(*files_, directory_);
+    const Result<SuperSlot> super = Superblock::Read(base(), directory_);
     const std::string guard = JoinPath(directory_, kGuardDirectoryName);
-    FIRN_TRY_ASSIGN(const std::vector<std::string> spares, files_->List(guard));
+    FIRN_TRY_ASSIGN(const std::vector<std::string> spares, base().List(guard));
     for (const std::string& spare : spares) {
       if (spare == NameIn(manifest) ||
           (super && spare != ManifestFileName(super->durable.manifest))) {
-        FIRN_TRY(files_->Delete(JoinPath(guard, spare)));
+        FIRN_TRY(base().Delete(JoinPath(guard, spare)));
       }
     }
-    FIRN_TRY(files_->Link(manifest, JoinPath(guard, NameIn(manifest))));
-    return files_->SyncDirectory(guard);
+    FIRN_TRY(base().Link(manifest, JoinPath(guard, NameIn(manifest))));
+    return base().SyncDirectory(guard);
   }
 
-  const std::shared_ptr<FileSystem> files_;
   const std::string directory_;
 };
 
