@@ -32,7 +32,7 @@ enum class ErrorCode : std::uint8_t {
   kReadOnly,         // The database was opened read-only, or became so after a failure. Reopen it.
   kUnsupported,      // The file or option needs another version or a missing system feature.
   kClosed,           // The database was closed, or belongs to the parent of a forked process.
-  kConflict,  // Another writer changed data that the transaction read. Retry the transaction.
+  kConflict,     // Another writer changed data that the transaction read. Retry the transaction.
   kUnavailable,  // The archive's object store is failing. Retry later; no need to reopen.
 };
 

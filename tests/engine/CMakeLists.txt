@@ -35,3 +35,5 @@ target_include_directories(kill_child PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(kill_child PRIVATE firn_build_flags firn_db GTest::gtest)
 add_dependencies(database_test kill_child)
 target_compile_definitions(database_test PRIVATE FIRN_KILL_CHILD="$<TARGET_FILE:kill_child>")
+
+add_subdirectory(archive)

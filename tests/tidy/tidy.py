@@ -35,7 +35,7 @@ FORMER_NAME = re.compile(rf"\b({'|'.join(GLOSSARY)})\b")
 SOURCE_PATH = re.compile(r"`([\w/]+\.(?:h|cc))`")
 
 # The top-level folders of src, as docs/internals/README.md lists them. Each uses only earlier ones.
-LAYERS = ("base env format wal memtable sstable archive db bindings net rpc raft etcd replica "
+LAYERS = ("base env format wal memtable sstable db archive bindings net rpc raft etcd replica "
           "client server cli").split()
 SERVICES = ("src/server/",)
 # Third-party headers that only some places may include.

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/archive_manifest.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "archive/frames.h"
+#include "base/check.h"
+
+namespace firn {
+namespace {
+
+constexpr std::string_view kManifestMagic = "frnarchm";
+constexpr std::uint64_t kManifestNumberMax = 999'999'999'999;
+
+void PutBase(std::string& out, const ArchiveBase& base) {
+  PutPoint(out, base.point);
+  PutVarint(out, static_cast<std::uint64_t>(base.written_at.count()));
+  PutVarint(out, base.run);
+  PutVarint(out, base.first_piece);
+  PutVarint(out, base.pieces_end);
+  PutString(out, base.tree);
+  PutFiles(out, base.files);
+}
+
+Result<ArchiveBase> TakeBase(Decoder& in) {
+  ArchiveBase base{.point = TakePoint(in),
+                   .written_at = UnixTime(static_cast<UnixTime::rep>(in.Varint())),
+                   .run = in.Varint(),
+                   .first_piece = in.Varint(),
+                   .pieces_end = in.Varint(),
+                   .tree = std::string(in.String()),
+                   .files = {}};
+  FIRN_TRY_ASSIGN(base.files, TakeFiles(in));
+  if (base.run == 0 || base.first_piece < base.run || base.pieces_end <= base.run ||
+      base.pieces_end < base.first_piece) {
+    return Error{ErrorCode::kCorruption, "invalid numbers of pieces"};
+  }
+  return base;
+}
+
+Result<ArchiveManifest> ReadManifest(ArchiveStore& store, std::uint64_t number) {
+  const std::string name = ManifestObject(number);
+  FIRN_TRY_ASSIGN(const std::string bytes, store.Get(name));
+  Result<ArchiveManifest> manifest = DecodeArchiveManifest(bytes);
+  if (!manifest) {
+    return store.At(name, manifest.error());
+  }
+  if (manifest->number != number) {
+    return store.At(name, {ErrorCode::kCorruption, "holds " + ManifestObject(manifest->number)});
+  }
+  return manifest;
+}
+
+}  // namespace
+
+std::string_view Describe(RunCause cause) {
+  switch (cause) {
+    case RunCause::kStart: return "start";
+    case RunCause::kOpen: return "crash, restore or takeover";
+    case RunCause::kBulkLoad: return "bulk load";
+    case RunCause::kBacklog: return "backlog overflow";
+  }
+  return "unknown";
+}
+
+std::string ManifestObject(std::uint64_t number) {
+  return std::string(kManifestPrefix) + SortableNumber(kManifestNumberMax - number);
+}
+
+std::string Encode(const ArchiveManifest& manifest) {
+  std::string out;
+  for (const std::uint64_t field :
+       {manifest.number, manifest.writer, manifest.epoch, manifest.database_id, manifest.horizon}) {
+    PutVarint(out, field);
+  }
+  PutVarint(out, manifest.runs.size());
+  for (const ArchiveManifest::Run& run : manifest.runs) {
+    PutVarint(out, run.id);
+    PutVarint(out, run.first_manifest);
+    PutLittle(out, run.cause);
+  }
+  PutVarint(out, manifest.revived.size());
+  for (const ArchiveManifest::Revived& revived : manifest.revived) {
+    PutVarint(out, revived.manifest);
+    PutString(out, revived.object);
+  }
+  if (manifest.base) {
+    PutBase(out, *manifest.base);
+  }
+  return EncodeObject(kManifestMagic, out);
+}
+
+Result<ArchiveManifest> DecodeArchiveManifest(std::string_view bytes) {
+  FIRN_TRY_ASSIGN(const std::string content, DecodeObject(kManifestMagic, bytes));
+  Decoder in(content);
+  ArchiveManifest manifest{.number = in.Varint(),
+                           .writer = in.Varint(),
+                           .epoch = in.Varint(),
+                           .database_id = in.Varint(),
+                           .horizon = in.Varint()};
+  for (std::uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
+    manifest.runs.push_back({.id = in.Varint(),
+                             .first_manifest = in.Varint(),
+                             .cause = static_cast<RunCause>(in.Little<std::uint8_t>())});
+  }
+  for (std::uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
+    manifest.revived.push_back({.manifest = in.Varint(), .object = std::string(in.String())});
+  }
+  if (!manifest.runs.empty()) {
+    FIRN_TRY_ASSIGN(manifest.base, TakeBase(in));
+  }
+  FIRN_TRY(RequireDecoded(in));
+  return manifest;
+}
+
+Result<std::uint64_t> FindNewestManifest(ArchiveStore& store) {
+  // Skips names that sort before any number, such as the markers of folders.
+  FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> first,
+                  store.List(kManifestPrefix, std::string(kManifestPrefix) + "0", 1));
+  const std::uint64_t inverse = first.empty() ? 0 : NumberAfter(kManifestPrefix, first[0].name);
+  return inverse == 0 || inverse > kManifestNumberMax ? 0 : kManifestNumberMax - inverse;
+}
+
+Result<std::optional<ArchiveManifest>> ReadNewestManifest(ArchiveStore& store) {
+  FIRN_TRY_ASSIGN(const std::uint64_t number, FindNewestManifest(store));
+  if (number == 0) {
+    return std::optional<ArchiveManifest>();
+  }
+  FIRN_TRY_ASSIGN(ArchiveManifest manifest, ReadManifest(store, number));
+  return std::optional(std::move(manifest));
+}
+
+Result<ArchiveManifest> ReadManifestWithBase(ArchiveStore& store, std::uint64_t number) {
+  FIRN_TRY_ASSIGN(ArchiveManifest manifest, ReadManifest(store, number));
+  if (!manifest.base) {
+    return store.At(ManifestObject(number), {ErrorCode::kCorruption, "names no tables"});
+  }
+  return manifest;
+}
+
+Result<ArchiveManifest> LastManifestWhere(ArchiveStore& store, ArchiveManifest first,
+                                          std::uint64_t last,
+                                          const std::function<bool(const ArchiveBase&)>& holds) {
+  while (first.number < last) {
+    const std::uint64_t middle = last - (last - first.number) / 2;
+    FIRN_TRY_ASSIGN(ArchiveManifest manifest, ReadManifestWithBase(store, middle));
+    if (holds(*manifest.base)) {
+      first = std::move(manifest);
+    } else {
+      last = middle - 1;
+    }
+  }
+  return first;
+}
+
+}  // namespace firn

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What an archive is opened with (docs/decisions/0038-archive.md).
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "env/scheduler.h"
+#include "firn/archive.h"
+
+namespace firn {
+
+// When the archiver acts. Tests lower these.
+struct ArchivePace {
+  // A changed tree is archived after this much time or log, which bounds a restore's replay.
+  std::chrono::milliseconds base_interval{60'000};
+  std::uint64_t base_log_bytes = std::uint64_t{64} << 20;
+  // A trickle of writes is flushed after this many pieces, for the same reason.
+  std::uint64_t pieces_per_flush = 300;
+  // Garbage is collected this often, and outlives the retention by as much, for running restores.
+  std::chrono::milliseconds collection_interval{3'600'000};
+  // The backlog that stays in memory, before it goes to the disk.
+  std::uint64_t backlog_memory_bytes = std::uint64_t{16} << 20;
+};
+
+struct ArchiveSetup {
+  ArchiveOptions options;
+  // Runs the transfers, which wait for the store. If null, the archive starts threads of its own.
+  std::shared_ptr<Scheduler> scheduler{};
+  // For an owner that replaces its directory, as a replica does: any directory with this id may
+  // continue the archive. Opening then never waits for the store, and never restores.
+  std::optional<std::uint64_t> database_id{};
+  // With `database_id`: opens the other archive from which the directory was restored with cold
+  // tables. They are read from there until they have been copied to this one.
+  std::function<Result<std::shared_ptr<ObjectStore>>(const std::string& url)> open_store{};
+  ArchivePace pace{};
+};
+
+// Requests to the store, side by side.
+inline constexpr Lane kTransferLane{"firn-transfer", Lane::Work::kOverdue,
+                                    Lane::Order::kSideBySide};
+inline constexpr unsigned kTransferThreads = 16;
+
+// kInvalidArgument names an invalid option. Provides a scheduler if there is none.
+Result<void> CompleteSetup(ArchiveSetup& setup);
+
+}  // namespace firn

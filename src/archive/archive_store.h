@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An ObjectStore as the archive uses it: requests are counted, and errors have the codes of
+// firn/archive.h. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "firn/archive.h"
+#include "firn/object_store.h"
+
+namespace firn {
+
+class ArchiveStore {
+ public:
+  explicit ArchiveStore(std::shared_ptr<ObjectStore> store)
+      : store_(std::move(store)), url_(store_->Url()) {}
+
+  const std::string& url() const { return url_; }
+  // Adds the object's name to an error from decoding it.
+  Error At(std::string_view name, const Error& error) const;
+
+  // For an object that must exist: kCorruption if it does not.
+  Result<std::string> Get(std::string_view name, std::uint64_t offset = 0,
+                          std::uint64_t length = ObjectStore::kToEnd);
+  // Like Get, and kCorruption unless the object has the whole range.
+  Result<std::string> GetExactly(std::string_view name, std::uint64_t offset, std::uint64_t length);
+  Result<std::optional<std::string>> GetIfPresent(std::string_view name);
+  Result<std::vector<ObjectInfo>> List(std::string_view prefix, std::string_view after = {},
+                                       std::size_t limit = SIZE_MAX);
+  Result<void> Put(std::string_view name, const ObjectContent& content);
+  // Returns false if another writer has created the object. May be repeated after an error, so the
+  // start of `bytes` must identify the writer.
+  Result<bool> PutOnce(std::string_view name, std::string_view bytes);
+  Result<void> Delete(std::string_view name);
+
+  // kUnsupported if the store overwrites an object in spite of Overwrite::kNo.
+  Result<void> CheckConditionalPuts();
+
+  void AddCounts(ArchiveStatus& status) const;
+
+ private:
+  Result<std::string> CountedGet(std::string_view name, std::uint64_t offset, std::uint64_t length);
+  Result<bool> PutIfAbsent(std::string_view name, std::string_view bytes);
+
+  const std::shared_ptr<ObjectStore> store_;
+  const std::string url_;
+  std::atomic<std::uint64_t> read_requests_{0};
+  std::atomic<std::uint64_t> write_requests_{0};
+  std::atomic<std::uint64_t> bytes_downloaded_{0};
+  std::atomic<std::uint64_t> bytes_uploaded_{0};
+};
+
+}  // namespace firn

@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/archived_engine.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "archive/archiver.h"
+#include "archive/restore.h"
+#include "archive/restore_directory.h"
+#include "base/check.h"
+#include "base/hash.h"
+#include "db/option_table.h"
+
+namespace firn {
+namespace {
+
+// Decides which archive a directory continues, before the engine opens.
+class Attachment {
+ public:
+  Attachment(const Environment& environment, const std::string& directory, const Options& options,
+             ArchiveSetup setup)
+      : environment_(environment), options_(options) {
+    const Clock& clock = setup.scheduler->clock();
+    const auto now = static_cast<std::uint64_t>((clock.UnixNow() + clock.Now()).count());
+    result_.writer = Mix64(environment.seed, now);
+    result_.store = std::make_shared<ArchiveStore>(setup.options.store);
+    result_.files = std::make_shared<TieredFiles>(
+        TieredFiles::Setup{.files = environment.files,
+                           .directory = environment.files->CanonicalPath(directory),
+                           .scheduler = setup.scheduler,
+                           .store = result_.store,
+                           .local_bytes_max = setup.options.local_bytes_max,
+                           .memory_budget_bytes = options.memory_budget_bytes});
+    result_.archive = std::move(setup);
+    result_.change_retention = options.change_retention();
+  }
+
+  Result<Archiver::Setup> Run() && {
+    FIRN_TRY(ReadDirectory());
+    if (const std::optional<std::uint64_t> id = result_.archive.database_id) {
+      FIRN_TRY(record_ && record_->url == store().url() && record_->database_id == *id
+                   ? Continue()
+                   : Start(*id));
+    } else if (record_ && record_->url == store().url()) {
+      FIRN_TRY(Continue());
+    } else {
+      FIRN_TRY(AskStore());
+    }
+    return std::move(result_);
+  }
+
+ private:
+  ArchiveStore& store() const { return *result_.store; }
+  const std::string& path() const { return result_.files->directory(); }
+
+  Result<void> ReadDirectory() {
+    Result<std::vector<std::string>> names = environment_.files->List(path());
+    if (!names && names.error().code != ErrorCode::kNotFound) {
+      return std::move(names).error();
+    }
+    names_ = std::move(names).value_or(std::vector<std::string>());
+    if (Has(kSuperFileName)) {
+      FIRN_TRY_ASSIGN(record_, ReadLocalRecord(*environment_.files, path()));
+    }
+    return {};
+  }
+
+  bool Has(std::string_view name) const { return std::ranges::binary_search(names_, name); }
+
+  Result<void> AskStore() {
+    FIRN_TRY_ASSIGN(const std::optional<ArchiveManifest> newest, ReadNewestManifest(store()));
+    FIRN_TRY(store().CheckConditionalPuts());
+    if (!newest) {
+      return Start(Mix64(result_.writer, 1));
+    }
+    if (!Has(kSuperFileName) && !options_.error_if_exists) {
+      FIRN_TRY(
+          RestoreFromArchive(environment_, result_.archive, path(), {}, RestoredTables::kCold));
+      FIRN_TRY(ReadDirectory());
+    }
+    if (!record_ || record_->database_id != newest->database_id) {
+      return OfAnotherDatabase(store());
+    }
+    result_.is_record_new = record_->url != store().url();  // The archive has moved.
+    record_->url = store().url();
+    return Continue();
+  }
+
+  Result<void> Continue() {
+    result_.database_id = record_->database_id;
+    result_.files->AddCold(record_->files, result_.store);
+    result_.record = *std::move(record_);
+    return {};
+  }
+
+  Result<void> Start(std::uint64_t database_id) {
+    result_.database_id = database_id;
+    FIRN_TRY_ASSIGN(const bool lacks_tables, LacksTables());
+    if (!lacks_tables) {
+      result_.record = {.database_id = database_id, .url = store().url()};
+      result_.is_record_new = true;
+      return {};
+    }
+    if (!result_.archive.open_store) {
+      return Error{ErrorCode::kInvalidArgument,
+                   path() + ": has tables only in " + record_->url +
+                       ": copy that archive to the new place, or first open the database with it "
+                       "and without a local limit"};
+    }
+    FIRN_TRY_ASSIGN(std::shared_ptr<ObjectStore> source, result_.archive.open_store(record_->url));
+    result_.files->AddCold(record_->files, std::make_shared<ArchiveStore>(std::move(source)));
+    result_.record = *std::move(record_);
+    return {};
+  }
+
+  // The record also lists tables that compactions have deleted since.
+  Result<bool> LacksTables() const {
+    if (!record_ || record_->files.empty()) {
+      return false;
+    }
+    const auto& files = environment_.files;
+    FIRN_TRY_ASSIGN(const auto versions,
+                    VersionSet::Recover(files, path(),
+                                        std::make_shared<TableDirectory>(files, path(), nullptr)));
+    bool lacks_any = false;
+    versions->version()->ForEachFile(
+        [&](int, const TableMeta& table) { lacks_any |= !Has(Describe(table.name)); });
+    return lacks_any;
+  }
+
+  const Environment& environment_;
+  const Options& options_;
+  Archiver::Setup result_;
+  std::vector<std::string> names_;
+  std::optional<LocalRecord> record_;
+};
+
+Result<Archiver*> ArchiverOf(const Engine& engine) {
+  FIRN_TRY(engine.CheckOpen());
+  auto* const archiver = dynamic_cast<Archiver*>(engine.observer());
+  if (archiver == nullptr) {
+    return Error{ErrorCode::kInvalidArgument, "the database was opened without an archive"};
+  }
+  return archiver;
+}
+
+}  // namespace
+
+Result<std::shared_ptr<Engine>> OpenArchivedEngine(Environment environment,
+                                                   const std::string& directory,
+                                                   const Options& options, ArchiveSetup setup) {
+  FIRN_TRY(CheckOptions(options));
+  if (options.read_only || options.in_memory) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "a database with an archive cannot have the option read_only or in_memory"};
+  }
+  FIRN_TRY(CompleteSetup(setup));
+  FIRN_TRY_ASSIGN(Archiver::Setup attached,
+                  Attachment(environment, directory, options, std::move(setup)).Run());
+  const std::shared_ptr<TieredFiles> files = attached.files;
+  const auto archiver = std::make_shared<Archiver>(std::move(attached));
+  if (environment.copies == nullptr) {
+    environment.copies = environment.files;
+  }
+  environment.files = files;
+  environment.observer = archiver;
+  FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
+                  Engine::Open(std::move(environment), files->directory(), options));
+  RestoreDirectory::DeleteStaging(*files, files->directory());
+  archiver->Begin();
+  return engine;
+}
+
+Result<ArchiveStatus> ArchiveStatusOf(const Engine& engine) {
+  FIRN_TRY_ASSIGN(const Archiver* const archiver, ArchiverOf(engine));
+  return archiver->status();
+}
+
+Result<void> SyncArchiveOf(const Engine& engine, std::chrono::milliseconds timeout) {
+  constexpr std::chrono::milliseconds kForever = std::chrono::hours(100 * 366 * 24);
+  FIRN_TRY_ASSIGN(Archiver* const archiver, ArchiverOf(engine));
+  return archiver->Sync(std::clamp(timeout, {}, kForever));
+}
+
+Result<void> CheckArchiveStore(const std::shared_ptr<ObjectStore>& store,
+                               std::uint64_t database_id) {
+  ArchiveStore archive(store);
+  FIRN_TRY_ASSIGN(const std::optional<ArchiveManifest> newest, ReadNewestManifest(archive));
+  if (newest && newest->database_id != database_id) {
+    return OfAnotherDatabase(archive);
+  }
+  return archive.CheckConditionalPuts();
+}
+
+}  // namespace firn

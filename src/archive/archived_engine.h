@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Opens an engine with an archive. Its files() then read cold tables from the store.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <string>
+
+#include "archive/archive_setup.h"
+#include "db/engine.h"
+
+namespace firn {
+
+// Like Database::Open with an archive, in the given environment.
+Result<std::shared_ptr<Engine>> OpenArchivedEngine(Environment environment,
+                                                   const std::string& directory,
+                                                   const Options& options, ArchiveSetup setup);
+
+// See Database::GetArchiveStatus and Database::SyncArchive.
+Result<ArchiveStatus> ArchiveStatusOf(const Engine& engine);
+Result<void> SyncArchiveOf(const Engine& engine, std::chrono::milliseconds timeout);
+
+// Checks that the store answers, may be written, honours conditional puts, and has no archive of
+// another database.
+Result<void> CheckArchiveStore(const std::shared_ptr<ObjectStore>& store,
+                               std::uint64_t database_id);
+
+}  // namespace firn

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A bounded cache on the local disk for chunks of cold tables. Chunks are appended to segment
+// files, and the oldest segment is deleted whole. A chunk that is read in the older half is
+// appended again, so hot ones stay. A failure of the disk is a miss. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/mutex.h"
+#include "env/file_system.h"
+
+namespace firn {
+
+inline constexpr std::string_view kCacheFilePrefix = "ARCHIVE-CACHE-";
+
+struct ChunkKey {
+  std::uint64_t file = 0;
+  std::uint64_t chunk = 0;
+
+  friend auto operator<=>(const ChunkKey&, const ChunkKey&) = default;
+};
+
+class ChunkCache {
+ public:
+  ChunkCache(std::shared_ptr<FileSystem> files, std::string directory, std::uint64_t capacity_max);
+  ~ChunkCache();  // Deletes its files.
+  ChunkCache(const ChunkCache&) = delete;
+  ChunkCache& operator=(const ChunkCache&) = delete;
+
+  // Grows with the largest capacity, which bounds the memory for the index.
+  std::uint64_t chunk_bytes() const { return chunk_bytes_; }
+  std::uint64_t bytes() const { return bytes_; }
+  void SetCapacity(std::uint64_t bytes) FIRN_EXCLUDES(writing_, mutex_);
+
+  bool Contains(ChunkKey key) const FIRN_EXCLUDES(mutex_);
+  // Fills `out` from `offset` in the chunk, or returns false.
+  bool Read(ChunkKey key, std::uint64_t offset, std::span<char> out)
+      FIRN_EXCLUDES(writing_, mutex_);
+  void Insert(ChunkKey key, std::string_view chunk) FIRN_EXCLUDES(writing_, mutex_);
+
+ private:
+  struct Segment {
+    std::uint64_t number = 0;
+    std::shared_ptr<const ReadableFile> file;
+    std::uint64_t bytes = 0;
+    std::vector<ChunkKey> keys{};
+  };
+  struct Place {
+    std::uint64_t segment = 0;
+    std::uint64_t offset = 0;
+    std::uint64_t bytes = 0;
+  };
+
+  std::string PathOf(std::uint64_t segment) const;
+  Result<void> StartSegment() FIRN_REQUIRES(writing_) FIRN_EXCLUDES(mutex_);
+  void ShrinkTo(std::uint64_t bytes) FIRN_REQUIRES(writing_) FIRN_EXCLUDES(mutex_);
+
+  const std::shared_ptr<FileSystem> files_;
+  const std::string directory_;
+  const std::uint64_t chunk_bytes_;
+  const std::uint64_t segment_bytes_;
+  std::atomic<std::uint64_t> bytes_{0};
+
+  Mutex writing_;  // Held during writes. Taken before mutex_.
+  std::uint64_t capacity_ FIRN_GUARDED_BY(writing_);
+  std::unique_ptr<SlottedFile> writer_ FIRN_GUARDED_BY(writing_);  // Of the newest segment.
+  std::uint64_t written_ FIRN_GUARDED_BY(writing_) = 0;
+  std::uint64_t next_segment_ FIRN_GUARDED_BY(writing_) = 1;
+
+  mutable Mutex mutex_;
+  std::deque<Segment> segments_ FIRN_GUARDED_BY(mutex_);  // Numbered without gaps.
+  std::map<ChunkKey, Place> places_ FIRN_GUARDED_BY(mutex_);
+};
+
+}  // namespace firn

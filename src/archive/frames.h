@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The checksummed, compressed frames of which the archive's objects and local files consist
+// (docs/format/archive.md). The decoders are safe on arbitrary input; their errors give the cause,
+// but not the object.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/coding.h"
+#include "firn/result.h"
+
+namespace firn {
+
+// Returns the start of an object of this kind, which has 8 bytes.
+std::string BeginObject(std::string_view magic);
+void PutFrame(std::string& out, std::string_view content);
+
+// Consumes what BeginObject wrote. kUnsupported for a later version.
+Result<void> TakeMagic(Decoder& in, std::string_view magic);
+Result<std::string> TakeFrame(Decoder& in);
+
+// For objects of one frame.
+std::string EncodeObject(std::string_view magic, std::string_view content);
+Result<std::string> DecodeObject(std::string_view magic, std::string_view bytes);
+
+// kCorruption unless `in` has been decoded without error, and to its end.
+Result<void> RequireDecoded(const Decoder& in);
+
+// Pads with zeros to 12 digits, so that names sort like their numbers.
+std::string SortableNumber(std::uint64_t number);
+// Parses the digits that follow `prefix`. Returns 0 if there are none.
+std::uint64_t NumberAfter(std::string_view prefix, std::string_view name);
+
+}  // namespace firn

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/local_record.h"
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+#include "archive/frames.h"
+#include "base/check.h"
+#include "env/provisional_file.h"
+
+namespace firn {
+namespace {
+
+constexpr std::string_view kRecordPrefix = "ARCHIVE-RECORD-";
+constexpr std::string_view kRecordMagic = "frnarchr";
+
+Result<std::vector<std::string>> ListRecords(FileSystem& files, const std::string& directory) {
+  Result<std::vector<std::string>> names = files.List(directory);
+  if (!names) {
+    return names.error().code == ErrorCode::kNotFound ? std::vector<std::string>() : names;
+  }
+  std::erase_if(*names, [](const std::string& name) { return !NumberAfter(kRecordPrefix, name); });
+  return names;
+}
+
+std::string EncodeLocalRecord(const LocalRecord& record) {
+  std::string out;
+  PutVarint(out, record.database_id);
+  PutString(out, record.url);
+  PutVarint(out, record.manifest);
+  PutFiles(out, record.files);
+  if (record.common) {
+    PutVarint(out, record.common->run);
+    PutVarint(out, record.common->pieces_end);
+    PutVarint(out, record.common->sequence.value);
+  }
+  return EncodeObject(kRecordMagic, out);
+}
+
+Result<LocalRecord> DecodeLocalRecord(std::string_view bytes) {
+  FIRN_TRY_ASSIGN(const std::string content, DecodeObject(kRecordMagic, bytes));
+  Decoder in(content);
+  LocalRecord record{
+      .database_id = in.Varint(), .url = std::string(in.String()), .manifest = in.Varint()};
+  FIRN_TRY_ASSIGN(record.files, TakeFiles(in));
+  if (!in.done()) {
+    record.common = {.run = in.Varint(), .pieces_end = in.Varint(), .sequence = {in.Varint()}};
+  }
+  FIRN_TRY(RequireDecoded(in));
+  return record;
+}
+
+}  // namespace
+
+Result<std::optional<LocalRecord>> ReadLocalRecord(FileSystem& files,
+                                                   const std::string& directory) {
+  FIRN_TRY_ASSIGN(const std::vector<std::string> names, ListRecords(files, directory));
+  for (const std::string& name : std::views::reverse(names)) {
+    const std::string path = JoinPath(directory, name);
+    FIRN_TRY_ASSIGN(const std::string bytes, ReadWholeFile(files, path));
+    Result<LocalRecord> record = DecodeLocalRecord(bytes);
+    if (record) {
+      return std::optional(*std::move(record));
+    }
+    if (record.error().code != ErrorCode::kCorruption) {
+      return Error{record.error().code, path + ": " + record.error().context};
+    }
+  }
+  return std::optional<LocalRecord>();
+}
+
+// Writes two copies, so that one damaged sector does not lose the cold tables.
+Result<void> WriteLocalRecord(FileSystem& files, const std::string& directory,
+                              const LocalRecord& record) {
+  FIRN_TRY_ASSIGN(const std::vector<std::string> earlier, ListRecords(files, directory));
+  const std::uint64_t last = earlier.empty() ? 0 : NumberAfter(kRecordPrefix, earlier.back());
+  const std::string bytes = EncodeLocalRecord(record);
+  for (const std::uint64_t number : {last + 1, last + 2}) {
+    const std::string path =
+        JoinPath(directory, std::string(kRecordPrefix) + SortableNumber(number));
+    FIRN_TRY_ASSIGN(std::unique_ptr<AppendableFile> created, files.CreateAppendable(path));
+    ProvisionalFile file(files, path, std::move(created));
+    FIRN_TRY(file.Append(bytes));
+    FIRN_TRY(file.Keep());
+  }
+  FIRN_TRY(files.SyncDirectory(directory));
+  for (const std::string& name : earlier) {
+    static_cast<void>(files.Delete(JoinPath(directory, name)));  // The next call retries.
+  }
+  return {};
+}
+
+}  // namespace firn

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The committed records that the store does not have yet. They are collected in blocks, compressed,
+// and moved to files if memory is short. If the backlog overflows, records are dropped until it has
+// drained, and a new run begins. Thread-safe.
+//
+// Runs and blocks are counted from the open: a ticket is the number of a block.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+
+#include "archive/archive_manifest.h"
+#include "archive/archive_setup.h"
+#include "archive/log_piece.h"
+#include "base/clock.h"
+#include "base/mutex.h"
+#include "env/file_system.h"
+
+namespace firn {
+
+inline constexpr std::string_view kBacklogFilePrefix = "ARCHIVE-BACKLOG-";
+
+struct LocalRun {
+  std::uint64_t number = 1;
+  RunCause cause = RunCause::kOpen;
+  SequenceNumber start{};  // The last sequence before it.
+};
+
+// The end of the records that were committed by some moment.
+struct BacklogMark {
+  static constexpr std::uint64_t kDropped = UINT64_MAX;
+
+  LocalRun run{};
+  std::uint64_t ticket = 0;
+};
+
+// The records for one piece. The first of a run has none.
+struct BacklogBatch {
+  BacklogMark end{};
+  StatePoint last{};
+  std::chrono::nanoseconds since{0};  // When its first record was committed.
+  std::string frames{};
+};
+
+class LogBacklog {
+ public:
+  struct Summary {
+    LocalRun run;
+    bool is_dropping = false;
+    std::uint64_t overflows = 0;
+    std::uint64_t committed_bytes = 0;  // Since the open.
+    std::uint64_t packed_bytes = 0;
+    std::optional<std::chrono::nanoseconds> since;  // When the oldest record was committed.
+    std::chrono::nanoseconds broken_at{0};          // When the previous run lost a change.
+  };
+
+  LogBacklog(FileSystem& files, std::string directory, const Clock& clock,
+             const ArchiveSetup& setup)
+      : files_(files), directory_(std::move(directory)), clock_(clock), setup_(setup) {}
+
+  void Start(StatePoint state);
+  // Returns true if a block awaits Pack. Packs by itself if many do.
+  bool Append(const CommittedRecord& record) FIRN_EXCLUDES(mutex_, packing_);
+  // Starts a new run, because the database changes without a record.
+  void Break(RunCause cause) FIRN_EXCLUDES(mutex_);
+  // Ends the current block.
+  BacklogMark Cut() FIRN_EXCLUDES(mutex_);
+  // Compresses the ended blocks. Blocks on the local disk only.
+  void Pack() FIRN_EXCLUDES(mutex_, packing_);
+
+  // Removes the oldest packed blocks of one run, if any is up to `ticket` or they fill a piece.
+  std::optional<BacklogBatch> Take(std::uint64_t ticket) FIRN_EXCLUDES(mutex_, packing_);
+  // Drops all records, now and later.
+  void Discard() FIRN_EXCLUDES(mutex_, packing_);
+
+  Summary summary() const FIRN_EXCLUDES(mutex_);
+
+ private:
+  struct Block {
+    BacklogMark mark;
+    StatePoint last;
+    std::chrono::nanoseconds since;
+    RecordBlock records{};  // Until it is packed.
+    std::string frame{};    // Once it is packed, unless it is in a file.
+    std::uint64_t frame_bytes = 0;
+    bool is_in_file = false;
+  };
+
+  void EndBlock() FIRN_REQUIRES(mutex_);
+  void StartRun(RunCause cause) FIRN_REQUIRES(mutex_);
+  void StartDropping() FIRN_REQUIRES(mutex_, packing_);
+  void DropPacked() FIRN_REQUIRES(packing_) FIRN_EXCLUDES(mutex_);
+  // Returns false if there is no room.
+  bool Store(Block& block) FIRN_REQUIRES(packing_) FIRN_EXCLUDES(mutex_);
+  Result<void> MoveFrame(Block& block, std::string& out);
+  std::string PathOf(const Block& block) const;
+
+  FileSystem& files_;
+  const std::string directory_;
+  const Clock& clock_;
+  const ArchiveSetup& setup_;
+
+  Mutex packing_;  // Held to remove blocks, and during the I/O for them. Taken before mutex_.
+  mutable Mutex mutex_;
+  LocalRun run_ FIRN_GUARDED_BY(mutex_);
+  StatePoint last_ FIRN_GUARDED_BY(mutex_);
+  RecordBlock open_ FIRN_GUARDED_BY(mutex_);
+  std::chrono::nanoseconds open_since_ FIRN_GUARDED_BY(mutex_){0};
+  std::deque<Block> ended_ FIRN_GUARDED_BY(mutex_);
+  std::deque<Block> packed_ FIRN_GUARDED_BY(mutex_);
+  std::uint64_t last_ticket_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::uint64_t committed_bytes_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::uint64_t packed_bytes_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::uint64_t file_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // Part of packed_bytes_.
+  std::uint64_t overflows_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::chrono::nanoseconds broken_at_ FIRN_GUARDED_BY(mutex_){0};
+  bool is_dropping_ FIRN_GUARDED_BY(mutex_) = false;
+  bool is_discarded_ FIRN_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace firn

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/log_piece.h"
+
+#include <algorithm>
+#include <array>
+#include <vector>
+
+#include "archive/frames.h"
+#include "base/check.h"
+#include "format/entry.h"
+#include "wal/operations.h"
+
+namespace firn {
+namespace {
+
+constexpr std::string_view kPieceMagic = "frnarchl";
+
+// A replay takes one sequence for each operation, and must not be led beyond the largest.
+Result<void> CheckRecord(const ArchivedRecord& record, SequenceNumber previous) {
+  std::uint64_t count = 0;
+  FIRN_TRY(VisitOperations(record.operations, [&count](const BatchOperation&) {
+    ++count;
+    return Result<void>();
+  }));
+  if (record.first <= previous || record.last < record.first || record.last >= kSequenceMax ||
+      record.last.value - record.first.value + 1 != count) {
+    return Error{ErrorCode::kCorruption,
+                 "invalid record at sequence " + std::to_string(record.first.value)};
+  }
+  return {};
+}
+
+Result<bool> VisitBlock(std::string_view block, const RecordVisitor& visit) {
+  ArchivedRecord record;
+  for (Decoder in(block); !in.done();) {
+    const SequenceNumber previous = record.last;
+    record.time = UnixTime(
+        static_cast<UnixTime::rep>(static_cast<std::uint64_t>(record.time.count()) + in.Varint()));
+    record.first = {previous.value + in.Varint()};
+    record.last = {record.first.value + in.Varint()};
+    record.applied_index = in.Varint();
+    record.applied_state = in.String();
+    record.operations = in.String();
+    FIRN_TRY(CheckRecord(record, previous));
+    FIRN_TRY_ASSIGN(const bool continues, visit(record));
+    if (!continues) {
+      return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
+void RecordBlock::Add(const CommittedRecord& record, UnixTime time) {
+  std::size_t operations_bytes = 0;
+  for (const std::string_view part : record.parts) {
+    operations_bytes += part.size();
+  }
+  std::array<char, 6 * kVarintBytesMax> head;
+  char* end = StoreVarint(head.data(), static_cast<std::uint64_t>((time - time_).count()));
+  end = StoreVarint(end, record.first.value - last_.value);
+  end = StoreVarint(end, record.last.value - record.first.value);
+  end = StoreVarint(end, record.applied_index);
+  end = StoreVarint(end, record.applied_state.size());
+  if (!record.applied_state.empty()) {
+    bytes_.append(head.data(), static_cast<std::size_t>(end - head.data()));
+    bytes_.append(record.applied_state);
+    end = head.data();
+  }
+  end = StoreVarint(end, operations_bytes);
+  bytes_.append(head.data(), static_cast<std::size_t>(end - head.data()));
+  for (const std::string_view part : record.parts) {
+    bytes_.append(part);
+  }
+  time_ = time;
+  last_ = record.last;
+}
+
+std::string PieceObject(std::uint64_t number) {
+  return std::string(kLogPrefix) + SortableNumber(number);
+}
+
+std::string Encode(const PieceHeader& header) {
+  std::string out;
+  for (const std::uint64_t field :
+       {header.number, header.writer, header.run, header.frames_bytes}) {
+    PutVarint(out, field);
+  }
+  PutPoint(out, header.last);
+  return EncodeObject(kPieceMagic, out);
+}
+
+Result<PieceHeader> TakePieceHeader(Decoder& in, std::uint64_t number) {
+  FIRN_TRY(TakeMagic(in, kPieceMagic));
+  FIRN_TRY_ASSIGN(const std::string content, TakeFrame(in));
+  Decoder fields(content);
+  PieceHeader header{.number = fields.Varint(),
+                     .writer = fields.Varint(),
+                     .run = fields.Varint(),
+                     .frames_bytes = fields.Varint(),
+                     .last = TakePoint(fields)};
+  FIRN_TRY(RequireDecoded(fields));
+  if (header.number != number) {
+    return Error{ErrorCode::kCorruption, "holds " + PieceObject(header.number)};
+  }
+  return header;
+}
+
+Result<bool> VisitRecords(const PieceHeader& header, std::string_view frames,
+                          const RecordVisitor& visit) {
+  for (Decoder in(frames); !in.done();) {
+    FIRN_TRY_ASSIGN(const std::string block, TakeFrame(in));
+    FIRN_TRY_ASSIGN(const bool continues, VisitBlock(block, visit));
+    if (!continues) {
+      return false;
+    }
+  }
+  if (frames.size() != header.frames_bytes) {
+    return Error{ErrorCode::kCorruption, "has " + std::to_string(frames.size()) +
+                                             " bytes of records, expected " +
+                                             std::to_string(header.frames_bytes)};
+  }
+  return true;
+}
+
+Result<PieceHeader> ReadPieceHeader(ArchiveStore& store, std::uint64_t number) {
+  constexpr std::uint64_t kHeaderBytesMax = 256 << 10;
+  const std::string name = PieceObject(number);
+  FIRN_TRY_ASSIGN(const std::string start, store.Get(name, 0, kHeaderBytesMax));
+  Decoder in(start);
+  Result<PieceHeader> header = TakePieceHeader(in, number);
+  return header ? header : store.At(name, header.error());
+}
+
+Result<std::uint64_t> FindLogEnd(ArchiveStore& store, std::uint64_t known_end) {
+  std::uint64_t end = std::max<std::uint64_t>(known_end, 1);
+  FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> later,
+                  store.List(kLogPrefix, PieceObject(end - 1)));
+  for (const ObjectInfo& piece : later) {
+    end = std::max(end, NumberAfter(kLogPrefix, piece.name) + 1);
+  }
+  return end;
+}
+
+}  // namespace firn

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns the backlog into pieces of the log, one after another, and remembers where its blocks went.
+// Start and Upload need one caller at a time; the rest is thread-safe.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+
+#include "archive/archive_store.h"
+#include "archive/log_backlog.h"
+#include "archive/log_piece.h"
+#include "base/mutex.h"
+
+namespace firn {
+
+// The uploaded pieces of a run that a base needs; see ArchiveBase.
+struct RunPlace {
+  std::uint64_t run = 0;
+  std::uint64_t first_piece = 0;
+  std::uint64_t pieces_end = 0;
+  SequenceNumber last_sequence{};
+};
+
+class LogUploader {
+ public:
+  LogUploader(ArchiveStore& store, LogBacklog& backlog) : store_(store), backlog_(backlog) {}
+
+  void Start(const PieceHeader& seal) FIRN_EXCLUDES(mutex_);
+  // Uploads one piece, if LogBacklog::Take offers one. After an error, it retries the same piece.
+  Result<bool> Upload(std::uint64_t ticket) FIRN_EXCLUDES(mutex_);
+
+  // Returns nullopt until the log has all records up to `mark`.
+  std::optional<RunPlace> PlaceOf(const BacklogMark& mark, SequenceNumber flushed) const
+      FIRN_EXCLUDES(mutex_);
+  // Whether the log has moved on to a later run.
+  bool HasLeft(const LocalRun& run) const FIRN_EXCLUDES(mutex_);
+  // No later base needs the pieces below this one.
+  void Forget(std::uint64_t piece) FIRN_EXCLUDES(mutex_);
+
+  std::uint64_t pieces_end() const FIRN_EXCLUDES(mutex_);
+  // When the oldest record of the piece in flight was committed.
+  std::optional<std::chrono::nanoseconds> in_flight_since() const FIRN_EXCLUDES(mutex_);
+
+ private:
+  struct Uploaded {
+    std::uint64_t number = 0;
+    std::uint64_t run = 0;
+    std::uint64_t local_run = 0;
+    std::uint64_t ticket = 0;
+    SequenceNumber last_sequence{};
+  };
+
+  void Prepare(BacklogBatch batch) FIRN_EXCLUDES(mutex_);
+
+  ArchiveStore& store_;
+  LogBacklog& backlog_;
+  std::uint64_t writer_ = 0;
+  Uploaded in_flight_;
+  std::string in_flight_bytes_;
+
+  mutable Mutex mutex_;
+  std::deque<Uploaded> uploaded_ FIRN_GUARDED_BY(mutex_);
+  std::optional<std::chrono::nanoseconds> in_flight_since_ FIRN_GUARDED_BY(mutex_);
+};
+
+}  // namespace firn

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A state of an archived database.
+#pragma once
+
+#include "base/coding.h"
+#include "base/strong_id.h"
+#include "db/version/version_edit.h"
+#include "firn/archive.h"
+#include "format/expiry.h"
+
+namespace firn {
+
+struct StatePoint {
+  UnixTime time{0};
+  SequenceNumber sequence{};
+  AppliedPoint applied{};  // Empty unless the database is a replica's.
+
+  ArchivePoint ToPublic() const { return {.time = ArchiveTime(time), .sequence = sequence.value}; }
+};
+
+inline void PutPoint(std::string& out, const StatePoint& point) {
+  PutVarint(out, static_cast<std::uint64_t>(point.time.count()));
+  PutVarint(out, point.sequence.value);
+  PutVarint(out, point.applied.index);
+  PutString(out, point.applied.state);
+}
+
+inline StatePoint TakePoint(Decoder& in) {
+  return {.time = UnixTime(static_cast<UnixTime::rep>(in.Varint())),
+          .sequence = {in.Varint()},
+          .applied = {.index = in.Varint(), .state = std::string(in.String())}};
+}
+
+}  // namespace firn

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A store that does not answer.
+#include "engine/archive/test_archive.h"
+
+namespace firn::archive_testing::outage {
+
+std::uint64_t BacklogOnDisk(const TestArchive& machine) {
+  std::uint64_t bytes = 0;
+  for (const std::string& name : machine.memory->List(kTestDirectory).value()) {
+    if (name.starts_with("ARCHIVE-BACKLOG")) {
+      bytes += ReadWholeFile(*machine.memory, JoinPath(kTestDirectory, name)).value().size();
+    }
+  }
+  return bytes;
+}
+
+class ArchiveOutage : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    machine_.setup.pace.backlog_memory_bytes = 4 << 10;
+    machine_.setup.options.backlog_bytes_max = 64 << 10;
+    machine_.options.callbacks.event = [this](const Event& event) {
+      if (event.kind == Event::Kind::kArchive) {
+        events_.push_back(event.text.substr(0, event.text.find_first_of(",:")));
+      }
+    };
+    ASSERT_ARCHIVE_OK(machine_.Open());
+    ASSERT_ARCHIVE_OK(machine_.database.SyncArchive());
+    machine_.store->SetUnreachable(true);
+  }
+
+  void WriteFor(std::uint64_t seconds) {
+    for (; seconds > 0; --seconds) {
+      const std::string key = KeyOf(model_.size());
+      ASSERT_ARCHIVE_OK(machine_.database.Put(key, model_[key] = NoiseOf(model_.size(), 2000)));
+      machine_.Run(1s);
+    }
+  }
+
+  std::vector<std::string> events_;
+  TestArchive machine_;
+  Content model_;
+};
+
+TEST_F(ArchiveOutage, AShortOneLeavesNoGap) {
+  WriteFor(10);
+  const std::pair middle(machine_.Now() - 1ms, model_);
+  WriteFor(10);
+  EXPECT_GT(BacklogOnDisk(machine_), 0U);
+  EXPECT_EQ(machine_.Status().lag, 20s);
+  EXPECT_EQ(machine_.Status().error->code, ErrorCode::kUnavailable);
+  EXPECT_TRUE(Mentions(machine_.database.SyncArchive(1s).error(), machine_.store->Url()));
+  machine_.store->SetUnreachable(false);
+  machine_.Run(1s);
+  EXPECT_EQ(machine_.Status().lag, 0s);
+  EXPECT_FALSE(machine_.Status().error);
+  EXPECT_EQ(BacklogOnDisk(machine_), 0U);
+  EXPECT_TRUE(machine_.Restore({.time = middle.first}).value() == middle.second);
+  EXPECT_EQ(events_, (std::vector<std::string>{"failing", "working again"}));
+}
+
+TEST_F(ArchiveOutage, ALongOneIsBoundedAndLeavesARecordedGap) {
+  WriteFor(100);
+  EXPECT_LE(BacklogOnDisk(machine_), 64U << 10);
+  EXPECT_EQ(machine_.Status().gaps, 1U);
+  EXPECT_EQ(machine_.Status().lag, 100s);
+  const ArchiveTime in_gap = machine_.Now() - 10s;
+  machine_.store->SetUnreachable(false);
+  ASSERT_ARCHIVE_OK(machine_.database.SyncArchive(5s));
+  EXPECT_TRUE(machine_.Restore().value() == model_);
+  EXPECT_EQ(machine_.History().value().back().cause, RunCause::kBacklog);
+  EXPECT_TRUE(Mentions(machine_.Restore({.time = in_gap}).error(), "gap"));
+  EXPECT_EQ(std::ranges::count(events_, "the backlog is full"), 1);
+}
+
+TEST_F(ArchiveOutage, ADamagedBacklogFileCausesAGapAndNoDamagedPiece) {
+  WriteFor(10);
+  for (const std::string& name : machine_.memory->List(kTestDirectory).value()) {
+    if (name.starts_with("ARCHIVE-BACKLOG")) {
+      machine_.memory->SetContent(JoinPath(kTestDirectory, name), "garbage");
+    }
+  }
+  machine_.store->SetUnreachable(false);
+  ASSERT_ARCHIVE_OK(machine_.database.SyncArchive(5s));
+  EXPECT_TRUE(machine_.Restore().value() == model_);
+  EXPECT_TRUE(machine_.Verify().value().damage.empty());
+}
+
+TEST_F(ArchiveOutage, CloseReportsItAndTheNextOpenNeedsNoStore) {
+  WriteFor(3);
+  EXPECT_EQ(machine_.Close().error().code, ErrorCode::kUnavailable);
+  ASSERT_ARCHIVE_OK(machine_.Open());
+  WriteFor(3);
+  machine_.store->SetUnreachable(false);
+  ASSERT_ARCHIVE_OK(machine_.Close());
+  EXPECT_TRUE(machine_.Restore().value() == model_);
+}
+
+TEST_F(ArchiveOutage, AnEmptyDirectoryDoesNotOpenAsANewDatabase) {
+  EXPECT_EQ(machine_.Beside().Open().error().code, ErrorCode::kUnavailable);
+}
+
+}  // namespace firn::archive_testing::outage

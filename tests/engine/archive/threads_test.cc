@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The public API, on real files and threads.
+#include <thread>
+
+#include "engine/archive/test_archive.h"
+#include "env/testing/temporary_directory.h"
+
+namespace firn::archive_testing::threads {
+
+TEST(ArchiveOnThreads, WritersAndReadersRunWhileTablesLeaveTheDisk) {
+  constexpr std::uint64_t kKeys = 1200;
+  const TemporaryDirectory root;
+  const ArchiveOptions archive{.store = OpenDirectoryStore(root.path() + "/bucket").value(),
+                               .interval = 10ms,
+                               .local_bytes_max = 1 << 20};
+  const Options options{
+      .memory_budget_bytes = 1 << 20, .memtable_bytes = 128 << 10, .table_bytes = 256 << 10};
+  Database database = Database::Open(root.path() + "/db", options, {}, archive).value();
+  std::vector<std::jthread> threads;
+  for (std::uint64_t thread = 0; thread < 3; ++thread) {
+    threads.emplace_back([&database, thread] {
+      Random random(thread);
+      for (std::uint64_t i = thread; i < kKeys; i += 3) {
+        ASSERT_ARCHIVE_OK(database.Put(KeyOf(i), NoiseOf(i, 1000 + i % 5 * 1000)));
+        const std::uint64_t earlier = i - 3 * random.Below(i / 3 + 1);
+        ASSERT_TRUE(database.Get(KeyOf(earlier)).value() ==
+                    NoiseOf(earlier, 1000 + earlier % 5 * 1000));
+        if (i % 500 == 0) {
+          ASSERT_ARCHIVE_OK(ContentOf(database));
+        }
+      }
+    });
+  }
+  threads.clear();
+  ASSERT_ARCHIVE_OK(database.SyncArchive());
+  const Content content = ContentOf(database).value();
+  const Moment before_delete{.sequence = database.TakeSnapshot().sequence()};
+  EXPECT_GT(database.GetArchiveStatus()->cold_bytes, 0U);
+  ASSERT_ARCHIVE_OK(database.DeleteRange("", std::nullopt));
+  const std::uint64_t last_sequence = database.TakeSnapshot().sequence();
+  ASSERT_ARCHIVE_OK(database.Close());
+
+  EXPECT_EQ(ListArchive(archive.store).value().back().last.sequence, last_sequence);
+  EXPECT_TRUE(VerifyArchive(archive.store).value().damage.empty());
+  EXPECT_EQ(RestoreArchive(archive.store, root.path() + "/restored", before_delete)->sequence,
+            kKeys);
+  EXPECT_TRUE(ContentOf(Database::Open(root.path() + "/restored").value()).value() == content);
+  Database past = OpenArchiveAt(archive.store, before_delete, root.path() + "/scratch").value();
+  EXPECT_TRUE(ContentOf(past).value() == content);
+  EXPECT_EQ(past.Put("key", "value").error().code, ErrorCode::kReadOnly);
+  ASSERT_ARCHIVE_OK(Database::Destroy(root.path() + "/db"));
+  EXPECT_FALSE(std::filesystem::exists(root.path() + "/db"));
+}
+
+}  // namespace firn::archive_testing::threads
