@@ -7,6 +7,8 @@
 //   firn::ArchiveOptions archive{.store = firn::OpenObjectStore("s3://bucket/app").value()};
 //   firn::Result<firn::Database> database = firn::Database::Open("/var/lib/app", {}, {}, archive);
 //
+// Other machines can follow the archive (firn/archive_reader.h).
+//
 // The functions here need no open database, and change nothing in the archive. They return
 // kUnavailable if the store does not answer, kNotFound if it has no archive or not that moment, and
 // kCorruption, with the object's name, if an object is damaged or missing.

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The public API of firn/archive.h, on real files and threads.
+// The public API of firn/archive.h and firn/archive_reader.h, on real files and threads.
 #include "firn/archive.h"
 
 #include <utility>
 
+#include "archive/archive_source.h"
 #include "archive/archived_engine.h"
 #include "archive/history.h"
 #include "archive/restore.h"
 #include "archive/verification.h"
 #include "base/check.h"
 #include "db/database_handle.h"
+#include "env/posix_file_system.h"
+#include "env/thread_scheduler.h"
 
 namespace firn {
 namespace {
@@ -84,6 +87,17 @@ Result<Database> OpenArchiveAt(const std::shared_ptr<ObjectStore>& store, const 
   FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
                   OpenColdEngine(std::move(environment), scratch_directory, used, setup));
   return DatabaseOf(std::move(engine));
+}
+
+Result<Reader> OpenArchiveReader(const std::shared_ptr<ObjectStore>& store, const Options& options,
+                                 const ArchiveReaderOptions& reader_options) {
+  FIRN_TRY_ASSIGN(Followed followed, FollowArchive({.options = {.store = store}}, PosixFileSystem(),
+                                                   options, reader_options));
+  FIRN_TRY_ASSIGN(
+      std::shared_ptr<Engine> engine,
+      OpenReader(std::move(followed), MakeThreadScheduler(options.background_threads), options,
+                 {reader_options.poll_interval, reader_options.merge_operators}));
+  return Reader(std::move(engine));
 }
 
 }  // namespace firn

@@ -16,6 +16,7 @@ constexpr std::uint64_t kManifestNumberMax = 999'999'999'999;
 void PutBase(std::string& out, const ArchiveBase& base) {
   PutPoint(out, base.point);
   PutVarint(out, static_cast<std::uint64_t>(base.written_at.count()));
+  PutVarint(out, base.manifest);
   PutVarint(out, base.run);
   PutVarint(out, base.first_piece);
   PutVarint(out, base.pieces_end);
@@ -26,6 +27,7 @@ void PutBase(std::string& out, const ArchiveBase& base) {
 Result<ArchiveBase> TakeBase(Decoder& in) {
   ArchiveBase base{.point = TakePoint(in),
                    .written_at = UnixTime(static_cast<UnixTime::rep>(in.Varint())),
+                   .manifest = in.Varint(),
                    .run = in.Varint(),
                    .first_piece = in.Varint(),
                    .pieces_end = in.Varint(),
@@ -78,6 +80,7 @@ std::string Encode(const ArchiveManifest& manifest) {
   for (const ArchiveManifest::Run& run : manifest.runs) {
     PutVarint(out, run.id);
     PutVarint(out, run.first_manifest);
+    PutVarint(out, run.origin);
     PutLittle(out, run.cause);
   }
   PutVarint(out, manifest.revived.size());
@@ -102,6 +105,7 @@ Result<ArchiveManifest> DecodeArchiveManifest(std::string_view bytes) {
   for (std::uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
     manifest.runs.push_back({.id = in.Varint(),
                              .first_manifest = in.Varint(),
+                             .origin = in.Varint(),
                              .cause = static_cast<RunCause>(in.Little<std::uint8_t>())});
   }
   for (std::uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {

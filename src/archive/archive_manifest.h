@@ -30,6 +30,7 @@ struct ArchiveBase {
   StatePoint point;  // When the tree was current, and the last write in its tables.
   // For the retention. Unlike point.time, it ignores a clock that is set back.
   UnixTime written_at{0};
+  std::uint64_t manifest = 0;  // The first that has it. A new writer's manifest repeats it.
   std::uint64_t run = 0;
   std::uint64_t first_piece = 0;  // Earlier pieces have only writes that are in the tables.
   std::uint64_t pieces_end = 0;   // The run has all pieces below this. They reach point.time.
@@ -41,6 +42,7 @@ struct ArchiveManifest {
   struct Run {
     std::uint64_t id = 0;
     std::uint64_t first_manifest = 0;
+    std::uint64_t origin = 0;  // The manifest from which its tree descends; 0 if unknown.
     RunCause cause = RunCause::kStart;
   };
   // An object that `manifest` names although its predecessor does not, and that is not new.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What an archive is opened with (docs/decisions/0038-archive.md).
+// What an archive is opened with (docs/decisions/0039-archive.md).
 #pragma once
 
 #include <chrono>

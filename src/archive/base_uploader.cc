@@ -86,16 +86,26 @@ Result<void> BaseUploader::UploadTables(const CapturedTree& captured) {
   return {};
 }
 
+// The manifest that the local record has, unless that is of another archive.
+std::uint64_t BaseUploader::OwnManifest() const {
+  const bool is_own = record_.url == uses_.store.url() &&
+                      record_.database_id == manifest_.database_id &&
+                      record_.manifest <= manifest_.number;
+  return is_own ? record_.manifest : 0;
+}
+
 ArchiveManifest BaseUploader::NextManifest(const RunPlace& place) const {
   ArchiveManifest next = manifest_;
   ++next.number;
   next.base = pending_->base;
+  next.base->manifest = next.number;
   next.base->run = place.run;
   next.base->first_piece = place.first_piece;
   next.base->pieces_end = place.pieces_end;
   if (!manifest_.base || manifest_.base->run != place.run) {
     next.runs.push_back({.id = place.run,
                          .first_manifest = next.number,
+                         .origin = OwnManifest(),
                          .cause = manifest_.base ? pending_->mark.run.cause : RunCause::kStart});
   }
   std::set<std::string_view> previous;
@@ -135,13 +145,12 @@ Result<std::optional<LocalRun>> BaseUploader::Commit() {
     ArchiveManifest next = NextManifest(*place);
     const auto now = setup.scheduler->clock().Now();
     is_collection_due_ |= !collected_at_ || now - *collected_at_ >= setup.pace.collection_interval;
-    if (is_collection_due_ && record_.url == uses_.store.url()) {
+    if (is_collection_due_) {
       const UnixTime cutoff = std::min(uses_.confirmed_now(), pending_->base.point.time) -
                               setup.options.retention - setup.pace.collection_interval;
       // Not beyond the local record, whose objects the next open reuses. Damage to an old manifest
       // must not stop archiving.
-      const Result<void> advanced =
-          AdvanceHorizon(uses_.store, next, std::min(record_.manifest, manifest_.number), cutoff);
+      const Result<void> advanced = AdvanceHorizon(uses_.store, next, OwnManifest(), cutoff);
       if (!advanced && advanced.error().code != ErrorCode::kCorruption) {
         return advanced.error();
       }

@@ -59,6 +59,7 @@ class BaseUploader {
   };
 
   Result<ArchivedFile> UploadFile(const TableFile& table);
+  std::uint64_t OwnManifest() const;
   ArchiveManifest NextManifest(const RunPlace& place) const;
   Result<void> PutManifest(const ArchiveManifest& manifest);
 

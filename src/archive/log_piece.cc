@@ -30,6 +30,8 @@ Result<void> CheckRecord(const ArchivedRecord& record, SequenceNumber previous) 
   return {};
 }
 
+}  // namespace
+
 Result<bool> VisitBlock(std::string_view block, const RecordVisitor& visit) {
   ArchivedRecord record;
   for (Decoder in(block); !in.done();) {
@@ -49,8 +51,6 @@ Result<bool> VisitBlock(std::string_view block, const RecordVisitor& visit) {
   }
   return true;
 }
-
-}  // namespace
 
 void RecordBlock::Add(const CommittedRecord& record, UnixTime time) {
   std::size_t operations_bytes = 0;

@@ -56,7 +56,9 @@ std::string Encode(const PieceHeader& header);
 
 // Consumes the header of piece `number`.
 Result<PieceHeader> TakePieceHeader(Decoder& in, std::uint64_t number);
-// Visits the records that follow `header`. Returns false if the visitor has stopped.
+// Visits the records of one frame. Returns false if the visitor has stopped.
+Result<bool> VisitBlock(std::string_view block, const RecordVisitor& visit);
+// Visits the records that follow `header`. Likewise.
 Result<bool> VisitRecords(const PieceHeader& header, std::string_view frames,
                           const RecordVisitor& visit);
 

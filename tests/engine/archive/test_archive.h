@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 
+#include "archive/archive_source.h"
 #include "archive/archived_engine.h"
 #include "archive/history.h"
 #include "archive/restore.h"
@@ -153,6 +154,17 @@ class TestArchive {
       other.database = DatabaseOf(std::move(engine));
     }
     return ContentOf(other.database);
+  }
+
+  // A reader on this machine, which advances only with CatchUp.
+  Result<Reader> OpenReader(const std::string& cache_directory = "") {
+    const Options roomy{.memory_budget_bytes = 16 << 20, .memtable_bytes = 64 << 10};
+    FIRN_TRY_ASSIGN(Followed followed,
+                    FollowArchive(CurrentSetup(), files, roomy,
+                                  {.cache_directory = cache_directory, .cache_bytes = 1 << 20}));
+    FIRN_TRY_ASSIGN(auto engine, firn::OpenReader(std::move(followed), scheduler, roomy,
+                                                  {.poll_interval = 0ms}));
+    return Reader(std::move(engine));
   }
 
   Result<std::vector<HistorySpan>> History() const {

@@ -17,6 +17,11 @@ TEST(ArchiveOnThreads, WritersAndReadersRunWhileTablesLeaveTheDisk) {
   const Options options{
       .memory_budget_bytes = 1 << 20, .memtable_bytes = 128 << 10, .table_bytes = 256 << 10};
   Database database = Database::Open(root.path() + "/db", options, {}, archive).value();
+  ASSERT_ARCHIVE_OK(database.SyncArchive());
+  Reader reader =
+      OpenArchiveReader(archive.store, {},
+                        {.poll_interval = 20ms, .cache_directory = root.path() + "/cache"})
+          .value();
   std::vector<std::jthread> threads;
   for (std::uint64_t thread = 0; thread < 3; ++thread) {
     threads.emplace_back([&database, thread] {
@@ -35,6 +40,8 @@ TEST(ArchiveOnThreads, WritersAndReadersRunWhileTablesLeaveTheDisk) {
   threads.clear();
   ASSERT_ARCHIVE_OK(database.SyncArchive());
   const Content content = ContentOf(database).value();
+  ASSERT_ARCHIVE_OK(reader.CatchUp());
+  EXPECT_TRUE(ContentOf(reader.database()).value() == content);
   const Moment before_delete{.sequence = database.TakeSnapshot().sequence()};
   EXPECT_GT(database.GetArchiveStatus()->cold_bytes, 0U);
   ASSERT_ARCHIVE_OK(database.DeleteRange("", std::nullopt));
