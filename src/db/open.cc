@@ -75,7 +75,7 @@ class Opener {
       FIRN_TRY(RenewLevelDBGuard());
     }
     FIRN_TRY(RecoverVersionSet());
-    if (!setup_.options.read_only) {
+    if (!setup_.options.read_only || listing_.has_archive) {
       FIRN_TRY(CompareTables());
     }
     FIRN_TRY(ReplayIntoMemtables());

@@ -213,6 +213,10 @@ class Repairer {
                        ": left over from an interrupted repair; delete it and repair the "
                        "original again"};
     }
+    if (listing_.has_archive) {
+      report_.notes.emplace_back(
+          "this database has an archive, which may have the missing or damaged tables: restore it");
+    }
     FIRN_TRY_ASSIGN(known_, FindKnownTables(*original_, request_.from, listing_));
     FIRN_TRY(MeasureInput());
     FIRN_TRY(directory_.Create());
