@@ -107,6 +107,9 @@ def check(suite: GoTests, title: str, pattern: str = ".", at_once: int = 1) -> N
     for each in excluded:
         assert any(re.fullmatch(each.split("/")[0], name) for name in names), (
             f"{PAGE}: {each} matches no test")
+    if stated := re.search(rf"(?m)^\| {title} \| (\d+) \| (\d+) \|", PAGE.read_text()):
+        kept = [name for name in names if not any(re.fullmatch(each, name) for each in excluded)]
+        assert stated.groups() == (str(len(kept)), str(len(names))), f"{PAGE}: outdated counts"
     names = [name for name in names if re.search(os.environ.get("FIRN_SUITE_TESTS", ""), name)]
     if not names:
         pytest.skip("FIRN_SUITE_TESTS matches no test of this suite")

@@ -5,6 +5,7 @@ release. The default is Debian's etcd."""
 import contextlib
 import functools
 import hashlib
+import itertools
 import json
 import os
 import pathlib
@@ -17,6 +18,7 @@ from typing import Any
 import pytest
 
 from etcd_release import EtcdRelease, Unavailable
+from members_test import certificate
 from servers import ETCD, PROGRAM, NotReady, Server, until
 from wire import Wire
 
@@ -54,7 +56,16 @@ class Host(Server):
         (self.directory / "etcd").symlink_to(os.path.abspath(PROGRAM))
 
     def move(self) -> None:
+        """With TLS the member gets another IP address, and a certificate for that alone."""
         self.address, self.url = self.site.new_address(), f"http://{self.site.new_address()}"
+        self._tls = []
+        if self.site.authority:
+            ip = f"127.0.0.{next(self.site.ip_numbers)}"
+            self.url = f"https://{self.site.new_address(ip)}"
+            files = certificate(self.site.authority, f"IP:{ip}")
+            self._tls = [f"--peer-cert-file={files['peer_tls_certificate']}",
+                         f"--peer-key-file={files['peer_tls_key']}",
+                         f"--peer-trusted-ca-file={files['peer_tls_ca']}"]
 
     def identity_flags(self) -> list[str]:
         return [f"--name={self.name}", f"--data-dir={self.data}",
@@ -67,10 +78,13 @@ class Host(Server):
         self.launch([program, *self.identity_flags(), f"--listen-peer-urls={self.url}",
                      f"--listen-client-urls=http://{self.address}",
                      f"--advertise-client-urls=http://{self.address}",
-                     "--heartbeat-interval=30", "--election-timeout=300", *flags])
+                     "--heartbeat-interval=30", "--election-timeout=300", *self._tls, *flags])
         return self
 
     def etcd(self, *flags: str) -> "Host":
+        if self._tls:  # Connections over loopback come from 127.0.0.1.
+            prefix = "" if has_etcdutl() else "experimental-"
+            flags = (*flags, f"--{prefix}peer-skip-client-san-verification")
         return self._start(etcd_folder() / "etcd", flags)
 
     def firn(self, *flags: str) -> "Host":
@@ -143,13 +157,15 @@ class Site(contextlib.ExitStack):
     def __init__(self) -> None:
         super().__init__()
         self.hosts: list[Host] = []
+        self.authority: pathlib.Path | None = None  # A folder for certificates enables peer TLS.
+        self.ip_numbers = itertools.count(2)
 
-    def new_address(self) -> str:
+    def new_address(self, ip: str = "127.0.0.1") -> str:
         """Reserves a port without listening on it."""
         held = self.enter_context(socket.socket())
         held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        held.bind(("127.0.0.1", 0))
-        return f"127.0.0.1:{held.getsockname()[1]}"
+        held.bind((ip, 0))
+        return f"{ip}:{held.getsockname()[1]}"
 
     def cluster(self, names: str) -> list[Host]:
         """Hosts whose flags list each other."""

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What etcd's operators do to a member's data directory and flags, done to Firn."""
+import pathlib
 import shutil
 from collections.abc import Iterator
 
@@ -91,8 +92,10 @@ def test_recover_keeps_the_member_and_names_etcds_tools(site: Site) -> None:
     assert a.keys() == keys and not (a.data / "store-1").exists()
 
 
-@pytest.mark.parametrize("names", ["a", "abc"])
-def test_members_move_with_nothing_but_new_flags(site: Site, names: str) -> None:
+@pytest.mark.parametrize("names, has_tls", [("a", False), ("abc", False), ("abc", True)])
+def test_members_move_with_nothing_but_new_flags(site: Site, tmp_path: pathlib.Path, names: str,
+                                                 has_tls: bool) -> None:
+    site.authority = tmp_path if has_tls else None
     hosts = site.cluster(names)
     start_firn(hosts)
     hosts[0].put("k")

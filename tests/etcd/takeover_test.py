@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Starts Firn on directories that a real etcd, or its restore, has written."""
+import os
 import pathlib
+import re
 import shutil
 import signal
 import threading
@@ -92,6 +94,33 @@ def test_keeps_users_and_finds_a_separate_wal(site: Site) -> None:
     assert "permission denied" in host.try_ctl("--user=ann:a", "get", "secret").stderr
 
 
+@pytest.mark.parametrize("mebibytes", [2, 20])
+def test_reads_etcds_database_once_and_then_a_few_pages(site: Site, mebibytes: int) -> None:
+    if not shutil.which("strace"):
+        pytest.skip("strace is missing: apt-get install strace")
+    [host] = site.cluster("a")
+    with Wire(host.etcd().ready().address) as wire:
+        for batch in range(4 * mebibytes):
+            wire.call("KV/Txn", {"success": [
+                {"request_put": {"key": b"%d/%d" % (batch, number), "value": os.urandom(2048)}}
+                for number in range(128)]})
+    size = int(host.call("Maintenance/Status")["dbSize"])
+    trace = host.directory / "trace"
+
+    def bytes_read_by_a_start() -> int:
+        host.stop()
+        host.wrapper = ("env", "ASAN_OPTIONS=detect_leaks=0", "strace", "-D", "-o", trace,
+                        "-P", host.data / "member/snap/db", "-e", "trace=pread64")
+        host.firn().ready()
+        return sum(map(int, re.findall(r"(?m)= (\d+)$", trace.read_text())))
+
+    # The first page of a node that spans several is read twice.
+    assert mebibytes << 20 < bytes_read_by_a_start() < 2 * size
+    assert 0 < bytes_read_by_a_start() < 128 << 10
+    assert host.call("KV/Range", key=b"\0", range_end=b"\0", count_only=True)["count"] == str(
+        512 * mebibytes)
+
+
 def test_refuses_a_database_that_is_behind_its_log(site: Site) -> None:
     [host] = site.cluster("a")
     host.etcd().ready().put("early")
@@ -155,7 +184,9 @@ def test_a_cluster_keeps_its_members_whatever_the_flags_list(site: Site,
     assert [url for url, one in a.members().items() if one.get("isLearner")] == [learner.url]
 
 
-def test_a_member_that_was_stopped_first_does_not_decide(site: Site) -> None:
+def test_a_member_that_was_stopped_first_does_not_decide(site: Site,
+                                                         tmp_path: pathlib.Path) -> None:
+    site.authority = tmp_path
     a, b, c = hosts = site.cluster("abc")
     start_etcd(hosts)
     a.put("early")
