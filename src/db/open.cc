@@ -75,6 +75,7 @@ class Opener {
       FIRN_TRY(RenewLevelDBGuard());
     }
     FIRN_TRY(RecoverVersionSet());
+    // A read-only open tolerates lost tables, but cold ones must not look lost.
     if (!setup_.options.read_only || listing_.has_archive) {
       FIRN_TRY(CompareTables());
     }
