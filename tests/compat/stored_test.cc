@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "compat/sample.h"
+#include "compat/sample_of_archive.h"
 #include "compat/sample_of_blobs.h"
 #include "compat/sample_of_kinds.h"
 #include "compat/sample_of_merges.h"
@@ -138,6 +139,28 @@ TEST(StoredBlobs, OpenWholeAndSurviveCompaction) {
   database.CompactRange().value();
   ExpectHolds(database, SampleOfBlobs());
   database.Verify().value();
+}
+
+TEST(StoredArchive, RestoresItsMomentsAndGoesOn) {
+  const TemporaryDirectory directory;
+  ASSERT_NO_FATAL_FAILURE(Unpack("archive-7614ebb", directory.path()));
+  const std::string root = directory.path() + "/";
+  const ArchiveOptions archive{.store = OpenDirectoryStore(root + "bucket").value(),
+                               .local_bytes_max = std::uint64_t{1} << 20};
+  EXPECT_TRUE(VerifyArchive(archive.store).value().damage.empty());
+  EXPECT_EQ(ListArchive(archive.store).value().back().cause, "bulk load");
+  RestoreArchive(archive.store, root + "past", {.sequence = kSequenceOfBlobs}).value();
+  ExpectHolds(Database::Open(root + "past").value(), SampleOfBlobs());
+
+  Entries newest = SampleOfBlobs();
+  newest.insert({{"loaded", "in bulk"}, {"logged", "only"}, {"new", "today"}});
+  Database cold = Database::Open(root + "cold", {}, {}, archive).value();
+  EXPECT_GT(cold.GetArchiveStatus()->cold_bytes, 0u);
+  cold.Put("new", "today").value();
+  ExpectHolds(cold, newest);
+  cold.Close().value();
+  RestoreArchive(archive.store, root + "newest").value();
+  ExpectHolds(Database::Open(root + "newest").value(), newest);
 }
 
 // Counts and hashes (FNV-1a) the entries of every keyspace. Merge operands are appended.

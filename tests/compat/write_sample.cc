@@ -1,21 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// write_sample DIRECTORY [kinds | merges | blobs]: writes one of the samples as a new database, to
-// be kept in an archive.
+// write_sample DIRECTORY [kinds | merges | blobs | archive]: writes one of the samples as a new
+// database, to be kept in an archive.
 #include <cstdio>
 
 #include "compat/sample.h"
+#include "compat/sample_of_archive.h"
 #include "compat/sample_of_blobs.h"
 #include "compat/sample_of_kinds.h"
 #include "compat/sample_of_merges.h"
 
 int main(int count, char** arguments) {
   if (count != 2 && count != 3) {
-    std::fputs("usage: write_sample DIRECTORY [kinds | merges | blobs]\n", stderr);
+    std::fputs("usage: write_sample DIRECTORY [kinds | merges | blobs | archive]\n", stderr);
     return 2;
   }
   if (count == 3 && std::string_view(arguments[2]) == "merges") {
     firn::compat::WriteMerges(firn::compat::OpenWithMerges(arguments[1]));
+    return 0;
+  }
+  if (count == 3 && std::string_view(arguments[2]) == "archive") {
+    firn::compat::WriteArchive(arguments[1]);
     return 0;
   }
   firn::Result<firn::Database> database = firn::Database::Open(
