@@ -23,6 +23,18 @@ void AnswerCheck(HealthService& service, CallContext& call, const HealthCheckReq
   call.End({});
 }
 
+void AnswerHealthList(HealthService& service, CallContext& call,
+                      const grpc::health::v1::HealthListRequest&,
+                      grpc::health::v1::HealthListResponse& response) {
+  const HealthCheckResponse::ServingStatus status = ServingStatusOf(service);
+  auto& statuses = *response.mutable_statuses();
+  statuses[""].set_status(status);
+  for (const std::string& name : service.services()) {
+    statuses[name].set_status(status);
+  }
+  call.End({});
+}
+
 }  // namespace
 
 // Runs until the client cancels it. A client that reads slowly gets only the latest status. The
@@ -77,6 +89,9 @@ std::span<const Method> HealthService::Methods() {
       {.path = "/grpc.health.v1.Health/Check",
        .rule = Everybody(),
        .handler = Unary<AnswerCheck>()},
+      {.path = "/grpc.health.v1.Health/List",
+       .rule = Everybody(),
+       .handler = Unary<AnswerHealthList>()},
       {.path = "/grpc.health.v1.Health/Watch",
        .rule = Everybody(),
        .handler = ServerStream<Watcher>()},

@@ -22,6 +22,7 @@ class HealthService {
   explicit HealthService(std::set<std::string> services = {}) : services_(std::move(services)) {}
 
   bool Knows(const std::string& name) const { return name.empty() || services_.contains(name); }
+  const std::set<std::string>& services() const { return services_; }
   bool is_serving() const { return is_serving_; }
   void SetServing(bool serving) FIRN_EXCLUDES(mutex_);
 

@@ -49,6 +49,16 @@ TEST_F(HealthTest, AServerIsHealthyOnceItHasALeader) {
             grpc::StatusCode::NOT_FOUND);
 }
 
+TEST_F(HealthTest, ListReportsTheServerAndEveryService) {
+  AwaitServing();
+  grpc::ClientContext context;
+  health::HealthListResponse response;
+  ASSERT_TRUE(health_->List(&context, {}, &response).ok());
+  EXPECT_EQ(response.statuses().size(), 4U);
+  EXPECT_EQ(response.statuses().at("").status(), Status::SERVING);
+  EXPECT_EQ(response.statuses().at("firn.v1.KVService").status(), Status::SERVING);
+}
+
 TEST_F(HealthTest, WatchReportsDraining) {
   AwaitServing();
   grpc::ClientContext context;
