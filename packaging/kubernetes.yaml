@@ -7,6 +7,7 @@ metadata:
   labels: {app.kubernetes.io/name: firn}
 spec:
   clusterIP: None
+  ipFamilyPolicy: PreferDualStack
   # Nodes must resolve each other to elect a leader, and are not ready until they have one.
   publishNotReadyAddresses: true
   selector: {app.kubernetes.io/name: firn}
@@ -66,13 +67,14 @@ spec:
             - --data=/var/lib/firn/data
             - --memory=1GiB
             - --join=firn-0.$(DOMAIN):7101,firn-1.$(DOMAIN):7101,firn-2.$(DOMAIN):7101
-            - --listen=0.0.0.0:7101
+            # [::] stands for all IPv4 and IPv6 addresses, whichever the pod has.
+            - --listen=[::]:7101
             - --advertise=$(POD).$(DOMAIN):7101
-            - --etcd-listen=0.0.0.0:2379
+            - --etcd-listen=[::]:2379
             - --etcd-advertise=$(POD).$(DOMAIN):2379
-            - --peer-listen=0.0.0.0:7201
+            - --peer-listen=[::]:7201
             - --peer-advertise=$(POD).$(DOMAIN):7201
-            - --http-listen=0.0.0.0:7301
+            - --http-listen=[::]:7301
             - --insecure=false
             - --tls-certificate=/etc/firn/tls/tls.crt
             - --tls-key=/etc/firn/tls/tls.key

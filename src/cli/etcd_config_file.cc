@@ -120,6 +120,19 @@ Result<void> FlattenYaml(yaml_document_t& document, int index, const std::string
 
 }  // namespace
 
+std::string YamlKeyOf(const std::string& flag) {
+  const bool is_peer = flag.starts_with("peer-");
+  std::string key = flag.substr(is_peer ? flag.find('-') + 1 : 0);
+  if (const std::size_t allowed = key.find("allowed-"); allowed != std::string::npos) {
+    key.erase(0, allowed);
+  } else if (!IsAmong(key,
+                      "cert-file key-file client-cert-file client-key-file client-cert-auth "
+                      "trusted-ca-file auto-tls")) {
+    return flag;
+  }
+  return (is_peer ? "peer-transport-security." : "client-transport-security.") + key;
+}
+
 Result<server::Assignments> ReadYamlFlags(const std::string& path) {
   FIRN_TRY_ASSIGN(const std::string content, ReadWholeFile(*PosixFileSystem(), path));
   yaml_parser_t parser;

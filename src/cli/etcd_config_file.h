@@ -13,4 +13,7 @@ namespace firn::cli {
 // Returns its values under the names of their flags.
 Result<server::Assignments> ReadYamlFlags(const std::string& path);
 
+// Returns the key that sets a flag, such as "peer-transport-security.cert-file".
+std::string YamlKeyOf(const std::string& flag);
+
 }  // namespace firn::cli

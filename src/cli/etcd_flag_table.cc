@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "base/list_items.h"
 #include "cli/go_flag_values.h"
-#include "net/socket_address.h"
+#include "net/endpoint.h"
 #include "server/setting_values.h"
 #include "server/settings.h"
 
@@ -51,13 +51,7 @@ Result<std::string> AsDurability(const std::string& skips_sync) {
 
 Result<std::string> AsUrls(const std::string& text) {
   for (const std::string& url : ListItems(text)) {
-    if (url.starts_with("unix")) {
-      return BadFlag("Unix sockets are not supported: use a loopback address instead of " + url);
-    }
-    const std::string address = server::StripHttpScheme(url);
-    if (address == url || !server::CheckAddress(address)) {
-      return BadFlag("'" + url + "' is not a URL like http://host:port or https://host:port");
-    }
+    FIRN_TRY(server::CheckUrl(url));
   }
   return text;
 }
@@ -73,13 +67,14 @@ Result<std::string> AsListenUrls(const std::string& text) {
   return AsUrls(urls);
 }
 
-Result<std::string> AsPeerAddress(const std::string& text) {
+// The others reach the membership through --initial-cluster or `etcdctl member add`.
+Result<std::string> AsFirstAddress(const std::string& text) {
   FIRN_TRY(AsUrls(text));
-  if (text.find_first_of(", \t\n") != std::string::npos) {
-    return BadFlag("a member has one peer URL: keep the one that the other members use");
-  }
-  return server::StripHttpScheme(text);
+  const std::vector<std::string> urls = ListItems(text);
+  return urls.empty() ? "" : server::ParseEndpoint(urls.front()).address;
 }
+
+}  // namespace
 
 std::span<const EtcdFlags> EtcdFlagTable() {
   using enum EtcdFlags::Treatment;
@@ -90,14 +85,16 @@ std::span<const EtcdFlags> EtcdFlagTable() {
       {kSetting, "listen-client-http-urls", "etcd-http-listen", AsListenUrls},
       {kSetting, "advertise-client-urls", "etcd-advertise", AsUrls},
       {kSetting, "listen-metrics-urls", "etcd-metrics-listen", AsListenUrls},
-      {kSetting, "listen-peer-urls", "peer-listen", AsPeerAddress},
-      {kSetting, "initial-advertise-peer-urls", "peer-advertise", AsPeerAddress},
+      {kSetting, "listen-peer-urls", "peer-listen", AsListenUrls},
+      {kSetting, "initial-advertise-peer-urls", "peer-advertise", AsFirstAddress},
       {kSetting, "initial-cluster", "initial-cluster"},
       {kSetting, "initial-cluster-state", "initial-cluster-state"},
       {kSetting, "initial-cluster-token", "initial-cluster-token"},
+      {kSetting, "discovery-srv", "discovery-srv"},
+      {kSetting, "discovery-srv-name", "discovery-srv-name"},
       {kSetting, "quota-backend-bytes", "etcd-quota", AsLimit<>},
       {kSetting, "max-request-bytes", "etcd-request-max", AsLimit<>},
-      {kSetting, "max-txn-ops", "etcd-operations-max", AsLimit<>},
+      {kSetting, "max-txn-ops", "etcd-operations-max", AsLimit<1'000'000'000>},
       {kSetting, "max-concurrent-streams", "etcd-streams-max", AsLimit<1'000'000>},
       {kSetting, "watch-progress-notify-interval", "etcd-progress", AsProgressInterval},
       {kSetting, "enable-grpc-gateway?", "etcd-gateway"},
@@ -158,7 +155,7 @@ std::span<const EtcdFlags> EtcdFlagTable() {
        "proxy-dial-timeout proxy-write-timeout proxy-read-timeout",
        "Firn does not serve the v2 API"},
       {kIgnored,
-       "discovery-fallback discovery-proxy discovery-srv-name discovery-dial-timeout "
+       "discovery-fallback discovery-proxy discovery-dial-timeout "
        "discovery-request-timeout discovery-keepalive-time discovery-keepalive-timeout "
        "discovery-insecure-transport? discovery-insecure-skip-tls-verify? discovery-cert "
        "discovery-key discovery-cacert discovery-user discovery-password",
@@ -169,8 +166,8 @@ std::span<const EtcdFlags> EtcdFlagTable() {
       {kIgnored, "peer-skip-client-san-verification?",
        "a peer's certificate must name its advertised host, not its source address"},
 
-      {kUnsupported, "discovery discovery-srv discovery-token discovery-endpoints",
-       "list the members in --initial-cluster"},
+      {kUnsupported, "discovery discovery-token discovery-endpoints",
+       "list the members in {initial-cluster}, or in DNS for {discovery-srv}"},
       {kUnsupported, "proxy", "connect clients to the members directly", Verbatim, "off"},
       {kUnsupported, "host-whitelist", "Firn does not filter by the Host header; use TLS", Verbatim,
        "*"},
@@ -180,8 +177,6 @@ std::span<const EtcdFlags> EtcdFlagTable() {
   };
   return kTable;
 }
-
-}  // namespace
 
 std::optional<KnownFlag> FindEtcdFlag(std::string name) {
   if (constexpr std::string_view kOld = "experimental-"; name.starts_with(kOld)) {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -27,6 +28,8 @@ struct EtcdFlags {
   Result<std::string> (*convert)(const std::string&) = Verbatim;
   std::string_view harmless = "false";  // Values that are not refused.
 };
+
+std::span<const EtcdFlags> EtcdFlagTable();
 
 inline constexpr std::string_view kNativeFlagPrefix = "firn-";
 

@@ -7,19 +7,26 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string_view>
 #include <utility>
 
 #include "base/check.h"
+#include "base/list_items.h"
 #include "cli/etcd_config_file.h"
 #include "cli/etcd_flag_table.h"
 #include "cli/go_flag_values.h"
+#include "env/cgroup.h"
+#include "env/posix_file_system.h"
+#include "net/endpoint.h"
 #include "net/tls/certificate_authority.h"
 #include "net/tls/certificate_names.h"
 #include "net/tls/pem_pair.h"
 #include "net/tls/tls_context.h"
+#include "server/setting_values.h"
+#include "server/settings.h"
 
 namespace firn::cli {
 
@@ -38,12 +45,14 @@ class FlagTranslator {
       result_.action = EtcdInvocation::Action::kDryRun;
     }
     FIRN_TRY(ReadEnvironment(environment));
-    for (const auto step : {&FlagTranslator::ReadFile, &FlagTranslator::ResolveClientTls,
-                            &FlagTranslator::ResolvePeerTls, &FlagTranslator::ResolveTiming,
-                            &FlagTranslator::ResolveRetention, &FlagTranslator::ResolveDefaults,
-                            &FlagTranslator::ApplyTable}) {
+    for (const auto step : {&FlagTranslator::ReadFile, &FlagTranslator::ResolveMembers,
+                            &FlagTranslator::ResolveClientTls, &FlagTranslator::ResolvePeerTls,
+                            &FlagTranslator::ResolveTiming, &FlagTranslator::ResolveRetention,
+                            &FlagTranslator::ResolveDefaults, &FlagTranslator::ApplyTable}) {
       FIRN_TRY((this->*step)());
     }
+    SpellSettings();
+    result_.sources.memory_limit = CgroupMemoryLimit(*PosixFileSystem());
     return std::move(result_);
   }
 
@@ -55,19 +64,31 @@ class FlagTranslator {
   bool Has(const std::string& name) const { return flags_.contains(name); }
   bool IsOn(const std::string& name) const { return Get(name) == "true"; }
   void Set(std::string_view name, const std::string& text) {
-    result_.settings.emplace_back(name, text);
+    result_.sources.flags.emplace_back(name, text);
+  }
+  // How the user wrote a flag, or would have to.
+  std::string Spelling(const std::string& name) const {
+    if (const auto found = written_.find(name); found != written_.end()) {
+      return found->second;
+    }
+    return has_file_ && !name.starts_with(kNativeFlagPrefix) ? YamlKeyOf(name) : "--" + name;
+  }
+  // `why` has its flags in braces.
+  Error Refuse(const std::string& why) const {
+    return BadFlag(server::SpellNames(why, std::bind_front(&FlagTranslator::Spelling, this)));
   }
   void Drop(const std::string& name, const std::string& why) {
     if (flags_.erase(name) > 0) {
-      result_.ignored.emplace_back("--" + name, why);
+      result_.ignored.emplace_back(Spelling(name), why);
     }
   }
 
-  Result<void> Store(const KnownFlag& flag, const std::string& text) {
+  Result<void> Store(const KnownFlag& flag, const std::string& written, const std::string& text) {
+    written_[flag.name] = written;
     if (flag.is_boolean) {  // In Go's or YAML's spelling.
       const bool is_on = IsAmong(text, "1 t T true TRUE True y Y yes Yes YES on On ON");
       if (!is_on && !IsAmong(text, "0 f F false FALSE False n N no No NO off Off OFF")) {
-        return BadFlag("--" + flag.name + ": '" + text + "' is not true or false");
+        return BadFlag(written + ": '" + text + "' is not true or false");
       }
       flags_[flag.name] = is_on ? "true" : "false";
     } else if (text.empty()) {
@@ -105,7 +126,7 @@ class FlagTranslator {
         }
         text = *next++;
       }
-      FIRN_TRY(Store(*flag, text));
+      FIRN_TRY(Store(*flag, "--" + name, text));
     }
     return {};
   }
@@ -117,9 +138,10 @@ class FlagTranslator {
         result_.ignored.emplace_back(variable, "unrecognized environment variable");
       } else if (!text.empty()) {
         if (Has(flag->name) && Get(flag->name) != text) {
-          return BadFlag(variable + " conflicts with --" + flag->name + ": remove one of them");
+          return BadFlag(variable + " conflicts with " + Spelling(flag->name) +
+                         ": remove one of them");
         }
-        FIRN_TRY(Store(*flag, text));
+        FIRN_TRY(Store(*flag, variable, text));
       }
     }
     return {};
@@ -135,15 +157,46 @@ class FlagTranslator {
       if (name.starts_with(kNativeFlagPrefix)) {
         flags_[name] = text;
       } else if (!IsAmong(name, "config-file dry-run")) {
-        result_.ignored.emplace_back("--" + name, "--config-file replaces flags and variables");
+        result_.ignored.emplace_back(Spelling(name), "--config-file replaces flags and variables");
       }
     }
+    std::erase_if(written_, [this](const auto& entry) { return !Has(entry.first); });
+    has_file_ = true;
     FIRN_TRY_ASSIGN(const server::Assignments keys, ReadYamlFlags(path));
     for (const auto& [key, text] : keys) {
       if (const std::optional<KnownFlag> flag = FindEtcdFlag(key); !flag) {
         result_.ignored.emplace_back(key, "unrecognized key in " + path);
       } else if (!text.empty()) {
-        FIRN_TRY(Store(*flag, text));
+        FIRN_TRY(Store(*flag, YamlKeyOf(key), text));
+      }
+    }
+    return {};
+  }
+
+  // k3s and Talos omit the advertised peer URLs once the member has been added.
+  Result<void> ResolveMembers() {
+    flags_.emplace("name", "default");
+    flags_.emplace("listen-peer-urls", "http://localhost:2380");
+    const std::string own = Get("name") + "=";
+    std::string listed;
+    for (const std::string& entry : ListItems(Get("initial-cluster"))) {
+      if (entry.starts_with(own)) {
+        listed.append(listed.empty() ? "" : ",").append(entry.substr(own.size()));
+      }
+    }
+    if (!Has("initial-advertise-peer-urls")) {
+      const bool has_tls = server::HasTlsEndpoint(Get("listen-peer-urls"));
+      const std::string fallback = has_tls ? "https://localhost:2380" : "http://localhost:2380";
+      flags_["initial-advertise-peer-urls"] = listed.empty() ? fallback : listed;
+      result_.keeps_peer_address = listed.empty();
+      if (!listed.empty()) {
+        written_["initial-advertise-peer-urls"] = Spelling("initial-cluster");
+      }
+    }
+    if (!Has("initial-cluster") && !Has("discovery-srv")) {
+      std::string& cluster = flags_["initial-cluster"];
+      for (const std::string& url : ListItems(Get("initial-advertise-peer-urls"))) {
+        cluster.append(cluster.empty() ? "" : ",").append(own).append(url);
       }
     }
     return {};
@@ -172,22 +225,22 @@ class FlagTranslator {
 
   // `prefix` is "" or "peer-". The URLs decide whether TLS is on.
   Result<void> ResolveTls(const std::string& prefix, const std::string& urls) {
-    const std::string dashes = "--" + prefix;
-    const bool has_https = urls.find("https://") != std::string::npos;
+    const std::string open = "{" + prefix;
+    const bool has_https = server::HasTlsEndpoint(urls);
     if (IsOn(prefix + "client-cert-auth") && (!has_https || !Has(prefix + "trusted-ca-file"))) {
-      return BadFlag(dashes + "client-cert-auth needs an https URL to listen on and " + dashes +
-                     "trusted-ca-file");
+      return Refuse(open + "client-cert-auth} needs an https URL to listen on and " + open +
+                    "trusted-ca-file}");
     }
-    if (!has_https && prefix == "peer-" && HasUsablePeerCertificate()) {
-      Set("peer-listen-plaintext", "true");  // Other members may have https URLs.
-    } else if (!has_https) {
+    // Other members may have https URLs.
+    const bool dials_with_tls = !has_https && prefix == "peer-" && HasUsablePeerCertificate();
+    if (!has_https && !dials_with_tls) {
       for (const char* name : {"cert-file", "key-file", "trusted-ca-file"}) {
         Drop(prefix + name, "no listen URL uses https");
       }
-    } else if (!Has(prefix + "cert-file")) {
+    } else if (has_https && !Has(prefix + "cert-file")) {
       if (!IsOn(prefix + "auto-tls")) {
-        return BadFlag("an https URL needs " + dashes + "cert-file and " + dashes +
-                       "key-file, or " + dashes + "auto-tls");
+        return Refuse("an https URL needs " + open + "cert-file} and " + open + "key-file}, or " +
+                      open + "auto-tls}");
       }
       return GenerateCertificate(prefix);
     }
@@ -199,7 +252,7 @@ class FlagTranslator {
 
   // A CA alone makes certificates mandatory; --client-cert-auth also maps them to users.
   Result<void> ResolveClientTls() {
-    FIRN_TRY(ResolveTls("", Get("listen-client-urls") + Get("listen-client-http-urls") +
+    FIRN_TRY(ResolveTls("", Get("listen-client-urls") + "," + Get("listen-client-http-urls") + "," +
                                 Get("listen-metrics-urls")));
     flags_.emplace("client-cert-auth", "false");
     if (Has("trusted-ca-file")) {
@@ -211,22 +264,28 @@ class FlagTranslator {
   Result<void> ResolvePeerTls() {
     for (const std::string file : {"cert-file", "key-file"}) {
       if (Has("peer-client-" + file) && Get("peer-client-" + file) != Get("peer-" + file)) {
-        return BadFlag("--peer-client-" + file +
-                       " is not supported: use one peer certificate that allows both server and "
-                       "client authentication");
+        return Refuse("{peer-client-" + file +
+                      "} is not supported: use one peer certificate that allows both server and "
+                      "client authentication");
       }
     }
-    const std::string url = Get("listen-peer-urls");
-    const std::string scheme = url.starts_with("https:") ? "https" : "http";
-    flags_.emplace("initial-advertise-peer-urls", scheme + "://localhost:2380");
-    if (Get("initial-advertise-peer-urls").starts_with("https:") != (scheme == "https")) {
-      return BadFlag("--listen-peer-urls and --initial-advertise-peer-urls need the same scheme");
+    const std::string urls = Get("listen-peer-urls");
+    const bool is_advertised_tls =
+        server::ParseEndpoint(Get("initial-advertise-peer-urls")).is_tls();
+    const auto is_like_advertised = [is_advertised_tls](const std::string& url) {
+      return server::ParseEndpoint(url).is_tls() == is_advertised_tls;
+    };
+    if (std::ranges::none_of(ListItems(urls), is_like_advertised)) {
+      return Refuse("{listen-peer-urls} and {initial-advertise-peer-urls} need the same scheme");
     }
-    FIRN_TRY(ResolveTls("peer-", url));
-    if (scheme == "https" && IsOn("peer-auto-tls") == Has("peer-trusted-ca-file")) {
-      return BadFlag(
-          "an https peer URL needs either --peer-cert-file with --peer-trusted-ca-file, or "
-          "--peer-auto-tls alone");
+    FIRN_TRY(ResolveTls("peer-", urls));
+    if (server::HasTlsEndpoint(urls) && IsOn("peer-auto-tls") == Has("peer-trusted-ca-file")) {
+      return Refuse(
+          "an https peer URL needs either {peer-cert-file} with {peer-trusted-ca-file}, or "
+          "{peer-auto-tls} alone");
+    }
+    if (!is_advertised_tls && Has("peer-cert-file")) {
+      Set("peer-listen-plaintext", "true");
     }
     Set("peer-tls-unverified", Get("peer-auto-tls", "false"));
     return {};
@@ -239,8 +298,8 @@ class FlagTranslator {
     const Result<std::int64_t> election = ParseGoInteger(Get("election-timeout", "1000"));
     if (!heartbeat || !election || *heartbeat <= 0 || *election / *heartbeat < kTicksMin ||
         *election > kElectionMax) {
-      return BadFlag(
-          "--election-timeout must be at least 5 times --heartbeat-interval and at most 50000; "
+      return Refuse(
+          "{election-timeout} must be at least 5 times {heartbeat-interval} and at most 50000; "
           "both are positive numbers of milliseconds");
     }
     const std::int64_t tick = std::clamp<std::int64_t>(*heartbeat, 5, 5'000);  // Firn's range.
@@ -259,30 +318,24 @@ class FlagTranslator {
     } else if (mode == "periodic" && period) {
       Set("etcd-retention", std::to_string(*period) + "ms");
     } else {
-      return BadFlag(
-          "--auto-compaction-mode must be periodic, with a retention in hours or like 30m, or "
-          "revision, with a number of revisions");
+      return Refuse(
+          "{auto-compaction-retention} must be a retention in hours or like 30m if "
+          "{auto-compaction-mode} is periodic, or a number of revisions if it is revision");
     }
     return {};
   }
 
   Result<void> ResolveDefaults() {
-    flags_.emplace("name", "default");
     flags_.emplace("data-dir", Get("name") + ".etcd");
     flags_.emplace("listen-client-urls", "http://localhost:2379");
-    flags_.emplace("listen-peer-urls", "http://localhost:2380");
-    flags_.emplace("initial-cluster", Get("name") + "=" + Get("initial-advertise-peer-urls"));
-    Set("listen", "127.0.0.1:0");
-    Set("http-listen", "");
-    // etcd's stores are small, and share their machine with a control plane.
-    Set("memtable", "8MiB");
-    Set("log-kept", "16MiB");
-    Set("log-segment", "4MiB");
-    Set("insecure", "true");  // An http URL is explicit enough. Exposed ports are still logged.
-    const Result<std::int64_t> request = ParseGoInteger(Get("max-request-bytes"));
-    if (request && std::cmp_greater(*request, server::Limits().batch_bytes_max)) {
-      Set("batch-max", std::to_string(*request));
-    }
+    result_.sources.defaults = {
+        {"listen", "127.0.0.1:0"},
+        {"http-listen", ""},
+        // etcd's stores are small, and share their machine with a control plane.
+        {"memtable", "8MiB"},
+        {"log-kept", "16MiB"},
+        {"log-segment", "4MiB"},
+        {"insecure", "true"}};  // An http URL is explicit enough. Exposed ports are still logged.
     result_.data = {.wal_directory = Get("wal-dir"),
                     .forces_new_cluster = IsOn("force-new-cluster")};
     return {};
@@ -290,7 +343,7 @@ class FlagTranslator {
 
   Result<void> ApplyRow(const EtcdFlags& row, const std::string& flag, const std::string& text) {
     if (row.treatment == EtcdFlags::kUnsupported && !IsAmong(text, row.harmless)) {
-      return BadFlag(flag + " is not supported: " + std::string(row.text));
+      return Refuse(flag + " is not supported: " + std::string(row.text));
     }
     if (row.treatment == EtcdFlags::kIgnored) {
       result_.ignored.emplace_back(flag, row.text);
@@ -310,7 +363,7 @@ class FlagTranslator {
   Result<void> ApplyTable() {
     for (const auto& [name, text] : flags_) {
       if (const std::optional<KnownFlag> flag = FindEtcdFlag(name); flag && flag->row != nullptr) {
-        FIRN_TRY(ApplyRow(*flag->row, "--" + name, text));
+        FIRN_TRY(ApplyRow(*flag->row, Spelling(name), text));
       }
     }
     for (const auto& [name, text] : flags_) {
@@ -321,7 +374,30 @@ class FlagTranslator {
     return {};
   }
 
-  std::map<std::string, std::string> flags_;  // No value is empty.
+  // Lets every later message name what the user wrote, not the setting that it became.
+  void SpellSettings() {
+    std::map<std::string_view, std::string_view> flag_of = {
+        {"tick", "heartbeat-interval"},
+        {"election-ticks", "election-timeout"},
+        {"etcd-retention", "auto-compaction-retention"},
+        {"tls-client-certificates", "trusted-ca-file"},
+        {"peer-tls-unverified", "peer-auto-tls"}};
+    for (const EtcdFlags& row : EtcdFlagTable()) {
+      if (row.treatment == EtcdFlags::kSetting) {
+        flag_of[row.text] = row.names.substr(0, row.names.find('?'));
+      }
+    }
+    for (const server::Setting& setting : server::Settings()) {
+      const std::string native = std::string(kNativeFlagPrefix).append(setting.name);
+      const auto flag = flag_of.find(setting.name);
+      result_.sources.spellings[std::string(setting.name)] =
+          Spelling(Has(native) || flag == flag_of.end() ? native : std::string(flag->second));
+    }
+  }
+
+  std::map<std::string, std::string> flags_;    // No value is empty.
+  std::map<std::string, std::string> written_;  // By flag: "--name", "ETCD_NAME" or a file's key.
+  bool has_file_ = false;
   EtcdInvocation result_;
 };
 

@@ -18,8 +18,9 @@ namespace firn::cli {
 struct EtcdInvocation {
   enum class Action : std::uint8_t { kServe, kDryRun, kVersion };
   Action action = Action::kServe;
-  server::Assignments settings;
-  server::Assignments ignored;  // Flags and variables, each with the reason.
+  server::ConfigSources sources;
+  bool keeps_peer_address = false;  // See Config.
+  server::Assignments ignored;      // Flags and variables, each with the reason.
   EtcdDataFlags data;
   // In-memory files with generated certificates. The settings refer to them.
   std::vector<posix::Descriptor> certificates;

@@ -4,6 +4,8 @@
 #include <cstdio>
 
 #include "cli/command_line.h"
+#include "env/cgroup.h"
+#include "env/posix_file_system.h"
 #include "server/config.h"
 #include "server/settings.h"
 
@@ -35,7 +37,8 @@ server::ConfigSources SourcesOf(const Command& command) {
   }
   return {.flags = flags,
           .environment = server::FirnEnvironment(),
-          .file = command.app()["--config"]->as<std::string>()};
+          .file = command.app()["--config"]->as<std::string>(),
+          .memory_limit = CgroupMemoryLimit(*PosixFileSystem())};
 }
 
 int FailUsage(const std::string& what, const Error& error) {

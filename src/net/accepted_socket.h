@@ -33,7 +33,7 @@ class AcceptedSocket {
         options_(options) {}
 
   int descriptor() const { return descriptor_.get(); }
-  // The client's address without its port: "127.0.0.1", "::1".
+  // The client's address without its port: "127.0.0.1", "::1". Empty on a Unix socket.
   const std::string& address() const { return address_; }
   AddressOptions& options() { return options_; }
 

@@ -8,20 +8,19 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <string>
 #include <utility>
 
 #include "base/check.h"
-#include "base/list_items.h"
 
 namespace firn::server {
 
 namespace {
 
-constexpr int kBacklog = 1'024;
+// For each socket in a round, so that the others are not starved.
+constexpr int kAcceptsMax = 1'024;
 // Backoff after running out of memory or descriptors.
 constexpr int kBackoffMs = 20;
 // Drops a connection whose sent data stays unacknowledged for this long.
@@ -34,53 +33,17 @@ bool IsShortage(int error) {
 
 }  // namespace
 
-// Skips addresses that this machine lacks, such as ::1 with IPv6 disabled, as long as one binds.
-// Fails if the port is in use on any address.
-Result<std::uint16_t> ClientListener::BindOne(const std::string& address, AddressOptions options) {
-  FIRN_TRY_ASSIGN(std::vector<SocketAddress> resolved, Resolve(address));
-  std::uint16_t port = 0;
-  for (SocketAddress& at : resolved) {
-    if (port != 0) {  // Reuse the first socket's port.
-      at.SetPort(port);
-    }
-    const auto same = static_cast<std::size_t>(std::ranges::find(bound_, at) - bound_.begin());
-    if (same < bound_.size() && options_[same].list == options.list) {  // Listed twice.
-      options_[same].tls |= options.tls;
-      options_[same].plaintext |= options.plaintext;
-      port = PortOf(sockets_[same]);
-      continue;
-    }
-    Result<posix::Descriptor> bound = BindTo(at, address);
-    const bool is_absent = !bound && bound.error().code == ErrorCode::kNotFound;
-    const bool has_other = port != 0 || &at != &resolved.back();
-    if (is_absent && has_other) {
-      continue;
-    }
-    FIRN_TRY_ASSIGN(posix::Descriptor socket, std::move(bound));
-    if (::listen(socket.get(), kBacklog) != 0) {
-      return posix::SystemError("listen on", address, errno);
-    }
-    port = PortOf(socket);
-    at.SetPort(port);
-    sockets_.push_back(std::move(socket));
-    bound_.push_back(at);
-    options_.push_back(options);
+Result<void> ClientListener::BindList(const std::string& endpoints, AddressList list) {
+  FIRN_TRY_ASSIGN(BoundEndpoints bound, BoundEndpoints::Bind(endpoints));
+  FIRN_TRY(bound.Listen());
+  for (BoundEndpoints::Socket& socket : bound.sockets) {
+    sockets_.push_back({.bound = std::move(socket.bound),
+                        .options = {.tls = socket.has_tls_scheme || !socket.has_plaintext_scheme,
+                                    .plaintext = socket.has_plaintext_scheme,
+                                    .list = list}});
   }
-  return port;
-}
-
-Result<void> ClientListener::BindList(const std::string& addresses, AddressOptions options) {
-  std::uint16_t first_port = 0;
-  for (const std::string& entry : ListItems(addresses)) {
-    const std::string address =
-        StripHttpScheme(entry.ends_with(":0") ? WithPort(entry, first_port) : entry);
-    options.plaintext = entry.starts_with("http://");
-    options.tls = !options.plaintext;
-    FIRN_TRY_ASSIGN(const std::uint16_t port, BindOne(address, options));
-    first_port = first_port == 0 ? port : first_port;
-    if (address_.empty()) {
-      address_ = WithPort(address, port);
-    }
+  if (address_.empty()) {
+    address_ = bound.address;
   }
   return {};
 }
@@ -89,11 +52,10 @@ Result<std::unique_ptr<ClientListener>> ClientListener::Bind(const std::string& 
                                                              const std::string& second_addresses) {
   std::unique_ptr<ClientListener> listener(new ClientListener);
   const AddressList first = second_addresses.empty() ? AddressList::kOnly : AddressList::kFirst;
-  FIRN_TRY(listener->BindList(addresses, {.list = first}));
-  if (listener->sockets_.empty()) {
-    return Error{ErrorCode::kInvalidArgument, "listen on " + addresses + ": expected host:port"};
+  FIRN_TRY(listener->BindList(addresses, first));
+  if (!second_addresses.empty()) {
+    FIRN_TRY(listener->BindList(second_addresses, AddressList::kSecond));
   }
-  FIRN_TRY(listener->BindList(second_addresses, {.list = AddressList::kSecond}));
   std::array<int, 2> pipe{};
   if (::pipe2(pipe.data(), O_CLOEXEC | O_NONBLOCK) != 0) {
     return posix::SystemError("create a pipe for", addresses, errno);
@@ -134,8 +96,8 @@ ClientListener::Statistics ClientListener::GetStatistics() const {
 void ClientListener::Run() {
   std::vector<pollfd> polled;
   polled.push_back({.fd = wake_read_.get(), .events = POLLIN, .revents = 0});
-  for (const posix::Descriptor& socket : sockets_) {
-    polled.push_back({.fd = socket.get(), .events = POLLIN, .revents = 0});
+  for (const Socket& socket : sockets_) {
+    polled.push_back({.fd = socket.bound.descriptor(), .events = POLLIN, .revents = 0});
   }
   bool backs_off = false;
   for (;;) {
@@ -155,19 +117,18 @@ void ClientListener::Run() {
       if (polled[i].revents != 0 && !AcceptAll(i - 1)) {
         backs_off = true;
       }
-      polled[i].fd = sockets_[i - 1].get();
+      polled[i].fd = sockets_[i - 1].bound.descriptor();
     }
   }
 }
 
 bool ClientListener::AcceptAll(std::size_t socket) {
-  const int listener = sockets_[socket].get();
-  // Bounded, so that other sockets are not starved.
-  for (int i = 0; i < kBacklog; ++i) {
+  const int listener = sockets_[socket].bound.descriptor();
+  for (int i = 0; i < kAcceptsMax; ++i) {
     posix::Descriptor connection(
         ::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (connection.valid()) {
-      Take(std::move(connection), options_[socket]);
+      Take(std::move(connection), sockets_[socket].options);
       continue;
     }
     if (errno == EAGAIN || errno == EWOULDBLOCK) {
@@ -186,11 +147,12 @@ bool ClientListener::AcceptAll(std::size_t socket) {
 
 // Replaces a socket that was shut down externally, because it cannot listen again.
 bool ClientListener::ListenAgain(std::size_t socket) {
-  Result<posix::Descriptor> bound = BindTo(bound_[socket], address_);
-  if (!bound || ::listen(bound->get(), kBacklog) != 0) {
+  BoundSocket& old = sockets_[socket].bound;
+  Result<BoundSocket> bound = BoundSocket::Bind(old.address(), old.name());
+  if (!bound || !bound->Listen()) {
     return false;
   }
-  sockets_[socket] = std::move(bound).value();
+  old = std::move(bound).value();
   return true;
 }
 

@@ -18,8 +18,8 @@
 #include "env/posix_descriptor.h"
 #include "firn/result.h"
 #include "net/accepted_socket.h"
+#include "net/bound_endpoints.h"
 #include "net/connection_limiter.h"
-#include "net/socket_address.h"
 #include "net/worker_pool.h"
 
 namespace firn::server {
@@ -38,19 +38,16 @@ class ClientListener {
     std::uint64_t refused = 0;  // Over the limit, or out of descriptors.
   };
 
-  // Listens on every address that "host:port" resolves to; port 0 picks a free port. Fails like
-  // Resolve and BindTo, with an error that names the address and the reason.
-  //
-  // Both arguments are comma-separated lists. An entry that begins with "http://" is served without
-  // TLS, and port 0 after the first entry means that entry's port. Each accepted socket tells which
-  // list its address is in, so that a server can give the lists different protocols.
+  // Listens on two lists of endpoints, as BoundEndpoints binds them. An http or unix URL is served
+  // without TLS. Each accepted socket tells which list its address is in, so that a server can give
+  // the lists different protocols. Errors name the address and the reason.
   static Result<std::unique_ptr<ClientListener>> Bind(const std::string& addresses,
                                                       const std::string& second_addresses = "");
   ~ClientListener();  // Calls Stop.
   ClientListener(const ClientListener&) = delete;
   ClientListener& operator=(const ClientListener&) = delete;
 
-  // The first bound address, with the actual port.
+  // See BoundEndpoints::address.
   const std::string& address() const { return address_; }
 
   // Call before Start. Without it, only the connection limits apply.
@@ -66,9 +63,12 @@ class ClientListener {
  private:
   ClientListener() = default;
 
-  Result<void> BindList(const std::string& addresses, AddressOptions options);
-  // Returns the port.
-  Result<std::uint16_t> BindOne(const std::string& address, AddressOptions options);
+  struct Socket {
+    BoundSocket bound;
+    AddressOptions options;
+  };
+
+  Result<void> BindList(const std::string& endpoints, AddressList list);
   void Run();
   // Accepts one socket's pending connections. Returns false if the caller should back off.
   bool AcceptAll(std::size_t socket);
@@ -79,9 +79,7 @@ class ClientListener {
 
   // Constant after Start.
   std::string address_;
-  std::vector<posix::Descriptor> sockets_;
-  std::vector<SocketAddress> bound_;     // Parallel to sockets_.
-  std::vector<AddressOptions> options_;  // Parallel to sockets_.
+  std::vector<Socket> sockets_;
   posix::Descriptor wake_read_;
   posix::Descriptor wake_write_;
   PortDescriptors descriptors_;

@@ -5,37 +5,37 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <cstring>
 #include <memory>
 
+#include "base/check.h"
+#include "net/endpoint.h"
+
 namespace firn::server {
-
-namespace {
-
-Error BindError(const std::string& address, int error) {
-  Error described = posix::SystemError("listen on", address, error);
-  if (error == EADDRINUSE) {
-    described.code = ErrorCode::kBusy;
-  } else if (error == EADDRNOTAVAIL || error == EAFNOSUPPORT) {
-    described.code = ErrorCode::kNotFound;
-  }
-  return described;
-}
-
-}  // namespace
 
 bool operator==(const SocketAddress& a, const SocketAddress& b) {
   return a.length == b.length && std::memcmp(&a.storage, &b.storage, a.length) == 0;
 }
 
+std::uint16_t SocketAddress::port() const {
+  if (family() == AF_INET6) {
+    return ntohs(reinterpret_cast<const sockaddr_in6*>(&storage)->sin6_port);
+  }
+  return family() == AF_INET ? ntohs(reinterpret_cast<const sockaddr_in*>(&storage)->sin_port) : 0;
+}
+
+std::string SocketAddress::path() const {
+  return reinterpret_cast<const sockaddr_un*>(&storage)->sun_path;
+}
+
 void SocketAddress::SetPort(std::uint16_t port) {
   if (family() == AF_INET6) {
     reinterpret_cast<sockaddr_in6*>(&storage)->sin6_port = htons(port);
-  } else {
+  } else if (family() == AF_INET) {
     reinterpret_cast<sockaddr_in*>(&storage)->sin_port = htons(port);
   }
 }
@@ -46,7 +46,8 @@ Result<std::vector<SocketAddress>> LookUp(const std::string& host, const std::st
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
   addrinfo* head = nullptr;
-  const int failed = ::getaddrinfo(host.c_str(), port.c_str(), &hints, &head);
+  const int failed =
+      ::getaddrinfo(host == "*" ? nullptr : host.c_str(), port.c_str(), &hints, &head);
   if (failed != 0) {
     return Error{ErrorCode::kIo, ::gai_strerror(failed)};
   }
@@ -64,7 +65,24 @@ Result<std::vector<SocketAddress>> LookUp(const std::string& host, const std::st
   return resolved;
 }
 
+Result<SocketAddress> UnixAddressOf(std::string_view path) {
+  sockaddr_un named{.sun_family = AF_UNIX, .sun_path = {}};
+  if (path.empty() || path.size() >= sizeof named.sun_path) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "the socket path '" + std::string(path) + "' must have 1 to " +
+                     std::to_string(sizeof named.sun_path - 1) + " bytes"};
+  }
+  path.copy(named.sun_path, path.size());
+  SocketAddress address{.length = sizeof named};
+  std::memcpy(&address.storage, &named, sizeof named);
+  return address;
+}
+
 Result<std::vector<SocketAddress>> Resolve(const std::string& address) {
+  if (const auto path = UnixPathOf(address)) {
+    FIRN_TRY_ASSIGN(const SocketAddress named, UnixAddressOf(*path));
+    return std::vector{named};
+  }
   const std::size_t colon = address.rfind(':');
   if (colon == std::string::npos || colon == 0 || colon + 1 == address.size()) {
     return Error{ErrorCode::kInvalidArgument, "listen on " + address + ": expected host:port"};
@@ -73,48 +91,13 @@ Result<std::vector<SocketAddress>> Resolve(const std::string& address) {
   if (host.front() == '[' && host.back() == ']') {
     host = host.substr(1, host.size() - 2);
   }
-  Result<std::vector<SocketAddress>> found = LookUp(host, address.substr(colon + 1));
+  Result<std::vector<SocketAddress>> found =
+      LookUp(host == "::" ? "*" : host, address.substr(colon + 1));
   if (!found) {
     return Error{ErrorCode::kIo,
                  "listen on " + address + ": " + found.error().context + "; check the host"};
   }
   return found;
-}
-
-Result<posix::Descriptor> BindTo(const SocketAddress& at, const std::string& address) {
-  posix::Descriptor socket(::socket(at.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (!socket.valid()) {
-    return BindError(address, errno);
-  }
-  const int on = 1;
-  ::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-  if (at.family() == AF_INET6) {
-    ::setsockopt(socket.get(), IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
-  }
-  if (::bind(socket.get(), reinterpret_cast<const sockaddr*>(&at.storage), at.length) != 0) {
-    return BindError(address, errno);
-  }
-  return socket;
-}
-
-std::uint16_t PortOf(const posix::Descriptor& socket) {
-  sockaddr_storage bound{};
-  socklen_t length = sizeof bound;
-  if (::getsockname(socket.get(), reinterpret_cast<sockaddr*>(&bound), &length) != 0) {
-    return 0;
-  }
-  return ntohs(bound.ss_family == AF_INET6
-                   ? reinterpret_cast<const sockaddr_in6*>(&bound)->sin6_port
-                   : reinterpret_cast<const sockaddr_in*>(&bound)->sin_port);
-}
-
-std::string StripHttpScheme(const std::string& address) {
-  const bool is_url = address.starts_with("http://") || address.starts_with("https://");
-  return address.substr(is_url ? address.find('/') + 2 : 0);
-}
-
-std::string WithPort(const std::string& address, std::uint16_t port) {
-  return address.substr(0, address.rfind(':') + 1) + std::to_string(port);
 }
 
 std::string AddressOfPeer(int descriptor) {

@@ -40,6 +40,20 @@ bool IsHostAndPort(std::string_view address) {
          std::ranges::all_of(host, [](char c) { return c > ' ' && c <= '~'; });
 }
 
+// Returns "" if the URL is invalid.
+std::string AddressOfUrl(const std::string& url) {
+  const std::string scheme = url.substr(0, url.find(":/"));
+  const bool has_authority = url.starts_with(scheme + "://");
+  const std::string rest =
+      url.substr(std::min(url.size(), scheme.size() + (has_authority ? 3 : 1)));
+  if (scheme == "unix" || scheme == "unixs") {
+    const bool is_printable = std::ranges::all_of(rest, [](char c) { return c > ' ' && c <= '~'; });
+    return is_printable && !rest.empty() ? "unix://" + rest : "";
+  }
+  return has_authority && (scheme == "http" || scheme == "https") && IsHostAndPort(rest) ? rest
+                                                                                         : "";
+}
+
 // A node that uses peer URLs leaves changing them to an administrator. Any other drops them when it
 // moves.
 Member WithAddresses(Member member, const Member& moved) {
@@ -217,7 +231,8 @@ CheckedChange CheckUrls(NodeId node, Member member, const std::string& urls,
                         const ClusterView& view) {
   const std::vector<std::string> addresses = AddressesOfUrls(urls);
   if (addresses.empty()) {
-    return Refuse(node, "peer URLs must be http(s)://host:port", MembershipError::kBadUrls);
+    return Refuse(node, "peer URLs must be http(s)://host:port or unix(s)://path",
+                  MembershipError::kBadUrls);
   }
   if (view.cluster_level < kLevelOfPeerUrls) {
     return Refuse(node, "a member may not support peer URLs: start or upgrade it");
@@ -297,9 +312,8 @@ std::vector<std::string> SplitAddresses(const std::string& list) {
 std::vector<std::string> AddressesOfUrls(const std::string& urls) {
   std::vector<std::string> addresses = SplitAddresses(urls);
   for (std::string& url : addresses) {
-    if (urls.size() > kUrlBytesMax ||
-        !(url.starts_with("http://") || url.starts_with("https://")) ||
-        !IsHostAndPort(url.erase(0, url.find('/') + 2))) {
+    url = AddressOfUrl(url);
+    if (urls.size() > kUrlBytesMax || url.empty()) {
       return {};
     }
   }

@@ -29,7 +29,8 @@ struct ClusterView {
 
 // Splits "a:1,b:1" at commas, ignoring blanks.
 std::vector<std::string> SplitAddresses(const std::string& list);
-// Returns the "host:port" of each comma-separated http(s) URL, or nothing if any is invalid.
+// Returns the "host:port" of each comma-separated http(s) URL and the "unix://PATH" of each unix(s)
+// URL, or nothing if any is invalid.
 std::vector<std::string> AddressesOfUrls(const std::string& urls);
 // Whether any of the URLs leads to the member, whatever its scheme.
 bool IsAtAnyOf(const Member& member, const std::string& urls);

@@ -18,9 +18,6 @@ using google::protobuf::Descriptor;
 using google::protobuf::FieldDescriptor;
 using google::protobuf::internal::WireFormatLite;
 
-// Bounds the time for which one request occupies a thread.
-constexpr std::size_t kRequestFieldsMax = 500'000;
-
 RpcStatus TooManyFields(std::size_t fields_max) {
   return {RpcCode::kResourceExhausted,
           "the request has more than " + std::to_string(fields_max) + " fields: split it" +

@@ -19,6 +19,8 @@ namespace firn::server {
 
 // The memory that parsing takes for one field, besides the contents of a string.
 inline constexpr std::size_t kParsedFieldBytes = 128;
+// Bounds the time for which one request occupies a thread.
+inline constexpr std::size_t kRequestFieldsMax = 500'000;
 
 // A method's limit on the elements of each repeated field, at any depth.
 struct ListLimit {

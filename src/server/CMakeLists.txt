@@ -6,7 +6,7 @@ firn_part(server
     join_completion.cc
     join_file.cc membership_reconciler.cc moved_members.cc peer_calls.cc pre_join_service.cc process_limits.cc
     rpc_options.cc server.cc server_addresses.cc service_manager.cc setting_values.cc settings.cc
-    stop_signals.cc takeover_founder.cc
+    srv_discovery.cc stop_signals.cc takeover_founder.cc
   USES takeover client etcd_api firn_api service status access member rpc http peer net tls replica db env
     base PRECOMPILED rpc)
 target_compile_definitions(firn_server PRIVATE FIRN_VERSION="${PROJECT_VERSION}")

@@ -366,7 +366,7 @@ Result<BootstrapResult> Bootstrapper::TakePlace(const PeerReply& seen, std::stri
                      "--initial-cluster-state"};
   }
   if (seen.leader != seen.node && seen.members.contains(seen.leader)) {
-    address = seen.members.at(seen.leader).peer_address;
+    address = PeerAddressesOf(seen.members.at(seen.leader));
   }
   const Result<PeerReply> view = AskPeer(config_, address);
   if (!view || view->cluster != seen.cluster || view->leader != view->node) {

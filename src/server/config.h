@@ -6,8 +6,11 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "firn/options.h"
 #include "firn/result.h"
@@ -22,10 +25,13 @@ enum class ClusterState : std::uint8_t { kNew, kExisting };
 
 struct EtcdDirectory;
 
+// How the user writes each setting, if not by its name: "--data-dir", "ETCD_DATA_DIR".
+using Spellings = std::map<std::string, std::string, std::less<>>;
+
 struct Config {
   std::string data = "firn-data";
   std::string listen = "127.0.0.1:7101";
-  std::string peer_listen = "127.0.0.1:7201";
+  std::string peer_listen = "127.0.0.1:7201";  // Comma-separated.
   std::string http_listen = "127.0.0.1:7301";
   std::string etcd_listen;          // Empty disables the etcd API.
   std::string etcd_metrics_listen;  // Comma-separated URLs.
@@ -51,6 +57,8 @@ struct Config {
   std::string initial_cluster;
   ClusterState initial_cluster_state = ClusterState::kNew;
   std::string initial_cluster_token = "etcd-cluster";
+  std::string discovery_srv;  // A domain whose SRV records replace initial_cluster.
+  std::string discovery_srv_name;
   bool insecure = false;
   TlsFiles tls;
   ClientCertificates client_certificates = ClientCertificates::kIgnored;
@@ -72,7 +80,16 @@ struct Config {
   // Set by `firn etcd serve`: the process reports readiness, reloads and exits as etcd does.
   bool acts_as_etcd = false;
   std::shared_ptr<const EtcdDirectory> etcd_directory;  // Set if the node takes etcd's data over.
+  // After a restart, the member's recorded address replaces peer_advertise, which is only a
+  // default.
+  bool keeps_peer_address = false;
+  Spellings spellings;
 
+  // For messages. `prefix` goes before a setting that has no other spelling.
+  std::string NameOf(std::string_view setting, std::string_view prefix = "") const {
+    const auto found = spellings.find(setting);
+    return found == spellings.end() ? std::string(prefix).append(setting) : found->second;
+  }
   bool peer_port_has_tls() const { return peer_tls.is_on() && !peer_listen_plaintext; }
 };
 

@@ -13,9 +13,11 @@
 #include "base/edit_distance.h"
 #include "base/saved_text.h"
 #include "env/posix_file_system.h"
+#include "firn/limits.h"
 #include "server/config.h"
 #include "server/config_validation.h"
 #include "server/exposed_ports.h"
+#include "server/setting_values.h"
 #include "server/settings.h"
 
 namespace firn::server {
@@ -89,7 +91,9 @@ Result<void> Assign(LoadedConfig& loaded, std::string_view name, const std::stri
                          "'; the closest match is '" + std::string(NearestTo(name)) + "'");
   }
   if (Result<void> set = setting->set(loaded.config, text); !set) {
-    return InvalidConfig(origin + ": " + std::string(name) + ": " + set.error().context);
+    const bool is_translated = loaded.config.spellings.contains(name);
+    return InvalidConfig(origin + ": " + (is_translated ? "" : std::string(name) + ": ") +
+                         set.error().context);
   }
   loaded.origins[std::string(name)] = origin;
   return {};
@@ -163,21 +167,47 @@ std::string FileOf(const ConfigSources& sources) {
   return sources.file.empty() && found != sources.environment.end() ? found->second : sources.file;
 }
 
-// Shrinks defaults that do not fit a small memory budget.
-void FitToMemory(LoadedConfig& loaded) {
-  const std::size_t quarter = loaded.config.engine.memory_budget_bytes / 4;
-  const std::size_t batch_max = quarter > kBatchMargin ? quarter - kBatchMargin : 0;
-  const auto shrink = [&loaded](std::string_view name, std::size_t& value, std::size_t max) {
-    if (value > max && loaded.origins.find(name)->second == kDefaultOrigin) {
-      value = max;
-      loaded.origins[std::string(name)] = "default, reduced to fit memory";
-    }
-  };
+void ShrinkDefault(LoadedConfig& loaded, std::string_view name, std::size_t& value,
+                   std::size_t max) {
+  if (std::string& origin = loaded.origins.find(name)->second;
+      value > max && origin == kDefaultOrigin) {
+    value = max;
+    origin = "default, reduced to fit memory";
+  }
+}
+
+// Leaves half of the limit for what these budgets do not count (docs/server/sizing.md).
+void FitToContainer(LoadedConfig& loaded, std::uint64_t limit) {
   Config& config = loaded.config;
-  shrink("memtable", config.engine.memtable_bytes, quarter);
-  shrink("value-max", config.limits.value_bytes_max, batch_max);
-  shrink("batch-max", config.limits.batch_bytes_max, batch_max);
-  shrink("etcd-request-max", config.limits.etcd_request_bytes_max, config.limits.batch_bytes_max);
+  const std::size_t quarter = std::max<std::size_t>(limit / 4 >> 20 << 20, 2 * kMemoryMin);
+  ShrinkDefault(loaded, "memory", config.engine.memory_budget_bytes, quarter);
+  ShrinkDefault(loaded, "request-memory", config.limits.request_memory_bytes, quarter);
+  if (config.engine.memory_budget_bytes > limit / 3 * 2) {
+    loaded.warnings.push_back(config.NameOf("memory") + " " +
+                              FormatBytes(config.engine.memory_budget_bytes) +
+                              " is too large for the container's limit of " + FormatBytes(limit) +
+                              ": lower it or raise the limit, or the kernel may kill the node");
+  }
+}
+
+// Shrinks defaults that do not fit a small memory budget. etcd's operators set its request limit
+// far above any request, so that one is lowered even if it is explicit.
+void FitToMemory(LoadedConfig& loaded) {
+  Config& config = loaded.config;
+  const std::size_t quarter = config.engine.memory_budget_bytes / 4;
+  const std::size_t batch_max = quarter > kBatchMargin ? quarter - kBatchMargin : 0;
+  ShrinkDefault(loaded, "memtable", config.engine.memtable_bytes, quarter);
+  ShrinkDefault(loaded, "value-max", config.limits.value_bytes_max, batch_max);
+  ShrinkDefault(loaded, "batch-max", config.limits.batch_bytes_max, batch_max);
+  std::size_t& request = config.limits.etcd_request_bytes_max;
+  ShrinkDefault(loaded, "etcd-request-max", request, batch_max);
+  if (const std::size_t fitting = std::min(batch_max, kValueBytesMax); request > fitting) {
+    loaded.warnings.push_back(SpellSettings(
+        config, "{etcd-request-max} is lowered to " + FormatBytes(fitting) +
+                    ": a request must fit " +
+                    (fitting == kValueBytesMax ? "the largest value" : "a quarter of {memory}")));
+    request = fitting;
+  }
 }
 
 }  // namespace
@@ -207,16 +237,24 @@ Result<LoadedConfig> LoadConfig(const ConfigSources& sources) {
   for (const Setting& setting : Settings()) {
     loaded.origins.emplace(setting.name, kDefaultOrigin);
   }
+  loaded.config.spellings = sources.spellings;
+  for (const auto& [name, text] : sources.defaults) {
+    FIRN_TRY(Assign(loaded, name, text, std::string(kDefaultOrigin)));
+  }
   if (const std::string file = FileOf(sources); !file.empty()) {
     FIRN_TRY(AssignFile(loaded, file));
   }
   FIRN_TRY(AssignEnvironment(loaded, sources.environment));
   for (const auto& [name, text] : sources.flags) {
     if (const Setting* setting = Find(name); setting != nullptr && setting->is_secret) {
-      return InvalidConfig("flag --" + name + ": other local users can see command lines; set " +
+      return InvalidConfig(loaded.config.NameOf(name, "flag --") +
+                           ": other local users can see command lines; set " +
                            EnvironmentName(name) + " instead");
     }
-    FIRN_TRY(Assign(loaded, name, text, "flag --" + name));
+    FIRN_TRY(Assign(loaded, name, text, loaded.config.NameOf(name, "flag --")));
+  }
+  if (sources.memory_limit) {
+    FitToContainer(loaded, *sources.memory_limit);
   }
   FitToMemory(loaded);
   FIRN_TRY(CheckConfig(loaded.config));

@@ -6,8 +6,10 @@
 // causes only a warning, and none if Kubernetes sets it for a Service named firn*.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -22,16 +24,20 @@ using Assignments = std::vector<std::pair<std::string, std::string>>;  // Name a
 
 // In order of precedence, highest first.
 struct ConfigSources {
-  Assignments flags{};        // Keyed by setting name.
-  Assignments environment{};  // The variables that begin with FIRN_.
-  std::string file{};         // If empty, FIRN_CONFIG is used if set.
+  Assignments flags{};                          // Keyed by setting name.
+  Assignments environment{};                    // The variables that begin with FIRN_.
+  std::string file{};                           // If empty, FIRN_CONFIG is used if set.
+  Assignments defaults{};                       // Replace those of Config.
+  Spellings spellings{};                        // If the flags were translated from etcd's.
+  std::optional<std::uint64_t> memory_limit{};  // Of the container. Defaults shrink to fit it.
 };
 
 struct LoadedConfig {
   Config config;
   // By setting; "flag --data", "environment FIRN_DATA", "/etc/firn.toml", "default".
   std::map<std::string, std::string, std::less<>> origins;
-  // Reports exposed ports, and ignored variables that may have been meant as settings.
+  // Reports exposed ports, lowered limits, and ignored variables that may have been meant as
+  // settings.
   std::vector<std::string> warnings;
 };
 Result<LoadedConfig> LoadConfig(const ConfigSources& sources);

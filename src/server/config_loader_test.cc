@@ -227,6 +227,30 @@ TEST_F(ConfigTest, SmallMemoryShrinksDefaultsButNotExplicitValues) {
             std::string::npos);
 }
 
+TEST_F(ConfigTest, DefaultsShrinkToAContainersLimit) {
+  constexpr std::size_t kMiB = std::size_t{1} << 20;
+  const Config small = LoadConfig({.memory_limit = 200 * kMiB}).value().config;
+  EXPECT_EQ(small.engine.memory_budget_bytes, 50 * kMiB);
+  EXPECT_EQ(small.limits.request_memory_bytes, 50 * kMiB);
+  EXPECT_LE(small.engine.memtable_bytes, 50 * kMiB / 4);
+  EXPECT_EQ(ErrorOf({.memory_limit = kMiB}), "");
+  EXPECT_EQ(OriginOf(LoadConfig({.memory_limit = 8192 * kMiB}).value(), "memory"), "default");
+  const LoadedConfig set =
+      LoadConfig({.flags = {{"memory", "1GiB"}}, .memory_limit = 1024 * kMiB}).value();
+  EXPECT_EQ(set.config.engine.memory_budget_bytes, 1024 * kMiB);
+  ASSERT_EQ(set.warnings.size(), 1U);
+  EXPECT_TRUE(set.warnings.front().starts_with("memory 1GiB is too large"));
+}
+
+TEST_F(ConfigTest, AnEtcdRequestLimitIsLoweredToWhatCanBeStored) {
+  for (const auto& [memory, bytes] : {std::pair{"256MiB", 65'024U << 10}, {"4GiB", 64U << 20}}) {
+    const LoadedConfig loaded =
+        LoadConfig({.flags = {{"etcd-request-max", "100MiB"}, {"memory", memory}}}).value();
+    EXPECT_EQ(loaded.config.limits.etcd_request_bytes_max, bytes);
+    EXPECT_EQ(loaded.warnings.size(), 1U);
+  }
+}
+
 TEST(EditDistance, CountsSingleLetterChanges) {
   EXPECT_EQ(EditDistance("", "abc"), 3U);
   EXPECT_EQ(EditDistance("listen", "lisen"), 1U);

@@ -8,7 +8,7 @@
 #include "base/list_items.h"
 #include "db/option_table.h"
 #include "firn/limits.h"
-#include "net/socket_address.h"
+#include "net/endpoint.h"
 #include "replica/command.h"
 #include "server/config.h"
 #include "server/setting_values.h"
@@ -17,12 +17,12 @@ namespace firn::server {
 
 namespace {
 
-constexpr std::size_t kMemoryMin = std::size_t{8} << 20;
 constexpr std::size_t kPageMin = std::size_t{1} << 10;
 
 Result<void> CheckTls(const TlsFiles& tls, const std::string& prefix) {
   if (tls.is_on() == tls.key.empty()) {
-    return InvalidConfig(prefix + "-certificate and " + prefix + "-key must be set together");
+    return InvalidConfig("{" + prefix + "-certificate} and {" + prefix +
+                         "-key} must be set together");
   }
   return {};
 }
@@ -30,24 +30,43 @@ Result<void> CheckTls(const TlsFiles& tls, const std::string& prefix) {
 // A wildcard address cannot be advertised.
 Result<void> CheckAdvertisedAddress(const std::string& prefix, const std::string& address,
                                     const std::string& advertised) {
-  const std::string host = address.substr(0, address.rfind(':'));
-  if (advertised.empty() && (host == "0.0.0.0" || host == "[::]" || host == "*")) {
-    return InvalidConfig(prefix + "listen " + address + " is a wildcard address: set " + prefix +
-                         "advertise to the address that others should connect to");
+  if (advertised.empty() && IsWildcard(ParseEndpoint(address).address)) {
+    return InvalidConfig("{" + prefix + "listen} " + address + " is a wildcard address: set {" +
+                         prefix + "advertise} to the address that others should connect to");
   }
   return {};
 }
 
 Result<void> CheckEtcdAddresses(const Config& config) {
   for (const std::string& address : ListItems(config.etcd_listen)) {
-    FIRN_TRY(CheckAdvertisedAddress("etcd-", StripHttpScheme(address), config.etcd_advertise));
+    FIRN_TRY(CheckAdvertisedAddress("etcd-", address, config.etcd_advertise));
   }
   if (config.etcd_listen.empty() && !config.etcd_http_listen.empty()) {
-    return InvalidConfig("etcd-http-listen needs etcd-listen");
+    return InvalidConfig("{etcd-http-listen} needs {etcd-listen}");
   }
-  if (!config.tls.is_on() &&
-      (config.etcd_listen + config.etcd_http_listen).find("https://") != std::string::npos) {
-    return InvalidConfig("an https address for the etcd API needs tls-certificate and tls-key");
+  if (!config.tls.is_on() && HasTlsEndpoint(config.etcd_listen + "," + config.etcd_http_listen)) {
+    return InvalidConfig("an https address for the etcd API needs {tls-certificate} and {tls-key}");
+  }
+  return {};
+}
+
+Result<void> CheckPeerAddresses(const Config& config) {
+  const std::vector<std::string> addresses = ListItems(config.peer_listen);
+  for (const std::string& address : addresses) {
+    FIRN_TRY(CheckAdvertisedAddress("peer-", address, config.peer_advertise));
+  }
+  if (!config.peer_tls.is_on() && HasTlsEndpoint(config.peer_listen)) {
+    return InvalidConfig("an https address in {peer-listen} needs {peer-tls-certificate}");
+  }
+  if (config.peer_port_has_tls() &&
+      std::ranges::all_of(addresses, &Endpoint::is_plaintext, ParseEndpoint)) {
+    return InvalidConfig(
+        "no address in {peer-listen} uses TLS: change a scheme, or set {peer-listen-plaintext}");
+  }
+  if (!config.discovery_srv.empty() && !(config.initial_cluster + config.join).empty()) {
+    return InvalidConfig(std::string("{discovery-srv} and ") +
+                         (config.join.empty() ? "{initial-cluster}" : "{join}") +
+                         " both list the members: remove one of them");
   }
   return {};
 }
@@ -58,64 +77,71 @@ Result<void> CheckTlsPolicies(const Config& config) {
     return !(policy.crl + policy.allowed_names + policy.allowed_hosts).empty();
   };
   if (restricts(config.tls.policy) && config.client_certificates == ClientCertificates::kIgnored) {
-    return InvalidConfig("tls-crl and tls-allowed-hosts need tls-client-certificates");
+    return InvalidConfig(
+        std::string(config.tls.policy.crl.empty() ? "{tls-allowed-hosts}" : "{tls-crl}") +
+        " needs {tls-client-certificates}");
   }
   const TlsFiles& peer = config.peer_tls;
   if (peer.is_on() && peer.authority.empty() && !peer.policy.trusts_any_issuer) {
-    return InvalidConfig("peer-tls-ca is missing: it is required to verify peer certificates");
+    return InvalidConfig("{peer-tls-ca} is missing: it is required to verify peer certificates");
   }
   if (peer.policy.trusts_any_issuer && !peer.authority.empty()) {
-    return InvalidConfig("peer-tls-unverified and peer-tls-ca exclude each other");
+    return InvalidConfig("{peer-tls-unverified} and {peer-tls-ca} exclude each other");
   }
   if (restricts(peer.policy) && (!peer.is_on() || peer.authority.empty())) {
-    return InvalidConfig("peer-tls-crl and peer-tls-allowed-* need peer TLS with peer-tls-ca");
+    return InvalidConfig(
+        "{peer-tls-crl}, {peer-tls-allowed-names} and {peer-tls-allowed-hosts} need peer TLS with "
+        "{peer-tls-ca}");
+  }
+  return {};
+}
+
+Result<void> CheckWriteSize(const Config& config, const std::string& setting, std::size_t bytes,
+                            std::size_t bytes_max) {
+  const std::size_t quarter = config.engine.memory_budget_bytes / 4;
+  if (bytes > bytes_max) {
+    return InvalidConfig(setting + " must be at most " + FormatBytes(bytes_max));
+  }
+  if (bytes + kBatchMargin > quarter) {
+    return InvalidConfig(setting + " " + FormatBytes(bytes) + ": must be at least " +
+                         FormatBytes(kBatchMargin) + " below a quarter of {memory}, which is " +
+                         FormatBytes(quarter));
   }
   return {};
 }
 
 Result<void> CheckLimits(const Config& config) {
   const Limits& limits = config.limits;
-  const std::size_t quarter = config.engine.memory_budget_bytes / 4;
   if (config.engine.memory_budget_bytes < kMemoryMin) {
-    return InvalidConfig("memory " + FormatBytes(config.engine.memory_budget_bytes) +
+    return InvalidConfig("{memory} " + FormatBytes(config.engine.memory_budget_bytes) +
                          ": must be at least " + FormatBytes(kMemoryMin));
   }
-  if (limits.value_bytes_max > kValueBytesMax || limits.batch_bytes_max > kBatchBytesMax) {
-    return InvalidConfig("value-max must be at most " + FormatBytes(kValueBytesMax) +
-                         ", and batch-max at most " + FormatBytes(kBatchBytesMax));
-  }
-  const std::size_t largest = std::max(limits.value_bytes_max, limits.batch_bytes_max);
-  if (largest == 0 || largest + kBatchMargin > quarter) {
-    return InvalidConfig("value-max " + FormatBytes(limits.value_bytes_max) + " and batch-max " +
-                         FormatBytes(limits.batch_bytes_max) + ": must be positive and at least " +
-                         FormatBytes(kBatchMargin) + " below a quarter of memory, which is " +
-                         FormatBytes(quarter));
+  FIRN_TRY(CheckWriteSize(config, "{value-max}", limits.value_bytes_max, kValueBytesMax));
+  FIRN_TRY(CheckWriteSize(config, "{batch-max}", limits.batch_bytes_max, kBatchBytesMax));
+  if (limits.value_bytes_max == 0 && limits.batch_bytes_max == 0) {
+    return InvalidConfig("{value-max} or {batch-max} must be positive");
   }
   constexpr std::size_t kOperationsMax = kGroupOperationsMax - 1'000;
   if (limits.batch_operations_max == 0 || limits.batch_operations_max > kOperationsMax) {
-    return InvalidConfig("batch-operations-max must be between 1 and " +
+    return InvalidConfig("{batch-operations-max} must be between 1 and " +
                          std::to_string(kOperationsMax));
   }
-  if (limits.etcd_request_bytes_max == 0 ||
-      limits.etcd_request_bytes_max > limits.batch_bytes_max) {
-    return InvalidConfig("etcd-request-max " + FormatBytes(limits.etcd_request_bytes_max) +
-                         ": must be between 1 and batch-max, which is " +
-                         FormatBytes(limits.batch_bytes_max));
-  }
-  constexpr int kEtcdOperationsMax = 10'000;
-  if (limits.etcd_operations_max < 1 || limits.etcd_operations_max > kEtcdOperationsMax) {
-    return InvalidConfig("etcd-operations-max must be between 1 and " +
-                         std::to_string(kEtcdOperationsMax));
+  for (const auto& [setting, is_zero] :
+       {std::pair{"{etcd-request-max}", limits.etcd_request_bytes_max == 0},
+        {"{etcd-operations-max}", limits.etcd_operations_max < 1},
+        {"{connections-max}", limits.connections_max < 1},
+        {"{streams-max}", limits.streams_max < 1},
+        {"{scans-max}", limits.scans_max < 1}}) {
+    if (is_zero) {
+      return InvalidConfig(std::string(setting) + " must be at least 1");
+    }
   }
   constexpr std::uint64_t kElectionTicksMin = 5;
   if (config.election_ticks < kElectionTicksMin) {
-    return InvalidConfig("election-ticks must be at least " + std::to_string(kElectionTicksMin));
+    return InvalidConfig("{election-ticks} must be at least " + std::to_string(kElectionTicksMin));
   }
   if (limits.page_bytes_max < kPageMin) {
-    return InvalidConfig("page-max must be at least " + FormatBytes(kPageMin));
-  }
-  if (limits.connections_max < 1 || limits.streams_max < 1 || limits.scans_max < 1) {
-    return InvalidConfig("connections-max, streams-max and scans-max must be at least 1");
+    return InvalidConfig("{page-max} must be at least " + FormatBytes(kPageMin));
   }
   return {};
 }
@@ -129,9 +155,9 @@ Result<void> CheckEngine(Options options) {
   }
   std::string text = checked.error().context;
   for (const auto& [option, setting] :
-       {std::pair{"memory_budget_bytes", "memory"}, std::pair{"memtable_bytes", "memtable"},
-        std::pair{"level0_tables_max", "level0-tables"},
-        std::pair{"background_threads", "background-threads"}}) {
+       {std::pair{"memory_budget_bytes", "{memory}"}, std::pair{"memtable_bytes", "{memtable}"},
+        std::pair{"level0_tables_max", "{level0-tables}"},
+        std::pair{"background_threads", "{background-threads}"}}) {
     for (std::size_t at = 0; (at = text.find(option)) != std::string::npos;) {
       text.replace(at, std::string_view(option).size(), setting);
     }
@@ -140,17 +166,16 @@ Result<void> CheckEngine(Options options) {
   return InvalidConfig(text.starts_with(kOption) ? text.substr(kOption.size()) : text);
 }
 
-}  // namespace
-
-Result<void> CheckConfig(const Config& config) {
+// The message has its settings in braces.
+Result<void> CheckSettings(const Config& config) {
   if (config.data.empty()) {
-    return InvalidConfig("data is empty: specify a directory");
+    return InvalidConfig("{data} is empty: specify a directory");
   }
-  if (config.listen.empty() || config.peer_listen.empty()) {
-    return InvalidConfig("listen and peer-listen must be set to host:port");
+  if (config.listen.empty() || ListItems(config.peer_listen).empty()) {
+    return InvalidConfig("{listen} and {peer-listen} must be set to host:port");
   }
   FIRN_TRY(CheckAdvertisedAddress("", config.listen, config.advertise));
-  FIRN_TRY(CheckAdvertisedAddress("peer-", config.peer_listen, config.peer_advertise));
+  FIRN_TRY(CheckPeerAddresses(config));
   FIRN_TRY(CheckEtcdAddresses(config));
   FIRN_TRY(CheckTls(config.tls, "tls"));
   FIRN_TRY(CheckTls(config.peer_tls, "peer-tls"));
@@ -158,21 +183,32 @@ Result<void> CheckConfig(const Config& config) {
   if (config.client_certificates != ClientCertificates::kIgnored &&
       (!config.tls.is_on() || config.tls.authority.empty())) {
     return InvalidConfig(
-        "tls-client-certificates needs tls-certificate, tls-key and tls-client-ca");
+        "{tls-client-certificates} needs {tls-certificate}, {tls-key} and {tls-client-ca}");
   }
   constexpr std::chrono::milliseconds kProgressMin{100};
   if (config.etcd_progress < kProgressMin) {
-    return InvalidConfig("etcd-progress " + FormatDuration(config.etcd_progress) +
+    return InvalidConfig("{etcd-progress} " + FormatDuration(config.etcd_progress) +
                          ": must be at least " + FormatDuration(kProgressMin));
   }
   constexpr std::chrono::milliseconds kTickMin{5};
   constexpr std::chrono::milliseconds kTickMax{5'000};
   if (config.tick < kTickMin || config.tick > kTickMax) {
-    return InvalidConfig("tick " + FormatDuration(config.tick) + ": must be from " +
+    return InvalidConfig("{tick} " + FormatDuration(config.tick) + ": must be from " +
                          FormatDuration(kTickMin) + " to " + FormatDuration(kTickMax));
   }
   FIRN_TRY(CheckLimits(config));
   return CheckEngine(config.engine);
+}
+
+}  // namespace
+
+std::string SpellSettings(const Config& config, const std::string& message) {
+  return SpellNames(message, [&](const std::string& setting) { return config.NameOf(setting); });
+}
+
+Result<void> CheckConfig(const Config& config) {
+  const Result<void> checked = CheckSettings(config);
+  return checked ? checked : InvalidConfig(SpellSettings(config, checked.error().context));
 }
 
 }  // namespace firn::server

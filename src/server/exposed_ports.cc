@@ -3,9 +3,10 @@
 
 #include "base/check.h"
 #include "base/list_items.h"
-#include "net/socket_address.h"
+#include "net/endpoint.h"
 #include "replica/membership_rules.h"
 #include "server/config.h"
+#include "server/config_validation.h"
 
 namespace firn::server {
 
@@ -20,17 +21,11 @@ struct Listener {
   std::string_view risk;
 };
 
-bool IsLoopback(std::string_view address) {
-  const std::string_view host = address.substr(0, address.rfind(':'));
-  return host == "localhost" || host == "[::1]" ||
-         (host.starts_with("127.") && host.find_first_not_of("0123456789.") == host.npos);
-}
-
 // Returns the first address of the listener that other machines can reach without TLS, or "".
 std::string ExposedAddress(const Listener& listener) {
   for (const std::string& address : ListItems(listener.address)) {
-    if ((!listener.has_tls || address.starts_with("http://")) &&
-        !IsLoopback(StripHttpScheme(address))) {
+    const Endpoint endpoint = ParseEndpoint(address);
+    if ((!listener.has_tls || endpoint.is_plaintext()) && !IsLocal(endpoint.address)) {
       return address;
     }
   }
@@ -39,15 +34,18 @@ std::string ExposedAddress(const Listener& listener) {
 
 Result<void> CheckMetricsUrls(const Config& config, std::vector<std::string>& warnings) {
   for (const std::string& url : SplitAddresses(config.etcd_metrics_listen)) {
-    const std::string setting = "etcd-metrics-listen " + url;
-    const bool has_tls = url.starts_with("https:");
+    const std::string setting = config.NameOf("etcd-metrics-listen") + " " + url;
+    const Endpoint endpoint = ParseEndpoint(url);
     if (config.etcd_listen.empty()) {
-      return InvalidConfig(setting + " requires the etcd API: set etcd-listen");
+      return InvalidConfig(setting +
+                           SpellSettings(config, " requires the etcd API: set {etcd-listen}"));
     }
-    if (has_tls && !config.tls.is_on()) {
-      return InvalidConfig(setting + " requires TLS: set tls-certificate and tls-key, or use http");
+    if (endpoint.is_tls() && !config.tls.is_on()) {
+      return InvalidConfig(
+          setting +
+          SpellSettings(config, " requires TLS: set {tls-certificate} and {tls-key}, or use http"));
     }
-    if (!has_tls && !IsLoopback(url.substr(url.rfind('/') + 1))) {
+    if (!endpoint.is_tls() && !IsLocal(endpoint.address)) {
       warnings.push_back(setting + " exposes metrics to other machines without authentication");
     }
   }
@@ -77,10 +75,10 @@ Result<void> CheckExposure(const Config& config, std::vector<std::string>& warni
       continue;
     }
     const std::string exposed =
-        std::string(listener.setting) + " " + address + " can be reached from other machines ";
+        config.NameOf(listener.setting) + " " + address + " can be reached from other machines ";
     if (listener.requires_insecure && !config.insecure) {
-      return InvalidConfig(
-          exposed + "without TLS: configure certificates, or pass --insecure on a trusted network");
+      return InvalidConfig(exposed + "without TLS: configure certificates, or pass " +
+                           config.NameOf("insecure", "--") + " on a trusted network");
     }
     warnings.push_back(exposed + std::string(listener.risk));
   }

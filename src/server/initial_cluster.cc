@@ -18,8 +18,9 @@ Result<std::vector<Member>> ParseInitialCluster(const std::string& text) {
     const std::string url = equals == std::string::npos ? "" : entry.substr(equals + 1);
     const std::vector<std::string> address = AddressesOfUrls(url);
     if (address.empty() || name.find('\n') != std::string::npos) {
-      return Error{ErrorCode::kInvalidArgument, "--initial-cluster: write '" + Printable(entry) +
-                                                    "' as name=http(s)://host:port"};
+      return Error{ErrorCode::kInvalidArgument,
+                   "--initial-cluster: write '" + Printable(entry) +
+                       "' as name=http(s)://host:port or name=unix(s)://path"};
     }
     const auto is_taken = [&](const Member& other) {
       return other.name != name && IsAtAnyOf(other, url);

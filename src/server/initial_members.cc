@@ -101,7 +101,7 @@ PeerReply InitialMembers::WaitingReply(const std::string& defers_to) const {
 }
 
 Result<PeerReply> InitialMembers::Ask(const Entry& other, std::string& address) const {
-  address = other.member.peer_address;
+  address = PeerAddressesOf(other.member);
   Result<PeerReply> reply = AskPeer(*config_, address);
   if ((reply && reply->node == other.number) || other.other_address.empty()) {
     return reply;

@@ -28,7 +28,9 @@ struct LocalNode {
   const PeerTransport* peers = nullptr;
 
   // Whether the node reaches the others through their peer ports alone (peer_calls.h).
-  bool uses_peer_urls() const { return !config.initial_cluster.empty() && config.join.empty(); }
+  bool uses_peer_urls() const {
+    return !(config.initial_cluster.empty() && config.discovery_srv.empty()) && config.join.empty();
+  }
 };
 
 }  // namespace firn::server

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "env/posix_file_system.h"
+#include "net/endpoint.h"
 #include "net/log.h"
 #include "replica/membership_rules.h"
 #include "server/initial_cluster.h"
@@ -32,6 +33,12 @@ bool IsOnLoopback(const std::string& address) {
          address.starts_with("[::1]");
 }
 
+std::string PeerUrlOf(const std::string& address, bool has_tls) {
+  const auto path = UnixPathOf(address);
+  return std::string(path ? "unix" : "http") + (has_tls ? "s://" : "://") +
+         std::string(path.value_or(address));
+}
+
 bool LeadsToSelf(const LocalNode& node, const std::string& address) {
   const Identity& self = node.replica->identity();
   const Result<PeerReply> reply = AskPeer(node.config, address);
@@ -41,7 +48,7 @@ bool LeadsToSelf(const LocalNode& node, const std::string& address) {
 // `before` is empty at the first start after a takeover, a recovery or an upgrade.
 bool HasMoved(const LocalNode& node, const Member& registered, const std::string& advertised,
               const std::string& before) {
-  if (IsAtAnyOf(registered, "http://" + advertised)) {
+  if (IsAtAnyOf(registered, PeerUrlOf(advertised, false))) {
     return false;
   }
   if (IsOnLoopback(advertised) != IsOnLoopback(registered.peer_address)) {
@@ -52,7 +59,7 @@ bool HasMoved(const LocalNode& node, const Member& registered, const std::string
 }
 
 std::string UrlsAt(const Config& config, const std::string& advertised) {
-  const std::string url = (config.peer_port_has_tls() ? "https://" : "http://") + advertised;
+  const std::string url = PeerUrlOf(advertised, config.peer_port_has_tls());
   const std::vector<Member> listed = ListedMembers(config);
   const auto own = std::ranges::find(listed, config.name, &Member::name);
   return own != listed.end() && IsAtAnyOf(*own, url) ? own->peer_urls : url;

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/mutex.h"
+#include "replica/membership_rules.h"
 #include "server/cluster_client.h"
 #include "server/member/blocking_replica.h"
 #include "server/member/status_queries.h"
@@ -241,9 +242,26 @@ std::string Encode(const PeerReply& reply) {
   return out;
 }
 
-Result<PeerReply> AskPeer(const Config& config, const std::string& address,
+std::string PeerAddressesOf(const Member& member) {
+  std::string addresses = member.peer_address;
+  for (const std::string& address : AddressesOfUrls(member.peer_urls)) {
+    addresses += address == member.peer_address ? "" : "," + address;
+  }
+  return addresses;
+}
+
+Result<PeerReply> AskPeer(const Config& config, const std::string& addresses,
                           const PeerRequest& request) {
-  return AskAt(address, config.peer_port_has_tls() ? config.peer_tls : TlsFiles(), request);
+  std::string failures;
+  for (const std::string& address : SplitAddresses(addresses)) {
+    Result<PeerReply> reply =
+        AskAt(address, config.peer_port_has_tls() ? config.peer_tls : TlsFiles(), request);
+    if (reply) {
+      return reply;
+    }
+    failures += (failures.empty() ? "" : "; ") + reply.error().context;
+  }
+  return Error{ErrorCode::kIo, failures.empty() ? "the member has no peer address" : failures};
 }
 
 bool AnswerPeerCall(Replica& replica, const PeerTransport& peers,

@@ -39,8 +39,10 @@ struct PeerReply {
 };
 std::string Encode(const PeerReply& reply);
 
-// Tries once, and blocks for a few seconds at most.
-Result<PeerReply> AskPeer(const Config& config, const std::string& address,
+// The addresses of all of a member's peer URLs, separated by commas.
+std::string PeerAddressesOf(const Member& member);
+// Tries each of the comma-separated addresses once, and blocks for a few seconds at most for each.
+Result<PeerReply> AskPeer(const Config& config, const std::string& addresses,
                           const PeerRequest& request = {});
 
 // A member's handler for PeerEvents::call.

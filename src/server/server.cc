@@ -15,10 +15,12 @@
 #include "base/random.h"
 #include "env/posix_file_system.h"
 #include "env/usable_cpus.h"
+#include "net/bound_endpoints.h"
+#include "net/endpoint.h"
 #include "net/log.h"
-#include "net/port_reservation.h"
 #include "net/tls/tls_context.h"
 #include "replica/membership_rules.h"
+#include "replica/node_directory.h"
 #include "replica/peer/peer_transport.h"
 #include "server/access/access_guard.h"
 #include "server/addresses_file.h"
@@ -36,8 +38,10 @@
 #include "server/rpc_options.h"
 #include "server/service/call_counts.h"
 #include "server/service/client_port.h"
+#include "server/srv_discovery.h"
 #include "server/status/metrics_page.h"
 #include "server/status/node_pages.h"
+#include "server/takeover/etcd_directory.h"
 
 namespace firn::server {
 namespace {
@@ -79,17 +83,30 @@ NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& sc
 
 // Adds the name of the setting to change to a bind error.
 template <typename Listening>
-Result<Listening> ExplainBindError(const std::string& setting, Result<Listening> listening) {
-  if (listening || (listening.error().code != ErrorCode::kBusy &&
-                    listening.error().code != ErrorCode::kNotFound)) {
+Result<Listening> ExplainBindError(const Config& config, std::string_view setting,
+                                   Result<Listening> listening) {
+  if (listening) {
     return listening;
   }
-  const bool is_taken = listening.error().code == ErrorCode::kBusy;
-  return Error{ErrorCode::kInvalidArgument,
-               listening.error().context + ": " +
-                   (is_taken ? "stop the process that is using the port (see `ss -ltnp`), or "
-                             : "this machine has no such address; ") +
-                   "set --" + setting + " to another address"};
+  const Error& error = listening.error();
+  const std::string advice = "set " + config.NameOf(setting, "--") + " to another address";
+  if (error.code == ErrorCode::kBusy) {
+    return InvalidConfig(
+        error.context + ": stop the process that is using the port (see `ss -ltnp`), or " + advice);
+  }
+  if (error.code == ErrorCode::kNotFound) {
+    return InvalidConfig(error.context + ": this machine has no such address; " + advice);
+  }
+  return Error{error.code, config.NameOf(setting, "--") + ": " + error.context};
+}
+
+Result<std::optional<JwtCodec>> JwtCodecOf(const Config& config) {
+  constexpr std::string_view kSetting = "etcd-auth-token";
+  Result<std::optional<JwtCodec>> codec = JwtCodec::FromSetting(config.etcd_auth_token);
+  if (codec || !codec.error().context.starts_with(kSetting)) {
+    return codec;
+  }
+  return InvalidConfig(config.NameOf(kSetting) + codec.error().context.substr(kSetting.size()));
 }
 
 // Gives each address of the list the port of `bound` in place of 0, and `scheme` if it has none.
@@ -99,7 +116,8 @@ std::string CompleteAddresses(const std::string& list, const std::string& bound,
   for (const std::string& address : ListItems(list)) {
     completed += completed.empty() ? "" : ",";
     completed +=
-        (StripHttpScheme(address) == address ? scheme : "") + WithFormerPort(address, bound);
+        (ParseEndpoint(address).security == Endpoint::Security::kUnspecified ? scheme : "") +
+        WithFormerPort(address, bound);
   }
   return completed;
 }
@@ -130,6 +148,19 @@ Result<std::unique_ptr<ClientListener>> BindNativePort(const Config& config,
   auto listener = ClientListener::Bind(WithFormerPort(config.listen, former));
   return listener || !config.acts_as_etcd ? std::move(listener)
                                           : ClientListener::Bind(config.listen);
+}
+
+Result<std::unique_ptr<ClientListener>> BindEtcdPort(const Config& config,
+                                                     const std::string& former) {
+  auto listener =
+      ClientListener::Bind(CompleteAddresses(config.etcd_listen, former), config.etcd_http_listen);
+  const auto has_failed = [&listener](const std::string& url) {
+    return !listener && listener.error().context.find(" " + ParseEndpoint(url).address + ":") !=
+                            std::string::npos;
+  };
+  const bool is_for_http = std::ranges::any_of(ListItems(config.etcd_http_listen), has_failed);
+  return ExplainBindError(config, is_for_http ? "etcd-http-listen" : "etcd-listen",
+                          std::move(listener));
 }
 
 }  // namespace
@@ -204,50 +235,38 @@ Result<void> Server::Open() {
   // Check before founding a cluster, which would persist after the mistake is corrected.
   FIRN_TRY(CheckTlsFiles(config_.tls));
   FIRN_TRY(CheckTlsFiles(config_.peer_tls));
-  FIRN_TRY_ASSIGN(const std::optional<JwtCodec> jwt,
-                  JwtCodec::FromSetting(config_.etcd_auth_token));
+  FIRN_TRY_ASSIGN(const std::optional<JwtCodec> jwt, JwtCodecOf(config_));
   FIRN_TRY_ASSIGN(const ServerAddresses former, FormerAddresses(config_.data));
   FIRN_TRY_ASSIGN(auto listener,
-                  ExplainBindError("listen", BindNativePort(config_, former.client)));
+                  ExplainBindError(config_, "listen", BindNativePort(config_, former.client)));
   addresses_.client = listener->address();
   const PortDescriptors native_descriptors = descriptors_.ForPort();
   listener->SetDescriptors(native_descriptors);
   std::unique_ptr<ClientListener> etcd_listener;
   if (!config_.etcd_listen.empty()) {
-    FIRN_TRY_ASSIGN(
-        etcd_listener,
-        ExplainBindError("etcd-listen",
-                         ClientListener::Bind(CompleteAddresses(config_.etcd_listen, former.etcd),
-                                              config_.etcd_http_listen)));
+    FIRN_TRY_ASSIGN(etcd_listener, BindEtcdPort(config_, former.etcd));
     addresses_.etcd = etcd_listener->address();
   }
   FIRN_TRY_ASSIGN(metrics_ports_,
-                  ExplainBindError("etcd-metrics-listen",
+                  ExplainBindError(config_, "etcd-metrics-listen",
                                    MetricsPorts::Bind(SplitAddresses(config_.etcd_metrics_listen),
                                                       descriptors_)));
   FIRN_TRY(StartPages(WithFormerPort(config_.http_listen, former.http)));
   const NodeSetup setup = NodeSetupOf(config_, scheduler_);
   {
-    FIRN_TRY_ASSIGN(const PortReservation peer_port,
-                    ExplainBindError("peer-listen", PortReservation::Take(WithFormerPort(
-                                                        config_.peer_listen, former.peer))));
+    const std::string peer_listen = CompleteAddresses(config_.peer_listen, former.peer);
+    FIRN_TRY_ASSIGN(const BoundEndpoints reserved,
+                    ExplainBindError(config_, "peer-listen", BoundEndpoints::Bind(peer_listen)));
     advertised_ = {.client = AdvertisedOr(config_.advertise, addresses_.client),
-                   .peer = AdvertisedOr(config_.peer_advertise, peer_port.address())};
-    // Status pages are served meanwhile, and so are RPCs if the node has to wait.
-    const LocalNode local{config_, *scheduler_, events_.is_stopping};
-    FIRN_TRY_ASSIGN(bootstrap_,
-                    Bootstrap({.local = local,
-                               .node = setup,
-                               .advertised = advertised_,
-                               .peer_config = PeerConfigFor(peer_port.address()),
-                               .listener = listener,
-                               .on_wait = [this](const auto& why) { SetStartupStatus(why); }}));
+                   .peer = AdvertisedOr(config_.peer_advertise, reserved.address)};
+    FIRN_TRY(BootstrapNode(setup, reserved.list, listener));
     if (!listener) {
       FIRN_TRY_ASSIGN(listener, ClientListener::Bind(addresses_.client));
       listener->SetDescriptors(native_descriptors);
     }
-    FIRN_TRY(RecheckClaim(local, PeerConfigFor(peer_port.address()), availability_));
-    FIRN_TRY(StartReplica(setup, peer_port.address()));
+    FIRN_TRY(RecheckClaim({config_, *scheduler_, events_.is_stopping}, PeerConfigFor(reserved.list),
+                          availability_));
+    FIRN_TRY(StartReplica(setup, reserved.list));
   }
   PrepareServices(jwt);
   FIRN_TRY(StartFirn(std::move(listener)));
@@ -265,6 +284,34 @@ Result<void> Server::Open() {
   }
   reconciler_ = std::make_unique<MembershipReconciler>(AsMember(), *node_.transport, advertised_,
                                                        [this] { OnRemoved(); });
+  return {};
+}
+
+// Status pages are served meanwhile, and so are RPCs if the node has to wait. Only a new member
+// needs the name server.
+Result<void> Server::BootstrapNode(const NodeSetup& setup, const std::string& peer_address,
+                                   std::unique_ptr<ClientListener>& listener) {
+  Config config = config_;
+  if (const EtcdDirectory* etcd = config.etcd_directory.get()) {
+    if (const auto self = etcd->members.find(etcd->self);
+        config.keeps_peer_address && self != etcd->members.end()) {
+      advertised_.peer = self->second.peer_address;
+    }
+  } else if (!config.discovery_srv.empty()) {
+    if (const auto known = IdentifyNode(setup);
+        !known && known.error().code == ErrorCode::kNotFound) {
+      FIRN_TRY_ASSIGN(config, DiscoverInitialCluster(config_, advertised_.peer));
+    }
+  }
+  const LocalNode local{config, *scheduler_, events_.is_stopping};
+  FIRN_TRY_ASSIGN(bootstrap_,
+                  Bootstrap({.local = local,
+                             .node = setup,
+                             .advertised = advertised_,
+                             .peer_config = PeerConfigFor(peer_address),
+                             .listener = listener,
+                             .on_wait = [this](const auto& why) { SetStartupStatus(why); }}));
+  keeps_peer_address_ = config_.keeps_peer_address && start_kind() == StartKind::kRestarted;
   return {};
 }
 
@@ -296,6 +343,7 @@ PeerTransportConfig Server::PeerConfigFor(const std::string& peer_address) const
   peer_config.identity = bootstrap_.identity;
   peer_config.listen = peer_address;
   peer_config.advertise = advertised_.peer;
+  peer_config.advertises_membership = keeps_peer_address_;
   peer_config.tls = config_.peer_tls;
   peer_config.listens_in_plaintext = config_.peer_listen_plaintext;
   // Each open connection may cause an outgoing one.
@@ -323,6 +371,11 @@ Result<void> Server::StartReplica(const NodeSetup& setup, const std::string& pee
   FIRN_TRY_ASSIGN(node_.replica, Replica::Start(std::move(replica)));
   if (!node_.replica->notice().empty()) {
     Log(LogLevel::kWarning, "log recovery", {{"what", node_.replica->notice()}});
+  }
+  const ReplicaStatus status = node_.replica->Status();
+  if (const MemberStatus* self = FindMember(status, identity().node);
+      keeps_peer_address_ && self != nullptr && !self->member.peer_address.empty()) {
+    advertised_.peer = self->member.peer_address;
   }
   node_.transport->Start(
       {.receive = [this](
@@ -487,7 +540,8 @@ Result<void> Server::StartPages(const std::string& listen) {
   if (listen.empty()) {
     return {};
   }
-  FIRN_TRY_ASSIGN(auto listener, ExplainBindError("http-listen", ClientListener::Bind(listen)));
+  FIRN_TRY_ASSIGN(auto listener,
+                  ExplainBindError(config_, "http-listen", ClientListener::Bind(listen)));
   listener->SetDescriptors(descriptors_.ForPortWithSpares());
   FIRN_TRY_ASSIGN(http_,
                   NodePages::Start(std::move(listener), clock_, [this] { return Report(); }));

@@ -85,6 +85,8 @@ class Server {
   Server(const Config& config, Events events);
 
   Result<void> Open();
+  Result<void> BootstrapNode(const NodeSetup& setup, const std::string& peer_address,
+                             std::unique_ptr<ClientListener>& listener);
   PeerTransportConfig PeerConfigFor(const std::string& peer_address) const;
   Result<void> StartReplica(const NodeSetup& setup, const std::string& peer_address);
   void PrepareServices(const std::optional<JwtCodec>& jwt);
@@ -117,6 +119,7 @@ class Server {
   BootstrapResult bootstrap_;
   ServerAddresses addresses_;
   AdvertisedAddresses advertised_;
+  bool keeps_peer_address_ = false;  // See Config.
   mutable Mutex startup_mutex_;
   // What startup is waiting for; empty once the node is serving.
   std::string startup_status_ FIRN_GUARDED_BY(startup_mutex_) = "the node is starting";

@@ -7,6 +7,8 @@
 #include <limits>
 
 #include "base/duration.h"
+#include "net/endpoint.h"
+#include "net/socket_address.h"
 
 namespace firn::server {
 
@@ -81,6 +83,39 @@ Result<void> CheckAddress(std::string_view text) {
     return InvalidInput(text, kWanted);
   }
   return {};
+}
+
+Result<void> CheckEndpoint(std::string_view text) {
+  const std::string address = ParseEndpoint(text).address;
+  if (const auto path = UnixPathOf(address)) {
+    const Result<SocketAddress> named = UnixAddressOf(*path);
+    return named ? Result<void>() : named.error();
+  }
+  return CheckAddress(address);
+}
+
+Result<void> CheckUrl(std::string_view text) {
+  const Endpoint endpoint = ParseEndpoint(text);
+  if (UnixPathOf(endpoint.address)) {
+    return CheckEndpoint(text);
+  }
+  if (endpoint.security == Endpoint::Security::kUnspecified || !CheckAddress(endpoint.address)) {
+    return InvalidInput(text,
+                        "a URL: use http://host:port or https://host:port, or unix(s)://path");
+  }
+  return {};
+}
+
+std::string SpellNames(std::string message,
+                       const std::function<std::string(const std::string&)>& spell) {
+  for (std::size_t at = 0; (at = message.find('{', at)) != std::string::npos; ++at) {
+    const std::size_t end =
+        message.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-", at + 1);
+    if (end != std::string::npos && end > at + 1 && message[end] == '}') {
+      message.replace(at, end + 1 - at, spell(message.substr(at + 1, end - at - 1)));
+    }
+  }
+  return message;
 }
 
 }  // namespace firn::server

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -28,5 +29,13 @@ Result<std::uint64_t> ParseCount(std::string_view text, std::uint64_t max);
 
 // "host:port", with port 0 to 65535 and an IPv6 host in brackets.
 Result<void> CheckAddress(std::string_view text);
+// An address, a URL with one, or the URL of a Unix socket.
+Result<void> CheckEndpoint(std::string_view text);
+// The same, but it must be a URL.
+Result<void> CheckUrl(std::string_view text);
+
+// Replaces each "{name}" in a message with the way that the user writes it.
+std::string SpellNames(std::string message,
+                       const std::function<std::string(const std::string&)>& spell);
 
 }  // namespace firn::server

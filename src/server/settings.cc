@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/duration.h"
 #include "base/list_items.h"
-#include "net/socket_address.h"
+#include "net/endpoint.h"
 #include "replica/membership_rules.h"
 #include "replica/requests.h"
 #include "server/config.h"
@@ -41,6 +41,14 @@ Result<std::string> ParseOptionalAddress(std::string_view text) {
   return std::string(text);
 }
 
+Result<std::string> ParsePeerAddress(std::string_view text) {
+  if (!UnixPathOf(text)) {
+    return ParseOptionalAddress(text);
+  }
+  FIRN_TRY(CheckEndpoint(text));
+  return std::string(text);
+}
+
 Result<std::string> ParseAddressList(std::string_view text) {
   for (const std::string& address : SplitAddresses(std::string(text))) {
     FIRN_TRY(CheckAddress(address));
@@ -50,17 +58,14 @@ Result<std::string> ParseAddressList(std::string_view text) {
 
 Result<std::string> ParseEndpoints(std::string_view text) {
   for (const std::string& address : ListItems(text)) {
-    FIRN_TRY(CheckAddress(StripHttpScheme(address)));
+    FIRN_TRY(CheckEndpoint(address));
   }
   return std::string(text);
 }
 
 Result<std::string> ParseMetricsUrls(std::string_view text) {
   for (const std::string& url : SplitAddresses(std::string(text))) {
-    const std::string scheme = url.substr(0, url.rfind('/') + 1);
-    if ((scheme != "http://" && scheme != "https://") || !CheckAddress(url.substr(scheme.size()))) {
-      return InvalidInput(url, "a URL: use http://host:port or https://host:port");
-    }
+    FIRN_TRY(CheckUrl(url));
   }
   return std::string(text);
 }
@@ -97,6 +102,8 @@ constexpr ValueType<std::string> kMemberName{"NAME", ParseText, FormatText};
 constexpr ValueType<std::string> kMemberList{"NAME=URL,…", ParseText, FormatText};
 constexpr ValueType<std::string> kSecret{"SECRET", ParseText, FormatText, true};
 constexpr ValueType<std::string> kAddress{"HOST:PORT", ParseOptionalAddress, FormatText};
+constexpr ValueType<std::string> kPeerAddress{"HOST:PORT", ParsePeerAddress, FormatText};
+constexpr ValueType<std::string> kDomain{"DOMAIN", ParseText, FormatText};
 constexpr ValueType<std::string> kAddressList{"HOST:PORT,…", ParseAddressList, FormatText};
 constexpr ValueType<std::string> kEndpoints{"HOST:PORT,…", ParseEndpoints, FormatText};
 constexpr ValueType<std::string> kNameList{"NAME,…", ParseText, FormatText};
@@ -167,11 +174,12 @@ std::span<const Setting> Settings() {
   static const std::vector<Setting> all = {
       Define("data", kDirectory, "Data directory; created if missing", &Config::data),
       Define("listen", kAddress, "Address for clients; port 0 picks a free port", &Config::listen),
-      Define("peer-listen", kAddress, "Address for other members", &Config::peer_listen),
+      Define("peer-listen", kEndpoints, "Addresses for other members", &Config::peer_listen),
       Define("http-listen", kAddress, "Address for metrics and status pages; empty disables them",
              &Config::http_listen),
       Define("etcd-listen", kEndpoints,
-             "Addresses for the etcd API, without TLS if prefixed with http://; empty disables it",
+             "Addresses for the etcd API, without TLS if prefixed with http:// or unix://; empty "
+             "disables it",
              &Config::etcd_listen),
       Define("etcd-http-listen", kEndpoints,
              "Separate addresses for the etcd API's JSON, health checks and metrics",
@@ -182,7 +190,7 @@ std::span<const Setting> Settings() {
              &Config::etcd_metrics_listen),
       Define("advertise", kAddress, "Client address to advertise; defaults to --listen",
              &Config::advertise),
-      Define("peer-advertise", kAddress, "Peer address to advertise; defaults to --peer-listen",
+      Define("peer-advertise", kPeerAddress, "Peer address to advertise; defaults to --peer-listen",
              &Config::peer_advertise),
       Define("etcd-advertise", kEndpoints,
              "etcd API addresses to advertise; defaults to --etcd-listen", &Config::etcd_advertise),
@@ -221,6 +229,11 @@ std::span<const Setting> Settings() {
              &Config::initial_cluster_state),
       Define("initial-cluster-token", kMemberName,
              "Only members with the same token form a cluster", &Config::initial_cluster_token),
+      Define("discovery-srv", kDomain,
+             "Domain whose DNS SRV records list all members, instead of --initial-cluster",
+             &Config::discovery_srv),
+      Define("discovery-srv-name", kMemberName,
+             "Suffix of the service that --discovery-srv looks up", &Config::discovery_srv_name),
       Define("ready-file", kFile, "Write the bound addresses to this JSON file once serving",
              &Config::ready_file),
       Define("log-level", Choice<kLogLevels>("LEVEL"),
@@ -278,7 +291,9 @@ std::span<const Setting> Settings() {
              &Config::peer_listen_plaintext),
       Define("reflection", kSwitch, "Enable gRPC server reflection", &Config::reflection),
 
-      Define("memory", kBytes, "Memory budget for memtables, the block cache and filters",
+      Define("memory", kBytes,
+             "Memory budget for memtables, the block cache and filters; the default shrinks to a "
+             "quarter of a container's limit",
              &Config::engine, &Options::memory_budget_bytes),
       Define("memtable", kBytes, "Memtable size that triggers a flush", &Config::engine,
              &Options::memtable_bytes),
@@ -313,8 +328,9 @@ std::span<const Setting> Settings() {
              &Limits::batch_bytes_max),
       Define("batch-operations-max", kCount, "Maximum operations per batch", &Config::limits,
              &Limits::batch_operations_max),
-      Define("etcd-request-max", kBytes, "Maximum etcd request size", &Config::limits,
-             &Limits::etcd_request_bytes_max),
+      Define("etcd-request-max", kBytes,
+             "Maximum etcd request size; lowered to fit a quarter of --memory, and to 64MiB",
+             &Config::limits, &Limits::etcd_request_bytes_max),
       Define("etcd-operations-max", kCount, "Maximum operations per etcd transaction",
              &Config::limits, &Limits::etcd_operations_max),
       Define("page-max", kBytes, "Maximum scan page size", &Config::limits,

@@ -8,9 +8,10 @@ function(firn_etcd_tests label)
   endforeach()
 endfunction()
 
-firn_etcd_tests(quick api twin gateway guarantees flags monitoring)
+firn_etcd_tests(quick api twin gateway guarantees flags monitoring addresses limits)
 firn_etcd_tests(slow endings)
-firn_etcd_tests(extended members disk_space snapshot settings alerts runbooks takeover interrupted)
+firn_etcd_tests(extended members disk_space snapshot settings alerts runbooks takeover interrupted
+  discovery distributions)
 firn_etcd_tests(outside release kubeadm suites clients kubernetes patroni
   kubernetes_pages kubernetes_storage)
 set_tests_properties(etcd.kubeadm etcd.kubernetes_pages PROPERTIES RESOURCE_LOCK kubernetes_download)

@@ -149,13 +149,31 @@ def test_a_configuration_file_may_be_yaml_as_helm_and_ansible_print_it(tmp_path:
     "--client-cert-auth": "needs an https URL",
     "--peer-cert-allowed-cn a": "need peer TLS",
     "--host-whitelist a": "is not supported",
-    "--listen-client-urls unix://a:0": "Unix sockets",
+    "--listen-client-urls a:0": "--listen-client-urls: 'a:0' is not a URL",
+    "--listen-client-urls http://0.0.0.0:1": "set --advertise-client-urls",
+    "--discovery-srv a --initial-cluster a=http://a:1": "--discovery-srv and --initial-cluster both",
+    "--firn-batch-max 1GiB": "--firn-batch-max must be at most",
     "--heartbeat-interval 0": "positive",
     "--auto-compaction-retention 1d": "retention in hours",
 }.items())
 def test_a_refusal_gives_its_reason(flags: str, message: str) -> None:
     done = dry_run(flags, ETCD_NAME="a")
     assert done.returncode == 2 and message in done.stderr
+
+
+def test_a_refusal_names_the_flag_variable_or_key_that_the_user_wrote(tmp_path: Path) -> None:
+    file = tmp_path / "etcd.yaml"
+    for text, flags, variables, message in (
+            ("", "--client-crl-file c", {}, "--client-crl-file needs --trusted-ca-file"),
+            ("", "--experimental-watch-progress-notify-interval x", {}, "--experimental-watch"),
+            ("", "", {"ETCD_LOG_LEVEL": "loud"}, ": ETCD_LOG_LEVEL: 'loud' is not one of"),
+            ("", "", {"ETCD_FIRN_MEMORY": "1MiB"}, ": ETCD_FIRN_MEMORY 1MiB: must be"),
+            ("initial-cluster-state: old", "", {}, ": initial-cluster-state: 'old' is not one of"),
+            ("listen-client-urls: https://[::1]:1\nclient-transport-security: {cert-file: c}", "", {},
+             "client-transport-security.cert-file and client-transport-security.key-file must")):
+        file.write_text(text)
+        done = dry_run(f"--config-file {file}" if text else flags, **variables)
+        assert done.returncode == 2 and message in done.stderr
 
 
 def test_the_flags_of_kubeadm_protect_every_data_port(pki: Path) -> None:

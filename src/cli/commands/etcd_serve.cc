@@ -37,7 +37,7 @@ int ServeAsEtcd(const std::vector<std::string>& arguments) {
   for (const auto& [name, why] : invocation->ignored) {
     server::Log(server::LogLevel::kWarning, "ignoring", {{"what", name}, {"why", why}});
   }
-  const server::ConfigSources sources{.flags = invocation->settings};
+  const server::ConfigSources& sources = invocation->sources;
   Result<server::LoadedConfig> loaded = server::LoadConfig(sources);
   if (!loaded) {
     return FailUsage("etcd serve", loaded.error());
@@ -46,6 +46,7 @@ int ServeAsEtcd(const std::vector<std::string>& arguments) {
     return ShowConfig(sources);
   }
   loaded->config.acts_as_etcd = true;
+  loaded->config.keeps_peer_address = invocation->keeps_peer_address;
   server::SetLogLevel(loaded->config.log_level);
   const auto lock = PrepareEtcdDataDirectory(invocation->data, loaded->config);
   if (!lock) {

@@ -5,6 +5,7 @@
 #include "cli/commands/serve.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <nlohmann/json.hpp>
 
@@ -25,6 +26,7 @@
 #include "cli/setting_flags.h"
 #include "env/posix_file_system.h"
 #include "env/scheduler.h"
+#include "net/bound_socket.h"
 #include "net/log.h"
 #include "server/bootstrap.h"
 #include "server/config.h"
@@ -117,7 +119,7 @@ void PrintBanner(const server::Server& node, const server::Config& config) {
   if (!addresses.etcd.empty()) {
     std::printf("  etcd     %s%s\n", addresses.etcd.c_str(), config.tls.is_on() ? "  (TLS)" : "");
   }
-  if (!config.initial_cluster.empty()) {  // Managed with etcdctl.
+  if (!(config.initial_cluster + config.discovery_srv).empty()) {  // Managed with etcdctl.
     std::fflush(stdout);
     return;
   }
@@ -240,7 +242,9 @@ Result<int> Serve(const server::LoadedConfig& loaded, const server::ConfigSource
     Log(LogLevel::kWarning, "settings", {{"what", warning}});
   }
   constexpr mode_t kReadable = 0644;
-  const mode_t ready_file_mode = kReadable & ~KeepNewFilesPrivate();
+  const mode_t umask = KeepNewFilesPrivate();
+  const mode_t ready_file_mode = kReadable & ~umask;
+  server::SetSocketFileMode(ACCESSPERMS & ~umask);
   RestrictDataDirectory(config.data);
   FIRN_TRY_ASSIGN(server::StopSignals signals,
                   server::StopSignals::Install(server::StopSignals::Hangup::kReloads));

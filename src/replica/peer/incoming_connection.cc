@@ -3,31 +3,37 @@
 
 #include <asio/post.hpp>
 
+#include <cstring>
 #include <utility>
 
 #include "net/network_address.h"
+#include "net/socket_address.h"
 #include "replica/peer/peer_acceptor.h"
 
 namespace firn {
 
 namespace {
 
-using asio::ip::tcp;
-
 constexpr std::size_t kReadBytes = std::size_t{64} << 10;
 
-std::string RemoteAddress(const tcp::socket& socket) {
+std::string RemoteAddress(PeerSocket& socket) {
   asio::error_code error;
-  const tcp::endpoint endpoint = socket.remote_endpoint(error);
-  return error ? std::string("an unknown address")
-               : Format({.host = endpoint.address().to_string(), .port = endpoint.port()});
+  const PeerEndpoint endpoint = socket.remote_endpoint(error);
+  if (error) {
+    return "an unknown address";
+  }
+  server::SocketAddress address;
+  std::memcpy(&address.storage, endpoint.data(), endpoint.size());
+  return address.family() == AF_UNIX
+             ? "a Unix socket"
+             : Format({server::AddressOfPeer(socket.native_handle()), address.port()});
 }
 
 }  // namespace
 
-IncomingConnection::IncomingConnection(TransportCore& core, tcp::socket socket,
+IncomingConnection::IncomingConnection(TransportCore& core, PeerSocket socket, bool has_tls,
                                        PeerAcceptor& acceptor)
-    : PeerStream(core, std::move(socket), core.listens_with_tls()),
+    : PeerStream(core, std::move(socket), has_tls),
       acceptor_(acceptor),
       from_(RemoteAddress(socket_)),
       decoder_(core.config.frame_bytes_max) {}

@@ -5,8 +5,6 @@
 // deadline. A call counts as a handshake until it is answered. Runs on the transport's thread.
 #pragma once
 
-#include <asio/ip/tcp.hpp>
-
 #include <string>
 
 #include "replica/peer/frame.h"
@@ -20,7 +18,7 @@ class PeerAcceptor;
 
 class IncomingConnection final : public PeerStream {
  public:
-  IncomingConnection(TransportCore& core, asio::ip::tcp::socket socket, PeerAcceptor& acceptor);
+  IncomingConnection(TransportCore& core, PeerSocket socket, bool has_tls, PeerAcceptor& acceptor);
 
   void Start();
   // Closes an open connection.

@@ -16,8 +16,6 @@ namespace firn {
 
 namespace {
 
-using asio::ip::tcp;
-
 // Frames are dequeued in batches of this size, so that those of a higher class never wait long.
 constexpr std::size_t kTakeBytes = std::size_t{256} << 10;
 constexpr std::size_t kBuffersMax = 64;  // Asio's limit per write.
@@ -26,7 +24,7 @@ constexpr std::size_t kBuffersMax = 64;  // Asio's limit per write.
 
 OutgoingConnection::OutgoingConnection(TransportCore& core, const PeerToDial& peer,
                                        PeerChannel channel, PeerLink& link)
-    : PeerStream(core, tcp::socket(core.io), peer.has_tls),
+    : PeerStream(core, PeerSocket(core.io), peer.has_tls),
       peer_(peer.id),
       address_(peer.address),
       hello_{.cluster = core.config.identity.cluster,
@@ -40,7 +38,7 @@ OutgoingConnection::OutgoingConnection(TransportCore& core, const PeerToDial& pe
              .listens_in_plaintext = peer.has_tls && !core.listens_with_tls()},
       link_(&link) {}
 
-void OutgoingConnection::Dial(const std::optional<tcp::endpoint>& endpoint) {
+void OutgoingConnection::Dial(const std::optional<PeerEndpoint>& endpoint) {
   core_.stats.Update([](PeerTransportStatistics& all) { ++all.dials; });
   SetTimer(core_.config.handshake_timeout, [this] {
     if (!is_open_) {
@@ -52,9 +50,9 @@ void OutgoingConnection::Dial(const std::optional<tcp::endpoint>& endpoint) {
   endpoint ? Connect(*endpoint, connected) : Connect(address_, connected);
 }
 
-std::optional<tcp::endpoint> OutgoingConnection::endpoint() const {
+std::optional<PeerEndpoint> OutgoingConnection::endpoint() const {
   asio::error_code error;
-  const tcp::endpoint remote = socket_.remote_endpoint(error);
+  const PeerEndpoint remote = socket_.remote_endpoint(error);
   return error ? std::nullopt : std::optional(remote);
 }
 

@@ -18,10 +18,11 @@ namespace firn {
 
 struct PeerToDial {
   NodeId id;
-  std::string directory;   // Empty when not known.
-  std::string address;     // "host:port"
-  bool is_member = false;  // False for a non-member that has dialled this node.
-  bool has_tls = false;    // PeerLink chooses it for each attempt.
+  std::string directory;                       // Empty when not known.
+  std::string address;                         // "host:port" or "unix://PATH"
+  std::vector<std::string> other_addresses{};  // Of its further peer URLs.
+  bool is_member = false;                      // False for a non-member that has dialled this node.
+  bool has_tls = false;                        // PeerLink chooses it for each attempt.
 
   friend bool operator==(const PeerToDial&, const PeerToDial&) = default;
 };
@@ -43,13 +44,13 @@ class OutgoingConnection final : public PeerStream {
                      PeerLink& link);
 
   // Connects to `endpoint` if there is one, and otherwise resolves the peer's address.
-  void Dial(const std::optional<asio::ip::tcp::endpoint>& endpoint);
+  void Dial(const std::optional<PeerEndpoint>& endpoint);
   // Starts sending the peer's queued frames, if the connection is open and idle.
   void Pump();
   void Close();
 
   // Where it is connected. Nothing if it is not.
-  std::optional<asio::ip::tcp::endpoint> endpoint() const;
+  std::optional<PeerEndpoint> endpoint() const;
 
  private:
   void SendHello();

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/peer/peer_acceptor.h"
 
-#include <fcntl.h>
 #include <asio/post.hpp>
 
 #include <bit>
@@ -9,12 +8,10 @@
 #include <vector>
 
 #include "base/check.h"
-#include "net/network_address.h"
+#include "net/bound_endpoints.h"
 
 namespace firn {
 namespace {
-
-using asio::ip::tcp;
 
 std::shared_ptr<server::ConnectionLimiter> LimiterFor(std::size_t total) {
   return std::make_shared<server::ConnectionLimiter>(
@@ -32,83 +29,74 @@ std::function<void()> EvictionOf(std::shared_ptr<IncomingConnection> connection)
 PeerAcceptor::PeerAcceptor(TransportCore& core, std::function<void(NodeId)> on_change)
     : core_(core),
       on_change_(std::move(on_change)),
-      acceptor_(core.io),
-      timer_(core.io),
       handshake_limiter_(LimiterFor(core.config.handshakes_max)),
       open_limiter_(LimiterFor(core.config.connections_max)) {}
 
-// Binds to the first available address. A name may also resolve to others, such as ::1 without
-// IPv6.
 Result<void> PeerAcceptor::Listen() {
-  FIRN_TRY_ASSIGN(const NetworkAddress address, ParseNetworkAddress(core_.config.listen));
-  asio::error_code error;
-  tcp::resolver resolver(core_.io.get_executor());
-  const auto found =
-      resolver.resolve(address.host, std::to_string(address.port), tcp::resolver::passive, error);
-  if (error || found.empty()) {
-    return Error{ErrorCode::kInvalidArgument,
-                 "address " + core_.config.listen + " for peers: " + error.message()};
+  const auto failure = [](const Error& error) {
+    return Error{error.code == ErrorCode::kInvalidArgument ? error.code : ErrorCode::kIo,
+                 error.context + ": choose another address for peers"};
+  };
+  Result<server::BoundEndpoints> bound = server::BoundEndpoints::Bind(core_.config.listen);
+  if (const Result<void> listening = bound ? bound->Listen() : bound.error(); !listening) {
+    return failure(listening.error());
   }
-  for (const auto& entry : found) {
-    error = ListenOn(entry.endpoint());
-    if (error != asio::error::address_family_not_supported &&
-        error != std::errc::address_not_available) {
-      break;
-    }
+  address_ = bound->address;
+  for (server::BoundEndpoints::Socket& socket : bound->sockets) {
+    const bool has_tls =
+        socket.has_tls_scheme || (!socket.has_plaintext_scheme && core_.listens_with_tls());
+    Listener& listener = listeners_.emplace_back(Listener{std::move(socket.bound), has_tls,
+                                                          decltype(Listener::acceptor)(core_.io),
+                                                          asio::steady_timer(core_.io)});
+    listener.acceptor.assign({listener.socket->address().family(), 0},
+                             listener.socket->descriptor());
   }
-  if (error) {
-    return Error{ErrorCode::kIo, "listen for peers on " + core_.config.listen + ": " +
-                                     error.message() + ": choose another address"};
-  }
-  static_cast<void>(::fcntl(acceptor_.native_handle(), F_SETFD, FD_CLOEXEC));
-  const tcp::endpoint bound = acceptor_.local_endpoint(error);
-  address_ = Format({.host = bound.address().to_string(), .port = bound.port()});
   return {};
 }
 
-asio::error_code PeerAcceptor::ListenOn(const tcp::endpoint& wanted) {
-  asio::error_code error;
-  acceptor_.close(error);
-  acceptor_.open(wanted.protocol(), error);
-  if (!error) {
-    acceptor_.set_option(tcp::acceptor::reuse_address(true), error);
+void PeerAcceptor::Accept() {
+  for (Listener& listener : listeners_) {
+    AcceptOn(listener);
   }
-  if (!error) {
-    acceptor_.bind(wanted, error);
-  }
-  if (!error) {
-    acceptor_.listen(tcp::acceptor::max_listen_connections, error);
-  }
-  return error;
 }
 
-void PeerAcceptor::Accept() {
-  acceptor_.async_accept([this](const asio::error_code& error, tcp::socket socket) {
-    if (is_closed_) {
-      return;
-    }
-    if (error) {
-      core_.stats.Update([](PeerTransportStatistics& all) { ++all.accept_failures; });
-      PauseAccepting();
-      return;
-    }
-    StartHandshake(std::move(socket));
-    Accept();
-  });
+void PeerAcceptor::AcceptOn(Listener& listener) {
+  listener.acceptor.async_accept(
+      [this, &listener](const asio::error_code& error, PeerSocket socket) {
+        if (is_closed_) {
+          return;
+        }
+        if (error) {
+          core_.stats.Update([](PeerTransportStatistics& all) { ++all.accept_failures; });
+          PauseAccepting(listener);
+          return;
+        }
+        StartHandshake(std::move(socket), listener.has_tls);
+        AcceptOn(listener);
+      });
 }
 
 // Most failures, especially running out of file descriptors, would recur immediately.
-void PeerAcceptor::PauseAccepting() {
-  timer_.expires_after(core_.config.accept_pause);
-  timer_.async_wait([this](const asio::error_code&) {
+void PeerAcceptor::PauseAccepting(Listener& listener) {
+  listener.timer.expires_after(core_.config.accept_pause);
+  listener.timer.async_wait([this, &listener](const asio::error_code&) {
     if (!is_closed_) {
-      Accept();
+      AcceptOn(listener);
     }
   });
 }
 
-void PeerAcceptor::StartHandshake(tcp::socket socket) {
-  const auto connection = std::make_shared<IncomingConnection>(core_, std::move(socket), *this);
+void PeerAcceptor::CloseListeners() {
+  for (Listener& listener : listeners_) {
+    asio::error_code ignored;
+    listener.acceptor.release(ignored);
+    listener.socket.reset();
+  }
+}
+
+void PeerAcceptor::StartHandshake(PeerSocket socket, bool has_tls) {
+  const auto connection =
+      std::make_shared<IncomingConnection>(core_, std::move(socket), has_tls, *this);
   const auto evict = [connection] {
     connection->Refuse(HandshakeError::kTooMany, "too many pending handshakes");
   };
@@ -262,9 +250,7 @@ void PeerAcceptor::OnMembersChanged() {
 
 void PeerAcceptor::Close() {
   is_closed_ = true;
-  asio::error_code ignored;
-  acceptor_.close(ignored);
-  timer_.cancel();
+  CloseListeners();
   while (!handshakes_.empty()) {
     const Connection connection = handshakes_.front().connection;
     connection->Refuse(HandshakeError::kUnreachable, "this node is stopping");

@@ -7,7 +7,8 @@
 // thread, except for Listen and address.
 #pragma once
 
-#include <asio/ip/tcp.hpp>
+#include <asio/basic_socket_acceptor.hpp>
+#include <asio/generic/stream_protocol.hpp>
 #include <asio/steady_timer.hpp>
 
 #include <functional>
@@ -18,6 +19,7 @@
 #include <string>
 
 #include "firn/result.h"
+#include "net/bound_socket.h"
 #include "net/connection_limiter.h"
 #include "replica/peer/handshake.h"
 #include "replica/peer/incoming_connection.h"
@@ -29,6 +31,9 @@ class PeerAcceptor {
  public:
   // `on_change` is called asynchronously when a peer connects or disconnects.
   PeerAcceptor(TransportCore& core, std::function<void(NodeId)> on_change);
+  ~PeerAcceptor() { CloseListeners(); }
+  PeerAcceptor(const PeerAcceptor&) = delete;
+  PeerAcceptor& operator=(const PeerAcceptor&) = delete;
 
   Result<void> Listen();
   std::string address() const { return address_; }
@@ -55,10 +60,17 @@ class PeerAcceptor {
     Connection connection;
     std::unique_ptr<server::ConnectionLimiter::Slot> slot;
   };
+  struct Listener {
+    std::optional<server::BoundSocket> socket;  // Owns the descriptor. Empty once it is closed.
+    bool has_tls;
+    asio::basic_socket_acceptor<asio::generic::stream_protocol> acceptor;
+    asio::steady_timer timer;
+  };
 
-  asio::error_code ListenOn(const asio::ip::tcp::endpoint& wanted);
-  void StartHandshake(asio::ip::tcp::socket socket);
-  void PauseAccepting();
+  void AcceptOn(Listener& listener);
+  void PauseAccepting(Listener& listener);
+  void CloseListeners();
+  void StartHandshake(PeerSocket socket, bool has_tls);
   std::optional<Refused> AdmitData(const Connection& connection);
   std::optional<Refused> AdmitControl(const Connection& connection);
   Refused TooMany() const;
@@ -69,8 +81,7 @@ class PeerAcceptor {
 
   TransportCore& core_;
   const std::function<void(NodeId)> on_change_;
-  asio::ip::tcp::acceptor acceptor_;
-  asio::steady_timer timer_;
+  std::list<Listener> listeners_;
   std::string address_;
   bool is_closed_ = false;
   const std::shared_ptr<server::ConnectionLimiter> handshake_limiter_;  // All are idle.

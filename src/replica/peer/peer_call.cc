@@ -16,7 +16,7 @@ namespace {
 class OutgoingCall final : public PeerStream {
  public:
   OutgoingCall(TransportCore& core, std::string address)
-      : PeerStream(core, asio::ip::tcp::socket(core.io), true), address_(std::move(address)) {}
+      : PeerStream(core, PeerSocket(core.io), true), address_(std::move(address)) {}
 
   Result<std::string> Run(const std::string& request, std::chrono::milliseconds timeout) {
     SetTimer(timeout, [this] { Refuse(HandshakeError::kTimeout, "no reply in time"); });

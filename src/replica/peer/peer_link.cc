@@ -15,6 +15,7 @@ PeerLink::PeerLink(TransportCore& core, PeerToDial peer)
 bool PeerLink::Adopt(const PeerToDial& peer) {
   PeerToDial moved = peer_;
   moved.address = peer.address;
+  moved.other_addresses = peer.other_addresses;
   const bool is_same_address =
       peer.address == peer_.address || (data_.is_open && peer.address == dialled_);
   if (moved != peer || !is_same_address) {
@@ -24,11 +25,16 @@ bool PeerLink::Adopt(const PeerToDial& peer) {
   return true;
 }
 
-// Alternates if there are two addresses.
+// Tries the member's addresses and its fallback address in turn.
 std::string PeerLink::NextAddress() const {
-  const auto seen = core_.fallback_addresses.find(peer_.id);
-  const bool has_choice = seen != core_.fallback_addresses.end() && seen->second != peer_.address;
-  return has_choice && dialled_ == peer_.address ? seen->second : peer_.address;
+  std::vector<std::string> addresses = peer_.other_addresses;
+  addresses.insert(addresses.begin(), peer_.address);
+  if (const auto seen = core_.fallback_addresses.find(peer_.id);
+      seen != core_.fallback_addresses.end() && std::ranges::count(addresses, seen->second) == 0) {
+    addresses.push_back(seen->second);
+  }
+  const auto last = std::ranges::find(addresses, dialled_);
+  return addresses.end() - last > 1 ? *(last + 1) : peer_.address;
 }
 
 // A node that requires TLS waives it only at the peer's authenticated request, never after a

@@ -66,7 +66,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool has_tls_ = false;                 // Of the latest attempt.
   std::set<std::string> tls_addresses_;  // See NeedsTls.
   // Where the data connection is open, or was until a reset. Dialling it needs no name server.
-  std::optional<asio::ip::tcp::endpoint> endpoint_;
+  std::optional<PeerEndpoint> endpoint_;
   bool is_unreachable_ = false;  // The next attempt starts from NextAddress.
   ChannelState data_;
   ChannelState control_;

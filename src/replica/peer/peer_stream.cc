@@ -7,23 +7,41 @@
 #include <openssl/x509.h>
 #include <openssl/x509_vfy.h>
 #include <sys/socket.h>
+#include <asio/bind_executor.hpp>
 #include <asio/connect.hpp>
 #include <asio/ip/address.hpp>
+#include <asio/ip/tcp.hpp>
+#include <asio/post.hpp>
 #include <asio/read.hpp>
 #include <asio/ssl/context.hpp>
 #include <asio/ssl/error.hpp>
 #include <asio/write.hpp>
 
 #include <algorithm>
-#include <cstring>
 #include <utility>
 
+#include "net/endpoint.h"
 #include "net/network_address.h"
 #include "replica/peer/peer_tls.h"
 
 namespace firn {
 
-PeerStream::PeerStream(TransportCore& core, asio::ip::tcp::socket socket, bool may_use_tls)
+namespace {
+
+// Lets Asio run handlers on a WorkerPool.
+struct PoolExecutor {
+  server::WorkerPool* pool;
+
+  template <typename Function>
+  void execute(Function function) const {  // NOLINT(readability-identifier-naming): Asio's name.
+    pool->Post([movable = std::make_shared<Function>(std::move(function))] { (*movable)(); });
+  }
+  bool operator==(const PoolExecutor&) const noexcept = default;
+};
+
+}  // namespace
+
+PeerStream::PeerStream(TransportCore& core, PeerSocket socket, bool may_use_tls)
     : core_(core), socket_(std::move(socket)), timer_(core.io) {
   if (const server::TlsContext native = core.tls->context(); native && may_use_tls) {
     SSL_CTX_up_ref(native.get());  // Asio's context takes over one reference.
@@ -42,6 +60,11 @@ void PeerStream::SetTimer(std::chrono::milliseconds delay, std::function<void()>
 }
 
 void PeerStream::Connect(const std::string& address, std::function<void()> next) {
+  if (const auto path = server::UnixPathOf(address)) {
+    const Result<server::SocketAddress> named = server::UnixAddressOf(*path);
+    return named ? Connect(PeerEndpoint(named->get(), named->length), next)
+                 : Refuse(HandshakeError::kUnreachable, named.error().context);
+  }
   const Result<NetworkAddress> parsed = ParseNetworkAddress(address);
   if (!parsed) {
     return Refuse(HandshakeError::kUnreachable, parsed.error().context);
@@ -49,7 +72,7 @@ void PeerStream::Connect(const std::string& address, std::function<void()> next)
   asio::error_code not_numeric;
   const auto numeric = asio::ip::make_address(parsed->host, not_numeric);
   if (!not_numeric) {
-    return Connect(asio::ip::tcp::endpoint(numeric, parsed->port), next);
+    return Connect(PeerEndpoint(asio::ip::tcp::endpoint(numeric, parsed->port)), next);
   }
   // The resolver's thread must not keep the connection alive.
   const auto resolved = [weak = weak_from_this(), port = parsed->port,
@@ -64,8 +87,7 @@ void PeerStream::Connect(const std::string& address, std::function<void()> next)
                   });
 }
 
-void PeerStream::Connect(const asio::ip::tcp::endpoint& endpoint,
-                         const std::function<void()>& next) {
+void PeerStream::Connect(const PeerEndpoint& endpoint, const std::function<void()>& next) {
   AttemptConnect({endpoint}, next);
 }
 
@@ -75,10 +97,9 @@ void PeerStream::OnResolved(const server::NameResolver::Addresses& addresses, st
     return Refuse(HandshakeError::kUnreachable, "resolve: " + addresses.error().context);
   }
   Endpoints endpoints;
-  for (const server::SocketAddress& address : *addresses) {
-    asio::ip::tcp::endpoint& endpoint = endpoints.emplace_back();
-    std::memcpy(endpoint.data(), &address.storage, address.length);
-    endpoint.port(port);
+  for (server::SocketAddress address : *addresses) {
+    address.SetPort(port);
+    endpoints.emplace_back(address.get(), address.length);
   }
   AttemptConnect(endpoints, next);
 }
@@ -87,7 +108,7 @@ void PeerStream::OnResolved(const server::NameResolver::Addresses& addresses, st
 // one, which is kept for slow links.
 void PeerStream::AttemptConnect(const Endpoints& endpoints, const std::function<void()>& next) {
   CloseAttempts(1);
-  const auto attempt = attempts_.emplace_back(std::make_shared<asio::ip::tcp::socket>(core_.io));
+  const auto attempt = attempts_.emplace_back(std::make_shared<PeerSocket>(core_.io));
   const auto done = [this, attempt, next](const asio::error_code& error, const auto&) {
     if (std::ranges::count(attempts_, attempt) == 0) {
       return;
@@ -127,7 +148,22 @@ void PeerStream::Secure(asio::ssl::stream_base::handshake_type side, std::functi
   if (!tls_) {
     return next();
   }
-  tls_->async_handshake(side, HandshakeStep("TLS", std::move(next)));
+  ShakeHands(side, HandshakeStep("TLS", std::move(next)));
+}
+
+// Asio runs the steps of an operation where its handler runs, so the signatures and the checks of
+// certificates do not delay Raft's messages.
+void PeerStream::ShakeHands(asio::ssl::stream_base::handshake_type side,
+                            std::function<void(const asio::error_code&)> done) {
+  is_in_tls_handshake_ = true;
+  auto finish = [this, done = std::move(done)](const asio::error_code& error) mutable {
+    asio::post(core_.io, [this, done = std::exchange(done, nullptr), error] {
+      is_in_tls_handshake_ = false;
+      done(error);
+    });
+  };
+  tls_->async_handshake(side,
+                        asio::bind_executor(PoolExecutor{&core_.handshakes}, std::move(finish)));
 }
 
 void PeerStream::ReadPreamble(std::function<void(const Preamble&)> next) {
@@ -170,6 +206,10 @@ void PeerStream::Shutdown() {
   timer_.cancel();
   lookup_.reset();
   CloseAttempts(0);
+  if (is_in_tls_handshake_) {  // This ends the handshake, and the destructor closes the socket.
+    ::shutdown(socket_.native_handle(), SHUT_RDWR);
+    return;
+  }
   asio::error_code ignored;
   socket_.close(ignored);
 }

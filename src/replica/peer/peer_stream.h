@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The part that incoming and outgoing peer connections share: TCP with optional TLS, and handshake
-// I/O. Runs on the transport's thread. No handler runs after Shutdown.
+// The part that incoming and outgoing peer connections share: a socket with optional TLS, and
+// handshake I/O. Runs on the transport's thread. No handler runs after Shutdown.
 #pragma once
 
 #include <asio/buffer.hpp>
-#include <asio/ip/tcp.hpp>
+#include <asio/generic/stream_protocol.hpp>
 #include <asio/ssl/stream.hpp>
 #include <asio/steady_timer.hpp>
 
@@ -23,6 +23,10 @@
 
 namespace firn {
 
+// TCP or a Unix socket.
+using PeerSocket = asio::generic::stream_protocol::socket;
+using PeerEndpoint = asio::generic::stream_protocol::endpoint;
+
 class PeerStream : public std::enable_shared_from_this<PeerStream> {
  public:
   virtual ~PeerStream() = default;
@@ -34,7 +38,7 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   using IoHandler = std::function<void(const asio::error_code&, std::size_t bytes)>;
 
   // `may_use_tls` has no effect without a certificate.
-  PeerStream(TransportCore& core, asio::ip::tcp::socket socket, bool may_use_tls);
+  PeerStream(TransportCore& core, PeerSocket socket, bool may_use_tls);
 
   // Wraps a handler so that it keeps the connection alive, and does nothing after Shutdown.
   template <typename Handler>
@@ -61,7 +65,7 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
 
   // Resolves the address, connects and calls Secure.
   void Connect(const std::string& address, std::function<void()> next);
-  void Connect(const asio::ip::tcp::endpoint& endpoint, const std::function<void()>& next);
+  void Connect(const PeerEndpoint& endpoint, const std::function<void()>& next);
   // Sets socket options and, if TLS is enabled, performs its handshake. Call once connected.
   void Secure(asio::ssl::stream_base::handshake_type side, std::function<void()> next);
   void ReadPreamble(std::function<void(const Preamble&)> next);
@@ -79,16 +83,18 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   std::string Describe(const asio::error_code& error);
 
   TransportCore& core_;
-  asio::ip::tcp::socket socket_;
+  PeerSocket socket_;
   std::string input_;
   bool is_closed_ = false;
 
  private:
-  using Endpoints = std::vector<asio::ip::tcp::endpoint>;
+  using Endpoints = std::vector<PeerEndpoint>;
 
   void OnResolved(const server::NameResolver::Addresses& addresses, std::uint16_t port,
                   const std::function<void()>& next);
   void AttemptConnect(const Endpoints& endpoints, const std::function<void()>& next);
+  void ShakeHands(asio::ssl::stream_base::handshake_type side,
+                  std::function<void(const asio::error_code&)> done);
   void CloseAttempts(std::size_t kept);
   void FailHandshake(const std::string& step, const asio::error_code& error);
   // Starts `operation` on the TLS stream, or on the socket if TLS is disabled.
@@ -97,10 +103,11 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
     tls_ ? operation(*tls_) : operation(socket_);
   }
 
-  std::optional<asio::ssl::stream<asio::ip::tcp::socket&>> tls_;
+  std::optional<asio::ssl::stream<PeerSocket&>> tls_;
+  bool is_in_tls_handshake_ = false;  // Another thread may be using socket_ and tls_.
   asio::steady_timer timer_;
   std::optional<server::NameResolver::Request> lookup_;
-  std::vector<std::shared_ptr<asio::ip::tcp::socket>> attempts_;  // The first and the latest.
+  std::vector<std::shared_ptr<PeerSocket>> attempts_;  // The first and the latest.
   asio::steady_timer attempt_timer_{core_.io};
   std::string handshake_output_;
 };

@@ -3,11 +3,18 @@
 
 #include <openssl/ssl.h>
 
+#include "net/endpoint.h"
+
 namespace firn {
 
+// As in etcd, the socket unixs://db1:2380 belongs to the host db1.
 bool NamesPeer(const x509_st& certificate, NodeId node, const std::string& address) {
-  return node == NodeId{} ? IsNodeCertificate(certificate, address)
-                          : NamesNode(certificate, node, address);
+  std::string named(server::UnixPathOf(address).value_or(address));
+  if (named != address && named.find('/') != std::string::npos) {
+    named = "localhost";
+  }
+  return node == NodeId{} ? IsNodeCertificate(certificate, named)
+                          : NamesNode(certificate, node, named);
 }
 
 Result<std::unique_ptr<server::TlsReloader>> LoadPeerTls(const server::TlsFiles& files,

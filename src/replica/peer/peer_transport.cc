@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/coding.h"
+#include "replica/membership_rules.h"
 #include "replica/peer/frame.h"
 #include "replica/peer/peer_acceptor.h"
 #include "replica/peer/peer_link.h"
@@ -69,7 +70,8 @@ Result<std::unique_ptr<PeerTransport>> PeerTransport::Listen(PeerTransportConfig
     FIRN_TRY(transport->acceptor_->Listen());
     TransportCore& core = *transport->core_;
     core.advertised = core.config.advertise.empty() ? transport->address() : core.config.advertise;
-    const std::string named = core.listens_with_tls() ? core.advertised : "";
+    const bool is_named = core.listens_with_tls() && !core.config.advertises_membership;
+    const std::string named = is_named ? core.advertised : "";
     FIRN_TRY_ASSIGN(core.tls, LoadPeerTls(core.config.tls, core.config.identity, named));
     return transport;
   } catch (const std::exception& error) {  // Asio throws if it cannot get a file descriptor.
@@ -205,6 +207,11 @@ void PeerTransport::SetMembers(const std::map<NodeId, Member>& members) {
   if (!has_stopped_.load(std::memory_order_relaxed)) {
     asio::post(core_->io, [this, members] {
       core_->members = members;
+      if (const auto self = members.find(core_->config.identity.node);
+          core_->config.advertises_membership && self != members.end() &&
+          !self->second.peer_address.empty()) {
+        core_->advertised = self->second.peer_address;
+      }
       // If one has started meanwhile, it is dialled back like any unknown peer.
       std::erase_if(core_->members, [](const auto& entry) { return entry.second.is_unstarted(); });
       acceptor_->OnMembersChanged();
@@ -250,9 +257,12 @@ void PeerTransport::ReconcileLinks() {
   core_->queues.SetNonMembers(std::move(non_members));
   for (const auto& [id, member] : core_->members) {
     if (IsPeer(id, member)) {
+      std::vector<std::string> others = AddressesOfUrls(member.peer_urls);
+      std::erase(others, member.peer_address);
       wanted[id] = {.id = id,
                     .directory = member.directory,
                     .address = member.peer_address,
+                    .other_addresses = std::move(others),
                     .is_member = true};
     }
   }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The transport between cluster nodes: framed messages over TCP, with optional mutual TLS
-// (docs/protocol/peer.md). Each node dials every other member, once for data and once for control
-// messages. It sends on the connections it dialled, and reads from those it accepted. Messages to
-// an unreachable or slow peer are dropped. Each peer's queue is bounded in bytes, so a stalled peer
-// delays no other.
+// The transport between cluster nodes: framed messages over TCP or Unix sockets, with optional
+// mutual TLS (docs/protocol/peer.md). Each node dials every other member, once for data and once
+// for control messages. It sends on the connections it dialled, and reads from those it accepted.
+// Messages to an unreachable or slow peer are dropped. Each peer's queue is bounded in bytes, so a
+// stalled peer delays no other.
 //
-// Thread-safe. All I/O runs on one dedicated thread. Send costs a copy, a checksum and a brief
-// lock.
+// Thread-safe. All I/O runs on one dedicated thread, and TLS handshakes on another. Send costs a
+// copy, a checksum and a brief lock.
 #pragma once
 
 #include <atomic>
@@ -44,13 +44,14 @@ struct PeerReach {
 };
 
 struct PeerTransportConfig {
-  std::string listen = "127.0.0.1:0";  // "host:port", "[::1]:port"; port 0 takes a free one.
+  std::string listen = "127.0.0.1:0";  // A list for BoundEndpoints. A URL's scheme decides on TLS.
   std::string advertise;  // The address peers dial; defaults to the bound one. See `Hello`.
-  Identity identity;      // Member::directory is FormatId(identity.directory).
+  bool advertises_membership = false;  // Its address in SetMembers replaces `advertise`.
+  Identity identity;                   // Member::directory is FormatId(identity.directory).
   // Every node's certificate must name the host of its address and chain to the CA. Without TLS,
   // anyone who reaches the port is trusted.
   server::TlsFiles tls;
-  // Accepts no TLS, and uses `tls` only to dial the peers that require it.
+  // The advertised address accepts no TLS, and only peers that require TLS are dialled with it.
   bool listens_in_plaintext = false;
   server::NameResolver* resolver = &server::NameResolver::System();
 
@@ -108,7 +109,7 @@ class PeerTransport final : public PeerSender {
   PeerTransport(const PeerTransport&) = delete;
   PeerTransport& operator=(const PeerTransport&) = delete;
 
-  // The bound address, "host:port".
+  // See BoundEndpoints::address.
   std::string address() const;
   bool has_tls() const;  // Whether the port requires it.
 

@@ -89,7 +89,8 @@ struct TransportCore {
   std::map<NodeId, std::string> fallback_addresses;
   std::set<NodeId> plaintext_peers;          // By their latest hellos.
   std::unique_ptr<server::TlsReloader> tls;  // Set before the first connection.
-  asio::io_context io{1};  // Declared last: destroying its pending handlers may use the rest.
+  asio::io_context io{1};  // Destroying its pending handlers may use everything above.
+  server::WorkerPool handshakes{"firn-peer-tls", server::WorkerPool::OnDemand{1}};  // Uses `io`.
 };
 
 }  // namespace firn

@@ -3,6 +3,7 @@
 #include "server/etcd/metrics_ports.h"
 
 #include "base/check.h"
+#include "net/endpoint.h"
 #include "net/log.h"
 #include "server/etcd/etcd_monitor.h"
 #include "server/status/node_pages.h"
@@ -13,10 +14,10 @@ Result<std::unique_ptr<MetricsPorts>> MetricsPorts::Bind(const std::vector<std::
                                                          const DescriptorBudget& descriptors) {
   auto bound = std::make_unique<MetricsPorts>();
   for (const std::string& url : urls) {
-    FIRN_TRY_ASSIGN(auto listener, ClientListener::Bind(url.substr(url.rfind('/') + 1)));
+    FIRN_TRY_ASSIGN(auto listener, ClientListener::Bind(url));
     listener->SetDescriptors(descriptors.ForPortWithSpares());
-    bound->ports_.push_back(
-        {.has_tls = url.starts_with("https:"), .listener = std::move(listener)});
+    bound->ports_.push_back({.url = WithDefaultPort(url, PortOf(listener->address())),
+                             .listener = std::move(listener)});
   }
   return bound;
 }
@@ -31,7 +32,7 @@ Result<void> MetricsPorts::Start(EtcdMonitor& monitor, const RpcServer::Options&
                             .clock = client_port.clock,
                             .handle = std::bind_front(&EtcdMonitor::Handle, &monitor),
                             .limits = kPageLimits};
-    if (port.has_tls) {
+    if (ParseEndpoint(port.url).is_tls()) {
       setup.tls = client_port.tls;
       setup.client_certificates = client_port.client_certificates;
     }
@@ -39,8 +40,7 @@ Result<void> MetricsPorts::Start(EtcdMonitor& monitor, const RpcServer::Options&
     const std::size_t limit = 2 * kPageLimits.connections_max;  // The server evicts before this.
     port.listener->Start(client_port.clock, {.total = limit, .per_client = limit},
                          std::bind_front(&HttpServer::Serve, port.server.get()));
-    Log(LogLevel::kInfo, "serving etcd metrics",
-        {{"url", (port.has_tls ? "https://" : "http://") + port.listener->address()}});
+    Log(LogLevel::kInfo, "serving etcd metrics", {{"url", port.url}});
   }
   return {};
 }

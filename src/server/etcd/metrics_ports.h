@@ -18,7 +18,7 @@ namespace firn::server {
 
 class MetricsPorts {
  public:
-  // Each URL is http://host:port or https://host:port. Fails like ClientListener::Bind.
+  // Each URL has a scheme. Fails like ClientListener::Bind.
   static Result<std::unique_ptr<MetricsPorts>> Bind(const std::vector<std::string>& urls,
                                                     const DescriptorBudget& descriptors);
   // The https ports use the client port's certificates. Fails like HttpServer::Start.
@@ -26,7 +26,7 @@ class MetricsPorts {
 
  private:
   struct Port {
-    bool has_tls = false;
+    std::string url;  // With the actual port.
     std::unique_ptr<HttpServer> server{};
     std::unique_ptr<ClientListener> listener;  // Last, so that it stops first.
   };
