@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whole gRPC connections. Whatever a client sends, and whenever the server's timers, handlers and
+// Whole HTTP/2 connections. Whatever a client sends, and whenever the server's timers, handlers and
 // shutdown intervene, every call ends and returns its memory to the budget. The input is what
 // follows the connection preface; the bytes FE FE and one more stand for an event on the server.
 #include <cstddef>
@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "base/check.h"
+#include "rpc/http/http2_request.h"
 #include "rpc/http2_testing.h"
 #include "server/service/standard_services.h"
 
@@ -26,6 +27,18 @@ void Intervene(TestSession& server, unsigned char event) {
   }
 }
 
+// The size of the body chooses between a response, a stream that ends, and a dropped one.
+void Echo(const firn::server::HttpRequest& request,
+          const std::shared_ptr<firn::server::ResponseWriter>& writer) {
+  if (request.body.size() % 3 == 0) {
+    return writer->Send({.body = request.body});
+  }
+  writer->Begin({.body = request.path});
+  if (request.body.size() % 3 == 1) {
+    writer->End();
+  }
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -34,6 +47,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   firn::server::RequestBudget budget{100'000};
   firn::server::SessionOptions options{
       .message_bytes_max = 60'000, .metadata_bytes_max = 500, .streams_max = 8};
+  options.http = firn::server::MakeHttpCallFactory({Echo, 20'000, budget});
   firn::server::StandardServices services(options.methods, {}, true);
   {
     TestSession server(budget, options);

@@ -11,7 +11,9 @@
 #include <memory>
 #include <utility>
 
+#include "base/check.h"
 #include "net/tls/certificate_names.h"
+#include "net/tls/tls_context.h"
 
 namespace firn::server {
 
@@ -23,67 +25,88 @@ int LengthOf(std::size_t size) {
 
 }  // namespace
 
-StreamSocket::StreamSocket(std::shared_ptr<AcceptedSocket> socket, const TlsContext& tls)
-    : socket_(std::move(socket)) {
-  if (tls && !socket_->options().plaintext) {
-    tls_.reset(SSL_new(tls.get()));
-    SSL_set_fd(tls_.get(), descriptor());
-    SSL_set_accept_state(tls_.get());
+StreamSocket::StreamSocket(std::shared_ptr<AcceptedSocket> socket, TlsAcceptor* tls,
+                           EventLoop& loop, EventLoop::Connection& owner)
+    : socket_(std::move(socket)),
+      acceptor_(socket_->options().plaintext ? nullptr : tls),
+      loop_(loop),
+      owner_(owner) {
+  if (has_tls()) {
+    session_ = std::make_shared<TlsAcceptor::Session>(TlsAcceptor::Session{.socket = socket_});
   }
+}
+
+void StreamSocket::ContinueHandshake() {
+  is_busy_ = true;
+  needs_writing_to_read_ = false;
+  acceptor_->Continue(session_, [self = self_, mailbox = loop_.mailbox()](Progress progress) {
+    mailbox->Post([self, progress] {
+      if (StreamSocket* socket = *self) {
+        socket->is_busy_ = false;
+        socket->progress_ = progress;
+        socket->needs_writing_to_read_ = progress == Progress::kNeedsOutput;
+        socket->loop_.Touch(socket->owner_);
+      }
+    });
+  });
 }
 
 ssize_t StreamSocket::Read(std::span<char> buffer) {
-  if (!tls_) {
-    return posix::RetryOnEintr(
-        [&] { return ::recv(descriptor(), buffer.data(), buffer.size(), 0); });
+  if (SSL* const established = tls()) {
+    ERR_clear_error();
+    const int result = SSL_read(established, buffer.data(), LengthOf(buffer.size()));
+    needs_writing_to_read_ = SSL_get_error(established, result) == SSL_ERROR_WANT_WRITE;
+    return ResultOf(result);
   }
-  ERR_clear_error();
-  const int result = SSL_read(tls_.get(), buffer.data(), LengthOf(buffer.size()));
-  needs_writing_to_read_ = SSL_get_error(tls_.get(), result) == SSL_ERROR_WANT_WRITE;
-  return ResultOf(result);
+  if (!has_tls() || progress_ == Progress::kFailed) {
+    const ssize_t size =
+        posix::RetryOnEintr([&] { return ::recv(descriptor(), buffer.data(), buffer.size(), 0); });
+    if (!has_tls() || size <= 0) {
+      return size;
+    }
+  } else if (!is_busy_) {
+    ContinueHandshake();
+  }
+  errno = EAGAIN;
+  return -1;
 }
 
 ssize_t StreamSocket::Write(std::string_view bytes) {
-  if (!tls_) {
+  if (!has_tls()) {
     return posix::RetryOnEintr(
         [&] { return ::send(descriptor(), bytes.data(), bytes.size(), MSG_NOSIGNAL); });
   }
+  FIRN_CHECK(!is_handshaking());
   ERR_clear_error();
-  return ResultOf(SSL_write(tls_.get(), bytes.data(), LengthOf(bytes.size())));
+  return ResultOf(SSL_write(tls(), bytes.data(), LengthOf(bytes.size())));
 }
 
 ssize_t StreamSocket::ResultOf(int result) {
   if (result > 0) {
     return result;
   }
-  const int error = SSL_get_error(tls_.get(), result);
+  const int error = SSL_get_error(tls(), result);
   if (error == SSL_ERROR_ZERO_RETURN) {
     return 0;
-  }
-  if (error == SSL_ERROR_SSL && SSL_get_state(tls_.get()) != TLS_ST_OK &&
-      ERR_GET_REASON(ERR_peek_error()) != SSL_R_UNEXPECTED_EOF_WHILE_READING) {
-    const long verdict = SSL_get_verify_result(tls_.get());
-    handshake_failure_ = verdict == X509_V_OK ? ERR_reason_error_string(ERR_peek_error())
-                                              : X509_verify_cert_error_string(verdict);
   }
   errno = error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE ? EAGAIN : ECONNRESET;
   return -1;
 }
 
 void StreamSocket::EndWriting() {
-  if (tls_ && SSL_is_init_finished(tls_.get()) == 1) {
+  if (tls() != nullptr && SSL_is_init_finished(tls()) == 1) {
     ERR_clear_error();
-    SSL_shutdown(tls_.get());
+    SSL_shutdown(tls());
   }
   ::shutdown(descriptor(), SHUT_WR);
 }
 
 std::string StreamSocket::CertificateName() const {
-  if (!tls_ || SSL_get_verify_result(tls_.get()) != X509_V_OK) {
+  if (tls() == nullptr || SSL_get_verify_result(tls()) != X509_V_OK) {
     return {};
   }
-  const X509* certificate = SSL_get0_peer_certificate(tls_.get());
-  const bool names_users = TlsPolicyOf(*SSL_get_SSL_CTX(tls_.get())).names_users;
+  const X509* certificate = SSL_get0_peer_certificate(tls());
+  const bool names_users = TlsPolicyOf(*SSL_get_SSL_CTX(tls())).names_users;
   return certificate != nullptr && names_users ? CommonNameOf(*certificate) : "";
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A connected, non-blocking socket with optional TLS. Not thread-safe.
+// A connected, non-blocking socket with optional TLS. It belongs to one event loop.
 #pragma once
 
 #include <openssl/ssl.h>
@@ -12,43 +12,61 @@
 #include <string_view>
 
 #include "net/accepted_socket.h"
-#include "net/tls/tls_context.h"
+#include "net/event_loop.h"
+#include "net/tls_acceptor.h"
 
 namespace firn::server {
 
 class StreamSocket {
  public:
-  // A null context means plaintext. Read and Write drive the handshake.
-  StreamSocket(std::shared_ptr<AcceptedSocket> socket, const TlsContext& tls);
+  // A null acceptor means plaintext. Read drives the handshake, and `owner` is touched after each
+  // step of it. The references must outlive the socket.
+  StreamSocket(std::shared_ptr<AcceptedSocket> socket, TlsAcceptor* tls, EventLoop& loop,
+               EventLoop::Connection& owner);
+  ~StreamSocket() { *self_ = nullptr; }
+  StreamSocket(const StreamSocket&) = delete;
+  StreamSocket& operator=(const StreamSocket&) = delete;
 
   int descriptor() const { return socket_->descriptor(); }
-  bool has_tls() const { return tls_ != nullptr; }
-  bool is_handshaking() const { return tls_ && SSL_is_init_finished(tls_.get()) != 1; }
+  bool has_tls() const { return acceptor_ != nullptr; }
+  // Stays true if the handshake fails. Read then discards the input until the client hangs up,
+  // because closing a socket with unread input resets it, and the client could lose the alert.
+  bool is_handshaking() const { return has_tls() && progress_ != Progress::kEstablished; }
+  // A step of the handshake is running, so the owner should not watch for input.
+  bool is_busy() const { return is_busy_; }
   void NoteRequest() { socket_->NoteRequest(); }
 
   // Like recv(2) and send(2): -1 with EAGAIN means retry later, and Read returns 0 at EOF.
   ssize_t Read(std::span<char> buffer);
-  ssize_t Write(std::string_view bytes);
+  ssize_t Write(std::string_view bytes);  // Requires !is_handshaking().
   // Whether OpenSSL has buffered input, which epoll cannot see.
-  bool HasBufferedInput() const { return tls_ && SSL_has_pending(tls_.get()) == 1; }
+  bool HasBufferedInput() const { return tls() != nullptr && SSL_has_pending(tls()) == 1; }
   // Whether TLS needs the socket to become writable before Read can continue.
   bool needs_writing_to_read() const { return needs_writing_to_read_; }
-  // Why the TLS handshake failed, or null. A client that only hangs up has not failed.
-  const char* handshake_failure() const { return handshake_failure_; }
   // Half-closes the socket. Reading remains possible.
   void EndWriting();
 
   // The common name in the client's verified certificate, or empty. Valid once Read returns data.
   std::string CertificateName() const;
-  // The client's address without its port: "127.0.0.1", "::1".
+  // See AcceptedSocket.
   const std::string& address() const { return socket_->address(); }
 
  private:
+  using Progress = TlsAcceptor::Progress;
+
+  // Null until the handshake has succeeded.
+  SSL* tls() const { return has_tls() && !is_handshaking() ? session_->tls.get() : nullptr; }
+  void ContinueHandshake();
   ssize_t ResultOf(int result);
 
-  std::shared_ptr<AcceptedSocket> socket_;
-  std::unique_ptr<SSL, void (*)(SSL*)> tls_{nullptr, SSL_free};
-  const char* handshake_failure_ = nullptr;
+  const std::shared_ptr<AcceptedSocket> socket_;
+  TlsAcceptor* const acceptor_;
+  EventLoop& loop_;
+  EventLoop::Connection& owner_;
+  const std::shared_ptr<StreamSocket*> self_ = std::make_shared<StreamSocket*>(this);
+  std::shared_ptr<TlsAcceptor::Session> session_;
+  Progress progress_ = Progress::kNeedsInput;
+  bool is_busy_ = false;
   bool needs_writing_to_read_ = false;
 };
 

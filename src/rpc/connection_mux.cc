@@ -22,6 +22,7 @@ constexpr std::size_t kPeekBytesMax = std::size_t{16} << 10;
 struct Hello {
   bool is_complete = false;
   bool speaks_http1 = true;  // The default without ALPN.
+  bool speaks_http2 = false;
 };
 
 // Lets OpenSSL parse the ClientHello, then aborts the handshake.
@@ -33,7 +34,8 @@ int OnClientHello(SSL* connection, int*, void*) {
   if (SSL_client_hello_get0_ext(connection, TLSEXT_TYPE_application_layer_protocol_negotiation,
                                 &protocols, &size) == 1) {
     const std::string_view names(reinterpret_cast<const char*>(protocols), size);
-    hello.speaks_http1 = names.find("http/1.1") != std::string_view::npos;
+    hello.speaks_http1 = names.find("\x08http/1.1") != std::string_view::npos;
+    hello.speaks_http2 = names.find("\x02h2") != std::string_view::npos;
   }
   return SSL_CLIENT_HELLO_ERROR;
 }
@@ -65,11 +67,17 @@ std::optional<ClientProtocol> ProtocolOf(std::string_view begin, bool has_tls) {
     }
     return common == kHttp2Begin.size() ? std::optional(ClientProtocol::kGrpc) : std::nullopt;
   }
+  if (!begin.empty() && begin.front() != kTlsHandshakeRecord) {
+    return ClientProtocol::kEither;  // Its handshake fails with an explanation.
+  }
   const Hello hello = ReadHello(begin);
   if (!hello.is_complete && begin.size() < kPeekBytesMax) {
     return std::nullopt;
   }
-  return hello.is_complete && hello.speaks_http1 ? ClientProtocol::kHttp : ClientProtocol::kGrpc;
+  if (!hello.is_complete || !hello.speaks_http1) {
+    return ClientProtocol::kGrpc;
+  }
+  return hello.speaks_http2 ? ClientProtocol::kEither : ClientProtocol::kHttp;
 }
 
 struct ConnectionMux::State {
@@ -105,17 +113,31 @@ class ConnectionMux::PendingConnection final : public EventLoop::Connection {
     const std::optional<ClientProtocol> protocol =
         ProtocolOf({begin.data(), static_cast<std::size_t>(size)}, has_tls);
     is_over_ = protocol.has_value();
-    const bool serves_grpc = allowed.list != AddressList::kSecond && !socket_->is_spare();
-    const bool serves_http = allowed.list != AddressList::kFirst;
-    if (protocol && (protocol == ClientProtocol::kGrpc ? serves_grpc : serves_http)) {
+    if (const SocketHandler* take = protocol ? HandlerFor(*protocol) : nullptr) {
       setup.loop.StopWatching(*this);
-      (protocol == ClientProtocol::kGrpc ? setup.take_grpc : setup.take_http)(std::move(socket_));
+      (*take)(std::move(socket_));
     }
   }
   void OnDeadline() override { is_over_ = true; }
   bool Flush() override { return !is_over_ && !state_->is_ending; }
 
  private:
+  // Returns null if the address does not serve the protocol. Only HTTP/1.1 keeps a spare connection
+  // to monitoring.
+  const SocketHandler* HandlerFor(ClientProtocol protocol) const {
+    const Setup& setup = state_->setup;
+    const AddressList list = socket_->options().list;
+    if (protocol == ClientProtocol::kHttp || socket_->is_spare()) {
+      const bool is_served = protocol != ClientProtocol::kGrpc && list != AddressList::kFirst;
+      return is_served ? &setup.take_http : nullptr;
+    }
+    if (list == AddressList::kSecond) {
+      return protocol == ClientProtocol::kGrpc ? &setup.take_http2 : &setup.take_http;
+    }
+    const bool is_grpc = protocol == ClientProtocol::kGrpc || list == AddressList::kFirst;
+    return is_grpc ? &setup.take_grpc : &setup.take_http2;
+  }
+
   const std::shared_ptr<State> state_;
   std::shared_ptr<AcceptedSocket> socket_;
   bool is_over_ = false;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Lets gRPC and HTTP/1.1 share a port by peeking at each connection's first bytes. Plaintext HTTP/2
-// starts with "PRI"; a TLS client lists its protocols through ALPN. If the listener has two lists
-// of addresses, the first serves only gRPC and the second only HTTP/1.1.
+// Lets HTTP/2 and HTTP/1.1 share a port by peeking at each connection's first bytes. Plaintext
+// HTTP/2 starts with "PRI"; a TLS client lists its protocols through ALPN. If the listener has two
+// lists of addresses, the first serves only gRPC and the second only other requests.
 #pragma once
 
 #include <chrono>
@@ -16,7 +16,11 @@
 
 namespace firn::server {
 
-enum class ClientProtocol : std::uint8_t { kGrpc, kHttp };
+enum class ClientProtocol : std::uint8_t {
+  kGrpc,    // HTTP/2 alone.
+  kHttp,    // HTTP/1.1 alone.
+  kEither,  // Both are offered, as by curl and proxies. Also a client that forgot TLS.
+};
 
 // Detects the protocol from a connection's first bytes. Returns nullopt if it needs more.
 std::optional<ClientProtocol> ProtocolOf(std::string_view begin, bool has_tls);
@@ -26,8 +30,9 @@ class ConnectionMux {
   struct Setup {
     EventLoop& loop;  // Must outlive the mux.
     bool has_tls = false;
-    SocketHandler take_grpc;  // Both run on the loop.
+    SocketHandler take_grpc;  // All run on the loop.
     SocketHandler take_http;
+    SocketHandler take_http2{};  // For a client that may send other requests than gRPC calls.
     std::chrono::milliseconds patience{5'000};  // Timeout for detecting the protocol.
   };
   explicit ConnectionMux(Setup setup);

@@ -44,7 +44,8 @@ TEST(ConnectionMux, DetectsProtocolByAlpnUnderTls) {
   const std::string grpc = Hello("\x02h2");
   EXPECT_EQ(ProtocolOf(grpc, true), kGrpc);
   EXPECT_EQ(ProtocolOf(Hello("\x08http/1.1"), true), kHttp);
-  EXPECT_EQ(ProtocolOf(Hello("\x02h2\x08http/1.1"), true), kHttp) << "as curl does";
+  EXPECT_EQ(ProtocolOf(Hello("\x02h2\x08http/1.1"), true), kEither) << "as curl does";
+  EXPECT_EQ(ProtocolOf("GET / HTTP/1.1", true), kEither) << "it must not wait for a hello";
   EXPECT_EQ(ProtocolOf(Hello(""), true), kHttp) << "as old clients do";
   for (std::size_t size = 0; size < grpc.size(); ++size) {
     EXPECT_EQ(ProtocolOf(grpc.substr(0, size), true), std::nullopt) << size;

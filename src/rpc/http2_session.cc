@@ -10,6 +10,12 @@
 #include "base/check.h"
 #include "base/printable.h"
 
+// nghttp2 has this since 1.67. The library may be newer than the header was.
+// NOLINTNEXTLINE(readability-identifier-naming): nghttp2's name.
+extern "C" [[gnu::weak]] void nghttp2_option_set_glitch_rate_limit(nghttp2_option* option,
+                                                                   std::uint64_t burst,
+                                                                   std::uint64_t rate);
+
 namespace firn::server {
 
 namespace {
@@ -59,6 +65,13 @@ nghttp2_nv Header(std::string_view name, std::string_view value, std::uint8_t fl
   return {bytes(name), bytes(value), name.size(), value.size(), flags};
 }
 
+// The JSON gateway's clients may prefix their metadata with grpc-metadata-.
+bool IsMetadata(std::string_view name) {
+  return !name.starts_with(':') &&
+         (!name.starts_with("grpc-") || name.starts_with("grpc-metadata-")) && name != "te" &&
+         name != "user-agent" && name != "content-length";
+}
+
 nghttp2_nv StaticHeader(std::string_view name, std::string_view value) {
   return Header(name, value, NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE);
 }
@@ -82,6 +95,7 @@ struct Http2Session::Callbacks {
 
   static int OnBeginHeaders(nghttp2_session*, const nghttp2_frame*, void* session) {
     Self(session).head_ = {};
+    Self(session).authority_.clear();
     return 0;
   }
 
@@ -183,7 +197,9 @@ struct Http2Session::Callbacks {
                               void* session) {
     Http2Session& self = Self(session);
     ServerCall* const found = self.FindCall(stream_id);
-    if (found == nullptr || !found->has_pending_output()) {
+    const bool ends_body = found != nullptr && !found->http2().is_grpc && found->final_status() &&
+                           found->final_status()->ok();
+    if (found == nullptr || (!found->has_pending_output() && !ends_body)) {
       return NGHTTP2_ERR_DEFERRED;
     }
     ServerCall& call = *found;
@@ -247,6 +263,10 @@ Http2Session::Http2Session(const SessionOptions& options, std::shared_ptr<Connec
   nghttp2_option_set_max_continuations(settings, 8 + options.metadata_bytes_max / kFrameBytes);
   // nghttp2's own limit counts honest cancellations too, and misses provoked resets.
   nghttp2_option_set_stream_reset_rate_limit(settings, UINT32_MAX, UINT32_MAX);
+  // Its limit on glitches counts the honest data that crosses the refusal of a large request.
+  if (nghttp2_option_set_glitch_rate_limit != nullptr) {
+    nghttp2_option_set_glitch_rate_limit(settings, UINT32_MAX, UINT32_MAX);
+  }
   const int created = nghttp2_session_server_new2(&session_, callbacks, this, settings);
   FIRN_CHECK(created == 0);
   nghttp2_option_del(settings);
@@ -326,7 +346,9 @@ void Http2Session::AddHeader(std::string_view name, std::string_view value) {
     }
     head_.factory = found == options_.methods.end() ? nullptr : &found->second;
   } else if (name == ":method") {
-    head_.is_post = value == "POST";
+    head_.method = value;
+  } else if (name == ":authority") {
+    authority_ = value;
   } else if (name == "content-type") {
     head_.is_grpc =
         value.starts_with("application/grpc") && !value.starts_with("application/grpc-");
@@ -338,10 +360,14 @@ void Http2Session::AddHeader(std::string_view name, std::string_view value) {
     if (const auto timeout = options_.enforces_deadlines ? ParseTimeout(value) : std::nullopt) {
       head_.deadline = now() + *timeout;
     }
-  } else if (!name.starts_with(':') && !name.starts_with("grpc-") && name != "te" &&
-             name != "user-agent" && name != "content-length") {
+  } else if (IsMetadata(name)) {
     head_.metadata.emplace_back(name, DecodeMetadataValue(name, value));
   }
+}
+
+bool Http2Session::IsGrpcCall() const {
+  return head_.is_grpc && std::string_view(head_.method) == "POST" &&
+         state_->list != AddressList::kSecond;
 }
 
 RpcStatus Http2Session::CheckHead() {
@@ -355,24 +381,40 @@ RpcStatus Http2Session::CheckHead() {
   if (credit_ < 0 || !state_->budget.HasRoomFor(kCallStateBytes + head_.bytes)) {
     return options_.overloaded;
   }
+  if (!IsGrpcCall()) {
+    return {};
+  }
   if (head_.encoding == MessageEncoding::kUnsupported) {
     return {RpcCode::kUnimplemented,
             "the request's grpc-encoding is not supported: use gzip",
             {{"grpc-accept-encoding", "identity,gzip,deflate"}}};
   }
-  if (head_.factory == nullptr && head_.is_grpc && head_.is_post) {
+  if (head_.factory == nullptr) {
     return {RpcCode::kUnimplemented, "unknown method " + Printable(head_.unknown_path, 128)};
   }
-  return {};
+  return options_.admit ? options_.admit() : RpcStatus{};
+}
+
+std::shared_ptr<ServerCall> Http2Session::NewCall(bool is_admitted) const {
+  if (is_admitted && IsGrpcCall()) {
+    return (*head_.factory)();
+  }
+  if (is_admitted && options_.http && head_.factory == nullptr &&
+      state_->list != AddressList::kFirst) {
+    return options_.http({head_.method, authority_, head_.unknown_path});
+  }
+  return std::make_shared<ServerCall>(ServerCall::Shape::kUnary);
 }
 
 void Http2Session::StartCall(std::int32_t stream_id) {
   has_seen_request_ = true;
   RpcStatus admission = CheckHead();
-  const bool is_grpc = head_.is_grpc && head_.is_post;
-  ServerCall& call = *calls_.emplace_back(
-      admission.ok() && is_grpc ? (*head_.factory)()
-                                : std::make_shared<ServerCall>(ServerCall::Shape::kUnary));
+  const bool is_grpc = IsGrpcCall();
+  // Large headers may have hidden the content type.
+  const bool is_too_large = head_.bytes > options_.metadata_bytes_max;
+  const bool is_refused_as_http =
+      !is_grpc && (!is_too_large || (options_.http && head_.factory == nullptr));
+  ServerCall& call = *calls_.emplace_back(NewCall(admission.ok()));
   const CallFactory* factory = is_grpc ? head_.factory : nullptr;
   call.AttachTo(*this, state_, factory != nullptr ? factory->metrics : nullptr);
   Http2Stream& stream = call.http2();
@@ -380,10 +422,11 @@ void Http2Session::StartCall(std::int32_t stream_id) {
   stream.index = calls_.size() - 1;
   busy_at_ = stream.progress_at;
   nghttp2_session_set_stream_user_data(session_, stream_id, &call);
+  stream.is_grpc = admission.ok() ? is_grpc : !is_refused_as_http;
   if (!admission.ok()) {
-    return call.Finish(std::move(admission));
+    return stream.is_grpc ? call.Finish(std::move(admission))
+                          : call.RefuseHttp(is_too_large ? 431 : 503, admission.message);
   }
-  stream.is_grpc = is_grpc;
   stream.content_length = head_.validator.content_length();
   stream.deadline = head_.deadline;
   next_timer_ = std::min(next_timer_, stream.deadline);
@@ -404,12 +447,7 @@ void Http2Session::FeedCall(ServerCall& call, std::string_view bytes) {
       call.http2().progress_at = now();  // A message begins.
     }
     NoteProgress(call, bytes.size());
-    if (call.http2().is_grpc) {
-      call.ReceiveData(bytes);
-    } else if (call.http2().is_half_closed) {
-      call.SendFramed(Rope("this port serves only gRPC over HTTP/2\n"));
-      call.Finish({});
-    }
+    call.ReceiveData(bytes);
   }
   call.http2().unacknowledged_bytes += bytes.size();
   if (call.WantsInput() && !call.IsInputPaused()) {
@@ -512,19 +550,38 @@ void Http2Session::Submit(ServerCall& call) {
     // calls that have no response headers, so never send it for a unary call, which may be a write.
     const bool is_resumable = is_draining_ && call.shape() != ServerCall::Shape::kUnary;
     ResetStream(call.http2().id, is_resumable ? NGHTTP2_REFUSED_STREAM : NGHTTP2_CANCEL);
+  } else if (!call.http2().is_grpc) {
+    SubmitHttp(call);
   } else if (!call.has_pending_output() && call.final_status()) {
     SubmitTrailers(call);  // They need no flow-control window.
   } else if (std::exchange(call.http2().has_sent_headers, true)) {
     nghttp2_session_resume_data(session_, call.http2().id);
   } else {
-    const std::array headers = {
-        StaticHeader(":status", call.http2().is_grpc ? "200" : "415"),
-        StaticHeader("content-type", call.http2().is_grpc ? "application/grpc" : "text/plain"),
-        StaticHeader("grpc-encoding", "gzip")};
+    const std::array headers = {StaticHeader(":status", "200"),
+                                StaticHeader("content-type", "application/grpc"),
+                                StaticHeader("grpc-encoding", "gzip")};
     const nghttp2_data_provider body{.source = {.ptr = nullptr},
                                      .read_callback = Callbacks::ReadResponse};
     nghttp2_submit_response(session_, call.http2().id, headers.data(), call.sends_gzip() ? 3 : 2,
                             &body);
+  }
+}
+
+void Http2Session::SubmitHttp(ServerCall& call) {
+  Http2Stream& stream = call.http2();
+  if (call.final_status() && !call.final_status()->ok()) {
+    ResetStream(stream.id, NGHTTP2_CANCEL);
+  } else if (std::exchange(stream.has_sent_headers, true)) {
+    nghttp2_session_resume_data(session_, stream.id);
+  } else {
+    const std::string status = std::to_string(stream.http_status);
+    const std::array headers = {Header(":status", status),
+                                Header("content-type", stream.content_type)};
+    const nghttp2_data_provider body{.source = {.ptr = nullptr},
+                                     .read_callback = Callbacks::ReadResponse};
+    const bool is_empty = !call.has_pending_output() && call.final_status();
+    nghttp2_submit_response(session_, stream.id, headers.data(), headers.size(),
+                            is_empty ? nullptr : &body);
   }
 }
 

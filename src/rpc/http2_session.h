@@ -24,8 +24,18 @@ struct nghttp2_session;
 
 namespace firn::server {
 
+// The pseudo-headers of a request that is not a gRPC call.
+struct HttpTarget {
+  std::string_view method;
+  std::string_view authority;
+  std::string_view path;  // With the query.
+};
+using HttpCallFactory = std::function<std::shared_ptr<ServerCall>(const HttpTarget&)>;
+
 struct SessionOptions {
   MethodMap methods{};
+  HttpCallFactory http{};              // Without it, such requests get a 415.
+  std::function<RpcStatus()> admit{};  // Optional. May refuse any gRPC call before it starts.
   std::size_t message_bytes_max = std::size_t{4} << 20;
   std::size_t metadata_bytes_max = std::size_t{8} << 10;
   std::uint32_t streams_max = 1'024;
@@ -95,7 +105,7 @@ class Http2Session {
   struct RequestHead {
     const CallFactory* factory = nullptr;
     std::string unknown_path{};
-    bool is_post = false;
+    std::string method{};
     bool is_grpc = false;
     bool accepts_gzip = false;
     MessageEncoding encoding = MessageEncoding::kIdentity;
@@ -107,7 +117,9 @@ class Http2Session {
 
   bool MayHaveHeaders(std::int32_t stream_id);
   void AddHeader(std::string_view name, std::string_view value);
+  bool IsGrpcCall() const;
   RpcStatus CheckHead();
+  std::shared_ptr<ServerCall> NewCall(bool is_admitted) const;
   void StartCall(std::int32_t stream_id);
   ServerCall* FindCall(std::int32_t stream_id) const;
   void FeedCall(ServerCall& call, std::string_view bytes);
@@ -117,6 +129,7 @@ class Http2Session {
 
   void ResumeProducers();
   void Submit(ServerCall& call);
+  void SubmitHttp(ServerCall& call);
   void SubmitTrailers(const ServerCall& call);
   void SubmitFinalGoAway();
 
@@ -131,6 +144,7 @@ class Http2Session {
   nghttp2_session* session_ = nullptr;
 
   RequestHead head_;
+  std::string authority_;  // Part of head_, but reused to save an allocation.
   std::int32_t last_stream_id_ = 0;
   std::int32_t last_reset_id_ = 0;
   std::vector<std::shared_ptr<ServerCall>> calls_;

@@ -184,6 +184,16 @@ TEST_F(Http2, ABadRequestEndsOnlyItsCall) {
   EXPECT_EQ(budget_.used, 0U);
 }
 
+TEST_F(Http2, DataThatCrossesARefusalDoesNotEndTheConnection) {
+  for (int i = 0; i < 30; ++i) {
+    const std::size_t stream = client_.Open("/t/Echo");
+    client_.Write(stream, EncodeMessagePrefix(false, std::size_t{5} << 20));
+    ASSERT_EQ(client_.Code(stream), RpcCode::kResourceExhausted) << i;
+    client_.Write(stream, std::string(std::size_t{60} * 16'384, 'x'));
+  }
+  EXPECT_EQ(client_.Code(client_.Call("/t/Echo")), RpcCode::kOk);
+}
+
 TEST_F(Http2, AnswersGzipWithGzipIfTheClientAcceptsIt) {
   const std::string text(10'000, 'x');
   const std::string body = Message(Gzip(text), true);

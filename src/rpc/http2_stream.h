@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "net/event_loop.h"
 
@@ -26,6 +27,8 @@ struct Http2Stream {
   bool is_half_closed = false;
 
   bool is_grpc = true;
+  int http_status = 0;  // Both are for a request that is not a gRPC call.
+  std::string content_type{};
   bool is_scheduled = false;
   bool has_sent_headers = false;
   bool is_reset = false;

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "net/log.h"
 #include "net/stream_socket.h"
 
 namespace firn::server {
@@ -20,8 +19,9 @@ class RpcServer::Connection final : public EventLoop::Connection, private Http2S
  public:
   Connection(RpcServer& server, Loop& loop, const std::shared_ptr<AcceptedSocket>& accepted)
       : loop_(loop),
-        socket_(accepted, loop.tls->Refresh()),
+        socket_(accepted, server.tls_.get(), *loop.events, *this),
         state_(server.NewConnectionState(loop)) {
+    state_->list = accepted->options().list;
     session_.emplace(server.options_.session, state_, static_cast<Transport&>(*this));
     loop_.connections.insert(this);
   }
@@ -38,6 +38,9 @@ class RpcServer::Connection final : public EventLoop::Connection, private Http2S
   // Reads at most one buffer a round, so that a busy connection cannot starve the others. TLS
   // yields one record at a time; the buffer holds a whole one, so OpenSSL never keeps bytes back.
   void OnReady(std::uint32_t events) override {
+    if (socket_.is_busy()) {  // Only a hang-up or an error is reported.
+      return Close();
+    }
     if ((events & ~EPOLLOUT) == 0 && !socket_.needs_writing_to_read()) {
       return;
     }
@@ -46,10 +49,6 @@ class RpcServer::Connection final : public EventLoop::Connection, private Http2S
     do {
       const ssize_t size =
           session_ ? socket_.Read(buffer) : ::read(descriptor(), buffer.data(), buffer.size());
-      if (session_ && socket_.handshake_failure() != nullptr) {
-        LogFailedHandshake();
-        return Linger();  // So that the client gets the alert.
-      }
       if (size <= 0) {
         is_closed_ = is_closed_ || size == 0 || errno != EAGAIN;
         return;
@@ -74,7 +73,7 @@ class RpcServer::Connection final : public EventLoop::Connection, private Http2S
       Linger();
       return true;
     }
-    loop_.events->Watch(*this, (session_->WantsInput() ? EPOLLIN : 0U) |
+    loop_.events->Watch(*this, (session_->WantsInput() && !socket_.is_busy() ? EPOLLIN : 0U) |
                                    (has_more || socket_.needs_writing_to_read() ? EPOLLOUT : 0U));
     loop_.events->SetDeadline(*this, session_->next_timer());
     return true;
@@ -101,16 +100,6 @@ class RpcServer::Connection final : public EventLoop::Connection, private Http2S
       if (session_->has_seen_request()) {
         socket_.NoteRequest();
       }
-    }
-  }
-
-  // Logs at most once a second, because any client can trigger this.
-  void LogFailedHandshake() {
-    if (Now() >= loop_.next_log_at) {
-      loop_.next_log_at = Now() + std::chrono::seconds(1);
-      Log(LogLevel::kWarning, "grpc",
-          {{"what", std::string("TLS handshake failed: ") + socket_.handshake_failure()},
-           {"client", socket_.address()}});
     }
   }
 
@@ -160,11 +149,11 @@ Result<std::unique_ptr<RpcServer>> RpcServer::Start(Options options) {
   static const google::protobuf::LogSilencer silencer;
   std::unique_ptr<RpcServer> server(new RpcServer(std::move(options)));
   const Options& used = server->options_;
+  const TlsSetup tls{
+      .files = used.tls, .client_certificates = used.client_certificates, .protocol = "h2"};
+  FIRN_TRY_ASSIGN(server->tls_, TlsAcceptor::Start({tls, used.loops, used.clock, "grpc"}));
   for (std::size_t i = 0; i < used.loops; ++i) {
     auto loop = std::make_unique<Loop>();
-    FIRN_TRY_ASSIGN(loop->tls, TlsReloader::Load({.files = used.tls,
-                                                  .client_certificates = used.client_certificates,
-                                                  .protocol = "h2"}));
     FIRN_TRY_ASSIGN(loop->events, EventLoop::Start("firn-calls", used.clock));
     server->loops_.push_back(std::move(loop));
   }

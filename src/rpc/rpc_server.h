@@ -20,7 +20,7 @@
 #include "net/accepted_socket.h"
 #include "net/event_loop.h"
 #include "net/tls/tls_settings.h"
-#include "net/tls_reloader.h"
+#include "net/tls_acceptor.h"
 #include "rpc/http2_session.h"
 #include "rpc/server_call.h"
 
@@ -32,7 +32,7 @@ class RpcServer {
     const Clock& clock;     // Outlives the server.
     RequestBudget& budget;  // Outlives the server.
     SessionOptions session{};
-    std::size_t loops = 1;
+    std::size_t loops = 1;  // Also the number of threads for TLS handshakes.
     TlsFiles tls{};
     ClientCertificates client_certificates = ClientCertificates::kIgnored;
   };
@@ -60,10 +60,8 @@ class RpcServer {
  private:
   class Connection;
   struct Loop {
-    std::unique_ptr<TlsReloader> tls;
     std::unordered_set<Connection*> connections;
     std::string output;  // Scratch space for the connection that is being flushed.
-    std::chrono::nanoseconds next_log_at{0};
     std::unique_ptr<EventLoop> events;
   };
 
@@ -72,6 +70,7 @@ class RpcServer {
   void ForEachConnection(const std::function<void(Connection&)>& visit);
 
   const Options options_;
+  std::unique_ptr<TlsAcceptor> tls_;  // Null without TLS.
   std::atomic<std::size_t> next_loop_{0};
   std::atomic<bool> is_going_away_{false};
   mutable Mutex mutex_;

@@ -64,6 +64,10 @@ void ServerCall::RunWhenWritable(std::function<void()> task) {
 
 // Parses complete messages in place and copies only the remainder.
 void ServerCall::ReceiveData(std::string_view bytes) {
+  if (!http2_.is_grpc) [[unlikely]] {
+    has_all_input_ = http2_.is_half_closed;
+    return OnBody(bytes);
+  }
   if (input_.empty()) {
     input_ = bytes.substr(DeliverMessages(bytes));
   } else if (const std::size_t used = DeliverMessages(input_.append(bytes)); used > 0) {
@@ -79,6 +83,26 @@ void ServerCall::ReceiveData(std::string_view bytes) {
       Finish({RpcCode::kInternal, "the request ended without a complete message"});
     }
   }
+}
+
+void ServerCall::OnBody(std::string_view) {
+  if (http2_.is_half_closed) {
+    RefuseHttp(415, "this port serves only gRPC over HTTP/2");
+  }
+}
+
+void ServerCall::BeginHttpResponse(int status, std::string content_type) {
+  if (is_open()) {
+    http2_.http_status = status;
+    http2_.content_type = std::move(content_type);
+    session_->Schedule(*this);
+  }
+}
+
+void ServerCall::RefuseHttp(int status, const std::string& reason) {
+  BeginHttpResponse(status, "text/plain");
+  AppendOutput(Rope(reason + "\n"));
+  Finish({});
 }
 
 // Returns the number of bytes consumed. A client that reads no responses is not read from either.

@@ -17,6 +17,7 @@
 #include <string>
 #include <string_view>
 
+#include "net/accepted_socket.h"
 #include "net/event_loop.h"
 #include "rpc/call_metrics.h"
 #include "rpc/field_count.h"
@@ -55,7 +56,8 @@ struct ConnectionState {
   const std::shared_ptr<LoopMailbox> mailbox;
   // The client's identity. Only the transport sets it, before the first call.
   std::string address{};
-  std::string certificate_name{};  // The verified common name, or empty.
+  std::string certificate_name{};         // The verified common name, or empty.
+  AddressList list = AddressList::kOnly;  // The first serves only gRPC, the second no gRPC.
 };
 
 class ServerCall : public std::enable_shared_from_this<ServerCall> {
@@ -109,6 +111,8 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   // Calls OnStart. The session finishes a rejected call instead.
   void BeginRequest(RequestHeaders headers);
   void ReceiveData(std::string_view bytes);
+  // Answers a request that is not a gRPC call.
+  void RefuseHttp(int status, const std::string& reason);
   // Moves response bytes into `out`, and returns how many.
   std::size_t ReadOutput(std::span<char> out);
   void NotifyIfWritable();
@@ -135,6 +139,10 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   // Charges a stream for the requests that wait in its service. Flow control stops the client while
   // the queue is full, or while the budget has no room to double the queue.
   void NoteQueue(std::size_t bytes, bool is_full);
+  // For a request that is not a gRPC call: SendFramed sends the body as it is, Finish ends it, and
+  // an error resets the stream.
+  void BeginHttpResponse(int status, std::string content_type);
+  const MetadataList& metadata() const { return metadata_; }
   // kCancelled unless the call was finished.
   RpcCode outcome() const { return status_ ? status_->code : RpcCode::kCancelled; }
 
@@ -151,6 +159,9 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   virtual void OnMessage(std::string_view) {}
   // The client of a bidirectional call has sent its last message.
   virtual void OnHalfClose() {}
+  // Replaces the three above if the request is not a gRPC call. The stream is half-closed for the
+  // last part, which may be empty.
+  virtual void OnBody(std::string_view);
   virtual void OnWritable() {}
   // The stream has closed, with or without a response. Nothing is called after this.
   virtual void OnClose() {}

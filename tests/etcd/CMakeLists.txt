@@ -8,7 +8,7 @@ function(firn_etcd_tests label)
   endforeach()
 endfunction()
 
-firn_etcd_tests(quick api twin gateway guarantees flags monitoring addresses limits)
+firn_etcd_tests(quick api twin gateway guarantees flags monitoring addresses limits negotiation)
 firn_etcd_tests(slow endings)
 firn_etcd_tests(extended members disk_space snapshot settings alerts runbooks takeover interrupted
   discovery distributions)

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# The server side of HTTP/1.1.
+# The server side of HTTP/1.1, and of plain requests over HTTP/2.
 add_subdirectory(llhttp)
 
 firn_part(http
-  SOURCES cross_origin.cc http_server.cc http_connection.cc request_parser.cc response_writer.cc
+  SOURCES cross_origin.cc http2_request.cc http_connection.cc http_server.cc request_parser.cc
+    response_writer.cc
   USES rpc net tls env base
   LINKS llhttp)
 if(FIRN_TESTS)

@@ -388,7 +388,7 @@ void HttpConnection::SetNext() {
   if (!has_hung_up_) {
     events |= EPOLLRDHUP;
   }
-  if (MayRead()) {
+  if (MayRead() && !socket_.is_busy()) {
     events |= EPOLLIN;
   }
   if (!output_.empty() || (MayRead() && socket_.needs_writing_to_read())) {

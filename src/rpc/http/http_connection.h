@@ -27,11 +27,15 @@ namespace firn::server {
 
 class HttpConnection final : public EventLoop::Connection {
  public:
+  struct Client {
+    std::shared_ptr<AcceptedSocket> socket;
+    TlsAcceptor* tls;  // See StreamSocket.
+  };
   // `setup` outlives the connection, whose destructor calls `on_close`.
-  HttpConnection(const HttpServer::Setup& setup, StreamSocket socket,
+  HttpConnection(const HttpServer::Setup& setup, Client client,
                  std::unique_ptr<ConnectionLimiter::Slot> slot, std::function<void()> on_close)
       : setup_(setup),
-        socket_(std::move(socket)),
+        socket_(std::move(client.socket), client.tls, setup.loop, *this),
         slot_(std::move(slot)),
         on_close_(std::move(on_close)) {}
   ~HttpConnection() override;

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "net/stream_socket.h"
 #include "rpc/http/http_connection.h"
 
 namespace firn::server {
@@ -33,14 +32,14 @@ void EnableKeepAlive(int socket) {
 }  // namespace
 
 Result<std::unique_ptr<HttpServer>> HttpServer::Start(Setup setup) {
-  FIRN_TRY_ASSIGN(std::unique_ptr<TlsReloader> tls,
-                  TlsReloader::Load({.files = setup.tls,
-                                     .client_certificates = setup.client_certificates,
-                                     .protocol = "http/1.1"}));
+  const TlsSetup tls_setup{
+      .files = setup.tls, .client_certificates = setup.client_certificates, .protocol = "http/1.1"};
+  FIRN_TRY_ASSIGN(auto tls,
+                  TlsAcceptor::Start({tls_setup, setup.tls_threads, setup.clock, "http"}));
   return std::unique_ptr<HttpServer>(new HttpServer(std::move(setup), std::move(tls)));
 }
 
-HttpServer::HttpServer(Setup setup, std::unique_ptr<TlsReloader> tls)
+HttpServer::HttpServer(Setup setup, std::unique_ptr<TlsAcceptor> tls)
     : setup_(std::move(setup)),
       tls_(std::move(tls)),
       limiter_(std::make_shared<ConnectionLimiter>(
@@ -95,7 +94,7 @@ void HttpServer::AddConnection(const std::shared_ptr<AcceptedSocket>& accepted) 
     CountOpen();
   };
   auto connection = std::make_unique<HttpConnection>(
-      setup_, StreamSocket(accepted, tls_->Refresh()), std::move(slot), on_close);
+      setup_, HttpConnection::Client{accepted, tls_.get()}, std::move(slot), on_close);
   connections_[id] = connection.get();
   CountOpen();
   setup_.loop.Add(std::move(connection), EPOLLIN | EPOLLRDHUP);

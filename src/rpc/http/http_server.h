@@ -19,7 +19,7 @@
 #include "net/connection_limiter.h"
 #include "net/event_loop.h"
 #include "net/tls/tls_settings.h"
-#include "net/tls_reloader.h"
+#include "net/tls_acceptor.h"
 #include "rpc/http/http_limits.h"
 #include "rpc/http/http_message.h"
 #include "rpc/http/response_writer.h"
@@ -43,6 +43,7 @@ class HttpServer {
     RequestBudget* budget = nullptr;
     TlsFiles tls{};
     ClientCertificates client_certificates = ClientCertificates::kIgnored;
+    std::size_t tls_threads = 1;
   };
   // Returns kInvalidArgument if a certificate is unusable.
   static Result<std::unique_ptr<HttpServer>> Start(Setup setup);
@@ -58,13 +59,13 @@ class HttpServer {
  private:
   using ConnectionId = std::uint64_t;
 
-  HttpServer(Setup setup, std::unique_ptr<TlsReloader> tls);
+  HttpServer(Setup setup, std::unique_ptr<TlsAcceptor> tls);
 
   void AddConnection(const std::shared_ptr<AcceptedSocket>& accepted);
   void CountOpen() FIRN_EXCLUDES(mutex_);
 
   const Setup setup_;
-  const std::unique_ptr<TlsReloader> tls_;
+  const std::unique_ptr<TlsAcceptor> tls_;  // Null without TLS.
   const std::shared_ptr<ConnectionLimiter> limiter_;
 
   // Loop thread only.

@@ -15,6 +15,11 @@
 
 namespace firn::server {
 
+// What a rejected client is told.
+inline constexpr const char* kNotCaughtUp =
+    "etcdserver: this member has not caught up with its cluster since it started: try another "
+    "member, or check the quorum with `firn status`";
+
 class CatchUpGate {
  public:
   static constexpr std::chrono::seconds kTimeout{7};  // etcd's timeout for a request.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "rpc/http/http2_request.h"
 #include "server/etcd/etcd_error.h"
 
 namespace firn::server {
@@ -68,34 +69,31 @@ Result<void> EtcdApi::Listen() {
   server.session.renews_connections = false;
   server.session.enforces_deadlines = false;
   server.session.overloaded = kErrTooManyRequests;
+  server.session.admit = [this] {
+    return has_caught_up_ ? RpcStatus{} : RpcStatus{RpcCode::kUnavailable, kNotCaughtUp};
+  };
+  const auto handle = std::bind_front(&EtcdApi::HandleHttp, this);
+  const std::size_t body_bytes_max = JsonBytesMax(setup_.limits.etcd_request_bytes_max);
+  server.session.http = MakeHttpCallFactory({handle, body_bytes_max, setup_.server.budget});
   FIRN_TRY_ASSIGN(port_, ClientPort::Create({.listener = std::move(setup_.listener),
                                              .server = std::move(server),
                                              .health_of = {}}));
   EventLoop& loop = port_->server().first_loop();
-  FIRN_TRY_ASSIGN(
-      http_,
-      HttpServer::Start(
-          {.loop = loop,
-           .clock = setup_.server.clock,
-           .handle =
-               [this](HttpRequest request, std::shared_ptr<ResponseWriter> writer) {
-                 if (!request.path.starts_with("/v3")) {
-                   return monitor_.Handle(std::move(request), writer);
-                 }
-                 if (!setup_.serves_json) {
-                   return writer->Send({404, "text/plain", "the JSON gateway is disabled\n"});
-                 }
-                 gateway_.Handle(std::move(request), std::move(writer));
-               },
-           .limits = {.body_bytes_max = JsonBytesMax(setup_.limits.etcd_request_bytes_max)},
-           .budget = &setup_.server.budget,
-           .tls = setup_.server.tls,
-           .client_certificates = setup_.server.client_certificates}));
+  FIRN_TRY_ASSIGN(http_,
+                  HttpServer::Start({.loop = loop,
+                                     .clock = setup_.server.clock,
+                                     .handle = handle,
+                                     .limits = {.body_bytes_max = body_bytes_max},
+                                     .budget = &setup_.server.budget,
+                                     .tls = setup_.server.tls,
+                                     .client_certificates = setup_.server.client_certificates,
+                                     .tls_threads = setup_.server.loops}));
   mux_ = std::make_unique<ConnectionMux>(
       ConnectionMux::Setup{.loop = loop,
                            .has_tls = setup_.server.tls.is_on(),
                            .take_grpc = std::bind_front(&EtcdApi::ServeGrpc, this),
-                           .take_http = std::bind_front(&HttpServer::Serve, http_.get())});
+                           .take_http = std::bind_front(&HttpServer::Serve, http_.get()),
+                           .take_http2 = std::bind_front(&EtcdApi::ServeHttp2, this)});
   Limits limits = setup_.limits;
   limits.connections_max = kConnectionsMax + kHttpReserve;
   port_->Listen(limits, std::bind_front(&ConnectionMux::Add, mux_.get()));
@@ -109,6 +107,25 @@ void EtcdApi::ServeGrpc(std::shared_ptr<AcceptedSocket> socket) {
       server.Serve(socket);
     }
   });
+}
+
+// The gate must not hold a health probe, so `admit` refuses this connection's gRPC calls instead.
+void EtcdApi::ServeHttp2(std::shared_ptr<AcceptedSocket> socket) {
+  RpcServer& server = port_->server();
+  server.connection_count() < kConnectionsMax ? server.Serve(std::move(socket))
+                                              : http_->Serve(std::move(socket));
+}
+
+void EtcdApi::HandleHttp(HttpRequest request, std::shared_ptr<ResponseWriter> writer) {
+  if (request.method == "OPTIONS") {  // HAProxy's default check. It allows no other origin.
+    writer->Send({.type = "text/plain"});
+  } else if (!request.path.starts_with("/v3")) {
+    monitor_.Handle(std::move(request), writer);
+  } else if (setup_.serves_json) {
+    gateway_.Handle(std::move(request), std::move(writer));
+  } else {
+    writer->Send({404, "text/plain", "the JSON gateway is disabled\n"});
+  }
 }
 
 // Stops notifications first, then the listener, the mux and the servers, in that order.
@@ -143,7 +160,10 @@ void EtcdApi::Shutdown(std::chrono::milliseconds drain) {
 void EtcdApi::Poll(bool serves) {
   port_->health().SetServing(serves);
   const ReplicaStatus status = setup_.replica.Status();
-  gate_.Poll(serves || !status.is_catching_up);
+  if (serves || !status.is_catching_up) {
+    has_caught_up_ = true;
+  }
+  gate_.Poll(has_caught_up_);
   setup_.passwords.Poll();
   // The watchers of a stale member would hear nothing, just as without a leader.
   setup_.services.open_streams().NoteLeader(status.raft.leader != NodeId{} && !status.is_stale);

@@ -66,12 +66,15 @@ class EtcdApi {
   void DeleteStaleSnapshots() const;
   Result<void> Listen();
   void ServeGrpc(std::shared_ptr<AcceptedSocket> socket);
+  void ServeHttp2(std::shared_ptr<AcceptedSocket> socket);
+  void HandleHttp(HttpRequest request, std::shared_ptr<ResponseWriter> writer);
   void Publish();
   void CompactWhenDue();
 
   Setup setup_;
   AutoCompaction compaction_;  // Used only by Poll.
   CatchUpGate gate_{setup_.server.clock};
+  std::atomic<bool> has_caught_up_{false};  // Set before the gate opens.
   EtcdMonitor monitor_;
   JsonGateway gateway_;
   std::unique_ptr<ClientPort> port_;

@@ -342,10 +342,7 @@ void JsonGateway::Handle(HttpRequest request, std::shared_ptr<ResponseWriter> wr
   gate_.Enter([this, method, request = std::move(request),
                writer = std::move(writer)](bool is_admitted) mutable {
     if (!is_admitted) {
-      return writer->Send(JsonFailure(
-          {RpcCode::kUnavailable,
-           "etcdserver: this member has not caught up with its cluster since it started: "
-           "try another member, or check the quorum with `firn status`"}));
+      return writer->Send(JsonFailure({RpcCode::kUnavailable, kNotCaughtUp}));
     }
     if (method->row.handler.new_stream != nullptr) {
       threads_.Post(std::bind_front(

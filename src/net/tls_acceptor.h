@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The server's side of TLS handshakes. They read the certificate files, sign and verify, which
+// takes milliseconds, so they run on threads of their own and never on an event loop. Thread-safe.
+#pragma once
+
+#include <openssl/ssl.h>
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/clock.h"
+#include "firn/result.h"
+#include "net/accepted_socket.h"
+#include "net/tls_reloader.h"
+#include "net/worker_pool.h"
+
+namespace firn::server {
+
+class TlsAcceptor {
+ public:
+  enum class Progress : std::uint8_t { kNeedsInput, kNeedsOutput, kEstablished, kFailed };
+
+  // The caller must not use it between Continue and the call of `done`.
+  struct Session {
+    std::shared_ptr<AcceptedSocket> socket;
+    std::unique_ptr<SSL, void (*)(SSL*)> tls{nullptr, SSL_free};  // The first step creates it.
+  };
+
+  struct Setup {
+    TlsSetup tls;
+    std::size_t threads_max = 1;
+    const Clock& clock;     // Outlives the acceptor.
+    const char* log_event;  // Names the server in the log.
+  };
+  // Returns null if TLS is off. Fails like TlsReloader::Load.
+  static Result<std::unique_ptr<TlsAcceptor>> Start(const Setup& setup);
+
+  // Takes the handshake as far as the socket allows, and calls `done` on another thread. Does
+  // neither if the session is destroyed first. A failure is logged and ends the socket's output.
+  void Continue(std::weak_ptr<Session> session, std::function<void(Progress)> done);
+
+ private:
+  TlsAcceptor(std::unique_ptr<TlsReloader> contexts, const Setup& setup)
+      : contexts_(std::move(contexts)),
+        clock_(setup.clock),
+        log_event_(setup.log_event),
+        threads_("firn-tls", WorkerPool::OnDemand{setup.threads_max}) {}
+
+  Progress Step(Session& session);
+  void LogFailure(const AcceptedSocket& socket, const std::string& why);
+
+  const std::unique_ptr<TlsReloader> contexts_;
+  const Clock& clock_;
+  const char* const log_event_;
+  std::atomic<std::chrono::nanoseconds> next_log_at_{};
+  WorkerPool threads_;  // Last: its tasks use the rest.
+};
+
+}  // namespace firn::server
