@@ -21,6 +21,7 @@ constexpr std::chrono::seconds kTidyInterval{1};
 constexpr std::chrono::milliseconds kRetryDelay{50};
 constexpr std::chrono::milliseconds kSleepCheckInterval{50};
 constexpr std::chrono::seconds kOpenTimeout{60};
+constexpr std::size_t kPrepareEveryBytes = 256 << 10;
 
 // Inserts whole records into one memtable. Their bytes must stay valid until Drain.
 class RecordInserter {
@@ -125,6 +126,7 @@ void Follower::Stop() {
   sleeper_.Stop();
   StopPolling();
   tidier_.Stop();
+  preparer_.Stop();
 }
 
 void Follower::StartPolling() {
@@ -309,6 +311,13 @@ Result<void> Follower::Apply(std::span<const TailRecord> records) {
   while (!records.empty() && records.front().first <= applied_) {
     records = records.subspan(1);
   }
+  for (const TailRecord& record : records) {
+    bytes_since_prepared_ += record.operations.size();
+  }
+  if (bytes_since_prepared_ >= kPrepareEveryBytes) {
+    bytes_since_prepared_ = 0;
+    preparer_.Schedule();
+  }
   while (!records.empty()) {
     std::shared_ptr<Memtable> active = tree_.view().Get()->active;
     const auto needs_new = [&] {
@@ -427,6 +436,12 @@ Result<std::shared_ptr<Memtable>> Follower::Reread(SequenceNumber flushed, Seque
 Error Follower::LostWrites() const {
   return {ErrorCode::kNotFound,
           setup_.directory + ": has lost writes that this reader saw: open a new reader"};
+}
+
+void Follower::PrepareMemory() {
+  if (!tree_.view().Get()->active->has_large_records()) {
+    uses_.memory.PrepareChunk();
+  }
 }
 
 void Follower::Tidy() {

@@ -78,6 +78,8 @@ class Follower {
       FIRN_REQUIRES(mutex_);
   Error LostWrites() const;
 
+  // Prefaults the memtable's next chunk, which would stall a round for milliseconds.
+  void PrepareMemory();
   // Frees what retired Views held, and resizes the cache, which may take too long for a round.
   void Tidy();
 
@@ -86,6 +88,7 @@ class Follower {
   const Dependencies uses_;
   std::chrono::milliseconds poll_interval_{0};
   RepeatingTask sleeper_{setup_.scheduler(), kSleepLane, [this] { Sleep(); }};
+  RepeatingTask preparer_{setup_.scheduler(), kPrepareLane, [this] { PrepareMemory(); }};
   RepeatingTask tidier_{setup_.scheduler(), kPrepareLane, [this] { Tidy(); }};
   std::atomic<bool> is_stopped_{false};
   std::atomic<bool> is_idle_{false};
@@ -100,6 +103,7 @@ class Follower {
   std::shared_ptr<const Pins> pins_ FIRN_GUARDED_BY(mutex_) = std::make_shared<Pins>();
   SequenceNumber flushed_ FIRN_GUARDED_BY(mutex_);
   SequenceNumber applied_ FIRN_GUARDED_BY(mutex_);
+  std::size_t bytes_since_prepared_ FIRN_GUARDED_BY(mutex_) = 0;
   std::uint64_t next_ticket_ FIRN_GUARDED_BY(mutex_) = 1;
   bool may_have_dropped_keyspaces_ FIRN_GUARDED_BY(mutex_) = false;
   // Set if a record was malformed. A part of it may be in the memtable, so nothing can follow.
