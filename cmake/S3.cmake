@@ -1,6 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 # libfirn_s3 for embedders: firn::s3 and firn::s3_shared, which bring in the matching libfirn. The
 # server needs it. Otherwise it is built if its dependencies are installed.
+
+# firn_link_stores(TARGET): lets a language's package open stores (clients/open_store.h).
+function(firn_link_stores target)
+  target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/clients)
+  if(TARGET firn_s3_static)
+    target_compile_definitions(${target} PRIVATE FIRN_HAS_S3)
+    target_link_libraries(${target} PRIVATE firn_s3_static)
+  endif()
+endfunction()
+
 pkg_check_modules(curl QUIET IMPORTED_TARGET libcurl>=7.88)
 pkg_check_modules(expat QUIET IMPORTED_TARGET expat)
 find_package(nlohmann_json QUIET)
@@ -22,7 +32,7 @@ endif()
 add_subdirectory(src/archive/s3)
 
 function(firn_s3_library target name kind)
-  add_library(${target} ${kind} $<TARGET_OBJECTS:firn_s3>)
+  add_library(${target} ${kind} $<TARGET_OBJECTS:firn_s3> $<TARGET_OBJECTS:firn_c_s3>)
   add_library(firn::${name} ALIAS ${target})
   set_target_properties(${target} PROPERTIES
     OUTPUT_NAME firn_s3 LINKER_LANGUAGE CXX EXPORT_NAME ${name}

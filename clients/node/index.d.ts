@@ -53,11 +53,28 @@ declare class FirnLevel<KDefault = string, VDefault = string>
 
   readerStatus (): ReaderStatus
 
+  /**
+   * Resolves once a restore from the archive has every write that had resolved before this call.
+   * Rejects with FIRN_UNAVAILABLE after `timeout` ms, by default 60,000.
+   */
+  syncArchive (options?: { timeout?: number | undefined }): Promise<void>
+
+  archiveStatus (): ArchiveStatus
+
   /** Returns human-readable statistics, regardless of `property`. */
   getProperty (property: string): string
 
   /** Deletes the database in a folder. */
   static destroy (location: string): Promise<void>
+
+  /** Returns the periods in which every moment can be restored, oldest first. */
+  static listArchive (archive: string): Promise<Array<{ first: ArchivePoint, last: ArchivePoint, cause: string }>>
+
+  /** Reads every object that any restore needs. `damage` names each damaged or missing one. */
+  static verifyArchive (archive: string): Promise<{ objects: number, bytes: number, damage: string[] }>
+
+  /** Creates a database in a new or empty folder, as it was at a moment, by default the newest. */
+  static restoreArchive (archive: string, location: string, moment?: Moment): Promise<ArchivePoint>
 }
 
 export interface DatabaseOptions<K, V>
@@ -72,10 +89,57 @@ export interface OpenOptions extends AbstractOpenOptions {
   writeBufferSize?: number | undefined
   /** The most threads that compact at once, up to 1,024. Defaults to 0: one per usable CPU. */
   backgroundThreads?: number | undefined
-  /** Follow a database that another process may be writing. Give it the writer's memory options. */
+  /**
+   * Follow a database that another process may be writing. Give it the writer's memory options.
+   * With `archive`, follow that instead; the location is then a cache of `localBytesMax` (64 MiB).
+   */
   reader?: boolean | undefined
-  /** Milliseconds between a reader's looks for new writes. Defaults to 4; at 0, call `catchUp`. */
+  /** Milliseconds between a reader's looks for new writes. Defaults to 4, or 1,000 for an archive. */
   pollInterval?: number | undefined
+  /** Archive the database continuously in a directory, or at a URL such as s3://bucket/prefix. */
+  archive?: string | undefined
+  /** How many milliseconds back a restore can go. Defaults to a week. */
+  archiveRetention?: number | undefined
+  /** The most milliseconds that a write waits for its upload to start. Defaults to 1,000. */
+  archiveInterval?: number | undefined
+  /** Disk space for writes that the archive has not yet accepted. Defaults to 1 GiB. */
+  archiveBacklogBytesMax?: number | undefined
+  /** Milliseconds that `close` waits for the last uploads. Defaults to 30,000. */
+  archiveCloseTimeout?: number | undefined
+  /** Limit on the local bytes of tables; the rest is read from the archive. Defaults to 0: none. */
+  localBytesMax?: number | undefined
+  /** Open a state of the archive read-only. The location is then a new or empty scratch folder. */
+  at?: Moment | undefined
+}
+
+/** A time or a sequence. With neither, the newest state. */
+export interface Moment {
+  time?: Date | number | undefined
+  sequence?: number | undefined
+}
+
+export interface ArchivePoint {
+  time: Date
+  sequence: number
+}
+
+/** firn/archive.h explains the fields. */
+export interface ArchiveStatus {
+  /** The age in milliseconds of the oldest write that a restore would miss. */
+  lag: number
+  archivedSequence: number
+  /** Why archiving is failing. */
+  error?: Error & { code: string }
+  /** Another writer has taken the archive over. */
+  isStopped: boolean
+  gaps: number
+  backlogBytes: number
+  localBytes: number
+  coldBytes: number
+  readRequests: number
+  writeRequests: number
+  bytesDownloaded: number
+  bytesUploaded: number
 }
 
 export interface ReaderStatus {

@@ -35,6 +35,33 @@ function checkCounts (options) {
   }
 }
 
+function checkArchive (archive) {
+  if (typeof archive !== 'string' || archive === '') {
+    throw new TypeError('The archive must be a URL or a directory, as a non-empty string')
+  }
+}
+
+// A misspelled or mistyped moment must not select the newest state.
+function toMoment (moment) {
+  if (Object.prototype.toString.call(moment) !== '[object Object]' ||
+      Object.keys(moment).some(name => name !== 'time' && name !== 'sequence')) {
+    throw new TypeError('A moment must be { time }, { sequence }, or {} for the newest state')
+  }
+  const time = moment.time instanceof Date ? moment.time.getTime() : moment.time
+  checkCounts({ time, sequence: moment.sequence })
+  return { time, sequence: moment.sequence }
+}
+
+function toNativeOptions (options) {
+  const { archive, at, archiveRetention, archiveInterval, localBytesMax, archiveBacklogBytesMax, archiveCloseTimeout } = options
+  const counts = { archiveRetention, archiveInterval, localBytesMax, archiveBacklogBytesMax, archiveCloseTimeout }
+  checkCounts({ ...counts, pollInterval: options.pollInterval })
+  if ([archive, at, ...Object.values(counts)].some(value => value !== undefined)) checkArchive(archive)
+  if (at === undefined) return options
+  if (options.reader) throw new TypeError("The options 'at' and 'reader' exclude each other")
+  return { ...options, at: toMoment(at) }
+}
+
 class FirnLevel extends AbstractLevel {
   #location
 
@@ -58,9 +85,9 @@ class FirnLevel extends AbstractLevel {
   }
 
   async _open (options) {
-    checkCounts({ pollInterval: options.pollInterval })
+    const nativeOptions = toNativeOptions(options)
     if (options.createIfMissing && !options.reader) await mkdir(this.#location, { recursive: true })
-    return this[kNative].open(this.#location, options)
+    return this[kNative].open(this.#location, nativeOptions)
   }
 
   async _close () {
@@ -158,6 +185,19 @@ class FirnLevel extends AbstractLevel {
     return this[kNative].readerStatus()
   }
 
+  // Resolves once a restore from the archive has every write that had resolved before this call.
+  async syncArchive ({ timeout = 60_000 } = {}) {
+    checkCounts({ timeout })
+    if (this.status === 'opening') return this.deferAsync(() => this.syncArchive({ timeout }))
+    this.#checkOpen()
+    return this[kNative].syncArchive(timeout)
+  }
+
+  archiveStatus () {
+    this.#checkOpen()
+    return this[kNative].archiveStatus()
+  }
+
   // Returns human-readable statistics for 'leveldb.stats' or any other name.
   getProperty (property) {
     if (typeof property !== 'string') {
@@ -176,6 +216,22 @@ class FirnLevel extends AbstractLevel {
   static async destroy (location) {
     checkLocation(location)
     return native.destroy(location)
+  }
+
+  static async listArchive (archive) {
+    checkArchive(archive)
+    return native.listArchive(archive)
+  }
+
+  static async verifyArchive (archive) {
+    checkArchive(archive)
+    return native.verifyArchive(archive)
+  }
+
+  static async restoreArchive (archive, location, moment = {}) {
+    checkArchive(archive)
+    checkLocation(location)
+    return native.restoreArchive(archive, location, toMoment(moment))
   }
 }
 

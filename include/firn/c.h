@@ -301,6 +301,49 @@ FIRN_API firn_error* firn_change_stream_next(firn_change_stream* stream, firn_en
                                              int* has_entry);
 FIRN_API void firn_change_stream_free(firn_change_stream* stream);
 
+/* Archives: see firn/archive.h. Times are Unix time in milliseconds. */
+
+typedef struct firn_store firn_store;
+FIRN_API firn_error* firn_open_directory_store(const char* directory, firn_store** store);
+/* Takes a URL such as "s3://bucket/prefix" (firn/s3.h). This function is in libfirn_s3. */
+FIRN_API firn_error* firn_open_store(const char* url, firn_store** store);
+FIRN_API void firn_store_free(firn_store* store); /* Options and databases keep their store. */
+
+/* Makes firn_open archive the database in `store`; NULL turns that off. The options
+ * archive_retention, archive_interval, local_bytes_max, archive_backlog_bytes_max and
+ * archive_close_timeout then apply. */
+FIRN_API void firn_options_set_archive(firn_options* options, const firn_store* store);
+FIRN_API firn_error* firn_sync_archive(firn_database* database, uint64_t timeout_milliseconds);
+/* Returns one "name: value" line per field. There is an "error" line only while archiving fails. */
+FIRN_API firn_error* firn_get_archive_status(const firn_database* database, firn_value** status);
+
+typedef struct firn_archive_point {
+  uint64_t time;
+  uint64_t sequence;
+} firn_archive_point;
+typedef struct firn_archive_span {
+  firn_archive_point first;
+  firn_archive_point last;
+  const char* cause;
+} firn_archive_span;
+FIRN_API firn_error* firn_list_archive(const firn_store* store,
+                                       void (*visit)(void* context, const firn_archive_span* span),
+                                       void* context);
+/* Stores what it has checked. Returns FIRN_CORRUPTION with a line for each damaged object. */
+FIRN_API firn_error* firn_verify_archive(const firn_store* store, uint64_t* objects,
+                                         uint64_t* bytes);
+/* `time` or `sequence` selects a moment; if both are NULL, the newest. `restored` may be NULL. */
+FIRN_API firn_error* firn_restore_archive(const firn_store* store, const char* directory,
+                                          const uint64_t* time, const uint64_t* sequence,
+                                          firn_archive_point* restored);
+FIRN_API firn_error* firn_open_archive_at(const firn_store* store, const char* scratch_directory,
+                                          const uint64_t* time, const uint64_t* sequence,
+                                          const firn_options* options, firn_database** database);
+/* Opens a reader that follows the archive (firn/archive_reader.h). Its options also include
+ * poll_interval and cache_bytes. If `cache_directory` is NULL, the cache is in memory. */
+FIRN_API firn_error* firn_open_archive_reader(const firn_store* store, const char* cache_directory,
+                                              const firn_options* options, firn_database** reader);
+
 /* Maintenance and inspection. */
 
 FIRN_API firn_error* firn_flush(firn_database* database);

@@ -93,7 +93,16 @@ class DirectorySource final : public FollowSource {
     if (slots != slots_) {
       FIRN_TRY(ReadTree());
     }
-    return tree_ == before ? std::shared_ptr<const void>() : std::move(pin);
+    if (tree_ != before) {
+      return pin;
+    }
+    FIRN_TRY_ASSIGN(const DirectoryListing listing, ListDirectory(*files_, directory_));
+    if (listing.has_archive) {
+      return Error{ErrorCode::kInvalidArgument,
+                   JoinPath(directory_, Describe(name)) +
+                       ": not on this disk: if the writer has a local limit, follow its archive"};
+    }
+    return std::shared_ptr<const void>();
   }
 
   std::shared_ptr<DirectoryWatch> WatchIfAtRest() override {

@@ -9,6 +9,8 @@
 #include <utility>
 
 #include "db/engine_setup.h"
+#include "firn/archive.h"
+#include "firn/archive_reader.h"
 #include "firn/reader.h"
 
 namespace firn {
@@ -154,6 +156,19 @@ std::optional<OptionField> FindOption(MutableOptions& options, std::string_view 
 std::optional<OptionField> FindOption(KeyspaceOptions& options, std::string_view name) {
   return FindField(
       name, {{"compression", &options.compression}, {"expire_after", &options.expire_after}});
+}
+
+std::optional<OptionField> FindOption(ArchiveOptions& options, std::string_view name) {
+  return FindField(name, {{"archive_retention", &options.retention},
+                          {"archive_interval", &options.interval},
+                          {"local_bytes_max", &options.local_bytes_max},
+                          {"archive_backlog_bytes_max", &options.backlog_bytes_max},
+                          {"archive_close_timeout", &options.close_timeout}});
+}
+
+std::optional<OptionField> FindOption(ArchiveReaderOptions& options, std::string_view name) {
+  return FindField(
+      name, {{"poll_interval", &options.poll_interval}, {"cache_bytes", &options.cache_bytes}});
 }
 
 std::optional<OptionField> FindOption(ReaderOptions& options, std::string_view name) {

@@ -20,6 +20,8 @@
 
 namespace firn {
 
+struct ArchiveOptions;
+struct ArchiveReaderOptions;
 struct LiveOptions;
 struct ReaderOptions;
 
@@ -38,6 +40,9 @@ using OptionField = WithOptionTypes<FieldOfAny>;
 std::optional<OptionField> FindOption(Options& options, std::string_view name);
 std::optional<OptionField> FindOption(MutableOptions& options, std::string_view name);
 std::optional<OptionField> FindOption(KeyspaceOptions& options, std::string_view name);
+// These share a namespace with Options, so most of their names start with "archive_".
+std::optional<OptionField> FindOption(ArchiveOptions& options, std::string_view name);
+std::optional<OptionField> FindOption(ArchiveReaderOptions& options, std::string_view name);
 std::optional<OptionField> FindOption(ReaderOptions& options, std::string_view name);
 std::optional<OptionField> FindOption(ScrubOptions& options, std::string_view name);
 std::optional<OptionField> FindOption(WriteOptions& options, std::string_view name);

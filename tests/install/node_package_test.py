@@ -22,8 +22,8 @@ class Installed(unittest.TestCase):
         headers = [f"-isystem{package}/node_modules/{name}"
                    for name in ("node-addon-api", "node-api-headers/include")]
         run("clang-tidy-19", "--quiet", *package.glob("binding/*.cc"), "--", "-std=c++20",
-            f"-I{package}/../../include", "-DNAPI_VERSION=8", "-DNODE_ADDON_API_CPP_EXCEPTIONS",
-            *headers, cwd=package)
+            f"-I{package}/../../include", f"-I{package}/..", "-DNAPI_VERSION=8",
+            "-DNODE_ADDON_API_CPP_EXCEPTIONS", *headers, cwd=package)
 
     def test_its_tests_pass_and_the_example_runs(self):
         with tempfile.TemporaryDirectory() as folder:

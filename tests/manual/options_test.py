@@ -18,15 +18,15 @@ ALIASES = {"change_retention": "keep_changes_for"}
 TABLE = generate.source("src/db/option_table.cc")
 HEADER = generate.source("include/firn/options.h")
 STUB = generate.source("clients/python/firn/_engine.pyi")
-NOT_BY_NAME = {"resources", "callbacks"}  # Objects, which each binding sets in its own way.
+NOT_BY_NAME = {"resources", "callbacks", "store"}  # Objects, which each binding sets in its way.
 PYTHON_TYPES = {"bool": "bool", "unsigned": "int", "size_t": "int", "uint64_t": "int",
                 "milliseconds": "_Time", "seconds": "_Time", "Durability": "_Durability",
                 "WalAppend": "_WalAppend", "Compression": "_Compression"}
 
 
-def members(struct):
+def members(struct, header=HEADER):
     """Maps each member to its type, without optional<>, and its comment."""
-    body, = generate.parse(rf"(?ms)^struct {struct} \{{$(.*?)^\}};", HEADER)
+    body, = generate.parse(rf"(?ms)^struct {struct} \{{$(.*?)^\}};", header)
     rows = [generate.option(*each) for each in generate.declarations(body)
             if not each[0].endswith("}")]
     return {name.strip("`"): (re.sub(r"optional<|[>`]", "", kind), comment)
@@ -78,6 +78,12 @@ def test_c_header_lists_the_mutable_options():
 def test_stub_has_every_option_with_its_type(function, struct):
     expected = {name: PYTHON_TYPES[kind] for name, (kind, _) in members(struct).items()}
     expected |= {alias: expected[name] for alias, name in ALIASES.items() if name in expected}
+    if function == "open":
+        archive = members("ArchiveOptions", generate.source("include/firn/archive.h"))
+        body, = generate.parse(r"(?s)FindOption\(ArchiveOptions&(.*?)\n\}", TABLE)
+        names = {member: name for name, member in re.findall(r'"(\w+)", &options\.(\w+)', body)}
+        expected |= {names[member]: PYTHON_TYPES[kind] for member, (kind, _) in archive.items()}
+        expected["archive"] = "_Path"
     assert keywords(function) == expected
 
 

@@ -2,7 +2,7 @@
 # The engine as an addon for Node.js 18 and later. `npm run build` in the parent directory builds
 # it, and `npm install` provides the headers.
 set(packages ${CMAKE_CURRENT_SOURCE_DIR}/../node_modules)
-add_library(firn_node_module MODULE database.cc work_queue.cc)
+add_library(firn_node_module MODULE archive.cc database.cc open.cc work_queue.cc)
 target_include_directories(firn_node_module SYSTEM PRIVATE
   ${packages}/node-addon-api ${packages}/node-api-headers/include)
 target_compile_definitions(firn_node_module PRIVATE NAPI_VERSION=8 NODE_ADDON_API_CPP_EXCEPTIONS
@@ -11,6 +11,7 @@ target_compile_definitions(firn_node_module PRIVATE NAPI_VERSION=8 NODE_ADDON_AP
   NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS)
 target_link_libraries(firn_node_module PRIVATE firn
   -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+firn_link_stores(firn_node_module)
 if(FIRN_SANITIZE)
   target_compile_options(firn_node_module PRIVATE -fsanitize=address)
 endif()

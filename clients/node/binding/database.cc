@@ -18,7 +18,8 @@
 #include <utility>
 #include <vector>
 
-#include "firn/reader.h"
+#include "archive.h"
+#include "open.h"
 #include "values.h"
 #include "work_queue.h"
 
@@ -51,15 +52,6 @@ class HeldSnapshot final : public Napi::ObjectWrap<HeldSnapshot> {
 
   std::optional<Snapshot> snapshot_;
 };
-
-template <typename Items, typename Convert>
-Napi::Array ArrayOf(Napi::Env env, const Items& items, const Convert& convert) {
-  const Napi::Array array = Napi::Array::New(env, items.size());
-  for (std::uint32_t i = 0; i < items.size(); ++i) {
-    array.Set(i, convert(env, items[i]));
-  }
-  return array;
-}
 
 class Scan final : public Napi::ObjectWrap<Scan> {
  public:
@@ -170,62 +162,6 @@ WriteOptions WriteOptionsOf(const Napi::Value& sync) {
   return {.durability = sync.ToBoolean() ? std::optional(Durability::kDisk) : std::nullopt};
 }
 
-Options OptionsOf(const Napi::Object& given) {
-  Options options;
-  options.create_if_missing = given.Get("createIfMissing").ToBoolean();
-  options.error_if_exists = given.Get("errorIfExists").ToBoolean();
-  if (given.Get("compression").IsBoolean() && !given.Get("compression").ToBoolean()) {
-    options.compression = Compression::kNone;
-  }
-  if (given.Get("memoryBudgetBytes").IsNumber()) {
-    options.memory_budget_bytes =
-        static_cast<std::size_t>(given.Get("memoryBudgetBytes").ToNumber().Int64Value());
-  }
-  if (given.Get("writeBufferSize").IsNumber()) {
-    options.memtable_bytes =
-        static_cast<std::size_t>(given.Get("writeBufferSize").ToNumber().Int64Value());
-  }
-  if (const Napi::Value threads = given.Get("backgroundThreads"); threads.IsNumber()) {
-    options.background_threads = threads.ToNumber().Uint32Value();
-    if (options.background_threads != threads.ToNumber().DoubleValue()) {
-      throw ErrorOf(given.Env(), {ErrorCode::kInvalidArgument,
-                                  "option backgroundThreads is " + threads.ToString().Utf8Value() +
-                                      ", must be an integer in the range 0 to 1024"});
-    }
-  }
-  return options;
-}
-
-// A database and, if it follows a writer, its reader.
-struct Opened {
-  Database database;
-  std::shared_ptr<Reader> reader{};
-};
-
-Result<Opened> OpenedOf(Result<Database> database) {
-  return database ? Result<Opened>(Opened{*std::move(database)}) : std::move(database).error();
-}
-
-Result<Opened> OpenedOf(Result<Reader> opened) {
-  if (!opened) {
-    return std::move(opened).error();
-  }
-  auto reader = std::make_shared<Reader>(*std::move(opened));
-  return Opened{std::move(reader->database()), reader};
-}
-
-// Returns a function that opens the database on any thread. index.js has checked the options'
-// types.
-std::function<Result<Opened>()> OpenerOf(const std::string& location, const Napi::Object& given) {
-  const Options options = OptionsOf(given);
-  if (given.Get("reader").ToBoolean()) {
-    ReaderOptions reader;
-    ReadDuration(given.Get("pollInterval"), reader.poll_interval);
-    return [=] { return OpenedOf(Reader::Open(location, options, reader)); };
-  }
-  return [=] { return OpenedOf(Database::Open(location, options)); };
-}
-
 // Deletes the first `limit` keys that the scan's snapshot has in the range, or all if negative.
 Result<void> ClearSome(Database& database, const ScanOptions& scan, std::int64_t limit) {
   WriteBatch batch;
@@ -250,19 +186,28 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
  public:
   static Napi::Function Define(Napi::Env env) {
     using Self = HeldDatabase;
-    return DefineClass(
-        env, "Database",
-        {InstanceMethod<&Self::Open>("open"), InstanceMethod<&Self::Close>("close"),
-         InstanceMethod<&Self::Get>("get"), InstanceMethod<&Self::GetSync>("getSync"),
-         InstanceMethod<&Self::GetMany>("getMany"), InstanceMethod<&Self::HasMany>("hasMany"),
-         InstanceMethod<&Self::Put>("put"), InstanceMethod<&Self::Delete>("del"),
-         InstanceMethod<&Self::Write>("write"), InstanceMethod<&Self::Clear>("clear"),
-         InstanceMethod<&Self::Estimate>("estimate"), InstanceMethod<&Self::Compact>("compact"),
-         InstanceMethod<&Self::Describe>("describe"), InstanceMethod<&Self::NewScan>("scan"),
-         InstanceMethod<&Self::NewSnapshot>("snapshot"),
-         InstanceMethod<&Self::SetScrub>("setScrub"), InstanceMethod<&Self::CatchUp>("catchUp"),
-         InstanceMethod<&Self::GetReaderStatus>("readerStatus"),
-         InstanceMethod<&Self::GetScrubStatus>("scrubStatus")});
+    return DefineClass(env, "Database",
+                       {InstanceMethod<&Self::Open>("open"),
+                        InstanceMethod<&Self::Close>("close"),
+                        InstanceMethod<&Self::Get>("get"),
+                        InstanceMethod<&Self::GetSync>("getSync"),
+                        InstanceMethod<&Self::GetMany>("getMany"),
+                        InstanceMethod<&Self::HasMany>("hasMany"),
+                        InstanceMethod<&Self::Put>("put"),
+                        InstanceMethod<&Self::Delete>("del"),
+                        InstanceMethod<&Self::Write>("write"),
+                        InstanceMethod<&Self::Clear>("clear"),
+                        InstanceMethod<&Self::Estimate>("estimate"),
+                        InstanceMethod<&Self::Compact>("compact"),
+                        InstanceMethod<&Self::Describe>("describe"),
+                        InstanceMethod<&Self::NewScan>("scan"),
+                        InstanceMethod<&Self::NewSnapshot>("snapshot"),
+                        InstanceMethod<&Self::SetScrub>("setScrub"),
+                        InstanceMethod<&Self::CatchUp>("catchUp"),
+                        InstanceMethod<&Self::GetReaderStatus>("readerStatus"),
+                        InstanceMethod<&Self::SyncArchive>("syncArchive"),
+                        InstanceMethod<&Self::GetArchiveStatus>("archiveStatus"),
+                        InstanceMethod<&Self::GetScrubStatus>("scrubStatus")});
   }
   explicit HeldDatabase(const Info& info) : Napi::ObjectWrap<HeldDatabase>(info) {}
 
@@ -431,9 +376,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
 
   void SetScrub(const Info& info) {  // bytes per second, pause in milliseconds
     ScrubOptions options;
-    if (info[0].IsNumber()) {
-      options.bytes_per_second = static_cast<std::uint64_t>(info[0].ToNumber().Int64Value());
-    }
+    ReadCount(info[0], options.bytes_per_second);
     ReadDuration(info[1], options.pause);
     if (const Result<void> set = database()->SetScrub(options); !set) {
       throw ErrorOf(info.Env(), set.error());
@@ -476,6 +419,21 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
     return report;
   }
 
+  // Runs on the read queue, so that it does not block writes.
+  Napi::Value SyncArchive(const Info& info) {  // timeout in milliseconds
+    const std::chrono::milliseconds timeout(info[0].ToNumber().Int64Value());
+    return reads_->Add(Env(),
+                       [database = database(), timeout] { return database->SyncArchive(timeout); });
+  }
+
+  Napi::Value GetArchiveStatus(const Info& info) {
+    const Result<ArchiveStatus> status = database()->GetArchiveStatus();
+    if (!status) {
+      throw ErrorOf(info.Env(), status.error());
+    }
+    return ReportOf(info.Env(), *status);
+  }
+
   Napi::Value NewScan(const Info& info) {  // options, snapshot
     const Napi::Object scan = info.Env().GetInstanceData<Classes>()->scan.New({});
     // Creating an iterator on a closed snapshot is allowed. abstract-level rejects its first read.
@@ -514,6 +472,7 @@ Napi::Object Init(Napi::Env env, Napi::Object exports) {
   env.SetInstanceData(classes.release());
   exports.Set("Database", HeldDatabase::Define(env));
   exports.Set("destroy", Napi::Function::New(env, Destroy));
+  DefineArchive(env, exports);
   return exports;
 }
 

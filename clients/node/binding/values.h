@@ -6,6 +6,7 @@
 #include <napi.h>
 
 #include <chrono>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -29,6 +30,22 @@ inline Napi::Value ValueOf(Napi::Env env, std::string_view bytes, bool as_text) 
     return Napi::String::New(env, bytes.data(), bytes.size());
   }
   return Napi::Buffer<char>::Copy(env, bytes.data(), bytes.size());
+}
+
+template <typename Items, typename Convert>
+Napi::Array ArrayOf(Napi::Env env, const Items& items, const Convert& convert) {
+  const Napi::Array array = Napi::Array::New(env, items.size());
+  for (std::uint32_t i = 0; i < items.size(); ++i) {
+    array.Set(i, convert(env, items[i]));
+  }
+  return array;
+}
+
+// Leaves `count` as it is unless the value is a number.
+inline void ReadCount(const Napi::Value& value, std::uint64_t& count) {
+  if (value.IsNumber()) {
+    count = static_cast<std::uint64_t>(value.ToNumber().Int64Value());
+  }
 }
 
 // Leaves `duration` as it is unless the value is a number, of milliseconds.

@@ -26,6 +26,7 @@ const OPERATIONS = {
   approximateSize: 'db.approximateSize("a", "z")',
   'open and close': 'db.close().then(() => db.open())',
   catchUp: '(globalThis.reader ??= new FirnLevel(location, { reader: true })).catchUp()',
+  listArchive: 'FirnLevel.listArchive(location + "-none").catch(() => {})',
   destroy: 'FirnLevel.destroy(location + "-other")',
   'failing get': 'db.get("a", { valueEncoding: "json" }).catch(() => {})'
 }

@@ -17,5 +17,10 @@ export async function use (): Promise<void> {
   const reader = new FirnLevel('folder', { reader: true, pollInterval: 100 })
   await reader.catchUp({ timeout: 1000 })
   console.log(reader.readerStatus().lag + 1, reader.readerStatus().error?.code.length)
+  const archived = new FirnLevel('folder', { archive: 's3://bucket/app', localBytesMax: 1 << 30 })
+  await archived.syncArchive()
+  const [{ first }] = await FirnLevel.listArchive('s3://bucket/app')
+  const { time } = await FirnLevel.restoreArchive('s3://bucket/app', 'old', { time: first.time })
+  console.log(time.getTime() + archived.archiveStatus().lag, new FirnLevel('scratch', { archive: 'a', at: { sequence: 1 } }))
   await FirnLevel.destroy(String(text) + String(bytes))
 }

@@ -9,13 +9,15 @@ else()
   set(folder ${PROJECT_BINARY_DIR}/proto/python/firn)
 endif()
 find_package(pybind11 REQUIRED)
-pybind11_add_module(firn_python changes.cc database.cc following.cc module.cc options.cc reader.cc)
+pybind11_add_module(firn_python
+  archive.cc changes.cc database.cc following.cc module.cc options.cc reader.cc)
 set_target_properties(firn_python PROPERTIES OUTPUT_NAME _engine LIBRARY_OUTPUT_DIRECTORY ${folder}
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 target_include_directories(firn_python PRIVATE ${PROJECT_SOURCE_DIR}/src)  # For the table of options.
 target_compile_options(firn_python PRIVATE -fvisibility=hidden)
 target_link_libraries(firn_python PRIVATE firn
   -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+firn_link_stores(firn_python)
 if(FIRN_SANITIZE)
   target_compile_options(firn_python PRIVATE -fsanitize=address)
 endif()

@@ -13,6 +13,7 @@
 
 #include "firn/statistics.h"
 #include "gil.h"
+#include "open_store.h"
 #include "options.h"
 #include "values.h"
 
@@ -399,9 +400,19 @@ void DefineKeyspaces(DatabaseClass& type) {
 
 }  // namespace
 
-std::unique_ptr<Database> Database::Open(const std::string& directory, const Options& options) {
-  firn::Database opened = Interruptible([directory, options]() -> Result<firn::Database> {
-    Result<firn::Database> database = firn::Database::Open(directory, options);
+std::unique_ptr<Database> Database::Open(const py::object& directory, const py::object& archive,
+                                         const py::kwargs& arguments) {
+  const std::string path = PathOf(directory);
+  const py::kwargs rest = CopyOf(arguments);
+  const ArchiveOptions archive_options = TakeArchiveOptions(rest);
+  const Options options = OptionsOf(rest);
+  const auto url = archive.is_none() ? std::nullopt : std::optional(PathOf(archive));
+  if (!url && rest.size() < arguments.size()) {
+    throw py::type_error("local_bytes_max and the archive_ options need the option archive");
+  }
+  firn::Database opened = Interruptible([=]() -> Result<firn::Database> {
+    Result<firn::Database> database = url ? OpenArchived(path, options, *url, archive_options)
+                                          : firn::Database::Open(path, options);
     if (!database && database.error().code == ErrorCode::kBusy) {
       Error error = std::move(database).error();
       error.context +=
@@ -412,7 +423,7 @@ std::unique_ptr<Database> Database::Open(const std::string& directory, const Opt
     }
     return database;
   });
-  return Adopt(OpenDatabase(std::move(opened)), directory);
+  return Adopt(OpenDatabase(std::move(opened)), path);
 }
 
 std::unique_ptr<Database> Database::Adopt(OpenDatabase database, std::string name) {
@@ -466,12 +477,8 @@ DatabaseClass DefineDatabase(py::module_& module) {
   DefineMaintenance(database);
   database.def("multi_get", &MultiGet, py::arg("keys"));
 
-  module.def(
-      "open",
-      [](const py::object& directory, const py::kwargs& options) {
-        return Database::Open(PathOf(directory), OptionsOf(options));
-      },
-      py::arg("directory"));
+  module.def("open", &Database::Open, py::arg("directory"), py::kw_only(),
+             py::arg("archive") = py::none());
   module.def(
       "destroy",
       [](const py::object& directory) {

@@ -150,7 +150,8 @@ using HeldDatabase = std::shared_ptr<Held<OpenDatabase>>;
 // A database, or a keyspace of one.
 class Database final : public Reader {
  public:
-  static std::unique_ptr<Database> Open(const std::string& directory, const Options& options);
+  static std::unique_ptr<Database> Open(const py::object& directory, const py::object& archive,
+                                        const py::kwargs& arguments);
   static std::unique_ptr<Database> Adopt(OpenDatabase database, std::string name);
 
   py::object Get(std::string_view key) const override { return ReadOne(**held_->Use(), key, {}); }
@@ -196,6 +197,7 @@ DatabaseClass DefineDatabase(py::module_& module);
 // These also add the methods that create their objects to `database`.
 void DefineSnapshot(py::module_& module, DatabaseClass& database);
 void DefineChanges(py::module_& module, DatabaseClass& database);
+void DefineArchive(py::module_& module, DatabaseClass& database);
 void DefineFollowing(py::module_& module, DatabaseClass& database);
 
 }  // namespace firn::python

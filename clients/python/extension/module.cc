@@ -58,10 +58,11 @@ PYBIND11_MODULE(_engine, module) {
   auto database = firn::python::DefineDatabase(module);
   firn::python::DefineSnapshot(module, database);
   firn::python::DefineChanges(module, database);
+  firn::python::DefineArchive(module, database);
   firn::python::DefineFollowing(module, database);
   firn::python::DisablePickling(module);
   // Import eagerly: an import runs Python code, which may terminate a daemon thread (gil.h).
-  for (const char* const used : {"firn.change", "firn.errors", "firn.views"}) {
+  for (const char* const used : {"datetime", "firn.change", "firn.errors", "firn.views"}) {
     pybind11::module_::import(used);
   }
   const auto kinds = pybind11::module_::import("collections.abc");

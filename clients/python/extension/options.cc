@@ -105,6 +105,14 @@ std::chrono::milliseconds DurationOf(const py::handle& seconds) {
   return duration;
 }
 
+ArchiveOptions TakeArchiveOptions(const py::kwargs& arguments) {
+  return TakeOptions<ArchiveOptions>(arguments);
+}
+
+ArchiveReaderOptions TakeArchiveReaderOptions(const py::kwargs& arguments) {
+  return TakeOptions<ArchiveReaderOptions>(arguments);
+}
+
 ReaderOptions TakeReaderOptions(const py::kwargs& arguments) {
   return TakeOptions<ReaderOptions>(arguments);
 }

@@ -8,6 +8,8 @@
 
 #include <chrono>
 
+#include "firn/archive.h"
+#include "firn/archive_reader.h"
 #include "firn/options.h"
 #include "firn/reader.h"
 
@@ -22,7 +24,9 @@ inline py::kwargs CopyOf(const py::kwargs& arguments) {
 std::chrono::milliseconds DurationOf(const py::handle& seconds);
 
 Options OptionsOf(const py::kwargs& arguments);
-// Removes the options that it returns from `arguments`.
+// These remove the options that they return from `arguments`.
+ArchiveOptions TakeArchiveOptions(const py::kwargs& arguments);
+ArchiveReaderOptions TakeArchiveReaderOptions(const py::kwargs& arguments);
 ReaderOptions TakeReaderOptions(const py::kwargs& arguments);
 MutableOptions MutableOptionsOf(const py::kwargs& arguments);
 ScrubOptions ScrubOptionsOf(const py::kwargs& arguments);

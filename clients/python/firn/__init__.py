@@ -31,7 +31,9 @@ from firn.tuple_key import parse_tuple_key, tuple_key, tuple_range  # noqa: E402
 
 if typing.TYPE_CHECKING:
     from firn._engine import (Batch, BulkLoad, ChangeStream, Database, Reader, Scan, Snapshot,
-                              Transaction, destroy, open, open_reader, restore)
+                              Transaction, destroy, list_archive, open, open_archive_at,
+                              open_archive_reader, open_reader, restore, restore_archive,
+                              verify_archive)
     from firn.client import Client, find_leader
     from firn.options import BackOff, Options, Tls
 
@@ -43,8 +45,9 @@ __all__ = ["AlreadyExists", "BackOff", "Batch", "BulkLoad", "Busy", "Change", "C
            "InvalidArgument", "InvalidRequest", "IoError", "NoSpace", "NotFound", "Options",
            "ReadOnly", "Reader", "Refused", "Scan", "ScanExpired", "ServerFailure", "Snapshot",
            "StoreUnavailable", "Tls", "Transaction", "Unavailable", "UnknownOutcome", "Unsupported",
-           "destroy", "find_leader", "open", "open_reader", "parse_tuple_key", "restore",
-           "tuple_key", "tuple_range"]
+           "destroy", "find_leader", "list_archive", "open", "open_archive_at",
+           "open_archive_reader", "open_reader", "parse_tuple_key", "restore", "restore_archive",
+           "tuple_key", "tuple_range", "verify_archive"]
 
 
 def _import_lazily(name: str) -> object:

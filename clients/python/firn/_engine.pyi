@@ -7,12 +7,14 @@ import typing
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from firn.change import Change
-from firn.reports import BlobFileInfo, LevelInfo, ReaderStatus, ScrubStatus, Statistics
+from firn.reports import (ArchivePoint, ArchiveReport, ArchiveSpan, ArchiveStatus, BlobFileInfo,
+                          LevelInfo, ReaderStatus, ScrubStatus, Statistics)
 from firn.views import Items, Keys, Values
 
 _Text = bytes | bytearray | memoryview | str
 _Path = str | bytes | os.PathLike[str] | os.PathLike[bytes]
 _Time = float | datetime.timedelta
+_Moment = float | datetime.datetime  # A number counts seconds since 1970.
 _Durability = typing.Literal["process", "disk"]
 _WalAppend = typing.Literal["auto", "write", "mapped"]
 _Compression = typing.Literal["none", "lz4", "zstd"]
@@ -115,6 +117,10 @@ class Database(Reader):
         """In a reader, waits until reads see every write that was acknowledged before this call.
         Raises Busy if the writer outpaces the reader until the timeout."""
     def reader_status(self) -> ReaderStatus: ...
+    def sync_archive(self, timeout: _Time = 60) -> None:
+        """Waits until a restore from the archive has every acknowledged write. Raises
+        StoreUnavailable after the timeout."""
+    def archive_status(self) -> ArchiveStatus: ...
     def estimate(self, lower: _Text = "", upper: _Text | None = None) -> dict[str, int]: ...
     def levels(self) -> list[LevelInfo]: ...
     def blob_files(self) -> list[BlobFileInfo]: ...
@@ -193,9 +199,12 @@ def open(directory: _Path, *, create_if_missing: bool = True, error_if_exists: b
          level1_bytes_max: int = ..., level_ratio: int = ..., auto_compaction: bool = True,
          compact_when_idle: bool = True, background_bytes_per_second: int = 0,
          change_retention: _Time = 0, keep_changes_for: _Time = 0,
-         background_threads: int = 0) -> Database:
+         background_threads: int = 0, archive: _Path | None = None,
+         archive_retention: _Time = ..., archive_interval: _Time = 1, local_bytes_max: int = 0,
+         archive_backlog_bytes_max: int = ..., archive_close_timeout: _Time = 30) -> Database:
     """Opens the database in a directory, by default creating it if it is missing.
-    `keep_changes_for` is an alias of `change_retention`."""
+    `keep_changes_for` is an alias of `change_retention`. `archive` is a directory, or a URL such as
+    "s3://bucket/prefix", in which the database is archived continuously."""
 
 def open_reader(directory: _Path, *, poll_interval: _Time = 0.004, memory_budget_bytes: int = ...,
                 memtable_bytes: int = ...) -> Database:
@@ -207,3 +216,25 @@ def destroy(directory: _Path) -> None:
 
 def restore(backup: _Path, directory: _Path) -> None:
     """Creates a database from a backup."""
+
+def list_archive(archive: _Path) -> list[ArchiveSpan]:
+    """Returns what can be restored, oldest first."""
+
+def verify_archive(archive: _Path) -> ArchiveReport:
+    """Reads every object that any restore needs, and checks every checksum."""
+
+def restore_archive(archive: _Path, directory: _Path, *, time: _Moment | None = None,
+                    sequence: int | None = None) -> ArchivePoint:
+    """Creates a database as it was at a time or a sequence, by default the newest."""
+
+def open_archive_at(archive: _Path, scratch_directory: _Path, *, time: _Moment | None = None,
+                    sequence: int | None = None, memory_budget_bytes: int = ...,
+                    memtable_bytes: int = ...) -> Database:
+    """Opens such a state read-only, and downloads only what it reads. Delete `scratch_directory`,
+    which must be new or empty, after closing it."""
+
+def open_archive_reader(archive: _Path, *, cache_directory: _Path | None = None,
+                        cache_bytes: int = ..., poll_interval: _Time = 1,
+                        memory_budget_bytes: int = ..., memtable_bytes: int = ...) -> Database:
+    """Like `open_reader`, but follows the archive, on any machine. Without `cache_directory`, the
+    blocks that it downloads are cached in memory."""

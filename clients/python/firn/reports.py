@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The dicts in which a Database describes itself. firn/statistics.h explains their fields."""
+"""The dicts in which a Database describes itself. The C++ headers explain their fields."""
+import datetime
 import typing
 
 
@@ -35,6 +36,39 @@ class ReaderStatus(typing.TypedDict):
     sequence: int  # The last write that reads see.
     lag: float  # Reads see every write that was acknowledged at least this many seconds ago.
     error: str | None  # Why the reader does not follow the writer.
+
+
+class ArchiveStatus(typing.TypedDict):
+    lag: float  # The age in seconds of the oldest write that a restore would miss.
+    archived_sequence: int
+    error: str | None  # Why archiving is failing.
+    is_stopped: bool  # Another writer has taken the archive over.
+    gaps: int
+    backlog_bytes: int
+    local_bytes: int
+    cold_bytes: int
+    read_requests: int
+    write_requests: int
+    bytes_downloaded: int
+    bytes_uploaded: int
+
+
+class ArchivePoint(typing.TypedDict):
+    time: datetime.datetime  # In UTC.
+    sequence: int
+
+
+class ArchiveSpan(typing.TypedDict):
+    """A period in which every moment can be restored."""
+    first: ArchivePoint
+    last: ArchivePoint
+    cause: str  # Why it does not continue the previous one.
+
+
+class ArchiveReport(typing.TypedDict):
+    objects: int
+    bytes: int
+    damage: list[str]  # One for each damaged or missing object.
 
 
 class Statistics(typing.TypedDict):

@@ -23,6 +23,11 @@ def embedded(names: dict[str, str]) -> None:
         reader.catch_up(timeout=1)
         assert_type(reader.reader_status()["error"], str | None)
     firn.open("my.db", poll_interval=0.1)  # type: ignore[call-arg]
+    with firn.open("my.db", archive="s3://bucket/app", local_bytes_max=1 << 30) as archived:
+        assert_type(archived.archive_status()["lag"], float)
+    oldest = firn.list_archive("s3://bucket/app")[0]["first"]["time"]
+    assert_type(firn.restore_archive("s3://bucket/app", "old.db", time=oldest)["sequence"], int)
+    firn.open_archive_at("s3://bucket/app", "scratch", time="noon")  # type: ignore[arg-type]
     firn.opne("my.db")  # type: ignore[attr-defined]
 
 

@@ -1,13 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 # firn/c.h
-firn_part(c SOURCES c.cc USES db base)
+firn_part(c SOURCES archive.cc c.cc USES archive stores db base)
 target_compile_definitions(firn_c PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
+# Its one function that is in libfirn_s3 (cmake/S3.cmake), and so holds machine code.
+add_library(firn_c_s3 OBJECT EXCLUDE_FROM_ALL s3.cc)
+target_include_directories(firn_c_s3 PRIVATE $<TARGET_PROPERTY:firn_c,INCLUDE_DIRECTORIES>)
+target_link_libraries(firn_c_s3 PRIVATE firn_build_flags)
+set_target_properties(firn_c_s3 PROPERTIES INTERPROCEDURAL_OPTIMIZATION OFF)
 if(FIRN_TESTS)
   enable_language(C)
   add_executable(c_test c_test.c)
   target_include_directories(c_test PRIVATE ${PROJECT_SOURCE_DIR}/include)
   target_compile_options(c_test PRIVATE -std=c99 -Wall -Wextra -Wpedantic -Werror)
   target_link_libraries(c_test PRIVATE firn_c)
+  target_link_libraries(c_test PRIVATE $<$<TARGET_EXISTS:firn_s3_static>:firn_s3_static>)
+  target_compile_definitions(c_test PRIVATE FIRN_HAS_S3=$<TARGET_EXISTS:firn_s3_static>)
   set_target_properties(c_test PROPERTIES LINKER_LANGUAGE CXX)
   # The test does not clean up after itself.
   add_test(NAME c_test COMMAND sh -c

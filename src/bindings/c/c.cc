@@ -15,38 +15,18 @@
 #include <variant>
 
 #include "base/printable.h"
+#include "bindings/c/handles.h"
 #include "db/option_table.h"
 #include "firn/c.h"
 #include "firn/database.h"
 #include "firn/reader.h"
 #include "firn/resources.h"
 
-struct firn_error {
-  int code;
-  std::string text;
-};
-struct firn_value {
-  std::variant<std::string, firn::PinnedValue> bytes;
-  std::string_view view() const {
-    const auto* pinned = std::get_if<firn::PinnedValue>(&bytes);
-    return pinned != nullptr ? pinned->view() : std::string_view(std::get<std::string>(bytes));
-  }
-};
-struct firn_options {
-  firn::Options options;
-  firn::KeyspaceOptions keyspace;
-  firn::ReaderOptions reader;
-  firn::MergeOperators merge_operators;
-};
 struct firn_write_options {
   firn::WriteOptions options;
 };
 struct firn_resources {
   std::shared_ptr<firn::Resources> resources;
-};
-struct firn_database {
-  firn::Database database;
-  std::shared_ptr<firn::Reader> reader{};  // Set for a reader and its keyspaces.
 };
 struct firn_snapshot {
   firn::Snapshot snapshot;
@@ -84,43 +64,10 @@ inline ScanOptions Range(const char* lower, std::size_t lower_size, const char* 
   return range;
 }
 
-// C error codes start at 1.
-firn_error* ErrorOf(const Error& error) {
-  return new firn_error{static_cast<int>(error.code) + 1, error.Describe()};
-}
-template <typename T>
-firn_error* ErrorOf(const Result<T>& result) {
-  return result ? nullptr : ErrorOf(result.error());
-}
-// Sets `*out` to make(value), or to NULL on error.
-template <typename T, typename Out, typename Make>
-firn_error* Give(Result<T> result, Out** out, Make&& make) {
-  *out = nullptr;
-  if (!result) {
-    return ErrorOf(result.error());
-  }
-  *out = make(*std::move(result));
-  return nullptr;
-}
-
-inline firn_value* ValueOf(std::string bytes) { return new firn_value{std::move(bytes)}; }
 inline WriteOptions Or(const firn_write_options* options) {
   return options == nullptr ? WriteOptions() : options->options;
 }
 
-inline std::chrono::milliseconds Milliseconds(std::uint64_t count) {
-  return std::chrono::milliseconds(std::min<std::uint64_t>(count, INT64_MAX));
-}
-
-ReaderOptions ReaderOptionsOf(const firn_options& options) {
-  ReaderOptions reader = options.reader;
-  reader.merge_operators = options.merge_operators;
-  return reader;
-}
-firn_database* HandleOf(Reader opened) {
-  auto reader = std::make_shared<Reader>(std::move(opened));
-  return new firn_database{std::move(reader->database()), reader};
-}
 firn_error* NotAReader() {
   return ErrorOf(
       {ErrorCode::kInvalidArgument, "the database is not a reader: open it with firn_open_reader"});
@@ -165,10 +112,11 @@ void firn_value_free(firn_value* value) { delete value; }
 
 firn_error* firn_open(const char* directory, const firn_options* options,
                       firn_database** database) {
-  return Give(options == nullptr
-                  ? Database::Open(directory)
-                  : Database::Open(directory, options->options, options->merge_operators),
-              database, [](Database opened) { return new firn_database{std::move(opened)}; });
+  const firn_options given = OrDefaults(options);
+  return Give(given.archive.store == nullptr
+                  ? Database::Open(directory, given.options, given.merge_operators)
+                  : Database::Open(directory, given.options, given.merge_operators, given.archive),
+              database, HandleOfDatabase);
 }
 firn_error* firn_close(firn_database* database) { return ErrorOf(database->database.Close()); }
 void firn_database_free(firn_database* database) { delete database; }
@@ -179,8 +127,9 @@ firn_error* firn_restore(const char* backup, const char* directory) {
 
 firn_error* firn_open_reader(const char* directory, const firn_options* options,
                              firn_database** reader) {
-  const firn_options given = options == nullptr ? firn_options() : *options;
-  return Give(Reader::Open(directory, given.options, ReaderOptionsOf(given)), reader, HandleOf);
+  firn_options given = OrDefaults(options);
+  given.reader.merge_operators = given.merge_operators;
+  return Give(Reader::Open(directory, given.options, given.reader), reader, HandleOfReader);
 }
 firn_error* firn_catch_up(firn_database* reader, uint64_t timeout_milliseconds) {
   return reader->reader == nullptr
@@ -437,7 +386,8 @@ void firn_options_free(firn_options* options) { delete options; }
 firn_error* firn_options_set(firn_options* options, const char* name, uint64_t value) {
   return SetOption(name, value,
                    {FindOption(options->options, name), FindOption(options->keyspace, name),
-                    FindOption(options->reader, name)});
+                    FindOption(options->reader, name), FindOption(options->archive, name),
+                    FindOption(options->archive_reader, name)});
 }
 
 firn_resources* firn_resources_new(size_t memory_budget_bytes) {

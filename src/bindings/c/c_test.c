@@ -303,6 +303,86 @@ static void TestReader(firn_database* writer, const char* directory) {
   firn_database_free(users);
 }
 
+static void KeepSpan(void* context, const firn_archive_span* span) {
+  *(firn_archive_point*)context = span->last;
+}
+
+static int HasText(const firn_value* value, const char* part) {
+  char text[1024] = "";
+  if (value != NULL) {
+    snprintf(text, sizeof text, "%.*s", (int)firn_value_size(value), firn_value_data(value));
+  }
+  return strstr(text, part) != NULL;
+}
+
+/* Returns a path beside `directory`, which is valid until the next call. */
+static const char* Beside(const char* directory, const char* suffix) {
+  static char path[1024];
+  snprintf(path, sizeof path, "%s-%s", directory, suffix);
+  return path;
+}
+
+static void TestRestores(const firn_store* store, const char* directory) {
+  firn_archive_point last = {0, 0};
+  OK(firn_list_archive(store, KeepSpan, &last));
+  CHECK(last.sequence == 2 && last.time > 0);
+  uint64_t objects = 0;
+  uint64_t bytes = 0;
+  OK(firn_verify_archive(store, &objects, &bytes));
+  CHECK(objects > 0 && bytes > 0);
+
+  const uint64_t first = 1;
+  firn_archive_point restored = {0, 0};
+  firn_database* database = NULL;
+  FAILS(firn_restore_archive(store, Beside(directory, "early"), &first, NULL, NULL), FIRN_NOT_FOUND);
+  OK(firn_restore_archive(store, Beside(directory, "restored"), NULL, &first, &restored));
+  OK(firn_open(Beside(directory, "restored"), NULL, &database));
+  CHECK(restored.sequence == 1 && Holds(database, "k", "old"));
+  FAILS(firn_sync_archive(database, 0), FIRN_INVALID_ARGUMENT);
+  firn_database_free(database);
+  OK(firn_open_archive_at(store, Beside(directory, "past"), &last.time, NULL, NULL, &database));
+  CHECK(Holds(database, "k", "new"));
+  FAILS(firn_put(database, "k", 1, "v", 1, NULL), FIRN_READ_ONLY);
+  firn_database_free(database);
+}
+
+static void TestArchive(const char* directory) {
+  firn_store* store = NULL;
+  OK(firn_open_directory_store(Beside(directory, "store"), &store));
+  FAILS(firn_list_archive(store, KeepSpan, NULL), FIRN_NOT_FOUND);
+  firn_options* options = firn_options_new();
+  firn_options_set_archive(options, store);
+  firn_database* database = NULL;
+  OK(firn_options_set(options, "local_bytes_max", 1));
+  FAILS(firn_open(Beside(directory, "archived"), options, &database), FIRN_INVALID_ARGUMENT);
+  OK(firn_options_set(options, "local_bytes_max", 1 << 20));
+  OK(firn_options_set(options, "archive_retention", 3600 * 1000));
+  OK(firn_open(Beside(directory, "archived"), options, &database));
+  OK(firn_put(database, "k", 1, "old", 3, NULL));
+  OK(firn_put(database, "k", 1, "new", 3, NULL));
+  OK(firn_sync_archive(database, UINT64_MAX));
+  firn_database* reader = NULL;
+  OK(firn_options_set(options, "cache_bytes", 1));
+  FAILS(firn_open_archive_reader(store, NULL, options, &reader), FIRN_INVALID_ARGUMENT);
+  OK(firn_open_archive_reader(store, Beside(directory, "cache"), NULL, &reader));
+  OK(firn_catch_up(reader, 60000));
+  CHECK(Holds(reader, "k", "new"));
+  firn_database_free(reader);
+  firn_value* status = NULL;
+  OK(firn_get_archive_status(database, &status));
+  CHECK(HasText(status, "archived_sequence: 2\n") && !HasText(status, "error"));
+  firn_value_free(status);
+  firn_database_free(database);
+  firn_options_free(options);
+#if FIRN_HAS_S3
+  firn_store_free(store);
+  FAILS(firn_open_store("ftp://127.0.0.1/archive", &store), FIRN_INVALID_ARGUMENT);
+  OK(firn_open_store(Beside(directory, "store"), &store));
+#endif
+  TestRestores(store, directory);
+  firn_store_free(store);
+}
+
 int main(int argc, char** argv) {
   const char* directory = argc > 1 ? argv[1] : "c_test.db";
   firn_error_free(firn_destroy(directory)); /* Clean up after an earlier run. */
@@ -354,6 +434,7 @@ int main(int argc, char** argv) {
   TestReads(database);
   TestTree(database, directory);
   TestOptionLimits();
+  TestArchive(directory);
   TestChanges(database);
   TestReader(database, directory);
   OK(firn_drop_keyspace(database, "users", 5));

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The archive's options and reports, and the functions that need no open database. index.js has
+// checked the types of all arguments.
+#pragma once
+
+#include <napi.h>
+
+#include "firn/archive.h"
+
+namespace firn::node {
+
+// Leaves the store unset.
+ArchiveOptions ArchiveOptionsOf(const Napi::Object& given);
+// Converts { time, sequence }, with the time in milliseconds since 1970.
+Moment MomentOf(const Napi::Object& given);
+Napi::Object ReportOf(Napi::Env env, const ArchiveStatus& status);
+
+// Adds listArchive, verifyArchive and restoreArchive.
+void DefineArchive(Napi::Env env, Napi::Object& exports);
+
+}  // namespace firn::node

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Opens a database in the way that its options select: for writing, as a reader, or at a moment of
+// its archive. index.js has checked the options' types.
+#pragma once
+
+#include <napi.h>
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "firn/database.h"
+#include "firn/reader.h"
+
+namespace firn::node {
+
+struct Opened {
+  Database database;
+  std::shared_ptr<Reader> reader{};  // Set if the database follows a writer.
+};
+
+// Returns a function that opens the database on any thread.
+std::function<Result<Opened>()> OpenerOf(const std::string& location, const Napi::Object& given);
+
+}  // namespace firn::node

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The archive's status and history, and restores from it (firn/archive.h). Archives are named by
+// their URL or directory.
+#include "firn/archive.h"
+
+#include <chrono>
+#include <cmath>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "database.h"
+#include "open_store.h"
+#include "options.h"
+
+namespace firn::python {
+namespace {
+
+using py::literals::operator""_a;
+using Store = std::shared_ptr<ObjectStore>;
+
+// Runs `work`, which must own everything it uses, on the store.
+template <typename Work>
+auto WithStore(const py::object& archive, Work work) {
+  return Interruptible([url = PathOf(archive), work = std::move(work)] {
+    const Result<Store> store = OpenStore(url);
+    return store ? work(*store) : store.error();
+  });
+}
+
+// Accepts a datetime, or seconds since 1970.
+ArchiveTime TimeOf(const py::object& time) {
+  constexpr double kSecondsMax = 1e12;
+  const py::object given = py::hasattr(time, "timestamp") ? Call(time.attr("timestamp")) : time;
+  if (!py::isinstance<py::float_>(given) && !py::isinstance<py::int_>(given)) {
+    throw py::type_error("time must be a datetime or seconds since 1970, not " +
+                         py::repr(time).cast<std::string>());
+  }
+  const auto seconds = given.cast<double>();
+  if (!(std::abs(seconds) < kSecondsMax)) {
+    throw py::value_error("time is out of range: it counts seconds since 1970");
+  }
+  // A double may fall just short of the millisecond that it stands for.
+  const std::chrono::microseconds exact(std::llround(seconds * 1e6));
+  return ArchiveTime(std::chrono::floor<std::chrono::milliseconds>(exact));
+}
+
+Moment MomentOf(const py::object& time, std::optional<std::uint64_t> sequence) {
+  return {.time = time.is_none() ? std::nullopt : std::optional(TimeOf(time)),
+          .sequence = sequence};
+}
+
+py::dict ReportOf(const ArchivePoint& point) {
+  const py::module_ datetime = py::module_::import("datetime");
+  const double seconds = std::chrono::duration<double>(point.time.time_since_epoch()).count();
+  return py::dict("time"_a = Call(datetime.attr("datetime").attr("fromtimestamp"), seconds,
+                                  datetime.attr("timezone").attr("utc")),
+                  "sequence"_a = point.sequence);
+}
+
+py::dict GetArchiveStatus(const Database& self) {
+  const ArchiveStatus status =
+      self.Do([](firn::Database& database) { return database.GetArchiveStatus(); });
+  return py::dict(
+      "lag"_a = std::chrono::duration<double>(status.lag).count(),
+      "archived_sequence"_a = status.archived_sequence, "error"_a = TextOrNone(status.error),
+      "is_stopped"_a = status.is_stopped, "gaps"_a = status.gaps,
+      "backlog_bytes"_a = status.backlog_bytes, "local_bytes"_a = status.local_bytes,
+      "cold_bytes"_a = status.cold_bytes, "read_requests"_a = status.read_requests,
+      "write_requests"_a = status.write_requests, "bytes_downloaded"_a = status.bytes_downloaded,
+      "bytes_uploaded"_a = status.bytes_uploaded);
+}
+
+void SyncArchive(const Database& self, const py::object& timeout) {
+  self.DoInterruptibly([limit = DurationOf(timeout)](firn::Database& database) {
+    return database.SyncArchive(limit);
+  });
+}
+
+py::list ListSpans(const py::object& archive) {
+  py::list spans;
+  for (const ArchiveSpan& span : WithStore(archive, &ListArchive)) {
+    spans.append(py::dict("first"_a = ReportOf(span.first), "last"_a = ReportOf(span.last),
+                          "cause"_a = span.cause));
+  }
+  return spans;
+}
+
+py::dict VerifyObjects(const py::object& archive) {
+  const ArchiveReport report = WithStore(archive, &VerifyArchive);
+  py::list damage;
+  for (const Error& error : report.damage) {
+    damage.append(TextOrNone(error));
+  }
+  return py::dict("objects"_a = report.objects, "bytes"_a = report.bytes, "damage"_a = damage);
+}
+
+py::dict RestoreMoment(const py::object& archive, const py::object& directory,
+                       const py::object& time, std::optional<std::uint64_t> sequence) {
+  return ReportOf(WithStore(
+      archive, [path = PathOf(directory), moment = MomentOf(time, sequence)](const Store& store) {
+        return RestoreArchive(store, path, moment);
+      }));
+}
+
+std::unique_ptr<Database> OpenMoment(const py::object& archive, const py::object& scratch_directory,
+                                     const py::object& time, std::optional<std::uint64_t> sequence,
+                                     const py::kwargs& arguments) {
+  const std::string path = PathOf(scratch_directory);
+  const Moment moment = MomentOf(time, sequence);
+  const Options options = OptionsOf(arguments);
+  firn::Database opened = WithStore(
+      archive, [=](const Store& store) { return OpenArchiveAt(store, moment, path, options); });
+  return Database::Adopt(OpenDatabase(std::move(opened)), path);
+}
+
+std::unique_ptr<Database> OpenFollowing(const py::object& archive,
+                                        const py::object& cache_directory,
+                                        const py::kwargs& arguments) {
+  const py::kwargs rest = CopyOf(arguments);
+  ArchiveReaderOptions following = TakeArchiveReaderOptions(rest);
+  following.cache_directory = cache_directory.is_none() ? "" : PathOf(cache_directory);
+  const Options options = OptionsOf(rest);
+  firn::Reader reader = WithStore(
+      archive, [=](const Store& store) { return OpenArchiveReader(store, options, following); });
+  return Database::Adopt(OpenDatabase::Of(std::move(reader)), PathOf(archive));
+}
+
+}  // namespace
+
+void DefineArchive(py::module_& module, DatabaseClass& database) {
+  constexpr int kSyncSeconds = 60;
+  database.def("archive_status", &GetArchiveStatus)
+      .def("sync_archive", &SyncArchive, py::arg("timeout") = kSyncSeconds);
+  module.def("list_archive", &ListSpans, py::arg("archive"))
+      .def("verify_archive", &VerifyObjects, py::arg("archive"))
+      .def("restore_archive", &RestoreMoment, py::arg("archive"), py::arg("directory"),
+           py::kw_only(), py::arg("time") = py::none(), py::arg("sequence") = py::none())
+      .def("open_archive_reader", &OpenFollowing, py::arg("archive"), py::kw_only(),
+           py::arg("cache_directory") = py::none())
+      .def("open_archive_at", &OpenMoment, py::arg("archive"), py::arg("scratch_directory"),
+           py::kw_only(), py::arg("time") = py::none(), py::arg("sequence") = py::none());
+}
+
+}  // namespace firn::python
