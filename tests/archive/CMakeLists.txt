@@ -3,3 +3,9 @@
 firn_python_test(archive.conformance outside PYTEST conformance_test.py
   ENVIRONMENT FIRN_S3_TEST=$<TARGET_FILE:s3_test>)
 firn_python_test(archive.python outside PYTEST python_test.py ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
+
+add_executable(archive_load archive_load.cc)
+target_link_libraries(archive_load PRIVATE firn_build_flags firn::s3)
+target_include_directories(archive_load PRIVATE ${PROJECT_SOURCE_DIR}/src)
+firn_python_test(archive.outage outside PYTEST outage_test.py
+  ENVIRONMENT FIRN_ARCHIVE_LOAD=$<TARGET_FILE:archive_load>)
