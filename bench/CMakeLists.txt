@@ -53,6 +53,10 @@ set_target_properties(firn_bench_reader PROPERTIES
 target_include_directories(firn_bench_reader PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(firn_bench_reader PRIVATE firn_build_flags firn_db)
 
+if(TARGET firn::s3)
+  add_subdirectory(archive)
+endif()
+
 if(FIRN_TESTS)
   add_test(NAME smoke.bench.reader COMMAND sh -c
     [[folder=$(mktemp -d) && trap 'rm -r "$folder"' EXIT && "$0" "$folder/db" 1000 0.05]]
