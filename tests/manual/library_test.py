@@ -166,9 +166,17 @@ def test_read_only_workers_switch_to_a_new_checkpoint(web: Shell) -> None:
     assert {get(8002) for _ in range(VISITS)} == {"price 12\n"}
 
 
+@pytest.mark.parametrize("name", ["archive", "restore", "local-limit"])
+def test_archive_pages_print_what_their_comments_say(web: Shell, name: str) -> None:
+    page = f"library/{name}.md"
+    save_files(page, web.directory)
+    promised = re.findall(r"(?m)^python3 .*    # (.*)", (DOCS / page).read_text())
+    assert promised and set(promised) <= set(web.follow(page).splitlines())
+
+
 def test_workers_read_a_live_database_without_a_server(web: Shell) -> None:
     save_files(READERS, web.directory)
-    assert web.follow(READERS) == "price 10\nprice 12\n"
+    assert web.follow(READERS) == "price 10\nprice 12\nb'12'\n"
     with firn.open(web.directory / "shop.db") as writer:
         for price in range(VISITS):
             writer["price"] = str(price)
