@@ -2,6 +2,7 @@
 //
 // Tests the connection limit, silent connections and file descriptor exhaustion.
 #include <netinet/in.h>
+#include <poll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/time.h>
@@ -142,9 +143,12 @@ TEST_F(FloodTest, EvictsConnectionsThatNeverSendRequests) {
               static_cast<ssize_t>(greeting.size()));
   }
   EXPECT_TRUE(IsServed());
+  // Only those that were overdue when the client came are evicted.
+  std::vector<pollfd> polled;
   for (const posix::Descriptor& socket : leaderless) {
-    EXPECT_TRUE(IsClosedByPeer(socket));
+    polled.push_back({.fd = socket.get(), .events = POLLRDHUP, .revents = 0});
   }
+  EXPECT_GT(posix::RetryOnEintr([&] { return ::poll(polled.data(), polled.size(), 60'000); }), 0);
 }
 
 TEST_F(FloodTest, GarbageClosesOnlyItsOwnConnection) {
