@@ -11,8 +11,21 @@ namespace firn::server {
 
 void StatusWatch::Await(Condition condition) {
   const std::chrono::nanoseconds due = clock_.Now() + condition.limit;
-  MutexLock lock(mutex_);
-  waiting_.push_back({.condition = std::move(condition), .due = due});
+  {
+    MutexLock lock(mutex_);
+    if (!has_ended_) {
+      return waiting_.push_back({.condition = std::move(condition), .due = due});
+    }
+  }
+  condition.done(false, replica_.Status());
+}
+
+void StatusWatch::End() {
+  {
+    MutexLock lock(mutex_);
+    has_ended_ = true;
+  }
+  Poll();
 }
 
 bool StatusWatch::WaitFor(Scheduler& scheduler, const std::function<void()>& begin,
@@ -33,10 +46,12 @@ bool StatusWatch::WaitFor(Scheduler& scheduler, const std::function<void()>& beg
 }
 
 // Evaluates conditions and runs callbacks outside the mutex.
-void StatusWatch::Complete(bool fail_all) {
+void StatusWatch::Poll() {
   std::vector<Waiting> waiting;
+  bool fail_all = false;
   {
     MutexLock lock(mutex_);
+    fail_all = has_ended_;
     std::swap(waiting, waiting_);
   }
   if (waiting.empty()) {

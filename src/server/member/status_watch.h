@@ -23,7 +23,7 @@ class StatusWatch {
   struct Condition {
     std::function<bool(const ReplicaStatus&)> holds;
     std::chrono::nanoseconds limit{0};
-    // Called once, from Poll or End, with whether the condition held and the current status.
+    // Called once, from Poll or after End, with whether the condition held and the current status.
     std::function<void(bool, const ReplicaStatus&)> done;
   };
   void Await(Condition condition) FIRN_EXCLUDES(mutex_);
@@ -33,9 +33,9 @@ class StatusWatch {
       FIRN_EXCLUDES(mutex_);
 
   // Call every few tens of milliseconds. Cheap if there are no waiters.
-  void Poll() { Complete(false); }
-  // Fails all pending waits.
-  void End() { Complete(true); }
+  void Poll() FIRN_EXCLUDES(mutex_);
+  // Fails all pending waits, and later ones at once.
+  void End() FIRN_EXCLUDES(mutex_);
 
  private:
   struct Waiting {
@@ -43,12 +43,11 @@ class StatusWatch {
     std::chrono::nanoseconds due{0};
   };
 
-  void Complete(bool fail_all) FIRN_EXCLUDES(mutex_);
-
   const Replica& replica_;
   const Clock& clock_;
   Mutex mutex_;
   std::vector<Waiting> waiting_ FIRN_GUARDED_BY(mutex_);
+  bool has_ended_ FIRN_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace firn::server
