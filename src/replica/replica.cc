@@ -73,7 +73,7 @@ Result<std::unique_ptr<Replica>> Replica::Start(ReplicaSetup setup) {
   return replica;
 }
 
-Replica::~Replica() {
+void Replica::Stop() {
   MutexLock lock(mutex_);
   stopping_ = true;
   changed_.NotifyAll();
@@ -195,6 +195,27 @@ void Replica::CheckCatchUp() {
     catch_up_ = status == CommandStatus::kDone ? CatchUp::kDone : CatchUp::kBehind;
   });
   Wake();
+}
+
+void Replica::RetryLater(std::function<void()> retry) {
+  {
+    MutexLock lock(mutex_);
+    if (!stopped_) {
+      return retries_.push_back(std::move(retry));
+    }
+  }
+  retry();
+}
+
+void Replica::RunRetries() {
+  std::vector<Task> retries;
+  {
+    MutexLock lock(mutex_);
+    std::swap(retries, retries_);
+  }
+  for (const Task& retry : retries) {
+    retry();
+  }
 }
 
 void Replica::ChangeMembership(const MembershipRequest& request,
@@ -319,6 +340,7 @@ void Replica::Run() {
   }
   Dispatch();  // The driver's destructor replies to late requests.
   driver_.reset();
+  RunRetries();
   if (ran) {
     ran = CloseNode(setup_.node, parts_);
   }
@@ -338,8 +360,11 @@ Result<void> Replica::RunUntilStopped() {
       HasOneMember(driver_->replica_state()) ? reported_until : reported_until + setup_.tick;
   nanoseconds batch_deadline = nanoseconds::max();
   while (Await(std::min(tick_due, batch_deadline))) {
+    const NodeId leader_before = driver_->state().leader;
     Dispatch();
-    if (const nanoseconds now = clock.Now(); now >= tick_due) {
+    const nanoseconds now = clock.Now();
+    const bool is_tick = now >= tick_due;
+    if (is_tick) {
       const auto elapsed = std::chrono::floor<std::chrono::milliseconds>(now - reported_until);
       reported_until += elapsed;
       FIRN_TRY(driver_->Tick(static_cast<std::uint64_t>(elapsed.count())));
@@ -352,6 +377,10 @@ Result<void> Replica::RunUntilStopped() {
     FIRN_TRY(driver_->Turn());
     CheckCatchUp();
     Publish(std::nullopt);
+    const NodeId leader = driver_->state().leader;
+    if (is_tick || (leader != leader_before && leader != NodeId{})) {
+      RunRetries();
+    }
     if (!driver_->missing().any()) {
       batch_deadline = nanoseconds::max();
     } else if (batch_deadline == nanoseconds::max()) {

@@ -76,10 +76,13 @@ class Replica final : private DriverHost {
  public:
   // Opens and starts the node. No other replica may use its scheduler. Fails like OpenNode.
   static Result<std::unique_ptr<Replica>> Start(ReplicaSetup setup);
-  // Fails pending requests. Blocks until any log write in flight has finished.
-  ~Replica() override;
+  ~Replica() override { Stop(); }
   Replica(const Replica&) = delete;
   Replica& operator=(const Replica&) = delete;
+
+  // Fails pending requests, and later ones at once. Blocks until any log write in flight has
+  // finished. The store stays readable.
+  void Stop() FIRN_EXCLUDES(mutex_);
 
   // Callbacks run exactly once, on the node's task, and must be quick. The command's views must
   // stay valid until then. A follower forwards the command if `may_forward`, and otherwise replies
@@ -94,6 +97,8 @@ class Replica final : private DriverHost {
   // kDone: the store is at most `age_ms_max` stale. 0 accepts any age, but a member that has just
   // started catches up first, unless it has data and finds no leader.
   void ReadStale(std::uint64_t age_ms_max, const ReadCallback& reply);
+  // Calls `retry` as soon as a leader becomes known, and otherwise at the next tick or stop.
+  void RetryLater(std::function<void()> retry) FIRN_EXCLUDES(mutex_);
   // Leader only. Replies once the change is applied and visible in Status.
   void ChangeMembership(const MembershipRequest& request,
                         const std::function<void(const MembershipReply&)>& reply);
@@ -154,6 +159,7 @@ class Replica final : private DriverHost {
   Result<void> RunUntilStopped() FIRN_EXCLUDES(mutex_);
   // Waits for input, the deadline or shutdown. Returns false on shutdown.
   bool Await(std::chrono::nanoseconds due) FIRN_EXCLUDES(mutex_);
+  void RunRetries() FIRN_EXCLUDES(mutex_);
   void CheckCatchUp();
   void ReadWhileCatchingUp(const ReadCallback& reply);
   void Publish(std::optional<Error> failure) FIRN_EXCLUDES(mutex_);
@@ -179,6 +185,7 @@ class Replica final : private DriverHost {
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;   // Inputs are refused.
   bool has_ended_ FIRN_GUARDED_BY(mutex_) = true;  // The task has exited.
   std::vector<Input> inputs_ FIRN_GUARDED_BY(mutex_);
+  std::vector<Task> retries_ FIRN_GUARDED_BY(mutex_);
   std::size_t received_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // Peer messages in inputs_.
   ReplicaStatus status_ FIRN_GUARDED_BY(mutex_);
   std::shared_ptr<Engine> engine_ FIRN_GUARDED_BY(mutex_);

@@ -237,8 +237,35 @@ TEST_F(ReplicaTest, AnswersAllRequestsDuringShutdown) {
     replica.Submit(command, false, [&](const CommandReply&) { ++answered; });
     replica.Read([&](CommandStatus) { ++answered; });
   }
-  Stop({1});
-  EXPECT_EQ(answered.load(), 400);
+  replica.RetryLater([&] { ++answered; });
+  replica.Stop();
+  EXPECT_EQ(answered.load(), 401);
+  EXPECT_EQ(Put(replica, "k", "v").status, CommandStatus::kStopped);
+  replica.RetryLater([&] { ++answered; });
+  EXPECT_EQ(answered.load(), 402);
+  EXPECT_TRUE(replica.engine()->Get("k", {}).has_value());
+}
+
+TEST_F(ReplicaTest, ANewLeaderTriggersRetriesBeforeTheNextTick) {
+  const Membership membership{.voters = {{1}, {2}}, .learners = {}};
+  Create({1}, membership);
+  Create({2}, membership);
+  ReplicaSetup never_ticks = SetupOf({1});
+  never_ticks.tick = std::chrono::hours(1);
+  Replica& follower = *(running_[{1}] = Replica::Start(std::move(never_ticks)).value());
+  board_.Connect({1}, &follower);
+  std::promise<NodeId> leader;
+  follower.RetryLater([&] { leader.set_value(follower.Status().raft.leader); });
+  Start({2});
+  EXPECT_EQ(leader.get_future().get(), NodeId{2});
+}
+
+TEST_F(ReplicaTest, RetriesAtTheNextTickWithoutALeader) {
+  Create({1}, {.voters = {{1}, {2}}, .learners = {}});
+  std::promise<void> retried;
+  Start({1}).RetryLater([&] { retried.set_value(); });
+  retried.get_future().get();
+  EXPECT_EQ(running_.at({1})->Status().raft.leader, NodeId{});
 }
 
 TEST_F(ReplicaTest, MembershipChangeIsVisibleBeforeItsReply) {

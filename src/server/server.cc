@@ -185,6 +185,10 @@ struct Server::Authentication {
 
 // Each pool runs its remaining tasks when it is destroyed, and those may post to a pool above it.
 struct Server::ThreadPools {
+  // The replica's last callbacks post to the pools.
+  ~ThreadPools() { replica.Stop(); }
+
+  Replica& replica;
   WorkerPool copying{"firn-backup", 1};
   WorkerPool maintenance{"firn-maint", 1};
   WorkerPool workers;
@@ -393,7 +397,8 @@ Result<void> Server::StartReplica(const NodeSetup& setup, const std::string& pee
 void Server::PrepareServices(const std::optional<JwtCodec>& jwt) {
   const std::size_t worker_count =
       config_.workers != 0 ? config_.workers : std::max(kWorkersMin, std::size_t{2} * UsableCpus());
-  pools_.reset(new ThreadPools{.workers = WorkerPool("firn-worker", worker_count)});
+  pools_.reset(new ThreadPools{.replica = *node_.replica,
+                               .workers = WorkerPool("firn-worker", worker_count)});
   status_watch_.emplace(*node_.replica, clock_);
   auth_.reset(new Authentication{
       .keys = NodeKeys(NodeKeys::ClusterOf(*node_.replica, *scheduler_), config_.data, clock_)});

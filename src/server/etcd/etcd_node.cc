@@ -43,7 +43,7 @@ class Submission : public std::enable_shared_from_this<Submission> {
   void Take(const CommandReply& reply) {
     if (node_.availability.is_open() &&
         node_.clock.Now() < began_ + RetryTimeoutFor(reply.status)) {
-      return AwaitLeader();
+      return node_.replica.RetryLater([self = shared_from_this()] { self->Start(); });
     }
     runner_.Post([self = shared_from_this(), reply] { self->End(reply); });
   }
@@ -55,14 +55,6 @@ class Submission : public std::enable_shared_from_this<Submission> {
       case CommandStatus::kOverloaded: return kTransferRetryTimeout;
       default: return std::chrono::nanoseconds(0);
     }
-  }
-
-  // Retries no earlier than the next status poll, tens of milliseconds later.
-  void AwaitLeader() {
-    node_.status_watch.Await(
-        {.holds = [](const ReplicaStatus& status) { return status.raft.leader.value != 0; },
-         .limit = began_ + kRequestTimeout - node_.clock.Now(),
-         .done = [self = shared_from_this()](bool, const ReplicaStatus&) { self->Start(); }});
   }
 
   void End(const CommandReply& reply) {

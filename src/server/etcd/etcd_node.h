@@ -21,7 +21,6 @@
 #include "server/etcd/quota.h"
 #include "server/member/availability.h"
 #include "server/member/cluster_level.h"
-#include "server/member/status_watch.h"
 #include "server/service/call_context.h"
 #include "server/service/limits.h"
 
@@ -38,7 +37,6 @@ class EtcdNode {
     Replica& replica;
     const Limits& limits;
     const Availability& availability;
-    StatusWatch& status_watch;
     const ClusterLevel& level;
     WorkerPool& workers;
     const Clock& clock;

@@ -25,7 +25,6 @@ EtcdServices::EtcdServices(const Setup& setup)
       node_({.replica = setup.replica,
              .limits = setup.limits,
              .availability = setup.availability,
-             .status_watch = setup.status_watch,
              .level = setup.level,
              .workers = setup.workers,
              .clock = setup.clock,
