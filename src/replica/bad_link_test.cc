@@ -68,7 +68,7 @@ TEST_F(BadLinkTest, LargeValueSurvivesAResetOnEachOfItsWays) {
 
 TEST_F(BadLinkTest, LargeValueTravelsBesideASnapshot) {
   other.Kill();
-  cluster.Fill(100, 20 << 10, "old");
+  cluster.Fill(100, 40 << 10, "old");  // The leader keeps no more log than the snapshot holds.
   leader.machine().engine().Flush().value();
   world.Steps(100);
   world.link_bytes_per_step = kLinkBytesPerStep;

@@ -90,9 +90,14 @@ void CheckpointSource::Distrust(std::uint64_t checkpoint) {
 }
 
 void CheckpointSource::NoteSent(NodeId peer) {
-  if (current_) {
-    transfers_[peer] = {.checkpoint = current_->id, .index = current_->state.index};
+  if (!current_) {
+    return;
   }
+  std::uint64_t bytes = 0;
+  for (const auto& [name, size] : current_->sizes) {
+    bytes += size;
+  }
+  transfers_[peer] = {.checkpoint = current_->id, .index = current_->state.index, .bytes = bytes};
 }
 
 void CheckpointSource::Receive(NodeId from, const FetchRequest& request) {
@@ -209,12 +214,13 @@ Result<std::string> CheckpointSource::ReadChunk(const FetchRequest& request,
                   std::min<std::uint64_t>(size - request.offset, kChunkBytesMax));
 }
 
-std::optional<LogIndex> CheckpointSource::pinned() const {
-  std::optional<LogIndex> lowest;
+std::vector<CheckpointSource::Pin> CheckpointSource::pinned() const {
+  std::vector<Pin> pins;
+  pins.reserve(transfers_.size());
   for (const auto& [peer, transfer] : transfers_) {
-    lowest = std::min(lowest.value_or(transfer.index), transfer.index);
+    pins.push_back({.index = transfer.index, .checkpoint_bytes = transfer.bytes});
   }
-  return lowest;
+  return pins;
 }
 
 }  // namespace firn

@@ -44,8 +44,12 @@ class CheckpointSource {
   // Sends the chunks that have been read.
   void Turn();
 
-  // Entries after this index must be kept. Empty if no peer needs any.
-  std::optional<LogIndex> pinned() const;
+  // A peer needs the entries after `index`.
+  struct Pin {
+    LogIndex index;
+    std::uint64_t checkpoint_bytes = 0;  // What another snapshot would cost, roughly.
+  };
+  std::vector<Pin> pinned() const;
   // Whether the peer was offered a checkpoint and has not reported it installed.
   bool IsAwaitedBy(NodeId peer) const {
     const auto transfer = transfers_.find(peer);
@@ -62,7 +66,8 @@ class CheckpointSource {
   };
   struct Transfer {
     std::uint64_t checkpoint = 0;
-    LogIndex index;  // The checkpoint's index, later the peer's match index.
+    LogIndex index;           // The checkpoint's index, later the peer's match index.
+    std::uint64_t bytes = 0;  // Of the checkpoint's files.
     bool is_in_place = false;
     std::uint64_t idle_ticks = 0;
   };

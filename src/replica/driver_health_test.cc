@@ -171,20 +171,20 @@ TEST_F(SlowMembers, ALeaderReadsOldEntriesForAPeerOnALane) {
 }
 
 TEST_F(SlowMembers, ASlowSnapshotDoesNotPinTheLogWithoutLimit) {
-  const auto overwrite = [&](int count) {
+  const auto write = [&](int count, int keys) {
     for (int i = 0; i < count; ++i) {
-      cluster_.client.Put(first_, "key", std::string(4'000, 'v'));
+      cluster_.client.Put(first_, "key" + std::to_string(i % keys), std::string(4'000, 'v'));
       world_.Step();
     }
   };
   Follower().Kill();
-  overwrite(100);
+  write(100, 1);
   world_.Steps(kSecond);
   Follower().Start();
   Follower().scheduler().HoldLane(kTransferLane, true);
   ASSERT_TRUE(world_.StepUntil([&] { return Follower().driver().is_fetching(); }));
   const LogIndex offered = first_.driver().applied();
-  overwrite(200);  // Twice the bound.
+  write(200, 200);  // Twice the bound. The store grows as much as the log.
   world_.Steps(kSecond / 2);
   EXPECT_GT(first_.driver().raft().log().FirstIndex(), offered.Next());
 

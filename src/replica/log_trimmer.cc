@@ -52,14 +52,16 @@ Result<void> LogTrimmer::FlushIfDue(const ReplicaState& flushed, bool needs_spac
 LogIndex LogTrimmer::LastUnneeded(LogIndex flushed, const Demands& demands) const {
   const std::uint64_t bytes_kept = context_.config.log_bytes_kept;
   LogIndex last = std::min(node_.log->TrimPoint(demands.needs_space ? 0 : bytes_kept), flushed);
-  // A peer that needs more log than the store holds is slower than the writers, and would pin the
-  // log for ever. It gets a newer snapshot instead (I-R10). Trimming less than a segment frees
-  // nothing.
-  const std::uint64_t pinned_bytes_max =
-      std::max({kKeptForLaggingPeers * bytes_kept, context_.node.log_segment_bytes,
-                demands.needs_space ? 0 : node_.machine->engine().store_size().total});
-  if (demands.pinned && *demands.pinned >= node_.log->TrimPoint(pinned_bytes_max)) {
-    last = std::min(last, *demands.pinned);
+  // A peer that needs more log than its snapshot holds is slower than the writers, and would pin
+  // the log for ever. It gets a newer snapshot instead (I-R10). The store's size is no bound,
+  // because it can grow as fast as the log. Trimming less than a segment frees nothing.
+  for (const CheckpointSource::Pin& pin : demands.pinned) {
+    const std::uint64_t bytes_max =
+        std::max({kKeptForLaggingPeers * bytes_kept, context_.node.log_segment_bytes,
+                  demands.needs_space ? 0 : pin.checkpoint_bytes});
+    if (pin.index >= node_.log->TrimPoint(bytes_max)) {
+      last = std::min(last, pin.index);
+    }
   }
   // Keep entries for responsive peers: a snapshot costs more, and needs space for a second store.
   const LogIndex oldest = node_.log->TrimPoint(kKeptForLaggingPeers * bytes_kept);

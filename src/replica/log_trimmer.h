@@ -8,11 +8,12 @@
 // Runs on the driver's thread. Segments are deleted on a lane.
 #pragma once
 
-#include <optional>
 #include <span>
+#include <vector>
 
 #include "firn/result.h"
 #include "raft/progress.h"
+#include "replica/checkpoint_source.h"
 #include "replica/driver_context.h"
 #include "replica/lane_task.h"
 #include "replica/lanes.h"
@@ -29,10 +30,10 @@ class LogTrimmer {
   // What else depends on the log at this moment.
   struct Demands {
     std::span<const PeerProgress> peers;  // Empty unless this node leads.
-    std::optional<LogIndex> pinned;       // A peer that gets a checkpoint needs the later entries.
-    bool needs_all_entries = false;       // Another store is to continue from this log.
-    bool needs_all_segments = false;      // They are being read.
-    bool needs_space = false;             // No entries are kept in stock.
+    std::vector<CheckpointSource::Pin> pinned;
+    bool needs_all_entries = false;   // Another store is to continue from this log.
+    bool needs_all_segments = false;  // They are being read.
+    bool needs_space = false;         // No entries are kept in stock.
   };
   // `flushed` is the store's state as of its last flush. Fails if a flush cannot start.
   Result<void> Tick(const ReplicaState& flushed, const Demands& demands);
