@@ -25,6 +25,7 @@ constexpr std::uint64_t kCalmInstallsMax = 3;  // Per node.
 constexpr int kSlowSyncSteps = 500;            // Slow syncs on all members, and no other fault.
 constexpr int kHandOverSteps = 600;  // Time limit for replacing a leader that cannot apply.
 constexpr int kBadLinkSteps = 300;   // Resets and narrow links, and no other fault.
+constexpr int kJointSteps = 1'000;   // Time limit for entering a joint membership without faults.
 constexpr std::uint64_t kNarrowLinkBytes = 4 << 10;  // Per step.
 
 class World {
@@ -62,6 +63,9 @@ class World {
   World& operator=(const World&) = delete;
 
   SimulationReport Run() {
+    if (begins_joint_) {
+      EnterJointMembership();
+    }
     for (int step = 0; step < setup_.steps && !IsOver(); ++step) {
       if (step % 100 == 0) {
         ChangeFaults();
@@ -123,6 +127,7 @@ class World {
     if (TestReplica* leader = cluster_.Leader()) {
       const Membership& now = leader->machine().state().membership;
       if (now != membership_) {
+        report_.joint_phases += now.is_joint() ? 1 : 0;
         membership_ = now;
         changed_at_ = cluster_.now();
       }
@@ -317,25 +322,61 @@ class World {
     }
   }
 
-  // One change at a time, sent to the current leader.
+  // A replacement needs a raised cluster level and a learner that has caught up, which faults
+  // rarely allow. So it begins without them, and they strike while both majorities decide.
+  void EnterJointMembership() {
+    for (int step = 0; step < kJointSteps && !IsOver(); ++step) {
+      NoteMembership();
+      if (membership_.is_joint()) {
+        return;
+      }
+      if (TestReplica* leader = cluster_.Leader(); leader != nullptr && !is_changing_) {
+        AdvanceReplacement(*leader);
+      }
+      StepAll(false);
+    }
+    Violation("no voter is replaced:" + DescribeNodes());
+  }
+
+  void AdvanceReplacement(TestReplica& leader) {
+    if (leader.machine().cluster_level() < kLevelOfJointChanges) {
+      is_changing_ = true;
+      leader.Submit({.operations = raise_level_}, false,
+                    [this](const CommandReply&) { is_changing_ = false; });
+    } else if (membership_.learners.empty()) {
+      AddLearner(leader);
+    } else {
+      Ask(leader, MembershipRequest::Kind::kPromote, membership_.learners.front(),
+          {leader.id().value % kFirstNodes + 1});
+    }
+  }
+
+  void AddLearner(TestReplica& leader) {
+    const NodeId next{cluster_.size() + 1};
+    Ask(leader, MembershipRequest::Kind::kAdd, next);
+    cluster_.AddNode(next.value);
+  }
+
+  // One change at a time, sent to the current leader. Most promotions are refused, and retried.
   void MaybeChangeMembership() {
     TestReplica* leader = cluster_.Leader();
-    if (leader == nullptr || is_changing_ || !random_.OneIn(80)) {
+    if (leader == nullptr || is_changing_ ||
+        !random_.OneIn(membership_.learners.empty() ? 80 : 20)) {
       return;
     }
     const Membership membership = leader->machine().state().membership;
     if (membership.voters.size() == kVotersMax && damage_.CountVictims() > 1) {
       return;
     }
-    if (!membership.learners.empty()) {
-      const NodeId learner = membership.learners.front();
-      Ask(*leader,
-          random_.OneIn(6) ? MembershipRequest::Kind::kRemove : MembershipRequest::Kind::kPromote,
-          learner);
+    if (!membership.learners.empty() && random_.OneIn(24)) {
+      Ask(*leader, MembershipRequest::Kind::kRemove, membership.learners.front());
+    } else if (!membership.learners.empty()) {
+      const bool is_joint =
+          leader->machine().cluster_level() >= kLevelOfJointChanges && !random_.OneIn(4);
+      Ask(*leader, MembershipRequest::Kind::kPromote, membership.learners.front(),
+          is_joint ? membership.voters[random_.Below(membership.voters.size())] : NodeId{});
     } else if (membership.voters.size() < kVotersMax && random_.OneIn(2)) {
-      const NodeId next{cluster_.size() + 1};
-      Ask(*leader, MembershipRequest::Kind::kAdd, next);
-      cluster_.AddNode(next.value);
+      AddLearner(*leader);
     } else if (membership.voters.size() > kFirstNodes && random_.OneIn(2)) {
       Ask(*leader, MembershipRequest::Kind::kRemove,
           membership.voters[random_.Below(membership.voters.size())]);
@@ -345,14 +386,10 @@ class World {
     }
   }
 
-  void Ask(TestReplica& leader, MembershipRequest::Kind kind, NodeId node) {
+  void Ask(TestReplica& leader, MembershipRequest::Kind kind, NodeId node, NodeId replaces = {}) {
     is_changing_ = true;
-    const std::vector<NodeId>& voters = leader.machine().state().membership.voters;
-    const bool is_joint = kind == MembershipRequest::Kind::kPromote &&
-                          leader.machine().cluster_level() >= kLevelOfJointChanges &&
-                          !random_.OneIn(4);
-    const NodeId replaces = is_joint ? voters[random_.Below(voters.size())] : NodeId{};
-    may_be_removing_ = may_be_removing_ || kind == MembershipRequest::Kind::kRemove || is_joint;
+    may_be_removing_ =
+        may_be_removing_ || kind == MembershipRequest::Kind::kRemove || replaces != NodeId{};
     leader.driver().ChangeMembership(
         {.kind = kind, .node = node, .member = TestReplica::MemberOf(node), .replaces = replaces},
         [this, kind, node, replaces](const MembershipReply& reply) {
@@ -365,7 +402,6 @@ class World {
           if (kind == MembershipRequest::Kind::kRemove) {
             to_retire_.push_back(node.value);
           } else if (replaces != NodeId{}) {
-            ++report_.replacements;
             to_retire_.push_back(replaces.value);
           }
         });
@@ -457,7 +493,7 @@ class World {
   bool IsAtRest() {
     const bool is_idle = std::ranges::all_of(clients_, [](const auto& c) { return c->is_idle(); });
     TestReplica* leader = cluster_.Leader();
-    if (!is_idle || leader == nullptr || (users_ && !users_->is_idle())) {
+    if (!is_idle || leader == nullptr || membership_.is_joint() || (users_ && !users_->is_idle())) {
       return false;
     }
     const bool are_equal = std::ranges::all_of(Members(*leader), [&](TestReplica* node) {
@@ -555,6 +591,8 @@ class World {
   const std::uint64_t calmness_ = 1 + random_.Below(6);  // Higher means fewer faults.
   const bool has_bad_links_ = setup_.seed % 3 == 0;
   const bool has_slow_members_ = setup_.seed % 3 == 1;
+  const bool begins_joint_ = setup_.seed % 3 == 2;
+  const std::string raise_level_ = EncodeClusterLevel(kClusterLevel);
   SimulationReport report_;
   Observations seen_;
   std::vector<std::unique_ptr<SimulatedClient>> clients_;

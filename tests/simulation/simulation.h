@@ -7,7 +7,8 @@
 // once, permissions and session ownership are enforced, each term has one leader, nodes agree at
 // every index, acknowledged writes are durable on a quorum, and the cluster converges and
 // repairs its damaged files once the faults stop. Resets, narrow links or equally slow syncs alone
-// must cost no election, and a leader whose applies hang must be replaced.
+// must cost no election, and a leader whose applies hang must be replaced. For every third seed,
+// the faults begin in the middle of a joint membership change.
 #pragma once
 
 #include <cstdint>
@@ -31,7 +32,7 @@ struct SimulationReport {
   std::uint64_t crashes = 0;
   std::uint64_t installs = 0;  // Snapshots installed.
   std::uint64_t membership_changes = 0;
-  std::uint64_t replacements = 0;                      // Changes by joint consensus.
+  std::uint64_t joint_phases = 0;                      // That a leader has applied.
   std::map<std::string, std::uint64_t> damaged_files;  // By kind and way.
   std::uint64_t trace = 0;  // A hash of the final state; equal for equal seeds.
 };

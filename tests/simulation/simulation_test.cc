@@ -41,7 +41,7 @@ void RunSeeds(const Seeds& seeds) {
     sum.reads += report.reads;
     sum.scans += report.scans;
     sum.crashes += report.crashes;
-    sum.replacements += report.replacements;
+    sum.joint_phases += report.joint_phases;
     sum.installs += report.installs;
     sum.membership_changes += report.membership_changes;
     for (const auto& [kind, count] : report.damaged_files) {
@@ -54,12 +54,13 @@ void RunSeeds(const Seeds& seeds) {
   std::cout << "seeds " << seeds.first << " to " << seeds.last << ": " << sum.acknowledged
             << " writes acknowledged, " << sum.reads << " reads, " << sum.scans << " scans, "
             << sum.crashes << " crashes, " << sum.installs << " snapshots installed, "
-            << sum.membership_changes << " membership changes, " << sum.replacements
-            << " of them joint\n";
+            << sum.membership_changes << " membership changes, " << sum.joint_phases
+            << " joint phases\n";
   for (const auto& [kind, count] : sum.damaged_files) {
     std::cout << "  " << kind << ": " << count << "\n";
   }
   EXPECT_TRUE(seeds.first == seeds.last || !sum.damaged_files.empty());
+  EXPECT_GE(sum.joint_phases, (seeds.last - seeds.first + 1) / 3);
   EXPECT_GT(sum.acknowledged, 50 * (seeds.last - seeds.first + 1));
 }
 
