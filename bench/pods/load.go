@@ -81,8 +81,9 @@ type load struct {
 	objects  *objects
 	inFlight int
 	duration time.Duration
-	rate     float64 // Updates a second; 0 for a closed loop.
-	count    int64   // Ends the load early, unless it is 0.
+	rate     float64      // Updates a second; 0 for a closed loop.
+	count    int64        // Ends the load early, unless it is 0.
+	stop     *atomic.Bool // Ends the load early once it is set, unless it is nil.
 }
 
 type update struct {
@@ -108,7 +109,8 @@ func (l load) write(c *client, start time.Time) ([]update, error) {
 			if l.rate > 0 {
 				due = start.Add(time.Duration(float64(number)/l.rate*1000) * time.Millisecond)
 			}
-			if max(time.Since(start), due.Sub(start)) >= l.duration || l.count > 0 && number > l.count {
+			if max(time.Since(start), due.Sub(start)) >= l.duration || l.count > 0 && number > l.count ||
+				l.stop != nil && l.stop.Load() {
 				return nil
 			}
 			time.Sleep(time.Until(due))

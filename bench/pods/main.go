@@ -32,7 +32,8 @@ func parseOptions() (*options, error) {
 	flag.IntVar(&o.leaseCount, "leases", 10_000, "number of node leases")
 	flag.IntVar(&o.inFlight, "in-flight", 256, "concurrent updates")
 	flag.Int64Var(&o.garbage, "garbage", 20_000, "updates before the Compact that is measured")
-	flag.Float64Var(&o.rate, "rate", 0, "paced updates a second (default 80% of the peak)")
+	flag.Float64Var(&o.rate, "rate", 0,
+		"paced updates a second (default 80% of the peak, and 2000 for join)")
 	flag.DurationVar(&o.duration, "duration", 2*time.Minute,
 		"of the peak load and of the paced load; leases get a quarter")
 	flag.DurationVar(&o.compactEvery, "compact-every", time.Minute, "interval of Compact under load")
@@ -47,7 +48,7 @@ func parseOptions() (*options, error) {
 		return nil
 	})
 	stepList := flag.String("steps", "update,restart,list,lease,compact,snapshot",
-		"what to measure, in this order; empty to only fill the store")
+		"what to measure, in this order; also takes join; empty to only fill the store")
 	diskList := flag.String("disks", "fast", "fast, slow or both; slow adds 1 ms to reads, 2 ms to syncs")
 	flag.Usage = func() {
 		fmt.Fprintln(os.Stderr, "Usage: pods [flags] PROGRAM...\nA program is firn or etcd, by its name.")
@@ -69,7 +70,7 @@ func (o *options) validate() error {
 	case min(o.duration, o.compactEvery, o.quiet) <= 0 || o.garbage <= 0 || o.rate < 0:
 		return errors.New("--duration, --compact-every, --quiet, --garbage and --rate must be positive")
 	case slices.ContainsFunc(o.steps, func(step string) bool { return steps[step] == nil }):
-		return errors.New("--steps takes update, restart, list, lease, compact and snapshot")
+		return errors.New("--steps takes update, restart, list, lease, compact, snapshot and join")
 	case slices.ContainsFunc(o.disks, func(disk string) bool { return disk != "fast" && disk != "slow" }):
 		return errors.New("--disks takes fast, slow or fast,slow")
 	}

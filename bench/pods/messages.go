@@ -17,11 +17,14 @@ const (
 	compactMethod  = "/etcdserverpb.KV/Compact"
 	watchMethod    = "/etcdserverpb.Watch/Watch"
 	snapshotMethod = "/etcdserverpb.Maintenance/Snapshot"
+
+	memberRemoveMethod = "/etcdserverpb.Cluster/MemberRemove"
 )
 
 // Fields of responses.
 const (
 	responseHeader  = 1
+	headerMember    = 2
 	headerRevision  = 3
 	rangeKeyValues  = 2
 	txnSucceeded    = 2
@@ -83,6 +86,8 @@ func (m message) number(field protowire.Number) int64 {
 
 func (m message) revision() int64 { return m.get(responseHeader).number(headerRevision) }
 
+func (m message) member() int64 { return m.get(responseHeader).number(headerMember) }
+
 // keysOf returns the first two fields of a range or watch request. The prefix ends in a slash.
 func keysOf(prefix string) message {
 	return message{}.with(1, []byte(prefix)).with(2, []byte(prefix[:len(prefix)-1]+"0"))
@@ -95,6 +100,8 @@ func keysOnlyRequest(prefix string) message { return keysOf(prefix).withNumber(8
 func getRequest(key []byte) message { return message{}.with(1, key) }
 
 func compactRequest(revision int64) message { return message{}.withNumber(1, revision) }
+
+func memberRemoveRequest(member int64) message { return message{}.withNumber(1, member) }
 
 func watchWithPreviousRequest(prefix string) message {
 	return message{}.with(1, keysOf(prefix).withNumber(6, 1))

@@ -25,6 +25,7 @@ type server struct {
 	options    *options
 	program    string
 	isSlowDisk bool
+	joins      string // The native address of the member that this one joins as a learner, if any.
 
 	address string
 	client  *client
@@ -40,7 +41,16 @@ func (s *server) directory() string {
 	if s.isEtcd() {
 		return filepath.Join(s.options.data, "etcd")
 	}
+	if s.joins != "" {
+		return filepath.Join(s.options.data, "firn-learner")
+	}
 	return filepath.Join(s.options.data, "firn")
+}
+
+func (s *server) nativeAddress() (string, error) {
+	text, err := os.ReadFile(filepath.Join(s.directory(), "ADDRESSES"))
+	first, _, _ := strings.Cut(string(text), "\n")
+	return strings.TrimPrefix(first, "client "), err
 }
 
 func freeAddresses(count int) (addresses []string, err error) {
@@ -65,6 +75,9 @@ func (s *server) command(peer string) *exec.Cmd {
 	command := exec.Command(s.program, append([]string{"serve", "--data=" + s.directory(),
 		"--etcd-listen=" + s.address, "--listen=127.0.0.1:0", "--peer-listen=127.0.0.1:0",
 		"--http-listen", "", "--memory=" + s.options.memory}, s.options.firnArguments...)...)
+	if s.joins != "" {
+		command.Args = append(command.Args, "--join="+s.joins, "--learner")
+	}
 	if s.isSlowDisk {
 		command.Env = append(os.Environ(), "LD_PRELOAD="+s.options.slowdown, "SLOWDOWN_READS=1")
 	}
@@ -139,6 +152,15 @@ func (s *server) kill() {
 func (s *server) revision() (int64, error) {
 	response, err := s.client.call(rangeMethod, getRequest([]byte("/")))
 	return response.revision(), err
+}
+
+// leave removes this member from its cluster, through `other`.
+func (s *server) leave(other *server) error {
+	response, err := s.client.call(rangeMethod, getRequest([]byte("/")))
+	if err == nil {
+		_, err = other.client.call(memberRemoveMethod, memberRemoveRequest(response.member()))
+	}
+	return err
 }
 
 func (s *server) compact(revision int64) error {

@@ -9,13 +9,16 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 )
 
 const (
-	pageKeys        = 500
-	snapshotTimeout = time.Minute
+	pageKeys         = 500
+	snapshotTimeout  = time.Minute
+	rateWhileJoining = 2000
 )
 
 type benchmark struct {
@@ -32,6 +35,7 @@ var steps = map[string]func(*benchmark) error{
 	"compact":  (*benchmark).compact,
 	"lease":    (*benchmark).lease,
 	"snapshot": (*benchmark).snapshot,
+	"join":     (*benchmark).join,
 }
 
 // compactPeriodically compacts to the revision of one interval ago, as Kubernetes does.
@@ -198,6 +202,44 @@ func (b *benchmark) snapshot() error {
 			}
 		}
 	}
+}
+
+// join times a new member until it answers a linearizable read, while the updates continue. The
+// member is a learner, so that the store stays usable if the benchmark ends before removing it.
+func (b *benchmark) join() error {
+	if b.server.isEtcd() {
+		return nil
+	}
+	address, err := b.server.nativeAddress()
+	if err != nil {
+		return err
+	}
+	learner := &server{options: b.options, program: b.server.program,
+		isSlowDisk: b.server.isSlowDisk, joins: address}
+	defer os.RemoveAll(learner.directory())
+	defer learner.kill()
+	var stop atomic.Bool
+	var took time.Duration
+	var paced loadResult
+	err = inParallel(2, func(worker int) (err error) {
+		defer stop.Store(true)
+		if worker == 0 {
+			took, err = learner.start()
+		} else {
+			paced, err = load{objects: b.pods, inFlight: b.inFlight, duration: startTimeout,
+				rate: cmp.Or(b.rate, rateWhileJoining), stop: &stop}.run(b.server)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	b.column.add("join: time to catch up, s", took.Seconds())
+	b.column.add("join: updates a second", paced.updateRate)
+	b.column.add("join: update latency p99, ms", quantileMilliseconds(paced.latencies, 0.99))
+	b.column.add("join: watch lag p99, ms", quantileMilliseconds(paced.lags, 0.99))
+	b.column.add("join: peak RSS of the new member, MiB", learner.peakMemory()/(1<<20))
+	return learner.leave(b.server)
 }
 
 // addSpace measures the store after the last Compact, if one of the steps has made one.

@@ -45,6 +45,13 @@ def test_grows_a_kept_store_but_does_not_shrink_it(pods, tmp_path):
     assert done.returncode == 1 and "use another --data" in done.stderr
 
 
+def test_a_member_joins_and_leaves_the_store_as_it_was(pods, tmp_path):
+    done = pods("--pods=100", "--steps=join,restart,join", "--rate=100", f"--data={tmp_path}")
+    assert done.returncode == 0, done.stderr
+    assert done.stderr.count("join: time to catch up") == 2
+    assert not (tmp_path / "firn-learner").exists()
+
+
 @pytest.mark.parametrize("flag", ["--steps=dance", "--disks=wet", "--pods=3", "--duration=0s"])
 def test_rejects_wrong_flags(pods, flag):
     done = pods(flag)
