@@ -73,7 +73,7 @@ bool Engine::MultiGetCall::Advance(const PointRead& read, Progress& progress) {
   for (;;) {
     ReadContext read_context;
     read_context.SetOwner(&view_);
-    read_context.SetFillCache(fill_cache_);
+    read_context.SetFillCache(caching_ != Caching::kNothing);
     read_context.SetSuspension(&progress.suspension);
     Result<bool> is_done = ReadVersion(read, progress, read_context);
     if (!is_done) [[unlikely]] {
@@ -130,6 +130,10 @@ Result<Found> Engine::MultiGetCall::ValueOf(const PointRead& read, const Found& 
                                             const Progress& progress,
                                             ReadContext& read_context) const {
   if (progress.operands == nullptr) {
+    if (caching_ == Caching::kKeysFirst) {
+      read_context.SetOrder(ReadContext::Order::kForward);
+      read_context.SkipReadahead();
+    }
     return engine_.ValueOf(view_, read.lookup(), version, read_context);
   }
   FIRN_TRY_ASSIGN(const Found base, WithLoadedValue(view_, version, read_context));

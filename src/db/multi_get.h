@@ -26,10 +26,16 @@ class Engine::MultiGetCall {
  public:
   using Values = std::vector<std::optional<std::string>>;
 
+  enum class Caching : std::uint8_t {
+    kNothing,
+    kKeysFirst,  // Separated values count as scanned, so that they displace no block of keys.
+    kAll,
+  };
+
   // `engine` and `view` must outlive the call.
-  MultiGetCall(const Engine& engine, const View& view, bool fill_cache,
+  MultiGetCall(const Engine& engine, const View& view, Caching caching,
                std::size_t bytes_max = SIZE_MAX)
-      : engine_(engine), view_(view), fill_cache_(fill_cache), bytes_max_(bytes_max) {}
+      : engine_(engine), view_(view), caching_(caching), bytes_max_(bytes_max) {}
 
   // Takes a sequence for each key, or one for all. Omits the last values if they exceed
   // `bytes_max`. Fails with the error of the first key, in the order of `keys`, that cannot be
@@ -70,7 +76,7 @@ class Engine::MultiGetCall {
 
   const Engine& engine_;
   const View& view_;
-  const bool fill_cache_;
+  const Caching caching_;
   const std::size_t bytes_max_;
   Values values_;
   std::size_t bytes_ = 0;               // In `values_`.

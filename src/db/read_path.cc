@@ -182,7 +182,9 @@ Result<std::vector<std::optional<std::string>>> Engine::MultiGet(
   // One reference serves all keys, since a disk read would leave the epoch anyway.
   SequenceNumber sequence;
   const ViewHold hold = HoldForRead(options.snapshot, sequence);
-  return MultiGetCall(*this, *hold.view, options.fill_cache).Run(keys, {&sequence, 1});
+  using enum MultiGetCall::Caching;
+  return MultiGetCall(*this, *hold.view, options.fill_cache ? kAll : kNothing)
+      .Run(keys, {&sequence, 1});
 }
 
 Result<std::vector<std::optional<std::string>>> Engine::MultiGetAt(
@@ -191,7 +193,9 @@ Result<std::vector<std::optional<std::string>>> Engine::MultiGetAt(
   FIRN_CHECK(keys.size() == sequences.size(), keys.size(), sequences.size());
   FIRN_TRY(CheckOpen());
   const ViewHold hold = tree_.view().Hold();
-  return MultiGetCall(*this, *hold.view, /*fill_cache=*/true, bytes_max).Run(keys, sequences);
+  // Watches and snapshots read each value once.
+  return MultiGetCall(*this, *hold.view, MultiGetCall::Caching::kKeysFirst, bytes_max)
+      .Run(keys, sequences);
 }
 
 Result<std::optional<std::string>> Engine::GetIn(const View& view, std::string_view key,
