@@ -16,7 +16,8 @@ namespace {
 constexpr std::size_t kBatchBytesMax = std::size_t{1} << 20;
 // A reader finds no further revision once it has this many changes.
 constexpr std::size_t kFoundChangesMax = 1'000;
-constexpr std::size_t kReadAheadChangesMax = 256;
+// Fills a device's queue. With pods it stays below kReadAheadBytesMax, beyond which reads are lost.
+constexpr std::size_t kReadAheadChangesMax = 128;
 constexpr std::size_t kRowsPerVersion = 2;
 constexpr std::uint64_t kLatestSequence = std::numeric_limits<std::uint64_t>::max();
 
@@ -144,9 +145,9 @@ Result<std::uint64_t> EventReader::ReadBatch() {
   const std::size_t bytes_before = bytes_;
   for (std::uint64_t revision = 0; !changes_.empty(); changes_.pop_front()) {
     WatchedChange& change = changes_.front();
-    // Only the first batch reads ahead for a new revision, so that others get their turn.
-    const std::size_t bytes = IsLoaded(change) ? bytes_ - bytes_before : bytes_;
-    if (std::exchange(revision, change.revision) != change.revision && bytes >= kBatchBytesMax) {
+    const bool would_wait = source_ == Source::kDisk && !IsLoaded(change) && !touched_.empty();
+    if (std::exchange(revision, change.revision) != change.revision &&
+        (would_wait || bytes_ - bytes_before >= kBatchBytesMax)) {
       return change.revision - 1;
     }
     while (source_ == Source::kDisk && !IsLoaded(change)) {

@@ -58,13 +58,18 @@ class EventReader {
   // must have reached. Stops early after many changes, at a compacted revision, or at one that the
   // source lacks.
   Result<void> FindChanges(std::uint64_t first, std::uint64_t last);
-  // Appends a batch of their events to the watchers, whole revisions only. Returns the last
-  // revision read, which is `first - 1` if not even the first was found.
+  // Appends a batch of their events to the watchers, whole revisions only. Only its first revision
+  // waits for the disk. Returns the last revision read, which is `first - 1` if not even the first
+  // was found.
   Result<std::uint64_t> ReadBatch();
   // The watchers that the last batch has events for.
   const std::vector<Watcher*>& touched() const { return touched_; }
+  // Whether changes for another batch have been found.
+  bool has_more() const { return !changes_.empty(); }
   // Whether rows of another batch have been read already.
-  bool has_read_ahead() const { return !changes_.empty() && IsLoaded(changes_.front()); }
+  bool has_read_ahead() const { return has_more() && IsLoaded(changes_.front()); }
+  // The size of the events of all batches.
+  std::size_t encoded_bytes() const { return bytes_; }
   // Pins the history that revision `first` and later ones need.
   const std::shared_ptr<const RowReader>& pin() const { return pin_; }
 
@@ -111,7 +116,7 @@ class EventReader {
   std::deque<WatchedChange> changes_;                              // Found, but not yet queued.
   std::map<std::uint64_t, std::unique_ptr<RowReader>> in_memory_;  // By sequence.
   std::vector<Watcher*> touched_;
-  std::size_t bytes_ = 0;  // Of all batches.
+  std::size_t bytes_ = 0;
 };
 
 }  // namespace firn::etcd

@@ -14,6 +14,8 @@ namespace {
 
 // A watcher that lags by fewer revisions counts as synced.
 constexpr std::uint64_t kMissedMax = 1'000;
+// A reader that has encoded this much lets other watchers have their turn.
+constexpr std::size_t kTurnBytesMax = std::size_t{8} << 20;
 // Checks for idle watchers per progress interval.
 constexpr int kChecksPerInterval = 10;
 
@@ -33,6 +35,12 @@ bool IsHistoryInMemory(const WatchedStore& store, std::uint64_t revision) {
   }
   const Result<std::optional<RowReader::Row>> row = rows->Get(HistoryRowName(revision));
   return row && *row;
+}
+
+bool AllHaveRoom(const std::vector<WatcherPointer>& watchers) {
+  return std::ranges::all_of(watchers, [](const WatcherPointer& watcher) {
+    return !watcher->is_removed && watcher->receiver->HasRoom();
+  });
 }
 
 void DropPending(Watcher& watcher) {
@@ -368,6 +376,7 @@ void WatchHub::SyncWatchers(const WatchedStore& store, const Watchers& watchers,
   }
 }
 
+// Reads the next batch while the receivers send the last one.
 Result<std::uint64_t> WatchHub::Deliver(EventReader& reader, const Watchers& watchers) {
   for (;;) {
     FIRN_TRY_ASSIGN(const std::uint64_t reached, reader.ReadBatch());
@@ -386,7 +395,9 @@ Result<std::uint64_t> WatchHub::Deliver(EventReader& reader, const Watchers& wat
         watcher->pin = reader.pin();
       }
     }
-    if (!reader.has_read_ahead()) {
+    const bool continues =
+        reader.has_more() && reader.encoded_bytes() < kTurnBytesMax && AllHaveRoom(watchers);
+    if (!continues && !reader.has_read_ahead()) {
       return reached;
     }
   }

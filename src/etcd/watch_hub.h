@@ -5,8 +5,8 @@
 // The feed task follows the latest revision, and serves its watchers from memory. It never waits
 // for the disk or for a client. A watcher leaves the feed if its receiver is full, or if one of its
 // events is not in memory, which is common for previous values. Other tasks read for such watchers
-// from disk, a batch at a time. After each batch the feed task decides where a watcher goes next,
-// so it rejoins the feed at an exact revision.
+// from disk, a few batches at a time. After each turn the feed task decides where a watcher goes
+// next, so it rejoins the feed at an exact revision.
 //
 // Thread-safe.
 #pragma once

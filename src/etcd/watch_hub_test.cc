@@ -458,6 +458,34 @@ TEST_F(WatchHubTest, BoundsWhatItReadsAheadAndSendsAtOnce) {
   EXPECT_LE(disk_.most_bytes, EventReader::kReadAheadBytesMax);
 }
 
+TEST_F(WatchHubTest, ReadsOnWhileTheClientSendsAndThenYields) {
+  constexpr std::size_t kEventBytes = 16 << 10;
+  constexpr int kKeys = 700;
+  for (int i = 0; i < kKeys; ++i) {
+    Put(std::to_string(i), "0");
+  }
+  Flush();
+  Put("x", "");
+  WatchPrevious(1, kOpen, kOpen);
+  Settle();
+  encode_ = [](const Event&) { return std::string(kEventBytes, 'e'); };
+  std::map<int, std::size_t> events_by_wait;
+  listener_->on_take = [&](const WatchNotification& notification) {
+    events_by_wait[disk_.waits] += notification.events.size();
+  };
+  disk_.during_next_wait = [this] { scheduler_->HoldLane(WatchHub::kFeedLane, true); };
+  for (int i = 0; i < kKeys; ++i) {
+    Put(std::to_string(i), "1");
+  }
+  Settle();
+  using Counts = std::map<int, std::size_t>;
+  EXPECT_EQ(events_by_wait, (Counts{{1, 128}, {2, 128}, {3, 128}, {4, 128}}));  // 8 MiB.
+  events_by_wait.clear();
+  scheduler_->HoldLane(WatchHub::kFeedLane, false);
+  Settle();
+  EXPECT_EQ(events_by_wait, (Counts{{5, 128}, {6, 60}}));
+}
+
 TEST_F(WatchHubTest, WaitingForTheDiskSurvivesACompaction) {
   Put("a", "0");
   Flush();

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "db/engine.h"
+#include "env/scheduler.h"
 #include "etcd/row_reader.h"
 #include "etcd/rows.h"
 
@@ -50,7 +51,9 @@ std::unique_ptr<HistoricalReader> RowsAt(const std::shared_ptr<Engine>& engine,
 
 class EtcdHistory final : public etcd::History {
  public:
-  explicit EtcdHistory(std::shared_ptr<Engine> engine) : engine_(std::move(engine)) {}
+  // Threads of `scheduler` share the rows of ReadTogether. It must outlive this object.
+  EtcdHistory(std::shared_ptr<Engine> engine, Scheduler& scheduler)
+      : engine_(std::move(engine)), scheduler_(scheduler) {}
 
   std::unique_ptr<etcd::RowReader> At(std::uint64_t sequence) const override {
     return RowsAt(engine_, sequence);
@@ -60,6 +63,7 @@ class EtcdHistory final : public etcd::History {
 
  private:
   const std::shared_ptr<Engine> engine_;
+  Scheduler& scheduler_;
 };
 
 }  // namespace firn

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "env/thread_scheduler.h"
 #include "etcd/watch_hub.h"
 #include "replica/state_machine_testing.h"
 
@@ -39,17 +40,18 @@ class HistoryReads : public testing::TestWithParam<int> {
  protected:
   static constexpr int kUpdates = 60;
 
-  static Options LargeMemtables() {
+  static Options WithMemory(std::size_t bytes) {
     Options options;
     options.wal = false;
     options.compression = Compression::kNone;
     options.auto_compaction = false;
-    options.memory_budget_bytes = 64 << 20;
-    options.memtable_bytes = 16 << 20;
+    options.memory_budget_bytes = bytes;
+    options.memtable_bytes = bytes / 4;
     return options;
   }
 
-  HistoryReads() {
+  explicit HistoryReads(std::size_t memory_bytes = 64 << 20)
+      : replica_(1, WithMemory(memory_bytes)) {
     replica_.engine().AllowBlobFiles();
     Write(GetParam(), 1, 0);
     replica_.engine().Flush().value();
@@ -98,10 +100,10 @@ class HistoryReads : public testing::TestWithParam<int> {
   }
   const etcd::StoreState& state() { return replica_.machine().state().etcd; }
   std::shared_ptr<const etcd::History> history() {
-    return std::make_shared<EtcdHistory>(replica_.machine().shared_engine());
+    return std::make_shared<EtcdHistory>(replica_.machine().shared_engine(), *scheduler_);
   }
 
-  Replayer replica_{1, LargeMemtables()};
+  Replayer replica_;
   LogWriter log_;
   std::shared_ptr<Recorder> recorder_ = std::make_shared<Recorder>();
   std::shared_ptr<SteppedScheduler> scheduler_ = std::make_shared<SteppedScheduler>(1);
@@ -162,7 +164,64 @@ TEST_P(HistoryReads, ReturnsTheLeadingRowsThatFit) {
   EXPECT_EQ(history()->ReadTogether(rows, kPodBytes * 5).value().size(), rows.size());
 }
 
+TEST_P(HistoryReads, ThreadsShareTheRowsAndKeepTheirOrder) {
+  std::vector<etcd::History::RowAt> rows;
+  etcd::History::Values all;
+  for (int i = 0; i < 300; ++i) {
+    const int pod = i % (GetParam() + 1);  // The last one does not exist.
+    rows.push_back({.name = etcd::ValueRowName(PodKey(pod)), .sequence = state().sequence});
+    all.push_back(pod < GetParam() ? std::optional(PodValue(pod, 0)) : std::nullopt);
+  }
+  const std::unique_ptr<etcd::RowReader> pin = history()->At(state().sequence);
+  const std::shared_ptr<Scheduler> threads = MakeThreadScheduler(4);
+  SteppedScheduler busy(1, 4);  // Its helpers come too late.
+  for (Scheduler* scheduler : std::initializer_list<Scheduler*>{threads.get(), &busy}) {
+    const EtcdHistory shared(replica_.machine().shared_engine(), *scheduler);
+    for (const std::size_t fit : {0U, 1U, 100U, 1'000U}) {
+      const auto values = shared.ReadTogether(rows, fit * (kPodBytes + 10)).value();
+      const auto found = static_cast<std::size_t>(
+          std::ranges::count_if(values, [](const auto& value) { return value.has_value(); }));
+      EXPECT_LE(found, std::max<std::size_t>(fit, 1));
+      EXPECT_GE(values.size(), std::clamp<std::size_t>(fit * 9 / 10, 1, rows.size()));
+      EXPECT_TRUE(std::equal(values.begin(), values.end(), all.begin()));
+    }
+  }
+  busy.RunUntilIdle();
+}
+
 INSTANTIATE_TEST_SUITE_P(Pods, HistoryReads, testing::Values(60, 600));
+
+class HistoryReadsInLittleMemory : public HistoryReads {
+ protected:
+  HistoryReadsInLittleMemory() : HistoryReads(4 << 20) {}
+};
+
+// Each round reads several times as much as the cache holds.
+TEST_P(HistoryReadsInLittleMemory, ValuesRarelyEvictKeyRows) {
+  constexpr int kRounds = 5;
+  const std::unique_ptr<etcd::RowReader> pin = history()->At(state().sequence);
+  const std::string key_row = etcd::KeyRowName(PodKey(0));
+  const auto count_evictions = [&](const auto& read_value) {
+    int evictions = 0;
+    for (int round = 0; round < kRounds; ++round) {
+      EXPECT_TRUE(pin->Get(key_row).value());
+      for (int i = round; i < GetParam(); i += kRounds) {
+        EXPECT_TRUE(read_value(etcd::ValueRowName(PodKey(i))) == PodValue(i, 0));
+      }
+      evictions += history()->InMemoryAt(state().sequence)->Get(key_row).has_value() ? 0 : 1;
+    }
+    return evictions;
+  };
+  EXPECT_LE(count_evictions([&](const std::string& name) {
+              const etcd::History::RowAt row{.name = name, .sequence = state().sequence};
+              return history()->ReadTogether({&row, 1}, 1).value().front();
+            }),
+            2);
+  EXPECT_EQ(count_evictions([&](const std::string& name) { return pin->Get(name).value()->value; }),
+            kRounds);
+}
+
+INSTANTIATE_TEST_SUITE_P(Pods, HistoryReadsInLittleMemory, testing::Values(1'500));
 
 }  // namespace
 }  // namespace firn::historical_reader_test

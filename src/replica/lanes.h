@@ -13,6 +13,8 @@ inline constexpr Lane kReplicaLane{"firn-replica", Lane::Work::kLong};
 inline constexpr Lane kApplyLane{"firn-apply"};
 // Loads the rows that entries will read once they are committed.
 inline constexpr Lane kPrefetchLane{"firn-prefetch"};
+// Helps the tasks that read events for watchers.
+inline constexpr Lane kHistoryLane{.name = "firn-history", .order = Lane::Order::kSideBySide};
 // Writes and syncs of the log: acknowledgements wait for it.
 inline constexpr Lane kRaftLogLane{"firn-raft-log"};
 // Reads and deletes old segments of the log.

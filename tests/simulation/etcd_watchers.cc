@@ -169,9 +169,9 @@ void EtcdWatchers::BeginHub(TestReplica& node) {
   at.hub = std::make_unique<etcd::WatchHub>(etcd::WatchHub::Setup{
       .scheduler = at.scheduler,
       .store =
-          [&node] {
+          [&node, &scheduler = *at.scheduler] {
             return etcd::WatchedStore{
-                .history = std::make_shared<EtcdHistory>(node.machine().shared_engine()),
+                .history = std::make_shared<EtcdHistory>(node.machine().shared_engine(), scheduler),
                 .state = node.machine().state().etcd};
           },
       .encode = &DeliveredEvents::Encode,

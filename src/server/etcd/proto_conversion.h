@@ -4,10 +4,8 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 
 #include "etcd/auth.h"
-#include "etcd/event_reader.h"
 #include "etcd/kv.pb.h"
 #include "etcd/range.h"
 #include "etcd/rpc.pb.h"
@@ -27,16 +25,6 @@ inline void FillKey(const etcd::KeyValue& key, mvccpb::KeyValue& proto) {
   proto.set_version(static_cast<std::int64_t>(key.row.version));
   proto.set_lease(static_cast<std::int64_t>(key.row.lease));
   proto.set_value(key.value.data(), key.value.size());
-}
-
-inline std::string EncodeWatchEvent(const etcd::Event& event) {
-  mvccpb::Event proto;
-  proto.set_type(event.is_delete ? mvccpb::Event::DELETE : mvccpb::Event::PUT);
-  FillKey(event.key, *proto.mutable_kv());
-  if (event.previous) {
-    FillKey(*event.previous, *proto.mutable_prev_kv());
-  }
-  return proto.SerializeAsString();
 }
 
 }  // namespace firn::server

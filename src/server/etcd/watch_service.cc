@@ -44,8 +44,43 @@ constexpr std::size_t kFragmentBytesMax = std::size_t{2} << 20;
 constexpr std::size_t kSharedBytesMin = std::size_t{4} << 10;
 // Each progress request holds a list of the stream's watchers until the hub has handled it.
 constexpr int kProgressRequestsMax = 4;
-// The tag of WatchResponse.events: field 11, length-delimited.
-constexpr char kEventsTag = 11 << 3 | 2;
+// Holds what one wait for the disk yields, so that the next read overlaps with sending it.
+constexpr std::size_t kOutboxBytesWithPrevious = std::size_t{4} << 20;
+
+// Begins a length-delimited field, whose content must follow.
+void PutFieldHead(std::string& out, int field, std::size_t bytes) {
+  PutVarint(out, static_cast<std::uint64_t>(field) << 3 | 2);
+  PutVarint(out, bytes);
+}
+
+// The value is appended last, which saves copying it into a message first.
+void PutKeyValue(std::string& out, int field, const etcd::KeyValue& kv) {
+  mvccpb::KeyValue proto;
+  FillKey({.key = kv.key, .row = kv.row}, proto);
+  std::string head = proto.SerializeAsString();
+  if (!kv.value.empty()) {
+    PutFieldHead(head, mvccpb::KeyValue::kValueFieldNumber, kv.value.size());
+  }
+  PutFieldHead(out, field, head.size() + kv.value.size());
+  out.append(head).append(kv.value);
+}
+
+std::string EncodeWatchEvent(const etcd::Event& event) {
+  constexpr std::size_t kNumbersBytesMax = 64;
+  const auto bytes_of = [](const etcd::KeyValue& kv) {
+    return kv.key.size() + kv.value.size() + kNumbersBytesMax;
+  };
+  std::string bytes;
+  bytes.reserve(bytes_of(event.key) + (event.previous ? bytes_of(*event.previous) : 0));
+  mvccpb::Event type;
+  type.set_type(event.is_delete ? mvccpb::Event::DELETE : mvccpb::Event::PUT);
+  type.AppendToString(&bytes);
+  PutKeyValue(bytes, mvccpb::Event::kKvFieldNumber, event.key);
+  if (event.previous) {
+    PutKeyValue(bytes, mvccpb::Event::kPrevKvFieldNumber, *event.previous);
+  }
+  return bytes;
+}
 
 bool Wants(const WatchCreateRequest& request, WatchCreateRequest::FilterType unwanted) {
   return std::ranges::find(request.filters(), unwanted) == request.filters().end();
@@ -86,8 +121,7 @@ Rope EncodeEvents(const WatchResponse& head, std::span<const etcd::SharedEvent> 
   Rope message;
   std::string bytes = head.SerializeAsString();
   for (const etcd::SharedEvent& event : events) {
-    bytes.push_back(kEventsTag);
-    PutVarint(bytes, event->size());
+    PutFieldHead(bytes, WatchResponse::kEventsFieldNumber, event->size());
     if (event->size() < kSharedBytesMin) {
       bytes += *event;
     } else {
@@ -217,6 +251,9 @@ void WatchStream::Create(const etcdserverpb::WatchRequest& message, std::uint64_
   response.set_watch_id(*id);
   response.set_created(true);
   outbox_->Put(Encode(response));
+  if (request.prev_kv()) {
+    outbox_->SetCapacity(kOutboxBytesWithPrevious);
+  }
   etcd::WatcherPointer watcher =
       service_.hub.Add(shared_from_this(), RequestOf(request, *id, revision));
   MutexLock lock(mutex_);
@@ -332,13 +369,14 @@ std::span<const Method> EtcdWatchService::Methods() {
 std::unique_ptr<etcd::WatchHub> NewWatchHub(const Replica& replica,
                                             std::shared_ptr<Scheduler> scheduler,
                                             std::chrono::milliseconds progress_interval) {
+  Scheduler& helpers = *scheduler;
   return std::make_unique<etcd::WatchHub>(etcd::WatchHub::Setup{
       .scheduler = std::move(scheduler),
       .store =
-          [&replica] {
+          [&replica, &helpers] {
             EtcdNow now = replica.etcd();
             return etcd::WatchedStore{
-                .history = std::make_shared<const EtcdHistory>(std::move(now.engine)),
+                .history = std::make_shared<const EtcdHistory>(std::move(now.engine), helpers),
                 .state = now.state};
           },
       .encode = EncodeWatchEvent,

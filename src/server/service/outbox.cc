@@ -6,12 +6,6 @@
 
 namespace firn::server {
 
-namespace {
-
-constexpr std::size_t kBytesMax = std::size_t{1} << 20;
-
-}  // namespace
-
 void Outbox::Open(Callbacks callbacks) {
   MutexLock lock(mutex_);
   callbacks_ = std::move(callbacks);
@@ -80,10 +74,15 @@ void Outbox::Abort(const RpcStatus& status) {
   Wake();
 }
 
+void Outbox::SetCapacity(std::size_t bytes) {
+  MutexLock lock(mutex_);
+  capacity_ = bytes;
+}
+
 bool Outbox::HasRoom() const {
   MutexLock lock(mutex_);
-  was_full_ = was_full_ || bytes_ >= kBytesMax;
-  return bytes_ < kBytesMax;
+  was_full_ = was_full_ || bytes_ >= capacity_;
+  return bytes_ < capacity_;
 }
 
 Outbox::Next Outbox::Take() {
@@ -96,7 +95,7 @@ Outbox::Next Outbox::Take() {
       next.message = std::move(messages_.front().first);
       next.framing = messages_.front().second;
       messages_.pop_front();
-      if (was_full_ && bytes_ < kBytesMax / 2) {
+      if (was_full_ && bytes_ < capacity_ / 2) {
         was_full_ = false;
         has_room_again = callbacks_.has_room_again;
       }

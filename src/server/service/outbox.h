@@ -51,6 +51,8 @@ class Outbox {
   void End(RpcStatus status) FIRN_EXCLUDES(mutex_);
   // Ends the stream now, even if the client is not reading.
   void Abort(const RpcStatus& status) FIRN_EXCLUDES(mutex_);
+  // Sets the queued bytes at which there is no room. Room returns at half of that.
+  void SetCapacity(std::size_t bytes) FIRN_EXCLUDES(mutex_);
   bool HasRoom() const FIRN_EXCLUDES(mutex_);
   // Wakes the sender without a message, so that it calls GuardedStream::Advance.
   void WakeSender() FIRN_EXCLUDES(mutex_);
@@ -71,6 +73,7 @@ class Outbox {
   Callbacks callbacks_ FIRN_GUARDED_BY(mutex_);
   std::deque<std::pair<Rope, Framing>> messages_ FIRN_GUARDED_BY(mutex_);
   std::size_t bytes_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::size_t capacity_ FIRN_GUARDED_BY(mutex_) = std::size_t{1} << 20;
   std::optional<RpcStatus> end_ FIRN_GUARDED_BY(mutex_);
   bool is_open_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_woken_ FIRN_GUARDED_BY(mutex_) = false;  // Cleared when Take returns nothing.

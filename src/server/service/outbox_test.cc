@@ -18,6 +18,23 @@ TEST(Outbox, ResumesAPausedProducerOnceTheSenderAsksForMore) {
   EXPECT_EQ(resumed, 1);
 }
 
+TEST(Outbox, ResumesAProducerAtHalfOfItsCapacity) {
+  Outbox outbox;
+  int resumed = 0;
+  outbox.Open({.wake = [] {}, .has_room_again = [&resumed] { ++resumed; }});
+  outbox.SetCapacity(4);
+  for (int i = 0; i < 4; ++i) {
+    EXPECT_TRUE(outbox.HasRoom());
+    outbox.Put(Rope(std::string("x")));
+  }
+  EXPECT_FALSE(outbox.HasRoom());
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_EQ(resumed, 0);
+    EXPECT_TRUE(outbox.Take().message);
+  }
+  EXPECT_EQ(resumed, 1);
+}
+
 TEST(Outbox, AbortReachesASenderThatTakesNothing) {
   Outbox outbox;
   RpcCode aborted = RpcCode::kOk;
