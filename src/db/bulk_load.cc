@@ -3,7 +3,7 @@
 // Implements firn::BulkLoad. All entries share a sequence reserved at the start, so tables can be
 // written incrementally. They are ingested below newer data and above older data. The load falls
 // back to the normal write path if no such level exists, if a snapshot taken meanwhile would see
-// the entries appear, or if the change log is enabled.
+// the entries appear, if a newer range delete overlaps it, or if the change log is enabled.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -40,6 +40,18 @@ std::optional<int> LevelFor(const Version& version, const KeyRange& range,
   return first < 0 ? std::max(1, version.deepest_level()) : std::max(0, first - 1);
 }
 
+// Whether a live range tombstone that is newer than `sequence` overlaps the range.
+bool IsDeletedSince(const Version& version, const KeyRange& range, SequenceNumber sequence) {
+  const std::string end = range.largest + '\0';
+  bool is_deleted = false;
+  version.range_tombstones().ForEachIn(
+      {.lower = range.smallest, .upper = end, .sequence = sequence},
+      [&](const RangeTombstone& tombstone) {
+        is_deleted = is_deleted || tombstone.sequence > sequence;
+      });
+  return is_deleted;
+}
+
 // Replaces a blob reference by its value, which is stored in `value`.
 Result<Entry> WithValue(Entry entry, const BlobSet& blobs, std::string& value) {
   if (IsBlobReference(entry.kind)) {
@@ -73,13 +85,18 @@ Result<bool> Engine::IngestTables(std::vector<TableMeta>& tables, SequenceNumber
   bool is_installed = false;
   FIRN_TRY(compactor_.Run([&]() -> Result<std::optional<CompactionPlan>> {
     FIRN_TRY(Flush());
-    const std::optional<int> level = LevelFor(*tree_.version(), range, sequence);
-    if (!level || snapshots_.HasAnySince(sequence)) {
+    const std::shared_ptr<const Version> version = tree_.version();
+    const std::optional<int> level = LevelFor(*version, range, sequence);
+    if (!level || snapshots_.HasAnySince(sequence) || IsDeletedSince(*version, range, sequence)) {
       return std::optional<CompactionPlan>();
     }
     TreeChange change;
     for (const TableMeta& table : tables) {
       change.edit.added.push_back({.level = *level, .table = table});
+      // The manifest still has newer tombstones that hid nothing. Recovery must not apply them.
+      if (!table.name.is_blob_file() && version->newest_range_tombstone() > sequence) {
+        change.edit.added.back().table.range_deletes_applied_to = version->newest_range_tombstone();
+      }
     }
     FIRN_TRY(setup_.files().SyncDirectory(setup_.directory));
     if (keyspace != nullptr && keyspace->is_dropped.load()) {  // Its keys would leak.

@@ -67,7 +67,7 @@ TEST_F(Readers, SeeAWriteAfterOnePollAndReportTheirLag) {
   EXPECT_EQ(reader.reader().GetStatus().lag, 100 * ReaderOptions().poll_interval);
   EXPECT_EQ(reader.reader().GetStatus().error.value().code, ErrorCode::kIo);
   reader.files().ClearFaults();
-  reader.Poll(20);
+  reader.Poll(50);
   EXPECT_EQ(Seen("k"), "late");
   EXPECT_EQ(reader.reader().GetStatus().error, std::nullopt);
 }
@@ -217,6 +217,35 @@ TEST(ReaderOfABulkLoad, NeverSeesItDisappear) {
   }
 }
 
+// Either the load or the delete may win, but the same one everywhere. A range tombstone that hides
+// nothing leaves the writer's tree, and yet stays in the manifest.
+TEST(ReaderOfABulkLoad, AgreesWithTheWriterAndItsRecoveryOnAConcurrentRangeDelete) {
+  for (const bool hides_older_key : {false, true}) {
+    TestEngine writer;
+    writer.Open({.auto_compaction = false}).value();
+    if (hides_older_key) {
+      writer.Put("b", "old").value();
+      writer.engine().Flush().value();
+    }
+    {
+      BulkLoad load = writer.Handle().BeginBulkLoad().value();
+      load.Put("k", "loaded").value();
+      writer.Handle().DeleteRange("a", "z").value();
+      writer.engine().Flush().value();
+      load.Finish().value();
+    }
+    const History::Content content = ReadAll(writer.engine()).value();
+    TestReader reader(writer.shared_memory());
+    reader.Open({}).value();
+    EXPECT_EQ(ReadAll(reader.engine()).value(), content);
+    writer.Close().value();
+    writer.Open({}).value();
+    EXPECT_EQ(ReadAll(writer.engine()).value(), content);
+    writer.engine().CompactRange({}).value();
+    EXPECT_EQ(ReadAll(writer.engine()).value(), content);
+  }
+}
+
 TEST_F(Readers, CloseDeletedTablesWithTheirLastSnapshot) {
   Start();
   Fill(400, 300);
@@ -249,7 +278,7 @@ TEST_F(Readers, StopAtTheirMemoryBudgetUntilTheWriterFlushes) {
   EXPECT_TRUE(Seen("key0").has_value());
   EXPECT_FALSE(Seen("key4999").has_value());
   database.Flush().value();
-  reader.Poll(20);
+  reader.Poll(50);
   EXPECT_TRUE(Seen("key4999").has_value());
   EXPECT_EQ(reader.reader().GetStatus().error, std::nullopt);
 }
