@@ -94,7 +94,7 @@ export interface OpenOptions extends AbstractOpenOptions {
    * With `archive`, follow that instead; the location is then a cache of `localBytesMax` (64 MiB).
    */
   reader?: boolean | undefined
-  /** Milliseconds between a reader's looks for new writes. Defaults to 4, or 1,000 for an archive. */
+  /** Milliseconds between a reader's looks for new writes. Defaults to 2, or 1,000 for an archive. */
   pollInterval?: number | undefined
   /** Archive the database continuously in a directory, or at a URL such as s3://bucket/prefix. */
   archive?: string | undefined

@@ -49,7 +49,7 @@ struct ReaderOptions {
   // How often the reader looks for new writes, up to an hour. This bounds its lag while it has the
   // CPU to keep up. While the writer is idle, the reader sleeps instead. At 0, only CatchUp
   // advances the reader.
-  std::chrono::milliseconds poll_interval{4};
+  std::chrono::milliseconds poll_interval{2};
 
   // As for Database::Open.
   MergeOperators merge_operators{};

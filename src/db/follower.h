@@ -18,6 +18,7 @@
 #include <span>
 
 #include "base/mutex.h"
+#include "db/compaction/live_snapshots.h"
 #include "db/engine_setup.h"
 #include "db/follow_source.h"
 #include "db/keyspaces.h"

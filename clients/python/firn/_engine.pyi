@@ -206,7 +206,7 @@ def open(directory: _Path, *, create_if_missing: bool = True, error_if_exists: b
     `keep_changes_for` is an alias of `change_retention`. `archive` is a directory, or a URL such as
     "s3://bucket/prefix", in which the database is archived continuously."""
 
-def open_reader(directory: _Path, *, poll_interval: _Time = 0.004, memory_budget_bytes: int = ...,
+def open_reader(directory: _Path, *, poll_interval: _Time = 0.002, memory_budget_bytes: int = ...,
                 memtable_bytes: int = ...) -> Database:
     """Opens a database that another process may be writing, and follows it. Give it the writer's
     memory options. With a `poll_interval` of 0, only `catch_up` advances it."""
