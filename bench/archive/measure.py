@@ -130,9 +130,9 @@ class Steps:
                     self._add(f"{name}, empty machine", self._job("first-get", directory, *arguments))
 
     def python(self) -> None:
-        for engine in ("firn", "slatedb"):
+        for engine, without in (("firn", "compaction"), ("slatedb", "disk")):
             with self._scratch() as (directory, prefix):
-                for job in ("load", "read", *(["read-without-disk"] * (engine == "slatedb"))):
+                for job in ("load", "read", f"read-without-{without}"):
                     self._add(f"{engine}, {job}", figures_of(
                         sys.executable, HERE / "python_job.py", engine, job, directory / job,
                         self._endpoint, prefix, self._options.entries // 10))

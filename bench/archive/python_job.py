@@ -3,8 +3,9 @@
 
 usage: python_job.py (firn | slatedb) JOB DIRECTORY ENDPOINT PREFIX ENTRIES
 
-`load` writes until the bucket has everything. `read` starts on an empty directory, and
-`read-without-disk` also turns SlateDB's cache on disk off, as it is by default."""
+`load` writes until the bucket has everything. `read` starts on an empty directory. Of its
+variants, `read-without-disk` turns SlateDB's cache on disk off, as it is by default, and
+`read-without-compaction` keeps Firn's compactions out of the count of requests."""
 import asyncio
 import importlib
 import json
@@ -33,7 +34,8 @@ class Firn:
 
     async def open(self) -> None:
         limits = {} if JOB == "load" else {"memory_budget_bytes": CACHE_BYTES,
-                                           "local_bytes_max": CACHE_BYTES}
+                                           "local_bytes_max": CACHE_BYTES,
+                                           "auto_compaction": JOB == "read"}
         self.database = importlib.import_module("firn").open(
             DIRECTORY, archive=f"s3://bucket/{PREFIX}?endpoint={ENDPOINT}", **limits)
 
