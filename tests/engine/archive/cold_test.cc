@@ -183,8 +183,9 @@ TEST_F(ColdArchive, ACheckpointStandsAlone) {
 TEST_F(ColdArchive, ItOpensOnlyWithItsArchiveAndComesBackWithoutALimit) {
   ASSERT_ARCHIVE_OK(machine_.Close());
   EXPECT_TRUE(Mentions(machine_.OpenWithoutArchive().error(), "with its archive"));
-  EXPECT_TRUE(Mentions(
-      Engine::Open(machine_.environment(), kTestDirectory, {.read_only = true}).error(), "archive"));
+  EXPECT_TRUE(
+      Mentions(Engine::Open(machine_.environment(), kTestDirectory, {.read_only = true}).error(),
+               "archive"));
   machine_.setup.options.local_bytes_max = 0;
   ASSERT_ARCHIVE_OK(machine_.Open());
   ASSERT_ARCHIVE_OK(machine_.Close());
