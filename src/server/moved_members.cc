@@ -28,11 +28,6 @@ std::vector<Member> ListedMembers(const Config& config) {
   return ParseInitialCluster(config.initial_cluster).value_or(std::vector<Member>());
 }
 
-bool IsOnLoopback(const std::string& address) {
-  return address.starts_with("localhost:") || address.starts_with("127.") ||
-         address.starts_with("[::1]");
-}
-
 std::string PeerUrlOf(const std::string& address, bool has_tls) {
   const auto path = UnixPathOf(address);
   return std::string(path ? "unix" : "http") + (has_tls ? "s://" : "://") +
@@ -51,8 +46,8 @@ bool HasMoved(const LocalNode& node, const Member& registered, const std::string
   if (IsAtAnyOf(registered, PeerUrlOf(advertised, false))) {
     return false;
   }
-  if (IsOnLoopback(advertised) != IsOnLoopback(registered.peer_address)) {
-    return !IsOnLoopback(advertised);  // etcd's default for a missing flag, also in a restore.
+  if (IsLocal(advertised) != IsLocal(registered.peer_address)) {
+    return !IsLocal(advertised);  // etcd's default for a missing flag, also in a restore.
   }
   return !before.empty() ||
          (!LeadsToSelf(node, registered.peer_address) && LeadsToSelf(node, advertised));

@@ -104,7 +104,6 @@ def test_reads_etcds_database_once_and_then_a_few_pages(site: Site, mebibytes: i
             wire.call("KV/Txn", {"success": [
                 {"request_put": {"key": b"%d/%d" % (batch, number), "value": os.urandom(2048)}}
                 for number in range(128)]})
-    size = int(host.call("Maintenance/Status")["dbSize"])
     trace = host.directory / "trace"
 
     def bytes_read_by_a_start() -> int:
@@ -114,8 +113,8 @@ def test_reads_etcds_database_once_and_then_a_few_pages(site: Site, mebibytes: i
         host.firn().ready()
         return sum(map(int, re.findall(r"(?m)= (\d+)$", trace.read_text())))
 
-    # The first page of a node that spans several is read twice.
-    assert mebibytes << 20 < bytes_read_by_a_start() < 2 * size
+    # Two of these keys take two pages, of which the first is read twice.
+    assert mebibytes << 20 < bytes_read_by_a_start() < 4 * mebibytes << 20
     assert 0 < bytes_read_by_a_start() < 128 << 10
     assert host.call("KV/Range", key=b"\0", range_end=b"\0", count_only=True)["count"] == str(
         512 * mebibytes)
