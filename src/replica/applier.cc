@@ -52,7 +52,12 @@ Result<StateMachine::Applied> Applier::Apply(const LogEntry& entry) const {
   StateMachine& machine = *node_.machine;
   const etcd::StoreState before = machine.state().etcd;
   const std::uint64_t level_before = machine.cluster_level();
-  Result<StateMachine::Applied> result = machine.Apply(entry);
+  const auto wait_for_store = [this] {
+    constexpr std::chrono::milliseconds kRetryDelay{250};
+    context_.scheduler.Pause(kRetryDelay);
+    return !is_stopping_;
+  };
+  Result<StateMachine::Applied> result = machine.Apply(entry, {wait_for_store});
   if (!result) {
     machine.AbandonEntry(before);
   } else if (machine.state().etcd != before || machine.cluster_level() != level_before) {

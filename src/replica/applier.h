@@ -8,6 +8,7 @@
 // Runs on the driver's thread, except for the batch.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -28,6 +29,7 @@ class Applier {
   Applier(const DriverContext& context, const NodeParts& node) : context_(context), node_(node) {
     Refresh();
   }
+  ~Applier() { is_stopping_ = true; }
 
   struct AppliedEntry {
     LogEntry entry;
@@ -62,6 +64,7 @@ class Applier {
   const NodeParts& node_;
   ReplicaState state_;
   std::uint64_t cluster_level_ = 0;
+  std::atomic<bool> is_stopping_{false};  // Ends a batch that waits for the archive's store.
   LaneTask<Batch> task_{context_, kApplyLane};
 };
 

@@ -50,8 +50,8 @@ Result<std::optional<etcd::RowStore::Row>> EtcdRows::Get(std::string_view name) 
 // Iterates over stored rows and pending writes together. A pending write shadows a stored row.
 class EtcdRows::Cursor final : public etcd::RowCursor {
  public:
-  Cursor(const Engine& engine, const WrittenRows& written, const etcd::RowRange& range)
-      : stored_(OpenRows(engine, range)),
+  Cursor(const GroupReader& stored, const WrittenRows& written, const etcd::RowRange& range)
+      : stored_(stored.Open(range)),
         all_written_(written),
         written_(written.lower_bound(range.from)),
         written_end_(written.lower_bound(std::max(range.from, range.to))) {
@@ -111,7 +111,7 @@ class EtcdRows::Cursor final : public etcd::RowCursor {
 };
 
 std::unique_ptr<etcd::RowCursor> EtcdRows::Open(const etcd::RowRange& range) const {
-  return std::make_unique<Cursor>(stored_.engine(), written_, range);
+  return std::make_unique<Cursor>(stored_, written_, range);
 }
 
 void EtcdRows::Put(std::string_view name, std::string_view value) {

@@ -59,7 +59,7 @@ struct RowNames {
 
 Result<TracedRead> GroupReader::Get(std::string_view name) {
   if (!has_read_disk_) {
-    FIRN_TRY_ASSIGN(std::optional<TracedRead> cached, engine_.GetInMemory(name));
+    FIRN_TRY_ASSIGN(std::optional<TracedRead> cached, retry_.Run([&] { return engine_.GetInMemory(name); }));
     if (cached) {
       return *std::move(cached);
     }
@@ -68,7 +68,7 @@ Result<TracedRead> GroupReader::Get(std::string_view name) {
       Prefetch();
     }
   }
-  return engine_.Get(name, {});
+  return retry_.Run([&] { return engine_.Get(name, {}); });
 }
 
 void GroupReader::Prefetch() const {

@@ -5,31 +5,38 @@
 // with overlapping requests. Not thread-safe.
 #pragma once
 
+#include <memory>
 #include <span>
 #include <string_view>
+#include <utility>
 
 #include "db/engine.h"
 #include "firn/result.h"
 #include "replica/command.h"
+#include "replica/read_retry.h"
 
 namespace firn {
 
 class GroupReader {
  public:
-  // Both must outlive the reader.
-  GroupReader(const Engine& engine, std::span<const Command> commands)
-      : engine_(engine), commands_(commands) {}
+  // The engine and the commands must outlive the reader.
+  GroupReader(const Engine& engine, std::span<const Command> commands, ReadRetry retry = {})
+      : engine_(engine), commands_(commands), retry_(std::move(retry)) {}
 
   Result<TracedRead> Get(std::string_view name);
+  std::unique_ptr<etcd::RowCursor> Open(const etcd::RowRange& range) const {
+    return retry_.Open(engine_, range);
+  }
   // Loads the rows that the commands name into the cache. Errors are left to the reads themselves.
   void Prefetch() const;
 
-  const Engine& engine() const { return engine_; }
+  const ReadRetry& retry() const { return retry_; }
   bool has_read_disk() const { return has_read_disk_; }
 
  private:
   const Engine& engine_;
   const std::span<const Command> commands_;
+  const ReadRetry retry_;
   bool has_read_disk_ = false;
 };
 

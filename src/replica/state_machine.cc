@@ -92,7 +92,7 @@ Result<void> StateMachine::FlushWithMinLogSegment(WalNumber segment) {
   return {};
 }
 
-Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
+Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry, const ReadRetry& retry) {
   FIRN_CHECK(entry.index == state_.index.Next(), entry.index, state_.index);
   Applied applied;
   Group group;
@@ -103,7 +103,7 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
     for (const Command& command : commands) {
       group.Reserve(command);
     }
-    group.stored.emplace(*engine_, commands);
+    group.stored.emplace(*engine_, commands, retry);
     applied.proposal = header.proposal;
     group.is_wide = header.is_wide;
     state_.clock_ms += std::min(header.elapsed_ms, kElapsedMax);
@@ -180,7 +180,7 @@ bool StateMachine::IsPermittedNow(const Author& author) const {
 
 Result<Outcome> StateMachine::RunWrite(const Command& command, Group& group) {
   if (command.tag.session != 0) {
-    FIRN_TRY_ASSIGN(const std::optional<Outcome> known, sessions_.Check(command.tag));
+    FIRN_TRY_ASSIGN(const std::optional<Outcome> known, group.stored->retry().Run([&] { return sessions_.Check(command.tag); }));
     if (known) {
       return *known;
     }

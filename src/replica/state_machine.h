@@ -20,6 +20,7 @@
 #include "firn/result.h"
 #include "raft/membership.h"
 #include "replica/command.h"
+#include "replica/read_retry.h"
 #include "replica/replica_state.h"
 #include "replica/session_table.h"
 #include "replica/timings.h"
@@ -40,7 +41,7 @@ class StateMachine {
     bool has_read_disk = false;
   };
   // Applies the next entry, which must be kData. Errors are fatal: an entry cannot be skipped.
-  Result<Applied> Apply(const LogEntry& entry);
+  Result<Applied> Apply(const LogEntry& entry, const ReadRetry& retry = {});
   // Applies the next entry, which holds `change`. kCorruption if the change is impossible.
   Result<void> ApplyChange(const LogEntry& entry, const MembershipChange& change);
   // Applies the next entry, of any kind, for a caller that needs no outcomes.
