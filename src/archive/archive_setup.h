@@ -38,6 +38,8 @@ struct ArchiveSetup {
   // With `database_id`: opens the other archive from which the directory was restored with cold
   // tables. They are read from there until they have been copied to this one.
   std::function<Result<std::shared_ptr<ObjectStore>>(const std::string& url)> open_store{};
+  // Nothing is written to the store before BeginArchiving. Commits wait in the backlog.
+  bool is_deferred = false;
   ArchivePace pace{};
 };
 

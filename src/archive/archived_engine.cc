@@ -157,6 +157,7 @@ Result<std::shared_ptr<Engine>> OpenArchivedEngine(Environment environment,
   FIRN_TRY(CompleteSetup(setup));
   FIRN_TRY_ASSIGN(Archiver::Setup attached,
                   Attachment(environment, directory, options, std::move(setup)).Run());
+  const bool is_deferred = attached.archive.is_deferred;
   const std::shared_ptr<TieredFiles> files = attached.files;
   const auto archiver = std::make_shared<Archiver>(std::move(attached));
   if (environment.copies == nullptr) {
@@ -167,8 +168,16 @@ Result<std::shared_ptr<Engine>> OpenArchivedEngine(Environment environment,
   FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
                   Engine::Open(std::move(environment), files->directory(), options));
   RestoreDirectory::DeleteStaging(*files, files->directory());
-  archiver->Begin();
+  if (!is_deferred) {
+    archiver->Begin();
+  }
   return engine;
+}
+
+void BeginArchiving(const Engine& engine) {
+  if (const Result<Archiver*> archiver = ArchiverOf(engine)) {
+    (*archiver)->Begin();
+  }
 }
 
 Result<ArchiveStatus> ArchiveStatusOf(const Engine& engine) {

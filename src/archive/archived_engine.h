@@ -17,6 +17,10 @@ Result<std::shared_ptr<Engine>> OpenArchivedEngine(Environment environment,
                                                    const std::string& directory,
                                                    const Options& options, ArchiveSetup setup);
 
+// Starts archiving an engine that was opened with `is_deferred`. Ignores any other, or a closed
+// one.
+void BeginArchiving(const Engine& engine);
+
 // See Database::GetArchiveStatus and Database::SyncArchive.
 Result<ArchiveStatus> ArchiveStatusOf(const Engine& engine);
 Result<void> SyncArchiveOf(const Engine& engine, std::chrono::milliseconds timeout);

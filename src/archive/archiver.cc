@@ -68,9 +68,12 @@ Result<void> Archiver::OnStart(Start start) {
 }
 
 void Archiver::Begin() {
+  MutexLock flushing(flushing_);  // Close may begin on another thread.
   {
     MutexLock lock(mutex_);
-    has_begun_ = true;
+    if (!may_flush_ || std::exchange(has_begun_, true)) {
+      return;
+    }
   }
   timer_ = scheduler().Every(TickOf(setup_.archive.options), [this] { Tick(); });
   log_task_.Schedule();
@@ -406,8 +409,10 @@ void Archiver::AwaitAtClose(const std::function<bool()>& done) {
 // The first base of a run may need a flush, which is possible only now.
 void Archiver::OnClosing() {
   {
+    MutexLock flushing(flushing_);
     MutexLock lock(mutex_);
     if (!has_begun_) {
+      may_flush_ = false;
       return;
     }
     close_deadline_ = Now() + setup_.archive.options.close_timeout;
@@ -427,6 +432,8 @@ void Archiver::OnClosing() {
 Result<void> Archiver::OnClosed(bool are_writes_durable) {
   constexpr std::uint64_t kBaseLogBytesPerLeft = 16;
   if (!timer_) {
+    pack_task_.Stop();
+    backlog_.Discard();
     return {};
   }
   const BacklogMark mark = UploadLog();

@@ -99,6 +99,7 @@ Result<std::shared_ptr<Engine>> OpenColdEngine(Environment environment,
                          .directory = path,
                          .scheduler = setup.scheduler,
                          .store = store,
+                         .local_bytes_max = setup.options.local_bytes_max,
                          .memory_budget_bytes = options.memory_budget_bytes});
   files->AddCold(record->files, store);
   environment.copies = std::exchange(environment.files, files);

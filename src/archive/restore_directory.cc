@@ -13,8 +13,6 @@
 namespace firn {
 namespace {
 
-constexpr std::string_view kStagingName = "RESTORING";
-
 bool IsRestoredFile(const std::string& name) {
   return ParseTableName(name) || ParseManifestName(name) || name.starts_with(kArchiveFilePrefix);
 }

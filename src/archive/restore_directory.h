@@ -7,6 +7,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "env/file_system.h"
 
@@ -14,6 +15,8 @@ namespace firn {
 
 class RestoreDirectory {
  public:
+  static constexpr std::string_view kStagingName = "RESTORING";
+
   RestoreDirectory(FileSystem& files, std::string path);
   ~RestoreDirectory();  // Removes all that it has created, unless Publish has succeeded.
   RestoreDirectory(const RestoreDirectory&) = delete;
