@@ -59,9 +59,9 @@ if(FIRN_NODE)
 endif()
 if(FIRN_SERVER)
   add_subdirectory(proto)
-  foreach(part net/tls net rpc rpc/http raft etcd replica/backup replica replica/peer client
-      server/member server/access server/status server/service server/firn server/etcd
-      server/takeover server cli/node cli cli/commands)
+  foreach(part net/tls net rpc rpc/http raft etcd replica/backup replica/archive replica
+      replica/peer client server/member server/access server/status server/service server/firn
+      server/etcd server/takeover server cli/node cli cli/commands)
     add_subdirectory(src/${part})
   endforeach()
   add_subdirectory(clients/python)

@@ -63,3 +63,22 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Writes are stalling on {{ $labels.instance }}: flushes and compactions cannot keep up"
+      - alert: FirnArchiveLags
+        expr: firn_archive_lag_seconds > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
+          description: "`firn status` shows the cause. Check the object store and its credentials."
+      - alert: FirnArchiveStopped
+        expr: firn_archive_stopped == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has stopped archiving: another writer has taken over"
+          description: "Stop the copy of this member, then restart the node."
+      - alert: FirnArchiveGap
+        expr: increase(firn_archive_gaps_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The archived history of {{ $labels.instance }} has a gap"
+          description: "`firn archive list` shows which moments can be restored."

@@ -31,7 +31,7 @@ Result<std::shared_ptr<const Version>> Engine::FlushForCopy() {
   return CurrentViewReference()->version;
 }
 
-Result<AppliedPoint> Engine::Checkpoint(const std::string& directory) {
+Result<AppliedPoint> Engine::Checkpoint(const std::string& directory, ColdTables* cold) {
   FIRN_TRY(CheckOpen());
   FileSystem& files = *setup_.environment.copies;
   const std::string canonical_path = files.CanonicalPath(directory);
@@ -46,6 +46,10 @@ Result<AppliedPoint> Engine::Checkpoint(const std::string& directory) {
     const Result<void> linked = files.Link(from, to);
     if (!linked && linked.error().code != ErrorCode::kNotFound) {
       return linked.error();
+    }
+    if (!linked && cold != nullptr) {
+      FIRN_TRY_ASSIGN((*cold)[from.substr(from.rfind('/') + 1)], setup_.files().OpenReadable(from));
+      return true;
     }
     return linked.has_value();  // A table that is only in the archive is downloaded.
   };

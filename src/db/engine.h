@@ -22,6 +22,7 @@
 #include <atomic>
 #include <chrono>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -167,8 +168,10 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<FlushResult> Flush();
   Result<CompactionResult> CompactRange(const ScanOptions& range);
   Result<CompactionResult> CompactLevel(int level);
-  // Like Database::Checkpoint, and returns the applied point of the copy.
-  Result<AppliedPoint> Checkpoint(const std::string& directory);
+  // Like Database::Checkpoint, and returns the applied point of the copy. With `cold`, tables that
+  // are only in the archive are not downloaded, but opened. They stay readable after a compaction.
+  using ColdTables = std::map<std::string, std::shared_ptr<const ReadableFile>>;  // By name.
+  Result<AppliedPoint> Checkpoint(const std::string& directory, ColdTables* cold = nullptr);
   // See Database::Backup.
   Result<BackupInfo> Backup(const std::string& folder);
   Result<std::uint64_t> Verify() const;

@@ -5,9 +5,9 @@ firn_part(replica
     etcd_rows.cc forwarder.cc group_reader.cc historical_reader.cc identity.cc lease_keeper.cc log_loss.cc
     log_read_ahead.cc log_reserve.cc log_scrubber.cc log_trimmer.cc member.cc member_lags.cc membership_rules.cc node_directory.cc
     node_opener.cc proposals.cc raft_log.cc read_index_queue.cc read_retry.cc recovery.cc replica.cc
-    replica_state.cc restoration.cc row_prefetcher.cc session_table.cc state_machine.cc store_repair.cc
-    store_replacer.cc store_size.cc unfinished_node.cc unsynced_marker.cc vote_file.cc
-  USES etcd db version wal raft backup env base)
+    replica_state.cc restoration.cc row_prefetcher.cc session_table.cc state_machine.cc store_checkpoint.cc
+    store_repair.cc store_replacer.cc store_size.cc unfinished_node.cc unsynced_marker.cc vote_file.cc
+  USES etcd db version wal raft backup member_archive env base)
 if(FIRN_TESTS)
   firn_test(replica_test SHARDS 3
     SOURCES adaptive_batcher_test.cc author_test.cc bad_link_test.cc consistency_checker_test.cc

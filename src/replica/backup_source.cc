@@ -12,6 +12,7 @@
 #include "env/file_system.h"
 #include "firn/result.h"
 #include "replica/node_directory.h"
+#include "replica/store_checkpoint.h"
 
 namespace firn {
 
@@ -20,9 +21,9 @@ Result<std::unique_ptr<BackupSource>> BackupSource::Begin(Engine& engine,
                                                           std::uint64_t cluster) {
   const std::string path =
       JoinPath(directory, std::string(kCheckpointPrefix) + "backup-" + FormatId(EntropySeed()));
-  FIRN_TRY_ASSIGN(const AppliedPoint applied, engine.Checkpoint(path));
-  std::unique_ptr<BackupSource> source(new BackupSource(engine.files(), path));
-  FIRN_TRY_ASSIGN(const ReplicaState state, DecodeReplicaState(applied.state));
+  FIRN_TRY_ASSIGN(const StoreCheckpoint checkpoint, CheckpointStore(engine, path));
+  std::unique_ptr<BackupSource> source(new BackupSource(engine.files(), checkpoint.files, path));
+  FIRN_TRY_ASSIGN(const ReplicaState state, DecodeReplicaState(checkpoint.applied.state));
   source->head_.cluster = cluster;
   source->head_.index = state.index.value;
   source->head_.term = state.term.value;
@@ -38,7 +39,7 @@ Result<std::unique_ptr<BackupSource>> BackupSource::Begin(Engine& engine,
 // If the removal fails, the next OpenNode cleans up.
 BackupSource::~BackupSource() {
   file_.reset();
-  static_cast<void>(RemoveDirectory(*files_, path_));
+  static_cast<void>(RemoveDirectory(*disk_, path_));
 }
 
 Result<std::string> BackupSource::Next() {

@@ -34,15 +34,17 @@ class BackupSource {
 
   // Returns the next bytes (up to kBackupPartBytesMax plus framing), or an empty string at the end.
   // Verifies each table before its first part. kCorruption if the node's data is corrupt, which
-  // ends the backup; kIo.
+  // ends the backup; kIo, kUnavailable.
   Result<std::string> Next();
 
  private:
-  BackupSource(std::shared_ptr<FileSystem> files, std::string path)
-      : files_(std::move(files)), path_(std::move(path)) {}
+  BackupSource(std::shared_ptr<FileSystem> disk, std::shared_ptr<FileSystem> files,
+               std::string path)
+      : disk_(std::move(disk)), files_(std::move(files)), path_(std::move(path)) {}
 
-  const std::shared_ptr<FileSystem> files_;
-  const std::string path_;  // The checkpoint's directory.
+  const std::shared_ptr<FileSystem> disk_;
+  const std::shared_ptr<FileSystem> files_;  // With the cold tables.
+  const std::string path_;                   // The checkpoint's directory.
   BackupHead head_;
   std::vector<ListedFile> listing_;
   BackupWriter writer_;

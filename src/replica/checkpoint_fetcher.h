@@ -85,9 +85,9 @@ class CheckpointFetcher {
   std::vector<std::uint64_t> leftover_stores_;
   std::uint64_t unneeded_ticks_ = 0;  // Since a fetch was last active.
   bool lacks_space_ = false;
-  LaneTask<ReusableFiles> scanning_{context_, kTransferLane};
-  LaneTask<Result<void>> writing_{context_, kTransferLane};
-  LaneTask<Result<std::unique_ptr<StateMachine>>> preparing_{context_, kTransferLane};
+  LaneTask<ReusableFiles> scanning_{context_, kWholeStoreLane};
+  LaneTask<Result<void>> writing_{context_, kWholeStoreLane};
+  LaneTask<Result<std::unique_ptr<StateMachine>>> preparing_{context_, kWholeStoreLane};
 };
 
 }  // namespace firn

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "replica/checkpoint_transfer.h"
 #include "replica/identity.h"
+#include "replica/store_checkpoint.h"
 
 namespace firn {
 
@@ -46,9 +47,9 @@ std::optional<StateSnapshot> CheckpointSource::Get(const std::shared_ptr<Engine>
 Result<CheckpointSource::Checkpoint> CheckpointSource::Create(const std::shared_ptr<Engine>& engine,
                                                               std::uint64_t id) const {
   const std::string path = PathOf(id);
-  FIRN_TRY_ASSIGN(const AppliedPoint applied, engine->Checkpoint(path));
-  FIRN_TRY_ASSIGN(const ReplicaState state, DecodeReplicaState(applied.state));
-  FIRN_TRY_ASSIGN(const std::vector<ListedFile> listing, ListFiles(context_.files, path));
+  FIRN_TRY_ASSIGN(const StoreCheckpoint made, CheckpointStore(*engine, path));
+  FIRN_TRY_ASSIGN(const ReplicaState state, DecodeReplicaState(made.applied.state));
+  FIRN_TRY_ASSIGN(const std::vector<ListedFile> listing, ListFiles(*made.files, path));
   std::string bytes = Encode(listing);
   if (bytes.size() > kListingBytesMax) {
     return Error{ErrorCode::kUnsupported,
@@ -65,7 +66,8 @@ Result<CheckpointSource::Checkpoint> CheckpointSource::Create(const std::shared_
                               .data = EncodeCheckpointId(id)},
                     .listing = std::move(bytes),
                     .sizes = std::move(sizes),
-                    .engine = engine};
+                    .engine = engine,
+                    .files = made.files};
 }
 
 void CheckpointSource::DropCurrent() {
@@ -167,10 +169,12 @@ void CheckpointSource::Turn() {
       context_.RemoveInBackground(PathOf(ids_));
     }
   }
-  if (std::optional<Chunk> chunk = reading_.Take()) {
-    SendChunk(requester_, *chunk);
-    if (chunk->is_gone) {
-      Distrust(chunk->request.checkpoint);
+  // If the archive's store has failed, the peer asks again.
+  if (const std::optional<Result<Chunk>> read = reading_.Take(); read && *read) {
+    const Chunk& chunk = **read;
+    SendChunk(requester_, chunk);
+    if (chunk.is_gone) {
+      Distrust(chunk.request.checkpoint);
     }
   }
   static_cast<void>(verifying_.Take());
@@ -183,8 +187,12 @@ void CheckpointSource::Turn() {
                                            queued.request.offset <= current_->sizes[name]));
     if (is_here && !name.empty()) {
       requester_ = queued.from;
-      reading_.Start([this, request = queued.request, size = current_->sizes[name]] {
-        Result<std::string> bytes = ReadChunk(request, size);
+      reading_.Start([this, files = current_->files, request = queued.request,
+                      size = current_->sizes[name]]() -> Result<Chunk> {
+        Result<std::string> bytes = ReadChunk(*files, request, size);
+        if (!bytes && bytes.error().code == ErrorCode::kUnavailable) {
+          return bytes.error();
+        }
         return Chunk{request, !bytes, bytes ? *std::move(bytes) : std::string()};
       });
       continue;
@@ -202,10 +210,10 @@ void CheckpointSource::SendChunk(NodeId to, const Chunk& chunk) {
 }
 
 // Runs on a lane. An unreadable file is reported as gone.
-Result<std::string> CheckpointSource::ReadChunk(const FetchRequest& request,
+Result<std::string> CheckpointSource::ReadChunk(FileSystem& files, const FetchRequest& request,
                                                 std::uint64_t size) const {
   const std::string path = JoinPath(PathOf(request.checkpoint), request.file);
-  FIRN_TRY_ASSIGN(const auto file, context_.files.OpenReadable(path));
+  FIRN_TRY_ASSIGN(const auto file, files.OpenReadable(path));
   FIRN_TRY_ASSIGN(const std::uint64_t size_now, file->Size());
   if (size_now != size) {
     return Error{ErrorCode::kCorruption, path + ": its size has changed"};

@@ -63,6 +63,7 @@ class CheckpointSource {
     std::string listing;
     std::map<std::string, std::uint64_t> sizes;  // By file name.
     std::weak_ptr<Engine> engine;
+    std::shared_ptr<FileSystem> files;  // See StoreCheckpoint.
   };
   struct Transfer {
     std::uint64_t checkpoint = 0;
@@ -78,7 +79,8 @@ class CheckpointSource {
 
   std::string PathOf(std::uint64_t id) const;
   Result<Checkpoint> Create(const std::shared_ptr<Engine>& engine, std::uint64_t id) const;
-  Result<std::string> ReadChunk(const FetchRequest& request, std::uint64_t size) const;
+  Result<std::string> ReadChunk(FileSystem& files, const FetchRequest& request,
+                                std::uint64_t size) const;
   void DropCurrent();
   void Distrust(std::uint64_t checkpoint);
   void SendChunk(NodeId to, const Chunk& chunk);
@@ -91,9 +93,9 @@ class CheckpointSource {
   std::map<NodeId, Transfer> transfers_;
   std::deque<QueuedRequest> requests_;
   NodeId requester_;  // Sender of the request being served.
-  LaneTask<Result<Checkpoint>> creating_{context_, kTransferLane};
-  LaneTask<Chunk> reading_{context_, kTransferLane};
-  LaneTask<bool> verifying_{context_, kTransferLane};
+  LaneTask<Result<Checkpoint>> creating_{context_, kWholeStoreLane};
+  LaneTask<Result<Chunk>> reading_{context_, kWholeStoreLane};
+  LaneTask<bool> verifying_{context_, kWholeStoreLane};
 };
 
 }  // namespace firn

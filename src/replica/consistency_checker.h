@@ -71,7 +71,7 @@ class ConsistencyChecker {
   std::map<Key, std::map<NodeId, std::uint64_t>> sums_;  // By node; recent indexes only.
   LogIndex hashing_;
   bool has_new_sums_ = false;
-  LaneTask<Result<std::uint64_t>> hash_{context_, kTransferLane};
+  LaneTask<Result<std::uint64_t>> hash_{context_, kWholeStoreLane};
 };
 
 }  // namespace firn

@@ -103,7 +103,7 @@ Driver::~Driver() {
   proposals_.AbortPending();
   FinishChange(CommandStatus::kUnknown);
   // The lane is FIFO, so this waits until stores have been closed and removed.
-  LaneTask<bool>(context_, kTransferLane).Start([] { return true; });
+  LaneTask<bool>(context_, kWholeStoreLane).Start([] { return true; });
 }
 
 Result<void> Driver::Tick(std::uint64_t elapsed_ms) {

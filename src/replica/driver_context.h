@@ -63,7 +63,7 @@ struct DriverContext {
 
   // Runs after the transfer jobs already queued. If it fails, a restart cleans up.
   void RemoveInBackground(const std::string& path) const {
-    scheduler.Submit(kTransferLane,
+    scheduler.Submit(kWholeStoreLane,
                      [this, path] { static_cast<void>(RemoveDirectory(files, path)); });
   }
 };

@@ -181,14 +181,14 @@ TEST_F(SlowMembers, ASlowSnapshotDoesNotPinTheLogWithoutLimit) {
   write(100, 1);
   world_.Steps(kSecond);
   Follower().Start();
-  Follower().scheduler().HoldLane(kTransferLane, true);
+  Follower().scheduler().HoldLane(kWholeStoreLane, true);
   ASSERT_TRUE(world_.StepUntil([&] { return Follower().driver().is_fetching(); }));
   const LogIndex offered = first_.driver().applied();
   write(200, 200);  // Twice the bound. The store grows as much as the log.
   world_.Steps(kSecond / 2);
   EXPECT_GT(first_.driver().raft().log().FirstIndex(), offered.Next());
 
-  Follower().scheduler().HoldLane(kTransferLane, false);
+  Follower().scheduler().HoldLane(kWholeStoreLane, false);
   cluster_.ExpectSame(Follower().id().value);
 }
 

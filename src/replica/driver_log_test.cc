@@ -165,7 +165,7 @@ TEST(DriverLog, ProcessDurabilitySyncsTheLogDuringALongTransfer) {
     syncs += operation.kind == OperationKind::kSync && operation.path.ends_with(".wal") ? 1 : 0;
   });
   int syncs_during_transfer = 0;
-  node.scheduler().Submit(kTransferLane, [&] {  // Occupies the lane while the cluster runs.
+  node.scheduler().Submit(kWholeStoreLane, [&] {  // Occupies the lane while the cluster runs.
     Client().Put(node, "key", "value");
     cluster.Steps(15);
     syncs_during_transfer = syncs;

@@ -59,7 +59,8 @@ struct RowNames {
 
 Result<TracedRead> GroupReader::Get(std::string_view name) {
   if (!has_read_disk_) {
-    FIRN_TRY_ASSIGN(std::optional<TracedRead> cached, retry_.Run([&] { return engine_.GetInMemory(name); }));
+    FIRN_TRY_ASSIGN(std::optional<TracedRead> cached,
+                    retry_.Run([&] { return engine_.GetInMemory(name); }));
     if (cached) {
       return *std::move(cached);
     }

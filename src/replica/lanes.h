@@ -22,6 +22,6 @@ inline constexpr Lane kLogFilesLane{"firn-log-files"};
 // Periodic syncs of the log at process durability.
 inline constexpr Lane kLogSyncLane{"firn-log-sync"};
 // Whole-store work: checkpoint transfers and consistency checks.
-inline constexpr Lane kTransferLane{"firn-transfer", Lane::Work::kLong};
+inline constexpr Lane kWholeStoreLane{"firn-transfer", Lane::Work::kLong};
 
 }  // namespace firn

@@ -43,7 +43,7 @@ class LogScrubber {
   std::uint64_t rounds_to_reread_ = context_.config.scrub_rounds_per_reread;
   std::optional<Error> damage_;
   LaneTask<Result<LogMark>> checking_{context_, kRaftLogLane};
-  LaneTask<std::optional<Error>> rereading_{context_, kTransferLane};
+  LaneTask<std::optional<Error>> rereading_{context_, kWholeStoreLane};
 };
 
 }  // namespace firn

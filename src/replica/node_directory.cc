@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "archive/restore_directory.h"
 #include "base/check.h"
 #include "replica/historical_reader.h"
 #include "replica/unsynced_marker.h"
@@ -108,16 +109,10 @@ Result<std::shared_ptr<Engine>> OpenEngine(const NodeSetup& setup, std::uint64_t
   Options options = setup.engine;
   options.create_if_missing = creates;
   options.wal = false;
-  Environment environment = setup.environment;
-  environment.allows_blob_files = false;  // Until StateMachine sees kLevelOfBlobFiles.
-  environment.retention = [](const AppliedPoint& applied) -> Result<Retention> {
-    if (applied.state.empty()) {
-      return Retention{};
-    }
-    FIRN_TRY_ASSIGN(const ReplicaState state, DecodeReplicaState(applied.state));
-    return RetentionOf(state);
-  };
-  return Engine::Open(std::move(environment), StorePath(setup, number), options);
+  const std::string path = StorePath(setup, number);
+  return setup.archive != nullptr && !creates
+             ? setup.archive->OpenEngine(StoreEnvironment(setup), path, options)
+             : Engine::Open(StoreEnvironment(setup), path, options);
 }
 
 // The last step of creating a node, once its store exists.
@@ -132,6 +127,19 @@ Result<void> BeginLog(const NodeSetup& setup, const Identity& identity, const Re
 }
 
 }  // namespace
+
+Environment StoreEnvironment(const NodeSetup& setup) {
+  Environment environment = setup.environment;
+  environment.allows_blob_files = false;  // Until StateMachine sees kLevelOfBlobFiles.
+  environment.retention = [](const AppliedPoint& applied) -> Result<Retention> {
+    if (applied.state.empty()) {
+      return Retention{};
+    }
+    FIRN_TRY_ASSIGN(const ReplicaState state, DecodeReplicaState(applied.state));
+    return RetentionOf(state);
+  };
+  return environment;
+}
 
 RaftLogSetup LogSetupOf(const NodeSetup& setup, const ReplicaState& flushed) {
   return {.files = *setup.environment.files,
@@ -173,7 +181,9 @@ bool HasIdentity(FileSystem& files, const std::string& directory) {
 Result<void> RemoveDirectory(FileSystem& files, const std::string& path) {
   FIRN_TRY_ASSIGN(const auto names, files.List(path));
   for (const std::string& name : names) {
-    FIRN_TRY(files.Delete(JoinPath(path, name)));
+    const std::string entry = JoinPath(path, name);
+    FIRN_TRY(name == RestoreDirectory::kStagingName ? RemoveDirectory(files, entry)
+                                                    : files.Delete(entry));
   }
   return files.DeleteDirectory(path);
 }

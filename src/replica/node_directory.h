@@ -23,6 +23,7 @@
 #include "etcd/command.h"
 #include "firn/options.h"
 #include "firn/result.h"
+#include "replica/archive/member_archive.h"
 #include "replica/identity.h"
 #include "replica/log_reserve.h"
 #include "replica/raft_log.h"
@@ -53,6 +54,7 @@ struct NodeSetup {
   std::size_t log_reserve_files = 0;  // See LogReserve.
   // Told of damage that the node has repaired by itself. Called on any thread.
   std::function<void(const std::string&)> warn = [](const std::string&) {};
+  std::shared_ptr<const MemberArchive> archive{};  // May be null.
 };
 
 // A node's open on-disk state. Members are destroyed in reverse order.
@@ -108,6 +110,8 @@ std::string LogPath(const NodeSetup& setup);
 std::string StorePath(const NodeSetup& setup, std::uint64_t number);
 // Returns the numbers of existing stores that are at least `first`. kIo.
 Result<std::vector<std::uint64_t>> StoresFrom(const NodeSetup& setup, std::uint64_t first);
+// What a store's engine is opened with, or restored with.
+Environment StoreEnvironment(const NodeSetup& setup);
 // Opens an existing store. kCorruption if its replica state is missing or inconsistent.
 Result<std::unique_ptr<StateMachine>> OpenStore(const NodeSetup& setup, std::uint64_t number);
 // Creates the first store.
@@ -125,7 +129,7 @@ bool IsIgnoredEntry(std::string_view name);
 // Whether the directory has an IDENTITY with content. A crash may leave the file blank.
 bool HasIdentity(FileSystem& files, const std::string& directory);
 
-// Removes a directory that has only files in it.
+// Removes a directory that has only files in it, apart from what a killed restore leaves.
 Result<void> RemoveDirectory(FileSystem& files, const std::string& path);
 
 }  // namespace firn

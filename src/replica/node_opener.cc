@@ -100,7 +100,9 @@ Result<void> NodeOpener::Open() {
   }
   parts_.reserve->Refill();
   FIRN_TRY(MarkDurability(setup_));  // Opening the log synced any writes from before a crash.
-  return RemoveLeftovers(setup_, parts_.store_damage ? 0 : record_.store);
+  FIRN_TRY(RemoveLeftovers(setup_, parts_.store_damage ? 0 : record_.store));
+  MemberArchive::Begin(parts_.machine->engine());
+  return {};
 }
 
 Result<void> NodeOpener::ReopenLog() {

@@ -180,7 +180,8 @@ bool StateMachine::IsPermittedNow(const Author& author) const {
 
 Result<Outcome> StateMachine::RunWrite(const Command& command, Group& group) {
   if (command.tag.session != 0) {
-    FIRN_TRY_ASSIGN(const std::optional<Outcome> known, group.stored->retry().Run([&] { return sessions_.Check(command.tag); }));
+    FIRN_TRY_ASSIGN(const std::optional<Outcome> known,
+                    group.stored->retry().Run([&] { return sessions_.Check(command.tag); }));
     if (known) {
       return *known;
     }

@@ -103,6 +103,7 @@ void StoreReplacer::StartSwitch() {
 
 void StoreReplacer::Switch() {
   retired_.push_back({std::exchange(store_, fetched_->store), node_.machine->shared_engine()});
+  retired_.back().successor = fetched_->machine->shared_engine();
   is_catching_up_ = false;
   node_.store_damage.reset();
   node_.machine = std::move(fetched_->machine);
@@ -128,12 +129,16 @@ void StoreReplacer::FreeDiskSpace() {
   }
 }
 
-// Closing waits for compactions, so it uses a lane.
+// Closing waits for compactions and for the archive's last uploads, so it uses a lane.
 void StoreReplacer::SweepRetired() {
   for (RetiredStore& store : std::exchange(retired_, {})) {
     if (store.to_close != nullptr) {
-      context_.scheduler.Submit(kTransferLane, [engine = std::move(store.to_close)] {
+      context_.scheduler.Submit(kWholeStoreLane, [engine = std::move(store.to_close),
+                                                  successor = std::move(store.successor)] {
         static_cast<void>(engine->Close());
+        if (successor != nullptr) {
+          MemberArchive::Begin(*successor);
+        }
       });
     }
     if (store.engine.expired()) {

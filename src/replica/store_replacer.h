@@ -89,6 +89,7 @@ class StoreReplacer {
     std::uint64_t number = 0;
     std::shared_ptr<Engine> to_close;
     std::weak_ptr<Engine> engine = to_close;
+    std::shared_ptr<Engine> successor{};  // Continues the archive once this one is closed.
   };
 
   bool is_busy() const { return replay_.is_in_flight() || switch_.is_in_flight(); }
@@ -105,7 +106,7 @@ class StoreReplacer {
   std::vector<RetiredStore> retired_;
   CheckpointFetcher fetcher_{context_, store_ + 1};
   // Declared last: their jobs use `fetched_`.
-  LaneTask<Result<void>> replay_{context_, kTransferLane};
+  LaneTask<Result<void>> replay_{context_, kWholeStoreLane};
   LaneTask<Result<bool>> switch_{context_, kRaftLogLane};
 };
 

@@ -28,6 +28,14 @@ struct EtcdDirectory;
 // How the user writes each setting, if not by its name: "--data-dir", "ETCD_DATA_DIR".
 using Spellings = std::map<std::string, std::string, std::less<>>;
 
+struct ArchiveConfig {
+  std::string url;  // Empty disables the archive.
+  std::chrono::milliseconds retention{std::chrono::days(7)};
+  std::chrono::milliseconds interval{1'000};
+  std::size_t backlog_bytes = std::size_t{1} << 30;
+  std::size_t local_bytes = 0;  // 0 keeps all tables on the disk.
+};
+
 struct Config {
   std::string data = "firn-data";
   std::string listen = "127.0.0.1:7101";
@@ -76,6 +84,7 @@ struct Config {
   Options engine;
   std::size_t log_segment_bytes = std::size_t{16} << 20;
   std::size_t log_kept_bytes = std::size_t{64} << 20;
+  ArchiveConfig archive;
   Limits limits;
   // Set by `firn etcd serve`: the process reports readiness, reloads and exits as etcd does.
   bool acts_as_etcd = false;

@@ -146,6 +146,23 @@ Result<void> CheckLimits(const Config& config) {
   return {};
 }
 
+Result<void> CheckArchive(const ArchiveConfig& archive) {
+  constexpr std::size_t kLocalMin = std::size_t{1} << 20;
+  if (archive.local_bytes != 0 && (archive.url.empty() || archive.local_bytes < kLocalMin)) {
+    return InvalidConfig("archive-local-limit needs archive, and must be at least " +
+                         FormatBytes(kLocalMin));
+  }
+  if (archive.interval < std::chrono::milliseconds(10) ||
+      archive.interval > std::chrono::hours(1)) {
+    return InvalidConfig("archive-interval must be from 10ms to 1h");
+  }
+  if (archive.retention < std::chrono::seconds(1) ||
+      archive.retention > std::chrono::days(36'500)) {
+    return InvalidConfig("archive-retention must be from 1s to 36500d");
+  }
+  return {};
+}
+
 // Runs the engine's validation and translates option names to setting names.
 Result<void> CheckEngine(Options options) {
   options.wal = false;  // The Raft log replaces the WAL.
@@ -197,6 +214,7 @@ Result<void> CheckSettings(const Config& config) {
                          FormatDuration(kTickMin) + " to " + FormatDuration(kTickMax));
   }
   FIRN_TRY(CheckLimits(config));
+  FIRN_TRY(CheckArchive(config.archive));
   return CheckEngine(config.engine);
 }
 

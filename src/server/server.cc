@@ -24,6 +24,7 @@
 #include "replica/peer/peer_transport.h"
 #include "server/access/access_guard.h"
 #include "server/addresses_file.h"
+#include "server/archive_opener.h"
 #include "server/claims.h"
 #include "server/etcd/etcd_api.h"
 #include "server/etcd/etcd_services.h"
@@ -61,6 +62,8 @@ constexpr std::chrono::seconds kScrubPause{30};
 // Each is good for one start on a full disk, or for about 10,000 deletes.
 constexpr std::size_t kLogReserveFiles = 4;
 constexpr std::size_t kWorkersMin = 4;
+// A read of a cold table holds its thread for a round trip to the object store.
+constexpr std::size_t kWorkersMinWithColdTables = 64;
 
 NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& scheduler) {
   NodeSetup setup;
@@ -239,6 +242,7 @@ Result<void> Server::Open() {
   // Check before founding a cluster, which would persist after the mistake is corrected.
   FIRN_TRY(CheckTlsFiles(config_.tls));
   FIRN_TRY(CheckTlsFiles(config_.peer_tls));
+  FIRN_TRY(CheckArchiveUrl(config_));
   FIRN_TRY_ASSIGN(const std::optional<JwtCodec> jwt, JwtCodecOf(config_));
   FIRN_TRY_ASSIGN(const ServerAddresses former, FormerAddresses(config_.data));
   FIRN_TRY_ASSIGN(auto listener,
@@ -360,6 +364,22 @@ PeerTransportConfig Server::PeerConfigFor(const std::string& peer_address) const
   return peer_config;
 }
 
+// Opening the store reads its sessions and leases, which may be in cold tables.
+Result<std::unique_ptr<Replica>> Server::StartOnceReadable(const ReplicaSetup& setup) {
+  constexpr milliseconds kRetryDelay{1'000};
+  for (bool has_logged = false;; has_logged = true) {
+    Result<std::unique_ptr<Replica>> replica = Replica::Start(setup);
+    if (replica || replica.error().code != ErrorCode::kUnavailable || events_.is_stopping()) {
+      return replica;
+    }
+    if (!has_logged) {
+      Log(LogLevel::kWarning, "waiting for the archive", {{"why", replica.error().context}});
+    }
+    SetStartupStatus("waiting for the archive: " + replica.error().context);
+    scheduler_->Pause(kRetryDelay);
+  }
+}
+
 Result<void> Server::StartReplica(const NodeSetup& setup, const std::string& peer_address) {
   FIRN_TRY_ASSIGN(node_.transport, PeerTransport::Listen(PeerConfigFor(peer_address)));
   addresses_.peer = node_.transport->address();
@@ -372,7 +392,9 @@ Result<void> Server::StartReplica(const NodeSetup& setup, const std::string& pee
   replica.driver.log_bytes_kept = config_.log_kept_bytes;
   replica.on_failure = events_.on_failure;
   replica.driver.timings = &measured_->timings.replica;
-  FIRN_TRY_ASSIGN(node_.replica, Replica::Start(std::move(replica)));
+  FIRN_TRY(AddArchive(config_, bootstrap_.identity, replica.node));
+  archive_ = replica.node.archive;
+  FIRN_TRY_ASSIGN(node_.replica, StartOnceReadable(replica));
   if (!node_.replica->notice().empty()) {
     Log(LogLevel::kWarning, "log recovery", {{"what", node_.replica->notice()}});
   }
@@ -395,8 +417,10 @@ Result<void> Server::StartReplica(const NodeSetup& setup, const std::string& pee
 
 // Creates what the services of both APIs share.
 void Server::PrepareServices(const std::optional<JwtCodec>& jwt) {
+  const std::size_t workers_min =
+      config_.archive.local_bytes != 0 ? kWorkersMinWithColdTables : kWorkersMin;
   const std::size_t worker_count =
-      config_.workers != 0 ? config_.workers : std::max(kWorkersMin, std::size_t{2} * UsableCpus());
+      config_.workers != 0 ? config_.workers : std::max(workers_min, std::size_t{2} * UsableCpus());
   pools_.reset(new ThreadPools{.replica = *node_.replica,
                                .workers = WorkerPool("firn-worker", worker_count)});
   status_watch_.emplace(*node_.replica, clock_);
@@ -423,7 +447,19 @@ AccessGuard::Setup Server::GuardSetup() const {
           .log = measured_->access_log};
 }
 
+std::string Server::EtcdUrls() const {
+  return CompleteAddresses(
+      config_.etcd_advertise.empty() ? config_.etcd_listen : config_.etcd_advertise,
+      addresses_.etcd, config_.tls.is_on() ? "https://" : "http://");
+}
+
 Result<void> Server::StartFirn(std::unique_ptr<ClientListener> listener) {
+  const NodeFacts facts{.version = FIRN_VERSION,
+                        .durability = DurabilityName(),
+                        .peer_address = advertised_.peer,
+                        .started = started_,
+                        .etcd_urls = ListItems(addresses_.etcd.empty() ? "" : EtcdUrls()),
+                        .archive = archive_};
   firn_services_ =
       std::make_unique<FirnServices>(FirnServices::Setup{.replica = *node_.replica,
                                                          .peers = *node_.transport,
@@ -440,10 +476,7 @@ Result<void> Server::StartFirn(std::unique_ptr<ClientListener> listener) {
                                                          .counts = measured_->counts,
                                                          .timings = measured_->timings,
                                                          .past = measured_->latency_window,
-                                                         .facts = {.version = FIRN_VERSION,
-                                                                   .durability = DurabilityName(),
-                                                                   .peer_address = advertised_.peer,
-                                                                   .started = started_}});
+                                                         .facts = facts});
   MethodMap methods;
   firn_services_->table().AddTo(methods);
   FIRN_TRY_ASSIGN(port_, ClientPort::Create(
@@ -508,9 +541,6 @@ Result<void> Server::StartEtcd(std::unique_ptr<ClientListener> listener) {
     return {};
   }
   listener->SetDescriptors(descriptors_.ForPortWithSpares());
-  const std::string scheme = config_.tls.is_on() ? "https://" : "http://";
-  const std::string& urls =
-      config_.etcd_advertise.empty() ? config_.etcd_listen : config_.etcd_advertise;
   const RpcServer::Options options = RpcOptionsOf(config_, clock_, budget_, {});
   CreateEtcdServices(options.loops);
   const auto render_metrics = [this] {
@@ -529,7 +559,7 @@ Result<void> Server::StartEtcd(std::unique_ptr<ClientListener> listener) {
                       .listener = std::move(listener),
                       .name = config_.name.empty() ? "node" + std::to_string(identity().node.value)
                                                    : config_.name,
-                      .client_url = CompleteAddresses(urls, addresses_.etcd, scheme),
+                      .client_url = EtcdUrls(),
                       .serves_json = config_.etcd_gateway,
                       .streams_max = config_.etcd_streams_max,
                       .server = options,
@@ -587,6 +617,7 @@ NodeReport Server::Report() const {
           .levels = engine->Levels(),
           .blob_files = engine->BlobFiles(),
           .disk = DiskUsageOf(config_.data),
+          .archive = archive_ ? std::optional(archive_->StatusOf(*engine)) : std::nullopt,
           .activity = measured_->activity.Get(ActivityTotals()),
           .peers = node_.transport->Statistics(),
           .rpc = {.calls = measured_->counts.All(),

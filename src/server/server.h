@@ -88,9 +88,11 @@ class Server {
   Result<void> BootstrapNode(const NodeSetup& setup, const std::string& peer_address,
                              std::unique_ptr<ClientListener>& listener);
   PeerTransportConfig PeerConfigFor(const std::string& peer_address) const;
+  Result<std::unique_ptr<Replica>> StartOnceReadable(const ReplicaSetup& setup);
   Result<void> StartReplica(const NodeSetup& setup, const std::string& peer_address);
   void PrepareServices(const std::optional<JwtCodec>& jwt);
   AccessGuard::Setup GuardSetup() const;
+  std::string EtcdUrls() const;
   Result<void> StartFirn(std::unique_ptr<ClientListener> listener);
   void StartTimers();
   void CreateEtcdServices(std::size_t password_threads);
@@ -117,6 +119,7 @@ class Server {
   const std::chrono::nanoseconds started_;
   const DescriptorBudget descriptors_;
   BootstrapResult bootstrap_;
+  std::shared_ptr<const MemberArchive> archive_;  // May be null.
   ServerAddresses addresses_;
   AdvertisedAddresses advertised_;
   bool keeps_peer_address_ = false;  // See Config.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <type_traits>
 
+#include "archive/s3/store_url.h"
 #include "base/check.h"
 #include "base/duration.h"
 #include "base/list_items.h"
@@ -87,6 +88,28 @@ std::string FormatRetention(EtcdRetention retention) {
                                        : "";
 }
 
+// The error does not repeat the text, which may hold a secret.
+Result<std::string> ParseOptionalUrl(std::string_view text) {
+  if (!text.empty()) {
+    FIRN_TRY(s3::ParseStoreUrl(text));
+  }
+  return std::string(text);
+}
+
+Result<std::chrono::milliseconds> ParsePeriod(std::string_view text) {
+  constexpr std::uint64_t kDaysMax = 36'500;
+  if (!text.ends_with('d')) {
+    return ParseTime(text);
+  }
+  FIRN_TRY_ASSIGN(const std::uint64_t days, ParseCount(text.substr(0, text.size() - 1), kDaysMax));
+  return std::chrono::milliseconds(std::chrono::days(days));
+}
+
+std::string FormatPeriod(std::chrono::milliseconds period) {
+  const auto days = std::chrono::floor<std::chrono::days>(period);
+  return days == period ? std::to_string(days.count()) + "d" : FormatDuration(period);
+}
+
 template <typename Value>
 struct ValueType {
   std::string_view placeholder;
@@ -110,6 +133,8 @@ constexpr ValueType<std::string> kNameList{"NAME,…", ParseText, FormatText};
 constexpr ValueType<std::string> kMetricsUrls{"URL,…", ParseMetricsUrls, FormatText};
 constexpr ValueType<std::size_t> kBytes{"BYTES", ParseBytes, FormatBytes};
 constexpr ValueType<std::chrono::milliseconds> kDuration{"TIME", ParseTime, FormatDuration};
+constexpr ValueType<std::chrono::milliseconds> kPeriod{"TIME", ParsePeriod, FormatPeriod};
+constexpr ValueType<std::string> kStoreUrl{"URL", ParseOptionalUrl, FormatText};
 constexpr ValueType<EtcdRetention> kRetention{"AMOUNT", ParseRetention, FormatRetention};
 constexpr ValueType<bool> kSwitch{"", ParseBoolean,
                                   [](bool on) { return std::string(on ? "true" : "false"); }};
@@ -319,8 +344,24 @@ std::span<const Setting> Settings() {
       Define("election-ticks", kCount, "Election timeout, in heartbeat intervals",
              &Config::election_ticks),
       Define("workers", kCount,
-             "Threads for requests that read from disk; 0 means two per CPU, at least four",
+             "Threads for requests that read from disk; 0 means two per CPU, at least four, or 64 "
+             "with "
+             "--archive-local-limit",
              &Config::workers),
+
+      Define("archive", kStoreUrl,
+             "Archive every write to s3://BUCKET/PREFIX or a directory; members can share it",
+             &Config::archive, &ArchiveConfig::url),
+      Define("archive-retention", kPeriod, "How far back a restore can go, such as 36h or 30d",
+             &Config::archive, &ArchiveConfig::retention),
+      Define("archive-interval", kDuration, "Maximum delay before a write's upload starts",
+             &Config::archive, &ArchiveConfig::interval),
+      Define("archive-backlog", kBytes,
+             "Disk space for writes that await their upload; beyond it, the history gets a gap",
+             &Config::archive, &ArchiveConfig::backlog_bytes),
+      Define("archive-local-limit", kBytes,
+             "Disk space for tables, beyond which cold ones are only in the archive; 0 keeps all",
+             &Config::archive, &ArchiveConfig::local_bytes),
 
       Define("value-max", kBytes, "Maximum value size, up to 64MiB", &Config::limits,
              &Limits::value_bytes_max),

@@ -33,9 +33,9 @@ def fetch(address: str, path: str, body: str | None = None) -> tuple[int, str]:
 
 
 @pytest.fixture(scope="module")
-def leader() -> Iterator[Node]:
+def leader(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
     """Its only peer is a learner, so leadership cannot move."""
-    cluster = Cluster(etcd_listen="127.0.0.1:0")
+    cluster = Cluster(etcd_listen="127.0.0.1:0", archive=tmp_path_factory.mktemp("archive"))
     try:
         asyncio.run(cluster.add())
         asyncio.run(cluster.add(learner=True))

@@ -22,7 +22,7 @@ pytestmark = pytest.mark.skipif(not shutil.which("promtool"),
 def metrics_of_a_node():
     """Returns the metric names of a leader that has served a write."""
     with FirnServer() as server:
-        server.serve({"http_listen": ANY_PORT})
+        server.serve({"http_listen": ANY_PORT, "archive": server.directory / "archive"})
         server.await_ready()
         subprocess.run([PROGRAM, "put", "--endpoints", server.addresses["client"], "key", "value"],
                        env=clean_environment(), check=True, capture_output=True,
@@ -61,3 +61,25 @@ def test_queries_use_only_exported_metrics():
         if "summary" not in line and "description" not in line:
             asked |= set(re.findall(r"firn_\w+", line))
     assert asked - exported == set()
+
+
+def test_archive_alerts_fire_for_lag_a_takeover_and_a_gap(tmp_path):
+    series = {'firn_archive_lag_seconds{instance="db1"}': "0+60x10",
+              'firn_archive_lag_seconds{instance="db2"}': "1 1 1 1 1 1 1 1 1 90 90",
+              'firn_archive_stopped{instance="db1"}': "0+0x10",
+              'firn_archive_stopped{instance="db3"}': "1+0x10",
+              'firn_archive_gaps_total{instance="db1"}': "0+0x5 1+0x4",
+              'firn_archive_gaps_total{instance="db2"}': "3+0x10"}
+    firing = {"FirnArchiveLags": "db1", "FirnArchiveStopped": "db3", "FirnArchiveGap": "db1"}
+    (tmp_path / "test.json").write_text(json.dumps({
+        "rule_files": [str(MONITORING / "alerts.yml")],
+        "tests": [{
+            "interval": "1m",
+            "input_series": [{"series": name, "values": values} for name, values in series.items()],
+            "promql_expr_test": [{
+                "expr": 'sum by (alertname, instance) (ALERTS{alertstate="firing"})',
+                "eval_time": "10m",
+                "exp_samples": [{"labels": f'{{alertname="{name}",instance="{node}"}}', "value": 1}
+                                for name, node in firing.items()]}]}]}))
+    subprocess.run(["promtool", "test", "rules", tmp_path / "test.json"], check=True,
+                   timeout=SECONDS_MAX)

@@ -108,7 +108,7 @@ def read_parts(tree: "Tree") -> dict[str, set[str]]:
             text = re.sub(r"#.*", "", "\n".join(tree.lines(path)))
             folders.update(dict.fromkeys(re.findall(r"firn_part\((\w+)", text), folder))
             linked = " ".join(re.findall(r"target_link_libraries\(\w+([^)]*)", text))
-            uses[folder] = " ".join(re.findall(r"USES([a-z_\s]+)", text)).split() + [
+            uses[folder] = " ".join(re.findall(r"USES([a-z0-9_\s]+)", text)).split() + [
                 name or "db" for name in re.findall(r"\bfirn(?:_(\w+)|\b)", linked)]
     return closure({folder: {folders[name] for name in names if name in folders} - {folder}
                     for folder, names in uses.items()})

@@ -8,6 +8,7 @@
 
 #include "firn/v1/cluster.pb.h"
 #include "net/log.h"
+#include "replica/archive/member_archive.h"
 #include "server/firn/address_conflict.h"
 #include "server/firn/member_authority.h"
 #include "server/firn/operator_validation.h"
@@ -285,6 +286,17 @@ void AnswerTransferLeadership(ClusterService& service, CallContext& call,
   });
 }
 
+void DescribeArchive(const MemberArchiveStatus& archive, v1::Archive& described) {
+  const ArchiveStatus& progress = archive.progress;
+  described.set_url(archive.url);
+  described.set_name(archive.name);
+  described.set_lag_ms(static_cast<std::uint64_t>(progress.lag.count()));
+  described.set_error(progress.error ? progress.error->context : "");
+  described.set_is_stopped(progress.is_stopped);
+  described.set_local_bytes(progress.local_bytes);
+  described.set_cold_bytes(progress.cold_bytes);
+}
+
 void DescribeNode(const ClusterService& service, v1::GetStatusResponse& response) {
   const ReplicaStatus status = service.replica.Status();
   const Identity& identity = service.replica.identity();
@@ -313,6 +325,12 @@ void DescribeNode(const ClusterService& service, v1::GetStatusResponse& response
   response.set_directory_id(FormatId(identity.directory));
   response.set_peer_address(service.facts.peer_address);
   response.set_supported_level(kClusterLevel);
+  for (const std::string& url : service.facts.etcd_urls) {
+    response.add_etcd_urls(url);
+  }
+  if (const auto& archive = service.facts.archive) {
+    DescribeArchive(archive->StatusOf(*service.replica.engine()), *response.mutable_archive());
+  }
   if (!service.availability.claimed_by().empty()) {
     response.set_failure(Claimed(service.availability.claimed_by()).text);
   }

@@ -4,8 +4,10 @@
 #pragma once
 
 #include <chrono>
+#include <memory>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "base/clock.h"
 #include "net/worker_pool.h"
@@ -29,6 +31,8 @@ struct NodeFacts {
   std::string durability{};
   std::string peer_address{};           // As advertised.
   std::chrono::nanoseconds started{0};  // As read from the node's clock.
+  std::vector<std::string> etcd_urls{};
+  std::shared_ptr<const MemberArchive> archive{};  // May be null.
 };
 
 struct ClusterService {

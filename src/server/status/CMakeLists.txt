@@ -4,7 +4,7 @@ find_package(nlohmann_json REQUIRED)
 firn_part(status
   SOURCES activity_tracker.cc condition_log.cc health_diagnosis.cc latency_diagnosis.cc
     metrics_page.cc metrics_text.cc node_pages.cc node_report.cc status_page.cc
-  USES access member http rpc peer net tls replica env base
+  USES access member http rpc peer net tls replica member_archive env base
   LINKS nlohmann_json::nlohmann_json)
 firn_literal(node_page.html firn_status)
 if(FIRN_TESTS)

@@ -98,6 +98,16 @@ void DiagnoseStorage(const NodeReport& report, std::vector<HealthProblem>& probl
   }
 }
 
+void DiagnoseArchive(const ArchiveStatus& archive, std::vector<HealthProblem>& problems) {
+  if (archive.error) {
+    problems.push_back(
+        {kDegraded, "archiving fails: " + archive.error->context,
+         archive.is_stopped
+             ? "stop the other process that runs with this member's data, then restart this one"
+             : "check the object store and its credentials; the node retries by itself"});
+  }
+}
+
 void DiagnoseMembers(const Activity& activity, std::vector<HealthProblem>& problems) {
   for (const auto& [id, state] : activity.members) {
     const std::string node = "node " + std::to_string(id.value);
@@ -144,6 +154,9 @@ std::vector<HealthProblem> DiagnoseHealth(const NodeReport& report) {
     problems.push_back(std::move(*problem));
   }
   DiagnoseStorage(report, problems);
+  if (report.archive) {
+    DiagnoseArchive(report.archive->progress, problems);
+  }
   DiagnoseMembers(report.activity, problems);
   DiagnoseRequests(report, problems);
   return problems;

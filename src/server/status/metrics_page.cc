@@ -147,6 +147,28 @@ void AddLevels(MetricsText& out, const std::vector<LevelInfo>& levels) {
   }
 }
 
+void AddArchive(MetricsText& out, const ArchiveStatus& archive) {
+  out.Gauge("firn_archive_lag_seconds", "Age of the oldest write that a restore would miss.")
+      .Add(Seconds(archive.lag));
+  out.Gauge("firn_archive_failing", "1 while archiving fails.").Add(archive.error ? 1 : 0);
+  out.Gauge("firn_archive_stopped", "1 if another writer has taken the archive over.")
+      .Add(archive.is_stopped ? 1 : 0);
+  out.Counter("firn_archive_gaps_total", "Gaps in the history because the backlog overflowed.")
+      .Add(archive.gaps);
+  out.Gauge("firn_archive_backlog_bytes", "Size of the writes that await their upload.")
+      .Add(archive.backlog_bytes);
+  out.Gauge("firn_archive_local_bytes", "Size of the local tables and the cache for cold ones.")
+      .Add(archive.local_bytes);
+  out.Gauge("firn_archive_cold_bytes", "Size of the tables that are only in the archive.")
+      .Add(archive.cold_bytes);
+  out.Counter("firn_archive_requests_total", "Requests to the object store, by kind.");
+  out.Add(archive.read_requests, MetricLabel("kind", "read"));
+  out.Add(archive.write_requests, MetricLabel("kind", "write"));
+  out.Counter("firn_archive_bytes_total", "Traffic with the object store, by direction.");
+  out.Add(archive.bytes_downloaded, MetricLabel("direction", "incoming"));
+  out.Add(archive.bytes_uploaded, MetricLabel("direction", "outgoing"));
+}
+
 template <typename Cause, std::size_t Count>
 void AddByCause(MetricsText& out, const std::array<std::uint64_t, Count>& counts,
                 const std::string& labels = "", std::size_t first = 0) {
@@ -220,6 +242,9 @@ std::string RenderMetrics(const NodeReport& report) {
   AddReads(out, report.engine);
   AddLevels(out, report.levels);
   AddBlobFiles(out, report.blob_files);
+  if (report.archive) {
+    AddArchive(out, report.archive->progress);
+  }
   if (report.peers) {
     AddPeers(out, *report.peers);
   }

@@ -21,7 +21,7 @@ TEST(MetricsPage, ReportsCountersAndGauges) {
   for (const char* line :
        {"firn_ready 1", "firn_raft_leader 1", "firn_raft_term 3", "firn_raft_commit_index 70",
         "firn_raft_members{kind=\"learner\"} 1", "firn_raft_member_match_index{member=\"2\"} 62",
-        "firn_engine_writes_total 12",
+        "firn_engine_writes_total 12", "firn_archive_lag_seconds 0.25",
         "firn_engine_write_delay_seconds_total{cause=\"level0\"} 1.5",
         "firn_engine_level_bytes{level=\"0\"} 4096",
         "firn_peer_refused_handshakes_total{direction=\"incoming\",cause=\"other_cluster\"} 1",

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "firn/statistics.h"
+#include "replica/archive/member_archive_status.h"
 #include "replica/identity.h"
 #include "replica/peer/peer_statistics.h"
 #include "replica/replica.h"
@@ -57,6 +58,7 @@ struct NodeReport {
   std::vector<LevelInfo> levels{};
   std::vector<BlobFileInfo> blob_files{};
   std::optional<DiskUsage> disk{};
+  std::optional<MemberArchiveStatus> archive{};
   Activity activity{};
   std::optional<PeerTransportStatistics> peers{};
   RpcCounters rpc{};

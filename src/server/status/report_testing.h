@@ -33,6 +33,9 @@ inline NodeReport ReportOfALeader() {
   report.levels.push_back({.level = 0, .tables = {}, .total_bytes = 4096});
   report.blob_files.push_back(
       {.name = "B0_002_002.blob", .size_bytes = 8192, .garbage_bytes = 512});
+  report.archive = {.url = "s3://bucket/firn",
+                    .name = "0000000000c0ffee-1",
+                    .progress = {.lag = std::chrono::milliseconds(250)}};
   report.peers.emplace();
   ++report.peers->Incoming(firn::HandshakeError::kOtherCluster);
   ++report.peers->Of(DropCause::kUrgentFull);

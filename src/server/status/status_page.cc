@@ -96,6 +96,19 @@ Json LevelsJson(const std::vector<LevelInfo>& levels, bool with_spans) {
   return json;
 }
 
+Json ArchiveJson(const MemberArchiveStatus& archive) {
+  const ArchiveStatus& progress = archive.progress;
+  return {{"url", archive.url},
+          {"name", archive.name},
+          {"lag_seconds", Seconds(progress.lag)},
+          {"error", progress.error ? Json(progress.error->Describe()) : Json()},
+          {"is_stopped", progress.is_stopped},
+          {"gaps", progress.gaps},
+          {"backlog_bytes", progress.backlog_bytes},
+          {"local_bytes", progress.local_bytes},
+          {"cold_bytes", progress.cold_bytes}};
+}
+
 Json OperationsJson(const std::vector<OperationTotals>& operations) {
   Json json = Json::object();
   for (const OperationTotals& operation : operations) {
@@ -163,6 +176,7 @@ std::string RenderStatus(const NodeReport& report, bool with_charts) {
                  {"read_amplification", engine.ReadAmplification()},
                  {"memtable_bytes", engine.memtable_bytes},
                  {"disk", nullptr},
+                 {"archive", report.archive ? ArchiveJson(*report.archive) : Json()},
                  {"health", HealthJson(report)},
                  {"recent", ActivityJson(report.activity.recent)}};
   if (report.disk) {

@@ -20,6 +20,7 @@ TEST(StatusPage, RendersNodeStateAsJson) {
   EXPECT_EQ(status["members"][1]["is_learner"], true);
   EXPECT_EQ(status["levels"][0]["total_bytes"], 4096);
   EXPECT_EQ(status["delays"][1]["seconds"], 1.5);
+  EXPECT_EQ(status["archive"]["lag_seconds"], 0.25);
   EXPECT_TRUE(status["failure"].is_null());
 
   NodeReport failed;

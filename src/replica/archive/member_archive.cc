@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/archive/member_archive.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cinttypes>
+#include <cstdio>
+#include <utility>
+
+#include "archive/archived_engine.h"
+#include "base/hash.h"
+#include "replica/archive/folder_store.h"
+
+namespace firn {
+
+std::optional<MemberFolder> MemberFolder::Parse(std::string_view name) {
+  const std::size_t dash = std::min(name.find('-'), name.size());
+  MemberFolder folder;
+  std::from_chars(name.data(), name.data() + dash, folder.cluster, 16);
+  std::from_chars(name.data() + std::min(dash + 1, name.size()), name.data() + name.size(),
+                  folder.node);
+  return folder.name() == name ? std::optional(folder) : std::nullopt;
+}
+
+std::string MemberFolder::name() const {
+  char text[40];
+  std::snprintf(text, sizeof text, "%016" PRIx64 "-%" PRIu64, cluster, node);
+  return text;
+}
+
+MemberArchive::MemberArchive(std::string url, const MemberFolder& folder, ArchiveOptions options,
+                             StoreOpener open_store)
+    : url_(std::move(url)),
+      name_(folder.name()),
+      options_(std::move(options)),
+      open_store_(std::move(open_store)) {
+  options_.store = OpenFolder(options_.store, name_);
+}
+
+Result<void> MemberArchive::Check() const {
+  return CheckArchiveStore(options_.store, Hash64(name_));
+}
+
+Result<std::shared_ptr<Engine>> MemberArchive::OpenEngine(Environment environment,
+                                                          const std::string& directory,
+                                                          const Options& options) const {
+  ArchiveSetup setup{.options = options_, .database_id = Hash64(name_)};
+  setup.open_store = open_store_;
+  setup.is_deferred = true;
+  return OpenArchivedEngine(std::move(environment), directory, options, std::move(setup));
+}
+
+void MemberArchive::Begin(const Engine& engine) { BeginArchiving(engine); }
+
+MemberArchiveStatus MemberArchive::StatusOf(const Engine& engine) const {
+  // Of open stores, only the blank one of a damaged member has no archive.
+  const ArchiveStatus absent{
+      .error = engine.IsOpen() ? Error{ErrorCode::kCorruption,
+                                       "the member is waiting for another member's store"}
+                               : Error{ErrorCode::kClosed, "the store is closed"}};
+  return {.url = url_, .name = name_, .progress = ArchiveStatusOf(engine).value_or(absent)};
+}
+
+}  // namespace firn

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The archive of one member of a cluster. Each member compacts by itself, so each has a folder of
+// its own below the URL that they share. A member's stores continue one archive, one after another.
+// Thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "db/engine.h"
+#include "firn/archive.h"
+#include "replica/archive/member_archive_status.h"
+
+namespace firn {
+
+// The name of a member's folder: "5e0c9a7b1f2d3c4b-2". A restored cluster has another id, so it can
+// use the same URL.
+struct MemberFolder {
+  static std::optional<MemberFolder> Parse(std::string_view name);
+  std::string name() const;
+
+  std::uint64_t cluster = 0;
+  std::uint64_t node = 0;
+};
+
+class MemberArchive {
+ public:
+  using StoreOpener = std::function<Result<std::shared_ptr<ObjectStore>>(const std::string& url)>;
+
+  // `options.store` is the one at `url`. With `open_store`, a store whose cold tables are in
+  // another archive reads them there, and copies them to this one in the background.
+  MemberArchive(std::string url, const MemberFolder& folder, ArchiveOptions options,
+                StoreOpener open_store = {});
+
+  // See CheckArchiveStore.
+  Result<void> Check() const;
+  // The engine reads cold tables, but archives nothing before Begin.
+  Result<std::shared_ptr<Engine>> OpenEngine(Environment environment, const std::string& directory,
+                                             const Options& options) const;
+  // Call once the previous store is closed. Does not wait for the object store.
+  static void Begin(const Engine& engine);
+
+  MemberArchiveStatus StatusOf(const Engine& engine) const;
+
+ private:
+  const std::string url_;
+  const std::string name_;
+  ArchiveOptions options_;
+  const StoreOpener open_store_;
+};
+
+}  // namespace firn

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A checkpoint of a node's store, for a transfer or a backup to read. Cold tables stay in the
+// archive, so it needs no disk space for them.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "db/engine.h"
+#include "env/file_system.h"
+#include "firn/result.h"
+
+namespace firn {
+
+struct StoreCheckpoint {
+  AppliedPoint applied;
+  // Shows the cold tables in the checkpoint's directory. Their reads may fail with kUnavailable.
+  std::shared_ptr<FileSystem> files;
+};
+
+// Fails like Engine::Checkpoint.
+Result<StoreCheckpoint> CheckpointStore(Engine& engine, const std::string& directory);
+
+}  // namespace firn

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns a server's settings into its archive.
+#pragma once
+
+#include "firn/result.h"
+#include "replica/node_directory.h"
+#include "server/config.h"
+
+namespace firn::server {
+
+// Rejects a bad URL and missing credentials, without a request.
+Result<void> CheckArchiveUrl(const Config& config);
+
+// Adds the archive, if there is one, to the setup of an existing node, and has its events logged.
+// Fails if the store refuses what archiving needs, but not if it is unreachable.
+Result<void> AddArchive(const Config& config, const Identity& identity, NodeSetup& setup);
+
+}  // namespace firn::server
