@@ -7,7 +7,7 @@ firn_part(client_verbs
   SOURCES atomic_file.cc batch_lines.cc byte_count.cc child_process.cc client_command.cc
     command_line.cc demo_load.cc demo_script.cc error_report.cc file_owner.cc input.cc
     json_output.cc notation.cc path_kind.cc paths.cc private_files.cc text_table.cc
-  USES client backup replica db tls env base
+  USES archive_commands client backup replica db tls env base
   LINKS CLI11::CLI11 nlohmann_json::nlohmann_json PRECOMPILED rpc)
 if(FIRN_TESTS)
   firn_test(cli_test
@@ -24,8 +24,8 @@ pkg_check_modules(editline REQUIRED IMPORTED_TARGET libedit)
 pkg_check_modules(yaml REQUIRED IMPORTED_TARGET yaml-0.1)
 add_executable(firn_cli
   etcd_config_file.cc etcd_connection.cc etcd_data_directory.cc etcd_flag_table.cc etcd_flags.cc
-  go_flag_values.cc leveldb_reader.cc new_cluster.cc restore_backup.cc restore_etcd_snapshot.cc
-  setting_flags.cc)
+  go_flag_values.cc leveldb_reader.cc moment_flags.cc new_cluster.cc restore_archive.cc
+  restore_backup.cc restore_etcd_snapshot.cc setting_flags.cc)
 # Each unit parses CLI11 and gRPC, which takes longer than the code in it. So releases join these
 # sources too; the clang preset compiles them one by one.
 if(CMAKE_BUILD_TYPE STREQUAL Release)

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "archive/restore_directory.h"
 #include "base/check.h"
 #include "cli/paths.h"
 #include "db/directory.h"
@@ -116,7 +117,8 @@ class Listing {
       return false;  // Only an embedded database has a log of its own.
     }
     const auto is_manifest = [](const auto& file) { return ParseManifestName(file).has_value(); };
-    return inner.listed_ && (inner.IsDatabase() || std::ranges::all_of(inner.names_, is_manifest));
+    return inner.listed_ && (inner.IsDatabase() || inner.Has(RestoreDirectory::kStagingName) ||
+                             std::ranges::all_of(inner.names_, is_manifest));
   }
 
   bool IsDemoNode(const std::string& name) const {

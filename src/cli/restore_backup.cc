@@ -6,16 +6,19 @@
 
 #include <cerrno>
 #include <cstdio>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/check.h"
+#include "cli/archive/archive_location.h"
 #include "cli/byte_count.h"
 #include "cli/file_owner.h"
 #include "cli/new_cluster.h"
 #include "cli/path_kind.h"
 #include "cli/paths.h"
 #include "cli/progress_line.h"
+#include "cli/restore_archive.h"
 #include "cli/restore_sources.h"
 #include "replica/backup/backup_reader.h"
 #include "replica/restoration.h"
@@ -39,9 +42,8 @@ Result<posix::Descriptor> OpenBackup(const std::string& path) {
   FIRN_TRY_ASSIGN(posix::Descriptor file, posix::OpenDescriptor("open", path, O_RDONLY));
   struct stat status{};
   if (::fstat(file.get(), &status) == 0 && S_ISDIR(status.st_mode)) {
-    return Error{
-        ErrorCode::kInvalidArgument,
-        path + " is a directory; expected a file written by 'firn backup', or an etcd snapshot"};
+    return Error{ErrorCode::kInvalidArgument,
+                 path + " is a directory; expected a backup file, an etcd snapshot or an archive"};
   }
   return file;
 }
@@ -52,6 +54,13 @@ struct BackupInput {
   template <typename Sink>
   Result<void> CopyTo(Sink& sink, const BackupReader& reader) const {
     ProgressLine progress(stderr, show_progress);
+    if (stored) {
+      return CopyStoredBackup(*stored, signals, [&](std::string_view bytes) {
+        Result<void> taken = sink.Take(bytes);
+        progress.Show(reader.file_bytes(), reader.head() ? reader.head()->bytes : 0);
+        return taken;
+      });
+    }
     std::vector<char> buffer(kReadBytes);
     for (bool is_first = true;; is_first = false) {
       pollfd polled[] = {{.fd = descriptor, .events = POLLIN, .revents = 0},
@@ -81,6 +90,7 @@ struct BackupInput {
   int descriptor;
   const server::StopSignals& signals;
   bool show_progress;
+  std::optional<BackupPlace> stored{};  // Replaces the descriptor.
 };
 
 // "5.2 MiB of cluster 000000000000004d up to revision 655359"
@@ -113,6 +123,12 @@ Result<void> RestoreBackupTo(const BackupInput& input, const std::string& direct
 }  // namespace
 
 Result<void> RestoreBackup(const RestoreRequest& request) {
+  if (IsStoreUrl(request.source)) {
+    FIRN_TRY_ASSIGN(const BackupPlace place, OpenBackupPlace(request.source));
+    const BackupInput input{place.Url(), -1, request.signals, request.shows_progress, place};
+    return request.directory.empty() ? CheckBackup(input)
+                                     : RestoreBackupTo(input, request.directory);
+  }
   FIRN_TRY_ASSIGN(const posix::Descriptor file, OpenBackup(request.source));
   const BackupInput input{.name = file.valid() ? request.source : "standard input",
                           .descriptor = file.valid() ? file.get() : STDIN_FILENO,

@@ -18,7 +18,7 @@ struct RestoreRequest {
   const server::StopSignals& signals;  // A signal aborts the restore with kClosed.
 };
 
-// From a file or, for "-", from standard input.
+// From a file, a URL or, for "-", from standard input.
 Result<void> RestoreBackup(const RestoreRequest& request);
 Result<void> RestoreEtcdSnapshot(const RestoreRequest& request);
 

@@ -9,3 +9,8 @@ target_link_libraries(archive_load PRIVATE firn_build_flags firn::s3)
 target_include_directories(archive_load PRIVATE ${PROJECT_SOURCE_DIR}/src)
 firn_python_test(archive.outage outside PYTEST outage_test.py
   ENVIRONMENT FIRN_ARCHIVE_LOAD=$<TARGET_FILE:archive_load>)
+firn_python_test(archive.server outside PYTEST server_test.py)
+add_executable(write_archive write_archive.cc)
+target_link_libraries(write_archive PRIVATE firn_build_flags firn_archive)
+firn_python_test(archive.commands extended PYTEST commands_test.py
+  ENVIRONMENT FIRN_WRITE_ARCHIVE=$<TARGET_FILE:write_archive>)

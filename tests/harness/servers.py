@@ -257,10 +257,10 @@ class FirnAsEtcd(FirnServer):
                        *flags]
         self.start(waits)
 
-    def start(self, waits=True):
+    def start(self, waits=True, **environment):
         self.ready_file.unlink(missing_ok=True)
         self.clear_log()
-        self.launch(self._words)
+        self.launch(self._words, **environment)
         if waits:
             self.await_ready()
 

@@ -24,7 +24,8 @@ class CommandLine(unittest.TestCase):
         with tempfile.TemporaryDirectory() as directory:
             for words in ("put k", "del", "scan", "cas k --if-absent", "get", "batch", "backup f",
                           "serve", "etcd serve", "etcd export f", "open d --create", "levels",
-                          "cert dev", "demo", "node", "restore f", "version"):
+                          "cert dev", "demo", "node", "restore f", "archive list a",
+                          "undo --prefix p", "version"):
                 done = run(*words.split(), "--fiel=x", cwd=directory, input="")
                 self.assertEqual(done.returncode, 2, words)
                 self.assertIn("-fiel", done.stderr, words)

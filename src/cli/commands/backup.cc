@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "base/check.h"
+#include "cli/archive/archive_location.h"
 #include "cli/atomic_file.h"
 #include "cli/byte_count.h"
 #include "cli/client_command.h"
@@ -20,9 +21,22 @@ namespace firn::cli {
 
 namespace {
 
-// Streams a backup to `file`, or to standard output if there is none. `reader` verifies it.
-Outcome DownloadBackup(const ClientContext& context, std::optional<AtomicFile>& file,
-                       BackupReader& reader, bool show_progress) {
+struct BackupPipe {
+  Result<void> Append(std::string_view bytes) const {
+    if (std::fwrite(bytes.data(), bytes.size(), 1, out) != 1 || std::fflush(out) != 0) {
+      return posix::SyncError("write", "standard output", errno);
+    }
+    return {};
+  }
+  static Result<void> Finish() { return {}; }
+
+  std::FILE* out;
+};
+
+// Streams a backup to a file, a pipe or an upload. `reader` verifies it.
+template <typename Output>
+Outcome DownloadBackup(const ClientContext& context, Output& output, BackupReader& reader,
+                       bool show_progress) {
   ProgressLine progress(context.streams.err, show_progress);
   client::BackupStream backup = context.client->Backup(context.options);
   while (true) {
@@ -32,18 +46,24 @@ Outcome DownloadBackup(const ClientContext& context, std::optional<AtomicFile>& 
     }
     FIRN_TRY(reader.Take(*chunk));
     progress.Show(reader.file_bytes(), reader.head() ? reader.head()->bytes : 0);
-    if (file) {
-      FIRN_TRY(file->Append(*chunk));
-    } else if (std::fwrite(chunk->data(), chunk->size(), 1, context.streams.out) != 1 ||
-               std::fflush(context.streams.out) != 0) {
-      return posix::SyncError("write", "standard output", errno);
-    }
+    FIRN_TRY(output.Append(*chunk));
   }
   FIRN_TRY(reader.End());
-  if (file) {
-    FIRN_TRY(file->Finish());
-  }
+  FIRN_TRY(output.Finish());
   return kOk;
+}
+
+int PrintBackup(const ClientContext& context, const std::string& name, const BackupReader& reader) {
+  const BackupHead& head = *reader.head();
+  const std::string cluster = ClusterName(head.cluster);
+  return context.PrintResult({{"file", name},
+                              {"size_bytes", reader.offset()},
+                              {"cluster_id", cluster},
+                              {"index", head.index},
+                              {"term", head.term},
+                              {"revision", head.revision}},
+                             name + ": " + Bytes(reader.offset()) + ", cluster " + cluster +
+                                 " up to revision " + std::to_string(head.revision) + "\n");
 }
 
 }  // namespace
@@ -53,44 +73,44 @@ void AddBackupCommand(const ClientRoot& root) {
       root, "backup", "Save an online backup of the store",
       "  firn backup monday.firn\n"
       "  firn backup - --node 10.0.0.2:7101 | zstd > monday.firn.zst\n"
+      "  firn backup s3://bucket/backups/monday.firn\n"
       "  firn restore monday.firn --data /var/lib/firn\n\n"
       "The backup contains every write acknowledged before it starts. The file is\n"
       "renamed into place once it is complete and synced.\n");
   command.app()
       .get_option("--timeout")
       ->description("Seconds to wait for each response [120 once the transfer has started]");
-  const auto& path = command.Required("FILE", "Output file, or - for standard output");
+  const auto& path = command.Required("FILE", "Output file or URL, or - for standard output");
   const bool& force = command.Flag("--force", "Overwrite an existing file");
   const bool& progress = command.Flag("--progress", "Show progress even without a terminal");
   command.Run([&](const ClientContext& context) -> Outcome {
     KeepNewFilesPrivate();
-    std::optional<AtomicFile> file;
+    BackupReader::Visitor discard;
+    BackupReader reader("the backup", discard);
+    const auto save = [&](auto& output, const std::string& name) {
+      const int exit_code = context.Report(DownloadBackup(context, output, reader, progress));
+      return exit_code == kOk ? PrintBackup(context, name, reader) : exit_code;
+    };
+    if (IsStoreUrl(path)) {
+      FIRN_TRY_ASSIGN(const BackupPlace place, OpenBackupPlace(path));
+      BackupUpload upload(place);
+      FIRN_TRY(upload.Begin());
+      return save(upload, place.Url());
+    }
     if (path != "-") {
-      FIRN_TRY_ASSIGN(AtomicFile created, AtomicFile::Begin(path, force));
-      file.emplace(std::move(created));
-    } else if (::isatty(::fileno(context.streams.out)) == 1) {
+      FIRN_TRY_ASSIGN(AtomicFile file, AtomicFile::Begin(path, force));
+      return save(file, path);
+    }
+    if (::isatty(::fileno(context.streams.out)) == 1) {
       return Error{ErrorCode::kInvalidArgument,
                    "standard output is a terminal: specify a file or use a pipe"};
     }
-    BackupReader::Visitor discard;
-    BackupReader reader("the backup", discard);
-    const int exit_code = context.Report(DownloadBackup(context, file, reader, progress));
-    if (exit_code != kOk && !file && reader.offset() > 0) {
+    const BackupPipe pipe{context.streams.out};
+    const int exit_code = context.Report(DownloadBackup(context, pipe, reader, progress));
+    if (exit_code != kOk && reader.offset() > 0) {
       context.Warn("the output is truncated, and 'firn restore' will reject it");
     }
-    if (exit_code != kOk || !file) {
-      return exit_code;
-    }
-    const BackupHead& head = *reader.head();
-    const std::string cluster = ClusterName(head.cluster);
-    return context.PrintResult({{"file", path},
-                                {"size_bytes", reader.offset()},
-                                {"cluster_id", cluster},
-                                {"index", head.index},
-                                {"term", head.term},
-                                {"revision", head.revision}},
-                               path + ": " + Bytes(reader.offset()) + ", cluster " + cluster +
-                                   " up to revision " + std::to_string(head.revision) + "\n");
+    return exit_code;
   });
 }
 

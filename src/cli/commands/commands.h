@@ -13,6 +13,7 @@
 
 namespace firn::cli {
 
+void AddArchiveCommand(const Command& firn);
 void AddBenchCommand(const Command& firn);
 void AddCertCommand(const Command& firn);
 void AddConfigCommand(const Command& firn);
@@ -55,6 +56,7 @@ void AddScanCommand(const ClientRoot& root);
 void AddStatsCommand(const ClientRoot& root);
 void AddStatusCommand(const ClientRoot& root);
 void AddTransferCommand(const ClientRoot& root);
+void AddUndoCommand(const ClientRoot& root);  // Only in the program.
 
 // In the order of --help.
 inline void AddClientCommands(const ClientRoot& root) {

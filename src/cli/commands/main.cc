@@ -74,9 +74,11 @@ int Main(int argc, char** argv) {
   AddRepairCommand(firn);
   AddRecoverCommand(firn);
   AddRestoreCommand(firn);
+  AddArchiveCommand(firn);
   AddCertCommand(firn);
   AddEtcdCommand(firn);
   AddClientCommands({firn, environment});
+  AddUndoCommand({firn, environment});
   AddDemoCommand(firn);
   AddBenchCommand(firn);
   firn.Add("version", "Print the version").app().callback([] { std::puts("firn " FIRN_VERSION); });

@@ -9,6 +9,7 @@
 #include "cli/commands/commands.h"
 #include "cli/path_kind.h"
 #include "cli/private_files.h"
+#include "cli/restore_archive.h"
 #include "cli/restore_sources.h"
 #include "server/stop_signals.h"
 
@@ -27,27 +28,38 @@ Result<void> Restore(const RestoreRequest& request) {
 }  // namespace
 
 void AddRestoreCommand(const Command& firn) {
-  const Command command = firn.Add("restore", "Create a new cluster from a backup", R"(Examples:
+  const Command command =
+      firn.Add("restore", "Create a new cluster from a backup or an archive", R"(Examples:
   firn restore monday.firn --data /var/lib/firn
   zstd -dc monday.firn.zst | firn restore - --data /var/lib/firn
   firn restore monday.firn --check
   firn restore snapshot.db --data /var/lib/etcd
+  firn restore s3://bucket/firn --at '10m ago' --data /var/lib/firn
 
 Creates the first node of a new cluster from the output of 'firn backup' or of 'etcdctl snapshot
 save', preserving values and revisions. The data directory must be missing or empty. The file is
 verified while it is read.
 
+From the URL or directory of an archive, it restores the newest state or an earlier moment. An
+archive of the library becomes a database.
+
 Exit codes: 0 success, 1 failure (partial output removed), 2 usage error.)");
-  const auto& path = command.Required("FILE", "Backup or etcd snapshot, or - for standard input");
+  const auto& path =
+      command.Required("FILE", "Backup, archive or etcd snapshot; - for standard input");
   auto& directory = command.Option("--data", "Data directory of the new node (env: FIRN_DATA)");
   DefaultFromEnvironment("FIRN_DATA", directory);
   const bool& check = command.Flag("--check", "Only verify the backup");
   const bool& progress = command.Flag("--progress", "Show progress even without a terminal");
-  command.Run([&]() -> Result<int> {
+  const ArchiveRestoreFlags archive(command);
+  command.Run([&, archive]() -> Result<int> {
     KeepNewFilesPrivate();
     if (!check && directory.empty()) {
       std::fputs("firn restore: specify --data DIR, or --check to verify the backup\n", stderr);
       return kUsage;
+    }
+    FIRN_TRY_ASSIGN(const auto exit_code, archive.RestoreIfArchive(path, check ? "" : directory));
+    if (exit_code) {
+      return *exit_code;
     }
     FIRN_TRY_ASSIGN(const server::StopSignals signals, server::StopSignals::Install());
     FIRN_TRY(Restore({.source = path,

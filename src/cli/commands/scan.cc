@@ -9,22 +9,13 @@
 #include "cli/batch_lines.h"
 #include "cli/client_command.h"
 #include "cli/commands/commands.h"
+#include "cli/prefix_end.h"
 
 namespace firn::cli {
 
 namespace {
 
 constexpr std::uint64_t kPageLimit = 10'000;
-// Returns the exclusive upper bound of a prefix, or "" if there is none.
-std::string PrefixEnd(std::string prefix) {
-  while (!prefix.empty() && prefix.back() == '\xff') {
-    prefix.pop_back();
-  }
-  if (!prefix.empty()) {
-    prefix.back() = static_cast<char>(static_cast<unsigned char>(prefix.back()) + 1);
-  }
-  return prefix;
-}
 
 std::string KeyLine(const ClientContext& context, const v1::KeyValue& entry) {
   if (!context.is_json) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "cli/byte_count.h"
 #include "cli/client_command.h"
 #include "cli/commands/commands.h"
 #include "cli/text_table.h"
@@ -94,7 +95,29 @@ Json ToJson(const NodeStatus& node) {
   json["version"] = status.version();
   json["uptime_ms"] = status.uptime_ms();
   json["failure"] = status.failure();
+  if (const v1::Archive& archive = status.archive(); status.has_archive()) {
+    json["archive"] = {{"url", archive.url()},
+                       {"name", archive.name()},
+                       {"lag_ms", archive.lag_ms()},
+                       {"error", archive.error()},
+                       {"stopped", archive.is_stopped()},
+                       {"local_bytes", archive.local_bytes()},
+                       {"cold_bytes", archive.cold_bytes()}};
+  }
   return json;
+}
+
+// " archives to s3://bucket/firn, lag 0.4s"
+std::string ArchiveText(const v1::Archive& archive) {
+  const std::uint64_t lag = archive.lag_ms();
+  std::string text = (archive.is_stopped() ? " has stopped archiving to " : " archives to ") +
+                     archive.url() + ", lag " + std::to_string(lag / 1000) + "." +
+                     std::to_string(lag / 100 % 10) + "s";
+  if (archive.cold_bytes() > 0) {
+    text +=
+        ", " + Bytes(archive.local_bytes()) + " local and " + Bytes(archive.cold_bytes()) + " cold";
+  }
+  return archive.error().empty() ? text : text + ": " + archive.error();
 }
 
 std::string StatusText(const v1::GetStatusResponse& first, const std::vector<NodeStatus>& nodes) {
@@ -116,6 +139,9 @@ std::string StatusText(const v1::GetStatusResponse& first, const std::vector<Nod
     }
     if (!node.status->failure().empty()) {
       text += "node " + std::to_string(node.node) + " stopped: " + node.status->failure() + "\n";
+    }
+    if (node.status->has_archive()) {
+      text += NodeName(node.node) + ArchiveText(node.status->archive()) + "\n";
     }
     if (node.status->version() != first.version()) {
       text +=

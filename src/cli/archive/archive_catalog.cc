@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/archive/archive_catalog.h"
+
+#include <utility>
+
+#include "base/check.h"
+#include "cli/archive/archive_location.h"
+#include "firn/s3.h"
+#include "replica/archive/folder_store.h"
+
+namespace firn::cli {
+namespace {
+
+// Bounds the requests for a URL that holds something else.
+constexpr std::size_t kListedNamesMax = 1'000;
+
+// Adds nothing for a folder without an archive. Fails if the store does.
+Result<void> AddIfArchive(FoundArchive archive, std::vector<FoundArchive>& found) {
+  ArchiveStore store(archive.store);
+  FIRN_TRY_ASSIGN(const std::uint64_t newest, FindNewestManifest(store));
+  if (newest == 0) {
+    return {};
+  }
+  archive.history = ReadHistory(store);
+  if (archive.history && archive.history->empty()) {
+    archive.history = Error{ErrorCode::kNotFound, store.url() + ": its first upload is unfinished"};
+  }
+  found.push_back(std::move(archive));
+  return {};
+}
+
+}  // namespace
+
+Result<std::vector<FoundArchive>> FindArchives(const std::string& url, const std::string& from) {
+  if (const SplitUrl split = SplitStoreUrl(url); from.empty() && MemberFolder::Parse(split.name)) {
+    return FindArchives(split.parent, split.name);
+  }
+  FIRN_TRY_ASSIGN(const std::shared_ptr<ObjectStore> store, OpenObjectStore(url));
+  const std::vector<HistorySpan> unread;
+  std::vector<FoundArchive> found;
+  if (from.empty()) {
+    FIRN_TRY(AddIfArchive({url, std::nullopt, store, unread}, found));
+  }
+  std::vector<std::string> names{from};
+  if (found.empty() && !MemberFolder::Parse(from)) {
+    FIRN_TRY_ASSIGN(names, ListFolders(*store, kListedNamesMax));
+  }
+  for (const std::string& name : names) {
+    if (const auto member = MemberFolder::Parse(name); member && name.starts_with(from)) {
+      FIRN_TRY(AddIfArchive({url, member, OpenFolder(store, name), unread}, found));
+    }
+  }
+  if (found.empty()) {
+    return Error{ErrorCode::kNotFound,
+                 store->Url() + ": holds no archive" + (from.empty() ? "" : " of " + from)};
+  }
+  return found;
+}
+
+std::optional<ReplicaState> ReplicaStateAt(const StatePoint& point) {
+  Result<ReplicaState> state = DecodeReplicaState(point.applied.state);
+  return state ? std::optional(*std::move(state)) : std::nullopt;
+}
+
+std::string DescribePoint(const StatePoint& point) {
+  const std::optional<ReplicaState> state = ReplicaStateAt(point);
+  return DescribeTime(point.time) + (state ? " (revision " : " (sequence ") +
+         std::to_string(point.sequence.value) +
+         (state ? ", etcd revision " + std::to_string(state->etcd.revision) : "") + ")";
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds the archives at a URL: one of the library, or one for each member that has archived there.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "archive/history.h"
+#include "firn/object_store.h"
+#include "replica/archive/member_archive.h"
+#include "replica/replica_state.h"
+
+namespace firn::cli {
+
+struct FoundArchive {
+  std::string url;                     // For a member, the setting `archive` that leads here.
+  std::optional<MemberFolder> member;  // Empty if the URL is the archive itself.
+  std::shared_ptr<ObjectStore> store;
+  Result<std::vector<HistorySpan>> history;  // Never an empty list.
+};
+
+// `from`, unless it is empty, selects a cluster by its id, or a member by its folder. So does a URL
+// that ends with a member's folder. kNotFound if there is none.
+Result<std::vector<FoundArchive>> FindArchives(const std::string& url,
+                                               const std::string& from = "");
+
+// Empty for an archive of the library.
+std::optional<ReplicaState> ReplicaStateAt(const StatePoint& point);
+
+// "2026-12-26T11:42:43.120Z (revision 655361, etcd revision 17)"
+std::string DescribePoint(const StatePoint& point);
+
+}  // namespace firn::cli

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/archive/archive_restore.h"
+
+#include <utility>
+
+#include "base/check.h"
+#include "base/random.h"
+#include "env/thread_scheduler.h"
+#include "env/volatile_file_system.h"
+#include "firn/s3.h"
+#include "replica/unfinished_node.h"
+
+namespace firn::cli {
+namespace {
+
+constexpr std::uint64_t kColdCacheBytes = std::uint64_t{32} << 20;
+
+ArchiveSetup ReadingSetup(const FoundMoment& moment) {
+  return {.options = {.store = moment.archive.store, .local_bytes_max = kColdCacheBytes}};
+}
+
+}  // namespace
+
+Result<RestoredNode> RestoreNode(const FoundMoment& moment, NodeSetup to, RestoredTables tables) {
+  const FoundArchive& archive = moment.archive;
+  const MemberFolder folder = archive.member.value_or(MemberFolder{});
+  if (tables == RestoredTables::kCold) {
+    FIRN_TRY_ASSIGN(const auto shared, OpenObjectStore(archive.url));
+    to.archive = std::make_shared<MemberArchive>(
+        archive.url, folder, ArchiveOptions{.store = shared, .local_bytes_max = kColdCacheBytes});
+  }
+  FIRN_TRY_ASSIGN(const auto node, UnfinishedNode::Begin(to, folder.cluster));
+  FIRN_TRY_ASSIGN(StatePoint point, RestoreFromArchive(StoreEnvironment(to), ReadingSetup(moment),
+                                                       node->store(), moment.target, tables));
+  FIRN_TRY_ASSIGN(const ReplicaState state, DecodeReplicaState(point.applied.state));
+  FIRN_TRY_ASSIGN(const Identity identity, node->Bootstrap(state.largest_node.Next()));
+  return RestoredNode{identity, std::move(point)};
+}
+
+Result<std::shared_ptr<Engine>> OpenPastStore(const FoundMoment& moment) {
+  const std::string directory = "archived-store";
+  NodeSetup setup;
+  setup.environment = {.files = std::make_shared<VolatileFileSystem>(),
+                       .scheduler = MakeThreadScheduler(),
+                       .seed = EntropySeed()};
+  const Environment environment = StoreEnvironment(setup);
+  FIRN_TRY(RestoreFromArchive(environment, ReadingSetup(moment), directory, moment.target,
+                              RestoredTables::kCold));
+  Options options;
+  options.memory_budget_bytes = 2 * kColdCacheBytes;
+  options.memtable_bytes = options.memory_budget_bytes / 4;
+  return OpenColdEngine(environment, directory, options, ReadingSetup(moment));
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns a moment of a member's archive into a new node, or into a store to read.
+#pragma once
+
+#include <memory>
+
+#include "archive/restore.h"
+#include "cli/archive/moment_search.h"
+#include "replica/identity.h"
+#include "replica/node_directory.h"
+
+namespace firn::cli {
+
+struct RestoredNode {
+  Identity identity;
+  StatePoint point;
+};
+
+// Creates the first node of a new cluster, like a Restoration. Changes nothing in the archive.
+Result<RestoredNode> RestoreNode(const FoundMoment& moment, NodeSetup to, RestoredTables tables);
+
+// Downloads the log since the last base, and of the tables only what is read. All of it stays in
+// memory, so no data is left behind on this machine.
+Result<std::shared_ptr<Engine>> OpenPastStore(const FoundMoment& moment);
+
+}  // namespace firn::cli

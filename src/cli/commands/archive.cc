@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn archive list` and `firn archive verify` read an archive, and need no running node.
+#include <cstdio>
+#include <string>
+#include <vector>
+
+#include "base/check.h"
+#include "cli/archive/archive_catalog.h"
+#include "cli/byte_count.h"
+#include "cli/commands/commands.h"
+#include "cli/json_output.h"
+#include "cli/moment_flags.h"
+#include "cli/text_table.h"
+
+namespace firn::cli {
+
+namespace {
+
+Json PointJson(const StatePoint& point) {
+  Json json{{"time", DescribeTime(point.time)}, {"revision", point.sequence.value}};
+  if (const std::optional<ReplicaState> state = ReplicaStateAt(point)) {
+    json["etcd_revision"] = state->etcd.revision;
+  }
+  return json;
+}
+
+TextRow SpanRow(const std::string& member, const HistorySpan& span) {
+  const auto range = [](std::uint64_t first, std::uint64_t last) {
+    return std::to_string(first) + "-" + std::to_string(last);
+  };
+  const std::optional<ReplicaState> first = ReplicaStateAt(span.first);
+  const std::optional<ReplicaState> last = ReplicaStateAt(span.last);
+  return {member.empty() ? "-" : member,
+          DescribeTime(span.first.time),
+          DescribeTime(span.last.time),
+          range(span.first.sequence.value, span.last.sequence.value),
+          first && last ? range(first->etcd.revision, last->etcd.revision) : "-",
+          std::string(Describe(span.cause))};
+}
+
+int ListArchives(const std::vector<FoundArchive>& archives, bool is_json) {
+  std::vector<TextRow> rows{{"MEMBER", "FROM", "TO", "REVISIONS", "ETCD REVISIONS", "BEGAN WITH"}};
+  Json spans = Json::array();
+  int exit_code = kOk;
+  for (const FoundArchive& archive : archives) {
+    if (!archive.history) {
+      std::fprintf(stderr, "firn archive list: %s\n", archive.history.error().Describe().c_str());
+      exit_code = archive.history.error().code == ErrorCode::kNotFound ? exit_code : kFailed;
+      continue;
+    }
+    const std::string member = archive.member ? archive.member->name() : "";
+    for (const HistorySpan& span : *archive.history) {
+      rows.push_back(SpanRow(member, span));
+      spans.push_back({{"member", member},
+                       {"first", PointJson(span.first)},
+                       {"last", PointJson(span.last)},
+                       {"cause", Describe(span.cause)}});
+    }
+  }
+  std::fputs((is_json ? JsonLine({{"spans", spans}}) : TextTable(rows)).c_str(), stdout);
+  return exit_code;
+}
+
+Result<int> VerifyArchives(const std::vector<FoundArchive>& archives) {
+  int exit_code = kOk;
+  for (const FoundArchive& archive : archives) {
+    Result<ArchiveReport> report = VerifyArchive(archive.store);
+    if (!report && report.error().code == ErrorCode::kCorruption) {
+      report = ArchiveReport{.damage = {report.error()}};
+    }
+    FIRN_TRY(report);
+    for (const Error& damage : report->damage) {
+      std::printf("%s\n", damage.context.c_str());
+      exit_code = kFailed;
+    }
+    const std::size_t damaged = report->damage.size();
+    const std::string verdict =
+        damaged == 0 ? "whole" : std::to_string(damaged) + " damaged or missing";
+    std::printf("%s: %s, %s in %s objects\n", archive.store->Url().c_str(), verdict.c_str(),
+                Bytes(report->bytes).c_str(), std::to_string(report->objects).c_str());
+    std::fflush(stdout);
+  }
+  if (exit_code != kOk) {
+    std::fputs(
+        "firn archive verify: restores that need these objects fail; use another member (--from), "
+        "and take a backup now\n",
+        stderr);
+  }
+  return exit_code;
+}
+
+}  // namespace
+
+void AddArchiveCommand(const Command& firn) {
+  constexpr const char* kUrlHelp = "s3://BUCKET/PREFIX or a directory";
+  const Command archive = firn.Add("archive", "List or verify a continuous archive", R"(Examples:
+  firn archive list s3://bucket/firn
+  firn archive verify /mnt/archive
+
+Reads the archive of 'firn serve --archive' or of the library, and changes nothing in it.
+
+Exit codes: 0 success, 1 failure or damage, 2 usage error.)");
+
+  const Command list = archive.Add("list", "Show the periods that can be restored");
+  const auto& listed = list.Required("URL", kUrlHelp);
+  const auto& listed_from = FromOption(list);
+  const bool& is_json = list.Flag("--json", "Print JSON");
+  list.Run([&]() -> Result<int> {
+    FIRN_TRY_ASSIGN(const auto archives, FindArchives(listed, listed_from));
+    return ListArchives(archives, is_json);
+  });
+
+  const Command verify =
+      archive.Add("verify", "Download and check every object that a restore needs");
+  const auto& verified = verify.Required("URL", kUrlHelp);
+  const auto& verified_from = FromOption(verify);
+  verify.Run([&]() -> Result<int> {
+    FIRN_TRY_ASSIGN(const auto archives, FindArchives(verified, verified_from));
+    return VerifyArchives(archives);
+  });
+}
+
+}  // namespace firn::cli

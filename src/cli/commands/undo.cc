@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn undo` brings the keys of a prefix back from the archive into a running cluster.
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "cli/archive/archive_restore.h"
+#include "cli/client_command.h"
+#include "cli/commands/commands.h"
+#include "cli/moment_flags.h"
+#include "cli/undo/prefix_undo.h"
+#include "client/endpoint_text.h"
+#include "env/thread_scheduler.h"
+#include "replica/historical_reader.h"
+
+namespace firn::cli {
+
+namespace {
+
+// Where the archive and the etcd API are.
+struct UndoCluster {
+  std::uint64_t id = 0;
+  std::set<std::string> archive_urls{};
+  std::string etcd_url{};
+};
+
+struct UndoRequest {
+  UndoOptions options{};
+  WantedMoment wanted{};
+  std::string api{};  // These may be empty.
+  std::string archive_url{};
+  std::string etcd_url{};
+  std::string from{};
+};
+
+void NoteMemberStatus(const v1::GetStatusResponse& status, UndoCluster& cluster) {
+  if (status.has_archive()) {
+    cluster.archive_urls.insert(status.archive().url());
+  }
+  if (cluster.etcd_url.empty() && !status.etcd_urls().empty()) {
+    cluster.etcd_url = status.etcd_urls(0);
+  }
+}
+
+client::Reply<std::string> EtcdEndpointOf(const std::string& url) {
+  if (url.empty()) {
+    return client::Failure{client::FailureKind::kInvalid,
+                           "the prefix had etcd keys, but no node reports an etcd address: pass "
+                           "--etcd-endpoint, or --api firn"};
+  }
+  Result<std::string> endpoint = client::ReadEndpoint(url, true);
+  if (!endpoint) {
+    return client::Failure{client::FailureKind::kInvalid, endpoint.error().context};
+  }
+  return *std::move(endpoint);
+}
+
+// A node that runs as etcd has its firn.v1 port on loopback, so that port must not be required.
+client::Reply<UndoCluster> DiscoverCluster(const ClientContext& context,
+                                           const UndoRequest& request) {
+  UndoCluster cluster{.etcd_url = request.etcd_url};
+  if (!request.etcd_url.empty() && !request.archive_url.empty()) {
+    FIRN_TRY_ASSIGN(const std::string endpoint, EtcdEndpointOf(request.etcd_url));
+    FIRN_TRY_ASSIGN(cluster.id, AskEtcdClusterId(context, endpoint));
+  } else {
+    FIRN_TRY_ASSIGN(const auto first, context.Call(v1::GetStatusRequest()));
+    cluster.id = first.cluster_id();
+    NoteMemberStatus(first, cluster);
+    for (const v1::Member& member : first.members()) {
+      if (member.node_id() == first.node_id() || member.client_address().empty()) {
+        continue;
+      }
+      const client::CallOptions at{.timeout = kStatusTimeout, .endpoint = member.client_address()};
+      if (const auto status = context.client->Call(v1::GetStatusRequest(), at);
+          status && status->cluster_id() == cluster.id) {
+        NoteMemberStatus(*status, cluster);
+      }
+    }
+  }
+  if (!request.archive_url.empty()) {
+    cluster.archive_urls = {request.archive_url};
+  }
+  return cluster;
+}
+
+// Members may archive to directories that only their own hosts have.
+Result<std::vector<FoundArchive>> FindClusterArchives(const UndoCluster& cluster,
+                                                      const std::string& from) {
+  Error error{ErrorCode::kInvalidArgument,
+              "no member that responds has an archive: pass --archive URL, or restore a backup"};
+  std::vector<FoundArchive> own;
+  for (const std::string& url : cluster.archive_urls) {
+    const Result<std::vector<FoundArchive>> found = FindArchives(url, from);
+    if (!found) {
+      error = found.error();
+      continue;
+    }
+    error = {ErrorCode::kInvalidArgument,
+             url + " holds no archive of cluster " + ClusterName(cluster.id) +
+                 ": to take keys from another cluster, name it with --from"};
+    for (const FoundArchive& archive : *found) {
+      if (archive.member && (!from.empty() || archive.member->cluster == cluster.id)) {
+        own.push_back(archive);
+      }
+    }
+  }
+  if (own.empty()) {
+    return error;
+  }
+  return own;
+}
+
+// The mistake itself is a write after the moment. Until it is archived, earlier writes may not be.
+Result<FoundMoment> AwaitMoment(const UndoCluster& cluster, const UndoRequest& request) {
+  constexpr int kAttemptsMax = 12;
+  constexpr std::chrono::milliseconds kPollInterval{250};
+  const auto reaches = [&](const FoundArchive& archive) {
+    return Reaches(archive, request.wanted);
+  };
+  for (int attempt = 1;; ++attempt) {
+    FIRN_TRY_ASSIGN(const auto archives, FindClusterArchives(cluster, request.from));
+    if (std::ranges::any_of(archives, reaches)) {
+      return FindMoment(archives, request.wanted);
+    }
+    if (attempt == kAttemptsMax) {
+      FIRN_TRY_ASSIGN(const FoundMoment newest, FindMoment(archives, {}));
+      return Error{ErrorCode::kNotFound,
+                   "the archive ends before that moment, at " + DescribePoint(newest.point) +
+                       ": either nothing has been written since, or it lags (see 'firn status')"};
+    }
+    MakeThreadScheduler()->Pause(kPollInterval);
+  }
+}
+
+std::vector<PrefixUndo> PlanUndos(const ClientContext& context, const UndoCluster& cluster,
+                                  const UndoRequest& request) {
+  using Connection = client::Reply<std::unique_ptr<LiveKeys>>;
+  std::vector<PrefixUndo> undos;
+  if (request.api != "etcd") {
+    undos.emplace_back(context, request.options, PrefixUndo::Api::kFirn, [&]() -> Connection {
+      FIRN_TRY_ASSIGN(const auto status, context.Call(v1::GetStatusRequest()));
+      if (status.cluster_id() != cluster.id) {
+        return client::Failure{client::FailureKind::kInvalid,
+                               "--endpoints and --etcd-endpoint name different clusters"};
+      }
+      return NewFirnKeys(context);
+    });
+  }
+  if (request.api != "firn") {
+    undos.emplace_back(context, request.options, PrefixUndo::Api::kEtcd, [&]() -> Connection {
+      FIRN_TRY_ASSIGN(const std::string endpoint, EtcdEndpointOf(cluster.etcd_url));
+      FIRN_TRY_ASSIGN(const std::uint64_t id, AskEtcdClusterId(context, endpoint));
+      if (id != cluster.id) {
+        return client::Failure{client::FailureKind::kInvalid,
+                               endpoint + " belongs to another cluster: check --etcd-endpoint"};
+      }
+      return NewEtcdKeys(context, endpoint);
+    });
+  }
+  return undos;
+}
+
+void PrintUndoResult(const ClientContext& context, const FoundMoment& moment,
+                     const std::vector<PrefixUndo>& undos, bool is_dry_run) {
+  Json json{{"archive", moment.archive.store->Url()},
+            {"time", DescribeTime(moment.point.time)},
+            {"revision", moment.point.sequence.value},
+            {"dry_run", is_dry_run}};
+  std::string text;
+  for (const PrefixUndo& undo : undos) {
+    json[undo.api_name()] = undo.SummaryJson();
+    text += undo.keys() == 0 ? "" : undo.Summary();
+  }
+  context.PrintResult(json, text);
+}
+
+Outcome RunUndo(const ClientContext& context, const UndoRequest& request) {
+  FIRN_TRY_ASSIGN(const UndoCluster cluster, DiscoverCluster(context, request));
+  FIRN_TRY_ASSIGN(const FoundMoment moment, AwaitMoment(cluster, request));
+  context.Warn("reading the state of " + DescribePoint(moment.point) + " from " +
+               moment.archive.store->Url());
+  for (const std::string& note : moment.notes) {
+    context.Warn(note);
+  }
+  if (request.wanted.time) {  // An age would name a later moment the next time.
+    context.Warn("to repeat this undo, use --to " +
+                 DescribeTime(request.wanted.time->time_since_epoch()));
+  }
+  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> store, OpenPastStore(moment));
+  const HistoricalReader past(store, store->TakeSnapshot());
+  std::vector<PrefixUndo> undos = PlanUndos(context, cluster, request);
+  int exit_code = kOk;
+  std::uint64_t keys = 0;
+  std::uint64_t too_large = 0;
+  for (PrefixUndo& undo : undos) {
+    exit_code = exit_code == kOk ? context.Report(undo.Run(past)) : exit_code;
+    keys += undo.keys();
+    too_large += undo.count(UndoKey::Fate::kTooLarge);
+  }
+  PrintUndoResult(context, moment, undos, request.options.is_dry_run);
+  if (exit_code != kOk) {
+    context.Warn("the undo is incomplete; repeating it is safe, and finishes it");
+    return exit_code;
+  }
+  if (keys == 0) {
+    context.Warn("no key had this prefix at that moment; check it, or go further back");
+    return kNotFoundOrMismatch;
+  }
+  return too_large == 0 ? kOk : kRefused;
+}
+
+}  // namespace
+
+void AddUndoCommand(const ClientRoot& root) {
+  const ClientCommand command(
+      root, "undo", "Bring the deleted keys of a prefix back from the archive",
+      "  firn undo --prefix user: --to '10m ago' --dry-run\n"
+      "  firn undo --prefix /registry/secrets/ --etcd-revision 4711\n"
+      "  firn undo --prefix /app/ --to 11:42 --etcd-endpoint db1:2379 --archive "
+      "s3://bucket/firn\n\n"
+      "Recreates the firn.v1 and etcd keys that the prefix had at that moment and that are\n"
+      "missing now. All other writes since then stay. An interrupted undo can be repeated.\n");
+  const auto& prefix = command.Required("--prefix", "Prefix of the keys; '' means all keys");
+  const MomentFlags moment(command, "--to");
+  const bool& is_dry_run = command.Flag("--dry-run", "List what would change, and write nothing");
+  const bool& overwrites =
+      command.Flag("--overwrite", "Also revert keys that have another value now");
+  const bool& includes_expired =
+      command.Flag("--expired", "Also bring back keys whose lease has ended, without a lease");
+  const auto& api = command.Option<std::string>("--api", "Only the keys of this API", "",
+                                                CLI::IsMember({"firn", "etcd"}));
+  const auto& archive = command.Option("--archive", "URL of the archive [as the nodes report it]");
+  const auto& etcd = command.Option("--etcd-endpoint", "Address of the etcd API [likewise]");
+  command.Run([&, moment](const ClientContext& context) -> Outcome {
+    UndoRequest request{.options = {.prefix = "",
+                                    .overwrites = overwrites,
+                                    .includes_expired = includes_expired,
+                                    .is_dry_run = is_dry_run},
+                        .api = api,
+                        .archive_url = archive,
+                        .etcd_url = etcd,
+                        .from = moment.from()};
+    FIRN_TRY_ASSIGN(request.options.prefix, context.Decode(prefix));
+    FIRN_TRY_ASSIGN(request.wanted, moment.Read());
+    if (request.wanted.is_newest()) {
+      return Error{ErrorCode::kInvalidArgument,
+                   "specify a moment before the mistake: --to, --revision or --etcd-revision"};
+    }
+    return RunUndo(context, request);
+  });
+}
+
+}  // namespace firn::cli

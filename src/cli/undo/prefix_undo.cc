@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/undo/prefix_undo.h"
+
+#include <algorithm>
+#include <numeric>
+
+#include "base/check.h"
+#include "cli/prefix_end.h"
+#include "etcd/range.h"
+#include "replica/session_table.h"
+
+namespace firn::cli {
+namespace {
+
+using Fate = UndoKey::Fate;
+
+// A batch ends with the key that exceeds this.
+constexpr std::size_t kUndoBatchBytes = std::size_t{512} << 10;
+
+// In the order of Fate.
+constexpr std::array<const char*, UndoKey::kFates> kFateNames = {
+    "recreated", "reverted", "unchanged", "changed", "lease_ended", "too_large"};
+constexpr std::array<const char*, UndoKey::kFates> kFateActions = {
+    "recreate", "revert", "", "keep (changed since)", "skip (lease ended)", "skip (too large)"};
+
+}  // namespace
+
+Outcome PrefixUndo::Run(const etcd::RowReader& past) {
+  std::string from = options_.prefix;
+  do {
+    batch_.clear();
+    FIRN_TRY_ASSIGN(from,
+                    api_ == Api::kFirn ? ReadFirnBatch(past, from) : ReadEtcdBatch(past, from));
+    if (!batch_.empty() && live_ == nullptr) {
+      FIRN_TRY_ASSIGN(live_, connect_());
+    }
+    for (std::span<UndoKey> rest = batch_; !rest.empty();) {
+      const std::size_t count = std::min(rest.size(), kUndoBatchKeys);
+      FIRN_TRY(RunBatch(rest.first(count)));
+      rest = rest.subspan(count);
+    }
+  } while (!from.empty());
+  return kOk;
+}
+
+Result<std::string> PrefixUndo::ReadFirnBatch(const etcd::RowReader& past,
+                                              const std::string& from) {
+  std::string end = PrefixEnd(options_.prefix);
+  if (end.empty() || end > kReservedPrefix) {
+    end = kReservedPrefix;
+  }
+  std::size_t bytes = 0;
+  const auto rows = past.Open({.from = from, .to = std::max(from, end)});
+  for (; rows->valid() && bytes < kUndoBatchBytes; rows->Next()) {
+    batch_.push_back({.key = std::string(rows->name()), .value = std::string(rows->value())});
+    bytes += rows->name().size() + rows->value().size() + sizeof(UndoKey);
+  }
+  FIRN_TRY(rows->status());
+  return std::string(rows->valid() ? rows->name() : "");
+}
+
+Result<std::string> PrefixUndo::ReadEtcdBatch(const etcd::RowReader& past,
+                                              const std::string& from) {
+  const std::string end = PrefixEnd(options_.prefix);
+  const etcd::KeyInterval keys{.key = from.empty() ? etcd::kOpenEnd : from,
+                               .end = end.empty() ? etcd::kOpenEnd : end};
+  const auto add = [this](const etcd::KeyValue& entry) {
+    batch_.push_back({.key = std::string(entry.key),
+                      .value = std::string(entry.value),
+                      .lease = static_cast<std::int64_t>(entry.row.lease)});
+  };
+  FIRN_TRY_ASSIGN(etcd::RangeSummary summary,
+                  etcd::ReadRange(past, keys, {.chunk_bytes = kUndoBatchBytes}, add));
+  return std::move(summary.resume_key);
+}
+
+client::Reply<LiveKeys::Done> PrefixUndo::RunBatch(std::span<UndoKey> batch) {
+  std::vector<UndoKey*> keys;
+  for (UndoKey& key : batch) {
+    keys.push_back(&key);
+  }
+  FIRN_TRY(live_->Compare(keys));
+  for (UndoKey& key : batch) {
+    FIRN_TRY(Decide(key));
+  }
+  std::erase_if(keys, [](const UndoKey* key) { return !key->is_to_write(); });
+  if (!keys.empty() && !options_.is_dry_run) {
+    FIRN_TRY(live_->Write(keys));
+  }
+  for (const UndoKey& key : batch) {
+    Record(key);
+  }
+  return LiveKeys::Done{};
+}
+
+// A key whose lease has ended would be gone by now anyway. It may be a lock.
+client::Reply<LiveKeys::Done> PrefixUndo::Decide(UndoKey& key) {
+  if (key.fate == Fate::kChanged && options_.overwrites) {
+    key.fate = Fate::kRevert;
+  }
+  if (key.is_to_write() && key.lease != 0) {
+    FIRN_TRY_ASSIGN(const bool has_lease, live_->HasLease(key.lease));
+    if (!has_lease) {
+      key.lease = 0;
+      key.has_lost_lease = true;
+      key.fate = options_.includes_expired ? key.fate : Fate::kLeaseEnded;
+    }
+  }
+  return LiveKeys::Done{};
+}
+
+void PrefixUndo::Record(const UndoKey& key) {
+  const auto fate = static_cast<std::size_t>(key.fate);
+  ++counts_[fate];
+  leases_kept_ += key.is_to_write() && key.lease != 0 ? 1 : 0;
+  leases_dropped_ += key.is_to_write() && key.has_lost_lease ? 1 : 0;
+  if (key.fate == Fate::kTooLarge || (options_.is_dry_run && key.fate != Fate::kUnchanged)) {
+    Json json{{"api", api_name()}, {"outcome", kFateNames[fate]}};
+    AddBytes(json, "key", key.key, context_.notation);
+    context_.PrintResult(json, std::string(api_name()) + "\t" + kFateActions[fate] + "\t" +
+                                   context_.Encode(key.key) + "\n");
+  }
+}
+
+std::uint64_t PrefixUndo::keys() const {
+  return std::accumulate(counts_.begin(), counts_.end(), std::uint64_t{0});
+}
+
+std::string PrefixUndo::Summary() const {
+  std::string text = std::string(api_name()) + ": " + std::to_string(keys()) +
+                     (keys() == 1 ? " key" : " keys") + " in the archive\n";
+  const auto add = [&text](std::uint64_t number, const std::string& what) {
+    text += number == 0 ? "" : "  " + std::to_string(number) + " " + what + "\n";
+  };
+  const std::string would = options_.is_dry_run ? "would be " : "";
+  add(count(Fate::kRecreate), would + "recreated");
+  add(count(Fate::kRevert), would + "reverted");
+  add(leases_kept_, "of those with a lease, which keeps its remaining time");
+  add(leases_dropped_, "of those without their lease, so they will not expire");
+  add(count(Fate::kUnchanged), "unchanged");
+  add(count(Fate::kChanged), options_.overwrites ? "written during the undo, and kept"
+                                                 : "changed since, and kept (see --overwrite)");
+  add(count(Fate::kLeaseEnded), "skipped, because their lease has ended (see --expired)");
+  add(count(Fate::kTooLarge), "skipped, because they exceed the setting etcd-request-max");
+  return text;
+}
+
+Json PrefixUndo::SummaryJson() const {
+  Json json{{"keys", keys()}};
+  for (std::size_t fate = 0; fate < counts_.size(); ++fate) {
+    json[kFateNames[fate]] = counts_[fate];
+  }
+  json["leases_kept"] = leases_kept_;
+  json["leases_dropped"] = leases_dropped_;
+  return json;
+}
+
+}  // namespace firn::cli

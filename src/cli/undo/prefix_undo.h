@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Brings past keys back into a running cluster, through one API, a batch at a time. Each write is
+// guarded by a comparison, so an undo never overwrites a write that it has not seen, and repeating
+// it is harmless. Not thread-safe.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cli/client_command.h"
+#include "cli/undo/live_keys.h"
+#include "etcd/row_reader.h"
+
+namespace firn::cli {
+
+struct UndoOptions {
+  std::string prefix;
+  bool overwrites = false;
+  bool includes_expired = false;
+  bool is_dry_run = false;
+};
+
+class PrefixUndo {
+ public:
+  enum class Api : std::uint8_t { kFirn, kEtcd };
+  using Connect = std::function<client::Reply<std::unique_ptr<LiveKeys>>()>;
+
+  // `connect` is called only if the prefix had keys in this API.
+  PrefixUndo(const ClientContext& context, UndoOptions options, Api api, Connect connect)
+      : context_(context), options_(std::move(options)), api_(api), connect_(std::move(connect)) {}
+
+  // Reads the keys from `past`. A dry run prints those that differ from the cluster's.
+  Outcome Run(const etcd::RowReader& past);
+
+  std::uint64_t keys() const;
+  std::uint64_t count(UndoKey::Fate fate) const { return counts_[static_cast<std::size_t>(fate)]; }
+  const char* api_name() const { return api_ == Api::kFirn ? "firn" : "etcd"; }
+  // What has been done so far.
+  std::string Summary() const;
+  Json SummaryJson() const;
+
+ private:
+  // Fills `batch_` from key `from` on. Returns the key to go on from, or "" after the last.
+  Result<std::string> ReadFirnBatch(const etcd::RowReader& past, const std::string& from);
+  Result<std::string> ReadEtcdBatch(const etcd::RowReader& past, const std::string& from);
+  client::Reply<LiveKeys::Done> RunBatch(std::span<UndoKey> batch);
+  client::Reply<LiveKeys::Done> Decide(UndoKey& key);
+  void Record(const UndoKey& key);
+
+  const ClientContext& context_;
+  const UndoOptions options_;
+  const Api api_;
+  const Connect connect_;
+  std::unique_ptr<LiveKeys> live_;
+  std::vector<UndoKey> batch_;
+  std::array<std::uint64_t, UndoKey::kFates> counts_{};
+  std::uint64_t leases_kept_ = 0;  // These count written keys.
+  std::uint64_t leases_dropped_ = 0;
+};
+
+}  // namespace firn::cli

@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs a node's archive, its undo and its backups on real S3 servers."""
+import os
+import urllib.request
+
+import pytest
+
+from archiving import Member, moment, noise, restored, run
+from object_stores import CREDENTIALS, S3_SERVERS, SECRET_KEY
+from servers import SECONDS_MAX, NotReady, until
+
+ENVIRONMENT = {**CREDENTIALS, "AWS_CONFIG_FILE": os.devnull,
+               "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "no_proxy": "*"}
+
+
+@pytest.fixture(name="bucket", params=S3_SERVERS, scope="module")
+def _bucket(request):
+    if reason := request.param.missing():
+        pytest.skip(reason)
+    with request.param() as server:
+        yield server
+
+
+def test_wrong_credentials_fail_the_start(bucket, tmp_path):
+    wrong = {**ENVIRONMENT, "AWS_SECRET_ACCESS_KEY": "hunter2"}
+    with Member(tmp_path, bucket.url("wrong"), wrong) as node:
+        with pytest.raises(NotReady, match="check the URL and the credentials"):
+            node.start()
+        assert "hunter2" not in node.log()
+
+
+def test_undo_backup_and_restore_across_a_restart_of_the_store(bucket, tmp_path):
+    url, old = bucket.url("firn"), noise(3_000, 1_000)
+    with Member(tmp_path / "node", url, ENVIRONMENT, archive_local_limit="1MiB") as node:
+        bucket.kill()
+        node.start().put(old)
+        node.etcd_put({"k": "1"})
+        until(lambda: node.archive()["error"], "an error", node)
+        with urllib.request.urlopen(f"http://{node.addresses['http']}/api/v1/status",
+                                    timeout=SECONDS_MAX) as page:
+            assert SECRET_KEY not in page.read().decode() + node.log() + node.firn("status").said
+        bucket.start()
+        node.firn("flush")
+        until(lambda: node.archive()["cold_bytes"], "cold tables", node)
+        before = moment()
+        node.delete(list(old)[:100])
+        node.etcd_delete("k")
+        node.await_archived()
+        node.firn("undo", "--prefix", "k", "--to", before)
+        node.firn("backup", bucket.url("backups/monday.firn"))
+        node.await_archived()
+    state = (old, {"k": "1"})
+    run("archive", "verify", url, **ENVIRONMENT)
+    assert restored(tmp_path / "backup", bucket.url("backups/monday.firn"), **ENVIRONMENT) == state
+    with Member(tmp_path / "cold", url, ENVIRONMENT, archive_local_limit="1MiB") as cold:
+        run("restore", url, "--cold", "--data", cold.data, **ENVIRONMENT)
+        assert cold.start().state() == state

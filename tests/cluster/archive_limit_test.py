@@ -1,0 +1,135 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs nodes that have more data than their local limit, with and without their store."""
+import concurrent.futures
+import json
+import shutil
+import subprocess
+
+import grpc
+import pytest
+
+from archiving import Member, noise, outage, restored, run
+from servers import PROGRAM, SECONDS_MAX, until
+from wire import Wire
+
+LIMIT = 1 << 20
+SETTINGS = {"archive_local_limit": LIMIT, "memory": "8MiB", "memtable": "512KiB",
+            "log_segment": "1MiB", "log_kept": "1MiB", "drain": "1s"}
+COLD_KEY = "k006000"
+
+
+def table_bytes(directory):
+    total = 0
+    for path in directory.glob("*/*.sst"):
+        try:
+            total += path.stat().st_size
+        except FileNotFoundError:
+            pass
+    return total
+
+
+def has_waiting_entry(node):
+    status, = json.loads(node.firn("status", "--json").stdout)["nodes"]
+    return status["applied_index"] < status["commit_index"]
+
+
+@pytest.fixture(name="archive")
+def _archive(tmp_path):
+    return tmp_path / "archive"
+
+
+@pytest.fixture(name="state", scope="module")
+def _state():
+    return noise(12_000, 1_000), noise(2_000, 1_000)
+
+
+@pytest.fixture(name="node")
+def _node(tmp_path, archive, state):
+    """Most of its tables are cold, and its cache in memory is empty."""
+    with Member(tmp_path / "node", archive, **SETTINGS) as node:
+        node.start().etcd_put(state[1])
+        node.put(state[0])
+        node.firn("flush")
+        node.firn("compact", "--all", "--timeout", SECONDS_MAX)
+        until(lambda: table_bytes(node.data) <= LIMIT, "eviction", node)
+        assert node.stop() == 0
+        node.start().put({"started": "1"})
+        node.delete(["started"])
+        yield node
+        print(node.log())
+
+
+def test_an_outage_fails_cold_reads_and_holds_back_writes_that_need_them(node, archive, state):
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        with outage(archive):
+            assert str(archive) in node.firn("get", COLD_KEY, "--timeout", 1, exit_code=3).stderr
+            with pytest.raises(grpc.RpcError) as failure:
+                node.etcd("KV/Range", key=b"k001000")
+            assert failure.value.code() == grpc.StatusCode.UNAVAILABLE
+            assert str(archive) in failure.value.details()
+            with Wire(node.address) as wire:
+                watch = {"create_request": {"key": b"k001000", "start_revision": 2}}
+                end = next(each for each in wire.stream("Watch/Watch", iter([watch]))
+                           if not each.get("created"))
+            assert end["canceled"] and "compact_revision" not in end
+            node.put({"blind": "1"})
+            swap = pool.submit(node.firn, "cas", COLD_KEY, "new", "--if-value", state[0][COLD_KEY],
+                               "--timeout", SECONDS_MAX)
+            until(lambda: has_waiting_entry(node), "a waiting entry", node)
+            assert has_waiting_entry(node) and not swap.done()
+        swap.result()
+    assert node.state() == ({**state[0], "blind": "1", COLD_KEY: "new"}, state[1])
+    assert "damage" not in node.log() and "repair" not in node.log()
+
+
+def test_a_node_stops_and_starts_during_an_outage(node, archive, state):
+    with outage(archive):
+        with subprocess.Popen([PROGRAM, "cas", "--endpoints", node.addresses["client"], COLD_KEY,
+                               "new", "--if-value", state[0][COLD_KEY]]) as swap:
+            until(lambda: has_waiting_entry(node) and has_waiting_entry(node), "an entry", node)
+            swap.kill()
+        assert node.stop() == 0
+        node.clear_log()
+        node.serve(node.settings)
+        node.await_condition(lambda: node.ready_file.exists() or "waiting for the" in node.log())
+    node.await_ready()
+    assert node.keys() == {**state[0], COLD_KEY: "new"}
+
+
+def test_cold_tables_are_never_served_as_missing(node, tmp_path):
+    assert node.stop() == 0
+    del node.settings["archive"], node.settings["archive_local_limit"]
+    node.serve(node.settings)
+    assert node.wait() == 1 and "with its archive" in node.log()
+
+
+def test_an_empty_machine_serves_without_downloading(node, archive, state, tmp_path):
+    node.await_archived()
+    node.kill()
+    shutil.rmtree(node.directory)
+    with Member(tmp_path / "empty", archive, **SETTINGS) as empty:
+        run("restore", archive, "--cold", "--data", empty.data)
+        empty.start()
+        assert empty.firn("get", COLD_KEY).stdout.strip() == state[0][COLD_KEY]
+        assert empty.archive()["cold_bytes"] > 8 * LIMIT >= 8 * table_bytes(empty.data)
+        empty.await_archived()
+        revision = empty.put({"new": "1"})
+        empty.delete([COLD_KEY])
+        empty.firn("undo", "--prefix", COLD_KEY, "--revision", revision)
+        empty.kill()
+        assert empty.start().state() == ({**state[0], "new": "1"}, state[1])
+        empty.await_archived()
+    shutil.rmtree(archive / f"{node.addresses['cluster']}-1")
+    run("archive", "verify", archive)
+    assert restored(tmp_path / "again", archive) == ({**state[0], "new": "1"}, state[1])
+
+
+def test_backups_and_new_members_get_the_cold_tables(node, archive, state, tmp_path):
+    node.firn("backup", tmp_path / "backup")
+    assert restored(tmp_path / "restored", tmp_path / "backup") == state
+    with Member(tmp_path / "second", archive, **SETTINGS, learner=True) as second:
+        second.start(join=node.addresses["client"])
+        until(lambda: "node 2 archives" in second.firn("status").stdout, "a snapshot", second)
+        until(lambda: second.archive()["cold_bytes"] > 8 * LIMIT, "eviction", node, second)
+        scan = second.firn("scan", "--node", second.addresses["client"]).stdout
+        assert dict(line.split("\t") for line in scan.splitlines()) == state[0]

@@ -1,0 +1,261 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Restores the archives of real nodes, which are killed, cloned, left behind and cut off from their
+store. Each restore must equal what clients saw."""
+import contextlib
+import json
+import os
+import shutil
+import subprocess
+import urllib.request
+
+import pytest
+
+from archiving import Member, moment, noise, outage, restored, run
+from servers import PROGRAM, SECONDS_MAX, FirnAsEtcd, free_port, until
+from wire import Wire
+
+SHORT_LOG = {"memtable": "64KiB", "log_segment": "1MiB", "log_kept": "1MiB"}
+
+
+@pytest.fixture(name="archive")
+def _archive(tmp_path):
+    return tmp_path / "archive"
+
+
+@pytest.fixture(name="node")
+def _node(tmp_path, archive):
+    with Member(tmp_path / "node", archive, memtable="64KiB") as node:
+        yield node.start()
+        print(node.log())
+
+
+@contextlib.contextmanager
+def three_members(directory, archive):
+    with contextlib.ExitStack() as stack:
+        members = [stack.enter_context(Member(directory / f"node{number}", archive, **SHORT_LOG))
+                   for number in (1, 2, 3)]
+        first = members[0].start()
+        for member in members[1:]:
+            member.start(join=first.addresses["client"])
+        until(lambda: first.firn("members").stdout.count("voter") == 3, "three voters", *members)
+        yield members
+
+
+def spans(archive):
+    return json.loads(run("archive", "list", archive, "--json").stdout)["spans"]
+
+
+def page(node, path):
+    with urllib.request.urlopen(f"http://{node.addresses['http']}{path}",
+                                timeout=SECONDS_MAX) as response:
+        return response.read().decode()
+
+
+def test_every_moment_is_restored_across_kills(node, archive, tmp_path):
+    seen = []
+    for step in range(3):
+        node.put(noise(300, 500, f"{step}/"))
+        node.delete([f"{step - 1}/{number:06}" for number in range(100)])
+        etcd_revision = node.etcd_put(noise(20, 500, "e"))
+        revision = json.loads(node.firn("put", "step", step, "--json").stdout)["revision"]
+        seen.append((moment(), revision, etcd_revision, node.state()))
+        node.etcd_put({"after": str(step)})
+        node.await_archived()
+        node.etcd_put({"killed": str(step)})  # The archive may miss it until the restart.
+        node.kill()
+        node.start()
+    node.await_archived()
+    newest = node.state()
+    node.kill()
+    shutil.rmtree(node.directory)
+    assert restored(tmp_path / "newest", archive) == newest
+    for step, (time, revision, etcd_revision, state) in enumerate(seen):
+        assert restored(tmp_path / f"time{step}", archive, "--at", time) == state
+        assert restored(tmp_path / f"firn{step}", archive, "--revision", revision) == state
+        assert restored(tmp_path / f"etcd{step}", archive, "--etcd-revision",
+                        etcd_revision)[1] == state[1]
+
+
+def test_a_machine_that_is_lost_right_after_a_restart_loses_no_archived_write(node, archive, tmp_path):
+    node.put({"unflushed": "1"})
+    node.await_archived()
+    node.kill()
+    node.start(archive_interval="1h")
+    until(lambda: len(spans(archive)) == 2, "the restart's upload of tables", node)
+    node.kill()
+    assert restored(tmp_path / "newest", archive)[0] == {"unflushed": "1"}
+
+
+def test_moments_outside_the_archive_are_refused(node, archive, tmp_path):
+    revision = node.put({"a": "1"})
+    node.await_archived()
+    for flags, exit_code, text in [(["--at", "3 days ago"], 1, spans(archive)[0]["first"]["time"]),
+                                   (["--revision", revision + 10**9], 1, "the history ends at"),
+                                   (["--at", "2999-01-01"], 2, "in the future"),
+                                   (["--at", "01/02/2026"], 2, "is not a time")]:
+        assert text in run("restore", archive, *flags, "--data", tmp_path / "new",
+                           exit_code=exit_code).stderr
+        assert not (tmp_path / "new").exists()
+
+
+def test_a_revision_inside_an_entry_never_brings_later_writes(node, archive, tmp_path):
+    node.put({"a": "1"})
+    inside = node.put({"b": "2", "c": "3"}) - 1
+    node.await_archived()
+    with Member(tmp_path / "new") as new:
+        assert "shares its log entry" in run("restore", archive, "--revision", inside,
+                                             "--data", new.data).stderr
+        assert new.start().keys() == {"a": "1"}
+
+
+def test_a_killed_restore_can_be_repeated(node, archive, tmp_path):
+    node.put(noise(3_000, 1_000))
+    node.await_archived()
+    data = tmp_path / "new/data"
+    data.parent.mkdir()
+    with subprocess.Popen([PROGRAM, "restore", archive, "--data", data]) as killed:
+        until(lambda: list(data.glob("store-1/RESTORING/*")), "a running restore")
+        killed.kill()
+    assert not (data / "IDENTITY").exists()
+    assert restored(data.parent, archive) == node.state()
+
+
+def test_a_restored_cluster_keeps_leases_skips_revisions_and_shares_the_url(node, archive, tmp_path):
+    node.etcd("Lease/LeaseGrant", ID=7, TTL=3600)
+    revision = node.etcd_put({"leased": "1"}, lease=7)
+    before = moment()
+    node.put({"later": "1"})
+    node.await_archived()
+    node.kill()
+    with Member(tmp_path / "second", archive) as second:
+        run("restore", archive, "--data", second.data)
+        second.start()
+        assert second.addresses["cluster"] != node.addresses["cluster"]
+        assert int(second.etcd("Lease/LeaseTimeToLive", ID=7)["TTL"]) > 0
+        assert second.etcd_put({"new": "2"}) > revision + 10**6
+        second.await_archived()
+    said = run("restore", archive, "--data", tmp_path / "third", exit_code=1).stderr
+    assert all(f"--from {each.addresses['cluster']}" in said for each in (node, second))
+    assert "new" in restored(tmp_path / "new", archive, "--from", second.addresses["cluster"])[1]
+    assert restored(tmp_path / "old", archive, "--at", before) == ({}, {"leased": "1"})
+
+
+def test_a_member_continues_its_archive_after_a_state_snapshot(tmp_path, archive):
+    with three_members(tmp_path, archive) as (first, second, third):
+        first.put({"early": "1"})
+        third.await_archived()
+        early, folder = moment(), archive / third.archive()["name"]
+        first.put({"early": "2"})
+        third.await_archived()
+        third.kill()
+        stores = set(third.data.glob("store-*"))
+        first.put(noise(6_000, 1_000))
+        second.etcd("KV/Range", key=b"x")
+        missed, missed_state = moment(), first.state()
+        third.start()
+        until(lambda: not stores & set(third.data.glob("store-*")), "a snapshot", third)
+        first.put({"late": "2"})
+        for member in (first, second, third):
+            member.await_archived()
+        newest = first.state()
+        assert "taken" not in third.log()
+    assert len({span["member"] for span in spans(archive)}) == 3
+    assert restored(tmp_path / "newest", folder) == newest
+    assert restored(tmp_path / "early", folder, "--at", early) == ({"early": "1"}, {})
+    # The member that was down has nothing of this moment, so another one must be chosen.
+    folder.rename(folder.with_name(folder.name[:-1] + "0"))
+    assert restored(tmp_path / "missed", archive, "--at", missed) == missed_state
+
+
+def test_a_second_writer_stops_the_first_and_damages_nothing(node, archive, tmp_path):
+    node.put({"common": "1"})
+    assert node.stop() == 0
+    with Member(tmp_path / "clone", archive) as clone:
+        shutil.copytree(node.data, clone.data)
+        (clone.data / "ADDRESSES").unlink()
+        node.start().await_archived()
+        clone.start().put({"clone": "2"})
+        clone.await_archived()
+        node.put({"original": "3"})
+        until(lambda: node.archive()["stopped"], "stopped", node)
+        assert "has stopped archiving" in node.firn("status").stdout
+        assert "firn_archive_stopped 1" in page(node, "/metrics")
+        node.await_log("taken the archive over")
+        assert node.keys() == {"common": "1", "original": "3"}
+    run("archive", "verify", archive)
+    assert restored(tmp_path / "newest", archive)[0] == {"common": "1", "clone": "2"}
+
+
+def test_an_outage_stops_neither_writes_nor_a_start(node, archive, tmp_path):
+    node.await_archived()
+    with outage(archive):
+        node.put({"a": "1"})
+        until(lambda: node.archive()["error"] and node.archive()["lag_ms"] > 0, "a lag", node)
+        status = json.loads(page(node, "/api/v1/status"))
+        assert str(archive) in status["archive"]["error"]
+        assert status["is_ready"] and status["health"]["state"] == "degraded"
+        assert "firn_archive_failing 1" in page(node, "/metrics")
+        assert node.stop() == 0
+        node.start().put({"b": "2"})
+        until(lambda: node.archive()["error"], "an error", node)
+    node.await_archived()
+    node.await_log("working again")
+    assert restored(tmp_path / "newest", archive)[0] == {"a": "1", "b": "2"}
+
+
+def test_a_damaged_object_is_named(node, archive, tmp_path):
+    node.put(noise(100, 100))
+    node.await_archived()
+    node.kill()
+    victim = max(archive.glob("*/log/*"), key=lambda path: path.stat().st_size)
+    content = bytearray(victim.read_bytes())
+    content[len(content) // 2] ^= 1
+    victim.write_bytes(content)
+    assert victim.name in run("archive", "verify", archive, exit_code=1).stdout
+    assert victim.name in run("restore", archive, "--data", tmp_path / "new", exit_code=1).stderr
+    assert not (tmp_path / "new").exists()
+
+
+def test_bad_settings_fail_the_start_and_show_no_secret(tmp_path):
+    credentials = {"AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "hunter2", "no_proxy": "*",
+                   "AWS_CONFIG_FILE": os.devnull, "AWS_SHARED_CREDENTIALS_FILE": os.devnull}
+    closed = f"endpoint=http://127.0.0.1:{free_port()}"
+    for url, text, exit_code in [(f"s3://id:hunter2@bucket/a?{closed}", "AWS_ACCESS_KEY_ID", 2),
+                                 (f"s3://bucket/a?{closed}&secret=hunter2", "parameter", 2),
+                                 ("s3:/bucket", "expected s3://", 2),
+                                 (tmp_path / "data/archive", "inside the data directory", 1)]:
+        said = run("serve", "--data", tmp_path / "data", "--archive", url, exit_code=exit_code,
+                   **credentials).said
+        assert text in said and "hunter2" not in said
+        assert not (tmp_path / "data").exists()
+
+
+def test_a_backup_goes_to_a_url_in_pieces(tmp_path):
+    url = (tmp_path / "bucket/monday.firn").as_uri()
+    with Member(tmp_path / "node") as node:
+        node.start().put(noise(18, 2_500_000))
+        node.firn("backup", url)
+        assert "never replaced" in node.firn("backup", url, "--force", exit_code=6).stderr
+        value = node.firn("get", "k000017", "--raw").stdout
+    with Member(tmp_path / "new") as new:
+        run("restore", url, "--data", new.data)
+        assert new.start().firn("get", "k000017", "--raw").stdout == value
+    pieces = sorted((tmp_path / "bucket").glob("monday.firn*"))
+    assert len(pieces) == 2
+    (tmp_path / "joined").write_bytes(b"".join(piece.read_bytes() for piece in pieces))
+    run("restore", tmp_path / "joined", "--check")
+    pieces[1].unlink()
+    assert "truncated" in run("restore", url, "--check", exit_code=1).stderr
+    assert "neither" in run("restore", url + "x", "--check", exit_code=1).stderr
+
+
+def test_a_node_that_runs_as_etcd_archives_and_undoes(archive):
+    with FirnAsEtcd(waits=False) as etcd:
+        etcd.kill()
+        etcd.start(ETCD_FIRN_ARCHIVE=str(archive))
+        with Wire(etcd.address) as wire:
+            revision = wire.call("KV/Put", {"key": b"/a", "value": b"1"})["header"]["revision"]
+            wire.call("KV/DeleteRange", {"key": b"/a"})
+            run("undo", "--prefix", "/", "--etcd-revision", revision, "--archive", archive,
+                "--etcd-endpoint", etcd.address, "--endpoints", f"127.0.0.1:{free_port()}")
+            assert wire.call("KV/Range", {"key": b"/a"})["count"] == "1"
