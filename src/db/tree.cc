@@ -70,6 +70,14 @@ void HandOver(OpenTables opened, const Version& version) {
   }
 }
 
+// Whether a range delete has been flushed since a bulk load was checked against the tree.
+bool HasMissedRangeDelete(const TreeChange& change, const Version& version) {
+  return change.ingested_at && std::ranges::any_of(change.edit.added, [&](const auto& added) {
+           return !added.table.name.is_blob_file() &&
+                  added.table.MayBeHiddenBy(version.newest_range_tombstone());
+         });
+}
+
 }  // namespace
 
 Tree::Tree(const EngineSetup& setup, Dependencies uses, Start start)
@@ -116,8 +124,11 @@ Result<bool> Tree::Install(const TreeChange& change) {
   }
   Result<bool> installed = true;
   // Readers in other processes must not see a bulk load that may yet be rolled back.
-  if (Result<void> logged = change.ingested_at ? versions_->Append(edit) : versions_->Log(edit);
-      logged) {
+  if (HasMissedRangeDelete(change, *before)) {
+    installed = false;
+  } else if (Result<void> logged =
+                 change.ingested_at ? versions_->Append(edit) : versions_->Log(edit);
+             logged) {
     HandOver(std::move(opened), *versions_->version());
     installed = Publish(change, edit, *before);
   } else {

@@ -246,6 +246,34 @@ TEST(ReaderOfABulkLoad, AgreesWithTheWriterAndItsRecoveryOnAConcurrentRangeDelet
   }
 }
 
+// The delete is flushed after the load has been checked against the tree.
+TEST(ReaderOfABulkLoad, AgreesOnARangeDeleteThatIsFlushedWhileTheLoadFinishes) {
+  TestEngine writer;
+  writer.Open({.auto_compaction = false}).value();
+  {
+    BulkLoad load = writer.Handle().BeginBulkLoad().value();
+    load.Put("k", "loaded").value();
+    const std::uint64_t flushes = writer.engine().Levels()[0].tables.size();
+    bool has_deleted = false;
+    writer.files().SetHook([&](const Operation& operation) {
+      if (operation.kind == OperationKind::kSyncDirectory && !has_deleted &&
+          writer.engine().Levels()[0].tables.size() > flushes &&
+          writer.engine().CurrentViewReference()->frozen_newest_first.empty()) {
+        has_deleted = true;
+        writer.Handle().DeleteRange("a", "z").value();
+        writer.engine().Flush().value();
+      }
+    });
+    load.Finish().value();
+    writer.files().SetHook(nullptr);
+    ASSERT_TRUE(has_deleted);
+  }
+  const History::Content content = ReadAll(writer.engine()).value();
+  writer.Close().value();
+  writer.Open({}).value();
+  EXPECT_EQ(ReadAll(writer.engine()).value(), content);
+}
+
 TEST_F(Readers, CloseDeletedTablesWithTheirLastSnapshot) {
   Start();
   Fill(400, 300);
