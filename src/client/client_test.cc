@@ -213,15 +213,23 @@ TEST(ClientOverGrpc, ReportsAnUnsentRequestAsNotApplied) {
 
 TEST(ClientOverGrpc, ExplainsGrpcErrorMessages) {
   const grpc::ClientContext never_sent;
-  const auto text = [&never_sent](grpc::StatusCode code, const char* words) {
+  const auto text = [&never_sent](grpc::StatusCode code, const std::string& words) {
     return AttemptOf(grpc::Status(code, words), never_sent).text;
   };
   EXPECT_EQ(text(grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded"),
             "timed out waiting for a response");
-  EXPECT_EQ(text(grpc::StatusCode::UNAVAILABLE, "Socket closed"),
-            "Socket closed; the node may require TLS or a client certificate");
-  EXPECT_EQ(text(grpc::StatusCode::UNAVAILABLE, "handshake failed: wrong version number"),
-            "handshake failed: wrong version number; the node does not use TLS");
+  const std::string unconnected = "failed to connect to all addresses; last error: ";
+  EXPECT_EQ(text(grpc::StatusCode::UNAVAILABLE, unconnected + "Socket closed"),
+            unconnected + "Socket closed; the node may require TLS or a client certificate");
+  EXPECT_EQ(text(grpc::StatusCode::UNAVAILABLE, unconnected + "wrong version number"),
+            unconnected + "wrong version number; the node does not use TLS");
+}
+
+TEST(ClientOverGrpc, ACallThatGetsNoAnswerMayHaveBeenSent) {
+  const grpc::ClientContext unanswered;
+  EXPECT_TRUE(
+      AttemptOf({grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded"}, unanswered).was_sent);
+  EXPECT_TRUE(AttemptOf({grpc::StatusCode::UNAVAILABLE, "Socket closed"}, unanswered).was_sent);
 }
 
 TEST(ClientOverGrpc, RejectsAnOversizedRequestImmediately) {

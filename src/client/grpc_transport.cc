@@ -81,10 +81,13 @@ v1::ErrorDetail DetailOf(const grpc::ClientContext& context) {
   return detail;
 }
 
-// peer() is a resolved address once the call has a connection, and the target name before that.
-bool WasSent(const grpc::ClientContext& context) {
-  const std::string peer = context.peer();
-  return peer.starts_with("ipv4:") || peer.starts_with("ipv6:") || peer.starts_with("unix:");
+// Only these messages of gRPC prove that a call never had a connection. Its peer() does not: that
+// may stay unresolved until the node answers.
+bool WasSent(const grpc::Status& status) {
+  const std::string text = status.error_message();
+  return status.error_code() != StatusCode::UNAVAILABLE ||
+         !(text.starts_with("failed to connect to all addresses") ||
+           text.starts_with("DNS resolution failed"));
 }
 
 // Translates gRPC's error messages into actionable ones.
@@ -509,7 +512,7 @@ Attempt AttemptOf(const grpc::Status& status, const grpc::ClientContext& context
   if (!status.ok()) {
     attempt.text = status.error_message();
     attempt.detail = DetailOf(context);
-    attempt.was_sent = WasSent(context);
+    attempt.was_sent = WasSent(status);
     Explain(status, attempt);
   }
   return attempt;
