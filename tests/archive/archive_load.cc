@@ -135,7 +135,7 @@ class ArchiveLoad {
 }  // namespace
 }  // namespace firn
 
-int main(int count, char** arguments) {
+int main(int count, char** arguments) try {
   FIRN_CHECK(count == 4);
   firn::ArchiveLoad load(arguments[1], arguments[2], std::stoull(arguments[3]));
   for (std::uint64_t round = 1;; ++round) {
@@ -152,4 +152,7 @@ int main(int count, char** arguments) {
   }
   load.CheckRestores();
   return 0;
+} catch (const std::exception& error) {
+  std::cerr << "archive_load: " << error.what() << "\n";
+  return 1;
 }

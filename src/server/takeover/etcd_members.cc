@@ -24,11 +24,11 @@ using nlohmann::json;
 
 // Returns null if there is no such field.
 const json& FieldAt(const json& object, std::initializer_list<const char*> path) {
-  static const json kNone;
+  static const json none;
   const json* at = &object;
   for (const char* name : path) {
     const auto found = at->find(name);
-    at = found == at->end() ? &kNone : &*found;
+    at = found == at->end() ? &none : &*found;
   }
   return *at;
 }
