@@ -187,14 +187,7 @@ void CheckpointSource::Turn() {
                                            queued.request.offset <= current_->sizes[name]));
     if (is_here && !name.empty()) {
       requester_ = queued.from;
-      reading_.Start([this, files = current_->files, request = queued.request,
-                      size = current_->sizes[name]]() -> Result<Chunk> {
-        Result<std::string> bytes = ReadChunk(*files, request, size);
-        if (!bytes && bytes.error().code == ErrorCode::kUnavailable) {
-          return bytes.error();
-        }
-        return Chunk{request, !bytes, bytes ? *std::move(bytes) : std::string()};
-      });
+      StartReading(queued.request);
       continue;
     }
     Chunk chunk{.request = queued.request, .is_gone = !is_here, .bytes = {}};
@@ -203,6 +196,17 @@ void CheckpointSource::Turn() {
     }
     SendChunk(queued.from, chunk);
   }
+}
+
+void CheckpointSource::StartReading(const FetchRequest& request) {
+  reading_.Start([this, files = current_->files, request,
+                  size = current_->sizes[request.file]]() -> Result<Chunk> {
+    Result<std::string> bytes = ReadChunk(*files, request, size);
+    if (!bytes && bytes.error().code == ErrorCode::kUnavailable) {
+      return bytes.error();
+    }
+    return Chunk{request, !bytes, bytes ? *std::move(bytes) : std::string()};
+  });
 }
 
 void CheckpointSource::SendChunk(NodeId to, const Chunk& chunk) {

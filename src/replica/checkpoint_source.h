@@ -83,6 +83,7 @@ class CheckpointSource {
                                 std::uint64_t size) const;
   void DropCurrent();
   void Distrust(std::uint64_t checkpoint);
+  void StartReading(const FetchRequest& request);
   void SendChunk(NodeId to, const Chunk& chunk);
 
   const DriverContext& context_;
