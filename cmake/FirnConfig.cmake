@@ -17,4 +17,7 @@ foreach(firn_package liblz4 libzstd libcurl expat)
   endif()
 endforeach()
 include("${CMAKE_CURRENT_LIST_DIR}/FirnTargets.cmake")
-include("${CMAKE_CURRENT_LIST_DIR}/FirnS3Targets.cmake" OPTIONAL)
+# The shared library for buckets is a component of its own, which an installation may leave out.
+if(EXISTS "${CMAKE_CURRENT_LIST_DIR}/../../libfirn_s3.so")
+  include("${CMAKE_CURRENT_LIST_DIR}/FirnS3Targets.cmake" OPTIONAL)
+endif()
