@@ -91,7 +91,8 @@ def test_without_a_quorum_http2_serves_probes_but_no_calls() -> None:
         first.start(waits=False)
         first.await_condition(first.ready_file.exists)
         assert curl(first.address, "/livez")[0] == 200
-        assert b"grpc-status: 14" in curl(first.address, *GRPC_RANGE, body=RANGE_MESSAGE)[1]
+        # Without a body: the refusal may reset its upload, which curl 7.88 takes for an error.
+        assert b"grpc-status: 14" in curl(first.address, *GRPC_RANGE[:-2], "-XPOST")[1]
 
 
 def cpu_of_threads(server: FirnAsEtcd, name: str) -> int:
