@@ -82,7 +82,7 @@ Result<bool> UpdateOwnUrls(const LocalNode& node, const std::string& urls) {
 
 }  // namespace
 
-// --initial-cluster is often outdated, and then lists addresses at which nobody ever responds.
+// --initial-cluster is often outdated, and then lists addresses at which no node responds.
 bool SuggestListedPeers(const LocalNode& node, PeerTransport& transport) {
   const Identity& self = node.replica->identity();
   const ReplicaStatus status = node.replica->Status();
