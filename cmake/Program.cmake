@@ -4,7 +4,7 @@
 # long to optimise and serve no request. The rest keeps the preset's level.
 
 set(request_parts memtable net rpc etcd service)
-set(startup_parts precompiled_rpc proto client server client_verbs undo cli)
+set(startup_parts precompiled_rpc proto client server client_verbs cli_store undo cli)
 set(other_parts base env format wal sstable stores version compaction db archive tls http raft
   backup replica peer member access status firn_api etcd_api node messages etcd_messages)
 

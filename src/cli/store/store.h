@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The keys that a command works on: those of an embedded database, of firn.v1 or of etcd's API.
+// store_command.h opens a Store from flags. This header needs neither CLI11 nor gRPC.
+//
+// A Store is not thread-safe, except that Write may run on several threads at once.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "client/failure.h"
+#include "firn/database.h"
+#include "firn/result.h"
+
+namespace firn::cli {
+
+using client::Reply;
+
+// The value of a Reply that has none.
+struct Done {};
+
+enum class StoreKind : std::uint8_t { kDirectory, kFirn, kEtcd };
+
+// The keys in [start, end). An empty end is unbounded.
+struct KeySpan {
+  std::string start{};
+  std::string end{};
+};
+
+// Maximum age of the data in milliseconds, where 0 is any age. Without one, a read sees every
+// acknowledged write. etcd's API cannot bound the age, and a directory ignores it.
+using Staleness = std::optional<std::uint64_t>;
+
+struct StoredValue {
+  std::string value;
+  std::uint64_t revision = 0;  // Of the key's last write. A directory has none.
+};
+
+// The views are valid only during the call that receives or passes the entry.
+struct StoreEntry {
+  std::string_view key;
+  std::string_view value{};
+  std::optional<std::chrono::system_clock::time_point> expires{};  // Only in a directory.
+  std::int64_t lease = 0;                                          // Only in etcd's API.
+  bool is_delete = false;                                          // Only in writes.
+};
+
+struct StoreScan {
+  KeySpan keys{};
+  std::uint64_t limit = 0;  // 0 is no limit.
+  bool reverse = false;
+  bool keys_only = false;
+  Staleness staleness{};
+};
+
+// What one Write may hold, given a server's default settings. A single entry may be larger.
+struct BatchLimits {
+  std::size_t entries = 0;
+  std::size_t bytes = 0;  // Count kEntryOverheadBytes for each entry besides its key and value.
+};
+inline constexpr std::size_t kEntryOverheadBytes = 32;
+
+// A condition on one key. With neither field, the key must be missing.
+struct KeyCondition {
+  std::optional<std::string> value{};
+  std::optional<std::uint64_t> revision{};  // Invalid for a directory.
+};
+
+struct WriteOutcome {
+  std::uint64_t revision = 0;           // In a directory, the sequence number.
+  bool applied = true;                  // False if a condition failed.
+  std::optional<std::uint64_t> keys{};  // How many keys DeleteRange deleted, if known.
+};
+
+class Store {
+ public:
+  // Returns false to end the scan early.
+  using Visitor = std::function<bool(const StoreEntry&)>;
+
+  virtual ~Store() = default;
+
+  virtual StoreKind kind() const = 0;
+  virtual BatchLimits batch_limits() const = 0;
+
+  virtual Reply<std::optional<StoredValue>> Get(std::string_view key, Staleness staleness) = 0;
+  // Reads one snapshot, in constant memory.
+  virtual Reply<Done> Scan(const StoreScan& scan, const Visitor& visit) = 0;
+  virtual Reply<std::uint64_t> Count(const KeySpan& keys, Staleness staleness) = 0;
+
+  // Applies puts and deletes atomically and durably. The last entry for a key wins. An expiry or a
+  // lease that this kind of store cannot keep is kInvalid.
+  virtual Reply<WriteOutcome> Write(std::span<const StoreEntry> entries) = 0;
+  virtual Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) = 0;
+  // Atomic, except in a firn.v1 cluster that is too old for it, which deletes batch by batch.
+  virtual Reply<WriteOutcome> DeleteRange(const KeySpan& keys) = 0;
+
+  // Only etcd's API has leases; the others return kInvalid. A lease that has ended has no TTL.
+  virtual Reply<std::optional<std::chrono::seconds>> LeaseTtl(std::int64_t lease);
+  virtual Reply<std::int64_t> GrantLease(std::chrono::seconds ttl);
+
+  // Only a directory has these: the keyspace that --keyspace selects, and the whole database.
+  virtual Database* keyspace() { return nullptr; }
+  virtual Database* database() { return nullptr; }
+
+  // Reports what the destructor would ignore. Call it after writing.
+  virtual Reply<Done> Close() { return Done{}; }
+};
+
+// Converts an error of the engine. The context is error.Describe().
+client::Failure AsFailure(const Error& error);
+
+template <typename T>
+Reply<T> AsReply(Result<T> result) {
+  return result ? Reply<T>(*std::move(result)) : AsFailure(result.error());
+}
+
+inline Reply<Done> AsReply(const Result<void>& result) {
+  return result ? Reply<Done>(Done{}) : AsFailure(result.error());
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A command that works on any Store. Besides the flags of a ClientCommand, which select firn.v1, it
+// has --data DIR with --keyspace NAME and --create, and --etcd with --etcd-endpoint ADDRESS.
+//
+//   const StoreCommand command(root, "count", "Count keys", "  firn count\n", StoreAccess::kRead);
+//   command.Run([command](const ClientContext& context) -> Outcome {
+//     FIRN_TRY_ASSIGN(const std::unique_ptr<Store> store, command.Open(context));
+//     …
+//   });
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "cli/client_command.h"
+#include "cli/store/store.h"
+#include "firn/options.h"
+
+namespace firn::cli {
+
+// What a command may do to a directory. Only kCreate has the flag --create.
+enum class StoreAccess : std::uint8_t {
+  kRead,    // Changes no file, and works while another process writes.
+  kWrite,   // The database and the keyspace must exist.
+  kCreate,  // As kWrite, but --create creates them.
+};
+
+struct StoreFlags {
+  std::string directory{};
+  std::string keyspace{};
+  bool creates = false;
+  bool is_etcd = false;
+  std::string etcd_endpoint{};
+};
+
+class StoreCommand : public ClientCommand {
+ public:
+  StoreCommand(const ClientRoot& root, const std::string& name, const std::string& summary,
+               const std::string& examples, StoreAccess access);
+
+  // The rest is for the command's action. With a directory, its context has no client.
+  StoreKind kind() const;
+  // A command may change them before Open, for example to create without --create.
+  StoreFlags& store_flags() const { return store_flags_; }
+  // `context` must outlive the result. `options` tune a directory; the access overrides those that
+  // say whether to create or write.
+  Reply<std::unique_ptr<Store>> Open(const ClientContext& context,
+                                     const Options& options = {}) const;
+
+ private:
+  StoreAccess access_;
+  StoreFlags& store_flags_;
+};
+
+}  // namespace firn::cli
