@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs the protocol transcripts in testdata/*.golden and docs/protocol/node.md. Commands:
+// Runs the protocol transcripts in testdata/*.golden. Commands:
 //
 //   node               a fresh node
 //   say                lines in, answers and reports out
@@ -95,7 +95,7 @@ TEST_P(NodeGolden, MatchesTheTranscript) {
 
 INSTANTIATE_TEST_SUITE_P(
     Documents, NodeGolden,
-    testing::Values("docs/protocol/node.md", "src/cli/node/testdata/samples.golden",
+    testing::Values("src/cli/node/testdata/messages.golden", "src/cli/node/testdata/samples.golden",
                     "src/cli/node/testdata/envelope.golden", "src/cli/node/testdata/fields.golden",
                     "src/cli/node/testdata/text.golden", "src/cli/node/testdata/tables.golden",
                     "src/cli/node/testdata/logs.golden", "src/cli/node/testdata/failures.golden"));
