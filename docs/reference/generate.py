@@ -238,6 +238,15 @@ class Reference:
             for name, (kind, about, rows) in types.items() if kind == section)
             for section, header in headers.items())
 
+    def permissions(self, old: str) -> str:
+        rules = re.findall(r"(?m)^(\w+/\w+) +(?:everybody|users|by request|administrators"
+                           r"(?: and members)?) *(.*)",
+                           golden := source("src/server/service/testdata/rules.golden"))
+        if len(rules) != len(golden.partition("----\n")[2].splitlines()):
+            raise ValueError(f"a rule has an unknown kind of caller: update {__file__}")
+        return table("method | requires",
+                     ([code(method), needs or "nothing"] for method, needs in rules))
+
     def status_routes(self, old: str) -> str:
         paths = re.findall(r'path == "(.*?)"', source("src/server/status/node_pages.cc"))
         return annotated(old, "path | response", ([code(path)] for path in paths))

@@ -22,7 +22,8 @@ PAGES = ROOT / "docs/reference"
 REGIONS = {
     "options.md": ["options"], "settings.md": ["settings"], "commands.md": ["commands"],
     "errors.md": ["error_codes", "exit_codes", "reasons", "statuses"], "grpc.md": ["grpc"],
-    "http.md": ["status_routes", "probe_routes", "json_routes"], "metrics.md": ["metrics"]}
+    "http.md": ["status_routes", "probe_routes", "json_routes"], "metrics.md": ["metrics"],
+    "permissions.md": ["permissions"]}
 
 
 def fetch(address: str, path: str, body: str | None = None) -> tuple[int, str]:

@@ -36,7 +36,7 @@ std::string DescribeRules() {
 }
 
 TEST(AccessRules, MatchTheDocumentation) {
-  golden::RunFile(FIRN_SOURCE_ROOT "/docs/security.md",
+  golden::RunFile(FIRN_SOURCE_ROOT "/src/server/service/testdata/rules.golden",
                   [](const golden::Command&) { return DescribeRules(); });
 }
 
