@@ -16,6 +16,7 @@
 // the disk fills up before then, part of the load remains.
 #pragma once
 
+#include <chrono>
 #include <memory>
 #include <string_view>
 
@@ -37,6 +38,9 @@ class BulkLoad {
 
   // Keys must be in ascending order; otherwise returns kInvalidArgument.
   Result<void> Put(std::string_view key, std::string_view value);
+  // Puts a value that becomes invisible at `expires`, regardless of the keyspace's default.
+  Result<void> Put(std::string_view key, std::string_view value,
+                   std::chrono::system_clock::time_point expires);
   // Flushes the memtables and commits the load. Must be the last call, even if it fails.
   Result<void> Finish();
 

@@ -14,8 +14,10 @@
 // values from blob files together. An upper or lower bound stops those requests.
 #pragma once
 
+#include <chrono>
 #include <iterator>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -47,6 +49,8 @@ class Iterator {
   bool valid() const;
   std::string_view key() const;    // Requires valid().
   std::string_view value() const;  // Requires valid().
+  // When the value expires, if it does. Requires valid().
+  std::optional<std::chrono::system_clock::time_point> expires() const;
 
   // Returns the error that stopped the iterator (kCorruption or kIo), if any. A seek clears it.
   Result<void> status() const;

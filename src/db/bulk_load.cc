@@ -136,7 +136,7 @@ class internal::OpenBulkLoad {
     }
   }
 
-  Result<void> Put(std::string_view key, std::string_view value) {
+  Result<void> Put(std::string_view key, std::string_view value, std::optional<UnixTime> expires) {
     std::string stored = (keyspace_ != nullptr ? keyspace_->prefix : "") + std::string(key);
     if (has_ended_ || (std::exchange(has_key_, true) && stored <= key_) ||
         stored.size() > kKeyBytesMax || value.size() > kValueBytesMax ||
@@ -152,12 +152,14 @@ class internal::OpenBulkLoad {
       FIRN_TRY(output_.Begin(1, 0));
     }
     const UnixTime after(keyspace_ != nullptr ? keyspace_->expire_after_ms.load() : 0);
-    const std::string ending =
-        after.count() > 0 ? WithExpiry(EndAfter(engine_->UnixNow(), after), value) : std::string();
+    if (!expires && after.count() > 0) {
+      expires = EndAfter(engine_->UnixNow(), after);
+    }
+    const std::string expiring = expires ? WithExpiry(*expires, value) : std::string();
     return output_.Add({.key = key_,
                         .sequence = sequence_,
-                        .kind = after.count() > 0 ? Kind::kPutWithExpiry : Kind::kPut,
-                        .value = after.count() > 0 ? ending : value});
+                        .kind = expires ? Kind::kPutWithExpiry : Kind::kPut,
+                        .value = expires ? expiring : value});
   }
 
   Result<void> Finish() {
@@ -252,7 +254,11 @@ BulkLoad::BulkLoad(BulkLoad&&) noexcept = default;
 BulkLoad& BulkLoad::operator=(BulkLoad&&) noexcept = default;
 BulkLoad::~BulkLoad() = default;
 Result<void> BulkLoad::Put(std::string_view key, std::string_view value) {
-  return implementation_->Put(key, value);
+  return implementation_->Put(key, value, std::nullopt);
+}
+Result<void> BulkLoad::Put(std::string_view key, std::string_view value,
+                           std::chrono::system_clock::time_point expires) {
+  return implementation_->Put(key, value, UnixTimeOf(expires));
 }
 Result<void> BulkLoad::Finish() { return implementation_->Finish(); }
 

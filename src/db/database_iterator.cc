@@ -94,6 +94,7 @@ Result<bool> DatabaseIterator::LoadOwnValue(bool forward) {
     }
     own_value_.remove_prefix(expires ? kExpiryBytes : 0);
   }
+  own_expiry_ = expires;
   if (reads_ != nullptr && expires) {
     reads_->AddExpiry(state, *expires);
   }

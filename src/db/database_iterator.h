@@ -96,6 +96,7 @@ class DatabaseIterator {
     return key;
   }
   std::string_view value() const { return has_own_value_ ? own_value_ : merge_->value(); }
+  std::optional<UnixTime> expires() const { return has_own_value_ ? own_expiry_ : std::nullopt; }
   SequenceNumber sequence() const { return merge_->state().sequence; }
   // A finished scan is complete, unless newer writes are known to be lost.
   Result<void> status() const {
@@ -189,6 +190,7 @@ class DatabaseIterator {
   std::string target_;
   std::string_view own_value_;  // The loaded, decoded or merged value.
   std::string own_bytes_;       // Holds it, unless a block does.
+  std::optional<UnixTime> own_expiry_;
   ForkSafe<ReadContext::BlockReference> own_block_;
   unsigned values_loaded_ = 0;     // Since the last seek.
   unsigned values_requested_ = 0;  // The value of values_loaded_ after the last requested one.

@@ -32,6 +32,10 @@ void Iterator::Prev() {
 bool Iterator::valid() const { return implementation_->valid(); }
 std::string_view Iterator::key() const { return implementation_->key(); }
 std::string_view Iterator::value() const { return implementation_->value(); }
+std::optional<std::chrono::system_clock::time_point> Iterator::expires() const {
+  const std::optional<UnixTime> time = implementation_->expires();
+  return time ? std::optional(TimePointOf(*time)) : std::nullopt;
+}
 Result<void> Iterator::status() const { return implementation_->status(); }
 
 ScanRange::ScanRange(Iterator iterator, bool reverse)

@@ -25,6 +25,18 @@ inline constexpr std::size_t kExpiryBytes = 8;
 // Milliseconds since 1970.
 using UnixTime = std::chrono::milliseconds;
 
+// A time before 1970 has passed too, but would be stored as the far future.
+inline UnixTime UnixTimeOf(std::chrono::system_clock::time_point time) {
+  return std::max(UnixTime{0}, std::chrono::duration_cast<UnixTime>(time.time_since_epoch()));
+}
+
+// Saturates at the clock's maximum.
+inline std::chrono::system_clock::time_point TimePointOf(UnixTime time) {
+  using Clock = std::chrono::system_clock;
+  const auto last = std::chrono::duration_cast<UnixTime>(Clock::duration::max());
+  return Clock::time_point(std::min(time, last));
+}
+
 // Returns now + lifetime. Saturates at the maximum, which never expires.
 inline UnixTime EndAfter(UnixTime now, std::chrono::milliseconds lifetime) {
   return lifetime > UnixTime::max() - now ? UnixTime::max() : now + lifetime;

@@ -12,17 +12,6 @@
 
 namespace firn {
 
-namespace {
-
-// Saturates at the clock's maximum.
-std::chrono::system_clock::time_point TimePointOf(UnixTime time) {
-  using Clock = std::chrono::system_clock;
-  const auto last = std::chrono::duration_cast<UnixTime>(Clock::duration::max());
-  return Clock::time_point(std::min(time, last));
-}
-
-}  // namespace
-
 BatchEntry EntryOf(const BatchOperation& operation) {
   using Shown = BatchEntry::Kind;
   BatchEntry entry{.kind = Shown::kPut, .key = operation.key, .value = operation.value};
@@ -57,8 +46,7 @@ void WriteBatch::Put(std::string_view key, std::string_view value) {
 void WriteBatch::Put(std::string_view key, std::string_view value,
                      std::chrono::system_clock::time_point expires) {
   NoteKey(key);
-  const auto expiry = std::chrono::duration_cast<UnixTime>(expires.time_since_epoch());
-  EncodePut(operations_, key, WithExpiry(expiry, value), Kind::kPutWithExpiry);
+  EncodePut(operations_, key, WithExpiry(UnixTimeOf(expires), value), Kind::kPutWithExpiry);
 }
 
 void WriteBatch::Delete(std::string_view key) {

@@ -133,6 +133,8 @@ class ExpiryRun {
     Iterator rows = engine_.engine().NewIterator({});
     for (rows.SeekToFirst(); rows.valid(); rows.Next()) {
       got.emplace(rows.key(), rows.value());
+      const std::optional<milliseconds> expires = model_.at(std::string(rows.key())).expires;
+      ASSERT_EQ(rows.expires(), expires ? std::optional(TimePointOf(*expires)) : std::nullopt);
     }
     ASSERT_EQ(got, living);
     for (const std::string key : {"a", "b", "c", "d"}) {
@@ -150,6 +152,35 @@ class ExpiryRun {
 
 TEST(Expiry, MergedValuesMatchTheModel) {
   ForSeeds(1, 60, [](std::uint64_t seed) { ExpiryRun(seed).Run(800); });
+}
+
+TEST(Expiry, IsSetPerKeyInABulkLoad) {
+  TestEngine engine;
+  engine.Open({}).value();
+  Database database = engine.Handle();
+  const auto soon = TimePointOf(engine.engine().UnixNow() + milliseconds(100));
+  BulkLoad load = database.BeginBulkLoad().value();
+  load.Put("a", std::string(100'000, 'v'), soon).value();
+  load.Put("b", "for ever").value();
+  load.Finish().value();
+  Iterator rows = database.NewIterator();
+  rows.SeekToFirst();
+  EXPECT_EQ(rows.value(), std::string(100'000, 'v'));
+  EXPECT_EQ(rows.expires(), soon);
+  rows.Next();
+  EXPECT_EQ(rows.expires(), std::nullopt);
+  engine.scheduler().Advance(milliseconds(100));
+  EXPECT_EQ(database.Get("a").value(), std::nullopt);
+  EXPECT_EQ(database.Get("b").value(), "for ever");
+}
+
+TEST(Expiry, Before1970HasPassed) {
+  TestEngine engine;
+  engine.Open({}).value();
+  WriteBatch batch;
+  batch.Put("k", "v", std::chrono::system_clock::time_point(milliseconds(-1)));
+  engine.Write(batch).value();
+  EXPECT_EQ(engine.Get("k").value(), std::nullopt);
 }
 
 TEST(Expiry, IsExactForAHotCounterWhoseBaseIsInATable) {
