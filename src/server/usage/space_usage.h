@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Estimates which key prefixes take a store's space (docs/usage.md), from a sample of bounded size.
+// Serves `firn du`, for a directory and through StorageService, and the live page.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "firn/result.h"
+
+namespace firn {
+class Engine;
+}
+
+namespace firn::server {
+
+struct Space {
+  std::uint64_t bytes = 0;  // In tables, blob files and memtables.
+  // The part that is overwritten, deleted or expired. For etcd's keys this is their history.
+  std::uint64_t old_bytes = 0;
+  std::uint64_t keys = 0;  // Live keys.
+};
+
+struct PrefixSpace {
+  std::string prefix;  // Arbitrary bytes.
+  int depth = 1;       // One more than the number of listed prefixes that contain it.
+  Space space{};       // Includes the prefixes below it.
+};
+
+// A set of keys with names of their own.
+enum class Area : std::uint8_t {
+  kKeys,      // A database's own keys, which in a node's store are those of firn.v1.
+  kEtcd,      // Key rows and value rows. The list of revisions counts as old and has no prefix.
+  kKeyspace,  // One keyspace.
+  kOther,     // Sessions, leases, users, the change log, and keyspaces that are not listed.
+};
+
+struct AreaSpace {
+  Area area = Area::kKeys;
+  std::string keyspace{};
+  Space total{};
+  // Each prefix is followed by those that it contains, and larger siblings come first.
+  std::vector<PrefixSpace> prefixes{};
+  Space other{};  // The total without the prefixes of depth 1.
+};
+
+struct SpaceQuery {
+  // Whether this is a replica's store, in which keys that start with ff ff ff ff are reserved.
+  bool is_node = false;
+  // The areas to measure. With one of the first two, or with a prefix, kOther is left out.
+  bool only_etcd = false;
+  bool only_keys = false;
+  std::string keyspace{};  // If set, only this one. kNotFound if it does not exist.
+  std::string prefix{};    // If set, keyspaces are measured only if `keyspace` names one.
+
+  // How many levels below `prefix` to list. 0 lists one, and goes on below a prefix that has most
+  // of the space.
+  int depth = 0;
+  std::string separators{};  // Each byte ends a level. Empty means kDefaultSeparators.
+  std::size_t limit = 20;    // The most prefixes of an area, and the most keyspaces.
+  // Whether the caller may read every key with this prefix (MayReadPrefix in access/). Others
+  // get no name. The caller must check `prefix` itself, since a total reveals that it has keys.
+  std::function<bool(std::string_view prefix)> may_read{};
+};
+
+// Returns the areas that hold data, largest first. Blocks on disk reads and takes up to about a
+// second, so never call it on an event loop. Fails like a read.
+Result<std::vector<AreaSpace>> MeasureSpace(Engine& engine, const SpaceQuery& query);
+
+}  // namespace firn::server
