@@ -3,10 +3,16 @@
 import html.parser
 import json
 import os
+import pathlib
 import signal
 import subprocess
+import sys
 import tempfile
 import unittest
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
+
+import tables
 
 PROGRAM = os.environ["FIRN_BENCH_PROGRAM"]
 SECONDS_MAX = 240
@@ -117,6 +123,9 @@ class Bench(unittest.TestCase):
                 self.assertIn(row["row"], text)
             if len(engines) > 1 and "better_peer" in row and "firn" in row["engines"]:
                 self.assertGreater(row["ratio"], 0)
+        results = tables.updated(self.read("rows.md"), [self.read("rows.md")])
+        self.assertIn("| fillseq | us/op | firn | ", results)
+        self.assertNotRegex(results, r"(?m)^\|.*\d/\d")
         page = Tags()
         page.feed(self.read("rows.html"))
         self.assertGreater(page.counts["svg"], 5)
