@@ -16,7 +16,8 @@ import pytest
 
 from pages import DOCS, Shell, sections
 
-TOOLS = ("curl", "etcdctl", "jq", "prometheus", "promtool", "strace", "systemd-analyze", "zstd")
+TOOLS = ("age", "curl", "etcdctl", "jq", "prometheus", "promtool", "strace", "systemd-analyze",
+         "zstd")
 pytestmark = pytest.mark.skipif(not all(map(shutil.which, TOOLS)), reason=f"needs {TOOLS}")
 
 PROGRAM = pathlib.Path(os.environ.get("FIRN_PROGRAM", "build/dev/bin/firn")).absolute()
@@ -196,13 +197,37 @@ def test_learner_replaces_a_voter(hosts: Hosts) -> None:
 def test_backups_rotate_only_after_a_success(hosts: Hosts) -> None:
     hosts.start(1)
     hosts.run("mkdir /var/backups/firn; touch /var/backups/firn/200001{10..29}T030000Z.firn")
-    hosts.follow(1, "backup", "Nightly backup", "Compress or encrypt a backup")
+    hosts.follow(1, "backup", "Nightly backup")
     kept = hosts.run("ls /var/backups/firn").split()
     assert (len(kept), kept[0], kept[-1]) == (15, "20000117T030000Z.firn", "latest")
     hosts.run("systemctl start firn-backup.service; systemctl stop firn")
     kept = hosts.run("ls /var/backups/firn").split()
     hosts.fail("systemctl start firn-backup.service")
     assert hosts.run("ls /var/backups/firn").split() == kept
+
+
+def test_encrypted_backup_restores_only_whole_and_with_its_key(hosts: Hosts) -> None:
+    hosts.start(1)
+    secret = random.Random(1).randbytes(16).hex()
+    hosts.run(f"firn put secret {secret}")
+    hosts.follow(1, "backup", "Compress and encrypt a backup")
+    hosts.run(f"firn backup plain; grep -q {secret} plain")
+    backup = hosts.shell.directory / "backup.firn.zst.age"
+    encrypted = backup.read_bytes()
+    assert secret.encode() not in encrypted
+    hosts.fail(f"zstd -d < {backup.name}")
+
+    hosts.run("systemctl stop firn")
+    hosts.fail(commands_of("backup", "Compress and encrypt a backup").partition("pipefail")[2])
+    assert backup.read_bytes() == encrypted, "a failed backup replaced the last one"
+
+    restore = commands_of("backup", "Restore an encrypted backup")
+    hosts.run(f"age-keygen -o other.key; head -c -1 {backup.name} > truncated")
+    hosts.fail(restore.replace("backup.key", "other.key"))
+    hosts.fail(restore.replace(backup.name, "truncated"))
+    hosts.run(restore + "rm -r /var/lib/firn; mv restored /var/lib/firn;"
+                        "chown -R firn: /var/lib/firn; systemctl start firn")
+    assert hosts.run("firn get secret") == f"{secret}\n"
 
 
 def test_restore_returns_the_cluster_to_the_backup(hosts: Hosts) -> None:
@@ -238,12 +263,13 @@ def test_deleted_keys_are_restored_byte_for_byte(hosts: Hosts, has_users: bool) 
     else:
         hosts.start(1)
     hosts.run(r"printf 'a\0\377\\\n\n' > original; firn put user:1 --file original;"
-              "etcdctl put /app/config < original")
+              "firn put order:1 --file original; etcdctl put /app/config < original")
     hosts.follow(1, "backup", "Nightly backup")
-    hosts.run("firn del user:1; etcdctl del /app/config; firn put user:2 Bob")
-    hosts.follow(1, "backup", "Start a temporary node", "Copy a firn.v1 key", "Copy an etcd key",
-                 "Clean up")
-    hosts.run("firn get user:1 --raw | cmp - original")
+    hosts.run("firn del user:1; firn del order:1; etcdctl del /app/config; firn put user:2 Bob")
+    hosts.follow(1, "backup", "Start a temporary node", "Copy a firn.v1 key", "Copy a prefix",
+                 "Copy an etcd key", "Clean up")
+    for key in ("user:1", "order:1"):
+        hosts.run(f"firn get {key} --raw | cmp - original")
     for revision in (0, 2):
         hosts.run(f"etcdctl get /app/config --rev {revision} --print-value-only | head -c -1 |"
                   "cmp - original")
