@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs etcd's Go suites against Firn; docs/etcd/suites.md lists the variables and the exclusions.
+"""Runs etcd's Go suites against Firn, with the exclusions of docs/internals/etcd-suites.md.
 Debian's suites are built from a temporary copy of golang-etcd-server-dev, without the tests that
 access etcd's server internals."""
 import concurrent.futures
@@ -20,7 +20,7 @@ GO = pathlib.Path("/usr/bin/go")
 GO_PATH = pathlib.Path("/usr/share/gocode")
 SOURCES = GO_PATH / "src/go.etcd.io/etcd"
 HERE = pathlib.Path(__file__).parent
-PAGE = HERE.parents[1] / "docs/etcd/suites.md"
+PAGE = HERE.parents[1] / "docs/internals/etcd-suites.md"
 TEST_SECONDS_MAX = int(os.environ.get("FIRN_SUITE_SECONDS", "120"))
 # These assert latencies, so they run last, one at a time.
 TIMED = re.compile("TestWatchDelay.*|TestCtlV3AuthFromKeyPerm")

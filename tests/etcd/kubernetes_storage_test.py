@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the tests of the Kubernetes API server's storage layer against Firn. The expected failures
-are the table in docs/etcd/kubernetes.md."""
+are the table in docs/internals/etcd-suites.md."""
 import os
 import pathlib
 import re
@@ -59,6 +59,7 @@ def test_only_documented_storage_tests_fail(capsys: pytest.CaptureFixture[str]) 
         print(f"\n{len(passed)} tests and subtests pass, {len(failed)} fail, {len(skipped)} skip")
     # A failed subtest also fails its parents.
     causes = {name for name in failed if not any(other.startswith(f"{name}/") for other in failed)}
-    documented = re.findall(r"(?m)^\| `(Test\S+)` \| [^|]",
-                            (DOCS / "etcd/kubernetes.md").read_text())
+    page = (DOCS / "internals/etcd-suites.md").read_text()
+    section = page.split("\n## Kubernetes\n")[1].split("\n#")[0]
+    documented = re.findall(r"(?m)^\| `(Test\S+)` \| [^|]", section)
     assert passed and causes == set(documented), f"see {log}"

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs `tests/common` and `tests/e2e` of the current etcd release against Firn.
-docs/etcd/suites.md lists the variables and the excluded tests."""
+docs/internals/etcd-suites.md lists the variables and the excluded tests."""
 import os
 import pathlib
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the suites of Debian's etcd against Firn. docs/etcd/suites.md lists the excluded tests."""
+"""Runs the suites of Debian's etcd against Firn. docs/internals/etcd-suites.md excludes some."""
 import pytest
 
 from go_suites import SOURCES, EndToEnd, Integration, check, missing
