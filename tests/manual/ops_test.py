@@ -230,6 +230,22 @@ def test_encrypted_backup_restores_only_whole_and_with_its_key(hosts: Hosts) -> 
     assert hosts.run("firn get secret") == f"{secret}\n"
 
 
+def test_deleted_value_remains_where_the_encryption_page_says(hosts: Hosts) -> None:
+    def holders() -> set[str]:
+        hosts.run("firn backup db1/backup.firn --force")
+        files = [hosts.shell.directory / "db1/backup.firn",
+                 *hosts.shell.directory.glob("db1/var/lib/firn/*/*.*")]
+        return {path.suffix for path in files if secret.encode() in path.read_bytes()}
+
+    hosts.start(1, compression="none")
+    secret = random.Random(1).randbytes(16).hex()
+    hosts.run(f"firn put secret {secret}; firn flush; firn del secret")
+    assert holders() == {".sst", ".wal", ".firn"}
+    hosts.run("firn compact --all --node db1:7101")
+    hosts.until(f"! grep -q {secret} /var/lib/firn/store-*/*.sst")
+    assert holders() == {".wal"}
+
+
 def test_restore_returns_the_cluster_to_the_backup(hosts: Hosts) -> None:
     hosts.start()
     hosts.run("etcdctl put /app/config before")
