@@ -4,14 +4,13 @@
 #include <charconv>
 #include <optional>
 
+#include "base/base64.h"
 #include "base/utf8.h"
 
 namespace firn::cli {
 namespace {
 
 constexpr std::string_view kHexDigits = "0123456789abcdef";
-constexpr std::string_view kBase64Digits =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 Error Malformed(const std::string& notation, std::size_t at, const char* hint) {
   return {ErrorCode::kInvalidArgument,
@@ -67,17 +66,7 @@ std::string WriteEscaped(std::string_view bytes) {
 
 std::string WriteBase64(std::string_view bytes) {
   std::string text;
-  text.reserve((bytes.size() + 2) / 3 * 4);
-  for (std::size_t at = 0; at < bytes.size(); at += 3) {
-    const std::string_view three = bytes.substr(at, 3);
-    unsigned bits = 0;
-    for (std::size_t i = 0; i < 3; ++i) {
-      bits = bits << 8 | (i < three.size() ? static_cast<unsigned char>(three[i]) : 0U);
-    }
-    for (std::size_t i = 0; i < 4; ++i) {
-      text += i <= three.size() ? kBase64Digits[bits >> (18 - 6 * i) & 63] : '=';
-    }
-  }
+  AppendBase64(text, bytes);
   return text;
 }
 
@@ -125,26 +114,6 @@ Result<std::string> ReadEscaped(std::string_view text) {
   return bytes;
 }
 
-Result<std::string> ReadBase64(std::string_view text) {
-  const std::size_t end = text.find_last_not_of('=') + 1;  // 0 if the text is all padding.
-  if (text.size() % 4 != 0 || text.size() - end > 2) {
-    return Malformed("base64", text.size(), "pad it with = to a multiple of four characters");
-  }
-  std::string bytes;
-  unsigned bits = 0;
-  for (std::size_t at = 0; at < end; ++at) {
-    const std::size_t digit = kBase64Digits.find(text[at]);
-    if (digit == std::string_view::npos) {
-      return Malformed("base64", at, "expected A-Z, a-z, 0-9, + or /");
-    }
-    bits = (bits << 6 | static_cast<unsigned>(digit)) & 0xFFFFFF;
-    if (at % 4 != 0) {
-      bytes += static_cast<char>(bits >> (6 - 2 * (at % 4)) & 0xFF);
-    }
-  }
-  return bytes;
-}
-
 }  // namespace
 
 std::string Write(Notation notation, std::string_view bytes) {
@@ -160,7 +129,7 @@ std::string Write(Notation notation, std::string_view bytes) {
 Result<std::string> Read(Notation notation, std::string_view text) {
   switch (notation) {
     case Notation::kHex: return ReadHex(text);
-    case Notation::kBase64: return ReadBase64(text);
+    case Notation::kBase64: return ParseBase64(text);
     case Notation::kLiteral: return std::string(text);
     case Notation::kEscaped: break;
   }
