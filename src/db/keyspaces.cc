@@ -8,6 +8,8 @@
 #include "base/printable.h"
 #include "db/change_log.h"
 #include "db/engine.h"
+#include "db/keyspace_options.h"
+#include "db/snapshot_handle.h"
 #include "wal/operations.h"
 
 namespace firn {
@@ -86,6 +88,18 @@ Result<void> WriteTo(Engine& engine, const std::string& operations) {
 
 Error DroppedKeyspace(const internal::Keyspace& keyspace) {
   return {ErrorCode::kNotFound, "keyspace \"" + Printable(keyspace.name, 64) + "\" was dropped"};
+}
+
+Result<std::optional<KeyspaceOptions>> StoredKeyspaceOptions(const Database& database,
+                                                             std::string_view name) {
+  const Snapshot snapshot = database.TakeSnapshot();  // The only public path to the engine.
+  FIRN_TRY_ASSIGN(const std::optional<Row> row, ReadRow(*snapshot.handle().engine(), name));
+  if (!row || name.empty()) {
+    return std::optional<KeyspaceOptions>();
+  }
+  return std::optional(
+      KeyspaceOptions{.compression = row->compression,
+                      .expire_after = std::chrono::milliseconds(row->expire_after_ms)});
 }
 
 void Keyspaces::Load() {
