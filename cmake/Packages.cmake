@@ -27,7 +27,7 @@ function(firn_package_documents component package)
     COMPONENT ${component} EXCLUDE_FROM_ALL)
 endfunction()
 firn_package_documents(service firn libxxhash-dev libcli11-dev nlohmann-json3-dev
-  libtomlplusplus-dev libasio-dev node-llhttp)
+  libtomlplusplus-dev libasio-dev node-llhttp libsimdjson-dev)
 firn_package_documents(library ${library_package} libxxhash-dev)
 firn_package_documents(s3 ${s3_package} libxxhash-dev nlohmann-json3-dev)
 firn_package_documents(development libfirn-dev libxxhash-dev nlohmann-json3-dev)

@@ -21,7 +21,7 @@ if(FIRN_SANITIZE)
   target_link_options(firn_build_flags INTERFACE -fsanitize=${FIRN_SANITIZE})
 endif()
 # Parts that parse untrusted input get coverage instrumentation for the fuzzer.
-set(FIRN_FUZZED_PARTS takeover wal sstable version archive s3 backup node raft replica peer net rpc http service)
+set(FIRN_FUZZED_PARTS takeover wal sstable version archive s3 backup node transfer raft replica peer net rpc http service)
 
 # Tests spend their time in these parts. A build for tests optimises nothing else, which compiles
 # 2.5 times faster under sanitizers.

@@ -43,6 +43,7 @@ GUARDED_HEADERS = [
     ("leveldb/", ("src/bindings/leveldb/", "src/cli/leveldb_reader.cc", "bench/",
                   "tests/leveldb/")),
     ("nlohmann/", (*SERVICES, "src/archive/s3/", "src/cli/", "bench/", "tests/")),
+    ("simdjson", ("src/cli/transfer/json_text.cc",)),
     ("curl/", ("src/archive/s3/http_client.cc",)),
     ("expat", ("src/archive/s3/xml.cc",)),
     ("CLI/", ("src/cli/", "bench/")),

@@ -1,0 +1,253 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/transfer/byte_source.h"
+
+#define ZLIB_CONST
+#include <iconv.h>
+#include <zlib.h>
+#include <zstd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "base/check.h"
+#include "base/saved_text.h"
+#include "cli/transfer/record.h"
+
+namespace firn::transfer {
+namespace {
+
+using namespace std::string_view_literals;
+
+constexpr std::size_t kMagicBytes = 16;
+
+class Filter {
+ public:
+  explicit Filter(ByteSource source) : source_(std::move(source)) {}
+  Filter(const Filter&) = delete;
+  Filter& operator=(const Filter&) = delete;
+  virtual ~Filter() = default;
+
+  Result<std::size_t> Read(std::span<char> out) {
+    while (!error_) {
+      std::span<char> rest = out;
+      const std::size_t unread = unread_.size();
+      if (const Result<void> stepped = Step(unread_, rest); !stepped) {
+        error_ = stepped.error();
+      }
+      if (rest.size() < out.size()) {
+        return out.size() - rest.size();
+      }
+      if (error_ || unread_.size() < unread) {
+        continue;
+      }
+      std::memmove(buffer_.data(), unread_.data(), unread);
+      FIRN_TRY_ASSIGN(const std::size_t count, source_(std::span(buffer_).subspan(unread)));
+      unread_ = {buffer_.data(), unread + count};
+      if (count == 0 && unread == 0 && !is_within_frame_) {
+        return std::size_t{0};
+      }
+      if (count == 0) {
+        error_ = BadInput("the file is truncated");
+      }
+    }
+    return *error_;
+  }
+
+ protected:
+  // Converts what it can, and advances both arguments.
+  virtual Result<void> Step(std::string_view& in, std::span<char>& out) = 0;
+  void SetWithinFrame(bool is_within) { is_within_frame_ = is_within; }
+
+ private:
+  ByteSource source_;
+  std::string buffer_ = std::string(std::size_t{64} << 10, '\0');
+  std::string_view unread_{buffer_.data(), 0};
+  bool is_within_frame_ = false;
+  std::optional<Error> error_;
+};
+
+class GzipFilter final : public Filter {
+ public:
+  explicit GzipFilter(ByteSource source) : Filter(std::move(source)) {
+    constexpr int kGzipHeader = 16;
+    FIRN_CHECK(inflateInit2(&stream_, MAX_WBITS + kGzipHeader) == Z_OK);
+  }
+  ~GzipFilter() override { inflateEnd(&stream_); }
+
+ private:
+  Result<void> Step(std::string_view& in, std::span<char>& out) override {
+    stream_.next_in = reinterpret_cast<const Bytef*>(in.data());
+    stream_.avail_in = static_cast<uInt>(in.size());
+    stream_.next_out = reinterpret_cast<Bytef*>(out.data());
+    stream_.avail_out = static_cast<uInt>(out.size());
+    const int status = inflate(&stream_, Z_NO_FLUSH);
+    in.remove_prefix(in.size() - stream_.avail_in);
+    out = out.last(stream_.avail_out);
+    if (status == Z_STREAM_END) {
+      inflateReset(&stream_);  // Another member may follow.
+    } else if (status != Z_OK && status != Z_BUF_ERROR) {
+      return BadInput(std::string("damaged gzip data: ") +
+                      (stream_.msg != nullptr ? stream_.msg : zError(status)));
+    }
+    SetWithinFrame(stream_.total_in > 0);
+    return {};
+  }
+
+  z_stream stream_{};
+};
+
+class ZstdFilter final : public Filter {
+ public:
+  using Filter::Filter;
+  ~ZstdFilter() override { ZSTD_freeDStream(stream_); }
+
+ private:
+  Result<void> Step(std::string_view& in, std::span<char>& out) override {
+    ZSTD_inBuffer from{in.data(), in.size(), 0};
+    ZSTD_outBuffer to{out.data(), out.size(), 0};
+    const std::size_t status = ZSTD_decompressStream(stream_, &to, &from);
+    if (ZSTD_isError(status) != 0) {
+      return BadInput(std::string("cannot decompress zstd data: ") + ZSTD_getErrorName(status));
+    }
+    if (from.pos + to.pos > 0) {
+      SetWithinFrame(status != 0);
+    }
+    in.remove_prefix(from.pos);
+    out = out.subspan(to.pos);
+    return {};
+  }
+
+  ZSTD_DStream* const stream_ = ZSTD_createDStream();
+};
+
+class EncodingFilter final : public Filter {
+ public:
+  EncodingFilter(ByteSource source, iconv_t converter, std::string encoding)
+      : Filter(std::move(source)), converter_(converter), encoding_(std::move(encoding)) {}
+  ~EncodingFilter() override { iconv_close(converter_); }
+
+ private:
+  Result<void> Step(std::string_view& in, std::span<char>& out) override {
+    char* from = const_cast<char*>(in.data());
+    char* to = out.data();
+    std::size_t from_left = in.size();
+    std::size_t to_left = out.size();
+    const bool is_invalid =
+        iconv(converter_, &from, &from_left, &to, &to_left) == static_cast<std::size_t>(-1) &&
+        errno == EILSEQ;
+    in.remove_prefix(in.size() - from_left);
+    out = out.last(to_left);
+    if (is_invalid) {
+      return BadInput("the text is not valid " + encoding_ + ": check --encoding");
+    }
+    return {};
+  }
+
+  iconv_t converter_;
+  const std::string encoding_;
+};
+
+ByteSource SourceOf(std::shared_ptr<Filter> filter) {
+  return [filter = std::move(filter)](std::span<char> out) { return filter->Read(out); };
+}
+
+Result<std::string> ReadMagic(ByteSource& source) {
+  std::string magic(kMagicBytes, '\0');
+  std::size_t length = 0;
+  for (std::size_t count = 1; count > 0 && length < magic.size(); length += count) {
+    FIRN_TRY_ASSIGN(count, source(std::span(magic).subspan(length)));
+  }
+  magic.resize(length);
+  return magic;
+}
+
+// Puts back what ReadMagic took, less its first `skipped` bytes. A terminal reports its end only
+// once, so a source that has ended is not read again.
+ByteSource AfterMagic(const std::string& magic, std::size_t skipped, ByteSource source) {
+  return [start = magic.substr(skipped), has_ended = magic.size() < kMagicBytes,
+          source = std::move(source)](std::span<char> out) mutable -> Result<std::size_t> {
+    if (start.empty() && !has_ended) {
+      return source(out);
+    }
+    const std::size_t count = start.copy(out.data(), out.size());
+    start.erase(0, count);
+    return count;
+  };
+}
+
+struct Magic {
+  std::string_view bytes;
+  const char* meaning;
+};
+
+constexpr Magic kForeignFormats[] = {
+    {"PK\x03\x04", "a zip archive or a spreadsheet (.xlsx, .ods): unzip it, or save it as CSV"},
+    {"\xd0\xcf\x11\xe0", "an Excel workbook (.xls): save it as CSV"},
+    {"\xfd\x37zXZ", "compressed with xz: pipe it through 'xz -dc'"},
+    {"BZh91AY&SY", "compressed with bzip2: pipe it through 'bzip2 -dc'"},
+    {"\x04\x22\x4d\x18", "compressed with lz4: pipe it through 'lz4 -dc'"},
+    {"PAR1\x15", "a Parquet file: export it as CSV or JSON Lines"},
+    {"FIRNBACK", "a backup: use 'firn restore'"},
+    {"SQLite format 3", "an SQLite database: export a table with 'sqlite3 -csv -header'"},
+};
+
+constexpr Magic kByteOrderMarks[] = {
+    {kByteOrderMark, ""},     {"\xff\xfe\0\0"sv, "UTF-32LE"}, {"\0\0\xfe\xff"sv, "UTF-32BE"},
+    {"\xff\xfe", "UTF-16LE"}, {"\xfe\xff", "UTF-16BE"},
+};
+
+// Without a mark, UTF-16 shows in the zeros between the first letters.
+const char* UnmarkedEncoding(std::string_view magic) {
+  std::string zeros;
+  for (const char byte : magic.substr(0, 4)) {
+    zeros += byte == '\0' ? '0' : 'x';
+  }
+  return zeros == "x0x0" ? "UTF-16LE" : zeros == "0x0x" ? "UTF-16BE" : "";
+}
+
+const Magic* FindMagic(std::span<const Magic> known, std::string_view start) {
+  const auto found = std::ranges::find_if(
+      known, [start](const Magic& magic) { return start.starts_with(magic.bytes); });
+  return found == known.end() ? nullptr : &*found;
+}
+
+}  // namespace
+
+Result<ByteSource> Decompressed(ByteSource source) {
+  FIRN_TRY_ASSIGN(const std::string magic, ReadMagic(source));
+  source = AfterMagic(magic, 0, std::move(source));
+  if (magic.starts_with("\x1f\x8b")) {
+    return SourceOf(std::make_shared<GzipFilter>(std::move(source)));
+  }
+  if (magic.starts_with("\x28\xb5\x2f\xfd") || magic.starts_with("\x50\x2a\x4d\x18")) {
+    return SourceOf(std::make_shared<ZstdFilter>(std::move(source)));
+  }
+  if (const Magic* foreign = FindMagic(kForeignFormats, magic)) {
+    return BadInput(std::string("this is ") + foreign->meaning);
+  }
+  return source;
+}
+
+Result<ByteSource> AsUtf8(ByteSource source, const std::string& encoding) {
+  FIRN_TRY_ASSIGN(const std::string magic, ReadMagic(source));
+  const Magic* mark = FindMagic(kByteOrderMarks, magic);
+  source = AfterMagic(magic, mark != nullptr ? mark->bytes.size() : 0, std::move(source));
+  const std::string from = mark != nullptr    ? mark->meaning
+                           : encoding.empty() ? UnmarkedEncoding(magic)
+                                              : encoding;
+  if (from.empty()) {
+    return source;
+  }
+  iconv_t converter = iconv_open("UTF-8", from.c_str());
+  if (converter == reinterpret_cast<iconv_t>(-1)) {
+    return BadInput("unknown encoding " + Quoted(from) + ": 'iconv -l' lists the names");
+  }
+  return SourceOf(std::make_shared<EncodingFilter>(std::move(source), converter, from));
+}
+
+}  // namespace firn::transfer

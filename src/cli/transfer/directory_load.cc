@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/transfer/directory_load.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "base/check.h"
+#include "db/keyspace_options.h"
+#include "format/expiry.h"
+
+namespace firn::transfer {
+
+std::size_t SortMemory(std::size_t memory_bytes) { return memory_bytes / 4 * 3; }
+
+// A table's filter and index are built in memory, so smaller tables need less of it.
+Options DatabaseOptionsWithin(std::size_t memory_bytes) {
+  Options options;
+  options.memory_budget_bytes = memory_bytes - SortMemory(memory_bytes);
+  options.memtable_bytes = std::min(options.memtable_bytes, options.memory_budget_bytes / 4);
+  options.table_bytes = std::min(options.table_bytes, options.memory_budget_bytes);
+  return options;
+}
+
+Result<void> DirectoryLoad::Run(const Progress& progress) {
+  constexpr std::size_t kProgressBytes = std::size_t{256} << 10;
+  std::size_t bytes = kProgressBytes;
+  Result<void> loaded = staged_.ForEach([&](const Record& record) -> Result<void> {
+    bytes += record.key.size() + record.value.size();
+    if (bytes >= kProgressBytes) {
+      bytes = 0;
+      FIRN_TRY(progress(written_keys_ + keys_));
+    }
+    return Put(record);
+  });
+  while (loaded && finished_ < staged_.keyspaces().size()) {
+    loaded = FinishKeyspace();
+  }
+  if (!loaded) {
+    AbandonKeyspace();
+  }
+  return loaded;
+}
+
+Result<void> DirectoryLoad::Put(const Record& record) {
+  while (record.keyspace != current().name) {
+    FIRN_TRY(FinishKeyspace());
+  }
+  if (!load_) {
+    FIRN_TRY(BeginKeyspace());
+  }
+  ++keys_;
+  if (record.expires_at_ms == 0) {
+    return load_->Put(record.key, record.value);
+  }
+  return load_->Put(record.key, record.value, TimePointOf(UnixTime(record.expires_at_ms)));
+}
+
+// A declared keyspace has no default TTL during the load, because a dump states each key's expiry.
+Result<void> DirectoryLoad::BeginKeyspace() {
+  const StagedKeyspace& staged = current();
+  if (!staged.name.empty()) {
+    FIRN_TRY_ASSIGN(options_before_, StoredKeyspaceOptions(database_, staged.name));
+    KeyspaceOptions options;
+    if (staged.options) {
+      options = {.compression = staged.options->compression,
+                 .expire_after = std::chrono::milliseconds(0)};
+    }
+    FIRN_TRY_ASSIGN(keyspace_, database_.Keyspace(staged.name, options));
+    FIRN_TRY(database_.Sync());  // The tables must not survive a power loss without the keyspace.
+  }
+  FIRN_TRY_ASSIGN(load_, (staged.name.empty() ? database_ : keyspace_).BeginBulkLoad());
+  return {};
+}
+
+Result<void> DirectoryLoad::FinishKeyspace() {
+  if (!load_) {
+    FIRN_TRY(BeginKeyspace());
+  }
+  if (Result<void> finished = load_->Finish(); !finished) {
+    // After a failed sync of the manifest, the next open may or may not find the tables.
+    is_in_doubt_ = finished.error().code == ErrorCode::kIo;
+    return finished;
+  }
+  const StagedKeyspace& staged = current();
+  load_.reset();
+  keyspace_ = {};
+  written_keys_ += std::exchange(keys_, 0);
+  ++finished_;
+  if (staged.options && staged.options->expire_after) {
+    FIRN_TRY(database_.Keyspace(staged.name, *staged.options));
+  }
+  return {};
+}
+
+void DirectoryLoad::AbandonKeyspace() {
+  load_.reset();
+  if (!keyspace_.is_open() || is_in_doubt_) {
+    return;
+  }
+  keyspace_ = {};
+  if (options_before_) {
+    static_cast<void>(database_.Keyspace(current().name, *options_before_).has_value());
+  } else {
+    static_cast<void>(database_.DropKeyspace(current().name).has_value());
+  }
+}
+
+std::string DirectoryLoad::DescribeWritten() const {
+  if (is_unchanged()) {
+    return kNothingWritten;
+  }
+  const std::vector<StagedKeyspace>& all = staged_.keyspaces();
+  const auto name = [&all](std::size_t i) {
+    return all[i].name.empty() ? "the database itself" : "keyspace " + Quoted(all[i].name);
+  };
+  const auto span = [&name](std::size_t first, std::size_t last) {
+    return first == last ? name(first)
+                         : name(first) + " to " + name(last) + ", in the order of the file";
+  };
+  std::string text;
+  if (finished_ > 0) {
+    text +=
+        "written: all " + Counted(written_keys_, "key") + " of " + span(0, finished_ - 1) + "\n";
+  }
+  if (is_in_doubt_) {
+    text +=
+        "unknown: all or none of the " + Counted(keys_, "key") + " of " + name(finished_) + "\n";
+  }
+  if (const std::size_t next = finished_ + (is_in_doubt_ ? 1 : 0); next < all.size()) {
+    text += "not written: " + span(next, all.size() - 1) + "\n";
+  }
+  return text + "to finish, repeat the load";
+}
+
+}  // namespace firn::transfer

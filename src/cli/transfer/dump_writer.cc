@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/transfer/dump_writer.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <utility>
+
+#include "base/base64.h"
+#include "base/check.h"
+#include "base/saved_text.h"
+#include "cli/transfer/json_text.h"
+#include "cli/transfer/spreadsheet_guard.h"
+#include "cli/transfer/text_input.h"
+
+namespace firn::transfer {
+namespace {
+
+constexpr std::size_t kOutputBytes = std::size_t{256} << 10;
+
+}  // namespace
+
+DumpWriter::DumpWriter(const DumpOptions& options, Output output)
+    : options_(options),
+      output_(std::move(output)),
+      separator_(options.format == FileFormat::kTsv ? '\t' : ',') {
+  if (options_.format != FileFormat::kJsonLines) {
+    // Without the mark, Excel reads the file in the system's legacy encoding.
+    buffer_.append(options_.is_plain ? "" : kByteOrderMark).append("key") += separator_;
+    buffer_ += "value\n";
+  }
+}
+
+Result<void> DumpWriter::AddKeyspace(std::string_view name, const KeyspaceOptions& options) {
+  if (options_.format != FileFormat::kJsonLines) {
+    return BadInput("CSV and TSV cannot hold keyspaces such as " + Quoted(name) +
+                    ": dump as JSON Lines, or add --keyspace or --no-keyspaces");
+  }
+  buffer_ += '{';
+  AppendField("keyspace", name);
+  if (options.compression) {
+    AppendField("compression",
+                kCompressionNames.at(static_cast<std::size_t>(*options.compression)));
+  }
+  if (options.expire_after && options.expire_after->count() > 0 && !options_.drops_expiry) {
+    buffer_ += "\"expire_after_ms\":" + std::to_string(options.expire_after->count()) + ",";
+  }
+  buffer_.back() = '}';
+  buffer_ += '\n';
+  return {};
+}
+
+Result<void> DumpWriter::Add(const Record& record) {
+  if (options_.format == FileFormat::kJsonLines) {
+    AppendObject(record);
+  } else if (const Result<void> added = AppendRow(record); !added) {
+    return BadInput("the key " + Quoted(record.key) + " " + added.error().context);
+  }
+  ++keys_;
+  if (buffer_.size() >= kOutputBytes) {
+    FIRN_TRY(output_(std::string_view(buffer_).substr(0, cut_)));
+    buffer_.erase(0, cut_);
+  }
+  return {};
+}
+
+Result<void> DumpWriter::Finish() { return buffer_.empty() ? Result<void>() : output_(buffer_); }
+
+void DumpWriter::AppendField(std::string_view name, std::string_view bytes) {
+  (buffer_ += '"') += name;
+  if (IsValidUtf8(bytes)) {
+    AppendJsonString(buffer_ += "\":", bytes);
+    buffer_ += ',';
+  } else {
+    AppendBase64(buffer_ += "_base64\":\"", bytes);
+    buffer_ += "\",";
+  }
+}
+
+void DumpWriter::AppendObject(const Record& record) {
+  buffer_ += '{';
+  if (!record.keyspace.empty()) {
+    AppendField("keyspace", record.keyspace);
+  }
+  AppendField("key", record.key);
+  AppendField("value", record.value);
+  if (record.expires_at_ms != 0 && !options_.drops_expiry) {
+    buffer_ += "\"expires_at_ms\":" + std::to_string(record.expires_at_ms) + ",";
+  }
+  if (record.lease != 0 && !options_.drops_expiry) {
+    std::array<char, 20> id{};
+    AppendField("lease", {id.data(), std::to_chars(id.begin(), id.end(), record.lease, 16).ptr});
+    buffer_ += "\"lease_ttl\":" + std::to_string(record.lease_ttl) + ",";
+  }
+  cut_ = buffer_.size() - 1;
+  buffer_.back() = '}';
+  buffer_ += '\n';
+}
+
+Result<void> DumpWriter::AppendCell(std::string_view text, bool is_key) {
+  if (!IsValidUtf8(text) || text.find('\0') != std::string_view::npos) {
+    return BadInput("has binary data, which CSV and TSV cannot hold: dump as JSON Lines");
+  }
+  if (options_.is_plain && WithoutGuard(text).size() != text.size()) {
+    return BadInput("has the text " + Quoted(text) +
+                    ", whose apostrophe a load would remove: dump without --plain");
+  }
+  // A spreadsheet may split at any of these separators. A bare "key" would repeat the header.
+  const auto is_special = [](char c) {
+    return c == '"' || c == ',' || c == ';' || c == '\t' || c == '\r' || c == '\n';
+  };
+  const bool is_quoted =
+      std::ranges::any_of(text, is_special) || Trimmed(text).size() != text.size() ||
+      (is_key && (text.empty() || text == "key" || text.starts_with(kByteOrderMark)));
+  buffer_.append(is_quoted ? 1 : 0, '"');
+  buffer_.append(!options_.is_plain && NeedsGuard(text) ? 1 : 0, '\'');
+  for (std::size_t quote = text.find('"'); quote != text.npos; quote = text.find('"')) {
+    buffer_.append(text.substr(0, quote + 1)) += '"';
+    text.remove_prefix(quote + 1);
+  }
+  buffer_.append(text).append(is_quoted ? 1 : 0, '"');
+  return {};
+}
+
+Result<void> DumpWriter::AppendRow(const Record& record) {
+  if ((record.expires_at_ms != 0 || record.lease != 0) && !options_.drops_expiry) {
+    return BadInput(
+        "expires, which CSV and TSV cannot hold: dump as JSON Lines, or add --no-expiry");
+  }
+  FIRN_TRY(AppendCell(record.key, true));
+  cut_ = buffer_.size();
+  buffer_ += separator_;
+  FIRN_TRY(AppendCell(record.value, false));
+  buffer_ += '\n';
+  return {};
+}
+
+}  // namespace firn::transfer

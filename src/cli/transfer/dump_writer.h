@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Writes records so that ReadRecords returns the same ones, or refuses them with kInvalidArgument.
+// Until Finish, the output ends within a row, so a load rejects the output of a dump that failed.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "cli/transfer/file_format.h"
+#include "cli/transfer/record.h"
+
+namespace firn::transfer {
+
+struct DumpOptions {
+  FileFormat format = FileFormat::kJsonLines;
+  bool is_plain = false;  // CSV and TSV get no byte order mark and no guards.
+  bool drops_expiry = false;
+};
+
+class DumpWriter final : public RecordSink {
+ public:
+  using Output = std::function<Result<void>(std::string_view bytes)>;
+
+  DumpWriter(const DumpOptions& options, Output output);
+
+  Result<void> AddKeyspace(std::string_view name, const KeyspaceOptions& options) override;
+  Result<void> Add(const Record& record) override;
+  Result<void> Finish();
+
+  std::uint64_t keys() const { return keys_; }
+
+ private:
+  void AppendField(std::string_view name, std::string_view bytes);
+  void AppendObject(const Record& record);
+  Result<void> AppendCell(std::string_view text, bool is_key);
+  Result<void> AppendRow(const Record& record);
+
+  const DumpOptions options_;
+  const Output output_;
+  const char separator_;
+  std::string buffer_;
+  std::size_t cut_ = 0;  // A place within the last row of the buffer.
+  std::uint64_t keys_ = 0;
+};
+
+}  // namespace firn::transfer

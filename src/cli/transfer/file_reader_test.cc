@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/transfer/file_reader.h"
+
+#include <gtest/gtest.h>
+#include <zlib.h>
+#include <zstd.h>
+
+#include "base/list_items.h"
+#include "base/saved_text.h"
+#include "cli/transfer/records_testing.h"
+#include "golden/golden.h"
+
+namespace firn::transfer::file_reader_test {
+namespace {
+
+using namespace std::string_literals;
+
+const InputOptions kById{.key_fields = {"id"}, .value_field = "name"};
+
+// Lines of the file end in LF. <CR>, <TAB>, <SP>, <BOM> and <E9> stand for those bytes, <> for
+// nothing, and <END> ends the file.
+std::string FileOf(const golden::Command& command) {
+  std::string file;
+  for (const std::string& line : command.input) {
+    file += line + "\n";
+  }
+  file.resize(std::min(file.size(), file.find("<END>")));
+  const std::pair<std::string_view, std::string_view> kNames[] = {
+      {"<CR>", "\r"},   {"<TAB>", "\t"}, {"<SP>", " "}, {"<BOM>", kByteOrderMark},
+      {"<E9>", "\xe9"}, {"<>", ""}};
+  for (const auto& [name, bytes] : kNames) {
+    for (std::size_t at = file.find(name); at != file.npos; at = file.find(name, at)) {
+      file.replace(at, name.size(), bytes);
+    }
+  }
+  return file;
+}
+
+std::string Read(const golden::Command& command) {
+  InputOptions options{.format = FormatNamed(command.Get("format")),
+                       .encoding = command.Get("encoding"),
+                       .skipped_lines = std::stoull(command.Get("skip", "0")),
+                       .key_fields = ListItems(command.Get("key")),
+                       .key_prefix = command.Get("prefix"),
+                       .columns = ListItems(command.Get("columns")),
+                       .has_quotes = command.Get("quotes") != "no",
+                       .trims = command.Get("trim") == "yes"};
+  if (command.named.contains("value")) {
+    options.value_field = command.Get("value");
+  }
+  if (command.named.contains("separator")) {
+    options.separator = command.Get("separator").front();
+  }
+  const std::string listing = ListFile(SourceOfBytes(FileOf(command)), options);
+  EXPECT_EQ(ListFile(SourceOfBytes(FileOf(command), 1), options), listing) << command.place;
+  return listing;
+}
+
+TEST(FileReader, ReadsTablesOrNamesLineAndCause) {
+  golden::RunFile(FIRN_TEST_SOURCE_DIR "/testdata/tables.golden", Read);
+}
+
+TEST(FileReader, ReadsJsonLinesOrNamesLineAndCause) {
+  golden::RunFile(FIRN_TEST_SOURCE_DIR "/testdata/json_lines.golden", Read);
+}
+
+template <typename Unit>
+std::string Encoded(std::basic_string_view<Unit> text, bool is_big_endian) {
+  std::string bytes;
+  for (const Unit unit : text) {
+    for (std::size_t i = 0; i < sizeof unit; ++i) {
+      bytes += static_cast<char>(unit >> 8 * (is_big_endian ? sizeof unit - 1 - i : i));
+    }
+  }
+  return bytes;
+}
+
+TEST(FileReader, ReadsUtf16AndUtf32) {
+  for (const bool is_big_endian : {false, true}) {
+    for (const std::string& file :
+         {Encoded<char16_t>(u"\ufeffid\tname\r\n1\tZoë 😀\r\n", is_big_endian),
+          Encoded<char16_t>(u"id,name\n1,Zoë 😀\n", is_big_endian),
+          Encoded<char16_t>(u"\ufeff{\"id\":1,\"name\":\"Zoë 😀\"}", is_big_endian),
+          Encoded<char32_t>(U"\ufeffid;name\n1;Zoë 😀\n", is_big_endian)}) {
+      EXPECT_EQ(ListFile(SourceOfBytes(file, 3), kById), "1=Zoë 😀\n");
+    }
+  }
+  const std::string file = Encoded<char16_t>(u"\ufeffid,name\n1,a\n2,b\n", false);
+  EXPECT_EQ(ListFile(SourceOfBytes(file + "3"), kById),
+            "error: f, line 4: the file is truncated\n");
+  EXPECT_EQ(ListFile(SourceOfBytes(file + "\0\xdc\n\0"s), kById),
+            "error: f, line 4: the text is not valid UTF-16LE: check --encoding\n");
+}
+
+std::string Gzip(std::string text) {
+  z_stream stream{};
+  EXPECT_EQ(deflateInit2(&stream, 1, Z_DEFLATED, MAX_WBITS + 16, 8, Z_DEFAULT_STRATEGY), Z_OK);
+  std::string out(deflateBound(&stream, text.size()), '\0');
+  stream.next_in = reinterpret_cast<Bytef*>(text.data());
+  stream.avail_in = static_cast<uInt>(text.size());
+  stream.next_out = reinterpret_cast<Bytef*>(out.data());
+  stream.avail_out = static_cast<uInt>(out.size());
+  EXPECT_EQ(deflate(&stream, Z_FINISH), Z_STREAM_END);
+  out.resize(stream.total_out);
+  deflateEnd(&stream);
+  return out;
+}
+
+std::string Zstd(std::string text) {
+  std::string out(ZSTD_compressBound(text.size()), '\0');
+  out.resize(ZSTD_compress(out.data(), out.size(), text.data(), text.size(), 1));
+  return out;
+}
+
+TEST(FileReader, DecompressesAllMembersAndRejectsEveryTruncation) {
+  const std::string value(300'000, 'v');
+  for (const auto compress : {Gzip, Zstd}) {
+    const std::string first = compress("id,name\n1," + value + "\n");
+    const std::string second = compress("2,b\n");
+    EXPECT_TRUE(ListFile(SourceOfBytes(first + second, 7), kById) == "1=" + value + "\n2=b\n");
+    for (std::size_t length = 1; length < second.size(); ++length) {
+      EXPECT_NE(ListFile(SourceOfBytes(first + second.substr(0, length)), kById)
+                    .find("the file is truncated"),
+                std::string::npos)
+          << length;
+    }
+    EXPECT_TRUE(ListFile(SourceOfBytes(first + "rubbish"), kById).starts_with("error: f, line 3"));
+  }
+}
+
+TEST(FileReader, NamesOtherKindsOfFiles) {
+  EXPECT_EQ(ListFile(SourceOfBytes("PK\x03\x04\x14")),
+            "error: f: this is a zip archive or a spreadsheet (.xlsx, .ods): unzip it, or save it "
+            "as CSV\n");
+  EXPECT_EQ(ListFile(SourceOfBytes("\xfd\x37zXZ")),
+            "error: f: this is compressed with xz: pipe it through 'xz -dc'\n");
+}
+
+// The window on the text ends at every place in a row, including between CR and LF.
+TEST(FileReader, CountsLinesWhereverTheWindowEnds) {
+  const std::string start = "id,name\r\n0," + std::string(2 << 20, 'v') + "\r\n";
+  std::string rows;
+  std::string expected;
+  for (int i = 1; i <= 300; ++i) {
+    rows += std::to_string(i) + ",\"a\"\"\r\nb\"\r\n";
+    expected += std::to_string(i) + "=a\"\r\nb\n";
+  }
+  // Large pieces until the header is found, and then single bytes.
+  const auto source = [&](const std::string& tail) -> ByteSource {
+    return [first = SourceOfBytes(start + std::string(2 << 20, ' ') + "\n"),
+            then = SourceOfBytes(tail, 1)](std::span<char> out) {
+      const Result<std::size_t> count = first(out);
+      return *count > 0 ? count : then(out);
+    };
+  };
+  EXPECT_TRUE(ListFile(source(rows), kById).ends_with("v\n" + expected));
+  EXPECT_TRUE(ListFile(source(rows + "x\r\n"), kById).starts_with("error: f, line 604: expected"));
+}
+
+TEST(FileReader, ReadsALongFirstRowWithoutAHeader) {
+  const std::string value(3 << 20, 'v');
+  InputOptions options = kById;
+  options.columns = {"id", "name"};
+  EXPECT_TRUE(ListFile(SourceOfBytes("1," + value + "\n"), options) == "1=" + value + "\n");
+}
+
+TEST(FileReader, RejectsJsonThatIsNestedTooDeeply) {
+  const std::string line =
+      R"({"id":1,"name":)" + std::string(50'000, '[') + std::string(50'000, ']') + "}";
+  EXPECT_EQ(ListFile(SourceOfBytes(line), kById),
+            "error: f, line 1: the JSON is nested deeper than 200 levels\n");
+}
+
+}  // namespace
+}  // namespace firn::transfer::file_reader_test

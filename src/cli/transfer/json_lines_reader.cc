@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/transfer/json_lines_reader.h"
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+
+#include "base/base64.h"
+#include "base/check.h"
+#include "base/saved_text.h"
+#include "cli/transfer/json_text.h"
+
+namespace firn::transfer {
+namespace {
+
+using JsonFields = std::span<const JsonField>;
+
+std::string FieldNames(JsonFields fields) {
+  constexpr std::size_t kShown = 12;
+  std::string names;
+  for (const JsonField& field : fields.first(std::min(fields.size(), kShown))) {
+    names += (names.empty() ? "" : ", ") + Quoted(field.name);
+  }
+  return fields.empty() ? "none" : names + (fields.size() > kShown ? ", …" : "");
+}
+
+Result<const JsonField*> FieldNamed(JsonFields fields, std::string_view name) {
+  const auto found = std::ranges::find(fields, name, &JsonField::name);
+  if (found == fields.end()) {
+    return BadInput("no field " + Quoted(name) + "; the line has " + FieldNames(fields));
+  }
+  if (std::ranges::find(found + 1, fields.end(), name, &JsonField::name) != fields.end()) {
+    return BadInput("the field " + Quoted(name) + " appears twice");
+  }
+  return &*found;
+}
+
+Result<std::string_view> KeyText(const JsonField& field) {
+  using Type = JsonField::Type;
+  if (field.type == Type::kNull || field.type == Type::kArray || field.type == Type::kObject) {
+    return BadInput("the field " + Quoted(field.name) + " is " + Quoted(field.text) +
+                    ", but a key needs a string or a number");
+  }
+  return field.text;
+}
+
+// The fields of one line of a dump.
+class DumpLine {
+ public:
+  Result<void> Read(JsonFields fields) {
+    for (const JsonField& field : fields) {
+      FIRN_TRY_ASSIGN(const bool is_known, ReadField(field));
+      if (!is_known) {
+        return BadInput("not a dump, so name the field of the key with --key; the line has " +
+                        FieldNames(fields));
+      }
+    }
+    return {};
+  }
+
+  Result<void> AddTo(RecordSink& sink, std::uint64_t line, const std::string& prefix) {
+    const bool expires = record_.expires_at_ms != 0 || record_.lease != 0 || record_.lease_ttl != 0;
+    if (!key_.text && !value_.text && !expires && keyspace_.text && !keyspace_.text->empty()) {
+      return sink.AddKeyspace(*keyspace_.text, options_);
+    }
+    if (!key_.text || !value_.text) {
+      return BadInput(R"(a line of a dump needs "key" and "value"; for other files, add --key)");
+    }
+    if ((record_.lease != 0) != (record_.lease_ttl != 0)) {
+      return BadInput(R"("lease" and "lease_ttl" need each other)");
+    }
+    if (options_.compression || options_.expire_after) {
+      return BadInput("the options of a keyspace need a line without a key");
+    }
+    const std::string prefixed = prefix.empty() ? "" : prefix + std::string(*key_.text);
+    record_.keyspace = keyspace_.text.value_or("");
+    record_.key = prefix.empty() ? *key_.text : prefixed;
+    record_.value = *value_.text;
+    record_.line = line;
+    return sink.Add(record_);
+  }
+
+ private:
+  struct Bytes {
+    std::optional<std::string_view> text;
+    std::string decoded;
+  };
+
+  static Error Expected(const JsonField& field, const char* what) {
+    return BadInput("the field " + Quoted(field.name) + " is " + Quoted(field.text) +
+                    ", but must be " + what);
+  }
+
+  static Result<std::int64_t> Positive(const JsonField& field) {
+    std::int64_t number = 0;
+    const char* end = field.text.data() + field.text.size();
+    if (std::from_chars(field.text.data(), end, number).ptr != end || number <= 0) {
+      return Expected(field, "a positive integer");
+    }
+    return number;
+  }
+
+  static Result<bool> ReadBytes(const JsonField& field, bool is_base64, Bytes& bytes) {
+    if (bytes.text) {
+      return BadInput("the field " + Quoted(field.name) + " repeats an earlier one");
+    }
+    if (is_base64) {
+      FIRN_TRY_ASSIGN(bytes.decoded, ParseBase64(field.text));
+    }
+    bytes.text = is_base64 ? bytes.decoded : field.text;
+    return true;
+  }
+
+  // Returns false for an unknown name.
+  Result<bool> ReadField(const JsonField& field) {
+    constexpr std::string_view kSuffix = "_base64";
+    const bool is_base64 = field.name.ends_with(kSuffix);
+    const std::string_view name =
+        field.name.substr(0, field.name.size() - (is_base64 ? kSuffix.size() : 0));
+    if (name == "key" || name == "keyspace") {
+      FIRN_TRY(KeyText(field));
+      return ReadBytes(field, is_base64, name == "key" ? key_ : keyspace_);
+    }
+    return name == "value" ? ReadBytes(field, is_base64, value_) : ReadSetting(field);
+  }
+
+  Result<bool> ReadSetting(const JsonField& field) {
+    if (field.name == "expires_at_ms") {
+      FIRN_TRY_ASSIGN(record_.expires_at_ms, Positive(field));
+    } else if (field.name == "lease_ttl") {
+      FIRN_TRY_ASSIGN(record_.lease_ttl, Positive(field));
+    } else if (field.name == "lease") {
+      const char* end = field.text.data() + field.text.size();
+      if (std::from_chars(field.text.data(), end, record_.lease, 16).ptr != end ||
+          record_.lease == 0) {
+        return Expected(field, "a lease's ID in hexadecimal");
+      }
+    } else if (field.name == "expire_after_ms") {
+      FIRN_TRY_ASSIGN(const std::int64_t milliseconds, Positive(field));
+      options_.expire_after = std::chrono::milliseconds(milliseconds);
+    } else if (field.name == "compression") {
+      const auto* found = std::ranges::find(kCompressionNames, field.text);
+      if (found == kCompressionNames.end()) {
+        return Expected(field, "none, lz4 or zstd");
+      }
+      options_.compression = static_cast<Compression>(found - kCompressionNames.begin());
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  Bytes keyspace_;
+  Bytes key_;
+  Bytes value_;
+  Record record_;
+  KeyspaceOptions options_;
+};
+
+bool NamesNestedField(const InputOptions& options) {
+  const auto is_nested = [](const std::string& name) { return name.find('.') != name.npos; };
+  return std::ranges::any_of(options.key_fields, is_nested) ||
+         is_nested(options.value_field.value_or(""));
+}
+
+class JsonLinesReader {
+ public:
+  JsonLinesReader(const InputOptions& options, RecordSink& sink)
+      : options_(options), sink_(sink), parser_(NamesNestedField(options)) {}
+
+  Result<void> ReadLine(std::string_view line, std::uint64_t number) {
+    // Files that were concatenated have marks on later lines too.
+    line = Trimmed(line.substr(line.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0));
+    if (line.empty()) {
+      return {};
+    }
+    FIRN_TRY_ASSIGN(const JsonFields fields, parser_.Parse(line));
+    if (options_.is_dump()) {
+      DumpLine dumped;
+      FIRN_TRY(dumped.Read(fields));
+      return dumped.AddTo(sink_, number, options_.key_prefix);
+    }
+    FIRN_TRY(BuildKey(fields));
+    if (options_.value_field) {
+      FIRN_TRY_ASSIGN(const JsonField* field, FieldNamed(fields, *options_.value_field));
+      line = field->text;
+    }
+    return sink_.Add({.key = key_, .value = line, .line = number});
+  }
+
+ private:
+  Result<void> BuildKey(JsonFields fields) {
+    key_ = options_.key_prefix;
+    bool is_empty = true;
+    for (const std::string& name : options_.key_fields) {
+      FIRN_TRY_ASSIGN(const JsonField* field, FieldNamed(fields, name));
+      FIRN_TRY_ASSIGN(const std::string_view text, KeyText(*field));
+      if (&name != &options_.key_fields.front()) {
+        key_ += options_.key_separator;
+      }
+      key_ += text;
+      is_empty = is_empty && text.empty();
+    }
+    if (is_empty) {
+      return BadInput("the key is empty: " + Quoted(options_.key_fields.front()) + " has no text");
+    }
+    return {};
+  }
+
+  const InputOptions& options_;
+  RecordSink& sink_;
+  JsonObjectParser parser_;
+  std::string key_;
+};
+
+// Lines end in CR only if the first one does. Otherwise a CR is white space.
+Result<char> FindLineEnd(TextInput& input) {
+  while (input.text().find_first_of("\r\n") == std::string_view::npos && !input.reaches_end()) {
+    FIRN_TRY(input.ReadMore());
+  }
+  const std::size_t length = std::min(input.text().find_first_of("\r\n"), input.text().size());
+  FIRN_TRY(input.Fill(length + 3));
+  const std::string_view end = input.text().substr(length, 3);
+  return end.starts_with('\r') && end.find('\n') == std::string_view::npos ? '\r' : '\n';
+}
+
+}  // namespace
+
+Result<void> ReadJsonLines(TextInput& input, const InputOptions& options, RecordSink& sink) {
+  FIRN_TRY_ASSIGN(const char line_end, FindLineEnd(input));
+  JsonLinesReader reader(options, sink);
+  while (!input.text().empty() || !input.reaches_end()) {
+    const std::string_view text = input.text();
+    const std::size_t length = std::min(text.find(line_end), text.size());
+    if (length == text.size() && !input.reaches_end()) {
+      FIRN_TRY(input.ReadMore());
+      continue;
+    }
+    if (const Result<void> read = reader.ReadLine(text.substr(0, length), input.line()); !read) {
+      return input.Locate(read.error());
+    }
+    input.Consume(std::min(length + 1, text.size()), 1);
+  }
+  return {};
+}
+
+}  // namespace firn::transfer

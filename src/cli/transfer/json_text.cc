@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// simdjson's DOM rejects integers beyond 64 bits, and its on-demand parser validates only what it
+// is asked for. So this walks every value on demand, and checks the syntax of numbers itself.
+#include "cli/transfer/json_text.h"
+
+#include <simdjson.h>
+
+#include <algorithm>
+#include <deque>
+#include <vector>
+
+#include "cli/transfer/record.h"
+#include "cli/transfer/text_input.h"
+
+namespace firn::transfer {
+namespace {
+
+namespace ondemand = simdjson::ondemand;
+
+static_assert(TextInput::kPaddingBytes >= simdjson::SIMDJSON_PADDING);
+
+constexpr int kJsonDepthMax = 200;
+
+bool IsJsonNumber(std::string_view text) {
+  std::size_t at = 0;
+  const auto take = [&](char one, char other) {
+    const bool is_next = at < text.size() && (text[at] == one || text[at] == other);
+    at += is_next ? 1 : 0;
+    return is_next;
+  };
+  const auto take_digits = [&] {
+    const std::size_t start = at;
+    while (at < text.size() && text[at] >= '0' && text[at] <= '9') {
+      ++at;
+    }
+    return at > start;
+  };
+  take('-', '-');
+  if (!(take('0', '0') || take_digits()) || (take('.', '.') && !take_digits())) {
+    return false;
+  }
+  if (take('e', 'E')) {
+    take('+', '-');
+    return take_digits() && at == text.size();
+  }
+  return at == text.size();
+}
+
+std::string CauseOf(simdjson::error_code error, std::string_view line) {
+  if (line.starts_with('[')) {
+    return "expected one JSON object a line, but this is an array: pipe it through jq -c '.[]'";
+  }
+  if (line == "{") {
+    return "expected one JSON object a line, but this one has several lines: pipe it through "
+           "'jq -c .'";
+  }
+  if (error == simdjson::UTF8_ERROR) {
+    return kNotUtf8;
+  }
+  if (!line.starts_with('{')) {
+    return "expected a JSON object, but found " + Quoted(line);
+  }
+  if (line.ends_with("},")) {
+    return "invalid JSON: remove the comma after the object";
+  }
+  switch (error) {
+    case simdjson::UNCLOSED_STRING:
+    case simdjson::INCOMPLETE_ARRAY_OR_OBJECT:
+      return "invalid JSON: the line does not end with its object; the file may be truncated";
+    case simdjson::TRAILING_CONTENT: return "invalid JSON: more text follows the object";
+    case simdjson::UNESCAPED_CHARS: return "invalid JSON: a string has a raw control character";
+    case simdjson::STRING_ERROR:
+      return "invalid JSON: a string has a bad escape or half of a surrogate pair";
+    case simdjson::DEPTH_ERROR:
+      return "the JSON is nested deeper than " + std::to_string(kJsonDepthMax) + " levels";
+    default: return "invalid JSON";
+  }
+}
+
+}  // namespace
+
+bool IsValidUtf8(std::string_view bytes) {
+  return bytes.empty() || simdjson::validate_utf8(bytes.data(), bytes.size());
+}
+
+void AppendJsonString(std::string& json, std::string_view text) {
+  constexpr std::string_view kHex = "0123456789abcdef";
+  json += '"';
+  std::size_t copied = 0;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const auto byte = static_cast<unsigned char>(text[at]);
+    if (byte >= 0x20 && byte != '"' && byte != '\\') [[likely]] {
+      continue;
+    }
+    json.append(text.data() + copied, at - copied) += '\\';
+    copied = at + 1;
+    switch (byte) {
+      case '"':
+      case '\\': json += text[at]; break;
+      case '\n': json += 'n'; break;
+      case '\r': json += 'r'; break;
+      case '\t': json += 't'; break;
+      default: json += {'u', '0', '0', kHex[byte >> 4], kHex[byte & 15]};
+    }
+  }
+  json.append(text.substr(copied)) += '"';
+}
+
+class JsonObjectParser::Walker {
+ public:
+  explicit Walker(bool lists_nested) : lists_nested_(lists_nested) {}
+
+  Result<std::span<const JsonField>> Parse(std::string_view line) {
+    fields_.clear();
+    paths_.clear();
+    ondemand::document document;
+    simdjson::error_code error =
+        parser_.iterate(line.data(), line.size(), line.size() + TextInput::kPaddingBytes)
+            .get(document);
+    if (error != simdjson::SUCCESS) {
+      return BadInput(CauseOf(error, line));
+    }
+    error = WalkDocument(document);
+    if (error == simdjson::SUCCESS) {
+      return std::span<const JsonField>(fields_);
+    }
+    std::string cause = CauseOf(error, line);
+    if (cause == "invalid JSON" && last_value_ >= line.data()) {
+      cause += " near " + Quoted(line.substr(static_cast<std::size_t>(last_value_ - line.data())));
+    }
+    return BadInput(cause);
+  }
+
+ private:
+  // Where a value is. Without a path, the fields in it are not listed.
+  struct Place {
+    int depth = 0;
+    const std::string_view* path = nullptr;
+  };
+
+  simdjson::error_code WalkDocument(ondemand::document& document) {
+    last_value_ = nullptr;
+    ondemand::object object;
+    SIMDJSON_TRY(document.get_object().get(object));
+    const std::string_view root;
+    SIMDJSON_TRY(WalkObject(object, {.path = &root}));
+    return document.current_location().error() == simdjson::OUT_OF_BOUNDS
+               ? simdjson::SUCCESS
+               : simdjson::TRAILING_CONTENT;
+  }
+
+  simdjson::error_code WalkObject(ondemand::object& object, Place place) {
+    for (auto next : object) {
+      ondemand::field member;
+      SIMDJSON_TRY(std::move(next).get(member));
+      JsonField field;
+      SIMDJSON_TRY(member.unescaped_key().get(field.name));
+      const bool is_listed = place.path != nullptr;
+      if (is_listed && place.depth > 0) {
+        field.name = paths_.emplace_back(*place.path).append(".").append(field.name);
+      }
+      const bool lists_inner = is_listed && lists_nested_;
+      SIMDJSON_TRY(
+          WalkValue(member.value(), field,
+                    {.depth = place.depth + 1, .path = lists_inner ? &field.name : nullptr}));
+      if (is_listed) {
+        fields_.push_back(field);
+      }
+    }
+    return simdjson::SUCCESS;
+  }
+
+  simdjson::error_code WalkContainer(ondemand::value& value, JsonField& field, Place place) {
+    if (place.depth > kJsonDepthMax) {
+      return simdjson::DEPTH_ERROR;
+    }
+    if (field.type == JsonField::Type::kObject) {
+      ondemand::object object;
+      SIMDJSON_TRY(value.get_object().get(object));
+      SIMDJSON_TRY(WalkObject(object, place));
+    } else {
+      ondemand::array array;
+      SIMDJSON_TRY(value.get_array().get(array));
+      for (auto next : array) {
+        ondemand::value element;
+        SIMDJSON_TRY(std::move(next).get(element));
+        JsonField unlisted;
+        SIMDJSON_TRY(WalkValue(element, unlisted, {.depth = place.depth + 1}));
+      }
+    }
+    const char* end = nullptr;
+    if (value.current_location().get(end) != simdjson::SUCCESS) {
+      return simdjson::INCOMPLETE_ARRAY_OR_OBJECT;
+    }
+    field.text = Trimmed({field.text.data(), end});
+    return simdjson::SUCCESS;
+  }
+
+  simdjson::error_code WalkValue(ondemand::value& value, JsonField& field, Place place) {
+    using Type = JsonField::Type;
+    field.text = value.raw_json_token();
+    last_value_ = field.text.data();
+    const char first = *last_value_;
+    if (first == '"') {
+      field.type = Type::kString;
+      return value.get_string().get(field.text);
+    }
+    if (first == '{' || first == '[') {
+      field.type = first == '{' ? Type::kObject : Type::kArray;
+      return WalkContainer(value, field, place);
+    }
+    field.text = Trimmed(field.text);
+    if (IsJsonNumber(field.text)) {
+      field.type = Type::kNumber;
+    } else if (field.text == "true" || field.text == "false") {
+      field.type = Type::kBoolean;
+    } else if (field.text != "null") {
+      return simdjson::TAPE_ERROR;
+    }
+    return simdjson::SUCCESS;
+  }
+
+  const bool lists_nested_;
+  ondemand::parser parser_;
+  std::vector<JsonField> fields_;
+  std::deque<std::string> paths_;
+  const char* last_value_ = nullptr;
+};
+
+JsonObjectParser::JsonObjectParser(bool lists_nested)
+    : walker_(std::make_unique<Walker>(lists_nested)) {}
+JsonObjectParser::~JsonObjectParser() = default;
+
+Result<std::span<const JsonField>> JsonObjectParser::Parse(std::string_view line) {
+  return walker_->Parse(line);
+}
+
+}  // namespace firn::transfer

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The sorter's key is the number of the keyspace, big-endian, and then the record's key. Its value
+// is the expiry, the lease and its TTL as varints, and then the record's value.
+#include "cli/transfer/staged_load.h"
+
+#include "base/check.h"
+#include "base/coding.h"
+#include "base/printable.h"
+#include "firn/limits.h"
+#include "format/keyspace.h"
+
+namespace firn::transfer {
+namespace {
+
+constexpr std::size_t kNumberBytes = sizeof(std::uint32_t);
+
+Error TooLarge(const char* what, std::size_t bytes, std::size_t limit) {
+  return BadInput(std::string("the ") + what + " has " + std::to_string(bytes) +
+                  " bytes, but the limit is " + std::to_string(limit));
+}
+
+}  // namespace
+
+StagedLoad::StagedLoad(const StagingOptions& options)
+    : options_(options),
+      sorter_(options.memory_bytes, options.temp_directory),
+      keyspaces_{{.name = options.keyspace}} {}
+
+Result<std::uint32_t> StagedLoad::NumberOfKeyspace(std::string_view name) {
+  if (name.empty()) {
+    return 0;
+  }
+  if (const auto found = numbers_.find(name); found != numbers_.end()) {
+    return found->second;
+  }
+  if (options_.target != LoadTarget::kDirectory) {
+    return BadInput("a cluster has no keyspaces such as " + Quoted(name) +
+                    ": dump each with --keyspace, and load it with a --key-prefix");
+  }
+  if (!options_.keyspace.empty()) {
+    return BadInput("the file names keyspaces such as " + Quoted(name) + ": remove --keyspace");
+  }
+  if (name.size() > kKeyBytesMax - kKeyspacePrefixBytes) {
+    return TooLarge("keyspace's name", name.size(), kKeyBytesMax - kKeyspacePrefixBytes);
+  }
+  keyspaces_.push_back({.name = std::string(name)});
+  return numbers_[std::string(name)] = static_cast<std::uint32_t>(keyspaces_.size() - 1);
+}
+
+Result<void> StagedLoad::AddKeyspace(std::string_view name, const KeyspaceOptions& options) {
+  FIRN_TRY_ASSIGN(const std::uint32_t number, NumberOfKeyspace(name));
+  keyspaces_[number].options = options;
+  if (options_.drops_expiry) {
+    keyspaces_[number].options->expire_after.reset();
+  }
+  return {};
+}
+
+Result<void> StagedLoad::CheckLimits(const Record& record, bool is_in_keyspace) const {
+  const std::size_t key_bytes_max = kKeyBytesMax - (is_in_keyspace ? kKeyspacePrefixBytes : 0);
+  if (record.key.size() > key_bytes_max) {
+    return TooLarge("key", record.key.size(), key_bytes_max);
+  }
+  if (record.value.size() > kValueBytesMax) {
+    return TooLarge("value", record.value.size(), kValueBytesMax);
+  }
+  if (options_.target != LoadTarget::kDirectory && record.key.empty()) {
+    return BadInput("a cluster does not allow an empty key: add a --key-prefix");
+  }
+  if (!options_.reserved_prefix.empty() && record.key.starts_with(options_.reserved_prefix)) {
+    return BadInput("the key " + Quoted(record.key) +
+                    " is in the range that a cluster reserves: dump with --escaped --end '" +
+                    Printable(options_.reserved_prefix) + "'");
+  }
+  if (options_.target == LoadTarget::kDirectory && !is_in_keyspace && IsKeyspaceKey(record.key)) {
+    return BadInput("the key " + Quoted(record.key) + " begins with the mark of keyspaces");
+  }
+  return {};
+}
+
+Result<void> StagedLoad::CheckExpiry(const Record& record) const {
+  const char* lost = record.expires_at_ms != 0 && options_.target != LoadTarget::kDirectory
+                         ? " expires, but only a directory keeps expiry times"
+                     : record.lease != 0 && options_.target != LoadTarget::kEtcd
+                         ? " has a lease, but only etcd's API (--etcd) keeps leases"
+                         : nullptr;
+  if (lost == nullptr) {
+    return {};
+  }
+  return BadInput("the key " + Quoted(record.key) + lost +
+                  ": add --no-expiry to load such keys as permanent ones");
+}
+
+Result<void> StagedLoad::Add(const Record& record) {
+  FIRN_TRY_ASSIGN(const std::uint32_t number, NumberOfKeyspace(record.keyspace));
+  FIRN_TRY(CheckLimits(record, !keyspaces_[number].name.empty()));
+  if (!options_.drops_expiry) {
+    FIRN_TRY(CheckExpiry(record));
+  }
+  key_.clear();
+  PutLittle(key_, __builtin_bswap32(number));
+  value_.clear();
+  for (const std::int64_t field : {record.expires_at_ms, record.lease, record.lease_ttl}) {
+    PutVarint(value_, options_.drops_expiry ? 0 : static_cast<std::uint64_t>(field));
+  }
+  ++rows_;
+  return sorter_.Add(
+      {.key = key_ += record.key, .rank = RankOf(record.line), .value = value_ += record.value});
+}
+
+Result<void> StagedLoad::Finish(const std::string& file) {
+  FIRN_TRY(sorter_.Finish());
+  key_.clear();
+  std::uint64_t first_line = 0;
+  return sorter_.ForEach(ExternalSorter::Content::kKeys, [&](const SortItem& item) -> Result<void> {
+    if (item.key != key_) {
+      key_ = item.key;
+      first_line = item.rank;
+      ++keys_;
+    } else if (options_.duplicates == Duplicates::kFail) {
+      return BadInput(file + ", line " + std::to_string(item.rank) + ": the key " +
+                      Quoted(item.key.substr(kNumberBytes)) + " is also on line " +
+                      std::to_string(first_line) +
+                      ": add a field to --key, or choose a row with --duplicates first or last");
+    }
+    return {};
+  });
+}
+
+Result<void> StagedLoad::ForEach(const RecordVisitor& visit) {
+  key_.clear();
+  return sorter_.ForEach(
+      ExternalSorter::Content::kKeysAndValues, [&](const SortItem& item) -> Result<void> {
+        if (duplicates() > 0) {
+          if (item.key == key_) {
+            return {};
+          }
+          key_ = item.key;
+        }
+        const std::uint32_t number = __builtin_bswap32(LoadLittle<std::uint32_t>(item.key.data()));
+        Record record{.keyspace = keyspaces_.at(number).name,
+                      .key = item.key.substr(kNumberBytes),
+                      .line = RankOf(item.rank)};
+        Decoder fields(item.value);
+        for (std::int64_t* field : {&record.expires_at_ms, &record.lease, &record.lease_ttl}) {
+          *field = static_cast<std::int64_t>(fields.Varint());
+        }
+        record.value = fields.rest();
+        return visit(record);
+      });
+}
+
+}  // namespace firn::transfer

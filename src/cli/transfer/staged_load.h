@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Holds a file's records, checked and sorted, until all of it is known to be good. Only then does
+// the target see any of it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/transfer/external_sorter.h"
+#include "cli/transfer/record.h"
+
+namespace firn::transfer {
+
+enum class LoadTarget : std::uint8_t { kDirectory, kFirn, kEtcd };
+enum class Duplicates : std::uint8_t { kFail, kKeepFirst, kKeepLast };
+
+struct StagingOptions {
+  LoadTarget target = LoadTarget::kDirectory;
+  std::string keyspace{};              // For a file that names none.
+  std::string_view reserved_prefix{};  // Of the keys that a cluster keeps for itself.
+  Duplicates duplicates = Duplicates::kFail;
+  bool drops_expiry = false;
+  std::size_t memory_bytes = std::size_t{64} << 20;
+  std::string temp_directory = ".";
+};
+
+struct StagedKeyspace {
+  std::string name;                          // Empty for the database itself.
+  std::optional<KeyspaceOptions> options{};  // If the file declares the keyspace.
+};
+
+class StagedLoad final : public RecordSink {
+ public:
+  explicit StagedLoad(const StagingOptions& options);
+
+  // These reject what the target cannot keep.
+  Result<void> AddKeyspace(std::string_view name, const KeyspaceOptions& options) override;
+  Result<void> Add(const Record& record) override;
+  // Sorts, and finds duplicate keys. `file` names the input in the error.
+  Result<void> Finish(const std::string& file);
+
+  // These are for after Finish. Records come in the order of keyspaces(), and then of their keys.
+  Result<void> ForEach(const RecordVisitor& visit);
+  const std::vector<StagedKeyspace>& keyspaces() const { return keyspaces_; }
+  std::uint64_t keys() const { return keys_; }
+  std::uint64_t duplicates() const { return rows_ - keys_; }
+
+ private:
+  Result<std::uint32_t> NumberOfKeyspace(std::string_view name);
+  Result<void> CheckLimits(const Record& record, bool is_in_keyspace) const;
+  Result<void> CheckExpiry(const Record& record) const;
+  // Its own inverse. The row to keep sorts first.
+  std::uint64_t RankOf(std::uint64_t line) const {
+    return options_.duplicates == Duplicates::kKeepLast ? ~line : line;
+  }
+
+  const StagingOptions options_;
+  ExternalSorter sorter_;
+  std::vector<StagedKeyspace> keyspaces_;
+  std::map<std::string, std::uint32_t, std::less<>> numbers_;
+  std::string key_;
+  std::string value_;
+  std::uint64_t rows_ = 0;
+  std::uint64_t keys_ = 0;
+};
+
+}  // namespace firn::transfer

@@ -1,0 +1,254 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/transfer/table_header.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/check.h"
+#include "cli/transfer/json_text.h"
+#include "cli/transfer/record.h"
+
+namespace firn::transfer {
+namespace {
+
+// The header must be within both limits, unless it is the first row.
+constexpr std::size_t kSearchedBytes = std::size_t{1} << 20;
+constexpr std::size_t kSearchedRows = 30;
+
+using Names = std::vector<std::string>;
+
+// A row that may be the header, if split at a certain separator.
+struct HeaderCandidate {
+  TableHeader header;
+  std::size_t filled = 0;
+  std::uint64_t lines_above = 0;
+  std::size_t bytes_above = 0;
+  std::uint64_t lines = 0;
+  std::size_t bytes = 0;
+  bool has_title = false;  // A row above it has one cell.
+  bool has_table = false;  // A row above it has several cells.
+};
+
+// Prefers the exact name to one in another case.
+std::vector<std::size_t> ColumnsNamed(const Names& names, const std::string& wanted) {
+  std::vector<std::size_t> exact;
+  std::vector<std::size_t> similar;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (names[i].size() == wanted.size() && Lowercase(names[i]) == Lowercase(wanted)) {
+      (names[i] == wanted ? exact : similar).push_back(i);
+    }
+  }
+  return exact.empty() ? similar : exact;
+}
+
+// Those of the key, and then that of the value, if any.
+Names WantedColumns(const InputOptions& options) {
+  Names wanted = options.is_dump() ? Names{"key", "value"} : options.key_fields;
+  if (!options.is_dump() && options.value_field) {
+    wanted.push_back(*options.value_field);
+  }
+  return wanted;
+}
+
+std::optional<std::string> MissingColumn(const Names& names, const InputOptions& options) {
+  for (const std::string& wanted : WantedColumns(options)) {
+    if (ColumnsNamed(names, wanted).empty()) {
+      return wanted;
+    }
+  }
+  return std::nullopt;
+}
+
+std::string ColumnNames(const Names& names) {
+  constexpr std::size_t kShown = 12;
+  std::string list;
+  for (std::size_t i = 0; i < std::min(names.size(), kShown); ++i) {
+    list += (i == 0 ? "" : ", ") + Quoted(names[i]);
+  }
+  return list + (names.size() > kShown ? ", …" : "");
+}
+
+Error NoSuchColumn(const Names& names, const InputOptions& options) {
+  if (!std::ranges::all_of(names, IsValidUtf8)) {
+    return BadInput(kNotUtf8);
+  }
+  const std::string cause = options.is_dump()
+                                ? "not a dump, so name the column of the key with --key"
+                                : "no column " + Quoted(MissingColumn(names, options).value_or(""));
+  return BadInput(cause + "; the row has " + ColumnNames(names) +
+                  (options.columns.empty() ? ". If it is no header, add --columns" : ""));
+}
+
+// Consumes Excel's line "sep=;", if there is one.
+Result<std::string> SeparatorsToTry(TextInput& input, const InputOptions& options) {
+  std::string separators = options.format == FileFormat::kTsv ? "\t,;|" : ",;\t|";
+  std::string_view line = input.text().substr(0, input.text().find_first_of("\r\n"));
+  if (line.size() == 7 && line.starts_with('"') && line.ends_with('"')) {
+    line = line.substr(1, 5);
+  }
+  if (line.size() == 5 && Lowercase(line).starts_with("sep=")) {
+    separators = line.substr(4);
+    FIRN_TRY(input.SkipLine());
+  }
+  return options.separator ? std::string(1, *options.separator) : separators;
+}
+
+// Whether the row is written like "id, name, city".
+bool HasSpaceAfterSeparators(const TableRow& row) {
+  const std::vector<Cell>& cells = row.cells();
+  return cells.size() > 1 && !cells[1].text.empty() &&
+         std::all_of(cells.begin() + 1, cells.end(), [](const Cell& cell) {
+           return !cell.is_quoted && (cell.text.empty() || cell.text.starts_with(' '));
+         });
+}
+
+// Adds the first rows that are not blank. Returns the error that ends them early, if any.
+Result<void> AddCandidates(const TextInput& input, const InputOptions& options, char separator,
+                           std::vector<HeaderCandidate>& candidates) {
+  HeaderCandidate next;
+  TableRow row;
+  const bool has_header = options.columns.empty();
+  for (std::size_t added = 0; added < (has_header ? kSearchedRows : 1);) {
+    const std::string_view text = input.text().substr(next.bytes_above);
+    Dialect dialect{
+        .separator = separator, .has_quotes = options.has_quotes, .trims = options.trims};
+    FIRN_TRY_ASSIGN(bool is_whole, row.Parse(text, input.reaches_end(), dialect));
+    if (is_whole && has_header && HasSpaceAfterSeparators(row)) {
+      dialect.skips_spaces = true;
+      FIRN_TRY_ASSIGN(is_whole, row.Parse(text, input.reaches_end(), dialect));
+    }
+    if (!is_whole || text.empty()) {
+      break;
+    }
+    next.header = {.dialect = dialect, .is_quoted = row.cells().front().is_quoted};
+    for (const Cell& cell : row.cells()) {
+      next.header.names.emplace_back(Trimmed(cell.text));
+    }
+    next.filled = row.CountFilled();
+    next.lines = row.lines();
+    next.bytes = row.bytes();
+    if (next.filled > 0) {
+      candidates.push_back(next);
+      ++added;
+    }
+    next.has_title = next.has_title || next.filled == 1;
+    next.has_table = next.has_table || next.filled > 1;
+    next.lines_above += next.lines;
+    next.bytes_above += next.bytes;
+  }
+  return {};
+}
+
+// Explains why no row fits, by the first one that looks like a header.
+Error NoHeader(TextInput& input, const InputOptions& options,
+               const std::vector<HeaderCandidate>& candidates) {
+  const HeaderCandidate& likely =
+      *std::ranges::min_element(candidates, {}, [](const HeaderCandidate& row) {
+        return std::tuple(row.filled < 2, row.lines_above, ~row.filled);
+      });
+  input.Consume(likely.bytes_above, likely.lines_above);
+  if (options.columns.empty()) {
+    return NoSuchColumn(likely.header.names, options);
+  }
+  return BadInput("--columns has " + Counted(options.columns.size(), "name") +
+                  ", but the row has " + Counted(likely.header.names.size(), "cell"));
+}
+
+// Leaves the input at the row that it returns, or that the error is about.
+Result<HeaderCandidate> FindHeader(TextInput& input, const InputOptions& options) {
+  FIRN_TRY_ASSIGN(const std::string separators, SeparatorsToTry(input, options));
+  FIRN_TRY(input.Fill(kSearchedBytes));
+  std::vector<HeaderCandidate> candidates;
+  std::optional<Error> malformed;
+  while (true) {
+    for (const char separator : separators) {
+      if (const Result<void> added = AddCandidates(input, options, separator, candidates); !added) {
+        malformed = malformed.value_or(added.error());
+      }
+    }
+    if (!candidates.empty() || malformed || input.reaches_end()) {
+      break;
+    }
+    FIRN_TRY(input.ReadMore());
+  }
+  if (candidates.empty()) {
+    return input.Locate(malformed.value_or(BadInput("found no header")));
+  }
+  std::vector<HeaderCandidate> fitting;
+  std::ranges::copy_if(candidates, std::back_inserter(fitting), [&](const HeaderCandidate& row) {
+    return options.columns.empty() ? !MissingColumn(row.header.names, options)
+                                   : row.header.names.size() == options.columns.size();
+  });
+  if (fitting.empty()) {
+    return input.Locate(NoHeader(input, options, candidates));
+  }
+  const HeaderCandidate& first =
+      *std::ranges::min_element(fitting, {}, &HeaderCandidate::lines_above);
+  input.Consume(first.bytes_above, first.lines_above);
+  if (std::ranges::count_if(fitting, [&](const HeaderCandidate& row) {
+        return row.lines_above == first.lines_above && row.header.names.size() > 1;
+      }) > 1) {
+    return input.Locate(BadInput("several separators fit this row: choose one with --separator"));
+  }
+  return first;
+}
+
+Error NamedTwice(const std::string& name) {
+  return BadInput("two columns are called " + Quoted(name) +
+                  ": rename one, or replace the header with --skip and --columns");
+}
+
+Result<void> AssignColumns(TableHeader& header, const InputOptions& options) {
+  const Names& names = header.names;
+  const auto named = names.size() - static_cast<std::size_t>(std::ranges::count(names, ""));
+  if (!std::ranges::all_of(names, IsValidUtf8) || MissingColumn(names, options) ||
+      (options.is_dump() && named != 2)) {
+    return NoSuchColumn(names, options);
+  }
+  for (const std::string& wanted : WantedColumns(options)) {
+    const std::vector<std::size_t> columns = ColumnsNamed(names, wanted);
+    if (columns.size() > 1) {
+      return NamedTwice(wanted);
+    }
+    header.key_columns.push_back(columns.front());
+  }
+  if (options.is_dump() || options.value_field) {
+    header.value_column = header.key_columns.back();
+    header.key_columns.pop_back();
+    return {};
+  }
+  std::set<std::string_view> seen;
+  for (const std::string& name : names) {
+    if (!name.empty() && !seen.insert(name).second) {
+      return NamedTwice(name);
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<TableHeader> ReadTableHeader(TextInput& input, const InputOptions& options) {
+  FIRN_TRY_ASSIGN(HeaderCandidate found, FindHeader(input, options));
+  // Rows like those of the table may be data, which must not be dropped on a guess.
+  if (found.has_table || (found.has_title && found.filled == 1)) {
+    return input.Locate(
+        BadInput("this looks like the header, but other rows precede it: add --skip " +
+                 std::to_string(input.line() - 1) + " to ignore them"));
+  }
+  if (found.has_title) {
+    options.note(input.Where(input.line()) + "skipped the title above this header");
+  }
+  if (!options.columns.empty()) {
+    found.header.names = options.columns;
+    found.bytes = found.lines = 0;
+  }
+  if (const Result<void> assigned = AssignColumns(found.header, options); !assigned) {
+    return input.Locate(assigned.error());
+  }
+  input.Consume(found.bytes, found.lines);
+  return std::move(found.header);
+}
+
+}  // namespace firn::transfer
