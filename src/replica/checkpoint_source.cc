@@ -104,7 +104,7 @@ void CheckpointSource::NoteSent(NodeId peer) {
 
 void CheckpointSource::Receive(NodeId from, const FetchRequest& request) {
   if (const auto transfer = transfers_.find(from); transfer != transfers_.end()) {
-    transfer->second.idle_ticks = 0;
+    transfer->second.idle_ticks = transfer->second.silent_ticks = 0;
   }
   if (requests_.size() < kQueuedRequestsMax) {
     requests_.push_back({.from = from, .request = request});
@@ -122,7 +122,7 @@ bool CheckpointSource::Receive(NodeId from, const Installed& installed) {
   }
   if (installed.is_in_place) {
     transfer->second.is_in_place = true;
-    transfer->second.idle_ticks = 0;
+    transfer->second.silent_ticks = 0;
   } else {
     transfers_.erase(transfer);
   }
@@ -132,27 +132,35 @@ bool CheckpointSource::Receive(NodeId from, const Installed& installed) {
 void CheckpointSource::NoteProgress(const std::vector<PeerProgress>& peers, LogIndex caught_up_at) {
   for (const PeerProgress& peer : peers) {
     const auto transfer = transfers_.find(peer.id);
-    if (transfer == transfers_.end() || peer.match <= transfer->second.index) {
+    if (transfer == transfers_.end()) {
       continue;
     }
-    transfer->second.index = peer.match;
-    transfer->second.idle_ticks = 0;
-    if (peer.match >= caught_up_at) {
-      transfers_.erase(transfer);
+    if (peer.recently_active) {
+      transfer->second.silent_ticks = 0;
+    }
+    if (peer.match > transfer->second.index) {
+      transfer->second.index = peer.match;
+      if (peer.match >= caught_up_at) {
+        transfers_.erase(transfer);
+      }
     }
   }
 }
 
 std::vector<NodeId> CheckpointSource::Tick() {
   std::vector<NodeId> failed;
+  ++unused_ticks_;
   for (auto& [peer, transfer] : transfers_) {
-    if (++transfer.idle_ticks > timeout_ticks_ && !transfer.is_in_place) {
+    ++transfer.silent_ticks;
+    ++transfer.idle_ticks;
+    if (!transfer.is_in_place && transfer.idle_ticks <= timeout_ticks_) {
+      unused_ticks_ = 0;
+    } else if (!transfer.is_in_place && transfer.idle_ticks == timeout_ticks_ + 1) {
       failed.push_back(peer);
     }
   }
   std::erase_if(transfers_,
-                [this](const auto& each) { return each.second.idle_ticks > timeout_ticks_; });
-  unused_ticks_ = transfers_.empty() ? unused_ticks_ + 1 : 0;
+                [this](const auto& each) { return each.second.silent_ticks > timeout_ticks_; });
   if (unused_ticks_ > kUnusedLifetime * timeout_ticks_) {
     DropCurrent();
   }

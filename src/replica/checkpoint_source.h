@@ -4,9 +4,11 @@
 // no longer continues from it or the membership has changed (a learner ignores a snapshot that does
 // not list it, I-R5). Its tables are hard links, so it is cheap until compaction replaces them.
 //
-// The log after the checkpoint stays pinned until the peer has caught up. A silent peer times out
-// and is reported to Raft, which would otherwise wait forever. Not thread-safe. File I/O runs on
-// lanes.
+// The log after the checkpoint stays pinned until the peer has caught up or stops responding. A
+// peer that fetches nothing is reported to Raft, which would otherwise wait forever. That peer may
+// be verifying a large store, so it keeps its pin and gets the same checkpoint again.
+//
+// Not thread-safe. File I/O runs on lanes.
 #pragma once
 
 #include <cstdint>
@@ -70,7 +72,8 @@ class CheckpointSource {
     LogIndex index;           // The checkpoint's index, later the peer's match index.
     std::uint64_t bytes = 0;  // Of the checkpoint's files.
     bool is_in_place = false;
-    std::uint64_t idle_ticks = 0;
+    std::uint64_t idle_ticks = 0;    // Since the peer last fetched.
+    std::uint64_t silent_ticks = 0;  // Since it last fetched or answered Raft.
   };
   struct QueuedRequest {
     NodeId from;

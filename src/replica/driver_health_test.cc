@@ -2,6 +2,9 @@
 // Members whose disks or stores are slow or stuck, in a simulated cluster.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
+#include "base/random.h"
 #include "replica/client_testing.h"
 #include "replica/elected_cluster_testing.h"
 
@@ -190,6 +193,43 @@ TEST_F(SlowMembers, ASlowSnapshotDoesNotPinTheLogWithoutLimit) {
 
   Follower().scheduler().HoldLane(kWholeStoreLane, false);
   cluster_.ExpectSame(Follower().id().value);
+}
+
+// Verifying a large store takes many timeouts, and so does applying the log to it from a cold disk.
+TEST_F(SlowMembers, OneSnapshotIsEnoughForAMemberThatIsSlowToVerifyOrApply) {
+  constexpr int kTimeout = 7 * kSecond;  // Of a transfer, and a little more.
+  Random random(1);
+  const auto write = [&](int count) {
+    for (int i = 0; i < count; ++i) {
+      std::string value(4'000, 0);
+      std::ranges::generate(value, [&] { return static_cast<char>(random.Below(256)); });
+      cluster_.client.Put(first_, value.substr(0, 8), value);
+      world_.Steps(2);
+    }
+  };
+  Follower().Kill();
+  write(400);
+  world_.Steps(kSecond);
+  Follower().Start();
+  Follower().scheduler().HoldLane(kWholeStoreLane, true);
+  ASSERT_TRUE(world_.StepUntil([&] { return Follower().driver().is_fetching(); }));
+  const LogIndex offered = first_.driver().applied();
+  write(160);  // More than any lagging member may ask for, but less than the snapshot.
+  world_.Steps(kTimeout);
+  ASSERT_LE(first_.driver().raft().log().FirstIndex(), offered.Next());
+
+  Follower().scheduler().HoldLane(kWholeStoreLane, false);
+  ASSERT_TRUE(world_.StepUntil([&] { return Follower().driver().applied() >= offered; }));
+  Follower().apply_idle = 100;
+  write(100);
+  world_.Steps(kTimeout);
+  const LogIndex received = Follower().driver().raft().log().LastIndex();
+  ASSERT_LT(received, first_.driver().applied());
+  EXPECT_LE(first_.driver().raft().log().FirstIndex(), received.Next());
+
+  Follower().Kill();
+  world_.Steps(kTimeout);
+  EXPECT_GT(first_.driver().raft().log().FirstIndex(), received.Next());
 }
 
 TEST_F(SlowMembers, AFollowerThatCannotCompactSlowsDownItsApplies) {
