@@ -3,7 +3,7 @@
 # request or a load spends its time are optimised fully. Those that start the server or run a command take
 # long to optimise and serve no request. The rest keeps the preset's level.
 
-set(request_parts memtable net rpc etcd service transfer)
+set(request_parts memtable net rpc etcd usage service transfer)
 set(startup_parts precompiled_rpc proto client server client_verbs cli_store undo cli)
 set(other_parts base env format wal sstable stores version compaction db archive tls http raft
   backup replica peer member access status firn_api etcd_api node messages etcd_messages)

@@ -63,8 +63,8 @@ class Memtable::Cursor {
   LeafView leaf_;
 };
 
-// Yields every version in entry order, for a flush. The memtable must be immutable and outlive the
-// scan.
+// Yields every version in entry order. The memtable must outlive the scan. Of concurrent inserts it
+// may yield any, even unpublished ones, so a flush needs an immutable memtable.
 class Memtable::Scan {
  public:
   explicit Scan(const Memtable& memtable);

@@ -12,10 +12,7 @@
 #include <vector>
 
 #include "firn/result.h"
-
-namespace firn {
-class Engine;
-}
+#include "server/usage/key_sampling.h"
 
 namespace firn::server {
 
@@ -66,9 +63,10 @@ struct SpaceQuery {
   // Whether the caller may read every key with this prefix (MayReadPrefix in access/). Others
   // get no name. The caller must check `prefix` itself, since a total reveals that it has keys.
   std::function<bool(std::string_view prefix)> may_read{};
+  SamplingBudget budget{};  // For each of up to four key ranges.
 };
 
-// Returns the areas that hold data, largest first. Blocks on disk reads and takes up to about a
+// Returns the areas that hold data, largest first and kOther last. Reads the disk for up to about a
 // second, so never call it on an event loop. Fails like a read.
 Result<std::vector<AreaSpace>> MeasureSpace(Engine& engine, const SpaceQuery& query);
 

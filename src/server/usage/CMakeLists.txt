@@ -1,0 +1,13 @@
+# SPDX-License-Identifier: Apache-2.0
+# What takes the space, and who causes the load. Needs neither gRPC nor a running node.
+firn_part(usage
+  SOURCES hidden_samples.cc key_sample.cc key_sampling.cc load_sampler.cc prefix_tree.cc
+    space_usage.cc table_sampling.cc
+  USES replica etcd db version sstable memtable format base)
+if(FIRN_TESTS)
+  firn_test(usage_test
+    SOURCES load_sampler_test.cc prefix_tree_test.cc space_usage_test.cc
+    LINKS firn_usage
+    SLOW *AfterAMillionLightOnes
+    CONCURRENT *Concurrent*)
+endif()
