@@ -85,7 +85,11 @@ FIRN_API void firn_resources_free(firn_resources* resources);
 /* Callbacks may run on any thread and must not call the database. They must allocate `result` with
  * malloc; the library frees it. */
 
-/* Stores the merged value in `result`. `value` is NULL if the key has no value. */
+/* Stores the merged value in `result`. `value` is NULL if the key has no value.
+ *
+ * To fail, set `result_size` to FIRN_MERGE_FAILED, and `result` to NULL or the cause as a C string.
+ * Reads of the key then return FIRN_UNSUPPORTED, and compactions keep its operands. */
+#define FIRN_MERGE_FAILED SIZE_MAX
 typedef void (*firn_merge_function)(void* context, const char* key, size_t key_size,
                                     const char* value, size_t value_size, const char* operand,
                                     size_t operand_size, char** result, size_t* result_size);
@@ -194,6 +198,7 @@ FIRN_API firn_batch* firn_batch_new(void);
 FIRN_API void firn_batch_free(firn_batch* batch);
 FIRN_API void firn_batch_clear(firn_batch* batch);
 FIRN_API size_t firn_batch_count(const firn_batch* batch);
+/* A NULL keyspace selects the handle that writes the batch. */
 FIRN_API void firn_batch_for(firn_batch* batch, const firn_database* keyspace);
 FIRN_API void firn_batch_put(firn_batch* batch, const char* key, size_t key_size, const char* value,
                              size_t value_size);
@@ -251,6 +256,8 @@ FIRN_API void firn_iterator_prev(firn_iterator* iterator);
 FIRN_API int firn_iterator_valid(const firn_iterator* iterator);
 FIRN_API const char* firn_iterator_key(const firn_iterator* iterator, size_t* size);
 FIRN_API const char* firn_iterator_value(const firn_iterator* iterator, size_t* size);
+/* Returns Unix time in milliseconds, or 0 if the value does not expire. */
+FIRN_API uint64_t firn_iterator_expires(const firn_iterator* iterator);
 FIRN_API firn_error* firn_iterator_status(const firn_iterator* iterator);
 
 /* Transactions: see firn/transaction.h. Freeing an uncommitted transaction discards it. */
@@ -289,6 +296,10 @@ FIRN_API firn_error* firn_transact(const firn_database* database,
 FIRN_API firn_error* firn_begin_bulk_load(firn_database* database, firn_bulk_load** load);
 FIRN_API firn_error* firn_bulk_load_put(firn_bulk_load* load, const char* key, size_t key_size,
                                         const char* value, size_t value_size);
+/* `expires` is Unix time in milliseconds. */
+FIRN_API firn_error* firn_bulk_load_put_until(firn_bulk_load* load, const char* key,
+                                              size_t key_size, const char* value, size_t value_size,
+                                              uint64_t expires);
 FIRN_API firn_error* firn_bulk_load_finish(firn_bulk_load* load);
 FIRN_API void firn_bulk_load_free(firn_bulk_load* load);
 

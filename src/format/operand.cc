@@ -8,6 +8,7 @@
 #include "base/coding.h"
 #include "base/printable.h"
 #include "format/keyspace.h"
+#include "format/merge_failure.h"
 
 namespace firn {
 namespace {
@@ -185,7 +186,7 @@ MergeResult MergeResult::Of(Kind kind, std::string_view stored) {
 }
 
 Result<void> ApplyOperands(MergeResult& value, std::span<const std::string_view> newest_first,
-                           const MergeContext& context) {
+                           const MergeContext& context) try {
   PartApplier applier(value, context);
   for (auto bytes = newest_first.rbegin(); bytes != newest_first.rend(); ++bytes) {
     const Operand operand = Parse(*bytes);
@@ -199,6 +200,11 @@ Result<void> ApplyOperands(MergeResult& value, std::span<const std::string_view>
   }
   applier.ApplyPending();
   return {};
+} catch (const MergeFailure& failure) {
+  return Error{ErrorCode::kUnsupported,
+               "key \"" + Printable(UserKeyOf(context.key), 64) +
+                   "\": the merge operator failed: " + failure.what() +
+                   ": overwrite the key, or reopen the database with a corrected operator"};
 }
 
 void PairwiseFolder::AddNewer(std::string_view operand, const MergeContext& context) {

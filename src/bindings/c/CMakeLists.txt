@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # firn/c.h
-firn_part(c SOURCES archive.cc c.cc USES archive stores db base)
+firn_part(c SOURCES archive.cc c.cc USES archive stores db format base)
 target_compile_definitions(firn_c PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 # Its one function that is in libfirn_s3 (cmake/S3.cmake), and so holds machine code.
 add_library(firn_c_s3 OBJECT EXCLUDE_FROM_ALL s3.cc)

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
+#include <cstring>
 #include <initializer_list>
 #include <memory>
 #include <optional>
@@ -21,6 +22,7 @@
 #include "firn/database.h"
 #include "firn/reader.h"
 #include "firn/resources.h"
+#include "format/merge_failure.h"
 
 struct firn_write_options {
   firn::WriteOptions options;
@@ -68,6 +70,15 @@ inline WriteOptions Or(const firn_write_options* options) {
   return options == nullptr ? WriteOptions() : options->options;
 }
 
+inline std::chrono::system_clock::time_point ExpiryAt(std::uint64_t milliseconds) {
+  constexpr std::uint64_t kLatest = INT64_MAX / 1'000'000;  // The clock counts nanoseconds.
+  return std::chrono::system_clock::time_point(Milliseconds(std::min(milliseconds, kLatest)));
+}
+inline std::uint64_t ExpiryOrZero(std::optional<std::chrono::system_clock::time_point> expires) {
+  const auto since_1970 = expires.value_or(ExpiryAt(0)).time_since_epoch();
+  return static_cast<std::uint64_t>(since_1970 / std::chrono::milliseconds(1));
+}
+
 firn_error* NotAReader() {
   return ErrorOf(
       {ErrorCode::kInvalidArgument, "the database is not a reader: open it with firn_open_reader"});
@@ -77,10 +88,6 @@ firn_entry EntryOf(const BatchEntry& entry, std::uint64_t sequence) {
   const std::string_view value =
       entry.kind == BatchEntry::Kind::kDeleteRange ? entry.upper.value_or("") : entry.value;
   const bool has_end = entry.kind != BatchEntry::Kind::kDeleteRange || entry.upper;
-  const auto expires =
-      entry.expires
-          ? std::chrono::duration_cast<std::chrono::milliseconds>(entry.expires->time_since_epoch())
-          : std::chrono::milliseconds(0);
   return {.kind = static_cast<int>(entry.kind),
           .key = entry.key.data(),
           .key_size = entry.key.size(),
@@ -88,7 +95,7 @@ firn_entry EntryOf(const BatchEntry& entry, std::uint64_t sequence) {
           .value_size = value.size(),
           .keyspace = entry.keyspace ? entry.keyspace->data() : nullptr,
           .keyspace_size = entry.keyspace ? entry.keyspace->size() : 0,
-          .expires = static_cast<std::uint64_t>(expires.count()),
+          .expires = ExpiryOrZero(entry.expires),
           .sequence = sequence};
 }
 
@@ -323,16 +330,19 @@ MergeFunction MergeFunctionOf(firn_merge_function function, void* context) {
   if (function == nullptr) {
     return nullptr;
   }
-  return
-      [=](std::string_view key, std::optional<std::string_view> value, std::string_view operand) {
-        char* result = nullptr;
-        std::size_t size = 0;
-        // NULL means absent, so an empty value needs a non-NULL pointer.
-        const char* const bytes = value ? (value->data() == nullptr ? "" : value->data()) : nullptr;
-        function(context, key.data(), key.size(), bytes, value.value_or("").size(), operand.data(),
-                 operand.size(), &result, &size);
-        return Taken(result, size);
-      };
+  return [=](std::string_view key, std::optional<std::string_view> value,
+             std::string_view operand) {
+    char* result = nullptr;
+    std::size_t size = 0;
+    // NULL means absent, so an empty value needs a non-NULL pointer.
+    const char* const bytes = value ? (value->data() == nullptr ? "" : value->data()) : nullptr;
+    function(context, key.data(), key.size(), bytes, value.value_or("").size(), operand.data(),
+             operand.size(), &result, &size);
+    if (size == FIRN_MERGE_FAILED) {
+      throw MergeFailure(result != nullptr ? Taken(result, std::strlen(result)) : "no cause given");
+    }
+    return Taken(result, size);
+  };
 }
 
 // Converts an option value. Returns false, and changes nothing, if the field cannot hold it.
@@ -455,7 +465,11 @@ void firn_batch_free(firn_batch* batch) { delete batch; }
 void firn_batch_clear(firn_batch* batch) { batch->batch.Clear(); }
 size_t firn_batch_count(const firn_batch* batch) { return batch->batch.count(); }
 void firn_batch_for(firn_batch* batch, const firn_database* keyspace) {
-  batch->batch.For(keyspace->database);
+  if (keyspace != nullptr) {
+    batch->batch.For(keyspace->database);
+  } else {
+    batch->batch.Append(WriteBatch());  // A new batch starts with the handle that writes it.
+  }
 }
 void firn_batch_put(firn_batch* batch, const char* key, size_t key_size, const char* value,
                     size_t value_size) {
@@ -463,10 +477,7 @@ void firn_batch_put(firn_batch* batch, const char* key, size_t key_size, const c
 }
 void firn_batch_put_until(firn_batch* batch, const char* key, size_t key_size, const char* value,
                           size_t value_size, uint64_t expires) {
-  constexpr uint64_t kLatest = INT64_MAX / 1'000'000;  // The clock counts nanoseconds.
-  expires = std::min(expires, kLatest);
-  batch->batch.Put(View(key, key_size), View(value, value_size),
-                   std::chrono::system_clock::time_point(std::chrono::milliseconds(expires)));
+  batch->batch.Put(View(key, key_size), View(value, value_size), ExpiryAt(expires));
 }
 void firn_batch_delete(firn_batch* batch, const char* key, size_t key_size) {
   batch->batch.Delete(View(key, key_size));
@@ -518,6 +529,10 @@ firn_error* firn_bulk_load_put(firn_bulk_load* load, const char* key, size_t key
                                const char* value, size_t value_size) {
   return ErrorOf(load->load.Put(View(key, key_size), View(value, value_size)));
 }
+firn_error* firn_bulk_load_put_until(firn_bulk_load* load, const char* key, size_t key_size,
+                                     const char* value, size_t value_size, uint64_t expires) {
+  return ErrorOf(load->load.Put(View(key, key_size), View(value, value_size), ExpiryAt(expires)));
+}
 firn_error* firn_bulk_load_finish(firn_bulk_load* load) { return ErrorOf(load->load.Finish()); }
 void firn_bulk_load_free(firn_bulk_load* load) { delete load; }
 
@@ -548,6 +563,9 @@ const char* firn_iterator_value(const firn_iterator* iterator, size_t* size) {
   const std::string_view value = iterator->iterator.value();
   *size = value.size();
   return value.data();
+}
+uint64_t firn_iterator_expires(const firn_iterator* iterator) {
+  return ExpiryOrZero(iterator->iterator.expires());
 }
 firn_error* firn_iterator_status(const firn_iterator* iterator) {
   return ErrorOf(iterator->iterator.status());

@@ -80,9 +80,11 @@ static void TestBatches(firn_database* database, firn_database* users) {
   firn_batch_for(batch, users);
   firn_batch_put_until(batch, "b2", 2, "2", 1, 1);
   firn_batch_put(batch, "b3", 2, "3", 1);
+  firn_batch_for(batch, NULL);
+  firn_batch_put(batch, "b4", 2, "4", 1);
   int entries = 0;
   firn_batch_for_each(batch, CountEntry, &entries);
-  CHECK(entries == 3 && firn_batch_count(batch) == 3);
+  CHECK(entries == 4 && firn_batch_count(batch) == 4);
   firn_batch* more = firn_batch_new();
   firn_batch_delete(more, "b1", 2);
   firn_batch_delete_range(more, "x", 1, NULL, 0);
@@ -93,7 +95,7 @@ static void TestBatches(firn_database* database, firn_database* users) {
   firn_batch_free(more);
   OK(firn_write(database, batch, NULL));
   CHECK(Holds(database, "b1", NULL) && Holds(database, "n", "-3") && Holds(database, "m", "long"));
-  CHECK(Holds(users, "b2", NULL) && Holds(users, "b3", "3"));
+  CHECK(Holds(users, "b2", NULL) && Holds(users, "b3", "3") && Holds(database, "b4", "4"));
   firn_batch_clear(batch);
   CHECK(firn_batch_count(batch) == 0);
   firn_batch_free(batch);
@@ -165,9 +167,18 @@ static void TestTree(firn_database* database, const char* directory) {
   OK(firn_begin_bulk_load(database, &load));
   OK(firn_bulk_load_put(load, "load1", 5, "1", 1));
   FAILS(firn_bulk_load_put(load, "load0", 5, "1", 1), FIRN_INVALID_ARGUMENT);
+  const uint64_t year_2200 = 7258118400000;
+  OK(firn_bulk_load_put_until(load, "load2", 5, "2", 1, 1));
+  OK(firn_bulk_load_put_until(load, "load3", 5, "3", 1, year_2200));
   OK(firn_bulk_load_finish(load));
   firn_bulk_load_free(load);
-  CHECK(Holds(database, "load1", "1"));
+  CHECK(Holds(database, "load1", "1") && Holds(database, "load2", NULL));
+  firn_iterator* rows = firn_iterator_new(database, "load1", 5, NULL, 0, NULL);
+  firn_iterator_seek_to_first(rows);
+  CHECK(firn_iterator_expires(rows) == 0);
+  firn_iterator_next(rows);
+  CHECK(firn_iterator_expires(rows) == year_2200);
+  firn_iterator_free(rows);
   OK(firn_flush(database));
   OK(firn_compact_level(database, 0));
   OK(firn_put(database, "stale", 5, "old", 3, NULL));
@@ -255,6 +266,38 @@ static void TestOptionLimits(void) {
   firn_batch_free(batch);
   OK(firn_compact_range(database, NULL, 0, NULL, 0));
   CHECK(Holds(database, "k", "v"));
+  firn_database_free(database);
+  firn_options_free(options);
+}
+
+static void LongerUnlessBroken(void* context, const char* key, size_t key_size, const char* value,
+                               size_t value_size, const char* operand, size_t operand_size,
+                               char** result, size_t* result_size) {
+  if (*(const int*)context) {
+    *result_size = FIRN_MERGE_FAILED;
+  } else {
+    Longer(NULL, key, key_size, value, value_size, operand, operand_size, result, result_size);
+  }
+}
+
+static void TestFailingMergeKeepsOperands(int associative) {
+  int is_broken = 1;
+  firn_options* options = firn_options_new();
+  OK(firn_options_set(options, "in_memory", 1));
+  OK(firn_options_set(options, "auto_compaction", 0));
+  firn_options_set_merge_operator(options, "", LongerUnlessBroken, &is_broken, associative);
+  firn_database* database = NULL;
+  OK(firn_open("/merges", options, &database));
+  firn_batch* batch = firn_batch_new(); /* Only operands of the same time are folded. */
+  firn_batch_merge(batch, "m", 1, "long", 4);
+  firn_batch_merge(batch, "m", 1, "x", 1);
+  OK(firn_write(database, batch, NULL));
+  OK(firn_compact_range(database, NULL, 0, NULL, 0));
+  firn_value* value = NULL;
+  FAILS(firn_get(database, "m", 1, NULL, &value), FIRN_UNSUPPORTED);
+  is_broken = 0;
+  CHECK(Holds(database, "m", "long"));
+  firn_batch_free(batch);
   firn_database_free(database);
   firn_options_free(options);
 }
@@ -434,6 +477,8 @@ int main(int argc, char** argv) {
   TestReads(database);
   TestTree(database, directory);
   TestOptionLimits();
+  TestFailingMergeKeepsOperands(0);
+  TestFailingMergeKeepsOperands(1);
   TestArchive(directory);
   TestChanges(database);
   TestReader(database, directory);

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "format/entry.h"
+#include "format/merge_failure.h"
 #include "format/value_source.h"
 
 namespace firn {
@@ -94,7 +95,7 @@ Result<void> MergeHelper::WriteOperand(SequenceNumber sequence, std::string_view
   return output_({.key = key_, .sequence = sequence, .kind = Kind::kMerge, .value = bytes});
 }
 
-void MergeHelper::CombinePending() {
+void MergeHelper::CombinePending() try {
   if (pending_.size() < 2) {
     return;
   }
@@ -120,6 +121,8 @@ void MergeHelper::CombinePending() {
   std::ranges::reverse(combined);
   pending_ = std::move(combined);
   pending_bytes_ = combined_bytes;
+} catch (const MergeFailure&) {
+  return;  // The operands stay as they are, and a read reports the failure.
 }
 
 }  // namespace firn
