@@ -34,9 +34,11 @@ class Placement {
 
   // A null `keyspace` means the database's own keys.
   Result<void> Add(std::string_view operations, const Keyspace* keyspace) {
-    return VisitOperations(operations, [&](const BatchOperation& operation) {
+    const Result<void> added = VisitOperations(operations, [&](const BatchOperation& operation) {
       return keyspace != nullptr ? AddTo(*keyspace, operation) : AddPlain(operation);
     });
+    // The decoder takes an oversized key or value for corruption.
+    return added ? added : Error{ErrorCode::kInvalidArgument, added.error().context};
   }
   std::string Take() && { return std::move(operations_); }
 

@@ -47,7 +47,9 @@ class internal::OpenTransaction {
           return {};
         });
     insertions.Drain();
-    failure = failure ? valid : failure;
+    if (failure && !valid) {  // With its keyspace's prefix, a key is too long.
+      failure = Error{ErrorCode::kInvalidArgument, valid.error().context};
+    }
     operations.append(placed->operations);
     keyspaces.insert(keyspaces.end(), placed->keyspaces.begin(), placed->keyspaces.end());
   }
