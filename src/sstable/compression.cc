@@ -31,8 +31,18 @@ Error DecompressionError(std::string_view codec, std::string_view why) {
 }
 
 std::size_t DecompressZstd(std::string_view stored, std::span<char> raw) {
-  thread_local std::unique_ptr<ZSTD_DCtx, FreeZstd> context(ZSTD_createDCtx());
-  return ZSTD_decompressDCtx(context.get(), raw.data(), raw.size(), stored.data(), stored.size());
+  // The application's thread-local destructors may read after that of the context has run.
+  constinit thread_local bool is_thread_ending = false;
+  struct Owner {
+    std::unique_ptr<ZSTD_DCtx, FreeZstd> context{ZSTD_createDCtx()};
+    ~Owner() { is_thread_ending = true; }
+  };
+  if (is_thread_ending) {
+    return ZSTD_decompress(raw.data(), raw.size(), stored.data(), stored.size());
+  }
+  thread_local Owner owner;
+  return ZSTD_decompressDCtx(owner.context.get(), raw.data(), raw.size(), stored.data(),
+                             stored.size());
 }
 
 }  // namespace
