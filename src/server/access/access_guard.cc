@@ -161,6 +161,10 @@ RpcStatus AccessGuard::CheckIdentity(const Sender& sender) const {
 Verdict AccessGuard::Refuse(const GuardedMethod& method, const Credentials& credentials,
                             const Access& access, Access::Denial denial) const {
   setup_.log.NoteRefusal(method.name, access.user(), credentials.address, ReasonOf(denial));
+  if (denial == Access::Denial::kNobody) {  // The message names the user that the caller claimed.
+    const Access claimed(nullptr, 0, credentials.certificate_name);
+    return {.status = dialect_.status_of_denial(method, claimed, denial)};
+  }
   return {.status = dialect_.status_of_denial(method, access, denial)};
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/printable.h"
 #include "server/member/rpc_error.h"
 #include "server/member/status_queries.h"
 
@@ -17,6 +18,11 @@ RpcError DenialOf(const GuardedMethod& method, const std::string& user, Access::
             .text =
                 "users are enabled: join with a peer certificate (--peer-tls-certificate) or a "
                 "root token (--join-token-file)"};
+  }
+  if (denial == Access::Denial::kNobody && !user.empty()) {
+    return {.code = RpcCode::kUnauthenticated,
+            .text = "the client certificate's common name \"" + Printable(user) +
+                    "\" is not a user: add it with `firn user add`, or pass a token as `--token`"};
   }
   if (denial == Access::Denial::kNobody) {
     return {.code = RpcCode::kUnauthenticated,
