@@ -91,9 +91,9 @@ def read_help(text: str, words: list[str]) -> Verb:
     rest = lines[usage + 1:]
     while rest:
         title = rest.pop(0)
-        if title in sections:
+        if title in sections or (not words and title.endswith(":")):  # The program has groups.
             end = rest.index("") if "" in rest else len(rest)
-            sections[title][:] = read_entries(rest[:end])
+            sections.get(title, verb.subcommands).extend(read_entries(rest[:end]))
             rest = rest[end:]
         elif title:
             verb.footer = [title, *rest]

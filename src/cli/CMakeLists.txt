@@ -14,7 +14,7 @@ if(FIRN_TESTS)
     SOURCES atomic_file_test.cc batch_lines_test.cc client_against_server_test.cc
       client_commands_golden_test.cc demo_script_test.cc error_report_test.cc notation_test.cc
       private_files_test.cc
-    LINKS firn_client_verbs firn_server
+    LINKS firn_cli_store firn_server
     CONCURRENT *)
 endif()
 find_path(LEVELDB_HEADERS leveldb/db.h REQUIRED)
@@ -23,7 +23,7 @@ find_library(SNAPPY_LIBRARY snappy REQUIRED)
 pkg_check_modules(editline REQUIRED IMPORTED_TARGET libedit)
 pkg_check_modules(yaml REQUIRED IMPORTED_TARGET yaml-0.1)
 add_executable(firn_cli
-  etcd_config_file.cc etcd_connection.cc etcd_data_directory.cc etcd_flag_table.cc etcd_flags.cc
+  etcd_config_file.cc etcd_data_directory.cc etcd_flag_table.cc etcd_flags.cc
   go_flag_values.cc leveldb_reader.cc moment_flags.cc new_cluster.cc restore_archive.cc
   restore_backup.cc restore_etcd_snapshot.cc setting_flags.cc)
 # Each unit parses CLI11 and gRPC, which takes longer than the code in it. So releases join these

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Support for the commands that talk to a cluster: common flags, connecting, output and exit codes.
-// docs/protocol/cli.md documents their output, and a test checks it.
+// testdata/client_output.golden holds their output.
 #pragma once
 
 #include <chrono>
@@ -9,9 +9,11 @@
 #include <cstdio>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "cli/command_line.h"
 #include "cli/exit_code.h"
@@ -58,7 +60,8 @@ struct ClientContext {
 
   std::string command;
   Streams streams;
-  std::unique_ptr<client::Client> client{};
+  std::unique_ptr<client::Client> client{};  // Null if the command works on a directory.
+  client::ClientOptions client_options{};
   client::CallOptions options{};
   Notation notation = Notation::kLiteral;
   bool is_json = false;
@@ -70,6 +73,29 @@ struct ClientRoot {
   const ClientEnvironment& environment;
 };
 
+// The flags that say how to reach a cluster, through either API.
+class ConnectionFlags {
+ public:
+  // The command must own this object.
+  void Declare(const Command& command);
+  // Whether a flag or the environment names a node.
+  bool has_endpoints() const { return has_endpoints_; }
+  // Sets the context's client and options.
+  Result<void> Connect(const ClientEnvironment& environment, ClientContext& context);
+
+ private:
+  Result<void> LoadTlsFiles(std::FILE* in);
+
+  client::ClientOptions options_;
+  std::string endpoints_ = options_.endpoints.front();
+  std::string node_;
+  std::optional<double> timeout_seconds_;
+  bool has_endpoints_ = false;
+};
+
+// Splits the value of a flag such as --endpoints.
+std::vector<std::string> SplitEndpoints(std::string_view list);
+
 // A subcommand with the common flags.
 class ClientCommand : public Command {
  public:
@@ -79,12 +105,19 @@ class ClientCommand : public Command {
   // Sets the action, which runs once the client has been created.
   void Run(std::function<Outcome(const ClientContext&)> action) const;
 
+ protected:
+  // If this option is given, the action gets no client.
+  void WorkLocallyWith(const std::string& option) const;
+
  private:
   struct Flags;
 
   const ClientEnvironment& environment_;
   Flags& flags_;
 };
+
+// Whether the server lacks the method that was called, and its path starts with `prefix`.
+bool IsUnknownMethod(const client::Failure& failure, const std::string& prefix);
 
 // Formats the id as in node logs. As a number, it would overflow some JSON parsers.
 std::string ClusterName(std::uint64_t cluster_id);

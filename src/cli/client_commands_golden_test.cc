@@ -239,8 +239,8 @@ std::string Perform(const golden::Command& command) {
   return command.name == "sends" ? scenario.nodes->sent : text;
 }
 
-TEST(ClientCommands, OutputMatchesTheDocumentation) {
-  golden::RunFile(FIRN_SOURCE_ROOT "/docs/protocol/cli.md", Perform);
+TEST(ClientCommands, OutputStaysAsReleased) {
+  golden::RunFile(FIRN_TEST_SOURCE_DIR "/testdata/client_output.golden", Perform);
 }
 
 TEST(ClientCommands, RequestsAndOutputMatchTheGoldenFile) {

@@ -17,7 +17,8 @@ namespace firn::cli {
 namespace {
 
 // Commands whose arguments are arbitrary text.
-constexpr std::array<std::string_view, 5> kKeyCommands = {"get", "put", "del", "cas", "scan"};
+constexpr std::array<std::string_view, 6> kKeyCommands = {"get", "put",  "del",
+                                                          "cas", "scan", "count"};
 
 // Names that other tools use for our commands.
 constexpr std::pair<std::string_view, std::string_view> kSynonyms[] = {

@@ -36,7 +36,7 @@ const char* AdviceForCode(const std::string& command, ErrorCode code) {
   if (command == "import leveldb" && code == ErrorCode::kCorruption) {
     return "restore the LevelDB database from a backup, or run LevelDB's RepairDB on a copy";
   }
-  if (command == "serve" && code == ErrorCode::kCorruption) {
+  if ((command == "serve" || command == "verify (node)") && code == ErrorCode::kCorruption) {
     // Restoring an older copy would lose writes that this node has acknowledged.
     return "if the cluster has other voters, remove this member ('firn remove-member') and rejoin "
            "with an empty data directory; if not, keep the directory";

@@ -17,6 +17,7 @@
 #include "replica/backup/backup_format.h"
 #include "replica/identity.h"
 #include "replica/node_directory.h"
+#include "replica/vote_file.h"
 #include "wal/wal_file_name.h"
 
 namespace firn::cli {
@@ -156,7 +157,8 @@ const char* DescribeKind(PathKind kind) {
     case PathKind::kDatabase: return "is an embedded Firn database, which 'firn open' reads";
     case PathKind::kBackupFolder: return "is a folder of backups, each of which is a database";
     case PathKind::kNode:
-      return "is a node's data directory, whose database is in a folder such as store-1";
+      return "is a node's data directory, whose keys the running node serves (see --endpoints); "
+             "its folder such as store-1 is a database, but lacks the writes since the last flush";
     case PathKind::kUnfinishedNode: return "is a node's data directory that was never completed";
     case PathKind::kDemo: return "holds the nodes of 'firn demo'";
     case PathKind::kLevelDB: return "is a LevelDB database, which 'firn import leveldb' migrates";
@@ -176,7 +178,14 @@ const char* DescribeAbsence(PathKind wanted, PathKind found) {
   switch (wanted) {
     case PathKind::kNode: return "not a node's data directory";
     case PathKind::kLevelDB: return "not a LevelDB database";
-    default: return found == PathKind::kMissing ? "no such database" : "no database found";
+    default: break;
+  }
+  switch (found) {
+    case PathKind::kMissing: return "no such database";
+    case PathKind::kNode:
+    case PathKind::kDemo:
+    case PathKind::kEtcd: return "not an embedded database";
+    default: return "no database found";
   }
 }
 
@@ -204,6 +213,20 @@ Result<void> RequireSource(const std::string& path, PathKind wanted) {
   }
   return Error{ErrorCode::kNotFound,
                path + ": " + DescribeAbsence(wanted, kind) + ": it " + DescribeKind(kind)};
+}
+
+Result<std::string> FindTables(const std::string& path) {
+  if (RecognizePath(path).value_or(PathKind::kMissing) != PathKind::kNode) {
+    FIRN_TRY(RequireSource(path, PathKind::kDatabase));
+    return path;
+  }
+  const NodeSetup node{.environment = {}, .directory = path, .engine = {}};
+  const auto vote = VoteFile::Open(*PosixFileSystem(), LogPath(node));
+  if (!vote) {
+    return Error{ErrorCode::kInvalidArgument,
+                 vote.error().context + "; name the node's store, such as store-1"};
+  }
+  return StorePath(node, (*vote)->record().store);
 }
 
 Result<void> RequireTarget(const std::string& path, std::initializer_list<PathKind> reusable) {

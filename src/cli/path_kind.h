@@ -40,6 +40,10 @@ Result<PathKind> RecognizePath(const std::string& path);
 // it is instead.
 Result<void> RequireSource(const std::string& path, PathKind wanted);
 
+// For a command that looks at tables, not at keys. Returns the path of a database, or of a node's
+// current store. Otherwise fails like RequireSource.
+Result<std::string> FindTables(const std::string& path);
+
 // For a directory that a command fills. Returns kAlreadyExists, with what the path is, unless it is
 // missing, empty or of one of the `reusable` kinds.
 Result<void> RequireTarget(const std::string& path, std::initializer_list<PathKind> reusable = {});

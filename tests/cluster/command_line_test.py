@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the client commands against real nodes. docs/protocol/cli.md covers their exact output."""
+"""Runs the client commands against real nodes. src/cli/testdata has their exact output."""
 import base64
 import json
 import os

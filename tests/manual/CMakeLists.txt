@@ -5,6 +5,7 @@ firn_python_test(manual.readme quick PYTEST readme_test.py ENVIRONMENT ${FIRN_CO
 firn_python_test(manual.options quick PYTEST options_test.py)
 firn_python_test(manual.results quick PYTEST results_test.py)
 firn_python_test(manual.archive extended PYTEST archive_test.py)
+firn_python_test(manual.keys extended PYTEST keys_test.py)
 firn_python_test(manual.node extended PYTEST node_test.py)
 firn_python_test(manual.library extended PYTEST library_test.py -k "not from_source and not nodejs"
   ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})

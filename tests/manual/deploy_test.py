@@ -61,11 +61,12 @@ def test_cluster_enforces_permissions_fails_over_and_renews_certificates(shell: 
     *set_up, fail_over, renew = sections(CLUSTER).values()
     shell.run("".join(set_up))
     assert "permission denied" in failure(shell, "firn get --tls-cert app.pem --tls-key app.key a")
-    failure(shell, "firn get --tls-cert db1/node.pem --tls-key db1/node.key app/greeting")
+    assert '"firn-node" is not a user' in failure(
+        shell, "firn get --tls-cert db1/node.pem --tls-key db1/node.key app/greeting")
     version = "curl -fs --cacert ca.pem https://db1:2379/version"
     failure(shell, version)
     assert "etcdserver" in shell.run(f"{version} --cert app.pem --key app.key")
-    assert shell.run("etcdctl get app/greeting") == ""
+    assert "firn.v1 has this key" in failure(shell, "firn get --etcd --timeout 60 app/greeting")
 
     assert "hello" in shell.run(fail_over).splitlines()
     roles = {node["address"]: node["role"]

@@ -55,6 +55,19 @@ class CommandLine(unittest.TestCase):
                 self.assertIn("firn " + arguments[0], done.stdout)
         self.assertIn("Exit codes", run("--help").stdout)
 
+    def test_every_command_is_in_a_group(self):
+        text = run("help").stdout
+        self.assertEqual(text, run("--help").stdout)
+        self.assertRegex(text, r"\nRead and write keys:\n  get ")
+        self.assertNotIn("Ungrouped", text, "add the command to the table in commands/help.cc")
+
+    def test_help_explains_a_command_and_never_runs_it(self):
+        for words in ("get", "user add", "etcd serve", "help"):
+            self.assertEqual(run("help", *words.split()).stdout,
+                             run(*words.split(), "--help").stdout)
+        self.assertIn("Usage: firn del", run("help", "del", "--", "key").stdout)
+        self.assertIn("did you mean 'scan'", run("help", "ls").stderr)
+
     def test_help_does_not_reveal_the_token(self):
         done = run("get", "--help", env={**os.environ, "FIRN_CLIENT_TOKEN": "hunter2"})
         self.assertIn("FIRN_CLIENT_TOKEN", done.stdout)

@@ -24,8 +24,11 @@ COMMANDS = {
     "open PATH": {"database"},
     "open PATH --read-only": {"database"},
     "open PATH --create": {"database", "empty"},
-    "verify PATH": {"database"},
-    "levels PATH --html NEW": {"database"},
+    "get k --data PATH": {"database"},
+    "del --prefix k --data PATH": {"database"},
+    "put k v --data PATH --create": {"database", "empty"},
+    "verify PATH": {"database", "node"},
+    "levels PATH --html NEW": {"database", "node"},
     "repair PATH --to NEW": {"database"},
     "repair database --to PATH": {"empty"},
     "recover PATH --to NEW --yes": {"node"},
@@ -116,6 +119,22 @@ def test_files_of_other_products_are_not_called_corrupt_or_added_to(root):
         assert "is a RocksDB database" in run(*words).stderr
     assert "not a page" in run("levels", "database", "--html", "backup", cwd=root).stderr
     assert state_of(root) == before
+
+
+def test_a_stopped_nodes_tables_are_read_but_not_its_keys(root):
+    before = state_of(root)
+    assert run("verify", "node", cwd=root).stdout.startswith("node/store-1: ok")
+    assert "LEVEL" in run("levels", "node", cwd=root).stdout
+    said = run("open", "node", "--read-only", cwd=root, input="get k").stderr
+    assert "--endpoints" in said and "no database found" not in said
+    assert state_of(root) == before
+
+
+def test_a_damaged_node_is_not_advised_to_go_back_to_a_copy(root, tmp_path):
+    shutil.copytree(root / "node", tmp_path / "node")
+    table = next((tmp_path / "node").glob("store-1/*.sst"))
+    table.write_bytes(b"?" + table.read_bytes()[1:])
+    assert "firn remove-member" in run("verify", tmp_path / "node").stderr
 
 
 def test_an_import_only_reads_its_source(root, tmp_path):

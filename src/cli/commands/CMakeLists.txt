@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # One file a command. A target of their own would parse CLI11 and gRPC once more.
 target_sources(firn_client_verbs PRIVATE
-  add_member.cc backup.cc batch.cc cas.cc compact.cc del.cc demo.cc flush.cc get.cc levels.cc
-  members.cc promote.cc put.cc remove_member.cc scan.cc stats.cc status.cc transfer.cc
+  add_member.cc backup.cc compact.cc demo.cc flush.cc help.cc levels.cc members.cc promote.cc
+  remove_member.cc stats.cc status.cc transfer.cc
   PUBLIC FILE_SET HEADERS FILES commands.h config_show.h serve.h)
 firn_literal(levels_page.html firn_client_verbs)
+target_sources(firn_cli_store PRIVATE
+  auth.cc batch.cc cas.cc count.cc del.cc get.cc put.cc role.cc scan.cc user.cc)
 target_sources(firn_cli PRIVATE
   bench.cc cert.cc config_show.cc etcd.cc etcd_export.cc etcd_import.cc etcd_serve.cc etcd_token.cc
   import.cc inspect.cc main.cc node.cc open.cc recover.cc repair.cc restore.cc serve.cc verify.cc

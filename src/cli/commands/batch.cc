@@ -2,19 +2,17 @@
 //
 // `firn batch` applies lines of operations in atomic batches.
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "cli/batch_lines.h"
-#include "cli/client_command.h"
 #include "cli/commands/commands.h"
 #include "cli/input.h"
+#include "cli/store/store_command.h"
 
 namespace firn::cli {
 
 namespace {
-
-// The server's default batch limit, less room for the request id.
-constexpr std::size_t kBatchBytes = (std::size_t{16} << 20) - 64;
 
 // Totals of the batches applied so far.
 struct Progress {
@@ -24,22 +22,19 @@ struct Progress {
   std::size_t line = 0;  // The last line applied.
 };
 
-// A single operation may exceed the batch limit; it is then sent as a Put.
-client::Reply<std::uint64_t> Send(const ClientContext& context,
-                                  const v1::BatchWriteRequest& batch) {
-  if (batch.operations_size() == 1 && batch.ByteSizeLong() > kBatchBytes) {
-    v1::PutRequest put;
-    put.set_key(batch.operations(0).put().key());
-    put.set_value(batch.operations(0).put().value());
-    FIRN_TRY_ASSIGN(const v1::PutResponse response, context.Call(put));
-    return response.revision();
+Reply<WriteOutcome> WriteOperations(Store& store, const v1::BatchWriteRequest& batch) {
+  std::vector<StoreEntry> entries;
+  for (const v1::Operation& operation : batch.operations()) {
+    entries.push_back(
+        operation.has_put()
+            ? StoreEntry{.key = operation.put().key(), .value = operation.put().value()}
+            : StoreEntry{.key = operation.delete_().key(), .is_delete = true});
   }
-  FIRN_TRY_ASSIGN(const v1::BatchWriteResponse response, context.Call(batch));
-  return response.revision();
+  return store.Write(entries);
 }
 
 // Input that fits in one batch is read completely before anything is sent.
-Outcome SendBatches(const ClientContext& context, BatchLines& lines, Progress& done) {
+Outcome SendBatches(const ClientContext& context, Store& store, BatchLines& lines, Progress& done) {
   for (bool has_warned = false;;) {
     FIRN_TRY_ASSIGN(const v1::BatchWriteRequest batch, lines.Next());
     if (!lines.warning().empty() && !std::exchange(has_warned, true)) {
@@ -48,7 +43,8 @@ Outcome SendBatches(const ClientContext& context, BatchLines& lines, Progress& d
     if (batch.operations_size() == 0) {
       break;
     }
-    FIRN_TRY_ASSIGN(done.revision, Send(context, batch));
+    FIRN_TRY_ASSIGN(const WriteOutcome written, WriteOperations(store, batch));
+    done.revision = written.revision;
     done.operations += static_cast<std::uint64_t>(batch.operations_size());
     ++done.batches;
     done.line = lines.line();
@@ -68,27 +64,32 @@ Outcome SendBatches(const ClientContext& context, BatchLines& lines, Progress& d
 }  // namespace
 
 void AddBatchCommand(const ClientRoot& root) {
-  const ClientCommand command(
+  const StoreCommand command(
       root, "batch", "Apply puts and deletes atomically, one per line",
       "  printf 'put a 1\\nput b two\\\\x20words\\ndel c\\n' | firn batch\n"
       "  firn batch --file operations.txt\n"
       "  firn scan --endpoints old:7101 | firn batch --endpoints new:7101\n\n"
       "Unlike arguments, the input is escaped text: \\\\, \\xNN, \\n, \\t, \\r and \\0 are "
-      "decoded.\n");
+      "decoded.\n",
+      StoreAccess::kCreate);
   const bool& literal = command.Flag("--literal", "Keep backslashes instead of decoding escapes");
   command.app().get_option("--literal")->excludes("--escaped", "--hex", "--base64");
   const auto& file = command.Option("--file", "Read this file instead of standard input");
-  const int& size =
-      command.Option("--at-once", "Operations per atomic batch; longer input is split", 10'000,
-                     CLI::Range(1, 1'000'000));
-  command.Run([&](const ClientContext& context) -> Outcome {
+  const int& size = command.Option(
+      "--at-once", "Operations per atomic batch (128 for etcd); longer input is split", 10'000,
+      CLI::Range(1, 1'000'000));
+  command.Run([&, command](const ClientContext& context) -> Outcome {
     FIRN_TRY_ASSIGN(InputLines input, InputLines::Open(file, context.streams.in));
-    BatchLines lines(
-        std::move(input),
-        {.notation = context.notation, .is_json = context.is_json, .keeps_backslashes = literal},
-        {.operations = size, .bytes = kBatchBytes});
     Progress done;
-    const int exit_code = context.Report(SendBatches(context, lines, done));
+    const int exit_code = context.Report(command.WithStore(context, [&](Store& store) {
+      const BatchLimits limits = store.batch_limits();
+      BatchLines lines(
+          std::move(input),
+          {.notation = context.notation, .is_json = context.is_json, .keeps_backslashes = literal},
+          {.operations = command.Has("--at-once") ? size : static_cast<int>(limits.entries),
+           .bytes = limits.bytes});
+      return SendBatches(context, store, lines, done);
+    }));
     if (exit_code == kOk || done.batches == 0) {
       return exit_code;
     }

@@ -2,18 +2,36 @@
 //
 // `firn cas` changes a key if a condition holds.
 #include "base/check.h"
-#include "cli/client_command.h"
 #include "cli/commands/commands.h"
+#include "cli/store/store_command.h"
 
 namespace firn::cli {
 
+namespace {
+
+Outcome CompareAndSet(const ClientContext& context, Store& store, const KeyCondition& condition,
+                      const StoreEntry& entry) {
+  FIRN_TRY_ASSIGN(const WriteOutcome outcome, store.WriteIf(condition, entry));
+  if (context.is_json) {
+    context.Print(JsonLine({{"applied", outcome.applied}, {"revision", outcome.revision}}));
+  } else if (outcome.applied) {
+    PrintRevision(context, outcome.revision);
+  } else {
+    context.Warn("condition failed");
+  }
+  return outcome.applied ? kOk : kNotFoundOrMismatch;
+}
+
+}  // namespace
+
 void AddCasCommand(const ClientRoot& root) {
-  const ClientCommand command(root, "cas", "Write or delete a key if a condition holds",
-                              "  firn cas lock --if-absent me\n"
-                              "  firn cas counter --if-value 7 8\n"
-                              "  firn cas lock --if-revision 131072 --delete\n");
-  const auto& key = command.Required("KEY", "Key to compare and set");
-  const auto& value = command.Option("VALUE", "New value");
+  const StoreCommand command(root, "cas", "Write or delete a key if a condition holds",
+                             "  firn cas lock --if-absent me\n"
+                             "  firn cas counter --if-value 7 8\n"
+                             "  firn cas lock --if-revision 131072 --delete\n",
+                             StoreAccess::kCreate);
+  const auto& key_text = command.Required("KEY", "Key to compare and set");
+  const auto& value_text = command.Option("VALUE", "New value");
   const bool& deletes = command.Flag("--delete", "Delete the key instead of writing it");
   const bool& if_absent = command.Flag("--if-absent", "Require that the key does not exist");
   const auto& if_value = command.Option("--if-value", "Require this current value");
@@ -26,29 +44,18 @@ void AddCasCommand(const ClientRoot& root) {
     if (command.Has("VALUE") == deletes) {
       return Error{ErrorCode::kInvalidArgument, "specify either a new value or --delete"};
     }
-    v1::CompareAndSetRequest request;
-    FIRN_TRY_ASSIGN(*request.mutable_key(), context.Decode(key));
-    if (if_absent) {
-      request.set_absent(true);
-    } else if (command.Has("--if-value")) {
-      FIRN_TRY_ASSIGN(*request.mutable_value(), context.Decode(if_value));
-    } else {
-      request.set_revision(if_revision);
+    FIRN_TRY_ASSIGN(const std::string key, context.Decode(key_text));
+    KeyCondition condition;
+    if (command.Has("--if-value")) {
+      FIRN_TRY_ASSIGN(condition.value, context.Decode(if_value));
+    } else if (!if_absent) {
+      condition.revision = if_revision;
     }
-    if (deletes) {
-      request.set_delete_(true);
-    } else {
-      FIRN_TRY_ASSIGN(*request.mutable_new_value(), context.Decode(value));
-    }
-    FIRN_TRY_ASSIGN(const auto response, context.Call(request));
-    if (context.is_json) {
-      context.Print(JsonLine({{"applied", response.applied()}, {"revision", response.revision()}}));
-    } else if (response.applied()) {
-      PrintRevision(context, response.revision());
-    } else {
-      context.Warn("condition failed");
-    }
-    return response.applied() ? kOk : kNotFoundOrMismatch;
+    FIRN_TRY_ASSIGN(const std::string value, context.Decode(value_text));
+    return command.WithStore(context, [&](Store& store) {
+      return CompareAndSet(context, store, condition,
+                           {.key = key, .value = value, .is_delete = deletes});
+    });
   });
 }
 

@@ -29,6 +29,11 @@ void AddRestoreCommand(const Command& firn);
 void AddServeCommand(const Command& firn);
 void AddVerifyCommand(const Command& firn);
 
+// Also groups the commands in --help, so it must be added last.
+void AddHelpCommand(const Command& firn);
+// Turns `help COMMAND` into `COMMAND --help`.
+void RewriteHelpRequest(std::vector<std::string>& arguments);
+
 void AddEtcdExportCommand(const Command& parent);
 void AddEtcdImportCommand(const Command& parent);
 void AddEtcdServeCommand(const Command& parent);
@@ -40,10 +45,12 @@ std::optional<int> RunIfEtcdServe(const std::string& program, std::vector<std::s
 
 // The commands that talk to a cluster.
 void AddAddMemberCommand(const ClientRoot& root);
+void AddAuthCommand(const ClientRoot& root);
 void AddBackupCommand(const ClientRoot& root);
 void AddBatchCommand(const ClientRoot& root);
 void AddCasCommand(const ClientRoot& root);
 void AddCompactCommand(const ClientRoot& root);
+void AddCountCommand(const ClientRoot& root);
 void AddDelCommand(const ClientRoot& root);
 void AddFlushCommand(const ClientRoot& root);
 void AddGetCommand(const ClientRoot& root);
@@ -52,20 +59,26 @@ void AddMembersCommand(const ClientRoot& root);
 void AddPromoteCommand(const ClientRoot& root);
 void AddPutCommand(const ClientRoot& root);
 void AddRemoveMemberCommand(const ClientRoot& root);
+void AddRoleCommand(const ClientRoot& root);
 void AddScanCommand(const ClientRoot& root);
+void AddShellCommand(const ClientRoot& root);  // Only in the program.
 void AddStatsCommand(const ClientRoot& root);
 void AddStatusCommand(const ClientRoot& root);
 void AddTransferCommand(const ClientRoot& root);
 void AddUndoCommand(const ClientRoot& root);  // Only in the program.
+void AddUserCommand(const ClientRoot& root);
 
-// In the order of --help.
 inline void AddClientCommands(const ClientRoot& root) {
   AddGetCommand(root);
   AddPutCommand(root);
   AddDelCommand(root);
   AddCasCommand(root);
   AddScanCommand(root);
+  AddCountCommand(root);
   AddBatchCommand(root);
+  AddUserCommand(root);
+  AddRoleCommand(root);
+  AddAuthCommand(root);
   AddStatusCommand(root);
   AddMembersCommand(root);
   AddTransferCommand(root);

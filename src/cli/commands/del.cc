@@ -1,20 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `firn del` deletes a key.
+// `firn del` deletes a key, or the keys of a prefix.
 #include "base/check.h"
-#include "cli/client_command.h"
 #include "cli/commands/commands.h"
+#include "cli/store/key_actions.h"
+#include "cli/store/store_command.h"
 
 namespace firn::cli {
 
 void AddDelCommand(const ClientRoot& root) {
-  const ClientCommand command(root, "del", "Delete a key", "  firn del user:1\n");
-  const auto& key = command.Required("KEY", "Key to delete");
-  command.Run([&](const ClientContext& context) -> Outcome {
-    v1::DeleteRequest request;
-    FIRN_TRY_ASSIGN(*request.mutable_key(), context.Decode(key));
-    FIRN_TRY_ASSIGN(const auto response, context.Call(request));
-    return PrintRevision(context, response.revision());
+  const StoreCommand command(root, "del", "Delete a key, or all keys with a prefix",
+                             "  firn del user:1\n"
+                             "  firn del --prefix session:\n"
+                             "  firn del --data app.db --keyspace cache --prefix '' --yes\n",
+                             StoreAccess::kWrite);
+  const auto& key_text = command.Option("KEY", "Key to delete");
+  const auto& prefix = command.Option("--prefix", "Delete the keys with this prefix");
+  const bool& is_confirmed =
+      command.Flag("--yes", "Confirm that an empty prefix deletes every key");
+  command.Run([&, command](const ClientContext& context) -> Outcome {
+    const bool is_prefix = command.Has("--prefix");
+    if (command.Has("KEY") == is_prefix) {
+      return Error{ErrorCode::kInvalidArgument, "specify either a key or --prefix"};
+    }
+    FIRN_TRY_ASSIGN(const std::string key, context.Decode(is_prefix ? prefix : key_text));
+    return command.WithStore(context, [&](Store& store) -> Outcome {
+      const KeyActions actions{context, store};
+      if (!is_prefix) {
+        FIRN_TRY(actions.Write({.key = key, .is_delete = true}));
+        return kOk;
+      }
+      FIRN_TRY_ASSIGN(const WriteOutcome deleted, actions.DeletePrefix(key, is_confirmed));
+      if (deleted.keys.value_or(0) == 0) {
+        command.PointToOtherApi(context, SpanOfPrefix(key));
+      }
+      return kOk;
+    });
   });
 }
 

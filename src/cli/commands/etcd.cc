@@ -10,7 +10,7 @@ void AddEtcdCommand(const Command& firn) {
   const Command parent =
       firn.Add("etcd", "Run in place of etcd, migrate data, or get an auth token", R"(Examples:
   etcdctl snapshot save etcd.db; firn etcd import etcd.db
-  export FIRN_CLIENT_TOKEN=$(firn etcd token --user root:secret); firn backup monday.firn
+  export FIRN_CLIENT_TOKEN=$(firn etcd token --user root); firn backup monday.firn
   firn etcd export firn.db; etcdutl snapshot restore firn.db --data-dir new.etcd
 
 The node must run with --etcd-listen. Snapshots contain keys with their revisions, leases, users and

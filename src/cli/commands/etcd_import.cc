@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "cli/command_line.h"
 #include "cli/commands/commands.h"
-#include "cli/etcd_connection.h"
+#include "cli/store/etcd_command.h"
 #include "etcd/command.h"
 #include "etcd/import.pb.h"
 #include "firn/result.h"
@@ -23,10 +23,13 @@ server::ImportTarget ClusterAt(EtcdConnection& connection) {
   const auto propose = [&connection](const etcd::Command& command) -> Result<void> {
     v1::ImportRequest request;
     request.set_command(etcd::Encode(command));
-    v1::ImportResponse response;
-    FIRN_TRY(connection.Call("/firn.v1.EtcdService/Import", request, response));
-    return response.refusal().empty() ? Result<void>()
-                                      : Error{ErrorCode::kAlreadyExists, response.refusal()};
+    const auto response =
+        connection.Write<v1::ImportResponse>("/firn.v1.EtcdService/Import", request);
+    if (!response) {
+      return AsError(response.error());
+    }
+    return response->refusal().empty() ? Result<void>()
+                                       : Error{ErrorCode::kAlreadyExists, response->refusal()};
   };
   return {.apply = propose,
           .advice_on_size =
@@ -44,7 +47,7 @@ void AddEtcdImportCommand(const Command& parent) {
       "Skip this many revisions and mark the history as compacted; use it if "
       "clients have seen writes after the snapshot",
       0, CLI::Range(std::uint64_t{0}, kRevisionBumpMax).description(""));
-  RunConnected(command, [&](EtcdConnection& connection) -> Result<int> {
+  RunLoggedIn(command, std::chrono::minutes(10), [&](EtcdConnection& connection) -> Result<int> {
     FIRN_TRY_ASSIGN(const auto snapshot, server::BoltFile::Open(path));
     FIRN_TRY_ASSIGN(const auto imported,
                     server::ImportSnapshot(snapshot, ClusterAt(connection), revision_bump));

@@ -5,13 +5,13 @@
 
 #include "cli/command_line.h"
 #include "cli/commands/commands.h"
-#include "cli/etcd_connection.h"
+#include "cli/store/etcd_command.h"
 
 namespace firn::cli {
 
 void AddEtcdTokenCommand(const Command& parent) {
   const Command token = parent.Add("token", "Log in and print an auth token");
-  RunConnected(token, [](EtcdConnection& connection) {
+  RunLoggedIn(token, std::chrono::seconds(30), [](EtcdConnection& connection) {
     std::puts(connection.token().c_str());
     return kOk;
   });

@@ -231,12 +231,12 @@ Result<void> WritePage(const std::string& path, const Json& steps) {
   return file ? Result<void>() : Error{ErrorCode::kIo, "cannot write " + path};
 }
 
-Result<void> DrawLevels(const ClientContext& context, const std::string& directory,
+Result<void> DrawLevels(const ClientContext& context, const std::string& path,
                         const std::string& page) {
-  if (directory.empty()) {
+  if (path.empty()) {
     return Error{ErrorCode::kInvalidArgument, "--html requires a database directory"};
   }
-  FIRN_TRY(RequireSource(directory, PathKind::kDatabase));
+  FIRN_TRY_ASSIGN(const std::string directory, FindTables(path));
   FIRN_TRY_ASSIGN(const ManifestContent manifest, ReadCurrentManifest(directory));
   const Edits edits = WithoutBlobFiles(manifest.edits);
   if (!page.empty()) {

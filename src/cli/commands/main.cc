@@ -54,6 +54,7 @@ int FinishOutput(int exit_code) {
 
 int Main(int argc, char** argv) {
   std::vector<std::string> arguments(argv + 1, argv + argc);
+  RewriteHelpRequest(arguments);
   if (const std::optional<int> exit_code = RunIfEtcdServe(argv[0], arguments)) {
     return *exit_code;
   }
@@ -61,7 +62,7 @@ int Main(int argc, char** argv) {
   line.app.set_version_flag("--version", "firn " FIRN_VERSION, "Print the version");
   line.app.footer(
       "Exit codes: 0 success, 1 failure, 2 usage error.\n"
-      "Commands that talk to a cluster have additional codes; see their --help.");
+      "Commands that work on keys or talk to a cluster have more codes; see 'firn help COMMAND'.");
   const Command firn(line);
   const ClientEnvironment environment;
   AddNodeCommand(firn);
@@ -79,9 +80,11 @@ int Main(int argc, char** argv) {
   AddEtcdCommand(firn);
   AddClientCommands({firn, environment});
   AddUndoCommand({firn, environment});
+  AddShellCommand({firn, environment});
   AddDemoCommand(firn);
   AddBenchCommand(firn);
   firn.Add("version", "Print the version").app().callback([] { std::puts("firn " FIRN_VERSION); });
+  AddHelpCommand(firn);
   try {
     if (const Result<int> ran = line.Run(arguments); !ran) {
       std::fprintf(stderr, "%s\nRun with --help for more information.\n",

@@ -15,7 +15,6 @@
 #include "cli/commands/commands.h"
 #include "cli/moment_flags.h"
 #include "cli/undo/prefix_undo.h"
-#include "client/endpoint_text.h"
 #include "env/thread_scheduler.h"
 #include "replica/historical_reader.h"
 
@@ -39,26 +38,24 @@ struct UndoRequest {
   std::string from{};
 };
 
-void NoteMemberStatus(const v1::GetStatusResponse& status, UndoCluster& cluster) {
+void NoteMemberStatus(const v1::GetStatusResponse& status, const std::string& endpoint,
+                      UndoCluster& cluster) {
   if (status.has_archive()) {
     cluster.archive_urls.insert(status.archive().url());
   }
-  if (cluster.etcd_url.empty() && !status.etcd_urls().empty()) {
-    cluster.etcd_url = status.etcd_urls(0);
+  if (cluster.etcd_url.empty()) {
+    cluster.etcd_url = EtcdUrlOf(status, endpoint);
   }
 }
 
-client::Reply<std::string> EtcdEndpointOf(const std::string& url) {
+Reply<std::unique_ptr<EtcdConnection>> ConnectToEtcd(const ClientContext& context,
+                                                     const std::string& url) {
   if (url.empty()) {
     return client::Failure{client::FailureKind::kInvalid,
                            "the prefix had etcd keys, but no node reports an etcd address: pass "
                            "--etcd-endpoint, or --api firn"};
   }
-  Result<std::string> endpoint = client::ReadEndpoint(url, true);
-  if (!endpoint) {
-    return client::Failure{client::FailureKind::kInvalid, endpoint.error().context};
-  }
-  return *std::move(endpoint);
+  return EtcdConnection::Open(context.client_options, url);
 }
 
 // A node that runs as etcd has its firn.v1 port on loopback, so that port must not be required.
@@ -66,12 +63,14 @@ client::Reply<UndoCluster> DiscoverCluster(const ClientContext& context,
                                            const UndoRequest& request) {
   UndoCluster cluster{.etcd_url = request.etcd_url};
   if (!request.etcd_url.empty() && !request.archive_url.empty()) {
-    FIRN_TRY_ASSIGN(const std::string endpoint, EtcdEndpointOf(request.etcd_url));
-    FIRN_TRY_ASSIGN(cluster.id, AskEtcdClusterId(context, endpoint));
+    FIRN_TRY_ASSIGN(const auto etcd, ConnectToEtcd(context, request.etcd_url));
+    FIRN_TRY_ASSIGN(cluster.id, AskEtcdClusterId(*etcd));
   } else {
-    FIRN_TRY_ASSIGN(const auto first, context.Call(v1::GetStatusRequest()));
+    std::string endpoint;
+    FIRN_TRY_ASSIGN(const auto first,
+                    context.client->Call(v1::GetStatusRequest(), context.options, &endpoint));
     cluster.id = first.cluster_id();
-    NoteMemberStatus(first, cluster);
+    NoteMemberStatus(first, endpoint, cluster);
     for (const v1::Member& member : first.members()) {
       if (member.node_id() == first.node_id() || member.client_address().empty()) {
         continue;
@@ -79,7 +78,7 @@ client::Reply<UndoCluster> DiscoverCluster(const ClientContext& context,
       const client::CallOptions at{.timeout = kStatusTimeout, .endpoint = member.client_address()};
       if (const auto status = context.client->Call(v1::GetStatusRequest(), at);
           status && status->cluster_id() == cluster.id) {
-        NoteMemberStatus(*status, cluster);
+        NoteMemberStatus(*status, at.endpoint, cluster);
       }
     }
   }
@@ -154,13 +153,13 @@ std::vector<PrefixUndo> PlanUndos(const ClientContext& context, const UndoCluste
   }
   if (request.api != "firn") {
     undos.emplace_back(context, request.options, PrefixUndo::Api::kEtcd, [&]() -> Connection {
-      FIRN_TRY_ASSIGN(const std::string endpoint, EtcdEndpointOf(cluster.etcd_url));
-      FIRN_TRY_ASSIGN(const std::uint64_t id, AskEtcdClusterId(context, endpoint));
+      FIRN_TRY_ASSIGN(auto etcd, ConnectToEtcd(context, cluster.etcd_url));
+      FIRN_TRY_ASSIGN(const std::uint64_t id, AskEtcdClusterId(*etcd));
       if (id != cluster.id) {
-        return client::Failure{client::FailureKind::kInvalid,
-                               endpoint + " belongs to another cluster: check --etcd-endpoint"};
+        return InvalidRequest(cluster.etcd_url +
+                              " belongs to another cluster: check --etcd-endpoint");
       }
-      return NewEtcdKeys(context, endpoint);
+      return NewEtcdKeys(std::move(etcd));
     });
   }
   return undos;

@@ -15,20 +15,25 @@ namespace firn::cli {
 namespace {
 
 // Opening replays the log, which checks it; Verify reads the tables.
-int Verify(const std::string& directory) {
-  if (const Result<void> found = RequireSource(directory, PathKind::kDatabase); !found) {
+int Verify(const std::string& path) {
+  const Result<std::string> found = FindTables(path);
+  if (!found) {
     return Fail("verify", found.error());
   }
+  const std::string& directory = *found;
+  const auto fail = [&](const Error& error) {
+    return Fail(directory == path ? "verify" : "verify (node)", error);
+  };
   Options options;
   options.read_only = true;
   options.create_if_missing = false;
   const Result<Database> database = Database::Open(directory, options);
   if (!database) {
-    return Fail("verify", database.error());
+    return fail(database.error());
   }
   const Result<std::uint64_t> verified = database->Verify();
   if (!verified) {
-    return Fail("verify", verified.error());
+    return fail(verified.error());
   }
   std::uint64_t tables = 0;
   for (const LevelInfo& level : database->Levels()) {
@@ -46,8 +51,9 @@ void AddVerifyCommand(const Command& firn) {
   firn verify /tmp/n1
 
 Reads every table block and the write-ahead log, without modifying anything. If the database is in
-use, verify a checkpoint of it instead.)");
-  const auto& directory = verify.Required("DIR", "Database directory");
+use, verify a checkpoint of it instead. In a stopped node's directory, it reads the store, but not
+the Raft log.)");
+  const auto& directory = verify.Required("DIR", "Directory of a database or a stopped node");
   verify.Run([&] { return Verify(directory); });
 }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/store/store.h"
 
+#include "base/check.h"
+
 namespace firn::cli {
 
 namespace {
 
-client::Failure NoLeases() {
-  return {client::FailureKind::kInvalid, "only etcd's keys have leases; pass --etcd"};
-}
+constexpr const char* kNoLeases = "only etcd's keys have leases; pass --etcd";
 
 client::FailureKind FailureKindOf(ErrorCode code) {
   switch (code) {
@@ -29,11 +29,26 @@ client::FailureKind FailureKindOf(ErrorCode code) {
 
 }  // namespace
 
-Reply<std::optional<std::chrono::seconds>> Store::LeaseTtl(std::int64_t /*lease*/) {
-  return NoLeases();
+Reply<std::uint64_t> Store::Count(const KeySpan& keys, Staleness staleness) {
+  std::uint64_t count = 0;
+  FIRN_TRY(Scan({.keys = keys, .keys_only = true, .staleness = staleness}, [&](const StoreEntry&) {
+    ++count;
+    return true;
+  }));
+  return count;
 }
 
-Reply<std::int64_t> Store::GrantLease(std::chrono::seconds /*ttl*/) { return NoLeases(); }
+Reply<Done> Store::SelectKeyspace(const std::optional<std::string>& /*name*/) {
+  return InvalidRequest("only a directory has keyspaces");
+}
+
+Reply<std::optional<std::chrono::seconds>> Store::LeaseTtl(std::int64_t /*lease*/) {
+  return InvalidRequest(kNoLeases);
+}
+
+Reply<std::int64_t> Store::GrantLease(std::chrono::seconds /*ttl*/) {
+  return InvalidRequest(kNoLeases);
+}
 
 client::Failure AsFailure(const Error& error) {
   return {FailureKindOf(error.code), error.Describe()};

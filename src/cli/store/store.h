@@ -31,12 +31,14 @@ enum class StoreKind : std::uint8_t { kDirectory, kFirn, kEtcd };
 
 // The keys in [start, end). An empty end is unbounded.
 struct KeySpan {
+  bool is_empty() const { return !end.empty() && end <= start; }
+
   std::string start{};
   std::string end{};
 };
 
 // Maximum age of the data in milliseconds, where 0 is any age. Without one, a read sees every
-// acknowledged write. etcd's API cannot bound the age, and a directory ignores it.
+// acknowledged write. So it does in a directory, and in etcd's API unless any age is allowed.
 using Staleness = std::optional<std::uint64_t>;
 
 struct StoredValue {
@@ -91,9 +93,9 @@ class Store {
   virtual BatchLimits batch_limits() const = 0;
 
   virtual Reply<std::optional<StoredValue>> Get(std::string_view key, Staleness staleness) = 0;
-  // Reads one snapshot, in constant memory.
+  // Reads one snapshot, a page at a time.
   virtual Reply<Done> Scan(const StoreScan& scan, const Visitor& visit) = 0;
-  virtual Reply<std::uint64_t> Count(const KeySpan& keys, Staleness staleness) = 0;
+  virtual Reply<std::uint64_t> Count(const KeySpan& keys, Staleness staleness);
 
   // Applies puts and deletes atomically and durably. The last entry for a key wins. An expiry or a
   // lease that this kind of store cannot keep is kInvalid.
@@ -109,10 +111,18 @@ class Store {
   // Only a directory has these: the keyspace that --keyspace selects, and the whole database.
   virtual Database* keyspace() { return nullptr; }
   virtual Database* database() { return nullptr; }
+  // Switches to an existing keyspace of a directory, or without a name to the database itself.
+  virtual Reply<Done> SelectKeyspace(const std::optional<std::string>& name);
+  // A directory that is opened for reading shows the state at that time, until this is called.
+  virtual Reply<Done> CatchUp() { return Done{}; }
 
   // Reports what the destructor would ignore. Call it after writing.
   virtual Reply<Done> Close() { return Done{}; }
 };
+
+inline client::Failure InvalidRequest(std::string text) {
+  return {client::FailureKind::kInvalid, std::move(text)};
+}
 
 // Converts an error of the engine. The context is error.Describe().
 client::Failure AsFailure(const Error& error);

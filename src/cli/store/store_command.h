@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -31,6 +32,7 @@ struct StoreFlags {
   std::string directory{};
   std::string keyspace{};
   bool creates = false;
+  bool is_read_only = false;  // Lowers the access to kRead. Has no flag.
   bool is_etcd = false;
   std::string etcd_endpoint{};
 };
@@ -48,8 +50,15 @@ class StoreCommand : public ClientCommand {
   // say whether to create or write.
   Reply<std::unique_ptr<Store>> Open(const ClientContext& context,
                                      const Options& options = {}) const;
+  // Opens the store, runs `action` and closes the store.
+  Outcome WithStore(const ClientContext& context,
+                    const std::function<Outcome(Store&)>& action) const;
+  // For a read that found nothing: warns if the cluster's other API has keys in this span.
+  void PointToOtherApi(const ClientContext& context, const KeySpan& keys) const;
 
  private:
+  Result<void> CheckFlags() const;
+
   StoreAccess access_;
   StoreFlags& store_flags_;
 };

@@ -1,51 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A batch is one etcd transaction, with a nested one for each key. It goes through the client of
-// firn.v1, which brings TLS, the token and retries. A repeated write fails its own comparison.
+// A batch is one etcd transaction, with a nested one for each key. It is safe to retry, because a
+// repeated write fails its own comparison.
 #include <string_view>
 #include <unordered_map>
 #include <utility>
 
 #include "base/check.h"
+#include "cli/store/stores.h"
 #include "cli/undo/live_keys.h"
 #include "etcd/rpc.pb.h"
-
-namespace firn::client {
-
-template <>
-struct MethodOf<etcdserverpb::TxnRequest> {
-  using Response = etcdserverpb::TxnResponse;
-  static constexpr MethodInfo kInfo{"/etcdserverpb.KV/Txn"};
-};
-
-template <>
-struct MethodOf<etcdserverpb::LeaseTimeToLiveRequest> {
-  using Response = etcdserverpb::LeaseTimeToLiveResponse;
-  static constexpr MethodInfo kInfo{"/etcdserverpb.Lease/LeaseTimeToLive"};
-};
-
-}  // namespace firn::client
 
 namespace firn::cli {
 namespace {
 
 bool Mentions(const client::Failure& failure, std::string_view text) {
   return failure.context.find(text) != std::string::npos;
-}
-
-template <typename Request>
-client::Reply<client::ResponseTo<Request>> CallEtcd(const ClientContext& context,
-                                                    const std::string& endpoint,
-                                                    const Request& request) {
-  auto reply =
-      context.client->Call(request, {.timeout = context.options.timeout, .endpoint = endpoint});
-  if (!reply && Mentions(reply.error(), "user name is empty")) {
-    return client::Failure{
-        client::FailureKind::kRefused,
-        endpoint +
-            ": users are enabled: get a token with `firn etcd token` and pass it as --token"};
-  }
-  return reply;
 }
 
 void AddGuardedPut(const UndoKey& key, etcdserverpb::TxnRequest& txn) {
@@ -61,8 +31,8 @@ void AddGuardedPut(const UndoKey& key, etcdserverpb::TxnRequest& txn) {
 
 class EtcdKeys final : public LiveKeys {
  public:
-  EtcdKeys(const ClientContext& context, std::string endpoint)
-      : context_(context), endpoint_(std::move(endpoint)) {}
+  explicit EtcdKeys(std::unique_ptr<EtcdConnection> connection)
+      : etcd_(*connection), store_(NewEtcdStore(std::move(connection))) {}
 
   client::Reply<Done> Compare(Keys keys) override {
     etcdserverpb::TxnRequest txn;
@@ -107,10 +77,8 @@ class EtcdKeys final : public LiveKeys {
       leases_.clear();
     }
     if (!leases_.contains(lease)) {
-      etcdserverpb::LeaseTimeToLiveRequest request;
-      request.set_id(lease);
-      FIRN_TRY_ASSIGN(const auto response, CallEtcd(context_, endpoint_, request));
-      leases_[lease] = response.ttl() >= 0;
+      FIRN_TRY_ASSIGN(const auto ttl, store_->LeaseTtl(lease));
+      leases_[lease] = ttl.has_value();
     }
     return leases_[lease];
   }
@@ -121,9 +89,9 @@ class EtcdKeys final : public LiveKeys {
   }
 
   client::Reply<etcdserverpb::TxnResponse> Send(const etcdserverpb::TxnRequest& txn) const {
-    FIRN_TRY_ASSIGN(auto response, CallEtcd(context_, endpoint_, txn));
+    FIRN_TRY_ASSIGN(auto response, etcd_.Read<etcdserverpb::TxnResponse>(kEtcdTxn, txn));
     if (response.responses_size() != txn.success_size()) {
-      return client::Failure{client::FailureKind::kServer, endpoint_ + ": malformed response"};
+      return client::Failure{client::FailureKind::kServer, "malformed response from the etcd API"};
     }
     return response;
   }
@@ -148,21 +116,21 @@ class EtcdKeys final : public LiveKeys {
     return Done{};
   }
 
-  const ClientContext& context_;
-  const std::string endpoint_;
+  EtcdConnection& etcd_;
+  const std::unique_ptr<Store> store_;             // Owns the connection.
   std::unordered_map<std::int64_t, bool> leases_;  // Whether each still exists.
 };
 
 }  // namespace
 
-std::unique_ptr<LiveKeys> NewEtcdKeys(const ClientContext& context, const std::string& endpoint) {
-  return std::make_unique<EtcdKeys>(context, endpoint);
+std::unique_ptr<LiveKeys> NewEtcdKeys(std::unique_ptr<EtcdConnection> connection) {
+  return std::make_unique<EtcdKeys>(std::move(connection));
 }
 
 // An empty transaction needs no permission for any key.
-client::Reply<std::uint64_t> AskEtcdClusterId(const ClientContext& context,
-                                              const std::string& endpoint) {
-  FIRN_TRY_ASSIGN(const auto response, CallEtcd(context, endpoint, etcdserverpb::TxnRequest()));
+client::Reply<std::uint64_t> AskEtcdClusterId(EtcdConnection& connection) {
+  FIRN_TRY_ASSIGN(const auto response,
+                  connection.Read<etcdserverpb::TxnResponse>(kEtcdTxn, etcdserverpb::TxnRequest()));
   return response.header().cluster_id();
 }
 

@@ -12,7 +12,8 @@
 #include <vector>
 
 #include "cli/client_command.h"
-#include "client/failure.h"
+#include "cli/store/etcd_connection.h"
+#include "cli/store/store.h"
 
 namespace firn::cli {
 
@@ -44,7 +45,6 @@ struct UndoKey {
 
 class LiveKeys {
  public:
-  struct Done {};
   using Keys = std::span<UndoKey* const>;
 
   virtual ~LiveKeys() = default;
@@ -64,9 +64,8 @@ class LiveKeys {
 
 // `context` must outlive the result.
 std::unique_ptr<LiveKeys> NewFirnKeys(const ClientContext& context);
-std::unique_ptr<LiveKeys> NewEtcdKeys(const ClientContext& context, const std::string& endpoint);
+std::unique_ptr<LiveKeys> NewEtcdKeys(std::unique_ptr<EtcdConnection> connection);
 
-client::Reply<std::uint64_t> AskEtcdClusterId(const ClientContext& context,
-                                              const std::string& endpoint);
+client::Reply<std::uint64_t> AskEtcdClusterId(EtcdConnection& connection);
 
 }  // namespace firn::cli

@@ -74,7 +74,7 @@ Result<std::string> PrefixUndo::ReadEtcdBatch(const etcd::RowReader& past,
   return std::move(summary.resume_key);
 }
 
-client::Reply<LiveKeys::Done> PrefixUndo::RunBatch(std::span<UndoKey> batch) {
+client::Reply<Done> PrefixUndo::RunBatch(std::span<UndoKey> batch) {
   std::vector<UndoKey*> keys;
   for (UndoKey& key : batch) {
     keys.push_back(&key);
@@ -90,11 +90,11 @@ client::Reply<LiveKeys::Done> PrefixUndo::RunBatch(std::span<UndoKey> batch) {
   for (const UndoKey& key : batch) {
     Record(key);
   }
-  return LiveKeys::Done{};
+  return Done{};
 }
 
 // A key whose lease has ended would be gone by now anyway. It may be a lock.
-client::Reply<LiveKeys::Done> PrefixUndo::Decide(UndoKey& key) {
+client::Reply<Done> PrefixUndo::Decide(UndoKey& key) {
   if (key.fate == Fate::kChanged && options_.overwrites) {
     key.fate = Fate::kRevert;
   }
@@ -106,7 +106,7 @@ client::Reply<LiveKeys::Done> PrefixUndo::Decide(UndoKey& key) {
       key.fate = options_.includes_expired ? key.fate : Fate::kLeaseEnded;
     }
   }
-  return LiveKeys::Done{};
+  return Done{};
 }
 
 void PrefixUndo::Record(const UndoKey& key) {

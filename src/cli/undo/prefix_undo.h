@@ -50,8 +50,8 @@ class PrefixUndo {
   // Fills `batch_` from key `from` on. Returns the key to go on from, or "" after the last.
   Result<std::string> ReadFirnBatch(const etcd::RowReader& past, const std::string& from);
   Result<std::string> ReadEtcdBatch(const etcd::RowReader& past, const std::string& from);
-  client::Reply<LiveKeys::Done> RunBatch(std::span<UndoKey> batch);
-  client::Reply<LiveKeys::Done> Decide(UndoKey& key);
+  client::Reply<Done> RunBatch(std::span<UndoKey> batch);
+  client::Reply<Done> Decide(UndoKey& key);
   void Record(const UndoKey& key);
 
   const ClientContext& context_;

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn help` shows the help of a command, or lists the commands by task.
+#include <algorithm>
+#include <cstdio>
+#include <memory>
+#include <sstream>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cli/commands/commands.h"
+
+namespace firn::cli {
+
+namespace {
+
+// Every command of the program belongs in one row.
+constexpr std::pair<const char*, const char*> kCommandGroups[] = {
+    {"Read and write keys", "get put del scan count cas batch shell open"},
+    {"Move data in and out", "load dump import etcd"},
+    {"Run a server", "serve config cert demo node"},
+    {"Manage members", "status members transfer add-member promote remove-member"},
+    {"Manage access", "user role auth"},
+    {"Examine and tune", "du top stats levels inspect flush compact bench"},
+    {"Back up and recover", "backup restore archive undo verify repair recover"},
+    {"About", "help version"},
+};
+
+class GroupingFormatter final : public CLI::Formatter {
+ public:
+  std::string make_subcommands(const CLI::App* app, CLI::AppFormatMode /*mode*/) const override {
+    std::vector<const CLI::App*> left = app->get_subcommands({});
+    std::string text;
+    for (const auto& [title, names] : kCommandGroups) {
+      text += std::string("\n") + title + ":\n";
+      std::istringstream words(names);
+      for (std::string name; words >> name;) {
+        const auto command = std::ranges::find(left, name, &CLI::App::get_name);
+        if (command != left.end()) {
+          text += make_subcommand(*command);
+          left.erase(command);
+        }
+      }
+    }
+    text += left.empty() ? "" : "\nUngrouped:\n";
+    for (const CLI::App* command : left) {
+      text += make_subcommand(command);
+    }
+    return text;
+  }
+};
+
+}  // namespace
+
+void RewriteHelpRequest(std::vector<std::string>& arguments) {
+  const auto is_option = [](const std::string& word) { return word.starts_with('-'); };
+  if (arguments.size() > 1 && arguments.front() == "help" && !is_option(arguments[1])) {
+    arguments.erase(std::ranges::find_if(arguments, is_option), arguments.end());
+    arguments.erase(arguments.begin());
+    arguments.emplace_back("--help");
+  }
+}
+
+void AddHelpCommand(const Command& firn) {
+  const Command help = firn.Add("help", "List the commands, or explain one",
+                                "Examples:\n  firn help scan\n  firn help user add");
+  help.Option("COMMAND", "Command to explain");
+  const auto formatter = std::make_shared<GroupingFormatter>();
+  firn.app().formatter(formatter);  // Only later subcommands would inherit it.
+  help.Run([firn, formatter] {
+    std::fputs(formatter->make_help(&firn.app(), "firn", CLI::AppFormatMode::Normal).c_str(),
+               stdout);
+    return kOk;
+  });
+}
+
+}  // namespace firn::cli

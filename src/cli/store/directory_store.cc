@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The keys of an embedded database. A writer holds the directory's lock, so nothing changes between
+// its reads and its writes.
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "cli/notation.h"
+#include "cli/store/stores.h"
+#include "firn/reader.h"
+
+namespace firn::cli {
+namespace {
+
+// A range is deleted in constant time, so counting its keys must not take long either.
+constexpr std::uint64_t kDeletedKeysCountedMax = 1'000'000;
+
+class DirectoryStore final : public Store {
+ public:
+  explicit DirectoryStore(Database database) : writer_(std::move(database)) {}
+  explicit DirectoryStore(Reader reader) : reader_(std::move(reader)) {}
+
+  StoreKind kind() const override { return StoreKind::kDirectory; }
+  BatchLimits batch_limits() const override {
+    return {.entries = 10'000, .bytes = std::size_t{16} << 20};
+  }
+
+  Reply<std::optional<StoredValue>> Get(std::string_view key, Staleness /*staleness*/) override {
+    FIRN_TRY_ASSIGN(std::optional<std::string> value, AsReply(keyspace()->Get(key)));
+    return value ? std::optional(StoredValue{.value = *std::move(value)}) : std::nullopt;
+  }
+
+  Reply<Done> Scan(const StoreScan& scan, const Visitor& visit) override {
+    if (scan.keys.is_empty()) {
+      return Done{};
+    }
+    Iterator iterator = keyspace()->NewIterator(
+        {.lower = scan.keys.start, .upper = UpperBound(scan.keys), .fill_cache = false});
+    std::uint64_t visited = 0;
+    scan.reverse ? iterator.SeekToLast() : iterator.SeekToFirst();
+    while (iterator.valid()) {
+      const StoreEntry entry{.key = iterator.key(),
+                             .value = scan.keys_only ? std::string_view() : iterator.value(),
+                             .expires = iterator.expires()};
+      // Reading a value may fail, which must not pass for an empty value.
+      FIRN_TRY(AsReply(iterator.status()));
+      if (!visit(entry) || ++visited == scan.limit) {
+        break;
+      }
+      scan.reverse ? iterator.Prev() : iterator.Next();
+    }
+    return AsReply(iterator.status());
+  }
+
+  Reply<WriteOutcome> Write(std::span<const StoreEntry> entries) override {
+    WriteBatch batch;
+    for (const StoreEntry& entry : entries) {
+      if (entry.lease != 0) {
+        return InvalidRequest("a directory has no leases");
+      }
+      if (entry.is_delete) {
+        batch.Delete(entry.key);
+      } else if (entry.expires) {
+        batch.Put(entry.key, entry.value, *entry.expires);
+      } else {
+        batch.Put(entry.key, entry.value);
+      }
+    }
+    FIRN_TRY(AsReply(keyspace()->Write(batch, {.durability = Durability::kDisk})));
+    return WriteOutcome{.revision = LastSequence()};
+  }
+
+  Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) override {
+    if (condition.revision) {
+      return InvalidRequest("a directory keeps no revision for a key; compare its value instead");
+    }
+    FIRN_TRY_ASSIGN(const auto value, AsReply(keyspace()->Get(entry.key)));
+    return value == condition.value ? Write({&entry, 1}) : WriteOutcome{.applied = false};
+  }
+
+  // Damage in the range prevents only the count.
+  Reply<WriteOutcome> DeleteRange(const KeySpan& keys) override {
+    std::uint64_t count = 0;
+    const bool is_counted =
+        Scan({.keys = keys, .keys_only = true},
+             [&](const StoreEntry&) { return ++count <= kDeletedKeysCountedMax; }) &&
+        count <= kDeletedKeysCountedMax;
+    if (!keys.is_empty()) {
+      FIRN_TRY(AsReply(keyspace()->DeleteRange(keys.start, UpperBound(keys),
+                                               {.durability = Durability::kDisk})));
+    }
+    return WriteOutcome{.revision = LastSequence(),
+                        .keys = is_counted ? std::optional(count) : std::nullopt};
+  }
+
+  Database* keyspace() override { return keyspace_ ? &*keyspace_ : database(); }
+  Database* database() override { return reader_ ? &reader_->database() : &writer_; }
+
+  // Does not create a missing keyspace, since the name is probably a typo.
+  Reply<Done> SelectKeyspace(const std::optional<std::string>& name) override {
+    if (!name) {
+      keyspace_.reset();
+      return Done{};
+    }
+    FIRN_TRY_ASSIGN(const std::vector<std::string> names, AsReply(database()->Keyspaces()));
+    if (std::ranges::find(names, *name) == names.end()) {
+      return AsFailure(
+          {ErrorCode::kNotFound, "no such keyspace: " + cli::Write(Notation::kEscaped, *name)});
+    }
+    FIRN_TRY_ASSIGN(keyspace_, AsReply(database()->Keyspace(*name)));
+    return Done{};
+  }
+
+  Reply<Done> CatchUp() override { return reader_ ? AsReply(reader_->CatchUp()) : Done{}; }
+
+  Reply<Done> Close() override {
+    keyspace_.reset();
+    return AsReply(database()->Close());
+  }
+
+ private:
+  static std::optional<std::string> UpperBound(const KeySpan& keys) {
+    return keys.end.empty() ? std::nullopt : std::optional(keys.end);
+  }
+  std::uint64_t LastSequence() { return database()->TakeSnapshot().sequence(); }
+
+  Database writer_;  // Closed if there is a reader.
+  std::optional<Reader> reader_;
+  std::optional<Database> keyspace_;
+};
+
+}  // namespace
+
+std::unique_ptr<Store> NewDirectoryStore(Database database) {
+  return std::make_unique<DirectoryStore>(std::move(database));
+}
+
+// A reader holds the writer's unflushed writes, so it may need a budget as large as the writer's.
+Result<std::unique_ptr<Store>> OpenDirectoryReader(const std::string& directory, Options options) {
+  constexpr std::size_t kBudgetMax = std::size_t{16} << 30;
+  const ReaderOptions on_demand{.poll_interval = std::chrono::milliseconds(0)};
+  Result<Reader> reader = Reader::Open(directory, options, on_demand);
+  while (!reader && reader.error().code == ErrorCode::kNoSpace &&
+         options.memory_budget_bytes < kBudgetMax) {
+    options.memory_budget_bytes *= 4;
+    reader = Reader::Open(directory, options, on_demand);
+  }
+  if (!reader) {
+    return reader.error();
+  }
+  return std::unique_ptr<Store>(std::make_unique<DirectoryStore>(*std::move(reader)));
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/store/etcd_command.h"
+
+#include <termios.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <memory>
+#include <optional>
+
+#include "base/check.h"
+#include "base/saved_text.h"
+#include "cli/input.h"
+#include "cli/private_files.h"
+
+namespace firn::cli {
+
+namespace {
+
+// A CR or byte order mark is usually an editor's addition, but the account may have been created
+// with it, so the exact text gets a second attempt.
+Result<void> LogInAs(EtcdConnection& etcd, const std::string& user) {
+  const std::size_t colon = user.find(':');
+  const std::string name = user.substr(0, colon);
+  FIRN_TRY_ASSIGN(const std::string password, colon == std::string::npos
+                                                  ? ReadPassword("Password for " + user, stdin)
+                                                  : user.substr(colon + 1));
+  const std::string plain_name = DecodeSavedLine(name);
+  const std::string plain_password = DecodeSavedLine(password);
+  const Reply<Done> first = etcd.LogIn(plain_name, plain_password);
+  if (first) {
+    return {};
+  }
+  const bool is_worth_retrying = first.error().kind == client::FailureKind::kInvalid &&
+                                 (name != plain_name || password != plain_password) &&
+                                 !HasUtf16Mark(password);
+  return is_worth_retrying && etcd.LogIn(name, password) ? Result<void>() : AsError(first.error());
+}
+
+}  // namespace
+
+EtcdCommand::EtcdCommand(const ClientRoot& root, const std::string& name,
+                         const std::string& summary, const std::string& examples)
+    : ClientCommand(root, name, summary, examples),
+      endpoint_(Option("--etcd-endpoint", kEtcdEndpointHelp)) {}
+
+void EtcdCommand::RunConnected(
+    std::function<Outcome(const ClientContext&, EtcdConnection&)> action) const {
+  Run([*this, action = std::move(action)](const ClientContext& context) -> Outcome {
+    FIRN_TRY_ASSIGN(const std::unique_ptr<EtcdConnection> etcd,
+                    Has("--etcd-endpoint")
+                        ? EtcdConnection::Open(context.client_options, endpoint_)
+                        : EtcdConnection::Discover(context, context.client_options));
+    return action(context, *etcd);
+  });
+}
+
+void RunLoggedIn(const Command& command, std::chrono::seconds timeout,
+                 std::function<Result<int>(EtcdConnection&)> action) {
+  const auto& endpoint = command.Option<std::string>(
+      "--etcd-endpoint,--endpoint", "Address of the etcd API, unless --endpoints tells it",
+      "127.0.0.1:2379");
+  const auto& user = command.Option(
+      "--user", "NAME (password read from standard input) or NAME:PASSWORD (visible in ps)");
+  auto& connection = command.New<ConnectionFlags>();
+  connection.Declare(command);
+  command.app()
+      .get_option("--timeout")
+      ->description("Timeout in seconds for each response [" + std::to_string(timeout.count()) +
+                    "]");
+  command.Run([&, command, timeout, action = std::move(action)]() -> Result<int> {
+    KeepNewFilesPrivate();
+    ClientContext context{.command = command.name(), .streams = {}};
+    FIRN_TRY(connection.Connect({}, context));
+    client::ClientOptions options = context.client_options;
+    options.timeout = command.Has("--timeout") ? options.timeout : timeout;
+    const auto etcd = connection.has_endpoints() && !command.Has("--endpoint")
+                          ? EtcdConnection::Discover(context, options)
+                          : EtcdConnection::Open(options, endpoint);
+    if (!etcd) {
+      return AsError(etcd.error());
+    }
+    if (!user.empty()) {
+      FIRN_TRY(LogInAs(**etcd, user));
+    }
+    return action(**etcd);
+  });
+}
+
+Error AsError(const client::Failure& failure) {
+  const bool is_denied = failure.context.find("permission denied") != std::string::npos;
+  switch (failure.kind) {
+    case client::FailureKind::kInvalid:
+    case client::FailureKind::kRefused:
+      return {ErrorCode::kInvalidArgument,
+              failure.context + (is_denied ? "; the user must have the root role" : "")};
+    case client::FailureKind::kUnavailable:
+      return {ErrorCode::kIo,
+              failure.context + "; set --endpoint to a node's --etcd-listen address"};
+    default: return {ErrorCode::kIo, failure.context};
+  }
+}
+
+Result<std::string> ReadPassword(const std::string& prompt, std::FILE* in) {
+  const int descriptor = ::fileno(in);
+  termios before{};
+  const bool is_terminal = ::tcgetattr(descriptor, &before) == 0;
+  FIRN_TRY_ASSIGN(InputLines lines, InputLines::Open("-", in));
+  if (is_terminal) {
+    termios silent = before;
+    silent.c_lflag &= ~static_cast<tcflag_t>(ECHO | ISIG);  // A signal would leave echo off.
+    ::tcsetattr(descriptor, TCSAFLUSH, &silent);
+    std::fprintf(stderr, "%s: ", prompt.c_str());
+  }
+  Result<std::optional<std::string>> password = lines.Next();
+  if (is_terminal) {
+    ::tcsetattr(descriptor, TCSAFLUSH, &before);
+    std::fputc('\n', stderr);
+  }
+  FIRN_TRY(password);
+  if (!*password) {
+    return Error{ErrorCode::kInvalidArgument, "no password on standard input"};
+  }
+  return **std::move(password);
+}
+
+int PrintAuthChange(const ClientContext& context, const std::string& text) {
+  return context.PrintResult({{"applied", true}}, text + "\n");
+}
+
+int PrintNames(const ClientContext& context, const char* field,
+               const std::vector<std::string>& names) {
+  std::string text;
+  for (const std::string& name : names) {
+    text += Write(Notation::kEscaped, name) + "\n";
+  }
+  return context.PrintResult({{field, names}}, text);
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/store/etcd_connection.h"
+
+#include <future>
+#include <string_view>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/random.h"
+#include "client/endpoint_text.h"
+#include "client/grpc_transport.h"
+#include "client/metadata.h"
+#include "client/retry_policy.h"
+#include "etcd/rpc.pb.h"
+
+namespace firn::cli {
+
+namespace {
+
+using client::StatusCode;
+
+// What to do about an error of etcd's API, or "".
+std::string AdviceOnEtcdError(const client::Attempt& attempt, bool has_certificate) {
+  const auto says = [&](const char* words) {
+    return attempt.text.find(words) != std::string::npos;
+  };
+  if (says("user name is empty")) {
+    return std::string(has_certificate ? "the client certificate's common name is not a user"
+                                       : "users are enabled") +
+           ": get a token with `firn etcd token` and pass it as --token";
+  }
+  if (says("invalid auth token") || says("revision of auth store is old")) {
+    return "get a new token with `firn etcd token`";
+  }
+  if (says("root user does not")) {
+    return "first run `firn user add root` and `firn user grant root root`";
+  }
+  if (says("unknown method /etcdserverpb.")) {
+    return "this is not a node's --etcd-listen address; pass a firn.v1 address as --endpoints";
+  }
+  return "";
+}
+
+// Gives an error of etcd's API the reason that firn.v1 would send, on which retries depend.
+v1::ErrorDetail::Reason ReasonOfEtcdError(const client::Attempt& attempt) {
+  using Detail = v1::ErrorDetail;
+  const auto says = [&](const char* words) {
+    return attempt.text.find(words) != std::string::npos;
+  };
+  switch (attempt.code) {
+    case StatusCode::FAILED_PRECONDITION:
+    case StatusCode::NOT_FOUND: return Detail::REFUSED;
+    case StatusCode::RESOURCE_EXHAUSTED:
+      return attempt.text == "etcdserver: too many requests" ? Detail::OVERLOADED : Detail::REFUSED;
+    case StatusCode::OUT_OF_RANGE:
+      return says("compacted") ? Detail::SCAN_EXPIRED : Detail::REASON_UNSPECIFIED;
+    case StatusCode::UNAVAILABLE:
+      return says("etcdserver: no leader") ? Detail::NO_LEADER : Detail::REASON_UNSPECIFIED;
+    case StatusCode::UNKNOWN:  // etcd's code for errors that it has no table entry for.
+      return says("auth: ") ? Detail::REFUSED : Detail::REASON_UNSPECIFIED;
+    default:
+      return says("user name is empty") || says("revision of auth store is old") ||
+                     says("invalid auth management")
+                 ? Detail::REFUSED
+                 : Detail::REASON_UNSPECIFIED;
+  }
+}
+
+client::Attempt TranslateEtcdError(client::Attempt attempt, bool has_certificate) {
+  if (attempt.code == StatusCode::OK || attempt.detail.reason() != 0) {
+    return attempt;
+  }
+  attempt.detail.set_reason(ReasonOfEtcdError(attempt));
+  if (const std::string advice = AdviceOnEtcdError(attempt, has_certificate); !advice.empty()) {
+    attempt.text += "; " + advice;
+  }
+  return attempt;
+}
+
+std::string HostOf(const std::string& endpoint) { return endpoint.substr(0, endpoint.rfind(':')); }
+
+bool IsLoopbackHost(const std::string& host) {
+  return host == "localhost" || host == "[::1]" || host.starts_with("127.");
+}
+
+}  // namespace
+
+// A wildcard or loopback address means the node's machine, not ours.
+std::string EtcdUrlOf(const v1::GetStatusResponse& status, const std::string& endpoint) {
+  for (const std::string& url : status.etcd_urls()) {
+    const Result<std::string> address = client::ReadEndpoint(url, true);
+    if (!address) {
+      continue;  // A Unix socket.
+    }
+    const std::string host = HostOf(*address);
+    const bool is_relative = host == "0.0.0.0" || host == "[::]" ||
+                             (IsLoopbackHost(host) && !IsLoopbackHost(HostOf(endpoint)));
+    return is_relative ? std::string(url).replace(url.find(host), host.size(), HostOf(endpoint))
+                       : url;
+  }
+  return "";
+}
+
+Reply<std::unique_ptr<EtcdConnection>> EtcdConnection::Open(client::ClientOptions options,
+                                                            const std::string& endpoints) {
+  options.endpoints = SplitEndpoints(endpoints);
+  for (std::string& endpoint : options.endpoints) {
+    if (endpoint.starts_with("unix:")) {
+      continue;
+    }
+    Result<std::string> address = client::ReadEndpoint(endpoint, options.tls.is_on);
+    if (!address) {
+      return InvalidRequest(address.error().context);
+    }
+    endpoint = *std::move(address);
+  }
+  // The transport would keep sending its token after a login.
+  FIRN_TRY_ASSIGN(std::string token, AsReply(client::ReadToken(std::exchange(options.token, ""))));
+  return std::make_unique<EtcdConnection>(options, std::move(token));
+}
+
+// Behind a forwarded port, the advertised address may belong to another cluster.
+Reply<std::unique_ptr<EtcdConnection>> EtcdConnection::Discover(
+    const ClientContext& context, const client::ClientOptions& options) {
+  std::string node;
+  const auto status = context.client->Call(
+      v1::GetStatusRequest(), {.timeout = options.timeout, .endpoint = context.options.endpoint},
+      &node);
+  if (!status && IsUnknownMethod(status.error(), "firn.v1.")) {
+    std::string endpoints;
+    for (const std::string& endpoint : options.endpoints) {
+      endpoints += endpoint + ",";
+    }
+    return Open(options, endpoints);
+  }
+  if (!status) {
+    return client::Failure{
+        status.error().kind,
+        status.error().context + "; or name etcd's address with --etcd-endpoint"};
+  }
+  const std::string url = EtcdUrlOf(*status, node);
+  if (url.empty()) {
+    return InvalidRequest(node + " reports no etcd address: start it with --etcd-listen, or pass " +
+                          "--etcd-endpoint");
+  }
+  FIRN_TRY_ASSIGN(std::unique_ptr<EtcdConnection> etcd, Open(options, url));
+  const auto other = etcd->Read<etcdserverpb::AuthStatusResponse>(
+      kEtcdAuthStatus, etcdserverpb::AuthStatusRequest());
+  const std::string origin = node + " advertises the etcd address " + url;
+  if (!other) {
+    return client::Failure{other.error().kind, other.error().context + "; " + origin +
+                                                   ", which --etcd-endpoint overrides"};
+  }
+  if (other->header().cluster_id() != status->cluster_id()) {
+    return InvalidRequest(origin + ", where another cluster answers: pass --etcd-endpoint");
+  }
+  return etcd;
+}
+
+EtcdConnection::EtcdConnection(const client::ClientOptions& options, std::string token)
+    : options_(options),
+      token_(std::move(token)),
+      retry_loop_(options, {.transport = client::MakeGrpcTransport(options),
+                            .alarms = client::MakeGrpcAlarms(),
+                            .clock = std::make_shared<MonotonicClock>(),
+                            .seed = EntropySeed()}) {}
+
+std::vector<std::pair<std::string, std::string>> EtcdConnection::Metadata() const {
+  if (token_.empty()) {
+    return {};
+  }
+  return {{"token", token_}};
+}
+
+Reply<Done> EtcdConnection::Exchange(const client::MethodInfo& method, const Message& request,
+                                     Message& response) {
+  const auto send = [this](client::OutgoingRequest outgoing,
+                           std::function<void(client::Attempt)> done) {
+    outgoing.may_forward = true;  // etcd's API has no redirects.
+    retry_loop_.transport().Send(
+        std::move(outgoing), [this, done = std::move(done)](client::Attempt attempt) {
+          done(TranslateEtcdError(std::move(attempt), !options_.tls.certificate.empty()));
+        });
+  };
+  FIRN_TRY_ASSIGN(
+      const client::RetryLoop::Answer answer,
+      retry_loop_.Await(
+          {.method = method,
+           .encode = [&request](const client::RequestTag&) { return request.SerializeAsString(); },
+           .options = {.metadata = Metadata()},
+           .send = send}));
+  if (!response.ParseFromString(answer.response)) {
+    return client::Failure{client::FailureKind::kServer, answer.endpoint + ": malformed response"};
+  }
+  return Done{};
+}
+
+Reply<Done> EtcdConnection::ReadStream(const char* path, const Message& request, Message& response,
+                                       const std::function<bool()>& on_response) {
+  const std::string& endpoint = options_.endpoints.front();
+  const auto stream = retry_loop_.transport().Open({.path = path,
+                                                    .endpoint = endpoint,
+                                                    .request = request.SerializeAsString(),
+                                                    .may_forward = true,
+                                                    .metadata = Metadata()});
+  do {
+    const auto read = std::make_shared<std::promise<client::Attempt>>();
+    std::future<client::Attempt> next = read->get_future();
+    stream->Read(options_.timeout,
+                 [read](client::Attempt attempt) { read->set_value(std::move(attempt)); });
+    const client::Attempt attempt =
+        TranslateEtcdError(next.get(), !options_.tls.certificate.empty());
+    if (attempt.code != StatusCode::OK) {
+      return client::Failure{client::Diagnose(attempt).kind, endpoint + ": " + attempt.text};
+    }
+    if (attempt.is_end) {
+      break;
+    }
+    if (!response.ParseFromString(attempt.response)) {
+      return client::Failure{client::FailureKind::kServer, endpoint + ": malformed response"};
+    }
+  } while (on_response());
+  return Done{};
+}
+
+// A repeated attempt would count as another failed login.
+Reply<Done> EtcdConnection::LogIn(const std::string& name, const std::string& password) {
+  etcdserverpb::AuthenticateRequest request;
+  request.set_name(name);
+  request.set_password(password);
+  token_.clear();
+  FIRN_TRY_ASSIGN(const auto response, Write<etcdserverpb::AuthenticateResponse>(
+                                           "/etcdserverpb.Auth/Authenticate", request));
+  if (const Result<void> valid = client::CheckMetadata("token", response.token()); !valid) {
+    return client::Failure{client::FailureKind::kServer, valid.error().context};
+  }
+  token_ = response.token();
+  return Done{};
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A blocking client for the etcd API, of Firn or of etcd. It has the TLS settings, token, timeouts
+// and retries of a command's firn.v1 client. Thread-safe, except for LogIn.
+#pragma once
+
+#include <google/protobuf/message_lite.h>
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/check.h"
+#include "cli/client_command.h"
+#include "cli/store/store.h"
+#include "client/retry_loop.h"
+
+namespace firn::cli {
+
+inline constexpr const char* kEtcdEndpointHelp =
+    "Comma-separated addresses of the etcd API [as the node reports it]";
+
+inline constexpr const char* kEtcdTxn = "/etcdserverpb.KV/Txn";
+inline constexpr const char* kEtcdAuthStatus = "/etcdserverpb.Auth/AuthStatus";
+
+class EtcdConnection {
+ public:
+  using Message = google::protobuf::MessageLite;
+
+  // `endpoints` is a list as for --endpoints. It replaces those of the options.
+  static Reply<std::unique_ptr<EtcdConnection>> Open(client::ClientOptions options,
+                                                     const std::string& endpoints);
+  // Asks a node of the context for its etcd address. The context's endpoints may also be etcd
+  // addresses themselves.
+  static Reply<std::unique_ptr<EtcdConnection>> Discover(const ClientContext& context,
+                                                         const client::ClientOptions& options);
+
+  EtcdConnection(const client::ClientOptions& options, std::string token);
+
+  // For requests that are safe to repeat. Paths must be static.
+  template <typename Response>
+  Reply<Response> Read(const char* path, const Message& request) {
+    return Call<Response>({.path = path}, request);
+  }
+  // Retries only what was certainly not applied.
+  template <typename Response>
+  Reply<Response> Write(const char* path, const Message& request) {
+    return Call<Response>(
+        {.path = path, .retry = client::RetryPolicy::kIfNotApplied, .is_slow = true}, request);
+  }
+  // Parses each response of the first endpoint into `response`, and calls `on_response`. The
+  // timeout applies to each response. Nothing is retried.
+  Reply<Done> ReadStream(const char* path, const Message& request, Message& response,
+                         const std::function<bool()>& on_response);
+
+  // Replaces the token.
+  Reply<Done> LogIn(const std::string& name, const std::string& password);
+  const std::string& token() const { return token_; }
+
+ private:
+  template <typename Response>
+  Reply<Response> Call(const client::MethodInfo& method, const Message& request) {
+    Response response;
+    FIRN_TRY(Exchange(method, request, response));
+    return response;
+  }
+  Reply<Done> Exchange(const client::MethodInfo& method, const Message& request, Message& response);
+  std::vector<std::pair<std::string, std::string>> Metadata() const;
+
+  const client::ClientOptions options_;
+  std::string token_;
+  client::RetryLoop retry_loop_;
+};
+
+// Returns the etcd URL that a node advertises, or "". `endpoint` is where the node was reached.
+std::string EtcdUrlOf(const v1::GetStatusResponse& status, const std::string& endpoint);
+
+}  // namespace firn::cli

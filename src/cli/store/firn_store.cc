@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The keys of a cluster's firn.v1 API.
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "cli/store/stores.h"
+
+namespace firn::cli {
+namespace {
+
+constexpr std::uint64_t kFirnPageKeys = 10'000;
+
+template <typename Request>
+void SetStaleness(Request& request, Staleness staleness) {
+  if (staleness) {
+    request.mutable_consistency()->mutable_stale()->set_max_age_ms(*staleness);
+  }
+}
+
+class FirnStore final : public Store {
+ public:
+  FirnStore(client::Client& client, client::CallOptions options)
+      : client_(client), options_(std::move(options)) {}
+
+  StoreKind kind() const override { return StoreKind::kFirn; }
+  // The server's default limit, less room for the request id.
+  BatchLimits batch_limits() const override {
+    return {.entries = 10'000, .bytes = (std::size_t{16} << 20) - 64};
+  }
+
+  Reply<std::optional<StoredValue>> Get(std::string_view key, Staleness staleness) override {
+    v1::GetRequest request;
+    request.set_key(std::string(key));
+    SetStaleness(request, staleness);
+    FIRN_TRY_ASSIGN(v1::GetResponse response, client_.Call(request, options_));
+    if (!response.found()) {
+      return std::optional<StoredValue>();
+    }
+    return std::optional(StoredValue{std::move(*response.mutable_value()), response.revision()});
+  }
+
+  // Page tokens are valid only on the node that started the scan, and the requests must be
+  // otherwise identical.
+  Reply<Done> Scan(const StoreScan& scan, const Visitor& visit) override {
+    v1::ScanRequest request;
+    request.set_start(scan.keys.start);
+    request.set_end(scan.keys.end);
+    request.set_limit(static_cast<std::uint32_t>(std::min(scan.limit, kFirnPageKeys)));
+    request.set_reverse(scan.reverse);
+    request.set_keys_only(scan.keys_only);
+    SetStaleness(request, scan.staleness);
+    client::CallOptions options = options_;
+    std::uint64_t visited = 0;
+    do {
+      std::string endpoint;
+      FIRN_TRY_ASSIGN(const auto page, client_.Call(request, options, &endpoint));
+      for (const v1::KeyValue& entry : page.entries()) {
+        if (!visit({.key = entry.key(), .value = entry.value()}) || ++visited == scan.limit) {
+          return Done{};
+        }
+      }
+      request.set_page_token(page.next_page_token());
+      options.endpoint = endpoint;
+    } while (!request.page_token().empty());
+    return Done{};
+  }
+
+  Reply<WriteOutcome> Write(std::span<const StoreEntry> entries) override {
+    if (std::ranges::any_of(entries, CanExpire)) {
+      return InvalidRequest("keys of firn.v1 cannot expire");
+    }
+    if (entries.size() == 1) {
+      return WriteOne(entries.front());
+    }
+    v1::BatchWriteRequest request;
+    for (const StoreEntry& entry : entries) {
+      v1::Operation& operation = *request.add_operations();
+      if (entry.is_delete) {
+        operation.mutable_delete_()->set_key(std::string(entry.key));
+      } else {
+        operation.mutable_put()->set_key(std::string(entry.key));
+        operation.mutable_put()->set_value(std::string(entry.value));
+      }
+    }
+    return Send(request);
+  }
+
+  Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) override {
+    if (CanExpire(entry)) {
+      return InvalidRequest("keys of firn.v1 cannot expire");
+    }
+    v1::CompareAndSetRequest request;
+    request.set_key(std::string(entry.key));
+    if (condition.value) {
+      request.set_value(*condition.value);
+    } else if (condition.revision) {
+      request.set_revision(*condition.revision);
+    } else {
+      request.set_absent(true);
+    }
+    entry.is_delete ? request.set_delete_(true) : request.set_new_value(std::string(entry.value));
+    FIRN_TRY_ASSIGN(const auto response, client_.Call(request, options_));
+    return WriteOutcome{.revision = response.revision(), .applied = response.applied()};
+  }
+
+  Reply<WriteOutcome> DeleteRange(const KeySpan& keys) override { return DeleteInBatches(keys); }
+
+ private:
+  static bool CanExpire(const StoreEntry& entry) { return entry.expires || entry.lease != 0; }
+
+  template <typename Request>
+  Reply<WriteOutcome> Send(const Request& request) {
+    FIRN_TRY_ASSIGN(const auto response, client_.Call(request, options_));
+    return WriteOutcome{.revision = response.revision()};
+  }
+
+  // A Put may be larger than a batch.
+  Reply<WriteOutcome> WriteOne(const StoreEntry& entry) {
+    if (entry.is_delete) {
+      v1::DeleteRequest request;
+      request.set_key(std::string(entry.key));
+      return Send(request);
+    }
+    v1::PutRequest request;
+    request.set_key(std::string(entry.key));
+    request.set_value(std::string(entry.value));
+    return Send(request);
+  }
+
+  // Returns the first keys of the span, as many as one batch can delete.
+  Reply<std::vector<std::string>> FirstKeys(const KeySpan& keys) {
+    constexpr std::size_t kBytesMax = std::size_t{1} << 20;
+    std::vector<std::string> found;
+    std::size_t bytes = 0;
+    FIRN_TRY(Scan({.keys = keys, .limit = batch_limits().entries, .keys_only = true},
+                  [&](const StoreEntry& entry) {
+                    bytes += found.emplace_back(entry.key).size();
+                    return bytes < kBytesMax;
+                  }));
+    return found;
+  }
+
+  // Returns how many keys the batch had, and moves the span's start behind them.
+  Reply<std::size_t> DeleteBatch(KeySpan& keys, WriteOutcome& outcome) {
+    FIRN_TRY_ASSIGN(const std::vector<std::string> found, FirstKeys(keys));
+    std::vector<StoreEntry> deletes;
+    deletes.reserve(found.size());
+    for (const std::string& key : found) {
+      deletes.push_back({.key = key, .is_delete = true});
+    }
+    if (!found.empty()) {
+      FIRN_TRY_ASSIGN(outcome, Write(deletes));
+      keys.start = found.back() + '\0';
+    }
+    return found.size();
+  }
+
+  Reply<WriteOutcome> DeleteInBatches(KeySpan keys) {
+    WriteOutcome outcome;
+    std::uint64_t deleted = 0;
+    while (!keys.is_empty()) {
+      const Reply<std::size_t> count = DeleteBatch(keys, outcome);
+      if (!count && deleted == 0) {
+        return count.error();
+      }
+      if (!count) {
+        return client::Failure{client::FailureKind::kUnknownOutcome,
+                               count.error().context + "; the first " + std::to_string(deleted) +
+                                   " keys were deleted"};
+      }
+      if (*count == 0) {
+        break;
+      }
+      deleted += *count;
+    }
+    outcome.keys = deleted;
+    return outcome;
+  }
+
+  client::Client& client_;
+  const client::CallOptions options_;
+};
+
+}  // namespace
+
+std::unique_ptr<Store> NewFirnStore(client::Client& client, client::CallOptions options) {
+  return std::make_unique<FirnStore>(client, std::move(options));
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,355 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/store/shell.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cstddef>
+#include <cstdio>
+#include <limits>
+#include <optional>
+#include <utility>
+
+#include "base/check.h"
+#include "cli/blob_file_table.h"
+#include "cli/byte_count.h"
+#include "cli/input.h"
+#include "cli/notation.h"
+#include "cli/store/key_actions.h"
+#include "cli/text_table.h"
+
+namespace firn::cli {
+namespace {
+
+using Words = std::vector<std::string>;
+
+constexpr std::uint64_t kTerminalScanLimit = 50;
+constexpr const char* kDelUsage = "del KEY, or del --prefix PREFIX [--yes]";
+
+std::string Escape(std::string_view bytes) { return Write(Notation::kEscaped, bytes); }
+
+Error SyntaxError(std::string text) { return {ErrorCode::kInvalidArgument, std::move(text)}; }
+
+// Splits a line into decoded words. Quoting may start mid-word, and \" is a literal quote.
+Result<std::vector<std::string>> Tokenize(std::string_view line) {
+  std::vector<std::string> words;
+  std::string word;
+  bool is_word = false;
+  bool is_quoted = false;
+  const auto end_word = [&]() -> Result<void> {
+    if (is_word) {
+      FIRN_TRY_ASSIGN(std::string bytes, Read(Notation::kEscaped, word));
+      words.push_back(std::move(bytes));
+      word.clear();
+      is_word = false;
+    }
+    return {};
+  };
+  for (std::size_t i = 0; i < line.size(); ++i) {
+    const char byte = line[i];
+    if (byte == '\\' && i + 1 < line.size()) {
+      is_word = true;
+      const char next = line[++i];
+      word.append(next == '"' || next == ' ' ? "" : "\\").push_back(next);
+    } else if (byte == '"') {
+      is_word = true;
+      is_quoted = !is_quoted;
+    } else if (!is_quoted && (byte == ' ' || byte == '\t')) {
+      FIRN_TRY(end_word());
+    } else {
+      is_word = true;
+      word.push_back(byte);
+    }
+  }
+  if (is_quoted) {
+    return SyntaxError("unterminated quote");
+  }
+  FIRN_TRY(end_word());
+  return words;
+}
+
+// Points out pasted text, such as a Windows path or JSON, that Tokenize changes.
+void WarnOfChangedText(std::string_view line) {
+  if (const std::string_view escape = FindEscape(line, "ntr0"); !escape.empty()) {
+    std::fprintf(stderr, "warning: \\%c is read as an escape; write \\\\ for a backslash\n",
+                 escape[1]);
+  }
+  const auto is_blank = [line](std::size_t at) {
+    return at >= line.size() || line[at] == ' ' || line[at] == '\t';
+  };
+  for (std::size_t at = 1; at < line.size(); at += line[at] == '\\' ? 2U : 1U) {
+    if (line[at] == '"' && !is_blank(at - 1) && !is_blank(at + 1)) {
+      std::fputs("warning: quotes within a word are removed; write \\\" for a quote\n", stderr);
+      return;
+    }
+  }
+}
+
+Result<std::uint64_t> ParseCount(const std::string& word) {
+  std::uint64_t number = 0;
+  const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), number);
+  if (error != std::errc() || end != word.data() + word.size()) {
+    return SyntaxError("'" + Escape(word) + "' is not a number");
+  }
+  return number;
+}
+
+// The commands. Each gets its arguments, and prints its output.
+class ShellCommands {
+ public:
+  explicit ShellCommands(ShellSession& session)
+      : session_(session), actions_{session.context, session.store, true} {}
+
+  Outcome Get(const Words& words) {
+    FIRN_TRY_ASSIGN(const std::string key, Argument(words, 0));
+    FIRN_TRY_ASSIGN(const bool is_found, actions_.Get(key));
+    if (!is_found && !session_.context.is_json) {
+      const Error miss{ErrorCode::kNotFound, "no such key: " + session_.context.Encode(key)};
+      std::fprintf(stderr, "%s\n", miss.Describe().c_str());
+      session_.on_miss(SpanOfKey(key));
+    }
+    return is_found ? kOk : kFailed;
+  }
+
+  Outcome Put(const Words& words) {
+    FIRN_TRY_ASSIGN(const std::string key, Argument(words, 0));
+    FIRN_TRY_ASSIGN(const std::string value, Argument(words, 1));
+    FIRN_TRY(actions_.Write({.key = key, .value = value}));
+    return kOk;
+  }
+
+  Outcome Delete(const Words& words) {
+    FIRN_TRY_ASSIGN(const std::string key, Argument(words, 0));
+    FIRN_TRY(actions_.Write({.key = key, .is_delete = true}));
+    return kOk;
+  }
+
+  Outcome Del(const Words& words) {
+    const bool is_prefix = words[0] == "--prefix";
+    if (is_prefix != (words.size() > 1) || (words.size() == 3 && words[2] != "--yes")) {
+      return SyntaxError(std::string("usage: ") + kDelUsage);
+    }
+    if (!is_prefix) {
+      return Delete(words);
+    }
+    FIRN_TRY_ASSIGN(const std::string prefix, Argument(words, 1));
+    FIRN_TRY(actions_.DeletePrefix(prefix, words.size() == 3));
+    return kOk;
+  }
+
+  Outcome Scan(const Words& words) {
+    std::uint64_t lines =
+        isatty(STDOUT_FILENO) != 0 ? kTerminalScanLimit : std::numeric_limits<std::uint64_t>::max();
+    if (words.size() > 1) {
+      FIRN_TRY_ASSIGN(lines, ParseCount(words[1]));
+    }
+    FIRN_TRY_ASSIGN(const std::string prefix, Argument(words, 0));
+    // The largest count wraps around to no limit.
+    FIRN_TRY_ASSIGN(const std::uint64_t count,
+                    actions_.Scan({.keys = SpanOfPrefix(prefix), .limit = lines + 1}, lines));
+    if (count > lines) {
+      std::fputs("and more: say how many, scan PREFIX COUNT\n",
+                 session_.context.is_json ? stderr : stdout);
+    } else if (count == 0) {
+      session_.on_miss(SpanOfPrefix(prefix));
+    }
+    return kOk;
+  }
+
+  Outcome Count(const Words& words) {
+    FIRN_TRY_ASSIGN(const std::string prefix, Argument(words, 0));
+    FIRN_TRY_ASSIGN(const std::uint64_t count, actions_.Count(SpanOfPrefix(prefix)));
+    if (count == 0) {
+      session_.on_miss(SpanOfPrefix(prefix));
+    }
+    return kOk;
+  }
+
+  Outcome SetJson(const Words& words) {
+    if (words[0] != "on" && words[0] != "off") {
+      return SyntaxError("usage: json on|off");
+    }
+    session_.context.is_json = words[0] == "on";
+    return kOk;
+  }
+
+  Outcome Keyspaces(const Words& /*words*/) {
+    FIRN_TRY_ASSIGN(const std::vector<std::string> names, database().Keyspaces());
+    for (const std::string& name : names) {
+      Json json;
+      AddBytes(json, "keyspace", name, Notation::kLiteral);
+      session_.context.PrintResult(json, Escape(name) + "\n");
+    }
+    return kOk;
+  }
+
+  Outcome Use(const Words& words) {
+    FIRN_TRY(session_.store.SelectKeyspace(words.empty() ? std::nullopt : std::optional(words[0])));
+    session_.keyspace = words.empty() ? "" : words[0];
+    return kOk;
+  }
+
+  Outcome Levels(const Words& /*words*/) {
+    std::vector<TextRow> levels{{"LEVEL", "TABLES", "SIZE", "LIMIT"}};
+    std::vector<TextRow> tables{{"LEVEL", "TABLE", "SIZE", "ENTRIES", "FROM", "TO"}};
+    for (const LevelInfo& level : database().Levels()) {
+      levels.push_back({std::to_string(level.level), std::to_string(level.tables.size()),
+                        Bytes(level.total_bytes), Bytes(level.max_bytes)});
+      for (const TableInfo& table : level.tables) {
+        tables.push_back({std::to_string(level.level), table.name, Bytes(table.size_bytes),
+                          std::to_string(table.entries), Escape(table.min_key),
+                          Escape(table.max_key)});
+      }
+    }
+    return Print(TextTable(levels) + (tables.size() > 1 ? "\n" + TextTable(tables) : "") +
+                 BlobFileTable(database().BlobFiles()));
+  }
+
+  Outcome Stats(const Words& /*words*/) { return Print(Describe(database().GetStatistics())); }
+
+  Outcome Flush(const Words& /*words*/) {
+    FIRN_TRY(database().Flush());
+    return kOk;
+  }
+
+  Outcome Compact(const Words& /*words*/) {
+    FIRN_TRY_ASSIGN(const CompactionResult result, database().CompactRange());
+    return Print(std::to_string(result.tables_merged) + " tables became " +
+                 std::to_string(result.tables_written) + "\n");
+  }
+
+  Outcome Help(const Words& words);
+
+  Outcome Quit(const Words& /*words*/) {
+    session_.has_ended = true;
+    return kOk;
+  }
+
+ private:
+  Database& database() { return *session_.store.database(); }
+
+  int Print(const std::string& text) const {
+    session_.context.Print(text);
+    return kOk;
+  }
+
+  // A key or value, which is empty if omitted. Tokenize has decoded the escapes.
+  Result<std::string> Argument(const Words& words, std::size_t index) const {
+    const std::string word = index < words.size() ? words[index] : "";
+    return session_.context.notation == Notation::kEscaped ? word : session_.context.Decode(word);
+  }
+
+  ShellSession& session_;
+  const KeyActions actions_;
+};
+
+enum class ShellNeed : std::uint8_t { kNothing, kKeys, kWrites, kDirectory };
+
+struct ShellCommand {
+  std::string_view name() const { return usage.substr(0, usage.find(' ')); }
+
+  std::string_view usage;
+  std::string_view summary;
+  std::size_t min_arguments;
+  std::size_t max_arguments;
+  ShellNeed need;
+  Outcome (ShellCommands::*run)(const Words& words);
+};
+
+constexpr ShellCommand kShellCommands[] = {
+    {"get KEY", "read a key", 1, 1, ShellNeed::kKeys, &ShellCommands::Get},
+    {"put KEY VALUE", "write a key", 2, 2, ShellNeed::kWrites, &ShellCommands::Put},
+    {kDelUsage, "delete a key or a prefix", 1, 3, ShellNeed::kWrites, &ShellCommands::Del},
+    {"delete KEY", "delete a key", 1, 1, ShellNeed::kWrites, &ShellCommands::Delete},
+    {"scan [PREFIX [COUNT]]", "list entries in order; a terminal gets 50", 0, 2, ShellNeed::kKeys,
+     &ShellCommands::Scan},
+    {"count [PREFIX]", "count keys", 0, 1, ShellNeed::kKeys, &ShellCommands::Count},
+    {"json on|off", "print JSON for the commands on keys", 1, 1, ShellNeed::kNothing,
+     &ShellCommands::SetJson},
+    {"keyspaces", "list the keyspaces", 0, 0, ShellNeed::kDirectory, &ShellCommands::Keyspaces},
+    {"use [KEYSPACE]", "switch to a keyspace, or back to the default", 0, 1, ShellNeed::kDirectory,
+     &ShellCommands::Use},
+    {"levels", "show the levels and their tables", 0, 0, ShellNeed::kDirectory,
+     &ShellCommands::Levels},
+    {"stats", "show statistics since the database was opened", 0, 0, ShellNeed::kDirectory,
+     &ShellCommands::Stats},
+    {"flush", "flush the memtable", 0, 0, ShellNeed::kDirectory, &ShellCommands::Flush},
+    {"compact", "compact all tables", 0, 0, ShellNeed::kDirectory, &ShellCommands::Compact},
+    {"help", "show this help", 0, 0, ShellNeed::kNothing, &ShellCommands::Help},
+    {"exit", "leave the shell", 0, 0, ShellNeed::kNothing, &ShellCommands::Quit},
+    {"quit", "leave the shell", 0, 0, ShellNeed::kNothing, &ShellCommands::Quit},
+};
+
+Outcome ShellCommands::Help(const Words& /*words*/) {
+  std::vector<TextRow> rows{{"COMMAND", "DESCRIPTION"}};
+  for (const ShellCommand& command : kShellCommands) {
+    if (command.need != ShellNeed::kDirectory || session_.store.kind() == StoreKind::kDirectory) {
+      rows.push_back({std::string(command.usage), std::string(command.summary)});
+    }
+  }
+  return Print(
+      TextTable(rows) +
+      "\nQuote keys and values that contain spaces. \\xNN is any byte, \\\\ a backslash and "
+      "\\\" a quote.\n");
+}
+
+Outcome RunShellLine(ShellSession& session, std::string_view line) {
+  FIRN_TRY_ASSIGN(line, StripSavedLine(line));
+  FIRN_TRY_ASSIGN(Words words, Tokenize(line));
+  WarnOfChangedText(line);
+  if (words.empty()) {
+    return kOk;
+  }
+  const auto* command = std::ranges::find(kShellCommands, words[0], &ShellCommand::name);
+  if (command == std::end(kShellCommands)) {
+    return SyntaxError("unknown command '" + Escape(words[0]) + "'; try 'help'");
+  }
+  words.erase(words.begin());
+  if (words.size() < command->min_arguments || words.size() > command->max_arguments) {
+    return SyntaxError("usage: " + std::string(command->usage));
+  }
+  const bool is_cluster = session.store.kind() != StoreKind::kDirectory;
+  if (is_cluster && command->need == ShellNeed::kDirectory) {
+    return SyntaxError("'" + std::string(command->name()) + "' works only on a directory");
+  }
+  if (is_cluster && session.is_read_only && command->need == ShellNeed::kWrites) {
+    return Error{ErrorCode::kReadOnly, "the shell was started with --read-only"};
+  }
+  if (command->need != ShellNeed::kNothing) {
+    FIRN_TRY(session.store.CatchUp());
+  }
+  return (ShellCommands(session).*command->run)(words);
+}
+
+}  // namespace
+
+std::string ShellSession::Prompt() const {
+  if (store.kind() == StoreKind::kEtcd) {
+    return "firn etcd> ";
+  }
+  return keyspace.empty() ? "firn> " : "firn " + keyspace + "> ";
+}
+
+bool ShellSession::Execute(std::string_view line) {
+  const Outcome outcome = RunShellLine(*this, line);
+  std::fflush(stdout);
+  if (const auto* error = std::get_if<Error>(&outcome)) {
+    std::fprintf(stderr, "%s\n", error->Describe().c_str());
+  } else if (const auto* failure = std::get_if<client::Failure>(&outcome)) {
+    const bool is_local = store.kind() == StoreKind::kDirectory;
+    std::fprintf(stderr, "%s\n", (is_local ? failure->context : failure->Describe()).c_str());
+  }
+  const int* exit_code = std::get_if<int>(&outcome);
+  return exit_code != nullptr && *exit_code == kOk;
+}
+
+std::vector<std::string_view> ShellCommandNames() {
+  std::vector<std::string_view> names;
+  for (const ShellCommand& command : kShellCommands) {
+    names.push_back(command.name());
+  }
+  return names;
+}
+
+}  // namespace firn::cli

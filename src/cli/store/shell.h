@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The commands of `firn open` and `firn shell`. A line has one command, with whitespace between
+// words. Keys and values are escaped text (cli/notation.h), quoted if they contain spaces.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/client_command.h"
+#include "cli/store/store.h"
+
+namespace firn::cli {
+
+struct ShellSession {
+  std::string Prompt() const;
+  // Runs a line and prints its output, or its error. Returns false after an error.
+  bool Execute(std::string_view line);
+
+  ClientContext context;  // For the output. It needs no client.
+  Store& store;
+  std::string keyspace{};  // Empty for the database itself.
+  bool is_read_only = false;
+  std::function<void(const KeySpan&)> on_miss = [](const KeySpan&) {};
+  bool has_ended = false;
+};
+
+std::vector<std::string_view> ShellCommandNames();
+
+}  // namespace firn::cli

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The three implementations of Store.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "cli/store/etcd_connection.h"
+#include "cli/store/store.h"
+#include "client/client.h"
+#include "firn/database.h"
+
+namespace firn::cli {
+
+std::unique_ptr<Store> NewDirectoryStore(Database database);
+// Takes no lock and changes no file.
+Result<std::unique_ptr<Store>> OpenDirectoryReader(const std::string& directory, Options options);
+// `client` must outlive the result.
+std::unique_ptr<Store> NewFirnStore(client::Client& client, client::CallOptions options);
+std::unique_ptr<Store> NewEtcdStore(std::unique_ptr<EtcdConnection> connection);
+
+}  // namespace firn::cli

@@ -1,0 +1,156 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The commands on keys: one scenario for every kind of store, and what is particular to each."""
+import contextlib
+import json
+import os
+import re
+import subprocess
+
+import pytest
+
+from firn_process import PROGRAM, run
+from servers import ETCD, Etcd, Firn
+
+PATIENT = ("--timeout", "60")  # Also for the look into the other API.
+
+
+class Store:
+    def __init__(self, *flags):
+        self.flags = [*map(str, flags), *PATIENT]
+
+    def run(self, command, *words, exit_code=0, lines=""):
+        done = run(command, *self.flags, *words, input=lines)
+        assert done.returncode == exit_code, (command, words, done.stderr)
+        return done
+
+    def __call__(self, *words, **options):
+        """Returns the output, without the numbers of revisions."""
+        return re.sub(r'(revision"?[ :])\d+', r"\1N", self.run(*words, **options).stdout)
+
+
+@pytest.fixture(name="node", scope="module")
+def _node():
+    with Firn(tick="10ms") as node:
+        yield node
+
+
+@pytest.fixture(name="store", params=["directory", "firn", "etcd", "real_etcd"])
+def _store(request, node, tmp_path):
+    with contextlib.ExitStack() as stack:
+        if request.param == "directory":
+            store = Store("--data", tmp_path / "db", "--keyspace", "a")
+            store("put", "--create", "old", "key")
+        elif request.param == "real_etcd":
+            if not ETCD:
+                pytest.skip("etcd is not installed: apt-get install etcd-server")
+            store = Store("--etcd", "--endpoints", stack.enter_context(Etcd()).address)
+        else:
+            store = Store("--endpoints", node.addresses["client"],
+                          *["--etcd"] * (request.param == "etcd"))
+        store.kind = request.param
+        store("del", "--prefix", "", "--yes")
+        yield store
+
+
+def test_every_store_behaves_alike(store):
+    assert store("put", "u:1", "Alice") == "revision N\n"
+    assert store("batch", lines="put u:2 x\nput u:2 B\\xff\nput u\\xff z\nput v 1\nput w 2\ndel w\n") \
+        == "6 operations, revision N\n"
+    assert store("get", "u:2") == "B\\xff\n"
+    assert store("get", "--json", "w", exit_code=1) == '{"found":false}\n'
+    assert store("scan") == "u:1\tAlice\nu:2\tB\\xff\nu\\xff\tz\nv\t1\n"
+    assert store("scan", "u:2", "v", "--reverse", "--keys-only") == "u\\xff\nu:2\n"
+    assert store("scan", "--escaped", "", "\\0") == ""
+    assert store("count", "--prefix", "u:", "--json") == '{"count":2}\n'
+    assert store("cas", "v", "--if-value", "1", "2") == "revision N\n"
+    assert "condition failed" in store.run("cas", "v", "--if-absent", "3", exit_code=1).stderr
+    assert "--yes" in store.run("del", "--prefix", "", exit_code=2).stderr
+    assert store("del", "--prefix", "u:") in (
+        "2 keys deleted, revision N\n", *["prefix deleted, revision N\n"] * (store.kind == "firn"))
+    shell = store.run("shell", exit_code=1, lines='put "a b" 1\nscan "" 2\ndel v\nget v\ndel --prefix\n'
+                      'del --prefix ""\njson on\ncount\nexit\nput never run\n')
+    assert shell.stdout == ('a b  1\nu\\xff  z\nand more: say how many, scan PREFIX COUNT\n'
+                            '{"count":2}\n')
+    assert re.fullmatch(r"not found: no such key: v\n.*usage: del KEY.*\n.*--yes.*\n", shell.stderr)
+    assert store("shell", "--read-only", "--hex", exit_code=1,
+                 lines="del 75ff\nscan\n") == "612062  31\n75ff  7a\n"
+
+
+def test_many_keys_are_scanned_in_both_directions_from_one_snapshot(store):
+    lines = [f"k{i:05}\t{'v' * 99}\n" for i in range(12_000)]
+    store("batch", lines="".join(lines))
+    assert store("scan", "--reverse") == "".join(reversed(lines))
+    assert store("scan", "--reverse", "--limit", "300") == "".join(lines[:-301:-1])
+    assert store("scan", "--limit", "10001") == "".join(lines[:10_001])
+    with subprocess.Popen([PROGRAM, "scan", *store.flags], stdout=subprocess.PIPE,
+                          text=True) as scan:
+        assert scan.stdout.readline() == lines[0]  # The full pipe now holds the scan up.
+        store("del", "--prefix", "k1")
+        assert scan.stdout.readlines() == lines[1:]
+    assert store("count") == "10000\n"
+
+
+def test_a_miss_points_to_the_other_api(node):
+    firn = Store("--endpoints", node.addresses["client"])
+    etcd = Store(*firn.flags[:2], "--etcd")
+    firn("put", "only/firn", "1")
+    node_etcd = Store("--etcd-endpoint", node.address)
+    node_etcd("put", "only/etcd", "1")
+    assert firn.run("get", "only/etcd", exit_code=1).stderr == (
+        "firn get: no such key\nfirn get: etcd's API has this key: pass --etcd\n")
+    assert "firn.v1 has this key: omit --etcd" in etcd.run("get", "only/firn", exit_code=1).stderr
+    assert firn.run("get", "only/", exit_code=1).stderr == "firn get: no such key\n"
+    assert "has keys in this range" in firn.run("scan", "--prefix", "only/e").stderr
+
+
+def test_the_wrong_port_is_explained(node):
+    said = Store("--endpoints", node.address).run("put", "k", "v", exit_code=2).stderr
+    assert "serves etcd's API" in said and "--etcd" in said
+    said = Store("--etcd-endpoint", node.addresses["client"]).run("get", "k", exit_code=2).stderr
+    assert "--etcd-listen" in said
+
+
+def test_an_advertised_address_of_another_cluster_is_not_used(node):
+    with Firn(tick="10ms", etcd_advertise=node.address) as other:
+        store = Store("--etcd", "--endpoints", other.addresses["client"])
+        assert "another cluster" in store.run("del", "--prefix", "a", exit_code=2).stderr
+
+
+def test_mistakes_create_nothing_and_select_no_other_store(node, tmp_path):
+    typo = Store("--data", tmp_path / "typo")
+    for words in (["get", "k"], ["del", "k"], ["del", "--prefix", "k"], ["shell"]):
+        assert "no such database" in typo.run(*words, exit_code=2).stderr
+    assert "--create" in typo.run("put", "k", "v", exit_code=2).stderr
+    assert "either" in typo.run("put", "--create", "--etcd", "k", "v", exit_code=2).stderr
+    assert not os.listdir(tmp_path)
+    cluster = {**os.environ, "FIRN_ENDPOINTS": node.addresses["client"]}
+    for flag in ("--data", "--etcd-endpoint", "--keyspace"):
+        assert run("del", flag, "", "--prefix", "k", env=cluster).returncode == 2
+
+
+def test_a_directory_is_read_unchanged_while_another_process_writes(tmp_path):
+    store = Store("--data", tmp_path)
+
+    def start(*words):
+        return subprocess.Popen([PROGRAM, "open", tmp_path, *words], stdin=subprocess.PIPE,
+                                stdout=subprocess.PIPE, text=True, bufsize=1)
+
+    def ask(shell, line):
+        shell.stdin.write(line + "\n")
+        return shell.stdout.readline()
+
+    def state():
+        return {path: (path.stat().st_mtime_ns, path.read_bytes()) for path in tmp_path.iterdir()}
+
+    with start("--create", "--json") as writer:
+        assert json.loads(ask(writer, "put k 1")) == {"revision": 1}
+        assert store("get", "k", "--json") == '{"found":true,"value":"1"}\n'
+        assert "stop that process" in store.run("put", "k", "3", exit_code=3).stderr
+        with start("--read-only") as reader:
+            assert ask(reader, "get k") == "1\n"
+            ask(writer, "put k 2")
+            assert ask(reader, "get k") == "2\n"
+    before = state()
+    assert store("scan") == "k\t2\n"
+    assert "no such keyspace" in store.run("count", "--keyspace", "typo", exit_code=2).stderr
+    assert state() == before
