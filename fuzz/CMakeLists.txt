@@ -55,7 +55,7 @@ endif()
 if(FIRN_SERVER AND FIRN_FUZZ)
   # Only the sources that validate requests, instrumented for the fuzzer.
   foreach(name firn/operator_validation firn/page_token firn/scan_pins firn/scan_plan
-      firn/write_validation member/rpc_error)
+      firn/snapshot_reads firn/write_validation member/rpc_error)
     target_sources(request_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/server/${name}.cc)
   endforeach()
 endif()

@@ -25,6 +25,7 @@
 #include "replica/state_machine.h"
 #include "server/firn/operator_validation.h"
 #include "server/firn/scan_plan.h"
+#include "server/firn/snapshot_reads.h"
 #include "server/firn/write_validation.h"
 #include "wal/operations.h"
 
@@ -134,6 +135,13 @@ void CheckOperations(const v1::BatchWriteRequest& request, const Command& comman
   }
 }
 
+void CheckOperations(const v1::DeleteRangeRequest& request, const Command& command) {
+  std::string_view rest = command.operations;
+  const BatchOperation range = DecodeOperation(rest).value();
+  FIRN_CHECK(range.key == request.start() && range.value <= request.end());
+  FIRN_CHECK(range.value == request.end() || range.value == kReservedPrefix);
+}
+
 template <typename Request>
 void CheckOperations(const Request&, const Command& command) {
   FIRN_CHECK(OperationsOf(command).size() <= 1);
@@ -161,7 +169,8 @@ void Write(const std::string& wire) {
     return CheckRefusal(*refusal);
   }
   const Command command = std::get<ValidatedWrite>(validated).AsCommand({});
-  FIRN_CHECK((command.kind == Command::Kind::kWrite) == !command.operations.empty());
+  FIRN_CHECK((command.kind == Command::Kind::kWrite ||
+              command.kind == Command::Kind::kDeleteRange) == !command.operations.empty());
   CheckOperations(request, command);
   Store store;
   Response response;
@@ -183,6 +192,27 @@ void Get(const std::string& wire) {
   const auto read = store.engine().Get(request.key(), {});
   FIRN_CHECK(read.has_value());
   FIRN_CHECK(!read->value || *read->value == request.key() + " has a value");
+}
+
+template <typename Request, typename Response>
+void ReadSnapshot(const std::string& wire) {
+  Request request;
+  if (!request.ParseFromString(wire)) {
+    return;
+  }
+  if (const auto refusal = CheckRead(request, kLimits)) {
+    return CheckRefusal(*refusal);
+  }
+  static Store store;  // Read-only.
+  Response response;
+  FIRN_CHECK(!ReadAt(store.Pin(), request, kLimits, response));
+  if constexpr (requires { response.results(); }) {
+    FIRN_CHECK(response.results_size() == request.keys_size());
+    for (int i = 0; i < request.keys_size(); ++i) {
+      const auto& result = response.results(i);
+      FIRN_CHECK(result.value() == (result.found() ? request.keys(i) + " has a value" : ""), i);
+    }
+  }
 }
 
 // Collects a scan's keys by following page tokens.
@@ -322,6 +352,9 @@ constexpr Handler kHandlers[] = {
     ChangeMember<v1::PromoteMemberRequest>,
     ChangeMember<v1::RemoveMemberRequest>,
     Read<v1::TransferLeadershipRequest>,
+    Write<v1::DeleteRangeRequest, v1::DeleteRangeResponse>,
+    ReadSnapshot<v1::MultiGetRequest, v1::MultiGetResponse>,
+    ReadSnapshot<v1::EstimateRequest, v1::EstimateResponse>,
 };
 
 }  // namespace

@@ -71,6 +71,30 @@ Reply<std::optional<std::string>> Client::Get(std::string_view key) {
   return response.found() ? std::optional(std::move(*response.mutable_value())) : std::nullopt;
 }
 
+Reply<std::vector<std::optional<std::string>>> Client::MultiGet(
+    std::span<const std::string_view> keys) {
+  v1::MultiGetRequest request;
+  for (const std::string_view key : keys) {
+    request.add_keys(std::string(key));
+  }
+  FIRN_TRY_ASSIGN(v1::MultiGetResponse response, Call(request));
+  std::vector<std::optional<std::string>> values;
+  values.reserve(keys.size());
+  for (v1::MultiGetResponse::Result& result : *response.mutable_results()) {
+    values.push_back(result.found() ? std::optional(std::move(*result.mutable_value()))
+                                    : std::nullopt);
+  }
+  return values;
+}
+
+Reply<v1::EstimateResponse> Client::Estimate(std::string_view start,
+                                             std::optional<std::string_view> end) {
+  v1::EstimateRequest request;
+  request.set_start(std::string(start));
+  request.set_end(std::string(end.value_or(kEndOfKeys)));
+  return Call(request);
+}
+
 Reply<std::uint64_t> Client::Put(std::string_view key, std::string_view value) {
   v1::PutRequest request;
   request.set_key(std::string(key));
@@ -83,6 +107,15 @@ Reply<std::uint64_t> Client::Delete(std::string_view key) {
   v1::DeleteRequest request;
   request.set_key(std::string(key));
   FIRN_TRY_ASSIGN(const v1::DeleteResponse response, Call(request));
+  return response.revision();
+}
+
+Reply<std::uint64_t> Client::DeleteRange(std::string_view start,
+                                         std::optional<std::string_view> end) {
+  v1::DeleteRangeRequest request;
+  request.set_start(std::string(start));
+  request.set_end(std::string(end.value_or(kEndOfKeys)));
+  FIRN_TRY_ASSIGN(const v1::DeleteRangeResponse response, Call(request));
   return response.revision();
 }
 

@@ -2,7 +2,7 @@
 //
 // The cluster client and its endpoint parser. Given any node's address, the client finds the
 // leader, survives failover and applies each write once. Requests and responses are the messages of
-// proto/firn/v1; Get, Put and Delete are shorthands for the common ones.
+// proto/firn/v1; Get, Put and the like are shorthands for the common ones.
 //
 //   auto client = firn::client::Client::Make({.endpoints = {"127.0.0.1:7101"}}).value();
 //   client->Put("user:1", "Alice").value();
@@ -16,8 +16,10 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "client/backup_stream.h"
 #include "client/failure.h"
@@ -27,6 +29,9 @@
 #include "firn/result.h"
 
 namespace firn::client {
+
+// Sorts after every key. As the end of a DeleteRangeRequest, it deletes through the last key.
+inline constexpr std::string_view kEndOfKeys = "\xff\xff\xff\xff";
 
 class Client {
  public:
@@ -57,9 +62,14 @@ class Client {
 
   // Returns nullopt if the key does not exist.
   Reply<std::optional<std::string>> Get(std::string_view key);
-  // Both return the write's revision.
+  // Reads one snapshot. The values are in the order of `keys`.
+  Reply<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys);
+  // In both ranges, `end` is exclusive, and nullopt reaches through the last key.
+  Reply<v1::EstimateResponse> Estimate(std::string_view start, std::optional<std::string_view> end);
+  // These return the write's revision.
   Reply<std::uint64_t> Put(std::string_view key, std::string_view value);
   Reply<std::uint64_t> Delete(std::string_view key);
+  Reply<std::uint64_t> DeleteRange(std::string_view start, std::optional<std::string_view> end);
 
   // Fails all current and future calls and streams with kClosed, and waits for their callbacks.
   // Must not be called from such a callback.

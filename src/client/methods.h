@@ -36,9 +36,12 @@ struct MethodOf;
   }
 
 FIRN_CLIENT_METHOD(KVService, Get, kAlways, false);
+FIRN_CLIENT_METHOD(KVService, MultiGet, kAlways, false);
 FIRN_CLIENT_METHOD(KVService, Put, kWithRequestId, false);
 FIRN_CLIENT_METHOD(KVService, Delete, kWithRequestId, false);
+FIRN_CLIENT_METHOD(KVService, DeleteRange, kWithRequestId, false);
 FIRN_CLIENT_METHOD(KVService, Scan, kAlways, false);
+FIRN_CLIENT_METHOD(KVService, Estimate, kAlways, false);
 FIRN_CLIENT_METHOD(KVService, BatchWrite, kWithRequestId, false);
 FIRN_CLIENT_METHOD(KVService, CompareAndSet, kWithRequestId, false);
 FIRN_CLIENT_METHOD(KVService, OpenSession, kAlways, false);

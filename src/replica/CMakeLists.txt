@@ -2,7 +2,8 @@
 firn_part(replica
   SOURCES applier.cc backup_source.cc checkpoint_fetcher.cc checkpoint_files.cc checkpoint_source.cc
     checkpoint_transfer.cc command.cc consistency_checker.cc disk_health.cc driver.cc
-    etcd_rows.cc forwarder.cc group_reader.cc historical_reader.cc identity.cc lease_keeper.cc log_loss.cc
+    etcd_rows.cc forwarder.cc group_reader.cc group_writes.cc historical_reader.cc identity.cc
+    lease_keeper.cc log_loss.cc
     log_read_ahead.cc log_reserve.cc log_scrubber.cc log_trimmer.cc member.cc member_lags.cc membership_rules.cc node_directory.cc
     node_opener.cc proposals.cc raft_log.cc read_index_queue.cc read_retry.cc recovery.cc replica.cc
     replica_state.cc restoration.cc row_prefetcher.cc session_table.cc state_machine.cc store_checkpoint.cc
@@ -14,7 +15,8 @@ if(FIRN_TESTS)
       count_cost_test.cc driver_etcd_test.cc driver_health_test.cc driver_leadership_test.cc
       driver_log_test.cc driver_test.cc forwarder_test.cc full_disk_test.cc group_reader_test.cc
       historical_reader_test.cc identity_test.cc membership_change_test.cc membership_rules_test.cc
-      proposals_test.cc raft_log_test.cc read_index_queue_test.cc read_retry_test.cc recovery_test.cc repair_test.cc
+      proposals_test.cc raft_log_test.cc range_delete_test.cc
+      read_index_queue_test.cc read_retry_test.cc recovery_test.cc repair_test.cc
       replica_state_test.cc replica_test.cc restoration_test.cc state_machine_etcd_test.cc
       state_machine_test.cc state_snapshot_test.cc store_size_test.cc vote_file_test.cc
     LINKS firn_replica

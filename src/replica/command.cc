@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "etcd/command.h"
+#include "replica/session_table.h"
 #include "wal/operations.h"
 
 namespace firn {
@@ -52,6 +53,21 @@ Result<Condition> DecodeCondition(Decoder& in) {
                "group: condition " + std::to_string(kind) + " needs a newer version"};
 }
 
+// A range that reached the reserved rows would delete sessions, users and etcd's keys.
+Result<void> CheckRangeDelete(std::string_view operations) {
+  if (operations.empty()) {
+    return Corrupt("a range delete without a range");
+  }
+  FIRN_TRY_ASSIGN(const BatchOperation range, DecodeOperation(operations));
+  if (range.kind != Kind::kRangeDelete || !operations.empty()) {
+    return Corrupt("a range delete with other operations");
+  }
+  if (range.reaches_end || range.value < range.key || range.value > kReservedPrefix) {
+    return Corrupt("a range delete that is reversed or reaches the reserved rows");
+  }
+  return {};
+}
+
 Result<Command> DecodeCommand(Decoder& in) {
   Command command;
   auto kind = in.Little<std::uint8_t>();
@@ -63,7 +79,8 @@ Result<Command> DecodeCommand(Decoder& in) {
     }
     kind = in.Little<std::uint8_t>();
   }
-  if (kind == 0 || kind > static_cast<std::uint8_t>(Command::Kind::kEtcd)) {
+  if (kind == 0 || kind == kAuthorKind ||
+      kind > static_cast<std::uint8_t>(Command::Kind::kDeleteRange)) {
     return in.ok() ? Error{ErrorCode::kUnsupported,
                            "group: command " + std::to_string(kind) + " needs a newer version"}
                    : Corrupt("truncated command");
@@ -74,6 +91,10 @@ Result<Command> DecodeCommand(Decoder& in) {
   if (command.kind == Command::Kind::kEtcd) {
     command.operations = in.String();
     FIRN_TRY(etcd::DecodeRequest(command.operations));
+  }
+  if (command.kind == Command::Kind::kDeleteRange) {
+    command.operations = in.String();
+    FIRN_TRY(CheckRangeDelete(command.operations));
   }
   if (command.kind == Command::Kind::kWrite) {
     FIRN_TRY_ASSIGN(command.condition, DecodeCondition(in));
@@ -126,7 +147,7 @@ void GroupBuilder::Add(const Command& command) {
   if (command.kind == Command::Kind::kWrite) {
     PutCondition(bytes_, command.condition);
   }
-  if (command.kind == Command::Kind::kWrite || command.kind == Command::Kind::kEtcd) {
+  if (command.kind != Command::Kind::kOpenSession && command.kind != Command::Kind::kCloseSession) {
     PutString(bytes_, command.operations);
   }
 }

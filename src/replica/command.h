@@ -44,12 +44,19 @@ struct Condition {
 };
 
 struct Command {
-  enum class Kind : std::uint8_t { kWrite = 1, kOpenSession = 2, kCloseSession = 3, kEtcd = 4 };
+  enum class Kind : std::uint8_t {
+    kWrite = 1,
+    kOpenSession = 2,
+    kCloseSession = 3,
+    kEtcd = 4,
+    kDeleteRange = 6,  // Requires kLevelOfRangeDeletes. 5 marks an author.
+  };
 
   Kind kind = Kind::kWrite;
   RequestTag tag{};
   Condition condition{};
-  // kWrite: one or more operations (docs/format/wal.md). kEtcd: an etcd command (etcd/command.h).
+  // kWrite: one or more puts and deletes (docs/format/wal.md). kDeleteRange: one range delete that
+  // ends at or before the reserved rows. kEtcd: an etcd command (etcd/command.h).
   std::string_view operations{};
   Author author{};
 
@@ -66,13 +73,14 @@ struct GroupHeader {
 // The cluster level is the feature level that all members support. It is stored in a row (0 if
 // absent), written once every member reports support. From then on the log may use that level's
 // features (docs/format/replica-state.md, "Cluster level").
-inline constexpr std::uint64_t kClusterLevel = 2;  // The highest that this release supports.
+inline constexpr std::uint64_t kClusterLevel = 3;  // The highest that this release supports.
 inline constexpr std::uint64_t kLevelOfAuthors = 1;
 inline constexpr std::uint64_t kLevelOfWideGroups = 1;
 inline constexpr std::uint64_t kLevelOfJointChanges = 1;
 inline constexpr std::uint64_t kLevelOfPings = 1;
 inline constexpr std::uint64_t kLevelOfPeerUrls = 1;
 inline constexpr std::uint64_t kLevelOfBlobFiles = 2;  // In stores, which members exchange.
+inline constexpr std::uint64_t kLevelOfRangeDeletes = 3;
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"
     "l";

@@ -250,6 +250,8 @@ void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
     const bool lacks_descriptors = route == Route::kForwarded && RanOutOfDescriptorsRecently();
     waiter.OnReply(
         {.status = lacks_descriptors ? CommandStatus::kOverloaded : CommandStatus::kFull});
+  } else if (is_leader() && !range_deletes_.Admit(command, *engine(), clock_)) {
+    waiter.OnReply({.status = CommandStatus::kOverloaded});
   } else if (is_leader()) {
     proposals_.Add(command, waiter);
   } else if (route == Route::kForwardable && state_.leader != NodeId{} && IsActive(state_.leader)) {

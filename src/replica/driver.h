@@ -49,6 +49,7 @@
 #include "replica/member_lags.h"
 #include "replica/node_opener.h"
 #include "replica/proposals.h"
+#include "replica/range_delete_throttle.h"
 #include "replica/read_index_queue.h"
 #include "replica/requests.h"
 #include "replica/row_prefetcher.h"
@@ -263,6 +264,7 @@ class Driver final : private RaftHost {
   // Outlives the queues, whose destructors reply to forwarded commands.
   Forwarder forwarder_{context_.peers, config_.boot, durable_vote_.term};
   Proposals proposals_{config_};
+  RangeDeleteThrottle range_deletes_;
   ReadIndexQueue reads_{context_};
   LeaseKeeper leases_{{clock_, state_, node_.machine, applier_, proposals_, reads_}};
   ConsistencyChecker checker_{context_};

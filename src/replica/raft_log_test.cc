@@ -296,6 +296,14 @@ std::string AuthoredGroupOf(const golden::Command& command) {
   return group.Take();
 }
 
+std::string RangeDeleteGroupOf(const golden::Command& command) {
+  GroupBuilder group({.proposal = std::stoull(command.Get("proposal"))});
+  std::string operations;
+  EncodeRangeDelete(operations, command.Get("start"), command.Get("end"));
+  group.Add({.kind = Command::Kind::kDeleteRange, .operations = operations});
+  return group.Take();
+}
+
 // The worked examples of docs/format/raft-log.md.
 std::string RunExample(const golden::Command& command) {
   const auto number = [&](const char* name) { return std::stoull(command.Get(name)); };
@@ -312,6 +320,9 @@ std::string RunExample(const golden::Command& command) {
   }
   if (command.name == "authored") {
     return golden::HexDump(AuthoredGroupOf(command));
+  }
+  if (command.name == "range") {
+    return golden::HexDump(RangeDeleteGroupOf(command));
   }
   if (command.name == "doubt") {
     const VoteRecord record{

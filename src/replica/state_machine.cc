@@ -12,17 +12,13 @@
 #include "raft/message.h"
 #include "replica/etcd_rows.h"
 #include "replica/group_reader.h"
+#include "replica/group_writes.h"
 #include "replica/historical_reader.h"
 #include "wal/operations.h"
 
 namespace firn {
 
 struct StateMachine::Group {
-  struct Written {
-    std::optional<std::string_view> value;  // Empty if deleted.
-    std::uint64_t revision = 0;
-  };
-
   std::uint64_t NextRevision() const { return first_revision + count; }
   std::uint64_t LastRevision() const { return first_revision + count - 1; }
   // Call for every command before the first one runs.
@@ -44,8 +40,7 @@ struct StateMachine::Group {
   std::optional<GroupReader> stored;
   std::optional<EtcdRows> etcd_rows;  // Set if the group has etcd commands.
   std::vector<etcd::LeaseChange> lease_changes;
-  // Only kept for a group that has conditions. Views of the entry.
-  std::unordered_map<std::string_view, Written> written;
+  GroupWrites written;  // Only kept for a group that has conditions.
 };
 
 Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine> engine,
@@ -241,9 +236,9 @@ Result<bool> StateMachine::Holds(const Condition& condition, Group& group) {
   }
   std::optional<std::string> value;
   std::uint64_t revision = 0;
-  if (const auto found = group.written.find(condition.key); found != group.written.end()) {
-    value = found->second.value;
-    revision = found->second.revision;
+  if (const auto written = group.written.Find(condition.key)) {
+    value = written->value;
+    revision = written->revision;
   } else {
     FIRN_TRY_ASSIGN(TracedRead read, group.stored->Get(condition.key));
     value = std::move(read.value);
@@ -269,9 +264,7 @@ Outcome StateMachine::Write(const Command& command, Group& group) {
   const Result<void> visited =
       VisitOperations(command.operations, [&](const BatchOperation& operation) -> Result<void> {
         if (group.has_conditions) {
-          group.written[operation.key] = {
-              .value = operation.kind == Kind::kPut ? std::optional(operation.value) : std::nullopt,
-              .revision = group.NextRevision()};
+          group.written.Record(operation, group.NextRevision());
         }
         if (operation.key == kClusterLevelKey) {
           SetClusterLevel(operation.value);

@@ -235,17 +235,24 @@ class StateMachineModel {
     if (random_.OneIn(60) && !sessions_.empty()) {
       return {.kind = Command::Kind::kCloseSession, .tag = {AnySession(), 0}};
     }
+    RequestTag tag;
+    if (random_.OneIn(2) && !sessions_.empty()) {
+      tag = {AnySession(), 1 + random_.Below(40)};
+    }
     std::string operations;
+    if (random_.OneIn(20)) {
+      const std::string lower = Key();
+      EncodeRangeDelete(operations, lower, std::max(lower, Key()));
+      return {.kind = Command::Kind::kDeleteRange,
+              .tag = tag,
+              .operations = Keep(std::move(operations))};
+    }
     for (std::uint64_t count = 1 + random_.Below(4); count > 0; --count) {
       if (random_.OneIn(4)) {
         EncodeDelete(operations, Key());
       } else {
         EncodePut(operations, Key(), std::string(random_.Below(60), 'v'));
       }
-    }
-    RequestTag tag;
-    if (random_.OneIn(2) && !sessions_.empty()) {
-      tag = {AnySession(), 1 + random_.Below(40)};
     }
     Condition condition;
     condition.kind = static_cast<Condition::Kind>(random_.Below(4));

@@ -163,6 +163,7 @@ def test_key_value_and_batch_size(guarded):
             (VALUE_MAX, lambda size: call("Put", key=b"k", value=bytes(size))),
             (VALUE_MAX, lambda size: call("CompareAndSet", key=b"k", value=bytes(size),
                                           new_value=bytes(VALUE_MAX))),
+            (BATCH_OPERATIONS_MAX, lambda count: call("MultiGet", keys=[b"absent"] * count)),
             (BATCH_MAX, batch),
             (BATCH_OPERATIONS_MAX, lambda count: call("BatchWrite", operations=[
                 {"put": {"key": b"k%d" % i, "value": b"v"}} for i in range(count)]))):

@@ -82,7 +82,12 @@ void SimulatedClient::BeginWrite() {
   const std::string name = KeyName(task_->key);
   Operation& operation = task_->operation;
   const std::uint64_t kind = random_.Below(6);
-  if (kind == 0) {
+  if (kind == 0 && random_.OneIn(2)) {
+    operation.kind = Operation::Kind::kDelete;
+    task_->key_count = std::min(1 + static_cast<int>(random_.Below(2)), kKeys - task_->key);
+    task_->command.kind = Command::Kind::kDeleteRange;
+    EncodeRangeDelete(task_->operations, name, KeyName(task_->key + task_->key_count));
+  } else if (kind == 0) {
     operation.kind = Operation::Kind::kDelete;
     EncodeDelete(task_->operations, name);
   } else {
@@ -306,8 +311,8 @@ void SimulatedClient::GiveUp(const TaskPtr& task) {
 }
 
 void SimulatedClient::Record(const Task& task) {
-  if (task.key >= 0) {
-    seen_.histories[task.key].push_back(task.operation);
+  for (int i = 0; task.key >= 0 && i < task.key_count; ++i) {
+    seen_.histories[task.key + i].push_back(task.operation);
   }
 }
 

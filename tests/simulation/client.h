@@ -61,7 +61,8 @@ class SimulatedClient {
     std::string operations;
     std::string condition_value;
     std::string condition_key;
-    int key = -1;  // The history it belongs to; -1: none.
+    int key = -1;       // The history it belongs to; -1: none.
+    int key_count = 1;  // A range delete also belongs to the histories that follow.
     Operation operation;
     std::string element;  // Appended to the lists.
     int attempts = 0;

@@ -129,12 +129,6 @@ std::optional<std::string> PublicKeyIn(std::string_view row,
              : std::nullopt;
 }
 
-// With auth enabled, every write needs an author. The node itself has no user name.
-Author AuthorNow(const Replica& replica) {
-  const etcd::StoreState state = replica.etcd().state;
-  return {.user = {}, .auth_revision = state.auth_enabled ? state.auth_revision : 0};
-}
-
 Result<void> PublishRow(Replica& replica, Scheduler& scheduler, const std::string& row,
                         const std::string& value) {
   constexpr int kAttempts = 5;
@@ -143,8 +137,7 @@ Result<void> PublishRow(Replica& replica, Scheduler& scheduler, const std::strin
   EncodePut(operations, row, value);
   CommandReply reply;
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    reply = blocking.Write(
-        {.kind = Command::Kind::kWrite, .operations = operations, .author = AuthorNow(replica)});
+    reply = blocking.Write(operations);
     if (reply.status != CommandStatus::kDone || reply.outcome.code != Outcome::Code::kAuthChanged) {
       break;
     }

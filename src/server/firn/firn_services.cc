@@ -60,6 +60,7 @@ FirnServices::FirnServices(const Setup& setup)
       kv_{.replica = setup.replica,
           .limits = setup.limits,
           .availability = setup.availability,
+          .level = setup.level,
           .workers = setup.workers,
           .streams = setup.streams,
           .pins = pins_},

@@ -2,7 +2,8 @@
 //
 // A write is validated, encoded and submitted to the replica, and completes once applied. A read
 // waits until the store is fresh enough, then runs on the call's loop if the data is in memory and
-// on a worker otherwise. A scan holds at most one page in memory, and reads it on a worker.
+// on a worker otherwise. Scans, MultiGet and Estimate always read on a worker. A scan holds at most
+// one page in memory.
 //
 // A write whose deadline passes may still be applied.
 //
@@ -18,7 +19,9 @@
 
 #include "etcd/rows.h"
 #include "firn/v1/kv.pb.h"
+#include "server/firn/key_range.h"
 #include "server/firn/scan_plan.h"
+#include "server/firn/snapshot_reads.h"
 #include "server/firn/watched_stream.h"
 #include "server/firn/write_validation.h"
 #include "server/member/status_queries.h"
@@ -31,6 +34,15 @@ using Denial = Access::Denial;
 
 Denial AuthorizeGet(const AccessQuery& query, const v1::GetRequest& request) {
   return query.MayRead({.key = request.key()});
+}
+
+Denial AuthorizeMultiGet(const AccessQuery& query, const v1::MultiGetRequest& request) {
+  for (const std::string& key : request.keys()) {
+    if (const Denial denial = query.MayRead({.key = key}); denial != Denial::kNone) {
+      return denial;
+    }
+  }
+  return query.access().IsKnown();
 }
 
 template <typename Request>
@@ -54,15 +66,21 @@ Denial AuthorizeBatch(const AccessQuery& query, const v1::BatchWriteRequest& req
   return query.access().IsKnown();
 }
 
-// In firn.v1 an empty bound is unbounded. No key sorts below "\0", so a scan ending there is empty.
-Denial AuthorizeScan(const AccessQuery& query, const v1::ScanRequest& request) {
-  const std::string_view end = request.end();
-  if (end == etcd::kOpenEnd) {
+// To a role, an end of "\0" is unbounded. In firn.v1 such a range is empty.
+template <etcd::Permission::Kind Needed, typename Request>
+Denial AuthorizeRange(const AccessQuery& query, const Request& request) {
+  const KeyRange range(request.start(), request.end());
+  if (range.upper == etcd::kOpenEnd) {
     return query.access().IsKnown();
   }
-  return query.MayRead({.key = request.start().empty() ? etcd::kOpenEnd : request.start(),
-                        .end = end.empty() ? etcd::kOpenEnd : end});
+  return query.access().May(
+      Needed, {.key = range.lower.empty() ? etcd::kOpenEnd : range.lower, .end = range.upper});
 }
+
+template <typename Request>
+constexpr auto kAuthorizeRangeRead = AuthorizeRange<etcd::Permission::Kind::kRead, Request>;
+constexpr auto kAuthorizeDeleteRange =
+    AuthorizeRange<etcd::Permission::Kind::kWrite, v1::DeleteRangeRequest>;
 
 template <typename Request>
 bool IsStale(const google::protobuf::Message& request) {
@@ -75,6 +93,10 @@ ListLimit BatchListLimit(const Limits& limits) {
           .refusal =
               StatusOf(InvalidRequest("the batch exceeds the limit of " +
                                       std::to_string(operations_max) + " operations; split it"))};
+}
+
+ListLimit MultiGetListLimit(const Limits& limits) {
+  return {.length_max = limits.batch_operations_max, .refusal = StatusOf(TooManyKeys(limits))};
 }
 
 // Waits for the replica without an allocation.
@@ -102,6 +124,36 @@ struct PendingWrite final : CommandWaiter {
   CommandReply reply;
 };
 
+// Worker threads only. Restarts the call once the cluster level allows range deletes.
+void RaiseLevelForRangeDeletes(KvService& service, CallContext& call) {
+  constexpr std::uint64_t kLevelRetryMs = 100;
+  const auto obstacle = service.level.RaiseTo(kLevelOfRangeDeletes);
+  if (!obstacle) {
+    call.Post([&call] { call.Restart(); });
+  } else if (obstacle->member.empty()) {
+    call.End(
+        StatusOf(Overloaded("DeleteRange waits for the cluster level to rise", kLevelRetryMs)));
+  } else {
+    call.End(StatusOf(RpcErrorOf(
+        CommandStatus::kRefused, RequestKind::kWrite, {},
+        "DeleteRange needs cluster level " + std::to_string(kLevelOfRangeDeletes) + ", but " +
+            obstacle->member +
+            "; nothing was deleted: upgrade, start or remove that member, or delete key by key")));
+  }
+}
+
+// A member of an older release would stop at a range delete. A node without a leader answers as
+// for any write, rather than occupy a worker.
+void AwaitLevelOfRangeDeletes(KvService& service, CallContext& call) {
+  service.replica.Read([&service, &call](CommandStatus status) {
+    service.workers.Post([&service, &call, status] {
+      status == CommandStatus::kDone
+          ? RaiseLevelForRangeDeletes(service, call)
+          : call.End(StatusOfFailure(status, RequestKind::kRead, service.replica));
+    });
+  });
+}
+
 template <typename Request, typename Response>
 void AnswerWrite(KvService& service, CallContext& call, const Request& request, Response& response,
                  PendingWrite<Response>& pending) {
@@ -112,11 +164,16 @@ void AnswerWrite(KvService& service, CallContext& call, const Request& request, 
   if (const auto* error = std::get_if<RpcError>(&pending.write)) {
     return call.End(StatusOf(*error));
   }
+  const ValidatedWrite& write = std::get<ValidatedWrite>(pending.write);
+  if (write.kind == Command::Kind::kDeleteRange &&
+      service.replica.cluster_level() < kLevelOfRangeDeletes) {
+    return AwaitLevelOfRangeDeletes(service, call);
+  }
   pending.replica = &service.replica;
   pending.call = &call;
   pending.response = &response;
   const Author author{.user = call.access().user(), .auth_revision = call.access().revision()};
-  const Command command = std::get<ValidatedWrite>(pending.write).AsCommand(author);
+  const Command command = write.AsCommand(author);
   const bool may_forward = call.Metadata("firn-forward") != "no";
   service.replica.Submit(command, may_forward, pending);
 }
@@ -195,6 +252,32 @@ void AnswerGet(KvService& service, CallContext& call, const v1::GetRequest& requ
 PinnedState PinNow(const Replica& replica) {
   const std::shared_ptr<Engine> engine = replica.engine();
   return {.engine = engine, .snapshot = engine->TakeSnapshot()};
+}
+
+template <typename Request, typename Response>
+void AnswerSnapshotRead(KvService& service, CallContext& call, const Request& request,
+                        Response& response) {
+  if (!service.availability.is_open()) {
+    return call.End(StatusOf(service.availability.WhyClosed()));
+  }
+  if (const auto error = CheckRead(request, service.limits)) {
+    return call.End(StatusOf(*error));
+  }
+  const auto read = [&service, &call, &request, &response](CommandStatus status) {
+    if (status != CommandStatus::kDone) {
+      return call.End(StatusOfFailure(status, RequestKind::kRead, service.replica));
+    }
+    const PinnedState state = PinNow(service.replica);
+    if (call.NeedsRestart()) {
+      return call.Post([&call] { call.Restart(); });
+    }
+    const std::optional<RpcError> error = ReadAt(state, request, service.limits, response);
+    call.End(error ? StatusOf(*error) : RpcStatus{});
+  };
+  AwaitFreshness(service.replica, call.is_fresh(), request.consistency(),
+                 [&service, &call, read](CommandStatus status) {
+                   call.PostRead(service.workers, [read, status] { read(status); });
+                 });
 }
 
 struct PendingScan {
@@ -363,6 +446,12 @@ std::span<const Method> KvService::Methods() {
        .rule = OrStale(ByRequest<AuthorizeGet>("read access to the key"), IsStale<v1::GetRequest>),
        .handler = Unary<AnswerGet>(),
        .group = RequestGroup::kGet},
+      {.path = "/firn.v1.KVService/MultiGet",
+       .rule = OrStale(ByRequest<AuthorizeMultiGet>("read access to each key"),
+                       IsStale<v1::MultiGetRequest>),
+       .handler = Unary<AnswerSnapshotRead<v1::MultiGetRequest, v1::MultiGetResponse>>(),
+       .group = RequestGroup::kGet,
+       .list_limit = MultiGetListLimit},
       {.path = "/firn.v1.KVService/Put",
        .rule = ByRequest<AuthorizeWrite<v1::PutRequest>>("write access to the key",
                                                          AuthFreshness::kLog),
@@ -373,15 +462,25 @@ std::span<const Method> KvService::Methods() {
                                                             AuthFreshness::kLog),
        .handler = Unary<AnswerWrite<v1::DeleteRequest, v1::DeleteResponse>>(),
        .group = RequestGroup::kWrite},
+      {.path = "/firn.v1.KVService/DeleteRange",
+       .rule = ByRequest<kAuthorizeDeleteRange>("write access to the range", AuthFreshness::kLog),
+       .handler = Unary<AnswerWrite<v1::DeleteRangeRequest, v1::DeleteRangeResponse>>(),
+       .group = RequestGroup::kWrite},
       {.path = "/firn.v1.KVService/Scan",
-       .rule =
-           OrStale(ByRequest<AuthorizeScan>("read access to the range"), IsStale<v1::ScanRequest>),
+       .rule = OrStale(ByRequest<kAuthorizeRangeRead<v1::ScanRequest>>("read access to the range"),
+                       IsStale<v1::ScanRequest>),
        .handler = Unary<AnswerScan>(),
        .group = RequestGroup::kScan},
       {.path = "/firn.v1.KVService/ScanStream",
-       .rule =
-           OrStale(ByRequest<AuthorizeScan>("read access to the range"), IsStale<v1::ScanRequest>),
+       .rule = OrStale(ByRequest<kAuthorizeRangeRead<v1::ScanRequest>>("read access to the range"),
+                       IsStale<v1::ScanRequest>),
        .handler = ServerStream<ScanSender>(),
+       .group = RequestGroup::kScan},
+      {.path = "/firn.v1.KVService/Estimate",
+       .rule =
+           OrStale(ByRequest<kAuthorizeRangeRead<v1::EstimateRequest>>("read access to the range"),
+                   IsStale<v1::EstimateRequest>),
+       .handler = Unary<AnswerSnapshotRead<v1::EstimateRequest, v1::EstimateResponse>>(),
        .group = RequestGroup::kScan},
       {.path = "/firn.v1.KVService/BatchWrite",
        .rule = ByRequest<AuthorizeBatch>("write access to each key", AuthFreshness::kLog),

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// KVService (proto/firn/v1/kv.proto): writes, point reads and scans.
+// KVService (proto/firn/v1/kv.proto): writes, point reads, scans and estimates.
 #pragma once
 
 #include <span>
@@ -10,6 +10,7 @@
 #include "server/firn/page_token.h"
 #include "server/firn/scan_pins.h"
 #include "server/member/availability.h"
+#include "server/member/cluster_level.h"
 #include "server/service/limits.h"
 #include "server/service/method.h"
 #include "server/service/stream_watch.h"
@@ -22,6 +23,7 @@ struct KvService {
   Replica& replica;
   const Limits& limits;
   const Availability& availability;
+  ClusterLevel& level;
   WorkerPool& workers;
   StreamWatch& streams;  // The streaming scans of both APIs.
   ScanPins& pins;

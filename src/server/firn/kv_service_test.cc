@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "client/client.h"
 #include "server/server_testing.h"
 
 namespace firn::server::kv_service_test {
@@ -25,6 +26,18 @@ class KvServiceTest : public ServerTest {
     EXPECT_EQ(CodeOf(&v1::KVService::Stub::CompareAndSet, request, &response), StatusCode::OK)
         << text_;
     return response;
+  }
+
+  StatusCode DeleteRange(const std::string& start, const std::string& end) {
+    v1::DeleteRangeRequest request;
+    request.set_start(start);
+    request.set_end(end);
+    v1::DeleteRangeResponse response;
+    return CodeOf(&v1::KVService::Stub::DeleteRange, request, &response);
+  }
+
+  std::unique_ptr<client::Client> NewClient() {
+    return client::Client::Make({.endpoints = {server_->addresses().client}}).value();
   }
 
   std::string reason_;
@@ -60,6 +73,184 @@ TEST_F(KvServiceTest, ADeletedKeyIsGone) {
   EXPECT_EQ(CodeOf(&v1::KVService::Stub::Delete, request, &response), StatusCode::OK) << text_;
   EXPECT_GT(response.revision(), 0U);
   EXPECT_FALSE(Get("k").found());
+}
+
+using Values = std::vector<std::optional<std::string>>;
+
+Values ValuesOf(client::Client& client, const std::vector<std::string_view>& keys) {
+  return client.MultiGet(keys).value();
+}
+
+TEST_F(KvServiceTest, DeleteRangeIncludesItsStartAndExcludesItsEnd) {
+  Start();
+  const std::vector<std::string_view> keys{"a", "b", "bb", "c", "\xff\xff\xff\xfe"};
+  std::uint64_t revision = 0;
+  for (const std::string_view key : keys) {
+    revision = Put(std::string(key), "v").revision();
+  }
+  const auto client = NewClient();
+  EXPECT_GT(client->DeleteRange("b", "c").value(), revision);
+  EXPECT_EQ(ValuesOf(*client, keys), (Values{"v", {}, {}, "v", "v"}));
+  client->DeleteRange("a", "a").value();
+  client->DeleteRange("c", std::nullopt).value();
+  EXPECT_EQ(ValuesOf(*client, keys), (Values{"v", {}, {}, {}, {}}));
+}
+
+TEST_F(KvServiceTest, DeleteRangeSparesSessionsWhateverItsEnd) {
+  Start();
+  Put("k", "v");
+  v1::OpenSessionResponse session;
+  ASSERT_EQ(CodeOf(&v1::KVService::Stub::OpenSession, v1::OpenSessionRequest(), &session),
+            StatusCode::OK);
+  v1::DeleteRangeRequest request;
+  request.set_end(std::string(9, '\xff'));
+  request.mutable_request_id()->set_session(session.session());
+  request.mutable_request_id()->set_sequence(1);
+  v1::DeleteRangeResponse first;
+  ASSERT_EQ(CodeOf(&v1::KVService::Stub::DeleteRange, request, &first), StatusCode::OK) << text_;
+  EXPECT_FALSE(Get("k").found());
+  ASSERT_EQ(DeleteRange("", request.end()), StatusCode::OK);
+  server_.reset();
+  Start();  // Loads the sessions from their rows.
+  Put("k", "later");
+  v1::DeleteRangeResponse again;
+  ASSERT_EQ(CodeOf(&v1::KVService::Stub::DeleteRange, request, &again), StatusCode::OK) << text_;
+  EXPECT_EQ(again.revision(), first.revision());
+  EXPECT_EQ(Get("k").value(), "later");
+}
+
+TEST_F(KvServiceTest, DeleteRangeRejectsRangesThatMayBeMistakes) {
+  Start();
+  Put("k", "v");
+  const std::string longest(config_.limits.key_bytes_max, 'x');
+  for (const auto& [start, end, cause] : std::vector<std::array<std::string, 3>>{
+           {"", "", "has no end"},
+           {"a", "", "has no end"},
+           {"z", "a", "ends before it starts"},
+           {"a", std::string(1, '\0'), "ends before it starts"},
+           {"\xff\xff\xff\xff", "\xff\xff\xff\xff\xff", "is reserved"},
+           {"a", longest + "x", "too long"}}) {
+    EXPECT_EQ(DeleteRange(start, end), StatusCode::INVALID_ARGUMENT);
+    EXPECT_NE(text_.find(cause), std::string::npos) << text_;
+  }
+  EXPECT_EQ(DeleteRange(longest, std::string(longest.size(), 'y')), StatusCode::OK) << text_;
+  EXPECT_TRUE(Get("k").found());
+}
+
+TEST_F(KvServiceTest, DeleteRangeIsRefusedUntilEveryMemberSupportsIt) {
+  Start();
+  Put("k", "v");
+  v1::AddMemberRequest request;
+  request.set_directory_id("0123456789abcdef");
+  const auto silent = ClientListener::Bind("127.0.0.1:0").value();  // Never reports its level.
+  request.set_peer_address(silent->address());
+  request.set_client_address(silent->address());
+  v1::AddMemberResponse response;
+  grpc::ClientContext context;
+  ASSERT_TRUE(cluster_->AddMember(&context, request, &response).ok());
+  EXPECT_EQ(DeleteRange("a", "z"), StatusCode::FAILED_PRECONDITION);
+  EXPECT_EQ(reason_, "REFUSED");
+  EXPECT_TRUE(text_.starts_with("DeleteRange needs cluster level 3, but member 2 is unreachable"))
+      << text_;
+  EXPECT_TRUE(Get("k").found());
+}
+
+TEST_F(KvServiceTest, OpenScanKeepsItsKeysThroughADeleteRangeAndACompaction) {
+  Start();
+  Put("a", "1");
+  Put("b", "2");
+  const auto client = NewClient();
+  v1::ScanRequest scan;
+  scan.set_limit(1);
+  scan.set_page_token(client->Call(scan).value().next_page_token());
+  client->DeleteRange("", std::nullopt).value();
+  client->Call(v1::FlushMemTableRequest()).value();
+  v1::TriggerCompactionRequest compaction;
+  compaction.set_all(true);
+  client->Call(compaction).value();
+  const v1::ScanResponse page = client->Call(scan).value();
+  ASSERT_EQ(page.entries_size(), 1);
+  EXPECT_EQ(page.entries(0).value(), "2");
+  EXPECT_EQ(client->Call(v1::ScanRequest()).value().entries_size(), 0);
+}
+
+TEST_F(KvServiceTest, MultiGetAnswersEachKeyInOrder) {
+  Start();
+  Put("flushed", "1");
+  const auto client = NewClient();
+  client->Call(v1::FlushMemTableRequest()).value();
+  Put("empty", "");
+  EXPECT_EQ(ValuesOf(*client, {"flushed", "absent", "empty", "flushed"}),
+            (Values{"1", {}, "", "1"}));
+  EXPECT_EQ(ValuesOf(*client, {}), Values{});
+  const std::vector<std::string_view> reserved{"flushed", kClusterLevelKey};
+  EXPECT_NE(client->MultiGet(reserved).error().context.find("key 1: the key prefix ff ff ff ff"),
+            std::string::npos);
+}
+
+TEST_F(KvServiceTest, MultiGetSeesABatchWholeOrNotAtAll) {
+  Start();
+  Put("warm", "up");
+  const auto client = NewClient();
+  std::vector<std::string_view> keys(500, "warm");
+  keys.front() = "first";
+  keys.back() = "last";
+  for (int round = 0; round < 20; ++round) {
+    v1::BatchWriteRequest batch;
+    for (const char* key : {"first", "last"}) {
+      auto& put = *batch.add_operations()->mutable_put();
+      put.set_key(key);
+      put.set_value(std::to_string(round));
+    }
+    client->Start(batch, {}, [](const auto&) {});
+    const Values values = ValuesOf(*client, keys);
+    EXPECT_EQ(values.front(), values.back());
+  }
+}
+
+TEST_F(KvServiceTest, MultiGetHasTheLimitsOfABatch) {
+  config_.limits.batch_operations_max = 4;
+  config_.limits.batch_bytes_max = 1000;
+  Start();
+  Put("half", std::string(500, 'v'));
+  Put("large", std::string(2000, 'v'));
+  const auto client = NewClient();
+  const auto refusal_of = [&client](const std::vector<std::string_view>& keys) {
+    const auto values = client->MultiGet(keys);
+    return values ? "" : values.error().Describe();
+  };
+  EXPECT_EQ(refusal_of({"half", "half", "absent", "absent"}), "");
+  EXPECT_EQ(refusal_of({"large"}), "");
+  EXPECT_NE(refusal_of({"half", "half", "half"}).find("1000 bytes, and only the first 2 of 3 fit"),
+            std::string::npos);
+  EXPECT_NE(refusal_of({"a", "b", "c", "d", "e"}).find("limit of 4 keys"), std::string::npos);
+}
+
+TEST_F(KvServiceTest, EstimateCountsItsRangeAndNoReservedRow) {
+  Start();
+  const auto client = NewClient();
+  for (int i = 0; i < 200; ++i) {  // Each leaves a result row in the client's session.
+    client->DeleteRange("a", "a").value();
+  }
+  client->Call(v1::FlushMemTableRequest()).value();
+  EXPECT_EQ(client->Estimate("", std::string(9, '\xff')).value().keys(), 0U);
+
+  Random random(1);
+  v1::BatchWriteRequest batch;
+  for (int i = 0; i < 4000; ++i) {
+    auto& put = *batch.add_operations()->mutable_put();
+    put.set_key((i % 4 == 0 ? "a/" : "b/") + std::to_string(i));
+    while (put.value().size() < 100) {
+      put.mutable_value()->push_back(static_cast<char>(random.Below(256)));
+    }
+  }
+  client->Call(batch).value();
+  client->Call(v1::FlushMemTableRequest()).value();
+  const v1::EstimateResponse quarter = client->Estimate("a/", "a0").value();
+  EXPECT_NEAR(static_cast<double>(quarter.keys()), 1000, 200);
+  EXPECT_NEAR(static_cast<double>(quarter.bytes()), 120'000, 30'000);
+  EXPECT_NEAR(static_cast<double>(client->Estimate("", std::nullopt).value().keys()), 4000, 200);
+  EXPECT_EQ(client->Estimate("b", "a").value().keys(), 0U);
 }
 
 TEST_F(KvServiceTest, BatchAppliesAllOperations) {

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
-#include "replica/session_table.h"
+#include "server/firn/key_range.h"
 
 namespace firn::server {
 
@@ -28,15 +28,13 @@ void ScanPlan::ContinueAfter(const std::string& last_key) {
 
 std::variant<ScanPlan, RpcError> PlanOf(const v1::ScanRequest& request, const Limits& limits) {
   // A bound may be the successor of the longest key.
-  const std::size_t bound_bytes_max = limits.key_bytes_max + 1;
-  if (request.start().size() > bound_bytes_max || request.end().size() > bound_bytes_max) {
-    return InvalidRequest("a scan bound is too long: the limit is " +
-                          std::to_string(bound_bytes_max) + " bytes");
+  if (auto error = CheckBoundSizes(request, limits.key_bytes_max + 1, "scan")) {
+    return *std::move(error);
   }
+  const KeyRange range(request.start(), request.end());
   ScanPlan plan;
-  plan.lower = request.start();
-  plan.upper = request.end().empty() ? std::string(kReservedPrefix)
-                                     : std::min(request.end(), std::string(kReservedPrefix));
+  plan.lower = range.lower;
+  plan.upper = range.upper;
   plan.reverse = request.reverse();
   plan.keys_only = request.keys_only();
   plan.entries_max = request.limit();

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "replica/session_table.h"
+#include "server/firn/key_range.h"
 #include "wal/operations.h"
 
 namespace firn::server {
@@ -119,6 +120,26 @@ WriteOrError Validate(const v1::DeleteRequest& request, const Limits& limits) {
   if (auto error = AddDelete(request.key(), limits, validated.operations)) {
     return *std::move(error);
   }
+  return WithRequestId(request.request_id(), std::move(validated));
+}
+
+WriteOrError Validate(const v1::DeleteRangeRequest& request, const Limits& limits) {
+  if (request.end().empty()) {
+    return InvalidRequest(
+        "the range has no end: set it, or pass ff ff ff ff to delete through the last key");
+  }
+  if (auto error = CheckBoundSizes(request, limits.key_bytes_max, "range")) {
+    return *std::move(error);
+  }
+  if (auto error = request.start().empty() ? std::nullopt : CheckKey(request.start(), limits)) {
+    return *std::move(error);
+  }
+  const KeyRange range(request.start(), request.end());
+  if (range.upper < range.lower) {
+    return InvalidRequest("the range ends before it starts: swap start and end");
+  }
+  ValidatedWrite validated{.kind = Command::Kind::kDeleteRange};
+  EncodeRangeDelete(validated.operations, range.lower, range.upper);
   return WithRequestId(request.request_id(), std::move(validated));
 }
 

@@ -40,6 +40,7 @@ std::optional<RpcError> CheckKey(std::string_view key, const Limits& limits);
 
 WriteOrError Validate(const v1::PutRequest& request, const Limits& limits);
 WriteOrError Validate(const v1::DeleteRequest& request, const Limits& limits);
+WriteOrError Validate(const v1::DeleteRangeRequest& request, const Limits& limits);
 WriteOrError Validate(const v1::BatchWriteRequest& request, const Limits& limits);
 WriteOrError Validate(const v1::CompareAndSetRequest& request, const Limits& limits);
 WriteOrError Validate(const v1::OpenSessionRequest& request, const Limits& limits);

@@ -31,11 +31,20 @@ struct PendingRequest {
     return *reply;
   }
 
+  // The command points into these.
   std::string operations;
+  std::string condition_key;
+  std::string condition_value;
   Mutex mutex;
   ConditionVariable completed;
   std::optional<CommandReply> reply FIRN_GUARDED_BY(mutex);
 };
+
+// With auth enabled, every write needs an author. The node itself has no user name.
+Author NodeAsAuthor(const Replica& replica) {
+  const etcd::StoreState state = replica.etcd().state;
+  return {.user = {}, .auth_revision = state.auth_enabled ? state.auth_revision : 0};
+}
 
 }  // namespace
 
@@ -46,10 +55,15 @@ CommandStatus BlockingReplica::CatchUp() const {
   return request->Await(*this).status;
 }
 
-CommandReply BlockingReplica::Write(Command command) const {
+CommandReply BlockingReplica::Write(std::string_view operations, Condition condition) const {
   const auto request = std::make_shared<PendingRequest>();
-  request->operations = command.operations;
-  command.operations = request->operations;
+  request->operations = operations;
+  request->condition_key = condition.key;
+  request->condition_value = condition.value;
+  condition.key = request->condition_key;
+  condition.value = request->condition_value;
+  const Command command{
+      .condition = condition, .operations = request->operations, .author = NodeAsAuthor(replica)};
   replica.Submit(command, true, [request](const CommandReply& given) { request->Complete(given); });
   CommandReply reply = request->Await(*this);
   if (reply.status == CommandStatus::kDone) {  // A follower may not have applied it yet.

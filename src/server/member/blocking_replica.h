@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <functional>
+#include <string_view>
 
 #include "env/scheduler.h"
 #include "replica/replica.h"
@@ -15,8 +16,9 @@ namespace firn::server {
 struct BlockingReplica {
   // Waits until all acknowledged writes are applied locally.
   CommandStatus CatchUp() const;
-  // Commits the command and catches up. Copies only its operations, so other views must be static.
-  CommandReply Write(Command command) const;
+  // Commits the operations in the node's own name, and catches up. The outcome is kAuthChanged if
+  // users or roles have changed meanwhile.
+  CommandReply Write(std::string_view operations, Condition condition = {}) const;
 
   Replica& replica;
   Scheduler& scheduler;

@@ -15,49 +15,63 @@ namespace {
 constexpr std::chrono::seconds kRetryDelay{5};
 // Timeout for the leader's reply: about two elections.
 constexpr std::chrono::seconds kReplyTimeout{3};
-constexpr const char* kNoLeader = "timed out waiting for a leader";
 
 void LogNewFeatures(std::uint64_t level_before, std::uint64_t level) {
-  if (level_before < kLevelOfAuthors) {
+  const auto is_new = [&](std::uint64_t needed) {
+    return level_before < needed && needed <= level;
+  };
+  if (is_new(kLevelOfAuthors)) {
     Log(LogLevel::kInfo, "every member supports writes that carry their users, and large deletes");
   }
-  if (level >= kLevelOfBlobFiles) {
+  if (is_new(kLevelOfBlobFiles)) {
     Log(LogLevel::kInfo, "every member supports blob files for large values");
   }
+  if (is_new(kLevelOfRangeDeletes)) {
+    Log(LogLevel::kInfo, "every member supports DeleteRange");
+  }
+}
+
+void LogObstacle(std::uint64_t level, const ClusterLevel::Obstacle& obstacle) {
+  const std::string consequence =
+      level < kLevelOfAuthors ? "writes do not record their user, and large deletes are rejected"
+      : level < kLevelOfBlobFiles ? "large values are not stored in blob files"
+                                  : "DeleteRange is refused";
+  Log(LogLevel::kInfo, "cannot raise the cluster level: " + consequence,
+      {{"why", obstacle.member.empty() ? "timed out waiting for a leader" : obstacle.member},
+       {"advice", "upgrade every member, and start or remove those that are down"}});
 }
 
 }  // namespace
 
-bool ClusterLevel::RaiseFor(Trigger trigger) {
-  const std::uint64_t wanted = trigger == Trigger::kRequest ? kLevelOfAuthors : kClusterLevel;
+std::optional<ClusterLevel::Obstacle> ClusterLevel::RaiseFor(Trigger trigger,
+                                                             std::uint64_t wanted) {
   if (setup_.replica.cluster_level() >= wanted) {
-    return true;
+    return std::nullopt;
   }
   const Clock& clock = setup_.clock;
   {
     MutexLock lock(mutex_);
-    if (is_busy_ || clock.Now() < retry_at_[trigger]) {
-      return false;
+    if (const Failure& last = failures_[{trigger, wanted}]; clock.Now() < last.retry_at) {
+      return last.obstacle;
     }
-    is_busy_ = true;
+    if (std::exchange(is_busy_, true)) {
+      return Obstacle{};
+    }
   }
-  const std::string obstacle = TryToRaise(wanted);
+  std::optional<Obstacle> obstacle = TryToRaise(wanted);
   bool has_changed = false;
   {
     MutexLock lock(mutex_);
     is_busy_ = false;
-    retry_at_[trigger] = obstacle.empty() ? clock.Now() : clock.Now() + kRetryDelay;
-    has_changed = std::exchange(obstacle_, obstacle) != obstacle;
+    if (obstacle) {
+      failures_[{trigger, wanted}] = {.obstacle = *obstacle, .retry_at = clock.Now() + kRetryDelay};
+    }
+    has_changed = std::exchange(logged_, obstacle) != obstacle;
   }
-  if (!obstacle.empty() && has_changed) {
-    Log(LogLevel::kInfo,
-        is_raised() ? "cannot raise the cluster level: large values are not stored in blob files"
-                    : "cannot raise the cluster level: writes do not record their user, and large "
-                      "deletes are rejected",
-        {{"why", obstacle},
-         {"advice", "upgrade every member, and start or remove those that are down"}});
+  if (obstacle && has_changed) {
+    LogObstacle(setup_.replica.cluster_level(), *obstacle);
   }
-  return obstacle.empty();
+  return obstacle;
 }
 
 void ClusterLevel::MaybeRaiseInBackground() {
@@ -68,37 +82,38 @@ void ClusterLevel::MaybeRaiseInBackground() {
   if ((setup_.serves_etcd || now.state != etcd::StoreState{} ||
        setup_.replica.engine()->has_met_large_values()) &&
       now.leader == setup_.replica.identity().node) {
-    setup_.workers.Post([this] { RaiseFor(Trigger::kTimer); });
+    setup_.workers.Post([this] { RaiseFor(Trigger::kTimer, kClusterLevel); });
   }
 }
 
-std::string ClusterLevel::TryToRaise(std::uint64_t wanted) {
+std::optional<ClusterLevel::Obstacle> ClusterLevel::TryToRaise(std::uint64_t wanted) {
   const BlockingReplica replica{setup_.replica, setup_.scheduler, kReplyTimeout,
                                 setup_.is_stopping};
   if (replica.CatchUp() != CommandStatus::kDone) {
-    return kNoLeader;
+    return Obstacle{};
   }
   const std::uint64_t before = setup_.replica.cluster_level();
   if (before >= wanted) {
-    return "";
+    return std::nullopt;
   }
   const Support support = AskMembers(wanted);
   if (support.level > before) {
     std::string row;
     PutVarint(row, before);
-    const CommandReply reply = replica.Write(
-        {.condition = {.kind = before == 0 ? Condition::Kind::kAbsent : Condition::Kind::kValue,
+    const CommandReply reply =
+        replica.Write(EncodeClusterLevel(support.level),
+                      {.kind = before == 0 ? Condition::Kind::kAbsent : Condition::Kind::kValue,
                        .key = kClusterLevelKey,
-                       .value = before == 0 ? std::string_view() : row},
-         .operations = EncodeClusterLevel(support.level)});
+                       .value = before == 0 ? std::string_view() : row});
     if (reply.status != CommandStatus::kDone || setup_.replica.cluster_level() == before) {
-      return kNoLeader;
+      return Obstacle{};
     }
     LogNewFeatures(before, setup_.replica.cluster_level());
   }
-  return setup_.replica.cluster_level() >= wanted ? ""
-         : support.obstacle.empty()               ? kNoLeader
-                                                  : support.obstacle;
+  if (setup_.replica.cluster_level() >= wanted) {
+    return std::nullopt;
+  }
+  return Obstacle{.member = support.obstacle};
 }
 
 ClusterLevel::Support ClusterLevel::AskMembers(std::uint64_t wanted) const {

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Gates features that need every member's support: command authors (level 1) and blob files (level
-// 2). During a rolling upgrade, older members would stop at an unknown entry, or at a snapshot that
-// they cannot read. The level is therefore a row in the replicated store, raised to the highest
-// that all members report. It never decreases. Thread-safe.
+// Gates features that need every member's support: command authors (level 1), blob files (2) and
+// range deletes (3). During a rolling upgrade, older members would stop at an unknown entry, or at
+// a snapshot that they cannot read. The level is therefore a row in the replicated store, raised to
+// the highest that all members report. It never decreases. Thread-safe.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "base/mutex.h"
 #include "env/scheduler.h"
@@ -42,7 +44,19 @@ class ClusterLevel {
   // Raises the level if every member supports it, and returns whether it is raised. Blocks, for a
   // few seconds if there is no leader. Returns false immediately during another thread's attempt
   // and for a few seconds after a failure.
-  bool Raise() FIRN_EXCLUDES(mutex_) { return RaiseFor(Trigger::kRequest); }
+  bool Raise() FIRN_EXCLUDES(mutex_) { return !RaiseTo(kLevelOfAuthors); }
+
+  // Why the level has not risen.
+  struct Obstacle {
+    // "member 2 runs an older release". Empty if there was no leader or another attempt is running.
+    std::string member{};
+
+    friend bool operator==(const Obstacle&, const Obstacle&) = default;
+  };
+  // Like Raise, for any level. Returns nullopt once the level is at least `wanted`.
+  std::optional<Obstacle> RaiseTo(std::uint64_t wanted) FIRN_EXCLUDES(mutex_) {
+    return RaiseFor(Trigger::kRequest, wanted);
+  }
 
   // Call periodically. The leader raises the level in the background if the etcd API, including
   // auth, is in use, or if the store has large values.
@@ -52,9 +66,13 @@ class ClusterLevel {
   // Each backs off separately: a failure in the background must not delay enabling users.
   enum class Trigger : std::uint8_t { kRequest, kTimer };
 
-  bool RaiseFor(Trigger trigger) FIRN_EXCLUDES(mutex_);
-  // Returns why the level is still below `wanted`, or "".
-  std::string TryToRaise(std::uint64_t wanted);
+  struct Failure {
+    Obstacle obstacle{};
+    std::chrono::nanoseconds retry_at{0};
+  };
+
+  std::optional<Obstacle> RaiseFor(Trigger trigger, std::uint64_t wanted) FIRN_EXCLUDES(mutex_);
+  std::optional<Obstacle> TryToRaise(std::uint64_t wanted);
   struct Support {
     std::uint64_t level = kClusterLevel;
     std::string obstacle{};  // The member that supports no more.
@@ -64,8 +82,9 @@ class ClusterLevel {
   const Setup setup_;
   Mutex mutex_;
   bool is_busy_ FIRN_GUARDED_BY(mutex_) = false;
-  std::map<Trigger, std::chrono::nanoseconds> retry_at_ FIRN_GUARDED_BY(mutex_);
-  std::string obstacle_ FIRN_GUARDED_BY(mutex_);  // The last one logged.
+  // The last one of each trigger and wanted level.
+  std::map<std::pair<Trigger, std::uint64_t>, Failure> failures_ FIRN_GUARDED_BY(mutex_);
+  std::optional<Obstacle> logged_ FIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace firn::server

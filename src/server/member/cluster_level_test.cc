@@ -11,6 +11,7 @@
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"
+#include "etcd/command.h"
 #include "server/member/blocking_replica.h"
 #include "wal/operations.h"
 
@@ -89,7 +90,7 @@ class ClusterLevelTest : public testing::Test {
     EncodePut(put, "document", std::string(10'000, 'v'));
     const BlockingReplica replica{*replica_, *scheduler_, std::chrono::seconds(60),
                                   [] { return false; }};
-    ASSERT_EQ(replica.Write({.operations = put}).status, CommandStatus::kDone);
+    ASSERT_EQ(replica.Write(put).status, CommandStatus::kDone);
     replica_->engine()->Flush().value();
   }
 
@@ -126,6 +127,37 @@ TEST_F(ClusterLevelTest, StaysRaisedThroughARestart) {
   EXPECT_TRUE(level_->Raise());
   EXPECT_TRUE(level_->is_raised());
   EXPECT_TRUE(asked_.empty());
+}
+
+TEST_F(ClusterLevelTest, NamesTheMemberThatHoldsALevelBack) {
+  answer_ = kLevelOfBlobFiles;
+  const ClusterLevel::Obstacle older{.member = "member 2 runs an older release"};
+  EXPECT_EQ(level_->RaiseTo(kLevelOfRangeDeletes), older);
+  EXPECT_EQ(replica_->cluster_level(), kLevelOfBlobFiles);
+  answer_ = kLevelOfRangeDeletes;
+  EXPECT_EQ(level_->RaiseTo(kLevelOfRangeDeletes), older) << "it does not ask again at once";
+  clock_.Advance(std::chrono::minutes(1));
+  EXPECT_EQ(level_->RaiseTo(kLevelOfRangeDeletes), std::nullopt);
+}
+
+TEST_F(ClusterLevelTest, RisesFurtherWhileUsersAreEnabled) {
+  answer_ = kLevelOfAuthors;
+  ASSERT_TRUE(level_->Raise());
+  using enum etcd::ChangeAuth::Kind;
+  for (const etcd::ChangeAuth& change :
+       {etcd::ChangeAuth{.kind = kAddUser, .name = "root", .text = "hash"},
+        etcd::ChangeAuth{.kind = kGrantRole, .name = "root", .text = "root"},
+        etcd::ChangeAuth{.kind = kEnable, .text = "secret"}}) {
+    const std::string command = etcd::Encode(change, replica_->etcd().state.auth_revision);
+    std::promise<void> applied;
+    replica_->Submit({.kind = Command::Kind::kEtcd, .operations = command}, false,
+                     [&applied](const CommandReply&) { applied.set_value(); });
+    applied.get_future().get();
+  }
+  ASSERT_TRUE(replica_->is_auth_enabled());
+  answer_ = kClusterLevel;
+  RaiseInBackground();
+  EXPECT_EQ(replica_->cluster_level(), kClusterLevel);
 }
 
 TEST_F(ClusterLevelTest, IsNotRaisedWhileEtcdApiIsUnused) {

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// MultiGet and Estimate, which each read the store once. CheckRead is a pure function over
+// untrusted input. ReadAt requires a request that has passed it, and may block on disk I/O.
+// Thread-safe.
+#pragma once
+
+#include <optional>
+
+#include "firn/v1/kv.pb.h"
+#include "server/firn/scan_pins.h"
+#include "server/member/rpc_error.h"
+#include "server/service/limits.h"
+
+namespace firn::server {
+
+// The refusal of a MultiGet with more keys than a batch has operations.
+RpcError TooManyKeys(const Limits& limits);
+
+std::optional<RpcError> CheckRead(const v1::MultiGetRequest& request, const Limits& limits);
+std::optional<RpcError> CheckRead(const v1::EstimateRequest& request, const Limits& limits);
+
+// Stops reading once the values exceed the size of a batch. A single key always fits.
+std::optional<RpcError> ReadAt(const PinnedState& state, const v1::MultiGetRequest& request,
+                               const Limits& limits, v1::MultiGetResponse& response);
+std::optional<RpcError> ReadAt(const PinnedState& state, const v1::EstimateRequest& request,
+                               const Limits& limits, v1::EstimateResponse& response);
+
+}  // namespace firn::server
