@@ -5,9 +5,9 @@
         database["user:1"] = "Alice"
         assert database["user:1"] == b"Alice"
 
-    async with firn.Client(["127.0.0.1:7101"]) as client:
-        await client.Put(key="user:1", value="Alice")
-        response = await client.Get(key="user:1")
+    with firn.SyncClient(["127.0.0.1:7101"]) as client:  # firn.Client is the same for asyncio.
+        client.Put(key="user:1", value="Alice")
+        response = client.Get(key="user:1")
         assert response.found and response.value == b"Alice"
 
 See README.md next to this package. The engine and the client are imported on first use, so using
@@ -36,16 +36,17 @@ if typing.TYPE_CHECKING:
                               verify_archive)
     from firn.client import Client, find_leader
     from firn.options import BackOff, Options, Tls
+    from firn.sync_client import SyncClient
 
 _CLIENT = {"Client": "firn.client", "find_leader": "firn.client", "BackOff": "firn.options",
-           "Options": "firn.options", "Tls": "firn.options"}
+           "Options": "firn.options", "Tls": "firn.options", "SyncClient": "firn.sync_client"}
 
 __all__ = ["AlreadyExists", "BackOff", "Batch", "BulkLoad", "Busy", "Change", "ChangeStream",
            "Client", "Closed", "Conflict", "Corruption", "Database", "DatabaseError", "FirnError",
            "InvalidArgument", "InvalidRequest", "IoError", "NoSpace", "NotFound", "Options",
            "ReadOnly", "Reader", "Refused", "Scan", "ScanExpired", "ServerFailure", "Snapshot",
-           "StoreUnavailable", "Tls", "Transaction", "Unavailable", "UnknownOutcome", "Unsupported",
-           "destroy", "find_leader", "list_archive", "open", "open_archive_at",
+           "StoreUnavailable", "SyncClient", "Tls", "Transaction", "Unavailable", "UnknownOutcome",
+           "Unsupported", "destroy", "find_leader", "list_archive", "open", "open_archive_at",
            "open_archive_reader", "open_reader", "parse_tuple_key", "restore", "restore_archive",
            "tuple_key", "tuple_range", "verify_archive"]
 

@@ -2,11 +2,12 @@
 """The retry loop: sends a request, classifies the result, and retries until the call succeeds,
 fails permanently or times out.
 
-Use from one event loop only. A call remembers across attempts whether its request may have been
-applied."""
+Use from one event loop at a time. A call remembers across attempts whether its request may have
+been applied."""
 import asyncio
 import collections
 import dataclasses
+import os
 import time
 import typing
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
@@ -37,8 +38,8 @@ DOUBLINGS_MAX = 10
 # retries, although the nodes are not the bottleneck.
 ATTEMPTS_AT_ONCE_MAX = 1_000
 
-_Write = typing.Union[kv_pb2.PutRequest, kv_pb2.DeleteRequest, kv_pb2.BatchWriteRequest,
-                      kv_pb2.CompareAndSetRequest]
+_Write = typing.Union[kv_pb2.PutRequest, kv_pb2.DeleteRequest, kv_pb2.DeleteRangeRequest,
+                      kv_pb2.BatchWriteRequest, kv_pb2.CompareAndSetRequest]
 
 
 class Transport(typing.Protocol):
@@ -96,7 +97,8 @@ class Session:
 
     async def acquire(self) -> int:
         while self._in_use and self._last - next(iter(self._in_use)) + 1 >= WINDOW:
-            self._released.clear()
+            if self._released.is_set():
+                self._released = asyncio.Event()  # The last one may belong to a closed loop.
             await self._released.wait()
         self._last += 1
         self._in_use[self._last] = None
@@ -132,6 +134,15 @@ class Progress:
         return typing.cast(_Write, self.request).request_id
 
 
+class Waits:
+    """What calls wait for. Belongs to one event loop."""
+
+    def __init__(self) -> None:
+        self.opening = collections.defaultdict[str, asyncio.Lock](asyncio.Lock)
+        self.closed = asyncio.Event()
+        self.slots = asyncio.Semaphore(ATTEMPTS_AT_ONCE_MAX)
+
+
 class Caller:
     def __init__(self, endpoints: Iterable[str], options: Options, world: World) -> None:
         self.endpoints = Endpoints(endpoints)
@@ -140,17 +151,36 @@ class Caller:
         # Keyed by endpoint, or "" for the leader. A call pinned to one node must not depend on
         # another for its id.
         self._sessions: dict[str, Session] = {}
-        self._opening = collections.defaultdict[str, asyncio.Lock](asyncio.Lock)
-        self._closed = asyncio.Event()
-        self._slots = asyncio.Semaphore(ATTEMPTS_AT_ONCE_MAX)
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._process = 0  # The one that runs the loop.
+        self._waits = Waits()
 
     def close(self) -> None:
         """Makes calls fail at their next attempt or backoff."""
-        self._closed.set()
+        self._waits.closed.set()
+
+    def enter_loop(self) -> None:
+        """Moves to the running event loop if the last one is closed, as after asyncio.run. The
+        sessions and the leader are kept."""
+        loop = asyncio.get_running_loop()
+        if self._loop is loop:
+            return
+        if self._loop is not None:
+            if self._process != os.getpid():  # Both would use the same request ids.
+                raise RuntimeError("this firn.Client was used before a fork: create it in the "
+                                   "child, or use firn.SyncClient")
+            if not self._loop.is_closed():
+                raise RuntimeError("this firn.Client belongs to another event loop: create one for "
+                                   "each loop, or share a firn.SyncClient between threads")
+            was_closed, self._waits = self._waits.closed.is_set(), Waits()
+            if was_closed:
+                self.close()
+        self._loop, self._process = loop, os.getpid()
 
     async def call(self, name: str, request: Message, *, timeout: float | None = None,
                    endpoint: str = "") -> tuple[Message, str]:
         """Returns the response and the address of the responding node."""
+        self.enter_loop()
         method = METHODS[name]
         started = self.world.clock()
         call = Progress(method, request, endpoint, started,
@@ -188,7 +218,7 @@ class Caller:
         call.request_id.sequence = sequence
 
     async def _open_session(self, call: Progress) -> Session:
-        async with self._opening[call.endpoint]:
+        async with self._waits.opening[call.endpoint]:
             if call.endpoint not in self._sessions:
                 remaining = max(call.deadline - self.world.clock(), 0.001)
                 response, _ = await self.call("OpenSession", METHODS["OpenSession"].request(),
@@ -214,20 +244,20 @@ class Caller:
 
     async def _attempt(self, call: Progress) -> Message:
         # Without a timeout, wait_for starts no task.
-        timeout = call.deadline - self.world.clock() if self._slots.locked() else None
+        timeout = call.deadline - self.world.clock() if self._waits.slots.locked() else None
         try:
-            await asyncio.wait_for(self._slots.acquire(), timeout)
+            await asyncio.wait_for(self._waits.slots.acquire(), timeout)
         except TimeoutError:
             raise self._failure(call, failures.Unavailable) from None
         try:
             return await self._send(call)
         finally:
-            self._slots.release()
+            self._waits.slots.release()
 
     async def _send(self, call: Progress) -> Message:
-        if self._closed.is_set():
+        if self._waits.closed.is_set():
             call.problem = "the client is closed"
-        if call.deadline <= self.world.clock() or self._closed.is_set():
+        if call.deadline <= self.world.clock() or self._waits.closed.is_set():
             raise self._failure(call, failures.Unavailable)
         call.target = call.endpoint or self.endpoints.next()
         call.attempts += 1
@@ -296,10 +326,10 @@ class Caller:
         call.waits += 1
         call.hops = 0
         wait = min(least, 60.0) + bound * self.world.random()
-        if self.world.clock() + wait >= call.deadline or self._closed.is_set():
+        if self.world.clock() + wait >= call.deadline or self._waits.closed.is_set():
             raise self._failure(call, failures.Unavailable)
         tasks = [asyncio.ensure_future(self.world.sleep(wait)),
-                 asyncio.ensure_future(self._closed.wait())]
+                 asyncio.ensure_future(self._waits.closed.wait())]
         try:
             await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
         finally:

@@ -25,6 +25,7 @@ from firn.views import Text
 
 Operation = (tuple[typing.Literal["put"], Text, Text] | tuple[typing.Literal["delete"], Text]
              | kv_pb2.Operation)
+_END_OF_KEYS = b"\xff\xff\xff\xff"  # Sorts after every key.
 _Response = typing.TypeVar("_Response", bound=Message)
 _Self = typing.TypeVar("_Self", bound="Client")
 
@@ -75,6 +76,15 @@ def _prefix_end(prefix: bytes) -> bytes:
     return stripped[:-1] + bytes([stripped[-1] + 1]) if stripped else b""
 
 
+def _range(start: Text, end: Text | None, prefix: Text | None) -> tuple[bytes, bytes]:
+    """An `end` of None reaches through the last key."""
+    if prefix is None:
+        return _bytes(start), _END_OF_KEYS if end is None else _bytes(end)
+    if start or end:
+        raise ValueError("pass either start and end, or prefix")
+    return _bytes(prefix), _prefix_end(_bytes(prefix)) or _END_OF_KEYS
+
+
 def _scan_request(*, start: Text = b"", end: Text = b"", prefix: Text | None = None, limit: int = 0,
                   reverse: bool = False, keys_only: bool = False, page_token: bytes = b"",
                   stale_ms: int | None = None) -> kv_pb2.ScanRequest:
@@ -108,7 +118,8 @@ class Client:
 
     Keys and values are str (as UTF-8) or bytes. Besides the request fields, calls accept `timeout`,
     in seconds for the whole call, and `endpoint`, which pins the call to one node. They raise the
-    exceptions in firn.failures. Any number of calls may run concurrently on one event loop.
+    exceptions in firn.failures. Any number of calls may run concurrently on one event loop. Once
+    that is closed, the client can be used on another.
     """
 
     def __init__(self, endpoints: str | Iterable[str], options: Options | None = None, *,
@@ -153,12 +164,41 @@ class Client:
         return await self._call(kv_pb2.GetResponse, kwargs, key=_bytes(key),
                                 consistency=_consistency(stale_ms))
 
+    async def multi_get(self, keys: Iterable[Text], *, stale_ms: int | None = None,
+                        **kwargs: Unpack[CallOptions]) -> list[bytes | None]:
+        """Returns the value of each key from one snapshot, or None if the key does not exist."""
+        if isinstance(keys, (str, bytes)):
+            raise TypeError("keys must be a list of keys, not one key")
+        response = await self._call(kv_pb2.MultiGetResponse, kwargs, keys=list(map(_bytes, keys)),
+                                    consistency=_consistency(stale_ms))
+        return [result.value if result.found else None for result in response.results]
+
     async def Put(self, *, key: Text, value: Text,
                   **kwargs: Unpack[CallOptions]) -> kv_pb2.PutResponse:
         return await self._call(kv_pb2.PutResponse, kwargs, key=_bytes(key), value=_bytes(value))
 
     async def Delete(self, *, key: Text, **kwargs: Unpack[CallOptions]) -> kv_pb2.DeleteResponse:
         return await self._call(kv_pb2.DeleteResponse, kwargs, key=_bytes(key))
+
+    async def delete_range(self, start: Text = b"", end: Text | None = b"", *,
+                           prefix: Text | None = None,
+                           **kwargs: Unpack[CallOptions]) -> kv_pb2.DeleteRangeResponse:
+        """Atomically deletes the keys from `start` up to `end`, or those with `prefix`. An `end` of
+        None deletes through the last key."""
+        if not prefix and (prefix is not None or (end is not None and not end)):
+            raise ValueError("pass an end or a prefix that is not empty, or end=None to delete "
+                             "through the last key")
+        start, end = _range(start, end, prefix)
+        return await self._call(kv_pb2.DeleteRangeResponse, kwargs, start=start, end=end)
+
+    async def estimate(self, start: Text = b"", end: Text | None = None, *,
+                       prefix: Text | None = None, stale_ms: int | None = None,
+                       **kwargs: Unpack[CallOptions]) -> kv_pb2.EstimateResponse:
+        """Estimates the `bytes` and `keys` of a range. Overwritten and deleted keys count until a
+        compaction drops them."""
+        start, end = _range(start, end, prefix)
+        return await self._call(kv_pb2.EstimateResponse, kwargs, start=start, end=end,
+                                consistency=_consistency(stale_ms))
 
     async def BatchWrite(self, *, operations: Iterable[Operation],
                          **kwargs: Unpack[CallOptions]) -> kv_pb2.BatchWriteResponse:
@@ -196,12 +236,18 @@ class Client:
     async def scan(self, *, endpoint: str = "", timeout: float | None = None,
                    **scan: Unpack[ScanFields]) -> AsyncGenerator[kv_pb2.KeyValue, None]:
         """Yields every entry from one snapshot. `timeout` applies to each page."""
+        async for entries in self._scan_pages(endpoint=endpoint, timeout=timeout, **scan):
+            for entry in entries:
+                yield entry
+
+    async def _scan_pages(self, *, endpoint: str = "", timeout: float | None = None,
+                          **scan: Unpack[ScanFields]
+                          ) -> AsyncGenerator[Sequence[kv_pb2.KeyValue], None]:
         request = _scan_request(**scan)
         remaining = request.limit or None
         while True:
             page, endpoint = await self._scan_page(request, endpoint, timeout)
-            for entry in page.entries[:remaining]:
-                yield entry
+            yield page.entries[:remaining]
             if remaining is not None:
                 remaining -= min(remaining, len(page.entries))
             if not page.next_page_token or remaining == 0:
@@ -217,6 +263,7 @@ class Client:
 
     async def _stream(self, name: str, request: Message, endpoint: str,
                       timeout: float | None) -> AsyncGenerator[Message, None]:
+        self._caller.enter_loop()
         if not (endpoint or self.leader):
             await self.GetStatus()  # Finds a node that answers.
         stream = self._world.transport.stream(endpoint or self.leader, METHODS[name], request,

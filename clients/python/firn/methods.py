@@ -31,8 +31,9 @@ def _methods(service: str, module: types.ModuleType, names: list[str],
 
 
 METHODS = {
-    **_methods("KVService", kv_pb2, ["Get", "Scan", "OpenSession", "CloseSession"]),
-    **_methods("KVService", kv_pb2, ["Put", "Delete", "BatchWrite", "CompareAndSet"],
+    **_methods("KVService", kv_pb2,
+               ["Get", "MultiGet", "Scan", "Estimate", "OpenSession", "CloseSession"]),
+    **_methods("KVService", kv_pb2, ["Put", "Delete", "DeleteRange", "BatchWrite", "CompareAndSet"],
                repeat=Repeat.WITH_REQUEST_ID),
     **_methods("StorageService", storage_pb2, ["FlushMemTable", "TriggerCompaction"], is_slow=True),
     **_methods("StorageService", storage_pb2, ["GetLevels", "GetStorageStats"]),

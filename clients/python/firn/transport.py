@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Makes single attempts over grpc.aio. Channels are opened on first use."""
+"""Makes single attempts over gRPC. Channels are opened on first use."""
 import asyncio
 import contextlib
+import types
+import typing
 from collections.abc import AsyncIterator, Iterator
 
 import grpc
@@ -48,8 +50,8 @@ def _add_hint(failed: AttemptFailed) -> AttemptFailed:
     return failed
 
 
-def failure_of(error: grpc.aio.AioRpcError) -> AttemptFailed:
-    """Converts a grpc.aio.AioRpcError to an AttemptFailed."""
+def failure_of(error: grpc.RpcError) -> AttemptFailed:
+    """Converts the error of a grpc or grpc.aio call to an AttemptFailed."""
     trailers = {name: value for name, value in (error.trailing_metadata() or ())
                 if isinstance(value, str)}
     try:
@@ -64,11 +66,15 @@ def failure_of(error: grpc.aio.AioRpcError) -> AttemptFailed:
 
 
 class GrpcTransport:
+    """Runs on grpc.aio, in the caller's event loop."""
+    _api: types.ModuleType = grpc.aio
+
     def __init__(self, tls: Tls | None = None, token: str = "") -> None:
         self._token = (("token", token),) if token else ()
         self._credentials = tls and grpc.ssl_channel_credentials(tls.authorities, tls.key,
                                                                  tls.certificate)
         self._channels: dict[str, grpc.aio.Channel] = {}
+        self._loop: asyncio.AbstractEventLoop | None = None  # Of the channels.
         # Calls in flight. Closing a channel does not cancel them all.
         self._calls: set[grpc.aio.Call] = set()
         self._is_closed = False
@@ -76,23 +82,26 @@ class GrpcTransport:
     def _metadata(self, may_forward: bool) -> tuple[tuple[str, str], ...]:
         return self._token + (() if may_forward else (("firn-forward", "no"),))
 
-    def _channel(self, endpoint: str) -> grpc.aio.Channel:
+    async def _channel(self, endpoint: str) -> grpc.aio.Channel:
+        if self._loop is not asyncio.get_running_loop():
+            self._loop = asyncio.get_running_loop()
+            await self._close_channels()
         if endpoint not in self._channels:
             self._channels[endpoint] = (
-                grpc.aio.secure_channel(endpoint, self._credentials, options=_CHANNEL_OPTIONS)
+                self._api.secure_channel(endpoint, self._credentials, options=_CHANNEL_OPTIONS)
                 if self._credentials else
-                grpc.aio.insecure_channel(endpoint, options=_CHANNEL_OPTIONS))
+                self._api.insecure_channel(endpoint, options=_CHANNEL_OPTIONS))
         return self._channels[endpoint]
 
     async def send(self, endpoint: str, method: Method, request: Message, *, timeout: float,
                    may_forward: bool) -> Message:
         """Returns the response or raises AttemptFailed."""
-        stub = self._channel(endpoint).unary_unary(
+        stub = (await self._channel(endpoint)).unary_unary(
             method.path, request_serializer=type(request).SerializeToString,
             response_deserializer=method.response.FromString)
-        call = stub(request, timeout=timeout, metadata=self._metadata(may_forward))
+        call = self._start(stub, request, timeout=timeout, metadata=self._metadata(may_forward))
         with self._track(call), self._translate_errors():
-            response: Message = await call
+            response: Message = await self._response(call)
         return response
 
     @contextlib.contextmanager
@@ -110,7 +119,7 @@ class GrpcTransport:
         reports as if the caller's task had been cancelled."""
         try:
             yield
-        except grpc.aio.AioRpcError as error:
+        except grpc.RpcError as error:
             raise failure_of(error) from error
         except asyncio.CancelledError as error:
             task = asyncio.current_task()
@@ -125,14 +134,14 @@ class GrpcTransport:
                      timeout: float) -> AsyncIterator[Message]:
         """Yields responses as they arrive, each within the timeout. Raises AttemptFailed if the
         stream breaks."""
-        stub = self._channel(endpoint).unary_stream(
+        stub = (await self._channel(endpoint)).unary_stream(
             method.path, request_serializer=type(request).SerializeToString,
             response_deserializer=method.response.FromString)
         call = stub(request, metadata=self._metadata(False))
         with self._track(call):
             while True:
                 with self._translate_errors():
-                    response = await asyncio.wait_for(call.read(), timeout)
+                    response = await asyncio.wait_for(self._read(call), timeout)
                 if response is grpc.aio.EOF:
                     return
                 yield response
@@ -141,6 +150,48 @@ class GrpcTransport:
         self._is_closed = True
         for call in list(self._calls):
             call.cancel()
+        await self._close_channels()
+
+    async def _close_channels(self) -> None:
         channels, self._channels = self._channels, {}
         for channel in channels.values():
-            await channel.close()
+            await self._close(channel)
+
+    # What differs between the two APIs of grpcio.
+
+    def _start(self, stub: grpc.aio.UnaryUnaryMultiCallable, request: Message,
+               **options: object) -> grpc.aio.Call:
+        return stub(request, **options)
+
+    async def _response(self, call: grpc.aio.Call) -> typing.Any:
+        return await call
+
+    async def _read(self, call: grpc.aio.Call) -> typing.Any:
+        return await call.read()
+
+    async def _close(self, channel: grpc.aio.Channel) -> None:
+        await channel.close()
+
+
+class ThreadedGrpcTransport(GrpcTransport):
+    """Runs on grpcio's threaded API. Unlike grpc.aio, that survives a fork, and does not interfere
+    with a program's own use of grpc.aio on another event loop."""
+    _api = grpc
+
+    def _start(self, stub: grpc.UnaryUnaryMultiCallable, request: Message,
+               **options: object) -> grpc.Future:
+        return stub.future(request, **options)
+
+    async def _response(self, call: grpc.Future) -> typing.Any:
+        loop, ended = asyncio.get_running_loop(), asyncio.Event()
+        call.add_done_callback(lambda _: loop.call_soon_threadsafe(ended.set))
+        await ended.wait()
+        if call.cancelled():
+            raise asyncio.CancelledError  # As grpc.aio does.
+        return call.result()
+
+    async def _read(self, call: grpc.Call) -> typing.Any:
+        return await asyncio.to_thread(lambda: next(call, grpc.aio.EOF))
+
+    async def _close(self, channel: grpc.Channel) -> None:
+        channel.close()

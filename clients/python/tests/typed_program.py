@@ -45,3 +45,17 @@ async def cluster() -> None:
         await client.Get(key="key", timeuot=1)  # type: ignore[call-arg]
         await client.BatchWrite(operations=[("add", "a", "1")])  # type: ignore[list-item]
     firn.Client("db1:7101", tls="ca.pem")  # type: ignore[arg-type]
+
+
+def blocking() -> None:
+    with firn.SyncClient(["db1:7101"], timeout=5).follow_leader() as client:
+        assert_type(client.Put(key="key", value=b"value", timeout=1), kv_pb2.PutResponse)
+        assert_type(client.multi_get(["a", b"b"], stale_ms=0), list[bytes | None])
+        assert_type(client.estimate(prefix="user:").keys, int)
+        assert_type(client.delete_range("a", None).revision, int)
+        assert_type(next(client.scan(prefix="user:")).key, bytes)
+        assert_type(next(client.Backup()), bytes)
+
+        client.Put(key="key", value=7)  # type: ignore[arg-type]
+        client.Put(key="key")  # type: ignore[call-arg]
+        client.Get(key="key", timeuot=1)  # type: ignore[call-arg]
