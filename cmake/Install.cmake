@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Install rules: the library with its CMake package and pkg-config file and, if built, the program
-# with man pages and shell completion. Components map to the packages in cmake/Packages.cmake.
+# with man pages, shell completion, and the protos of firn.v1 with their examples. Components map to
+# the packages in cmake/Packages.cmake.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
@@ -19,6 +20,8 @@ if(TARGET firn_s3)
 endif()
 if(TARGET firn_cli)
   install(TARGETS firn_cli RUNTIME DESTINATION bin COMPONENT program)
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/proto/firn DESTINATION share/firn/proto COMPONENT program)
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples DESTINATION share/firn COMPONENT program)
   find_program(FIRN_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
   find_program(FIRN_PYTHON python3 REQUIRED)
   # Generate man pages and completions from the installed program's help.

@@ -81,6 +81,17 @@ class Packages(unittest.TestCase):
         self.assertNotIn(".debug_info", run("readelf", "-SW", self.program))
         self.assertTrue((self.files / "var/lib/firn").is_dir())
 
+    def test_protos_compile_alone_and_name_their_go_and_java_packages(self):
+        share = self.files / "usr/share/firn"
+        protos = list((share / "proto/firn/v1").iterdir())
+        self.assertIn("kv.proto", [path.name for path in protos])
+        run("protoc", "-I", share / "proto", f"--java_out={self.folder.name}", *protos)
+        for path in protos:
+            self.assertIn('option go_package = "firn/v1;firnv1";', path.read_text("utf-8"))
+        self.assertTrue(pathlib.Path(self.folder.name, "firn/v1/Kv.java").exists())
+        for name in ("go/main.go", "java/pom.xml"):
+            self.assertTrue((share / "examples" / name).exists())
+
     def test_maintainer_scripts_are_valid_shell(self):
         control = self.files.parent / "control"
         run("dpkg-deb", "--control", self.paths["firn"], control)

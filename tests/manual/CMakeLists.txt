@@ -10,6 +10,8 @@ firn_python_test(manual.node extended PYTEST node_test.py)
 firn_python_test(manual.library extended PYTEST library_test.py -k "not from_source and not nodejs"
   ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
 firn_python_test(manual.library_from_source outside PYTEST library_test.py -k from_source)
+firn_python_test(manual.examples outside PYTEST examples_test.py
+  ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
 firn_python_test(manual.deploy outside PYTEST deploy_test.py
   ENVIRONMENT FIRN_GO_FOLDER=${PROJECT_BINARY_DIR}/go)
 firn_python_test(manual.ops outside PYTEST ops_test.py
