@@ -15,7 +15,7 @@ foreach(file command_line survival)
   endforeach()
 endforeach()
 foreach(file archive_limit archive_restore backup bad_link full_disk history_check random_faults
-    partition recover repair return undo)
+    partition range_delete recover repair return undo)
   firn_cluster_test(${file} ${file} extended)
 endforeach()
 firn_cluster_test(upgrade upgrade outside)

@@ -2,6 +2,7 @@
 """Tests a rolling upgrade from earlier releases while clients write. FIRN_RELEASES names the folder
 that caches their builds."""
 import asyncio
+import contextlib
 import json
 import os
 import pathlib
@@ -12,6 +13,7 @@ import grpc
 import pytest
 
 import cluster as processes
+import firn
 from firn.v1 import kv_pb2, kv_pb2_grpc
 
 SOURCE = pathlib.Path(__file__).parents[2]
@@ -123,6 +125,35 @@ async def test_rolling_upgrade_while_clients_write(grown, release):
         await all_agree(cluster)
         async with asyncio.timeout(processes.SECONDS_MAX):
             while not any("every member supports blob files" in node.log() for node in cluster.nodes):
+                await asyncio.sleep(processes.POLL_SECONDS)
+
+
+@pytest.mark.parametrize("release", RELEASES)
+async def test_delete_range_is_refused_until_the_last_node_is_upgraded(grown, release):
+    async def upgrade(node):
+        assert await asyncio.to_thread(node.stop) == 0, node.log()
+        node.program = processes.PROGRAM
+        node.start()
+        await node.ready()
+
+    old = await asyncio.to_thread(build, release)
+    async with (grown(processes.Cluster(program=old), 3) as cluster,
+                cluster.client(timeout=processes.SECONDS_MAX) as client):
+        await client.Put(key="k", value="v")
+        first, second, last = cluster.nodes
+        await upgrade(first)
+        await upgrade(second)
+        # Without a session, an upgraded node answers even if the old one leads.
+        async with cluster.client(timeout=processes.SECONDS_MAX, request_ids=False) as direct:
+            with pytest.raises(firn.Refused, match="level 3, but member 3 runs an older release"):
+                await direct.delete_range("a", "z", endpoint=first.client_address)
+        assert (await client.Get(key="k", endpoint=last.client_address)).found
+        await upgrade(last)
+        await all_agree(cluster)
+        async with asyncio.timeout(processes.SECONDS_MAX):
+            while (await client.Get(key="k", endpoint=last.client_address)).found:
+                with contextlib.suppress(firn.Refused):  # A node remembers it for a few seconds.
+                    await client.delete_range("a", "z")
                 await asyncio.sleep(processes.POLL_SECONDS)
 
 
