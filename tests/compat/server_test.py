@@ -26,6 +26,7 @@ STORED = (
     "server-132bacc",
     "server-e3138ce",
     "server-c73dd6d",
+    "server-bcc6997",
 )
 
 
