@@ -50,6 +50,8 @@ FIRN_CLIENT_METHOD(StorageService, FlushMemTable, kAlways, true);
 FIRN_CLIENT_METHOD(StorageService, TriggerCompaction, kAlways, true);
 FIRN_CLIENT_METHOD(StorageService, GetLevels, kAlways, false);
 FIRN_CLIENT_METHOD(StorageService, GetStorageStats, kAlways, false);
+FIRN_CLIENT_METHOD(StorageService, GetSpaceUsage, kAlways, true);
+FIRN_CLIENT_METHOD(StorageService, GetLoad, kAlways, false);
 FIRN_CLIENT_METHOD(ClusterService, GetStatus, kAlways, false);
 FIRN_CLIENT_METHOD(ClusterService, AddMember, kAlways, true);
 FIRN_CLIENT_METHOD(ClusterService, PromoteMember, kIfNotApplied, true);

@@ -194,6 +194,7 @@ struct Server::ThreadPools {
   Replica& replica;
   WorkerPool copying{"firn-backup", 1};
   WorkerPool maintenance{"firn-maint", 1};
+  WorkerPool measuring{"firn-usage", WorkerPool::OnDemand{1}};
   WorkerPool workers;
   std::optional<PasswordWorkers> passwords{};  // For the etcd API.
 };
@@ -472,6 +473,7 @@ Result<void> Server::StartFirn(std::unique_ptr<ClientListener> listener) {
                                                          .workers = pools_->workers,
                                                          .maintenance = pools_->maintenance,
                                                          .copying = pools_->copying,
+                                                         .measuring = pools_->measuring,
                                                          .streams = streams_,
                                                          .counts = measured_->counts,
                                                          .timings = measured_->timings,

@@ -262,6 +262,10 @@ OWN = [
     Probe(OWN_STORAGE + "TriggerCompaction", "", {"all": True}),
     Probe(OWN_STORAGE + "GetLevels", ""),
     Probe(OWN_STORAGE + "GetStorageStats", ""),
+    Probe(OWN_STORAGE + "GetSpaceUsage", "of everything", {"depth": 3}, USERS),
+    Probe(OWN_STORAGE + "GetSpaceUsage", "of a prefix", {"prefix": b"a/"}, READER),
+    Probe(OWN_STORAGE + "GetSpaceUsage", "beyond a prefix", {"prefix": b"a"}),
+    Probe(OWN_STORAGE + "GetLoad", ""),
     Probe(OWN_STORAGE + "Backup", ""),
     Probe(OWN_CLUSTER + "GetStatus", ""),
     Probe(OWN_CLUSTER + "AddMember", "a stranger's", {

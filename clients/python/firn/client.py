@@ -292,6 +292,17 @@ class Client:
                               **kwargs: Unpack[CallOptions]) -> storage_pb2.GetStorageStatsResponse:
         return await self._call(storage_pb2.GetStorageStatsResponse, kwargs)
 
+    async def GetSpaceUsage(self, *, api: int = 0, prefix: Text = b"", depth: int = 0,
+                            separators: Text = b"", limit: int = 0,
+                            **kwargs: Unpack[CallOptions]) -> storage_pb2.GetSpaceUsageResponse:
+        return await self._call(storage_pb2.GetSpaceUsageResponse, kwargs, api=api,
+                                prefix=_bytes(prefix), depth=depth, separators=_bytes(separators),
+                                limit=limit)
+
+    async def GetLoad(self, *, since_ns: int = 0,
+                      **kwargs: Unpack[CallOptions]) -> storage_pb2.GetLoadResponse:
+        return await self._call(storage_pb2.GetLoadResponse, kwargs, since_ns=since_ns)
+
     async def Backup(self, *, endpoint: str = "",
                      timeout: float | None = 120) -> AsyncGenerator[bytes, None]:
         """Yields a backup of all acknowledged writes in chunks, each within `timeout`. The backup

@@ -116,6 +116,8 @@ class SyncClient:
     TriggerCompaction = _blocking(Client.TriggerCompaction)
     GetLevels = _blocking(Client.GetLevels)
     GetStorageStats = _blocking(Client.GetStorageStats)
+    GetSpaceUsage = _blocking(Client.GetSpaceUsage)
+    GetLoad = _blocking(Client.GetLoad)
     Backup = _iterating(Client.Backup)
     backup = _blocking(Client.backup)
 

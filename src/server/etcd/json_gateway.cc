@@ -118,8 +118,7 @@ class JsonGateway::Unary final : public Call<CallContext>,
 
   void Post(std::function<void()> task) override { gateway_.threads_.Post(std::move(task)); }
   void End(const RpcStatus& status) override {
-    CallCounts& counts = *method().counts;
-    counts.RecordLatency(method().row.group, counts.Now() - started_at_);
+    RecordEnd(status, method().counts->Now() - started_at_);
     gateway_.threads_.Post([self = std::exchange(until_end_, nullptr), status] {
       if (status.ok()) {
         self->metrics_.NoteSent(self->exchange_->response().ByteSizeLong());

@@ -341,15 +341,15 @@ void WatchStream::Take(etcd::WatchNotification notification) {
   if (notification.events.empty()) {
     return outbox_->Put(Encode(head));
   }
-  const bool may_fragment = watch->second.request->create_request().fragment();
+  const WatchCreateRequest& request = watch->second.request->create_request();
   for (std::span<const etcd::SharedEvent> rest = notification.events; !rest.empty();) {
-    std::size_t count = may_fragment ? 1 : rest.size();
+    std::size_t count = request.fragment() ? 1 : rest.size();
     std::size_t bytes = rest.front()->size();
     while (count < rest.size() && bytes + rest[count]->size() < kFragmentBytesMax) {
       bytes += rest[count++]->size();
     }
     head.set_fragment(count < rest.size());
-    outbox_->Put(EncodeEvents(head, rest.first(count)));
+    outbox_->PutFor(request.key(), EncodeEvents(head, rest.first(count)));
     rest = rest.subspan(count);
   }
 }

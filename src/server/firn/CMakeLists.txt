@@ -5,5 +5,5 @@ firn_part(firn_api
   SOURCES address_conflict.cc cluster_service.cc firn_services.cc kv_service.cc member_authority.cc
     operator_validation.cc page_token.cc scan_pins.cc scan_plan.cc snapshot_reads.cc
     storage_service.cc write_validation.cc
-  USES service status access member rpc peer net replica member_archive etcd db env base
+  USES service status usage access member rpc peer net replica member_archive etcd db env base
   LINKS firn_messages OpenSSL::Crypto)

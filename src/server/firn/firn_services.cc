@@ -70,6 +70,8 @@ FirnServices::FirnServices(const Setup& setup)
                .workers = setup.workers,
                .maintenance = setup.maintenance,
                .copying = setup.copying,
+               .measuring = setup.measuring,
+               .load = setup.counts.load(),
                .backups = backups_,
                .timings = setup.timings,
                .past = setup.past},
@@ -90,6 +92,7 @@ FirnServices::FirnServices(const Setup& setup)
 void FirnServices::Sweep() {
   pins_.Sweep();
   backups_.Sweep();
+  storage_.load.Tick();
 }
 
 }  // namespace firn::server

@@ -36,6 +36,7 @@ class FirnServices {
     WorkerPool& workers;
     WorkerPool& maintenance;
     WorkerPool& copying;
+    WorkerPool& measuring;
     StreamWatch& streams;
     CallCounts& counts;
     const NodeTimings& timings;
@@ -45,7 +46,7 @@ class FirnServices {
   explicit FirnServices(const Setup& setup);
 
   const MethodTable& table() const { return table_; }
-  // Ends idle paged scans and stalled backups. Call periodically.
+  // Ends idle paged scans and stalled backups, and ticks the load sampler. Call once a second.
   void Sweep();
   // Ends all paged scans.
   void DropPins() { pins_.Clear(); }

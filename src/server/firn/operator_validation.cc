@@ -5,8 +5,11 @@
 #include <algorithm>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "db/version/version_edit.h"
+#include "firn/limits.h"
+#include "server/usage/prefix_tree.h"
 
 namespace firn::server {
 
@@ -71,6 +74,33 @@ std::variant<LevelsToCompact, RpcError> Validate(const v1::TriggerCompactionRequ
                           std::to_string(kLevelMax));
   }
   return LevelsToCompact{.all = request.all(), .level = static_cast<int>(request.level())};
+}
+
+std::variant<SpaceQuery, RpcError> Validate(const v1::GetSpaceUsageRequest& request) {
+  constexpr std::size_t kSeparatorsMax = 256;
+  const std::tuple<const char*, std::size_t, std::size_t> sizes[] = {
+      {"depth", request.depth(), kPrefixDepthMax},
+      {"limit", request.limit(), kPrefixCountMax},
+      {"the number of separators", request.separators().size(), kSeparatorsMax},
+      {"the length of the prefix", request.prefix().size(), kKeyBytesMax}};
+  for (const auto& [name, size, size_max] : sizes) {
+    if (size > size_max) {
+      return InvalidRequest(std::string(name) + " is " + std::to_string(size) +
+                            ": it must be at most " + std::to_string(size_max));
+    }
+  }
+  if (!v1::Api_IsValid(request.api())) {
+    return InvalidRequest("api " + std::to_string(request.api()) +
+                          " is unknown: leave it unspecified to measure all");
+  }
+  SpaceQuery query{.is_node = true,
+                   .only_etcd = request.api() == v1::API_ETCD,
+                   .only_keys = request.api() == v1::API_FIRN,
+                   .prefix = request.prefix(),
+                   .depth = static_cast<int>(request.depth()),
+                   .separators = request.separators()};
+  query.limit = request.limit() == 0 ? query.limit : request.limit();
+  return query;
 }
 
 }  // namespace firn::server

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Validates membership changes and compactions before anything is proposed. Pure, thread-safe
+// Validates the requests of operators before anything is proposed or read. Pure, thread-safe
 // functions over untrusted input.
 #pragma once
 
@@ -11,6 +11,7 @@
 #include "replica/requests.h"
 #include "server/member/rpc_error.h"
 #include "server/service/limits.h"
+#include "server/usage/space_usage.h"
 
 namespace firn::server {
 
@@ -26,5 +27,6 @@ struct LevelsToCompact {
 };
 
 std::variant<LevelsToCompact, RpcError> Validate(const v1::TriggerCompactionRequest& request);
+std::variant<SpaceQuery, RpcError> Validate(const v1::GetSpaceUsageRequest& request);
 
 }  // namespace firn::server

@@ -8,10 +8,12 @@
 
 #include "firn/v1/storage.pb.h"
 #include "replica/backup_source.h"
+#include "server/access/prefix_access.h"
 #include "server/firn/operator_validation.h"
 #include "server/firn/watched_stream.h"
 #include "server/member/status_queries.h"
 #include "server/service/handlers.h"
+#include "server/usage/space_usage.h"
 
 namespace firn::server {
 namespace {
@@ -242,6 +244,99 @@ void AnswerGetStorageStats(StorageService& service, CallContext& call,
   });
 }
 
+// A total would reveal that a prefix has keys. Everybody may know the size of the whole store.
+Access::Denial AuthorizeSpaceUsage(const AccessQuery& query,
+                                   const v1::GetSpaceUsageRequest& request) {
+  const bool is_permitted =
+      request.prefix().empty() || MayReadPrefix(query.access(), request.prefix());
+  return FirstOf(query.access().IsKnown(),
+                 is_permitted ? Access::Denial::kNone : Access::Denial::kDenied);
+}
+
+void FillSpace(const Space& space, v1::Space& proto) {
+  proto.set_bytes(space.bytes);
+  proto.set_old_bytes(space.old_bytes);
+  proto.set_keys(space.keys);
+}
+
+void FillApiSpace(const AreaSpace& area, v1::ApiSpace& proto) {
+  if (area.area != Area::kOther) {
+    proto.set_api(area.area == Area::kEtcd ? v1::API_ETCD : v1::API_FIRN);
+  }
+  FillSpace(area.total, *proto.mutable_total());
+  FillSpace(area.other, *proto.mutable_other());
+  for (const PrefixSpace& prefix : area.prefixes) {
+    v1::PrefixSpace& added = *proto.add_prefixes();
+    added.set_prefix(prefix.prefix);
+    added.set_depth(static_cast<std::uint32_t>(prefix.depth));
+    FillSpace(prefix.space, *added.mutable_space());
+  }
+}
+
+void MeasureAndEnd(StorageService& service, CallContext& call, SpaceQuery query,
+                   v1::GetSpaceUsageResponse& response) {
+  if (call.IsAbandoned()) {
+    return call.End(StatusOf(Cancelled()));
+  }
+  query.may_read = [&call](std::string_view prefix) {
+    return MayReadPrefix(call.access(), prefix);
+  };
+  const Result<std::vector<AreaSpace>> areas = MeasureSpace(*service.replica.engine(), query);
+  if (!areas) {
+    return call.End(StatusOf(RpcErrorOf(areas.error())));
+  }
+  if (call.NeedsRestart()) {
+    return call.Post([&call] { call.Restart(); });
+  }
+  for (const AreaSpace& area : *areas) {
+    FillApiSpace(area, *response.add_apis());
+  }
+  call.End({});
+}
+
+void AnswerGetSpaceUsage(StorageService& service, CallContext& call,
+                         const v1::GetSpaceUsageRequest& request,
+                         v1::GetSpaceUsageResponse& response) {
+  constexpr std::size_t kWaitingMax = 8;
+  constexpr std::uint64_t kMeasureRetryMs = 1'000;
+  auto query = Validate(request);
+  if (const auto* error = std::get_if<RpcError>(&query)) {
+    return call.End(StatusOf(*error));
+  }
+  if (!service.measuring.PostUnlessBusy(
+          kWaitingMax, [&service, &call, &response, asked = std::get<SpaceQuery>(query)] {
+            MeasureAndEnd(service, call, asked, response);
+          })) {
+    call.End(StatusOf(Overloaded("too many estimates of space are queued", kMeasureRetryMs)));
+  }
+}
+
+// Leaves out its own calls, whose responses would otherwise top the list of an idle node.
+void AnswerGetLoad(StorageService& service, CallContext& call, const v1::GetLoadRequest& request,
+                   v1::GetLoadResponse& response) {
+  call.PostRead(service.workers, [&service, &call, &request, &response] {
+    LoadSampler::Report report =
+        service.load.Read(std::chrono::nanoseconds(static_cast<std::int64_t>(request.since_ns())));
+    response.set_until_ns(static_cast<std::uint64_t>(report.until.count()));
+    response.set_duration_ns(static_cast<std::uint64_t>(report.duration.count()));
+    for (auto& [source, amount] : report.events) {
+      if (source.method == call.method().row.name()) {
+        continue;
+      }
+      v1::LoadSample& sample = *response.add_samples();
+      sample.set_method(std::string(source.method));
+      sample.set_client(std::move(source.client));
+      sample.set_user(std::move(source.user));
+      sample.set_key(std::move(source.key));
+      sample.set_requests(amount.requests);
+      sample.set_bytes_in(amount.bytes_in);
+      sample.set_bytes_out(amount.bytes_out);
+      sample.set_seconds(amount.seconds);
+    }
+    call.End({});
+  });
+}
+
 }  // namespace
 
 std::span<const Method> StorageService::Methods() {
@@ -258,6 +353,13 @@ std::span<const Method> StorageService::Methods() {
       {.path = "/firn.v1.StorageService/GetStorageStats",
        .rule = AnyUser(),
        .handler = Unary<AnswerGetStorageStats>()},
+      {.path = "/firn.v1.StorageService/GetSpaceUsage",
+       .rule = ByRequest<AuthorizeSpaceUsage>(
+           "a login, and read access to the prefix if it has one", AuthFreshness::kQuorumIfAny),
+       .handler = Unary<AnswerGetSpaceUsage>()},
+      {.path = "/firn.v1.StorageService/GetLoad",
+       .rule = Administrator(),  // The response contains keys, users and addresses.
+       .handler = Unary<AnswerGetLoad>()},
       {.path = "/firn.v1.StorageService/Backup",
        .rule = Administrator(),
        .handler = ServerStream<BackupSender>()},

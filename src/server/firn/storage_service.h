@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // StorageService (proto/firn/v1/storage.proto) inspects, flushes, compacts and backs up the local
-// store.
+// store, and reports the space and load of its keys.
 #pragma once
 
 #include <span>
@@ -13,6 +13,7 @@
 #include "server/service/method.h"
 #include "server/service/stream_watch.h"
 #include "server/status/latency_diagnosis.h"
+#include "server/usage/load_sampler.h"
 
 namespace firn::server {
 
@@ -25,6 +26,8 @@ struct StorageService {
   WorkerPool& workers;
   WorkerPool& maintenance;  // Flushes and compactions, one at a time.
   WorkerPool& copying;      // Backups and snapshots, part by part.
+  WorkerPool& measuring;    // Estimates of space, one at a time.
+  LoadSampler& load;
   StreamWatch& backups;
   const NodeTimings& timings;
   const LatencyWindow& past;

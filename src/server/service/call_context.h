@@ -5,6 +5,7 @@
 
 #include <google/protobuf/message.h>
 
+#include <chrono>
 #include <functional>
 #include <utility>
 
@@ -56,8 +57,17 @@ class CallContext : public IncomingCall, public TaskRunner {
   virtual Exchange& exchange() = 0;
   // Runs the handler if the parsed request is authorized, and otherwise ends the call (I-S5).
   void Start() { Authorize(false); }
+  // Call from End, for a method that is counted.
+  void RecordEnd(const RpcStatus& status, std::chrono::nanoseconds latency) {
+    CallCounts& counts = *method().counts;
+    counts.RecordLatency(method().row.group, latency);
+    if (counts.load().is_active()) [[unlikely]] {
+      NoteLoad(status, latency);
+    }
+  }
 
  private:
+  void NoteLoad(const RpcStatus& status, std::chrono::nanoseconds latency);
   void Authorize(bool has_changed);
 
   Access access_;

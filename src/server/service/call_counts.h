@@ -24,6 +24,7 @@
 #include "server/service/method.h"
 #include "server/status/activity_tracker.h"
 #include "server/status/latency_diagnosis.h"
+#include "server/usage/load_sampler.h"
 
 namespace firn::server {
 
@@ -45,6 +46,8 @@ class CallCounts {
   void Begin() { in_flight_.fetch_add(1, std::memory_order_relaxed); }
   void Done() { in_flight_.fetch_sub(1, std::memory_order_relaxed); }
   std::int64_t in_flight() const { return in_flight_.load(std::memory_order_relaxed); }
+
+  LoadSampler& load() { return load_; }
 
   // Returns the totals of each group of requests, always in the same order.
   std::vector<OperationTotals> ByGroup() const FIRN_EXCLUDES(mutex_);
@@ -73,6 +76,7 @@ class CallCounts {
   NodeTimings& timings_;
   std::atomic<std::int64_t> in_flight_{0};
   std::array<Latencies, kGroupCount> latencies_;
+  LoadSampler load_{clock_};
   mutable Mutex mutex_;
   std::deque<MethodCounts> methods_ FIRN_GUARDED_BY(mutex_);
 };

@@ -79,7 +79,7 @@ void GrpcUnaryCall::End(const RpcStatus& status) {
   if (begun_) {
     CallCounts& counts = *method().counts;
     const std::chrono::nanoseconds latency = counts.Now() - *begun_;
-    counts.RecordLatency(method().row.group, latency);
+    RecordEnd(status, latency);
     if (status.ok()) {
       counts.RecordSuccess(method().row.group, latency);
     }

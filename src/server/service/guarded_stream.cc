@@ -20,8 +20,12 @@ std::shared_ptr<GuardedStream> GuardedStream::Open(const IncomingCall& call,
   if (method.stream_filter && !method.stream_filter(call, outbox)) {
     return nullptr;
   }
+  Credentials credentials = call.GetCredentials();
+  if (method.counts != nullptr) {
+    outbox->meter().Start(method.counts->load(), method.row.name(), credentials.address);
+  }
   return std::make_shared<GuardedStream>(StreamContext{.method = method,
-                                                       .credentials = call.GetCredentials(),
+                                                       .credentials = std::move(credentials),
                                                        .outbox = outbox,
                                                        .call = std::move(owner)});
 }
@@ -33,6 +37,7 @@ void GuardedStream::Receive(std::unique_ptr<google::protobuf::Message> request, 
     return;
   }
   if (waiting_.empty() && !stream_.method.needs_check() && !handler_->IsBusy()) {
+    stream_.outbox->meter().NoteRequest(*request, "");
     return handler_->Deliver(*request, {});
   }
   waiting_.push_back({.request = std::move(request), .bytes = bytes});
@@ -82,6 +87,7 @@ bool GuardedStream::PassFirst(const Verdict& verdict, bool may_continue) {
   if (has_left_) {
     return false;
   }
+  stream_.outbox->meter().NoteRequest(*waiting_.front().request, verdict.access.user());
   if (verdict.status.ok()) {
     is_admitted_ = verdict.access.revision() != 0;
     handler_->Deliver(*waiting_.front().request, verdict);

@@ -36,11 +36,19 @@ void Outbox::WakeSender() {
 }
 
 void Outbox::Put(Rope message, Framing framing) {
+  meter_.NoteResponse(message.size());
   MutexLock lock(mutex_);
   Append(std::move(message), framing);
 }
 
+void Outbox::PutFor(std::string_view key, Rope message) {
+  meter_.NoteResponse(message.size(), key);
+  MutexLock lock(mutex_);
+  Append(std::move(message), Framing::kNone);
+}
+
 void Outbox::PutAndPause(Rope message, Framing framing) {
+  meter_.NoteResponse(message.size());
   MutexLock lock(mutex_);
   is_paused_ = true;
   Append(std::move(message), framing);

@@ -11,11 +11,13 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include "base/mutex.h"
 #include "rpc/rope.h"
 #include "rpc/rpc_status.h"
+#include "server/service/stream_meter.h"
 
 namespace firn::server {
 
@@ -44,6 +46,8 @@ class Outbox {
   enum class Framing : std::uint8_t { kNone, kFramed };
 
   void Put(Rope message, Framing framing = Framing::kNone) FIRN_EXCLUDES(mutex_);
+  // Like Put, for a stream that serves several requests at once. The load counts for this key.
+  void PutFor(std::string_view key, Rope message) FIRN_EXCLUDES(mutex_);
   // For a producer that holds one message at a time: `has_room_again` is called once the sender has
   // taken this message and asks for the next.
   void PutAndPause(Rope message, Framing framing = Framing::kNone) FIRN_EXCLUDES(mutex_);
@@ -65,10 +69,14 @@ class Outbox {
   };
   Next Take() FIRN_EXCLUDES(mutex_);
 
+  // Counts each message that is put.
+  StreamMeter& meter() { return meter_; }
+
  private:
   void Append(Rope message, Framing framing) FIRN_REQUIRES(mutex_);
   void Wake() FIRN_REQUIRES(mutex_);
 
+  StreamMeter meter_;
   mutable Mutex mutex_;
   Callbacks callbacks_ FIRN_GUARDED_BY(mutex_);
   std::deque<std::pair<Rope, Framing>> messages_ FIRN_GUARDED_BY(mutex_);
