@@ -21,7 +21,7 @@ string(JOIN : FIRN_PYTHON_PATH ${PROJECT_SOURCE_DIR}/clients/python
 add_custom_target(concurrent_tests)
 # These Python tests also run against a server that is built with ThreadSanitizer.
 set(FIRN_CONCURRENT_PROCESS_TESTS
-  "^(interop.grpcio|etcd.(gateway|endings|twin)|access.session|cluster.specification.5)$")
+  "^(interop.grpcio|etcd.(gateway|endings|twin)|access.session|usage.commands|cluster.specification.5)$")
 set(FIRN_TSAN_ENVIRONMENT
   TSAN_OPTIONS=halt_on_error=1:suppressions=${PROJECT_SOURCE_DIR}/tests/tsan_suppressions.txt)
 

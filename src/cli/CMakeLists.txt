@@ -7,7 +7,7 @@ firn_part(client_verbs
   SOURCES atomic_file.cc batch_lines.cc byte_count.cc child_process.cc client_command.cc
     command_line.cc demo_load.cc demo_script.cc error_report.cc file_owner.cc input.cc
     json_output.cc notation.cc path_kind.cc paths.cc private_files.cc text_table.cc
-  USES archive_commands client backup replica db tls env base
+  USES archive_commands usage client backup replica db tls env base
   LINKS CLI11::CLI11 nlohmann_json::nlohmann_json PRECOMPILED rpc)
 if(FIRN_TESTS)
   firn_test(cli_test

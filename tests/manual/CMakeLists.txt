@@ -7,6 +7,7 @@ firn_python_test(manual.results quick PYTEST results_test.py)
 firn_python_test(manual.archive extended PYTEST archive_test.py)
 firn_python_test(manual.keys extended PYTEST keys_test.py)
 firn_python_test(manual.node extended PYTEST node_test.py)
+firn_python_test(manual.usage extended PYTEST usage_test.py)
 firn_python_test(manual.library extended PYTEST library_test.py -k "not from_source and not nodejs"
   ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
 firn_python_test(manual.library_from_source outside PYTEST library_test.py -k from_source)

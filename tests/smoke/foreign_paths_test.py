@@ -25,6 +25,7 @@ COMMANDS = {
     "open PATH --read-only": {"database"},
     "open PATH --create": {"database", "empty"},
     "get k --data PATH": {"database"},
+    "du --data PATH": {"database"},
     "del --prefix k --data PATH": {"database"},
     "put k v --data PATH --create": {"database", "empty"},
     "verify PATH": {"database", "node"},

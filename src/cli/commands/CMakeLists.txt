@@ -6,7 +6,7 @@ target_sources(firn_client_verbs PRIVATE
   PUBLIC FILE_SET HEADERS FILES commands.h config_show.h serve.h)
 firn_literal(levels_page.html firn_client_verbs)
 target_sources(firn_cli_store PRIVATE
-  auth.cc batch.cc cas.cc count.cc del.cc get.cc put.cc role.cc scan.cc user.cc)
+  auth.cc batch.cc cas.cc count.cc del.cc du.cc get.cc put.cc role.cc scan.cc top.cc user.cc)
 target_sources(firn_cli PRIVATE
   bench.cc cert.cc config_show.cc etcd.cc etcd_export.cc etcd_import.cc etcd_serve.cc etcd_token.cc
   import_leveldb.cc inspect.cc main.cc node.cc open.cc recover.cc repair.cc restore.cc serve.cc

@@ -52,6 +52,7 @@ void AddCasCommand(const ClientRoot& root);
 void AddCompactCommand(const ClientRoot& root);
 void AddCountCommand(const ClientRoot& root);
 void AddDelCommand(const ClientRoot& root);
+void AddDuCommand(const ClientRoot& root);
 void AddFlushCommand(const ClientRoot& root);
 void AddGetCommand(const ClientRoot& root);
 void AddLevelsCommand(const ClientRoot& root);
@@ -64,6 +65,7 @@ void AddScanCommand(const ClientRoot& root);
 void AddShellCommand(const ClientRoot& root);  // Only in the program.
 void AddStatsCommand(const ClientRoot& root);
 void AddStatusCommand(const ClientRoot& root);
+void AddTopCommand(const ClientRoot& root);
 void AddTransferCommand(const ClientRoot& root);
 void AddUndoCommand(const ClientRoot& root);  // Only in the program.
 void AddUserCommand(const ClientRoot& root);
@@ -85,6 +87,8 @@ inline void AddClientCommands(const ClientRoot& root) {
   AddAddMemberCommand(root);
   AddPromoteCommand(root);
   AddRemoveMemberCommand(root);
+  AddDuCommand(root);
+  AddTopCommand(root);
   AddLevelsCommand(root);
   AddStatsCommand(root);
   AddFlushCommand(root);

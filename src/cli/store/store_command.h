@@ -56,9 +56,10 @@ class StoreCommand : public ClientCommand {
   // For a read that found nothing: warns if the cluster's other API has keys in this span.
   void PointToOtherApi(const ClientContext& context, const KeySpan& keys) const;
 
- private:
+  // Rejects flags that contradict each other. Open does so too.
   Result<void> CheckFlags() const;
 
+ private:
   StoreAccess access_;
   StoreFlags& store_flags_;
 };

@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn du` shows which prefixes take the space of a directory or a node (docs/usage.md).
+#include <algorithm>
+#include <cmath>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/check.h"
+#include "cli/byte_count.h"
+#include "cli/commands/commands.h"
+#include "cli/path_kind.h"
+#include "cli/store/store_command.h"
+#include "cli/usage_output.h"
+#include "db/directory_source.h"
+#include "db/open_reader.h"
+#include "env/posix_file_system.h"
+#include "env/thread_scheduler.h"
+#include "server/usage/space_usage.h"
+
+namespace firn::cli {
+
+namespace {
+
+using server::Area;
+using server::AreaSpace;
+using server::PrefixSpace;
+using server::Space;
+
+struct SpaceReport {
+  std::string source;  // The directory, or the node's address.
+  bool is_node = false;
+  std::vector<AreaSpace> areas{};
+
+  std::uint64_t bytes() const {
+    std::uint64_t sum = 0;
+    for (const AreaSpace& area : areas) {
+      sum += area.total.bytes;
+    }
+    return sum;
+  }
+};
+
+// A reader takes no lock, and keeps the files that a writer deletes.
+Result<SpaceReport> MeasureDirectory(const std::string& directory, server::SpaceQuery query) {
+  FIRN_TRY(RequireSource(directory, PathKind::kDatabase));
+  const std::string path = PosixFileSystem()->CanonicalPath(directory);
+  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> engine,
+                  OpenReader({MakeDirectorySource(PosixFileSystem(), path), path},
+                             MakeThreadScheduler(), {}, {.poll_interval = {}}));
+  const Reader closes_engine(engine);
+  query.is_node = !engine->Applied().state.empty();
+  FIRN_TRY_ASSIGN(std::vector<AreaSpace> areas, MeasureSpace(*engine, query));
+  return SpaceReport{.source = directory, .is_node = query.is_node, .areas = std::move(areas)};
+}
+
+Space SpaceOf(const v1::Space& space) { return {space.bytes(), space.old_bytes(), space.keys()}; }
+
+client::Reply<SpaceReport> MeasureNode(const ClientContext& context,
+                                       const server::SpaceQuery& query) {
+  v1::GetSpaceUsageRequest request;
+  if (query.only_etcd || query.only_keys) {
+    request.set_api(query.only_etcd ? v1::API_ETCD : v1::API_FIRN);
+  }
+  request.set_prefix(query.prefix);
+  request.set_depth(static_cast<std::uint32_t>(query.depth));
+  const std::set<char> separators(query.separators.begin(), query.separators.end());
+  request.mutable_separators()->assign(separators.begin(), separators.end());
+  request.set_limit(static_cast<std::uint32_t>(query.limit));
+  SpaceReport report{.source = "", .is_node = true};
+  const auto response = context.client->Call(request, context.options, &report.source);
+  if (!response) {
+    return ExplainOlderRelease(response.error());
+  }
+  for (const v1::ApiSpace& api : response->apis()) {
+    AreaSpace& area = report.areas.emplace_back(AreaSpace{
+        .area = Area::kOther, .total = SpaceOf(api.total()), .other = SpaceOf(api.other())});
+    if (api.api() == v1::API_FIRN || api.api() == v1::API_ETCD) {
+      area.area = api.api() == v1::API_ETCD ? Area::kEtcd : Area::kKeys;
+    }
+    for (const v1::PrefixSpace& prefix : api.prefixes()) {
+      area.prefixes.push_back(
+          {prefix.prefix(), static_cast<int>(prefix.depth()), SpaceOf(prefix.space())});
+    }
+  }
+  return report;
+}
+
+std::string AreaName(const SpaceReport& report, Area area) {
+  switch (area) {
+    case Area::kKeys: return report.is_node ? "firn.v1" : "keys";
+    case Area::kEtcd: return "etcd";
+    case Area::kKeyspace: return "keyspace";
+    case Area::kOther: break;
+  }
+  return report.is_node ? "internal" : "rest";
+}
+
+double ShareOf(std::uint64_t part, std::uint64_t whole) {
+  return static_cast<double>(part) / static_cast<double>(std::max<std::uint64_t>(whole, 1));
+}
+
+std::string SpaceText(const ClientContext& context, const SpaceReport& report) {
+  const std::uint64_t total = report.bytes();
+  std::vector<TextRow> rows{{"SIZE", "SHARE", "OLD", "KEYS", "PREFIX"}};
+  const auto add = [&](const Space& space, const std::string& name) {
+    rows.push_back({Bytes(space.bytes), FixedPoint(100 * ShareOf(space.bytes, total), 1) + "%",
+                    FixedPoint(100 * ShareOf(space.old_bytes, space.bytes), 0) + "%",
+                    std::to_string(space.keys), name});
+  };
+  for (const AreaSpace& area : report.areas) {
+    const std::string keyspace = Write(Notation::kEscaped, area.keyspace);
+    add(area.total, AreaName(report, area.area) + (keyspace.empty() ? "" : " " + keyspace));
+    for (const PrefixSpace& prefix : area.prefixes) {
+      add(prefix.space, Indented(prefix.depth, context.Encode(prefix.prefix)));
+    }
+    if (!area.prefixes.empty() && area.other.bytes > area.prefixes.size()) {  // Not just rounding.
+      add(area.other, Indented(1, "(other)"));
+    }
+  }
+  const std::string source = Write(Notation::kEscaped, report.source);
+  if (report.areas.empty()) {
+    return "no such data in " + source + "\n";
+  }
+  return FigureTable(std::move(rows)) + Bytes(total) + " in " + source +
+         ". All figures are estimates. OLD is overwritten, deleted, expired or history.\n";
+}
+
+Json SpaceJson(const ClientContext& context, const SpaceReport& report) {
+  const std::uint64_t total = report.bytes();
+  const auto with = [total](Json json, const Space& space) {
+    json["bytes"] = space.bytes;
+    json["share"] = std::round(1e4 * ShareOf(space.bytes, total)) / 1e4;
+    json["old_bytes"] = space.old_bytes;
+    json["keys"] = space.keys;
+    return json;
+  };
+  Json areas = Json::array();
+  for (const AreaSpace& area : report.areas) {
+    Json json{{"area", AreaName(report, area.area)}};
+    if (area.area == Area::kKeyspace) {
+      AddBytes(json, "keyspace", area.keyspace, Notation::kLiteral);
+    }
+    json = with(std::move(json), area.total);
+    json["prefixes"] = Json::array();
+    for (const PrefixSpace& prefix : area.prefixes) {
+      Json named;
+      AddBytes(named, "prefix", prefix.prefix, context.notation);
+      named["depth"] = prefix.depth;
+      json["prefixes"].push_back(with(std::move(named), prefix.space));
+    }
+    json["other"] = with({}, area.other);
+    areas.push_back(std::move(json));
+  }
+  return {{"source", report.source}, {"estimated", true}, {"bytes", total}, {"areas", areas}};
+}
+
+}  // namespace
+
+void AddDuCommand(const ClientRoot& root) {
+  const StoreCommand command(root, "du", "Show which key prefixes take the space",
+                             "  firn du\n"
+                             "  firn du --etcd /registry/ --depth 2\n"
+                             "  firn du --data ./db --keyspace users --json\n",
+                             StoreAccess::kRead);
+  const PrefixFlags flags(command, 20);
+  command.app().get_option("--firn")->excludes("--etcd", "--data");
+  command.Run([command, flags](const ClientContext& context) -> Outcome {
+    FIRN_TRY(command.CheckFlags());
+    const StoreFlags& store = command.store_flags();
+    if (command.Has("--etcd-endpoint")) {
+      return Error{ErrorCode::kInvalidArgument,
+                   "etcd's API cannot estimate space: give the node's firn.v1 address to "
+                   "--endpoints, and select etcd's keys with --etcd"};
+    }
+    server::SpaceQuery query{.only_etcd = store.is_etcd,
+                             .only_keys = flags.only_firn,
+                             .keyspace = store.keyspace,
+                             .depth = flags.depth,
+                             .limit = flags.limit};
+    FIRN_TRY_ASSIGN(query.prefix, context.Decode(flags.prefix));
+    FIRN_TRY_ASSIGN(query.separators, context.Decode(flags.separators));
+    if (query.prefix.size() > kKeyBytesMax) {
+      return Error{ErrorCode::kInvalidArgument, "PREFIX is longer than any key"};
+    }
+    FIRN_TRY_ASSIGN(const SpaceReport report,
+                    command.kind() == StoreKind::kDirectory
+                        ? AsReply(MeasureDirectory(store.directory, query))
+                        : MeasureNode(context, query));
+    return context.PrintResult(SpaceJson(context, report), SpaceText(context, report));
+  });
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,384 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn top` sums the members' samples of their load by client, user, prefix or method
+// (docs/usage.md).
+#include <unistd.h>
+
+#include <algorithm>
+#include <cmath>
+#include <future>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/check.h"
+#include "cli/byte_count.h"
+#include "cli/client_command.h"
+#include "cli/commands/commands.h"
+#include "cli/usage_output.h"
+#include "env/thread_scheduler.h"
+
+namespace firn::cli {
+
+namespace {
+
+// Amounts per second.
+struct LoadRates {
+  double requests = 0;
+  double bytes_in = 0;
+  double bytes_out = 0;
+  double seconds = 0;
+
+  void Add(const LoadRates& other, double scale = 1) {
+    requests += other.requests * scale;
+    bytes_in += other.bytes_in * scale;
+    bytes_out += other.bytes_out * scale;
+    seconds += other.seconds * scale;
+  }
+  // Orders rows, so that both many requests and many bytes bring one to the top.
+  double WeightIn(const LoadRates& total) const {
+    return requests / std::max(total.requests, 1e-9) +
+           (bytes_in + bytes_out) / std::max(total.bytes_in + total.bytes_out, 1e-9);
+  }
+};
+
+struct LoadRow {
+  std::string name;
+  std::string api{};  // Only for a prefix.
+  int depth = 0;
+  LoadRates rates{};
+};
+
+struct LoadView {
+  std::vector<std::string> dimensions;
+  std::string prefix{};
+  std::string api{};  // Empty for both.
+  std::string separators{};
+  int depth = 0;
+  std::size_t limit = 0;
+};
+
+struct WatchedMember {
+  std::uint64_t node = 0;
+  std::string address;
+  std::uint64_t since_ns = 0;
+  std::optional<client::Failure> failure{};  // Of the last poll.
+  double seconds = 0;                        // That `samples` cover.
+  std::vector<v1::LoadSample> samples{};
+};
+
+std::string ApiOf(const v1::LoadSample& sample) {
+  return sample.method().starts_with("firn.v1.") ? "firn.v1" : "etcd";
+}
+
+// With --node, only that node.
+client::Reply<std::vector<WatchedMember>> MembersToWatch(const ClientContext& context) {
+  std::string answered_by;
+  FIRN_TRY_ASSIGN(const auto status,
+                  context.client->Call(v1::GetStatusRequest(), context.options, &answered_by));
+  std::vector<WatchedMember> members{{.node = status.node_id(), .address = answered_by}};
+  for (const v1::Member& member : status.members()) {
+    if (context.options.endpoint.empty() && member.node_id() != status.node_id() &&
+        !member.client_address().empty()) {
+      members.push_back({.node = member.node_id(), .address = member.client_address()});
+    }
+  }
+  std::ranges::sort(members, {}, &WatchedMember::node);
+  return members;
+}
+
+// Asks all members at once, so that one that is down does not delay the others.
+void PollMembers(const ClientContext& context, const LoadView& view,
+                 std::vector<WatchedMember>& members) {
+  using LoadReply = client::Reply<v1::GetLoadResponse>;
+  const auto timeout =
+      context.options.timeout.count() > 0 ? context.options.timeout : kStatusTimeout;
+  std::vector<std::future<LoadReply>> replies;
+  for (const WatchedMember& member : members) {
+    v1::GetLoadRequest request;
+    request.set_since_ns(member.since_ns);
+    const auto promise = std::make_shared<std::promise<LoadReply>>();
+    replies.push_back(promise->get_future());
+    context.client->Start(request, {.timeout = timeout, .endpoint = member.address},
+                          [promise](LoadReply reply) { promise->set_value(std::move(reply)); });
+  }
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    WatchedMember& member = members[i];
+    LoadReply reply = replies[i].get();
+    member.failure = reply ? std::nullopt : std::optional(ExplainOlderRelease(reply.error()));
+    // A first response may reach back to before this command.
+    if (!reply || std::exchange(member.since_ns, reply->until_ns()) == 0) {
+      continue;
+    }
+    member.seconds += static_cast<double>(reply->duration_ns()) / 1e9;
+    for (v1::LoadSample& sample : *reply->mutable_samples()) {
+      if (sample.key().starts_with(view.prefix) &&
+          (view.api.empty() || ApiOf(sample) == view.api)) {
+        member.samples.push_back(std::move(sample));
+      }
+    }
+  }
+}
+
+// The samples of all members for one refresh.
+class ClusterLoad {
+ public:
+  ClusterLoad(const std::vector<WatchedMember>& members, const LoadView& view) : view_(view) {
+    for (const WatchedMember& member : members) {
+      for (const v1::LoadSample& sample : member.samples) {
+        Sample& added = samples_.emplace_back(Sample{.of = &sample});
+        added.rates.Add(
+            {sample.requests(), sample.bytes_in(), sample.bytes_out(), sample.seconds()},
+            1 / std::max(member.seconds, 1e-9));
+        total_.Add(added.rates);
+      }
+    }
+    std::ranges::sort(samples_, {}, [](const Sample& each) -> auto& { return each.of->key(); });
+  }
+
+  const LoadRates& total() const { return total_; }
+
+  // Returns the heaviest rows, and sums the rest in `other`.
+  std::vector<LoadRow> RowsBy(const std::string& dimension, LoadRates& other) const {
+    std::vector<LoadRow> rows;
+    if (dimension == "prefix") {
+      AddPrefixRows("firn.v1", rows, other);
+      AddPrefixRows("etcd", rows, other);
+      return rows;
+    }
+    const auto name = dimension == "client" ? &v1::LoadSample::client
+                      : dimension == "user" ? &v1::LoadSample::user
+                                            : &v1::LoadSample::method;
+    std::map<std::string, LoadRates> sums;
+    for (const Sample& sample : samples_) {
+      sums[(sample.of->*name)()].Add(sample.rates);
+    }
+    rows.reserve(sums.size());
+    for (const auto& [each, rates] : sums) {
+      rows.push_back({.name = each, .rates = rates});
+    }
+    std::ranges::sort(rows, {}, [this](const LoadRow& row) {
+      return std::pair(-row.rates.WeightIn(total_), std::string_view(row.name));
+    });
+    for (; rows.size() > view_.limit; rows.pop_back()) {
+      other.Add(rows.back().rates);
+    }
+    return rows;
+  }
+
+ private:
+  struct Sample {
+    const v1::LoadSample* of;
+    LoadRates rates{};
+  };
+
+  // A sample that stands for several requests says little about its own prefix.
+  void AddPrefixRows(const std::string& api, std::vector<LoadRow>& rows, LoadRates& other) const {
+    std::vector<server::WeightedKey> keys;
+    std::vector<const LoadRates*> rates;
+    for (const Sample& sample : samples_) {
+      if (ApiOf(*sample.of) == api) {
+        const double weight = sample.rates.WeightIn(total_);
+        keys.push_back({sample.of->key(), weight, sample.of->requests() > 1 ? weight : 0});
+        rates.push_back(&sample.rates);
+      }
+    }
+    std::vector<bool> is_named(keys.size());
+    for (server::ChosenPrefix& chosen :
+         server::ChoosePrefixes(keys, {.prefix = view_.prefix,
+                                       .depth = view_.depth,
+                                       .separators = view_.separators,
+                                       .limit = view_.limit})) {
+      LoadRow& row = rows.emplace_back(LoadRow{std::move(chosen.prefix), api, chosen.depth});
+      for (std::size_t i = chosen.begin; i < chosen.end; ++i) {
+        row.rates.Add(*rates[i]);
+        is_named[i] = true;
+      }
+    }
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      other.Add(*rates[i], is_named[i] ? 0 : 1);
+    }
+  }
+
+  const LoadView& view_;
+  std::vector<Sample> samples_;  // By key.
+  LoadRates total_;
+};
+
+TextRow RatesRow(const LoadRates& rates, const std::string& name) {
+  const auto bytes = [](double rate) { return Bytes(static_cast<std::uint64_t>(rate + 0.5)); };
+  return {FixedPoint(rates.requests, 1), bytes(rates.bytes_in), bytes(rates.bytes_out),
+          FixedPoint(1000 * rates.seconds, 1), name};
+}
+
+std::string RowName(const ClientContext& context, const LoadRow& row) {
+  if (!row.api.empty()) {
+    return (row.api == "etcd" ? "etcd     " : "firn.v1  ") +
+           Indented(row.depth - 1, context.Encode(row.name));
+  }
+  return row.name.empty() ? "(none)" : Write(Notation::kEscaped, row.name);
+}
+
+std::string LoadText(const ClientContext& context, const std::vector<WatchedMember>& members,
+                     const LoadView& view) {
+  const ClusterLoad load(members, view);
+  const auto header = [](const std::string& name) {
+    return TextRow{"REQUESTS/S", "IN/S", "OUT/S", "MS/S", name};
+  };
+  const auto answered =
+      std::ranges::count_if(members, [](const WatchedMember& each) { return !each.failure; });
+  std::vector<TextRow> rows{
+      header("ESTIMATED FROM A SAMPLE"),
+      RatesRow(load.total(), "total of " + std::to_string(answered) + " of " +
+                                 std::to_string(members.size()) + " members")};
+  for (const std::string& dimension : view.dimensions) {
+    std::string title = dimension;
+    std::ranges::transform(title, title.begin(), [](char c) { return c - 'a' + 'A'; });
+    rows.insert(rows.end(), {TextRow(rows.front().size()), header(title)});
+    LoadRates other;
+    for (const LoadRow& row : load.RowsBy(dimension, other)) {
+      rows.push_back(RatesRow(row.rates, RowName(context, row)));
+    }
+    if (other.requests > 0 || other.bytes_out > 0) {
+      rows.push_back(RatesRow(other, "(other)"));
+    }
+  }
+  std::string text;
+  for (const WatchedMember& member : members) {
+    if (member.failure) {
+      text += NodeName(member.node) + " is missing: " + member.failure->Describe() + "\n";
+    }
+  }
+  return text + FigureTable(std::move(rows));
+}
+
+Json WithRates(Json json, const LoadRates& rates) {
+  const auto rounded = [](double rate) { return std::round(100 * rate) / 100; };
+  json["requests_per_second"] = rounded(rates.requests);
+  json["bytes_in_per_second"] = rounded(rates.bytes_in);
+  json["bytes_out_per_second"] = rounded(rates.bytes_out);
+  json["ms_per_second"] = rounded(1000 * rates.seconds);
+  return json;
+}
+
+Json LoadJson(const ClientContext& context, const std::vector<WatchedMember>& members,
+              const LoadView& view) {
+  const ClusterLoad load(members, view);
+  Json json{{"estimated", true}, {"members", Json::array()}};
+  for (const WatchedMember& member : members) {
+    json["members"].push_back(
+        {{"node_id", member.node}, {"address", member.address}, {"seconds", member.seconds}});
+    if (member.failure) {
+      json["members"].back()["error"] = member.failure->Describe();
+    }
+  }
+  json["total"] = WithRates({}, load.total());
+  for (const std::string& dimension : view.dimensions) {
+    LoadRates other;
+    Json rows = Json::array();
+    for (const LoadRow& row : load.RowsBy(dimension, other)) {
+      Json named;
+      AddBytes(named, dimension, row.name, row.api.empty() ? Notation::kLiteral : context.notation);
+      if (!row.api.empty()) {
+        named["api"] = row.api;
+        named["depth"] = row.depth;
+      }
+      rows.push_back(WithRates(std::move(named), row.rates));
+    }
+    json["by_" + dimension] = {{"rows", rows}, {"other", WithRates({}, other)}};
+  }
+  return json;
+}
+
+struct Refreshes {
+  double interval_seconds = 0;
+  std::uint64_t count = 0;  // 0 is no limit.
+  bool clears_screen = false;
+};
+
+// Members keep only a few seconds of samples, so a longer interval takes several polls.
+Outcome WatchLoad(const ClientContext& context, const LoadView& view, const Refreshes& refreshes) {
+  FIRN_TRY_ASSIGN(std::vector<WatchedMember> members, MembersToWatch(context));
+  const std::shared_ptr<Scheduler> scheduler = MakeThreadScheduler(1);
+  const Clock& clock = scheduler->clock();
+  const int polls = static_cast<int>(std::ceil(refreshes.interval_seconds));
+  const auto period = std::chrono::duration_cast<std::chrono::nanoseconds>(
+      std::chrono::duration<double>(refreshes.interval_seconds / polls));
+  const auto has_failed = [](const WatchedMember& member) { return member.failure.has_value(); };
+  std::chrono::nanoseconds polled_at = clock.Now();
+  PollMembers(context, view, members);
+  for (std::uint64_t shown = 0; refreshes.count == 0 || shown < refreshes.count; ++shown) {
+    if (shown == 0 && std::ranges::all_of(members, has_failed)) {
+      return *members.front().failure;
+    }
+    for (int poll = 0; poll < polls; ++poll) {
+      scheduler->Pause(std::max(polled_at + period - clock.Now(), std::chrono::nanoseconds(0)));
+      polled_at = clock.Now();
+      PollMembers(context, view, members);
+    }
+    for (WatchedMember& member : members) {
+      if (!member.failure && member.seconds == 0) {
+        member.failure = {client::FailureKind::kUnavailable,
+                          member.address + ": has only just begun to answer"};
+      }
+    }
+    if (context.is_json) {
+      context.Print(JsonLine(LoadJson(context, members, view)));
+    } else {
+      const char* separator = shown == 0 ? "" : "\n";
+      context.Print((refreshes.clears_screen ? "\x1b[H\x1b[2J" : separator) +
+                    LoadText(context, members, view));
+    }
+    if (std::fflush(context.streams.out) != 0) {
+      break;  // ClientCommand reports it.
+    }
+    for (WatchedMember& member : members) {
+      member.seconds = 0;
+      member.samples.clear();
+    }
+  }
+  return kOk;
+}
+
+}  // namespace
+
+void AddTopCommand(const ClientRoot& root) {
+  const ClientCommand command(root, "top", "Show which clients, users and prefixes cause the load",
+                              "  firn top\n"
+                              "  firn top --etcd /registry/pods/ --by client,method\n"
+                              "  firn top --json --interval 10\n");
+  const PrefixFlags flags(command, 10);
+  const bool& only_etcd = command.Flag("--etcd", "Show only the calls of etcd's API");
+  command.app().get_option("--firn")->excludes("--etcd");
+  auto& dimensions = command.New<std::vector<std::string>>({"client", "user", "prefix"});
+  command.app()
+      .add_option("--by", dimensions, "Comma-separated tables to show [client,user,prefix]")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->check(CLI::IsMember({"client", "user", "prefix", "method"}));
+  const double& interval = command.Option<double>("--interval", "Seconds to measure for each table",
+                                                  2, CLI::Range(0.1, 30.0));
+  const std::uint64_t& count =
+      UnsignedOption(command, "--count",
+                     "Number of refreshes, where 0 is no limit [0 on a terminal, otherwise 1]");
+  command.Run([&, command, flags](const ClientContext& context) -> Outcome {
+    if (std::isnan(interval)) {
+      return Error{ErrorCode::kInvalidArgument, "--interval must be a number"};
+    }
+    LoadView view{.dimensions = dimensions, .depth = flags.depth, .limit = flags.limit};
+    if (only_etcd || flags.only_firn) {
+      view.api = only_etcd ? "etcd" : "firn.v1";
+    }
+    FIRN_TRY_ASSIGN(view.prefix, context.Decode(flags.prefix));
+    FIRN_TRY_ASSIGN(view.separators, context.Decode(flags.separators));
+    const bool is_live = !context.is_json && ::isatty(::fileno(context.streams.out)) != 0;
+    return WatchLoad(context, view,
+                     {.interval_seconds = interval,
+                      .count = command.Has("--count") || is_live ? count : 1,
+                      .clears_screen = is_live});
+  });
+}
+
+}  // namespace firn::cli

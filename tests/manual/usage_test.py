@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Follows the page about space and load."""
+import pathlib
+import re
+import shutil
+
+import pytest
+
+from pages import Shell
+
+TOOLS = ("etcdctl", "jq")
+
+
+@pytest.mark.skipif(not all(map(shutil.which, TOOLS)), reason=f"needs {TOOLS}")
+def test_space_and_load(tmp_path: pathlib.Path) -> None:
+    with Shell(tmp_path) as shell:
+        said = shell.follow("usage.md")
+    print(said)
+    assert re.search(r" 67% +10 +/registry/pods/\n", said), said
+    assert re.search(r" 1 +keyspace users\n", said), said
+    assert re.search(r"firn.v1  user:\n", said) and '"etcdserverpb.KV/Put"' in said, said

@@ -1,0 +1,298 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs `firn du` and `firn top` against real servers. Rates depend on the machine, so the tests
+check who is listed, and the bytes for each request."""
+import base64
+import concurrent.futures
+import contextlib
+import http.client
+import json
+import os
+import pty
+import queue
+import random
+import subprocess
+import threading
+
+import grpc
+import pytest
+
+import firn
+from etcd import rpc_pb2
+from firn.v1 import cluster_pb2, cluster_pb2_grpc, kv_pb2, kv_pb2_grpc
+from servers import PROGRAM, SECONDS_MAX, Firn, clean_environment, until
+from wire import Wire, message_of
+
+SETTINGS = {"tick": "50ms", "memory": "64MiB"}
+CONTROL = b"\x1b[2J\x07\xc2\x9b\xff/"
+noise = random.Random(1).randbytes
+
+
+def run(*words, **options):
+    return subprocess.run([PROGRAM, *map(str, words)], capture_output=True, timeout=SECONDS_MAX,
+                          env=clean_environment(), check=False, **options)
+
+
+def ask(node, *words, token=""):
+    """Returns the output of a command that must succeed, parsed if it is JSON."""
+    endpoints = ["--endpoints", node.addresses["client"]] if node else []
+    done = run(*words, *endpoints, *(["--token", token] if token else []))
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout) if "--json" in words else done.stdout.decode()
+
+
+def prefixes(report, area):
+    found, = (each for each in report["areas"] if each.get("keyspace", each["area"]) == area)
+    return {row.get("prefix"): row for row in found["prefixes"]}
+
+
+def rows(report, by):
+    return {(row["api"], row.get(by)) if by == "prefix" else row[by]: row
+            for row in report[f"by_{by}"]["rows"]}
+
+
+def per_request(row, direction):
+    return row[f"bytes_{direction}_per_second"] / row["requests_per_second"]
+
+
+def stub_of(node):
+    return kv_pb2_grpc.KVServiceStub(grpc.insecure_channel(node.addresses["client"]))
+
+
+def call(node, method, name, fields, token=""):
+    """Calls a method of etcd's API."""
+    with grpc.insecure_channel(node.address) as channel:
+        response = channel.unary_unary(f"/etcdserverpb.{method}")(
+            message_of(name + "Request", fields).SerializeToString(), timeout=SECONDS_MAX,
+            metadata=[("token", token)] if token else [])
+    return getattr(rpc_pb2, name + "Response").FromString(response)
+
+
+@contextlib.contextmanager
+def repeating(*requests):
+    """Repeats each request on a thread of its own."""
+    ends = threading.Event()
+
+    def repeat(request):
+        while not ends.is_set():
+            request()
+
+    with concurrent.futures.ThreadPoolExecutor(len(requests)) as pool:
+        running = [pool.submit(repeat, request) for request in requests]
+        try:
+            yield
+        finally:
+            ends.set()
+        for each in running:
+            each.result()
+
+
+def top_until(holds, node, *words, token=""):
+    """Measures until all the load shows, which a busy machine may delay."""
+    reports = []
+
+    def measure():
+        reports.append(ask(node, "top", "--json", "--interval", "0.5", *words, token=token))
+        return holds(reports[-1])
+
+    until(measure, f"the load in {reports}", node)
+    return reports[-1]
+
+
+@pytest.fixture(name="node", scope="module")
+def _node():
+    """Has 40 pods in three versions, 100 events, and keys of firn.v1."""
+    with Firn(**SETTINGS) as node, Wire(node.address) as wire:
+        for number in range(120):
+            wire.call("KV/Put", {"key": b"/registry/pods/%d" % (number % 40), "value": noise(6000)})
+        for number in range(100):
+            wire.call("KV/Put", {"key": b"/registry/events/%d" % number, "value": noise(3000)})
+        batch = kv_pb2.BatchWriteRequest()
+        for number in range(100):
+            for prefix, size in (b"mine/", 1000), (b"secret/", 2000), (CONTROL, 500):
+                batch.operations.add(put={"key": prefix + b"%d" % number, "value": noise(size)})
+        stub_of(node).BatchWrite(batch, timeout=SECONDS_MAX)
+        yield node
+
+
+def test_du_shows_both_apis_and_history_in_memory_in_tables_and_in_the_directory(node):
+    reports = [ask(node, "du", "--json")]
+    ask(node, "flush")
+    reports += [ask(node, "du", "--json"),
+                ask(None, "du", "--json", "--data", node.directory / "data/store-1")]
+    for report in reports:
+        pods, events = (prefixes(report, "etcd")[f"/registry/{kind}/"]
+                        for kind in ("pods", "events"))
+        assert (pods["keys"], events["keys"]) == (40, 100)
+        assert (pods["bytes"], pods["old_bytes"]) == pytest.approx((720_000, 480_000), rel=0.05)
+        assert (events["bytes"], events["old_bytes"]) == pytest.approx((300_000, 0), rel=0.05)
+        assert prefixes(report, "firn.v1")["secret/"]["bytes"] == pytest.approx(200_000, rel=0.05)
+    assert [area["area"] for area in ask(node, "du", "--json", "--etcd")["areas"]] == ["etcd"]
+    assert [area["area"] for area in ask(node, "du", "--json", "--firn")["areas"]] == ["firn.v1"]
+    assert ask(node, "du", "--json", "/registry/pods/1")["areas"][0]["keys"] == 11
+    assert "no such data" in ask(node, "du", "nothing/")
+
+
+def test_the_python_client_has_both_methods(node):
+    with firn.SyncClient([node.addresses["client"]]) as client:
+        assert client.GetSpaceUsage(prefix="mine/").apis[0].total.keys == 100
+        since = client.GetLoad().until_ns
+        client.Get(key="mine/7")
+        assert [sample.key for sample in client.GetLoad(since_ns=since).samples] == [b"mine/7"]
+
+
+def test_du_escapes_keys_and_says_that_it_estimates(node):
+    text = ask(node, "du")
+    assert r"\x1b[2J\x07\xc2\x9b\xff/" in text and "estimates" in text
+    assert text.replace("\n", "").isprintable()
+    assert base64.b64encode(CONTROL).decode() in json.dumps(ask(node, "du", "--json"))
+
+
+@pytest.mark.parametrize("words", [
+    ["du", "--depth", "0"], ["du", "--limit", "1001"], ["du", "--etcd", "--firn"],
+    ["top", "--by", "colour"], ["top", "--interval", "0"], ["top", "--interval", "nan"]])
+def test_a_bad_flag_is_a_usage_error(node, words):
+    assert run(*words, "--endpoints", node.addresses["client"]).returncode == 2
+
+
+def test_du_reads_a_directory_with_keyspaces_while_another_process_has_it_open(tmp_path):
+    database = tmp_path / "db"
+    assert run("du", "--data", database).returncode != 0 and not database.exists()
+    ask(None, "put", "--data", database, "--create", "--keyspace", "users", "u:1", "x" * 900)
+    with subprocess.Popen([PROGRAM, "open", database], stdin=subprocess.PIPE,
+                          stdout=subprocess.DEVNULL, env=clean_environment()) as writer:
+        writer.stdin.write(b"put log/1 one\nput log/2 two\n")
+        writer.stdin.flush()
+        until(lambda: "log/" in ask(None, "du", "--data", database), "the writer's keys")
+        assert list(prefixes(ask(None, "du", "--json", "--data", database), "users"))[0] == "u:"
+        only = ask(None, "du", "--json", "--data", database, "--keyspace", "users")
+        assert [area["keyspace"] for area in only["areas"]] == ["users"]
+        assert b'keyspace "typo" does not exist' in run(
+            "du", "--data", database, "--keyspace", "typo").stderr
+
+
+def test_top_counts_scans_watches_and_json_by_client_and_prefix(node):
+    stub = stub_of(node)
+    gateway = http.client.HTTPConnection(node.address, source_address=("127.0.0.7", 0))
+    put = json.dumps({"key": base64.b64encode(b"/busy/1").decode(),
+                      "value": base64.b64encode(bytes(700)).decode()})
+
+    def put_json():
+        gateway.request("POST", "/v3/kv/put", put)
+        assert b"header" in gateway.getresponse().read()
+
+    def scan():
+        list(stub.ScanStream(kv_pb2.ScanRequest(start=b"mine/", end=b"mine0")))
+
+    # Both watches share a stream, and begin before the measurement.
+    watches = queue.Queue()
+    for key in b"/busy/", b"/idle/":
+        watches.put({"create_request": {"key": key, "range_end": key + b"\xff"}})
+    with Wire(node.address) as wire:
+        events = wire.stream("Watch/Watch", iter(watches.get, None), timeout=None)
+        assert next(events)["created"] and next(events)["created"]
+        with repeating(lambda: (put_json(), next(events)), scan,
+                       lambda: stub.Get(kv_pb2.GetRequest(key=CONTROL + b"1"))):
+            report = top_until(
+                lambda report: len(rows(report, "method")) == 4 and all(
+                    rows(report, "method")[method]["requests_per_second"] * 0.5 >= 5
+                    for method in ("etcdserverpb.KV/Put", "firn.v1.KVService/ScanStream")),
+                node, "--by", "client,prefix,method", "--depth", "1")
+            text = ask(node, "top", "--interval", "0.3")
+            only = top_until(lambda report: rows(report, "client"), node, "--etcd", "/busy/1")
+        watches.put(None)
+    writer = rows(report, "client")["127.0.0.7"]
+    assert per_request(writer, "in") == pytest.approx(712, abs=5)
+    assert writer["ms_per_second"] > 0
+    by_prefix = rows(report, "prefix")
+    scans, busy = by_prefix["firn.v1", "mine/"], by_prefix["etcd", "/busy/"]
+    assert per_request(scans, "out") == pytest.approx(100_000, rel=0.3)
+    assert per_request(busy, "out") == pytest.approx(800, rel=0.3)
+    assert ("etcd", "/idle/") not in by_prefix
+    assert list(rows(only, "client")) == ["127.0.0.7"]
+    assert text.replace("\n", "").isprintable() and text.count("CLIENT") == 1
+
+
+def test_top_refreshes_on_a_terminal(node):
+    ours, theirs = pty.openpty()
+    words = [PROGRAM, "top", "--interval", "0.1", "--endpoints", node.addresses["client"]]
+    with subprocess.Popen(words, stdout=theirs, env=clean_environment()) as top:
+        os.close(theirs)
+        try:
+            screen = b""
+            while screen.count(b"\x1b[2J") < 3:
+                screen += os.read(ours, 4096)
+        finally:
+            top.kill()
+            os.close(ours)
+
+
+def test_users_see_only_their_prefixes_and_only_root_sees_the_load():
+    with Firn(**SETTINGS) as node:
+        stub = stub_of(node)
+        for key in b"/apps/mine/1", b"/apps/secret/1":
+            call(node, "KV/Put", "Put", {"key": key, "value": bytes(1000)})
+            stub.Put(kv_pb2.PutRequest(key=key, value=bytes(1000)))
+        for user in "root", "ann":
+            call(node, "Auth/UserAdd", "AuthUserAdd", {"name": user, "password": "password"})
+            call(node, "Auth/RoleAdd", "AuthRoleAdd", {"name": user})
+            call(node, "Auth/UserGrantRole", "AuthUserGrantRole", {"user": user, "role": user})
+        call(node, "Auth/RoleGrantPermission", "AuthRoleGrantPermission",
+             {"name": "ann", "perm": {"key": b"/apps/mine/", "range_end": b"/apps/mine0"}})
+        call(node, "Auth/AuthEnable", "AuthEnable", {})
+        root, ann = (call(node, "Auth/Authenticate", "Authenticate",
+                          {"name": user, "password": "password"}).token for user in ("root", "ann"))
+
+        assert "/apps/secret/" in ask(node, "du", token=root)
+        for words in [], ["--depth", "32"], ["--separator", "spectrum"]:
+            assert "secre" not in ask(node, "du", *words, token=ann)
+        report = ask(node, "du", "--json", token=ann)
+        for area in report["areas"][:2]:
+            assert area["prefixes"][0]["prefix"] == "/apps/mine/" and area["other"]["keys"] == 1
+        assert "/apps/mine/1" in ask(node, "du", "/apps/mine/", token=ann)
+        for words in (["du", "/apps/s", "--token", ann], ["du", "/absent", "--token", ann], ["du"],
+                      ["top", "--token", ann], ["top"]):
+            refused = run(*words, "--endpoints", node.addresses["client"])
+            assert (refused.returncode, refused.stdout) == (4, b""), refused.stderr
+
+        def scan():
+            list(stub.ScanStream(kv_pb2.ScanRequest(start=b"/apps/mine/", end=b"/apps/mine0"),
+                                 metadata=[("token", ann)]))
+
+        with repeating(scan, lambda: call(node, "KV/Range", "Range", {"key": b"x"}, root)):
+            report = top_until(lambda report: len(rows(report, "user")) == 2, node, token=root)
+        assert sorted(rows(report, "user")) == ["ann", "root"]
+        assert rows(report, "user")["ann"]["bytes_out_per_second"] > 0
+
+
+def test_top_sums_the_members_and_names_one_that_is_down_or_older():
+    with contextlib.ExitStack() as stack:
+        first = stack.enter_context(Firn(**SETTINGS))
+        second, third = (stack.enter_context(Firn(**SETTINGS, join=first.addresses["client"]))
+                         for _ in range(2))
+        cluster = cluster_pb2_grpc.ClusterServiceStub(
+            grpc.insecure_channel(first.addresses["client"]))
+        until(lambda: sum(not member.is_learner for member in
+                          cluster.GetStatus(cluster_pb2.GetStatusRequest()).members) == 3, "voters")
+        third.kill()
+
+        def read(node, key):
+            return lambda: call(node, "KV/Range", "Range", {"key": key, "serializable": True})
+
+        with repeating(read(first, b"app/first"), read(second, b"app/second")):
+            report = top_until(lambda report: len(rows(report, "prefix")) == 3, first)
+            alone = top_until(lambda report: rows(report, "prefix"), first, "--node",
+                              second.addresses["client"])
+        rates = {prefix: row["requests_per_second"]
+                 for (_, prefix), row in rows(report, "prefix").items()}
+        assert rates["app/"] == pytest.approx(rates["app/first"] + rates["app/second"], abs=0.1)
+        assert "error" in report["members"][2]
+        assert len(alone["members"]) == 1 and ("etcd", "app/first") not in rows(alone, "prefix")
+
+        # Like an earlier release, this server knows neither method.
+        older = grpc.server(concurrent.futures.ThreadPoolExecutor(1))
+        older.add_insecure_port(third.addresses["client"])
+        older.start()
+        stack.callback(older.stop, 0)
+        text = ask(first, "top", "--interval", "0.1")
+        assert "node 3 is missing" in text and "too old" in text and "of 3 members" in text
+        assert b"too old" in run("du", "--node", third.addresses["client"]).stderr
