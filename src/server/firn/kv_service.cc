@@ -19,7 +19,7 @@
 
 #include "etcd/rows.h"
 #include "firn/v1/kv.pb.h"
-#include "server/firn/key_range.h"
+#include "server/firn/request_range.h"
 #include "server/firn/scan_plan.h"
 #include "server/firn/snapshot_reads.h"
 #include "server/firn/watched_stream.h"
@@ -69,7 +69,7 @@ Denial AuthorizeBatch(const AccessQuery& query, const v1::BatchWriteRequest& req
 // To a role, an end of "\0" is unbounded. In firn.v1 such a range is empty.
 template <etcd::Permission::Kind Needed, typename Request>
 Denial AuthorizeRange(const AccessQuery& query, const Request& request) {
-  const KeyRange range(request.start(), request.end());
+  const RequestRange range(request.start(), request.end());
   if (range.upper == etcd::kOpenEnd) {
     return query.access().IsKnown();
   }

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
-#include "server/firn/key_range.h"
+#include "server/firn/request_range.h"
 
 namespace firn::server {
 
@@ -31,7 +31,7 @@ std::variant<ScanPlan, RpcError> PlanOf(const v1::ScanRequest& request, const Li
   if (auto error = CheckBoundSizes(request, limits.key_bytes_max + 1, "scan")) {
     return *std::move(error);
   }
-  const KeyRange range(request.start(), request.end());
+  const RequestRange range(request.start(), request.end());
   ScanPlan plan;
   plan.lower = range.lower;
   plan.upper = range.upper;

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "db/engine.h"
-#include "server/firn/key_range.h"
+#include "server/firn/request_range.h"
 #include "server/firn/write_validation.h"
 
 namespace firn::server {
@@ -61,7 +61,7 @@ std::optional<RpcError> ReadAt(const PinnedState& state, const v1::MultiGetReque
 
 std::optional<RpcError> ReadAt(const PinnedState& state, const v1::EstimateRequest& request,
                                const Limits&, v1::EstimateResponse& response) {
-  const KeyRange range(request.start(), request.end());
+  const RequestRange range(request.start(), request.end());
   if (range.is_empty()) {
     return std::nullopt;
   }

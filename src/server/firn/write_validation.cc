@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "replica/session_table.h"
-#include "server/firn/key_range.h"
+#include "server/firn/request_range.h"
 #include "wal/operations.h"
 
 namespace firn::server {
@@ -134,7 +134,7 @@ WriteOrError Validate(const v1::DeleteRangeRequest& request, const Limits& limit
   if (auto error = request.start().empty() ? std::nullopt : CheckKey(request.start(), limits)) {
     return *std::move(error);
   }
-  const KeyRange range(request.start(), request.end());
+  const RequestRange range(request.start(), request.end());
   if (range.upper < range.lower) {
     return InvalidRequest("the range ends before it starts: swap start and end");
   }

@@ -15,9 +15,9 @@
 namespace firn::server {
 
 // [lower, upper) contains no reserved key. Points into the request.
-struct KeyRange {
+struct RequestRange {
   // An empty `end` reaches through the last key.
-  KeyRange(std::string_view start, std::string_view end)
+  RequestRange(std::string_view start, std::string_view end)
       : lower(start), upper(end.empty() ? kReservedPrefix : std::min(end, kReservedPrefix)) {}
 
   bool is_empty() const { return lower >= upper; }
