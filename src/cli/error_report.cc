@@ -26,7 +26,9 @@ const char* AdviceForCode(const std::string& command, ErrorCode code) {
   if (const char* advice = command == "restore" ? RestoreAdvice(code) : nullptr) {
     return advice;
   }
-  if (command.starts_with("etcd ") && code == ErrorCode::kIo) {
+  const bool is_of_rocksdb = command == "import rocksdb";
+  if ((code == ErrorCode::kIo && (is_of_rocksdb || command.starts_with("etcd "))) ||
+      (code == ErrorCode::kUnsupported && is_of_rocksdb)) {
     return "resolve the problem above and retry";
   }
   if (command == "etcd serve" && code == ErrorCode::kCorruption) {

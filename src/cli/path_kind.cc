@@ -162,8 +162,7 @@ const char* DescribeKind(PathKind kind) {
     case PathKind::kUnfinishedNode: return "is a node's data directory that was never completed";
     case PathKind::kDemo: return "holds the nodes of 'firn demo'";
     case PathKind::kLevelDB: return "is a LevelDB database, which 'firn import leveldb' migrates";
-    case PathKind::kRocksDB:
-      return "is a RocksDB database, which Firn cannot read; copy its keys with a bulk load";
+    case PathKind::kRocksDB: return "is a RocksDB database, which 'firn import rocksdb' copies";
     case PathKind::kEtcd:
       return "is laid out as etcd's data directory, which 'firn etcd serve --data-dir' runs on";
     case PathKind::kOtherDirectory: return "holds other files";

@@ -100,7 +100,9 @@ def test_own_object_store_links_the_library_for_buckets(installed: Shell) -> Non
 
 def test_ported_rocksdb_program_prints_the_same_on_new_and_copied_data(installed: Shell) -> None:
     save_files(ROCKSDB, installed.directory)
-    assert installed.follow(ROCKSDB) == 2 * "post:1 published c++,storage 21\n"
+    said = installed.follow(ROCKSDB)
+    assert said.startswith(2 * "post:1 published c++,storage 21\n")
+    assert said.endswith("3 keys are in blog.firn\n")
     assert installed.run("cat after.txt") == ("post:1 published c++,storage 42\n"
                                               "post:2 published c++,storage none\n")
 

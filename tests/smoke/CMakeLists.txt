@@ -11,7 +11,7 @@ firn_python_test(smoke.bench_cluster.rows quick SCRIPT bench_cluster_test.py -k 
 firn_python_test(smoke.kill.timed timed SCRIPT kill_test.py)
 firn_python_test(smoke.bench_pods outside PYTEST bench_pods_test.py)
 firn_python_test(smoke.browser outside PYTEST browser_test.py)
-foreach(name secrets serve tls)
+foreach(name import_rocksdb secrets serve tls)
   firn_python_test(smoke.${name} quick PYTEST ${name}_test.py)
 endforeach()
 firn_python_test(smoke.keys quick PYTEST keys_test.py -k "not real_etcd and not many")

@@ -38,6 +38,8 @@ COMMANDS = {
     "import leveldb PATH": {"leveldb", "leveldb-without-current"},
     "import leveldb PATH --to NEW": {"leveldb"},
     "import leveldb leveldb --to PATH": {"empty"},
+    "import rocksdb PATH --to NEW": {"rocksdb"},
+    "import rocksdb rocksdb --to PATH": {"empty"},
     "demo --data PATH --seconds 0.1": {"empty"},
 }
 # Each kind, and what an error calls it.

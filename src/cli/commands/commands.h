@@ -34,6 +34,9 @@ void AddHelpCommand(const Command& firn);
 // Turns `help COMMAND` into `COMMAND --help`.
 void RewriteHelpRequest(std::vector<std::string>& arguments);
 
+void AddImportLevelDBCommand(const Command& parent);
+void AddImportRocksDBCommand(const Command& parent);
+
 void AddEtcdExportCommand(const Command& parent);
 void AddEtcdImportCommand(const Command& parent);
 void AddEtcdServeCommand(const Command& parent);

@@ -10,14 +10,12 @@
 #include "base/check.h"
 #include "cli/command_line.h"
 #include "cli/commands/commands.h"
-#include "cli/file_owner.h"
+#include "cli/imported_database.h"
 #include "cli/leveldb_reader.h"
 #include "cli/path_kind.h"
-#include "cli/paths.h"
 #include "db/directory_format.h"
 #include "db/leveldb_guard.h"
 #include "db/version/manifest.h"
-#include "db/version/superblock.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
 #include "firn/database.h"
@@ -27,35 +25,19 @@ namespace {
 
 namespace fs = std::filesystem;
 
-Result<std::uint64_t> Fill(Database& database, LevelDBReader& old) {
-  FIRN_TRY_ASSIGN(BulkLoad load, database.BeginBulkLoad());
-  std::uint64_t count = 0;
-  FIRN_TRY(old.ForEach([&](std::string_view key, std::string_view value) {
-    ++count;
-    return load.Put(key, value);
-  }));
-  FIRN_TRY(load.Finish());
-  FIRN_TRY(database.Close());
-  return count;
-}
-
-// A failed copy removes the files it created.
 Result<std::uint64_t> Copy(LevelDBReader& old, const std::string& from, const std::string& to) {
-  FIRN_TRY(RequireTarget(to));
-  const std::string resolved = ResolvePath(to).string();
-  const auto owner = IntendedOwner(resolved, from);
-  Result<std::uint64_t> copied = 0;
-  {
-    FIRN_TRY_ASSIGN(Database database, Database::Open(to, {.error_if_exists = true}));
-    copied = Fill(database, old);
-  }
-  const Result<void> guarded = copied ? LockOutLevelDB(*PosixFileSystem(), to) : copied.error();
-  if (!guarded) {
-    static_cast<void>(Database::Destroy(to).has_value());
-    return guarded.error();
-  }
-  FIRN_TRY(TransferOwnership(resolved, owner));
-  return copied;
+  std::uint64_t count = 0;
+  FIRN_TRY(CreateFilledDatabase(to, from, [&](Database& database) -> Result<void> {
+    FIRN_TRY_ASSIGN(BulkLoad load, database.BeginBulkLoad());
+    FIRN_TRY(old.ForEach([&](std::string_view key, std::string_view value) {
+      ++count;
+      return load.Put(key, value);
+    }));
+    FIRN_TRY(load.Finish());
+    FIRN_TRY(database.Close());
+    return LockOutLevelDB(*PosixFileSystem(), to);
+  }));
+  return count;
 }
 
 // Returns an entry of the directory that LevelDB has not written, or "".
@@ -70,17 +52,12 @@ Result<std::string> FindOtherFile(const std::string& directory) {
 
 Result<int> ImportInPlace(LevelDBReader& old, const std::string& directory) {
   const std::string kept = directory + ".leveldb";
-  const std::string staging = directory + ".importing";
   std::error_code error;
   if (fs::exists(kept, error)) {
     return Error{ErrorCode::kAlreadyExists, kept + ": this path is needed for the old database"};
   }
   FIRN_TRY_ASSIGN(const std::string other, FindOtherFile(directory));
-  FIRN_TRY_ASSIGN(const PathKind leftover, RecognizePath(staging));
-  if (leftover == PathKind::kDatabase) {  // From an interrupted import.
-    FIRN_TRY(PosixFileSystem()->OpenSlotted(JoinPath(staging, kSuperFileName)));  // For Destroy.
-    FIRN_TRY(Database::Destroy(staging));
-  }
+  FIRN_TRY_ASSIGN(const std::string staging, PrepareStaging(directory));
   FIRN_TRY_ASSIGN(const unsigned long long keys, Copy(old, directory, staging));
   fs::rename(directory, kept, error);
   if (!error) {
@@ -102,15 +79,14 @@ Result<int> ImportInPlace(LevelDBReader& old, const std::string& directory) {
 
 }  // namespace
 
-void AddImportCommand(const Command& firn) {
-  const Command parent = firn.Add("import", "Migrate a database from another engine", R"(Examples:
+void AddImportLevelDBCommand(const Command& parent) {
+  const Command command = parent.Add("leveldb", "Migrate a LevelDB database", R"(Examples:
   firn import leveldb /var/lib/app/db
   firn import leveldb /var/lib/app/db --to /var/lib/app/new
 
 Copies all keys and values into a Firn database. Without --to, the new database replaces DIR and the
 old one is kept as DIR.leveldb. Stop the application first. Afterwards, start it with
 LD_PRELOAD=libfirn-leveldb.so to use Firn without code changes.)");
-  const Command command = parent.Add("leveldb", "Migrate a LevelDB database");
   const auto& from = command.Required("DIR", "LevelDB directory");
   const auto& to = command.Option("--to", "Directory for the new database");
   command.Run([&]() -> Result<int> {
