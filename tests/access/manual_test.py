@@ -3,7 +3,6 @@
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 
 import pytest
@@ -14,8 +13,6 @@ SECONDS_MAX = 120
 
 
 @pytest.mark.skipif(os.getuid() != 0, reason="needs root, for a network of its own")
-@pytest.mark.skipif(shutil.which("etcdctl") is None,
-                    reason="there is no etcdctl: apt-get install etcd-client")
 def test_documented_commands_enable_authentication(tmp_path):
     [commands] = re.findall(r"```sh\n(.*?)```", PAGE.read_text(encoding="utf-8"), re.S)
     script = tmp_path / "commands.sh"
@@ -24,7 +21,8 @@ def test_documented_commands_enable_authentication(tmp_path):
     environment = {name: value for name, value in os.environ.items()
                    if not name.startswith(("FIRN_", "ETCD"))}
     ran = subprocess.run(
-        ["unshare", "--net", "--pid", "--fork", "--kill-child", "bash", script], cwd=tmp_path,
+        ["unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", script],
+        cwd=tmp_path,
         env={**environment, "PATH": f"{PROGRAM.parent}:{os.environ['PATH']}"},
         text=True, capture_output=True, timeout=SECONDS_MAX, check=False)
     assert ran.returncode == 0, ran.stdout + ran.stderr

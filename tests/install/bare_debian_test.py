@@ -202,8 +202,7 @@ class Installed(unittest.TestCase):
 
     def test_the_manual_has_a_page_for_every_verb(self):
         overview = self.run_there("man", "firn", MANWIDTH="200")
-        verbs = re.findall(r"^  (\S+) ", self.run_there("firn", "--help").split("Subcommands:")[1],
-                           re.M)
+        verbs = re.findall(r"^  (\w\S*) ", self.run_there("firn", "--help"), re.M)
         self.assertIn("put", verbs)
         for verb in verbs:
             if verb == "bench":  # Its program is not installed.

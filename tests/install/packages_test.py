@@ -26,6 +26,12 @@ def section(text, title):
     return text.partition(f"\n{title}:\n")[2].partition("\n\n")[0] + "\n"
 
 
+def verbs_in(text, words):
+    """The program itself lists its verbs in groups, after its options."""
+    listed = section(text, "Subcommands") if words else text.partition("\nOptions:\n")[2]
+    return re.findall(r"^  (\w[\w-]*)", listed, re.M)
+
+
 @unittest.skipUnless(shutil.which("dpkg-shlibdeps"), "there is no dpkg-shlibdeps")
 class Packages(unittest.TestCase):
     @classmethod
@@ -51,7 +57,7 @@ class Packages(unittest.TestCase):
             words = verbs.pop()
             text = self.help_of(*words)
             yield words, text
-            below = re.findall(r"^  ([\w-]+)", section(text, "Subcommands"), re.M)
+            below = verbs_in(text, words)
             verbs += [(*words, name) for name in below if name != "bench"]
 
     def field(self, package, name):
@@ -114,7 +120,7 @@ class Packages(unittest.TestCase):
         for words, text in self.verbs():
             options = run("bash", "-c", COMPLETE, "bash", script, "firn", *words, "--").split()
             self.assertEqual(options, OPTION.findall(section(text, "Options")), f"{words}")
-            verbs = re.findall(r"^  ([\w-]+)", section(text, "Subcommands"), re.M)
+            verbs = verbs_in(text, words)
             offered = run("bash", "-c", COMPLETE, "bash", script, "firn", *words, "").split()
             self.assertEqual(offered, [verb for verb in verbs if verb != "bench"], f"{words}")
 

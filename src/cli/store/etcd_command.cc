@@ -57,9 +57,9 @@ void EtcdCommand::RunConnected(
 
 void RunLoggedIn(const Command& command, std::chrono::seconds timeout,
                  std::function<Result<int>(EtcdConnection&)> action) {
-  const auto& endpoint = command.Option<std::string>(
-      "--etcd-endpoint,--endpoint", "Address of the etcd API, unless --endpoints tells it",
-      "127.0.0.1:2379");
+  auto& endpoint = command.Option<std::string>(
+      "--endpoint", "Address of the etcd API, unless --endpoints tells it", "127.0.0.1:2379");
+  command.app().add_option("--etcd-endpoint", endpoint, "The same as --endpoint");
   const auto& user = command.Option(
       "--user", "NAME (password read from standard input) or NAME:PASSWORD (visible in ps)");
   auto& connection = command.New<ConnectionFlags>();
@@ -74,7 +74,8 @@ void RunLoggedIn(const Command& command, std::chrono::seconds timeout,
     FIRN_TRY(connection.Connect({}, context));
     client::ClientOptions options = context.client_options;
     options.timeout = command.Has("--timeout") ? options.timeout : timeout;
-    const auto etcd = connection.has_endpoints() && !command.Has("--endpoint")
+    const bool is_named = command.Has("--endpoint") || command.Has("--etcd-endpoint");
+    const auto etcd = connection.has_endpoints() && !is_named
                           ? EtcdConnection::Discover(context, options)
                           : EtcdConnection::Open(options, endpoint);
     if (!etcd) {

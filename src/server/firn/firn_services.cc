@@ -21,7 +21,8 @@ RpcError DenialOf(const GuardedMethod& method, const std::string& user, Access::
   }
   if (denial == Access::Denial::kNobody && !user.empty()) {
     return {.code = RpcCode::kUnauthenticated,
-            .text = "the client certificate's common name \"" + Printable(user) +
+            .text = "users are enabled, and the client certificate's common name \"" +
+                    Printable(user) +
                     "\" is not a user: add it with `firn user add`, or pass a token as `--token`"};
   }
   if (denial == Access::Denial::kNobody) {
