@@ -13,7 +13,7 @@ if(FIRN_TESTS)
   firn_test(cli_test
     SOURCES atomic_file_test.cc batch_lines_test.cc client_against_server_test.cc
       client_commands_golden_test.cc demo_script_test.cc error_report_test.cc notation_test.cc
-      private_files_test.cc
+      private_files_test.cc store/store_test.cc
     LINKS firn_cli_store firn_server
     CONCURRENT *)
 endif()

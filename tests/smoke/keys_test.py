@@ -65,8 +65,9 @@ def test_every_store_behaves_alike(store):
     assert store("cas", "v", "--if-value", "1", "2") == "revision N\n"
     assert "condition failed" in store.run("cas", "v", "--if-absent", "3", exit_code=1).stderr
     assert "--yes" in store.run("del", "--prefix", "", exit_code=2).stderr
-    assert store("del", "--prefix", "u:") in (
-        "2 keys deleted, revision N\n", *["prefix deleted, revision N\n"] * (store.kind == "firn"))
+    deleted = "prefix" if store.kind == "firn" else "2 keys"
+    assert store("del", "--prefix", "u:") == f"{deleted} deleted, revision N\n"
+    assert store("del", "--prefix", "u:") == "0 keys deleted\n"
     shell = store.run("shell", exit_code=1, lines='put "a b" 1\nscan "" 2\ndel v\nget v\ndel --prefix\n'
                       'del --prefix ""\njson on\ncount\nexit\nput never run\n')
     assert shell.stdout == ('a b  1\nu\\xff  z\nand more: say how many, scan PREFIX COUNT\n'

@@ -55,6 +55,8 @@ def manage_users(anybody, apis):
         assert ann(f"scan {api} --prefix app/") == "app/a\t1\n"
         assert "denied" in ann(f"del {api} --prefix ap", 4)
         assert "deleted" in ann(f"del {api} --prefix app/")
+        root(f"put {api} x1 1")
+        assert "deleted" in ann(f"del {api} --prefix x")  # She may write there, but not read.
         assert "--token" in anybody(f"count {api}", 4)
     assert " has " not in ann("get --etcd secret", 4)
 

@@ -31,7 +31,7 @@ void AddDelCommand(const ClientRoot& root) {
         return kOk;
       }
       FIRN_TRY_ASSIGN(const WriteOutcome deleted, actions.DeletePrefix(key, is_confirmed));
-      if (deleted.keys.value_or(0) == 0) {
+      if (deleted.keys == std::uint64_t{0}) {
         command.PointToOtherApi(context, SpanOfPrefix(key));
       }
       return kOk;

@@ -86,7 +86,7 @@ class DirectoryStore final : public Store {
         Scan({.keys = keys, .keys_only = true},
              [&](const StoreEntry&) { return ++count <= kDeletedKeysCountedMax; }) &&
         count <= kDeletedKeysCountedMax;
-    if (!keys.is_empty()) {
+    if (!is_counted || count > 0) {
       FIRN_TRY(AsReply(keyspace()->DeleteRange(keys.start, UpperBound(keys),
                                                {.durability = Durability::kDisk})));
     }

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "cli/store/stores.h"
+#include "replica/session_table.h"
 
 namespace firn::cli {
 namespace {
@@ -18,6 +19,12 @@ void SetStaleness(Request& request, Staleness staleness) {
   if (staleness) {
     request.mutable_consistency()->mutable_stale()->set_max_age_ms(*staleness);
   }
+}
+
+// True if a member is too old, or has yet to show that it is not.
+bool LacksDeleteRange(const client::Failure& failure) {
+  return IsUnknownMethod(failure, "firn.v1.") ||
+         failure.context.find("DeleteRange needs cluster level") != std::string::npos;
 }
 
 class FirnStore final : public Store {
@@ -106,7 +113,25 @@ class FirnStore final : public Store {
     return WriteOutcome{.revision = response.revision(), .applied = response.applied()};
   }
 
-  Reply<WriteOutcome> DeleteRange(const KeySpan& keys) override { return DeleteInBatches(keys); }
+  // The response has no count, so a look at the range first exposes a mistyped one. The caller may
+  // be allowed only to write.
+  Reply<WriteOutcome> DeleteRange(const KeySpan& keys) override {
+    bool has_keys = false;
+    const Reply<Done> looked = Scan({.keys = keys, .limit = 1, .keys_only = true},
+                                    [&](const StoreEntry&) { return has_keys = true; });
+    if (!looked && looked.error().kind != client::FailureKind::kRefused) {
+      return looked.error();
+    }
+    if (looked && !has_keys) {
+      return WriteOutcome{.keys = 0};
+    }
+    v1::DeleteRangeRequest request;
+    request.set_start(keys.start);
+    request.set_end(keys.end.empty() ? std::string(kReservedPrefix) : keys.end);
+    Reply<WriteOutcome> deleted = Send(request);
+    return deleted || !LacksDeleteRange(deleted.error()) ? std::move(deleted)
+                                                         : DeleteInBatches(keys);
+  }
 
  private:
   static bool CanExpire(const StoreEntry& entry) { return entry.expires || entry.lease != 0; }

@@ -68,7 +68,7 @@ Reply<WriteOutcome> KeyActions::DeletePrefix(const std::string& prefix, bool is_
     json["deleted"] = *deleted.keys;
     text = std::to_string(*deleted.keys) + (*deleted.keys == 1 ? " key deleted" : " keys deleted");
   }
-  if (deleted.revision != 0) {  // Else nothing was written.
+  if (deleted.keys != std::uint64_t{0}) {  // Else nothing was written.
     json["revision"] = deleted.revision;
     text += is_shell ? "" : ", revision " + std::to_string(deleted.revision);
   }

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What tests/smoke/keys_test.py cannot reach through the commands.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+
+#include "cli/store/stores.h"
+#include "env/testing/temporary_directory.h"
+#include "firn/reader.h"
+
+namespace firn::cli::store_test {
+namespace {
+
+TEST(DirectoryStore, ReadsBesideAWriterWithALargerBudget) {
+  const TemporaryDirectory folder;
+  Database writer = Database::Open(folder / "db").value();
+  for (int i = 0; i < 24; ++i) {
+    ASSERT_TRUE(writer.Put(std::to_string(i), std::string(std::size_t{1} << 20, 'v')));
+  }
+  Options small;
+  small.memory_budget_bytes = std::size_t{16} << 20;
+  small.memtable_bytes = std::size_t{2} << 20;
+  ASSERT_FALSE(Reader::Open(folder / "db", small));
+  EXPECT_EQ(OpenDirectoryReader(folder / "db", small).value()->Count({}, {}).value(), 24U);
+}
+
+TEST(DirectoryStore, KeepsAnExpiryAndRefusesALease) {
+  const TemporaryDirectory folder;
+  const auto store = NewDirectoryStore(Database::Open(folder / "db").value());
+  const StoreEntry expiring{.key = "k",
+                            .expires = std::chrono::sys_days(std::chrono::year(2200) / 1 / 1)};
+  const StoreEntry leased{.key = "l", .lease = 7};
+  ASSERT_TRUE(store->Write({&expiring, 1}));
+  EXPECT_FALSE(store->Write({&leased, 1}));
+  int visited = 0;
+  ASSERT_TRUE(store->Scan({}, [&](const StoreEntry& entry) {
+    EXPECT_EQ(entry.expires, expiring.expires);
+    return ++visited > 0;
+  }));
+  EXPECT_EQ(visited, 1);
+}
+
+TEST(EtcdUrl, NamesTheNodesMachineAndNotOurs) {
+  const auto url_of = [](const std::string& advertised, const std::string& endpoint) {
+    v1::GetStatusResponse status;
+    status.add_etcd_urls("unix:///run/etcd.sock");
+    status.add_etcd_urls(advertised);
+    return EtcdUrlOf(status, endpoint);
+  };
+  EXPECT_EQ(url_of("https://etcd1:2379", "db1:7101"), "https://etcd1:2379");
+  EXPECT_EQ(url_of("http://0.0.0.0:2379", "db1:7101"), "http://db1:2379");
+  EXPECT_EQ(url_of("http://[::]:2379", "[::1]:7101"), "http://[::1]:2379");
+  EXPECT_EQ(url_of("http://localhost:2379", "db1:7101"), "http://db1:2379");
+  EXPECT_EQ(url_of("http://127.0.0.2:2379", "localhost:7101"), "http://127.0.0.2:2379");
+  EXPECT_EQ(url_of("unix:other.sock", "db1:7101"), "");
+}
+
+}  // namespace
+}  // namespace firn::cli::store_test
