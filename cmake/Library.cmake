@@ -19,6 +19,9 @@ if(FIRN_INSTALL AND CMAKE_INTERPROCEDURAL_OPTIMIZATION)
     DEPENDS ${FIRN_ENGINE_OBJECTS} COMMAND_EXPAND_LISTS VERBATIM
     COMMENT "Optimising the library as a whole")
   add_custom_target(firn_whole_object DEPENDS ${FIRN_WHOLE_OBJECT})
+  foreach(part IN LISTS FIRN_ENGINE_PARTS)  # Unlike Ninja, Make finds no rules in other folders.
+    add_dependencies(firn_whole_object firn_${part})
+  endforeach()
   set(FIRN_ENGINE_OBJECTS ${FIRN_WHOLE_OBJECT})
 endif()
 
