@@ -15,6 +15,7 @@ foreach(way git sdist)
   firn_install_test(python_${way} outside python_package_test.py ${PROJECT_SOURCE_DIR} ${way})
 endforeach()
 firn_install_test(node outside node_package_test.py ${PROJECT_SOURCE_DIR})
+firn_python_test(install.rust outside SCRIPT rust_crate_test.py ${PROJECT_SOURCE_DIR})
 if(FIRN_SERVER)
   firn_install_test(packages quick packages_test.py ${PROJECT_BINARY_DIR})
   # Installs the packages built by `./dev package`.

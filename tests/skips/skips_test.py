@@ -126,3 +126,21 @@ def test_soak_passes_if_every_lane_ran(dev):
 def test_soak_says_what_did_not_run(dev, commands, ctest, status, said):
     code, output = dev(commands, ctest)
     assert code == status and said in output and "all lanes passed" not in output
+
+
+@pytest.mark.parametrize("versions, chosen", [
+    ("1.63.0 1.100.0", "rustc 1.100.0"), ("1.85.0 1.63.0", "rustc 1.85.0"),
+    ("1.63.0", "installs cargo-web")])
+def test_the_first_recent_rust_on_the_path_is_used(dev, versions, chosen):
+    _, output = dev(f"""
+        mkdir -p clients/rust; echo 'rust-version = "1.85"' >clients/rust/Cargo.toml
+        install_packages() {{ echo "installs $*"; }}
+        mkdir tools; ln -s $(which sed sort which mkdir ln chmod) tools; PATH=$PWD/tools
+        for version in {versions}; do
+          mkdir $version; PATH=$PATH:$PWD/$version
+          for name in "${{RUST_PROGRAMS[@]}}"; do
+            printf '#!/bin/sh\\necho %s\\n' "$name $version" >$version/$name; chmod +x $version/$name
+          done
+        done
+        provide_rust; rustc""")
+    assert output.startswith(chosen)

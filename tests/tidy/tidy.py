@@ -132,7 +132,7 @@ class Tree:
                       for path in self.paths if path.endswith("CMakeLists.txt")
                       for name in self.matches(path, r"[\w./]+\.cc")}
         self.dev_commands = self.matches("dev", r"(?m)^cmd_(\w+)\(")
-        self.identifiers = {name for path in self.paths if path.endswith((".cc", ".h"))
+        self.identifiers = {name for path in self.paths if path.endswith((".cc", ".h", ".rs"))
                             for name in self.matches(path, r"\w+")}
 
     def lines(self, path: str) -> list[str]:

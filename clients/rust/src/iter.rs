@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+use std::iter::FusedIterator;
+use std::mem;
+
+use crate::{Cursor, Keyspace, Result};
+
+/// Iterates over copies of the keys and values in a range, from either end. It sees the state at
+/// its creation, and ends after an error. To avoid the copies, use a [`Cursor`].
+///
+/// ```
+/// # let db = firn::Database::in_memory()?;
+/// db.put("day:1", "rain")?;
+/// db.put("day:2", "snow")?;
+/// let all: Vec<_> = db.range(..).collect::<Result<_, _>>()?;
+/// assert_eq!(all.len(), 2);
+/// let (key, _) = db.range(firn::Prefix("day:")).next_back().unwrap()?;
+/// assert_eq!(key, b"day:2");
+/// # Ok::<(), firn::Error>(())
+/// ```
+#[derive(Debug)]
+#[must_use = "iterators are lazy"]
+pub struct Iter<'a, Source = Keyspace> {
+    // One cursor serves both ends, so that they see the same state. None after the end.
+    cursor: Option<Cursor<'a, Source>>,
+    is_at_front: bool,
+    // The last key that was returned from the end where the cursor is not.
+    other_end: Option<Vec<u8>>,
+}
+
+type Pair = (Vec<u8>, Vec<u8>);
+
+impl<'a, Source> Iter<'a, Source> {
+    pub(crate) fn new(cursor: Cursor<'a, Source>) -> Self {
+        Self { cursor: Some(cursor), is_at_front: true, other_end: None }
+    }
+
+    #[inline]
+    fn take_from(&mut self, front: bool) -> Option<Result<Pair>> {
+        let item = self.step(front).transpose();
+        if !matches!(item, Some(Ok(_))) {
+            self.cursor = None;
+        }
+        item
+    }
+
+    #[inline]
+    fn step(&mut self, front: bool) -> Result<Option<Pair>> {
+        let Some(cursor) = &mut self.cursor else { return Ok(None) };
+        let mut starts = false;
+        if mem::replace(&mut self.is_at_front, front) != front {
+            let here = cursor.current().map(|(key, _)| key.to_vec());
+            match mem::replace(&mut self.other_end, here) {
+                Some(resume) => _ = cursor.seek(resume)?,
+                None => starts = true,
+            }
+        }
+        let entry = match (front, starts) {
+            (true, true) => cursor.seek_to_first(),
+            (true, false) => cursor.move_next(),
+            (false, true) => cursor.seek_to_last(),
+            (false, false) => cursor.move_prev(),
+        }?;
+        let is_new = |key: &[u8]| {
+            self.other_end.as_deref().is_none_or(|end| if front { key < end } else { key > end })
+        };
+        Ok(entry.filter(|(key, _)| is_new(key)).map(|(key, value)| (key.to_vec(), value.to_vec())))
+    }
+}
+
+impl<Source> Iterator for Iter<'_, Source> {
+    type Item = Result<(Vec<u8>, Vec<u8>)>;
+
+    #[inline]
+    fn next(&mut self) -> Option<Self::Item> {
+        self.take_from(true)
+    }
+}
+
+impl<Source> DoubleEndedIterator for Iter<'_, Source> {
+    #[inline]
+    fn next_back(&mut self) -> Option<Self::Item> {
+        self.take_from(false)
+    }
+}
+
+impl<Source> FusedIterator for Iter<'_, Source> {}

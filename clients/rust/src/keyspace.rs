@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+use std::ptr;
+use std::sync::Arc;
+
+use crate::error::{Error, ErrorKind, Result, check};
+use crate::handle::Handle;
+use crate::pinned::take_value;
+use crate::range::with_bounds;
+use crate::{
+    Batch, Cursor, Estimate, Iter, KeyRange, Pinned, Snapshot, Transaction, WriteOptions, ffi,
+};
+
+/// An isolated set of keys, like a column family. A [`Database`](crate::Database) dereferences to
+/// its default keyspace, and can have thousands more. Batches, snapshots and transactions span them.
+///
+/// The handle is cheap to clone, and does not keep the database open. Calls fail with
+/// [`Closed`](ErrorKind::Closed) once the database is closed, and with
+/// [`NotFound`](ErrorKind::NotFound) once the keyspace is dropped.
+///
+/// ```
+/// # let db = firn::Database::in_memory()?;
+/// let users = db.keyspace("users")?;
+/// users.put("1", "Alice")?;
+/// assert_eq!(users.get("1")?.unwrap(), b"Alice");
+/// assert_eq!(db.get("1")?, None);
+/// # Ok::<(), firn::Error>(())
+/// ```
+#[derive(Clone, Debug)]
+pub struct Keyspace {
+    pub(crate) handle: Arc<Handle<'static, ffi::firn_database>>,
+    write_options: Option<Arc<Handle<'static, ffi::firn_write_options>>>,
+}
+
+/// The snapshot to read at, or `None` for the latest state.
+pub(crate) type At<'a> = Option<&'a Handle<'a, ffi::firn_snapshot>>;
+
+type WriteBytes = unsafe extern "C" fn(
+    *mut ffi::firn_database,
+    *const u8,
+    usize,
+    *const u8,
+    usize,
+    *const ffi::firn_write_options,
+) -> *mut ffi::firn_error;
+
+impl Keyspace {
+    /// Returns a copy of the value, or `None` if the key has none.
+    pub fn get(&self, key: impl AsRef<[u8]>) -> Result<Option<Vec<u8>>> {
+        Ok(self.get_pinned(key)?.map(|value| value.to_vec()))
+    }
+
+    /// Like [`get`](Self::get), without the copy.
+    pub fn get_pinned(&self, key: impl AsRef<[u8]>) -> Result<Option<Pinned<'_>>> {
+        self.get_at(None, key.as_ref())
+    }
+
+    /// Reads all keys from one state, and returns the values in the same order. Disk reads overlap,
+    /// so keys that are not cached take a fraction of the time of separate reads.
+    ///
+    /// ```
+    /// # let db = firn::Database::in_memory()?;
+    /// db.put("b", "2")?;
+    /// assert_eq!(db.multi_get(["a", "b"])?, [None, Some(b"2".to_vec())]);
+    /// # Ok::<(), firn::Error>(())
+    /// ```
+    pub fn multi_get(
+        &self,
+        keys: impl IntoIterator<Item: AsRef<[u8]>>,
+    ) -> Result<Vec<Option<Vec<u8>>>> {
+        self.multi_get_at(None, keys)
+    }
+
+    /// Iterates over the keys and values in a range.
+    pub fn range(&self, range: impl KeyRange) -> Iter<'_> {
+        Iter::new(self.cursor(range))
+    }
+
+    /// Returns a cursor over a range, which can seek and copies nothing.
+    pub fn cursor(&self, range: impl KeyRange) -> Cursor<'_> {
+        self.cursor_at(None, range)
+    }
+
+    /// Takes a snapshot of the whole database, which reads from this keyspace.
+    pub fn snapshot(&self) -> Snapshot<'_> {
+        Snapshot::new(self)
+    }
+
+    /// Returns a handle whose writes and transactions use these options.
+    ///
+    /// ```
+    /// use firn::{Durability, WriteOptions};
+    /// use std::time::Duration;
+    ///
+    /// # let db = firn::Database::in_memory()?;
+    /// let durable = db.with(WriteOptions::new().durability(Durability::Disk));
+    /// durable.put("order:1", "paid")?;
+    /// db.with(WriteOptions::new().expire_after(Duration::from_secs(900))).put("token", "secret")?;
+    /// # Ok::<(), firn::Error>(())
+    /// ```
+    #[must_use]
+    pub fn with(&self, options: WriteOptions) -> Keyspace {
+        Self { handle: self.handle.clone(), write_options: Some(Arc::new(options.to_handle())) }
+    }
+
+    /// Sets the value of a key. Like every write, it may stall while compactions are behind.
+    pub fn put(&self, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Result<()> {
+        self.write_bytes(ffi::firn_put, key.as_ref(), value.as_ref())
+    }
+
+    /// Deletes a key, whether or not it exists.
+    pub fn delete(&self, key: impl AsRef<[u8]>) -> Result<()> {
+        let key = key.as_ref();
+        // SAFETY: The handles are live, and the key is a slice.
+        unsafe { check(ffi::firn_delete(self.raw(), key.as_ptr(), key.len(), self.options())) }
+    }
+
+    /// Deletes all keys in a range with one write, regardless of their number.
+    pub fn delete_range(&self, range: impl KeyRange) -> Result<()> {
+        // SAFETY: The handles and the bounds are live.
+        with_bounds(range, |lower, lower_size, upper, upper_size| unsafe {
+            let (raw, options) = (self.raw(), self.options());
+            check(ffi::firn_delete_range(raw, lower, lower_size, upper, upper_size, options))
+        })
+    }
+
+    /// Writes an operand for the [merge operator](crate::Options::merge_operator), without reading
+    /// the value.
+    pub fn merge(&self, key: impl AsRef<[u8]>, operand: impl AsRef<[u8]>) -> Result<()> {
+        self.write_bytes(ffi::firn_merge, key.as_ref(), operand.as_ref())
+    }
+
+    /// Adds to a number that is stored as decimal text, without reading it. Any other value counts
+    /// as 0, and the sum wraps around.
+    ///
+    /// ```
+    /// # let db = firn::Database::in_memory()?;
+    /// db.add("visits", 40)?;
+    /// db.add("visits", 2)?;
+    /// assert_eq!(db.get("visits")?.unwrap(), b"42");
+    /// # Ok::<(), firn::Error>(())
+    /// ```
+    pub fn add(&self, key: impl AsRef<[u8]>, number: i64) -> Result<()> {
+        let key = key.as_ref();
+        // SAFETY: The handles are live, and the key is a slice.
+        unsafe { check(ffi::firn_add(self.raw(), key.as_ptr(), key.len(), number, self.options())) }
+    }
+
+    /// Adds bytes to the end of a value, without reading it.
+    pub fn append(&self, key: impl AsRef<[u8]>, bytes: impl AsRef<[u8]>) -> Result<()> {
+        self.write_bytes(ffi::firn_append, key.as_ref(), bytes.as_ref())
+    }
+
+    /// Applies a batch atomically. Its operations go to this keyspace unless they name another.
+    pub fn write(&self, batch: &Batch<'_>) -> Result<()> {
+        // SAFETY: The handles are live, and the batch cannot change while it is borrowed.
+        unsafe { check(ffi::firn_write(self.raw(), batch.raw(), self.options())) }
+    }
+
+    /// Begins a transaction. To retry it on conflict, use [`transact`](Self::transact).
+    pub fn begin(&self) -> Transaction<'_> {
+        Transaction::new(self)
+    }
+
+    /// Runs `body` in a transaction and commits it. On a conflict it runs `body` again, so avoid
+    /// side effects in it. If `body` returns an error or panics, nothing is written.
+    ///
+    /// ```
+    /// # let db = firn::Database::in_memory()?;
+    /// let is_booked = db.transact(|transaction| {
+    ///     let is_free = transaction.get("seat:7")?.is_none();
+    ///     if is_free {
+    ///         transaction.put("seat:7", "Alice");
+    ///     }
+    ///     Ok(is_free)
+    /// })?;
+    /// assert!(is_booked);
+    /// # Ok::<(), firn::Error>(())
+    /// ```
+    pub fn transact<T>(&self, body: impl FnMut(&Transaction<'_>) -> Result<T>) -> Result<T> {
+        self.try_transact(body)
+    }
+
+    /// Like [`transact`](Self::transact), with the caller's own error type.
+    pub fn try_transact<T, E: From<Error>>(
+        &self,
+        mut body: impl FnMut(&Transaction<'_>) -> Result<T, E>,
+    ) -> Result<T, E> {
+        loop {
+            let transaction = self.begin();
+            let value = body(&transaction)?;
+            match transaction.commit() {
+                Ok(()) => return Ok(value),
+                Err(error) if error.kind() == ErrorKind::Conflict => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+    }
+
+    /// Estimates the size of a range without reading its data.
+    pub fn estimate(&self, range: impl KeyRange) -> Result<Estimate> {
+        let mut estimate = Estimate::default();
+        let (bytes, entries) = (&mut estimate.bytes, &mut estimate.entries);
+        // SAFETY: The handle, the bounds and both results are live.
+        with_bounds(range, |lower, lower_size, upper, upper_size| unsafe {
+            let raw = self.raw();
+            check(ffi::firn_estimate(raw, lower, lower_size, upper, upper_size, bytes, entries))
+        })?;
+        Ok(estimate)
+    }
+
+    /// Flushes, and compacts all tables that overlap a range. It may block for minutes.
+    pub fn compact_range(&self, range: impl KeyRange) -> Result<()> {
+        // SAFETY: The handle and the bounds are live.
+        with_bounds(range, |lower, lower_size, upper, upper_size| unsafe {
+            check(ffi::firn_compact_range(self.raw(), lower, lower_size, upper, upper_size))
+        })
+    }
+
+    pub(crate) fn new(handle: Handle<'static, ffi::firn_database>) -> Self {
+        Self { handle: Arc::new(handle), write_options: None }
+    }
+
+    #[inline]
+    pub(crate) fn raw(&self) -> *mut ffi::firn_database {
+        self.handle.raw()
+    }
+
+    #[inline]
+    pub(crate) fn options(&self) -> *const ffi::firn_write_options {
+        self.write_options.as_ref().map_or(ptr::null(), |options| options.raw())
+    }
+
+    #[inline]
+    pub(crate) fn get_at(&self, at: At<'_>, key: &[u8]) -> Result<Option<Pinned<'_>>> {
+        let mut value = ptr::null_mut();
+        // SAFETY: The handles are live, the key is a slice, and the value is new or null. The
+        // library refuses a snapshot of another database.
+        unsafe {
+            check(ffi::firn_get(self.raw(), key.as_ptr(), key.len(), raw_at(at), &mut value))?;
+            Ok(Pinned::new(value))
+        }
+    }
+
+    pub(crate) fn multi_get_at(
+        &self,
+        at: At<'_>,
+        keys: impl IntoIterator<Item: AsRef<[u8]>>,
+    ) -> Result<Vec<Option<Vec<u8>>>> {
+        let keys = Vec::from_iter(keys);
+        let (data, sizes): (Vec<_>, Vec<_>) =
+            keys.iter().map(AsRef::as_ref).map(|key| (key.as_ptr(), key.len())).unzip();
+        let mut values = vec![ptr::null_mut(); keys.len()];
+        // SAFETY: The handles are live, the three arrays have one element per key, and `keys` stays
+        // borrowed. Each value is new or null.
+        unsafe {
+            let (data, sizes, found) = (data.as_ptr(), sizes.as_ptr(), values.as_mut_ptr());
+            check(ffi::firn_multi_get(self.raw(), keys.len(), data, sizes, raw_at(at), found))?;
+            Ok(values.into_iter().map(|value| take_value(value)).collect())
+        }
+    }
+
+    pub(crate) fn cursor_at(&self, at: At<'_>, range: impl KeyRange) -> Cursor<'_> {
+        // SAFETY: The handles are live. The new iterator copies the bounds, shares the snapshot,
+        // and borrows this keyspace.
+        with_bounds(range, |lower, lower_size, upper, upper_size| unsafe {
+            let (raw, at) = (self.raw(), raw_at(at));
+            Cursor::new(ffi::firn_iterator_new(raw, lower, lower_size, upper, upper_size, at))
+        })
+    }
+
+    #[inline]
+    fn write_bytes(&self, write: WriteBytes, key: &[u8], bytes: &[u8]) -> Result<()> {
+        let (raw, options) = (self.raw(), self.options());
+        // SAFETY: The handles are live, and both strings are slices.
+        unsafe { check(write(raw, key.as_ptr(), key.len(), bytes.as_ptr(), bytes.len(), options)) }
+    }
+}
+
+#[inline]
+fn raw_at(at: At<'_>) -> *const ffi::firn_snapshot {
+    at.map_or(ptr::null(), |snapshot| snapshot.raw())
+}

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+//! Firn is an embedded, ordered key-value store for Linux. Its engine is an LSM tree.
+//!
+//! ```
+//! use firn::{Database, Prefix};
+//!
+//! # let folder = tempfile::tempdir()?;
+//! # let path = folder.path().join("app.db");
+//! let db = Database::open(path)?;
+//! db.put("user:1", "Alice")?;
+//! assert_eq!(db.get("user:1")?, Some(b"Alice".to_vec()));
+//! for entry in db.range(Prefix("user:")) {
+//!     let (key, value) = entry?;
+//!     println!("{} is {}", key.escape_ascii(), value.escape_ascii());
+//! }
+//! db.close()?;
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! Start at [`Database`]. Reads and writes are methods of [`Keyspace`], to which it dereferences.
+//! Keys (up to 64 KiB) and values (up to 64 MiB) are arbitrary bytes, and keys sort bytewise.
+//! Calls may block on the disk, so asynchronous programs run them on a thread for blocking work.
+//!
+//! # Threads
+//!
+//! | types | `Send` | `Sync` |
+//! |---|---|---|
+//! | [`Database`], [`Reader`], [`Keyspace`], [`Snapshot`], [`Pinned`], options | yes | yes |
+//! | [`Iter`], [`Cursor`], [`Batch`], [`Transaction`], [`BulkLoad`], [`Changes`] | yes | no |
+//! | [`TransactionView`], and the iterators and cursors of a transaction | no | no |
+//!
+//! # Callbacks
+//!
+//! Merge operators, compaction filters and event listeners run on any thread, while the engine
+//! may hold locks. Inside a callback, a call of any Firn database therefore panics. A handle that
+//! a callback drops is freed by another thread.
+//!
+//! A panic in a callback is caught and loses no data: the merge fails, the filter keeps the entry,
+//! or the event is skipped.
+//!
+//! # Aborts
+//!
+//! Like Rust's own collections, the engine aborts the process if it cannot allocate memory. It also
+//! aborts if it detects a bug in itself. No C++ exception unwinds through the caller.
+#![deny(missing_docs)]
+
+mod batch;
+mod bulk_load;
+mod callbacks;
+mod changes;
+mod cursor;
+mod database;
+mod error;
+mod ffi;
+mod handle;
+mod iter;
+mod keyspace;
+mod options;
+mod pinned;
+mod range;
+mod reader;
+mod snapshot;
+mod statistics;
+mod time;
+mod transaction;
+
+pub use batch::{Batch, BatchInKeyspace};
+pub use bulk_load::BulkLoad;
+pub use callbacks::{Event, EventKind, FilterVerdict, MergeResult};
+pub use changes::{Change, Changes, Operation};
+pub use cursor::{Cursor, Entry};
+pub use database::Database;
+pub use error::{Error, ErrorKind, Result};
+pub use iter::Iter;
+pub use keyspace::Keyspace;
+pub use options::{
+    Compression, Durability, KeyspaceOptions, MutableOption, Options, Resources, WalAppend,
+    WriteOptions,
+};
+pub use pinned::Pinned;
+pub use range::{KeyRange, Prefix};
+pub use reader::{Reader, ReaderStatus};
+pub use snapshot::Snapshot;
+pub use statistics::{Estimate, ScrubStatus, Statistics};
+pub use transaction::{Transaction, TransactionView};
+
+/// Returns the version of the linked library.
+///
+/// ```
+/// assert_eq!(firn::version(), env!("CARGO_PKG_VERSION"));
+/// ```
+pub fn version() -> String {
+    // SAFETY: The function returns a string literal.
+    unsafe { ffi::text(ffi::firn_version()) }.into_owned()
+}
+
+#[cfg(doctest)]
+#[doc = include_str!("../tests/misuse.md")]
+struct Misuse;
+
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+//! Conversions to and from the milliseconds of the C API.
+
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+/// Rounds up, because 0 disables a feature. Saturates at the library's limit.
+pub(crate) fn milliseconds(duration: Duration) -> u64 {
+    duration.as_nanos().div_ceil(1_000_000).min(i64::MAX as u128) as u64
+}
+
+/// Never returns 0, which means no expiry.
+pub(crate) fn to_expiry(time: SystemTime) -> u64 {
+    milliseconds(time.duration_since(UNIX_EPOCH).unwrap_or_default()).max(1)
+}
+
+pub(crate) fn from_expiry(expiry: u64) -> Option<SystemTime> {
+    (expiry > 0).then(|| UNIX_EPOCH + Duration::from_millis(expiry))
+}
