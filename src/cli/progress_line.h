@@ -6,8 +6,11 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <cstdio>
+#include <string>
+#include <utility>
 
 #include "cli/byte_count.h"
 
@@ -27,14 +30,42 @@ class ProgressLine {
                  Bytes(all).c_str());
     std::fflush(err_);
   }
+
+  // Shows one step of a job, such as "reading [=====     ] 50%, 1.5 GiB". If `all` is unknown, pass
+  // 0: there is then no bar, and a new line whenever `done` has grown by a share of itself.
+  void ShowStep(const char* step, std::uint64_t done, std::uint64_t all,
+                const std::string& amount) {
+    if ((step == step_ && done < next_) || !(is_terminal_ || is_forced_)) {
+      return;
+    }
+    step_ = step;
+    next_ = done +
+            (all > 0 ? all / (is_terminal_ ? kTerminalSteps : kSteps)
+                     : done / (is_terminal_ ? kTerminalSteps : 1)) +
+            1;
+    std::string line = step_ + " ";
+    if (all > 0) {
+      const std::uint64_t percent = std::min(done, all) * 100 / all;
+      const std::size_t filled = percent * kBarWidth / 100;
+      line += is_terminal_
+                  ? "[" + std::string(filled, '=') + std::string(kBarWidth - filled, ' ') + "] "
+                  : "";
+      line += std::to_string(percent) + "%, ";
+    }
+    std::fprintf(err_, is_terminal_ ? "\r%s%s \033[K" : "%s%s\n", line.c_str(), amount.c_str());
+    std::fflush(err_);
+  }
+
   // Clears the line for subsequent output.
-  ~ProgressLine() {
-    if (is_terminal_ && next_ > 0) {
+  void Clear() {
+    if (is_terminal_ && std::exchange(next_, 0) > 0) {
       std::fputs("\r\033[K", err_);
     }
   }
+  ~ProgressLine() { Clear(); }
 
  private:
+  static constexpr std::size_t kBarWidth = 30;
   static constexpr std::uint64_t kTerminalSteps = 200;
   static constexpr std::uint64_t kSteps = 10;
 
@@ -42,6 +73,7 @@ class ProgressLine {
   const bool is_terminal_;
   const bool is_forced_;
   std::uint64_t next_ = 0;
+  std::string step_;
 };
 
 }  // namespace firn::cli

@@ -315,6 +315,11 @@ def test_damaged_single_node_is_salvaged(hosts: Hosts) -> None:
     assert table in hosts.fail(commands_of("recovery", "Verify a node").replace("db3", "db1"))
     output = hosts.follow(1, "recovery", "Salvage a single node")
     assert "lost:" in output and "Alice" in output
+    hosts.run("find db1/var/lib/firn -mindepth 1 -delete")
+    hosts.start(1)
+    hosts.run("firn del user:1")
+    hosts.follow(1, "recovery", "Load the salvaged keys")
+    assert hosts.run("firn get user:1") == "Alice\n"
 
 
 def test_survivor_recovers_from_quorum_loss(hosts: Hosts) -> None:

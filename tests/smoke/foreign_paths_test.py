@@ -28,6 +28,8 @@ COMMANDS = {
     "du --data PATH": {"database"},
     "del --prefix k --data PATH": {"database"},
     "put k v --data PATH --create": {"database", "empty"},
+    "load - --data PATH": {"database", "empty"},
+    "dump NEW --data PATH": {"database"},
     "verify PATH": {"database", "node"},
     "levels PATH --html NEW": {"database", "node"},
     "repair PATH --to NEW": {"database"},

@@ -10,5 +10,6 @@ target_sources(firn_cli_store PRIVATE
 target_sources(firn_cli PRIVATE
   bench.cc cert.cc config_show.cc etcd.cc etcd_export.cc etcd_import.cc etcd_serve.cc etcd_token.cc
   import.cc import_leveldb.cc import_rocksdb.cc inspect.cc main.cc node.cc open.cc recover.cc
-  repair.cc restore.cc serve.cc verify.cc archive.cc undo.cc)
-target_link_libraries(firn_cli PRIVATE firn_client_verbs firn_cli_store firn_node firn_etcd firn_undo)
+  repair.cc restore.cc serve.cc verify.cc archive.cc undo.cc cluster_load.cc dump.cc load.cc)
+target_link_libraries(firn_cli PRIVATE firn_client_verbs firn_cli_store firn_node firn_etcd firn_undo
+  firn_transfer)

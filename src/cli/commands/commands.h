@@ -56,9 +56,11 @@ void AddCompactCommand(const ClientRoot& root);
 void AddCountCommand(const ClientRoot& root);
 void AddDelCommand(const ClientRoot& root);
 void AddDuCommand(const ClientRoot& root);
+void AddDumpCommand(const ClientRoot& root);  // Only in the program.
 void AddFlushCommand(const ClientRoot& root);
 void AddGetCommand(const ClientRoot& root);
 void AddLevelsCommand(const ClientRoot& root);
+void AddLoadCommand(const ClientRoot& root);  // Only in the program.
 void AddMembersCommand(const ClientRoot& root);
 void AddPromoteCommand(const ClientRoot& root);
 void AddPutCommand(const ClientRoot& root);

@@ -81,6 +81,8 @@ int Main(int argc, char** argv) {
   AddClientCommands({firn, environment});
   AddUndoCommand({firn, environment});
   AddShellCommand({firn, environment});
+  AddLoadCommand({firn, environment});
+  AddDumpCommand({firn, environment});
   AddDemoCommand(firn);
   AddBenchCommand(firn);
   firn.Add("version", "Print the version").app().callback([] { std::puts("firn " FIRN_VERSION); });

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Writes a staged load into a cluster: in key order, one atomic batch at a time. So a failure
+// splits the keys into those that are written, one batch in doubt, and those that are not written.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cli/client_command.h"
+#include "cli/store/store.h"
+#include "cli/transfer/staged_load.h"
+
+namespace firn::cli {
+
+class ClusterLoad {
+ public:
+  // Is called before each batch with the number of keys so far. An error stops the load.
+  using Progress = std::function<Result<void>(std::uint64_t keys)>;
+
+  ClusterLoad(transfer::StagedLoad& staged, Store& store) : staged_(staged), store_(store) {}
+
+  // Skips the keys before `first_key`.
+  Outcome Run(const std::string& first_key, const Progress& progress);
+
+  std::uint64_t written_keys() const { return written_; }
+  // Keys whose lease ended during the load, before they were written.
+  std::uint64_t expired_keys() const { return expired_; }
+  // After a failure, says what is written, what is in doubt and what is not written.
+  std::string DescribeWritten() const;
+
+ private:
+  struct Row {
+    std::string key;
+    std::string value;
+    std::int64_t lease;  // As the file names it.
+    std::int64_t lease_ttl;
+    std::uint64_t line;
+  };
+
+  Reply<Done> WriteBatch();
+  Reply<std::vector<StoreEntry>> EntriesOfBatch();
+  // Returns whether it found any.
+  Reply<bool> ForgetEndedLeases();
+
+  transfer::StagedLoad& staged_;
+  Store& store_;
+  std::vector<Row> batch_;
+  std::size_t batch_bytes_ = 0;
+  std::map<std::int64_t, std::int64_t> leases_;  // From the file's ID to the new one; 0 once ended.
+  std::uint64_t skipped_ = 0;
+  std::uint64_t written_ = 0;
+  std::uint64_t expired_ = 0;
+  std::string last_written_;
+  bool is_in_doubt_ = false;
+};
+
+}  // namespace firn::cli
