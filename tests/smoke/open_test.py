@@ -76,6 +76,8 @@ class Open(unittest.TestCase):
         self.assertEqual(len(done.stderr.splitlines()), 4, done.stderr)
         self.assertIn("scan [PREFIX [COUNT]]", done.stdout)
         self.assertEqual(run("open", self.database + "2", input="").returncode, 1)
+        self.assertIn("exceeds the limit of 65536",
+                      run("open", self.database, input=f"put {'k' * 70_000} v").stderr)
 
     def test_a_nodes_store_is_read_only(self):
         """Direct writes would bypass replication."""

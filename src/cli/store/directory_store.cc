@@ -54,6 +54,9 @@ class DirectoryStore final : public Store {
   }
 
   Reply<WriteOutcome> Write(std::span<const StoreEntry> entries) override {
+    if (entries.size() == 1 && !entries[0].expires && entries[0].lease == 0) {
+      return WriteOne(entries[0]);
+    }
     WriteBatch batch;
     for (const StoreEntry& entry : entries) {
       if (entry.lease != 0) {
@@ -67,7 +70,7 @@ class DirectoryStore final : public Store {
         batch.Put(entry.key, entry.value);
       }
     }
-    FIRN_TRY(AsReply(keyspace()->Write(batch, {.durability = Durability::kDisk})));
+    FIRN_TRY(AsReply(keyspace()->Write(batch)));
     return WriteOutcome{.revision = LastSequence()};
   }
 
@@ -87,8 +90,7 @@ class DirectoryStore final : public Store {
              [&](const StoreEntry&) { return ++count <= kDeletedKeysCountedMax; }) &&
         count <= kDeletedKeysCountedMax;
     if (!is_counted || count > 0) {
-      FIRN_TRY(AsReply(keyspace()->DeleteRange(keys.start, UpperBound(keys),
-                                               {.durability = Durability::kDisk})));
+      FIRN_TRY(AsReply(keyspace()->DeleteRange(keys.start, UpperBound(keys))));
     }
     return WriteOutcome{.revision = LastSequence(),
                         .keys = is_counted ? std::optional(count) : std::nullopt};
@@ -124,6 +126,13 @@ class DirectoryStore final : public Store {
     return keys.end.empty() ? std::nullopt : std::optional(keys.end);
   }
   std::uint64_t LastSequence() { return database()->TakeSnapshot().sequence(); }
+
+  // Unlike a batch, these name the limit that a key or value exceeds.
+  Reply<WriteOutcome> WriteOne(const StoreEntry& entry) {
+    FIRN_TRY(AsReply(entry.is_delete ? keyspace()->Delete(entry.key)
+                                     : keyspace()->Put(entry.key, entry.value)));
+    return WriteOutcome{.revision = LastSequence()};
+  }
 
   Database writer_;  // Closed if there is a reader.
   std::optional<Reader> reader_;

@@ -97,7 +97,7 @@ class Store {
   virtual Reply<Done> Scan(const StoreScan& scan, const Visitor& visit) = 0;
   virtual Reply<std::uint64_t> Count(const KeySpan& keys, Staleness staleness);
 
-  // Applies puts and deletes atomically and durably. The last entry for a key wins. An expiry or a
+  // Applies puts and deletes atomically. The last entry for a key wins. An expiry or a
   // lease that this kind of store cannot keep is kInvalid.
   virtual Reply<WriteOutcome> Write(std::span<const StoreEntry> entries) = 0;
   virtual Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) = 0;
@@ -116,7 +116,7 @@ class Store {
   // A directory that is opened for reading shows the state at that time, until this is called.
   virtual Reply<Done> CatchUp() { return Done{}; }
 
-  // Reports what the destructor would ignore. Call it after writing.
+  // Syncs a directory's writes, and reports what the destructor would ignore.
   virtual Reply<Done> Close() { return Done{}; }
 };
 
