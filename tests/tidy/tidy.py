@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks what no compiler can: the glossary, dependencies, what tests read, and links in the docs.
+"""Checks what no compiler can: the glossary, dependencies, what tests read, and the docs.
 
 `tidy.py [ROOT]` prints "path:line: rule: what to do" for each finding, and fails if there is one.
 """
@@ -83,6 +83,20 @@ CLIMB = re.compile(r"""(\b(?:\w*ROOT|SOURCE|(?:PROJECT|CMAKE)_SOURCE_DIR)\b[}\s/
                    r"""["']?((?:/?(?<![\w.])\.\.(?![\w.]))+)""")
 PYTHON_CLIMB = re.compile(r"\b(__file__|ROOT|SOURCE)\b\)?(?:\.resolve\(\))?"
                           r"((?:\.parents\[\d+\]|\.parent\b)+)")
+USER_PAGE = re.compile(r"docs/.*|(clients/\w+/)?README\.md")  # Unless it is one of these:
+MAINTAINER_PAGES = ("docs/architecture.md", "docs/invariants.md", "docs/testing.md",
+                    "docs/decisions/", "docs/format/", "docs/internals/",
+                    "docs/protocol/peer.md", "docs/protocol/raft.md")
+FOR_MAINTAINERS = [
+    (re.compile(r"^#+ (What is tested|Tests)$"), "move this section to docs/testing.md"),
+    (re.compile(r"^```golden"), "show what a user types; move the transcript to testdata/"),
+    (re.compile(r"[`(](\.\./)*(src|tests|fuzz|decisions)/"),
+     "move this path to docs/testing.md or docs/internals"),
+    (INVARIANT, "state the rule instead of its number"),
+]
+FIGURE = r"\d[\d,.]*(?: ?[^\s\d,;/()]{1,3})?"  # With a short unit.
+TWO_FIGURES = re.compile(rf"{FIGURE}(?:(?: and |, | ?/ ?){FIGURE})+|{FIGURE} \([\d.]+-[\d.]+\)"
+                         rf"|{FIGURE}[^;.]*; {FIGURE}.*")
 HOME_FOLDER = re.compile(r"""["'](~|/home|/root)/|Path\.home\(|expanduser\(|homedir\(""")
 
 
@@ -242,7 +256,26 @@ def check_link(tree: Tree, path: str, number: int, target: str, anchor: str) -> 
         tree.report(path, number, "link", f"{target or path} has no heading #{anchor}")
 
 
+def check_user_page(tree: Tree, path: str) -> None:
+    for number, line in enumerate(tree.lines(path), 1):
+        for pattern, remedy in FOR_MAINTAINERS:
+            if pattern.search(line):
+                tree.report(path, number, "audience", remedy)
+
+
+def check_cells(tree: Tree, path: str) -> None:
+    for number, line in enumerate(tree.lines(path), 1):
+        for cell in map(str.strip, line.split("|") if line.startswith("|") else ()):
+            if TWO_FIGURES.fullmatch(cell):
+                tree.report(path, number, "cell", f'"{cell}": give each figure its own cell')
+
+
 def check_document(tree: Tree, path: str) -> None:
+    is_for_users = USER_PAGE.fullmatch(path) and not path.startswith(MAINTAINER_PAGES)
+    if is_for_users:
+        check_user_page(tree, path)
+    if is_for_users or path.startswith("bench/"):
+        check_cells(tree, path)
     fenced = False
     for number, line in enumerate(tree.lines(path), 1):
         fenced ^= line.startswith("```")
