@@ -56,6 +56,10 @@ Result<void> CheckMetricsUrls(const Config& config, std::vector<std::string>& wa
 
 Result<void> CheckExposure(const Config& config, std::vector<std::string>& warnings) {
   FIRN_TRY(CheckMetricsUrls(config, warnings));
+  if (HasTlsEndpoint(config.http_listen) && !config.tls.is_on()) {
+    return InvalidConfig(SpellSettings(
+        config, "an https address in {http-listen} needs {tls-certificate} and {tls-key}"));
+  }
   constexpr std::string_view kClients =
       "without TLS: passwords, tokens and data are sent in plain text, and unless auth is enabled, "
       "anyone can read and write all keys";
@@ -68,7 +72,8 @@ Result<void> CheckExposure(const Config& config, std::vector<std::string>& warni
        "without peer certificates: anyone can impersonate a member and read or change all data, "
        "even with auth enabled"},
       {"http-listen", config.http_listen, false, false,
-       "without authentication: its pages expose metrics and the addresses of all members"}};
+       "without authentication: its pages expose metrics and the addresses of all members, and "
+       "unless auth is enabled, key prefixes"}};
   for (const Listener& listener : listeners) {
     const std::string address = ExposedAddress(listener);
     if (address.empty()) {

@@ -73,6 +73,9 @@ Result<PeerReply> DecodePeerReply(std::string_view bytes) {
   if (in.ok() && !in.done() && in.Little<std::uint8_t>() != 0) {
     reply.origin = {in.Varint(), in.Varint(), in.Varint(), in.Varint()};
   }
+  if (in.ok() && !in.done()) {
+    reply.summary = in.String();
+  }
   if (!in.ok()) {
     return MalformedMessage("peer reply", bytes);
   }
@@ -112,6 +115,14 @@ Result<PeerReply> AskMember(const LocalNode& node, const MemberStatus& member,
     return AskPeer(node.config, member.member.peer_address, request);
   }
   return AskAt(reach.address, reach.has_tls ? node.config.peer_tls : TlsFiles(), request);
+}
+
+Result<void> CheckResponder(const LocalNode& node, const MemberStatus& member,
+                            const PeerReply& reply, const std::string& address) {
+  if (reply.cluster != node.replica->identity().cluster || reply.node != member.id) {
+    return Error{ErrorCode::kNotFound, address + " now belongs to another node"};
+  }
+  return {};
 }
 
 // A node outside the cluster may only take the place that its certificate names. Members check
@@ -239,6 +250,7 @@ std::string Encode(const PeerReply& reply) {
       PutVarint(out, number);
     }
   }
+  PutString(out, reply.summary);
   return out;
 }
 
@@ -264,19 +276,21 @@ Result<PeerReply> AskPeer(const Config& config, const std::string& addresses,
   return Error{ErrorCode::kIo, failures.empty() ? "the member has no peer address" : failures};
 }
 
-bool AnswerPeerCall(Replica& replica, const PeerTransport& peers,
-                    const std::optional<EtcdPosition>& origin, const PeerCall& call) {
+bool AnswerPeerCall(Replica& replica, const PeerTransport& peers, const PeerReplyExtras& extras,
+                    const PeerCall& call) {
   const Result<PeerRequest> decoded = DecodePeerRequest(call.request);
   if (!decoded) {
     return false;
   }
   const PeerRequest& request = *decoded;
   const ReplicaStatus status = replica.Status();
-  const auto finish = [before = ViewOf(replica.identity(), status), origin,
+  const auto finish = [before = ViewOf(replica.identity(), status), origin = extras.origin,
+                       summary = extras.summary(),
                        send = call.reply](const MembershipReply& outcome) {
     PeerReply reply = before;
     reply.change = outcome;
     reply.origin = origin;
+    reply.summary = summary;
     send(Encode(reply));
   };
   if (!request.change || status.raft.role != RaftRole::kLeader ||
@@ -311,15 +325,22 @@ Result<PeerReply> ProbeMember(const LocalNode& node, const MemberStatus& member)
                                          other.client_address()};
     }
   }
-  if (view.cluster != node.replica->identity().cluster || view.node != member.id) {
-    return Error{ErrorCode::kNotFound, address + " now belongs to another node"};
-  }
+  FIRN_TRY(CheckResponder(node, member, view, address));
   return view;
 }
 
 Result<std::uint64_t> ProbeLevel(const LocalNode& node, const MemberStatus& member) {
   FIRN_TRY_ASSIGN(const PeerReply view, ProbeMember(node, member));
   return view.supported_level;
+}
+
+Result<MemberSummary> SurveyMember(const LocalNode& node, const MemberStatus& member) {
+  FIRN_TRY_ASSIGN(const PeerReply reply, AskMember(node, member, {}));
+  FIRN_TRY(CheckResponder(node, member, reply, member.member.peer_address));
+  if (reply.summary.empty()) {
+    return MemberSummary{.applied = reply.applied.value};
+  }
+  return DecodeMemberSummary(reply.summary);
 }
 
 MembershipReply ChangeAtLeader(LocalNode node, const MembershipRequest& request) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -14,6 +15,7 @@
 #include "replica/replica.h"
 #include "server/config.h"
 #include "server/local_node.h"
+#include "server/status/member_summary.h"
 #include "server/takeover/takeover_rules.h"
 
 namespace firn::server {
@@ -36,6 +38,7 @@ struct PeerReply {
   std::string defers_to{};
   // Set by a node that takes etcd's data over: its own files while it waits, then the founder's.
   std::optional<EtcdPosition> origin{};
+  std::string summary{};  // An encoded MemberSummary. Empty from 0.3.0 and earlier releases.
 };
 std::string Encode(const PeerReply& reply);
 
@@ -45,15 +48,23 @@ std::string PeerAddressesOf(const Member& member);
 Result<PeerReply> AskPeer(const Config& config, const std::string& addresses,
                           const PeerRequest& request = {});
 
+// What a member's replies contain besides its replica's status.
+struct PeerReplyExtras {
+  std::optional<EtcdPosition> origin;
+  std::function<std::string()> summary;
+};
 // A member's handler for PeerEvents::call.
-bool AnswerPeerCall(Replica& replica, const PeerTransport& peers,
-                    const std::optional<EtcdPosition>& origin, const PeerCall& call);
+bool AnswerPeerCall(Replica& replica, const PeerTransport& peers, const PeerReplyExtras& extras,
+                    const PeerCall& call);
 
 // Asks another member for its view of the cluster, on the port that this node is set up to use.
 // kNotFound if another node responds.
 Result<PeerReply> ProbeMember(const LocalNode& node, const MemberStatus& member);
 // Returns the cluster level that the member supports.
 Result<std::uint64_t> ProbeLevel(const LocalNode& node, const MemberStatus& member);
+
+// Asks a member for its summary, always on the peer port.
+Result<MemberSummary> SurveyMember(const LocalNode& node, const MemberStatus& member);
 
 // Has the leader, which may be this node, make a change that the caller has authorized. Retries for
 // a few seconds. Unless the change removes this node, it is then usually visible in Status.

@@ -34,14 +34,18 @@
 #include "server/join_file.h"
 #include "server/member/status_queries.h"
 #include "server/membership_reconciler.h"
+#include "server/page_addresses.h"
 #include "server/peer_calls.h"
 #include "server/process_limits.h"
 #include "server/rpc_options.h"
 #include "server/service/call_counts.h"
 #include "server/service/client_port.h"
 #include "server/srv_discovery.h"
+#include "server/status/cluster_observer.h"
+#include "server/status/keys_page.h"
 #include "server/status/metrics_page.h"
 #include "server/status/node_pages.h"
+#include "server/status/process_usage.h"
 #include "server/takeover/etcd_directory.h"
 
 namespace firn::server {
@@ -260,6 +264,7 @@ Result<void> Server::Open() {
                   ExplainBindError(config_, "etcd-metrics-listen",
                                    MetricsPorts::Bind(SplitAddresses(config_.etcd_metrics_listen),
                                                       descriptors_)));
+  StartObserver();
   FIRN_TRY(StartPages(WithFormerPort(config_.http_listen, former.http)));
   const NodeSetup setup = NodeSetupOf(config_, scheduler_);
   {
@@ -287,6 +292,7 @@ Result<void> Server::Open() {
     AwaitPublication(AsMember());
   }
   SetStartupStatus("");
+  observer_->Tick();
   FIRN_TRY(WriteAddressesFile(config_.data, addresses_));
   if (config_.learner) {  // Without JOIN, the reconciler does not request promotion.
     FIRN_TRY(DeleteJoinFile(config_.data));
@@ -327,6 +333,11 @@ Result<void> Server::BootstrapNode(const NodeSetup& setup, const std::string& pe
 void Server::SetStartupStatus(const std::string& why) {
   const MutexLock lock(startup_mutex_);
   startup_status_ = why;
+}
+
+std::string Server::StartupStatus() const {
+  const MutexLock lock(startup_mutex_);
+  return startup_status_;
 }
 
 LocalNode Server::AsMember() const {
@@ -411,8 +422,9 @@ Result<void> Server::StartReplica(const NodeSetup& setup, const std::string& pee
        .unreachable = [this](NodeId peer) { node_.replica->PeerUnreachable(peer); },
        .lost = [this](NodeId peer) { node_.replica->MessagesLost(peer); },
        .claimed = [this](const std::string& by) { OnClaim(by); },
-       .call = std::bind_front(AnswerPeerCall, std::ref(*node_.replica),
-                               std::cref(*node_.transport), bootstrap_.origin)});
+       .call =
+           std::bind_front(AnswerPeerCall, std::ref(*node_.replica), std::cref(*node_.transport),
+                           PeerReplyExtras{bootstrap_.origin, observer_->SummarySource()})});
   return {};
 }
 
@@ -492,6 +504,7 @@ Result<void> Server::StartFirn(std::unique_ptr<ClientListener> listener) {
 void Server::StartTimers() {
   PollStatus();
   timers_.push_back(scheduler_->Every(kStatusInterval, [this] { PollStatus(); }));
+  timers_.push_back(scheduler_->Every(MemberSurvey::kInterval, [this] { observer_->Tick(); }));
   timers_.push_back(scheduler_->Every(LatencyWindow::kStep, [this] {
     measured_->activity.Note(ActivityTotals());
     measured_->latency_window.Note(
@@ -573,6 +586,37 @@ Result<void> Server::StartEtcd(std::unique_ptr<ClientListener> listener) {
   return {};
 }
 
+void Server::StartObserver() {
+  ClusterObserver::Setup setup{
+      .clock = clock_, .report = [this] { return ReportWithoutTables(); }, .ask = nullptr};
+  if (!config_.http_listen.empty()) {
+    setup.ask = [this](const MemberStatus& member) { return SurveyMember(AsMember(), member); };
+  }
+  observer_ = std::make_unique<ClusterObserver>(setup);
+}
+
+Result<Access> Server::IdentifyViewer(const Credentials& caller) const {
+  if (node_.replica->Status().is_catching_up) {
+    return Error{ErrorCode::kUnavailable, "the node is catching up with its cluster"};
+  }
+  return auth_->control->Identify(caller);
+}
+
+std::function<HttpResponse(const HttpRequest&)> Server::KeysPageHandler() const {
+  const auto measure = [this](const SpaceQuery& query) {
+    return MeasureSpace(*node_.replica->engine(), query);
+  };
+  return std::bind_front(&KeysPage::Respond,
+                         std::make_shared<KeysPage>(KeysPage::Setup{
+                             .clock = clock_,
+                             .port = PortProtectionOf(config_),
+                             .is_open = [this] { return StartupStatus().empty(); },
+                             .levels = [this] { return node_.replica->engine()->Levels(); },
+                             .measure = measure,
+                             .identify = std::bind_front(&Server::IdentifyViewer, this),
+                             .log = measured_->access_log}));
+}
+
 Result<void> Server::StartPages(const std::string& listen) {
   if (listen.empty()) {
     return {};
@@ -580,44 +624,72 @@ Result<void> Server::StartPages(const std::string& listen) {
   FIRN_TRY_ASSIGN(auto listener,
                   ExplainBindError(config_, "http-listen", ClientListener::Bind(listen)));
   listener->SetDescriptors(descriptors_.ForPortWithSpares());
+  // Probes and anonymous browsers have no certificate.
+  const bool asks_for_certificate = config_.client_certificates != ClientCertificates::kIgnored;
   FIRN_TRY_ASSIGN(http_,
-                  NodePages::Start(std::move(listener), clock_, [this] { return Report(); }));
+                  NodePages::Start({.listener = std::move(listener),
+                                    .clock = clock_,
+                                    .report = [this] { return Report(); },
+                                    .cluster = [this] { return observer_->Report(); },
+                                    .keys = KeysPageHandler(),
+                                    .tls = HasTlsEndpoint(listen) ? config_.tls : TlsFiles(),
+                                    .client_certificates = asks_for_certificate
+                                                               ? ClientCertificates::kOptional
+                                                               : ClientCertificates::kIgnored}));
   addresses_.http = http_->address();
   return {};
 }
 
 ActivitySample Server::ActivityTotals() const {
-  return SampleActivity(clock_.Now() - started_, measured_->counts.ByGroup(),
-                        measured_->timings.replica, node_.replica->engine()->GetStatistics());
+  ActivitySample totals =
+      SampleActivity(clock_.Now() - started_, measured_->counts.ByGroup(),
+                     measured_->timings.replica, node_.replica->engine()->GetStatistics());
+  const ProcessUsage process = ReadProcessUsage().value_or(ProcessUsage());
+  totals.cpu_time = process.cpu_time;
+  totals.resident_bytes = process.resident_bytes;
+  totals.ended_at = clock_.UnixNow();
+  return totals;
 }
 
 NodeReport Server::Report() const {
-  if (const MutexLock lock(startup_mutex_); !startup_status_.empty()) {
+  NodeReport report = ReportWithoutTables();
+  if (report.startup_status.empty()) {
+    const std::shared_ptr<Engine> engine = node_.replica->engine();
+    report.levels = engine->Levels();
+    report.blob_files = engine->BlobFiles();
+  }
+  return report;
+}
+
+NodeReport Server::ReportWithoutTables() const {
+  if (std::string why = StartupStatus(); !why.empty()) {
     return {
-        .version = FIRN_VERSION, .durability = DurabilityName(), .startup_status = startup_status_};
+        .version = FIRN_VERSION, .durability = DurabilityName(), .startup_status = std::move(why)};
   }
   const std::shared_ptr<Engine> engine = node_.replica->engine();
   const ClientListener::Statistics connections = port_->listener().GetStatistics();
   const Measured times = Measure(measured_->timings, engine->GetStatistics());
   ReplicaStatus replica = node_.replica->Status();
   replica.needs_space = IsDiskFull(replica);
-  std::vector<std::string> causes = DiagnoseLatency(measured_->latency_window.Since(times),
-                                                    LatencyWindow::kLength, replica.needs_space);
+  std::vector<std::string> causes =
+      DiagnoseLatency(measured_->latency_window.Since(times), LatencyWindow::kLength, replica);
   if (RanOutOfDescriptorsRecently()) {
     causes.emplace_back(kDescriptorShortage);
   }
   return {.version = FIRN_VERSION,
           .durability = DurabilityName(),
+          .name = config_.name,
+          .page_url = PageUrl(config_, addresses_.http, advertised_.client),
           .identity = identity(),
           .uptime = std::chrono::duration_cast<std::chrono::seconds>(clock_.Now() - started_),
           .is_draining = stopping_.load(),
           .claimed_by = availability_.claimed_by(),
           .was_removed = availability_.was_removed(),
           .replica = std::move(replica),
+          .cluster_level = node_.replica->cluster_level(),
+          .store = engine.get(),
           .alarms = node_.replica->etcd().state.alarms,
           .engine = engine->GetStatistics(),
-          .levels = engine->Levels(),
-          .blob_files = engine->BlobFiles(),
           .disk = DiskUsageOf(config_.data),
           .archive = archive_ ? std::optional(archive_->StatusOf(*engine)) : std::nullopt,
           .activity = measured_->activity.Get(ActivityTotals()),
@@ -651,7 +723,9 @@ void Server::OnRemoved() {
 void Server::PollStatus() {
   const MutexLock lock(poll_mutex_);
   const ReplicaStatus status = node_.replica->Status();
-  measured_->activity.NoteMembers(status, clock_.Now(), config_.tick);
+  measured_->activity.NoteMembers(status, clock_.Now(), config_.tick, [this](NodeId id) {
+    return id == identity().node || node_.transport->ReachOf(id).has_incoming;
+  });
   const bool serves = !stopping_.load() && availability_.is_open() &&
                       status.raft.leader.value != 0 && !status.failure && !status.is_catching_up &&
                       !status.is_apply_stuck;

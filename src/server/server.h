@@ -19,6 +19,7 @@
 #include "replica/identity.h"
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
+#include "rpc/http/http_message.h"
 #include "rpc/request_budget.h"
 #include "server/access/access_guard.h"
 #include "server/bootstrap.h"
@@ -32,6 +33,7 @@
 namespace firn::server {
 
 class ClientPort;
+class ClusterObserver;
 class EtcdApi;
 class EtcdServices;
 class FirnServices;
@@ -100,6 +102,11 @@ class Server {
   LocalNode AsMember() const;
   void SetStartupStatus(const std::string& why) FIRN_EXCLUDES(startup_mutex_);
   Result<void> StartPages(const std::string& listen);
+  void StartObserver();
+  std::function<HttpResponse(const HttpRequest&)> KeysPageHandler() const;
+  Result<Access> IdentifyViewer(const Credentials& caller) const;
+  std::string StartupStatus() const FIRN_EXCLUDES(startup_mutex_);
+  NodeReport ReportWithoutTables() const;
   NodeReport Report() const;
   ActivitySample ActivityTotals() const;
   void OnClaim(const std::string& by);
@@ -148,6 +155,7 @@ class Server {
   std::unique_ptr<ClientPort> port_;
   std::unique_ptr<EtcdApi> etcd_;
   std::unique_ptr<MetricsPorts> metrics_ports_;
+  std::unique_ptr<ClusterObserver> observer_;
   std::unique_ptr<NodePages> http_;
   // The destructor stops these itself:
   std::unique_ptr<MembershipReconciler> reconciler_;

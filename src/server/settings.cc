@@ -42,6 +42,15 @@ Result<std::string> ParseOptionalAddress(std::string_view text) {
   return std::string(text);
 }
 
+Result<std::string> ParsePageAddress(std::string_view text) {
+  constexpr std::string_view kScheme = "https://";
+  if (!text.starts_with(kScheme)) {
+    return ParseOptionalAddress(text);
+  }
+  FIRN_TRY(CheckAddress(text.substr(kScheme.size())));
+  return std::string(text);
+}
+
 Result<std::string> ParsePeerAddress(std::string_view text) {
   if (!UnixPathOf(text)) {
     return ParseOptionalAddress(text);
@@ -125,6 +134,7 @@ constexpr ValueType<std::string> kMemberName{"NAME", ParseText, FormatText};
 constexpr ValueType<std::string> kMemberList{"NAME=URL,…", ParseText, FormatText};
 constexpr ValueType<std::string> kSecret{"SECRET", ParseText, FormatText, true};
 constexpr ValueType<std::string> kAddress{"HOST:PORT", ParseOptionalAddress, FormatText};
+constexpr ValueType<std::string> kPageAddress{"HOST:PORT", ParsePageAddress, FormatText};
 constexpr ValueType<std::string> kPeerAddress{"HOST:PORT", ParsePeerAddress, FormatText};
 constexpr ValueType<std::string> kDomain{"DOMAIN", ParseText, FormatText};
 constexpr ValueType<std::string> kAddressList{"HOST:PORT,…", ParseAddressList, FormatText};
@@ -200,7 +210,9 @@ std::span<const Setting> Settings() {
       Define("data", kDirectory, "Data directory; created if missing", &Config::data),
       Define("listen", kAddress, "Address for clients; port 0 picks a free port", &Config::listen),
       Define("peer-listen", kEndpoints, "Addresses for other members", &Config::peer_listen),
-      Define("http-listen", kAddress, "Address for metrics and status pages; empty disables them",
+      Define("http-listen", kPageAddress,
+             "Address for metrics and status pages, with TLS if prefixed with https://; empty "
+             "disables them",
              &Config::http_listen),
       Define("etcd-listen", kEndpoints,
              "Addresses for the etcd API, without TLS if prefixed with http:// or unix://; empty "

@@ -12,7 +12,7 @@ function(firn_access_tests label)
   endforeach()
 endfunction()
 
-firn_access_tests(quick matrix session limit)
+firn_access_tests(quick matrix session limit page)
 firn_access_tests(slow descriptor)
 firn_access_tests(extended member anonymous secret manual token)
 firn_access_tests(outside variant)

@@ -14,7 +14,8 @@ from guarded import KV, OWN_KV, secrets_in
 from methods import METHODS, RULES
 
 NOBODY = Caller()
-PAGES = ("/", "/metrics", "/livez", "/readyz", "/api/v1/status", "/api/v1/status?charts=true")
+PAGES = ("/", "/metrics", "/livez", "/readyz", "/api/v1/status", "/api/v1/status?charts=true",
+         "/api/v1/cluster", "/api/v1/keys", "/page/figures.json")
 ETCD_PAGES = ("/health", "/version", "/metrics", "/livez", "/readyz")
 HEALTH = "/grpc.health.v1.Health/Check"
 REFLECTION = "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo"

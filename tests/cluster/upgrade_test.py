@@ -74,6 +74,18 @@ def state(node):
     return status["applied"], status["checksum"]
 
 
+async def await_members_on_page(node):
+    """Waits until an upgraded node's live page shows all members as up, whatever their release."""
+    url = f"http://{node.addresses['http']}/api/v1/cluster"
+    async with asyncio.timeout(processes.SECONDS_MAX):
+        while True:
+            with urllib.request.urlopen(url, timeout=processes.SECONDS_MAX) as answer:
+                roles = sorted(member["role"] for member in json.load(answer)["members"])
+            if roles == ["follower", "follower", "leader"]:
+                return
+            await asyncio.sleep(processes.POLL_SECONDS)
+
+
 def store(node):
     """Returns the store directories. Installing a snapshot creates a new one."""
     return {path.name for path in (node.directory / "data").glob("store-*")}
@@ -99,6 +111,7 @@ async def replace_nodes(cluster, old, token=""):
         writer = Writer(client)
         first, second, third = cluster.nodes
         await restart(third, processes.PROGRAM, writer)
+        await await_members_on_page(third)
         await restart(second, processes.PROGRAM, writer)
         await restart(first, old, writer)  # Catches up from an upgraded node.
         await restart(second, old, writer)  # A rollback, which gives the old release a majority.

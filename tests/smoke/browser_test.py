@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """The pages of a node and of `firn levels` in a real browser."""
+import base64
 import contextlib
+import hashlib
 import json
 import pathlib
+import random
+import re
 import shutil
 import socket
-import subprocess
 import tempfile
-import time
 import urllib.request
 from collections.abc import Iterator
 from typing import Any
@@ -15,81 +17,30 @@ from typing import Any
 import grpc
 import pytest
 
+from browser import BROWSER, Browser
+from firn.v1 import cluster_pb2, kv_pb2
 from firn_process import run
 from servers import ANY_PORT, SECONDS_MAX, FirnWithStubs
 
-BROWSER = shutil.which("chromium")
-KEY_CODES = {"Tab": 9, "Enter": 13, "Home": 36}
+LABELS = ".chart text, .label, .tick"
+# Markup, a direction override, control characters, invalid and valid UTF-8, and how they look.
+HOSTILE = b"<u>\xe2\x80\xae\x1b\0\xff\xc3\xa9&amp;"
+HOSTILE_SHOWN = r"<u>\xe2\x80\xae\x1b\x00\xffé&amp;"
 
 
-class Browser:
-    """One Chromium tab, driven by the DevTools protocol on file descriptors 3 and 4."""
+def post(node: FirnWithStubs, path: str, **fields: Any) -> Any:
+    with urllib.request.urlopen(f"http://{node.addresses['etcd']}/v3/{path}",
+                                json.dumps(fields).encode(), SECONDS_MAX) as response:
+        return json.load(response)
 
-    def __init__(self, profile: str) -> None:
-        self.socket, theirs = socket.socketpair()
-        self.socket.settimeout(SECONDS_MAX)
-        with theirs:
-            self.process = subprocess.Popen(
-                ["sh", "-c", 'exec "$@" 3<&0 4<&0', "sh", str(BROWSER), "--headless",
-                 "--no-sandbox", "--disable-gpu", "--disable-background-networking",
-                 "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-                 "--remote-debugging-pipe", f"--user-data-dir={profile}", "about:blank"],
-                stdin=theirs.fileno(), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        self.received = b""
-        self.header: dict[str, Any] = {"id": 0}
-        tab = self.call("Target.createTarget", url="about:blank")
-        self.header.update(self.call("Target.attachToTarget", flatten=True, **tab))
 
-    def close(self) -> None:
-        self.socket.close()  # Chromium exits when its pipe closes.
-        self.process.wait(SECONDS_MAX)
-
-    def call(self, method: str, **params: Any) -> Any:
-        self.header["id"] += 1
-        request = {**self.header, "method": method, "params": params}
-        self.socket.sendall(json.dumps(request).encode() + b"\0")
-        while True:
-            while b"\0" not in self.received:
-                chunk = self.socket.recv(1 << 16)
-                assert chunk, "the browser exited"
-                self.received += chunk
-            message, self.received = self.received.split(b"\0", 1)
-            reply = json.loads(message)
-            if reply.get("id") == request["id"]:
-                assert "result" in reply, reply
-                return reply["result"]
-
-    def evaluate(self, expression: str) -> Any:
-        reply = self.call("Runtime.evaluate", expression=expression, returnByValue=True)
-        assert "exceptionDetails" not in reply, reply
-        return reply["result"].get("value")
-
-    def each(self, selector: str, expression: str) -> Any:
-        """Evaluates an expression of `e` for each matching element."""
-        return self.evaluate(f"[...document.querySelectorAll({selector!r})].map(e => {expression})")
-
-    def expect(self, selector: str, pattern: str) -> None:
-        """Waits until the text of an element matches. Tabs separate the cells of a row."""
-        deadline = time.monotonic() + SECONDS_MAX
-        while not any(self.each(selector, f"RegExp({pattern!r}).test(e.innerText)")):
-            assert time.monotonic() < deadline, (pattern, self.each("body", "e.innerText"))
-            time.sleep(0.2)
-
-    def press(self, *keys: str) -> None:
-        for key in keys:
-            for event in ("keyDown", "keyUp"):
-                self.call("Input.dispatchKeyEvent", type=event, key=key,
-                          windowsVirtualKeyCode=KEY_CODES[key], text="\r" if key == "Enter" else "")
-
-    def emulate(self, theme: str, width: int = 1280, height: int = 900) -> None:
-        self.call("Emulation.setEmulatedMedia",
-                  features=[{"name": "prefers-color-scheme", "value": theme}])
-        self.call("Emulation.setDeviceMetricsOverride", width=width, height=height,
-                  deviceScaleFactor=1, mobile=False)
-
-    def widths(self, selector: str) -> list[float]:
-        """Returns each element's share of its parent's width, in ascending order."""
-        return sorted(self.each(selector, "e.offsetWidth / e.parentNode.offsetWidth"))
+def write_table(node: FirnWithStubs, *prefixes: bytes) -> None:
+    node.put(prefixes[0], b"")  # Waits for a leader.
+    assert run("flush", "--node", node.addresses["client"]).returncode == 0
+    node.kv.BatchWrite(kv_pb2.BatchWriteRequest(operations=[
+        {"put": {"key": prefix + b"%03d" % number, "value": random.randbytes(100)}}
+        for prefix in prefixes for number in range(300)]), timeout=SECONDS_MAX)
+    assert run("flush", "--node", node.addresses["client"]).returncode == 0
 
 
 @pytest.fixture(name="browser", scope="module")
@@ -106,8 +57,10 @@ class TestPages:
         self.browser, self.folder = browser, pathlib.Path(directory)
         browser.call("Page.navigate", url="about:blank")
         browser.emulate("light")
+        browser.errors.clear()
         with contextlib.ExitStack() as self.servers:
             yield
+        assert browser.errors == []
 
     def launch(self, *arguments: str, http: str = ANY_PORT) -> FirnWithStubs:
         return FirnWithStubs(tempfile.mkdtemp(dir=self.folder), "--etcd-listen", ANY_PORT,
@@ -115,9 +68,25 @@ class TestPages:
 
     def open_node(self, *arguments: str) -> FirnWithStubs:
         node = self.servers.enter_context(self.launch(*arguments))
-        self.browser.call("Page.navigate", url=f"http://{node.addresses['http']}/")
-        self.browser.expect("#members", "Leader")
+        self.open_page(node)
         return node
+
+    def open_page(self, node: FirnWithStubs) -> None:
+        self.browser.call("Page.navigate", url=f"http://{node.addresses['http']}/")
+        self.browser.expect("#title", f"node {node.addresses['node']}$")
+        self.browser.expect("#members", "Leader")
+
+    def start_cluster(self, *arguments: str) -> list[FirnWithStubs]:
+        first = self.servers.enter_context(self.launch(*arguments))
+        join = ("--join", first.addresses["client"], *arguments)
+        return [first, *(self.servers.enter_context(self.launch(*join)) for _ in range(2))]
+
+    def open_levels(self, lines: str, *options: str) -> None:
+        database, file = self.folder / "db", self.folder / "levels.html"
+        assert run("open", database, "--create", *options, input=lines).returncode == 0
+        assert run("levels", database, "--html", file).returncode == 0
+        self.browser.call("Page.navigate", url=file.as_uri())
+        self.browser.expect(".lane", "Level 0")
 
     def expect_ready(self) -> None:
         # A test machine's disk may well be slow or nearly full.
@@ -148,26 +117,98 @@ class TestPages:
         disk = shutil.disk_usage(self.folder)
         assert page.widths("#disk-chart i")[0] == pytest.approx(
             disk.used / (disk.used + disk.free), abs=0.02)
-        page.expect("#levels", rf"^L0\t{json.loads(text)['levels'][0]['tables']}\t")
-        small, large = page.widths("#levels td:last-child i")
+        page.expect(".lane", rf"^Level 0\s+{json.loads(text)['levels'][0]['tables']} tables")
+        small, large = page.widths(".table")
         assert small < 0.02
-        assert large > 0.99
+        assert large > 0.98
+        page.expect(".label", r"secret000\s+to")
+        page.expect("#key-count", r"^(9\d\d|1,0\d\d)$")
+        page.expect("#memory", r"^[\d.]+ [MG]iB$")
+        page.expect("#cpu", r"\d%$")
+        page.expect("#identity", r"release \d.* cluster level \d of \d")
+        page.expect("#memory-chart:has(path)", "")
+        assert page.each("#memory-chart .value", "e.textContent")[-1].endswith("iB")
+        assert len(page.each("#memory-chart .time", r"e.textContent.match(/^\d\d:\d\d/)[0]")) > 1
+        assert page.overlaps(LABELS) == []
 
     def test_node_page_formats_figures_and_keeps_text_as_text(self) -> None:
         node, page = self.open_node(), self.browser
         url = f"http://{node.addresses['http']}/api/v1/status?charts=true"
         with urllib.request.urlopen(url, timeout=SECONDS_MAX) as response:
             status = json.load(response)
-        status["members"][0]["client_address"] = "<u>db1</u>"
-        status["health"]["problems"] = [{"reason": "<u>a</u>", "next_step": "`<u>b</u>`"}]
         status["recent"].update(seconds=30, stall_seconds={"level0": 6}, requests={
             "get": {"count": 45_000, "errors": 3, "p50_us": 250, "p99_us": 1_200_000}})
+        with urllib.request.urlopen(url.replace("status?charts=true", "cluster"),
+                                    timeout=SECONDS_MAX) as response:
+            cluster = json.load(response)
+        cluster["members"].append({**cluster["members"][0], "id": "2", "url": "javascript:alert(1)"})
+        cluster["health"]["problems"] = [{"reason": "<u>a</u>\u202e", "next_step": "`<u>b</u>`"}]
+        cluster["events"][0]["text"] = "<u>c</u>\n"
         page.press("Tab", "Enter")
-        page.evaluate(f"show({json.dumps(status)})")
+        page.evaluate(f"import('./page/node_panels.js').then(m => m.showNode({json.dumps(status)}))")
+        page.evaluate("import('./page/cluster_panels.js').then("
+                      f"m => m.showCluster({json.dumps(cluster)}, {json.dumps(status)}))")
         page.expect("#requests", r"^get\t1,500\t3\t0.25 ms\t1.2 s")
         page.expect("#stalls", r"level 0 compaction \(20% of the time")
-        page.expect("#members", "<u>db1</u>")
+        page.expect("#problems", r"<u>a</u>\\xe2\\x80\\xae. <u>b</u>")
+        page.expect("#events", r"<u>c</u>\\x0a")
+        assert page.each("u, #members a", "e.innerText") == []
+
+    def test_node_page_keeps_keys_names_and_ids_intact(self) -> None:
+        node, page = self.open_node("--name", "<u>db\u202e1", "--auto-compaction", "false"), self.browser
+        write_table(node, HOSTILE + b"/", b"plain/")
+        closed = [self.servers.enter_context(socket.socket()) for _ in range(2)]
+        for each in closed:
+            each.bind(("127.0.0.1", 0))
+        peer, client = (f"127.0.0.1:{each.getsockname()[1]}" for each in closed)
+        node.cluster.AddMember(cluster_pb2.AddMemberRequest(
+            node_id=2**63 - 25, peer_address=peer, client_address=client,
+            directory_id="00000000000000d1"), timeout=SECONDS_MAX)
+        page.expect("#members", rf"^Node 1\s+<u>db\\xe2\\x80\\xae1[^]*Node {2**63 - 25}\tLearner")
+        page.expect("#space", "plain/")
+        page.expect(".label", "plain/299")
+        assert any(text.startswith(HOSTILE_SHOWN) for text in page.each("#space .key", "e.innerText"))
+        assert any(f"keys {HOSTILE_SHOWN}/000 to" in text for text in page.each(".table", "e.ariaLabel"))
         assert page.each("u", "e.innerText") == []
+        assert page.evaluate("(() => { try { document.body.innerHTML = '' } "
+                             "catch { return 'refused' } })()") == "refused"
+        page.evaluate("0")
+        page.errors.clear()
+
+    def test_node_page_shows_names_only_for_a_token(self) -> None:
+        nodes, page = self.start_cluster("--auto-compaction", "false"), self.browser
+        leader = nodes[0]
+        write_table(leader, b"mine/", b"secret/")
+        post(leader, "auth/role/add", name="root")
+        post(leader, "auth/role/add", name="<u>ann")
+        post(leader, "auth/role/grant", name="<u>ann",
+             perm={"permType": "READ", "key": "bWluZS8=", "range_end": "bWluZTA="})  # mine/
+        for user in ("root", "<u>ann"):
+            post(leader, "auth/user/add", name=user, password="password")
+            post(leader, "auth/user/grant", user=user, role=user)
+        post(leader, "auth/enable")
+        token = post(leader, "auth/authenticate", name="<u>ann", password="password")["token"]
+        self.open_page(nodes[1])
+
+        def enter(text: str) -> None:
+            page.each("#token", "e.focus()")
+            page.call("Input.insertText", text=text)
+            page.press("Enter")
+
+        page.expect("#viewer", "users are enabled")
+        page.expect("#space", r"hidden\s+[\d.]+ KiB")
+        assert "mine" not in page.evaluate("document.body.outerHTML")
+        enter("wrong")
+        page.expect("#viewer", "the token is invalid")
+        enter(token)
+        page.expect("#viewer", "<u>ann may read")
+        page.expect("#space", "mine/")
+        assert "secret" not in page.evaluate("document.body.outerHTML")
+        assert token not in page.evaluate(
+            "JSON.stringify([location, performance.getEntries(), localStorage, sessionStorage])")
+        page.each("#logout", "e.click()")
+        page.expect("#viewer", "users are enabled")
+        assert "mine" not in page.evaluate("document.body.outerHTML")
 
     def test_node_page_supports_themes_keyboard_and_phones(self) -> None:
         self.open_node()
@@ -177,46 +218,53 @@ class TestPages:
         page.emulate("dark", width=360)
         page.expect("#theme", "Light theme")
         assert page.evaluate(background) != light
+        page.expect("#rate-chart:has(path)", "")
         assert page.evaluate("document.documentElement.scrollWidth") <= 360
+        assert page.overlaps(LABELS) == []
         page.press("Tab", "Enter")
         page.expect("#state", "Paused")
         page.press("Enter", "Tab", "Enter", "Tab")
         assert page.evaluate(background) == light
         self.expect_ready()
-        assert page.evaluate("document.activeElement.ariaLabel") == "Requests"
+        assert page.evaluate("document.activeElement.ariaLabel") == "Members"
 
-    def test_node_page_follows_an_outage(self) -> None:
-        leader, page = self.open_node(), self.browser
-        join = ("--join", leader.addresses["client"])
-        second, third = (self.servers.enter_context(self.launch(*join)) for _ in range(2))
-        page.expect("#members", r"2\tVoter\tUp to date.*\n3\tVoter\tUp to date")
+    def test_follower_shows_an_outage(self) -> None:
+        (leader, second, third), page = self.start_cluster(), self.browser
+        self.open_page(second)
+        page.expect("#members", r"1\tLeader\t\w+\t0\t[^]*2.*\tFollower[^]*3\tFollower\t\w+\t0\t\S+\t\S+%")
+        assert page.each("#members a", "e.href") == [
+            f"http://{node.addresses['http']}/" for node in (leader, third)]
         third.pause()
         for _ in range(20):
             leader.put(b"key", b"value")
         page.expect("#health", r"^Degraded[^]*Node 3 is not responding.\s+Check that it is running")
         page.expect("#members", r"3\tVoter\tNot responding\t2\d\t")
+        page.expect("#events", r"\d\d:\d\d:\d\d\s+Node 3 stopped responding")
         third.resume()
-        page.expect("#members", r"3\tVoter\tUp to date\t0\t")
-        for follower in (second, third):
-            follower.pause()
-        page.expect("#health", "^No quorum[^]*firn status")
-        leader.pause()
-        page.expect("#state", "Stale")
+        page.expect("#members", r"3\tFollower\t\w+\t0\t")
+        page.expect("#events", "Node 3 is back")
         leader.kill()
+        page.expect("#health", r"^Degraded[^]*Node 1 is not responding")
+        page.expect("#events", r"Node [23] leads in term")
+        third.kill()
+        page.expect("#health", "^No quorum[^]*firn status[^]*Node 3 is not responding")
+        page.expect("#raft", "^1 of 3 voters respond")
+        assert len(page.each("#members a", "e.href")) == 2
+        second.pause()
+        page.expect("#state", "Stale")
+        second.kill()
         page.expect("#state", "Unreachable")
         page.expect("#panels.stale", "Members")
-        joining = self.launch("--join", second.addresses["client"], http=leader.addresses["http"])
+        joining = self.launch("--join", third.addresses["client"], http=second.addresses["http"])
         self.servers.callback(joining.end)
         page.expect("#state", "Starting")
         assert page.each("#panels", "e.hidden") == [True]
 
     def test_levels_are_drawn_to_scale(self) -> None:
         lines = "".join(f"put k{i:03} v\n" for i in range(999)) + "flush\nput <b> 2\nflush\n"
-        assert run("open", self.folder / "db", "--create", input=lines).returncode == 0
-        file, page = self.folder / "levels.html", self.browser
-        assert run("levels", self.folder / "db", "--html", file).returncode == 0
-        page.call("Page.navigate", url=file.as_uri())
-        page.expect(".lane", "Level 0: 2 tables,")
+        self.open_levels(lines)
+        page = self.browser
+        page.expect(".lane", r"Level 0\s+2 tables,")
         small, large = page.widths(".table")
         assert small < 0.01
         assert large == pytest.approx(0.999, abs=0.001)
@@ -224,4 +272,40 @@ class TestPages:
         page.expect("#about", r"^L0_\d+.sst, level 0:.* 1 entry,.* keys <b> to <b>$")
         page.each("#step", "e.focus()")
         page.press("Home")
-        page.expect(".lane", "Level 0: 1 table,")
+        page.expect(".lane", r"Level 0\s+1 table,")
+
+    def test_levels_show_size_and_keys_of_tables_with_one_range(self) -> None:
+        self.open_levels("".join(
+            "".join(f"put </script>\u202e{i:02} {random.randbytes(size).hex()}\n" for i in range(99))
+            + "flush\n" for size in (900, 90)))
+        page = self.browser
+        flat, tall = sorted(page.each(".table", "e.getBoundingClientRect().height"))
+        assert tall / flat == pytest.approx(10, rel=0.3)
+        page.expect(".label", r"^[\d.]+ KiB\s+</script>\\xe2\\x80\\xae00\s+to\s+</script>.*98$")
+
+    def test_levels_stay_readable_with_thousands_of_tables(self) -> None:
+        self.open_levels("put a 1\nflush\n")
+        file, page = self.folder / "levels.html", self.browser
+        # Puts 5,000 sorted and 200 overlapping tables into the page, and signs its script again.
+        head, script, tail = re.split(r'(?<=<script type="module">)|(?=</script>)', file.read_text())
+        steps, rest = script.removeprefix("const steps = ").split(";\n", 1)
+        table = json.loads(steps)[0]["added"][0]
+        added = [{**table, "name": f"L0_{i}.sst", "left": 0, "right": 1} for i in range(200)]
+        added += [{**table, "name": f"L3_{i}.sst", "level": 3, "left": i / 5000, "right": (i + 1) / 5000,
+                   "from": f"key{i:04}a", "to": f"key{i:04}z"} for i in range(5000)]
+        script = f"const steps = {json.dumps([{'removed': [], 'added': added}])};\n{rest}"
+        digest = base64.b64encode(hashlib.sha256(script.encode()).digest()).decode()
+        file.write_text(re.sub("script-src '.*?'", f"script-src 'sha256-{digest}'", head) + script + tail)
+        page.call("Page.reload")
+        page.expect(".lane", r"Level 3\s+5,000 tables")
+        for width in (360, 1280):
+            page.emulate("light", width)
+            page.expect(".tick", "key4999z")
+            page.evaluate("new Promise(resolve => requestAnimationFrame(resolve))")
+            assert len(page.each(".table", "0")) < 30
+            assert page.overlaps(LABELS) == []
+            assert page.evaluate("document.documentElement.scrollHeight") < 1000
+        for _ in range(2):
+            page.evaluate("[...document.querySelectorAll('.group')].at(-1).click()")
+        page.evaluate("[...document.querySelectorAll('.table')].at(-1).focus()")
+        page.expect("#about", "^L3_4999.sst, level 3:.* keys key4999a to key4999z$")

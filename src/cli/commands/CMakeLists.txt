@@ -4,9 +4,9 @@ target_sources(firn_client_verbs PRIVATE
   add_member.cc backup.cc compact.cc demo.cc flush.cc help.cc levels.cc members.cc promote.cc
   remove_member.cc stats.cc status.cc transfer.cc
   PUBLIC FILE_SET HEADERS FILES commands.h config_show.h serve.h)
-firn_literal(levels_page.html firn_client_verbs)
 target_sources(firn_cli_store PRIVATE
   auth.cc batch.cc cas.cc count.cc del.cc du.cc get.cc put.cc role.cc scan.cc top.cc user.cc)
+target_link_libraries(firn_client_verbs PRIVATE firn_page)
 target_sources(firn_cli PRIVATE
   bench.cc cert.cc config_show.cc etcd.cc etcd_export.cc etcd_import.cc etcd_serve.cc etcd_token.cc
   import.cc import_leveldb.cc import_rocksdb.cc inspect.cc main.cc node.cc open.cc recover.cc

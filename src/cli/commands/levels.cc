@@ -23,6 +23,7 @@
 #include "db/version/superblock.h"
 #include "db/version/version.h"
 #include "env/posix_file_system.h"
+#include "server/status/page/page_files.h"
 
 namespace firn::cli {
 
@@ -207,26 +208,15 @@ Json StepsOf(const Edits& edits) {
   return steps;
 }
 
-constexpr std::string_view kPage =
-#include "levels_page.html.inc"
-    ;
-constexpr std::string_view kMark = "/* steps */";
-
-// Fills in the page template. Escapes < in the JSON, so that a key cannot close the script element.
 Result<void> WritePage(const std::string& path, const Json& steps) {
   std::error_code missing;
   if (std::filesystem::file_size(path, missing) > 0 && !missing &&
-      !FileStartsWith(*PosixFileSystem(), path, kPage.substr(0, kPage.find("<html")))) {
+      !FileStartsWith(*PosixFileSystem(), path, server::LevelsPageStart())) {
     return Error{ErrorCode::kAlreadyExists,
                  path + " is not a page of 'firn levels'; choose another file"};
   }
   std::ofstream file(path, std::ios::binary | std::ios::trunc);
-  const std::size_t mark = kPage.find(kMark);
-  file << kPage.substr(0, mark);
-  for (const char byte : steps.dump()) {
-    file << (byte == '<' ? "\\u003c" : std::string_view(&byte, 1));
-  }
-  file << kPage.substr(mark + kMark.size());
+  file << server::LevelsPage(steps.dump());
   file.close();
   return file ? Result<void>() : Error{ErrorCode::kIo, "cannot write " + path};
 }

@@ -114,7 +114,8 @@ void PrintBanner(const server::Server& node, const server::Config& config) {
   std::printf("  peers    %s%s\n", addresses.peer.c_str(),
               config.peer_port_has_tls() ? "  (TLS)" : "");
   if (!addresses.http.empty()) {
-    std::printf("  status   http://%s\n", addresses.http.c_str());
+    std::printf("  status   %s://%s\n", config.http_listen.starts_with("https:") ? "https" : "http",
+                addresses.http.c_str());
   }
   if (!addresses.etcd.empty()) {
     std::printf("  etcd     %s%s\n", addresses.etcd.c_str(), config.tls.is_on() ? "  (TLS)" : "");

@@ -2,15 +2,12 @@
 #include "server/etcd/etcd_metrics.h"
 
 #include <sys/resource.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <cstdlib>
-#include <fstream>
 #include <map>
-#include <sstream>
+#include <optional>
 #include <string_view>
 
 #include "replica/store_size.h"
@@ -18,6 +15,8 @@
 #include "server/etcd/etcd_version.h"
 #include "server/member/status_queries.h"
 #include "server/status/metrics_text.h"
+#include "server/status/node_report.h"
+#include "server/status/process_usage.h"
 
 namespace firn::server {
 namespace {
@@ -201,19 +200,6 @@ void WriteGrpcMetrics(MetricsText& out, const MethodTable& methods) {
   out.Counter("etcd_network_client_grpc_sent_bytes_total", "Response bytes.").Add(sent);
 }
 
-// Returns the numbers that follow the last `marker` in a file of /proc. Other words count as 0.
-std::vector<double> ProcFieldsAfter(const char* path, std::string_view marker) {
-  std::string text;
-  std::getline(std::ifstream(path), text, '\0');
-  const std::size_t at = text.rfind(marker);
-  std::istringstream words(at == std::string::npos ? "" : text.substr(at + marker.size()));
-  std::vector<double> fields;
-  for (std::string word; words >> word;) {
-    fields.push_back(std::strtod(word.c_str(), nullptr));
-  }
-  return fields;
-}
-
 // Omits whatever cannot be read.
 void WriteProcessMetrics(MetricsText& out, FileSystem& files) {
   if (rlimit limit{}; ::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
@@ -222,21 +208,17 @@ void WriteProcessMetrics(MetricsText& out, FileSystem& files) {
   if (const auto descriptors = files.List("/proc/self/fd")) {
     out.Gauge("process_open_fds", "Open file descriptors.").Add(descriptors->size());
   }
-  // Positions after the command name; see proc_pid_stat(5).
-  enum Field : std::uint8_t { kUtime = 11, kStime = 12, kStartTime = 19, kVsize = 20, kRss = 21 };
-  const std::vector<double> self = ProcFieldsAfter("/proc/self/stat", ")");
-  if (self.size() <= kRss) {
+  const std::optional<ProcessUsage> usage = ReadProcessUsage();
+  if (!usage) {
     return;
   }
-  const auto hertz = static_cast<double>(::sysconf(_SC_CLK_TCK));
   out.Counter("process_cpu_seconds_total", "User and system CPU time.")
-      .Add((self[kUtime] + self[kStime]) / hertz);
-  out.Gauge("process_virtual_memory_bytes", "Virtual memory size.").Add(self[kVsize]);
-  out.Gauge("process_resident_memory_bytes", "Resident memory size.")
-      .Add(self[kRss] * static_cast<double>(::sysconf(_SC_PAGESIZE)));
-  if (const std::vector<double> boot = ProcFieldsAfter("/proc/stat", "btime"); !boot.empty()) {
+      .Add(Seconds(usage->cpu_time));
+  out.Gauge("process_virtual_memory_bytes", "Virtual memory size.").Add(usage->virtual_bytes);
+  out.Gauge("process_resident_memory_bytes", "Resident memory size.").Add(usage->resident_bytes);
+  if (const std::optional<std::chrono::seconds> boot = ReadBootTime()) {
     out.Gauge("process_start_time_seconds", "Unix time at which the process started.")
-        .Add(boot.front() + self[kStartTime] / hertz);
+        .Add(Seconds(*boot + usage->started_after_boot));
   }
 }
 

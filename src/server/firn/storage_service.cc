@@ -237,7 +237,7 @@ void AnswerGetStorageStats(StorageService& service, CallContext& call,
     AddTiming("call that writes", all.writes, recent.writes, response);
     AddTiming("call that reads", all.reads, recent.reads, response);
     for (const std::string& cause :
-         DiagnoseLatency(recent, LatencyWindow::kLength, IsDiskFull(service.replica.Status()))) {
+         DiagnoseLatency(recent, LatencyWindow::kLength, service.replica.Status())) {
       response.add_slow_because(cause);
     }
     call.End({});

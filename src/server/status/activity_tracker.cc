@@ -9,6 +9,15 @@
 
 namespace firn::server {
 
+std::string_view Name(Replication replication) {
+  constexpr std::array kNames = {"current", "lagging", "snapshot", "unreachable"};
+  return kNames[static_cast<std::size_t>(replication)];
+}
+
+std::uint64_t LagOf(const MemberStatus& member, LogIndex commit) {
+  return std::max(commit, member.match).value - member.match.value;
+}
+
 ActivitySample ActivitySample::Since(const ActivitySample& earlier) const {
   const auto subtract = [](std::vector<OperationTotals> now,
                            const std::vector<OperationTotals>& then) {
@@ -22,7 +31,10 @@ ActivitySample ActivitySample::Since(const ActivitySample& earlier) const {
   ActivitySample between{.time = time - earlier.time,
                          .requests = subtract(requests, earlier.requests),
                          .stages = subtract(stages, earlier.stages),
-                         .written_bytes = written_bytes - earlier.written_bytes};
+                         .written_bytes = written_bytes - earlier.written_bytes,
+                         .cpu_time = std::max(cpu_time, earlier.cpu_time) - earlier.cpu_time,
+                         .resident_bytes = resident_bytes,
+                         .ended_at = ended_at};
   std::ranges::transform(stalls, earlier.stalls, between.stalls.begin(), std::minus());
   // Installing a snapshot replaces the engine, whose counters restart at zero.
   if (written_bytes < earlier.written_bytes || std::ranges::min(between.stalls).count() < 0) {
@@ -48,6 +60,7 @@ ActivitySample SampleActivity(std::chrono::nanoseconds uptime,
 
 void ActivityTracker::Note(ActivitySample totals) {
   const MutexLock lock(mutex_);
+  totals.cpu_time = std::max(totals.cpu_time, totals_.back().cpu_time);  // 0 if it was unreadable.
   history_.push_back(std::make_shared<const ActivitySample>(totals.Since(totals_.back())));
   if (history_.size() > kSteps) {
     history_.pop_front();
@@ -59,22 +72,21 @@ void ActivityTracker::Note(ActivitySample totals) {
 }
 
 void ActivityTracker::NoteMembers(const ReplicaStatus& status, std::chrono::nanoseconds now,
-                                  std::chrono::nanoseconds tick) {
+                                  std::chrono::nanoseconds tick,
+                                  const std::function<bool(NodeId)>& is_connected) {
   const auto grace = std::max<std::chrono::nanoseconds>(std::chrono::seconds(2), 20 * tick);
   const LogIndex commit = status.raft.hard.commit;
   const MutexLock lock(mutex_);
   const std::map<NodeId, Progress> before = std::exchange(members_, {});
-  if (status.raft.role != RaftRole::kLeader) {
-    return;
-  }
+  const bool is_leader = status.raft.role == RaftRole::kLeader;
   for (const MemberStatus& member : status.members) {
     const auto known = before.find(member.id);
     Progress progress = known == before.end() ? Progress{now, now, now, commit} : known->second;
-    if (member.is_active) {
+    if (is_leader ? member.is_active : is_connected(member.id)) {
       progress.heard_at = now;
     }
-    if (member.match >= progress.target) {
-      progress.current_at = member.match >= commit ? now : progress.target_at;
+    if (!is_leader || member.match >= progress.target) {
+      progress.current_at = !is_leader || member.match >= commit ? now : progress.target_at;
       progress.target_at = now;
       progress.target = commit;
     }

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string_view>
@@ -34,6 +35,10 @@ struct ActivitySample {
   std::vector<OperationTotals> stages{};
   std::array<std::chrono::nanoseconds, 3> stalls{};  // For flushes, level 0 and deeper levels.
   std::uint64_t written_bytes = 0;
+  std::chrono::nanoseconds cpu_time{0};
+  // A difference keeps the later values of these.
+  std::uint64_t resident_bytes = 0;
+  std::chrono::milliseconds ended_at{0};  // Unix time.
 
   ActivitySample Since(const ActivitySample& earlier) const;
 };
@@ -41,12 +46,22 @@ ActivitySample SampleActivity(std::chrono::nanoseconds uptime,
                               std::vector<OperationTotals> requests, const ReplicaTimings& timings,
                               const Statistics& engine);
 
+// From best to worst. Members exchange these numbers (member_summary.h).
 enum class Replication : std::uint8_t { kCurrent, kLagging, kSnapshot, kUnreachable };
+std::string_view Name(Replication replication);
+// The committed entries that a member has yet to write. Only the leader knows it.
+std::uint64_t LagOf(const MemberStatus& member, LogIndex commit);
 
 struct Activity {
   ActivitySample recent{};                                       // The last 30 to 35 seconds.
   std::vector<std::shared_ptr<const ActivitySample>> history{};  // One per step, oldest first.
-  std::map<NodeId, Replication> members{};  // Empty unless this node is the leader.
+  // Only the leader sees lag and snapshots. The others see who is connected to them.
+  std::map<NodeId, Replication> members{};
+
+  Replication ReplicationOf(NodeId member) const {
+    const auto found = members.find(member);
+    return found == members.end() ? Replication::kCurrent : found->second;
+  }
 };
 
 // Keeps five minutes of history, so that charts are full when the page opens. Thread-safe.
@@ -57,7 +72,8 @@ class ActivityTracker {
   // Call several times a second. Raft clears `is_active` at every quorum check, and a healthy
   // follower is often slightly behind, so either counts only if it persists.
   void NoteMembers(const ReplicaStatus& status, std::chrono::nanoseconds now,
-                   std::chrono::nanoseconds tick) FIRN_EXCLUDES(mutex_);
+                   std::chrono::nanoseconds tick, const std::function<bool(NodeId)>& is_connected)
+      FIRN_EXCLUDES(mutex_);
   Activity Get(const ActivitySample& totals) const FIRN_EXCLUDES(mutex_);
 
   static constexpr std::size_t kSteps = 60;

@@ -49,7 +49,7 @@ TEST(ActivityTracker, ReportsOnlyPersistentLagAndSilence) {
       status.raft.hard.commit.value += 100;
       status.members[1].match.value += replicated;
       status.members[1].is_active = is_active;
-      tracker.NoteMembers(status, ++now, std::chrono::milliseconds(50));
+      tracker.NoteMembers(status, ++now, std::chrono::milliseconds(50), nullptr);
     }
     return tracker.Get({}).members.at({2});
   };
@@ -58,9 +58,27 @@ TEST(ActivityTracker, ReportsOnlyPersistentLagAndSilence) {
   EXPECT_EQ(run(20, 50, true), Replication::kLagging);
   EXPECT_EQ(run(3, 0, false), Replication::kUnreachable);
   EXPECT_EQ(run(1, 1'408, true), Replication::kCurrent);
+}
+
+TEST(ActivityTracker, FollowerReportsDisconnectedMembersButNoLag) {
+  ActivityTracker tracker;
+  ReplicaStatus status = ReportOfALeader().replica;
   status.raft.role = RaftRole::kFollower;
-  tracker.NoteMembers(status, now, seconds(1));
-  EXPECT_TRUE(tracker.Get({}).members.empty());
+  seconds now{0};
+  const auto run = [&](int duration, bool is_connected) {
+    for (int i = 0; i < duration; ++i) {
+      tracker.NoteMembers(status, ++now, std::chrono::milliseconds(50),
+                          [is_connected](NodeId) { return is_connected; });
+    }
+    return tracker.Get({}).members.at({2});
+  };
+  EXPECT_EQ(run(20, true), Replication::kCurrent);
+  EXPECT_EQ(run(2, false), Replication::kCurrent);
+  EXPECT_EQ(run(1, false), Replication::kUnreachable);
+  status.raft.role = RaftRole::kLeader;
+  EXPECT_EQ(run(1, false), Replication::kUnreachable) << "an election revives nobody";
+  status.raft.role = RaftRole::kFollower;
+  EXPECT_EQ(run(1, true), Replication::kCurrent);
 }
 
 }  // namespace

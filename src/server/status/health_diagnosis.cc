@@ -10,6 +10,28 @@
 
 namespace firn::server {
 
+std::optional<HealthProblem> ReplicationProblem(NodeId member, Replication state) {
+  const auto problem = [member](const char* reason, const char* next_step) {
+    return HealthProblem{"degraded", NodeLabel(member) + reason, next_step, true};
+  };
+  switch (state) {
+    case Replication::kCurrent: break;
+    case Replication::kLagging: return problem(" is lagging", "check its disk and its network");
+    case Replication::kSnapshot:
+      return problem(" is catching up from a snapshot",
+                     "let it finish before you restart another member");
+    case Replication::kUnreachable:
+      return problem(" is not responding",
+                     "check that it is running and that its peer address is reachable");
+  }
+  return std::nullopt;
+}
+
+bool IsLogWriteStalled(const ReplicaStatus& status) {
+  constexpr std::uint64_t kStalledWriteTicks = 10;  // One election timeout.
+  return status.write_overdue_ticks >= kStalledWriteTicks && !status.needs_space;
+}
+
 std::optional<HealthProblem> RepairProblem(const ReplicaStatus& status) {
   if (!status.store_damage.empty()) {
     return HealthProblem{"degraded", "the store is damaged: " + status.store_damage,
@@ -72,8 +94,7 @@ std::optional<HealthProblem> ReadinessProblem(const NodeReport& report) {
 
 namespace {
 
-constexpr std::string_view kDegraded = "degraded";
-constexpr std::uint64_t kStalledWriteTicks = 10;  // One election timeout.
+constexpr const char* kDegraded = "degraded";
 
 void DiagnoseStorage(const NodeReport& report, std::vector<HealthProblem>& problems) {
   if (report.replica.needs_space) {
@@ -83,7 +104,7 @@ void DiagnoseStorage(const NodeReport& report, std::vector<HealthProblem>& probl
     problems.push_back(
         {kDegraded, "the disk is over 95% full", "free up space or grow the volume"});
   }
-  if (report.replica.write_overdue_ticks >= kStalledWriteTicks && !report.replica.needs_space) {
+  if (IsLogWriteStalled(report.replica)) {
     problems.push_back(
         {kDegraded, "a Raft log write is stalled", "check the disk for errors and competing I/O"});
   }
@@ -110,15 +131,8 @@ void DiagnoseArchive(const ArchiveStatus& archive, std::vector<HealthProblem>& p
 
 void DiagnoseMembers(const Activity& activity, std::vector<HealthProblem>& problems) {
   for (const auto& [id, state] : activity.members) {
-    const std::string node = "node " + std::to_string(id.value);
-    if (state == Replication::kUnreachable) {
-      problems.push_back({kDegraded, node + " is not responding",
-                          "check that it is running and that its peer address is reachable"});
-    } else if (state == Replication::kLagging) {
-      problems.push_back({kDegraded, node + " is lagging", "check its disk and its network"});
-    } else if (state == Replication::kSnapshot) {
-      problems.push_back({kDegraded, node + " is catching up from a snapshot",
-                          "let it finish before you restart another member"});
+    if (std::optional<HealthProblem> problem = ReplicationProblem(id, state)) {
+      problems.push_back(*std::move(problem));
     }
   }
 }

@@ -5,7 +5,6 @@
 
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "replica/replica.h"
@@ -15,10 +14,15 @@ namespace firn::server {
 
 struct HealthProblem {
   // "starting", "draining", "no_quorum", "unavailable", "failed", or "degraded" if still ready.
-  std::string_view state;
+  std::string state;
   std::string reason;
   std::string next_step;
+  bool is_about_peer = false;
+
+  friend bool operator==(const HealthProblem&, const HealthProblem&) = default;
 };
+std::optional<HealthProblem> ReplicationProblem(NodeId member, Replication state);
+bool IsLogWriteStalled(const ReplicaStatus& status);
 // The damage that the node is waiting to have repaired, if any.
 std::optional<HealthProblem> RepairProblem(const ReplicaStatus& status);
 // Returns nothing if the node is ready for requests.

@@ -2,7 +2,9 @@
 
 #include "server/status/latency_diagnosis.h"
 
-#include <system_error>
+#include <algorithm>
+
+#include "server/member/status_queries.h"
 
 namespace firn::server {
 
@@ -40,11 +42,11 @@ Measured Measure(const NodeTimings& timings, const Statistics& engine) {
 }
 
 std::vector<std::string> DiagnoseLatency(const Measured& recent, std::chrono::nanoseconds time,
-                                         bool needs_space) {
+                                         const ReplicaStatus& replica) {
   const std::uint64_t sync = recent.log_writes.Quantile(0.5);
   const std::uint64_t write = recent.writes.Quantile(0.5);
   std::vector<std::string> causes;
-  if (needs_space) {
+  if (IsDiskFull(replica)) {
     causes.emplace_back(
         "this node's disk is full: it lags until space is freed, then resumes automatically; after "
         "a long outage it needs free space equal to its data size");
@@ -55,9 +57,15 @@ std::vector<std::string> DiagnoseLatency(const Measured& recent, std::chrono::na
         " to sync the log, instead of a few ms; check for competing I/O, or use a faster disk");
   }
   if (write >= kSlowWriteUs && sync < write / 2) {
-    causes.push_back("writes take about " + FormatMillis(write) +
-                     ", but the local sync takes only " + FormatMillis(sync) +
-                     ": followers are slow to respond; check their `firn stats` and the network");
+    const bool has_quorum_alone =
+        std::ranges::count(replica.members, false, &MemberStatus::is_learner) <= 1;
+    causes.push_back(
+        "writes take about " + FormatMillis(write) + ", but the local sync takes only " +
+        FormatMillis(sync) +
+        (has_quorum_alone
+             ? ": they wait in the queue or to be applied; check the CPU load, or reduce client "
+               "concurrency"
+             : ": followers are slow to respond; check their `firn stats` and the network"));
   }
   if (recent.applies.Quantile(0.5) >= kSlowApplyUs) {
     causes.push_back("it takes about " + FormatMillis(recent.applies.Quantile(0.5)) +

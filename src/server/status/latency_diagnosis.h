@@ -11,6 +11,7 @@
 
 #include "base/mutex.h"
 #include "firn/statistics.h"
+#include "replica/replica.h"
 #include "replica/timings.h"
 
 namespace firn::server {
@@ -35,10 +36,9 @@ struct Measured {
 };
 Measured Measure(const NodeTimings& timings, const Statistics& engine);
 
-// Returns one sentence per cause, or none if nothing is slow. `time` is the measurement window;
-// `needs_space` comes from the replica's status.
+// Returns one sentence per cause, or none if nothing is slow. `time` is the measurement window.
 std::vector<std::string> DiagnoseLatency(const Measured& recent, std::chrono::nanoseconds time,
-                                         bool needs_space = false);
+                                         const ReplicaStatus& replica = {});
 
 // Keeps a 30-second sliding window of measurements.
 class LatencyWindow {

@@ -8,8 +8,9 @@ namespace {
 
 constexpr std::chrono::seconds kTime{30};
 
-std::string FirstCause(const NodeTimings& timings, const Statistics& engine = {}) {
-  const auto causes = DiagnoseLatency(Measure(timings, engine), kTime);
+std::string FirstCause(const NodeTimings& timings, const Statistics& engine = {},
+                       const ReplicaStatus& replica = {}) {
+  const auto causes = DiagnoseLatency(Measure(timings, engine), kTime, replica);
   return causes.empty() ? "" : causes.front();
 }
 
@@ -34,11 +35,17 @@ TEST(Slowness, ReportsSlowDiskWithSyncLatency) {
       << FirstCause(timings);
 }
 
-TEST(Slowness, BlamesPeersForSlowWritesOnFastDisk) {
+TEST(Slowness, BlamesOnlyOtherVotersForSlowWritesOnFastDisk) {
   NodeTimings timings;
   timings.replica.log_writes.Add(2'000);
   timings.writes.Add(130'000);
-  EXPECT_NE(FirstCause(timings).find("followers are slow"), std::string::npos);
+  ReplicaStatus replica;
+  replica.members.resize(2);
+  EXPECT_NE(FirstCause(timings, {}, replica).find("followers are slow"), std::string::npos);
+  replica.members.back().is_learner = true;
+  EXPECT_NE(FirstCause(timings, {}, replica).find("wait in the queue"), std::string::npos);
+  replica.members.pop_back();
+  EXPECT_NE(FirstCause(timings, {}, replica).find("wait in the queue"), std::string::npos);
 }
 
 TEST(Slowness, ReportsWriteStalls) {
@@ -48,7 +55,9 @@ TEST(Slowness, ReportsWriteStalls) {
 }
 
 TEST(Slowness, ReportsFullDiskFirst) {
-  EXPECT_TRUE(DiagnoseLatency({}, kTime, true).front().starts_with("this node's disk is full"));
+  ReplicaStatus replica;
+  replica.needs_space = true;
+  EXPECT_TRUE(DiagnoseLatency({}, kTime, replica).front().starts_with("this node's disk is full"));
 }
 
 TEST(Slowness, OnlyTheLastHalfMinuteCounts) {

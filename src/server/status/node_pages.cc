@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "server/status/health_diagnosis.h"
 #include "server/status/metrics_page.h"
+#include "server/status/page/page_files.h"
 #include "server/status/status_page.h"
 
 namespace firn::server {
@@ -18,11 +19,9 @@ constexpr const char* kIndex =
     "/metrics        Prometheus metrics\n"
     "/livez          200 unless the node has failed\n"
     "/readyz         200 if the node is ready for requests\n"
-    "/api/v1/status  node status as JSON\n";
-
-constexpr const char* kHtml =
-#include "node_page.html.inc"
-    ;
+    "/api/v1/status  node status as JSON\n"
+    "/api/v1/cluster all members and recent events as JSON\n"
+    "/api/v1/keys    space by prefix and key ranges as JSON\n";
 
 HttpResponse HealthPage(const std::string& problem) {
   return {.status = problem.empty() ? 200 : 503,
@@ -30,51 +29,81 @@ HttpResponse HealthPage(const std::string& problem) {
           .body = (problem.empty() ? "ok" : problem) + "\n"};
 }
 
-HttpResponse Page(const HttpRequest& request, const std::function<NodeReport()>& report) {
-  if (request.method != "GET" && request.method != "HEAD") {
-    return {.status = 405, .type = kText, .body = "method not allowed: use GET or HEAD\n"};
-  }
-  if (request.path == "/") {
-    return request.Header("accept").find("text/html") == std::string_view::npos
-               ? HttpResponse{.type = kText, .body = kIndex}
-               : HttpResponse{.type = "text/html; charset=utf-8", .body = kHtml};
-  }
-  if (request.path == "/metrics") {
-    return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = RenderMetrics(report())};
-  }
-  if (request.path == "/api/v1/status") {
-    return {.body = RenderStatus(report(), request.query == "charts=true")};
-  }
-  if (request.path == "/livez") {
-    const NodeReport now = report();
-    return HealthPage(now.replica.failure ? WhyNotReady(now) : "");
-  }
-  if (request.path == "/readyz") {
-    return HealthPage(WhyNotReady(report()));
-  }
-  return {.status = 404, .type = kText, .body = kIndex};
+HttpResponse FilePage(std::string_view name) {
+  const std::optional<PageFile> file = FindPageFile(name);
+  return file ? HttpResponse{.type = std::string(file->type), .body = std::string(file->text)}
+              : HttpResponse{.status = 404, .type = kText, .body = kIndex};
 }
 
 }  // namespace
 
-Result<std::unique_ptr<NodePages>> NodePages::Start(std::unique_ptr<ClientListener> listener,
-                                                    const Clock& clock,
-                                                    const std::function<NodeReport()>& report) {
-  std::unique_ptr<NodePages> pages(new NodePages(std::move(listener)));
-  const auto handle = [&renderer = pages->renderer_, report](
-                          const HttpRequest& request,
-                          const std::shared_ptr<ResponseWriter>& writer) {
-    renderer.Post([request, writer, report] { writer->Send(Page(request, report)); });
-  };
+const std::string& NodePages::LiveFigures() {
+  if (setup_.clock.Now() >= live_expires_at_) {
+    const ClusterReport report = setup_.cluster();
+    live_figures_ = "{\"status\":" + RenderStatus(report.node, true) +
+                    ",\"cluster\":" + RenderCluster(report) + "}\n";
+    live_expires_at_ = setup_.clock.Now() + kLiveLifetime;
+  }
+  return live_figures_;
+}
+
+HttpResponse NodePages::Render(const HttpRequest& request) {
+  if (request.path == "/") {
+    return request.Header("accept").find("text/html") == std::string_view::npos
+               ? HttpResponse{.type = kText, .body = kIndex}
+               : FilePage("live.html");
+  }
+  if (request.path == "/metrics") {
+    return {.type = "text/plain; version=0.0.4; charset=utf-8",
+            .body = RenderMetrics(setup_.report())};
+  }
+  if (request.path == "/api/v1/status") {
+    return {.body = RenderStatus(setup_.report(), request.query == "charts=true")};
+  }
+  if (request.path == "/api/v1/cluster") {
+    return {.body = RenderCluster(setup_.cluster())};
+  }
+  if (request.path == "/livez") {
+    const NodeReport now = setup_.report();
+    return HealthPage(now.replica.failure ? WhyNotReady(now) : "");
+  }
+  if (request.path == "/readyz") {
+    return HealthPage(WhyNotReady(setup_.report()));
+  }
+  constexpr std::string_view kFolder = "/page/";  // What only the live page uses.
+  const std::string name =
+      request.path.starts_with(kFolder) ? request.path.substr(kFolder.size()) : "";
+  return name == "figures.json" ? HttpResponse{.body = LiveFigures()} : FilePage(name);
+}
+
+void NodePages::Handle(const HttpRequest& request, const std::shared_ptr<ResponseWriter>& writer) {
+  if (request.method != "GET" && request.method != "HEAD") {
+    writer->Send({.status = 405, .type = kText, .body = "method not allowed: use GET or HEAD\n"});
+  } else if (request.path == "/api/v1/keys") {
+    const auto respond = [this, request, writer] { writer->Send(setup_.keys(request)); };
+    if (!key_reader_.PostUnlessBusy(kPageLimits.connections_max, respond)) {
+      writer->Send({.status = 503, .type = kText, .body = "too many requests are waiting\n"});
+    }
+  } else {
+    renderer_.Post([this, request, writer] { writer->Send(Render(request)); });
+  }
+}
+
+Result<std::unique_ptr<NodePages>> NodePages::Start(Setup setup) {
+  const Clock& clock = setup.clock;
+  std::unique_ptr<NodePages> pages(new NodePages(std::move(setup)));
   FIRN_TRY_ASSIGN(pages->loop_, EventLoop::Start("firn-pages", clock));
-  FIRN_TRY_ASSIGN(
-      pages->server_,
-      HttpServer::Start(
-          {.loop = *pages->loop_, .clock = clock, .handle = handle, .limits = kPageLimits}));
+  FIRN_TRY_ASSIGN(pages->server_,
+                  HttpServer::Start({.loop = *pages->loop_,
+                                     .clock = clock,
+                                     .handle = std::bind_front(&NodePages::Handle, pages.get()),
+                                     .limits = kPageLimits,
+                                     .tls = pages->setup_.tls,
+                                     .client_certificates = pages->setup_.client_certificates}));
   // Exceeds the server's limit, because the server evicts where the listener would reject.
   const std::size_t limit = 2 * kPageLimits.connections_max;
-  pages->listener_->Start(clock, {.total = limit, .per_client = limit},
-                          std::bind_front(&HttpServer::Serve, pages->server_.get()));
+  pages->setup_.listener->Start(clock, {.total = limit, .per_client = limit},
+                                std::bind_front(&HttpServer::Serve, pages->server_.get()));
   return pages;
 }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Serves status pages over plain HTTP: /metrics for Prometheus, /livez and /readyz for
-// orchestrators, /api/v1/status as JSON, and / for browsers. They are read-only but
-// unauthenticated, so listen only on a trusted network. Thread-safe.
+// Serves status pages over HTTP: /metrics for Prometheus, /livez and /readyz for orchestrators,
+// JSON below /api/v1, and / for browsers. They are read-only. Only the names of keys need
+// credentials, so listen only on a trusted network. Thread-safe.
 #pragma once
 
 #include <functional>
@@ -14,6 +14,7 @@
 #include "net/client_listener.h"
 #include "net/worker_pool.h"
 #include "rpc/http/http_server.h"
+#include "server/status/cluster_page.h"
 #include "server/status/node_report.h"
 
 namespace firn::server {
@@ -29,24 +30,42 @@ inline constexpr HttpLimits kPageLimits{
 
 class NodePages {
  public:
-  // `listener` is bound but not started. `report` is called for each page, on a dedicated thread.
+  struct Setup {
+    std::unique_ptr<ClientListener> listener;  // Bound but not started.
+    const Clock& clock;
+    // These are called on a dedicated thread.
+    std::function<NodeReport()> report;
+    std::function<ClusterReport()> cluster;
+    // This is called on another, so that its reads delay no probe.
+    std::function<HttpResponse(const HttpRequest&)> keys;
+    TlsFiles tls{};
+    ClientCertificates client_certificates = ClientCertificates::kIgnored;
+  };
   // Returns once serving, or kIo if out of file descriptors.
-  static Result<std::unique_ptr<NodePages>> Start(std::unique_ptr<ClientListener> listener,
-                                                  const Clock& clock,
-                                                  const std::function<NodeReport()>& report);
+  static Result<std::unique_ptr<NodePages>> Start(Setup setup);
 
   // The bound "host:port".
-  const std::string& address() const { return listener_->address(); }
+  const std::string& address() const { return setup_.listener->address(); }
 
-  ~NodePages() { listener_->Stop(); }
+  ~NodePages() { setup_.listener->Stop(); }
+
+  // All open live pages share the figures of one such period.
+  static constexpr std::chrono::milliseconds kLiveLifetime{500};
 
  private:
-  explicit NodePages(std::unique_ptr<ClientListener> listener) : listener_(std::move(listener)) {}
+  explicit NodePages(Setup setup) : setup_(std::move(setup)) {}
 
-  const std::unique_ptr<ClientListener> listener_;
+  void Handle(const HttpRequest& request, const std::shared_ptr<ResponseWriter>& writer);
+  HttpResponse Render(const HttpRequest& request);
+  const std::string& LiveFigures();
+
+  const Setup setup_;
+  std::string live_figures_;  // Only the renderer uses these two.
+  std::chrono::nanoseconds live_expires_at_{0};
   std::unique_ptr<EventLoop> loop_;
   WorkerPool renderer_{"firn-render", 1};  // A report takes engine locks, so it stays off the loop.
-  std::unique_ptr<HttpServer> server_;     // Destroyed first, because it posts to the renderer.
+  WorkerPool key_reader_{"firn-keys", WorkerPool::OnDemand{.threads_max = 1}};
+  std::unique_ptr<HttpServer> server_;  // Destroyed first, because it posts to the pools.
 };
 
 }  // namespace firn::server

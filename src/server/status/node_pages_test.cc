@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <semaphore>
 #include <thread>
 
 #include "net/network_address.h"
@@ -62,13 +64,50 @@ class NodePagesTest : public testing::Test {
 
   Mutex mutex_;
   NodeReport report_ FIRN_GUARDED_BY(mutex_) = ReportOfALeader();
-  const MonotonicClock clock_;
+  NodeReport Report() {
+    MutexLock lock(mutex_);
+    return report_;
+  }
+
+  ManualClock clock_;
+  std::atomic<int> cluster_reports_ = 0;
+  std::binary_semaphore keys_begun_{0};
+  std::binary_semaphore keys_read_{0};
   std::unique_ptr<NodePages> pages_ =
-      NodePages::Start(ClientListener::Bind("127.0.0.1:0").value(), clock_, [this] {
-        MutexLock lock(mutex_);
-        return report_;
-      }).value();
+      NodePages::Start({.listener = ClientListener::Bind("127.0.0.1:0").value(),
+                        .clock = clock_,
+                        .report = [this] { return Report(); },
+                        .cluster =
+                            [this] {
+                              ++cluster_reports_;
+                              return ClusterReport{.node = Report()};
+                            },
+                        .keys =
+                            [this](const HttpRequest&) {
+                              keys_begun_.release();
+                              keys_read_.acquire();
+                              return HttpResponse{.body = "keys"};
+                            }})
+          .value();
 };
+
+TEST_F(NodePagesTest, BrowsersShareOneReport) {
+  for (int i = 0; i < 10; ++i) {
+    EXPECT_NE(Get(*pages_, "/page/figures.json").find("\"leader\":\"1\""), std::string::npos);
+  }
+  EXPECT_EQ(cluster_reports_, 1);
+  clock_.Advance(NodePages::kLiveLifetime);
+  Get(*pages_, "/page/figures.json");
+  EXPECT_EQ(cluster_reports_, 2);
+}
+
+TEST_F(NodePagesTest, SlowReadOfKeysDelaysNoProbe) {
+  std::thread reader([this] { EXPECT_TRUE(Get(*pages_, "/api/v1/keys").ends_with("keys")); });
+  keys_begun_.acquire();
+  EXPECT_TRUE(Get(*pages_, "/readyz").ends_with("ok\n"));
+  keys_read_.release();
+  reader.join();
+}
 
 TEST_F(NodePagesTest, ServesItsPages) {
   EXPECT_NE(Get(*pages_, "/").find("/readyz         200"), std::string::npos);
@@ -78,6 +117,8 @@ TEST_F(NodePagesTest, ServesItsPages) {
   EXPECT_NE(Get(*pages_, "/api/v1/status").find("\"role\": \"leader\""), std::string::npos);
   EXPECT_TRUE(Get(*pages_, "/livez").ends_with("\r\n\r\nok\n"));
   EXPECT_TRUE(Get(*pages_, "/readyz").ends_with("\r\n\r\nok\n"));
+  EXPECT_NE(Get(*pages_, "/page/live.js").find("Type: text/javascript"), std::string::npos);
+  EXPECT_TRUE(Get(*pages_, "/page/../CMakeLists.txt").starts_with("HTTP/1.1 404"));
   EXPECT_TRUE(Get(*pages_, "/etc/passwd").starts_with("HTTP/1.1 404"));
 }
 

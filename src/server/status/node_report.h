@@ -46,6 +46,8 @@ struct RpcCounters {
 struct NodeReport {
   std::string version;
   std::string durability;  // "disk": acknowledged writes are synced on a quorum.
+  std::string name{};      // The setting; may be empty.
+  std::string page_url{};  // Where other machines find the live page; empty if they cannot.
   Identity identity{};
   std::chrono::seconds uptime{0};
   std::string startup_status{};  // What startup is waiting for; empty once serving.
@@ -53,6 +55,8 @@ struct NodeReport {
   std::string claimed_by{};  // The foreign member that claims this node, if any.
   bool was_removed = false;  // The node has detected its removal from the cluster.
   ReplicaStatus replica{};
+  std::uint64_t cluster_level = 0;
+  const void* store = nullptr;  // Only to compare: it changes when a snapshot is installed.
   std::vector<etcd::Alarm> alarms{};
   Statistics engine{};
   std::vector<LevelInfo> levels{};

@@ -2,32 +2,17 @@
 
 #include "server/status/status_page.h"
 
-#include <nlohmann/json.hpp>
-
-#include <algorithm>
-#include <array>
-#include <cmath>
-
-#include "db/version/key_scale.h"
 #include "server/status/health_diagnosis.h"
+#include "server/status/level_spans.h"
+#include "server/status/page_json.h"
 
 namespace firn::server {
 
 namespace {
 
-using Json = nlohmann::ordered_json;
-
-Json HealthJson(const NodeReport& report) {
-  const std::vector<HealthProblem> problems = DiagnoseHealth(report);
-  Json list = Json::array();
-  for (const HealthProblem& problem : problems) {
-    list.push_back({{"reason", problem.reason}, {"next_step", problem.next_step}});
-  }
-  return {{"state", problems.empty() ? "healthy" : problems.front().state}, {"problems", list}};
-}
+using Json = PageJson;
 
 Json MembersJson(const NodeReport& report) {
-  constexpr std::array kReplicationNames = {"current", "lagging", "snapshot", "unreachable"};
   const RaftState& raft = report.replica.raft;
   Json members = Json::array();
   for (const MemberStatus& member : report.replica.members) {
@@ -40,57 +25,28 @@ Json MembersJson(const NodeReport& report) {
       members.back()["match"] = member.match.value;
       members.back()["is_active"] = member.is_active;
       members.back()["gets_snapshot"] = member.gets_snapshot;
-      members.back()["lag"] = std::max(raft.hard.commit, member.match).value - member.match.value;
+      members.back()["lag"] = LagOf(member, raft.hard.commit);
       if (const auto state = report.activity.members.find(member.id);
           state != report.activity.members.end()) {
-        members.back()["replication"] = kReplicationNames[static_cast<std::size_t>(state->second)];
+        members.back()["replication"] = Name(state->second);
       }
     }
   }
   return members;
 }
 
-// Groups neighbors in a large level to bound the response. Positions derive from keys, which this
-// page must not reveal, so they are no more precise than the drawing needs.
-Json SpansJson(const LevelInfo& level, const KeyScale& scale) {
-  constexpr std::size_t kSpansMax = 128;
-  const std::size_t group = level.sorted ? (level.tables.size() + kSpansMax - 1) / kSpansMax : 1;
-  Json spans = Json::array();
-  for (std::size_t begin = 0; begin < level.tables.size(); begin += group) {
-    if (group == 1 && level.tables[begin].entries == 0) {
-      continue;
-    }
-    const std::size_t end = std::min(begin + group, level.tables.size());
-    std::uint64_t bytes = 0;
-    for (std::size_t i = begin; i < end; ++i) {
-      bytes += level.tables[i].size_bytes;
-    }
-    const KeyScale::Span span =
-        scale.SpanOf(level.tables[begin].min_key, level.tables[end - 1].max_key);
-    spans.push_back({{"left", std::round(span.left * 1000) / 1000},
-                     {"right", std::round(span.right * 1000) / 1000},
-                     {"tables", end - begin},
-                     {"bytes", bytes}});
-  }
-  return spans;
-}
-
 Json LevelsJson(const std::vector<LevelInfo>& levels, bool with_spans) {
   Json json = Json::array();
-  std::vector<KeyScale::Range> ranges;
   for (const LevelInfo& level : levels) {
-    json.push_back({{"level", level.level},
-                    {"tables", level.tables.size()},
-                    {"total_bytes", level.total_bytes},
-                    {"max_bytes", level.max_bytes}});
-    for (const TableInfo& table : level.tables) {
-      ranges.push_back({table.min_key, table.max_key, table.entries});
-    }
+    json.push_back(LevelJson(level));
   }
   if (with_spans) {
-    const KeyScale scale(ranges);
+    const std::vector<std::vector<LevelSpan>> spans = SpansOf(levels);
     for (std::size_t i = 0; i < levels.size(); ++i) {
-      json[i]["spans"] = SpansJson(levels[i], scale);
+      Json& list = json[i]["spans"] = Json::array();
+      for (const LevelSpan& span : spans[i]) {
+        list.push_back(SpanJson(span));
+      }
     }
   }
   return json;
@@ -133,7 +89,10 @@ Json ActivityJson(const ActivitySample& sample) {
            {{"memtables", Seconds(sample.stalls[0])},
             {"level0", Seconds(sample.stalls[1])},
             {"debt", Seconds(sample.stalls[2])}}},
-          {"written_bytes", sample.written_bytes}};
+          {"written_bytes", sample.written_bytes},
+          {"cpu_seconds", Seconds(sample.cpu_time)},
+          {"resident_bytes", sample.resident_bytes},
+          {"end_unix_ms", sample.ended_at.count()}};
 }
 
 }  // namespace
@@ -177,7 +136,7 @@ std::string RenderStatus(const NodeReport& report, bool with_charts) {
                  {"memtable_bytes", engine.memtable_bytes},
                  {"disk", nullptr},
                  {"archive", report.archive ? ArchiveJson(*report.archive) : Json()},
-                 {"health", HealthJson(report)},
+                 {"health", HealthJson(DiagnoseHealth(report))},
                  {"recent", ActivityJson(report.activity.recent)}};
   if (report.disk) {
     status["disk"] = {{"used_bytes", report.disk->used_bytes},
@@ -189,8 +148,7 @@ std::string RenderStatus(const NodeReport& report, bool with_charts) {
       history.push_back(ActivityJson(*step));
     }
   }
-  // Paths in error messages may not be valid UTF-8, on which the default handler throws.
-  return status.dump(with_charts ? -1 : 2, ' ', false, Json::error_handler_t::replace) + "\n";
+  return PageText(status, with_charts ? -1 : 2);
 }
 
 }  // namespace firn::server

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/status/cluster_observer.h"
+
+#include <utility>
+
+namespace firn::server {
+
+ClusterObserver::ClusterObserver(const Setup& setup)
+    : setup_(setup),
+      survey_({.clock = setup.clock, .ask = setup.ask, .post = [this](std::function<void()> call) {
+                 callers_.Post(std::move(call));
+               }}) {
+  Observe();
+}
+
+void ClusterObserver::Tick() {
+  thread_.PostUnlessBusy(1, [this] { Observe(); });
+}
+
+void ClusterObserver::Observe() {
+  const NodeReport report = setup_.report();
+  std::string summary = Encode(SummarizeMember(report));
+  {
+    const MutexLock lock(published_->mutex);
+    published_->summary = std::move(summary);
+  }
+  if (setup_.ask) {
+    survey_.Poll(report);
+  }
+  const MutexLock lock(mutex_);
+  events_.Note(report);
+}
+
+ClusterReport ClusterObserver::Report() {
+  ClusterReport report{.node = setup_.report(), .others = survey_.Read()};
+  const MutexLock lock(mutex_);
+  report.events = events_.events();
+  return report;
+}
+
+std::function<std::string()> ClusterObserver::SummarySource() const {
+  return [published = published_] {
+    const MutexLock lock(published->mutex);
+    return published->summary;
+  };
+}
+
+}  // namespace firn::server

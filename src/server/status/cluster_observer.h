@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Looks at the node once a second, on a thread of its own. It records events, keeps the summary
+// that other members ask for, and surveys those members. Thread-safe.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "base/clock.h"
+#include "base/mutex.h"
+#include "net/worker_pool.h"
+#include "server/status/cluster_page.h"
+#include "server/status/event_log.h"
+#include "server/status/member_survey.h"
+
+namespace firn::server {
+
+class ClusterObserver {
+ public:
+  struct Setup {
+    const Clock& clock;
+    std::function<NodeReport()> report;  // Needs no tables.
+    // See MemberSurvey. Null if the node has no page, and therefore surveys nobody.
+    std::function<Result<MemberSummary>(const MemberStatus&)> ask;
+  };
+  explicit ClusterObserver(const Setup& setup);
+
+  // Call every MemberSurvey::kInterval. Does not block.
+  void Tick();
+  ClusterReport Report() FIRN_EXCLUDES(mutex_);
+  // Returns a quick function for this node's encoded summary. It may outlive the observer.
+  std::function<std::string()> SummarySource() const;
+
+ private:
+  struct Published {
+    Mutex mutex;
+    std::string summary FIRN_GUARDED_BY(mutex);
+  };
+
+  void Observe() FIRN_EXCLUDES(mutex_);
+
+  const Setup setup_;
+  const std::shared_ptr<Published> published_ = std::make_shared<Published>();
+  Mutex mutex_;
+  EventLog events_ FIRN_GUARDED_BY(mutex_);
+  MemberSurvey survey_;
+  // Each runs its remaining tasks when it is destroyed, and those use the fields above it.
+  WorkerPool callers_{"firn-survey", WorkerPool::OnDemand{.threads_max = 8}};
+  WorkerPool thread_{"firn-observe", 1};
+};
+
+}  // namespace firn::server

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/status/cluster_page.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "server/status/page_json.h"
+
+namespace firn::server {
+namespace {
+
+// One member, from this node's connections, its own summary and that of the leader.
+struct MemberView {
+  const MemberStatus& member;
+  const MemberSummary* last = nullptr;     // Possibly outdated.
+  const MemberSummary* current = nullptr;  // Null unless the member has just responded.
+  Replication replication = Replication::kCurrent;
+  std::optional<std::uint64_t> lag{};
+};
+
+std::vector<MemberView> ViewsOf(const ClusterReport& report, const MemberSummary& own) {
+  std::vector<MemberView> views;
+  const MemberSummary* leader = nullptr;
+  for (const MemberStatus& member : report.node.replica.members) {
+    MemberView view{.member = member, .replication = report.node.activity.ReplicationOf(member.id)};
+    if (member.id == report.node.identity.node) {
+      view.last = view.current = &own;
+    } else if (const auto other = report.others.find(member.id); other != report.others.end()) {
+      view.last = &other->second.summary;
+      const bool is_up = other->second.is_fresh && view.replication != Replication::kUnreachable;
+      view.current = is_up ? view.last : nullptr;
+    }
+    leader = member.id == report.node.replica.raft.leader ? view.current : leader;
+    views.push_back(view);
+  }
+  for (MemberView& view : views) {
+    if (leader != nullptr && leader->progress.contains(view.member.id)) {
+      const MemberProgress& progress = leader->progress.at(view.member.id);
+      view.replication = std::max(view.replication, progress.replication);
+      view.lag = progress.lag;
+    }
+  }
+  return views;
+}
+
+std::string StateOf(const MemberView& view) {
+  const bool has_problems = view.current != nullptr && !view.current->problems.empty();
+  if (has_problems && view.replication != Replication::kSnapshot) {
+    return view.current->problems.front().state;
+  }
+  if (view.replication != Replication::kCurrent) {
+    return std::string(Name(view.replication));
+  }
+  return view.current != nullptr && !view.current->version.empty() ? "healthy" : "connected";
+}
+
+// Only this node's own Raft state names the leader, so that there are never two.
+PageJson RoleOf(const MemberView& view, NodeId leader) {
+  if (view.member.is_learner) {
+    return "learner";
+  }
+  if (view.replication == Replication::kUnreachable && view.current == nullptr) {
+    return "voter";
+  }
+  if (leader != NodeId{}) {
+    return view.member.id == leader ? "leader" : "follower";
+  }
+  return view.current != nullptr && view.current->role.ends_with("candidate") ? "candidate"
+                                                                              : "voter";
+}
+
+PageJson TextOrNull(const std::string& text) { return text.empty() ? PageJson() : PageJson(text); }
+
+PageJson MemberJson(const MemberView& view, NodeId leader) {
+  const MemberSummary unknown;
+  const MemberSummary& last = view.last != nullptr ? *view.last : unknown;
+  PageJson json = {{"id", std::to_string(view.member.id.value)},
+                   {"name", TextOrNull(last.name.empty() ? view.member.member.name : last.name)},
+                   {"role", RoleOf(view, leader)},
+                   {"state", StateOf(view)},
+                   {"lag", view.lag ? PageJson(*view.lag) : PageJson()},
+                   {"client_address", view.member.member.client_address},
+                   {"url", TextOrNull(last.page_url)},
+                   {"version", TextOrNull(last.version)},
+                   {"is_older", view.last != nullptr && last.version.empty()}};
+  if (view.current != nullptr) {
+    json["applied"] = last.applied;
+  }
+  if (view.current != nullptr && last.window_ms > 0) {
+    const auto window = static_cast<double>(last.window_ms);
+    json["uptime_seconds"] = last.uptime_seconds;
+    json["requests_per_second"] = 1'000 * static_cast<double>(last.requests) / window;
+    json["cpu_cores"] = static_cast<double>(last.cpu_ms) / window;
+    json["resident_bytes"] = last.resident_bytes;
+  }
+  return json;
+}
+
+// This node's problems come first. Those of the others only degrade its verdict.
+std::vector<HealthProblem> ClusterProblems(const std::vector<MemberView>& views,
+                                           const MemberSummary& own) {
+  std::vector<HealthProblem> problems = own.problems;
+  for (const MemberView& view : views) {
+    if (std::optional<HealthProblem> problem =
+            ReplicationProblem(view.member.id, view.replication)) {
+      problems.push_back(*std::move(problem));
+    }
+    if (view.current == nullptr || view.current == &own) {
+      continue;
+    }
+    for (const HealthProblem& problem : view.current->problems) {
+      const bool is_shared =
+          problem.state == "no_quorum" && std::ranges::count(own.problems, problem) > 0;
+      if (!is_shared) {
+        problems.push_back({"degraded", NodeLabel(view.member.id) + " reports: " + problem.reason,
+                            problem.next_step});
+      }
+    }
+  }
+  return problems;
+}
+
+}  // namespace
+
+std::string RenderCluster(const ClusterReport& report) {
+  const NodeReport& node = report.node;
+  const NodeId leader = node.replica.raft.leader;
+  const MemberSummary own = SummarizeMember(node);
+  const std::vector<MemberView> views = ViewsOf(report, own);
+  PageJson members = PageJson::array();
+  for (const MemberView& view : views) {
+    members.push_back(MemberJson(view, leader));
+  }
+  PageJson events = PageJson::array();
+  for (const NodeEvent& event : report.events) {
+    events.push_back({{"unix_ms", event.unix_time.count()},
+                      {"kind", event.kind},
+                      {"is_problem", event.is_problem},
+                      {"text", event.text}});
+  }
+  const auto id_or_null = [](NodeId id) {
+    return id == NodeId{} ? PageJson() : PageJson(std::to_string(id.value));
+  };
+  return PageText({{"cluster", FormatId(node.identity.cluster)},
+                   {"node", id_or_null(node.identity.node)},
+                   {"leader", id_or_null(leader)},
+                   {"level", node.cluster_level},
+                   {"supported_level", kClusterLevel},
+                   {"health", HealthJson(ClusterProblems(views, own))},
+                   {"members", members},
+                   {"events", events}});
+}
+
+}  // namespace firn::server

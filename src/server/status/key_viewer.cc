@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/status/key_viewer.h"
+
+#include <algorithm>
+
+namespace firn::server {
+namespace {
+
+// A proxy on this machine may serve anybody.
+bool IsFromThisMachine(const HttpRequest& request) {
+  const std::string& address = request.address;
+  return (address.starts_with("127.") || address == "::1" || address.starts_with("::ffff:127.")) &&
+         request.Header("forwarded").empty() && request.Header("x-forwarded-for").empty();
+}
+
+// Any web site can point a name of its own at this port, and then read it from the browser of a
+// visitor (DNS rebinding).
+bool NamesThisNode(std::string_view authority, const PortProtection& port) {
+  const std::string_view host = authority.substr(0, authority.rfind(':'));
+  const auto is_host = [host](std::string_view name) { return EqualsIgnoringCase(name, host); };
+  return authority.starts_with('[') || host.find_first_not_of("0123456789.") == host.npos ||
+         is_host("localhost") || std::ranges::any_of(port.host_names, is_host);
+}
+
+KeyViewer ViewerWithoutUsers(const HttpRequest& request, const Access& access,
+                             const PortProtection& port) {
+  const bool has_certificate = !request.certificate_name.empty();
+  if (!has_certificate && port.is_more_exposed && !IsFromThisMachine(request)) {
+    return {.obstacle =
+                "the client port does not listen on this address: open the page on the node's "
+                "machine, or enable users"};
+  }
+  if (!has_certificate && !NamesThisNode(request.Header("host"), port)) {
+    return {.obstacle =
+                "the node does not know this host name: open the page by its IP address or its "
+                "advertised name, or enable users"};
+  }
+  return {.access = access};
+}
+
+}  // namespace
+
+KeyViewer ViewerOf(const HttpRequest& request, const Access& access, const PortProtection& port) {
+  if (port.requires_certificate && request.certificate_name.empty()) {
+    return {.obstacle = port.lacks_tls
+                            ? "clients need a certificate: set `http-listen` to an https URL"
+                            : "clients need a certificate: install one in this browser"};
+  }
+  const Access::Denial denial = access.IsKnown();
+  if (denial == Access::Denial::kNone && access.user().empty()) {
+    return ViewerWithoutUsers(request, access, port);
+  }
+  if (port.lacks_tls && !IsFromThisMachine(request)) {
+    return {.obstacle = "a token would travel unencrypted: set `http-listen` to an https URL"};
+  }
+  if (denial == Access::Denial::kNone) {
+    return {.access = access, .takes_token = true};
+  }
+  return {.obstacle = denial == Access::Denial::kNobody
+                          ? "users are enabled: enter a token from `firn etcd token`"
+                          : "the token is invalid or has expired: enter one from `firn etcd token`",
+          .takes_token = true};
+}
+
+}  // namespace firn::server

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Decides whose keys a request to the status port may see. The rule is that the caller could also
+// read them on the client port, which users, certificates or just its address may protect. Pure
+// functions.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "rpc/http/http_message.h"
+#include "server/access/access.h"
+
+namespace firn::server {
+
+// How the client port differs from the status port.
+struct PortProtection {
+  bool requires_certificate = false;      // The client port does.
+  bool lacks_tls = false;                 // Only the client port has TLS.
+  bool is_more_exposed = false;           // The status port listens where the client port does not.
+  std::vector<std::string> host_names{};  // Those that the node knows as its own.
+};
+
+struct KeyViewer {
+  Access access{Access::Denial::kNobody};
+  std::string obstacle{};    // Why all keys are hidden, and what to do. Empty if some are visible.
+  bool takes_token = false;  // Whether the page should offer to send one.
+
+  bool MayRead(const etcd::KeyInterval& keys) const {
+    return access.May(etcd::Permission::Kind::kRead, keys) == Access::Denial::kNone;
+  }
+};
+
+// `access` is what the request's credentials allow.
+KeyViewer ViewerOf(const HttpRequest& request, const Access& access, const PortProtection& port);
+
+}  // namespace firn::server

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/status/member_survey.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "server/member/status_queries.h"
+
+namespace firn::server {
+
+void MemberSurvey::Poll(const NodeReport& report) {
+  const std::chrono::nanoseconds now = setup_.clock.Now();
+  std::vector<MemberStatus> due;
+  {
+    const MutexLock lock(mutex_);
+    std::erase_if(entries_, [&report](const auto& entry) {
+      return FindMember(report.replica, entry.first) == nullptr;
+    });
+    for (const MemberStatus& member : report.replica.members) {
+      if (member.id == report.identity.node) {
+        continue;
+      }
+      Entry& entry = entries_[member.id];
+      if (report.activity.ReplicationOf(member.id) == Replication::kUnreachable) {
+        entry.has_answered_since_connecting = false;
+        entry.backoff = {};
+        entry.retry_at = {};
+      } else if (!entry.is_calling && now >= entry.retry_at &&
+                 (now < watched_until_ || !entry.has_answered_since_connecting)) {
+        entry.is_calling = true;
+        due.push_back(member);
+      }
+    }
+  }
+  for (const MemberStatus& member : due) {
+    setup_.post([this, member] { Ask(member); });
+  }
+}
+
+void MemberSurvey::Ask(const MemberStatus& member) {
+  Result<MemberSummary> summary = setup_.ask(member);
+  const std::chrono::nanoseconds now = setup_.clock.Now();
+  const MutexLock lock(mutex_);
+  Entry& entry = entries_[member.id];
+  entry.is_calling = false;
+  entry.backoff =
+      summary ? std::chrono::seconds(0) : std::clamp(2 * entry.backoff, kInterval, kBackoffMax);
+  entry.retry_at = now + entry.backoff;
+  if (summary) {
+    entry.summary = *std::move(summary);
+    entry.answered_at = now;
+    entry.has_answered_since_connecting = true;
+  }
+}
+
+std::map<NodeId, SurveyedMember> MemberSurvey::Read() {
+  const std::chrono::nanoseconds now = setup_.clock.Now();
+  const MutexLock lock(mutex_);
+  watched_until_ = now + kWatchTime;
+  std::map<NodeId, SurveyedMember> members;
+  for (const auto& [id, entry] : entries_) {
+    if (entry.summary) {
+      members[id] = {*entry.summary,
+                     entry.has_answered_since_connecting && now - entry.answered_at <= kFreshTime};
+    }
+  }
+  return members;
+}
+
+}  // namespace firn::server
