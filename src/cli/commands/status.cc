@@ -93,6 +93,10 @@ Json ToJson(const NodeStatus& node) {
   json["durable_index"] = status.durable_index();
   json["durability"] = status.durability();
   json["version"] = status.version();
+  if (status.has_cluster_level()) {
+    json["supported_level"] = status.supported_level();
+    json["cluster_level"] = status.cluster_level().level();
+  }
   json["uptime_ms"] = status.uptime_ms();
   json["failure"] = status.failure();
   if (const v1::Archive& archive = status.archive(); status.has_archive()) {
@@ -147,6 +151,10 @@ std::string StatusText(const v1::GetStatusResponse& first, const std::vector<Nod
       text +=
           "node " + std::to_string(node.node) + " runs version " + node.status->version() + "\n";
     }
+  }
+  if (first.has_cluster_level()) {
+    text += "cluster level " + std::to_string(first.cluster_level().level()) + " of " +
+            std::to_string(first.supported_level()) + "\n";
   }
   return text;
 }
