@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/printable.h"
+#include "db/change_log.h"
 #include "db/engine.h"
 #include "etcd/rows.h"
 #include "format/keyspace.h"
@@ -26,7 +27,6 @@ struct AreaSamples {
 // An area and, for a keyspace, its number.
 using AreaId = std::pair<Area, std::uint32_t>;
 using Areas = std::map<AreaId, AreaSamples>;
-constexpr AreaId kOtherArea{Area::kOther, 0};
 
 Space Rounded(const SampleWeight& weight) {
   const auto round = [](double value) { return static_cast<std::uint64_t>(std::llround(value)); };
@@ -74,14 +74,23 @@ void AddNamed(KeySample sample, std::size_t stored_prefix_bytes, AreaSamples& ar
   area.named.push_back(std::move(sample));
 }
 
+// These rows are nobody's keys.
+void AddInternal(const KeySample& sample, Areas& areas) {
+  areas[{Area::kOther, 0}].total.Add(
+      {.bytes = sample.weight.bytes, .old_bytes = sample.weight.old_bytes});
+}
+
 void AddToItsArea(KeySample sample, bool is_node, Areas& areas) {
   static const std::string key_rows = etcd::KeyRowName("");
   static const std::string value_rows = etcd::ValueRowName("");
   static const std::string history_rows = etcd::HistoryRowName(0).substr(0, key_rows.size());
   const std::string_view key = sample.key;
   if (!is_node && IsKeyspaceKey(key)) {
-    AreaSamples& keyspace = areas[{Area::kKeyspace, NumberOf(key)}];
-    return AddNamed(std::move(sample), kKeyspacePrefixBytes, keyspace);
+    const std::uint32_t number = NumberOf(key);
+    return number == 0 || number == kChangesNumber
+               ? AddInternal(sample, areas)
+               : AddNamed(std::move(sample), kKeyspacePrefixBytes,
+                          areas[{Area::kKeyspace, number}]);
   }
   if (!is_node || !key.starts_with(kReservedPrefix)) {
     return AddNamed(std::move(sample), 0, areas[{Area::kKeys, 0}]);
@@ -93,7 +102,7 @@ void AddToItsArea(KeySample sample, bool is_node, Areas& areas) {
   } else if (key.starts_with(history_rows)) {
     areas[{Area::kEtcd, 0}].total.Add({.bytes = bytes, .old_bytes = bytes});
   } else {
-    areas[kOtherArea].total.Add({.bytes = bytes, .old_bytes = sample.weight.old_bytes});
+    AddInternal(sample, areas);
   }
 }
 
@@ -126,7 +135,7 @@ AreaSpace DescribeArea(Area area, AreaSamples& samples, const SpaceQuery& query)
   return space;
 }
 
-// Keyspaces without a name are the list of keyspaces, the change log, or dropped.
+// A keyspace without a name was dropped.
 Result<std::vector<AreaSpace>> DescribeAreas(Engine& engine, Areas& areas,
                                              const SpaceQuery& query) {
   std::vector<Areas::value_type*> largest_first;
@@ -143,7 +152,7 @@ Result<std::vector<AreaSpace>> DescribeAreas(Engine& engine, Areas& areas,
   for (Areas::value_type* each : largest_first) {
     const auto [area, number] = each->first;
     std::string name = query.keyspace;
-    if (area == Area::kKeyspace && is_whole && name.empty() && number != 0 && keyspaces_left > 0) {
+    if (area == Area::kKeyspace && is_whole && name.empty() && keyspaces_left > 0) {
       FIRN_TRY_ASSIGN(name, engine.keyspaces().NameOf(number));
       --keyspaces_left;
     }

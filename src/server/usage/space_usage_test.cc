@@ -292,6 +292,7 @@ TEST_F(SpaceUsage, ShowsKeyspacesByName) {
   EXPECT_EQ(Of(areas[2], "own/").keys, 10);
   EXPECT_EQ(areas[3].area, Area::kOther);
   EXPECT_GT(areas[3].total.old_bytes, 5'000U);
+  EXPECT_EQ(areas[3].total.keys, 0U);
   EXPECT_GT(Measure({.limit = 1}).back().total.bytes, 15'000U);
   EXPECT_EQ(Measure({.keyspace = "small", .prefix = "k:0000001"}).at(0).total.keys, 10U);
   EXPECT_EQ(Measure({.only_keys = true}).size(), 1U);
