@@ -64,7 +64,8 @@ def test_a_bad_file_writes_nothing():
     bad = "id,n\n1,a\n2,b\n1,c\n"
     load = ("load", "-", "--key", "id", "--data", "db", "--keyspace", "s")
     said = firn(*load, given=bad, exit_code=2)
-    assert 'line 4: the key "1" is also on line 2' in said and "nothing was written" in said
+    assert 'line 4: the key "1" is also on line 2' in said and said.count("\n") == 1
+    assert said.endswith("; nothing was written\n")
     assert os.listdir() == []
     firn("load", "-", "--data", "db", given=numbered(1, 4))
     firn(*load, given=bad, exit_code=2)

@@ -165,9 +165,14 @@ class LoadJob {
 
   int Run() {
     HandleLoadSignals();
-    const Outcome outcome = Load();
+    Outcome outcome = Load();
     progress_.Clear();
     const bool is_interrupted = load_signal != 0 && std::holds_alternative<Error>(outcome);
+    // Keeps the cause on the last line, which is all that some scripts show.
+    if (Error* error = std::get_if<Error>(&outcome);
+        error != nullptr && !is_interrupted && written_ == transfer::kNothingWritten) {
+      error->context += "; " + std::exchange(written_, "");
+    }
     const int exit_code = is_interrupted ? kOtherFailure : context_.Report(outcome);
     if (is_interrupted) {
       context_.Warn("interrupted");
