@@ -53,6 +53,11 @@ set_target_properties(firn_bench_reader PROPERTIES
 target_include_directories(firn_bench_reader PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(firn_bench_reader PRIVATE firn_build_flags firn_db)
 
+add_executable(firn_bench_load load/jobs.cc)
+set_target_properties(firn_bench_load PROPERTIES
+  OUTPUT_NAME firn-bench-load RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
+target_link_libraries(firn_bench_load PRIVATE firn_build_flags firn_bench_parts)
+
 if(TARGET firn::s3)
   add_subdirectory(archive)
 endif()
@@ -63,6 +68,8 @@ if(FIRN_TESTS)
     $<TARGET_FILE:firn_bench_reader>)
   set_tests_properties(smoke.bench.reader PROPERTIES LABELS quick
     PASS_REGULAR_EXPRESSION "unpaced.*gets of the reader.*idle reader.*peak RSS")
+  firn_python_test(smoke.bench.load extended SCRIPT load/measure.py ${PROJECT_BINARY_DIR}/bin
+    --input 2 --runs 1)
   firn_test(bench_test
     SOURCES documents_test.cc keys_test.cc options_test.cc report_test.cc stats_test.cc
     LINKS firn_bench_parts PkgConfig::lz4 PkgConfig::zstd)
