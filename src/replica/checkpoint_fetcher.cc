@@ -173,6 +173,9 @@ void CheckpointFetcher::Tick() {
     return;
   }
   if (++fetch_->idle_ticks >= kFetchTimeout * context_.config.election_ticks) {
+    context_.node.warn("the snapshot from " + NodeLabel(fetch_->from) +
+                       " has stalled, and resumes with the next offer: check that member's disk "
+                       "and the network");
     fetch_->is_aborted = true;
   } else if (fetch_->idle_ticks % context_.config.election_ticks == 0) {
     fetch_->download.requested = fetch_->download.written;

@@ -117,15 +117,12 @@ bool CheckpointSource::Receive(NodeId from, const Installed& installed) {
   }
   const auto transfer = transfers_.find(from);
   if (transfer == transfers_.end() || transfer->second.checkpoint != installed.checkpoint ||
-      transfer->second.is_in_place) {
+      transfer->second.is_reported) {
     return false;
   }
-  if (installed.is_in_place) {
-    transfer->second.is_in_place = true;
-    transfer->second.silent_ticks = 0;
-  } else {
-    transfers_.erase(transfer);
-  }
+  // After a failure the pin stays too, so that the next offer can be the same checkpoint.
+  transfer->second.is_reported = true;
+  transfer->second.silent_ticks = 0;
   return true;
 }
 
@@ -153,9 +150,9 @@ std::vector<NodeId> CheckpointSource::Tick() {
   for (auto& [peer, transfer] : transfers_) {
     ++transfer.silent_ticks;
     ++transfer.idle_ticks;
-    if (!transfer.is_in_place && transfer.idle_ticks <= timeout_ticks_) {
+    if (!transfer.is_reported && transfer.idle_ticks <= timeout_ticks_) {
       unused_ticks_ = 0;
-    } else if (!transfer.is_in_place && transfer.idle_ticks == timeout_ticks_ + 1) {
+    } else if (!transfer.is_reported && transfer.idle_ticks == timeout_ticks_ + 1) {
       failed.push_back(peer);
     }
   }

@@ -52,10 +52,10 @@ class CheckpointSource {
     std::uint64_t checkpoint_bytes = 0;  // What another snapshot would cost, roughly.
   };
   std::vector<Pin> pinned() const;
-  // Whether the peer was offered a checkpoint and has not reported it installed.
+  // Whether the peer was offered a checkpoint and has not reported the outcome.
   bool IsAwaitedBy(NodeId peer) const {
     const auto transfer = transfers_.find(peer);
-    return transfer != transfers_.end() && !transfer->second.is_in_place;
+    return transfer != transfers_.end() && !transfer->second.is_reported;
   }
 
  private:
@@ -69,9 +69,9 @@ class CheckpointSource {
   };
   struct Transfer {
     std::uint64_t checkpoint = 0;
-    LogIndex index;           // The checkpoint's index, later the peer's match index.
-    std::uint64_t bytes = 0;  // Of the checkpoint's files.
-    bool is_in_place = false;
+    LogIndex index;                  // The checkpoint's index, later the peer's match index.
+    std::uint64_t bytes = 0;         // Of the checkpoint's files.
+    bool is_reported = false;        // As installed, or as abandoned.
     std::uint64_t idle_ticks = 0;    // Since the peer last fetched.
     std::uint64_t silent_ticks = 0;  // Since it last fetched or answered Raft.
   };

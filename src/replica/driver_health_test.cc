@@ -195,7 +195,7 @@ TEST_F(SlowMembers, ASlowSnapshotDoesNotPinTheLogWithoutLimit) {
   cluster_.ExpectSame(Follower().id().value);
 }
 
-// Verifying a large store takes many timeouts, and so does applying the log to it from a cold disk.
+// Verifying a large store takes many timeouts, a download may fail, and applying the log may stall.
 TEST_F(SlowMembers, OneSnapshotIsEnoughForAMemberThatIsSlowToVerifyOrApply) {
   constexpr int kTimeout = 7 * kSecond;  // Of a transfer, and a little more.
   Random random(1);
@@ -218,7 +218,13 @@ TEST_F(SlowMembers, OneSnapshotIsEnoughForAMemberThatIsSlowToVerifyOrApply) {
   world_.Steps(kTimeout);
   ASSERT_LE(first_.driver().raft().log().FirstIndex(), offered.Next());
 
+  Follower().files().Plant({.kind = OperationKind::kCreate, .name_part = ".sst", .for_ever = true});
   Follower().scheduler().HoldLane(kWholeStoreLane, false);
+  world_.Steps(2 * kSecond);
+  ASSERT_LT(Follower().driver().applied(), offered);
+  ASSERT_LE(first_.driver().raft().log().FirstIndex(), offered.Next());
+
+  Follower().files().ClearFaults();
   ASSERT_TRUE(world_.StepUntil([&] { return Follower().driver().applied() >= offered; }));
   Follower().apply_idle = 100;
   write(100);
