@@ -32,9 +32,9 @@ inline UnixTime UnixTimeOf(std::chrono::system_clock::time_point time) {
 
 // Saturates at the clock's maximum.
 inline std::chrono::system_clock::time_point TimePointOf(UnixTime time) {
-  using Clock = std::chrono::system_clock;
-  const auto last = std::chrono::duration_cast<UnixTime>(Clock::duration::max());
-  return Clock::time_point(std::min(time, last));
+  using System = std::chrono::system_clock;
+  const auto last = std::chrono::duration_cast<UnixTime>(System::duration::max());
+  return System::time_point(std::min(time, last));
 }
 
 // Returns now + lifetime. Saturates at the maximum, which never expires.
