@@ -20,7 +20,7 @@ from browser import Browser
 from firn.v1 import kv_pb2
 from servers import ANY_PORT, SECONDS_MAX, FirnWithStubs
 
-SECONDS = 100
+SECONDS = 65
 BYTES_MAX = 150_000
 PREFIXES = {b"orders/2026/": 8, b"orders/2025/": 4, b"users/": 5, b"sessions/": 2, b"carts/": 1}
 
