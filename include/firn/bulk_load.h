@@ -8,7 +8,8 @@
 //
 // Finish makes the whole load visible atomically, replacing existing values. Destroying a load
 // before Finish discards it. A load is not thread-safe, but other threads may keep using the
-// database. If another writer updates a loaded key during the load, either value may win.
+// database. If another writer updates a loaded key during the load, either value may win. A load
+// that outlives its database returns kClosed, and keeps the directory locked until it is destroyed.
 //
 // Finish falls back to the slower, normal write path if Options::keep_changes_for is set, or if a
 // snapshot or transaction newer than the load is still open. A load over 64 MiB then blocks other

@@ -127,46 +127,51 @@ class internal::OpenBulkLoad {
       : engine_(std::move(engine)),
         keyspace_(std::move(keyspace)),
         sequence_(sequence),
-        output_(engine_->tree().output_setup()) {}
+        lock_(engine_->tree().view().Hold().lock),
+        output_(std::in_place, engine_->tree().output_setup()) {}
 
-  // Deletes tables that were not installed.
-  ~OpenBulkLoad() {
-    for (const TableMeta& table : tables_) {
-      static_cast<void>(engine_->files()->Delete(engine_->tree().PathOf(table.name)));
-    }
-  }
+  ~OpenBulkLoad() { End(); }
 
   Result<void> Put(std::string_view key, std::string_view value, std::optional<UnixTime> expires) {
+    FIRN_TRY(engine_->CheckOpen());
     std::string stored = (keyspace_ != nullptr ? keyspace_->prefix : "") + std::string(key);
-    if (has_ended_ || (std::exchange(has_key_, true) && stored <= key_) ||
+    if (!output_ || (std::exchange(has_key_, true) && stored <= key_) ||
         stored.size() > kKeyBytesMax || value.size() > kValueBytesMax ||
         (keyspace_ == nullptr && IsKeyspaceKey(key))) {
       return Error{ErrorCode::kInvalidArgument,
                    "bulk load keys must be ascending, valid for Put, and added before Finish"};
     }
     key_ = std::move(stored);
-    if (output_.begun() && output_.bytes() >= engine_->options().table_bytes) {
+    if (output_->begun() && output_->bytes() >= engine_->options().table_bytes) {
       FIRN_TRY(EndTable());
     }
-    if (!output_.begun()) {
-      FIRN_TRY(output_.Begin(1, 0));
+    if (!output_->begun()) {
+      FIRN_TRY(output_->Begin(1, 0));
     }
     const UnixTime after(keyspace_ != nullptr ? keyspace_->expire_after_ms.load() : 0);
     if (!expires && after.count() > 0) {
       expires = EndAfter(engine_->UnixNow(), after);
     }
     const std::string expiring = expires ? WithExpiry(*expires, value) : std::string();
-    return output_.Add({.key = key_,
-                        .sequence = sequence_,
-                        .kind = expires ? Kind::kPutWithExpiry : Kind::kPut,
-                        .value = expires ? expiring : value});
+    return output_->Add({.key = key_,
+                         .sequence = sequence_,
+                         .kind = expires ? Kind::kPutWithExpiry : Kind::kPut,
+                         .value = expires ? expiring : value});
   }
 
   Result<void> Finish() {
-    if (std::exchange(has_ended_, true)) {
+    if (!output_) {
       return Error{ErrorCode::kInvalidArgument, "the bulk load has ended: start a new one"};
     }
-    if (output_.begun()) {
+    const Result<void> committed = Commit();
+    End();
+    return committed;
+  }
+
+ private:
+  Result<void> Commit() {
+    FIRN_TRY(engine_->CheckOpen());
+    if (output_->begun()) {
       FIRN_TRY(EndTable());
     }
     if (tables_.empty()) {
@@ -176,9 +181,17 @@ class internal::OpenBulkLoad {
     return is_installed ? Result<void>() : WriteAgain();
   }
 
- private:
+  // Deletes the tables that were not installed.
+  void End() {
+    output_.reset();
+    for (const TableMeta& table : std::exchange(tables_, {})) {
+      static_cast<void>(engine_->files()->Delete(engine_->tree().PathOf(table.name)));
+    }
+    lock_.reset();
+  }
+
   Result<void> EndTable() {
-    FIRN_TRY_ASSIGN(const std::vector<TableMeta> files, output_.Finish());
+    FIRN_TRY_ASSIGN(const std::vector<TableMeta> files, output_->Finish());
     tables_.insert(tables_.end(), files.begin(), files.end());
     return {};
   }
@@ -235,11 +248,12 @@ class internal::OpenBulkLoad {
   const std::shared_ptr<Engine> engine_;
   const Keyspaces::Reference keyspace_;
   const SequenceNumber sequence_;
-  TableOutput output_;
-  std::string key_;  // The last key added.
+  // The next open of the directory would use the names of this load's files again.
+  std::shared_ptr<const FileLock> lock_;
+  std::optional<TableOutput> output_;  // Empty once the load has ended.
+  std::string key_;                    // The last key added.
   bool has_key_ = false;
   std::vector<TableMeta> tables_;  // With their blob files. This object owns the files.
-  bool has_ended_ = false;
 };
 
 Result<BulkLoad> Database::BeginBulkLoad() {

@@ -98,7 +98,8 @@ std::string DescribeHolder(const FileSystem* files, const std::string& directory
   const auto found = registry.locks.find({files, directory});
   return found == registry.locks.end() || found->second.expired()
              ? "another process"
-             : "handles of this process (the database itself, iterators, snapshots, pinned values)";
+             : "handles of this process (the database itself, iterators, snapshots, pinned values, "
+               "unfinished bulk loads)";
 }
 
 Result<bool> IsBeingWritten(FileSystem& files, const std::string& directory) {

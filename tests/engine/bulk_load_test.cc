@@ -146,5 +146,23 @@ TEST(BulkLoad, IsVisibleInARangeThatAScanFoundEmptyMeanwhile) {
   EXPECT_EQ(first_key(), "1900");
 }
 
+TEST(BulkLoad, ThatOutlivesItsDatabaseCannotTouchTheNextOnesFiles) {
+  const TemporaryDirectory directory;
+  Database database = Database::Open(directory.path()).value();
+  BulkLoad finished = database.BeginBulkLoad().value();
+  finished.Put("a", "loaded").value();
+  finished.Finish().value();
+  std::optional<BulkLoad> unfinished = database.BeginBulkLoad().value();
+  unfinished->Put("b", "discarded").value();
+  database.Close().value();
+
+  EXPECT_EQ(unfinished->Put("c", "").error().code, ErrorCode::kClosed);
+  EXPECT_EQ(Database::Open(directory.path()).error().code, ErrorCode::kBusy);
+  unfinished.reset();
+  database = Database::Open(directory.path()).value();
+  EXPECT_EQ(database.Get("a").value(), "loaded");
+  EXPECT_EQ(database.Get("b").value(), std::nullopt);
+}
+
 }  // namespace
 }  // namespace firn::bulk_load_test
