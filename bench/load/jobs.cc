@@ -3,6 +3,7 @@
 // The jobs of measure.py: generates JSON Lines, and puts them into RocksDB. See bench/README.md.
 #include <algorithm>
 #include <cstdio>
+#include <exception>
 #include <fstream>
 #include <memory>
 #include <string>
@@ -60,7 +61,7 @@ void PutRows(const std::string& path, const std::string& directory, std::size_t 
 }  // namespace
 }  // namespace firn::bench
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
   const std::vector<std::string> words(argv + 1, argv + argc);
   if (words.size() == 3 && words[0] == "generate") {
     firn::bench::Generate(std::stoull(words[1]), std::stoull(words[2]));
@@ -72,4 +73,7 @@ int main(int argc, char** argv) {
     return 2;
   }
   return 0;
+} catch (const std::exception& error) {
+  std::fprintf(stderr, "%s\n", error.what());
+  return 1;
 }

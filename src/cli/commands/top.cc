@@ -208,7 +208,9 @@ class ClusterLoad {
 };
 
 TextRow RatesRow(const LoadRates& rates, const std::string& name) {
-  const auto bytes = [](double rate) { return Bytes(static_cast<std::uint64_t>(rate + 0.5)); };
+  const auto bytes = [](double rate) {
+    return Bytes(static_cast<std::uint64_t>(std::round(rate)));
+  };
   return {FixedPoint(rates.requests, 1), bytes(rates.bytes_in), bytes(rates.bytes_out),
           FixedPoint(1000 * rates.seconds, 1), name};
 }
@@ -298,6 +300,15 @@ struct Refreshes {
   bool clears_screen = false;
 };
 
+void MarkMembersWithoutSamples(std::vector<WatchedMember>& members) {
+  for (WatchedMember& member : members) {
+    if (!member.failure && member.seconds == 0) {
+      member.failure = {client::FailureKind::kUnavailable,
+                        member.address + ": has only just begun to answer"};
+    }
+  }
+}
+
 // Members keep only a few seconds of samples, so a longer interval takes several polls.
 Outcome WatchLoad(const ClientContext& context, const LoadView& view, const Refreshes& refreshes) {
   FIRN_TRY_ASSIGN(std::vector<WatchedMember> members, MembersToWatch(context));
@@ -318,12 +329,7 @@ Outcome WatchLoad(const ClientContext& context, const LoadView& view, const Refr
       polled_at = clock.Now();
       PollMembers(context, view, members);
     }
-    for (WatchedMember& member : members) {
-      if (!member.failure && member.seconds == 0) {
-        member.failure = {client::FailureKind::kUnavailable,
-                          member.address + ": has only just begun to answer"};
-      }
-    }
+    MarkMembersWithoutSamples(members);
     if (context.is_json) {
       context.Print(JsonLine(LoadJson(context, members, view)));
     } else {

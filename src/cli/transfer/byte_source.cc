@@ -66,7 +66,7 @@ class Filter {
  private:
   ByteSource source_;
   std::string buffer_ = std::string(std::size_t{64} << 10, '\0');
-  std::string_view unread_{buffer_.data(), 0};
+  std::string_view unread_ = std::string_view(buffer_).substr(0, 0);
   bool is_within_frame_ = false;
   std::optional<Error> error_;
 };

@@ -34,12 +34,8 @@ Result<bool> TableRow::Parse(std::string_view text, bool reaches_end, const Dial
       return reaches_end;
     }
     const char next = text[at_++];
-    if (next == '\r' && at_ < text.size()) {
-      at_ += text[at_] == '\n' ? 1 : 0;
-      return true;
-    }
     if (next == '\r' || next == '\n') {
-      return next == '\n' || reaches_end;
+      return next == '\n' || SkipLineFeed(text) || reaches_end;
     }
     if (next != dialect.separator) {
       return BadInput("text follows the closing quote of " + Quoted(cells_.back().text) +
@@ -52,6 +48,14 @@ Result<bool> TableRow::Parse(std::string_view text, bool reaches_end, const Dial
 std::size_t TableRow::CountFilled() const {
   return static_cast<std::size_t>(
       std::ranges::count_if(cells_, [](const Cell& cell) { return !Trimmed(cell.text).empty(); }));
+}
+
+bool TableRow::SkipLineFeed(std::string_view text) {
+  if (at_ == text.size()) {
+    return false;
+  }
+  at_ += text[at_] == '\n' ? 1 : 0;
+  return true;
 }
 
 void TableRow::SkipSpaces(std::string_view text) {

@@ -40,6 +40,8 @@ class TableRow {
   std::size_t CountFilled() const;
 
  private:
+  // Call after a CR. Returns false if the text ends before it shows whether an LF follows.
+  bool SkipLineFeed(std::string_view text);
   void SkipSpaces(std::string_view text);
   void TakePlain(std::string_view text, const Dialect& dialect);
   // Returns false if the text has no closing quote.

@@ -39,6 +39,7 @@ class PrefixFinder {
   std::vector<Branch> Find() {
     Divide(root_, {.listed = std::max(choice_.depth, 1), .all = kPrefixDepthMax}, true);
     std::vector<Branch> found;
+    found.reserve(found_.size());
     for (const auto& [prefix, branch] : found_) {
       found.push_back(branch);
     }
