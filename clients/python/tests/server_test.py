@@ -2,6 +2,7 @@
 """Tests both forms of the client against a real node: from threads, event loops and forks."""
 import asyncio
 import concurrent.futures
+import contextlib
 import inspect
 import os
 import signal
@@ -18,7 +19,11 @@ from servers import SECONDS_MAX, FirnWithStubs, until
 
 @pytest.fixture(name="node", scope="module")
 def _node(tmp_path_factory):
-    with FirnWithStubs(tmp_path_factory.mktemp("node"), "--page-max", "4KiB") as node:
+    with contextlib.ExitStack() as stack:
+        with pytest.MonkeyPatch.context() as patch:
+            patch.delenv("LD_PRELOAD", raising=False)  # The program has its own sanitizer runtime.
+            node = stack.enter_context(
+                FirnWithStubs(tmp_path_factory.mktemp("node"), "--page-max", "4KiB"))
         yield node
 
 
