@@ -76,7 +76,7 @@ TEST(ActivityTracker, FollowerReportsDisconnectedMembersButNoLag) {
   EXPECT_EQ(run(2, false), Replication::kCurrent);
   EXPECT_EQ(run(1, false), Replication::kUnreachable);
   status.raft.role = RaftRole::kLeader;
-  EXPECT_EQ(run(1, false), Replication::kUnreachable) << "an election revives nobody";
+  EXPECT_EQ(run(1, false), Replication::kUnreachable) << "an election does not revive a member";
   status.raft.role = RaftRole::kFollower;
   EXPECT_EQ(run(1, true), Replication::kCurrent);
 }

@@ -22,7 +22,7 @@ class ClusterObserver {
   struct Setup {
     const Clock& clock;
     std::function<NodeReport()> report;  // Needs no tables.
-    // See MemberSurvey. Null if the node has no page, and therefore surveys nobody.
+    // See MemberSurvey. Null if the node has no page, and therefore needs no survey.
     std::function<Result<MemberSummary>(const MemberStatus&)> ask;
   };
   explicit ClusterObserver(const Setup& setup);

@@ -74,7 +74,7 @@ void AddNamed(KeySample sample, std::size_t stored_prefix_bytes, AreaSamples& ar
   area.named.push_back(std::move(sample));
 }
 
-// These rows are nobody's keys.
+// These rows are not user keys.
 void AddInternal(const KeySample& sample, Areas& areas) {
   areas[{Area::kOther, 0}].total.Add(
       {.bytes = sample.weight.bytes, .old_bytes = sample.weight.old_bytes});
