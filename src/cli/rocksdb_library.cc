@@ -6,6 +6,8 @@
 #include <type_traits>
 #include <vector>
 
+#include "base/check.h"
+
 namespace firn::cli {
 namespace {
 

@@ -13,6 +13,7 @@
 #include <string>
 
 #include "db/compaction/levels.h"
+#include "db/compaction/live_snapshots.h"
 #include "db/engine_observer.h"
 #include "db/version/version_set.h"
 #include "env/file_system.h"

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "archive/archive_setup.h"
 #include "archive/log_reader.h"
 #include "base/check.h"
 #include "env/thread_scheduler.h"
