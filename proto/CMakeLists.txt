@@ -2,12 +2,18 @@
 # The client protocol in C++ (firn_proto, or firn_messages without gRPC) and Python
 # (firn_proto_python, under build/…/proto/python). Generated code is compiled without our warnings.
 # Its headers and gRPC's are system headers for their only users: server, client, cli and fuzz.
-find_package(Protobuf REQUIRED)
+# Only protobuf's own package knows the Abseil libraries that it needs. Debian's protobuf has neither.
+find_package(Protobuf CONFIG QUIET)
+if(NOT Protobuf_FOUND)
+  find_package(Protobuf MODULE REQUIRED)
+endif()
 find_package(gRPC CONFIG REQUIRED)  # pkg-config takes 40 s to resolve its dependencies.
 # re2's redundant -pthread would prevent some targets from using the precompiled headers.
 set_property(TARGET re2::re2 PROPERTY INTERFACE_COMPILE_OPTIONS)
 find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
 find_program(GRPC_PYTHON_PLUGIN grpc_python_plugin REQUIRED)
+
+add_compile_options(-fmacro-prefix-map=${PROJECT_BINARY_DIR}/=)  # As for our own sources.
 
 set(PROTO_CPP ${CMAKE_CURRENT_BINARY_DIR}/cpp)
 set(PROTO_PYTHON ${CMAKE_CURRENT_BINARY_DIR}/python)
@@ -52,11 +58,12 @@ add_library(firn_etcd_messages STATIC ${PROTO_ETCD})
 target_include_directories(firn_etcd_messages SYSTEM PUBLIC ${PROTO_CPP})
 target_link_libraries(firn_etcd_messages PUBLIC protobuf::libprotobuf)
 
+# Messages only: the service has two names, which src/server/service lists.
 set(source grpc/reflection/v1alpha/reflection.proto)
 set(cpp ${PROTO_CPP}/grpc/reflection/v1alpha/reflection)
-find_path(GRPC_PROTO_DIR ${source} PATH_SUFFIXES share/grpc-proto REQUIRED)
 add_custom_command(OUTPUT ${cpp}.pb.cc ${cpp}.pb.h
-  COMMAND protobuf::protoc --proto_path=${GRPC_PROTO_DIR} --cpp_out=${PROTO_CPP} ${source} VERBATIM)
+  COMMAND protobuf::protoc --proto_path=${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${PROTO_CPP} ${source}
+  DEPENDS ${source} VERBATIM)
 list(APPEND PROTO_MESSAGES ${cpp}.pb.cc)
 
 add_library(firn_messages STATIC ${PROTO_MESSAGES})
