@@ -157,7 +157,7 @@ FieldCount CountJsonFields(std::string_view json, const FieldLimits& limits) {
 }
 
 RpcStatus MalformedRequest(const Descriptor& type) {
-  return {RpcCode::kInternal, "the request is not a valid " + type.full_name()};
+  return {RpcCode::kInternal, "the request is not a valid " + std::string(type.full_name())};
 }
 
 }  // namespace firn::server

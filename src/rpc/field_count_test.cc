@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "rpc/library_log.h"
 
 namespace firn::server::field_count_test {
 namespace {
@@ -79,7 +80,7 @@ TEST(CountFields, RefusesWhatItCannotRead) {
 }
 
 TEST(CountFields, AcceptsWhateverTheParserAcceptsAndCountsEveryElement) {
-  const google::protobuf::LogSilencer silencer;
+  CaptureLibraryLog();
   const ListLimit any;
   const std::string alphabet = "\0\x01\x02\x04\x08\n\n\x12\x13\x14\x32\x80\x8a"s;
   Random random(1);

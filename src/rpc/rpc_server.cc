@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "rpc/rpc_server.h"
 
-#include <google/protobuf/stubs/logging.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
@@ -11,6 +10,7 @@
 
 #include "base/check.h"
 #include "net/stream_socket.h"
+#include "rpc/library_log.h"
 
 namespace firn::server {
 
@@ -145,8 +145,7 @@ class RpcServer::Connection final : public EventLoop::Connection, private Http2S
 };
 
 Result<std::unique_ptr<RpcServer>> RpcServer::Start(Options options) {
-  // protobuf logs each string that is not UTF-8, so any client could flood the log.
-  static const google::protobuf::LogSilencer silencer;
+  CaptureLibraryLog();
   std::unique_ptr<RpcServer> server(new RpcServer(std::move(options)));
   const Options& used = server->options_;
   const TlsSetup tls{

@@ -4,6 +4,7 @@
 #include <grpc/support/log.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/credentials.h>
+#include <grpcpp/version_info.h>
 
 #include <chrono>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "env/posix_file_system.h"
 #include "firn/v1/cluster.grpc.pb.h"
 #include "net/log.h"
+#include "rpc/library_log.h"
 #include "server/access/credentials.h"
 
 namespace firn::server {
@@ -46,9 +48,15 @@ void SetTimeout(grpc::ClientContext& context, std::chrono::milliseconds limit) {
                                     gpr_time_from_millis(limit.count(), GPR_TIMESPAN)));
 }
 
-void LogForGrpc(gpr_log_func_args* line) {
-  Log(line->severity == GPR_LOG_SEVERITY_ERROR ? LogLevel::kWarning : LogLevel::kInfo, "grpc",
-      {{"what", line->message}});
+void CaptureGrpcLog() {
+#if GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR < 65
+  gpr_set_log_function([](gpr_log_func_args* line) {
+    Log(line->severity == GPR_LOG_SEVERITY_ERROR ? LogLevel::kWarning : LogLevel::kInfo, "grpc",
+        {{"what", line->message}});
+  });
+#else
+  CaptureLibraryLog();  // Later releases log through Abseil.
+#endif
 }
 
 // Returns the CA files for other servers' client ports. If there are none, the system's apply.
@@ -79,7 +87,7 @@ Result<std::string> JoinTokenOf(const Config& config) {
 
 Result<ClusterClient> ClusterClient::Make(const LocalNode& node, std::vector<std::string> endpoints,
                                           ProofFor purpose) {
-  gpr_set_log_function(LogForGrpc);
+  CaptureGrpcLog();
   const Config& config = node.config;
   ClusterClient made(node, std::move(endpoints), purpose);
   if (node.replica == nullptr && !config.peer_tls.is_on()) {

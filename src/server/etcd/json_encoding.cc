@@ -50,8 +50,8 @@ RpcStatus FromJson(std::string_view json, google::protobuf::Message& message) {
   }
   google::protobuf::util::JsonParseOptions options;
   options.ignore_unknown_fields = true;  // As etcd does: a client may be newer.
-  const auto parsed = google::protobuf::util::JsonStringToMessage(
-      google::protobuf::StringPiece(json.data(), json.size()), &message, options);
+  const auto parsed =
+      google::protobuf::util::JsonStringToMessage({json.data(), json.size()}, &message, options);
   return parsed.ok() ? RpcStatus{}
                      : RpcStatus{RpcCode::kInvalidArgument, std::string(parsed.message())};
 }
