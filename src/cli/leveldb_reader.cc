@@ -5,12 +5,16 @@
 
 #include <leveldb/db.h>
 #include <leveldb/env.h>
-#include <leveldb/helpers/memenv.h>
 
 #include <atomic>
 #include <vector>
 
 #include "base/check.h"
+
+namespace leveldb {
+// Every build of LevelDB has this function, but only some distributions install its header.
+Env* NewMemEnv(Env* base);
+}  // namespace leveldb
 
 namespace firn::cli {
 namespace {
