@@ -12,19 +12,16 @@ causes in files that did not change is only found by --all.
 
 import argparse
 import concurrent.futures
-import hashlib
-import json
 import os
 import pathlib
 import re
 import subprocess
 import sys
 
+from record import Record
+from units import Units
+
 RECORD = "tests/tidy/clang_tidy_passed.txt"
-RECORD_TITLE = "# The files that clang-tidy has passed. ./dev lint writes this file; commit it."
-INCLUDE = re.compile(r'^\s*#\s*include\s+["<]([^">]+)[">]', re.MULTILINE)
-INCLUDE_ROOTS = ("src", "include", "tests", "bench")
-SOURCE_SUFFIXES = (".cc", ".c")
 SETTINGS = ".clang-tidy"
 PROGRAM = "clang-tidy-19"
 
@@ -36,52 +33,14 @@ class Checker:
         self.root = root
         self.build = build
         self.program = program
-        self.texts: dict[str, bytes | None] = {}
-        self.includes: dict[str, list[str]] = {}
         about = subprocess.run([program, "--version"], check=True, capture_output=True).stdout
         self.version = re.findall(rb"version (\S+)", about)[0]  # The rest describes the machine.
-        self.units: dict[str, set[str]] = {}  # The project's files in each unit.
-        for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
-            unit = os.path.relpath(os.path.join(entry["directory"], entry["file"]), root)
-            files = self.files_of(unit)
-            if not any(file.endswith("_test.cc") for file in files):
-                self.units[unit] = files
+        units = Units(root, build)
+        self.units, self.text, self.sources_of = units.files, units.text, units.sources_of
 
-    def text(self, path: str) -> bytes | None:
-        if path not in self.texts:
-            full = self.root / path
-            self.texts[path] = full.read_bytes() if full.is_file() else None
-        return self.texts[path]
-
-    def included_by(self, path: str) -> list[str]:
-        """The files that a file includes directly, under any of the include roots."""
-        if path not in self.includes:
-            names = INCLUDE.findall((self.text(path) or b"").decode(errors="replace"))
-            candidates = (os.path.relpath(self.root / place / name, self.root)
-                          for name in names for place in (os.path.dirname(path), *INCLUDE_ROOTS))
-            self.includes[path] = [each for each in candidates if self.text(each) is not None]
-        return self.includes[path]
-
-    def files_of(self, unit: str) -> set[str]:
-        """The project's files that a unit consists of, without generated ones."""
-        found, ahead = set(), [unit]
-        while ahead:
-            path = ahead.pop()
-            if path not in found:
-                found.add(path)
-                ahead += self.included_by(path)
-        foreign = ("..", os.path.relpath(self.build, self.root) + "/", "build/")
-        return {path for path in found if not path.startswith(foreign)}
-
-    def sources_of(self, unit: str) -> set[str]:
-        return {path for path in self.units[unit] if path.endswith(SOURCE_SUFFIXES)}
-
-    def record_line(self, path: str) -> str:
+    def inputs_of(self, path: str) -> list[bytes]:
         settings = (str(folder / SETTINGS) for folder in pathlib.PurePath(path).parents)
-        digest = hashlib.sha256(self.version)
-        for text in filter(None, map(self.text, (path, *settings))):
-            digest.update(hashlib.sha256(text).digest())
-        return f"{path} {digest.hexdigest()[:16]}"
+        return [self.version, *filter(None, map(self.text, (path, *settings)))]
 
     def choose_units(self, changed: set[str]) -> list[str]:
         """The units of the changed sources, and enough others to cover the changed headers."""
@@ -119,21 +78,17 @@ class Checker:
         print(done.stdout + (done.stderr if done.returncode else ""), end="", flush=True)
         return done.returncode == 0
 
-    def write_record(self, lines: list[str]) -> None:
-        draft = self.root / f"{RECORD}.draft"
-        draft.write_text("\n".join([RECORD_TITLE, *sorted(lines), ""]), encoding="utf-8")
-        draft.replace(self.root / RECORD)
-
     def run(self, check_all: bool, jobs: int) -> tuple[list[str], list[str]]:
         """Returns the units that were checked, and those of them that failed."""
-        lines = {path: self.record_line(path) for path in set().union(*self.units.values())}
-        recorded = set((self.text(RECORD) or b"").decode().splitlines())
-        passed = {path for path, line in lines.items() if line in recorded}
-        units = self.choose_units(set(lines) if check_all else set(lines) - passed)
+        files: set[str] = set().union(*self.units.values())
+        record = Record(self.root / RECORD, "The files that clang-tidy has passed.",
+                        {path: self.inputs_of(path) for path in files})
+        passed = record.read()
+        units = self.choose_units(files if check_all else files - passed)
         failed: list[str] = []
         rejected: set[str] = set()  # Leaving these out of the record brings their units back.
         self.mirror_settings()
-        self.write_record([lines[path] for path in passed])  # Drops files that are gone.
+        record.write(passed)  # Drops files that are gone.
         pool = concurrent.futures.ThreadPoolExecutor(jobs)
         try:
             checks = {pool.submit(self.passes, unit): unit for unit in units}
@@ -145,7 +100,7 @@ class Checker:
                     failed.append(unit)
                     rejected |= self.sources_of(unit) or self.units[unit]
                 # After each unit, so that an interrupted run keeps what passed.
-                self.write_record([lines[path] for path in passed - rejected])
+                record.write(passed - rejected)
         finally:
             pool.shutdown(cancel_futures=True)
         return sorted(units), sorted(failed)

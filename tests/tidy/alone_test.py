@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What alone.py finds in a small project whose joined unit compiles."""
+import json
+
+import pytest
+
+import alone
+
+FILES = {
+    "src/name.h": "#pragma once\n#include <string>\nusing Name = std::string;",
+    "src/user.h": '#pragma once\n#include "name.h"\nstruct User { Name name; };',
+    "src/group.h": '#pragma once\n#include "user.h"\nstruct Group { User owner; };',
+    "src/first.cc": '#include <vector>\n#include "group.h"\nstd::vector<Group> groups;',
+    "src/second.cc": '#include "user.h"\nName name{DEFINED};',
+}
+
+
+class Project:
+    def __init__(self, root):
+        self.root = root
+
+    def write(self, path, text):
+        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / path).write_text(text + "\n")
+
+    def check(self, check_all=False):
+        return alone.Checker(self.root, self.root / "build", jobs=2).run(check_all)
+
+
+@pytest.fixture(name="project")
+def _project(tmp_path):
+    project = Project(tmp_path.resolve())
+    unit = {"directory": str(project.root), "file": "build/unit.cxx",
+            "command": "clang++-19 -DDEFINED -std=c++11 -o unit.o -c build/unit.cxx"}
+    for path, text in {**FILES, alone.RECORD: "", "build/compile_commands.json": json.dumps([unit]),
+                       "build/unit.cxx": '#include "first.cc"\n#include "second.cc"'}.items():
+        project.write(path, text)
+    assert project.check() == (sorted(FILES), [])
+    return project
+
+
+def test_what_passed_is_not_checked_again_unless_all_is(project):
+    assert project.check() == ([], [])
+    project.write("src/user.h", FILES["src/user.h"] + "  // Edited.")
+    assert project.check() == (["src/user.h"], [])
+    assert project.check(check_all=True) == (sorted(FILES), [])
+
+
+def test_a_source_that_relies_on_the_one_before_it_fails_until_it_is_fixed(project):
+    project.write("src/second.cc", '#include "user.h"\nstd::vector<User> users;')
+    for _ in range(2):
+        assert project.check() == (["src/second.cc"], ["src/second.cc"])
+    project.write("src/second.cc", '#include <vector>\n#include "user.h"\nstd::vector<User> users;')
+    assert project.check() == (["src/second.cc"], [])
+
+
+def test_a_header_that_relies_on_its_source_fails(project):
+    project.write("src/group.h", FILES["src/group.h"] + "\nusing Users = std::vector<User>;")
+    assert project.check() == (["src/group.h"], ["src/group.h"])
+
+
+def test_an_unchanged_file_fails_if_a_header_no_longer_includes_what_it_needs(project):
+    project.write("src/user.h", "#pragma once\nstruct User {};")
+    assert project.check()[1] == ["src/second.cc"]

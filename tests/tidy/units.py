@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The translation units of a build, apart from its tests, and the project's files that each consists of."""
+
+import json
+import os
+import pathlib
+import re
+import shlex
+
+INCLUDE = re.compile(r'^\s*#\s*include\s+["<]([^">]+)[">]', re.MULTILINE)
+INCLUDE_ROOTS = ("src", "include", "tests", "bench", "clients")
+SOURCE_SUFFIXES = (".cc", ".c")
+
+
+class Units:
+    """All paths are relative to the root."""
+
+    def __init__(self, root: pathlib.Path, build: pathlib.Path) -> None:
+        self.root = root
+        self.build = build
+        self.texts: dict[str, bytes | None] = {}
+        self.names: dict[str, list[str]] = {}
+        self.includes: dict[str, list[str]] = {}
+        self.files: dict[str, set[str]] = {}
+        self.commands: dict[str, list[str]] = {}
+        for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
+            unit = os.path.relpath(os.path.join(entry["directory"], entry["file"]), root)
+            files = self.files_of(unit)
+            if not any(file.endswith("_test.cc") for file in files):
+                self.files[unit] = files
+                self.commands[unit] = shlex.split(entry.get("command", ""))
+
+    def text(self, path: str) -> bytes | None:
+        if path not in self.texts:
+            full = self.root / path
+            self.texts[path] = full.read_bytes() if full.is_file() else None
+        return self.texts[path]
+
+    def names_in(self, path: str) -> list[str]:
+        """What a file's include directives name."""
+        if path not in self.names:
+            self.names[path] = INCLUDE.findall((self.text(path) or b"").decode(errors="replace"))
+        return self.names[path]
+
+    def included_by(self, path: str) -> list[str]:
+        """The files that a file includes directly, under any of the include roots."""
+        if path not in self.includes:
+            candidates = (os.path.relpath(self.root / place / name, self.root)
+                          for name in self.names_in(path)
+                          for place in (os.path.dirname(path), *INCLUDE_ROOTS))
+            self.includes[path] = [each for each in candidates if self.text(each) is not None]
+        return self.includes[path]
+
+    def files_of(self, start: str) -> set[str]:
+        """The project's files that a compiler reads for this file, without generated ones."""
+        found, ahead = set(), [start]
+        while ahead:
+            path = ahead.pop()
+            if path not in found:
+                found.add(path)
+                ahead += self.included_by(path)
+        foreign = ("..", os.path.relpath(self.build, self.root) + "/", "build/")
+        return {path for path in found if not path.startswith(foreign)}
+
+    def sources_of(self, unit: str) -> set[str]:
+        return {path for path in self.files[unit] if path.endswith(SOURCE_SUFFIXES)}
