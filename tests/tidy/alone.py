@@ -24,6 +24,8 @@ from record import Record
 from units import Units
 
 RECORD = "tests/tidy/alone_passed.txt"
+# The builds report all other warnings, but GCC has no analysis of locks.
+WARNINGS = ("-Wno-everything", "-Werror=thread-safety")
 
 
 class Checker:
@@ -59,7 +61,7 @@ class Checker:
         language = "c++-header" if path.endswith(".h") else "c++"
         with self.compilers:
             # Without validation, a header serves targets with other definitions too.
-            done = subprocess.run([program, *flags, *options, "-w", "-Xclang", "-fno-validate-pch",
+            done = subprocess.run([program, *flags, *options, *WARNINGS, "-Xclang", "-fno-validate-pch",
                                    "-ferror-limit=5", "-x", language, self.root / path],
                                   check=False, text=True, capture_output=True)
         return done.stderr if done.returncode != 0 else None

@@ -62,3 +62,9 @@ def test_a_header_that_relies_on_its_source_fails(project):
 def test_an_unchanged_file_fails_if_a_header_no_longer_includes_what_it_needs(project):
     project.write("src/user.h", "#pragma once\nstruct User {};")
     assert project.check()[1] == ["src/second.cc"]
+
+
+def test_a_guarded_variable_needs_its_lock(project):
+    project.write("src/second.cc", 'struct __attribute__((capability("mutex"))) Mutex {} mutex;\n'
+                  "int count __attribute__((guarded_by(mutex)));\nvoid Add() { ++count; }")
+    assert project.check()[1] == ["src/second.cc"]

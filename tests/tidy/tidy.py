@@ -79,7 +79,8 @@ METHOD = re.compile(r"`([A-Z]\w+)::(\w+)`")
 BANNER = re.compile(r"\s*// *(---|===)")
 FRIEND = re.compile(r"\bfriend\s+(?:class\s+|struct\s+)?(?:\w+::)*(\w+)(?:<.*>)?;")
 # A relative path that climbs, after a name for the root of the repository if there is one.
-CLIMB = re.compile(r"""(\b(?:\w*ROOT|SOURCE|(?:PROJECT|CMAKE)_SOURCE_DIR)\b[}\s/+,]*)?"""
+CLIMB = re.compile(r"""(\b(?:\w*ROOT|SOURCE|(?:PROJECT|CMAKE)_SOURCE_DIR)\b[}\s/+,]*"""
+                   r"""|\b(?:RunFile|SourcePath)\()?"""
                    r"""["']?((?:/?(?<![\w.])\.\.(?![\w.]))+)""")
 PYTHON_CLIMB = re.compile(r"\b(__file__|ROOT|SOURCE)\b\)?(?:\.resolve\(\))?"
                           r"((?:\.parents\[\d+\]|\.parent\b)+)")
