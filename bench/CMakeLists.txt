@@ -63,6 +63,9 @@ if(TARGET firn::s3)
 endif()
 
 if(FIRN_TESTS)
+  foreach(target bench_parts bench bench_reader bench_load)  # Their tests assert no speed.
+    firn_test_code(firn_${target})
+  endforeach()
   add_test(NAME smoke.bench.reader COMMAND sh -c
     [[folder=$(mktemp -d) && trap 'rm -r "$folder"' EXIT && "$0" "$folder/db" 1000 0.05]]
     $<TARGET_FILE:firn_bench_reader>)

@@ -35,6 +35,9 @@ void Require(bool condition, const std::string& message) {
 }
 
 inline int RunMain(const char* name, int (*body)(const Strings&), int argc, char** argv) {
+#ifndef __OPTIMIZE__
+  std::fprintf(stderr, "%s: this unoptimised build is for tests; measure with ./dev bench\n", name);
+#endif
   try {
     return body({argv + 1, argv + argc});
   } catch (const std::exception& error) {

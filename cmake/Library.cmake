@@ -8,14 +8,15 @@ foreach(part IN LISTS FIRN_ENGINE_PARTS)
 endforeach()
 file(GLOB FIRN_PUBLIC_HEADERS CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/firn/*.h)
 
-if(FIRN_INSTALL AND CMAKE_INTERPROCEDURAL_OPTIMIZATION)
+if(CMAKE_INTERPROCEDURAL_OPTIMIZATION AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # LTO objects hold compiler-specific bytecode, which other compilers cannot link and which slows
-  # every link. So run LTO once here and ship machine code. Use one partition, because several would
-  # need symbol names that may collide with the application's.
+  # every link. So run LTO once here and ship machine code. The names by which its parallel partitions
+  # refer to each other become local, because they may collide with the application's.
   set(FIRN_WHOLE_OBJECT ${PROJECT_BINARY_DIR}/firn.o)
   add_custom_command(OUTPUT ${FIRN_WHOLE_OBJECT}
-    COMMAND ${CMAKE_CXX_COMPILER} -r -flto=auto -flto-partition=one -flinker-output=nolto-rel
+    COMMAND ${CMAKE_CXX_LINKER_LAUNCHER} ${CMAKE_CXX_COMPILER} -r -flto=auto -flinker-output=nolto-rel
       -o ${FIRN_WHOLE_OBJECT} ${FIRN_ENGINE_OBJECTS}
+    COMMAND ${CMAKE_OBJCOPY} --wildcard --localize-symbol=*.lto_priv.* ${FIRN_WHOLE_OBJECT}
     DEPENDS ${FIRN_ENGINE_OBJECTS} COMMAND_EXPAND_LISTS VERBATIM
     COMMENT "Optimising the library as a whole")
   add_custom_target(firn_whole_object DEPENDS ${FIRN_WHOLE_OBJECT})
@@ -48,8 +49,7 @@ endfunction()
 firn_library(firn STATIC)
 target_sources(firn PUBLIC FILE_SET HEADERS
   BASE_DIRS ${PROJECT_SOURCE_DIR}/include FILES ${FIRN_PUBLIC_HEADERS})
-# `cmake --build … --target all_verify_interface_header_sets` compiles each public header alone.
-set_target_properties(firn PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)
+set_target_properties(firn PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)  # As in firn_part.
 firn_library(firn_shared SHARED)
 set(FIRN_EXPORTS ${PROJECT_SOURCE_DIR}/cmake/firn.map)
 target_link_options(firn_shared PRIVATE -Wl,--version-script=${FIRN_EXPORTS})

@@ -26,8 +26,11 @@ function(firn_package_documents component package)
       COMMAND_ERROR_IS_FATAL ANY)"
     COMPONENT ${component} EXCLUDE_FROM_ALL)
 endfunction()
+if(NOT LLHTTP_LIBRARY)
+  set(llhttp_sources node-llhttp)
+endif()
 firn_package_documents(service firn libxxhash-dev libcli11-dev nlohmann-json3-dev
-  libtomlplusplus-dev libasio-dev node-llhttp libsimdjson-dev)
+  libtomlplusplus-dev libasio-dev ${llhttp_sources} libsimdjson-dev)
 firn_package_documents(library ${library_package} libxxhash-dev)
 firn_package_documents(s3 ${s3_package} libxxhash-dev nlohmann-json3-dev)
 firn_package_documents(development libfirn-dev libxxhash-dev nlohmann-json3-dev)

@@ -8,7 +8,9 @@ pkg_check_modules(zstd REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash)
 
 add_library(firn_build_flags INTERFACE)
-if(PROJECT_IS_TOP_LEVEL)  # Only the presets add -Werror: other compilers may warn more.
+# Messages name sources from the repository's root, so the objects are the same in every clone.
+target_compile_options(firn_build_flags INTERFACE -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
+if(PROJECT_IS_TOP_LEVEL)  # Warnings are errors only for developers: other compilers may warn more.
   target_compile_options(firn_build_flags INTERFACE
     -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wimplicit-fallthrough
     $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
@@ -20,8 +22,9 @@ if(FIRN_SANITIZE)
     -fno-omit-frame-pointer)
   target_link_options(firn_build_flags INTERFACE -fsanitize=${FIRN_SANITIZE})
 endif()
-# Parts that parse untrusted input get coverage instrumentation for the fuzzer.
-set(FIRN_FUZZED_PARTS takeover wal sstable version archive s3 backup node transfer raft replica peer net rpc http service)
+if(FIRN_FUZZ)  # The fuzzer sees the coverage of all parts.
+  target_compile_options(firn_build_flags INTERFACE -fsanitize=fuzzer-no-link)
+endif()
 
 # Tests spend their time in these parts. A build for tests optimises nothing else, which compiles
 # 2.5 times faster under sanitizers.
@@ -29,12 +32,11 @@ set(FIRN_HOT_PARTS base env env_testing format wal memtable sstable version comp
   raft)
 
 # Third-party headers dominate the compile time of small files, so they are precompiled per kind of
-# target. The clang preset and release builds skip this for parts, and so catch missing includes.
+# target. Release builds skip this for parts, so that a compiler cache can share their objects.
 set(FIRN_HEADERS_part <algorithm> <array> <atomic> <chrono> <condition_variable> <cstdint> <deque>
   <filesystem> <functional> <map> <memory> <mutex> <optional> <set> <span> <string> <string_view>
   <thread> <unordered_map> <unordered_set> <utility> <variant> <vector>)
 set(FIRN_HEADERS_hot_part ${FIRN_HEADERS_part})
-set(FIRN_HEADERS_fuzzed_part ${FIRN_HEADERS_part})
 set(FIRN_HEADERS_test ${FIRN_HEADERS_part} <gtest/gtest.h>)
 set(FIRN_HEADERS_rpc <grpcpp/grpcpp.h>
   <firn/v1/cluster.grpc.pb.h> <firn/v1/kv.grpc.pb.h> <firn/v1/storage.grpc.pb.h>)
@@ -45,7 +47,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LES
   target_compile_options(firn_build_flags INTERFACE
     -Wno-restrict $<$<CONFIG:Release>:-Wno-maybe-uninitialized>)
 endif()
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND PROJECT_IS_TOP_LEVEL)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # In a unity build, GCC treats the included sources as headers.
   target_compile_options(firn_build_flags INTERFACE -Wno-subobject-linkage)
 endif()
@@ -58,7 +60,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
 endif()
 
 # firn_precompile(TARGET KIND): gives TARGET the precompiled headers for KIND: part, hot_part,
-# fuzzed_part, test or rpc.
+# test or rpc.
 function(firn_precompile target kind)
   set(owner firn_precompiled_${kind})
   if(NOT TARGET ${owner})
@@ -67,6 +69,7 @@ function(firn_precompile target kind)
     if(kind STREQUAL test)  # Executables are compiled with different flags than libraries.
       add_executable(${owner} EXCLUDE_FROM_ALL ${source})
       target_link_libraries(${owner} PRIVATE GTest::gtest)
+      firn_test_code(${owner})
     else()
       add_library(${owner} OBJECT EXCLUDE_FROM_ALL ${source})
     endif()
@@ -74,8 +77,6 @@ function(firn_precompile target kind)
       target_link_libraries(${owner} PRIVATE firn_proto)
     elseif(kind STREQUAL hot_part)
       target_compile_options(${owner} PRIVATE -O1)
-    elseif(kind STREQUAL fuzzed_part)
-      target_compile_options(${owner} PRIVATE -fsanitize=fuzzer-no-link)
     endif()
     target_link_libraries(${owner} PRIVATE firn_build_flags)
     target_precompile_headers(${owner} PRIVATE ${FIRN_HEADERS_${kind}})
@@ -86,23 +87,20 @@ endfunction()
 
 # firn_part(NAME SOURCES… [USES PARTS…] [LINKS LIBRARIES…] [PRECOMPILED rpc]): builds one folder
 # under src as a library. USES lists the parts it depends on. All folders share one include root, so
-# tests/tidy enforces the layering. The target all_verify_interface_header_sets checks that each
-# header is self-contained.
+# tests/tidy enforces the layering. Each header gets a compile command, so that the linters also see
+# those that no source includes.
 function(firn_part name)
   cmake_parse_arguments(PART "" "PRECOMPILED" "SOURCES;USES;LINKS" ${ARGN})
   add_library(firn_${name} STATIC ${PART_SOURCES})
   target_include_directories(firn_${name} PUBLIC
     ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)
   target_link_libraries(firn_${name} PRIVATE firn_build_flags PUBLIC ${PART_LINKS})
-  if(FIRN_FUZZ AND name IN_LIST FIRN_FUZZED_PARTS)
-    target_compile_options(firn_${name} PRIVATE -fsanitize=fuzzer-no-link)
-    firn_precompile(firn_${name} fuzzed_part)
-  elseif(FIRN_OPTIMIZE_HOT_PARTS AND name IN_LIST FIRN_HOT_PARTS)
+  if(FIRN_OPTIMIZE_HOT_PARTS AND name IN_LIST FIRN_HOT_PARTS)
     target_compile_options(firn_${name} PRIVATE -O1)
     firn_precompile(firn_${name} hot_part)
   elseif(PART_PRECOMPILED)
     firn_precompile(firn_${name} ${PART_PRECOMPILED})
-  elseif(FIRN_TESTS OR (CMAKE_UNITY_BUILD AND PROJECT_IS_TOP_LEVEL))
+  elseif(FIRN_TESTS OR FIRN_FUZZ OR FIRN_OPTIMIZE_BY_PART)
     firn_precompile(firn_${name} part)
   endif()
   foreach(used IN LISTS PART_USES)

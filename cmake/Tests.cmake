@@ -1,12 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-# Test programs, and the lanes that run them (docs/testing.md). Each CTest test has one label:
+# Test programs. Each CTest test has one label, which selects its lanes (docs/testing.md):
 #
-#   quick       ./dev test, and again with GCC in ./dev soak
-#   slow        ./dev soak, with the sanitizers of ./dev test and with GCC
-#   extended    ./dev soak, with GCC only: too slow or meaningless under a sanitizer
-#   concurrent  ./dev soak, under ThreadSanitizer
-#   timed       ./dev soak: runs for FIRN_SOAK_MINUTES
-#   outside     ./dev soak: other projects' suites, packages, upgrades
+#   quick              ./dev test, and the lane asan
+#   install            the manual's ways to install
+#   processes          what a release must survive on real processes
+#   slow               the lanes gcc and sanitizers
+#   extended           the lane gcc: too slow or meaningless under a sanitizer
+#   concurrent_engine  the lane tsan
+#   concurrent         the lane threads: the rest under ThreadSanitizer
+#   timed              runs for FIRN_SOAK_MINUTES
+#   outside            other projects' suites, upgrades from older releases
+#   packages           further checks of the libraries and packages
+#   systems            other systems and newer libraries
 #
 # Register a test even if it needs a program that may be missing. It then skips with a reason, which
 # ./dev lists (tests/skips).
@@ -17,8 +22,11 @@ include(GoogleTest)
 find_program(FIRN_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
 string(JOIN : FIRN_PYTHON_PATH ${PROJECT_SOURCE_DIR}/clients/python
   ${PROJECT_BINARY_DIR}/proto/python ${PROJECT_SOURCE_DIR}/tests/harness)
+set(FIRN_NODE_PACKAGE ${PROJECT_BINARY_DIR}/clients/node/package)
 
 add_custom_target(concurrent_tests)
+add_custom_target(concurrent_engine_tests)
+set(FIRN_ENGINE_FOLDERS "^(src/(base|env|format|wal|memtable|sstable|db|archive)|tests/(engine|readers))")
 # These Python tests also run against a server that is built with ThreadSanitizer.
 set(FIRN_CONCURRENT_PROCESS_TESTS
   "^(interop.grpcio|etcd.(gateway|endings|twin)|access.session|usage.commands|cluster.specification.5)$")
@@ -33,6 +41,13 @@ if(FIRN_SANITIZE MATCHES address)
   set(FIRN_HOST_ENVIRONMENT LD_PRELOAD=${FIRN_SANITIZER_RUNTIME} ASAN_OPTIONS=detect_leaks=0)
 endif()
 
+# firn_test_code(TARGET): for code that takes longer to optimise than it runs.
+function(firn_test_code target)
+  if(FIRN_OPTIMIZE_BY_PART)
+    target_compile_options(${target} PRIVATE -O0)
+  endif()
+endfunction()
+
 # firn_test(NAME SOURCES … LINKS … [SHARDS N] [SLOW | EXTENDED | TIMED | CONCURRENT PATTERN…]…): the
 # GoogleTest program of a folder. Its cases are quick and run in N processes, except for those that
 # match SLOW, EXTENDED or TIMED, which get a process each. The sources are compiled as one unit, so
@@ -43,16 +58,20 @@ function(firn_test name)
   target_link_libraries(${name} PRIVATE
     firn_build_flags ${TEST_LINKS} firn_env_testing firn_golden GTest::gtest_main)
   firn_precompile(${name} test)
-  target_compile_definitions(${name} PRIVATE
-    FIRN_TEST_SOURCE_DIR="${CMAKE_CURRENT_SOURCE_DIR}" FIRN_SOURCE_ROOT="${PROJECT_SOURCE_DIR}")
+  firn_test_code(${name})
   string(JOIN ":" not_quick ${TEST_EXTENDED} ${TEST_TIMED})
 
   if(FIRN_SANITIZE STREQUAL thread)
     if(TEST_CONCURRENT)
       string(JOIN ":" filter ${TEST_CONCURRENT})
-      add_dependencies(concurrent_tests ${name})
+      file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+      set(label concurrent)
+      if(folder MATCHES "${FIRN_ENGINE_FOLDERS}")
+        set(label concurrent_engine)
+      endif()
+      add_dependencies(${label}_tests ${name})
       add_test(NAME ${name} COMMAND ${name} "--gtest_filter=${filter}-${not_quick}")
-      set_tests_properties(${name} PROPERTIES LABELS concurrent
+      set_tests_properties(${name} PROPERTIES LABELS ${label}
         ENVIRONMENT ${FIRN_TSAN_ENVIRONMENT})
     endif()
     return()

@@ -12,6 +12,8 @@
 
 #include <gtest/gtest.h>
 
+#include "golden/golden.h"
+
 // Includes the source of each target under an entry point of its name, and defines FIRN_TARGETS.
 #include "targets.inc"
 
@@ -21,7 +23,7 @@ namespace {
 using EntryPoint = int (*)(const std::uint8_t* data, std::size_t size);
 
 const std::map<std::string, EntryPoint> kTargets = {FIRN_TARGETS};
-const std::filesystem::path kCorpora = FIRN_TEST_SOURCE_DIR "/corpus";
+const std::filesystem::path kCorpora = golden::SourcePath("fuzz/corpus");
 
 void Replay(EntryPoint target, const std::filesystem::path& path) {
   std::ifstream file(path, std::ios::binary);

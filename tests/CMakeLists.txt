@@ -9,6 +9,8 @@ set(FIRN_CONSUMER_ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR} CXX=${CMAKE_CXX_C
 
 add_library(firn_golden STATIC golden/golden.cc)
 target_include_directories(firn_golden PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+target_compile_definitions(firn_golden PRIVATE FIRN_SOURCE_ROOT="${PROJECT_SOURCE_DIR}")
+firn_test_code(firn_golden)
 target_link_libraries(firn_golden PRIVATE firn_build_flags PUBLIC GTest::gtest)
 
 add_subdirectory(compat)
@@ -30,5 +32,6 @@ if(FIRN_SERVER)
   add_subdirectory(usage)
 endif()
 add_subdirectory(install)
+add_subdirectory(lanes)
 add_subdirectory(skips)
 add_subdirectory(tidy)

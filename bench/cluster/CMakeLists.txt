@@ -16,5 +16,7 @@ target_link_libraries(firn_bench_cluster_program PRIVATE firn_build_flags
   firn_bench_cluster_options firn_etcd_messages firn_client_verbs nlohmann_json::nlohmann_json)
 
 if(FIRN_TESTS)
+  firn_test_code(firn_bench_cluster_options)
+  firn_test_code(firn_bench_cluster_program)
   firn_test(bench_cluster_test SOURCES options_test.cc LINKS firn_bench_cluster_options)
 endif()

@@ -79,8 +79,6 @@ fn build() -> Result<PathBuf, String> {
         .define("FIRN_TESTS", "OFF")
         .define("FIRN_S3", "OFF")
         .define("CMAKE_INTERPROCEDURAL_OPTIMIZATION", "ON")
-        .define("CMAKE_UNITY_BUILD", "ON")
-        .define("CMAKE_UNITY_BUILD_BATCH_SIZE", "0")
         .build_target("firn")
         .build();
     Ok(output.join("build"))

@@ -18,7 +18,8 @@ if(FIRN_TESTS)
     CONCURRENT *)
 endif()
 find_path(LEVELDB_HEADERS leveldb/db.h REQUIRED)
-find_library(LEVELDB_ARCHIVE libleveldb.a REQUIRED)
+# Statically if possible, because libfirn-leveldb may be installed under the shared library's name.
+find_library(FIRN_LEVELDB_READER NAMES libleveldb.a leveldb NAMES_PER_DIR REQUIRED)
 find_library(SNAPPY_LIBRARY snappy REQUIRED)
 pkg_check_modules(editline REQUIRED IMPORTED_TARGET libedit)
 pkg_check_modules(yaml REQUIRED IMPORTED_TARGET yaml-0.1)
@@ -26,11 +27,6 @@ add_executable(firn_cli
   etcd_config_file.cc etcd_data_directory.cc etcd_flag_table.cc etcd_flags.cc go_flag_values.cc
   imported_database.cc leveldb_reader.cc moment_flags.cc new_cluster.cc restore_archive.cc
   restore_backup.cc restore_etcd_snapshot.cc rocksdb_library.cc rocksdb_reader.cc setting_flags.cc)
-# Each unit parses CLI11 and gRPC, which takes longer than the code in it. So releases join these
-# sources too; the clang preset compiles them one by one.
-if(CMAKE_BUILD_TYPE STREQUAL Release)
-  set_target_properties(firn_client_verbs firn_cli PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-endif()
 set_source_files_properties(leveldb_reader.cc PROPERTIES
   COMPILE_OPTIONS -fno-rtti SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 set_target_properties(firn_cli PROPERTIES
@@ -38,7 +34,7 @@ set_target_properties(firn_cli PROPERTIES
 target_compile_definitions(firn_cli PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 target_link_libraries(firn_cli PRIVATE
   firn_build_flags firn_client_verbs firn_server firn_etcd_messages firn_tls firn_db CLI11::CLI11
-  PkgConfig::editline PkgConfig::yaml ${LEVELDB_ARCHIVE} ${SNAPPY_LIBRARY} ${CMAKE_DL_LIBS})
+  PkgConfig::editline PkgConfig::yaml ${FIRN_LEVELDB_READER} ${SNAPPY_LIBRARY} ${CMAKE_DL_LIBS})
 if(NOT FIRN_SANITIZE)
   # RPCs allocate and free in batches that overflow glibc's thread cache, which costs a fifth of a
   # get's time. The library leaves the choice of allocator to the application.

@@ -240,11 +240,11 @@ std::string Perform(const golden::Command& command) {
 }
 
 TEST(ClientCommands, OutputStaysAsReleased) {
-  golden::RunFile(FIRN_TEST_SOURCE_DIR "/testdata/client_output.golden", Perform);
+  golden::RunFile("src/cli/testdata/client_output.golden", Perform);
 }
 
 TEST(ClientCommands, RequestsAndOutputMatchTheGoldenFile) {
-  golden::RunFile(FIRN_TEST_SOURCE_DIR "/testdata/client_commands.golden", Perform);
+  golden::RunFile("src/cli/testdata/client_commands.golden", Perform);
 }
 
 }  // namespace

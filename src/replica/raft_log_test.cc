@@ -341,7 +341,7 @@ std::string RunExample(const golden::Command& command) {
 }
 
 TEST(RaftLogFormat, MatchesTheDocumentation) {
-  golden::RunFile(FIRN_SOURCE_ROOT "/docs/format/raft-log.md", RunExample);
+  golden::RunFile("docs/format/raft-log.md", RunExample);
 }
 
 // Checks random appends, truncations, trims, resets and power losses against a vector. The log must

@@ -106,13 +106,12 @@ std::string RowsOf(const golden::Command& command) {
 
 // The worked examples of docs/format/replica-state.md.
 TEST(ReplicaStateFormat, MatchesTheDocumentation) {
-  golden::RunFile(FIRN_SOURCE_ROOT "/docs/format/replica-state.md",
-                  [](const golden::Command& command) {
-                    if (command.name == "checksum") {
-                      return ChecksumOf(command);
-                    }
-                    return command.name == "session" ? RowsOf(command) : StateOf(command);
-                  });
+  golden::RunFile("docs/format/replica-state.md", [](const golden::Command& command) {
+    if (command.name == "checksum") {
+      return ChecksumOf(command);
+    }
+    return command.name == "session" ? RowsOf(command) : StateOf(command);
+  });
 }
 
 }  // namespace

@@ -161,7 +161,7 @@ std::string DumpTable(const golden::Command& command) {
 }
 
 TEST(TableFormat, MatchesTheSpecification) {
-  golden::RunFile(FIRN_SOURCE_ROOT "/docs/format/table.md", [](const golden::Command& command) {
+  golden::RunFile("docs/format/table.md", [](const golden::Command& command) {
     EXPECT_EQ(command.name, "table") << command.place;
     return DumpTable(command);
   });

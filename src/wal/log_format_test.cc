@@ -138,9 +138,7 @@ std::string RunCommand(const golden::Command& command) {
   return command.name == "segment" ? DescribeSegment(file) : DescribeRecords(file);
 }
 
-TEST(LogFormat, MatchesTheSpecification) {
-  golden::RunFile(FIRN_SOURCE_ROOT "/docs/format/wal.md", RunCommand);
-}
+TEST(LogFormat, MatchesTheSpecification) { golden::RunFile("docs/format/wal.md", RunCommand); }
 
 TEST(LogFormat, SegmentHeadersRoundTripAndDetectEveryBitFlip) {
   const SegmentHeader header = {

@@ -2,6 +2,7 @@
 # Access control tests: authorization, file modes, passwords, logs, limits and joining.
 add_executable(access_rules_json access_rules_json.cc)
 target_link_libraries(access_rules_json PRIVATE firn_build_flags firn_firn_api firn_etcd_api)
+firn_test_code(access_rules_json)
 
 set(ACCESS_ENVIRONMENT
   FIRN_ACCESS_RULES=$<TARGET_FILE:access_rules_json> FIRN_GO_FOLDER=${PROJECT_BINARY_DIR}/go)
@@ -14,7 +15,8 @@ endfunction()
 
 firn_access_tests(quick matrix session limit page)
 firn_access_tests(slow descriptor)
-firn_access_tests(extended member anonymous secret manual token)
+firn_access_tests(processes manual)
+firn_access_tests(extended member anonymous secret token)
 firn_access_tests(outside variant)
 firn_python_test(access.stream quick PYTEST stream_test.py -k "not cluster"
   ENVIRONMENT ${ACCESS_ENVIRONMENT})

@@ -2,14 +2,16 @@
 # Object stores and archives on real S3 servers.
 firn_python_test(archive.conformance outside PYTEST conformance_test.py
   ENVIRONMENT FIRN_S3_TEST=$<TARGET_FILE:s3_test>)
-firn_python_test(archive.python outside PYTEST python_test.py ENVIRONMENT ${FIRN_HOST_ENVIRONMENT})
+firn_python_test(archive.python processes PYTEST python_test.py -k Minio)
+firn_python_test(archive.python.others outside PYTEST python_test.py -k "not Minio")
 
 add_executable(archive_load archive_load.cc)
 target_link_libraries(archive_load PRIVATE firn_build_flags firn::s3)
 target_include_directories(archive_load PRIVATE ${PROJECT_SOURCE_DIR}/src)
 firn_python_test(archive.outage outside PYTEST outage_test.py
   ENVIRONMENT FIRN_ARCHIVE_LOAD=$<TARGET_FILE:archive_load>)
-firn_python_test(archive.server outside PYTEST server_test.py)
+firn_python_test(archive.server processes PYTEST server_test.py -k Minio)
+firn_python_test(archive.server.others outside PYTEST server_test.py -k "not Minio")
 add_executable(write_archive write_archive.cc)
 target_link_libraries(write_archive PRIVATE firn_build_flags firn_archive)
 firn_python_test(archive.commands extended PYTEST commands_test.py

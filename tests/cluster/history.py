@@ -15,7 +15,7 @@ import time
 
 import firn
 
-PROGRAM = os.environ.get("FIRN_HISTORY_CHECK", "build/dev/tests/simulation/history_check")
+PROGRAM = os.environ.get("FIRN_HISTORY_CHECK", "build/program/tests/simulation/history_check")
 CHECK_SECONDS_MAX = 120
 KEYS = 3
 CALLS_PER_KEY = 150  # Keys are rotated, because short histories are faster to check.

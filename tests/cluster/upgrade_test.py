@@ -17,7 +17,8 @@ import firn
 from firn.v1 import kv_pb2, kv_pb2_grpc
 
 SOURCE = pathlib.Path(__file__).parents[2]
-RELEASES = {"0.1.0": "5de2ecf9", "0.2.0-pre": "3a37f279", "0.2.0": "f98201e5"}
+RELEASES = {"0.1.0": "5de2ecf9", "0.2.0-pre": "3a37f279", "0.2.0": "f98201e5", "0.3.0": "a904aa1b"}
+WITHOUT_DELETE_RANGE = ("0.1.0", "0.2.0-pre", "0.2.0")
 WITH_USERS = "0.2.0-pre"  # The first of these releases with authentication.
 USERS = ("root", "ann")
 # The log is so short that a restarted node needs a snapshot from the leader.
@@ -34,9 +35,13 @@ def build(release):
         if archive.returncode != 0:
             pytest.skip(f"this clone does not have the commit {RELEASES[release]}")
         subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
-    subprocess.run(["cmake", "--preset", "dev"], cwd=folder, check=True)
-    subprocess.run(["cmake", "--build", "build/dev", "--target", "bin/firn"], cwd=folder,
-                   check=True)
+    # Unoptimised, which builds twice as fast. These releases took reflection.proto from the system.
+    subprocess.run(["cmake", "--preset", "dev", "-DFIRN_TESTS=OFF", "-DFIRN_BENCH=OFF",
+                    f"-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG -fmacro-prefix-map={folder}/=",
+                    "-DCMAKE_COMPILE_WARNING_AS_ERROR=OFF", f"-DGRPC_PROTO_DIR={SOURCE}/proto"],
+                   cwd=folder, check=True)
+    subprocess.run(["cmake", "--build", "build/dev", f"-j{len(os.sched_getaffinity(0))}", "--target",
+                    "bin/firn"], cwd=folder, check=True)
     return folder / "build/dev/bin/firn"
 
 
@@ -141,7 +146,7 @@ async def test_rolling_upgrade_while_clients_write(grown, release):
                 await asyncio.sleep(processes.POLL_SECONDS)
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", WITHOUT_DELETE_RANGE)
 async def test_delete_range_is_refused_until_the_last_node_is_upgraded(grown, release):
     async def upgrade(node):
         assert await asyncio.to_thread(node.stop) == 0, node.log()

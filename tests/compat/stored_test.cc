@@ -19,6 +19,7 @@
 #include "compat/sample_of_merges.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
+#include "golden/golden.h"
 
 namespace firn::compat {
 namespace {
@@ -30,7 +31,7 @@ constexpr const char* kStored[] = {
 
 void Unpack(const std::string& name, const std::string& directory) {
   const std::string command = "cd '" + directory + "' && '" FIRN_CMAKE "' -E tar xf '" +
-                              FIRN_TEST_SOURCE_DIR "/" + name + ".tar.xz'";
+                              golden::SourcePath("tests/compat/" + name) + ".tar.xz'";
   ASSERT_EQ(std::system(command.c_str()), 0) << command;
 }
 

@@ -10,6 +10,7 @@ import concurrent.futures
 import contextlib
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 from collections.abc import Generator
@@ -35,6 +36,7 @@ def copy_tree(patched: dict[str, str]) -> None:
         if not copy.is_file() or copy.read_bytes() != content:
             copy.parent.mkdir(parents=True, exist_ok=True)
             copy.write_bytes(content)
+        shutil.copymode(ROOT / name, copy)
     for path in set(filter(pathlib.Path.is_file, COPY.rglob("*"))) - copies:
         path.unlink()
 

@@ -14,6 +14,7 @@ firn_test(database_test SHARDS 4
   LINKS firn_db ${ROCKSDB_LIBRARY}
   CONCURRENT */Visibility.* Concurrent.* DeletedRunsOnThreads.* Transactions.*
     ParallelFiles.* ScrubOnThreads.* SideBySideOnThreads.* TransactionsWithExpiry.*
+    Backup.RunsConcurrently* BulkLoad.LargeLoadIsAtomic* DatabaseDirectory.ReportsThisProcess*
   EXTENDED LongCost.* LongMemoryBudget.* MemoryBudget.* LargeValues.* */KilledProcess.* Shards/Model.*
     Specimens/Damaged.*
   SLOW ColdTables.* Idle.AQueueIs* Queue.ALookDoesNot* Forked.ChildrenAndTheir*
@@ -33,7 +34,7 @@ endif()
 add_executable(kill_child kill_child.cc)
 target_include_directories(kill_child PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(kill_child PRIVATE firn_build_flags firn_db GTest::gtest)
+firn_test_code(kill_child)
 add_dependencies(database_test kill_child)
-target_compile_definitions(database_test PRIVATE FIRN_KILL_CHILD="$<TARGET_FILE:kill_child>")
 
 add_subdirectory(archive)

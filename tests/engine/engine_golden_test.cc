@@ -288,13 +288,14 @@ class EngineGolden : public testing::TestWithParam<std::string> {};
 
 TEST_P(EngineGolden, MatchesTheGoldenFile) {
   EngineDocument document;
-  golden::RunFile(FIRN_TEST_SOURCE_DIR "/testdata/" + GetParam() + ".golden",
+  golden::RunFile("tests/engine/testdata/" + GetParam() + ".golden",
                   [&document](const Command& command) { return document.Run(command); });
 }
 
 std::vector<std::string> Documents() {
   std::vector<std::string> names;
-  for (const auto& entry : std::filesystem::directory_iterator(FIRN_TEST_SOURCE_DIR "/testdata")) {
+  for (const auto& entry :
+       std::filesystem::directory_iterator(golden::SourcePath("tests/engine/testdata"))) {
     if (entry.path().extension() == ".golden") {
       names.push_back(entry.path().stem());
     }

@@ -40,7 +40,8 @@ constexpr std::uint64_t kEndless = std::uint64_t{1} << 40;
 class ChildProcess {
  public:
   ChildProcess(std::string directory, std::string ledger) {
-    std::string program = FIRN_KILL_CHILD;
+    std::string program =
+        std::filesystem::read_symlink("/proc/self/exe").replace_filename("kill_child");
     char* arguments[] = {program.data(), directory.data(), ledger.data(), nullptr};
     FIRN_CHECK(::posix_spawn(&pid_, program.c_str(), nullptr, nullptr, arguments, environ) == 0,
                program);

@@ -9,8 +9,9 @@ function(firn_etcd_tests label)
 endfunction()
 
 firn_etcd_tests(quick api twin gateway guarantees flags monitoring addresses limits negotiation)
+firn_etcd_tests(processes takeover)
 firn_etcd_tests(slow endings)
-firn_etcd_tests(extended members disk_space snapshot settings alerts runbooks takeover interrupted
+firn_etcd_tests(extended members disk_space snapshot settings alerts runbooks interrupted
   discovery distributions)
 firn_etcd_tests(outside release kubeadm suites clients kubernetes patroni patroni_failover proxies
   kubernetes_pages kubernetes_storage)

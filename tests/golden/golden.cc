@@ -139,7 +139,11 @@ std::string Command::Get(const std::string& key, const std::string& fallback) co
   return found == named.end() ? fallback : found->second;
 }
 
-void RunFile(const std::string& path, const Handler& handler) { Runner(path, handler).Run(); }
+std::string SourcePath(const std::string& path) { return FIRN_SOURCE_ROOT "/" + path; }
+
+void RunFile(const std::string& path, const Handler& handler) {
+  Runner(SourcePath(path), handler).Run();
+}
 
 std::string HexDump(std::string_view bytes) {
   constexpr char kDigits[] = "0123456789abcdef";

@@ -34,8 +34,12 @@ struct Command {
 
 using Handler = std::function<std::string(const Command&)>;
 
-// Runs every case of the file through `handler` and fails the current GoogleTest test for each
-// output that differs. A file without cases fails too.
+// The absolute path of a file in the repository. Only this function knows the clone's folder, so a
+// compiler cache finds the objects of the tests in every clone.
+std::string SourcePath(const std::string& path);
+
+// Runs every case of a file in the repository through `handler`, and fails the current GoogleTest
+// test for each output that differs. A file without cases fails too.
 void RunFile(const std::string& path, const Handler& handler);
 
 // Sixteen bytes a line, "0010 6b 65 79 …", the offset first: how formats are shown in documents.

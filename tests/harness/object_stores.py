@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs MinIO and SeaweedFS on loopback, each with one bucket, and without update checks or
-telemetry. `./dev soak` installs both."""
+telemetry. `./dev` installs them for the lanes that need them."""
 import json
 import os
 import pathlib
@@ -44,7 +44,7 @@ class S3Server(Server):
         """Returns the reason to skip a test, if there is one."""
         if shutil.which(cls.program):
             return None
-        return f"needs {cls.program} on PATH: ./dev soak installs it with micromamba"
+        return f"needs {cls.program} on PATH: ./dev installs it with micromamba"
 
     def command(self):
         """Returns the arguments and the variables."""

@@ -17,7 +17,7 @@ import grpc
 from firn.v1 import cluster_pb2_grpc, kv_pb2, kv_pb2_grpc
 from wire import Wire
 
-PROGRAM = os.environ.get("FIRN_PROGRAM", "build/dev/bin/firn")
+PROGRAM = os.environ.get("FIRN_PROGRAM", "build/program/bin/firn")
 ETCD = shutil.which("etcd")
 ANY_PORT = "127.0.0.1:0"
 SECONDS_MAX = 60

@@ -1,24 +1,37 @@
 # SPDX-License-Identifier: Apache-2.0
-# Installation tests. The empty PYTHONPATH keeps the source tree out of their environments.
+# firn_install_test(NAME LABEL ARGUMENT…): a test that builds Firn anew, with the objects of the other
+# such tests. install.cmake compiles the engine for all, so the others wait for it.
 function(firn_install_test name label)
-  firn_python_test(install.${name} ${label} SCRIPT ${ARGN} ENVIRONMENT PYTHONPATH=)
+  set(launcher ${CMAKE_CURRENT_SOURCE_DIR}/share_objects.sh)
+  firn_python_test(install.${name} ${label} ${ARGN} ENVIRONMENT CXX=g++
+    CMAKE_CXX_COMPILER_LAUNCHER=${launcher} CMAKE_CXX_LINKER_LAUNCHER=${launcher}
+    FIRN_SHARED_OBJECTS=${CMAKE_CURRENT_BINARY_DIR}/shared)
+  if(NOT name STREQUAL cmake)
+    set_tests_properties(install.${name} PROPERTIES DEPENDS install.cmake)
+  endif()
 endfunction()
 
-firn_install_test(consumers extended install_test.py ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
-# Each of these compiles the library once more.
-firn_install_test(library_only outside library_only_test.py ${PROJECT_SOURCE_DIR}
-  -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER} -DCMAKE_BUILD_TYPE=${CMAKE_BUILD_TYPE}
-  "-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=${CMAKE_CXX_FLAGS_RELWITHDEBINFO}")
-firn_install_test(fetching outside fetching_test.py ${PROJECT_SOURCE_DIR}
-  -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER} -DCMAKE_UNITY_BUILD=ON)
-foreach(way git sdist)
-  firn_install_test(python_${way} outside python_package_test.py ${PROJECT_SOURCE_DIR} ${way})
+# The ways that the manual names.
+foreach(way cmake fetch_content pip npm)
+  firn_install_test(${way} install PYTEST ../manual/from_source_test.py -k test_${way})
 endforeach()
-firn_install_test(node outside node_package_test.py ${PROJECT_SOURCE_DIR})
-firn_python_test(install.rust outside SCRIPT rust_crate_test.py ${PROJECT_SOURCE_DIR})
+firn_install_test(python_git install SCRIPT python_package_test.py ${PROJECT_SOURCE_DIR} git)
+firn_install_test(cargo install PYTEST rust_crate_test.py)
+firn_install_test(debian install SCRIPT bare_debian_test.py ${PROJECT_SOURCE_DIR})
+set_tests_properties(install.debian PROPERTIES COST 3)
+
+firn_install_test(library_only packages SCRIPT library_only_test.py ${PROJECT_SOURCE_DIR})
+firn_install_test(fetching packages SCRIPT fetching_test.py ${PROJECT_SOURCE_DIR})
+firn_install_test(python_sdist packages SCRIPT python_package_test.py ${PROJECT_SOURCE_DIR} sdist)
+firn_install_test(node packages SCRIPT node_package_test.py ${PROJECT_SOURCE_DIR})
+
+firn_install_test(newcomer systems PYTEST newcomer_test.py)
+firn_python_test(install.debian_13 systems PYTEST debian_13_test.py)
+firn_python_test(install.current_libraries systems PYTEST current_libraries_test.py)
+
+# These install this build.
+firn_python_test(install.consumers extended
+  SCRIPT install_test.py ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
 if(FIRN_SERVER)
-  firn_install_test(packages quick packages_test.py ${PROJECT_BINARY_DIR})
-  # Installs the packages built by `./dev package`.
-  firn_install_test(bare_debian outside bare_debian_test.py
-    ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/build/package/debian)
+  firn_python_test(install.packages quick SCRIPT packages_test.py ${PROJECT_BINARY_DIR})
 endif()

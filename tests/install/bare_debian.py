@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A minimal Debian 12, built by debootstrap from the host's apt mirror, and containers in it with
+"""A minimal Debian, built by debootstrap from the host's apt mirror, and containers in it with
 private processes, users and network. systemd-nspawn runs them, even if the host has no service
 manager. Needs root."""
 import contextlib
@@ -10,8 +10,8 @@ import signal
 import socket
 import subprocess
 
-SUITE = "bookworm"
-SECONDS_MAX = 900  # For commands that download packages.
+DEBIAN_12, DEBIAN_13 = "bookworm", "trixie"
+SECONDS_MAX = 3600  # For commands that download packages, or build.
 PROGRAMS = ("debootstrap", "systemd-nspawn", "nsenter")
 HAS_SERVICE_MANAGER = pathlib.Path("/run/systemd/system").is_dir()
 ENVIRONMENT = {**os.environ, "SYSTEMD_NSPAWN_TMPFS_TMP": "0"}  # Use the root file system's /tmp.
@@ -31,13 +31,13 @@ def run(*words, **options):
 
 
 def mirror():
-    """Returns apt's mirror for the suite."""
-    form = "$(ORIGIN) $(CODENAME) $(COMPONENT) $(REPO_URI)"
+    """Returns apt's mirror of Debian."""
+    form = "$(LABEL) $(COMPONENT) $(REPO_URI)"
     known = run("apt-get", "indextargets", "--format", form, "Identifier: Packages")
     for line in known.splitlines():
-        if line.startswith(f"Debian {SUITE} main "):
+        if line.startswith("Debian main "):
             return line.split()[-1]
-    raise Unavailable(f"apt has no packages of {SUITE} here")
+    raise Unavailable("apt has no packages of Debian here")
 
 
 def check_available():
@@ -55,9 +55,9 @@ class BareDebian:
         self.root = pathlib.Path(root)
 
     @classmethod
-    def make(cls, root):
+    def make(cls, root, suite=DEBIAN_12):
         check_available()
-        run("debootstrap", "--variant=minbase", SUITE, root, mirror())
+        run("debootstrap", "--variant=minbase", suite, root, mirror())
         return cls(root)
 
     def copy(self, root):
@@ -70,11 +70,12 @@ class BareDebian:
         return ["systemd-nspawn", "--quiet", "--register=no", *own, "--resolv-conf=off",
                 "--timezone=off", f"--directory={self.root}", *options]
 
-    def run(self, *words, environment=None, user="root"):
+    def run(self, *words, environment=None, user="root", options=()):
         """Runs a command with the host's network, so that it can download packages."""
         variables = [f"--setenv={name}={value}" for name, value in (environment or {}).items()]
         try:
-            return run(*self.words("--pipe", f"--user={user}", *variables), *words, env=ENVIRONMENT)
+            return run(*self.words("--pipe", f"--user={user}", *variables, *options), *words,
+                       env=ENVIRONMENT)
         finally:
             self.forget()
 

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Installs the packages on a minimal Debian 12. Tests the program, man pages, completion, systemd
-service and library, and the image of packaging/Dockerfile.
+"""Runs `./dev package` in a clean clone, and installs the packages on a minimal Debian 12. Tests the
+program, man pages, completion, systemd service and library, and the image of packaging/Dockerfile.
 
-usage: bare_debian_test.py SOURCE_FOLDER FOLDER_OF_PACKAGES
+usage: bare_debian_test.py SOURCE_FOLDER
 """
+import json
 import pathlib
 import re
 import shutil
@@ -11,12 +12,12 @@ import sys
 import tempfile
 import unittest
 
-from bare_debian import BareDebian, Container, Unavailable
+import rows
+from bare_debian import BareDebian, Container, Unavailable, run
+from clone import clean_clone
 from dockerfile import Image
 
 SOURCE = pathlib.Path(sys.argv[1])
-PACKAGES = sorted(pathlib.Path(sys.argv[2]).glob("*.deb"),  # The program comes first.
-                  key=lambda package: package.name.split("_")[0])
 EXPOSURE_MAX = 20  # Out of 100, as scored by `systemd-analyze security`.
 SHELLS = ("bash-completion", "fish", "zsh")
 COMPILING = ("cmake", "g++", "make", "pkg-config")
@@ -32,15 +33,15 @@ zpty -r -m shell line '*--file*' && print found
 """
 folder = tempfile.TemporaryDirectory()
 root = pathlib.Path(folder.name)
+packages = root / "clone/build/package/debian"
 
 
 def setUpModule():
-    if not PACKAGES:
-        raise unittest.SkipTest("there are no packages: ./dev package makes them")
     try:
         BareDebian.make(root / "bare")
     except Unavailable as why:
         raise unittest.SkipTest(str(why)) from why
+    run(clean_clone(root / "clone") / "dev", "package")
 
 
 def tearDownModule():
@@ -51,7 +52,7 @@ class AnImage(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         system = BareDebian(root / "bare").copy(root / "image")
-        cls.image = Image(SOURCE / "packaging/Dockerfile", PACKAGES[0].parent, system)
+        cls.image = Image(SOURCE / "packaging/Dockerfile", packages, system)
 
     def enter(self, container, *words):
         """`docker exec`"""
@@ -92,15 +93,15 @@ class Installed(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         system = BareDebian(root / "bare")
-        (system.root / "packages").mkdir()
-        for package in PACKAGES:
-            shutil.copy(package, system.root / "packages")
-        cls.program, *others = [f"/packages/{package.name}" for package in PACKAGES]
+        shutil.copytree(packages, system.root / "packages")
+        cls.program, *others = sorted((f"/packages/{path.name}" for path in packages.glob("*.deb")),
+                                      key=lambda name: name.split("_")[0])
         system.run("apt-get", "update")
         system.install(cls.program)
         cls.version = system.run("firn", "--version")
         system.install(*others, *SHELLS, *COMPILING, *SERVICE)
         shutil.copytree(SOURCE / "tests/install/consumer", system.root / "consumer")
+        shutil.copytree(rows.PROGRAMS, system.root / "rows")
         page = (SOURCE / "docs/library/cmake.md").read_text("utf-8")
         example = re.search(r"```cpp\n(.*?)```", page, re.S)
         (system.root / "consumer/example.cc").write_text(example[1], "utf-8")
@@ -228,6 +229,24 @@ class Installed(unittest.TestCase):
         for program in ("consumer", "consumer_shared"):
             self.assertEqual(self.run_there(f"/tmp/build/{program}", f"/tmp/{program}.db"),
                              "user:1=Alice\n")
+
+    def test_the_library_stores_and_reads_real_rows(self):
+        def in_folder(command):
+            return self.run_there("sh", "-ec", f"cd /rows; {command}")
+
+        in_folder("g++ -std=c++20 rows.cc -o rows $(pkg-config --cflags --libs firn)")
+        rows.check_stores_and_reads(in_folder, "./rows", self.machine.system.root / "rows")
+
+    def test_the_service_stores_real_rows_and_reads_them_after_a_restart(self):
+        records = [{"key": key, "value": value} for key, value in sorted(rows.ROWS.items())]
+        lines = "".join(json.dumps(record) + "\n" for record in records)
+        (self.machine.system.root / "rows/rows.jsonl").write_text(lines, "utf-8")
+        self.start_for_good()
+        self.run_there("firn", "load", "/rows/rows.jsonl")
+        self.systemctl("restart", "firn")
+        self.run_there("firn", "dump", "/rows/dumped.jsonl", "--prefix", "docs/")
+        with open(self.machine.system.root / "rows/dumped.jsonl", encoding="utf-8") as dumped:
+            self.assertTrue(list(map(json.loads, dumped)) == records, "other rows came back")
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@
 """Builds and installs only the library (-DFIRN_SERVER=OFF), with the server's dependencies hidden
 from CMake. Checks the installed files, symbols and library dependencies.
 
-usage: library_only_test.py SOURCE_FOLDER CMAKE_ARGUMENTS…
+usage: library_only_test.py SOURCE_FOLDER
 """
 import os
 import pathlib
@@ -14,7 +14,6 @@ import unittest
 from shared_object import defined, dynamic, exported, run, words_of_headers
 
 SOURCE = pathlib.Path(sys.argv[1])
-ARGUMENTS = sys.argv[2:]
 SERVER_PACKAGES = ("CLI11", "GTest", "Protobuf", "gRPC")
 # The shared library's allowed dependencies. xxHash is compiled in.
 MAY_NEED = r"lib(lz4|zstd|stdc\+\+|m|gcc_s|c)\.so\.\d+|ld-linux-[\w-]+\.so\.\d+"
@@ -30,11 +29,9 @@ class LibraryOnly(unittest.TestCase):
         cls.folder = tempfile.TemporaryDirectory()
         root = pathlib.Path(cls.folder.name)
         build, cls.prefix = root / "build", root / "prefix"
-        # A unity build, because headers dominate compile time. Uses LTO, like a release.
         run("cmake", "-S", SOURCE, "-B", build, "-G", "Ninja", "-DFIRN_SERVER=OFF",
-            "-DFIRN_TESTS=OFF", "-DCMAKE_INSTALL_LIBDIR=lib", "-DCMAKE_UNITY_BUILD=ON",
-            "-DCMAKE_UNITY_BUILD_BATCH_SIZE=6",
-            "-DCMAKE_INTERPROCEDURAL_OPTIMIZATION=ON", *ARGUMENTS,
+            "-DFIRN_TESTS=OFF", "-DCMAKE_INSTALL_LIBDIR=lib", "-DCMAKE_BUILD_TYPE=Release",
+            "-DCMAKE_INTERPROCEDURAL_OPTIMIZATION=ON",
             *[f"-DCMAKE_DISABLE_FIND_PACKAGE_{package}=ON" for package in SERVER_PACKAGES])
         run("cmake", "--build", build)
         run("cmake", "--install", build, "--prefix", cls.prefix)
@@ -92,6 +89,9 @@ class LibraryOnly(unittest.TestCase):
                     SOURCE / "tests/install/consumer/main.cc", self.archive, "-llz4", "-lzstd",
                     "-o", program)
                 self.assertEqual(run(program, f"{program}.db"), "user:1=Alice\n")
+
+    def test_no_name_of_the_optimiser_can_collide_with_the_applications(self):
+        self.assertEqual([name for name in defined(self.archive) if "lto_priv" in name], [])
 
     def test_library_for_buckets_exports_only_its_api_and_links_statically(self):
         names = exported(self.prefix / "lib/libfirn_s3.so")

@@ -10,27 +10,18 @@ import sys
 import tempfile
 import unittest
 
-from fetching_test import repository
+from clone import clean_clone
 from shared_object import run
 
 SOURCE = pathlib.Path(sys.argv[1])
 
 
 class Installed(unittest.TestCase):
-    def check_sources(self, package):
-        """Lints the binding here, because it needs the Node.js headers."""
-        headers = [f"-isystem{package}/node_modules/{name}"
-                   for name in ("node-addon-api", "node-api-headers/include")]
-        run("clang-tidy-19", "--quiet", *package.glob("binding/*.cc"), "--", "-std=c++20",
-            f"-I{package}/../../include", f"-I{package}/..", "-DNAPI_VERSION=8",
-            "-DNODE_ADDON_API_CPP_EXCEPTIONS", *headers, cwd=package)
-
     def test_its_tests_pass_and_the_example_runs(self):
         with tempfile.TemporaryDirectory() as folder:
             root = pathlib.Path(folder)
-            package = repository(root / "repository") / "clients/node"
+            package = clean_clone(root / "repository") / "clients/node"
             run("npm", "install", "--no-audit", cwd=package)
-            self.check_sources(package)
             run("npm", "run", "build", cwd=package)
             passed = re.search(r"# pass +(\d+)", run("npm", "test", cwd=package))
             self.assertGreater(int(passed[1]), 5000)

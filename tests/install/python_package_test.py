@@ -5,6 +5,7 @@ outside the checkout.
 usage: python_package_test.py SOURCE_FOLDER git|sdist
 """
 import itertools
+import os
 import pathlib
 import re
 import subprocess
@@ -15,8 +16,9 @@ import unittest
 
 from packaging.requirements import Requirement
 
-from fetching_test import repository
-from shared_object import run
+import rows
+from clone import clean_clone
+from shared_object import run, shell_in
 
 SOURCE = pathlib.Path(sys.argv[1])
 README = SOURCE / "clients/python/README.md"
@@ -35,6 +37,7 @@ except ImportError as error:
 
 def environment(folder):
     """Creates a virtual environment and returns its interpreter."""
+    os.environ.pop("PYTHONPATH", None)  # It has the package's sources.
     run("/usr/bin/python3", "-m", "venv", folder)
     return folder / "bin/python"
 
@@ -69,7 +72,7 @@ class Installed(unittest.TestCase):
     def test_the_example_runs_and_the_cluster_extra_provides_the_client(self):
         with tempfile.TemporaryDirectory() as folder:
             root = pathlib.Path(folder)
-            source = repository(root / "repository")
+            source = clean_clone(root / "repository")
             pip = (environment(root / "maker"), "-m", "pip", "--quiet")
             if sys.argv[2] == "sdist":
                 run(*pip, "install", "build")
@@ -84,6 +87,7 @@ class Installed(unittest.TestCase):
             run(python, "-m", "pip", "--quiet", "install", "--no-index", wheel)
             example = re.search(r"```python\n(.*?)```", README.read_text("utf-8"), re.S)[1]
             self.assertEqual(run(python, "-c", example, cwd=root), SAID)
+            rows.check_stores_and_reads(shell_in(root), f"{python} {rows.PROGRAMS}/rows.py", root)
             self.assertIn("firn[cluster]", run(python, "-c", WITHOUT_CLIENT, cwd=root))
 
             run(python, "-m", "pip", "--quiet", "install", f"{wheel}[cluster]")

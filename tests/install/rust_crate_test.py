@@ -1,30 +1,36 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds the manual's Rust project, which fetches the current source tree by git URL.
-
-usage: rust_crate_test.py SOURCE_FOLDER
-"""
+"""Builds the manual's Rust project, which fetches the current source tree by git URL."""
 import os
 import re
-import sys
+import shutil
 
 import pytest
 
+import rows
 import rust_project
-from fetching_test import repository
+from clone import clean_clone
 from rust_project import cargo
-from shared_object import dynamic
+from shared_object import dynamic, shell_in
 
 pytestmark = rust_project.needs_cargo
 
 
 @pytest.fixture(name="project", scope="module")
 def _project(tmp_path_factory):
-    url = repository(tmp_path_factory.mktemp("repository")).as_uri()
+    clone = clean_clone(tmp_path_factory.mktemp("repository"))
     project = tmp_path_factory.mktemp("project")
-    rust_project.create(project, f'git = "{url}"')
+    rust_project.create(project, f'git = "{clone.as_uri()}"')
     if "on git_proxy_options" in cargo("fetch", cwd=project).stderr:
-        pytest.skip("Debian's cargo-web cannot fetch any git dependency: use rustup")
+        # Debian's cargo-web cannot fetch any git dependency. The page says what to do.
+        project = tmp_path_factory.mktemp("project")
+        rust_project.create(project, f'path = "{clone}/clients/rust"')
     return project
+
+
+def test_the_dependency_is_a_git_url(project):
+    if "git = " not in (project / "Cargo.toml").read_text():
+        pytest.skip("Debian's cargo-web cannot fetch any git dependency: use rustup")
+    assert 'source = "git+file://' in (project / "Cargo.lock").read_text()
 
 
 def test_missing_packages_are_named_with_the_manuals_command(project, tmp_path):
@@ -52,5 +58,7 @@ def test_a_debug_build_has_an_optimised_static_library_that_others_can_link(proj
     rust_project.check_output(project, env={**os.environ, **prebuilt})
 
 
-if __name__ == "__main__":
-    sys.exit(pytest.main(["-q", "-rs", "-p", "no:cacheprovider", __file__]))
+def test_real_rows_are_stored_and_read(project):
+    (project / "examples").mkdir()
+    shutil.copy(rows.PROGRAMS / "rows.rs", project / "examples")
+    rows.check_stores_and_reads(shell_in(project), "cargo run --quiet --example rows --", project)

@@ -17,6 +17,11 @@ def run(*command, **options):
     return done.stdout
 
 
+def shell_in(folder):
+    """Returns a function that runs a shell command in the folder."""
+    return lambda command: run("sh", "-ec", command, cwd=folder)
+
+
 def dynamic(library, tag):
     """The values of one tag of the dynamic section: NEEDED, SONAME."""
     return re.findall(rf"\({tag}\).*\[(.*)\]", run("readelf", "-d", library))

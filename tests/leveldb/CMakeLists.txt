@@ -9,7 +9,7 @@ add_executable(leveldb_misuse_test misuse_test.cc)
 target_compile_options(leveldb_misuse_test PRIVATE -fno-rtti)
 target_link_libraries(leveldb_misuse_test PRIVATE GTest::gtest_main ${LEVELDB_LIBRARY})
 if(FIRN_SANITIZE)
-  set(filter --gtest_filter=-*TwoCopies*)  # Sanitizers refuse RTLD_DEEPBIND; the GCC lane runs it.
+  set(filter --gtest_filter=-*TwoCopies*)  # Sanitizers refuse RTLD_DEEPBIND; ./dev test runs it.
 endif()
 add_test(NAME leveldb.misuse COMMAND leveldb_misuse_test ${filter})
 set_tests_properties(leveldb.misuse PROPERTIES LABELS quick

@@ -5,21 +5,22 @@ firn_python_test(manual.readme quick PYTEST readme_test.py ENVIRONMENT ${FIRN_CO
 firn_python_test(manual.options quick PYTEST options_test.py)
 firn_python_test(manual.results quick PYTEST results_test.py)
 firn_python_test(manual.load quick PYTEST load_test.py)
-firn_python_test(manual.archive extended PYTEST archive_test.py)
-firn_python_test(manual.keys extended PYTEST keys_test.py)
-firn_python_test(manual.node extended PYTEST node_test.py)
-firn_python_test(manual.usage extended PYTEST usage_test.py)
-firn_python_test(manual.library extended PYTEST library_test.py -k "not from_source and not nodejs"
+firn_python_test(manual.archive processes PYTEST archive_test.py)
+firn_python_test(manual.keys processes PYTEST keys_test.py)
+firn_python_test(manual.node processes PYTEST node_test.py)
+firn_python_test(manual.usage processes PYTEST usage_test.py)
+firn_python_test(manual.library processes PYTEST library_test.py -k "not nodejs"
   ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
-firn_python_test(manual.library_from_source outside PYTEST library_test.py -k from_source)
 firn_python_test(manual.examples outside PYTEST examples_test.py
   ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
-firn_python_test(manual.deploy outside PYTEST deploy_test.py
+firn_python_test(manual.deploy processes PYTEST deploy_test.py -k "not test_manifest")
+firn_python_test(manual.deploy.kubernetes outside PYTEST deploy_test.py -k test_manifest
   ENVIRONMENT FIRN_GO_FOLDER=${PROJECT_BINARY_DIR}/go)
-firn_python_test(manual.ops outside PYTEST ops_test.py
+firn_python_test(manual.ops processes PYTEST ops_test.py -k "not test_rollback")
+firn_python_test(manual.ops.rollback outside PYTEST ops_test.py -k test_rollback
   ENVIRONMENT FIRN_RELEASES=${PROJECT_BINARY_DIR}/releases)
-set_tests_properties(manual.ops PROPERTIES DEPENDS cluster.upgrade)  # That builds the releases.
+set_tests_properties(manual.ops.rollback PROPERTIES DEPENDS cluster.upgrade.older)  # That builds the releases.
 if(FIRN_NODE)
   firn_python_test(manual.nodejs slow PYTEST library_test.py -k nodejs_programs ENVIRONMENT
-    FIRN_NODE_PACKAGE=${PROJECT_SOURCE_DIR}/clients/node FIRN_PRELOAD=${FIRN_SANITIZER_RUNTIME})
+    FIRN_NODE_PACKAGE=${FIRN_NODE_PACKAGE} FIRN_PRELOAD=${FIRN_SANITIZER_RUNTIME})
 endif()

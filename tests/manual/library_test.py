@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the pages in docs/library.
 
-Tests named from_source follow the sections that build Firn. The others use the unsanitized build in
-FIRN_BUILD, or the Node.js package in FIRN_NODE_PACKAGE with the sanitizer runtime FIRN_PRELOAD."""
+They use the unsanitized build in FIRN_BUILD, or the Node.js package in FIRN_NODE_PACKAGE with the
+sanitizer runtime FIRN_PRELOAD. from_source_test.py follows the sections that build Firn."""
 import concurrent.futures
 import contextlib
 import http.client
@@ -10,15 +10,13 @@ import os
 import pathlib
 import re
 import shlex
-import shutil
-import subprocess
 from collections.abc import Iterator
 
 import plyvel
 import pytest
 
 import firn
-from pages import DOCS, HEADING_OR_BLOCK, Shell, sections
+from pages import DOCS, HEADING_OR_BLOCK, Shell
 
 CMAKE, RECIPES, ROCKSDB, LEVELDB, PYTHON, NODEJS = (
     f"library/{name}.md"
@@ -205,44 +203,3 @@ def test_nodejs_programs_store_lock_and_migrate(shell: Shell) -> None:
     preload = shlex.quote(os.environ.get("FIRN_PRELOAD", ""))
     shell.run(f'node() {{ LD_PRELOAD={preload} ASAN_OPTIONS=detect_leaks=0 command node "$@"; }}')
     check_nodejs(shell)
-
-
-def build(page: str, heading: str, directory: pathlib.Path, **environment: str) -> str:
-    """Runs a section beside a copy of the source, without a Shell's time and network limits."""
-    names = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard"],
-                                    cwd=DOCS.parent, text=True)
-    for name in names.splitlines():
-        if (DOCS.parent / name).is_file():
-            copy = directory / "firn-source" / name
-            copy.parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(DOCS.parent / name, copy)
-    save_files(page, directory)
-    done = subprocess.run(["bash", "-ec", sections(page)[heading]], cwd=directory, text=True,
-                          env={**os.environ, "PYTHONPATH": "", **environment},
-                          capture_output=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
-
-
-def test_library_installs_from_source(tmp_path: pathlib.Path) -> None:
-    build(CMAKE, "Install the library", tmp_path, HOME=str(tmp_path))
-    with Shell(tmp_path) as shell:
-        shell.follow(CMAKE, "Set the search paths")
-        check_linking(shell)
-
-
-def test_project_bundles_firn_from_source(tmp_path: pathlib.Path) -> None:
-    assert build(CMAKE, "Build Firn inside your project", tmp_path).endswith(ALICE)
-
-
-def test_python_package_installs_from_source(tmp_path: pathlib.Path) -> None:
-    build(PYTHON, "Install the package", tmp_path)
-    with Shell(tmp_path, tmp_path / "venv/bin") as shell:
-        output = shell.follow(PYTHON, "One worker with threads", "Several workers and a server")
-        assert output == 2 * "visit 1\n"
-
-
-def test_nodejs_package_installs_from_source(tmp_path: pathlib.Path) -> None:
-    build(NODEJS, "Install the package", tmp_path)
-    with Shell(tmp_path) as shell:
-        check_nodejs(shell)

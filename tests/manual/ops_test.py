@@ -20,7 +20,7 @@ TOOLS = ("age", "curl", "etcdctl", "jq", "prometheus", "promtool", "strace", "sy
          "zstd")
 pytestmark = pytest.mark.skipif(not all(map(shutil.which, TOOLS)), reason=f"needs {TOOLS}")
 
-PROGRAM = pathlib.Path(os.environ.get("FIRN_PROGRAM", "build/dev/bin/firn")).absolute()
+PROGRAM = pathlib.Path(os.environ.get("FIRN_PROGRAM", "build/program/bin/firn")).absolute()
 OLD_RELEASE = "0.2.0-pre"  # The last one without cluster level 1.
 NODES = (1, 2, 3)
 ENDPOINTS = "db1:7101,db2:7101,db3:7101"
@@ -168,7 +168,7 @@ def _hosts(tmp_path: pathlib.Path) -> Iterator[Hosts]:
 def _old() -> pathlib.Path:
     program = pathlib.Path(os.environ["FIRN_RELEASES"], OLD_RELEASE, "build/dev/bin/firn")
     if not program.exists():
-        pytest.skip("run cluster.upgrade first, which builds the old release")
+        pytest.skip("run cluster.upgrade.older first, which builds the old release")
     return program
 
 

@@ -61,7 +61,7 @@ class Shell(contextlib.ExitStack):
     def __init__(self, directory: pathlib.Path, *programs: pathlib.Path) -> None:
         super().__init__()
         self.directory = directory
-        firn = pathlib.Path(os.environ.get("FIRN_PROGRAM", "build/dev/bin/firn")).absolute()
+        firn = pathlib.Path(os.environ.get("FIRN_PROGRAM", "build/program/bin/firn")).absolute()
         path = os.pathsep.join(map(str, [firn.parent, *programs, os.environ["PATH"]]))
         with contextlib.ExitStack() as stack:
             stack.enter_context(private_network())

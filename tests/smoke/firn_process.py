@@ -10,7 +10,7 @@ import os
 import subprocess
 import tempfile
 
-PROGRAM = os.environ.get("FIRN_PROGRAM", "build/dev/bin/firn")
+PROGRAM = os.environ.get("FIRN_PROGRAM", "build/program/bin/firn")
 SECONDS_MAX = 120
 INIT = {"type": "init", "node_id": "n1", "node_ids": ["n1"]}
 

@@ -2,7 +2,7 @@
 """Takes the README's picture: the live page of a real cluster under load, one of whose members
 restarts. It takes two minutes, and needs chromium and the Python modules that ./dev test generates:
 
-    FIRN_PROGRAM=build/program/bin/firn PYTHONPATH=clients/python:tests/harness:build/asan/proto/python \\
+    FIRN_PROGRAM=build/program/bin/firn PYTHONPATH=clients/python:tests/harness:build/program/proto/python \\
       python3 tests/smoke/take_picture.py docs/live-page.png
 """
 import concurrent.futures

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # The engine as an addon for Node.js 18 and later. `npm run build` in the parent directory builds
 # it, and `npm install` provides the headers.
-set(packages ${CMAKE_CURRENT_SOURCE_DIR}/../node_modules)
+cmake_path(GET CMAKE_CURRENT_SOURCE_DIR PARENT_PATH package)
+set(packages ${package}/node_modules)
 add_library(firn_node_module MODULE archive.cc database.cc open.cc work_queue.cc)
 target_include_directories(firn_node_module SYSTEM PRIVATE
   ${packages}/node-addon-api ${packages}/node-api-headers/include)
@@ -16,8 +17,16 @@ if(FIRN_SANITIZE)
   target_compile_options(firn_node_module PRIVATE -fsanitize=address)
 endif()
 if(FIRN_TESTS)
-  add_test(NAME node_client COMMAND node node_modules/.bin/tape test/*-test.js
-    WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/..)
+  firn_test_code(firn_node_module)
+  # Tests get a copy of the package, so that their module never replaces the one that users pack.
+  file(GLOB files CONFIGURE_DEPENDS RELATIVE ${package} ../*.js ../package.json ../test/*.js)
+  foreach(file IN LISTS files)
+    configure_file(${package}/${file} ${FIRN_NODE_PACKAGE}/${file} COPYONLY)
+  endforeach()
+  set(package ${FIRN_NODE_PACKAGE})
+  file(CREATE_LINK ${packages} ${package}/node_modules SYMBOLIC)
+  list(FILTER files INCLUDE REGEX "-test[.]js$")
+  add_test(NAME node_client COMMAND node node_modules/.bin/tape ${files} WORKING_DIRECTORY ${package})
   set_tests_properties(node_client PROPERTIES LABELS quick COST 2 ENVIRONMENT "${FIRN_HOST_ENVIRONMENT}")
 endif()
 string(TOLOWER "${CMAKE_SYSTEM_NAME}" system)
@@ -25,4 +34,4 @@ string(REPLACE x86_64 x64 processor "${CMAKE_SYSTEM_PROCESSOR}")
 string(REPLACE aarch64 arm64 processor "${processor}")
 set_target_properties(firn_node_module PROPERTIES LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/exports.map
   PREFIX "" SUFFIX .node OUTPUT_NAME firn
-  LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/../prebuilds/${system}-${processor})
+  LIBRARY_OUTPUT_DIRECTORY ${package}/prebuilds/${system}-${processor})

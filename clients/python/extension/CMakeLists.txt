@@ -7,9 +7,10 @@ if(SKBUILD)
 else()
   set(PYTHON_EXECUTABLE ${FIRN_PYTHON})
   set(folder ${PROJECT_BINARY_DIR}/proto/python/firn)
+  set(extras NO_EXTRAS)  # Neither link-time optimisation nor stripping.
 endif()
 find_package(pybind11 REQUIRED)
-pybind11_add_module(firn_python
+pybind11_add_module(firn_python ${extras}
   archive.cc changes.cc database.cc following.cc module.cc options.cc reader.cc)
 set_target_properties(firn_python PROPERTIES OUTPUT_NAME _engine LIBRARY_OUTPUT_DIRECTORY ${folder}
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
@@ -18,6 +19,9 @@ target_compile_options(firn_python PRIVATE -fvisibility=hidden)
 target_link_libraries(firn_python PRIVATE firn
   -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 firn_link_stores(firn_python)
+if(FIRN_TESTS)
+  firn_test_code(firn_python)
+endif()
 if(FIRN_SANITIZE)
   target_compile_options(firn_python PRIVATE -fsanitize=address)
 endif()

@@ -89,8 +89,7 @@ class NodeGolden : public testing::TestWithParam<const char*> {};
 
 TEST_P(NodeGolden, MatchesTheTranscript) {
   Document document;
-  golden::RunFile(std::string(FIRN_SOURCE_ROOT) + "/" + GetParam(),
-                  [&](const Command& command) { return document.Run(command); });
+  golden::RunFile(GetParam(), [&](const Command& command) { return document.Run(command); });
 }
 
 INSTANTIATE_TEST_SUITE_P(

@@ -57,11 +57,11 @@ std::string Read(const golden::Command& command) {
 }
 
 TEST(FileReader, ReadsTablesOrNamesLineAndCause) {
-  golden::RunFile(FIRN_TEST_SOURCE_DIR "/testdata/tables.golden", Read);
+  golden::RunFile("src/cli/transfer/testdata/tables.golden", Read);
 }
 
 TEST(FileReader, ReadsJsonLinesOrNamesLineAndCause) {
-  golden::RunFile(FIRN_TEST_SOURCE_DIR "/testdata/json_lines.golden", Read);
+  golden::RunFile("src/cli/transfer/testdata/json_lines.golden", Read);
 }
 
 template <typename Unit>

@@ -236,7 +236,7 @@ class Shape {
 
 TEST(Picker, MatchesGoldenFile) {
   Shape shape;
-  golden::RunFile(FIRN_TEST_SOURCE_DIR "/testdata/picker.golden",
+  golden::RunFile("src/db/compaction/testdata/picker.golden",
                   [&shape](const golden::Command& command) { return shape.Run(command); });
 }
 

@@ -48,7 +48,7 @@ std::string Filter(const golden::Command& command) {
 }
 
 TEST(VersionFilter, KeepsVersionsThatReadersNeed) {
-  golden::RunFile(FIRN_TEST_SOURCE_DIR "/testdata/version_filter.golden", Filter);
+  golden::RunFile("src/db/compaction/testdata/version_filter.golden", Filter);
 }
 
 }  // namespace

@@ -211,9 +211,7 @@ std::string Example(const golden::Command& command) {
   return text;
 }
 
-TEST(Backup, MatchesTheDocumentation) {
-  golden::RunFile(FIRN_SOURCE_ROOT "/docs/format/backup.md", Example);
-}
+TEST(Backup, MatchesTheDocumentation) { golden::RunFile("docs/format/backup.md", Example); }
 
 }  // namespace
 }  // namespace firn

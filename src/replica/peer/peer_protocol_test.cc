@@ -143,7 +143,7 @@ std::string RunExample(const golden::Command& command) {
 }
 
 TEST(PeerProtocol, MatchesTheDocumentation) {
-  golden::RunFile(FIRN_SOURCE_ROOT "/docs/protocol/peer.md", RunExample);
+  golden::RunFile("docs/protocol/peer.md", RunExample);
 }
 
 }  // namespace

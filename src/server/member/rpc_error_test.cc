@@ -62,22 +62,21 @@ std::string DescribeOwn() {
 }
 
 TEST(Refusals, MatchGoldenFile) {
-  golden::RunFile(FIRN_SOURCE_ROOT "/src/server/member/testdata/refusals.golden",
-                  [](const golden::Command& command) {
-                    const LeaderHint leader{.node = {3}, .address = "10.0.0.3:7101"};
-                    const bool has_leader = command.Get("leader") == "known";
-                    if (command.name == "statuses") {
-                      const std::string kind = command.Get("asked");
-                      return DescribeStatuses(kind == "write"  ? RequestKind::kWrite
-                                              : kind == "read" ? RequestKind::kRead
-                                                               : RequestKind::kMembership,
-                                              has_leader ? leader : LeaderHint{});
-                    }
-                    if (command.name == "errors") {
-                      return DescribeErrors();
-                    }
-                    return command.name == "outcomes" ? DescribeOutcomes() : DescribeOwn();
-                  });
+  golden::RunFile("src/server/member/testdata/refusals.golden", [](const golden::Command& command) {
+    const LeaderHint leader{.node = {3}, .address = "10.0.0.3:7101"};
+    const bool has_leader = command.Get("leader") == "known";
+    if (command.name == "statuses") {
+      const std::string kind = command.Get("asked");
+      return DescribeStatuses(kind == "write"  ? RequestKind::kWrite
+                              : kind == "read" ? RequestKind::kRead
+                                               : RequestKind::kMembership,
+                              has_leader ? leader : LeaderHint{});
+    }
+    if (command.name == "errors") {
+      return DescribeErrors();
+    }
+    return command.name == "outcomes" ? DescribeOutcomes() : DescribeOwn();
+  });
 }
 
 // The bytes are a google.rpc.Status: code, message, one detail.

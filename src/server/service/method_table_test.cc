@@ -36,7 +36,7 @@ std::string DescribeRules() {
 }
 
 TEST(AccessRules, MatchTheDocumentation) {
-  golden::RunFile(FIRN_SOURCE_ROOT "/src/server/service/testdata/rules.golden",
+  golden::RunFile("src/server/service/testdata/rules.golden",
                   [](const golden::Command&) { return DescribeRules(); });
 }
 
@@ -52,7 +52,8 @@ TEST(AccessRules, CoverEveryProtoMethod) {
       const google::protobuf::ServiceDescriptor& service = *file->service(i);
       ASSERT_GT(service.method_count(), 0);
       for (int j = 0; j < service.method_count(); ++j) {
-        const std::string name = service.full_name() + "/" + service.method(j)->name();
+        const std::string name =
+            std::string(service.full_name()) + "/" + std::string(service.method(j)->name());
         EXPECT_TRUE(ruled.contains(name)) << name;
       }
     }

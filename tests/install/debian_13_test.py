@@ -1,0 +1,24 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Follows the README on a minimal Debian 13, which has nothing but a clean clone."""
+import re
+
+import pytest
+
+from bare_debian import DEBIAN_13, BareDebian, Container, Unavailable
+from clone import ROOT, clean_clone
+
+
+def test_the_first_command_serves_a_put_and_a_get(tmp_path):
+    try:
+        system = BareDebian.make(tmp_path / "system", DEBIAN_13)
+    except Unavailable as why:
+        pytest.skip(str(why))
+    assert (system.root / "etc/debian_version").read_text().startswith("13.")
+    clean_clone(system.root / "firn")
+    # This downloads, so it has the host's network. The server then gets a network of its own.
+    assert "warning:" not in system.run("/firn/dev", "run", "--help").partition("== building")[2]
+    commands, = re.findall(r"(?s)## Put and get.*?```sh\n(.*?)```", (ROOT / "README.md").read_text())
+    with Container(system, "/firn/dev", "run") as container:
+        container.run("sh", "-c", "until /firn/build/program/bin/firn members; do :; done")
+        assert container.run("bash", "-ec", f"cd /firn; {commands}").endswith("Alice\n")
+        assert container.stop() == 0, container.log.read_text()

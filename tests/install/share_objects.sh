@@ -1,0 +1,31 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# usage: share_objects.sh COMPILER ARGUMENT…
+#
+# A launcher for CMake's compiler and linker, with which the ways to install Firn optimise the engine
+# only once, although each builds in other folders. A step is skipped only if its input is the same:
+# the preprocessed text for the compiler, and the objects for the link-time optimiser.
+set -eu
+case " $* " in
+  *" -E "*) # From ccache below. Without line markers, the text names no folder.
+    exec "$@" -P ;;
+  *" -c "*) # Warnings and cargo's options do not change what the optimiser gets.
+    CCACHE_BASEDIR='' CCACHE_NODIRECT=1 CCACHE_PREFIX_CPP=$0 \
+      CCACHE_IGNOREOPTIONS='-W* -w -m64 -fPIC -ffunction-sections -fdata-sections' exec ccache "$@" ;;
+  *" -flinker-output=nolto-rel "*) ;; # cmake/Library.cmake. ccache does not cache links.
+  *) exec "$@" ;;
+esac
+
+previous='' inputs=''
+for argument; do
+  if [ "$previous" = -o ]; then output=$argument
+  elif [ -f "$argument" ]; then inputs="$inputs $(sha256sum <"$argument")"
+  else inputs="$inputs $argument"; fi
+  previous=$argument
+done
+kept=$FIRN_SHARED_OBJECTS/$(echo "$inputs" | sha256sum | cut -c -32).o
+[ ! -f "$kept" ] || exec cp "$kept" "$output"
+"$@"
+mkdir -p "$FIRN_SHARED_OBJECTS"
+cp "$output" "$kept.$$"
+mv "$kept.$$" "$kept"

@@ -1,0 +1,79 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The build of ./dev test, in FIRN_BUILD, has the objects of ./dev run, and a lane for every test."""
+import collections
+import json
+import os
+import pathlib
+import re
+import subprocess
+
+import pytest
+
+from clone import ROOT
+
+BUILD = pathlib.Path(os.environ["FIRN_BUILD"])
+
+
+def compile_commands(build):
+    entries = json.loads((build / "compile_commands.json").read_text())
+    return {entry["command"].replace(str(build), "BUILD") for entry in entries}
+
+
+def configure(preset, folder):
+    found = re.findall(r"(?m)^LLHTTP_\w+_DIR:.*", (BUILD / "CMakeCache.txt").read_text())
+    subprocess.run(["cmake", "--preset", preset, "-B", folder, *(f"-D{each}" for each in found)],
+                   cwd=ROOT, check=True)
+    return compile_commands(folder)
+
+
+def test_the_program_of_dev_run_is_compiled_with_the_same_commands(tmp_path):
+    commands = configure("program", tmp_path)
+    assert any("firn_cli" in command for command in commands)
+    assert commands - compile_commands(BUILD) == set()
+    assert not any("-Werror" in command for command in commands)
+
+
+def test_warnings_do_not_stop_the_packages(tmp_path):
+    assert not any("-Werror" in command for command in configure("package", tmp_path))
+
+
+@pytest.fixture(name="tests", scope="module")
+def _tests(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("ctest")  # In BUILD, CTest would replace the log of this run.
+    (folder / "CTestTestfile.cmake").write_text(f'subdirs("{BUILD}")')
+    listed = json.loads(subprocess.check_output(["ctest", "--show-only=json-v1"], cwd=folder))
+    return [{**test, **{each["name"]: each["value"] for each in test["properties"]}}
+            for test in listed["tests"]]
+
+
+def test_each_test_has_a_label_that_a_lane_runs(tests):
+    scripts = (ROOT / "dev").read_text() + (ROOT / "tests/lanes/lanes.sh").read_text()
+    labels = set(re.findall(r"\w+", " ".join(re.findall(r"run_ctest dev -L (\S+)", scripts))))
+    assert len(tests) > 200
+    assert [test["name"] for test in tests if not labels & set(test.get("LABELS", ()))] == []
+
+
+def collect(test):
+    """Returns the cases that a test with pytest's -k runs, and how many its files have."""
+    done = subprocess.run([*test["command"], "--collect-only"], cwd=test["WORKING_DIRECTORY"],
+                          env={**os.environ, **dict(each.split("=", 1) for each in test["ENVIRONMENT"])},
+                          stdout=subprocess.PIPE, text=True, check=True)
+    cases = set(re.findall(r"(?m)^\S+::.*", done.stdout))
+    return cases, int(re.search(r"(\d+) tests? collected", done.stdout)[1])
+
+
+def test_each_python_case_is_run_by_some_test(tests):
+    whole, in_part = set(), collections.defaultdict(list)
+    for test in tests:
+        for word in test["command"][1:]:
+            path = pathlib.Path(os.path.normpath(os.path.join(test["WORKING_DIRECTORY"], word)))
+            if "-k" not in test["command"]:
+                whole.update(path.glob("*_test.py") if word == "tests" else [path])
+            elif word.endswith("_test.py") and "pytest" in test["command"]:
+                in_part[path].append(test)
+    files = {path for folder in ("bench", "clients", "tests")
+             for path in (ROOT / folder).rglob("*_test.py") if "node_modules" not in path.parts}
+    assert files - whole - set(in_part) == set()
+    for path in set(in_part) - whole:
+        parts = list(map(collect, in_part[path]))
+        assert len(set().union(*(cases for cases, _ in parts))) == parts[0][1], path

@@ -1,0 +1,130 @@
+# SPDX-License-Identifier: Apache-2.0
+"""./dev and .ci/run report success only if everything ran and passed."""
+import os
+import shutil
+import subprocess
+
+import pytest
+
+from clone import ROOT
+
+# Replaces all that installs, lints or builds. $CTEST is what the one test prints.
+STAND_INS = """
+for name in cmd_setup cmd_lint provide_test_programs build_targets; do eval "$name() { :; }"; done
+for name in ${LANES[*]}; do eval "lane_$name() { :; }"; done
+lane_gcc() { run_ctest dev; }
+mkdir -p build/program
+echo "add_test(one sh -c [[$CTEST]])" >build/program/CTestTestfile.cmake
+echo 'set_tests_properties(one PROPERTIES LABELS quick)' >>build/program/CTestTestfile.cmake
+"""
+
+
+@pytest.fixture(name="dev")
+def _dev(tmp_path):
+    """Runs shell commands with the functions of a copy of ./dev."""
+    for name in ("dev", ".ci/run", "cmake/compile.sh", "tests/skips/skips.py", "tests/lanes/lanes.sh",
+                 "tests/lanes/lint.sh", "tests/lanes/programs.sh"):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(ROOT / name, tmp_path / name)
+    (tmp_path / "tests/skips/expected.txt").write_text("# A comment.\n* one: runs elsewhere\n")
+
+    def dev(commands, ctest="true", ci="", stand_ins=STAND_INS):
+        done = subprocess.run(["bash", "-c", f"source ./dev\n{stand_ins}\n{commands}"],
+                              cwd=tmp_path, env={**os.environ, "CTEST": ctest, "CI": ci}, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+        return done.returncode, done.stdout
+    return dev
+
+
+def test_an_expected_skip_is_listed_and_passes(dev):
+    code, output = dev("cmd_test", ctest="echo '# SKIP runs elsewhere'", ci="true")
+    assert code == 0 and "all checks passed" in output
+    assert "expected    test one: runs elsewhere" in output
+
+
+@pytest.mark.parametrize("ci, status", [("", 0), ("true", 1)])
+def test_an_unexpected_skip_is_listed_and_fails_in_ci(dev, ci, status):
+    code, output = dev("cmd_test", ctest="echo '# SKIP needs root'", ci=ci)
+    assert code == status and "all checks passed" not in output
+    assert "UNEXPECTED  test one: needs root" in output
+
+
+def test_skips_are_listed_after_a_failure_too(dev):
+    code, output = dev("cmd_test", ctest="echo '# SKIP needs root'; false")
+    assert code == 1 and "UNEXPECTED  test one: needs root" in output
+
+
+@pytest.mark.parametrize("step", ["cmd_lint", "build_targets"])
+def test_a_step_that_fails_ends_the_run(dev, step):
+    code, output = dev(f"{step}() {{ false; true; }}; cmd_test")
+    assert code == 1 and "quick tests" not in output
+
+
+def test_soak_passes_if_every_lane_ran(dev):
+    code, output = dev("cmd_soak 1")
+    assert code == 0 and "all lanes passed" in output
+
+
+@pytest.mark.parametrize("commands, ctest, status, said", [
+    ("cmd_soak 1", "echo '# SKIP needs root'", 1, "lanes that did not run in full: gcc"),
+    ("lane_outside() { skip 'no Go'; }; cmd_soak 1", "true", 1, "outside dev: no Go"),
+    ("lane_fuzz() { false; true; }; cmd_soak 1", "true", 1, "failed lanes: fuzz"),
+    ("cmd_soak 1 gcc fuzz", "true", 0, "passed: gcc fuzz"),
+])
+def test_soak_says_what_did_not_run(dev, commands, ctest, status, said):
+    code, output = dev(commands, ctest)
+    assert code == status and said in output and "all lanes passed" not in output
+
+
+@pytest.mark.parametrize("commands, status, said", [
+    ("cmd_check", 0, "all lanes passed"),
+    ("lane_install() { false; true; }; cmd_check", 1, "failed lanes: install"),
+    ("lane_install() { skip 'needs root'; }; cmd_check", 1, "did not run in full: install"),
+    ("cmd_check fuzz", 1, "unknown lane 'fuzz': use install"),
+])
+def test_the_release_check_says_what_did_not_pass(dev, commands, status, said):
+    code, output = dev(commands)
+    assert code == status and said in output
+
+
+@pytest.mark.parametrize("lanes, failing, status, said", [
+    ("", "none", 0, "true test\ntrue check\n"), ("", "test", 1, "true test\n"),
+    ("", "check", 1, "true test\ntrue check\n"), ("asan tsan", "none", 0, "true check asan tsan\n")])
+def test_ci_runs_the_tests_and_then_the_release_check(dev, lanes, failing, status, said):
+    script = f'#!/bin/sh\necho $CI "$@"; [ $1 != {failing} ]'
+    assert dev(f"echo '{script}' >dev; .ci/run {lanes}") == (status, said)
+
+
+def test_a_warning_fails_the_tests_but_not_the_program_that_they_share(dev, tmp_path):
+    (tmp_path / "main.cc").write_text("int main() { int unused; }\n")
+    (tmp_path / "CMakeLists.txt").write_text(
+        "project(p CXX)\nadd_compile_options(-Wall)\nadd_executable(firn_cli main.cc)\n")
+    shutil.copy(ROOT / "CMakePresets.json", tmp_path)
+    nothing = "install_packages() { :; }; provide_llhttp() { :; }; provide_node_modules() { :; }"
+    code, output = dev("build_program", stand_ins=nothing)
+    assert code == 0 and "warning: unused variable" in output
+    for _ in range(2):
+        code, output = dev("build_targets dev all", stand_ins=nothing)
+        assert code == 1 and "warning: unused variable" in output and "warnings are errors" in output
+    (tmp_path / "main.cc").write_text("int main() {}\n")
+    assert dev("build_program", stand_ins=nothing)[0] == 0
+    code, output = dev("build_targets dev all", stand_ins=nothing)
+    assert code == 0 and "no work to do" in output
+
+
+@pytest.mark.parametrize("versions, chosen", [
+    ("1.63.0 1.100.0", "rustc 1.100.0"), ("1.85.0 1.63.0", "rustc 1.85.0"),
+    ("1.63.0", "installs cargo-web")])
+def test_the_first_recent_rust_on_the_path_is_used(dev, versions, chosen):
+    _, output = dev(f"""
+        mkdir -p clients/rust; echo 'rust-version = "1.85"' >clients/rust/Cargo.toml
+        install_packages() {{ echo "installs $*"; }}
+        mkdir tools; ln -s $(which sed sort which mkdir ln chmod) tools; PATH=$PWD/tools
+        for version in {versions}; do
+          mkdir $version; PATH=$PATH:$PWD/$version
+          for name in "${{RUST_PROGRAMS[@]}}"; do
+            printf '#!/bin/sh\\necho %s\\n' "$name $version" >$version/$name; chmod +x $version/$name
+          done
+        done
+        provide_rust; rustc""")
+    assert output.startswith(chosen)

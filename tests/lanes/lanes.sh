@@ -1,0 +1,164 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# Part of ./dev: the lanes of the release check and of the soak (docs/testing.md).
+
+# The most important comes first.
+declare -rA LANES=(
+  [check]='install'
+  [soak]='asan tsan processes gcc sanitizers threads defects fuzz timed outside packages systems portability coverage'
+)
+
+# Each lane collects what its tests print, and what this script skips, in the file $LANE_LOG.
+start_lane() { # name
+  mkdir -p build/lanes
+  LANE_LOG=build/lanes/$1.log
+  : >"$LANE_LOG"
+}
+
+skip() { # reason: notes that the lane goes on without something
+  printf '# SKIP %s\n' "$1" | tee -a "$LANE_LOG"
+}
+
+list_skips() { # of these logs; fails if one is not expected
+  python3 tests/skips/skips.py "$@"
+}
+
+run_ctest() { # preset, then ctest arguments
+  local preset=$1 status=0 folder
+  folder=$(build_folder "$preset")
+  local log=$folder/Testing/Temporary/LastTest.log
+  shift
+  rm -f "$log"
+  # Some tests wait for processes and disks: one more than there are processors.
+  ctest --test-dir "$folder" -j "$(($(jobs_count) + 1))" --output-on-failure --no-tests=error "$@" ||
+    status=1
+  cat "$log" >>"$LANE_LOG" || status=1
+  [ "$status" -eq 0 ] && return
+  say "what the failed tests of $preset said, in short"
+  grep -a -A 6 -E '^E  |^not ok |: Failure$|: FAIL|Sanitizer: ' "$log" | tail -n 60
+  return 1
+}
+
+run_lanes() { # check|soak [LANE...]
+  local kind=$1 all lanes=("${@:2}") lane status logs=() failed=() incomplete=() left_out=()
+  read -ra all <<<"${LANES[$kind]}"
+  [ "${#lanes[@]}" -gt 0 ] || lanes=("${all[@]}")
+  for lane in "${lanes[@]}"; do
+    [[ " ${all[*]} " == *" $lane "* ]] || fail "unknown lane '$lane': use ${all[*]}"
+  done
+  for lane in "${lanes[@]}"; do
+    say "$kind: $lane"
+    start_lane "$lane"
+    logs+=("$LANE_LOG")
+    set +e # A failure ends its lane, not the others.
+    (set -e; provide_test_programs; "lane_$lane")
+    status=$?
+    set -e
+    [ "$status" -eq 0 ] || failed+=("$lane")
+    list_skips "$LANE_LOG" >/dev/null || incomplete+=("$lane")
+  done
+  say "skipped"
+  list_skips "${logs[@]}" || printf 'dev: lanes that did not run in full: %s\n' "${incomplete[*]}" >&2
+  [ "${#failed[@]}" -eq 0 ] || fail "failed lanes: ${failed[*]}"
+  [ "${#incomplete[@]}" -eq 0 ] || exit 1
+  for lane in "${all[@]}"; do
+    [[ " ${lanes[*]} " == *" $lane "* ]] || left_out+=("$lane")
+  done
+  if [ "${#left_out[@]}" -eq 0 ]; then say "all lanes passed"
+  else say "passed: ${lanes[*]}; not run: ${left_out[*]}"; fi
+}
+
+lane_install() {
+  cmd_setup debootstrap systemd-container
+  build_targets dev all
+  run_ctest dev -L '^install$' --timeout 3600
+}
+
+lane_asan() {
+  build_targets asan all
+  # Short allocation stacks make the tests faster. Run a test program by hand to see long ones.
+  ASAN_OPTIONS=malloc_context_size=4 run_ctest asan -L '^quick$' --timeout 900
+}
+
+lane_tsan() {
+  build_targets tsan concurrent_engine_tests
+  run_ctest tsan -L '^concurrent_engine$' --timeout 1800
+}
+
+lane_processes() {
+  cmd_setup age python3-yaml systemd zstd
+  provide_object_store minio minio-server
+  build_targets dev all
+  run_ctest dev -L '^processes$' --timeout 3600
+}
+
+lane_gcc() {
+  build_targets dev all
+  run_ctest dev -L '^(slow|extended)$' --timeout 1800
+}
+
+lane_sanitizers() {
+  build_targets asan all
+  run_ctest asan -L '^slow$' --timeout 1800
+}
+
+lane_threads() {
+  build_targets tsan concurrent_tests
+  run_ctest tsan -L '^concurrent$' --timeout 1800
+}
+
+lane_defects() { python3 tests/defects/run.py; }
+
+lane_fuzz() { cmd_fuzz $((SOAK_MINUTES * 12)); }
+
+lane_timed() {
+  build_targets dev all
+  FIRN_SOAK_MINUTES=$SOAK_MINUTES run_ctest dev -L '^timed$' --timeout $((SOAK_MINUTES * 120 + 600))
+}
+
+lane_outside() {
+  # The last four build etcd's suites and earlier releases.
+  cmd_setup age chromium etcd-client postgresql python3-yaml systemd zstd \
+    golang-go golang-etcd-server-dev libcpp-httplib-dev prometheus-cpp-dev
+  provide_program javac default-jdk-headless
+  provide_program mvn maven
+  provide_patroni
+  provide_object_store minio minio-server
+  provide_object_store weed seaweedfs
+  unpack_proxies
+  build_targets dev all
+  run_ctest dev -L '^outside$' --timeout 7200
+}
+
+lane_packages() {
+  build_targets dev all
+  run_ctest dev -L '^packages$' --timeout 3600
+}
+
+lane_systems() {
+  cmd_setup debootstrap systemd-container
+  build_targets dev all
+  run_ctest dev -L '^systems$' --timeout 7200
+}
+
+lane_portability() {
+  cmd_lint all
+  build_targets clang all
+  cmd_arm64
+}
+
+lane_coverage() {
+  provide_test_programs
+  cmd_setup gcovr
+  build_targets coverage all
+  find build/coverage -name '*.gcda' -delete
+  # Outside programs cannot link a library that has counters.
+  run_ctest coverage -L '^(quick|slow|extended)$' -E '^install\.'
+  # Not counted: branches that only an exception or a failing FIRN_CHECK takes, and the test seams.
+  gcovr -r . build/coverage -j "$(jobs_count)" --filter src/ --filter include/ \
+    --exclude '.*test.*' --exclude src/env/testing \
+    --exclude-throw-branches --exclude-unreachable-branches \
+    --exclude-branches-by-pattern '.*FIRN_CHECK.*' \
+    --branches --txt build/coverage/files.txt --json-summary build/coverage/summary.json
+  python3 tests/coverage/folders.py <build/coverage/summary.json
+}

@@ -1,0 +1,75 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# Part of ./dev: the formatters and linters.
+
+files() { # that match these patterns of git, committed or not
+  local file
+  git ls-files --cached --others --exclude-standard "$@" | while read -r file; do
+    [ ! -f "$file" ] || printf '%s\n' "$file"
+  done
+}
+
+sources() { files '*.cc' '*.h'; }
+
+shell_scripts() {
+  files '*.sh'
+  git grep --untracked -nIE '^#!.*\b(ba)?sh\b' -- ':!*.sh' | awk -F: '$2 == 1 {print $1}'
+}
+
+readonly CRATES=(clients/rust bench/rust)
+
+format_sources() {
+  local crate
+  cmd_setup
+  sources | xargs clang-format-19 -i
+  provide_rust
+  for crate in "${CRATES[@]}"; do (cd "$crate" && cargo fmt); done
+}
+
+lint_rust() ( # the benchmark without its rivals, whose crates take minutes to compile
+  provide_rust
+  export CARGO_TARGET_DIR=$PWD/build/rust/lint DOCS_RS=1 # With DOCS_RS, build.rs builds no library.
+  for crate in "${CRATES[@]}"; do
+    (cd "$crate" && cargo fmt --check && cargo clippy --quiet --locked --all-targets -- -D warnings)
+  done
+  rustfmt --check --config-path clients/rust tests/install/rows/rows.rs
+  cd clients/rust || exit
+  RUSTDOCFLAGS='-D warnings' cargo doc --quiet --locked --no-deps
+)
+
+lint_python() {
+  local programs
+  files '*.py' | xargs python3 -m pyflakes
+  mkdir -p build/mypy/messages
+  protoc --proto_path=proto --pyi_out=build/mypy/messages proto/firn/v1/*.proto
+  python3 -m mypy --strict # The package and packaging/, as pyproject.toml configures it.
+  mapfile -t programs < <(
+    files '*.py' ':!tests' ':!clients/python' ':!packaging'
+    files tests/{coverage,defects,skips,tidy}/'*.py' | grep -v '_test\.py$'
+  )
+  MYPYPATH=tests/tidy python3 -m mypy --config-file= --cache-dir build/mypy/programs \
+    --ignore-missing-imports --explicit-package-bases --namespace-packages "${programs[@]}"
+}
+
+lint() { # [--all]
+  cmd_setup
+  say "format"
+  sources | xargs clang-format-19 --dry-run -Werror
+  say "glossary, dependencies and docs"
+  python3 tests/tidy/tidy.py
+  say "shell"
+  shell_scripts | xargs shellcheck
+  say "Python"
+  lint_python
+  say "JavaScript"
+  provide_node_modules
+  npm --prefix clients/node run --silent lint
+  clients/node/node_modules/.bin/standard src/server/status/page/*.js tests/install/rows/*.mjs
+  say "Rust"
+  lint_rust
+  compile lint firn_proto_headers >/dev/null
+  say "each file alone"
+  python3 tests/tidy/alone.py "$@" build/lint
+  say "clang-tidy"
+  python3 tests/tidy/clang_tidy.py "$@" build/lint
+}

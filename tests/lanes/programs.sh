@@ -1,0 +1,123 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# Part of ./dev: gets the programs that tests need besides the packages of ./dev setup.
+
+readonly GO_VERSION=1.26.8
+readonly RUST_PROGRAMS=(cargo rustc rustdoc cargo-clippy clippy-driver cargo-fmt rustfmt)
+
+export PATH=$PATH:$PWD/build/etcd/usr/bin:$PWD/build/go/root/bin:$PWD/build/proxies/usr/sbin
+export PATH=$PATH:$PWD/build/minio/bin:$PWD/build/weed/bin
+
+provide_program() { # PROGRAM PACKAGE...: installs the packages unless PATH has the program
+  command -v "$1" >/dev/null || install_packages "${@:2}"
+}
+
+# Tests compare with etcd. Installing its packages would start a service.
+unpack_etcd() {
+  command -v etcd >/dev/null && command -v etcdctl >/dev/null && return 0
+  unpack_packages build/etcd etcd-server etcd-client
+}
+
+# Installing these would start services too, so only their libraries are installed.
+unpack_proxies() {
+  install_packages liblua5.3-0 libopentracing-c-wrapper0 libpcre2-8-0
+  command -v haproxy >/dev/null && command -v nginx >/dev/null && return 0
+  unpack_packages build/proxies haproxy nginx
+}
+
+has_recent_go() { # anywhere on PATH, where the tests look too
+  local go version
+  while read -r go; do
+    version=$(GOTOOLCHAIN=local "$go" env GOVERSION)
+    printf '%s\n' "go${GO_VERSION%.*}" "$version" | sort -CV && return
+  done < <(which -a go)
+  return 1
+}
+
+# etcd needs a later Go than Debian's. Any Go can download one, as a module.
+provide_go() {
+  has_recent_go && return
+  provide_program go golang-go
+  say "downloading Go $GO_VERSION"
+  local module
+  module=golang.org/toolchain@v0.0.1-go$GO_VERSION.linux-$(go env GOARCH)
+  if ! GOMODCACHE=$PWD/build/go/modules GOFLAGS=-modcacherw go mod download "$module"; then
+    skip "cannot download Go $GO_VERSION"
+    return
+  fi
+  rm -rf build/go/root
+  mv "build/go/modules/$module" build/go/root
+  rm -rf build/go/modules
+  # A module can hold neither executable files nor other modules.
+  chmod -R +x build/go/root/bin build/go/root/pkg/tool
+  find build/go/root -name _go.mod -exec sh -c 'cp "$1" "${1%_go.mod}go.mod"' - {} \;
+}
+
+is_recent_rust() { # FOLDER: whether its programs all run, and can build the crate
+  local program oldest version
+  for program in "${RUST_PROGRAMS[@]}"; do
+    "$1/$program" --version &>/dev/null || return 1
+  done
+  oldest=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' clients/rust/Cargo.toml)
+  read -r _ version _ < <("$1/rustc" --version)
+  printf '%s\n' "$oldest" "$version" | sort -CV
+}
+
+use_recent_rust() { # from anywhere on PATH, where Debian's older package cargo may come first
+  local cargo program links=$PWD/build/rust/bin
+  while read -r cargo; do
+    is_recent_rust "${cargo%/*}" || continue
+    [ "$cargo" != "$(command -v cargo)" ] || return 0
+    mkdir -p "$links"
+    for program in "${RUST_PROGRAMS[@]}"; do ln -sf "${cargo%/*}/$program" "$links"; done
+    PATH=$links:$PATH
+    return 0
+  done < <(which -a cargo)
+  return 1
+}
+
+provide_rust() {
+  use_recent_rust && return
+  install_packages cargo-web rust-web-clippy rustfmt-web
+  use_recent_rust || fail "Debian's cargo-web is too old for clients/rust: upgrade it, or use rustup"
+}
+
+# Patroni's suite is only in its source package. apt gets lists of its own, to leave the host's alone.
+provide_patroni() {
+  local folder=$PWD/build/patroni
+  [ ! -d "${FIRN_PATRONI:-$folder/source}" ] || return 0
+  say "downloading Patroni's sources"
+  rm -rf "$folder"
+  mkdir -p "$folder/lists/partial"
+  apt-get indextargets --format "deb-src \$(REPO_URI) \$(RELEASE) \$(COMPONENT)" \
+    'Identifier: Packages' 'Origin: Debian' 'Component: main' | sort -u >"$folder/sources.list"
+  local apt=(apt-get -qq -o Dir::Etc::SourceList="$folder/sources.list" -o Dir::Etc::SourceParts=-
+    -o Dir::State::Lists="$folder/lists" -o Dir::Cache="$folder")
+  if (cd "$folder" && "${apt[@]}" update && "${apt[@]}" source --download-only patroni); then
+    dpkg-source --extract "$folder"/patroni_*.dsc "$folder/source"
+  else
+    skip "cannot download Debian's source package of Patroni: set FIRN_PATRONI to its sources"
+  fi
+}
+
+# Debian has neither MinIO nor SeaweedFS. Without micromamba, their tests skip.
+provide_object_store() { # PROGRAM PACKAGE
+  command -v "$1" >/dev/null && return 0
+  command -v micromamba >/dev/null || return 0
+  say "installing $2"
+  micromamba create -qy -p "$PWD/build/$1" -c conda-forge "$2"
+}
+
+provide_node_modules() { # the headers for the Node.js module, and its linters
+  provide_program npm npm
+  [ clients/node/node_modules -nt clients/node/package.json ] && return
+  (cd clients/node && npm install --ignore-scripts --no-audit --no-fund --loglevel=error)
+  touch clients/node/node_modules
+}
+
+provide_test_programs() { # what the quick tests run besides Debian's packages
+  cmd_setup
+  unpack_etcd
+  provide_go
+  provide_rust
+}

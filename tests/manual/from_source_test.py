@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Follows the sections of docs/library that build Firn, in an empty folder beside a clean clone."""
+import os
+import pathlib
+import shutil
+import subprocess
+
+import rows
+from clone import clean_clone
+from library_test import ALICE, CMAKE, NODEJS, PYTHON, check_linking, check_nodejs, save_files
+from pages import Shell, sections
+
+
+def build(page: str, heading: str, directory: pathlib.Path, **environment: str) -> str:
+    """Runs a section without a Shell's time and network limits."""
+    clean_clone(directory / "firn-source")
+    save_files(page, directory)
+    shutil.copytree(rows.PROGRAMS, directory, dirs_exist_ok=True)
+    done = subprocess.run(["bash", "-ec", sections(page)[heading]], cwd=directory, text=True,
+                          env={**os.environ, "PYTHONPATH": "", **environment},
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+    assert done.returncode == 0 and "warning:" not in done.stdout, done.stdout
+    return done.stdout
+
+
+def test_cmake_installs_the_library(tmp_path: pathlib.Path) -> None:
+    cache = subprocess.check_output(["ccache", "--get-config=cache_dir"], text=True).strip()
+    build(CMAKE, "Install the library", tmp_path, HOME=str(tmp_path), CCACHE_DIR=cache)
+    shutil.rmtree(tmp_path / "firn-source")
+    shutil.rmtree(tmp_path / "firn-build")
+    with Shell(tmp_path) as shell:
+        shell.follow(CMAKE, "Set the search paths")
+        check_linking(shell)
+        shell.run("g++ -std=c++20 rows.cc -o rows $(pkg-config --cflags --libs firn)")
+        rows.check_stores_and_reads(shell.run, "./rows", tmp_path)
+
+
+def test_fetch_content_bundles_the_library(tmp_path: pathlib.Path) -> None:
+    assert build(CMAKE, "Build Firn inside your project", tmp_path).endswith(ALICE)
+    shutil.copy(tmp_path / "rows.cc", tmp_path / "app.cc")
+    subprocess.run(["cmake", "--build", "bundled/build"], cwd=tmp_path, check=True)
+    with Shell(tmp_path) as shell:
+        rows.check_stores_and_reads(shell.run, "bundled/build/app", tmp_path)
+
+
+def test_pip_installs_the_package(tmp_path: pathlib.Path) -> None:
+    build(PYTHON, "Install the package", tmp_path)
+    shutil.rmtree(tmp_path / "firn-source")
+    with Shell(tmp_path, tmp_path / "venv/bin") as shell:
+        output = shell.follow(PYTHON, "One worker with threads", "Several workers and a server")
+        assert output == 2 * "visit 1\n"
+        rows.check_stores_and_reads(shell.run, "python3 rows.py", tmp_path)
+
+
+def test_npm_installs_the_package(tmp_path: pathlib.Path) -> None:
+    build(NODEJS, "Install the package", tmp_path)
+    shutil.rmtree(tmp_path / "firn-source")
+    with Shell(tmp_path) as shell:
+        check_nodejs(shell)
+        rows.check_stores_and_reads(shell.run, "node rows.mjs", tmp_path)
