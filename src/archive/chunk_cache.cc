@@ -47,7 +47,7 @@ void ChunkCache::ShrinkTo(std::uint64_t bytes) {
       MutexLock lock(mutex_);
       oldest = std::move(segments_.front());
       segments_.pop_front();
-      for (const ChunkKey& key : oldest->keys) {
+      for (const CachedChunkKey& key : oldest->keys) {
         if (const auto it = places_.find(key);
             it != places_.end() && it->second.segment == oldest->number) {
           places_.erase(it);
@@ -62,12 +62,12 @@ void ChunkCache::ShrinkTo(std::uint64_t bytes) {
   }
 }
 
-bool ChunkCache::Contains(ChunkKey key) const {
+bool ChunkCache::Contains(CachedChunkKey key) const {
   MutexLock lock(mutex_);
   return places_.contains(key);
 }
 
-bool ChunkCache::Read(ChunkKey key, std::uint64_t offset, std::span<char> out) {
+bool ChunkCache::Read(CachedChunkKey key, std::uint64_t offset, std::span<char> out) {
   Place place;
   std::shared_ptr<const ReadableFile> file;
   bool is_old = false;
@@ -106,7 +106,7 @@ Result<void> ChunkCache::StartSegment() {
   return {};
 }
 
-void ChunkCache::Insert(ChunkKey key, std::string_view chunk) {
+void ChunkCache::Insert(CachedChunkKey key, std::string_view chunk) {
   MutexLock writing(writing_);
   if (chunk.size() > capacity_) {
     return;

@@ -23,11 +23,11 @@ namespace firn {
 
 inline constexpr std::string_view kCacheFilePrefix = "ARCHIVE-CACHE-";
 
-struct ChunkKey {
+struct CachedChunkKey {
   std::uint64_t file = 0;
   std::uint64_t chunk = 0;
 
-  friend auto operator<=>(const ChunkKey&, const ChunkKey&) = default;
+  friend auto operator<=>(const CachedChunkKey&, const CachedChunkKey&) = default;
 };
 
 class ChunkCache {
@@ -42,18 +42,18 @@ class ChunkCache {
   std::uint64_t bytes() const { return bytes_; }
   void SetCapacity(std::uint64_t bytes) FIRN_EXCLUDES(writing_, mutex_);
 
-  bool Contains(ChunkKey key) const FIRN_EXCLUDES(mutex_);
+  bool Contains(CachedChunkKey key) const FIRN_EXCLUDES(mutex_);
   // Fills `out` from `offset` in the chunk, or returns false.
-  bool Read(ChunkKey key, std::uint64_t offset, std::span<char> out)
+  bool Read(CachedChunkKey key, std::uint64_t offset, std::span<char> out)
       FIRN_EXCLUDES(writing_, mutex_);
-  void Insert(ChunkKey key, std::string_view chunk) FIRN_EXCLUDES(writing_, mutex_);
+  void Insert(CachedChunkKey key, std::string_view chunk) FIRN_EXCLUDES(writing_, mutex_);
 
  private:
   struct Segment {
     std::uint64_t number = 0;
     std::shared_ptr<const ReadableFile> file;
     std::uint64_t bytes = 0;
-    std::vector<ChunkKey> keys{};
+    std::vector<CachedChunkKey> keys{};
   };
   struct Place {
     std::uint64_t segment = 0;
@@ -79,7 +79,7 @@ class ChunkCache {
 
   mutable Mutex mutex_;
   std::deque<Segment> segments_ FIRN_GUARDED_BY(mutex_);  // Numbered without gaps.
-  std::map<ChunkKey, Place> places_ FIRN_GUARDED_BY(mutex_);
+  std::map<CachedChunkKey, Place> places_ FIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace firn

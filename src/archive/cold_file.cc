@@ -207,7 +207,7 @@ Result<void> ColdFile::ReadBody(std::uint64_t offset, std::span<char> out) const
   const bool fills_cache = FollowStream(offset, end) == 0 || out.size() <= kCachedStreamReadMax;
   ReadAhead::Ready ready;
   for (std::uint64_t at = offset; at < end; at += chunk - at % chunk) {
-    const ChunkKey key{id_, at / chunk};
+    const CachedChunkKey key{id_, at / chunk};
     const std::span<char> part = out.subspan(at - offset, std::min(chunk - at % chunk, end - at));
     if (ready.bytes == nullptr || at >= ready.begin + ready.bytes->size()) {
       if (auto ahead = context_->read_ahead.Await({id_, at, end})) {

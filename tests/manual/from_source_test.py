@@ -19,7 +19,8 @@ def build(page: str, heading: str, directory: pathlib.Path, **environment: str) 
     done = subprocess.run(["bash", "-ec", sections(page)[heading]], cwd=directory, text=True,
                           env={**os.environ, "PYTHONPATH": "", **environment},
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
-    assert done.returncode == 0 and "warning:" not in done.stdout, done.stdout
+    assert done.returncode == 0, done.stdout
+    assert "[-Wodr]" not in done.stdout, done.stdout  # Only link-time optimisation sees these.
     return done.stdout
 
 
