@@ -10,13 +10,12 @@ file(GLOB FIRN_PUBLIC_HEADERS CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/fi
 
 if(CMAKE_INTERPROCEDURAL_OPTIMIZATION AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # LTO objects hold compiler-specific bytecode, which other compilers cannot link and which slows
-  # every link. So run LTO once here and ship machine code. The names by which its parallel partitions
-  # refer to each other become local, because they may collide with the application's.
+  # every link. So run LTO once here and ship machine code. Use one partition, because several would
+  # need symbol names that may collide with the application's, and GCC 12 crashes on them.
   set(FIRN_WHOLE_OBJECT ${PROJECT_BINARY_DIR}/firn.o)
   add_custom_command(OUTPUT ${FIRN_WHOLE_OBJECT}
-    COMMAND ${CMAKE_CXX_LINKER_LAUNCHER} ${CMAKE_CXX_COMPILER} -r -flto=auto -flinker-output=nolto-rel
-      -o ${FIRN_WHOLE_OBJECT} ${FIRN_ENGINE_OBJECTS}
-    COMMAND ${CMAKE_OBJCOPY} --wildcard --localize-symbol=*.lto_priv.* ${FIRN_WHOLE_OBJECT}
+    COMMAND ${CMAKE_CXX_LINKER_LAUNCHER} ${CMAKE_CXX_COMPILER} -r -flto=auto -flto-partition=one
+      -flinker-output=nolto-rel -o ${FIRN_WHOLE_OBJECT} ${FIRN_ENGINE_OBJECTS}
     DEPENDS ${FIRN_ENGINE_OBJECTS} COMMAND_EXPAND_LISTS VERBATIM
     COMMENT "Optimising the library as a whole")
   add_custom_target(firn_whole_object DEPENDS ${FIRN_WHOLE_OBJECT})
@@ -50,6 +49,15 @@ firn_library(firn STATIC)
 target_sources(firn PUBLIC FILE_SET HEADERS
   BASE_DIRS ${PROJECT_SOURCE_DIR}/include FILES ${FIRN_PUBLIC_HEADERS})
 set_target_properties(firn PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)  # As in firn_part.
+# Code that was compiled with older headers has its own copies of the implicit members of Options,
+# which skip newer fields. The linker would prefer those, so the static library's get other names.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU OR NOT CMAKE_INTERPROCEDURAL_OPTIMIZATION)  # Not in bytecode.
+  foreach(member C1Ev C2Ev C5Ev C1ERKS0_ C2ERKS0_ C5ERKS0_ C1EOS0_ C2EOS0_ C5EOS0_ aSERKS0_ aSEOS0_)
+    list(APPEND FIRN_RENAMINGS --redefine-sym _ZN4firn7Options${member}=_ZN4firn7Options${member}.own)
+  endforeach()
+  add_custom_command(TARGET firn POST_BUILD
+    COMMAND ${CMAKE_OBJCOPY} ${FIRN_RENAMINGS} $<TARGET_FILE:firn> VERBATIM)
+endif()
 firn_library(firn_shared SHARED)
 set(FIRN_EXPORTS ${PROJECT_SOURCE_DIR}/cmake/firn.map)
 target_link_options(firn_shared PRIVATE -Wl,--version-script=${FIRN_EXPORTS})

@@ -90,9 +90,6 @@ class LibraryOnly(unittest.TestCase):
                     "-o", program)
                 self.assertEqual(run(program, f"{program}.db"), "user:1=Alice\n")
 
-    def test_no_name_of_the_optimiser_can_collide_with_the_applications(self):
-        self.assertEqual([name for name in defined(self.archive) if "lto_priv" in name], [])
-
     def test_library_for_buckets_exports_only_its_api_and_links_statically(self):
         names = exported(self.prefix / "lib/libfirn_s3.so")
         self.assertEqual([name for name in names

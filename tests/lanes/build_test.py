@@ -27,7 +27,8 @@ def configure(preset, folder):
 
 
 def test_the_program_of_dev_run_is_compiled_with_the_same_commands(tmp_path):
-    commands = configure("program", tmp_path)
+    # The cluster benchmark is a program of its own, which ./dev run does not build.
+    commands = {each for each in configure("program", tmp_path) if "BUILD/bench/" not in each}
     assert any("firn_cli" in command for command in commands)
     assert commands - compile_commands(BUILD) == set()
     assert not any("-Werror" in command for command in commands)
