@@ -11,7 +11,7 @@ case " $* " in
     exec "$@" -P ;;
   *" -c "*) # Warnings and cargo's options do not change what the optimiser gets.
     CCACHE_BASEDIR='' CCACHE_NODIRECT=1 CCACHE_PREFIX_CPP=$0 \
-      CCACHE_IGNOREOPTIONS='-W* -w -m64 -fPIC -ffunction-sections -fdata-sections' exec ccache "$@" ;;
+      CCACHE_IGNOREOPTIONS='-W* -w -m64 -march=x86-64 -fPIC -ffunction-sections -fdata-sections' exec ccache "$@" ;;
   *" -flinker-output=nolto-rel "*) ;; # cmake/Library.cmake. ccache does not cache links.
   *) exec "$@" ;;
 esac

@@ -69,7 +69,6 @@ run_lanes() { # check|soak [LANE...]
 }
 
 lane_install() {
-  cmd_setup debootstrap systemd-container
   build_targets dev all
   run_ctest dev -L '^install$' --timeout 3600
 }
@@ -131,6 +130,7 @@ lane_outside() {
 }
 
 lane_packages() {
+  cmd_setup debootstrap systemd-container
   build_targets dev all
   run_ctest dev -L '^packages$' --timeout 3600
 }
