@@ -267,6 +267,31 @@ TEST_P(ScrubTest, RepairsAnIdleLeaderWithoutAReadOrARestart) {
 INSTANTIATE_TEST_SUITE_P(All, ScrubTest,
                          testing::Values(".sst", "MANIFEST", ".wal", "VOTE", "IDENTITY"));
 
+class RunningNodeDamage : public RepairTest {
+ protected:
+  RunningNodeDamage() : RepairTest(3, true) {}
+};
+
+TEST_F(RunningNodeDamage, ALogThatIsLostAfterAnUnflushedTrimBeginsBeyondIt) {
+  FillTables();
+  b_.scheduler().HoldLane(kFlushLane, true);  // So the trim comes after the last entry.
+  for (int i = 0; i < 40; ++i) {
+    Put("refused", std::string(10'000, 'r'), {.kind = Condition::Kind::kAbsent, .key = "precious"});
+  }
+  cluster_.Steps(20);
+  b_.scheduler().HoldLane(kFlushLane, false);
+  b_.machine().engine().Flush().value();
+  cluster_.Steps(20);
+  ASSERT_LT(b_.machine().Flushed().value().min_log_segment.Next(),
+            b_.machine().state().min_log_segment);
+  for (const std::string& path : FilesOf(b_, ".wal")) {
+    DeleteFile(b_, path);
+  }
+  cluster_.Steps(600);
+  FillTables();  // This flush releases the segments before the trim.
+  ExpectHealed();
+}
+
 class SingleNodeDamage : public RepairTest {
  protected:
   SingleNodeDamage() : RepairTest(1) {}
