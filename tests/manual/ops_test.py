@@ -396,7 +396,7 @@ def test_slow_disk_shows_under_the_documented_names(hosts: Hosts) -> None:
     hosts.until("firn put user:2 Bob && firn stats | grep 'disk is slow'")
     stats = hosts.follow(1, "slow-writes", "Ask the leader")
     assert "currently slow: this node's disk is slow" in stats
-    page = hosts.run("curl -fsS -H 'Accept: text/html' db1:7301/")
+    page = hosts.run("curl -fsS db1:7301/page/node_panels.js")  # The live page's labels.
     metrics = hosts.run("curl -fsS db1:7301/metrics")
     for _, in_stats, on_page, metric in table_of("slow-writes", "Signals"):
         assert in_stats in stats and on_page in page and metric in metrics
