@@ -99,7 +99,8 @@ def test_containers_serve_and_pass_the_health_check(shell: Shell) -> None:
     shell.follow(CLUSTER, "Create certificates")
     for example in sections("server/container.md").values():
         assert shell.run(example).endswith("hello\n")
-    shell.run("export FIRN_ENDPOINTS=db1:7101 FIRN_CLIENT_TLS_CA=ca.pem")
+    shell.run("endpoints=db1:7101")
+    shell.follow(CLUSTER, "Wait for three voters")
     shell.follow(CLUSTER, "Enable authentication")
     health_check = json.loads(IMAGE["HEALTHCHECK"].partition("CMD")[2])
     for host in ("firn", *HOSTS):
