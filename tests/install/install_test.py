@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Installs the build tree into a temporary prefix and builds outside programs against it.
 
-usage: install_test.py SOURCE_FOLDER BUILD_FOLDER
+usage: install_test.py SOURCE_FOLDER BUILD_FOLDER [OPTION OF UNITTEST...]
 """
 import os
 import pathlib
@@ -89,7 +89,13 @@ class Installed(unittest.TestCase):
         self.assertTrue(programs)
         for source in programs:
             with self.subTest(program=source.name):
-                self.check(self.compile(source, source.stem, *self.flags("--libs")))
+                program = self.compile(source, source.stem, *self.flags("--libs"))
+                # One that comes with headers overwrites their padding, where newer ones have fields.
+                for headers in COMPAT.glob(source.stem.replace("program_", "headers-") + ".tar.xz"):
+                    old = tempfile.mkdtemp(dir=self.root)
+                    run("tar", "-xf", headers, "-C", old)
+                    run("g++", "-std=c++20", "-I", old, source, *self.flags("--libs"), "-o", program)
+                self.check(program)
 
     def test_symbols_of_earlier_releases_are_still_exported(self):
         names = set(exported(self.library, demangled=False))
@@ -127,4 +133,4 @@ class Installed(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
