@@ -185,3 +185,14 @@ class TestStored:
                 lease = ask(server, "lease/timetolive", ID=7631662600368636795, keys=True)
                 assert lease["keys"] == [base64.b64encode(b"held").decode()]
                 assert ask(server, "kv/put", key="AA==")["header"]["revision"] == "40"
+
+    def test_a_directory_of_0_3_0_reads_as_in_that_release(self):
+        """The program of that release gave these answers."""
+        with tempfile.TemporaryDirectory() as directory:
+            unpack("server-0.3.0", directory)
+            assert digest_after_a_start(directory) == "74cf28f50c41a43a"
+            with FirnWithStubs(directory, "--etcd-listen", "127.0.0.1:0") as server:
+                assert server.get(b"own/11").value == b'{"pod":11,"round":3}' * 1068
+                lease = ask(server, "lease/timetolive", ID=5433581548984312715, keys=True)
+                assert lease["keys"] == [base64.b64encode(b"held").decode()]
+                assert ask(server, "kv/put", key="AA==")["header"]["revision"] == "40"

@@ -218,6 +218,23 @@ TEST(StoredBy020, ReadsAsInThatRelease) {
   }
 }
 
+// The library of 0.3.0 computed these digests.
+TEST(StoredBy030, ReadsAsInThatRelease) {
+  const TemporaryDirectory directory;
+  ASSERT_NO_FATAL_FAILURE(Unpack("engine-0.3.0", directory.path()));
+  const std::string root = directory.path() + "/";
+  const auto archive = OpenDirectoryStore(root + "archive").value();
+  RestoreArchive(archive, root + "first", {.sequence = 601}).value();
+  RestoreArchive(archive, root + "second", {.sequence = 902}).value();
+  RestoreArchive(archive, root + "newest").value();
+  for (const bool compacts : {false, true}) {
+    EXPECT_EQ(Digest(root + "db", compacts), "560 16911058213194870410");
+    EXPECT_EQ(Digest(root + "newest", compacts), "560 16911058213194870410");
+    EXPECT_EQ(Digest(root + "first", compacts), "580 15326829320723616346");
+    EXPECT_EQ(Digest(root + "second", compacts), "570 14646411871564823354");
+  }
+}
+
 TEST(StoredToday, HoldsTheSameSample) {
   const TemporaryDirectory directory;
   {
