@@ -239,7 +239,11 @@ def test_deleted_value_remains_where_the_encryption_page_says(hosts: Hosts) -> N
 
     hosts.start(1, compression="none")
     secret = random.Random(1).randbytes(16).hex()
-    hosts.run(f"firn put secret {secret}; firn flush; firn del secret")
+    # Among other rows, one deleted value is not worth a compaction. Alone, it would start one.
+    (hosts.shell.directory / "rows.jsonl").write_text("".join(
+        json.dumps({"key": f"row:{number}", "value": 1000 * "x"}) + "\n" for number in range(1000)))
+    hosts.run(f"""firn load rows.jsonl; firn put secret {secret}
+        firn flush; firn compact --all --node db1:7101; firn del secret""")
     assert holders() == {".sst", ".wal", ".firn"}
     hosts.run("firn compact --all --node db1:7101")
     hosts.until(f"! grep -q {secret} /var/lib/firn/store-*/*.sst")
