@@ -16,7 +16,11 @@ endforeach()
 foreach(part IN LISTS startup_parts)
   target_compile_options(firn_${part} PRIVATE -O0)
 endforeach()
-# The linker keeps the first copy of each inline function, which must be an optimised one.
 foreach(part IN LISTS request_parts other_parts)
+  firn_link_first(${part})
+  # In the program, the fully optimised copies of inline functions come first.
   target_link_options(firn_cli PRIVATE "$<FILTER:$<TARGET_OBJECTS:firn_${part}>,INCLUDE,[.]o$>")
 endforeach()
+if(TARGET firn_env_testing)
+  firn_link_first(env_testing)
+endif()

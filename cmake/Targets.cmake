@@ -85,6 +85,13 @@ function(firn_precompile target kind)
   target_link_libraries(${target} PRIVATE firn_precompiled_flags)
 endfunction()
 
+# firn_link_first(PART): the linker keeps the first copy of each inline function. So the objects of
+# an optimised part precede those of a program with the property FIRN_UNOPTIMIZED.
+function(firn_link_first part)
+  set(objects "$<FILTER:$<TARGET_OBJECTS:firn_${part}>,INCLUDE,[.]o$>")
+  target_link_options(firn_${part} INTERFACE "$<$<BOOL:$<TARGET_PROPERTY:FIRN_UNOPTIMIZED>>:${objects}>")
+endfunction()
+
 # firn_part(NAME SOURCES… [USES PARTS…] [LINKS LIBRARIES…] [PRECOMPILED rpc]): builds one folder
 # under src as a library. USES lists the parts it depends on. All folders share one include root, so
 # tests/tidy enforces the layering. Each header gets a compile command, so that the linters also see
@@ -98,6 +105,7 @@ function(firn_part name)
   if(FIRN_OPTIMIZE_HOT_PARTS AND name IN_LIST FIRN_HOT_PARTS)
     target_compile_options(firn_${name} PRIVATE -O1)
     firn_precompile(firn_${name} hot_part)
+    firn_link_first(${name})
   elseif(PART_PRECOMPILED)
     firn_precompile(firn_${name} ${PART_PRECOMPILED})
   elseif(FIRN_TESTS OR FIRN_FUZZ OR FIRN_OPTIMIZE_BY_PART)

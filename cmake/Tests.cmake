@@ -59,6 +59,7 @@ function(firn_test name)
     firn_build_flags ${TEST_LINKS} firn_env_testing firn_golden GTest::gtest_main)
   firn_precompile(${name} test)
   firn_test_code(${name})
+  set_target_properties(${name} PROPERTIES FIRN_UNOPTIMIZED ON)
   string(JOIN ":" not_quick ${TEST_EXTENDED} ${TEST_TIMED})
 
   if(FIRN_SANITIZE STREQUAL thread)
