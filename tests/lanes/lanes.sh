@@ -24,10 +24,12 @@ list_skips() { # of these logs; fails if one is not expected
 }
 
 run_ctest() { # preset, then ctest arguments
-  local preset=$1 status=0 folder
-  folder=$(build_folder "$preset")
+  # CTest has one log for each folder. With a folder of its own, a lane can run beside others.
+  local preset=$1 status=0 folder=${LANE_LOG%.log}
   local log=$folder/Testing/Temporary/LastTest.log
   shift
+  mkdir -p "$folder"
+  echo "subdirs([[$PWD/$(build_folder "$preset")]])" >"$folder/CTestTestfile.cmake"
   rm -f "$log"
   # Some tests wait for processes and disks: one more than there are processors.
   ctest --test-dir "$folder" -j "$(($(jobs_count) + 1))" --output-on-failure --no-tests=error "$@" ||
