@@ -6,7 +6,7 @@ import pytest
 
 import probes
 from callers import Caller
-from etcd_release import EtcdRelease, Unavailable
+from etcd_release import EtcdRelease
 from guarded import AUTH, KV, OWN_KV, Guarded
 from matrix import Matrix, callers_by_certificate, callers_by_token
 from servers import Etcd
@@ -75,10 +75,7 @@ ETCDS_WAYS = {
 
 @pytest.mark.parametrize("has_users", (True, False), ids=("users", "no-users"))
 def test_etcd_enforces_the_same_rules(has_users, start_server):
-    try:
-        program = EtcdRelease().etcd
-    except Unavailable as unavailable:
-        pytest.skip(str(unavailable))
+    program = EtcdRelease().etcd
 
     def renew():
         return Guarded([start_server(Etcd, program=program)], has_users)

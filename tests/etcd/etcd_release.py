@@ -3,36 +3,18 @@
 FIRN_GO_FOLDER. FIRN_ETCD_BUILD names a finished build to use instead."""
 import os
 import pathlib
-import re
-import shutil
 import subprocess
 
+import pytest
+
+import go_toolchain
 from go_suites import GoTests
 
 VERSION = "3.7.4"
-GO_VERSION_MIN = (1, 25)
-GO_VERSION_OF_RELEASE = (1, 26)
 PACKAGES = {"etcd": "go.etcd.io/etcd/server/v3", "etcdctl": "go.etcd.io/etcd/etcdctl/v3",
             "etcdutl": "go.etcd.io/etcd/etcdutl/v3"}
 TESTS = "go.etcd.io/etcd/tests/v3"
 SUITES = ("common", "e2e")
-
-
-class Unavailable(Exception):
-    """This machine lacks a program or a right. A step that fails is an error instead."""
-
-
-def find_go(minimum=GO_VERSION_MIN):
-    """Returns the first recent enough Go on PATH or in the default install location."""
-    for folder in [*os.environ["PATH"].split(os.pathsep), "/usr/local/go/bin"]:
-        program = shutil.which("go", path=folder)
-        if program:
-            told = subprocess.run([program, "env", "GOVERSION"], capture_output=True, text=True,
-                                  env={**os.environ, "GOTOOLCHAIN": "local"}, check=False).stdout
-            found = re.match(r"go(\d+)\.(\d+)", told)
-            if found and tuple(map(int, found.groups())) >= minimum:
-                return program
-    raise Unavailable("no Go {}.{} or later on PATH".format(*minimum))
 
 
 class EtcdRelease:
@@ -40,8 +22,8 @@ class EtcdRelease:
 
     def __init__(self):
         if os.getuid() != 0:
-            raise Unavailable("needs root to create network namespaces")
-        self._go = find_go(GO_VERSION_OF_RELEASE)
+            pytest.skip("needs root to create network namespaces")
+        self._go = go_toolchain.find_go()
         self._environment = {**os.environ, "GOFLAGS": "-buildvcs=false", "GOTOOLCHAIN": "local",
                              "GO111MODULE": "on"}
         self._prebuilt = os.environ.get("FIRN_ETCD_BUILD")
@@ -60,7 +42,7 @@ class EtcdRelease:
     def _fetch(self):
         module = self.folder / "go.mod"
         if not module.exists():
-            module.write_text("module firn.test/suite\n\ngo {}.{}\n".format(*GO_VERSION_OF_RELEASE))
+            module.write_text("module firn.test/suite\n\ngo {}.{}\n".format(*go_toolchain.VERSION_MIN))
         packages = [*(f"{TESTS}/{suite}" for suite in SUITES), *PACKAGES.values()]
         try:
             self._run("get", "-t", *(f"{package}@v{VERSION}" for package in packages))

@@ -17,7 +17,7 @@ from typing import Any
 
 import pytest
 
-from etcd_release import EtcdRelease, Unavailable
+from etcd_release import EtcdRelease
 from members_test import certificate
 from servers import ETCD, PROGRAM, NotReady, Server, until
 from wire import Wire
@@ -27,10 +27,7 @@ from wire import Wire
 def etcd_folder() -> pathlib.Path:
     named = os.environ.get("FIRN_ETCD")
     if named == "release":
-        try:
-            return EtcdRelease().etcd.parent
-        except Unavailable as why:
-            pytest.skip(str(why))
+        return EtcdRelease().etcd.parent
     if not named and not (ETCD and shutil.which("etcdctl")):
         pytest.skip("etcd is not installed: apt-get install etcd-server etcd-client")
     return pathlib.Path(named or pathlib.Path(ETCD).parent).absolute()

@@ -16,7 +16,7 @@ from typing import Any
 
 import pytest
 
-from etcd_release import EtcdRelease, Unavailable
+from etcd_release import EtcdRelease
 from kubernetes_release import find_kubernetes
 from pages import Shell, sections
 from servers import until
@@ -39,10 +39,7 @@ def _kubernetes() -> list[pathlib.Path]:
 @pytest.fixture(name="etcd")
 def _etcd() -> pathlib.Path:
     """The folder of etcd, etcdctl and etcdutl."""
-    try:
-        return pathlib.Path(os.environ.get("FIRN_ETCD") or EtcdRelease().etcd.parent).absolute()
-    except Unavailable as why:
-        pytest.skip(str(why))
+    return pathlib.Path(os.environ.get("FIRN_ETCD") or EtcdRelease().etcd.parent).absolute()
 
 
 def version(item: Any) -> int:

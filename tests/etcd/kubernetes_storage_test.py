@@ -9,20 +9,19 @@ import subprocess
 
 import pytest
 
-from etcd_release import Unavailable, find_go
+from go_toolchain import find_go
 from pages import DOCS
 from servers import PROGRAM
 
 PACKAGE = "k8s.io/apiserver/pkg/storage/etcd3"
 RELEASE = "v0.37.4"
-GO_MIN = (1, 26)  # Required by that release.
 MODULE = "firn.test/storage"
 
 
 def build(folder: pathlib.Path) -> pathlib.Path:
     """Compiles a copy of the package that imports our test server. The rest of its module stays in
     Go's module cache, so cached builds of it remain valid."""
-    program = find_go(GO_MIN)
+    program = find_go()
 
     def go(*words: str) -> str:
         environment = {**os.environ, "GOFLAGS": "-buildvcs=false", "GOTOOLCHAIN": "local"}
@@ -42,10 +41,7 @@ def build(folder: pathlib.Path) -> pathlib.Path:
 
 def test_only_documented_storage_tests_fail(capsys: pytest.CaptureFixture[str]) -> None:
     folder = pathlib.Path(os.environ["FIRN_GO_FOLDER"]).absolute() / f"apiserver-{RELEASE}"
-    try:
-        suite = build(folder)
-    except Unavailable as why:
-        pytest.skip(str(why))
+    suite = build(folder)
     log = folder / "storage.log"
     with log.open("w") as file:
         subprocess.run([suite, "-test.v", "-test.timeout=20m"], stdout=file, stderr=file,

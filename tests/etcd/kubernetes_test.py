@@ -5,24 +5,18 @@ import pathlib
 import re
 import subprocess
 
-import pytest
-
-from etcd_release import Unavailable, find_go
+from go_toolchain import find_go
 from servers import Firn
 
 MODULE = "k8s.io/apiextensions-apiserver"
 SUITE = "integration.test"  # A test expects this name.
 RELEASE = "v0.36"
-GO_MIN = (1, 26)  # Required by that release.
 BUILD_SECONDS_MAX = 1800
 TEST_SECONDS_MAX = 3600
 
 
 def test_kubernetes_integration_tests_pass(tmp_path):
-    try:
-        go = find_go(GO_MIN)
-    except Unavailable as why:
-        pytest.skip(str(why))
+    go = find_go()
     environment = {**os.environ, "GOFLAGS": "",
                    "PATH": f"{pathlib.Path(go).parent}:{os.environ['PATH']}"}
     tests = f"{MODULE}/test/integration"

@@ -6,17 +6,14 @@ import pathlib
 
 import pytest
 
-from etcd_release import SUITES, EtcdRelease, Unavailable
+from etcd_release import SUITES, EtcdRelease
 from go_suites import check
 from servers import PROGRAM
 
 
 @pytest.mark.parametrize("name", SUITES)
 def test_suite_passes(name: str, tmp_path: pathlib.Path) -> None:
-    try:
-        release = EtcdRelease()
-    except Unavailable as unavailable:
-        pytest.skip(str(unavailable))
+    release = EtcdRelease()
     is_control = os.environ.get("FIRN_SUITE_SERVER") == "etcd"
     server = release.etcd if is_control else pathlib.Path(PROGRAM).absolute()
     check(release.suite(name, tmp_path, server), name, at_once=2 * len(os.sched_getaffinity(0)))

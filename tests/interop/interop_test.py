@@ -16,7 +16,7 @@ import pytest
 from etcd import election_pb2, lock_pb2, rpc_pb2
 from firn.v1 import cluster_pb2, kv_pb2
 
-from etcd_release import Unavailable, find_go
+from go_toolchain import find_go
 from servers import PROGRAM, Firn, until
 
 RELAYS = pathlib.Path(__file__).parent / "relays"
@@ -31,10 +31,7 @@ def run(folder, *words):
 
 
 def build_go(folder, module, package):
-    try:
-        go = find_go()
-    except Unavailable as why:
-        pytest.skip(str(why))
+    go = find_go()
     run(folder, go, "mod", "init", "firn.test/relay")
     run(folder, go, "get", module)
     run(folder, go, "build", "-mod=mod", "-o", "program", package)

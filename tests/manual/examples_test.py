@@ -10,17 +10,14 @@ import subprocess
 import pytest
 
 from cluster import Cluster
-from etcd_release import Unavailable, find_go
+from go_toolchain import find_go
 from pages import DOCS, sections
 
 PAGE = "server/go-and-java.md"
 
 
 def tool_folder(language: str) -> str:
-    try:
-        tool = find_go() if language == "Go" else shutil.which("mvn")
-    except Unavailable as why:
-        pytest.skip(str(why))
+    tool = find_go() if language == "Go" else shutil.which("mvn")
     return os.path.dirname(tool or pytest.skip("there is no mvn"))
 
 

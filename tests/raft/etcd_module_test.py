@@ -8,17 +8,14 @@ import subprocess
 
 import pytest
 
-from etcd_release import Unavailable, find_go
+from go_toolchain import find_go
 
 TWIN = pathlib.Path(__file__).parent / "twin"
 
 
 @pytest.fixture(name="go", scope="module")
 def go_fixture():
-    try:
-        return find_go((1, 26))
-    except Unavailable as why:
-        return pytest.skip(str(why))
+    return find_go()
 
 
 def run_suite(suite, **environment):

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """bench/pods: it reports every figure, reuses a store, and rejects wrong flags."""
 import pathlib
-import shutil
 import subprocess
 
 import pytest
 
 from firn_process import PROGRAM
+from go_toolchain import find_go
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2] / "bench/pods"
 SMALL = ["--leases=50", "--in-flight=8", "--garbage=50", "--duration=400ms", "--quiet=200ms",
@@ -15,10 +15,8 @@ SMALL = ["--leases=50", "--in-flight=8", "--garbage=50", "--duration=400ms", "--
 
 @pytest.fixture(scope="module")
 def pods(tmp_path_factory):
-    if not shutil.which("go"):
-        pytest.skip("Go is not installed")
     program = tmp_path_factory.mktemp("build") / "pods"
-    subprocess.run(["go", "build", "-buildvcs=false", "-o", program], cwd=SOURCE, check=True)
+    subprocess.run([find_go(), "build", "-buildvcs=false", "-o", program], cwd=SOURCE, check=True)
     return lambda *words: subprocess.run([program, *SMALL, *words, PROGRAM], capture_output=True,
                                          text=True, timeout=300, check=False)
 

@@ -3,10 +3,11 @@
 import json
 import os
 import pathlib
-import shutil
 import subprocess
 
 import pytest
+
+from go_toolchain import find_go
 
 HERE = pathlib.Path(__file__).resolve().parent
 # Each is listed with its reason in docs/security.md. The value is Firn's verdict.
@@ -20,10 +21,8 @@ DIFFERENCES = {
 
 @pytest.fixture(scope="module")
 def cases(tmp_path_factory):
-    if not shutil.which("go"):
-        pytest.skip("Go is not installed")
     folder = tmp_path_factory.mktemp("chains")
-    made = subprocess.run(["go", "run", "-buildvcs=false", ".", folder], cwd=HERE / "chains",
+    made = subprocess.run([find_go(), "run", "-buildvcs=false", ".", folder], cwd=HERE / "chains",
                           check=True, stdout=subprocess.PIPE, text=True).stdout
     cases = [json.loads(line) for line in made.splitlines()]
     questions = "".join(f"{case['Folder']} {case['Role']} {case['Host']}\n" for case in cases)
