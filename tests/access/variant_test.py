@@ -41,8 +41,12 @@ def test_cannot_connect_without_a_required_certificate(whether, start_with_tls, 
         callers["no certificate"] = Caller(guarded.tokens["root"], certificates.folder)
     for name, caller in callers.items():
         for answer in (caller.call(guarded.etcd, KV + "Range", {"key": b"a/named"}),
-                       caller.json(guarded.etcd, KV + "Range", {"key": b"a/named"}),
                        caller.call(guarded.own, OWN_KV + "Get", {"key": b"a/named"})):
+            assert answer.is_unreachable, f"{name}: {answer}"
+        answer = caller.json(guarded.etcd, KV + "Range", {"key": b"a/named"})
+        if name == "plain text":
+            assert (answer.code, answer.said) == ("400", b"this port requires TLS: use https URLs")
+        else:
             assert answer.is_unreachable, f"{name}: {answer}"
 
 
