@@ -88,9 +88,9 @@ the shared library that keeps an archive in an S3-compatible bucket.")
 
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libfirn-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
-  "${library_package} (= ${PROJECT_VERSION}), ${s3_package} (= ${PROJECT_VERSION}), liblz4-dev, libzstd-dev")
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS "libcurl4-openssl-dev, libexpat1-dev")
+string(JOIN ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
+  "${library_package} (= ${PROJECT_VERSION})" "${s3_package} (= ${PROJECT_VERSION})"
+  liblz4-dev libzstd-dev "libcurl4-openssl-dev | libcurl-dev" libexpat1-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "ordered key-value store, development files
 Firn stores sorted keys in a log-structured merge tree. This package contains
 the headers, the static library, and the CMake and pkg-config files.")

@@ -229,6 +229,10 @@ class Installed(unittest.TestCase):
         for program in ("consumer", "consumer_shared"):
             self.assertEqual(self.run_there(f"/tmp/build/{program}", f"/tmp/{program}.db"),
                              "user:1=Alice\n")
+        self.run_there("sh", "-c", "g++ -std=c++20 /consumer/bucket.cc -o /tmp/bucket"
+                                   " $(pkg-config --cflags --libs firn-s3)")
+        for program in ("bucket", "build/bucket", "build/bucket_shared"):
+            self.assertEqual(self.run_there(f"/tmp/{program}"), "s3://bucket/app\n")
 
     def test_the_library_stores_and_reads_real_rows(self):
         def in_folder(command):
