@@ -11,15 +11,15 @@ function(firn_install_test name label)
   endif()
 endfunction()
 
-# The ways that the manual names, but for Debian's packages.
+# The ways that the manual names.
 foreach(way cmake fetch_content pip npm)
   firn_install_test(${way} install PYTEST ../manual/from_source_test.py -k test_${way})
 endforeach()
 firn_install_test(python_git install SCRIPT python_package_test.py ${PROJECT_SOURCE_DIR} git)
 firn_install_test(cargo install PYTEST rust_crate_test.py)
-
-firn_install_test(debian packages SCRIPT bare_debian_test.py ${PROJECT_SOURCE_DIR})
+firn_install_test(debian install SCRIPT bare_debian_test.py ${PROJECT_SOURCE_DIR})
 set_tests_properties(install.debian PROPERTIES COST 3)
+
 firn_install_test(library_only packages SCRIPT library_only_test.py ${PROJECT_SOURCE_DIR})
 firn_install_test(fetching packages SCRIPT fetching_test.py ${PROJECT_SOURCE_DIR})
 firn_install_test(python_sdist packages SCRIPT python_package_test.py ${PROJECT_SOURCE_DIR} sdist)

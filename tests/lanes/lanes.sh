@@ -4,8 +4,8 @@
 
 # The most important comes first.
 declare -rA LANES=(
-  [check]='install'
-  [soak]='asan tsan processes gcc sanitizers threads defects fuzz timed outside packages systems portability coverage'
+  [check]='install asan tsan processes'
+  [soak]='gcc sanitizers threads defects fuzz timed outside packages systems portability coverage'
 )
 
 # Each lane collects what its tests print, and what this script skips, in the file $LANE_LOG.
@@ -71,6 +71,7 @@ run_lanes() { # check|soak [LANE...]
 }
 
 lane_install() {
+  cmd_setup debootstrap systemd-container
   build_targets dev all
   run_ctest dev -L '^install$' --timeout 3600
 }
@@ -132,7 +133,6 @@ lane_outside() {
 }
 
 lane_packages() {
-  cmd_setup debootstrap systemd-container
   build_targets dev all
   run_ctest dev -L '^packages$' --timeout 3600
 }
