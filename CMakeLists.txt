@@ -43,10 +43,7 @@ else()
   endif()
 endif()
 
-if(FIRN_INSTALL AND NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION OFF)  # Only GCC makes a library of it (cmake/Library.cmake).
-endif()
-
+include(cmake/LinkTime.cmake)
 include(cmake/Targets.cmake)
 
 if(FIRN_TESTS)

@@ -8,7 +8,7 @@ foreach(part IN LISTS FIRN_ENGINE_PARTS)
 endforeach()
 file(GLOB FIRN_PUBLIC_HEADERS CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/firn/*.h)
 
-if(CMAKE_INTERPROCEDURAL_OPTIMIZATION AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+if(FIRN_WHOLE_LIBRARY)
   # LTO objects hold compiler-specific bytecode, which other compilers cannot link and which slows
   # every link. So run LTO once here and ship machine code. Use one partition, because several would
   # need symbol names that may collide with the application's, and GCC 12 crashes on them.
@@ -51,7 +51,7 @@ target_sources(firn PUBLIC FILE_SET HEADERS
 set_target_properties(firn PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)  # As in firn_part.
 # Code that was compiled with older headers has its own copies of the implicit members of Options,
 # which skip newer fields. The linker would prefer those, so the static library's get other names.
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU OR NOT CMAKE_INTERPROCEDURAL_OPTIMIZATION)  # Not in bytecode.
+if(NOT FIRN_BYTECODE_LIBRARY)  # objcopy cannot change bytecode.
   foreach(member C1Ev C2Ev C5Ev C1ERKS0_ C2ERKS0_ C5ERKS0_ C1EOS0_ C2EOS0_ C5EOS0_ aSERKS0_ aSEOS0_)
     list(APPEND FIRN_RENAMINGS --redefine-sym _ZN4firn7Options${member}=_ZN4firn7Options${member}.own)
   endforeach()

@@ -19,6 +19,7 @@ firn_install_test(python_git install SCRIPT python_package_test.py ${PROJECT_SOU
 firn_install_test(cargo install PYTEST rust_crate_test.py)
 firn_install_test(debian install SCRIPT bare_debian_test.py ${PROJECT_SOURCE_DIR})
 set_tests_properties(install.debian PROPERTIES COST 3)
+firn_python_test(install.parent_flags install PYTEST parent_flags_test.py)
 
 firn_install_test(library_only packages SCRIPT library_only_test.py ${PROJECT_SOURCE_DIR})
 firn_install_test(fetching packages SCRIPT fetching_test.py ${PROJECT_SOURCE_DIR})
