@@ -25,8 +25,12 @@ for argument; do
   previous=$argument
 done
 kept=$FIRN_SHARED_OBJECTS/$(echo "$inputs" | sha256sum | cut -c -32).o
-[ ! -f "$kept" ] || exec cp "$kept" "$output"
-"$@"
-mkdir -p "$FIRN_SHARED_OBJECTS"
-cp "$output" "$kept.$$"
-mv "$kept.$$" "$kept"
+if [ ! -f "$kept" ]; then
+  mkdir -p "$FIRN_SHARED_OBJECTS"
+  "$@" 2>"$kept.$$" || { cat "$kept.$$" >&2; exit 1; }
+  mv "$kept.$$" "$kept.warnings"
+  cp "$output" "$kept.$$"
+  mv "$kept.$$" "$kept"
+fi
+cat "$kept.warnings" >&2 # Tests look at them, in every run.
+cp "$kept" "$output"
