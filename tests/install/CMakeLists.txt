@@ -28,6 +28,8 @@ firn_install_test(node packages SCRIPT node_package_test.py ${PROJECT_SOURCE_DIR
 
 firn_install_test(newcomer systems PYTEST newcomer_test.py)
 firn_python_test(install.debian_13 systems PYTEST debian_13_test.py)
+# Without a service manager, containers share a control group, which each removes at its end.
+set_tests_properties(install.debian install.newcomer install.debian_13 PROPERTIES RESOURCE_LOCK nspawn)
 firn_python_test(install.current_libraries systems PYTEST current_libraries_test.py)
 
 # These install this build.
