@@ -25,7 +25,7 @@ for argument; do
   previous=$argument
 done
 kept=$FIRN_SHARED_OBJECTS/$(echo "$inputs" | sha256sum | cut -c -32).o
-if [ ! -f "$kept" ]; then
+if [ ! -f "$kept" ] || [ ! -f "$kept.warnings" ]; then
   mkdir -p "$FIRN_SHARED_OBJECTS"
   "$@" 2>"$kept.$$" || { cat "$kept.$$" >&2; exit 1; }
   mv "$kept.$$" "$kept.warnings"
