@@ -112,6 +112,29 @@ def test_a_warning_fails_the_tests_but_not_the_program_that_they_share(dev, tmp_
     assert code == 0 and "no work to do" in output
 
 
+@pytest.mark.parametrize("command", ["mv", "cp -a"])
+def test_a_moved_or_copied_checkout_builds_its_own_sources(dev, tmp_path, command):
+    (tmp_path / "old").mkdir()
+    (tmp_path / "old/main.cc").write_text("int main() {}\n")
+    (tmp_path / "old/CMakeLists.txt").write_text("project(p CXX)\nadd_executable(app main.cc)\n")
+    shutil.copy(ROOT / "CMakePresets.json", tmp_path / "old")
+    code, output = dev(f"""mv cmake old; (cd old; compile program app); {command} old new; cd new
+        echo 'int main() {{ return 7; }}' >main.cc; compile program app; build/program/app""")
+    assert code == 7 and output.count("the checkout has moved") == 1
+
+
+def test_clean_keeps_the_data_of_the_server(dev):
+    assert dev("mkdir build/run; touch build/run/data; cmd_clean; find build") == (
+        0, "build\nbuild/run\nbuild/run/data\n")
+
+
+def test_without_a_clone_packages_get_a_time_and_lint_says_what_it_needs(dev):
+    code, output = dev("""install_packages() { :; }; compile() { mkdir build/package; }
+        cpack() { mkdir "$4"; touch "$4/$SOURCE_DATE_EPOCH.deb"; }
+        touch -d @1234 CMakeLists.txt; cmd_package; lint""")
+    assert code == 1 and "/1234.deb" in output and "need a git clone" in output
+
+
 @pytest.mark.parametrize("versions, chosen", [
     ("1.63.0 1.100.0", "rustc 1.100.0"), ("1.85.0 1.63.0", "rustc 1.85.0"),
     ("1.63.0", "installs cargo-web")])

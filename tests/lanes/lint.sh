@@ -52,6 +52,7 @@ lint_python() {
 }
 
 lint() { # [--all]
+  [ -e .git ] || fail "the checks need a git clone, and this folder has no .git"
   cmd_setup
   say "format"
   sources | xargs clang-format-19 --dry-run -Werror
