@@ -223,7 +223,10 @@ Result<void> LogTail::CheckEnd(bool is_suspicious) {
   if (!std::exchange(was_verified_, true)) {
     suspect_ = {.end = end_, .verdict = VerifyLiveLog(files_, directory_, min_live_)};
   } else if (!suspect_ || suspect_->end != end_) {
-    suspect_ = is_suspicious ? std::optional(Suspect{end_, listings_}) : std::nullopt;
+    suspect_.reset();
+    if (is_suspicious) {
+      suspect_.emplace(Suspect{end_, listings_});
+    }
   } else if (!suspect_->verdict && suspect_->listing != listings_) {
     suspect_->verdict = VerifyLiveLog(files_, directory_, min_live_);
   }

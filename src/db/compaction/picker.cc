@@ -192,7 +192,8 @@ class Picker {
   // Returns the tables of the next level in which none of `tables` has a key, and adds the others.
   TableList SplitTargets(int level, TableSpan tables, Mass& mass) const {
     TableList left_out;
-    for (const auto& target : OverlapIn(version_, level + 1, RangeOf(tables))) {
+    const TableSpan targets = OverlapIn(version_, level + 1, RangeOf(tables));
+    for (const auto& target : targets) {
       const KeyRange range = RangeOf(TableSpan(&target, 1));
       const bool is_touched = std::ranges::any_of(tables, [&](const auto& table) {
         return range.Overlaps(table->meta()) &&
