@@ -5,6 +5,7 @@ manager. Needs root."""
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 import signal
 import socket
@@ -15,6 +16,8 @@ SECONDS_MAX = 3600  # For commands that download packages, or build.
 PROGRAMS = ("debootstrap", "systemd-nspawn", "nsenter")
 HAS_SERVICE_MANAGER = pathlib.Path("/run/systemd/system").is_dir()
 ENVIRONMENT = {**os.environ, "SYSTEMD_NSPAWN_TMPFS_TMP": "0"}  # Use the root file system's /tmp.
+# systemd-nspawn adds this to a command's output if /run is on a disk. `forget` removes the folder.
+LEFT_BEHIND = re.compile(r'Attempted to remove disk file system under "/run/systemd/nspawn/.*\n\Z')
 
 
 class Unavailable(Exception):
@@ -74,8 +77,8 @@ class BareDebian:
         """Runs a command with the host's network, so that it can download packages."""
         variables = [f"--setenv={name}={value}" for name, value in (environment or {}).items()]
         try:
-            return run(*self.words("--pipe", f"--user={user}", *variables, *options), *words,
-                       env=ENVIRONMENT)
+            return LEFT_BEHIND.sub("", run(*self.words("--pipe", f"--user={user}", *variables, *options),
+                                           *words, env=ENVIRONMENT))
         finally:
             self.forget()
 
