@@ -5,10 +5,17 @@ import pathlib
 import shutil
 import subprocess
 
+import pytest
+
 import rows
 from clone import clean_clone
 from library_test import ALICE, CMAKE, NODEJS, PYTHON, check_linking, check_nodejs, save_files
 from pages import Shell, sections
+
+
+@pytest.fixture(name="folder")
+def _folder(tmp_path: pathlib.Path) -> pathlib.Path:
+    return tmp_path / "with a space"
 
 
 def build(page: str, heading: str, directory: pathlib.Path, **environment: str) -> str:
@@ -24,11 +31,12 @@ def build(page: str, heading: str, directory: pathlib.Path, **environment: str) 
     return done.stdout
 
 
-def test_cmake_installs_the_library(tmp_path: pathlib.Path) -> None:
+def test_cmake_installs_the_library(folder: pathlib.Path, tmp_path: pathlib.Path) -> None:
     cache = subprocess.check_output(["ccache", "--get-config=cache_dir"], text=True).strip()
-    build(CMAKE, "Install the library", tmp_path, HOME=str(tmp_path), CCACHE_DIR=cache)
-    shutil.rmtree(tmp_path / "firn-source")
-    shutil.rmtree(tmp_path / "firn-build")
+    build(CMAKE, "Install the library", folder, HOME=str(tmp_path), CCACHE_DIR=cache)
+    shutil.rmtree(folder)
+    shutil.copy(rows.PROGRAMS / "rows.cc", tmp_path)
+    save_files(CMAKE, tmp_path)
     with Shell(tmp_path) as shell:
         shell.follow(CMAKE, "Set the search paths")
         check_linking(shell)
@@ -36,26 +44,26 @@ def test_cmake_installs_the_library(tmp_path: pathlib.Path) -> None:
         rows.check_stores_and_reads(shell.run, "./rows", tmp_path)
 
 
-def test_fetch_content_bundles_the_library(tmp_path: pathlib.Path) -> None:
-    assert build(CMAKE, "Build Firn inside your project", tmp_path).endswith(ALICE)
-    shutil.copy(tmp_path / "rows.cc", tmp_path / "app.cc")
-    subprocess.run(["cmake", "--build", "bundled/build"], cwd=tmp_path, check=True)
-    with Shell(tmp_path) as shell:
-        rows.check_stores_and_reads(shell.run, "bundled/build/app", tmp_path)
+def test_fetch_content_bundles_the_library(folder: pathlib.Path) -> None:
+    assert build(CMAKE, "Build Firn inside your project", folder).endswith(ALICE)
+    shutil.copy(folder / "rows.cc", folder / "app.cc")
+    subprocess.run(["cmake", "--build", "bundled/build"], cwd=folder, check=True)
+    with Shell(folder) as shell:
+        rows.check_stores_and_reads(shell.run, "bundled/build/app", folder)
 
 
-def test_pip_installs_the_package(tmp_path: pathlib.Path) -> None:
-    build(PYTHON, "Install the package", tmp_path)
-    shutil.rmtree(tmp_path / "firn-source")
-    with Shell(tmp_path, tmp_path / "venv/bin") as shell:
+def test_pip_installs_the_package(folder: pathlib.Path) -> None:
+    build(PYTHON, "Install the package", folder)
+    shutil.rmtree(folder / "firn-source")
+    with Shell(folder, folder / "venv/bin") as shell:
         output = shell.follow(PYTHON, "One worker with threads", "Several workers and a server")
         assert output == 2 * "visit 1\n"
-        rows.check_stores_and_reads(shell.run, "python3 rows.py", tmp_path)
+        rows.check_stores_and_reads(shell.run, "python3 rows.py", folder)
 
 
-def test_npm_installs_the_package(tmp_path: pathlib.Path) -> None:
-    build(NODEJS, "Install the package", tmp_path)
-    shutil.rmtree(tmp_path / "firn-source")
-    with Shell(tmp_path) as shell:
+def test_npm_installs_the_package(folder: pathlib.Path) -> None:
+    build(NODEJS, "Install the package", folder)
+    shutil.rmtree(folder / "firn-source")
+    with Shell(folder) as shell:
         check_nodejs(shell)
-        rows.check_stores_and_reads(shell.run, "node rows.mjs", tmp_path)
+        rows.check_stores_and_reads(shell.run, "node rows.mjs", folder)

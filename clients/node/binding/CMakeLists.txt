@@ -10,8 +10,8 @@ target_compile_definitions(firn_node_module PRIVATE NAPI_VERSION=8 NODE_ADDON_AP
   # A terminating worker thread cannot receive exceptions. Without this definition, throwing one
   # aborts the whole process.
   NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS)
-target_link_libraries(firn_node_module PRIVATE firn
-  -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+target_link_libraries(firn_node_module PRIVATE firn)
+target_link_options(firn_node_module PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 firn_link_stores(firn_node_module)
 if(FIRN_SANITIZE)
   target_compile_options(firn_node_module PRIVATE -fsanitize=address)

@@ -16,8 +16,8 @@ set_target_properties(firn_python PROPERTIES OUTPUT_NAME _engine LIBRARY_OUTPUT_
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 target_include_directories(firn_python PRIVATE ${PROJECT_SOURCE_DIR}/src)  # For the table of options.
 target_compile_options(firn_python PRIVATE -fvisibility=hidden)
-target_link_libraries(firn_python PRIVATE firn
-  -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+target_link_libraries(firn_python PRIVATE firn)
+target_link_options(firn_python PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 firn_link_stores(firn_python)
 if(FIRN_TESTS)
   firn_test_code(firn_python)

@@ -18,7 +18,8 @@ target_include_directories(firn_leveldb PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJ
 target_compile_options(firn_leveldb PRIVATE -fvisibility=default)
 target_link_libraries(firn_leveldb PRIVATE firn_build_flags firn
   -Wl,--allow-multiple-definition -Wl,--whole-archive ${LEVELDB_ARCHIVE} -Wl,--no-whole-archive
-  ${SNAPPY_LIBRARY} -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+  ${SNAPPY_LIBRARY})
+target_link_options(firn_leveldb PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 if(NOT FIRN_SANITIZE)
   target_link_options(firn_leveldb PRIVATE -Wl,--no-undefined)
 endif()
