@@ -13,6 +13,7 @@ namespace firn::archive_testing::model {
 struct State {
   ArchiveTime time;
   Content content;
+  std::optional<ArchiveTime> recovered{};  // After an open: the time of the state that it found.
 };
 
 std::string Differences(const Content& found, const Content& expected) {
@@ -205,6 +206,7 @@ class Scenario {
         std::find_if(history_.begin() + static_cast<std::ptrdiff_t>(oldest), history_.end(),
                      [&](const State& state) { return state.content == *content; });
     ASSERT_NE(found, history_.end());
+    const ArchiveTime recovered = found->time;
     if (is_new_machine) {  // It continues the history without the writes that were lost.
       history_.erase(found + 1, history_.end());
     }
@@ -213,6 +215,18 @@ class Scenario {
     opened_ = history_.size();
     machine_.scheduler->Advance(1ms);
     Record();
+    history_.back().recovered = recovered;
+  }
+
+  // A span continues across a power loss that took only writes of which the archive has none. Like
+  // the database, it then lacks them.
+  const Content& ExpectedIn(const HistorySpan& span, const State& state) const {
+    const auto open = std::ranges::find_if(history_, [&state](const State& other) {
+      return other.recovered && other.time > state.time;
+    });
+    const bool is_lost = open != history_.end() && *open->recovered < state.time &&
+                         open->time.time_since_epoch() <= span.last.time;
+    return is_lost ? open->content : state.content;
   }
 
   void CheckSomeMoments() {
@@ -227,16 +241,17 @@ class Scenario {
           std::ranges::any_of(*spans, [time](const auto& it) { return it.last.time == time; })) {
         continue;
       }
-      const bool is_listed = std::ranges::any_of(*spans, [time](const HistorySpan& span) {
-        return span.first.time <= time && time <= span.last.time;
+      const auto span = std::ranges::find_if(*spans, [time](const HistorySpan& it) {
+        return it.first.time <= time && time <= it.last.time;
       });
       const Result<Content> restored =
           machine_.Restore({.time = state.time},
                            random_.OneIn(2) ? RestoredTables::kCold : RestoredTables::kDownloaded,
                            machine_.store->Clone());
-      if (is_listed) {
+      if (span != spans->end()) {
         ASSERT_ARCHIVE_OK(restored);
-        ASSERT_EQ(Differences(*restored, state.content), "") << "at " << DescribeTime(time);
+        ASSERT_EQ(Differences(*restored, ExpectedIn(*span, state)), "")
+            << "at " << DescribeTime(time);
         ++moments_checked_;
       } else {
         ASSERT_FALSE(restored);
