@@ -26,6 +26,19 @@ if(FIRN_FUZZ)  # The fuzzer sees the coverage of all parts.
   target_compile_options(firn_build_flags INTERFACE -fsanitize=fuzzer-no-link)
 endif()
 
+# firn_instrument_foreign(TARGET…): for generated and other projects' code, which lacks the flags
+# above. Whole-program sanitizers and the fuzzer must see it too. UBSan need not.
+function(firn_instrument_foreign)
+  foreach(target IN LISTS ARGN)
+    if(FIRN_SANITIZE)
+      target_compile_options(${target} PRIVATE -fsanitize=${FIRN_SANITIZE} -fno-sanitize=undefined)
+    endif()
+    if(FIRN_FUZZ)
+      target_compile_options(${target} PRIVATE -fsanitize=fuzzer-no-link)
+    endif()
+  endforeach()
+endfunction()
+
 # Tests spend their time in these parts. A build for tests optimises nothing else, which compiles
 # 2.5 times faster under sanitizers.
 set(FIRN_HOT_PARTS base env env_testing format wal memtable sstable version compaction db

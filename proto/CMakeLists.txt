@@ -71,12 +71,7 @@ target_include_directories(firn_messages SYSTEM PUBLIC ${PROTO_CPP})
 target_link_libraries(firn_messages PUBLIC protobuf::libprotobuf)
 add_library(firn_proto STATIC ${PROTO_SERVICES})
 target_link_libraries(firn_proto PUBLIC firn_messages gRPC::grpc++)
-# Whole-program sanitizers must instrument generated code too. UBSan need not.
-if(FIRN_SANITIZE)
-  foreach(target firn_messages firn_etcd_messages firn_proto)
-    target_compile_options(${target} PRIVATE -fsanitize=${FIRN_SANITIZE} -fno-sanitize=undefined)
-  endforeach()
-endif()
+firn_instrument_foreign(firn_messages firn_etcd_messages firn_proto)
 target_precompile_headers(firn_messages PRIVATE <google/protobuf/extension_set.h>
   <google/protobuf/generated_message_reflection.h> <google/protobuf/wire_format.h>)
 target_precompile_headers(firn_etcd_messages REUSE_FROM firn_messages)
