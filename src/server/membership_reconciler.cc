@@ -172,7 +172,7 @@ void MembershipReconciler::WarnAboutOtherClusters(const ClusterClient& prober) {
   }
 }
 
-// Peers usually disconnect a removed node before it learns of the removal. A joining node only has
+// A node that is down, cut off or behind misses the commit of its removal. A joining node only has
 // a provisional member list, in which it is a learner, so it cannot tell yet.
 void MembershipReconciler::AwaitRemoval(const ClusterClient& prober) {
   const NodeId self = replica_.identity().node;

@@ -11,17 +11,17 @@ void PeerQueues::SetMembers(std::set<NodeId> members) {
   ReconcileQueues();
 }
 
-void PeerQueues::SetNonMembers(std::set<NodeId> non_members) {
+void PeerQueues::SetLinked(std::set<NodeId> linked) {
   MutexLock lock(mutex_);
-  non_members_ = std::move(non_members);
+  linked_ = std::move(linked);
   ReconcileQueues();
 }
 
 void PeerQueues::ReconcileQueues() {
   std::erase_if(peers_, [&](const auto& entry) FIRN_REQUIRES(mutex_) {
-    return !members_.contains(entry.first) && !non_members_.contains(entry.first);
+    return !members_.contains(entry.first) && !linked_.contains(entry.first);
   });
-  for (const std::set<NodeId>* peers : {&members_, &non_members_}) {
+  for (const std::set<NodeId>* peers : {&members_, &linked_}) {
     for (const NodeId peer : *peers) {
       peers_.try_emplace(peer, Peer{.queue = SendQueue(limits_)});
     }

@@ -36,9 +36,10 @@ class PeerQueues {
     bool has_lost = false;  // A frame other than a bulk one was dropped.
   };
 
-  // Set the valid destinations: members and known non-members. All other queues are discarded.
+  // A peer has a queue while it is a member or has a link. So a new member has one before the
+  // transport's thread dials it, and a removed one keeps it while it stays connected.
   void SetMembers(std::set<NodeId> members) FIRN_EXCLUDES(mutex_);
-  void SetNonMembers(std::set<NodeId> non_members) FIRN_EXCLUDES(mutex_);
+  void SetLinked(std::set<NodeId> linked) FIRN_EXCLUDES(mutex_);
   PushResult Add(Push push) FIRN_EXCLUDES(mutex_);
   // Returns the peers passed to Add since the last call, even if the frame was rejected.
   std::vector<Touched> TakeTouched() FIRN_EXCLUDES(mutex_);
@@ -60,7 +61,7 @@ class PeerQueues {
   const SendQueueLimits limits_;
   Mutex mutex_;
   std::set<NodeId> members_ FIRN_GUARDED_BY(mutex_);
-  std::set<NodeId> non_members_ FIRN_GUARDED_BY(mutex_);
+  std::set<NodeId> linked_ FIRN_GUARDED_BY(mutex_);
   std::map<NodeId, Peer> peers_ FIRN_GUARDED_BY(mutex_);
   bool is_touched_ FIRN_GUARDED_BY(mutex_) = false;
 };

@@ -55,11 +55,11 @@ TEST(PeerQueues, RejectUnknownPeers) {
 
 TEST(PeerQueues, KeepNonMembersWhileTheyAreKnown) {
   PeerQueues queues(kLimits);
-  queues.SetNonMembers({{7}, {8}});
+  queues.SetLinked({{7}, {8}});
   queues.SetMembers({{1}, {8}});
   EXPECT_EQ(queues.Add({{7}, SendClass::kEntries, "a"}).pushed, Pushed::kTaken);
   EXPECT_EQ(queues.Add({{8}, SendClass::kEntries, "b"}).pushed, Pushed::kTaken);
-  queues.SetNonMembers({});
+  queues.SetLinked({});
   EXPECT_EQ(queues.Add({{7}, SendClass::kEntries, "a"}).pushed, Pushed::kUnknownPeer);
   Frames frames;
   queues.Take({8}, {}, 100, frames);

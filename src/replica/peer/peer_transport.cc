@@ -250,11 +250,6 @@ void PeerTransport::OnPeer(NodeId peer) {
 
 void PeerTransport::ReconcileLinks() {
   std::map<NodeId, PeerToDial> wanted = acceptor_->UnknownPeers();
-  std::set<NodeId> non_members;
-  for (const auto& [id, peer] : wanted) {
-    non_members.insert(id);
-  }
-  core_->queues.SetNonMembers(std::move(non_members));
   for (const auto& [id, member] : core_->members) {
     if (IsPeer(id, member)) {
       std::vector<std::string> others = AddressesOfUrls(member.peer_urls);
@@ -266,6 +261,11 @@ void PeerTransport::ReconcileLinks() {
                     .is_member = true};
     }
   }
+  std::set<NodeId> linked;
+  for (const auto& [id, peer] : wanted) {
+    linked.insert(id);
+  }
+  core_->queues.SetLinked(std::move(linked));
   core_->stats.Update([&](PeerTransportStatistics& all) {
     std::erase_if(all.by_peer, [&](const auto& entry) { return !wanted.contains(entry.first); });
   });

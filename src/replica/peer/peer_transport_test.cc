@@ -158,6 +158,26 @@ TEST(PeerTransport, SendsOnlyToMembers) {
   two.AwaitLog("connection ended");
 }
 
+// The leader's last message tells a member that its removal is committed.
+TEST(PeerTransport, DeliversWhatIsQueuedForARemovedMember) {
+  TestNode two(2);
+  const auto one = PeerTransport::Listen(TestNode::Config(1)).value();
+  one->SetMembers({{kTwo, two.member()}});
+  // The transport's thread runs this, so it cannot send the message before the removal.
+  const auto remove = [&](NodeId, PeerMessageKind, const std::string&) {
+    one->Send(PeerMessage{.kind = PeerMessageKind::kRaft, .to = kTwo, .bytes = "committed"});
+    one->SetMembers({});
+  };
+  one->Start({.receive = remove, .unreachable = [](NodeId) {}});
+  two.transport().SetMembers({{kOne,
+                               {.directory = FormatId(TestIdentity(1).directory),
+                                .peer_address = one->address(),
+                                .client_address = {}}}});
+  two.Send(kOne, PeerMessageKind::kRaft, "appended");
+  EXPECT_EQ(two.Take().bytes, "committed");
+  one->Stop();
+}
+
 TEST(PeerTransport, FollowsAMemberToItsNewAddress) {
   TestNode one(1);
   TestNode before(2);
