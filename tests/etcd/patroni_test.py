@@ -16,7 +16,9 @@ from servers import PROGRAM, in_network_namespace
 SOURCES = pathlib.Path(os.environ.get("FIRN_PATRONI")
                        or pathlib.Path(__file__).parents[2] / "build/patroni/source")
 POSTGRES = sorted(pathlib.Path("/usr/lib/postgresql").glob("*/bin"))
-CLIENT = ("behave", "coverage", "psycopg[binary]", "psutil", "setuptools")
+# Releases of the time of Debian 12's Patroni 3.0, which sets no upper bounds itself.
+CLIENT = ("behave==1.2.6", "click==8.1.*", "coverage==7.2.*", "prettytable==3.6.*", "psutil==5.9.*",
+          "psycopg2-binary==2.9.*", "setuptools==66.*", "urllib3==1.26.*", "ydiff==1.2")
 SECONDS_MAX = 5400
 # These need PostgreSQL extensions or a different configuration store.
 EXCLUDED = ("citus", "ignored_slots")
@@ -58,5 +60,5 @@ def test_patroni_behave_suite_passes(suite):
         in_network_namespace("runuser", "-u", "postgres", "--", "behave", *features),
         cwd=folder, env=environment, capture_output=True, text=True, timeout=SECONDS_MAX,
         check=False)
-    summary = re.search(r"\d+ features? passed, (\d+) failed", done.stdout)
-    assert summary and summary[1] == "0", done.stdout[-5000:] + done.stderr[-2000:]
+    print(done.stdout, done.stderr)
+    assert done.returncode == 0 and re.search(r"(?m)^[1-9]\d* features? passed, 0 failed", done.stdout)
