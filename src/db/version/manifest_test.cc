@@ -92,6 +92,21 @@ TEST(VersionEdit, RejectsTruncationInsideField) {
   EXPECT_EQ(DecodeVersionEdit("\x63").error().code, ErrorCode::kUnsupported);
 }
 
+TEST(VersionEdit, RejectsSequencesBeyondTheLargest) {
+  for (const SequenceNumber sequence : {kSequenceMax, kSequenceMax.Next()}) {
+    std::vector<VersionEdit> edits(5, EditFor(3));
+    edits[0].last_sequence = sequence;
+    edits[1].added.front().table.properties.smallest_sequence = sequence;
+    edits[2].added.front().table.properties.largest_sequence = sequence;
+    edits[3].added.front().table.range_deletes_applied_to = sequence;
+    edits[4].range_tombstones =
+        RangeSet::Of({{.lower = "a", .upper = "b", .sequence = sequence}}, {&sequence, 1});
+    for (const VersionEdit& edit : edits) {
+      EXPECT_EQ(DecodeVersionEdit(Encode(edit)).has_value(), sequence == kSequenceMax);
+    }
+  }
+}
+
 TEST(VersionSet, RecoversLoggedEdits) {
   const auto files = Logged(5);
   const auto versions = VersionSet::Recover(files, "/db", Tables(files)).value();

@@ -67,6 +67,14 @@ Result<int> DecodeLevel(Decoder& in) {
   return static_cast<int>(level);
 }
 
+Result<SequenceNumber> DecodeSequence(Decoder& in) {
+  const SequenceNumber sequence{in.Varint()};
+  if (sequence > kSequenceMax) {
+    return Malformed("sequence " + std::to_string(sequence.value) + " is too large");
+  }
+  return sequence;
+}
+
 Result<TableName> DecodeTableName(Decoder& in) {
   FIRN_TRY_ASSIGN(const int birth_level, DecodeLevel(in));
   return TableName{.birth_level = birth_level, .number = {in.Varint()}};
@@ -76,10 +84,11 @@ Result<TableProperties> DecodeProperties(Decoder& in) {
   TableProperties table;
   for (std::uint64_t* number :
        {&table.entry_count, &table.tombstone_count, &table.key_bytes, &table.value_bytes,
-        &table.block_count, &table.filter_bits, &table.file_bytes, &table.smallest_sequence.value,
-        &table.largest_sequence.value}) {
+        &table.block_count, &table.filter_bits, &table.file_bytes}) {
     *number = in.Varint();
   }
+  FIRN_TRY_ASSIGN(table.smallest_sequence, DecodeSequence(in));
+  FIRN_TRY_ASSIGN(table.largest_sequence, DecodeSequence(in));
   table.smallest_key = in.String();
   table.largest_key = in.String();
   if (!in.ok()) {
@@ -93,8 +102,8 @@ Result<TableProperties> DecodeProperties(Decoder& in) {
 
 // Encoded as in the log (wal.md), without the kind. The keys point into the edit's bytes.
 Result<RangeTombstone> DecodeRangeTombstone(Decoder& in) {
-  RangeTombstone tombstone{.lower = {}, .upper = {}, .sequence = {in.Varint()}};
-  tombstone.lower = in.String();
+  FIRN_TRY_ASSIGN(const SequenceNumber sequence, DecodeSequence(in));
+  RangeTombstone tombstone{.lower = in.String(), .upper = {}, .sequence = sequence};
   if (const std::uint64_t upper_bytes = in.Varint(); upper_bytes > 0) {
     tombstone.upper = in.Bytes(upper_bytes - 1);
   }
@@ -158,7 +167,10 @@ Result<void> DecodeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombst
     case Field::kBlobUse: return DecodeBlobUse(in, edit);
     case Field::kNextTable: edit.next_table = TableNumber{in.Varint()}; return {};
     case Field::kMinWal: edit.min_wal = WalNumber{in.Varint()}; return {};
-    case Field::kLastSequence: edit.last_sequence = SequenceNumber{in.Varint()}; return {};
+    case Field::kLastSequence: {
+      FIRN_TRY_ASSIGN(edit.last_sequence, DecodeSequence(in));
+      return {};
+    }
     case Field::kChangeRetention: edit.change_retention.emplace(in.Varint()); return {};
     case Field::kAppliedIndex: edit.applied_index = in.Varint(); return {};
     case Field::kReplicaState: edit.replica_state = std::string(in.String()); return {};
@@ -167,12 +179,13 @@ Result<void> DecodeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombst
       ranges.push_back(tombstone);
       return {};
     }
-    case Field::kRangeDeletesAppliedTo:
+    case Field::kRangeDeletesAppliedTo: {
       if (edit.added.empty()) {
         return Malformed("range deletion field without a preceding table");
       }
-      edit.added.back().table.range_deletes_applied_to = {in.Varint()};
+      FIRN_TRY_ASSIGN(edit.added.back().table.range_deletes_applied_to, DecodeSequence(in));
       return {};
+    }
     case Field::kHalfExpiredAt:
       if (edit.added.empty()) {
         return Malformed("expiry field without a preceding table");
