@@ -73,7 +73,7 @@ std::string Encode(const ReplicaState& state) {
   if (version >= kStateVersionWithEtcd) {
     PutVarint(out, state.etcd.revision);
     PutVarint(out, state.etcd.sequence);
-    PutVarint(out, static_cast<std::uint64_t>(state.etcd.compacted + 1));
+    PutVarint(out, static_cast<std::uint64_t>(state.etcd.compacted) + 1);
     PutVarint(out, state.etcd.compacted_sequence);
     out.push_back(state.etcd.auth_enabled ? '\1' : '\0');
     PutVarint(out, state.etcd.auth_revision);
@@ -116,7 +116,7 @@ Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
   if (version >= kStateVersionWithEtcd) {
     state.etcd.revision = in.Varint();
     state.etcd.sequence = in.Varint();
-    state.etcd.compacted = static_cast<std::int64_t>(in.Varint()) - 1;
+    state.etcd.compacted = static_cast<std::int64_t>(in.Varint() - 1);
     state.etcd.compacted_sequence = in.Varint();
     state.etcd.auth_enabled = in.Little<std::uint8_t>() != 0;
     state.etcd.auth_revision = in.Varint();
@@ -131,6 +131,10 @@ Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
   }
   if (!in.ok() || !in.done()) {
     return Error{ErrorCode::kCorruption, "replica state: truncated or has trailing bytes"};
+  }
+  if (!state.membership.is_joint() &&
+      (!state.membership.next_learners.empty() || state.membership.leaves_automatically)) {
+    return Error{ErrorCode::kCorruption, "replica state: a joint change has no outgoing voters"};
   }
   return state;
 }
