@@ -15,7 +15,9 @@ if(FIRN_WHOLE_LIBRARY)
   set(FIRN_WHOLE_OBJECT ${PROJECT_BINARY_DIR}/firn.o)
   add_custom_command(OUTPUT ${FIRN_WHOLE_OBJECT}
     COMMAND ${CMAKE_CXX_LINKER_LAUNCHER} ${CMAKE_CXX_COMPILER} -r -flto=auto -flto-partition=one
-      -flinker-output=nolto-rel -o ${FIRN_WHOLE_OBJECT} ${FIRN_ENGINE_OBJECTS}
+      -flinker-output=nolto-rel -o ${FIRN_WHOLE_OBJECT}.tmp ${FIRN_ENGINE_OBJECTS}
+    # A killed link leaves an empty file, which Make would consider up to date.
+    COMMAND ${CMAKE_COMMAND} -E rename ${FIRN_WHOLE_OBJECT}.tmp ${FIRN_WHOLE_OBJECT}
     DEPENDS ${FIRN_ENGINE_OBJECTS} COMMAND_EXPAND_LISTS VERBATIM
     COMMENT "Optimising the library as a whole")
   add_custom_target(firn_whole_object DEPENDS ${FIRN_WHOLE_OBJECT})

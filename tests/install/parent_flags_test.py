@@ -2,6 +2,7 @@
 """Builds Firn inside a project that has its own link-time optimisation or sanitizer. Only the build
 rules matter, so the sources are empty, except for one function."""
 import shutil
+import signal
 import subprocess
 
 import pytest
@@ -46,6 +47,21 @@ def build(source, folder, compiler, settings):
     ("clang++-19", "set(CMAKE_CXX_FLAGS -flto=thin)\nadd_link_options(-fuse-ld=lld-19)")])
 def test_builds_with_each_way_to_optimise_at_link_time(source, tmp_path, compiler, settings):
     assert run(build(source, tmp_path, compiler, settings)) == ""
+
+
+def test_make_repeats_a_link_time_optimisation_that_was_killed(source, tmp_path):
+    (tmp_path / "CMakeLists.txt").write_text(PROJECT.format(settings="", source=f'"{source}"'))
+    (tmp_path / "app.cc").write_text(PROGRAM)
+    launcher = tmp_path / "link.sh"
+    launcher.write_text('while [ "$1" != -o ]; do shift; done; : >"$2"; kill -KILL 0')
+    run("cmake", "-S", tmp_path, "-B", tmp_path / "build", "-G", "Unix Makefiles",
+        "-DCMAKE_CXX_COMPILER=g++", "-DCMAKE_INTERPROCEDURAL_OPTIMIZATION=ON",
+        f"-DCMAKE_CXX_LINKER_LAUNCHER=sh;{launcher}", start_new_session=True)
+    make = ["cmake", "--build", tmp_path / "build"]
+    assert subprocess.run(make, start_new_session=True, check=False).returncode == -signal.SIGKILL
+    launcher.write_text('exec "$@"')
+    run(*make)
+    assert run(tmp_path / "build/app") == ""
 
 
 @pytest.mark.parametrize("settings", [
