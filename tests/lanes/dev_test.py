@@ -123,6 +123,12 @@ def test_a_moved_or_copied_checkout_builds_its_own_sources(dev, tmp_path, comman
     assert code == 7 and output.count("the checkout has moved") == 1
 
 
+def test_without_root_or_sudo_the_missing_packages_are_named(dev):
+    code, output = dev("""id() { echo 1000; }; dpkg-query() { :; }; grep() { false; }; PATH=
+        install_packages one two""")
+    assert code == 1 and "apt-get install one two" in output
+
+
 def test_clean_keeps_the_data_of_the_server(dev):
     assert dev("mkdir build/run; touch build/run/data; cmd_clean; find build") == (
         0, "build\nbuild/run\nbuild/run/data\n")
