@@ -111,7 +111,7 @@ provide_object_store() { # PROGRAM PACKAGE
 provide_node_modules() { # the headers for the Node.js module, and its linters
   provide_program npm npm
   [ clients/node/node_modules -nt clients/node/package.json ] && return
-  (cd clients/node && npm install --ignore-scripts --no-audit --no-fund --loglevel=error)
+  (cd clients/node && npm install --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error)
   touch clients/node/node_modules
 }
 
