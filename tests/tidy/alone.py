@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Compiles every source and header alone, if it changed since it last passed. Tests are not checked.
+"""Compiles every source and header alone, if it changed since it last passed.
 
 Builds join the sources of a target into one unit, where a missing include goes unnoticed. A file
 counts as changed if its text has, or the set of headers that it reaches. What other changes of
@@ -34,8 +34,10 @@ class Checker:
     def __init__(self, root: pathlib.Path, build: pathlib.Path, jobs: int) -> None:
         self.root = root
         self.units = Units(root, build)
-        self.commands: dict[str, list[str]] = {}  # That of the smallest unit with the file.
-        for unit, files in sorted(self.units.files.items(), key=lambda item: -len(item[1])):
+        # That of the smallest unit with the file. A test's unit counts only if no other has it.
+        self.commands: dict[str, list[str]] = {}
+        for unit, files in sorted(self.units.files.items(), reverse=True,
+                                  key=lambda item: (self.units.is_test(item[0]), len(item[1]))):
             if not any(file.endswith(".c") for file in files):  # A test of the C API.
                 self.commands.update(dict.fromkeys(files, self.units.commands[unit]))
         self.headers = {path: self.units.files_of(path) - {path} for path in self.commands}

@@ -64,6 +64,12 @@ def test_an_unchanged_file_fails_if_a_header_no_longer_includes_what_it_needs(pr
     assert project.check()[1] == ["src/second.cc"]
 
 
+def test_tests_are_checked_too(project):
+    project.write("src/user_test.cc", "User user;")
+    project.write("build/unit.cxx", '#include "second.cc"\n#include "user_test.cc"')
+    assert project.check()[1] == ["src/user_test.cc"]
+
+
 def test_a_guarded_variable_needs_its_lock(project):
     project.write("src/second.cc", 'struct __attribute__((capability("mutex"))) Mutex {} mutex;\n'
                   "int count __attribute__((guarded_by(mutex)));\nvoid Add() { ++count; }")

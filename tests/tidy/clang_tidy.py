@@ -36,7 +36,8 @@ class Checker:
         about = subprocess.run([program, "--version"], check=True, capture_output=True).stdout
         self.version = re.findall(rb"version (\S+)", about)[0]  # The rest describes the machine.
         units = Units(root, build)
-        self.units, self.text, self.sources_of = units.files, units.text, units.sources_of
+        self.units = {unit: files for unit, files in units.files.items() if not units.is_test(unit)}
+        self.text, self.sources_of = units.text, units.sources_of
 
     def inputs_of(self, path: str) -> list[bytes]:
         settings = (str(folder / SETTINGS) for folder in pathlib.PurePath(path).parents)

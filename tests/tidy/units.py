@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The translation units of a build, apart from its tests, and the project's files that each consists of."""
+"""The translation units of a build, and the project's files that each consists of."""
 
 import json
 import os
@@ -25,10 +25,11 @@ class Units:
         self.commands: dict[str, list[str]] = {}
         for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
             unit = os.path.relpath(os.path.join(entry["directory"], entry["file"]), root)
-            files = self.files_of(unit)
-            if not any(file.endswith("_test.cc") for file in files):
-                self.files[unit] = files
-                self.commands[unit] = shlex.split(entry.get("command", ""))
+            self.files[unit] = self.files_of(unit)
+            self.commands[unit] = shlex.split(entry.get("command", ""))
+
+    def is_test(self, unit: str) -> bool:
+        return any(file.endswith("_test.cc") for file in self.files[unit])
 
     def text(self, path: str) -> bytes | None:
         if path not in self.texts:

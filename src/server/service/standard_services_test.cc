@@ -4,6 +4,7 @@
 #include <grpcpp/generic/generic_stub.h>
 
 #include "grpc/health/v1/health.grpc.pb.h"
+#include "rpc/server_call.h"
 #include "server/server_testing.h"
 
 namespace firn::server::standard_services_test {
