@@ -22,10 +22,12 @@ class Fetched(unittest.TestCase):
             build = root / "build"
             said = run("cmake", "-S", SOURCE / "tests/install/fetching", "-B", build, "-G", "Ninja",
                        f"-DFIRN_URL={url}")
-            self.assertIn("Firn brings tests '' and folders 'src'", said)
+            # firn::s3 exists where its dependencies are installed.
+            self.assertRegex(said, "Firn brings tests '' and folders 'src(;src/archive/s3)?'")
             built = run("cmake", "--build", build, "--verbose")
             self.assertNotIn("warning:", built)
-            self.assertEqual(list(build.rglob("libfirn.so*")), [])  # Not requested.
+            for not_requested in ("libfirn.so*", "libfirn_s3.*"):
+                self.assertEqual(list(build.rglob(not_requested)), [])
             self.assertEqual(run(build / "consumer", root / "db"), "user:1=Alice\n")
             run("cmake", "--install", build, "--prefix", root / "prefix")
             self.assertFalse((root / "prefix").exists())  # The project has no install rules.

@@ -63,7 +63,9 @@ class LibraryOnly(unittest.TestCase):
             if name.startswith("firn_"):  # The C API.
                 self.assertIn(name, declared)
                 continue
-            match = re.fullmatch(r"firn::((?:~?\w+::)*~?\w+).*", name)
+            # Programs derive from classes such as ObjectStore.
+            owner = re.sub(r"^(typeinfo|typeinfo name|vtable) for ", "", name)
+            match = re.fullmatch(r"firn::((?:~?\w+::)*~?\w+).*", owner)
             self.assertIsNotNone(match, name)
             for word in match[1].split("::"):
                 if not word.startswith("operator"):
