@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds Firn inside a project that has its own link-time optimisation or sanitizer. Only the build
-rules matter, so the sources are empty, except for one function."""
+rules matter, so the sources are empty, except for one file."""
 import shutil
 import signal
 import subprocess
@@ -17,7 +17,9 @@ add_subdirectory({source} firn)
 add_executable(app app.cc)
 target_link_libraries(app PRIVATE firn::firn)
 """
-FUNCTION = "int ByteAt(int index) { char* volatile bytes = new char[2]{}; return bytes[index]; }"
+FUNCTION = """int ByteAt(int index) { char* volatile bytes = new char[2]{}; return bytes[index]; }
+namespace firn { struct Options { Options(); }; Options::Options() {} }
+"""
 PROGRAM = "int ByteAt(int); int main(int count, char**) { return ByteAt(count); }"
 
 
@@ -42,11 +44,21 @@ def build(source, folder, compiler, settings):
 
 
 @pytest.mark.parametrize("compiler, settings", [
-    ("g++", "set(CMAKE_INTERPROCEDURAL_OPTIMIZATION_RELEASE ON)"),
     ("g++", "add_compile_options(-flto)"),
+    ("g++", "add_definitions(-flto)"),
     ("clang++-19", "set(CMAKE_CXX_FLAGS -flto=thin)\nadd_link_options(-fuse-ld=lld-19)")])
 def test_builds_with_each_way_to_optimise_at_link_time(source, tmp_path, compiler, settings):
     assert run(build(source, tmp_path, compiler, settings)) == ""
+
+
+@pytest.mark.parametrize("compiler", ["g++", "clang++-19"])
+def test_installs_machine_code_if_one_configuration_is_optimised(source, tmp_path, compiler):
+    program = build(source, tmp_path, compiler,
+                    "set(CMAKE_INTERPROCEDURAL_OPTIMIZATION_RELEASE ON)\nset(FIRN_INSTALL ON)")
+    assert run(program) == ""
+    for library in ("libfirn.a", "libfirn_s3.a"):
+        assert ".gnu.lto_" not in run("readelf", "-SW", tmp_path / "build/firn" / library)
+    assert "_ZN4firn7OptionsC1Ev.own" in run("nm", tmp_path / "build/firn/libfirn.a")
 
 
 def test_make_repeats_a_link_time_optimisation_that_was_killed(source, tmp_path):
@@ -66,6 +78,9 @@ def test_make_repeats_a_link_time_optimisation_that_was_killed(source, tmp_path)
 
 @pytest.mark.parametrize("settings", [
     "set(CMAKE_CXX_FLAGS -fsanitize=address)",
+    "add_definitions(-fsanitize=address)\nadd_link_options(-fsanitize=address)",
+    "add_library(checks INTERFACE)\ntarget_compile_options(checks INTERFACE -flto -fsanitize=address)\n"
+    "link_libraries(checks -fsanitize=address)",
     "add_compile_options($<$<CONFIG:Release>:-fsanitize=address>)\nadd_link_options(-fsanitize=address)"])
 def test_a_sanitizer_checks_the_library_too(source, tmp_path, settings):
     program = build(source, tmp_path, "g++", f"set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)\n{settings}")

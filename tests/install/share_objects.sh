@@ -13,7 +13,7 @@ case " $* " in
     unset LC_ALL LC_CTYPE LC_MESSAGES # ccache tells locales apart, and cargo sets its own.
     LANG=C.UTF-8 CCACHE_BASEDIR='' CCACHE_NODIRECT=1 CCACHE_PREFIX_CPP=$0 \
       CCACHE_IGNOREOPTIONS='-W* -w -m64 -march=x86-64 -fPIC -ffunction-sections -fdata-sections' exec ccache "$@" ;;
-  *" -flinker-output=nolto-rel "*) ;; # cmake/Library.cmake. ccache does not cache links.
+  *" -flinker-output=nolto-rel "*) ;; # cmake/optimize_whole.sh. ccache does not cache links.
   *) exec "$@" ;;
 esac
 

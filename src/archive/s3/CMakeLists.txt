@@ -7,7 +7,7 @@ firn_part(s3
   LINKS PkgConfig::curl PkgConfig::expat)
 target_link_libraries(firn_s3 PRIVATE nlohmann_json::nlohmann_json)
 # The installed static library must hold machine code, and this one gains nothing from LTO.
-set_target_properties(firn_s3 PROPERTIES INTERPROCEDURAL_OPTIMIZATION OFF)
+firn_disable_lto(firn_s3)
 if(FIRN_TESTS)
   find_package(OpenSSL REQUIRED)
   firn_test(s3_test
