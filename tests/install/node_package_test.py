@@ -6,6 +6,7 @@ usage: node_package_test.py SOURCE_FOLDER
 """
 import pathlib
 import re
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -22,6 +23,11 @@ class Installed(unittest.TestCase):
             root = pathlib.Path(folder)
             package = clean_clone(root / "repository") / "clients/node"
             run("npm", "install", "--no-audit", cwd=package)
+            early = subprocess.run(["npm", "pack"], cwd=package, capture_output=True, text=True, check=False)
+            self.assertNotEqual(early.returncode, 0)
+            self.assertIn("run npm run build", early.stderr)
+            run("npm", "run", "build", cwd=package)
+            package = (root / "repository").rename(root / "moved") / "clients/node"
             run("npm", "run", "build", cwd=package)
             passed = re.search(r"# pass +(\d+)", run("npm", "test", cwd=package))
             self.assertGreater(int(passed[1]), 5000)

@@ -62,7 +62,7 @@ def test_pip_installs_the_package(folder: pathlib.Path) -> None:
 
 
 def test_npm_installs_the_package(folder: pathlib.Path) -> None:
-    build(NODEJS, "Install the package", folder)
+    build(NODEJS, "Install the package", folder, NODE_ENV="production")
     shutil.rmtree(folder / "firn-source")
     with Shell(folder) as shell:
         check_nodejs(shell)
