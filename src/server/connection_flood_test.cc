@@ -2,7 +2,6 @@
 //
 // Tests the connection limit, silent connections and file descriptor exhaustion.
 #include <netinet/in.h>
-#include <poll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/time.h>
@@ -14,7 +13,11 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "grpc/health/v1/health.grpc.pb.h"
+#include "net/socket_testing.h"
+#include "server/rpc_options.h"
 #include "server/server_testing.h"
+#include "server/service/client_port.h"
 
 namespace firn::server::connection_flood_test {
 namespace {
@@ -76,22 +79,56 @@ bool IsClosedByPeer(const posix::Descriptor& socket) {
   }
 }
 
+// Makes a call on a new connection.
+template <typename Service, typename Request, typename Response>
+testing::AssertionResult Succeeds(grpc::Status (Service::Stub::*method)(grpc::ClientContext*,
+                                                                        const Request&, Response*),
+                                  const std::string& address, std::int64_t within_seconds = 60) {
+  grpc::ChannelArguments arguments;
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+  arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 50);  // Same as Firn's clients.
+  const auto stub = Service::NewStub(
+      grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments));
+  grpc::ClientContext context;
+  context.set_wait_for_ready(true);
+  context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+                                    gpr_time_from_seconds(within_seconds, GPR_TIMESPAN)));
+  Response response;
+  const grpc::Status status = (*stub.*method)(&context, {}, &response);
+  return testing::AssertionResult(status.ok()) << status.error_message();
+}
+
 class FloodTest : public ServerTest {
  protected:
-  // Whether a call on a new connection succeeds.
-  bool IsServed(std::int64_t within_seconds = 60) {
-    grpc::ChannelArguments arguments;
-    arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-    arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 50);  // Same as Firn's clients.
-    const auto stub = v1::ClusterService::NewStub(grpc::CreateCustomChannel(
-        server_->addresses().client, grpc::InsecureChannelCredentials(), arguments));
-    grpc::ClientContext context;
-    context.set_wait_for_ready(true);
-    context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-                                      gpr_time_from_seconds(within_seconds, GPR_TIMESPAN)));
-    v1::GetStatusResponse response;
-    return stub->GetStatus(&context, {}, &response).ok();
+  testing::AssertionResult IsServed(std::int64_t within_seconds = 60) {
+    return Succeeds<v1::ClusterService>(&v1::ClusterService::Stub::GetStatus,
+                                        server_->addresses().client, within_seconds);
   }
+};
+
+// A node's port on a manual clock. On a real one, a short limit would also hit a client that a busy
+// machine delays.
+class HandshakeLimitTest : public testing::Test {
+ protected:
+  HandshakeLimitTest() {
+    config_.limits.connections_max = 8;
+    config_.limits.handshake_max = std::chrono::milliseconds(100);
+    port_ = ClientPort::Create({.listener = ClientListener::Bind("127.0.0.1:0").value(),
+                                .server = RpcOptionsOf(config_, clock_, budget_, {})})
+                .value();
+    port_->Listen(config_.limits);
+  }
+
+  RawSocket Connect() { return RawSocket::Connect(port_->listener().address()); }
+  testing::AssertionResult IsServed() {
+    using grpc::health::v1::Health;
+    return Succeeds<Health>(&Health::Stub::Check, port_->listener().address());
+  }
+
+  Config config_;
+  ManualClock clock_;
+  RequestBudget budget_{std::size_t{16} << 20};
+  std::unique_ptr<ClientPort> port_;
 };
 
 TEST_F(FloodTest, ResetsConnectionsOverLimitAndRecovers) {
@@ -117,38 +154,45 @@ TEST_F(FloodTest, ResetsConnectionsOverLimitAndRecovers) {
 TEST_F(FloodTest, ClosesSilentConnection) {
   config_.limits.handshake_max = std::chrono::milliseconds(100);
   Start();
-  const posix::Descriptor leaderless = ConnectTo(server_->addresses().client);
-  ASSERT_TRUE(leaderless.valid());
-  EXPECT_TRUE(IsClosedByPeer(leaderless));
+  const posix::Descriptor silent = ConnectTo(server_->addresses().client);
+  ASSERT_TRUE(silent.valid());
+  EXPECT_TRUE(IsClosedByPeer(silent));
+}
+
+TEST_F(HandshakeLimitTest, ServesOthersAfterClosingASilentConnection) {
+  const RawSocket silent = Connect();
+  ASSERT_NE(silent.Read(1), "");
+  clock_.Advance(config_.limits.handshake_max);
+  silent.AwaitEnd();
   EXPECT_TRUE(IsServed());
 }
 
 TEST_F(FloodTest, TheServerSendsItsSettingsWithoutWaitingForTheClient) {
   Start();
-  const posix::Descriptor leaderless = ConnectTo(server_->addresses().client);
+  const posix::Descriptor silent = ConnectTo(server_->addresses().client);
   char byte = 0;
-  EXPECT_EQ(posix::RetryOnEintr([&] { return ::read(leaderless.get(), &byte, 1); }), 1);
+  EXPECT_EQ(posix::RetryOnEintr([&] { return ::read(silent.get(), &byte, 1); }), 1);
 }
 
 // The HTTP/2 preface is enough to keep a connection while there is room.
-TEST_F(FloodTest, EvictsConnectionsThatNeverSendRequests) {
-  config_.limits.connections_max = 8;
-  config_.limits.handshake_max = std::chrono::milliseconds(100);
-  Start();
+TEST_F(HandshakeLimitTest, EvictsConnectionsThatNeverSendRequests) {
   const std::string greeting("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0", 33);
-  std::vector<posix::Descriptor> leaderless;
+  const std::string acknowledgement("\0\0\0\4\1\0\0\0\0", 9);
+  std::vector<RawSocket> idle;
   for (int i = 0; i < 8; ++i) {
-    leaderless.push_back(ConnectTo(server_->addresses().client));
-    ASSERT_EQ(::send(leaderless.back().get(), greeting.data(), greeting.size(), MSG_NOSIGNAL),
-              static_cast<ssize_t>(greeting.size()));
+    idle.push_back(Connect());
+    ASSERT_TRUE(idle.back().Write(greeting));
+    for (std::string received; !received.ends_with(acknowledgement);) {
+      const std::string byte = idle.back().Read(1);
+      ASSERT_NE(byte, "");
+      received += byte;
+    }
   }
-  EXPECT_TRUE(IsServed());
-  // Only those that were overdue when the client came are evicted.
-  std::vector<pollfd> polled;
-  for (const posix::Descriptor& socket : leaderless) {
-    polled.push_back({.fd = socket.get(), .events = POLLRDHUP, .revents = 0});
+  clock_.Advance(config_.limits.handshake_max);
+  ASSERT_TRUE(IsServed());
+  for (const RawSocket& socket : idle) {
+    socket.AwaitEnd();
   }
-  EXPECT_GT(posix::RetryOnEintr([&] { return ::poll(polled.data(), polled.size(), 60'000); }), 0);
 }
 
 TEST_F(FloodTest, GarbageClosesOnlyItsOwnConnection) {

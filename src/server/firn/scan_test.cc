@@ -51,6 +51,18 @@ class ScanServiceTest : public ServerTest {
     return status.ok() ? "" : ReasonOf(context);
   }
 
+  // The stream takes the only slot, and stalls once the flow control windows fill.
+  auto StartWithStalledStream(grpc::ClientContext& context) {
+    config_.limits.scans_max = 1;
+    Start();
+    for (int i = 0; i < 20; ++i) {
+      Put("k" + std::to_string(i), std::string(500'000, 'v'));
+    }
+    auto stream = kv_->ScanStream(&context, {});
+    stream->WaitForInitialMetadata();
+    return stream;
+  }
+
   void AwaitRoom() {
     std::string reason;
     Await([&] {
@@ -243,18 +255,17 @@ TEST_F(ScanServiceTest, CancelledStreamReleasesItsSlot) {
   AwaitRoom();  // The server sees the cancellation asynchronously.
 }
 
+TEST_F(ScanServiceTest, StalledStreamHoldsItsSlot) {
+  config_.limits.scan_idle_max = std::chrono::hours(1);
+  grpc::ClientContext context;
+  const auto idle = StartWithStalledStream(context);
+  EXPECT_EQ(ReadStream(), "OVERLOADED");
+}
+
 TEST_F(ScanServiceTest, CancelsStreamWhenReaderStalls) {
   config_.limits.scan_idle_max = std::chrono::milliseconds(200);
-  config_.limits.scans_max = 1;
-  Start();
-  for (int i = 0; i < 20; ++i) {
-    Put("k" + std::to_string(i), std::string(500'000, 'v'));
-  }
   grpc::ClientContext context;
-  const auto idle = kv_->ScanStream(&context, {});
-  // The stream stalls once the flow control windows fill, and holds the only slot until it times
-  // out.
-  ASSERT_EQ(ReadStream(), "OVERLOADED");
+  const auto idle = StartWithStalledStream(context);
   AwaitRoom();
   v1::ScanResponse page;
   while (idle->Read(&page)) {
