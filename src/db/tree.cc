@@ -87,7 +87,7 @@ Tree::Tree(const EngineSetup& setup, Dependencies uses, Start start)
       versions_(std::move(start.versions)),
       view_(std::make_unique<CurrentView>(std::move(start.view), start.lock)) {
   versions_->version()->ForEachTable(
-      [this](int, const TableMeta& table) { NoteLostBlocks(table); });
+      [this](int, const TableMeta& table) { NoteLostBlocks(table, {}); });
 }
 
 Tree::~Tree() {
@@ -105,7 +105,7 @@ void Tree::Freeze(FrozenMemtable frozen, std::shared_ptr<Memtable> active) {
 Result<bool> Tree::Install(const TreeChange& change) {
   OpenTables opened = OpenAhead(*tables_, change.edit);  // Before blocking other installs.
   for (const VersionEdit::Added& added : change.edit.added) {
-    NoteLostBlocks(added.table);
+    NoteLostBlocks(added.table, change.edit.removed);
   }
   {
     MutexLock lock(mutex_);
@@ -185,7 +185,7 @@ Result<bool> Tree::Publish(const TreeChange& change, const VersionEdit& edit,
 
 Result<std::shared_ptr<const Version>> Tree::VersionAfter(VersionEdit edit) {
   for (const VersionEdit::Added& added : edit.added) {
-    NoteLostBlocks(added.table);
+    NoteLostBlocks(added.table, {});
   }
   return version()->Apply(std::move(edit), tables_);
 }
@@ -207,13 +207,18 @@ SequenceNumber Tree::ReadableSequence() const {
   return std::max(latest, view_->Peek()->oldest_readable);
 }
 
-void Tree::NoteLostBlocks(const TableMeta& table) {
-  if (HoldsLostBlocks(table.properties)) {
-    damage().NoteTable(
-        table.name.number,
-        {ErrorCode::kCorruption,
-         PathOf(table.name) + ": stands in for blocks that were lost to corruption"});
+void Tree::NoteLostBlocks(const TableMeta& table,
+                          const std::vector<VersionEdit::Removed>& replaced) {
+  if (!HoldsLostBlocks(table.properties)) {
+    return;
   }
+  std::string text = PathOf(table.name) + ": stands in for blocks that were lost to corruption";
+  for (const VersionEdit::Removed& removed : replaced) {
+    if (const std::optional<Error> found = damage().OfTable(removed.table.number)) {
+      text += ": " + found->context;
+    }
+  }
+  damage().NoteTable(table.name.number, {ErrorCode::kCorruption, std::move(text)});
 }
 
 void Tree::MarkRemoved(const Version& before, const VersionEdit& edit) {

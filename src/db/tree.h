@@ -114,7 +114,8 @@ class Tree {
  private:
   // Publishes a logged edit. Returns false if it was rolled back.
   Result<bool> Publish(const TreeChange& change, const VersionEdit& edit, const Version& before);
-  void NoteLostBlocks(const TableMeta& table);
+  // A table with lost blocks keeps what was found in the table that it replaces.
+  void NoteLostBlocks(const TableMeta& table, const std::vector<VersionEdit::Removed>& replaced);
   void MarkRemoved(const Version& before, const VersionEdit& edit);
   void DeleteOutputs(const VersionEdit& edit);
 

@@ -3,6 +3,7 @@
 // Engine::damage names the files that readers and the scrub find damaged, and nothing else.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <filesystem>
 #include <functional>
@@ -269,6 +270,18 @@ TEST_F(DamageReports, LostBlocksCountAfterReopening) {
   EXPECT_TRUE(Names("lost"));
   Reopen();
   EXPECT_TRUE(Names(".sst"));
+}
+
+TEST_F(DamageReports, ASalvageBeforeTheFirstReportKeepsTheFileAndTheCause) {
+  const std::string table = AddTable();
+  AddTable(1);
+  Flip(table, 10);
+  Reopen();
+  static_cast<void>(engine().CompactRange({}));
+  RunFor(1s);
+  ASSERT_FALSE(ReadWholeFile(test_.memory(), PathOf(table)).has_value());
+  EXPECT_TRUE(Names("table " + table + " @0: checksum")) << Damage();
+  EXPECT_EQ(std::ranges::count(events_, Damage()), 1);
 }
 
 TEST_F(DamageReports, ARemovedTableDoesNotCount) {

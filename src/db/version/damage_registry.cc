@@ -27,13 +27,13 @@ void DamageRegistry::ForgetTable(TableNumber table) {
   is_empty_.store(findings_.empty(), std::memory_order_release);
 }
 
-bool DamageRegistry::HasTable(TableNumber table) const {
+std::optional<Error> DamageRegistry::OfTable(TableNumber table) const {
   if (empty()) {
-    return false;
+    return std::nullopt;
   }
   MutexLock lock(mutex_);
-  return std::ranges::any_of(findings_,
-                             [table](const Finding& finding) { return finding.table == table; });
+  const auto found = std::ranges::find(findings_, std::optional(table), &Finding::table);
+  return found == findings_.end() ? std::nullopt : std::optional(found->error);
 }
 
 std::optional<Error> DamageRegistry::First(const Version& version) const {

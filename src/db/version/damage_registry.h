@@ -25,7 +25,8 @@ class DamageRegistry {
   // Call when a removed table has lost its last reader.
   void ForgetTable(TableNumber table);
 
-  bool HasTable(TableNumber table) const;
+  std::optional<Error> OfTable(TableNumber table) const;
+  bool HasTable(TableNumber table) const { return OfTable(table).has_value(); }
   // Returns the earliest damage that affects `version`.
   std::optional<Error> First(const Version& version) const;
   // Returns the damage that affects `version` and that no earlier call has returned.
