@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -75,6 +76,16 @@ MembershipChange Readdress(NodeId node, const Member& member, const Membership& 
       .context = Encode(member)};
 }
 
+// Right after a restore. The newcomer could never answer a leader that has no address.
+std::optional<MembershipReply> DeferNewcomer(NodeId node, const ClusterView& view) {
+  const auto self = view.state.members.find(view.self);
+  if (self == view.state.members.end() || !self->second.peer_address.empty()) {
+    return std::nullopt;
+  }
+  return MembershipReply{CommandStatus::kOverloaded, node,
+                         "the leader has not published its addresses yet; retry"};
+}
+
 CheckedChange CheckAdd(const MembershipRequest& request, const ClusterView& view) {
   const ReplicaState& state = view.state;
   for (const auto& [id, member] : state.members) {
@@ -98,11 +109,8 @@ CheckedChange CheckAdd(const MembershipRequest& request, const ClusterView& view
                                 request.member.peer_address +
                                 ": remove it first, or join at another address");
   }
-  // Right after a restore. The newcomer could never answer a leader that has no address.
-  if (const auto self = state.members.find(view.self);
-      self != state.members.end() && self->second.peer_address.empty()) {
-    return MembershipReply{CommandStatus::kOverloaded, request.node,
-                           "the leader has not published its addresses yet; retry"};
+  if (const auto deferral = DeferNewcomer(request.node, view)) {
+    return *deferral;
   }
   const NodeId next{state.largest_node.value + 1};
   if (request.node != NodeId{} && request.node < next) {
@@ -248,6 +256,9 @@ CheckedChange CheckUrls(NodeId node, Member member, const std::string& urls,
 }
 
 CheckedChange CheckAnnouncement(const Member& announced, const ClusterView& view) {
+  if (const auto deferral = DeferNewcomer({}, view)) {
+    return *deferral;
+  }
   if (const NodeId silent = InactiveVoter(view); silent != NodeId{} && announced.wants_vote) {
     return Refuse(silent, NodeLabel(silent) + " is not responding: start it or remove it",
                   MembershipError::kUnhealthy);

@@ -76,6 +76,8 @@ TEST_F(MembershipRulesTest, DefersANewNodeUntilARestoredLeaderHasAnAddress) {
   state_.members[{1}].peer_address.clear();
   const auto added = Ask(MembershipRequest::Kind::kAdd, {}, {"new", "n5:1", "n5:2"});
   EXPECT_EQ(std::get<MembershipReply>(added).status, CommandStatus::kOverloaded);
+  const auto announced = Ask(MembershipRequest::Kind::kAnnounce, {}, {"", "", "", "http://n5:1"});
+  EXPECT_EQ(std::get<MembershipReply>(announced).status, CommandStatus::kOverloaded);
   EXPECT_TRUE(
       std::holds_alternative<MembershipChange>(Ask(MembershipRequest::Kind::kAdd, {}, leader)));
 }

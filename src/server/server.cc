@@ -735,7 +735,10 @@ void Server::PollStatus() {
   }
   if (EtcdApi* etcd = published_etcd_) {
     etcd->Poll(serves);
-    if (etcd->is_published() && !std::exchange(is_etcd_ready_, true)) {
+    // A restored member has no peer address until the reconciler has committed it.
+    const MemberStatus* self = FindMember(status, identity().node);
+    const bool lacks_address = self != nullptr && self->member.peer_address.empty();
+    if (etcd->is_published() && !lacks_address && !std::exchange(is_etcd_ready_, true)) {
       events_.on_etcd_ready();
     }
   }

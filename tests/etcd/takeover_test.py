@@ -374,3 +374,22 @@ def test_firn_restore_takes_an_etcd_snapshot(site: Site, server) -> None:
     [other] = site.cluster("b")
     host.add(other)
     assert other.firn("--initial-cluster-state=existing").ready().keys() == host.keys()
+
+
+@pytest.mark.parametrize("awaits_ready", [True, False])
+def test_restored_member_on_a_slow_disk_gives_its_url_to_a_new_one(site: Site,
+                                                                   awaits_ready: bool) -> None:
+    [host], [other] = site.cluster("a"), site.cluster("b")
+    snapshot = save(host.firn().ready())
+    host.stop()
+    shutil.rmtree(host.data)
+    assert run(PROGRAM, "restore", snapshot, "--data", host.data).returncode == 0
+    # The member serves clients while it writes this file, and commits its address afterwards.
+    host.wrapper = ("strace", "-Df", "-P", host.data / "ADDRESSES.new", "-e", "trace=fdatasync",
+                    "-e", "inject=fdatasync:delay_exit=2s")
+    host.firn()
+    if awaits_ready:
+        assert list(host.ready().members()) == [host.url]
+    host.add(other)
+    assert other.listed == [host, other]
+    host.await_log("DELAYED")
