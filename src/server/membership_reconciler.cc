@@ -45,10 +45,7 @@ MembershipReconciler::MembershipReconciler(LocalNode node, PeerTransport& transp
 Result<void> MembershipReconciler::Run() {
   FIRN_TRY_ASSIGN(const auto prober, ClusterClient::Make(node_, {advertised_.client}));
   FIRN_TRY(FindMovedMembers(prober));
-  FIRN_TRY(PublishAddresses());
-  if (node_.uses_peer_urls()) {
-    FIRN_TRY(PublishPeerUrls(node_, advertised_.peer));
-  }
+  FIRN_TRY(node_.uses_peer_urls() ? PublishOverPeerPort(node_, advertised_) : PublishAddresses());
   FIRN_TRY(RequestPromotion());
   WarnAboutOtherClusters(prober);
   AwaitRemoval(prober);
@@ -97,9 +94,6 @@ Result<void> MembershipReconciler::PublishAddresses() {
                           self->member.client_address == advertised_.client)) {
     return {};
   }
-  if (node_.uses_peer_urls()) {
-    return PublishOverPeerPort(*self);
-  }
   std::vector<std::string> endpoints{advertised_.client};
   for (const MemberStatus& member : status.members) {
     if (member.id != self->id && !member.member.is_unstarted()) {
@@ -114,27 +108,6 @@ Result<void> MembershipReconciler::PublishAddresses() {
                              replica_.identity().cluster));
   Log(LogLevel::kInfo, "member addresses updated",
       {{"clients", advertised_.client}, {"peers", advertised_.peer}});
-  return {};
-}
-
-// Leaves the peer URLs of a member that has some to PublishPeerUrls.
-Result<void> MembershipReconciler::PublishOverPeerPort(const MemberStatus& self) {
-  const MembershipRequest request{
-      MembershipRequest::Kind::kAdd,
-      self.id,
-      {self.member.directory, advertised_.peer, advertised_.client, "http://" + advertised_.peer}};
-  if (!self.member.peer_urls.empty() && self.member.client_address == advertised_.client) {
-    return {};
-  }
-  while (!node_.is_stopping()) {
-    const MembershipReply reply = ChangeAtLeader(node_, request);
-    if (reply.status == CommandStatus::kDone || reply.error == MembershipError::kNotFound) {
-      break;
-    }
-    if (reply.status == CommandStatus::kRefused) {
-      return Error{ErrorCode::kInvalidArgument, reply.reason};
-    }
-  }
   return {};
 }
 

@@ -29,7 +29,6 @@ class MembershipReconciler {
   Result<void> FindMovedMembers(const ClusterClient& prober);
   bool SuggestJoinList(const ClusterClient& prober);  // Returns whether a member responded.
   Result<void> PublishAddresses();
-  Result<void> PublishOverPeerPort(const MemberStatus& self);
   Result<void> RequestPromotion();
   void WarnAboutOtherClusters(const ClusterClient& prober);
   void AwaitRemoval(const ClusterClient& prober);

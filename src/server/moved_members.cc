@@ -23,6 +23,7 @@ constexpr std::string_view kAdvertisedFileName = "ADVERTISED";
 // Another member may have to give up the address first.
 constexpr int kUrlRefusalsMax = 50;
 constexpr std::chrono::milliseconds kUrlRetryInterval{200};
+constexpr std::chrono::seconds kSoleVoterWaitMax{5};
 
 std::vector<Member> ListedMembers(const Config& config) {
   return ParseInitialCluster(config.initial_cluster).value_or(std::vector<Member>());
@@ -80,6 +81,49 @@ Result<bool> UpdateOwnUrls(const LocalNode& node, const std::string& urls) {
   return Error{ErrorCode::kClosed, "the node is stopping"};
 }
 
+// Leaves the peer URLs of a member that has some to PublishPeerUrls.
+Result<void> PublishPlainAddresses(const LocalNode& node, const AdvertisedAddresses& advertised) {
+  const ReplicaStatus status = node.replica->Status();
+  const MemberStatus* self = FindMember(status, node.replica->identity().node);
+  if (self == nullptr ||
+      (self->member.client_address == advertised.client &&
+       (!self->member.peer_urls.empty() || self->member.peer_address == advertised.peer))) {
+    return {};
+  }
+  const MembershipRequest request{
+      MembershipRequest::Kind::kAdd,
+      self->id,
+      {self->member.directory, advertised.peer, advertised.client, "http://" + advertised.peer}};
+  while (!node.is_stopping()) {
+    const MembershipReply reply = ChangeAtLeader(node, request);
+    if (reply.status == CommandStatus::kDone || reply.error == MembershipError::kNotFound) {
+      return {};
+    }
+    if (reply.status == CommandStatus::kRefused) {
+      return Error{ErrorCode::kInvalidArgument, reply.reason};
+    }
+  }
+  return Error{ErrorCode::kClosed, "the node is stopping"};
+}
+
+Result<void> PublishPeerUrls(const LocalNode& node, const std::string& advertised) {
+  const std::string path = JoinPath(node.config.data, kAdvertisedFileName);
+  const std::string before = ReadWholeFile(*PosixFileSystem(), path).value_or(std::string());
+  const ReplicaStatus status = node.replica->Status();
+  const MemberStatus* self = FindMember(status, node.replica->identity().node);
+  if (self == nullptr || before == advertised) {
+    return {};
+  }
+  if (HasMoved(node, self->member, advertised, before)) {
+    FIRN_TRY_ASSIGN(const bool is_updated, UpdateOwnUrls(node, UrlsAt(node.config, advertised)));
+    if (!is_updated) {
+      return {};
+    }
+  }
+  static_cast<void>(ReplaceFile(path, advertised));  // On a full disk, the next start checks again.
+  return {};
+}
+
 }  // namespace
 
 // --initial-cluster is often outdated, and then lists addresses at which no node responds.
@@ -105,22 +149,23 @@ bool SuggestListedPeers(const LocalNode& node, PeerTransport& transport) {
   });
 }
 
-Result<void> PublishPeerUrls(const LocalNode& node, const std::string& advertised) {
-  const std::string path = JoinPath(node.config.data, kAdvertisedFileName);
-  const std::string before = ReadWholeFile(*PosixFileSystem(), path).value_or(std::string());
+Result<void> PublishOverPeerPort(const LocalNode& node, const AdvertisedAddresses& advertised) {
+  FIRN_TRY(PublishPlainAddresses(node, advertised));
+  return PublishPeerUrls(node, advertised.peer);
+}
+
+void PublishIfSoleVoter(LocalNode node, const AdvertisedAddresses& advertised) {
+  const auto is_other_voter = [self = node.replica->identity().node](const MemberStatus& each) {
+    return each.id != self && !each.is_learner;
+  };
   const ReplicaStatus status = node.replica->Status();
-  const MemberStatus* self = FindMember(status, node.replica->identity().node);
-  if (self == nullptr || before == advertised) {
-    return {};
+  if (!node.uses_peer_urls() || !IsVoter(status, node.replica->identity().node) ||
+      std::ranges::any_of(status.members, is_other_voter)) {
+    return;
   }
-  if (HasMoved(node, self->member, advertised, before)) {
-    FIRN_TRY_ASSIGN(const bool is_updated, UpdateOwnUrls(node, UrlsAt(node.config, advertised)));
-    if (!is_updated) {
-      return {};
-    }
-  }
-  static_cast<void>(ReplaceFile(path, advertised));  // On a full disk, the next start checks again.
-  return {};
+  const Clock& clock = node.scheduler.clock();
+  node.is_stopping = [&clock, end = clock.Now() + kSoleVoterWaitMax] { return clock.Now() >= end; };
+  static_cast<void>(PublishOverPeerPort(node, advertised));  // The reconciler retries and reports.
 }
 
 }  // namespace firn::server

@@ -9,6 +9,7 @@
 
 #include "firn/result.h"
 #include "server/local_node.h"
+#include "server/server_addresses.h"
 
 namespace firn::server {
 
@@ -18,6 +19,10 @@ bool SuggestListedPeers(const LocalNode& node, PeerTransport& transport);
 
 // Has the leader register `advertised`, if this node has moved there. Blocks until it has, or has
 // refused for too long. kClosed if the node stops first.
-Result<void> PublishPeerUrls(const LocalNode& node, const std::string& advertised);
+Result<void> PublishOverPeerPort(const LocalNode& node, const AdvertisedAddresses& advertised);
+
+// The same for a sole voter, before it serves: after a restore or a recovery, `member add` prints
+// its URL as the only way into the cluster. Gives up after a few seconds, as on a full disk.
+void PublishIfSoleVoter(LocalNode node, const AdvertisedAddresses& advertised);
 
 }  // namespace firn::server

@@ -34,6 +34,7 @@
 #include "server/join_file.h"
 #include "server/member/status_queries.h"
 #include "server/membership_reconciler.h"
+#include "server/moved_members.h"
 #include "server/page_addresses.h"
 #include "server/peer_calls.h"
 #include "server/process_limits.h"
@@ -287,6 +288,7 @@ Result<void> Server::Open() {
   StartTimers();
   SetStartupStatus("catching up with the other members");
   FIRN_TRY(FinishJoining(AsMember(), *node_.transport, events_.is_stopping));
+  PublishIfSoleVoter(AsMember(), advertised_);
   FIRN_TRY(StartEtcd(std::move(etcd_listener)));
   if (start_kind() != StartKind::kRestarted) {
     AwaitPublication(AsMember());
@@ -735,10 +737,7 @@ void Server::PollStatus() {
   }
   if (EtcdApi* etcd = published_etcd_) {
     etcd->Poll(serves);
-    // A restored member has no peer address until the reconciler has committed it.
-    const MemberStatus* self = FindMember(status, identity().node);
-    const bool lacks_address = self != nullptr && self->member.peer_address.empty();
-    if (etcd->is_published() && !lacks_address && !std::exchange(is_etcd_ready_, true)) {
+    if (etcd->is_published() && !std::exchange(is_etcd_ready_, true)) {
       events_.on_etcd_ready();
     }
   }

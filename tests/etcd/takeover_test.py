@@ -5,6 +5,7 @@ import pathlib
 import re
 import shutil
 import signal
+import socket
 import threading
 import urllib.request
 from collections.abc import Iterator
@@ -12,7 +13,7 @@ from collections.abc import Iterator
 import grpc
 import pytest
 
-from hosts import Host, Site, has_etcdutl, run, start_etcd, start_firn, stop
+from hosts import Host, Site, etcd_folder, has_etcdutl, run, start_etcd, start_firn, stop
 from servers import PROGRAM, until
 from wire import Wire
 
@@ -343,7 +344,7 @@ def test_a_restore_with_default_flags_gets_the_members_own_url(site: Site) -> No
     host.restore(snapshot, "--name=default", f"--initial-cluster=default={url}",
                  f"--initial-advertise-peer-urls={url}", *bump)
     assert host.firn().ready().keys() == keys
-    until(lambda: list(host.members()) == [host.url], "its URL", host)
+    assert list(host.members()) == [host.url]
     assert host.members()[host.url]["name"] == "a"
     assert host.put("new") == last + 1 + (1000 if bump else 0)
     if bump:
@@ -376,20 +377,41 @@ def test_firn_restore_takes_an_etcd_snapshot(site: Site, server) -> None:
     assert other.firn("--initial-cluster-state=existing").ready().keys() == host.keys()
 
 
-@pytest.mark.parametrize("awaits_ready", [True, False])
-def test_restored_member_on_a_slow_disk_gives_its_url_to_a_new_one(site: Site,
-                                                                   awaits_ready: bool) -> None:
-    [host], [other] = site.cluster("a"), site.cluster("b")
+def restored(site: Site) -> Host:
+    [host] = site.cluster("a")
     snapshot = save(host.firn().ready())
     host.stop()
     shutil.rmtree(host.data)
     assert run(PROGRAM, "restore", snapshot, "--data", host.data).returncode == 0
-    # The member serves clients while it writes this file, and commits its address afterwards.
+    return host
+
+
+def expect_join_at(host: Host, *urls: str) -> None:
+    """Adds a member, and starts it with the list that etcdctl prints."""
+    [other] = host.site.cluster("b")
+    added = run(etcd_folder() / "etcdctl", f"--endpoints={host.address}",
+                "--command-timeout=60s", "member", "add", "b", f"--peer-urls={other.url}")
+    assert added.returncode == 0, added.stderr
+    [listed] = re.findall('ETCD_INITIAL_CLUSTER="(.*)"', added.stdout)
+    assert {item.split("=")[1] for item in listed.split(",")} == {*urls, other.url}
+    other.firn("--initial-cluster-state=existing", f"--initial-cluster={listed}").ready()
+
+
+def test_restored_member_on_a_slow_disk_gives_its_url_to_a_new_one(site: Site) -> None:
+    host = restored(site)
+    # The member already serves clients while it writes this file.
     host.wrapper = ("strace", "-Df", "-P", host.data / "ADDRESSES.new", "-e", "trace=fdatasync",
                     "-e", "inject=fdatasync:delay_exit=2s")
-    host.firn()
-    if awaits_ready:
-        assert list(host.ready().members()) == [host.url]
-    host.add(other)
-    assert other.listed == [host, other]
+    expect_join_at(host.firn().ready(), host.url)
     host.await_log("DELAYED")
+
+
+def test_member_restored_beside_a_silent_machine_gives_its_new_url(site: Site) -> None:
+    [host] = site.cluster("a")
+    snapshot = save(host.firn().ready())
+    host.stop()
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        host.url = f"http://127.0.0.1:{silent.getsockname()[1]}"
+        host.restore(snapshot)
+        host.move()
+        expect_join_at(host.firn().ready(), host.url)
