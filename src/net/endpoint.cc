@@ -47,6 +47,12 @@ std::optional<std::string_view> UnixPathOf(std::string_view address) {
                                           : std::nullopt;
 }
 
+std::string UrlOfAddress(std::string_view address, bool has_tls) {
+  const auto path = UnixPathOf(address);
+  return std::string(path ? "unix" : "http") + (has_tls ? "s://" : "://") +
+         std::string(path.value_or(address));
+}
+
 bool IsWildcard(std::string_view address) {
   const std::string_view host = HostOf(address);
   return host == "0.0.0.0" || host == "[::]" || host == "*";

@@ -28,6 +28,8 @@ bool HasTlsEndpoint(std::string_view list);
 
 // Returns nullopt unless the address is that of a Unix socket.
 std::optional<std::string_view> UnixPathOf(std::string_view address);
+// Adds the scheme: http, https, unix or unixs.
+std::string UrlOfAddress(std::string_view address, bool has_tls);
 // Whether the address stands for all of this machine's addresses.
 bool IsWildcard(std::string_view address);
 // Whether only this machine can reach the address.

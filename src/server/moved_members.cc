@@ -29,12 +29,6 @@ std::vector<Member> ListedMembers(const Config& config) {
   return ParseInitialCluster(config.initial_cluster).value_or(std::vector<Member>());
 }
 
-std::string PeerUrlOf(const std::string& address, bool has_tls) {
-  const auto path = UnixPathOf(address);
-  return std::string(path ? "unix" : "http") + (has_tls ? "s://" : "://") +
-         std::string(path.value_or(address));
-}
-
 bool LeadsToSelf(const LocalNode& node, const std::string& address) {
   const Identity& self = node.replica->identity();
   const Result<PeerReply> reply = AskPeer(node.config, address);
@@ -44,7 +38,7 @@ bool LeadsToSelf(const LocalNode& node, const std::string& address) {
 // `before` is empty at the first start after a takeover, a recovery or an upgrade.
 bool HasMoved(const LocalNode& node, const Member& registered, const std::string& advertised,
               const std::string& before) {
-  if (IsAtAnyOf(registered, PeerUrlOf(advertised, false))) {
+  if (IsAtAnyOf(registered, UrlOfAddress(advertised, false))) {
     return false;
   }
   if (IsLocal(advertised) != IsLocal(registered.peer_address)) {
@@ -55,7 +49,7 @@ bool HasMoved(const LocalNode& node, const Member& registered, const std::string
 }
 
 std::string UrlsAt(const Config& config, const std::string& advertised) {
-  const std::string url = PeerUrlOf(advertised, config.peer_port_has_tls());
+  const std::string url = UrlOfAddress(advertised, config.peer_port_has_tls());
   const std::vector<Member> listed = ListedMembers(config);
   const auto own = std::ranges::find(listed, config.name, &Member::name);
   return own != listed.end() && IsAtAnyOf(*own, url) ? own->peer_urls : url;
@@ -114,8 +108,11 @@ Result<void> PublishPeerUrls(const LocalNode& node, const std::string& advertise
   if (self == nullptr || before == advertised) {
     return {};
   }
-  if (HasMoved(node, self->member, advertised, before)) {
-    FIRN_TRY_ASSIGN(const bool is_updated, UpdateOwnUrls(node, UrlsAt(node.config, advertised)));
+  const std::string urls = UrlsAt(node.config, advertised);
+  // A restored member has only an address, which stands for one URL.
+  const bool lacks_urls = self->member.peer_urls.empty() && SplitAddresses(urls).size() > 1;
+  if (lacks_urls || HasMoved(node, self->member, advertised, before)) {
+    FIRN_TRY_ASSIGN(const bool is_updated, UpdateOwnUrls(node, urls));
     if (!is_updated) {
       return {};
     }

@@ -415,3 +415,17 @@ def test_member_restored_beside_a_silent_machine_gives_its_new_url(site: Site) -
         host.restore(snapshot)
         host.move()
         expect_join_at(host.firn().ready(), host.url)
+
+
+def test_restored_member_gives_the_url_of_its_unix_socket(site: Site) -> None:
+    host = restored(site)
+    host.url = f"unix://{host.directory}/peers:1"
+    expect_join_at(host.firn().ready(), host.url)
+
+
+def test_restored_member_gives_all_of_its_urls(site: Site) -> None:
+    host, second = restored(site), f"http://{site.new_address()}"
+    host.firn(f"--initial-advertise-peer-urls={host.url},{second}",
+              f"--listen-peer-urls={host.url},{second}",
+              f"--initial-cluster=a={host.url},a={second}")
+    expect_join_at(host.ready(), host.url, second)

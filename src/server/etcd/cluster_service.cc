@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "etcd/rpc.pb.h"
+#include "net/endpoint.h"
 #include "replica/membership_rules.h"
 #include "server/etcd/etcd_error.h"
 #include "server/member/status_queries.h"
@@ -40,7 +41,7 @@ Result<void> FillMember(EtcdClusterService& service, const MemberStatus& status,
     proto.add_peerurls(url);
   }
   if (member.peer_urls.empty()) {
-    proto.add_peerurls((service.peers.has_tls() ? "https://" : "http://") + member.peer_address);
+    proto.add_peerurls(UrlOfAddress(member.peer_address, service.peers.has_tls()));
   }
   FIRN_TRY_ASSIGN(const TracedRead row,
                   service.replica.engine()->Get(etcd::MemberRowName(status.id.value), {}));
