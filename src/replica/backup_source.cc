@@ -18,12 +18,14 @@ namespace firn {
 
 Result<std::unique_ptr<BackupSource>> BackupSource::Begin(Engine& engine,
                                                           const std::string& directory,
-                                                          std::uint64_t cluster) {
+                                                          std::uint64_t cluster,
+                                                          OnDamage on_damage) {
   const std::string path =
       JoinPath(directory, std::string(kCheckpointPrefix) + "backup-" + FormatId(EntropySeed()));
   FIRN_TRY_ASSIGN(const StoreCheckpoint checkpoint, CheckpointStore(engine, path));
   std::unique_ptr<BackupSource> source(new BackupSource(engine.files(), checkpoint.files, path));
   FIRN_TRY_ASSIGN(const ReplicaState state, DecodeReplicaState(checkpoint.applied.state));
+  source->on_damage_ = std::move(on_damage);
   source->head_.cluster = cluster;
   source->head_.index = state.index.value;
   source->head_.term = state.term.value;
@@ -56,7 +58,13 @@ Result<std::string> BackupSource::Next() {
   }
   const ListedFile& file = listing_[at_];
   if (file_ == nullptr) {
-    FIRN_TRY(CheckTable(*files_, path_, file.name));
+    if (Result<void> checked = CheckTable(*files_, path_, file.name); !checked) {
+      const auto table = ParseTableName(file.name);
+      if (table && on_damage_ && checked.error().code == ErrorCode::kCorruption) {
+        on_damage_(table->number, checked.error());
+      }
+      return std::move(checked).error();
+    }
     FIRN_TRY_ASSIGN(file_, files_->OpenReadable(JoinPath(path_, file.name)));
     return writer_.File(file.name, file.size);
   }

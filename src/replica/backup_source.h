@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -24,10 +25,13 @@ namespace firn {
 
 class BackupSource {
  public:
+  using OnDamage = std::function<void(TableNumber, const Error&)>;
+
   // `directory` and `cluster` are the node's. Blocks until the memtables are flushed. Fails like
-  // Engine::Checkpoint.
+  // Engine::Checkpoint. Next calls `on_damage` for a corrupt table.
   static Result<std::unique_ptr<BackupSource>> Begin(Engine& engine, const std::string& directory,
-                                                     std::uint64_t cluster);
+                                                     std::uint64_t cluster,
+                                                     OnDamage on_damage = nullptr);
   ~BackupSource();
   BackupSource(const BackupSource&) = delete;
   BackupSource& operator=(const BackupSource&) = delete;
@@ -45,6 +49,7 @@ class BackupSource {
   const std::shared_ptr<FileSystem> disk_;
   const std::shared_ptr<FileSystem> files_;  // With the cold tables.
   const std::string path_;                   // The checkpoint's directory.
+  OnDamage on_damage_;
   BackupHead head_;
   std::vector<ListedFile> listing_;
   BackupWriter writer_;

@@ -298,6 +298,17 @@ std::shared_ptr<Engine> Replica::engine() const {
   return engine_;
 }
 
+Result<std::unique_ptr<BackupSource>> Replica::BeginBackup() const {
+  const std::shared_ptr<Engine> store = engine();
+  // A slow backup must not keep a replaced store open.
+  const auto on_damage = [weak = std::weak_ptr(store)](TableNumber table, const Error& error) {
+    if (const std::shared_ptr<Engine> live = weak.lock()) {
+      live->tree().damage().NoteTable(table, error);
+    }
+  };
+  return BackupSource::Begin(*store, setup_.node.directory, identity().cluster, on_damage);
+}
+
 ReplicaStatus Replica::Status() const {
   MutexLock lock(mutex_);
   return status_;

@@ -124,10 +124,8 @@ class Replica final : private DriverHost {
   bool is_auth_enabled() const { return is_auth_enabled_.load(std::memory_order_relaxed); }
   // The locally applied cluster level (command.h). Cheap.
   std::uint64_t cluster_level() const { return cluster_level_.load(std::memory_order_relaxed); }
-  // Backs up the applied state. See BackupSource::Begin.
-  Result<std::unique_ptr<BackupSource>> BeginBackup() const FIRN_EXCLUDES(mutex_) {
-    return BackupSource::Begin(*engine(), setup_.node.directory, identity().cluster);
-  }
+  // Backs up the applied state. See BackupSource::Begin. Damage that it finds gets repaired.
+  Result<std::unique_ptr<BackupSource>> BeginBackup() const FIRN_EXCLUDES(mutex_);
 
  private:
   struct QueuedCommand {

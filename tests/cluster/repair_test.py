@@ -87,6 +87,20 @@ async def test_scrub_finds_a_damaged_table_that_no_client_reads(grown):
         await until(lambda: has_all_keys(leader))
 
 
+async def test_damage_that_a_backup_finds_is_reported_before_any_scrub(grown):
+    async with grown(processes.Cluster(auto_compaction="false"), 1) as cluster:
+        await fill(cluster)
+        [node] = cluster.nodes
+        assert run("flush", "--node", node.client_address).returncode == 0
+        table = max(node.directory.glob("data/store-*/*.sst"), key=lambda path: path.stat().st_size)
+        intact = table.read_bytes()
+        flip(table)
+        assert table.name.encode() in run("backup", "-", "--node", node.client_address).stderr
+        with table.open("r+b") as file:  # Leaves nothing for the scrub to find.
+            file.write(intact)
+        await until(lambda: "repair needed" in node.log() and table.name in node.log())
+
+
 async def test_single_node_names_its_damaged_log_and_can_be_recovered(grown, tmp_path):
     async with grown(processes.Cluster(), 1) as cluster:
         await fill(cluster)
