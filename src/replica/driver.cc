@@ -762,7 +762,9 @@ void Driver::StepFetched(const CheckpointFetcher::Fetched& fetched) {
 }
 
 void Driver::SwitchStore() {
-  store_damage_.reset();
+  if (const std::optional<Error> damage = std::exchange(store_damage_, std::nullopt)) {
+    store_repairs_ = {.count = store_repairs_.count + 1, .last_damage = damage->context};
+  }
   is_store_broken_ = false;
   replacer_.Switch();
   applier_.Refresh();

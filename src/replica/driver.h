@@ -134,6 +134,12 @@ class Driver final : private RaftHost {
   }
   // Damage that awaits repair, if any: it names the file.
   const std::optional<Error>& store_damage() const { return store_damage_; }
+  // How many damaged stores have been replaced, and what was wrong with the last one.
+  struct StoreRepairs {
+    std::uint64_t count = 0;
+    std::string last_damage{};
+  };
+  const StoreRepairs& store_repairs() const { return store_repairs_; }
   const std::optional<Error>& log_damage() const { return scrubber_.damage(); }
   // Why the node is in doubt about its log or its vote (I-R32), or null.
   const std::string* doubt() const { return raft_->loss() ? &node_.loss_reason : nullptr; }
@@ -250,6 +256,7 @@ class Driver final : private RaftHost {
   std::optional<PendingChange> change_;
 
   std::optional<Error> store_damage_ = node_.store_damage;
+  StoreRepairs store_repairs_;
   bool is_store_broken_ = store_damage_.has_value();  // It cannot apply the next entry.
   bool is_next_entry_unreadable_ = false;             // Until the log is reopened.
   std::uint64_t log_damage_ticks_ = 0;                // Since the log was found damaged.

@@ -210,6 +210,9 @@ TEST_F(RepairTest, AFollowerThatCannotApplyKeepsRunningAndReplacesItsStore) {
   ExpectHealed();
   EXPECT_EQ(ValueAt(b_, "other"), "x");
   EXPECT_EQ(b_.driver().raft().log().FirstIndex(), first) << "the log is kept";
+  EXPECT_EQ(b_.driver().store_repairs().count, 1u);
+  EXPECT_TRUE(
+      Mentions(b_.driver().store_repairs().last_damage, table.substr(table.rfind('/') + 1)));
 }
 
 TEST_F(RepairTest, ALeaderFindsItsDamageWhenAFollowerRejectsItsSnapshot) {

@@ -329,6 +329,7 @@ void Replica::Publish(std::optional<Error> failure) {
   status_.is_apply_stuck = driver_->is_apply_stuck();
   const std::optional<Error>& damage = driver_->store_damage();
   status_.store_damage = damage ? std::string_view(damage->context) : "";
+  status_.store_repairs = driver_->store_repairs();
   status_.doubt = driver_->doubt() != nullptr ? std::string_view(*driver_->doubt()) : "";
   status_.is_catching_up =
       catch_up_ != CatchUp::kDone || (status_.is_stale && driver_->is_fetching());

@@ -70,6 +70,7 @@ struct ReplicaStatus {
   std::string doubt;         // The node may have lost entries or its vote, and awaits a leader.
   bool is_stale = false;     // See Driver.
   bool is_apply_stuck = false;
+  Driver::StoreRepairs store_repairs{};
 };
 
 class Replica final : private DriverHost {

@@ -17,6 +17,12 @@ constexpr std::chrono::seconds kDiskRecoveryDelay{10};
 void ConditionLog::Note(const ReplicaStatus& status) {
   LogFullDisk(IsDiskFull(status));
   LogDescriptorShortage();
+  // A small store can be found damaged and be replaced between two calls.
+  if (std::exchange(store_repairs_, status.store_repairs.count) != status.store_repairs.count) {
+    ReplicaStatus before = status;
+    before.store_damage = status.store_repairs.last_damage;
+    LogRepair(before);
+  }
   LogRepair(status);
 }
 

@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -39,6 +40,7 @@ class ConditionLog {
   bool lacks_descriptors_ = false;
   std::optional<std::chrono::nanoseconds> disk_full_at_;  // Last seen full; reset on recovery.
   std::string logged_repair_;
+  std::uint64_t store_repairs_ = 0;
 };
 
 }  // namespace firn::server
