@@ -300,7 +300,8 @@ Result<BootstrapResult> Bootstrapper::RunWithPeerUrls(const std::optional<JoinAt
 Result<BootstrapResult> Bootstrapper::DiscoverPeers() {
   // Listening also checks the certificate, before this node takes a place with it.
   FIRN_TRY_ASSIGN(std::unique_ptr<PeerTransport> port, AnswerProbes());
-  std::chrono::nanoseconds warn_at = scheduler_.clock().Now() + kDiscoveryTimeout;
+  std::chrono::nanoseconds warned_at = scheduler_.clock().Now();
+  std::string warned;
   for (; !setup_.local.is_stopping(); scheduler_.Pause(kPeerProbeInterval)) {
     InitialMembers::Survey survey = initial_->Probe(attempt_.defers_to);
     if (survey.cluster) {
@@ -321,8 +322,10 @@ Result<BootstrapResult> Bootstrapper::DiscoverPeers() {
         std::string("waiting for the members of ") +
         (etcd_ == nullptr ? "--initial-cluster" : "etcd's cluster to start Firn") + survey.problems;
     setup_.on_wait(why);
-    if (scheduler_.clock().Now() >= warn_at) {
-      warn_at += std::chrono::minutes(1);
+    const std::chrono::nanoseconds now = scheduler_.clock().Now();
+    if (now - warned_at >= (why == warned ? std::chrono::minutes(1) : kDiscoveryTimeout)) {
+      warned_at = now;
+      warned = why;
       Log(LogLevel::kWarning, "not in a cluster yet", {{"why", why}});
     }
   }

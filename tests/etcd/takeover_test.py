@@ -302,8 +302,8 @@ def test_three_restored_directories_form_a_cluster_while_an_old_member_runs(site
     stop([a, b])
     a.restore(snapshot)
     b.restore(other)
-    for host in (a, b):
-        host.firn()
+    a.firn().await_log("not in a cluster yet")
+    b.firn()
     a.await_log("restore every member from the same file")
     assert "c did not start from etcd's data" in a.log()
     b.stop()
