@@ -61,7 +61,9 @@ async def test_member_is_repaired_after_damage_to_each_of_its_files(grown, damag
         for number, pattern in enumerate(patterns):
             node = cluster.nodes[number % 3]
             node.kill()
-            path = max((node.directory / "data").glob(pattern))
+            # The kill may leave a file that was just created.
+            path = max(path for path in (node.directory / "data").glob(pattern)
+                       if path.is_dir() or any(path.read_bytes()))
             damage(path)
             node.start()
             await node.ready()

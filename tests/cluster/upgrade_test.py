@@ -105,8 +105,9 @@ async def restart(node, program, writer):
     node.start()
     await node.ready()
     await writer.more(100)
-    while store(node) & before:
-        await asyncio.sleep(processes.POLL_SECONDS)
+    async with asyncio.timeout(processes.SECONDS_MAX):
+        while store(node) & before:
+            await asyncio.sleep(processes.POLL_SECONDS)
 
 
 async def replace_nodes(cluster, old, token=""):

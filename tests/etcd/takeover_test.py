@@ -254,11 +254,16 @@ def test_members_are_exchanged_one_by_one_under_load(site: Site) -> None:
         done.set()
         for writer in writers:
             writer.join()
-    if not any((host.data / "member/firn/ORIGIN").exists() for host in hosts):
-        stop(hosts)  # Two logs end in a write that neither applied. Follows the advice.
-        start_etcd(hosts)
-        hosts[0].put("any")
+
+    def has_taken_over() -> bool:
+        return any((host.data / "member/firn/ORIGIN").exists() for host in hosts)
+
+    if not has_taken_over():
         stop(hosts)
+        if not has_taken_over():  # The advice may date from before the last member started.
+            start_etcd(hosts)  # Two logs end in a write that neither applied. Follows the advice.
+            hosts[0].put("any")
+            stop(hosts)
         start_firn(hosts)
     with Wire(hosts[0].ready().address) as wire:
         assert {key: wire.call("KV/Range", {"key": key})["kvs"][0]["mod_revision"]

@@ -388,7 +388,8 @@ def test_overwritten_node_stays_within_its_sizing(hosts: Hosts) -> None:
     hosts.start(1, memory=f"{memory}MiB", log_kept="8MiB", memtable="8MiB", log_segment="4MiB",
                 request_memory="130MiB")
     hosts.load(50 * 1024, rounds=12)
-    assert 50 <= int(hosts.run("du -sm /var/lib/firn").split()[0]) <= disk
+    hosts.until("du -sm /var/lib/firn > used")  # Fails if a compaction deletes a file meanwhile.
+    assert 50 <= int(hosts.run("cat used").split()[0]) <= disk
     assert int(hosts.run("grep VmHWM /proc/$(< /var/lib/pid)/status").split()[1]) <= ram * 1024
     assert "space amplification" in hosts.follow(1, "sizing", "Check a running node")
 
