@@ -61,6 +61,13 @@ def test_installs_machine_code_if_one_configuration_is_optimised(source, tmp_pat
     assert "_ZN4firn7OptionsC1Ev.own" in run("nm", tmp_path / "build/firn/libfirn.a")
 
 
+def test_the_linker_can_drop_unused_functions(source, tmp_path):
+    program = build(source, tmp_path, "g++", "set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)\n"
+                    "add_compile_options(-ffunction-sections)\nadd_link_options(-Wl,--gc-sections)")
+    symbols = run("nm", program)
+    assert "ByteAt" in symbols and "Options" not in symbols
+
+
 def test_make_repeats_a_link_time_optimisation_that_was_killed(source, tmp_path):
     (tmp_path / "CMakeLists.txt").write_text(PROJECT.format(settings="", source=f'"{source}"'))
     (tmp_path / "app.cc").write_text(PROGRAM)
