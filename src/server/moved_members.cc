@@ -151,7 +151,8 @@ Result<void> PublishOverPeerPort(const LocalNode& node, const AdvertisedAddresse
   return PublishPeerUrls(node, advertised.peer);
 }
 
-void PublishIfSoleVoter(LocalNode node, const AdvertisedAddresses& advertised) {
+void PublishIfSoleVoter(LocalNode node, const AdvertisedAddresses& advertised,
+                        const std::function<bool()>& is_stopping) {
   const auto is_other_voter = [self = node.replica->identity().node](const MemberStatus& each) {
     return each.id != self && !each.is_learner;
   };
@@ -161,7 +162,9 @@ void PublishIfSoleVoter(LocalNode node, const AdvertisedAddresses& advertised) {
     return;
   }
   const Clock& clock = node.scheduler.clock();
-  node.is_stopping = [&clock, end = clock.Now() + kSoleVoterWaitMax] { return clock.Now() >= end; };
+  node.is_stopping = [&, end = clock.Now() + kSoleVoterWaitMax] {
+    return is_stopping() || clock.Now() >= end;
+  };
   static_cast<void>(PublishOverPeerPort(node, advertised));  // The reconciler retries and reports.
 }
 

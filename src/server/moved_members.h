@@ -5,7 +5,7 @@
 // its address only if that has changed since its last start, which the file ADVERTISED records.
 #pragma once
 
-#include <string>
+#include <functional>
 
 #include "firn/result.h"
 #include "server/local_node.h"
@@ -23,6 +23,7 @@ Result<void> PublishOverPeerPort(const LocalNode& node, const AdvertisedAddresse
 
 // The same for a sole voter, before it serves: after a restore or a recovery, `member add` prints
 // its URL as the only way into the cluster. Gives up after a few seconds, as on a full disk.
-void PublishIfSoleVoter(LocalNode node, const AdvertisedAddresses& advertised);
+void PublishIfSoleVoter(LocalNode node, const AdvertisedAddresses& advertised,
+                        const std::function<bool()>& is_stopping);
 
 }  // namespace firn::server

@@ -288,7 +288,8 @@ Result<void> Server::Open() {
   StartTimers();
   SetStartupStatus("catching up with the other members");
   FIRN_TRY(FinishJoining(AsMember(), *node_.transport, events_.is_stopping));
-  PublishIfSoleVoter(AsMember(), advertised_);
+  SetStartupStatus("publishing this member's addresses");
+  PublishIfSoleVoter(AsMember(), advertised_, events_.is_stopping);
   FIRN_TRY(StartEtcd(std::move(etcd_listener)));
   if (start_kind() != StartKind::kRestarted) {
     AwaitPublication(AsMember());
