@@ -46,6 +46,14 @@ std::string DescribeValues(const Values&... values) {
        : ::firn::internal::CheckFailed(__FILE__, __LINE__, #condition, \
                                        ::firn::internal::DescribeValues(__VA_ARGS__)))
 
+// FIRN_INVARIANT("I-R3", condition, values…) is a FIRN_CHECK that also prints the number of an
+// invariant in docs/invariants.md.
+#define FIRN_INVARIANT(number, condition, ...)                                                  \
+  (static_cast<bool>(condition)                                                                 \
+       ? static_cast<void>(0)                                                                   \
+       : ::firn::internal::CheckFailed(__FILE__, __LINE__, "invariant " number ": " #condition, \
+                                       ::firn::internal::DescribeValues(__VA_ARGS__)))
+
 // FIRN_TRY(expression) returns the error from the enclosing function if the expression fails.
 // FIRN_TRY_ASSIGN(declaration, expression) also assigns the value of a successful Result<T>.
 
