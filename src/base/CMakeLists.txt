@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(base
-  SOURCES crc.cc duration.cc epoch.cc fork.cc hash.cc page.cc random.cc result.cc
+  SOURCES backoff.cc crc.cc duration.cc epoch.cc fork.cc hash.cc page.cc random.cc result.cc
     striped_counters.cc
+    text/ascii.cc text/base64.cc text/byte_size.cc text/hex.cc text/percent.cc text/timestamp.cc
   LINKS PkgConfig::xxhash Threads::Threads)
 if(FIRN_TESTS)
   firn_test(base_test
-    SOURCES coding_test.cc crc_test.cc duration_test.cc epoch_test.cc key_head_test.cc
-      loser_tree_test.cc random_test.cc result_test.cc striped_counters_test.cc
+    SOURCES backoff_test.cc coding_test.cc crc_test.cc duration_test.cc epoch_test.cc key_head_test.cc
+      loser_tree_test.cc random_test.cc result_test.cc striped_counters_test.cc text/text_test.cc
     LINKS firn_base
     CONCURRENT *)
 endif()
