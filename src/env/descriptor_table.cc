@@ -14,11 +14,13 @@
 #include <array>
 #include <atomic>
 #include <cerrno>
+#include <chrono>
 #include <cstdint>
 #include <cstdlib>
 #include <new>
 #include <system_error>
 
+#include "base/clock.h"
 #include "base/mutex.h"
 
 namespace firn::posix {
@@ -76,6 +78,7 @@ struct Table {
   ConditionVariable changed;
   int calls FIRN_GUARDED_BY(mutex) = 0;          // Calls in flight.
   int forks_waiting FIRN_GUARDED_BY(mutex) = 0;  // Blocks new calls while nonzero.
+  std::atomic<std::chrono::nanoseconds> exhausted_until{std::chrono::nanoseconds::min()};
 };
 
 // Never destroyed: files may outlive the end of main.
@@ -167,6 +170,12 @@ int CloseInTable(int number, const std::function<int()>& close) {
 }
 
 std::size_t OpenDescriptorCount() { return open_numbers.size(); }
+
+void NoteRefusedDescriptor() {
+  TheTable().exhausted_until = MonotonicClock().Now() + std::chrono::seconds(10);
+}
+
+bool LacksDescriptors() { return MonotonicClock().Now() < TheTable().exhausted_until.load(); }
 
 void WithForksBlocked(const std::function<void()>& call) {
   Table& table = TheTable();

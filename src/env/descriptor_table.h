@@ -23,6 +23,12 @@ int CloseInTable(int number, const std::function<int()>& close);
 
 std::size_t OpenDescriptorCount();
 
+// Records that the system refused a descriptor, and that closing idle files did not help.
+void NoteRefusedDescriptor();
+// Whether that happened in the last ten seconds, which outlasts the delay between two retries of
+// failed work. The limit is per process, so the answer applies to all its databases.
+bool LacksDescriptors();
+
 // Runs `call` with forks blocked, for resources that take several steps to make non-inheritable.
 void WithForksBlocked(const std::function<void()>& call);
 

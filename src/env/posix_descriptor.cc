@@ -69,6 +69,7 @@ int Descriptor::Close() {
 Error SystemError(std::string_view operation, std::string_view path, int error_number) {
   if (IsDescriptorShortage(error_number)) {
     NoteDescriptorShortage();
+    NoteRefusedDescriptor();
   }
   return {CodeOf(error_number), Describe(operation, path, error_number)};
 }
@@ -83,11 +84,11 @@ Error AccessError(std::string_view operation, std::string_view path, int error_n
   return error;
 }
 
-Result<Descriptor> OpenDescriptor(std::string_view operation, const std::string& path, int flags) {
-  constexpr mode_t kMode = 0644;
+Result<Descriptor> OpenDescriptor(std::string_view operation, const std::string& path, int flags,
+                                  mode_t mode) {
   while (true) {
     const int number = OpenInTable([&] {
-      return RetryOnEintr([&] { return ::open(path.c_str(), flags | O_CLOEXEC, kMode); });
+      return RetryOnEintr([&] { return ::open(path.c_str(), flags | O_CLOEXEC, mode); });
     });
     if (number >= 0) {
       return Descriptor(number);

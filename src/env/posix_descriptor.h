@@ -77,10 +77,13 @@ ssize_t TransferAll(std::size_t length, Call transfer) {
   return static_cast<ssize_t>(done);
 }
 
-// Calls open(2) with O_CLOEXEC and mode 0644, and registers the result in the descriptor table
+inline constexpr mode_t kFileMode = 0644;
+
+// Calls open(2) with O_CLOEXEC, and registers the result in the descriptor table
 // (descriptor_table.h). Closes idle readable files if descriptors run out. `operation` appears in
 // errors.
-Result<Descriptor> OpenDescriptor(std::string_view operation, const std::string& path, int flags);
+Result<Descriptor> OpenDescriptor(std::string_view operation, const std::string& path, int flags,
+                                  mode_t mode = kFileMode);
 
 // Writes all of `bytes` at `offset`.
 Result<void> WriteAt(int descriptor, const std::string& path, std::uint64_t offset,

@@ -401,9 +401,15 @@ std::string BootId() {
 Result<void> ReplaceFile(const std::string& path, std::string_view content,
                          std::optional<mode_t> mode) {
   const std::string draft = path + ".new";
+  // The draft is a new file that never has more permissions than `mode`, so no other user has it
+  // open.
+  if (::unlink(draft.c_str()) != 0 && errno != ENOENT) {
+    return posix::SystemError("create", draft, errno);
+  }
   {
     FIRN_TRY_ASSIGN(const posix::Descriptor file,
-                    posix::OpenDescriptor("create", draft, O_WRONLY | O_CREAT | O_TRUNC));
+                    posix::OpenDescriptor("create", draft, O_WRONLY | O_CREAT | O_EXCL,
+                                          mode.value_or(posix::kFileMode)));
     if (mode && ::fchmod(file.get(), *mode) != 0) {
       return posix::SystemError("change the permissions of", draft, errno);
     }
