@@ -86,6 +86,11 @@ Error AccessError(std::string_view operation, std::string_view path, int error_n
 
 Result<Descriptor> OpenDescriptor(std::string_view operation, const std::string& path, int flags,
                                   mode_t mode) {
+  return OpenDescriptorAs(operation, path, path, flags, mode);
+}
+
+Result<Descriptor> OpenDescriptorAs(std::string_view operation, const std::string& path,
+                                    std::string_view shown_path, int flags, mode_t mode) {
   while (true) {
     const int number = OpenInTable([&] {
       return RetryOnEintr([&] { return ::open(path.c_str(), flags | O_CLOEXEC, mode); });
@@ -95,7 +100,7 @@ Result<Descriptor> OpenDescriptor(std::string_view operation, const std::string&
     }
     const int error_number = errno;
     if (!IsDescriptorShortage(error_number) || !CloseIdleReadableFiles()) {
-      return AccessError(operation, path, error_number);
+      return AccessError(operation, shown_path, error_number);
     }
   }
 }

@@ -84,6 +84,10 @@ inline constexpr mode_t kFileMode = 0644;
 // errors.
 Result<Descriptor> OpenDescriptor(std::string_view operation, const std::string& path, int flags,
                                   mode_t mode = kFileMode);
+// The same for a temporary file, whose name means nothing to the user. Errors name `shown_path`.
+Result<Descriptor> OpenDescriptorAs(std::string_view operation, const std::string& path,
+                                    std::string_view shown_path, int flags,
+                                    mode_t mode = kFileMode);
 
 // Writes all of `bytes` at `offset`.
 Result<void> WriteAt(int descriptor, const std::string& path, std::uint64_t offset,
