@@ -40,7 +40,7 @@ Result<StatePoint> Build(const RestoreJob& job, const std::string& directory) {
                  .scheduler = job.environment.scheduler,
                  .seed = job.environment.seed,
                  .retention = job.environment.retention,
-                 .allows_blob_files = job.environment.allows_blob_files},
+                 .format_level = job.environment.format_level},
                 directory, base.point);
   FIRN_TRY(replay.WriteTree(tree));
   const auto apply = [&](const ArchivedRecord& record) -> Result<bool> {

@@ -664,7 +664,8 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, RunningJob* 
       .readers = readers,
       .read_memory_bytes = ReadMemoryBytes(),
       .filter_memory_bytes = uses_.memory.CompactionBufferBytes(),
-      .relocated_bytes_max = tree_.blob_files().is_open() ? setup_.FreeBytes() / 4 : 0,
+      .relocated_bytes_max =
+          tree_.format().Allows(FormatLevel::kBlobFiles) ? setup_.FreeBytes() / 4 : 0,
       .merges = setup_.merges.get(),
       .now = now,
       .has_operand_above =

@@ -143,9 +143,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Reports that the replica state last written needs only this much history. The rest is reclaimed
   // in the background, even without further writes.
   void NoteHistoryTrimmed(Retention retention);
-  // See Environment::allows_blob_files.
-  void AllowBlobFiles() { tree_.blob_files().Open(); }
-  bool has_met_large_values() const { return tree_.blob_files().was_asked(); }
+  FormatGate& format() const { return tree_.format(); }
   StoreSize store_size() const { return compactor_.store_size(); }
 
   Keyspaces& keyspaces() { return keyspaces_; }

@@ -15,6 +15,7 @@
 #include "db/compaction/levels.h"
 #include "db/compaction/live_snapshots.h"
 #include "db/engine_observer.h"
+#include "db/version/format_level.h"
 #include "db/version/version_set.h"
 #include "env/file_system.h"
 #include "env/scheduler.h"
@@ -42,10 +43,8 @@ struct Environment {
   MergeOperators merge_operators{};
   // Starts the scrub at open, unless the database is read-only.
   std::optional<ScrubOptions> scrub{};
-  bool holds_reserve = false;  // Preallocates the files of the SpaceReserve.
-  // If false, large values stay in tables, which release 0.2.0 can read, until
-  // Engine::AllowBlobFiles.
-  bool allows_blob_files = true;
+  bool holds_reserve = false;                  // Preallocates the files of the SpaceReserve.
+  FormatLevel format_level = kNewestFormat;    // What the store may write until it is raised.
   std::shared_ptr<EngineObserver> observer{};  // Not for a read-only database.
 };
 

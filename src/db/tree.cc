@@ -275,7 +275,7 @@ TableOutput::Setup Tree::output_setup() const {
           .codecs = setup_.codecs.get(),
           .seed = setup_.environment.seed,
           .now = setup_.UnixNow(),
-          .blob_files = &blob_files_,
+          .format = &format_,
           .help = {.scheduler = &setup_.scheduler(),
 
                    .memory_bytes = setup_.options.memory_budget_bytes / kCompressionShare}};

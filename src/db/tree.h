@@ -84,7 +84,7 @@ class Tree {
   std::size_t tables_to_delete() const { return tables_->refused(); }
 
   TableOutput::Setup output_setup() const;
-  BlobFileGate& blob_files() const { return blob_files_; }
+  FormatGate& format() const { return format_; }
   // Gives access to the blob files among `files`, which are not in any Version.
   Result<BlobSet> BlobSetOf(const std::vector<TableMeta>& files) const;
   const TableDirectory& tables() const { return *tables_; }
@@ -125,7 +125,7 @@ class Tree {
   const std::unique_ptr<VersionSet> versions_;
   std::unique_ptr<CurrentView> view_;
   Backoff deletion_backoff_;
-  mutable BlobFileGate blob_files_{setup_.environment.allows_blob_files};
+  mutable FormatGate format_{setup_.environment.format_level};
 
   Mutex mutex_;
   ConditionVariable free_;

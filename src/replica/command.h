@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "db/version/format_level.h"
 #include "firn/result.h"
 
 namespace firn {
@@ -79,7 +80,7 @@ inline constexpr std::uint64_t kLevelOfWideGroups = 1;
 inline constexpr std::uint64_t kLevelOfJointChanges = 1;
 inline constexpr std::uint64_t kLevelOfPings = 1;
 inline constexpr std::uint64_t kLevelOfPeerUrls = 1;
-inline constexpr std::uint64_t kLevelOfBlobFiles = 2;  // In stores, which members exchange.
+inline constexpr std::uint64_t kLevelOfBlobFiles = ClusterLevelOf(FormatLevel::kBlobFiles);
 inline constexpr std::uint64_t kLevelOfRangeDeletes = 3;
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"

@@ -130,7 +130,7 @@ Result<void> BeginLog(const NodeSetup& setup, const Identity& identity, const Re
 
 Environment StoreEnvironment(const NodeSetup& setup) {
   Environment environment = setup.environment;
-  environment.allows_blob_files = false;  // Until StateMachine sees kLevelOfBlobFiles.
+  environment.format_level = kOldestFormat;  // Until StateMachine reads the cluster level.
   environment.retention = [](const AppliedPoint& applied) -> Result<Retention> {
     if (applied.state.empty()) {
       return Retention{};

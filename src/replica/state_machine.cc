@@ -255,9 +255,7 @@ Result<bool> StateMachine::Holds(const Condition& condition, Group& group) {
 
 void StateMachine::SetClusterLevel(std::string_view row) {
   cluster_level_ = DecodeClusterLevel(row);
-  if (cluster_level_ >= kLevelOfBlobFiles) {
-    engine_->AllowBlobFiles();
-  }
+  engine_->format().Allow(FormatLevelAt(cluster_level_));
 }
 
 Outcome StateMachine::Write(const Command& command, Group& group) {

@@ -305,7 +305,7 @@ TEST_F(Blobs, RepeatedScansOfMoreThanTheCacheHoldsStillUseIt) {
 TEST_F(Blobs, StayInTablesUntilTheyAreAllowedAndMoveWhenCompacted) {
   const auto engine = Engine::Open({.files = std::make_shared<MemoryFileSystem>(),
                                     .scheduler = std::make_shared<SteppedScheduler>(1),
-                                    .allows_blob_files = false},
+                                    .format_level = kOldestFormat},
                                    kTestDirectory, options_)
                           .value();
   Database database(std::make_unique<internal::DatabaseHandle>(
@@ -315,7 +315,7 @@ TEST_F(Blobs, StayInTablesUntilTheyAreAllowedAndMoveWhenCompacted) {
   database.Put("b", expected_["b"] = Document(1'500'000)).value();
   database.CompactRange().value();
   EXPECT_TRUE(database.BlobFiles().empty());
-  engine->AllowBlobFiles();
+  engine->format().Allow(FormatLevel::kBlobFiles);
   database.CompactRange().value();
   EXPECT_LT(database.BlobFiles().at(0).size_bytes, 900'000u);
   EXPECT_TRUE(ReadAll(*engine).value() == expected_);

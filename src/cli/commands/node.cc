@@ -29,7 +29,7 @@ Result<void> ServeStdio(const std::shared_ptr<FileSystem>& files, const std::str
                                 .scheduler = MakeThreadScheduler(options.background_threads),
                                 .seed = EntropySeed(),
                                 // The specification reports the sizes of tables, with their values.
-                                .allows_blob_files = false},
+                                .format_level = kOldestFormat},
                                directory, options));
   node::PlainLog log(files, directory);
   node::Node dispatcher;

@@ -7,6 +7,6 @@ firn_part(version
   USES format sstable wal env base)
 if(FIRN_TESTS)
   firn_test(version_test
-    SOURCES key_scale_test.cc manifest_test.cc table_file_test.cc version_test.cc
+    SOURCES format_level_test.cc key_scale_test.cc manifest_test.cc table_file_test.cc version_test.cc
     LINKS firn_version)
 endif()

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "db/version/blob_file_gate.h"
+#include "db/version/format_level.h"
 #include "db/version/table_directory.h"
 #include "db/version/version_set.h"
 #include "env/file_system.h"
@@ -44,9 +44,9 @@ class TableOutput {
     std::uint64_t seed = 0;
     SequenceNumber range_deletes_applied_to{};  // See TableMeta.
     UnixTime now{0};
-    UnixTime expiry_applied_to{0};       // See TableWriterOptions.
-    BlobFileGate* blob_files = nullptr;  // If null, all values stay in the table.
-    int blob_generation = 0;             // The birth_level of new blob files.
+    UnixTime expiry_applied_to{0};  // See TableWriterOptions.
+    FormatGate* format = nullptr;   // If null, the output has the oldest format.
+    int blob_generation = 0;        // The birth_level of new blob files.
     CompressionHelp help{};
 
     Result<std::unique_ptr<TableWriter>> CreateWriter(const TableName& name,
@@ -93,7 +93,7 @@ class TableOutput {
  private:
   bool Separates(const Entry& entry) const {
     return entry.value.size() > inline_bytes_max_ && entry.kind != Kind::kMerge &&
-           setup_.blob_files->Admit();
+           setup_.format->Request(FormatLevel::kBlobFiles);
   }
   // Takes the value from `source`, or from the entry if that is null.
   Result<void> AddChunks(const Entry& entry, std::size_t bytes, ValueSource* source);
@@ -101,7 +101,7 @@ class TableOutput {
 
   const Setup setup_;
   const std::size_t inline_bytes_max_ =
-      setup_.blob_files != nullptr ? setup_.options.block_bytes / 2 : SIZE_MAX;
+      setup_.format != nullptr ? setup_.options.block_bytes / 2 : SIZE_MAX;
   TableName name_;
   std::unique_ptr<TableWriter> writer_;
   TableName blob_name_;
