@@ -10,6 +10,8 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "db/option_table.h"
+#include "db/version/superblock.h"
+#include "db/version/version_set.h"
 
 namespace firn {
 namespace {

@@ -64,7 +64,7 @@ Result<void> Replay::Apply(const ArchivedRecord& record) {
     retains_history_ = !retention.prefix.empty();
     if (retains_history_ &&
         !environment_.retention(engine_->Applied()).value_or(Retention{}).Keeps(retention.prefix)) {
-      engine_->SetRetention(std::move(retention));
+      engine_->for_replica().SetRetention(std::move(retention));
     }
   }
   const ReplicaWrite replica{.first_sequence = record.first, .state = record.applied_state};

@@ -9,6 +9,7 @@
 #include "archive/archive_manifest.h"
 #include "archive/log_piece.h"
 #include "db/engine.h"
+#include "db/version/version_set.h"
 
 namespace firn {
 

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(db
   SOURCES backup.cc blob_repair.cc
-    bulk_load.cc change_log.cc checkpoint.cc commit_queue.cc compaction_pacer.cc compactor.cc
+    bulk_load.cc change_log.cc change_stream.cc checkpoint.cc commit_queue.cc compaction_pacer.cc compactor.cc
     database.cc database_handle.cc database_iterator.cc destroy.cc directory.cc directory_format.cc
     directory_lock.cc directory_source.cc engine.cc estimate.cc event_log.cc file_jobs.cc
     flusher.cc follower.cc health_reporter.cc
-    history_accountant.cc insert_operation.cc iterator.cc keyspaces.cc known_tables.cc
+    history_accountant.cc housekeeper.cc insert_operation.cc iterator.cc keyspace_options.cc keyspaces.cc known_tables.cc
     level_sizing.cc leveldb_guard.cc memory_budget.cc merged_value.cc merging_cursor.cc
-    multi_get.cc open.cc pinned_files.cc reader.cc
+    multi_get.cc open.cc pinned_files.cc primary_engine.cc reader.cc reader_engine.cc
     operand_search.cc option_table.cc point_read.cc read_only_file_system.cc read_path.cc
     read_set.cc released_options.cc repair.cc run_cursor.cc scan_bounds.cc scrubber.cc
     shared_resources.cc

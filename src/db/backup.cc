@@ -1,7 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Makes and restores backups. A backup can be on any file system. It is a complete database, and
-// hard-links unchanged tables from the previous backup.
 #include "db/backup.h"
 
 #include <algorithm>
@@ -12,8 +9,8 @@
 #include <vector>
 
 #include "base/check.h"
+#include "db/checkpoint.h"
 #include "db/directory.h"
-#include "db/engine.h"
 #include "db/file_jobs.h"
 #include "db/version/manifest.h"
 #include "env/posix_file_system.h"
@@ -136,9 +133,9 @@ Result<void> CopyBackup(FileSystem& files, Scheduler& scheduler, const std::stri
 
 }  // namespace
 
-Result<BackupInfo> Engine::Backup(const std::string& folder) {
-  FIRN_TRY_ASSIGN(const std::shared_ptr<const Version> version, FlushForCopy());
-  FileSystem& files = *setup_.environment.copies;
+Result<BackupInfo> MakeBackup(const EngineState& state, const Version& version,
+                              const std::string& folder) {
+  FileSystem& files = *state.setup.environment.copies;
   const std::string canonical_path = files.CanonicalPath(folder);
   if (Result<void> created = files.CreateDirectory(canonical_path);
       !created && !files.List(canonical_path)) {
@@ -164,11 +161,11 @@ Result<BackupInfo> Engine::Backup(const std::string& folder) {
     ++info.tables;
     const std::string before = JoinPath(previous, from.substr(from.find_last_of('/') + 1));
     const auto end = previous.empty() ? std::nullopt : EndOf(files, before);
-    const bool is_shared = end && end == EndOf(setup_.files(), from) && files.Link(before, to);
+    const bool is_shared = end && end == EndOf(state.setup.files(), from) && files.Link(before, to);
     info.tables_shared += is_shared ? 1 : 0;
     return is_shared;
   };
-  Result<std::uint64_t> copied = CopyTo(info.directory, *version, link);
+  Result<std::uint64_t> copied = CopyVersion(state, info.directory, version, link);
   if (!copied) {
     DeleteCopy(files, info.directory);
     return std::move(copied).error();

@@ -1,15 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Restores backups. Engine::Backup makes them.
+// Makes and restores backups. A backup can be on any file system. It is a complete database, and
+// hard-links unchanged tables from the previous backup.
 #pragma once
 
 #include <string>
 
+#include "db/engine_state.h"
 #include "env/file_system.h"
 #include "env/scheduler.h"
+#include "firn/database.h"
 #include "firn/result.h"
 
 namespace firn {
+
+// See Database::Backup.
+Result<BackupInfo> MakeBackup(const EngineState& state, const Version& version,
+                              const std::string& folder);
 
 // Like Database::Restore, in the given environment.
 Result<void> RestoreBackup(FileSystem& files, Scheduler& scheduler, const std::string& backup,

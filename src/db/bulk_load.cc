@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Implements firn::BulkLoad. All entries share a sequence reserved at the start, so tables can be
-// written incrementally. They are ingested below newer data and above older data. The load falls
-// back to the normal write path if no such level exists, if a snapshot taken meanwhile would see
-// the entries appear, if a newer range delete overlaps it, or if the change log is enabled.
+#include "db/bulk_load.h"
+
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -66,14 +63,14 @@ Result<Entry> WithValue(Entry entry, const BlobSet& blobs, std::string& value) {
   return entry;
 }
 
-}  // namespace
-
-// Flushes first, because older memtable entries would shadow the load. Returns false if a snapshot
-// taken since the load began is still open, because it would see the entries appear.
-Result<bool> Engine::IngestTables(std::vector<TableMeta>& tables, SequenceNumber sequence,
-                                  const Keyspaces::Reference& keyspace) {
-  FIRN_TRY(CheckOpen());
-  if (setup_.options.change_retention().count() > 0) {
+// Flushes first, because older memtable entries would shadow the load. Returns false if the entries
+// must use the normal write path. Clears `tables` once the tree owns their files, or may own them
+// after an error.
+Result<bool> IngestTables(const BulkLoadTarget& target, std::vector<TableMeta>& tables,
+                          SequenceNumber sequence, const Keyspaces::Reference& keyspace) {
+  EngineState& state = target.state;
+  FIRN_TRY(state.CheckOpen());
+  if (state.setup.options.change_retention().count() > 0) {
     return false;
   }
   KeyRange range;
@@ -83,11 +80,12 @@ Result<bool> Engine::IngestTables(std::vector<TableMeta>& tables, SequenceNumber
     }
   }
   bool is_installed = false;
-  FIRN_TRY(compactor_.Run([&]() -> Result<std::optional<CompactionPlan>> {
-    FIRN_TRY(Flush());
-    const std::shared_ptr<const Version> version = tree_.version();
+  FIRN_TRY(target.compactor.Run([&]() -> Result<std::optional<CompactionPlan>> {
+    FIRN_TRY(target.engine->Flush());
+    const std::shared_ptr<const Version> version = state.tree.version();
     const std::optional<int> level = LevelFor(*version, range, sequence);
-    if (!level || snapshots_.HasAnySince(sequence) || IsDeletedSince(*version, range, sequence)) {
+    if (!level || state.snapshots.HasAnySince(sequence) ||
+        IsDeletedSince(*version, range, sequence)) {
       return std::optional<CompactionPlan>();
     }
     TreeChange change;
@@ -98,18 +96,18 @@ Result<bool> Engine::IngestTables(std::vector<TableMeta>& tables, SequenceNumber
         change.edit.added.back().table.range_deletes_applied_to = version->newest_range_tombstone();
       }
     }
-    FIRN_TRY(setup_.files().SyncDirectory(setup_.directory));
+    FIRN_TRY(state.setup.files().SyncDirectory(state.setup.directory));
     if (keyspace != nullptr && keyspace->is_dropped.load()) {  // Its keys would leak.
       return DroppedKeyspace(*keyspace);
     }
     change.ingested_at = sequence;
     std::vector<TableMeta> installed = std::exchange(tables, {});
-    if (observer() != nullptr) {
-      observer()->OnIngestBegin();
+    if (target.engine->observer() != nullptr) {
+      target.engine->observer()->OnIngestBegin();
     }
-    const Result<bool> outcome = tree_.Install(change);
-    if (observer() != nullptr) {
-      observer()->OnIngestEnd();
+    const Result<bool> outcome = state.tree.Install(change);
+    if (target.engine->observer() != nullptr) {
+      target.engine->observer()->OnIngestEnd();
     }
     FIRN_TRY_ASSIGN(is_installed, outcome);
     if (!is_installed) {
@@ -120,20 +118,21 @@ Result<bool> Engine::IngestTables(std::vector<TableMeta>& tables, SequenceNumber
   return is_installed;
 }
 
+}  // namespace
+
 class internal::OpenBulkLoad {
  public:
-  OpenBulkLoad(std::shared_ptr<Engine> engine, Keyspaces::Reference keyspace,
-               SequenceNumber sequence)
-      : engine_(std::move(engine)),
+  OpenBulkLoad(BulkLoadTarget target, Keyspaces::Reference keyspace, SequenceNumber sequence)
+      : target_(std::move(target)),
         keyspace_(std::move(keyspace)),
         sequence_(sequence),
-        lock_(engine_->tree().view().Hold().lock),
-        output_(std::in_place, engine_->tree().output_setup()) {}
+        lock_(target_.state.tree.view().Hold().lock),
+        output_(std::in_place, target_.state.tree.output_setup()) {}
 
   ~OpenBulkLoad() { End(); }
 
   Result<void> Put(std::string_view key, std::string_view value, std::optional<UnixTime> expires) {
-    FIRN_TRY(engine_->CheckOpen());
+    FIRN_TRY(target_.engine->CheckOpen());
     std::string stored = (keyspace_ != nullptr ? keyspace_->prefix : "") + std::string(key);
     if (!output_ || (std::exchange(has_key_, true) && stored <= key_) ||
         stored.size() > kKeyBytesMax || value.size() > kValueBytesMax ||
@@ -142,7 +141,7 @@ class internal::OpenBulkLoad {
                    "bulk load keys must be ascending, valid for Put, and added before Finish"};
     }
     key_ = std::move(stored);
-    if (output_->begun() && output_->bytes() >= engine_->options().table_bytes) {
+    if (output_->begun() && output_->bytes() >= target_.engine->options().table_bytes) {
       FIRN_TRY(EndTable());
     }
     if (!output_->begun()) {
@@ -150,7 +149,7 @@ class internal::OpenBulkLoad {
     }
     const UnixTime after(keyspace_ != nullptr ? keyspace_->expire_after_ms.load() : 0);
     if (!expires && after.count() > 0) {
-      expires = EndAfter(engine_->UnixNow(), after);
+      expires = EndAfter(target_.engine->UnixNow(), after);
     }
     const std::string expiring = expires ? WithExpiry(*expires, value) : std::string();
     return output_->Add({.key = key_,
@@ -170,14 +169,14 @@ class internal::OpenBulkLoad {
 
  private:
   Result<void> Commit() {
-    FIRN_TRY(engine_->CheckOpen());
+    FIRN_TRY(target_.engine->CheckOpen());
     if (output_->begun()) {
       FIRN_TRY(EndTable());
     }
     if (tables_.empty()) {
       return {};
     }
-    FIRN_TRY_ASSIGN(const bool is_installed, engine_->IngestTables(tables_, sequence_, keyspace_));
+    FIRN_TRY_ASSIGN(const bool is_installed, IngestTables(target_, tables_, sequence_, keyspace_));
     return is_installed ? Result<void>() : WriteAgain();
   }
 
@@ -185,7 +184,7 @@ class internal::OpenBulkLoad {
   void End() {
     output_.reset();
     for (const TableMeta& table : std::exchange(tables_, {})) {
-      static_cast<void>(engine_->files()->Delete(engine_->tree().PathOf(table.name)));
+      static_cast<void>(target_.engine->files()->Delete(target_.state.tree.PathOf(table.name)));
     }
     lock_.reset();
   }
@@ -206,9 +205,9 @@ class internal::OpenBulkLoad {
     if (bytes <= kBatchBytes) {
       return WriteBatches(false);
     }
-    FIRN_TRY_ASSIGN(const std::uint64_t hold, engine_->HoldBack());
+    FIRN_TRY_ASSIGN(const std::uint64_t hold, target_.writes.HoldBack());
     const Result<void> written = WriteBatches(true);
-    const Result<void> shown = engine_->ReleaseHold(hold);
+    const Result<void> shown = target_.writes.ReleaseHold(hold);
     return written ? shown : written;
   }
 
@@ -219,16 +218,16 @@ class internal::OpenBulkLoad {
       request.operations = operations;
       request.defers_visibility = defers_visibility;
       request.keyspaces = {&keyspace_, keyspace_ != nullptr ? 1u : 0u};
-      FIRN_TRY(engine_->Write(request, {}));
+      FIRN_TRY(target_.engine->Write(request, {}));
       operations.clear();
       return {};
     };
-    FIRN_TRY_ASSIGN(const BlobSet blobs, engine_->tree().BlobSetOf(tables_));
+    FIRN_TRY_ASSIGN(const BlobSet blobs, target_.state.tree.BlobSetOf(tables_));
     for (const TableMeta& table : tables_) {
       if (table.name.is_blob_file()) {
         continue;
       }
-      FIRN_TRY_ASSIGN(auto opened, engine_->tree().OpenTable(table.name));
+      FIRN_TRY_ASSIGN(auto opened, target_.state.tree.OpenTable(table.name));
       Table::Scan scan(std::move(opened));
       for (scan.Seek(""); scan.valid(); scan.Next()) {
         std::string value;
@@ -245,7 +244,7 @@ class internal::OpenBulkLoad {
     return operations.empty() ? Result<void>() : write();
   }
 
-  const std::shared_ptr<Engine> engine_;
+  const BulkLoadTarget target_;
   const Keyspaces::Reference keyspace_;
   const SequenceNumber sequence_;
   // The next open of the directory would use the names of this load's files again.
@@ -256,10 +255,15 @@ class internal::OpenBulkLoad {
   std::vector<TableMeta> tables_;  // With their blob files. This object owns the files.
 };
 
+Result<BulkLoad> StartBulkLoad(BulkLoadTarget target, Keyspaces::Reference keyspace) {
+  FIRN_TRY(target.state.CheckOpen());
+  FIRN_TRY_ASSIGN(const SequenceNumber sequence, target.writes.ReserveSequence());
+  return BulkLoad(
+      std::make_unique<internal::OpenBulkLoad>(std::move(target), std::move(keyspace), sequence));
+}
+
 Result<BulkLoad> Database::BeginBulkLoad() {
-  FIRN_TRY_ASSIGN(const SequenceNumber sequence, handle().engine().ReserveSequence());
-  return BulkLoad(std::make_unique<internal::OpenBulkLoad>(handle().engine_reference(),
-                                                           handle().keyspace(), sequence));
+  return handle().engine().BeginBulkLoad(handle().keyspace());
 }
 
 BulkLoad::BulkLoad(std::unique_ptr<internal::OpenBulkLoad> implementation)

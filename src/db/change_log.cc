@@ -2,26 +2,14 @@
 #include "db/change_log.h"
 
 #include <algorithm>
-#include <memory>
-#include <optional>
 #include <string>
-#include <utility>
 
 #include "base/check.h"
-#include "db/database_handle.h"
 #include "format/keyspace.h"
 #include "wal/operations.h"
 
 namespace firn {
 namespace {
-
-std::string KeyOf(SequenceNumber first) {
-  std::string key = KeyspacePrefix(kChangesNumber);
-  for (int shift = 56; shift >= 0; shift -= 8) {
-    key.push_back(static_cast<char>(first.value >> shift));
-  }
-  return key;
-}
 
 struct RowEnd {
   std::size_t bytes;
@@ -47,22 +35,23 @@ RowEnd EndOfRow(std::string_view operations) {
   return row;
 }
 
-Error LostWrite(SequenceNumber seen) {
-  return {ErrorCode::kNotFound,
-          "write " + std::to_string(seen.value) +
-              " is not in this database, which was restored or lost unsynced writes: copy all keys "
-              "again from a snapshot"};
+}  // namespace
+
+std::string ChangeKey(SequenceNumber first) {
+  std::string key = KeyspacePrefix(kChangesNumber);
+  for (int shift = 56; shift >= 0; shift -= 8) {
+    key.push_back(static_cast<char>(first.value >> shift));
+  }
+  return key;
 }
 
-SequenceNumber FirstIn(std::string_view key) {
+SequenceNumber FirstSequenceIn(std::string_view key) {
   SequenceNumber first;
   for (const char byte : key.substr(kKeyspacePrefixBytes)) {
     first.value = first.value << 8 | static_cast<std::uint8_t>(byte);
   }
   return first;
 }
-
-}  // namespace
 
 void InsertChange(Memtable& memtable, const WrittenBatch& batch, UnixTime now,
                   std::chrono::seconds retention) {
@@ -72,7 +61,7 @@ void InsertChange(Memtable& memtable, const WrittenBatch& batch, UnixTime now,
   SequenceNumber first = batch.first;
   while (!rest.empty()) {
     const RowEnd row = EndOfRow(rest);
-    memtable.Insert(batch.last, Kind::kPutWithExpiry, KeyOf(first),
+    memtable.Insert(batch.last, Kind::kPutWithExpiry, ChangeKey(first),
                     WithExpiry(expires, rest.substr(0, row.bytes)));
     rest.remove_prefix(row.bytes);
     first.value += row.operations;
@@ -90,160 +79,8 @@ SequenceNumber SkipLostSequences(Memtable& memtable, SequenceNumber last, UnixTi
       std::clamp<std::int64_t>((now - kYear2019).count(), 0, kMillisecondsMax) *
       kSequencesPerMillisecond);
   const SequenceNumber skipped_to{std::max(last.value + kSkippedMin, by_clock)};
-  memtable.Insert(skipped_to, Kind::kPut, KeyOf(last.Next()), "");
+  memtable.Insert(skipped_to, Kind::kPut, ChangeKey(last.Next()), "");
   return skipped_to;
 }
-
-// Implements firn::ChangeStream.
-class internal::ChangeReader {
- public:
-  ChangeReader(std::shared_ptr<Engine> engine, SequenceNumber seen)
-      : engine_(std::move(engine)), seen_(seen), is_ahead_(seen > engine_->LatestSequence()) {}
-
-  Result<std::optional<Change>> Next() {
-    if (is_ahead_) {
-      return LostWrite(seen_);
-    }
-    for (;;) {
-      FIRN_TRY_ASSIGN(const bool has_operation, SkipHiddenOperations());
-      if (has_operation) {
-        break;
-      }
-      FIRN_TRY_ASSIGN(const bool has_row, TakeRow());
-      if (!has_row) {
-        return std::optional<Change>();
-      }
-    }
-    FIRN_TRY_ASSIGN(const BatchOperation operation, DecodeOperation(rest_));
-    seen_ = seen_.Next();
-    entry_row_ = row_;
-    Change change{.sequence = seen_.value, .entry = EntryFor(operation)};
-    const Result<bool> continues = SkipHiddenOperations();
-    if (!continues) {  // A retry returns this change.
-      seen_ = {change.sequence - 1};
-      rest_ = {};
-      return continues.error();
-    }
-    change.ends_batch = !*continues;
-    return std::optional(change);
-  }
-
- private:
-  // Loads the row with the operation after `seen_`. Returns false if there is none yet.
-  Result<bool> TakeRow() {
-    const SequenceNumber wanted = seen_.Next();
-    if (engine_->LatestSequence() < wanted) {
-      return false;
-    }
-    ScanOptions options;
-    options.prefix = KeyspacePrefix(kChangesNumber);
-    const auto rows = engine_->NewSequencedIterator(options);
-    rows->SeekForPrev(KeyOf(wanted));
-    FIRN_TRY(rows->status());
-    if (rows->valid() && rows->value().empty() && wanted <= rows->sequence()) {
-      if (FirstIn(rows->key()) < wanted) {
-        return LostWrite(seen_);
-      }
-      seen_ = batch_end_ = rows->sequence();
-      return true;
-    }
-    if (rows->valid()) {
-      row_ = std::make_shared<const std::string>(rows->value());
-      rest_ = *row_;
-      for (SequenceNumber next = FirstIn(rows->key()); next < wanted && !rest_.empty();
-           next = next.Next()) {
-        FIRN_TRY(DecodeOperation(rest_));
-      }
-      if (!rest_.empty()) {
-        batch_end_ = rows->sequence();
-        return true;
-      }
-    }
-    return Error{ErrorCode::kNotFound,
-                 "the changes after write " + std::to_string(seen_.value) +
-                     " are not retained: copy all keys again from a snapshot, and check "
-                     "Options::keep_changes_for"};
-  }
-
-  // Followers do not see empty ranges, the database's own rows, or writes to dropped keyspaces.
-  Result<bool> IsHidden(const BatchOperation& operation) const {
-    if (operation.kind == Kind::kRangeDelete && operation.Tombstone({}).IsEmpty()) {
-      return true;
-    }
-    if (!IsKeyspaceKey(operation.key)) {
-      return false;
-    }
-    const std::uint32_t number = NumberOf(operation.key);
-    if (number == 0) {
-      return operation.kind != Kind::kDelete;
-    }
-    FIRN_TRY_ASSIGN(const std::string name, engine_->keyspaces().NameOf(number));
-    return name.empty();
-  }
-
-  BatchEntry EntryFor(const BatchOperation& operation) {
-    BatchEntry entry = EntryOf(operation);
-    entry.keyspace = "";
-    if (!IsKeyspaceKey(operation.key)) {
-      return entry;
-    }
-    entry.key.remove_prefix(kKeyspacePrefixBytes);
-    const std::uint32_t number = NumberOf(operation.key);
-    if (number == 0) {  // A keyspace was dropped.
-      return {
-          .kind = BatchEntry::Kind::kDeleteRange, .key = "", .value = "", .keyspace = entry.key};
-    }
-    keyspace_ = engine_->keyspaces().NameOf(number).value();  // Cached by IsHidden.
-    entry.keyspace = keyspace_;
-    if (entry.upper) {
-      entry.upper = NumberOf(*entry.upper) == number
-                        ? std::optional(entry.upper->substr(kKeyspacePrefixBytes))
-                        : std::nullopt;
-    }
-    return entry;
-  }
-
-  // Returns whether the current batch has another visible operation, which `rest_` then starts
-  // with.
-  Result<bool> SkipHiddenOperations() {
-    while (seen_ < batch_end_) {
-      if (rest_.empty()) {
-        FIRN_TRY(TakeRow());
-      }
-      std::string_view after = rest_;
-      FIRN_TRY_ASSIGN(const BatchOperation operation, DecodeOperation(after));
-      FIRN_TRY_ASSIGN(const bool is_hidden, IsHidden(operation));
-      if (!is_hidden) {
-        return true;
-      }
-      rest_ = after;
-      seen_ = seen_.Next();
-    }
-    return false;
-  }
-
-  const std::shared_ptr<Engine> engine_;
-  SequenceNumber seen_;
-  const bool is_ahead_;  // The follower saw writes that this database does not have.
-  std::shared_ptr<const std::string> row_;
-  std::string_view rest_;
-  SequenceNumber batch_end_;
-  // Backing storage for the last entry returned.
-  std::shared_ptr<const std::string> entry_row_;
-  std::string keyspace_;
-};
-
-Result<ChangeStream> Database::ChangesSince(std::uint64_t sequence) const {
-  FIRN_TRY(handle().engine().CheckOpen());
-  return ChangeStream(std::make_unique<internal::ChangeReader>(handle().engine_reference(),
-                                                               SequenceNumber{sequence}));
-}
-
-ChangeStream::ChangeStream(std::unique_ptr<internal::ChangeReader> implementation)
-    : implementation_(std::move(implementation)) {}
-ChangeStream::ChangeStream(ChangeStream&&) noexcept = default;
-ChangeStream& ChangeStream::operator=(ChangeStream&&) noexcept = default;
-ChangeStream::~ChangeStream() = default;
-Result<std::optional<Change>> ChangeStream::Next() { return implementation_->Next(); }
 
 }  // namespace firn

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "format/expiry.h"
@@ -15,6 +16,10 @@
 namespace firn {
 
 inline constexpr std::uint32_t kChangesNumber = 0xFFFFFFF0;  // The keyspace number.
+
+// Convert between a row's key and the sequence of its first operation.
+std::string ChangeKey(SequenceNumber first);
+SequenceNumber FirstSequenceIn(std::string_view key);
 
 // A batch's operations and their sequence range.
 struct WrittenBatch {

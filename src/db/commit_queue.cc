@@ -19,13 +19,13 @@ void PauseBriefly() {
 }  // namespace
 
 void CommitQueue::Push(CommitRequest& own) {
-  own.next_ = waiting_.load(std::memory_order_relaxed);
-  while (!waiting_.compare_exchange_weak(own.next_, &own, std::memory_order_seq_cst)) {
+  own.next = waiting_.load(std::memory_order_relaxed);
+  while (!waiting_.compare_exchange_weak(own.next, &own, std::memory_order_seq_cst)) {
   }
 }
 
 void CommitQueue::TakeInOrder(CommitRequest* newest) {
-  for (CommitRequest* request = newest; request != nullptr; request = request->next_) {
+  for (CommitRequest* request = newest; request != nullptr; request = request->next) {
     group_.push_back(request);
   }
   std::reverse(group_.begin(), group_.end());
@@ -33,7 +33,7 @@ void CommitQueue::TakeInOrder(CommitRequest* newest) {
 
 CommitQueue::Group CommitQueue::AwaitTurn(CommitRequest& own) {
   do {
-    own.rounds_ = 0;
+    own.rounds = 0;
     if (TryLead() && TakeGroup(own)) {
       return group_;
     }
@@ -42,8 +42,8 @@ CommitQueue::Group CommitQueue::AwaitTurn(CommitRequest& own) {
 }
 
 void CommitQueue::Wake(CommitRequest& request, CommitRequest::State state) {
-  if (request.state_.exchange(state, std::memory_order_acq_rel) == CommitRequest::kAsleep) {
-    request.state_.notify_one();
+  if (request.state.exchange(state, std::memory_order_acq_rel) == CommitRequest::kAsleep) {
+    request.state.notify_one();
   }
 }
 
@@ -53,8 +53,8 @@ bool CommitQueue::PassOn() {
     return false;
   }
   // Requests stay where they are while we lead: only a leader completes one.
-  while (oldest->next_ != nullptr) {
-    oldest = oldest->next_;
+  while (oldest->next != nullptr) {
+    oldest = oldest->next;
   }
   Wake(*oldest, CommitRequest::kMayLead);
   leading_.store(0, std::memory_order_seq_cst);
@@ -63,7 +63,7 @@ bool CommitQueue::PassOn() {
 
 bool CommitQueue::AwaitDone(CommitRequest& own) {
   for (int i = 0; i < kSpins; ++i) {
-    const std::uint32_t state = own.state_.load(std::memory_order_acquire);
+    const std::uint32_t state = own.state.load(std::memory_order_acquire);
     if (state == CommitRequest::kDone) {
       return true;
     }
@@ -73,10 +73,9 @@ bool CommitQueue::AwaitDone(CommitRequest& own) {
     PauseBriefly();
   }
   std::uint32_t state = CommitRequest::kWaiting;
-  if (own.state_.compare_exchange_strong(state, CommitRequest::kAsleep,
-                                         std::memory_order_seq_cst)) {
-    own.state_.wait(CommitRequest::kAsleep, std::memory_order_acquire);
-    state = own.state_.load(std::memory_order_acquire);
+  if (own.state.compare_exchange_strong(state, CommitRequest::kAsleep, std::memory_order_seq_cst)) {
+    own.state.wait(CommitRequest::kAsleep, std::memory_order_acquire);
+    state = own.state.load(std::memory_order_acquire);
   }
   if (state == CommitRequest::kMayLead) {
     std::this_thread::yield();  // The old leader is about to step down, so do not sleep.

@@ -2,6 +2,8 @@
 //
 // The public Database API. It forwards to Engine, through DatabaseHandle when user keys must be
 // translated to stored keys.
+#include "firn/database.h"
+
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -10,13 +12,13 @@
 #include "base/random.h"
 #include "db/database_handle.h"
 #include "db/engine.h"
+#include "db/engine_core.h"
 #include "db/open.h"
 #include "db/shared_resources.h"
 #include "db/snapshot_handle.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
 #include "env/volatile_file_system.h"
-#include "firn/database.h"
 #include "firn/resources.h"
 #include "format/entry.h"
 
@@ -222,8 +224,8 @@ Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>&
 Snapshot Database::TakeSnapshot() const { return handle().engine().TakeSnapshot(); }
 
 Iterator Database::NewIterator(const ScanOptions& options) const {
-  return Iterator(handle().engine().NewSequencedIterator(handle().Stored(options), handle().scope(),
-                                                         handle().CheckKeyspace()));
+  return Iterator(handle().engine().core().reads.NewIterator(
+      handle().Stored(options), handle().scope(), handle().CheckKeyspace()));
 }
 
 ScanRange Database::Scan(const ScanOptions& options) const {

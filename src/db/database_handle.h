@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "db/engine.h"
 #include "db/keyspaces.h"
+#include "db/scan_bounds.h"
 #include "firn/database.h"
 
 namespace firn::internal {

@@ -7,16 +7,12 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
-#include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "db/compaction/levels.h"
-#include "db/compaction/live_snapshots.h"
 #include "db/engine_observer.h"
-#include "db/version/format_level.h"
-#include "db/version/version_set.h"
+#include "db/environment.h"
 #include "env/file_system.h"
 #include "env/scheduler.h"
 #include "firn/options.h"
@@ -24,29 +20,6 @@
 #include "format/merge_registry.h"
 
 namespace firn {
-
-// The dependencies injected into a database.
-struct Environment {
-  std::shared_ptr<FileSystem> files;
-  std::shared_ptr<Scheduler> scheduler;
-  std::uint64_t seed = 0;  // Seeds all randomness: table IDs.
-  std::uint64_t manifest_bytes_max = VersionSet::kRollOverBytes;  // Tests lower this.
-  // Derives the history retention from the replica state. Called at open, before any compaction,
-  // and for each flushed state. `since` and the forgotten range never move back, and the prefix
-  // never changes. If null, no history is retained.
-  std::function<Result<Retention>(const AppliedPoint& applied)> retention{};
-  bool logs_events = false;  // Writes EVENTS.log.
-  // Destination of checkpoints and backups. Defaults to `files`.
-  std::shared_ptr<FileSystem> copies{};
-  // Called after every change of the tree, before the next one. Tests check the tree in it.
-  std::function<void(const Version& version, const VersionEdit& change)> after_change{};
-  MergeOperators merge_operators{};
-  // Starts the scrub at open, unless the database is read-only.
-  std::optional<ScrubOptions> scrub{};
-  bool holds_reserve = false;                  // Preallocates the files of the SpaceReserve.
-  FormatLevel format_level = kNewestFormat;    // What the store may write until it is raised.
-  std::shared_ptr<EngineObserver> observer{};  // Not for a read-only database.
-};
 
 // Options that may change while the database is open. option_table.cc sets them.
 struct LiveOptions {

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Estimates how much data a key range holds.
+#include "db/estimate.h"
+
 #include <algorithm>
 
 #include "base/check.h"
-#include "db/engine.h"
 #include "db/view.h"
 #include "firn/result.h"
 #include "firn/statistics.h"
@@ -53,19 +52,14 @@ void AddMemtable(const Memtable& memtable, const ScanBounds& bounds, RangeEstima
 
 }  // namespace
 
-// Estimates the data within the bounds from their share of table blocks or memtable nodes. May read
-// the index of tables that straddle a bound.
-Result<RangeEstimate> Engine::Estimate(const ScanOptions& range) const {
-  FIRN_TRY(CheckOpen());
-  FIRN_TRY_ASSIGN(const ScanBounds bounds, BoundsOf(range));
-  const std::shared_ptr<const View> view = CurrentViewReference();
+Result<RangeEstimate> EstimateRange(const View& view, const ScanBounds& bounds) {
   RangeEstimate sum;
-  AddMemtable(*view->active, bounds, sum);
-  for (const FrozenMemtable& frozen : view->frozen_newest_first) {
+  AddMemtable(*view.active, bounds, sum);
+  for (const FrozenMemtable& frozen : view.frozen_newest_first) {
     AddMemtable(*frozen.memtable, bounds, sum);
   }
-  for (int level = 0; level <= view->version->deepest_level(); ++level) {
-    for (const auto& table : view->version->tables(level)) {
+  for (int level = 0; level <= view.version->deepest_level(); ++level) {
+    for (const auto& table : view.version->tables(level)) {
       FIRN_TRY(AddTable(*table, bounds, sum));
     }
   }

@@ -36,7 +36,7 @@ class FlushOfLargeRecords : public testing::Test {
       Put();
     }
   }
-  std::size_t held_bytes() { return engine_.engine().memory().spare_chunk_bytes(); }
+  std::size_t held_bytes() { return engine_.engine().core().state.memory->spare_chunk_bytes(); }
 
   TestEngine engine_;
 

@@ -124,7 +124,7 @@ void Follower::Stop() {
     }
   }
   sleeper_.Stop();
-  StopPolling();
+  poller_.Stop();
   tidier_.Stop();
   preparer_.Stop();
 }
@@ -132,18 +132,7 @@ void Follower::Stop() {
 void Follower::StartPolling() {
   MutexLock lock(mutex_);
   may_sleep_at_ = setup_.Now() + kSleepCheckInterval;
-  timer_ = setup_.scheduler().Every(poll_interval_, [this] { Poll(); });
-}
-
-void Follower::StopPolling() {
-  std::optional<TimerId> timer;
-  {
-    MutexLock lock(mutex_);
-    timer.swap(timer_);
-  }
-  if (timer) {
-    setup_.scheduler().Cancel(*timer);
-  }
+  poller_.Start(poll_interval_);
 }
 
 Result<void> Follower::CatchUp(std::chrono::milliseconds timeout) {
@@ -199,7 +188,7 @@ void Follower::Poll() {
 
 // Still looks once a second, in case the file system does not report all changes.
 void Follower::Sleep() {
-  StopPolling();
+  poller_.Suspend();
   while (const std::shared_ptr<DirectoryWatch> watch = ArmWatch()) {
     const bool has_changed = watch->Await(kRefreshInterval);
     MutexLock lock(status_mutex_);

@@ -26,6 +26,7 @@
 #include "db/memory_budget.h"
 #include "db/snapshot_list.h"
 #include "db/tree.h"
+#include "env/periodic_task.h"
 #include "env/repeating_task.h"
 #include "firn/reader.h"
 
@@ -33,7 +34,7 @@ namespace firn {
 
 class Follower {
  public:
-  static constexpr Lane kSleepLane{"firn-follow"};
+  static constexpr Lane kLane{"firn-follow"};
 
   struct Dependencies {
     SnapshotList& snapshots;
@@ -43,7 +44,7 @@ class Follower {
   Follower(const EngineSetup& setup, Tree& tree, const Dependencies& uses,
            std::unique_ptr<FollowSource> source);
 
-  // Catches up, and then polls on the scheduler's timer thread, which must not be shared.
+  // Catches up, and then polls in the background.
   Result<void> Start(std::chrono::milliseconds poll_interval);
   void Stop();
 
@@ -55,7 +56,6 @@ class Follower {
   using Pins = std::map<TableName, std::shared_ptr<const void>>;
 
   void StartPolling() FIRN_EXCLUDES(mutex_);
-  void StopPolling() FIRN_EXCLUDES(mutex_);
   void Poll();
   // Stops the polls until the writer changes something.
   void Sleep();
@@ -88,7 +88,8 @@ class Follower {
   Tree& tree_;
   const Dependencies uses_;
   std::chrono::milliseconds poll_interval_{0};
-  RepeatingTask sleeper_{setup_.scheduler(), kSleepLane, [this] { Sleep(); }};
+  PeriodicTask poller_{setup_.scheduler(), kLane, [this] { Poll(); }};
+  RepeatingTask sleeper_{setup_.scheduler(), kLane, [this] { Sleep(); }};
   RepeatingTask preparer_{setup_.scheduler(), kPrepareLane, [this] { PrepareMemory(); }};
   RepeatingTask tidier_{setup_.scheduler(), kPrepareLane, [this] { Tidy(); }};
   std::atomic<bool> is_stopped_{false};
@@ -97,7 +98,6 @@ class Follower {
   std::atomic<unsigned> waiting_{0};        // Calls of CatchUp that wait for the mutex.
 
   Mutex mutex_;
-  std::optional<TimerId> timer_ FIRN_GUARDED_BY(mutex_);
   std::chrono::nanoseconds may_sleep_at_ FIRN_GUARDED_BY(mutex_){0};
   std::unique_ptr<FollowSource> source_ FIRN_GUARDED_BY(mutex_);  // Null once stopped.
   std::shared_ptr<const VersionEdit> installed_ FIRN_GUARDED_BY(mutex_);

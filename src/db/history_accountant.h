@@ -22,15 +22,11 @@
 #include "db/engine_setup.h"
 #include "db/snapshot_list.h"
 #include "db/tree.h"
+#include "db/version/store_size.h"
 #include "db/view.h"
 
 namespace firn {
 
-// Uncompressed bytes of keys and values, in memtables and tables.
-struct StoreSize {
-  std::uint64_t total = 0;
-  std::uint64_t in_use = 0;  // Excludes trimmed history. An estimate.
-};
 std::uint64_t UncompressedBytesOf(const View& view);
 
 class HistoryAccountant {

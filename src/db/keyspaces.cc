@@ -2,14 +2,14 @@
 #include "db/keyspaces.h"
 
 #include <optional>
+#include <utility>
 
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/printable.h"
 #include "db/change_log.h"
-#include "db/engine.h"
-#include "db/keyspace_options.h"
-#include "db/snapshot_handle.h"
+#include "db/engine_state.h"
+#include "db/read_path.h"
 #include "wal/operations.h"
 
 namespace firn {
@@ -43,8 +43,8 @@ std::string Encode(const Row& row) {
   return value;
 }
 
-Result<std::optional<Row>> ReadRow(const Engine& engine, std::string_view name) {
-  FIRN_TRY_ASSIGN(const TracedRead read, engine.Get(RowKey(name), {}));
+Result<std::optional<Row>> ReadRow(const ReadPath& reads, std::string_view name) {
+  FIRN_TRY_ASSIGN(const TracedRead read, reads.Get(RowKey(name), {}));
   if (!read.value) {
     return std::optional<Row>();
   }
@@ -78,22 +78,21 @@ Error NoSuchKeyspace(std::string_view name) {
   return {ErrorCode::kNotFound, "keyspace \"" + Printable(name, 64) + "\" does not exist"};
 }
 
-Result<void> WriteTo(Engine& engine, const std::string& operations) {
-  CommitRequest request;
-  request.operations = operations;
-  return engine.Write(request, {});
-}
-
 }  // namespace
 
 Error DroppedKeyspace(const internal::Keyspace& keyspace) {
   return {ErrorCode::kNotFound, "keyspace \"" + Printable(keyspace.name, 64) + "\" was dropped"};
 }
 
-Result<std::optional<KeyspaceOptions>> StoredKeyspaceOptions(const Database& database,
-                                                             std::string_view name) {
-  const Snapshot snapshot = database.TakeSnapshot();  // The only public path to the engine.
-  FIRN_TRY_ASSIGN(const std::optional<Row> row, ReadRow(*snapshot.handle().engine(), name));
+Keyspaces::Keyspaces(const EngineState& state, ReadPath& reads, Writer write)
+    : state_(state),
+      reads_(reads),
+      write_(std::move(write)),
+      codecs_(*state.setup.codecs),
+      merges_(state.setup.merges.get()) {}
+
+Result<std::optional<KeyspaceOptions>> Keyspaces::GetOptions(std::string_view name) const {
+  FIRN_TRY_ASSIGN(const std::optional<Row> row, ReadRow(reads_, name));
   if (!row || name.empty()) {
     return std::optional<KeyspaceOptions>();
   }
@@ -103,20 +102,18 @@ Result<std::optional<KeyspaceOptions>> StoredKeyspaceOptions(const Database& dat
 }
 
 void Keyspaces::Load() {
-  if (engine_.follower() != nullptr) {  // The writer may create one at any time.
-    exist_.store(true, std::memory_order_release);
-    return;
-  }
-  engine_.OpenTablesAt(kKeyspaceMark);
+  reads_.OpenTablesAt(kKeyspaceMark);
   ScanOptions options;
   options.prefix = kKeyspaceMark;
-  const auto rows = engine_.NewSequencedIterator(options);
+  const auto rows = reads_.NewIterator(options);
   rows->SeekToFirst();
-  const bool retains_changes = engine_.options().change_retention().count() > 0;
-  exist_.store(rows->valid() || !rows->status() || retains_changes, std::memory_order_release);
+  const bool retains_changes = state_.setup.options.change_retention().count() > 0;
+  if (rows->valid() || !rows->status() || retains_changes) {
+    reads_.ExpectKeyspaces();
+  }
   if (rows->valid()) {
     for (const std::string& name : Names().value_or(std::vector<std::string>())) {
-      const auto row = ReadRow(engine_, name);
+      const auto row = ReadRow(reads_, name);
       if (row && *row && merges_ != nullptr) {
         merges_->BindKeyspace((*row)->number, name);
       }
@@ -128,7 +125,7 @@ void Keyspaces::Load() {
 }
 
 Result<Keyspaces::Reference> Keyspaces::Open(std::string_view name) {
-  FIRN_TRY(engine_.CheckOpen());
+  FIRN_TRY(state_.CheckOpen());
   if (name.empty() || name.size() > kKeyBytesMax - kKeyspacePrefixBytes) {
     return Error{ErrorCode::kInvalidArgument,
                  "keyspace name of " + std::to_string(name.size()) +
@@ -139,9 +136,9 @@ Result<Keyspaces::Reference> Keyspaces::Open(std::string_view name) {
   if (const auto found = opened_.find(name); found != opened_.end()) {
     return found->second;
   }
-  FIRN_TRY_ASSIGN(std::optional<Row> row, ReadRow(engine_, name));
+  FIRN_TRY_ASSIGN(std::optional<Row> row, ReadRow(reads_, name));
   if (!row) {
-    if (engine_.options().read_only) {
+    if (state_.setup.options.read_only) {
       return NoSuchKeyspace(name);
     }
     FIRN_TRY_ASSIGN(const std::uint32_t number, Create(name));
@@ -157,23 +154,23 @@ Result<Keyspaces::Reference> Keyspaces::Open(std::string_view name) {
 }
 
 Result<std::uint32_t> Keyspaces::Create(std::string_view name) {
-  FIRN_TRY_ASSIGN(const std::optional<Row> next, ReadRow(engine_, ""));
+  FIRN_TRY_ASSIGN(const std::optional<Row> next, ReadRow(reads_, ""));
   const std::uint32_t number = next ? next->number : kFirstNumber;
   if (number + 1 >= kChangesNumber) {
     return Error{ErrorCode::kUnsupported, "cannot create a keyspace: all keyspace IDs are used"};
   }
-  exist_.store(true, std::memory_order_release);
+  reads_.ExpectKeyspaces();
   std::string operations;
   EncodePut(operations, RowKey(""), Encode(Row{.number = number + 1}));
   EncodePut(operations, RowKey(name), Encode(Row{.number = number}));
-  FIRN_TRY(WriteTo(engine_, operations));
+  FIRN_TRY(write_(operations));
   return number;
 }
 
 Result<void> Keyspaces::SetOptions(std::string_view name, const KeyspaceOptions& options) {
   FIRN_TRY_ASSIGN(const Reference keyspace, Open(name));
   MutexLock lock(mutex_);
-  FIRN_TRY_ASSIGN(std::optional<Row> row, ReadRow(engine_, name));
+  FIRN_TRY_ASSIGN(std::optional<Row> row, ReadRow(reads_, name));
   if (!row) {
     return NoSuchKeyspace(name);
   }
@@ -185,7 +182,7 @@ Result<void> Keyspaces::SetOptions(std::string_view name, const KeyspaceOptions&
   if (Encode(*row) != before) {
     std::string operations;
     EncodePut(operations, RowKey(name), Encode(*row));
-    FIRN_TRY(WriteTo(engine_, operations));
+    FIRN_TRY(write_(operations));
   }
   keyspace->expire_after_ms = row->expire_after_ms;
   if (row->compression) {
@@ -195,9 +192,9 @@ Result<void> Keyspaces::SetOptions(std::string_view name, const KeyspaceOptions&
 }
 
 Result<void> Keyspaces::Drop(std::string_view name) {
-  FIRN_TRY(engine_.CheckOpen());
+  FIRN_TRY(state_.CheckOpen());
   MutexLock lock(mutex_);
-  FIRN_TRY_ASSIGN(const std::optional<Row> row, ReadRow(engine_, name));
+  FIRN_TRY_ASSIGN(const std::optional<Row> row, ReadRow(reads_, name));
   if (!row || name.empty()) {
     return NoSuchKeyspace(name);
   }
@@ -208,7 +205,7 @@ Result<void> Keyspaces::Drop(std::string_view name) {
   std::string operations;
   EncodeDelete(operations, RowKey(name));
   EncodeRangeDelete(operations, KeyspacePrefix(row->number), KeyspacePrefix(row->number + 1));
-  if (Result<void> written = WriteTo(engine_, operations); !written) {
+  if (Result<void> written = write_(operations); !written) {
     if (opened != opened_.end()) {
       opened->second->is_dropped.store(false, std::memory_order_seq_cst);
     }
@@ -223,7 +220,7 @@ Result<void> Keyspaces::Drop(std::string_view name) {
 Result<void> Keyspaces::NoteDropped() {
   MutexLock lock(mutex_);
   for (auto entry = opened_.begin(); entry != opened_.end();) {
-    FIRN_TRY_ASSIGN(const std::optional<Row> row, ReadRow(engine_, entry->first));
+    FIRN_TRY_ASSIGN(const std::optional<Row> row, ReadRow(reads_, entry->first));
     if (row && row->number == entry->second->number) {
       ++entry;
     } else {
@@ -236,7 +233,7 @@ Result<void> Keyspaces::NoteDropped() {
 
 // Keys of a dropped keyspace need no filtering: its range tombstone removes them.
 FilterVerdict Keyspaces::Filter(std::string_view key, std::string_view value) {
-  const EntryFilter& filter = engine_.options().callbacks.filter;
+  const EntryFilter& filter = state_.setup.options.callbacks.filter;
   if (!IsKeyspaceKey(key)) {
     return filter("", key, value);
   }
@@ -254,7 +251,7 @@ Result<std::string> Keyspaces::NameOf(std::uint32_t number) {
     FIRN_TRY_ASSIGN(const std::vector<std::string> names, Names());
     std::optional<Error> error;
     for (const std::string& name : names) {
-      if (const auto row = ReadRow(engine_, name); !row) {
+      if (const auto row = ReadRow(reads_, name); !row) {
         error = row.error();
       } else if (*row) {
         names_[(*row)->number] = name;
@@ -270,7 +267,7 @@ Result<std::string> Keyspaces::NameOf(std::uint32_t number) {
 Result<std::vector<std::string>> Keyspaces::Names() const {
   ScanOptions options;
   options.prefix = KeyspacePrefix(0);
-  const auto rows = engine_.NewSequencedIterator(options);
+  const auto rows = reads_.NewIterator(options);
   std::vector<std::string> names;
   for (rows->SeekToFirst(); rows->valid(); rows->Next()) {
     if (rows->key().size() > kKeyspacePrefixBytes) {

@@ -5,10 +5,11 @@
 // Thread-safe.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,12 +22,14 @@
 
 namespace firn {
 
-class Engine;
+class ReadPath;
+struct EngineState;
 
 class Keyspaces {
  public:
-  Keyspaces(Engine& engine, KeyspaceCodecs& codecs, MergeRegistry* merges)
-      : engine_(engine), codecs_(codecs), merges_(merges) {}
+  // Commits encoded operations.
+  using Writer = std::function<Result<void>(std::string_view operations)>;
+  Keyspaces(const EngineState& state, ReadPath& reads, Writer write);
 
   using Reference = std::shared_ptr<internal::Keyspace>;
 
@@ -34,13 +37,13 @@ class Keyspaces {
   // is missing from a read-only database, or any read or write error.
   Result<Reference> Open(std::string_view name);
   Result<void> SetOptions(std::string_view name, const KeyspaceOptions& options);
+  // See StoredKeyspaceOptions.
+  Result<std::optional<KeyspaceOptions>> GetOptions(std::string_view name) const;
   // Deletes the keyspace and its keys, or fails with kNotFound. Its handles then return kNotFound.
   Result<void> Drop(std::string_view name);
   // For a reader: makes the handles of keyspaces that the writer has dropped return kNotFound.
   Result<void> NoteDropped();
-  // Whether the tree may contain keyspace rows. Call Load once at open, before creating any
-  // handle.
-  const std::atomic<bool>& exist() const { return exist_; }
+  // Call once at open, before creating any handle.
   void Load();
   // Returns an empty string for an unknown number. Read errors are not cached.
   Result<std::string> NameOf(std::uint32_t number);
@@ -52,10 +55,11 @@ class Keyspaces {
  private:
   Result<std::uint32_t> Create(std::string_view name) FIRN_REQUIRES(mutex_);
 
-  Engine& engine_;
+  const EngineState& state_;
+  ReadPath& reads_;
+  const Writer write_;
   KeyspaceCodecs& codecs_;
   MergeRegistry* const merges_;  // May be null.
-  std::atomic<bool> exist_{false};
   Mutex mutex_;
   std::map<std::string, Reference, std::less<>> opened_ FIRN_GUARDED_BY(mutex_);
   Mutex names_mutex_;

@@ -18,6 +18,10 @@ inline constexpr Lane kOverdueLane{"firn-overdue", Lane::Work::kOverdue, Lane::O
 inline constexpr Lane kPrepareLane{"firn-prepare"};
 // Syncs flushed tables and publishes them.
 inline constexpr Lane kSyncLane{"firn-sync"};
+// Syncs the log every sync_interval. Nothing else runs here, because that delay is a promise.
+inline constexpr Lane kLogSyncLane{"firn-wal-sync"};
+// The periodic work of the Housekeeper.
+inline constexpr Lane kHousekeepingLane{"firn-upkeep"};
 // Rereads stored files in short steps.
 inline constexpr Lane kScrubLane{"firn-scrub", Lane::Work::kOptional};
 

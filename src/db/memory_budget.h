@@ -65,8 +65,12 @@ class MemoryBudget {
   // Range tombstones.
 
   // Above this RangeSet::memory_bytes(), compactions must retire range tombstones, even under load
-  // and however little space that frees. At twice as much, range deletes are throttled.
+  // and however little space that frees.
   std::size_t RangeTombstoneBytesMax() const { return budget() / 16; }
+  // Whether they take so much that range deletes are throttled.
+  bool IsRangeDebt(const RangeSet& tombstones) const {
+    return tombstones.memory_bytes() > 2 * RangeTombstoneBytesMax();
+  }
   // They are charged until their last reader releases them. Call for each new version, in order.
   void NoteRangeTombstones(const RangeSet& tombstones) { tombstones.ChargeTo(range_bytes_); }
   std::size_t range_tombstone_bytes() const {

@@ -17,7 +17,7 @@ constexpr std::size_t kSuspendedMax = 128;
 
 }  // namespace
 
-Result<Engine::MultiGetCall::Values> Engine::MultiGetCall::Run(
+Result<ReadPath::MultiGetCall::Values> ReadPath::MultiGetCall::Run(
     std::span<const std::string_view> keys, std::span<const SequenceNumber> sequences) && {
   values_.resize(keys.size());
   end_ = keys.size();
@@ -50,7 +50,7 @@ Result<Engine::MultiGetCall::Values> Engine::MultiGetCall::Run(
   return std::move(values_);
 }
 
-void Engine::MultiGetCall::Store(std::size_t index, std::string value) {
+void ReadPath::MultiGetCall::Store(std::size_t index, std::string value) {
   bytes_ += value.size();
   values_[index] = std::move(value);
   while (bytes_ > bytes_max_ && end_ > 1) {
@@ -60,7 +60,7 @@ void Engine::MultiGetCall::Store(std::size_t index, std::string value) {
   }
 }
 
-void Engine::MultiGetCall::ResumeOldest() {
+void ReadPath::MultiGetCall::ResumeOldest() {
   auto& [read, progress] = suspended_.front();
   if (progress.index >= end_ || Advance(read, progress)) {
     suspended_.pop_front();
@@ -69,7 +69,7 @@ void Engine::MultiGetCall::ResumeOldest() {
   }
 }
 
-bool Engine::MultiGetCall::Advance(const PointRead& read, Progress& progress) {
+bool ReadPath::MultiGetCall::Advance(const PointRead& read, Progress& progress) {
   for (;;) {
     ReadContext read_context;
     read_context.SetOwner(&view_);
@@ -90,8 +90,8 @@ bool Engine::MultiGetCall::Advance(const PointRead& read, Progress& progress) {
   }
 }
 
-Result<bool> Engine::MultiGetCall::ReadVersion(const PointRead& newest, Progress& progress,
-                                               ReadContext& read_context) {
+Result<bool> ReadPath::MultiGetCall::ReadVersion(const PointRead& newest, Progress& progress,
+                                                 ReadContext& read_context) {
   std::unique_ptr<Operands>& operands = progress.operands;
   const PointRead& read = operands != nullptr ? *operands->older : newest;
   ReadTrace& trace = operands != nullptr ? operands->trace : progress.trace;
@@ -118,7 +118,7 @@ Result<bool> Engine::MultiGetCall::ReadVersion(const PointRead& newest, Progress
     }
     FIRN_TRY_ASSIGN(found, std::move(value));
   }
-  engine_.CountRead(progress.trace, found.has_value());
+  path_.CountRead(progress.trace, found.has_value());
   if (found) {
     Store(progress.index, read_context.ToString(found->value));
   }
@@ -126,19 +126,20 @@ Result<bool> Engine::MultiGetCall::ReadVersion(const PointRead& newest, Progress
 }
 
 // Suspends only to load a separated value.
-Result<Found> Engine::MultiGetCall::ValueOf(const PointRead& read, const Found& version,
-                                            const Progress& progress,
-                                            ReadContext& read_context) const {
+Result<Found> ReadPath::MultiGetCall::ValueOf(const PointRead& read, const Found& version,
+                                              const Progress& progress,
+                                              ReadContext& read_context) const {
   if (progress.operands == nullptr) {
     if (caching_ == Caching::kKeysFirst) {
       read_context.SetOrder(ReadContext::Order::kForward);
       read_context.SkipReadahead();
     }
-    return engine_.ValueOf(view_, read.lookup(), version, read_context);
+    return path_.ValueOf(view_, read.lookup(), version, read_context);
   }
   FIRN_TRY_ASSIGN(const Found base, WithLoadedValue(view_, version, read_context));
   read_context.LeaveEpoch();
-  const ValueContext context{.merges = engine_.setup_.merges, .now = engine_.setup_.UnixNow()};
+  const ValueContext context{.merges = path_.state_.setup.merges,
+                             .now = path_.state_.setup.UnixNow()};
   FIRN_TRY_ASSIGN(MergeResult merged, progress.operands->chain.ApplyTo(base, context));
   if (!merged.IsLive(context.now)) {
     return Found{};

@@ -16,13 +16,13 @@
 #include <vector>
 
 #include "base/read_context.h"
-#include "db/engine.h"
 #include "db/merged_value.h"
 #include "db/point_read.h"
+#include "db/read_path.h"
 
 namespace firn {
 
-class Engine::MultiGetCall {
+class ReadPath::MultiGetCall {
  public:
   using Values = std::vector<std::optional<std::string>>;
 
@@ -32,10 +32,10 @@ class Engine::MultiGetCall {
     kAll,
   };
 
-  // `engine` and `view` must outlive the call.
-  MultiGetCall(const Engine& engine, const View& view, Caching caching,
+  // `path` and `view` must outlive the call.
+  MultiGetCall(const ReadPath& path, const View& view, Caching caching,
                std::size_t bytes_max = SIZE_MAX)
-      : engine_(engine), view_(view), caching_(caching), bytes_max_(bytes_max) {}
+      : path_(path), view_(view), caching_(caching), bytes_max_(bytes_max) {}
 
   // Takes a sequence for each key, or one for all. Omits the last values if they exceed
   // `bytes_max`. Fails with the error of the first key, in the order of `keys`, that cannot be
@@ -74,7 +74,7 @@ class Engine::MultiGetCall {
   void ResumeOldest();
   void Store(std::size_t index, std::string value);
 
-  const Engine& engine_;
+  const ReadPath& path_;
   const View& view_;
   const Caching caching_;
   const std::size_t bytes_max_;

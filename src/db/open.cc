@@ -2,12 +2,12 @@
 #include "db/open.h"
 
 #include <algorithm>
-#include <array>
 #include <iterator>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/hash.h"
@@ -19,6 +19,7 @@
 #include "db/level_sizing.h"
 #include "db/leveldb_guard.h"
 #include "db/option_table.h"
+#include "db/primary_engine.h"
 #include "db/read_only_file_system.h"
 #include "db/unlocked_files.h"
 #include "db/version/manifest.h"
@@ -60,11 +61,11 @@ class Opener {
     return lock_ != nullptr && SpaceReserve::DeleteFiles(files(), setup_.directory);
   }
 
-  std::shared_ptr<Engine> MakeClosed() {
+  EngineState::Start MakeEmpty() {
     versions_ = VersionSet::Fresh(setup_.environment.files, setup_.directory, tables_);
     versions_->StartClock(setup_.scheduler().clock());
     active_ = std::make_shared<Memtable>();
-    return MakeEngine();
+    return TakeState();
   }
 
  private:
@@ -95,9 +96,9 @@ class Opener {
                         .orphans = Orphans(),
                         .stored_change_retention = stored_retention,
                         .has_skipped_sequences = skips};
-    std::shared_ptr<Engine> engine = MakeEngine();
+    auto engine = ShareEngine(std::make_unique<PrimaryEngine>(TakeState()));
     FIRN_TRY(engine->Start(std::move(recovered)));
-    return engine;
+    return std::shared_ptr<Engine>(std::move(engine));
   }
 
   // Replayed changes keep their writer's retention, even if this open requests less.
@@ -141,7 +142,8 @@ class Opener {
       versions_->NoteExisting(manifest);
     }
     versions_->StartClock(setup_.scheduler().clock());
-    versions_->set_roll_over_bytes(setup_.environment.manifest_bytes_max);
+    versions_->set_roll_over_bytes(
+        setup_.environment.manifest_bytes_max.value_or(VersionSet::kRollOverBytes));
     return {};
   }
 
@@ -390,18 +392,19 @@ class Opener {
                                      .applied = {}});
   }
 
-  std::shared_ptr<Engine> MakeEngine() {
+  EngineState::Start TakeState() {
     auto view = std::make_shared<View>();
     view->active = active_;
     view->frozen_newest_first = std::move(frozen_);
     view->version = versions_->version();
     view->oldest_readable = last_sequence_;
     view->unrecovered_writes = std::move(unrecovered_writes_);
-    return Engine::Create(setup_, std::move(memory_),
-                          {.tables = std::move(tables_),
-                           .versions = std::move(versions_),
-                           .view = std::move(view),
-                           .lock = lock_});
+    return {.setup = setup_,
+            .memory = std::move(memory_),
+            .tree = {.tables = std::move(tables_),
+                     .versions = std::move(versions_),
+                     .view = std::move(view),
+                     .lock = lock_}};
   }
 
   LogSetup SetupOfLog() {
@@ -462,23 +465,36 @@ class Opener {
   std::uint64_t next_ticket_ = 1;
 };
 
+// Returns the lanes that the database cannot do without.
+std::vector<Lane> LanesFor(const Options& options) {
+  if (options.read_only) {
+    return {kPrepareLane};
+  }
+  std::vector lanes = {kFlushLane,   kSyncLane,    kCompactionLane,
+                       kOverdueLane, kPrepareLane, kHousekeepingLane};
+  if (options.wal && options.sync_interval.count() > 0) {
+    lanes.push_back(kLogSyncLane);
+  }
+  return lanes;
+}
+
 }  // namespace
 
-std::shared_ptr<Engine> MakeClosedEngine(Environment environment, const std::string& directory,
-                                         const Options& options) {
-  return Opener(std::move(environment), directory, options).MakeClosed();
+EngineState::Start EmptyEngineState(Environment environment, const std::string& directory,
+                                    const Options& options) {
+  return Opener(std::move(environment), directory, options).MakeEmpty();
+}
+
+std::shared_ptr<Engine> MakeClosedEngine(Environment environment) {
+  return ShareEngine(
+      std::make_unique<PrimaryEngine>(EmptyEngineState(std::move(environment), "", {})));
 }
 
 Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std::string& directory,
                                              const Options& options) {
   FIRN_TRY(CheckOptions(options));
   const std::string path = environment.files->CanonicalPath(directory);
-  // Writers depend on these lanes.
-  constexpr std::array kLanes = {kFlushLane, kSyncLane, kCompactionLane, kOverdueLane,
-                                 kPrepareLane};
-  constexpr std::array kReaderLanes = {kPrepareLane};
-  FIRN_TRY(options.read_only ? environment.scheduler->Start(kReaderLanes)
-                             : environment.scheduler->Start(kLanes));
+  FIRN_TRY(environment.scheduler->Start(LanesFor(options)));
   if (environment.copies == nullptr) {
     environment.copies = environment.files;
   }
@@ -499,31 +515,6 @@ Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std:
   Result<std::shared_ptr<Engine>> engine = Opener(std::move(environment), path, options).Run();
   FIRN_TRY(state->Check());  // Check first, because a writer may have caused any error.
   return engine;
-}
-
-void Engine::OpenTablesAt(std::string_view prefix) const {
-  const std::shared_ptr<const Version> version = CurrentViewReference()->version;
-  TableList tables;
-  FileJobs jobs;
-  const auto add_first_of = [&](const SortedRun& run) {
-    const std::size_t first = run.LowerBound(prefix);
-    if (first < run.tables().size() &&
-        run.tables()[first]->meta().smallest_key().substr(0, prefix.size()) <= prefix) {
-      const std::size_t bytes =
-          tables.emplace_back(run.tables()[first])->meta().EstimatedOpenBytes();
-      ++jobs.count;
-      jobs.total_bytes += bytes;
-      jobs.memory_bytes = std::max(jobs.memory_bytes, bytes);
-    }
-  };
-  std::ranges::for_each(version->level0_runs(), add_first_of);
-  for (int level = 1; level < kLevelCount; ++level) {
-    add_first_of(version->sorted_level(level));
-  }
-  // After a failure, the scan opens the table again and reports the error.
-  static_cast<void>(RunFileJobs(file_job_limits(), jobs, [&tables](std::size_t index) {
-    return tables[index]->OpenForReads();
-  }));
 }
 
 }  // namespace firn

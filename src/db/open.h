@@ -18,11 +18,15 @@
 #include <string>
 
 #include "db/engine.h"
+#include "db/engine_state.h"
 
 namespace firn {
 
-// An empty engine that has touched no file, and fails every call with kClosed.
-std::shared_ptr<Engine> MakeClosedEngine(Environment environment, const std::string& directory = "",
-                                         const Options& options = {});
+// An empty tree that has touched no file.
+EngineState::Start EmptyEngineState(Environment environment, const std::string& directory,
+                                    const Options& options);
+
+// An empty engine that fails every call with kClosed.
+std::shared_ptr<Engine> MakeClosedEngine(Environment environment);
 
 }  // namespace firn

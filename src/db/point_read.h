@@ -11,6 +11,7 @@
 #include <span>
 
 #include "base/read_context.h"
+#include "db/read_trace.h"
 #include "db/view.h"
 #include "firn/options.h"
 #include "firn/result.h"
@@ -19,16 +20,6 @@
 #include "sstable/table.h"
 
 namespace firn {
-
-// Records where a read ended. Table costs are in the table counters.
-struct ReadTrace {
-  static constexpr int kNowhere = -2;
-  static constexpr int kMemtable = -1;
-
-  int source = kNowhere;   // A level, or one of the above.
-  int levels_checked = 0;  // Counted from level 0, including levels without a candidate table.
-  std::size_t level0_table = 0;  // The last one searched, counted from the newest.
-};
 
 // One point read, split into prefetch steps and a lookup so that several reads can overlap their
 // cache misses. `view` and the key must outlive it.

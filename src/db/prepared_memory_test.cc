@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "db/engine_core.h"
 #include "engine/test_engine.h"
 #include "memtable/arena.h"
 
@@ -23,13 +24,13 @@ TEST(PreparedMemory, IsRequestedUnderSustainedWrites) {
   };
   auto prepared_bytes = [&engine] {
     engine.scheduler().RunUntilIdle();
-    return engine.engine().memory().spare_chunk_bytes();
+    return engine.engine().core().state.memory->spare_chunk_bytes();
   };
   write(LogFile::kPartBytes / 8);
   EXPECT_EQ(prepared_bytes(), 0u);
   write(LogFile::kPartBytes / 2);
   EXPECT_EQ(prepared_bytes(), ChunkPool::kChunkBytes);
-  while (engine.engine().memory().spare_chunk_bytes() > 0) {
+  while (engine.engine().core().state.memory->spare_chunk_bytes() > 0) {
     write(LogFile::kPartBytes / 8);
   }
   write(LogFile::kPartBytes);
@@ -48,7 +49,7 @@ TEST(PreparedMemory, IsSkippedForLargeRecords) {
     engine.Put(std::to_string(i), value).value();
   }
   engine.scheduler().RunUntilIdle();
-  EXPECT_EQ(engine.engine().memory().spare_chunk_bytes(), 0u);
+  EXPECT_EQ(engine.engine().core().state.memory->spare_chunk_bytes(), 0u);
   engine.Close().value();
 }
 
@@ -58,7 +59,7 @@ TEST(PreparedMemory, CacheShrinksAheadOfNextMemtable) {
   Options options;
   options.memtable_bytes = 32 << 20;
   engine.Open(options).value();
-  const BlockCache& cache = *engine.engine().memory().cache();
+  const BlockCache& cache = *engine.engine().core().state.memory->cache();
   engine.scheduler().RunUntilIdle();
   const std::size_t before = cache.capacity();
   for (int i = 0; i < 24 << 10; ++i) {
@@ -93,7 +94,7 @@ TEST(PreparedMemory, IsRequestedByGrowingCacheUntilClose) {
   }
   EXPECT_EQ(engine.scheduler().pending(), 1u);
   Iterator rest = engine.engine().NewIterator({});
-  const auto cache = engine.engine().memory().cache();
+  const auto cache = engine.engine().core().state.memory->cache();
   engine.Close().value();
   const std::size_t used_bytes = cache->used_bytes();
   for (rest.SeekToFirst(); rest.valid(); rest.Next()) {

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The read path chooses a View and a sequence, then runs a point read or a scan
-// (db/database_iterator.h).
+#include "db/read_path.h"
+
 #include <algorithm>
-#include <forward_list>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "base/fork.h"
-#include "db/engine.h"
+#include "db/file_jobs.h"
 #include "db/multi_get.h"
 #include "db/point_read.h"
 #include "db/snapshot_handle.h"
@@ -44,33 +42,33 @@ internal::Pin PinOf(ReadContext& read_context) {
 
 }  // namespace
 
-Result<void> Engine::CheckReadable(const Snapshot* snapshot) const {
-  if (snapshot != nullptr && snapshot->handle().engine() != this) [[unlikely]] {
+Result<void> ReadPath::CheckReadable(const Snapshot* snapshot) const {
+  if (snapshot != nullptr && !snapshot->handle().IsIn(state_.snapshots)) [[unlikely]] {
     return Error{ErrorCode::kInvalidArgument, "the snapshot belongs to a different database"};
   }
-  return CheckOpen();
+  return state_.CheckOpen();
 }
 
 // Takes the sequence before the View, so that the View has every write up to it. The View may
 // already lack versions for that sequence, but is complete at its own (docs/invariants.md I-E2).
-ViewHold Engine::HoldForRead(const Snapshot* snapshot, SequenceNumber& sequence) const {
-  sequence = snapshot != nullptr ? snapshot->handle().sequence() : snapshots_.latest();
+ViewHold ReadPath::HoldForRead(const Snapshot* snapshot, SequenceNumber& sequence) const {
+  sequence = snapshot != nullptr ? snapshot->handle().sequence() : state_.snapshots.latest();
   if (snapshot != nullptr && snapshot->handle().view() != nullptr) {
     return {.lock = nullptr, .view = snapshot->handle().view()};
   }
-  ViewHold hold = tree_.view().Hold();
+  ViewHold hold = state_.tree.view().Hold();
   if (snapshot == nullptr) {
     sequence = std::max(sequence, hold.view->oldest_readable);
   }
   return hold;
 }
 
-Result<Found> Engine::Find(std::string_view key, const ReadOptions& options,
-                           ReadContext& read_context, ReadTrace& trace) const {
+Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options,
+                             ReadContext& read_context, ReadTrace& trace) const {
   read_context.SetFillCache(options.fill_cache);
   // Like HoldForRead, under the caller's epoch.
-  SequenceNumber sequence = snapshots_.latest();
-  const View* view = tree_.view().Peek();
+  SequenceNumber sequence = state_.snapshots.latest();
+  const View* view = state_.tree.view().Peek();
   sequence = std::max(sequence, view->oldest_readable);
   if (options.snapshot != nullptr) {
     const internal::SnapshotHandle& snapshot = options.snapshot->handle();
@@ -91,14 +89,14 @@ Result<Found> Engine::Find(std::string_view key, const ReadOptions& options,
   return found;
 }
 
-[[gnu::cold, gnu::noinline]] Result<Found> Engine::ValueOf(const View& view, const Lookup& lookup,
-                                                           const Found& newest,
-                                                           ReadContext& read_context) const {
+[[gnu::cold, gnu::noinline]] Result<Found> ReadPath::ValueOf(const View& view, const Lookup& lookup,
+                                                             const Found& newest,
+                                                             ReadContext& read_context) const {
   if (!newest || newest->kind == Kind::kPut) {
     return newest;
   }
   KeyState value{.sequence = newest->sequence, .kind = Kind::kPut, .value = {}};
-  if (HasExpiry(newest->kind) && IsExpired(newest->value, setup_.UnixNow())) {
+  if (HasExpiry(newest->kind) && IsExpired(newest->value, state_.setup.UnixNow())) {
     return Found{};
   }
   if (HasExpiry(newest->kind) || IsBlobReference(newest->kind)) {
@@ -107,7 +105,7 @@ Result<Found> Engine::Find(std::string_view key, const ReadOptions& options,
     return Found(value);
   }
   if (newest->kind == Kind::kMerge) {
-    const ValueContext context{.merges = setup_.merges, .now = setup_.UnixNow()};
+    const ValueContext context{.merges = state_.setup.merges, .now = state_.setup.UnixNow()};
     FIRN_TRY_ASSIGN(MergeResult merged,
                     MergedValue(view, {lookup, *newest}, context, read_context));
     if (!merged.IsLive(context.now)) {
@@ -119,17 +117,17 @@ Result<Found> Engine::Find(std::string_view key, const ReadOptions& options,
   return Found{};
 }
 
-void Engine::CountRead(const ReadTrace& trace, bool found) const {
-  read_counters_.Add(ReadEvent::kGets);
+void ReadPath::CountRead(const ReadTrace& trace, bool found) const {
+  counters_.Add(ReadEvent::kGets);
   if (found) {
-    read_counters_.Add(ReadEvent::kGetsFound);
+    counters_.Add(ReadEvent::kGetsFound);
   }
   if (trace.source == ReadTrace::kMemtable) {
-    read_counters_.Add(ReadEvent::kMemtableHits);
+    counters_.Add(ReadEvent::kMemtableHits);
   }
 }
 
-Result<TracedRead> Engine::Get(std::string_view key, const ReadOptions& options) const {
+Result<TracedRead> ReadPath::Get(std::string_view key, const ReadOptions& options) const {
   FIRN_TRY(CheckReadable(options.snapshot));
   ReadContext read_context;
   TracedRead read;
@@ -141,8 +139,8 @@ Result<TracedRead> Engine::Get(std::string_view key, const ReadOptions& options)
   return read;
 }
 
-Result<std::optional<TracedRead>> Engine::GetInMemory(std::string_view key,
-                                                      const Snapshot* snapshot) const {
+Result<std::optional<TracedRead>> ReadPath::GetInMemory(std::string_view key,
+                                                        const Snapshot* snapshot) const {
   FIRN_TRY(CheckReadable(snapshot));
   ReadContext read_context;
   read_context.StayInMemory();
@@ -159,9 +157,9 @@ Result<std::optional<TracedRead>> Engine::GetInMemory(std::string_view key,
   return std::optional(std::move(read));
 }
 
-Result<std::optional<PinnedValue>> Engine::GetPinned(std::string_view key,
-                                                     const ReadOptions& options) const {
-  if (!IsOpen() || options.snapshot != nullptr) [[unlikely]] {
+Result<std::optional<PinnedValue>> ReadPath::GetPinned(std::string_view key,
+                                                       const ReadOptions& options) const {
+  if (!state_.IsOpen() || options.snapshot != nullptr) [[unlikely]] {
     FIRN_TRY(CheckReadable(options.snapshot));
   }
   ReadContext read_context;
@@ -176,7 +174,7 @@ Result<std::optional<PinnedValue>> Engine::GetPinned(std::string_view key,
   return std::optional<PinnedValue>(std::in_place, (**found).value, PinOf(read_context));
 }
 
-Result<std::vector<std::optional<std::string>>> Engine::MultiGet(
+Result<std::vector<std::optional<std::string>>> ReadPath::MultiGet(
     std::span<const std::string_view> keys, const ReadOptions& options) const {
   FIRN_TRY(CheckReadable(options.snapshot));
   // One reference serves all keys, since a disk read would leave the epoch anyway.
@@ -187,20 +185,20 @@ Result<std::vector<std::optional<std::string>>> Engine::MultiGet(
       .Run(keys, {&sequence, 1});
 }
 
-Result<std::vector<std::optional<std::string>>> Engine::MultiGetAt(
+Result<std::vector<std::optional<std::string>>> ReadPath::MultiGetAt(
     std::span<const std::string_view> keys, std::span<const SequenceNumber> sequences,
     std::size_t bytes_max) const {
   FIRN_CHECK(keys.size() == sequences.size(), keys.size(), sequences.size());
-  FIRN_TRY(CheckOpen());
-  const ViewHold hold = tree_.view().Hold();
+  FIRN_TRY(state_.CheckOpen());
+  const ViewHold hold = state_.tree.view().Hold();
   // Watches and snapshots read each value once.
   return MultiGetCall(*this, *hold.view, MultiGetCall::Caching::kKeysFirst, bytes_max)
       .Run(keys, sequences);
 }
 
-Result<std::optional<std::string>> Engine::GetIn(const View& view, std::string_view key,
-                                                 SequenceNumber as_of, ReadSet& reads) const {
-  FIRN_TRY(CheckOpen());
+Result<std::optional<std::string>> ReadPath::GetIn(const View& view, std::string_view key,
+                                                   SequenceNumber as_of, ReadSet& reads) const {
+  FIRN_TRY(state_.CheckOpen());
   reads.AddKey(key);
   ReadContext read_context;
   read_context.SetOwner(&view);
@@ -210,11 +208,11 @@ Result<std::optional<std::string>> Engine::GetIn(const View& view, std::string_v
   FIRN_TRY_ASSIGN(
       const Found newest,
       WithLoadedValue(view, FindWithOwnWrites(view, lookup, read_context, trace), read_context));
-  const UnixTime now = setup_.UnixNow();
+  const UnixTime now = state_.setup.UnixNow();
   MergeResult value = newest ? MergeResult::Of(newest->kind, newest->value) : MergeResult{};
   if (newest && newest->kind == Kind::kMerge) {
     FIRN_TRY_ASSIGN(value,
-                    MergedValue(view, {lookup, *newest}, {setup_.merges, now}, read_context));
+                    MergedValue(view, {lookup, *newest}, {state_.setup.merges, now}, read_context));
   }
   CountRead(trace, value.IsLive(now));
   if (!value.IsLive(now)) {
@@ -226,23 +224,24 @@ Result<std::optional<std::string>> Engine::GetIn(const View& view, std::string_v
   return std::move(value.bytes);
 }
 
-std::unique_ptr<internal::DatabaseIterator> Engine::NewSequencedIterator(
+std::unique_ptr<internal::DatabaseIterator> ReadPath::NewIterator(
     const ScanOptions& options, ScanScope scope, Result<void> usable,
     std::shared_ptr<const View> view) const {
   if (usable) {
     usable = CheckReadable(options.snapshot);
   }
   const Snapshot* const snapshot = usable ? options.snapshot : nullptr;
-  const SequenceNumber latest = snapshots_.latest();
+  const SequenceNumber latest = state_.snapshots.latest();
   SequenceNumber sequence;
   ViewHold hold = HoldForRead(snapshot, sequence);
   // A reader's snapshot has a View that lacks later writes.
-  const SequenceNumber complete = snapshot != nullptr && follower_ == nullptr ? latest : sequence;
+  const SequenceNumber complete =
+      snapshot != nullptr && snapshot->handle().view() == nullptr ? latest : sequence;
   if (view != nullptr) {
     hold.view = std::move(view);
   }
   // Checked after choosing the sequence, so a keyspace created later is invisible anyway.
-  if (scope == ScanScope::kAllButKeyspaces && !keyspaces_.exist().load(std::memory_order_acquire)) {
+  if (scope == ScanScope::kAllButKeyspaces && !expects_keyspaces_.load(std::memory_order_acquire)) {
     scope = ScanScope::kAll;
   }
   Result<ScanBounds> bounds = BoundsOf(options);
@@ -258,8 +257,33 @@ std::unique_ptr<internal::DatabaseIterator> Engine::NewSequencedIterator(
           .snapshot = options.snapshot != nullptr ? std::optional(*options.snapshot) : std::nullopt,
           .fill_cache = options.fill_cache,
           .scope = scope,
-          .values = {.merges = setup_.merges, .now = setup_.UnixNow()}},
+          .values = {.merges = state_.setup.merges, .now = state_.setup.UnixNow()}},
       std::move(usable));
+}
+
+void ReadPath::OpenTablesAt(std::string_view prefix) const {
+  const std::shared_ptr<const Version> version = state_.view()->version;
+  TableList tables;
+  FileJobs jobs;
+  const auto add_first_of = [&](const SortedRun& run) {
+    const std::size_t first = run.LowerBound(prefix);
+    if (first < run.tables().size() &&
+        run.tables()[first]->meta().smallest_key().substr(0, prefix.size()) <= prefix) {
+      const std::size_t bytes =
+          tables.emplace_back(run.tables()[first])->meta().EstimatedOpenBytes();
+      ++jobs.count;
+      jobs.total_bytes += bytes;
+      jobs.memory_bytes = std::max(jobs.memory_bytes, bytes);
+    }
+  };
+  std::ranges::for_each(version->level0_runs(), add_first_of);
+  for (int level = 1; level < kLevelCount; ++level) {
+    add_first_of(version->sorted_level(level));
+  }
+  // After a failure, the scan opens the table again and reports the error.
+  static_cast<void>(RunFileJobs(state_.file_job_limits(), jobs, [&tables](std::size_t index) {
+    return tables[index]->OpenForReads();
+  }));
 }
 
 }  // namespace firn

@@ -13,6 +13,7 @@
 #include "db/open.h"
 #include "db/open_reader.h"
 #include "db/option_table.h"
+#include "db/reader_engine.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
 
@@ -40,22 +41,26 @@ Result<void> CheckReaderOptions(const Options& options, const ReaderOptions& rea
   return CheckOptions(options);
 }
 
+// Reader's layout is released, so it holds its engine by the base class.
+Follower& FollowerOf(Engine& engine) { return static_cast<ReaderEngine&>(engine).follower(); }
+
 }  // namespace
 
 Result<std::shared_ptr<Engine>> OpenReader(Followed followed, std::shared_ptr<Scheduler> scheduler,
                                            Options options, const ReaderOptions& reader_options) {
   FIRN_TRY(CheckReaderOptions(options, reader_options));
   options.read_only = true;
-  FIRN_TRY(scheduler->Start(std::array{kPrepareLane, Follower::kSleepLane}));
+  FIRN_TRY(scheduler->Start(std::array{kPrepareLane, Follower::kLane}));
   const std::shared_ptr<FileSystem> files = followed.source->table_files();
-  std::shared_ptr<Engine> engine =
-      MakeClosedEngine({.files = files,
-                        .scheduler = std::move(scheduler),
-                        .copies = files,
-                        .merge_operators = reader_options.merge_operators},
-                       followed.directory, options);
-  FIRN_TRY(engine->StartFollowing(std::move(followed.source), reader_options.poll_interval));
-  return engine;
+  EngineState::Start state = EmptyEngineState({.files = files,
+                                               .scheduler = std::move(scheduler),
+                                               .copies = files,
+                                               .merge_operators = reader_options.merge_operators},
+                                              followed.directory, options);
+  auto engine =
+      ShareEngine(std::make_unique<ReaderEngine>(std::move(state), std::move(followed.source)));
+  FIRN_TRY(engine->Start(reader_options.poll_interval));
+  return std::shared_ptr<Engine>(std::move(engine));
 }
 
 Result<Reader> Reader::Open(const std::string& directory, const Options& options,
@@ -74,13 +79,13 @@ Reader::Reader(std::shared_ptr<Engine> engine)
 
 Result<void> Reader::CatchUp(std::chrono::milliseconds timeout) {
   FIRN_TRY((engine_ != nullptr ? *engine_ : internal::ClosedHandle().engine()).CheckOpen());
-  return engine_->follower()->CatchUp(timeout);
+  return FollowerOf(*engine_).CatchUp(timeout);
 }
 
 ReaderStatus Reader::GetStatus() const {
   const Engine& engine = engine_ != nullptr ? *engine_ : internal::ClosedHandle().engine();
   const Result<void> open = engine.CheckOpen();
-  return open ? engine.follower()->GetStatus() : ReaderStatus{.error = open.error()};
+  return open ? FollowerOf(*engine_).GetStatus() : ReaderStatus{.error = open.error()};
 }
 
 }  // namespace firn

@@ -59,25 +59,12 @@ Result<void> Scrubber::Configure(const ScrubOptions& options) {
   }
   MutexLock lock(mutex_);
   options_ = options;
-  if (options.bytes_per_second > 0 && !timer_ && !is_stopped_) {
+  if (options.bytes_per_second > 0) {
     FIRN_TRY(setup_.scheduler().Start(std::array{kScrubLane}));
-    timer_ = setup_.scheduler().Every(kScrubTick, [this] { task_.Schedule(); });
+    task_.Start(kScrubTick);
     task_.Schedule();
   }
   return {};
-}
-
-void Scrubber::Stop() {
-  std::optional<TimerId> timer;
-  {
-    MutexLock lock(mutex_);
-    is_stopped_ = true;
-    timer = std::exchange(timer_, std::nullopt);
-  }
-  if (timer) {
-    setup_.scheduler().Cancel(*timer);
-  }
-  task_.Stop();
 }
 
 // Takes one step, and schedules the next while the rate allows it. At most one pass ends per tick.

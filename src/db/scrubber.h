@@ -21,7 +21,7 @@
 #include "db/engine_setup.h"
 #include "db/lanes.h"
 #include "db/tree.h"
-#include "env/repeating_task.h"
+#include "env/periodic_task.h"
 #include "env/scheduler.h"
 #include "firn/options.h"
 #include "firn/result.h"
@@ -38,7 +38,7 @@ class Scrubber {
   // Starts, changes or stops the scrub. Fails with kInvalidArgument, or kIo without a thread.
   Result<void> Configure(const ScrubOptions& options);
   // Waits for the running step, and starts no more.
-  void Stop();
+  void Stop() { task_.Stop(); }
 
   std::uint64_t passes() const { return passes_.load(std::memory_order_relaxed); }
   std::uint64_t bytes_read() const { return bytes_read_.load(std::memory_order_relaxed); }
@@ -69,13 +69,10 @@ class Scrubber {
   const std::shared_ptr<BlockCache> cache_;
   std::atomic<std::uint64_t> passes_{0};
   std::atomic<std::uint64_t> bytes_read_{0};
-  RepeatingTask task_{setup_.scheduler(), kScrubLane, [this] { Run(); },
-                      RepeatingTask::Again::kBehindOthers};
+  PeriodicTask task_{setup_.scheduler(), kScrubLane, [this] { Run(); }};
 
   Mutex mutex_;
   ScrubOptions options_ FIRN_GUARDED_BY(mutex_);
-  std::optional<TimerId> timer_ FIRN_GUARDED_BY(mutex_);
-  bool is_stopped_ FIRN_GUARDED_BY(mutex_) = false;
 
   // Used only by the task.
   Position position_;

@@ -50,29 +50,31 @@ std::shared_ptr<Resources> SharedResources::Replacement() {
   return *replacement;
 }
 
-void SharedResources::Join(Engine* database) {
+void SharedResources::Join(MemoryBudget& memory, std::size_t memtable_bytes_max) {
   MutexLock lock(mutex_);
-  members_.emplace(database, State{});
+  members_.emplace(&memory, State{.memtable_bytes_max = memtable_bytes_max});
   Divide();
 }
 
-void SharedResources::Leave(Engine* database) {
+void SharedResources::Leave(MemoryBudget& memory) {
   MutexLock lock(mutex_);
-  if (members_.erase(database) > 0) {
+  if (members_.erase(&memory) > 0) {
     Divide();
   }
 }
 
-void SharedResources::Balance(std::chrono::nanoseconds now) {
+void SharedResources::NoteOperations(MemoryBudget& memory, std::uint64_t operations,
+                                     std::chrono::nanoseconds now) {
   MutexLock lock(mutex_);
+  members_.at(&memory).operations = operations;
   if (now - balanced_at_ < kBetweenBalances) {
     return;
   }
   balanced_at_ = now;
   bool has_changed = false;
-  for (auto& [database, state] : members_) {
-    const std::uint64_t operations = database->write_count() + database->GetStatistics().gets;
-    const bool is_used = operations != std::exchange(state.operations, operations);
+  for (auto& [budget, state] : members_) {
+    const bool is_used =
+        state.operations != std::exchange(state.operations_when_balanced, state.operations);
     has_changed = is_used != std::exchange(state.is_used, is_used) || has_changed;
   }
   if (has_changed) {
@@ -83,16 +85,16 @@ void SharedResources::Balance(std::chrono::nanoseconds now) {
 // Shrinks before growing, so that the total does not stay above the budget.
 void SharedResources::Divide() {
   std::size_t shares = 0;
-  for (const auto& [database, state] : members_) {
+  for (const auto& [budget, state] : members_) {
     shares += state.is_used ? kActiveWeight : 1;
   }
   const std::size_t share = budget_bytes_ / std::max<std::size_t>(1, shares);
   for (const bool grows : {false, true}) {
-    for (auto& [database, state] : members_) {
+    for (auto& [budget, state] : members_) {
       const std::size_t bytes = std::max(kBudgetMin, share * (state.is_used ? kActiveWeight : 1));
       if (bytes != state.budget_bytes && (bytes > state.budget_bytes) == grows) {
         state.budget_bytes = bytes;
-        database->memory().Resize(bytes, std::min(database->options().memtable_bytes, bytes / 4));
+        budget->Resize(bytes, std::min(state.memtable_bytes_max, bytes / 4));
       }
     }
   }

@@ -13,7 +13,7 @@
 
 #include "base/fork.h"
 #include "base/mutex.h"
-#include "db/engine.h"
+#include "db/memory_budget.h"
 #include "env/scheduler.h"
 #include "env/thread_scheduler.h"
 
@@ -33,15 +33,19 @@ class SharedResources {
   unsigned background_threads() const { return background_threads_; }
   std::shared_ptr<Scheduler> MakeScheduler() { return threads_->MakeScheduler(); }
 
-  // Registers the database until Leave, which waits for running calls into it.
-  void Join(Engine* database) FIRN_EXCLUDES(mutex_);
-  void Leave(Engine* database) FIRN_EXCLUDES(mutex_);
-  // Called from each database's timer. Rate-limited.
-  void Balance(std::chrono::nanoseconds now) FIRN_EXCLUDES(mutex_);
+  // Resizes a database's budget until Leave. Its memtables never exceed `memtable_bytes_max`.
+  void Join(MemoryBudget& memory, std::size_t memtable_bytes_max) FIRN_EXCLUDES(mutex_);
+  void Leave(MemoryBudget& memory) FIRN_EXCLUDES(mutex_);
+  // Each database reports its total of reads and writes periodically. Nothing here waits for a
+  // database, whose disk may have stalled.
+  void NoteOperations(MemoryBudget& memory, std::uint64_t operations, std::chrono::nanoseconds now)
+      FIRN_EXCLUDES(mutex_);
 
  private:
   struct State {
+    std::size_t memtable_bytes_max = 0;
     std::uint64_t operations = 0;
+    std::uint64_t operations_when_balanced = 0;
     bool is_used = true;
     std::size_t budget_bytes = 0;
   };
@@ -53,7 +57,7 @@ class SharedResources {
   const ProcessMark mark_;
   std::atomic<std::shared_ptr<Resources>*> replacement_{nullptr};  // Never freed.
   Mutex mutex_;
-  std::map<Engine*, State> members_ FIRN_GUARDED_BY(mutex_);
+  std::map<MemoryBudget*, State> members_ FIRN_GUARDED_BY(mutex_);
   std::chrono::nanoseconds balanced_at_ FIRN_GUARDED_BY(mutex_){0};
 };
 

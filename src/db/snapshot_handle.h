@@ -7,21 +7,29 @@
 
 #include <algorithm>
 #include <memory>
+#include <utility>
 
 #include "base/fork.h"
-#include "db/engine.h"
+#include "db/snapshot_list.h"
+#include "db/view.h"
+
+namespace firn {
+class Engine;
+}  // namespace firn
 
 namespace firn::internal {
 
 class SnapshotHandle {
  public:
-  // Adopts a sequence that is already registered in the list.
-  SnapshotHandle(std::shared_ptr<const Engine> engine, SnapshotList& list, SequenceNumber taken)
+  // Adopts a sequence that is already registered in the list, which `engine` keeps alive. If `hold`
+  // has no View, reads use the current one.
+  SnapshotHandle(std::shared_ptr<const Engine> engine, SnapshotList& list, SequenceNumber taken,
+                 ViewHold hold)
       : engine_(std::move(engine)),
-        lock_(engine_->tree().view().Hold().lock),
+        lock_(std::move(hold.lock)),
         list_(list),
         taken_(taken),
-        view_(engine_->follower() != nullptr ? engine_->CurrentViewReference() : nullptr),
+        view_(std::move(hold.view)),
         sequence_(*view_ != nullptr ? std::max(taken, (*view_)->oldest_readable) : taken) {}
   ~SnapshotHandle() { list_.Release(taken_); }
   SnapshotHandle(const SnapshotHandle&) = delete;
@@ -31,6 +39,7 @@ class SnapshotHandle {
   // Null unless the engine is a reader.
   const std::shared_ptr<const View>& view() const { return *view_; }
   const Engine* engine() const { return engine_.get(); }
+  bool IsIn(const SnapshotList& list) const { return &list == &list_; }
 
  private:
   const std::shared_ptr<const Engine> engine_;

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// What an engine reports about its work and its levels.
+#include "db/statistics.h"
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "db/compaction/damage.h"
-#include "db/engine.h"
 #include "db/view.h"
 #include "firn/statistics.h"
 
@@ -70,17 +69,11 @@ std::string Describe(const Statistics& s) {
   return text;
 }
 
-Statistics Engine::GetStatistics() const {
-  Statistics s;
-  const WriteCounters& writes = write_counters_;
+void AddWriteStatistics(const WriteCounters& writes, const LogCounters& log, Statistics& s) {
   s.writes = Value(writes.writes);
   s.user_bytes = Value(writes.user_bytes);
-  const LogCounters log = writes_.log() == nullptr ? LogCounters{} : writes_.log()->counters();
   s.wal_bytes = log.appended_bytes;
   s.wal_syncs = log.syncs;
-  const std::shared_ptr<const View> view = CurrentViewReference();
-  s.memtable_bytes = view->active->memory_bytes() + memory_->FrozenBytes(view->active.get()) +
-                     memory_->spare_chunk_bytes() + memory_->range_tombstone_bytes();
   s.write_delays = Value(writes.delays);
   s.delay_memtables = std::chrono::nanoseconds(Value(writes.delay_memtables_ns));
   s.delay_level0 = std::chrono::nanoseconds(Value(writes.delay_level0_ns));
@@ -89,15 +82,20 @@ Statistics Engine::GetStatistics() const {
   s.flushes = Value(writes.flushes);
   s.flush_bytes_written = Value(writes.flush_bytes_written);
   s.compactions = Value(writes.compactions);
-  s.compactions_pending = compactor_.pending();
   s.compaction_bytes_read = Value(writes.compaction_bytes_read);
   s.compaction_bytes_written = Value(writes.compaction_bytes_written);
   s.compaction_entries_dropped = Value(writes.compaction_entries_dropped);
+}
 
-  s.gets = read_counters_.Sum(ReadEvent::kGets);
-  s.gets_found = read_counters_.Sum(ReadEvent::kGetsFound);
-  s.memtable_hits = read_counters_.Sum(ReadEvent::kMemtableHits);
-  const TableCounters& tables = memory_->cache()->counters();
+Statistics ReadStatistics(const EngineState& state, const ReadCounters& reads) {
+  Statistics s;
+  const std::shared_ptr<const View> view = state.view();
+  s.memtable_bytes = view->active->memory_bytes() + state.memory->FrozenBytes(view->active.get()) +
+                     state.memory->spare_chunk_bytes() + state.memory->range_tombstone_bytes();
+  s.gets = reads.Sum(ReadEvent::kGets);
+  s.gets_found = reads.Sum(ReadEvent::kGetsFound);
+  s.memtable_hits = reads.Sum(ReadEvent::kMemtableHits);
+  const TableCounters& tables = state.memory->cache()->counters();
   s.filter_useful = tables.Sum(TableCounter::kFilterUseful);
   s.filter_checks = s.filter_useful + tables.Sum(TableCounter::kFilterPassed);
   s.filter_false_positives = tables.Sum(TableCounter::kFilterFalsePositives);
@@ -105,20 +103,20 @@ Statistics Engine::GetStatistics() const {
   s.cache_hits = tables.Sum(TableCounter::kCacheHits);
   s.cache_misses = tables.Sum(TableCounter::kCacheMisses);
   s.table_bytes_read = tables.Sum(TableCounter::kFileBytesRead);
-  s.cache_bytes = memory_->cache()->used_bytes();
-  s.damaged_tables = CountDamagedTables(*view->version, tree_.damage());
-  s.tables_to_delete = tree_.tables_to_delete();
+  s.cache_bytes = state.memory->cache()->used_bytes();
+  s.damaged_tables = CountDamagedTables(*view->version, state.tree.damage());
+  s.tables_to_delete = state.tree.tables_to_delete();
   return s;
 }
 
-std::vector<LevelInfo> Engine::Levels() const {
-  const std::shared_ptr<const Version> version = CurrentViewReference()->version;
+std::vector<LevelInfo> ListLevels(const EngineState& state) {
+  const std::shared_ptr<const Version> version = state.view()->version;
   std::vector<LevelInfo> levels;
   for (int level = 0; level < kLevelCount; ++level) {
     LevelInfo info{.level = level,
                    .tables = {},
                    .total_bytes = version->bytes(level),
-                   .max_bytes = setup_.limits.MaxBytes(level),
+                   .max_bytes = state.setup.limits.MaxBytes(level),
                    .sorted = level > 0};
     for (const auto& table : version->tables(level)) {
       info.tables.push_back(InfoOf(table->meta()));
@@ -136,8 +134,8 @@ std::vector<LevelInfo> Engine::Levels() const {
   return levels;
 }
 
-std::vector<BlobFileInfo> Engine::BlobFiles() const {
-  const std::shared_ptr<const Version> version = CurrentViewReference()->version;
+std::vector<BlobFileInfo> ListBlobFiles(const EngineState& state) {
+  const std::shared_ptr<const Version> version = state.view()->version;
   std::vector<BlobFileInfo> files;
   for (const BlobFile& blob : version->blob_files()) {
     files.push_back(InfoOf(blob));

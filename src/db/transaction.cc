@@ -3,6 +3,8 @@
 // Implements firn::Transaction. Writes go to a pending batch and to a private memtable on top of
 // the View (db/view.h), so all reads and writes behave as in the database. Reads are recorded and
 // validated at commit (db/read_set.h).
+#include "firn/transaction.h"
+
 #include <memory>
 #include <string>
 #include <utility>
@@ -10,9 +12,9 @@
 
 #include "base/check.h"
 #include "db/database_handle.h"
+#include "db/engine_core.h"
 #include "db/insert_operation.h"
 #include "db/snapshot_handle.h"
-#include "firn/transaction.h"
 #include "wal/operations.h"
 
 namespace firn {
@@ -105,15 +107,15 @@ Result<std::optional<std::string>> Transaction::Get(std::string_view key) {
   FIRN_TRY(state.failure);
   std::string buffer;
   FIRN_TRY_ASSIGN(key, state.handle->StoredKey(key, buffer));
-  return state.engine->GetIn(*state.ViewWithOwnWrites(), key, {state.snapshot.sequence()},
-                             *state.reads);
+  return state.engine->core().reads.GetIn(*state.ViewWithOwnWrites(), key,
+                                          {state.snapshot.sequence()}, *state.reads);
 }
 
 Iterator Transaction::NewIterator(const ScanOptions& options) {
   internal::OpenTransaction& state = *implementation_;
   ScanOptions stored = state.handle->Stored(options);
   stored.snapshot = &state.snapshot;
-  auto iterator = state.engine->NewSequencedIterator(
+  auto iterator = state.engine->core().reads.NewIterator(
       stored, state.handle->scope(), state.failure ? state.handle->CheckKeyspace() : state.failure,
       state.ViewWithOwnWrites());
   iterator->TrackReads(state.reads);

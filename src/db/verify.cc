@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Checks a whole database on request.
+#include "db/verify.h"
+
 #include <algorithm>
 #include <atomic>
 #include <utility>
@@ -9,7 +9,6 @@
 #include "db/compaction/blob_rewrite.h"
 #include "db/compaction/version_order.h"
 #include "db/directory.h"
-#include "db/engine.h"
 #include "sstable/blob_file.h"
 #include "sstable/table_scan.h"
 
@@ -37,13 +36,11 @@ Result<void> CheckReferences(const Version& version, const BlobFile& blob) {
 
 }  // namespace
 
-Result<std::uint64_t> Engine::Verify() const {
-  FIRN_TRY(CheckOpen());
-  FIRN_TRY(CheckInvariants());
-  if (const auto unrecovered_writes = CurrentViewReference()->unrecovered_writes) {
+Result<std::uint64_t> VerifyTables(const EngineState& state) {
+  if (const auto unrecovered_writes = state.view()->unrecovered_writes) {
     return unrecovered_writes->error;
   }
-  const std::shared_ptr<const Version> version = CurrentViewReference()->version;
+  const std::shared_ptr<const Version> version = state.view()->version;
   const TableList files = version->AllFiles();
   FileJobs jobs{.count = files.size() + version->blob_files().size()};
   for (const auto& file : files) {
@@ -51,8 +48,8 @@ Result<std::uint64_t> Engine::Verify() const {
     jobs.memory_bytes = std::max(jobs.memory_bytes, MemoryToVerify(file->meta()));
   }
   std::atomic<std::uint64_t> bytes = 0;
-  FIRN_TRY(RunFileJobs(file_job_limits(), jobs, [&](std::size_t index) -> Result<void> {
-    FIRN_TRY(CheckOpen());
+  FIRN_TRY(RunFileJobs(state.file_job_limits(), jobs, [&](std::size_t index) -> Result<void> {
+    FIRN_TRY(state.CheckOpen());
     if (index >= files.size()) {
       return CheckReferences(*version, version->blob_files()[index - files.size()]);
     }
@@ -67,30 +64,31 @@ Result<std::uint64_t> Engine::Verify() const {
     return bytes.load();
   }
   // Tables report their own damage, so without any the order is wrong.
-  if (ordered.error().code == ErrorCode::kCorruption && tree_.damage().empty()) {
-    tree_.damage().NoteOther(ordered.error());
+  if (ordered.error().code == ErrorCode::kCorruption && state.tree.damage().empty()) {
+    state.tree.damage().NoteOther(ordered.error());
   }
   return std::move(ordered).error();
 }
 
-Result<void> Engine::CheckInvariants() const {
-  const std::shared_ptr<const View> view = CurrentViewReference();
-  FIRN_TRY(view->version->CheckInvariants());
-  if (follower_ != nullptr) {  // The writer may have deleted its tables.
-    return {};
+Result<void> CheckView(const View& view) {
+  for (std::size_t i = 1; i < view.frozen_newest_first.size(); ++i) {
+    if (view.frozen_newest_first[i].ticket >= view.frozen_newest_first[i - 1].ticket) {
+      return Error{ErrorCode::kCorruption, "frozen memtables are out of order"};
+    }
   }
-  FIRN_TRY_ASSIGN(DirectoryListing listing, ListDirectory(setup_.files(), setup_.directory));
+  return view.version->CheckInvariants();
+}
+
+Result<void> CheckDirectory(const EngineState& state) {
+  const std::shared_ptr<const View> view = state.view();
+  FIRN_TRY_ASSIGN(DirectoryListing listing,
+                  ListDirectory(state.setup.files(), state.setup.directory));
   std::ranges::sort(listing.tables);
   for (const auto& table : view->version->AllFiles()) {
     if (!std::ranges::binary_search(listing.tables, table->meta().name)) {
-      Error missing{ErrorCode::kCorruption, tree_.PathOf(table->meta().name) + ": missing"};
-      tree_.damage().NoteTable(table->meta().name.number, missing);
+      Error missing{ErrorCode::kCorruption, state.tree.PathOf(table->meta().name) + ": missing"};
+      state.tree.damage().NoteTable(table->meta().name.number, missing);
       return missing;
-    }
-  }
-  for (std::size_t i = 1; i < view->frozen_newest_first.size(); ++i) {
-    if (view->frozen_newest_first[i].ticket >= view->frozen_newest_first[i - 1].ticket) {
-      return Error{ErrorCode::kCorruption, "frozen memtables are out of order"};
     }
   }
   return {};

@@ -23,6 +23,14 @@ std::shared_ptr<T> WithOwnCount(std::shared_ptr<T> object) {
 
 }  // namespace
 
+std::size_t UnflushedBytes(const View& view) {
+  std::size_t bytes = view.active->data_bytes() + view.active->ranges().memory_bytes();
+  for (const FrozenMemtable& frozen : view.frozen_newest_first) {
+    bytes += frozen.memtable->data_bytes() + frozen.memtable->ranges().memory_bytes();
+  }
+  return bytes;
+}
+
 Error BelongsToParent() {
   return {ErrorCode::kClosed,
           "the database belongs to the parent process: close it before the fork and reopen it "

@@ -62,6 +62,9 @@ struct View final : ReadOwner {
   SequenceNumber last_own;
 };
 
+// The keys, values and range tombstones in all memtables.
+std::size_t UnflushedBytes(const View& view);
+
 // Above every sequence that the database will ever assign.
 inline constexpr SequenceNumber kFirstOwnSequence{std::uint64_t{1} << 55};
 
@@ -74,7 +77,7 @@ std::shared_ptr<const View> WithOwnWrites(const View& view,
 // lock is released last, because releasing the View may delete tables.
 struct ViewHold {
   std::shared_ptr<const FileLock> lock;  // Null when read-only, and once the database is closed.
-  std::shared_ptr<const View> view;      // Never null.
+  std::shared_ptr<const View> view;
 };
 
 // The error for using a database or iterator in a forked child.

@@ -118,6 +118,12 @@ void WritePath::Start(std::unique_ptr<Log> log, SequenceNumber last_sequence,
   publisher_.Publish(last_sequence_);
 }
 
+void WritePath::StartPeriodicSync() {
+  if (log_ != nullptr && setup_.options.sync_interval.count() > 0) {
+    syncer_.Start(setup_.options.sync_interval);
+  }
+}
+
 Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& options) {
   FIRN_TRY(CheckRequest(request, options, setup_.options));
   const std::string_view operations = request.operations;
@@ -404,7 +410,7 @@ Result<void> WritePath::SwitchMemtable() {
 Result<void> WritePath::AwaitMemory() {
   const auto start = setup_.Now();
   if (MayFreeze()) {
-    // Cheap if Engine::PrepareMemory has kept up.
+    // Cheap if Housekeeper::PrepareMemory has kept up.
     uses_.memory.SizeCacheAhead(*tree_.view().Get()->active);
     return {};  // The next commit freezes the memtable.
   }
@@ -581,18 +587,24 @@ Result<void> WritePath::NoteApplied(AppliedPoint applied) {
   });
 }
 
-void WritePath::PeriodicSync() {
-  if (log_ == nullptr || uses_.background_error.stopped()) {
-    return;
-  }
-  if (appended_.load(std::memory_order_acquire) == synced_.load(std::memory_order_relaxed)) {
-    static_cast<void>(RunExclusively([this] { return log_->MarkSynced(); }));
-  } else if (setup_.options.sync_interval.count() > 0) {
+bool WritePath::HasUnsyncedWrites() const {
+  return appended_.load(std::memory_order_acquire) != synced_.load(std::memory_order_relaxed);
+}
+
+void WritePath::SyncInBackground() {
+  if (!uses_.background_error.stopped() && HasUnsyncedWrites()) {
     static_cast<void>(SyncLog());  // A failure stops writes and is reported to the next writer.
   }
 }
 
+void WritePath::MarkIdleLog() {
+  if (log_ != nullptr && !uses_.background_error.stopped() && !HasUnsyncedWrites()) {
+    static_cast<void>(RunExclusively([this] { return log_->MarkSynced(); }));
+  }
+}
+
 Result<void> WritePath::Close() {
+  syncer_.Stop();
   return RunExclusively([this]() -> Result<void> {
     closed_ = true;
     if (setup_.options.read_only) {

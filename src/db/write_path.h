@@ -22,11 +22,13 @@
 #include "db/counters.h"
 #include "db/engine_setup.h"
 #include "db/flusher.h"
+#include "db/lanes.h"
 #include "db/memory_budget.h"
 #include "db/publisher.h"
 #include "db/snapshot_list.h"
 #include "db/space_reserve.h"
 #include "db/tree.h"
+#include "env/periodic_task.h"
 #include "firn/options.h"
 #include "firn/result.h"
 #include "memtable/memtable.h"
@@ -58,8 +60,10 @@ class WritePath {
   Result<void> Write(CommitRequest& request, const WriteOptions& options);
   // Makes all acknowledged writes durable.
   Result<void> Sync();
-  // Call periodically. Syncs new writes, or marks an idle log as synced.
-  void PeriodicSync();
+  // Syncs new writes every sync_interval, until Close.
+  void StartPeriodicSync();
+  // Call periodically. Records in the log that all its writes are synced, if they are.
+  void MarkIdleLog();
 
   // Flushes the active memtable, even if it is empty.
   Result<FlushResult> FlushActive();
@@ -69,8 +73,10 @@ class WritePath {
 
   // Reserves the sequence for all entries of a bulk load.
   Result<SequenceNumber> ReserveSequence();
-  // See Engine::HoldBack.
+  // Hides all later commits until ReleaseHold, which blocks other writers. For atomic writes that
+  // are too large for one batch.
   Result<std::uint64_t> HoldBack();
+  // Returns once all earlier commits are visible.
   Result<void> ReleaseHold(std::uint64_t hold);
 
   // How far the writes reflect the external log that replaces the WAL.
@@ -79,14 +85,13 @@ class WritePath {
 
   // Whether a non-blocking write would fit in memory.
   bool HasRoom() const { return !active_is_full_.load(std::memory_order_relaxed) || MayFreeze(); }
-  // See Engine::ChargeNonBlockingWrite.
+  // See EngineForReplica::ChargeNonBlockingWrite.
   std::optional<std::chrono::nanoseconds> ChargeNonBlockingWrite(std::uint64_t bytes);
 
   // Call for each new version. If its range tombstones take twice their share of the memory budget,
   // range deletes are throttled while compactions retire them.
   void NoteRangeTombstones(const RangeSet& tombstones) {
-    has_range_debt_.store(tombstones.memory_bytes() > 2 * uses_.memory.RangeTombstoneBytesMax(),
-                          std::memory_order_relaxed);
+    has_range_debt_.store(uses_.memory.IsRangeDebt(tombstones), std::memory_order_relaxed);
   }
 
   // For its upkeep; only this class appends. May be null.
@@ -100,6 +105,8 @@ class WritePath {
   void ThrottleRangeDeletes(std::string_view operations);
   void CountDelay(const WriteController::Delay& delay);
   Result<void> SyncLog();
+  bool HasUnsyncedWrites() const;
+  void SyncInBackground();
   Result<void> RunExclusively(const std::function<Result<void>()>& action);
   // After kNoSpace from the log, frees what it can. Returns whether a retry may succeed.
   bool FreeSpaceFor(const Error& error);
@@ -144,6 +151,8 @@ class WritePath {
   std::atomic<bool> has_range_debt_{false};
   std::atomic<std::uint64_t> appended_{0};  // Total records appended.
   std::atomic<std::uint64_t> synced_{0};    // appended_ at the start of the last successful sync.
+
+  PeriodicTask syncer_{setup_.scheduler(), kLogSyncLane, [this] { SyncInBackground(); }};
 };
 
 }  // namespace firn

@@ -36,7 +36,9 @@ class Backpressure : public testing::Test {
       engine_.engine().Flush().value();
     }
   }
-  bool IsThrottled() { return engine_.engine().ChargeNonBlockingWrite(1 << 30).has_value(); }
+  bool IsThrottled() {
+    return engine_.engine().for_replica().ChargeNonBlockingWrite(1 << 30).has_value();
+  }
   Statistics statistics() { return engine_.engine().GetStatistics(); }
 
   TestEngine engine_;

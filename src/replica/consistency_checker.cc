@@ -74,7 +74,9 @@ void ConsistencyChecker::NoteApplied(const StateMachine& machine) {
   }
   const std::uint64_t interval = context_.config.row_checksum_interval;
   if (state.index.value % interval == 0 && !hash_.is_in_flight() &&
-      state.index.value % RowHashInterval(interval, machine.engine().store_size().total) == 0) {
+      state.index.value %
+              RowHashInterval(interval, machine.engine().for_replica().store_size().total) ==
+          0) {
     hashing_ = state.index;
     hash_.Start([engine = machine.shared_engine(),
                  hash = PrepareRowHash(machine.engine(), RetentionOf(state))] { return hash(); });

@@ -75,7 +75,7 @@ TEST(HashRows, IgnoresChangesAfterItWasPrepared) {
   const auto hash = PrepareRowHash(store->engine());
   const std::uint64_t before = store.Hash();
   store->Put(KeyOf(1), "later").value();
-  store->engine().SetRetention(
+  store->engine().for_replica().SetRetention(
       {.prefix = "key", .since = {}, .forgotten_from = KeyOf(2), .forgotten_to = KeyOf(3)});
   store->engine().CompactRange({}).value();
   ASSERT_FALSE(store->engine().Get(KeyOf(2), {}).value().value);

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "db/engine_core.h"
 #include "etcd/key_counts.h"
 #include "etcd/range.h"
 #include "replica/historical_reader.h"
@@ -15,10 +16,10 @@ namespace {
 
 // Opens all files, and empties the block cache.
 void KeepOnlyIndexes(Engine& engine) {
-  for (const auto& file : engine.tree().version()->AllFiles()) {
+  for (const auto& file : engine.core().state.tree.version()->AllFiles()) {
     file->OpenForReads().value();
   }
-  BlockCache& cache = *engine.memory().cache();
+  BlockCache& cache = *engine.core().state.memory->cache();
   const std::size_t capacity = cache.capacity();
   cache.SetCapacity(0);
   cache.SetCapacity(capacity);

@@ -15,11 +15,12 @@ constexpr std::uint64_t kHungWriteTimeout = 10;
 }  // namespace
 
 bool DiskHealth::IsFull() const {
-  return is_log_full_ || (!node_.machine->HasRoom() && node_.machine->engine().lacks_space());
+  return is_log_full_ ||
+         (!node_.machine->HasRoom() && node_.machine->engine().for_replica().lacks_space());
 }
 
 bool DiskHealth::IsLowOnSpace() const {
-  return !node_.reserve->is_complete() || node_.machine->engine().is_low_on_space();
+  return !node_.reserve->is_complete() || node_.machine->engine().for_replica().is_low_on_space();
 }
 
 Result<DiskHealth::Verdict> DiskHealth::Tick(const Activity& activity) {
@@ -47,7 +48,7 @@ Result<DiskHealth::Verdict> DiskHealth::Tick(const Activity& activity) {
 // The store's reserve comes first: a compaction may be about to use the free space.
 void DiskHealth::RefillReserve(bool is_log_damaged) {
   static_cast<void>(refill_.Take());
-  if (!node_.reserve->is_complete() && !node_.machine->engine().is_low_on_space() &&
+  if (!node_.reserve->is_complete() && !node_.machine->engine().for_replica().is_low_on_space() &&
       !is_log_damaged && !refill_.is_in_flight()) {
     refill_.Start([this] {
       node_.reserve->Refill();

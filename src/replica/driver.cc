@@ -108,7 +108,7 @@ Driver::~Driver() {
 
 Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   ++ticks_;
-  FIRN_TRY(engine()->CheckWritable());
+  FIRN_TRY(engine()->for_replica().CheckWritable());
   TickRaft();
   FIRN_TRY(WatchDisk());
   WatchStore();
@@ -493,7 +493,7 @@ void Driver::ProposeGroup() {
 // Backpressure from compaction (I-C4). It delays a leader's proposals, since delaying its applies
 // would block reads too. A follower can only delay its applies.
 void Driver::Throttle(std::uint64_t bytes) {
-  const auto delay = engine()->ChargeNonBlockingWrite(bytes);
+  const auto delay = engine()->for_replica().ChargeNonBlockingWrite(bytes);
   throttled_until_ = delay ? std::optional(clock_.Now() + *delay) : std::nullopt;
 }
 
@@ -598,9 +598,10 @@ bool Driver::IsAppliable(LogIndex index) const {
 }
 
 bool Driver::MayApply() const {
-  return !applier_.is_busy() && IsAppliable(applied().Next()) && engine()->HasRoom() &&
-         !is_store_broken_ && !is_next_entry_unreadable_ && replacer_.undecided() == nullptr &&
-         !replacer_.is_about_to_switch(applied()) && (is_leader() || !IsThrottled());
+  return !applier_.is_busy() && IsAppliable(applied().Next()) &&
+         engine()->for_replica().HasRoom() && !is_store_broken_ && !is_next_entry_unreadable_ &&
+         replacer_.undecided() == nullptr && !replacer_.is_about_to_switch(applied()) &&
+         (is_leader() || !IsThrottled());
 }
 
 // A membership change reads no row, and Raft must follow it at once, so it is applied here.
@@ -704,12 +705,12 @@ Result<void> Driver::OnApplyFailed(LogIndex index, const Error& error) {
 
 // The engine cannot see this wait, because the driver never blocks in it.
 void Driver::CountStall() {
-  const bool is_stalled = IsAppliable(applied().Next()) && !engine()->HasRoom();
+  const bool is_stalled = IsAppliable(applied().Next()) && !engine()->for_replica().HasRoom();
   if (!is_stalled && !stall_counted_to_) {
     return;
   }
   const std::chrono::nanoseconds now = clock_.Now();
-  engine()->NoteStall(now - stall_counted_to_.value_or(now), !is_stalled);
+  engine()->for_replica().NoteStall(now - stall_counted_to_.value_or(now), !is_stalled);
   stall_counted_to_ = is_stalled ? std::optional(now) : std::nullopt;
   if (is_stalled && config_.timings != nullptr) {
     config_.timings->etcd.NoteStall(now);
@@ -781,7 +782,7 @@ Result<void> Driver::MaintainLog() {
   // A node that loses its log must still know from its store that it is not alone.
   if (flushed.index < newest_change_ && flushed.membership.IsSoleVoter(config_.id) &&
       has_other_voters()) {
-    FIRN_TRY(engine()->FlushSoon());
+    FIRN_TRY(engine()->for_replica().FlushSoon());
   }
   // A replacement store may need the entries since it was offered.
   const bool awaits_store = replacer_.is_catching_up() || (store_damage_ && is_fetching());
@@ -843,7 +844,7 @@ Result<void> Driver::ReopenDamagedLog() {
       is_leader() && has_other_voters() && log_damage_ticks_ < 2 * config_.election_ticks;
   if (!log_damage() || may_hand_over || writing_ != nullptr || raft_->HasWrite() ||
       replacer_.has_fetched() || scrubber_.is_busy() || disk_.is_busy() || trimmer_.is_busy() ||
-      storage_.is_busy() || sync_.is_in_flight() || !engine()->HasRoom()) {
+      storage_.is_busy() || sync_.is_in_flight() || !engine()->for_replica().HasRoom()) {
     return {};
   }
   context_.node.warn(log_damage()->context + "; reopening the log");

@@ -40,7 +40,7 @@ Result<void> LogTrimmer::FlushIfDue(const ReplicaState& flushed, bool needs_spac
       node_.log->BytesOf(flushed.index.Next(), machine.state().index.Next());
   // Entries that write nothing, such as failed transactions, never fill a memtable.
   if (unflushed_bytes > context_.config.log_bytes_kept + context_.node.engine.memtable_bytes) {
-    FIRN_TRY(machine.engine().FlushSoon());
+    FIRN_TRY(machine.engine().for_replica().FlushSoon());
   }
   if (needs_space && (flushed.min_log_segment < machine.state().min_log_segment ||
                       unflushed_bytes > kUnflushedBytesWhenLow)) {

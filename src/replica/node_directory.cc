@@ -289,7 +289,8 @@ Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity
     state.largest_node = std::max(state.largest_node, identity.node);
     state.min_log_segment = ReplicaState().min_log_segment;
     Engine& engine = machine->engine();
-    FIRN_TRY(engine.NoteApplied({.index = state.index.value, .state = Encode(state)}));
+    FIRN_TRY(
+        engine.for_replica().NoteApplied({.index = state.index.value, .state = Encode(state)}));
     FIRN_TRY(engine.Flush());
     FIRN_TRY(engine.Close());
   }

@@ -6,6 +6,7 @@
 #include <deque>
 #include <map>
 
+#include "db/engine_core.h"
 #include "replica/elected_cluster_testing.h"
 #include "replica/state_machine_testing.h"
 
@@ -104,7 +105,7 @@ TEST_F(RangeDelete, IsCompactedAwayWhileEtcdKeepsItsHistory) {
   EXPECT_EQ(replica_.Content(), reserved);
   EXPECT_EQ(replica_.engine().Estimate({.upper = std::string(kReservedPrefix)}).value().entries,
             0u);
-  EXPECT_TRUE(replica_.engine().tree().version()->range_tombstones().empty());
+  EXPECT_TRUE(replica_.engine().core().state.tree.version()->range_tombstones().empty());
   const Snapshot past = replica_.engine().SnapshotAt(then).value();
   const TracedRead row =
       replica_.engine().Get(etcd::KeyRowName("key1"), {.snapshot = &past}).value();

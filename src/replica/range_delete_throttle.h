@@ -20,9 +20,7 @@ class RangeDeleteThrottle {
   // Admits all other commands.
   bool Admit(const Command& command, const Engine& engine, const Clock& clock) {
     constexpr std::size_t kKeyBytesPerMs = 128;
-    if (command.kind != Command::Kind::kDeleteRange ||
-        engine.tree().version()->range_tombstones().memory_bytes() <=
-            2 * engine.memory().RangeTombstoneBytesMax()) {
+    if (command.kind != Command::Kind::kDeleteRange || !engine.for_replica().has_range_debt()) {
       return true;
     }
     const std::chrono::nanoseconds now = clock.Now();

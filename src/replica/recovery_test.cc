@@ -33,8 +33,7 @@ class RecoveryTest : public testing::Test {
   NodeSetup SetupOf(const std::string& directory) {
     return {.environment = {.files = files_,
                             .scheduler = std::make_shared<SteppedScheduler>(1),
-                            .seed = 1,
-                            .manifest_bytes_max = VersionSet::kRollOverBytes},
+                            .seed = 1},
             .directory = directory,
             .engine = SmallOptions()};
   }

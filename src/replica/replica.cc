@@ -303,7 +303,7 @@ Result<std::unique_ptr<BackupSource>> Replica::BeginBackup() const {
   // A slow backup must not keep a replaced store open.
   const auto on_damage = [weak = std::weak_ptr(store)](TableNumber table, const Error& error) {
     if (const std::shared_ptr<Engine> live = weak.lock()) {
-      live->tree().damage().NoteTable(table, error);
+      live->for_replica().NoteDamagedTable(table, error);
     }
   };
   return BackupSource::Begin(*store, setup_.node.directory, identity().cluster, on_damage);

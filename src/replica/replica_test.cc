@@ -66,8 +66,7 @@ class ReplicaTest : public testing::Test {
     setup.node.boot_id = boot_id_;
     setup.node.environment = {.files = PosixFileSystem(),
                               .scheduler = schedulers_.emplace_back(MakeThreadScheduler()),
-                              .seed = EntropySeed(),
-                              .manifest_bytes_max = VersionSet::kRollOverBytes};
+                              .seed = EntropySeed()};
     setup.node.directory = directory_ / ("node" + std::to_string(id.value));
     setup.node.engine.memtable_bytes = std::size_t{1} << 20;
     setup.node.engine.memory_budget_bytes = std::size_t{16} << 20;

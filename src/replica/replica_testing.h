@@ -202,7 +202,6 @@ class TestReplica : private DriverHost {
         .environment = {.files = files_,
                         .scheduler = scheduler_,
                         .seed = setup_.seed,
-                        .manifest_bytes_max = VersionSet::kRollOverBytes,
                         .scrub = setup_.scrubs_often ? std::optional(kFastScrub) : std::nullopt},
         .directory = kNodeDirectory,
         .engine = SmallOptions(),

@@ -49,8 +49,7 @@ class RestorationTest : public testing::Test {
   static NodeSetup SetupOn(std::shared_ptr<FileSystem> files) {
     return {.environment = {.files = std::move(files),
                             .scheduler = std::make_shared<SteppedScheduler>(1),
-                            .seed = 1,
-                            .manifest_bytes_max = VersionSet::kRollOverBytes},
+                            .seed = 1},
             .directory = kNew,
             .engine = SmallOptions()};
   }

@@ -48,7 +48,8 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
   const AppliedPoint applied = engine->Applied();
   ReplicaState state = initial;
   if (applied.state.empty()) {
-    FIRN_TRY(engine->NoteApplied({.index = initial.index.value, .state = Encode(initial)}));
+    FIRN_TRY(engine->for_replica().NoteApplied(
+        {.index = initial.index.value, .state = Encode(initial)}));
     FIRN_TRY(engine->Flush());
   } else {
     FIRN_TRY_ASSIGN(state, DecodeReplicaState(applied.state));
@@ -71,13 +72,13 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
     machine->lessor_.Grant(etcd::LeaseOfRow(rows->name()), seconds);
   }
   FIRN_TRY(rows->status());
-  machine->engine().NoteHistoryTrimmed(RetentionOf(machine->state()));
+  machine->engine().for_replica().NoteHistoryTrimmed(RetentionOf(machine->state()));
   return machine;
 }
 
 Result<void> StateMachine::FlushSoon() {
   FIRN_TRY(NoteApplied());
-  return engine_->FlushSoon();
+  return engine_->for_replica().FlushSoon();
 }
 
 Result<void> StateMachine::FlushWithMinLogSegment(WalNumber segment) {
@@ -115,7 +116,7 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry, const R
   Advance(entry, applied);
   FIRN_TRY(Commit(group));
   if (group.trims_history) {
-    engine_->NoteHistoryTrimmed(RetentionOf(state_));
+    engine_->for_replica().NoteHistoryTrimmed(RetentionOf(state_));
   }
   return applied;
 }
@@ -220,7 +221,7 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
     group.lease_changes.push_back({kPartialRevoke, revoke->lease});
   }
   if (before == etcd::StoreState{.alarms = before.alarms}) {
-    engine_->SetRetention(RetentionOf(state_));
+    engine_->for_replica().SetRetention(RetentionOf(state_));
   }
   group.trims_history = group.trims_history || state_.etcd.compacted != before.compacted;
   // A follower derives the entry's index from this revision, so it must not run ahead.
@@ -255,7 +256,7 @@ Result<bool> StateMachine::Holds(const Condition& condition, Group& group) {
 
 void StateMachine::SetClusterLevel(std::string_view row) {
   cluster_level_ = DecodeClusterLevel(row);
-  engine_->format().Allow(FormatLevelAt(cluster_level_));
+  engine_->for_replica().format().Allow(FormatLevelAt(cluster_level_));
 }
 
 Outcome StateMachine::Write(const Command& command, Group& group) {
@@ -305,7 +306,7 @@ Result<void> StateMachine::Replay(const LogEntry& entry) {
 }
 
 Result<void> StateMachine::NoteApplied() {
-  return engine_->NoteApplied({.index = state_.index.value, .state = Encode(state_)});
+  return engine_->for_replica().NoteApplied({.index = state_.index.value, .state = Encode(state_)});
 }
 
 // Nodes that applied the same entries with the same outcomes have the same checksum, and nearly

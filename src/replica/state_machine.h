@@ -51,7 +51,7 @@ class StateMachine {
   void AbandonEntry(const etcd::StoreState& before) { state_.etcd = before; }
 
   // False while the memtables are full. Entries then wait in the log for a flush.
-  bool HasRoom() const { return engine_->HasRoom(); }
+  bool HasRoom() const { return engine_->for_replica().HasRoom(); }
 
   const ReplicaState& state() const { return state_; }
   // Persisted by the next flush.

@@ -9,7 +9,7 @@ namespace firn {
 
 StoreSize StoreSizeOf(const Engine& engine) {
   constexpr std::uint64_t kEmptyStoreBytes = 4096;  // Clients divide by the size.
-  const StoreSize size = engine.store_size();
+  const StoreSize size = engine.for_replica().store_size();
   return {.total = size.total + kEmptyStoreBytes, .in_use = size.in_use + kEmptyStoreBytes};
 }
 

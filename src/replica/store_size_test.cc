@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "db/engine_core.h"
 #include "replica/historical_reader.h"
 #include "replica/pod_store_testing.h"
 #include "replica/state_machine_testing.h"
@@ -195,7 +196,7 @@ TEST(StoreSizeTest, CompactAndRestartReadLittleAtTenTimesThePods) {
     store.Settle();
     if (pods > 2'000) {  // Properties and some indexes.
       std::uint64_t table_bytes = 0;
-      store.engine().tree().version()->ForEachTable(
+      store.engine().core().state.tree.version()->ForEachTable(
           [&table_bytes](int, const TableMeta& table) { table_bytes += table.bytes(); });
       EXPECT_LT(store.files().bytes_read(), table_bytes / 4);
     }
@@ -232,14 +233,14 @@ TEST(StoreSizeTest, ReclaimsSeparatedValuesUnderLoadAndAtRest) {
   }
   store.Settle();
   double on_disk = 0;
-  store.engine().tree().version()->ForEachFile(
+  store.engine().core().state.tree.version()->ForEachFile(
       [&on_disk](int, const TableMeta& file) { on_disk += static_cast<double>(file.bytes()); });
   EXPECT_LT(on_disk / live, 1.3);
 }
 
 // Replaces a table by a copy without a sample, as releases up to 0.2.0 wrote them.
 void RemoveSample(Engine& engine, int level, const TableFile& table) {
-  const TableOutput::Setup output = engine.tree().output_setup();
+  const TableOutput::Setup output = engine.core().state.tree.output_setup();
   const TableName name{level, output.versions.NewTableNumber()};
   const std::unique_ptr<TableWriter> writer =
       TableWriter::Create({.files = output.files,
@@ -253,7 +254,7 @@ void RemoveSample(Engine& engine, int level, const TableFile& table) {
   change.edit.removed.push_back({.level = level, .table = table.meta().name});
   change.edit.added.push_back(
       {.level = level, .table = {.name = name, .properties = writer->Finish().value()}});
-  const_cast<Tree&>(engine.tree()).Install(change).value();
+  engine.core().state.tree.Install(change).value();
 }
 
 TEST(StoreSizeTest, ReclaimsHistoryInTablesWithoutASample) {
@@ -262,8 +263,8 @@ TEST(StoreSizeTest, ReclaimsHistoryInTablesWithoutASample) {
   const double live = TotalOf(store);
   store.PutPods(0, 4'000);
   ASSERT_TRUE(Defragment(store.engine()));
-  const int level = store.engine().tree().version()->deepest_level();
-  for (const auto& table : TableList(store.engine().tree().version()->tables(level))) {
+  const int level = store.engine().core().state.tree.version()->deepest_level();
+  for (const auto& table : TableList(store.engine().core().state.tree.version()->tables(level))) {
     RemoveSample(store.engine(), level, *table);
   }
   store.Settle();

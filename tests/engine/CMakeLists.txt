@@ -5,7 +5,7 @@ firn_test(database_test SHARDS 4
     bulk_load_test.cc callbacks_test.cc changes_test.cc cold_tables_test.cc concurrent_test.cc
     cost_test.cc crash_test.cc damage_test.cc damaged_merge_test.cc database_test.cc deleted_runs_test.cc
     differential_test.cc directory_test.cc engine_golden_test.cc expiry_test.cc fault_test.cc
-    fork_test.cc full_disk_test.cc
+    fork_test.cc full_disk_test.cc housekeeping_test.cc
     idle_test.cc keyspaces_test.cc kill_test.cc large_values_test.cc
     memory_budget_test.cc memory_cost_test.cc merge_test.cc model_test.cc overlapped_reads_test.cc
     parallel_files_test.cc quota_test.cc range_deletes_test.cc
@@ -13,7 +13,7 @@ firn_test(database_test SHARDS 4
     transaction_test.cc version_order_test.cc visibility_test.cc
   LINKS firn_db ${ROCKSDB_LIBRARY}
   CONCURRENT */Visibility.* Concurrent.* DeletedRunsOnThreads.* Transactions.*
-    ParallelFiles.* ScrubOnThreads.* SideBySideOnThreads.* TransactionsWithExpiry.*
+    ParallelFiles.* ScrubOnThreads.* SharedThreads.* SideBySideOnThreads.* TransactionsWithExpiry.*
     Backup.RunsConcurrently* BulkLoad.LargeLoadIsAtomic* DatabaseDirectory.ReportsThisProcess*
   EXTENDED LongCost.* LongMemoryBudget.* MemoryBudget.* LargeValues.* */KilledProcess.* Shards/Model.*
     Specimens/Damaged.*

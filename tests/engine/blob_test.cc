@@ -13,6 +13,7 @@
 
 #include "db/compaction/blob_rewrite.h"
 #include "db/compaction/separated_values.h"
+#include "db/engine_core.h"
 #include "db/repair.h"
 #include "engine/cost_meter.h"
 #include "engine/script_runner.h"
@@ -34,7 +35,7 @@ class Blobs : public testing::Test {
 
   void Open() { test_.Open(options_).value(); }
   Engine& engine() { return test_.engine(); }
-  std::shared_ptr<const Version> version() { return engine().tree().version(); }
+  std::shared_ptr<const Version> version() { return engine().core().state.tree.version(); }
   static std::string Key(std::uint64_t row) { return std::to_string(1'000'000 + row); }
 
   // Compresses to half of its size.
@@ -77,7 +78,7 @@ class Blobs : public testing::Test {
   }
   Result<CompactionOutcome> Rewrite(BlobFileId id) {
     return RewriteBlobFile(version(), id,
-                           {.output = engine().tree().output_setup(),
+                           {.output = engine().core().state.tree.output_setup(),
                             .directory = kTestDirectory,
                             .pause = [](std::uint64_t) { return Result<void>(); }});
   }
@@ -184,7 +185,7 @@ TEST_F(Blobs, ARewriteThatOutlivesItsFileLeavesNothing) {
   Delete(0);
   Delete(1);
   engine().CompactRange({}).value();
-  ASSERT_TRUE(const_cast<Tree&>(engine().tree()).Install({.edit = std::move(edit)}).value());
+  ASSERT_TRUE(engine().core().state.tree.Install({.edit = std::move(edit)}).value());
   test_.scheduler().Advance(seconds(1));
   EXPECT_TRUE(engine().BlobFiles().empty());
   EXPECT_EQ(CostMeter(test_).space(), 0u);
@@ -315,7 +316,7 @@ TEST_F(Blobs, StayInTablesUntilTheyAreAllowedAndMoveWhenCompacted) {
   database.Put("b", expected_["b"] = Document(1'500'000)).value();
   database.CompactRange().value();
   EXPECT_TRUE(database.BlobFiles().empty());
-  engine->format().Allow(FormatLevel::kBlobFiles);
+  engine->for_replica().format().Allow(FormatLevel::kBlobFiles);
   database.CompactRange().value();
   EXPECT_LT(database.BlobFiles().at(0).size_bytes, 900'000u);
   EXPECT_TRUE(ReadAll(*engine).value() == expected_);

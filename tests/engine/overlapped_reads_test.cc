@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "db/engine_core.h"
 #include "engine/cost_meter.h"
 #include "engine/test_engine.h"
 #include "format/blob_reference.h"
@@ -62,7 +63,7 @@ class OverlappedReads : public testing::Test {
   void Evict() {
     test_.Close().value();
     test_.Open(options_).value();
-    const auto version = test_.engine().tree().version();
+    const auto version = test_.engine().core().state.tree.version();
     for (int level = 0; level <= version->deepest_level(); ++level) {
       for (const auto& table : version->tables(level)) {
         table->OpenForReads().value();
@@ -239,7 +240,7 @@ TEST_F(OverlappedReads, MultiGetWaitsOnceForEachPartOfPartitionedTables) {
   Partition();
   read_options_.fill_cache = false;
   Evict();
-  const auto version = test_.engine().tree().version();
+  const auto version = test_.engine().core().state.tree.version();
   ASSERT_NE(version->level0_newest_first().front()->partitioned(), nullptr);
   EXPECT_EQ(Gets({Key(20'003)}).rounds, 3u);  // Filter, index and block of the newest table.
   Evict();
@@ -258,7 +259,8 @@ TEST_F(OverlappedReads, MultiGetOverlapsInPartitionedBlobFiles) {
   Load(3000, kSeparatedBytes);
   Partition();
   Evict();
-  ASSERT_NE(test_.engine().tree().version()->blobs().files().back().file->partitioned(), nullptr);
+  ASSERT_NE(test_.engine().core().state.tree.version()->blobs().files().back().file->partitioned(),
+            nullptr);
   EXPECT_LE(MultiGet(SomeKeys(32)).rounds, kRuns + 4);
 }
 

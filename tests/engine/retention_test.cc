@@ -46,7 +46,7 @@ class RetentionTest : public testing::TestWithParam<std::uint64_t> {
     const auto since = states_.lower_bound(SequenceNumber{random_.Below(latest().value + 1)});
     if (since != states_.end() && since->first > retention_.since) {
       retention_.since = since->first;
-      engine_.engine().SetRetention(retention_);
+      engine_.engine().for_replica().SetRetention(retention_);
       states_.erase(states_.begin(), since);
     }
   }
@@ -125,17 +125,17 @@ class PastOfOneKey : public testing::Test {
 
 TEST_F(PastOfOneKey, ReclaimsSpaceWhenRetentionAdvances) {
   engine_.Open(SmallOptions()).value();
-  engine_.engine().SetRetention(
+  engine_.engine().for_replica().SetRetention(
       {.prefix = "k", .since = {}, .forgotten_from = {}, .forgotten_to = {}});
   for (int i = 0; i < 1'000; ++i) {
     engine_.Put("key", std::to_string(i)).value();
   }
   engine_.engine().CompactRange({}).value();
   EXPECT_EQ(Entries(), 1'000u);
-  engine_.engine().SetRetention({.prefix = "k",
-                                 .since = engine_.engine().LatestSequence(),
-                                 .forgotten_from = {},
-                                 .forgotten_to = {}});
+  engine_.engine().for_replica().SetRetention({.prefix = "k",
+                                               .since = engine_.engine().LatestSequence(),
+                                               .forgotten_from = {},
+                                               .forgotten_to = {}});
   for (int i = 0; i < 20; ++i) {  // Wait until the engine is idle.
     engine_.scheduler().Advance(std::chrono::milliseconds(100));
     engine_.scheduler().RunUntilIdle();
@@ -154,7 +154,7 @@ TEST_F(PastOfOneKey, DropsObsoleteTablesWithoutRewritingThem) {
   }
   engine_.engine().CompactRange({}).value();
   const std::uint64_t written = engine_.engine().GetStatistics().compaction_bytes_written;
-  engine_.engine().SetRetention(
+  engine_.engine().for_replica().SetRetention(
       {.prefix = "h", .since = {}, .forgotten_from = "h", .forgotten_to = row(4'000)});
   engine_.scheduler().RunUntilIdle();
   EXPECT_LT(Entries(), 2'500u) << "a table of which something is left stays whole";

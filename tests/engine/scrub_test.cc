@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "db/directory.h"
+#include "db/engine_core.h"
 #include "engine/script_runner.h"
 #include "engine/test_engine.h"
 #include "env/testing/temporary_directory.h"
@@ -48,7 +49,9 @@ class Scrub : public testing::Test {
     }
     return engine().Flush().value().table.name;
   }
-  std::string Manifest() { return ManifestFileName(engine().tree().durable_position().manifest); }
+  std::string Manifest() {
+    return ManifestFileName(engine().core().state.tree.durable_position().manifest);
+  }
   static std::string PathOf(const std::string& name) { return JoinPath(kTestDirectory, name); }
   std::string Content(const std::string& name) {
     return ReadWholeFile(test_.memory(), PathOf(name)).value();
@@ -298,8 +301,8 @@ TEST_F(DamageReports, ARemovedTableDoesNotCount) {
 }
 
 TEST_F(DamageReports, TheFirstDamageThatACallerNotesStays) {
-  engine().NoteDamage({ErrorCode::kIo, "first"});
-  engine().NoteDamage({ErrorCode::kCorruption, "second"});
+  engine().core().state.tree.damage().NoteOther({ErrorCode::kIo, "first"});
+  engine().core().state.tree.damage().NoteOther({ErrorCode::kCorruption, "second"});
   EXPECT_EQ(engine().damage(), (Error{ErrorCode::kCorruption, "first"}));
 }
 

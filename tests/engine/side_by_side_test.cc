@@ -16,6 +16,8 @@
 
 #include "base/epoch.h"
 #include "db/directory.h"
+#include "db/engine_core.h"
+#include "db/lanes.h"
 #include "engine/cost_meter.h"
 #include "engine/scripts.h"
 #include "engine/test_run.h"
@@ -70,7 +72,7 @@ class Load {
     CollectEpochs();
     CostMeter(test_).Run(std::chrono::milliseconds(100));
     EXPECT_EQ(ListDirectory(test_.memory(), kTestDirectory).value().tables.size(),
-              engine().tree().version()->Snapshot().added.size());
+              engine().core().state.tree.version()->Snapshot().added.size());
   }
 
   TestEngine& test() { return test_; }
@@ -134,7 +136,7 @@ TEST(SideBySide, JobsLeaveTheDiskReserveAlone) {
     for (int round = 0; round < 20; ++round) {
       load.Put(400);
       CostMeter(load.test()).Run(std::chrono::milliseconds(100));
-      EXPECT_FALSE(load.engine().is_low_on_space());
+      EXPECT_FALSE(load.engine().for_replica().is_low_on_space());
     }
     EXPECT_GE(load.test().scheduler().MostAtOnce(kCompactionLane), 3u);
     EXPECT_EQ(load.test().files().faults_hit(), 0u);

@@ -15,6 +15,7 @@
 #include "db/compaction/version_order.h"
 #include "db/database_handle.h"
 #include "db/engine.h"
+#include "db/engine_core.h"
 #include "env/testing/faulty_file_system.h"
 #include "env/testing/memory_file_system.h"
 #include "env/testing/stepped_scheduler.h"

@@ -204,7 +204,7 @@ TEST(ReaderProcess, IsWokenByEveryWriteAfterRest) {
   int rests = 0;
   for (int step = 0; step < 600; ++step) {
     if (random.OneIn(40)) {
-      writer->FlushSoon().value();
+      writer->for_replica().FlushSoon().value();
     } else if (random.OneIn(10)) {
       scheduler->Advance(std::chrono::milliseconds(random.Below(400)));
       scheduler->RunUntilIdle();

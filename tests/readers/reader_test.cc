@@ -8,6 +8,7 @@
 #include <string>
 
 #include "db/directory.h"
+#include "db/lanes.h"
 #include "readers/test_reader.h"
 #include "wal/log_format.h"
 #include "wal/wal_file_name.h"
@@ -329,7 +330,7 @@ TEST_F(Readers, StartAMemtableWhereTheWriterDoes) {
   Start({.memtable_bytes = 8 << 20});
   writer.scheduler().HoldLane(kFlushLane, true);
   Fill(3'000, 200);
-  writer.engine().FlushSoon().value();
+  writer.engine().for_replica().FlushSoon().value();
   Fill(10, 200);
   reader.CatchUp().value();
   EXPECT_GT(Listing().segments.size(), 3u);

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "cli/node/node.h"
 #include "db/version/table_file.h"
+#include "db/view.h"
 
 namespace firn::node {
 

@@ -13,19 +13,12 @@
 #include <vector>
 
 #include "base/strong_id.h"
+#include "db/version/applied_point.h"
 #include "db/version/table_meta.h"
 #include "firn/result.h"
 #include "format/range_set.h"
 
 namespace firn {
-
-// How far the tables reflect the external log that replaces the WAL.
-struct AppliedPoint {
-  std::uint64_t index = 0;
-  std::string state;  // Replica state at that index; opaque to the engine.
-
-  friend bool operator==(const AppliedPoint&, const AppliedPoint&) = default;
-};
 
 struct VersionEdit {
   // Both also describe blob files, for which the level is ignored.

@@ -2,6 +2,7 @@
 #include "env/testing/stepped_scheduler.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "base/check.h"
@@ -21,20 +22,23 @@ SteppedScheduler::~SteppedScheduler() { RunUntilIdle(); }
 bool SteppedScheduler::RunOne() {
   std::vector<LaneState*> runnable;
   for (auto& [name, lane] : lanes_) {
-    if (!lane.is_held && lane.running < lane.running_max && !lane.tasks.empty()) {
+    if (lane.can_run()) {
       runnable.push_back(&lane);
     }
   }
   if (runnable.empty()) {
     return false;
   }
-  LaneState& lane = *runnable[random_.Below(runnable.size())];
+  RunFirstOf(*runnable[random_.Below(runnable.size())]);
+  return true;
+}
+
+void SteppedScheduler::RunFirstOf(LaneState& lane) {
   const std::function<void()> task = std::move(lane.tasks.front());
   lane.tasks.pop_front();
   lane.most_running = std::max(lane.most_running, ++lane.running);
   task();
   --lane.running;
-  return true;
 }
 
 void SteppedScheduler::RunUntilIdle() {
@@ -53,6 +57,9 @@ std::size_t SteppedScheduler::pending() const {
 void SteppedScheduler::Submit(Lane lane, std::function<void()> task) {
   LaneState& state = lanes_[lane.name];
   state.running_max = lane.order == Lane::Order::kSerial ? 1 : threads_;
+  if (timer_running_ && lane.work == Lane::Work::kShort && state.tasks.empty()) {
+    woken_by_timer_.push_back(&state);
+  }
   state.tasks.push_back(std::move(task));
 }
 
@@ -101,6 +108,11 @@ bool SteppedScheduler::FireNextTimer(nanoseconds limit) {
   timer_running_ = true;
   task();
   timer_running_ = false;
+  for (LaneState* lane : std::exchange(woken_by_timer_, {})) {
+    if (lane->can_run()) {
+      RunFirstOf(*lane);
+    }
+  }
   return true;
 }
 

@@ -15,6 +15,7 @@
 #include <functional>
 #include <map>
 #include <string_view>
+#include <vector>
 
 #include "base/random.h"
 #include "env/scheduler.h"
@@ -30,7 +31,8 @@ class SteppedScheduler final : public Scheduler {
   // Runs one task; false when none can run.
   bool RunOne();
   void RunUntilIdle();
-  // Advances virtual time, firing each timer at its deadline.
+  // Advances virtual time, firing each timer at its deadline. A short task that a timer submits to
+  // an idle lane runs at once, as it would on a thread.
   void Advance(std::chrono::nanoseconds duration);
   std::size_t pending() const;
   // Sets how far the wall clock is ahead of the right time.
@@ -71,6 +73,8 @@ class SteppedScheduler final : public Scheduler {
     unsigned running_max = 1;
     unsigned most_running = 0;
     bool is_held = false;
+
+    bool can_run() const { return !is_held && running < running_max && !tasks.empty(); }
   };
   struct Timer {
     std::chrono::nanoseconds interval;
@@ -78,6 +82,7 @@ class SteppedScheduler final : public Scheduler {
     std::function<void()> task;
   };
 
+  static void RunFirstOf(LaneState& lane);
   // Fires the next timer, moving the time to it; false when none is due by `limit`.
   bool FireNextTimer(std::chrono::nanoseconds limit);
   void MoveTo(std::chrono::nanoseconds time);
@@ -88,6 +93,7 @@ class SteppedScheduler final : public Scheduler {
   SkewedClock clock_;
   std::map<std::string_view, LaneState> lanes_;  // By name.
   std::map<TimerId, Timer> timers_;
+  std::vector<LaneState*> woken_by_timer_;
   TimerId last_timer_ = 0;
   bool timer_running_ = false;
 };

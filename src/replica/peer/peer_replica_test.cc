@@ -132,10 +132,8 @@ class PeerReplicaTest : public testing::TestWithParam<bool> {
   }
   ReplicaSetup SetupOf(const Node& node) {
     ReplicaSetup setup;
-    setup.node.environment = {.files = PosixFileSystem(),
-                              .scheduler = MakeThreadScheduler(),
-                              .seed = EntropySeed(),
-                              .manifest_bytes_max = VersionSet::kRollOverBytes};
+    setup.node.environment = {
+        .files = PosixFileSystem(), .scheduler = MakeThreadScheduler(), .seed = EntropySeed()};
     setup.node.directory = directory_ / ("data-" + std::to_string(node.identity.node.value));
     setup.node.engine.memtable_bytes = std::size_t{1} << 20;
     setup.node.engine.memory_budget_bytes = std::size_t{16} << 20;

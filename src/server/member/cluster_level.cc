@@ -80,7 +80,7 @@ void ClusterLevel::MaybeRaiseInBackground() {
   }
   const EtcdNow now = setup_.replica.etcd();
   if ((setup_.serves_etcd || now.state != etcd::StoreState{} ||
-       setup_.replica.engine()->format().requested() > kOldestFormat) &&
+       setup_.replica.engine()->for_replica().format().requested() > kOldestFormat) &&
       now.leader == setup_.replica.identity().node) {
     setup_.workers.Post([this] { RaiseFor(Trigger::kTimer, kClusterLevel); });
   }

@@ -51,10 +51,8 @@ class ClusterLevelTest : public testing::Test {
   ReplicaSetup SetupNow() {
     ReplicaSetup setup;
     scheduler_ = MakeThreadScheduler();
-    setup.node.environment = {.files = PosixFileSystem(),
-                              .scheduler = scheduler_,
-                              .seed = EntropySeed(),
-                              .manifest_bytes_max = VersionSet::kRollOverBytes};
+    setup.node.environment = {
+        .files = PosixFileSystem(), .scheduler = scheduler_, .seed = EntropySeed()};
     setup.node.directory = directory_ / "node";
     setup.node.engine.memtable_bytes = std::size_t{1} << 20;
     setup.node.engine.memory_budget_bytes = std::size_t{16} << 20;

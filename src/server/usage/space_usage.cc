@@ -10,6 +10,7 @@
 #include "base/printable.h"
 #include "db/change_log.h"
 #include "db/engine.h"
+#include "db/keyspaces.h"
 #include "etcd/rows.h"
 #include "format/keyspace.h"
 #include "replica/session_table.h"

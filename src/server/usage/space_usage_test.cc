@@ -302,10 +302,10 @@ TEST_F(SpaceUsage, ShowsKeyspacesByName) {
 }
 
 TEST_F(SpaceUsage, JoinsEtcdsRowsAndNeverNamesReservedOnes) {
-  test_.engine().SetRetention({.prefix = std::string(etcd::kRowPrefix),
-                               .since = {1},
-                               .forgotten_from = "",
-                               .forgotten_to = ""});
+  test_.engine().for_replica().SetRetention({.prefix = std::string(etcd::kRowPrefix),
+                                             .since = {1},
+                                             .forgotten_from = "",
+                                             .forgotten_to = ""});
   std::uint64_t revision = 0;
   const auto put = [&](const std::string& key, std::size_t value_bytes) {
     test_.Put(etcd::KeyRowName(key), Noise(8)).value();

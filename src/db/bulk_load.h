@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Implements firn::BulkLoad. All entries share a sequence reserved at the start, so tables can be
+// written incrementally. They are ingested below newer data and above older data. The load falls
+// back to the normal write path if no such level exists, if a snapshot taken meanwhile would see
+// the entries appear, if a newer range delete overlaps it, or if the change log is enabled.
+#pragma once
+
+#include <memory>
+
+#include "db/compactor.h"
+#include "db/engine.h"
+#include "db/engine_state.h"
+#include "db/keyspaces.h"
+#include "db/write_path.h"
+#include "firn/bulk_load.h"
+
+namespace firn {
+
+struct BulkLoadTarget {
+  std::shared_ptr<Engine> engine;  // Keeps the rest alive.
+  EngineState& state;
+  WritePath& writes;
+  Compactor& compactor;
+};
+
+Result<BulkLoad> StartBulkLoad(BulkLoadTarget target, Keyspaces::Reference keyspace);
+
+}  // namespace firn

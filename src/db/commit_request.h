@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One write on its way through the CommitQueue. It lives on its writer's stack.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "firn/result.h"
+#include "format/entry.h"
+#include "format/keyspace.h"
+
+namespace firn {
+
+// Extra fields for a write by a replica, which is the only writer.
+struct ReplicaWrite {
+  SequenceNumber first_sequence;  // Must exceed all earlier sequences.
+  std::string_view state;         // Replica state after the write (AppliedPoint::state).
+};
+
+// One request for the leader: a single operation, an encoded batch, or something to run while
+// nothing else commits.
+struct CommitRequest {
+  // A batch, in the encoding of docs/format/wal.md; or, when empty, the operation below.
+  std::string_view operations;
+  Kind kind = Kind::kPut;
+  std::string_view key;
+  std::string_view value;
+
+  std::optional<std::uint64_t> applied_index;
+  const ReplicaWrite* replica = nullptr;
+  // Allows stalls and throttling. If false, memtables may exceed their limit.
+  bool may_wait = true;
+  bool requires_log_sync = false;  // Invisible until the log is synced.
+  bool defers_visibility = false;  // The writer defers visibility (WritePath::HoldBack).
+  bool is_replayed = false;        // Its operands have their write times already.
+  const std::function<Result<void>()>* exclusive = nullptr;
+
+  bool deletes_ranges = false;
+  bool has_operands = false;
+  // The keyspaces written to. If any was dropped, nothing is written.
+  std::span<const std::shared_ptr<internal::Keyspace>> keyspaces{};
+
+  // The leader calls this after all earlier writes. An error rejects the write.
+  const std::function<Result<void>()>* precondition = nullptr;
+
+  // Set by the leader.
+  Result<void> result;
+  std::uint64_t visible_sequence = 0;  // The write is visible from this sequence; 0: already is.
+  bool memtable_full = false;          // Not written: the writer must wait for memory and retry.
+
+  // Returns null if no keyspace was dropped.
+  const internal::Keyspace* FindDropped() const {
+    for (const auto& keyspace : keyspaces) {
+      if (keyspace->is_dropped.load(std::memory_order_relaxed)) {
+        return keyspace.get();
+      }
+    }
+    return nullptr;
+  }
+  std::size_t user_bytes() const {
+    return operations.empty() ? key.size() + value.size() : operations.size();
+  }
+  // Call before resubmitting a completed request.
+  void Renew() {
+    memtable_full = false;
+    state.store(kWaiting, std::memory_order_relaxed);
+  }
+
+  // Only for the CommitQueue.
+  enum State : std::uint32_t { kWaiting, kAsleep, kMayLead, kDone };
+  std::atomic<std::uint32_t> state{kWaiting};
+  CommitRequest* next = nullptr;
+  // Used only by the request's own thread.
+  bool is_queued = false;
+  int rounds = 0;  // How often it has polled the queue as leader.
+};
+
+}  // namespace firn

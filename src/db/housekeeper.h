@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The upkeep of a writable database between its jobs. It notices when the load ends, releases spare
+// memory, log segments and dead tables, resizes the reserve, and retries after a full disk. It has
+// a lane and a period of its own, so neither another database nor an option delays it. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+
+#include "db/compaction/write_controller.h"
+#include "db/compactor.h"
+#include "db/counters.h"
+#include "db/engine_state.h"
+#include "db/flusher.h"
+#include "db/health_reporter.h"
+#include "db/lanes.h"
+#include "db/load_meter.h"
+#include "db/space_reserve.h"
+#include "db/write_path.h"
+#include "env/periodic_task.h"
+#include "env/repeating_task.h"
+
+namespace firn {
+
+class Housekeeper {
+ public:
+  struct Dependencies {
+    WritePath& writes;
+    Flusher& flusher;
+    Compactor& compactor;
+    SpaceReserve& reserve;
+    HealthReporter& health;
+    const WriteController& controller;
+    const WriteCounters& write_counters;
+    const ReadCounters& read_counters;
+  };
+  Housekeeper(EngineState& state, const Dependencies& uses) : state_(state), uses_(uses) {}
+
+  void Start();
+  // Waits for the background tasks. The other methods still work afterwards.
+  void Stop();
+
+  // Call as the log fills, to have memory prepared ahead of the writers.
+  void NoteLogProgress() { preparer_.Schedule(); }
+  // Whether to flush once writes stop, because history is released only by a flushed state.
+  void SetHistoryTrimmed(bool is_trimmed) { history_trimmed_.store(is_trimmed); }
+
+  void UpdateReserve();
+  void ReleaseSpareSegments();
+  Result<void> ShrinkLog();
+
+ private:
+  static constexpr std::chrono::milliseconds kInterval{100};
+
+  void Tick();
+  void FlushDeletes();
+  // Prefaults memtable and log pages on a separate lane. Otherwise a writer waits for the kernel to
+  // zero each page and allocate it in the file, which takes as long as ten writes.
+  void PrepareMemory();
+
+  EngineState& state_;
+  const Dependencies uses_;
+  PeriodicTask ticker_{state_.setup.scheduler(), kHousekeepingLane, [this] { Tick(); }};
+  RepeatingTask preparer_{state_.setup.scheduler(), kPrepareLane, [this] { PrepareMemory(); }};
+  std::atomic<bool> history_trimmed_{false};
+  std::atomic<bool> is_silent_{false};
+
+  // Used only by Tick.
+  LoadMeter load_;
+  bool may_shrink_log_ = true;
+};
+
+}  // namespace firn

@@ -1,0 +1,350 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/primary_engine.h"
+
+#include <functional>
+#include <utility>
+
+#include "base/check.h"
+#include "db/backup.h"
+#include "db/bulk_load.h"
+#include "db/checkpoint.h"
+#include "db/statistics.h"
+#include "db/verify.h"
+
+namespace firn {
+
+namespace {
+
+// Memtable bytes that Close may leave unflushed. The next open replays them in a millisecond.
+constexpr std::size_t kLeftInLogMax = std::size_t{256} << 10;
+
+}  // namespace
+
+PrimaryEngine::PrimaryEngine(EngineState::Start start)
+    : Engine(std::make_unique<EngineCore>(
+          *this, std::move(start), [this](const TreeChange& change) { AfterInstall(change); })),
+      flusher_(state_.setup, state_.tree,
+               {.snapshots = state_.snapshots,
+                .memory = *state_.memory,
+                .reserve = reserve_,
+                .controller = controller_,
+                .background_error = state_.background_error,
+                .counters = write_counters_,
+                .events = events_}),
+      compactor_(state_.setup, state_.tree,
+                 {.snapshots = state_.snapshots,
+                  .memory = *state_.memory,
+                  .reserve = reserve_,
+                  .controller = controller_,
+                  .background_error = state_.background_error,
+                  .counters = write_counters_,
+                  .events = events_,
+                  .filter = state_.setup.options.callbacks.filter
+                                ? std::bind_front(&Keyspaces::Filter, &keyspaces())
+                                : StoredFilter(),
+                  .after_job = [this] { housekeeper_.UpdateReserve(); },
+                  .flush_soon = [this] { return writes_.FlushSoon(); }}),
+      writes_(state_.setup, state_.tree,
+              {.snapshots = state_.snapshots,
+               .memory = *state_.memory,
+               .reserve = reserve_,
+               .controller = controller_,
+               .background_error = state_.background_error,
+               .counters = write_counters_,
+               .flusher = flusher_,
+               .is_compacting = [this] { return compactor_.pending() > 0; }}),
+      health_(state_.setup, {.tree = state_.tree,
+                             .background_error = state_.background_error,
+                             .reserve = reserve_,
+                             .counters = write_counters_,
+                             .events = events_}) {
+  core().for_replica = this;
+}
+
+// NOLINTNEXTLINE(bugprone-exception-escape): Close returns its failures; a throw is fatal.
+PrimaryEngine::~PrimaryEngine() { static_cast<void>(Close()); }
+
+Result<void> PrimaryEngine::Start(Recovered recovered) {
+  const bool read_only = state_.setup.options.read_only;
+  std::unique_ptr<Log> log;
+  if (state_.setup.options.wal && !read_only) {
+    recovered.log.durable_manifest = [this] { return state_.tree.durable_position(); };
+    recovered.log.on_progress = [this] { housekeeper_.NoteLogProgress(); };
+    FIRN_TRY_ASSIGN(log, Log::Create(std::move(recovered.log)));
+  }
+  state_.memory->NoteRangeTombstones(state_.tree.version()->range_tombstones());
+  writes_.Start(std::move(log), recovered.last_sequence, recovered.active_ticket);
+  if (!read_only) {
+    // Only after everything above has succeeded, and before background work can change what is
+    // live.
+    for (const std::string& path : recovered.orphans) {
+      FIRN_TRY(state_.setup.files().Delete(path));
+    }
+  }
+  if (state_.setup.environment.retention) {
+    FIRN_TRY_ASSIGN(Retention retention, state_.setup.environment.retention(Applied()));
+    state_.snapshots.SetRetention(std::move(retention));
+  }
+  if (observer() != nullptr) {
+    FIRN_TRY(
+        observer()->OnStart({.tree = state_.tree.flushed(),
+                             .last_sequence = recovered.last_sequence,
+                             .flush_soon = [this] { return FlushSoon(); },
+                             .confirmed_now = [this] { return state_.tree.ConfirmedNow(); },
+                             .report = [this](const Event& event) { events_.Report(event); }}));
+  }
+  state_.is_open.store(true, std::memory_order_relaxed);
+  if (read_only) {
+    state_.background_error.Stop({ErrorCode::kReadOnly, "the database was opened read-only"});
+    return {};
+  }
+  StartBackgroundWork();
+  // A full disk must not prevent opening: deletes free space.
+  if (Result<void> stored =
+          PersistChangeLog(recovered.stored_change_retention, recovered.has_skipped_sequences);
+      !stored && stored.error().code != ErrorCode::kNoSpace) {
+    return stored;
+  }
+  return state_.setup.environment.scrub ? SetScrub(*state_.setup.environment.scrub)
+                                        : Result<void>();
+}
+
+// Flushes the rows of the change log that the next replay could not rebuild.
+Result<void> PrimaryEngine::PersistChangeLog(std::chrono::seconds stored_retention,
+                                             bool has_skipped) {
+  const std::chrono::seconds wanted = state_.setup.options.change_retention();
+  if (has_skipped || (wanted < stored_retention && UnflushedBytes(*state_.view()) > 0)) {
+    FIRN_TRY(writes_.FlushActive());
+  }
+  if (wanted != stored_retention) {
+    TreeChange change;
+    change.edit.change_retention = wanted;
+    FIRN_TRY(state_.tree.Install(change));
+  }
+  return {};
+}
+
+void PrimaryEngine::StartBackgroundWork() {
+  events_.Report({.kind = Event::Kind::kOpened, .text = state_.setup.directory});
+  reserve_.AdoptFiles();
+  reserve_.Update(*state_.view(), SpaceReserve::Files::kGrow);
+  flusher_.Schedule();
+  compactor_.Schedule();
+  housekeeper_.Start();
+  writes_.StartPeriodicSync();
+}
+
+void PrimaryEngine::AfterInstall(const TreeChange& change) {
+  state_.memory->NoteRangeTombstones(state_.tree.version()->range_tombstones());
+  writes_.NoteRangeTombstones(state_.tree.version()->range_tombstones());
+  state_.memory->SizeCache();
+  UpdateBackpressure();
+  if (change.edit.min_wal && writes_.log() != nullptr) {
+    // These segments are flushed. A cleanup failure surfaces at the next open.
+    if (Result<void> released = writes_.log()->Release(*change.edit.min_wal); !released) {
+      state_.background_error.NoteFailure(released.error());
+    }
+  }
+  if (change.edit.replica_state && state_.setup.environment.retention) {
+    FollowReplica({.index = *change.edit.applied_index, .state = *change.edit.replica_state});
+  }
+  if (observer() != nullptr) {
+    observer()->OnInstall(state_.tree.flushed());
+  }
+  compactor_.Schedule();
+  reserve_.Update(*state_.view(), SpaceReserve::Files::kKeep);  // A tick may be too late.
+}
+
+// Without compactions, no delay would let them catch up.
+void PrimaryEngine::UpdateBackpressure() {
+  controller_.SetSizes(state_.setup.live->auto_compaction ? SizesOf(*state_.tree.version())
+                                                          : LevelSizes{});
+}
+
+// After a crash, a replica resumes from its tables and may read history that it had since
+// discarded. So history is dropped only once the state that discards it is flushed.
+void PrimaryEngine::FollowReplica(const AppliedPoint& applied) {
+  Result<Retention> retention = state_.setup.environment.retention(applied);
+  if (!retention) {
+    state_.background_error.NoteFailure(retention.error());
+  } else if (!retention->prefix.empty()) {  // Retention may have been enabled after this state.
+    state_.snapshots.SetRetention(*std::move(retention));
+  }
+}
+
+Result<void> PrimaryEngine::Stop() {
+  compactor_.RequestCancel();
+  housekeeper_.Stop();
+  scrubber_.Stop();
+  if (observer() != nullptr) {
+    observer()->OnClosing();
+  }
+  Result<void> result = FlushBeforeClosing();
+  compactor_.Stop();
+  flusher_.Stop();
+  state_.memory->Stop();
+  Result<void> closed = writes_.Close();
+  if (observer() != nullptr) {
+    const Result<void> observed = observer()->OnClosed(result && closed);
+    result = result && closed ? observed : result;
+  }
+  if (!state_.setup.options.read_only) {
+    housekeeper_.ReleaseSpareSegments();
+    if (closed) {
+      reserve_.Update(*state_.view(), SpaceReserve::Files::kFinal);
+    }
+    health_.ReportDamage();
+    events_.Report({.kind = Event::Kind::kClosed,
+                    .text = closed ? state_.setup.directory : closed.error().Describe()});
+  }
+  state_.tree.Unlock();  // Remaining handles keep the directory locked.
+  return result ? std::move(closed) : std::move(result);
+}
+
+// Without a WAL, flushes everything. With one, flushes only to avoid a slow replay, and a failure
+// loses nothing. Waits for running and scheduled flushes, which release their log segments.
+Result<void> PrimaryEngine::FlushBeforeClosing() {
+  const bool wal = state_.setup.options.wal;
+  const bool is_worth_it = !wal || UnflushedBytes(*state_.view()) > kLeftInLogMax;
+  if (state_.background_error.stopped() || state_.setup.options.in_memory) {
+    return {};
+  }
+  if (!is_worth_it || state_.view()->active->empty()) {
+    flusher_.AwaitRunning();
+    static_cast<void>(housekeeper_.ShrinkLog());  // Only space is at stake.
+    flusher_.AwaitRunning();
+    return wal ? Result<void>() : flusher_.AwaitFewerThan(1);
+  }
+  housekeeper_.ReleaseSpareSegments();  // The segment that the flush starts stays on disk.
+  const Result<FlushResult> flushed = writes_.FlushActive();
+  return wal || flushed ? Result<void>() : flushed.error();
+}
+
+Result<void> PrimaryEngine::Write(CommitRequest& request, const WriteOptions& options) {
+  return state_.IsOpen() ? writes_.Write(request, options) : state_.ClosedError();
+}
+
+Result<void> PrimaryEngine::Sync() {
+  return state_.IsOpen() ? writes_.Sync() : state_.ClosedError();
+}
+
+Result<BulkLoad> PrimaryEngine::BeginBulkLoad(Keyspaces::Reference keyspace) {
+  return StartBulkLoad(
+      {.engine = shared_from_this(), .state = state_, .writes = writes_, .compactor = compactor_},
+      std::move(keyspace));
+}
+
+Result<FlushResult> PrimaryEngine::Flush() {
+  FIRN_TRY(state_.CheckOpen());
+  return writes_.FlushActive();
+}
+
+Result<CompactionResult> PrimaryEngine::CompactRange(const ScanOptions& options) {
+  FIRN_TRY(state_.CheckOpen());
+  FIRN_TRY_ASSIGN(const ScanBounds bounds, BoundsOf(options));
+  std::optional<KeyRange> range;
+  if (!bounds.lower.empty() || bounds.upper) {  // Without an upper bound, use the largest key.
+    range = KeyRange{.smallest = bounds.lower,
+                     .largest = bounds.upper.value_or(std::string(kKeyBytesMax, '\xFF'))};
+  }
+  return compactor_.Run([this, &range]() -> Result<std::optional<CompactionPlan>> {
+    if (!state_.view()->active->empty()) {
+      FIRN_TRY(Flush());
+    }
+    return PlanRange(*state_.view()->version, range);
+  });
+}
+
+Result<CompactionResult> PrimaryEngine::CompactLevel(int level) {
+  FIRN_TRY(state_.CheckOpen());
+  if (level < 0 || level + 1 >= kLevelCount) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "level " + std::to_string(level) +
+                     " cannot be compacted: choose a level from 0 to " +
+                     std::to_string(kLevelCount - 2)};
+  }
+  return compactor_.Run([this, level]() -> Result<std::optional<CompactionPlan>> {
+    return PlanLevel(*state_.view()->version, level);
+  });
+}
+
+// Flushes all acknowledged writes, so that no log has to be copied. A live segment keeps changing
+// and must never be linked. The returned version pins its files.
+Result<std::shared_ptr<const Version>> PrimaryEngine::FlushForCopy() {
+  FIRN_TRY(state_.CheckOpen());
+  // Entries applied without a write, such as membership changes, must also reach the manifest.
+  FIRN_TRY_ASSIGN(const std::uint64_t applied, writes_.LastAppliedIndex());
+  if (const auto view = state_.view(); !view->active->empty() ||
+                                       !view->frozen_newest_first.empty() ||
+                                       view->version->applied().index < applied) {
+    FIRN_TRY(Flush());
+  }
+  return state_.view()->version;
+}
+
+Result<AppliedPoint> PrimaryEngine::CheckpointTo(const std::string& directory, ColdTables* cold) {
+  return MakeCheckpoint(state_, [this] { return FlushForCopy(); }, directory, cold);
+}
+
+Result<BackupInfo> PrimaryEngine::Backup(const std::string& folder) {
+  FIRN_TRY_ASSIGN(const std::shared_ptr<const Version> version, FlushForCopy());
+  return MakeBackup(state_, *version, folder);
+}
+
+Result<void> PrimaryEngine::SetOptions(const MutableOptions& changed) {
+  FIRN_TRY(Engine::SetOptions(changed));
+  UpdateBackpressure();
+  compactor_.Schedule();
+  return {};
+}
+
+Result<void> PrimaryEngine::SetScrub(const ScrubOptions& options) {
+  FIRN_TRY(state_.CheckOpen());
+  return state_.setup.options.read_only ? ScrubNeedsWriter() : scrubber_.Configure(options);
+}
+
+ScrubStatus PrimaryEngine::GetScrubStatus() const {
+  return {.passes = scrubber_.passes(), .bytes_read = scrubber_.bytes_read(), .damage = damage()};
+}
+
+Statistics PrimaryEngine::GetStatistics() const {
+  Statistics statistics = Engine::GetStatistics();
+  const Log* const log = writes_.log();
+  AddWriteStatistics(write_counters_, log != nullptr ? log->counters() : LogCounters{}, statistics);
+  statistics.compactions_pending = compactor_.pending();
+  return statistics;
+}
+
+Result<void> PrimaryEngine::CheckInvariants() const {
+  FIRN_TRY(Engine::CheckInvariants());
+  return CheckDirectory(state_);
+}
+
+Snapshot PrimaryEngine::TakeSnapshot() const {
+  return SnapshotOf(state_.snapshots.Take(), nullptr);
+}
+
+Result<void> PrimaryEngine::NoteApplied(AppliedPoint applied) {
+  return state_.IsOpen() ? writes_.NoteApplied(std::move(applied)) : state_.ClosedError();
+}
+
+void PrimaryEngine::NoteStall(std::chrono::nanoseconds waited, bool has_ended) {
+  Add(write_counters_.delays, has_ended ? 1 : 0);
+  Add(write_counters_.delay_memtables_ns, static_cast<std::uint64_t>(waited.count()));
+}
+
+bool PrimaryEngine::has_range_debt() const {
+  return state_.memory->IsRangeDebt(state_.tree.version()->range_tombstones());
+}
+
+void PrimaryEngine::SetRetention(Retention retention) {
+  state_.snapshots.SetRetention(std::move(retention));
+  compactor_.Schedule();  // Forgotten keys can now be dropped.
+}
+
+void PrimaryEngine::NoteHistoryTrimmed(Retention retention) {
+  housekeeper_.SetHistoryTrimmed(retention.since > state_.snapshots.retained_since());
+  compactor_.NoteHistoryTrimmed(std::move(retention));
+}
+
+}  // namespace firn

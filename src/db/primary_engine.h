@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The engine that owns its directory. It connects these components, none of which knows it:
+//
+//   WritePath    commits writes to the log and the active memtable
+//   Flusher      writes frozen memtables to level 0
+//   Compactor    schedules compactions into deeper levels
+//   Scrubber     rereads the files to find damage
+//   Housekeeper  does the periodic work
+//
+// AfterInstall reacts to changes of the tree. After a read-only open, writes are stopped and no
+// background work starts. Thread-safe.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "db/compaction/write_controller.h"
+#include "db/compactor.h"
+#include "db/counters.h"
+#include "db/engine.h"
+#include "db/engine_core.h"
+#include "db/engine_for_replica.h"
+#include "db/event_log.h"
+#include "db/flusher.h"
+#include "db/health_reporter.h"
+#include "db/housekeeper.h"
+#include "db/scrubber.h"
+#include "db/space_reserve.h"
+#include "db/write_path.h"
+#include "wal/log.h"
+
+namespace firn {
+
+// What opening has found, besides the tree.
+struct Recovered {
+  SequenceNumber last_sequence;
+  std::uint64_t active_ticket = 1;
+  LogSetup log;                      // Continues the replayed log.
+  std::vector<std::string> orphans;  // Files that nothing refers to.
+  std::chrono::seconds stored_change_retention{0};
+  bool has_skipped_sequences = false;  // See SkipLostSequences.
+};
+
+class PrimaryEngine final : public Engine, private EngineForReplica {
+ public:
+  // Starts nothing. Every call fails with kClosed until Start, the last step of opening (open.h).
+  explicit PrimaryEngine(EngineState::Start start);
+  ~PrimaryEngine() override;
+  Result<void> Start(Recovered recovered);
+
+  Result<void> Write(CommitRequest& request, const WriteOptions& options) override;
+  Result<void> Sync() override;
+  Result<BulkLoad> BeginBulkLoad(Keyspaces::Reference keyspace) override;
+  Result<FlushResult> Flush() override;
+  Result<CompactionResult> CompactRange(const ScanOptions& options) override;
+  Result<CompactionResult> CompactLevel(int level) override;
+  Result<BackupInfo> Backup(const std::string& folder) override;
+  Result<void> SetOptions(const MutableOptions& changed) override;
+  Result<void> SetScrub(const ScrubOptions& options) override;
+  ScrubStatus GetScrubStatus() const override;
+  Statistics GetStatistics() const override;
+  Result<void> CheckInvariants() const override;
+  Snapshot TakeSnapshot() const override;
+  SequenceNumber LatestSequence() const override { return state_.snapshots.latest(); }
+
+ private:
+  Result<void> Stop() override;
+  Result<AppliedPoint> CheckpointTo(const std::string& directory, ColdTables* cold) override;
+
+  Result<void> NoteApplied(AppliedPoint applied) override;
+  Result<void> FlushSoon() override { return writes_.FlushSoon(); }
+  bool HasRoom() const override { return writes_.HasRoom(); }
+  std::optional<std::chrono::nanoseconds> ChargeNonBlockingWrite(std::uint64_t bytes) override {
+    return writes_.ChargeNonBlockingWrite(bytes);
+  }
+  void NoteStall(std::chrono::nanoseconds waited, bool has_ended) override;
+  bool has_range_debt() const override;
+  void SetRetention(Retention retention) override;
+  void NoteHistoryTrimmed(Retention retention) override;
+  StoreSize store_size() const override { return compactor_.store_size(); }
+  FormatGate& format() override { return state_.tree.format(); }
+  bool lacks_space() const override { return state_.background_error.no_space().has_value(); }
+  bool is_low_on_space() const override { return reserve_.is_low(); }
+  Result<void> CheckWritable() const override { return state_.background_error.CheckWritable(); }
+  void NoteDamagedTable(TableNumber table, const Error& error) override {
+    state_.tree.damage().NoteTable(table, error);
+  }
+
+  void StartBackgroundWork();
+  Result<void> PersistChangeLog(std::chrono::seconds stored_retention, bool has_skipped);
+  // Runs after every change to the tree, on the same thread and before the next change.
+  void AfterInstall(const TreeChange& change);
+  void FollowReplica(const AppliedPoint& applied);
+  void UpdateBackpressure();
+  Result<void> FlushBeforeClosing();
+  Result<std::shared_ptr<const Version>> FlushForCopy();
+
+  EngineState& state_ = core().state;
+  WriteController controller_{state_.setup.limits, state_.setup.scheduler().clock()};
+  SpaceReserve reserve_{state_.setup, state_.background_error};
+  WriteCounters write_counters_;
+  EventLog events_{state_.setup};
+  Flusher flusher_;
+  Compactor compactor_;
+  WritePath writes_;
+  HealthReporter health_;
+  Scrubber scrubber_{state_.setup, state_.tree, state_.memory->cache()};
+  Housekeeper housekeeper_{state_,
+                           {.writes = writes_,
+                            .flusher = flusher_,
+                            .compactor = compactor_,
+                            .reserve = reserve_,
+                            .health = health_,
+                            .controller = controller_,
+                            .write_counters = write_counters_,
+                            .read_counters = core().reads.counters()}};
+};
+
+}  // namespace firn

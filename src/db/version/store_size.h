@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+
+namespace firn {
+
+// Uncompressed bytes of keys and values, in memtables and tables.
+struct StoreSize {
+  std::uint64_t total = 0;
+  std::uint64_t in_use = 0;  // Excludes trimmed history. An estimate.
+};
+
+}  // namespace firn
