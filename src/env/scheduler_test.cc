@@ -18,6 +18,8 @@
 #include <thread>
 #include <vector>
 
+#include "env/testing/faulty_file_system.h"
+#include "env/testing/memory_file_system.h"
 #include "env/testing/stepped_scheduler.h"
 #include "env/thread_scheduler.h"
 
@@ -312,6 +314,41 @@ TEST(SteppedSchedulerDeathTest, AbortsOnDeadlock) {
   EXPECT_DEATH(event.WaitIn(scheduler), "deadlock");
   scheduler.Every(milliseconds(100), [] {});
   EXPECT_DEATH(event.WaitIn(scheduler), "deadlock");
+}
+
+TEST(SteppedSchedulerDeathTest, AbortsIfATimerWaitsOrUsesAFile) {
+  SteppedScheduler scheduler(1);
+  Event event;
+  MemoryFileSystem memory;
+  FaultyFileSystem faulty(std::make_shared<VolatileFileSystem>());
+  const auto written = memory.CreateAppendable("/file").value();
+  const auto read = memory.OpenReadable("/file").value();
+  const std::function<void()> tasks[] = {
+      [&] { scheduler.Pause(nanoseconds(1)); }, [&] { event.WaitIn(scheduler, nanoseconds(1)); },
+      [&] { written->Sync().value(); },         [&] { read->Size().value(); },
+      [&] { memory.List("/").value(); },        [&] { faulty.SyncDirectory("/").value(); }};
+  for (const auto& task : tasks) {
+    TimerId timer = scheduler.Every(hours(1), task);
+    EXPECT_DEATH(scheduler.Advance(hours(1)), "a timer task must not");
+    scheduler.Cancel(timer);
+    timer = scheduler.Every(hours(1), [&] { scheduler.Submit(kFirstLane, task); });
+    scheduler.Advance(hours(1));
+    EXPECT_EQ(scheduler.pending(), 0u);
+    scheduler.Cancel(timer);
+  }
+}
+
+TEST(ThreadSchedulerDeathTest, AbortsIfATimerUsesASimulatedFile) {
+  const auto list_in_a_timer = [] {
+    Event listed;
+    const auto scheduler = MakeThreadScheduler();
+    scheduler->Every(milliseconds(1), [&] {
+      MemoryFileSystem().List("/").value();
+      listed.Happen();
+    });
+    listed.WaitIn(*scheduler);
+  };
+  EXPECT_DEATH(list_in_a_timer(), "a timer task must not");
 }
 
 }  // namespace

@@ -20,6 +20,7 @@
 
 #include "base/check.h"
 #include "env/posix_descriptor.h"
+#include "env/timer_scope.h"
 #include "env/usable_cpus.h"
 #include "firn/result.h"
 
@@ -444,6 +445,7 @@ void ThreadPool::Cancel(TimerId timer) {
 
 void ThreadPool::RunTimers() {
   pthread_setname_np(pthread_self(), "firn-timers");
+  const TimerScope scope;
   mutex_.Lock();
   while (!timers_stopping_) {
     if (Queue* const queue = std::exchange(lacking_, nullptr)) {

@@ -269,7 +269,8 @@ class EarlyMerge : public testing::Test {
     bool begun = false;
     engine_.files().SetHook([&](const Operation& operation) {
       if (operation.kind == OperationKind::kRead && !std::exchange(begun, true)) {
-        scheduler.Every(std::chrono::milliseconds(100), write);
+        scheduler.Every(std::chrono::milliseconds(100),
+                        [&scheduler, write] { scheduler.Submit({"writer"}, write); });
         scheduler.Advance(kWork);
       }
     });

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "env/testing/memory_file_system.h"
+#include "env/timer_scope.h"
 
 namespace firn {
 
@@ -22,6 +23,7 @@ struct FaultInjector {
   // calls `write_half` first.
   Result<void> Before(OperationKind kind, const std::string& path,
                       const std::function<Result<void>()>& write_half = nullptr) {
+    TimerScope::CheckOutside();
     if (const auto observe = CopyHook()) {
       observe({kind, path});
     }
@@ -369,6 +371,7 @@ Result<void> FaultyFileSystem::SyncDirectory(const std::string& path) {
 }
 
 Result<std::uint64_t> FaultyFileSystem::FreeBytes(const std::string& path) {
+  TimerScope::CheckOutside();
   FIRN_TRY_ASSIGN(const std::uint64_t bytes, base_->FreeBytes(path));
   MutexLock lock(injector_->mutex);
   const std::optional<std::uint64_t> quota = injector_->quota;

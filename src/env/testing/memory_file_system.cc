@@ -17,6 +17,7 @@
 
 #include "base/check.h"
 #include "base/page.h"
+#include "env/timer_scope.h"
 
 namespace firn {
 namespace {
@@ -84,17 +85,20 @@ class MemoryFile final : public VolatileFile {
     return page == written_.end() ? size_ : std::min(std::max(*page * kPageBytes, offset), size_);
   }
   void Write(std::uint64_t offset, std::string_view bytes) override {
+    TimerScope::CheckOutside();
     VolatileFile::Write(offset, bytes);
     MarkDirty(offset, bytes.size());
   }
   // Buffers like the POSIX file, so that tests catch code that relies on unsynced bytes.
   void Append(std::string_view bytes) override {
+    TimerScope::CheckOutside();
     if (buffer_.append(bytes).size() > kAppendBufferBytes) {
       Flush();
     }
   }
   void Close() override { Flush(); }
   void Sync() override {
+    TimerScope::CheckOutside();
     Flush();
     for (const std::uint64_t page : std::exchange(dirty_, {})) {
       disk_[page] = CachedPage(page);
@@ -195,12 +199,34 @@ class MemoryFile final : public VolatileFile {
   std::set<std::uint64_t> dirty_;    // Pages that the next Sync writes.
 };
 
+class MemoryReadable final : public ReadableFile {
+ public:
+  explicit MemoryReadable(std::unique_ptr<ReadableFile> file) : file_(std::move(file)) {}
+
+  Result<std::size_t> Read(std::uint64_t offset, std::span<char> out) const override {
+    return Checked().Read(offset, out);
+  }
+  Result<std::uint64_t> Size() const override { return Checked().Size(); }
+  Result<std::uint64_t> NextData(std::uint64_t offset) const override {
+    return Checked().NextData(offset);
+  }
+
+ private:
+  const ReadableFile& Checked() const {
+    TimerScope::CheckOutside();
+    return *file_;
+  }
+
+  const std::unique_ptr<ReadableFile> file_;
+};
+
 class MemoryLog final : public LogFile {
  public:
   explicit MemoryLog(std::shared_ptr<MemoryFile> file)
       : file_(std::move(file)), capacity_(file_->size()) {}
 
   Result<std::span<char>> Lend(std::uint64_t offset, std::size_t length) override {
+    TimerScope::CheckOutside();
     if (file_->mapped()) {
       MutexLock lock(file_->mutex());
       return file_->Lend(offset, length);
@@ -245,6 +271,7 @@ MemoryFileSystem::FilePointer MemoryFileSystem::NewFile() const {
 }
 
 Result<void> MemoryFileSystem::SetEntry(const std::string& path, FilePointer file) {
+  TimerScope::CheckOutside();
   if (!directories_.contains(ParentOf(path))) {
     return NotFound("create", path);
   }
@@ -336,6 +363,37 @@ void MemoryFileSystem::SetContent(const std::string& path, std::string_view cont
   files_[path] = journals_[ParentOf(path)].synced[path] = file;
 }
 
+Result<std::unique_ptr<ReadableFile>> MemoryFileSystem::OpenReadable(const std::string& path) {
+  TimerScope::CheckOutside();
+  FIRN_TRY_ASSIGN(auto file, VolatileFileSystem::OpenReadable(path));
+  return {std::make_unique<MemoryReadable>(std::move(file))};
+}
+
+Result<std::unique_ptr<SlottedFile>> MemoryFileSystem::OpenSlotted(const std::string& path) {
+  TimerScope::CheckOutside();
+  return VolatileFileSystem::OpenSlotted(path);
+}
+
+Result<void> MemoryFileSystem::Delete(const std::string& path) {
+  TimerScope::CheckOutside();
+  return VolatileFileSystem::Delete(path);
+}
+
+Result<std::vector<std::string>> MemoryFileSystem::List(const std::string& directory) {
+  TimerScope::CheckOutside();
+  return VolatileFileSystem::List(directory);
+}
+
+Result<bool> MemoryFileSystem::IsLocked(const std::string& path) {
+  TimerScope::CheckOutside();
+  return VolatileFileSystem::IsLocked(path);
+}
+
+Result<std::uint64_t> MemoryFileSystem::FreeBytes(const std::string& path) {
+  TimerScope::CheckOutside();
+  return VolatileFileSystem::FreeBytes(path);
+}
+
 Result<std::unique_ptr<LogFile>> MemoryFileSystem::CreateLog(const std::string& path,
                                                              std::uint64_t capacity,
                                                              WalAppend mode) {
@@ -371,6 +429,7 @@ void MemoryFileSystem::SyncJournal(const std::string& directory) {
 }
 
 Result<void> MemoryFileSystem::CreateDirectory(const std::string& path) {
+  TimerScope::CheckOutside();
   MutexLock lock(*mutex_);
   if (!directories_.contains(ParentOf(path))) {
     return NotFound("create directory", path);
@@ -382,6 +441,7 @@ Result<void> MemoryFileSystem::CreateDirectory(const std::string& path) {
 }
 
 Result<void> MemoryFileSystem::DeleteDirectory(const std::string& path) {
+  TimerScope::CheckOutside();
   FIRN_TRY(VolatileFileSystem::DeleteDirectory(path));
   MutexLock lock(*mutex_);
   SyncJournal(path);  // Releases the deleted files.
@@ -389,6 +449,7 @@ Result<void> MemoryFileSystem::DeleteDirectory(const std::string& path) {
 }
 
 Result<void> MemoryFileSystem::SyncDirectory(const std::string& path) {
+  TimerScope::CheckOutside();
   MutexLock lock(*mutex_);
   if (!directories_.contains(path)) {
     return NotFound("sync directory", path);

@@ -5,7 +5,7 @@
 // data plus a random subset of the other pages and directory changes.
 //
 // Clones are independent of the original and its open handles. Thread-safe; a clone may be taken
-// while other threads write. WalAppend::kAuto means kMapped.
+// while other threads write. WalAppend::kAuto means kMapped. Aborts if a timer task uses it.
 #pragma once
 
 #include <cstdint>
@@ -41,6 +41,12 @@ class MemoryFileSystem final : public VolatileFileSystem {
   // Durably creates or replaces a file. Used to inject corruption.
   void SetContent(const std::string& path, std::string_view content);
 
+  Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) override;
+  Result<std::unique_ptr<SlottedFile>> OpenSlotted(const std::string& path) override;
+  Result<void> Delete(const std::string& path) override;
+  Result<std::vector<std::string>> List(const std::string& directory) override;
+  Result<bool> IsLocked(const std::string& path) override;
+  Result<std::uint64_t> FreeBytes(const std::string& path) override;
   Result<std::unique_ptr<LogFile>> CreateLog(const std::string& path, std::uint64_t capacity,
                                              WalAppend mode) override;
   Result<std::unique_ptr<LogFile>> RecycleLog(const std::string& from, const std::string& path,

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "env/timer_scope.h"
 
 namespace firn {
 namespace {
@@ -105,6 +106,7 @@ bool SteppedScheduler::FireNextTimer(nanoseconds limit) {
   MoveTo(next->second.due);
   next->second.due += next->second.interval;
   const std::function<void()> task = next->second.task;
+  const TimerScope scope;
   timer_running_ = true;
   task();
   timer_running_ = false;
@@ -124,6 +126,7 @@ void SteppedScheduler::Advance(nanoseconds duration) {
 }
 
 void SteppedScheduler::Pause(nanoseconds duration) {
+  TimerScope::CheckOutside();
   RunOne();
   Advance(duration);
 }
@@ -136,6 +139,7 @@ void SteppedScheduler::Wait(Mutex& mutex, ConditionVariable& condition,
 
 bool SteppedScheduler::WaitFor(Mutex& mutex, ConditionVariable&, nanoseconds limit,
                                const std::function<bool()>& done) {
+  TimerScope::CheckOutside();
   const nanoseconds deadline = clock_.Now() + limit;
   while (!done()) {
     mutex.Unlock();

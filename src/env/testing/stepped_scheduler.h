@@ -7,7 +7,7 @@
 // With more than one simulated thread, it accepts offered work, and a task that yields may be
 // interrupted by others, which end before it continues.
 //
-// Aborts if the code under test deadlocks. Not thread-safe.
+// Aborts if the code under test deadlocks, or if a timer task waits. Not thread-safe.
 #pragma once
 
 #include <cstdint>
