@@ -66,11 +66,13 @@ def collect(test):
 def test_each_python_case_is_run_by_some_test(tests):
     whole, in_part = set(), collections.defaultdict(list)
     for test in tests:
+        if "pytest" not in test["command"]:  # As a script, a test file runs no case.
+            continue
         for word in test["command"][1:]:
             path = pathlib.Path(os.path.normpath(os.path.join(test["WORKING_DIRECTORY"], word)))
             if "-k" not in test["command"]:
                 whole.update(path.glob("*_test.py") if word == "tests" else [path])
-            elif word.endswith("_test.py") and "pytest" in test["command"]:
+            elif word.endswith("_test.py"):
                 in_part[path].append(test)
     files = {path for folder in ("bench", "clients", "tests")
              for path in (ROOT / folder).rglob("*_test.py") if "node_modules" not in path.parts}

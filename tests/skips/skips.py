@@ -3,7 +3,7 @@
 """Lists the tests that were skipped, with their reasons, and fails if one was not expected.
 
 CTest shows nothing of a test that passes, but logs all that it prints. Each LOG is such a log,
-named for its lane. GoogleTest, pytest, unittest and TAP report skips in their own ways; a script
+named for its lane. GoogleTest, pytest and TAP report skips in their own ways; a script
 prints TAP's "# SKIP reason". If a runner counts more skips than it names, the rest are listed
 without a reason, so a change of its format cannot hide one.
 """
@@ -25,12 +25,10 @@ RUNNERS = (
      r"^\[  SKIPPED \] (\d+) tests?, listed below"),
     (r"^SKIPPED \[(?P<count>\d+)\] (?P<case>\S+?)(?::\d+)?: (?P<reason>.*)",
      r"\b(\d+) (?:skipped|xfailed)\b(?=.* in [\d.]+s\b)"),
-    (r"^(?:\w+ \((?P<case>[\w.]+)\) \.\.\. |.* \.\.\. )?skipped ['\"](?P<reason>.*)['\"]$",
-     r"^(?:OK|FAILED) \(.*\bskipped=(\d+)"),
     (r"^(?:ok \d+ (?P<case>.*?) ?)?# SKIP\b ?(?P<reason>.*)", r"^# skip +(\d+)$"),
 )
 DISABLED = re.compile(r"YOU HAVE (\d+) DISABLED TEST")
-NOTHING_RAN = re.compile(r"(?m)^(\[=+\] 0 tests from 0 test suites ran|Ran 0 tests in |1\.\.0$)")
+NOTHING_RAN = re.compile(r"(?m)^(\[=+\] 0 tests from 0 test suites ran|1\.\.0$)")
 
 
 def skips_in_output(output: str) -> Iterator[tuple[str, str]]:

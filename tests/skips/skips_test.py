@@ -22,13 +22,10 @@ log_test.cc:52: Skipped
 [  SKIPPED ] Sizes/Log.Grows/0, where GetParam() = 1
 """
 PYTHON_TESTS = """\
-import sys, unittest
-class Disk(unittest.TestCase):
-    def test_reads(self): pass
-    @unittest.skip("needs root")
-    def test_fills(self): pass
-if __name__ == "__main__":
-    unittest.main()
+import pytest
+def test_reads(): pass
+@pytest.mark.skip("needs root")
+def test_fills(): pass
 """
 
 
@@ -49,10 +46,8 @@ def test_skips_of_python_are_found_in_the_log_of_ctest(tmp_path):
     (tmp_path / "disk_test.py").write_text(PYTHON_TESTS)
     (tmp_path / "CTestTestfile.cmake").write_text(f"""
         add_test(pytest {sys.executable} -m pytest -q -rs disk_test.py)
-        add_test(quiet {sys.executable} disk_test.py)
-        add_test(verbose {sys.executable} disk_test.py -v)""")
+        add_test(quiet {sys.executable} -m pytest -q disk_test.py)""")
     subprocess.run(["ctest"], cwd=tmp_path, check=True, capture_output=True)
     assert sorted(skips.skips_in_log(tmp_path / "Testing/Temporary/LastTest.log")) == [
         "LastTest pytest disk_test.py: needs root",
-        "LastTest quiet (1 unnamed): no reason given",
-        "LastTest verbose __main__.Disk.test_fills: needs root"]
+        "LastTest quiet (1 unnamed): no reason given"]

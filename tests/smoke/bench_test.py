@@ -1,14 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""firn bench reports every row for every engine and cleans up after itself."""
+"""firn bench reports every row for every engine and cleans up after it"""
 import html.parser
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
-import tempfile
-import unittest
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
 
@@ -82,184 +81,173 @@ class Tags(html.parser.HTMLParser):
         self.loads += [value for name, value in attrs if name in ("src", "href")]
 
 
-class Bench(unittest.TestCase):
-    def setUp(self):
-        self.parent = tempfile.TemporaryDirectory()
-        self.data = os.path.join(self.parent.name, "data")
-
-    def tearDown(self):
-        if os.path.exists(self.data):
-            self.assertEqual(os.listdir(self.data), [])
-        self.parent.cleanup()
-
-    def path(self, name):
-        return os.path.join(self.parent.name, name)
-
-    def read(self, name):
-        with open(self.path(name), encoding="utf-8") as file:
-            return file.read()
-
-    def test_every_engine_has_every_row(self):
-        done = run(*TINY, "--entries", "3000", "--threads", "2", "--data", self.data,
-                   "--json", self.path("rows.json"), "--html", self.path("rows.html"),
-                   "--markdown", self.path("rows.md"))
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        report = json.loads(self.read("rows.json"))
-        engines = report["options"]["engines"]
-        self.assertEqual(sorted(report["versions"]), sorted(engines))
-        self.assertIn("firn", engines)
-        for missing in {"rocksdb", "leveldb", "lmdb"} - set(engines):
-            self.assertIn(f"built without {missing}", done.stderr)
-        runs = {(run["engine"], run["threads"], run["family"], run["row"]): run["figures"]
-                for run in report["runs"]}
-        for engine in engines:
-            for family, rows in ROWS.items():
-                for row in rows:
-                    if row.split()[-1] in ("compact", "compacted") and engine == "lmdb":
-                        continue
-                    self.check_row(runs, (engine, 2, family, row))
-        for row in report["rows"]:
-            for text in (done.stdout, self.read("rows.md")):
-                self.assertIn(row["row"], text)
-            if len(engines) > 1 and "better_peer" in row and "firn" in row["engines"]:
-                self.assertGreater(row["ratio"], 0)
-        results = tables.updated(self.read("rows.md"), [self.read("rows.md")])
-        self.assertIn("| fillseq | us/op | firn | ", results)
-        self.assertNotRegex(results, r"(?m)^\|.*\d/\d")
-        page = Tags()
-        page.feed(self.read("rows.html"))
-        self.assertGreater(page.counts["svg"], 5)
-        self.assertEqual(page.loads, [])
-        self.assertNotIn("script", page.counts)
-
-    def test_default_options_rows_report_every_figure_beside_both_rocksdb_configurations(self):
-        done = run("--default-options", "--scale", "0.001", "--repeats", "1", "--data", self.data,
-                   "--json", self.path("rows.json"), "--html", self.path("rows.html"))
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        report = json.loads(self.read("rows.json"))
-        rocks = {"rocksdb", "rocksdb-blob"} if "rocksdb" in report["versions"] else set()
-        for engine in rocks:
-            self.assertIn(f"{engine} {report['versions']['rocksdb']}", done.stdout)
-        self.assertEqual(
-            [(row["family"], int(row["set"].split("+")[1]), row["row"], row["main_figure"])
-             for row in report["rows"]],
-            [(family, size, *row) for family, (sizes, rows) in DEFAULT_OPTIONS_ROWS.items()
-             for size in sizes for row in rows.items()])
-        counts_writes = report["facts"]["file system"] != "tmpfs"
-        for row in report["rows"]:
-            medians = {engine: spread["median"] for engine, spread in row["engines"].items()}
-            self.assertEqual(set(medians), {"firn", *rocks}, row)
-            if counts_writes or "writ" not in row["main_figure"]:
-                self.assertGreater(min(medians.values()), 0, row)
-            if rocks:
-                self.assertEqual(medians[row["better_peer"]], min(map(medians.get, rocks)), row)
-        for one in report["runs"]:
-            entries = int(one["set"].split("x")[0])
-            if one["main_figure"] == "us_per_op":
-                key = (one["engine"], one["set"], one["family"], one["row"])
-                self.check_row({key: one["figures"]}, key)
-                self.assertGreater(one["figures"]["mb_per_second"], 0, key)
-                self.assertEqual(one["figures"]["operations"],
-                                 3 * entries if one["family"] == "blobs" else entries, key)
-
-    def test_whole_machine_rows_report_every_figure(self):
-        done = run("--whole-machine", "--scale", "0.002", "--minutes", "0.01", "--repeats", "1",
-                   "--data", self.data, "--json", self.path("rows.json"),
-                   "--html", self.path("rows.html"))
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        report = json.loads(self.read("rows.json"))
-        rows = {}
-        for row in report["rows"]:
-            rows.setdefault(row["family"], {})[row["row"]] = row["main_figure"]
-            self.assertEqual(set(row["engines"]), {"firn", "rocksdb"} & set(report["versions"]))
-            if row["main_figure"] == "at_once":  # The module intercepts the calls of both engines.
-                self.assertGreater(min(one["median"] for one in row["engines"].values()), 0, row)
-        self.assertEqual(rows, WHOLE_MACHINE_ROWS)
-        for one in report["runs"]:
-            self.assertEqual(one["figures"].get("found_share", 1), 1, one)
-
-    def check_row(self, runs, key):
-        self.assertIn(key, runs)
-        figures = runs[key]
-        self.assertLessEqual(COSTS, set(figures), key)
-        self.assertGreater(figures["us_per_op"], 0, key)
-        if "p50_us" in figures:
-            self.assertLessEqual(figures["p50_us"], figures["max_us"], key)
-        if "found_share" in figures and not key[3].startswith("D"):
-            self.assertEqual(figures["found_share"], 0 if "missing" in key[3] else 1, key)
-
-    def test_larger_than_memory_uses_a_cgroup_or_reports_why_it_cannot(self):
-        done = run(*TINY, "--larger-than-memory", "--entries", "2000", "--engines", "firn",
-                   "--data", self.data, "--json", self.path("rows.json"))
-        report = json.loads(self.read("rows.json"))
-        if done.returncode == 0:
-            self.assertIn("fillrandom settled", [row["row"] for row in report["rows"]])
-        else:
-            self.assertIn("cannot limit memory", done.stderr)
-            self.assertEqual(report["rows"], [])
-
-    def test_earlier_runs_count_as_repeats(self):
-        common = [*TINY[:-6], "--family", "sync", "--engines", "firn", "--entries", "3000",
-                  "--data", self.data]
-        first, both = self.path("first.json"), self.path("both.json")
-        self.assertEqual(run(*common, "--repeats", "1", "--json", first).returncode, 0)
-        done = run(*common, "--repeats", "1", "--add", first, "--json", both)
-        self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn("sync, 3000x16+100, 1 thread, 10 runs", done.stdout)
-        alone = run(*common, "--repeats", "0", "--add", both)
-        self.assertEqual(alone.returncode, 0, alone.stderr)
-        self.assertEqual(alone.stdout.split("\n\n")[1:], done.stdout.split("\n\n")[1:])
-
-    def test_html_plots_timelines_and_growth_and_escapes_labels(self):
-        common = [*TINY[:-6], "--family", "sync", "--engines", "firn", "--data", self.data]
-        path = self.path("runs.json")
-        self.assertEqual(run(*common, "--repeats", "1", "--json", path).returncode, 0)
-        report = json.loads(self.read("runs.json"))
-        report["runs"] = [{**report["runs"][0], "set": name, "row": "<script>",
-                           "seconds": [{"max_us": 1}]} for name in ("10x16+100", "99x16+100")]
-        with open(path, "w", encoding="utf-8") as file:
-            json.dump(report, file)
-        done = run(*common, "--repeats", "0", "--add", path, "--html", self.path("runs.html"))
-        self.assertEqual(done.returncode, 0, done.stderr)
-        page = self.read("runs.html")
-        self.assertIn("Growth: &lt;script&gt;", page)
-        self.assertIn("maximum latency", page)
-        self.assertNotIn("<script>", page)
-
-    def test_add_rejects_incomparable_and_malformed_reports(self):
-        common = ["--family", "sync", "--engines", "firn", "--repeats", "0", "--data", self.data]
-        first = self.path("first.json")
-        made = run(*TINY, *common[:4], "--data", self.data, "--json", first)
-        self.assertEqual(made.returncode, 0, made.stderr)
-        done = run(*common, "--add", first)
-        self.assertEqual(done.returncode, 2)
-        self.assertIn("cache_bytes", done.stderr)
-        with open(self.path("junk.json"), "w", encoding="utf-8") as file:
-            file.write('{"runs": 1')
-        for name, reason in (("junk.json", "is not a firn"), ("none.json", "cannot read")):
-            done = run(*common, "--add", self.path(name))
-            self.assertEqual(done.returncode, 2)
-            self.assertIn(reason, done.stderr)
-
-    def test_interrupt_reports_partial_results_and_cleans_up(self):
-        with subprocess.Popen([PROGRAM, "--family", "classic", "--engines", "firn", "--data",
-                               self.data], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE, text=True) as bench:
-            for line in bench.stderr:  # The first line of progress.
-                if "part 1 of" in line:
-                    break
-            bench.send_signal(signal.SIGINT)
-            out, err = bench.communicate(timeout=SECONDS_MAX)
-            self.assertEqual(bench.returncode, 1, err)
-            self.assertIn("interrupted", err)
-            self.assertIn("machine:", out)
-
-    def test_invalid_arguments_are_rejected(self):
-        for arguments in (["--engines", "oracle"], ["--set", "12"], ["--threads", "0"], ["extra"]):
-            done = run(*arguments)
-            self.assertEqual(done.returncode, 2, arguments)
-            self.assertEqual(done.stdout, "", arguments)
+def test_every_engine_has_every_row(scratch, tmp_path):
+    done = run(*TINY, "--entries", "3000", "--threads", "2", "--data", scratch,
+               "--json", tmp_path / "rows.json", "--html", tmp_path / "rows.html",
+               "--markdown", tmp_path / "rows.md")
+    assert done.returncode == 0, done.stdout + done.stderr
+    report = json.loads((tmp_path / "rows.json").read_text("utf-8"))
+    engines = report["options"]["engines"]
+    assert sorted(report["versions"]) == sorted(engines)
+    assert "firn" in engines
+    for missing in {"rocksdb", "leveldb", "lmdb"} - set(engines):
+        assert f"built without {missing}" in done.stderr
+    runs = {(run["engine"], run["threads"], run["family"], run["row"]): run["figures"]
+            for run in report["runs"]}
+    for engine in engines:
+        for family, rows in ROWS.items():
+            for row in rows:
+                if row.split()[-1] in ("compact", "compacted") and engine == "lmdb":
+                    continue
+                check_row(runs, (engine, 2, family, row))
+    markdown = (tmp_path / "rows.md").read_text("utf-8")
+    for row in report["rows"]:
+        for text in (done.stdout, markdown):
+            assert row["row"] in text
+        if len(engines) > 1 and "better_peer" in row and "firn" in row["engines"]:
+            assert row["ratio"] > 0
+    results = tables.updated(markdown, [markdown])
+    assert "| fillseq | us/op | firn | " in results
+    assert not re.search(r"(?m)^\|.*\d/\d", results)
+    page = Tags()
+    page.feed((tmp_path / "rows.html").read_text("utf-8"))
+    assert page.counts["svg"] > 5
+    assert page.loads == []
+    assert "script" not in page.counts
 
 
-if __name__ == "__main__":
-    unittest.main()
+def test_default_options_rows_report_every_figure_beside_both_rocksdb_configurations(
+        scratch, tmp_path):
+    done = run("--default-options", "--scale", "0.001", "--repeats", "1", "--data", scratch,
+               "--json", tmp_path / "rows.json", "--html", tmp_path / "rows.html")
+    assert done.returncode == 0, done.stdout + done.stderr
+    report = json.loads((tmp_path / "rows.json").read_text("utf-8"))
+    rocks = {"rocksdb", "rocksdb-blob"} if "rocksdb" in report["versions"] else set()
+    for engine in rocks:
+        assert f"{engine} {report['versions']['rocksdb']}" in done.stdout
+    assert ([(row["family"], int(row["set"].split("+")[1]), row["row"], row["main_figure"])
+             for row in report["rows"]]
+            == [(family, size, *row) for family, (sizes, rows) in DEFAULT_OPTIONS_ROWS.items()
+                for size in sizes for row in rows.items()])
+    counts_writes = report["facts"]["file system"] != "tmpfs"
+    for row in report["rows"]:
+        medians = {engine: spread["median"] for engine, spread in row["engines"].items()}
+        assert set(medians) == {"firn", *rocks}, row
+        if counts_writes or "writ" not in row["main_figure"]:
+            assert min(medians.values()) > 0, row
+        if rocks:
+            assert medians[row["better_peer"]] == min(map(medians.get, rocks)), row
+    for one in report["runs"]:
+        entries = int(one["set"].split("x")[0])
+        if one["main_figure"] == "us_per_op":
+            key = (one["engine"], one["set"], one["family"], one["row"])
+            check_row({key: one["figures"]}, key)
+            assert one["figures"]["mb_per_second"] > 0, key
+            assert (one["figures"]["operations"]
+                    == (3 * entries if one["family"] == "blobs" else entries)), key
+
+
+def test_whole_machine_rows_report_every_figure(scratch, tmp_path):
+    done = run("--whole-machine", "--scale", "0.002", "--minutes", "0.01", "--repeats", "1",
+               "--data", scratch, "--json", tmp_path / "rows.json",
+               "--html", tmp_path / "rows.html")
+    assert done.returncode == 0, done.stdout + done.stderr
+    report = json.loads((tmp_path / "rows.json").read_text("utf-8"))
+    rows = {}
+    for row in report["rows"]:
+        rows.setdefault(row["family"], {})[row["row"]] = row["main_figure"]
+        assert set(row["engines"]) == {"firn", "rocksdb"} & set(report["versions"])
+        if row["main_figure"] == "at_once":  # The module intercepts the calls of both engines.
+            assert min(one["median"] for one in row["engines"].values()) > 0, row
+    assert rows == WHOLE_MACHINE_ROWS
+    for one in report["runs"]:
+        assert one["figures"].get("found_share", 1) == 1, one
+
+
+def check_row(runs, key):
+    assert key in runs
+    figures = runs[key]
+    assert COSTS <= set(figures), key
+    assert figures["us_per_op"] > 0, key
+    if "p50_us" in figures:
+        assert figures["p50_us"] <= figures["max_us"], key
+    if "found_share" in figures and not key[3].startswith("D"):
+        assert figures["found_share"] == (0 if "missing" in key[3] else 1), key
+
+
+def test_larger_than_memory_uses_a_cgroup_or_reports_why_it_cannot(scratch, tmp_path):
+    done = run(*TINY, "--larger-than-memory", "--entries", "2000", "--engines", "firn",
+               "--data", scratch, "--json", tmp_path / "rows.json")
+    report = json.loads((tmp_path / "rows.json").read_text("utf-8"))
+    if done.returncode == 0:
+        assert "fillrandom settled" in [row["row"] for row in report["rows"]]
+    else:
+        assert "cannot limit memory" in done.stderr
+        assert report["rows"] == []
+
+
+def test_earlier_runs_count_as_repeats(scratch, tmp_path):
+    common = [*TINY[:-6], "--family", "sync", "--engines", "firn", "--entries", "3000",
+              "--data", scratch]
+    first, both = tmp_path / "first.json", tmp_path / "both.json"
+    assert run(*common, "--repeats", "1", "--json", first).returncode == 0
+    done = run(*common, "--repeats", "1", "--add", first, "--json", both)
+    assert done.returncode == 0, done.stderr
+    assert "sync, 3000x16+100, 1 thread, 10 runs" in done.stdout
+    alone = run(*common, "--repeats", "0", "--add", both)
+    assert alone.returncode == 0, alone.stderr
+    assert alone.stdout.split("\n\n")[1:] == done.stdout.split("\n\n")[1:]
+
+
+def test_html_plots_timelines_and_growth_and_escapes_labels(scratch, tmp_path):
+    common = [*TINY[:-6], "--family", "sync", "--engines", "firn", "--data", scratch]
+    path = tmp_path / "runs.json"
+    assert run(*common, "--repeats", "1", "--json", path).returncode == 0
+    report = json.loads((tmp_path / "runs.json").read_text("utf-8"))
+    report["runs"] = [{**report["runs"][0], "set": name, "row": "<script>",
+                       "seconds": [{"max_us": 1}]} for name in ("10x16+100", "99x16+100")]
+    with open(path, "w", encoding="utf-8") as file:
+        json.dump(report, file)
+    done = run(*common, "--repeats", "0", "--add", path, "--html", tmp_path / "runs.html")
+    assert done.returncode == 0, done.stderr
+    page = (tmp_path / "runs.html").read_text("utf-8")
+    assert "Growth: &lt;script&gt;" in page
+    assert "maximum latency" in page
+    assert "<script>" not in page
+
+
+def test_add_rejects_incomparable_and_malformed_reports(scratch, tmp_path):
+    common = ["--family", "sync", "--engines", "firn", "--repeats", "0", "--data", scratch]
+    first = tmp_path / "first.json"
+    made = run(*TINY, *common[:4], "--data", scratch, "--json", first)
+    assert made.returncode == 0, made.stderr
+    done = run(*common, "--add", first)
+    assert done.returncode == 2
+    assert "cache_bytes" in done.stderr
+    with open(tmp_path / "junk.json", "w", encoding="utf-8") as file:
+        file.write('{"runs": 1')
+    for name, reason in (("junk.json", "is not a firn"), ("none.json", "cannot read")):
+        done = run(*common, "--add", tmp_path / name)
+        assert done.returncode == 2
+        assert reason in done.stderr
+
+
+def test_interrupt_reports_partial_results_and_cleans_up(scratch):
+    with subprocess.Popen([PROGRAM, "--family", "classic", "--engines", "firn", "--data",
+                           scratch], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                          stderr=subprocess.PIPE, text=True) as bench:
+        for line in bench.stderr:  # The first line of progress.
+            if "part 1 of" in line:
+                break
+        bench.send_signal(signal.SIGINT)
+        out, err = bench.communicate(timeout=SECONDS_MAX)
+        assert bench.returncode == 1, err
+        assert "interrupted" in err
+        assert "machine:" in out
+
+
+def test_invalid_arguments_are_rejected():
+    for arguments in (["--engines", "oracle"], ["--set", "12"], ["--threads", "0"], ["extra"]):
+        done = run(*arguments)
+        assert done.returncode == 2, arguments
+        assert done.stdout == "", arguments

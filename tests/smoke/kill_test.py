@@ -5,10 +5,10 @@ FIRN_SOAK_MINUTES sets how long to repeat.
 """
 import os
 import random
-import tempfile
 import threading
 import time
-import unittest
+
+import pytest
 
 from firn_process import Node
 
@@ -16,11 +16,10 @@ ROUNDS = 6
 BATCH = 4000
 
 
-class Kill(unittest.TestCase):
-    def setUp(self):
-        parent = tempfile.TemporaryDirectory()
-        self.addCleanup(parent.cleanup)
-        self.directory = os.path.join(parent.name, "data")
+class TestKill:
+    @pytest.fixture(autouse=True)
+    def _set_up(self, directory):
+        self.directory = os.path.join(directory, "data")
         self.seed = int(os.environ.get("FIRN_SEED", time.time_ns() % 2**32))
         self.random = random.Random(self.seed)
         # Each key's possible values: the last acknowledged and any later ones. None means absent.
@@ -58,7 +57,7 @@ class Kill(unittest.TestCase):
             writer, operations = self.stream(node)
             answered = 0
             for _ in range(self.random.randrange(BATCH)):
-                self.assertIn(node.receive()["type"], ("memtable_put_ok", "memtable_delete_ok"))
+                assert node.receive()["type"] in ("memtable_put_ok", "memtable_delete_ok")
                 answered += 1
             node.process.kill()
             # Responses in flight count too.
@@ -75,14 +74,14 @@ class Kill(unittest.TestCase):
     def check(self, node):
         found = {e["key"]: e["value"] for e in node.ask(type="memtable_scan")["entries"]}
         for key, values in self.possible.items():
-            self.assertIn(found.get(key), values, f"{key}, seed {self.seed}")
+            assert found.get(key) in values, f"{key}, seed {self.seed}"
             self.possible[key] = [found.get(key)]
-        self.assertLessEqual(found.keys(), self.possible.keys(), f"seed {self.seed}")
+        assert found.keys() <= self.possible.keys(), f"seed {self.seed}"
         if found:
             key = self.random.choice(sorted(found))
-            self.assertEqual(node.ask(type="memtable_get", key=key)["value"], found[key])
+            assert node.ask(type="memtable_get", key=key)["value"] == found[key]
 
-    def test_no_acknowledged_write_is_lost(self):
+    def test_no_acknowledged_write_is_lost(self, capsys):
         end = time.monotonic() + 60 * float(os.environ.get("FIRN_SOAK_MINUTES", 0))
         rounds = answered = 0
         while rounds < ROUNDS or time.monotonic() < end:
@@ -91,9 +90,10 @@ class Kill(unittest.TestCase):
         with Node(self.directory) as node:
             node.init()
             self.check(node)
-            self.assertEqual(node.finish(), 0, node.report())
-        print(f"{rounds} kills, {answered} answered writes, all there; seed {self.seed}")
-        self.assertGreater(answered, 0)
+            assert node.finish() == 0, node.report()
+        with capsys.disabled():
+            print(f"{rounds} kills, {answered} answered writes, all there; seed {self.seed}")
+        assert answered > 0
 
     def test_no_acknowledged_log_entry_is_lost(self):
         offsets = {}
@@ -102,7 +102,7 @@ class Kill(unittest.TestCase):
                 node.init()
                 for offset, payload in offsets.items():
                     entry = node.ask(type="wal_read", offset=offset)
-                    self.assertEqual((entry["payload"], entry["checksum_valid"]), (payload, True))
+                    assert (entry["payload"], entry["checksum_valid"]) == (payload, True)
                 for i in range(5):
                     payload = f"set round{number}={i}"
                     offsets[node.ask(type="wal_append", payload=payload)["offset"]] = payload
@@ -111,8 +111,4 @@ class Kill(unittest.TestCase):
                 node.process.kill()
                 while (answer := node.receive()) is not None:
                     offsets[answer["offset"]] = "perhaps"
-        self.assertGreaterEqual(len(offsets), 20)
-
-
-if __name__ == "__main__":
-    unittest.main()
+        assert len(offsets) >= 20

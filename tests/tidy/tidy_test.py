@@ -9,11 +9,13 @@ import os
 import pathlib
 import subprocess
 import tempfile
-import unittest
+
+import pytest
 
 import tidy
 
 HERE = pathlib.Path(__file__).resolve().parent
+GOLDEN_FILES = sorted((HERE / "testdata").glob("*.golden"))
 
 
 def plant(root, lines):
@@ -39,41 +41,31 @@ def findings(command, lines):
     return found or ["clean"]
 
 
-class Rules(unittest.TestCase):
-    def check_file(self, path):
-        """Runs every case and compares, or rewrites, the whole file."""
-        before = path.read_text(encoding="utf-8")
-        after, cases = [], 0
-        for paragraph in before.rstrip("\n").split("\n\n"):
-            lines = paragraph.split("\n")
-            start = next((i for i, line in enumerate(lines) if not line.startswith("#")), None)
-            if start is None:
-                after.append(paragraph)
-                continue
-            cut = lines.index("----")
-            came = findings(lines[start], lines[start + 1:cut])
-            after.append("\n".join(lines[:cut + 1] + came))
-            cases += 1
-        text = "\n\n".join(after) + "\n"
-        if os.environ.get("GOLDEN_REWRITE") == "1":
-            path.write_text(text, encoding="utf-8")
-        self.maxDiff = None
-        self.assertEqual(before, text, path.name)
-        self.assertGreater(cases, 0)
-
-    def test_each_rule_finds_what_it_should_and_no_more(self):
-        for path in sorted((HERE / "testdata").glob("*.golden")):
-            with self.subTest(path.name):
-                self.check_file(path)
-
-    def test_no_rule_is_without_a_case(self):
-        source = (HERE / "tidy.py").read_text(encoding="utf-8")
-        rules = set(tidy.re.findall(r'report\(path, [^"]*"([a-z-]+)"', source))
-        golden = "".join(path.read_text(encoding="utf-8")
-                         for path in (HERE / "testdata").glob("*.golden"))
-        self.assertGreater(len(rules), 5)
-        self.assertEqual({rule for rule in rules if f": {rule}: " not in golden}, set())
+@pytest.mark.parametrize("path", GOLDEN_FILES, ids=lambda path: path.name)
+def test_each_rule_finds_what_it_should_and_no_more(path):
+    """Runs every case and compares, or rewrites, the whole file."""
+    before = path.read_text(encoding="utf-8")
+    after, cases = [], 0
+    for paragraph in before.rstrip("\n").split("\n\n"):
+        lines = paragraph.split("\n")
+        start = next((i for i, line in enumerate(lines) if not line.startswith("#")), None)
+        if start is None:
+            after.append(paragraph)
+            continue
+        cut = lines.index("----")
+        came = findings(lines[start], lines[start + 1:cut])
+        after.append("\n".join(lines[:cut + 1] + came))
+        cases += 1
+    text = "\n\n".join(after) + "\n"
+    if os.environ.get("GOLDEN_REWRITE") == "1":
+        path.write_text(text, encoding="utf-8")
+    assert before == text, path.name
+    assert cases > 0
 
 
-if __name__ == "__main__":
-    unittest.main()
+def test_no_rule_is_without_a_case():
+    source = (HERE / "tidy.py").read_text(encoding="utf-8")
+    rules = set(tidy.re.findall(r'report\(path, [^"]*"([a-z-]+)"', source))
+    golden = "".join(path.read_text(encoding="utf-8") for path in GOLDEN_FILES)
+    assert len(rules) > 5
+    assert {rule for rule in rules if f": {rule}: " not in golden} == set()
