@@ -6,7 +6,8 @@ import pytest
 
 from certificates import Certificates
 from guarded import Guarded
-from servers import Firn, until
+from servers import Firn
+from waiting import until
 
 
 @pytest.fixture(name="start_server")

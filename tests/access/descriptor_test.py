@@ -11,7 +11,8 @@ import pytest
 from burst import Burst
 from callers import SECONDS_MAX, Caller
 from guarded import KV, MAINTENANCE, OWN_CLUSTER, OWN_KV
-from servers import Firn, until
+from servers import Firn
+from waiting import until
 
 OPEN_FILES = 256
 SETTINGS = {"tick": "20ms", "memory": "64MiB", "memtable": "1MiB", "log_segment": "1MiB",

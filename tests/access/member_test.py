@@ -9,8 +9,8 @@ import pytest
 import probes
 from callers import Caller
 from guarded import AUTH, KV, OWN_CLUSTER, OWN_KV, PASSWORD
-from servers import NotReady, until
-
+from servers import NotReady
+from waiting import until
 
 MEANWHILE = b"written meanwhile"
 MEANWHILE_IN_JSON = base64.b64encode(MEANWHILE)

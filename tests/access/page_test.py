@@ -6,7 +6,8 @@ import pytest
 
 from callers import Caller
 from guarded import AUTH, KEYS, OWN_KV, OWN_STORAGE, secrets_in
-from servers import ANY_PORT, until
+from servers import ANY_PORT
+from waiting import until
 
 PAGE = "/api/v1/keys"
 OTHER_PAGES = ("/", "/metrics", "/api/v1/status?charts=true", "/api/v1/cluster", "/page/figures.json")

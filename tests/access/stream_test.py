@@ -11,7 +11,7 @@ from burst import Burst
 from callers import Caller
 from etcd import rpc_pb2
 from guarded import AUTH, KV, LEASE, OWN_CLUSTER
-from servers import until
+from waiting import until
 from wire import message_of
 
 KEEP_ALIVE = LEASE + "LeaseKeepAlive"

@@ -11,7 +11,8 @@ from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
 from callers import Caller
 from guarded import AUTH, KV, OWN_KV, Failed, Guarded
-from servers import NotReady, until
+from servers import NotReady
+from waiting import until
 
 INVALID = "etcdserver: invalid auth token"
 CURVES = {"ES256": ec.SECP256R1(), "ES384": ec.SECP384R1(), "ES512": ec.SECP521R1()}

@@ -9,7 +9,8 @@ import grpc
 import pytest
 
 from archiving import Member, noise, outage, restored, run
-from servers import PROGRAM, SECONDS_MAX, until
+from servers import PROGRAM
+from waiting import SECONDS_MAX, until
 from wire import Wire
 
 LIMIT = 1 << 20
@@ -91,7 +92,8 @@ def test_a_node_stops_and_starts_during_an_outage(node, archive, state):
         assert node.stop() == 0
         node.clear_log()
         node.serve(node.settings)
-        node.await_condition(lambda: node.ready_file.exists() or "waiting for the" in node.log())
+        node.await_condition(lambda: node.ready_file.exists() or "waiting for the" in node.log(),
+                             "the start")
     node.await_ready()
     assert node.keys() == {**state[0], COLD_KEY: "new"}
 

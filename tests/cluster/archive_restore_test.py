@@ -11,7 +11,8 @@ import urllib.request
 import pytest
 
 from archiving import Member, moment, noise, outage, restored, run
-from servers import PROGRAM, SECONDS_MAX, FirnAsEtcd, free_port, until
+from servers import PROGRAM, FirnAsEtcd, free_port
+from waiting import SECONDS_MAX, until
 from wire import Wire
 
 SHORT_LOG = {"memtable": "64KiB", "log_segment": "1MiB", "log_kept": "1MiB"}

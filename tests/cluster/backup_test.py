@@ -6,15 +6,15 @@ import os
 import pathlib
 import signal
 import subprocess
-import time
 from collections.abc import Callable
 
 import pytest
 
-import cluster as processes
 import firn
+from cluster import Cluster, Loopback, Node
+from servers import PROGRAM
+from waiting import SECONDS_MAX, until_async
 
-SECONDS_MAX = 60
 DONE, FAILED, NOT_AVAILABLE = 0, 1, 3
 WRITERS = 4
 WRITES = 300  # Acknowledged writes required before, during and after.
@@ -22,17 +22,10 @@ WRITES = 300  # Acknowledged writes required before, during and after.
 
 def run(*arguments, exit_code=DONE, given=b""):
     """Runs the CLI and returns its output."""
-    done = subprocess.run([processes.PROGRAM, *map(str, arguments)], input=given,
+    done = subprocess.run([PROGRAM, *map(str, arguments)], input=given,
                           capture_output=True, timeout=SECONDS_MAX, check=False)
     assert done.returncode == exit_code, (arguments, done.stdout[:1000], done.stderr)
     return (done.stdout if exit_code == DONE else done.stderr).decode()
-
-
-async def until(condition):
-    deadline = time.monotonic() + SECONDS_MAX
-    while not condition():
-        assert time.monotonic() < deadline
-        await asyncio.sleep(processes.POLL_SECONDS)
 
 
 def checkpoints(node):
@@ -47,7 +40,7 @@ async def write_bulk_data(cluster):
 
 
 async def test_backup_under_load_contains_all_earlier_writes(grown, tmp_path):
-    async with grown(processes.Cluster(memtable="64KiB"), 3) as cluster:
+    async with grown(Cluster(memtable="64KiB"), 3) as cluster:
         written = {}  # Key to value and revision.
 
         async def write(client, writer):
@@ -57,7 +50,7 @@ async def test_backup_under_load_contains_all_earlier_writes(grown, tmp_path):
 
         async with cluster.client(timeout=SECONDS_MAX) as client:
             writers = [asyncio.create_task(write(client, writer)) for writer in range(WRITERS)]
-            await until(lambda: len(written) >= WRITES)
+            await until_async(lambda: len(written) >= WRITES, "writes")
             before = dict(written)
             path = tmp_path / "monday.firn"
             leader = await cluster.leader()
@@ -65,15 +58,15 @@ async def test_backup_under_load_contains_all_earlier_writes(grown, tmp_path):
             said = await asyncio.to_thread(run, "backup", path, "--node", follower.client_address)
             assert said.startswith(f"{path}: ")
             count = len(written)
-            await until(lambda: len(written) >= count + WRITES)
+            await until_async(lambda: len(written) >= count + WRITES, "more writes")
             for writer in writers:
                 writer.cancel()
             await asyncio.gather(*writers, return_exceptions=True)
-        await until(lambda: not checkpoints(follower))
+        await until_async(lambda: not checkpoints(follower), "the checkpoint is removed")
         assert list(tmp_path.iterdir()) == [path]
         assert ": whole, " in run("restore", path, "--check")
 
-        new = processes.Node(tmp_path / "new", {}, processes.Loopback())
+        new = Node(tmp_path / "new", {}, Loopback())
         cluster.nodes.append(new)  # For cleanup.
         assert "firn serve --data" in run("restore", path, "--data", new.directory / "data")
         new.start()
@@ -84,7 +77,7 @@ async def test_backup_under_load_contains_all_earlier_writes(grown, tmp_path):
                 assert (entry.value, entry.revision) == (value, revision)
             later = max(revision for _, revision in written.values())
             assert (await client.Put(key=b"new", value=b"value")).revision > later
-        other = processes.Node(tmp_path / "other", {}, processes.Loopback())
+        other = Node(tmp_path / "other", {}, Loopback())
         cluster.nodes.append(other)
         other.start(join=new.client_address)
         await other.ready()
@@ -92,20 +85,22 @@ async def test_backup_under_load_contains_all_earlier_writes(grown, tmp_path):
 
 
 async def test_large_values_go_to_blob_files_and_survive_a_restore(grown, tmp_path):
-    async with grown(processes.Cluster(memtable="64KiB"), 1) as cluster:
+    async with grown(Cluster(memtable="64KiB"), 1) as cluster:
         node = cluster.nodes[0]
         written = {}
-        async with cluster.client(timeout=SECONDS_MAX) as client, asyncio.timeout(SECONDS_MAX):
-            # The first flush asks for the cluster level that allows them.
-            while not list(node.directory.glob("data/store-*/*.blob")):
+        async with cluster.client(timeout=SECONDS_MAX) as client:
+            async def write_and_find_blob_files():
                 key = b"%d" % (len(written) % 1_000)
                 written[key] = os.urandom(20_000)
                 await client.Put(key=key, value=written[key])
-                await asyncio.sleep(processes.POLL_SECONDS)
+                return list(node.directory.glob("data/store-*/*.blob"))
+
+            # The first flush asks for the cluster level that allows them.
+            await until_async(write_and_find_blob_files, "a blob file")
         run("flush", "--node", node.client_address)
         assert ".blob" in run("levels", "--node", node.client_address)
         run("backup", tmp_path / "backup", "--node", node.client_address)
-        new = processes.Node(tmp_path / "new", {}, processes.Loopback())
+        new = Node(tmp_path / "new", {}, Loopback())
         cluster.nodes.append(new)  # For cleanup.
         run("restore", tmp_path / "backup", "--data", new.directory / "data")
         store = next(new.directory.glob("data/store-*"))
@@ -119,12 +114,12 @@ async def test_large_values_go_to_blob_files_and_survive_a_restore(grown, tmp_pa
 
 
 async def test_backup_works_through_pipes_and_truncation_is_detected(grown, tmp_path):
-    async with grown(processes.Cluster(), 1) as cluster:
+    async with grown(Cluster(), 1) as cluster:
         await write_bulk_data(cluster)
         node = cluster.nodes[0]
-        backup = [processes.PROGRAM, "backup", "-", "--node", node.client_address]
+        backup = [PROGRAM, "backup", "-", "--node", node.client_address]
         with subprocess.Popen(backup, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as whole:
-            subprocess.run([processes.PROGRAM, "restore", "-", "--data", tmp_path / "whole"],
+            subprocess.run([PROGRAM, "restore", "-", "--data", tmp_path / "whole"],
                            stdin=whole.stdout, capture_output=True, timeout=SECONDS_MAX, check=True)
             assert (whole.wait(SECONDS_MAX), whole.stderr.read()) == (DONE, b"")
 
@@ -152,12 +147,12 @@ def has_file_open_in(pid: int, directory: pathlib.Path) -> bool:
 
 
 async def test_interrupted_backup_leaves_no_files(grown, tmp_path):
-    async with grown(processes.Cluster(), 1) as cluster:
+    async with grown(Cluster(), 1) as cluster:
         node = cluster.nodes[0]
         node.pause()
-        with subprocess.Popen([processes.PROGRAM, "backup", tmp_path / "monday.firn", "--node",
+        with subprocess.Popen([PROGRAM, "backup", tmp_path / "monday.firn", "--node",
                                node.client_address]) as backup:
-            await until(lambda: has_file_open_in(backup.pid, tmp_path))
+            await until_async(lambda: has_file_open_in(backup.pid, tmp_path), "the backup begins")
             backup.send_signal(signal.SIGINT)
             assert backup.wait(SECONDS_MAX) == -signal.SIGINT
         assert not list(tmp_path.iterdir())
@@ -167,7 +162,7 @@ async def test_interrupted_backup_leaves_no_files(grown, tmp_path):
 async def test_data_rebuilt_by_root_belongs_to_the_service_user(
         grown: Callable, tmp_path: pathlib.Path) -> None:
     service = (12345, 54321)
-    async with grown(processes.Cluster(), 1) as cluster:
+    async with grown(Cluster(), 1) as cluster:
         run("backup", tmp_path / "backup", "--node", cluster.nodes[0].client_address)
     for name in ("restored", "home"):
         (tmp_path / name).mkdir()

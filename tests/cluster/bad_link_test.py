@@ -13,7 +13,8 @@ import pytest_asyncio
 from cluster import Cluster
 from firn.v1 import kv_pb2, kv_pb2_grpc
 from history import Workload
-from servers import POLL_SECONDS, SECONDS_MAX, free_port
+from servers import free_port
+from waiting import SECONDS_MAX, until_async
 
 MEGABITS = 100
 LARGE_BYTES = 15 << 20
@@ -107,9 +108,9 @@ async def test_largest_value_costs_no_election(narrow_cluster, put_large_value, 
     before = await terms(cluster)
     node = next(node for node in cluster.nodes if (node is leader) == (through == "leader"))
     async with Workload(cluster) as workload:
-        await workload.until(WRITES)
+        await workload.await_writes(WRITES)
         await put_large_value(cluster, node, f"through the {through}")
-        await workload.until(WRITES)
+        await workload.await_writes(WRITES)
         await workload.check()
     assert await terms(cluster) == before
 
@@ -124,9 +125,12 @@ async def test_largest_value_beside_a_snapshot_costs_no_election(narrow_cluster,
         for number in range(200):
             await client.Put(key=f"old{number}", value=os.urandom(200 << 10))
         behind.start()
-        while not any(member.gets_snapshot for member in
-                      (await client.GetStatus(endpoint=leader.client_address)).members):
-            await asyncio.sleep(POLL_SECONDS)
+
+        async def sends_snapshot():
+            status = await client.GetStatus(endpoint=leader.client_address)
+            return any(member.gets_snapshot for member in status.members)
+
+        await until_async(sends_snapshot, "a snapshot")
     await put_large_value(cluster, leader, "beside a snapshot")
     assert await terms(cluster) == before
 
@@ -138,14 +142,14 @@ async def test_resets_cost_no_election_but_a_dead_leader_is_replaced(grown):
                     as cluster, Workload(cluster) as workload):
             before = await terms(cluster)
             for _ in range(RESETS):
-                await asyncio.gather(workload.until(WRITES), asyncio.sleep(RESET_SECONDS))
+                await asyncio.gather(workload.await_writes(WRITES), asyncio.sleep(RESET_SECONDS))
                 for proxy in proxies:
                     proxy.reset()
-            await workload.until(WRITES)
+            await workload.await_writes(WRITES)
             assert await terms(cluster) == before
             leader = await cluster.leader()
             leader.kill()
-            await workload.until(WRITES)
+            await workload.await_writes(WRITES)
             leader.start()
             await leader.ready()
             await workload.check()

@@ -5,7 +5,7 @@ import asyncio
 import itertools
 
 from cluster import Cluster
-from servers import POLL_SECONDS, SECONDS_MAX
+from waiting import SECONDS_MAX, until_async
 
 WRITERS = 4
 WRITES = 50  # Acknowledged before the kill, while the leader is dead, and after its restart.
@@ -29,8 +29,7 @@ class Load:
 
     async def await_writes(self):
         goal = len(self.acknowledged) + WRITES
-        while len(self.acknowledged) < goal:
-            await asyncio.sleep(POLL_SECONDS)
+        await until_async(lambda: len(self.acknowledged) >= goal, f"{goal} writes")
 
     def stop(self):
         self._is_over = True
@@ -55,10 +54,12 @@ async def test_killing_the_leader_of_three_loses_no_acknowledged_write(grown):
 
         committed = (await client.GetStatus(
             endpoint=(await cluster.leader()).client_address)).commit_index
-        async with asyncio.timeout(SECONDS_MAX):
-            while (after := await client.GetStatus(
-                    endpoint=killed.client_address)).applied_index < committed:
-                await asyncio.sleep(POLL_SECONDS)
+
+        async def status_if_caught_up():
+            status = await client.GetStatus(endpoint=killed.client_address)
+            return status if status.applied_index >= committed else None
+
+        after = await until_async(status_if_caught_up, "the killed node catches up")
         assert (after.cluster_id, after.node_id) == (before.cluster_id, before.node_id)
         assert after.term > before.term
         for endpoint in cluster.endpoints:  # A node scans its own store.

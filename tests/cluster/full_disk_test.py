@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests a full disk on a single node, and on one of five. No acknowledged write is lost, reads keep
 working, and writes resume once there is space. Prints the write outage in milliseconds."""
-import asyncio
 import random
 import tempfile
 import time
@@ -15,14 +14,13 @@ import small_disk
 from cluster import Cluster
 from firn.v1 import kv_pb2, kv_pb2_grpc
 from history import Workload
+from waiting import SECONDS_MAX, until_async
 
 MIB = 1 << 20
 DISK_BYTES, FREE_BYTES = 24 * MIB, 12 * MIB
 VALUE_BYTES = 10_000
 VALUES = 20  # Per batch.
-SECONDS_MAX = 60
 FILLING_SECONDS_MAX = 180  # Setup timeout, for the disk to fill and its node to fall behind.
-POLL_SECONDS = 0.02
 WRITES = 100
 SETTINGS = {"memtable": "1MiB", "memory": "16MiB", "log_segment": "1MiB", "log_kept": "2MiB"}
 
@@ -71,13 +69,6 @@ class Filler:
         for key, value in self.values.items():
             response = await self._client.Get(key=key)
             assert response.found and response.value == value, key
-
-
-async def _until(is_done):
-    deadline = time.monotonic() + FILLING_SECONDS_MAX
-    while not await is_done():
-        assert time.monotonic() < deadline
-        await asyncio.sleep(POLL_SECONDS)
 
 
 async def _status_of_a_put(address):
@@ -143,10 +134,10 @@ async def test_nodes_start_without_a_free_byte_take_deletes_and_give_space_back(
                 await client.Delete(key=key)
                 del filler.values[key]
 
-            async def has_space():
+            def has_space():
                 return all(disk.free() > 6 * MIB for disk in disks)
 
-            await _until(has_space)
+            await until_async(has_space, "free space", seconds=FILLING_SECONDS_MAX)
             await filler.write()
             await filler.check()
     finally:
@@ -168,8 +159,8 @@ async def test_five_nodes_tolerate_one_full_disk(cluster_with, disk, capsys, num
             await filler.write()
             return disk.free() < MIB and await _lags(client, cluster, full)
 
-        await _until(is_behind)
-        await workload.until(WRITES)
+        await until_async(is_behind, "the full node falls behind", seconds=FILLING_SECONDS_MAX)
+        await workload.await_writes(WRITES)
         gap_ms = workload.gap_ms(since)
         disk.make_space()
         await workload.check()

@@ -14,6 +14,7 @@ import subprocess
 import time
 
 import firn
+from waiting import until_async
 
 PROGRAM = os.environ.get("FIRN_HISTORY_CHECK", "build/program/tests/simulation/history_check")
 CHECK_SECONDS_MAX = 120
@@ -21,6 +22,7 @@ KEYS = 3
 CALLS_PER_KEY = 150  # Keys are rotated, because short histories are faster to check.
 ABSENT = 0
 CALL_SECONDS_MAX = 30
+WRITING_SECONDS_MAX = 600
 READ_SECONDS_MAX = 1  # For a read pinned to one node, which may be partitioned.
 
 
@@ -75,14 +77,17 @@ class Workload:
         tasks, self._tasks = self._tasks, []
         await asyncio.gather(*tasks)
 
-    async def until(self, count):
+    async def await_writes(self, count):
         """Waits for the given number of additional acknowledged writes."""
         goal = self.writes + count
-        while self.writes < goal:
+
+        def has_written():
             for task in self._tasks:
                 if task.done():
                     task.result()
-            await asyncio.sleep(0.01)
+            return self.writes >= goal
+
+        await until_async(has_written, f"{goal} writes", seconds=WRITING_SECONDS_MAX, interval=0.01)
 
     async def check(self):
         """Stops, rereads every key via the nodes in turn, and checks the history."""

@@ -15,10 +15,10 @@ import network
 from cluster import Cluster
 from history import Workload
 from servers import PROGRAM
+from waiting import SECONDS_MAX
 
 NODES = 5
 WRITES = 300  # Acknowledged writes required before, during and after a partition.
-SECONDS_MAX = 60
 
 
 class Certificates:
@@ -59,14 +59,14 @@ def _cut_and_heal(net, capsys):
     """Partitions the network under load, heals it and checks the history."""
     async def run(cluster, cut, what):
         async with Workload(cluster) as workload:
-            await workload.until(WRITES)
+            await workload.await_writes(WRITES)
             leader = await cluster.leader()
             since = time.monotonic_ns()
             cut(leader.place)
-            await workload.until(WRITES)
+            await workload.await_writes(WRITES)
             gap_ms = workload.gap_ms(since)
             net.heal()
-            await workload.until(WRITES)
+            await workload.await_writes(WRITES)
             await workload.check()
         with capsys.disabled():
             print(f"\n{what}: {gap_ms:.0f} ms without an acknowledged write, "

@@ -48,10 +48,10 @@ class Rounds:
             self.told.append(f"node {self._cluster.nodes.index(node) + 1} {what}")
             MISFORTUNES[what](node)
         with contextlib.suppress(asyncio.TimeoutError):
-            await asyncio.wait_for(workload.until(WRITES), ROUND_SECONDS_MAX)
+            await asyncio.wait_for(workload.await_writes(WRITES), ROUND_SECONDS_MAX)
         await self._heal(struck)
         self.told.append("healed")
-        await asyncio.wait_for(workload.until(WRITES), HEALING_SECONDS_MAX)
+        await asyncio.wait_for(workload.await_writes(WRITES), HEALING_SECONDS_MAX)
 
     async def _heal(self, struck):
         self._net.heal()

@@ -9,20 +9,23 @@ import firn
 from archiving import Member, moment, noise, restored
 from cluster import Cluster
 from firn.v1 import kv_pb2, kv_pb2_grpc
-from servers import POLL_SECONDS, SECONDS_MAX
+from waiting import SECONDS_MAX, until_async
 
 
 async def delete_through(node, key):
     """Lets the node forward the call, which the client would send to the leader."""
     async with grpc.aio.insecure_channel(node.client_address) as channel:
         request = kv_pb2.DeleteRangeRequest(start=key, end=key + b"\0")
-        async with asyncio.timeout(SECONDS_MAX):
-            while True:
-                try:
-                    return await kv_pb2_grpc.KVServiceStub(channel).DeleteRange(request)
-                except grpc.aio.AioRpcError as error:  # Another call is raising the level.
-                    assert error.trailing_metadata()["firn-reason"] == "OVERLOADED", error
-                await asyncio.sleep(POLL_SECONDS)
+
+        async def response():
+            try:
+                return await kv_pb2_grpc.KVServiceStub(channel).DeleteRange(
+                    request, timeout=SECONDS_MAX)
+            except grpc.aio.AioRpcError as error:  # Another call is raising the level.
+                assert error.trailing_metadata()["firn-reason"] == "OVERLOADED", error
+                return None
+
+        return await until_async(response, "the cluster level is raised")
 
 
 async def test_only_the_first_range_deletes_need_every_member(grown):

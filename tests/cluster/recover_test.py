@@ -1,21 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests recovery from one survivor after a permanent loss of quorum."""
-import asyncio
 import json
 import shutil
 import subprocess
-import time
 
-import cluster as processes
 import firn
+from cluster import Cluster, Loopback, Node
+from servers import PROGRAM
+from waiting import SECONDS_MAX
 
-SECONDS_MAX = 60
 DONE, MAKES_NO_SENSE = 0, 2
 
 
 def run(*arguments, exit_code=DONE):
     """Runs the CLI without a terminal and returns its output."""
-    done = subprocess.run([processes.PROGRAM, *map(str, arguments)], stdin=subprocess.DEVNULL,
+    done = subprocess.run([PROGRAM, *map(str, arguments)], stdin=subprocess.DEVNULL,
                           capture_output=True, timeout=SECONDS_MAX, check=False)
     assert done.returncode == exit_code, (arguments, done.stdout, done.stderr)
     return done.stdout.decode()
@@ -37,14 +36,14 @@ async def fill(cluster, count):
 
 def recovered(cluster, survivor, directory):
     """Prepares a node with data recovered from the stopped survivor."""
-    node = processes.Node(directory, {}, processes.Loopback())
+    node = Node(directory, {}, Loopback())
     cluster.nodes.append(node)  # For cleanup.
     run("recover", survivor.directory / "data", "--to", directory / "data", "--yes")
     return node
 
 
 async def test_last_survivor_of_three_bootstraps_a_new_cluster(grown, tmp_path):
-    async with grown(processes.Cluster(memtable="64KiB"), 3) as cluster:
+    async with grown(Cluster(memtable="64KiB"), 3) as cluster:
         *lost, survivor = cluster.nodes
         revisions = await fill(cluster, 1000)
         for node in lost:
@@ -71,7 +70,7 @@ async def test_last_survivor_of_three_bootstraps_a_new_cluster(grown, tmp_path):
         run("cas", "key0", "--if-revision", revisions[0], "changed", *ask)
         run("cas", "key0", "--if-revision", revisions[0], "again", *ask, exit_code=1)
 
-        other = processes.Node(tmp_path / "other", {}, processes.Loopback())
+        other = Node(tmp_path / "other", {}, Loopback())
         cluster.nodes.append(other)
         other.start(join=new.client_address)
         await other.ready()
@@ -81,7 +80,7 @@ async def test_last_survivor_of_three_bootstraps_a_new_cluster(grown, tmp_path):
 
 
 async def test_old_members_do_not_disrupt_the_recovered_cluster(grown, tmp_path):
-    async with grown(processes.Cluster(), 3) as cluster:
+    async with grown(Cluster(), 3) as cluster:
         _, old, survivor = cluster.nodes
         await fill(cluster, 10)
         for node in cluster.nodes:
@@ -91,8 +90,5 @@ async def test_old_members_do_not_disrupt_the_recovered_cluster(grown, tmp_path)
         new.start()
         await new.ready()
         old.start()
-        deadline = time.monotonic() + SECONDS_MAX
-        while ", this node to " not in new.log():  # It has refused one of another cluster.
-            assert time.monotonic() < deadline, new.log()
-            await asyncio.sleep(processes.POLL_SECONDS)
+        new.await_log(", this node to ")  # It has refused one of another cluster.
         run("put", "key", "value", "--node", new.client_address)

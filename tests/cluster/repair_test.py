@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Real processes with damaged files: a member is repaired, and a single node says what to do."""
-import asyncio
 import shutil
 import subprocess
-import time
 
 import pytest
 
-import cluster as processes
+from cluster import Cluster, Loopback, Node
+from servers import PROGRAM, NotReady
+from waiting import until_async
 
 SECONDS_MAX = 120
 KEYS = 300
@@ -30,15 +30,8 @@ def delete(path):
 
 
 def run(*arguments):
-    return subprocess.run([processes.PROGRAM, *map(str, arguments)], stdin=subprocess.DEVNULL,
+    return subprocess.run([PROGRAM, *map(str, arguments)], stdin=subprocess.DEVNULL,
                           capture_output=True, timeout=SECONDS_MAX, check=False)
-
-
-async def until(condition):
-    deadline = time.monotonic() + SECONDS_MAX
-    while not condition():
-        assert time.monotonic() < deadline
-        await asyncio.sleep(processes.POLL_SECONDS)
 
 
 async def fill(cluster):
@@ -56,8 +49,9 @@ def has_all_keys(node):
 async def test_member_is_repaired_after_damage_to_each_of_its_files(grown, damage):
     patterns = ["IDENTITY", "raft/VOTE", "raft/*.wal", "store-*/*.sst", "store-*/MANIFEST*",
                 "store-*/SUPER", "ADDRESSES", *(["raft", "store-*"] if damage is delete else [])]
-    async with grown(processes.Cluster(memtable="64KiB"), 3) as cluster:
+    async with grown(Cluster(memtable="64KiB"), 3) as cluster:
         await fill(cluster)
+        endpoints = ",".join(cluster.endpoints)
         for number, pattern in enumerate(patterns):
             node = cluster.nodes[number % 3]
             node.kill()
@@ -68,29 +62,33 @@ async def test_member_is_repaired_after_damage_to_each_of_its_files(grown, damag
             node.start()
             await node.ready()
             # A backup verifies the store, and a member in doubt cannot lead.
-            await until(lambda: run("backup", "-", "--node", node.client_address).returncode == 0)
-            await until(lambda: run("transfer", number % 3 + 1, "--endpoints",
-                                    ",".join(cluster.endpoints)).returncode == 0)
-            await until(lambda: has_all_keys(node))
+            await until_async(
+                lambda: run("backup", "-", "--node", node.client_address).returncode == 0,
+                "a backup", seconds=SECONDS_MAX)
+            await until_async(
+                lambda: run("transfer", number % 3 + 1, "--endpoints", endpoints).returncode == 0,
+                "a transfer", seconds=SECONDS_MAX)
+            await until_async(lambda: has_all_keys(node), "all keys", seconds=SECONDS_MAX)
             assert all(each.is_running for each in cluster.nodes), pattern
 
 
 async def test_scrub_finds_a_damaged_table_that_no_client_reads(grown):
-    async with grown(processes.Cluster(memtable="64KiB", auto_compaction="false"), 3) as cluster:
+    async with grown(Cluster(memtable="64KiB", auto_compaction="false"), 3) as cluster:
         await fill(cluster)
         leader = await cluster.leader()
         assert run("flush", "--node", leader.client_address).returncode == 0
         tables = list(leader.directory.glob("data/store-*/*.sst"))
         for table in tables:
             flip(table)
-        await until(lambda: "repair finished" in leader.log())
+        await until_async(lambda: "repair finished" in leader.log(),
+                          "the repair", seconds=SECONDS_MAX)
         assert any(table.name in leader.log() for table in tables)
         assert await cluster.leader() is not leader
-        await until(lambda: has_all_keys(leader))
+        await until_async(lambda: has_all_keys(leader), "all keys", seconds=SECONDS_MAX)
 
 
 async def test_damage_that_a_backup_finds_is_reported_before_any_scrub(grown):
-    async with grown(processes.Cluster(auto_compaction="false"), 1) as cluster:
+    async with grown(Cluster(auto_compaction="false"), 1) as cluster:
         await fill(cluster)
         [node] = cluster.nodes
         assert run("flush", "--node", node.client_address).returncode == 0
@@ -100,20 +98,21 @@ async def test_damage_that_a_backup_finds_is_reported_before_any_scrub(grown):
         assert table.name.encode() in run("backup", "-", "--node", node.client_address).stderr
         with table.open("r+b") as file:  # Leaves nothing for the scrub to find.
             file.write(intact)
-        await until(lambda: "repair needed" in node.log() and table.name in node.log())
+        await until_async(lambda: "repair needed" in node.log() and table.name in node.log(),
+                          "the report", seconds=SECONDS_MAX)
 
 
 async def test_single_node_names_its_damaged_log_and_can_be_recovered(grown, tmp_path):
-    async with grown(processes.Cluster(), 1) as cluster:
+    async with grown(Cluster(), 1) as cluster:
         await fill(cluster)
         [node] = cluster.nodes
         node.kill()
         segment = max(node.directory.glob("data/raft/*.wal"))
         flip(segment)
         node.start()
-        with pytest.raises(processes.NotReady, match=f"{segment.name}.*firn recover"):
+        with pytest.raises(NotReady, match=f"{segment.name}.*firn recover"):
             await node.ready()
-        recovered = processes.Node(tmp_path / "recovered", {}, processes.Loopback())
+        recovered = Node(tmp_path / "recovered", {}, Loopback())
         cluster.nodes.append(recovered)
         done = run("recover", node.directory / "data", "--to", recovered.directory / "data", "--yes")
         assert done.returncode == 0 and segment.name.encode() in done.stderr

@@ -5,16 +5,14 @@ import asyncio
 import itertools
 import shutil
 import socket
-import time
 import urllib.error
 import urllib.request
 
 import pytest
 
-import cluster as processes
 import firn
-
-SECONDS_MAX = 60
+from cluster import Cluster, Loopback, Node
+from waiting import SECONDS_MAX, until_async
 
 
 def free_addresses(count):
@@ -37,15 +35,6 @@ def move(node):
     """Makes the next start use different ports."""
     (node.directory / "data" / "ADDRESSES").unlink()
     node.addresses = dict(node.place.addresses)
-
-
-async def until(holds, what):
-    deadline = time.monotonic() + SECONDS_MAX
-    while not holds():
-        assert time.monotonic() < deadline, what()
-        await asyncio.sleep(processes.POLL_SECONDS)
-
-
 
 
 def is_listening(address):
@@ -75,18 +64,19 @@ async def write(endpoints, key):
 
 
 async def test_removed_node_reports_it_and_disconnects_etcd_clients(grown):
-    async with grown(processes.Cluster(etcd_listen="127.0.0.1:0"), 3) as cluster:
+    async with grown(Cluster(etcd_listen="127.0.0.1:0"), 3) as cluster:
         leader = await cluster.leader()
         removed = next(node for node in cluster.nodes if node is not leader)
         async with cluster.client(timeout=SECONDS_MAX) as client:
             status = await client.GetStatus(endpoint=removed.client_address)
             await client.RemoveMember(node_id=status.node_id)
-        await until(lambda: "was removed" in readiness(removed), removed.log)
-        await until(lambda: not is_listening(removed.addresses["etcd"]), removed.log)
+        await until_async(lambda: "was removed" in readiness(removed), "the removal", removed)
+        await until_async(lambda: not is_listening(removed.addresses["etcd"]),
+                          "the port closes", removed)
 
 
 async def test_container_without_a_volume_can_restart_repeatedly(grown):
-    async with grown(processes.Cluster(), 3) as cluster:
+    async with grown(Cluster(), 3) as cluster:
         first, second, third = cluster.nodes
         for restart in range(3):
             lose_disk(third)
@@ -96,12 +86,13 @@ async def test_container_without_a_volume_can_restart_repeatedly(grown):
 
 
 async def test_first_node_does_not_bootstrap_again_after_disk_loss(grown):
-    async with grown(processes.Cluster(), 3) as cluster:
+    async with grown(Cluster(), 3) as cluster:
         first = cluster.nodes[0]
         await write(cluster.endpoints, b"before")
         lose_disk(first)
         first.start()
-        await until(lambda: "considers this node a member" in first.log(), first.log)
+        await until_async(lambda: "considers this node a member" in first.log(),
+                          "the refusal", first)
         assert " error refusing to create a new cluster" in first.log()
         with pytest.raises(urllib.error.HTTPError) as refused:
             urllib.request.urlopen(f"http://{first.addresses['http']}/readyz", timeout=SECONDS_MAX)
@@ -118,7 +109,7 @@ async def test_first_node_does_not_bootstrap_again_after_disk_loss(grown):
 
 
 async def test_cluster_bootstrapped_while_the_others_were_down_rejects_requests(grown):
-    async with grown(processes.Cluster(), 3) as cluster:
+    async with grown(Cluster(), 3) as cluster:
         first, *others = cluster.nodes
         await write(cluster.endpoints, b"before")
         for node in cluster.nodes:
@@ -129,7 +120,8 @@ async def test_cluster_bootstrapped_while_the_others_were_down_rejects_requests(
         for node in others:
             node.start()
             await node.ready()
-        await until(lambda: " error rejecting all requests" in first.log(), first.log)
+        await until_async(lambda: " error rejecting all requests" in first.log(),
+                          "the rejection", first)
         async with firn.Client(cluster.endpoints, timeout=SECONDS_MAX) as client:
             assert (await client.Get(key=b"before")).value == b"value"
         first.stop()
@@ -141,7 +133,7 @@ async def test_cluster_bootstrapped_while_the_others_were_down_rejects_requests(
 async def test_one_command_line_starts_all_nodes_in_any_order(tmp_path):
     for order in itertools.permutations(range(3)):
         clients = free_addresses(3)
-        nodes = [processes.Node(tmp_path / f"{order}-{i}", {}, processes.Loopback())
+        nodes = [Node(tmp_path / f"{order}-{i}", {}, Loopback())
                  for i in range(3)]
         try:
             for node, address in zip(nodes, clients):
@@ -158,7 +150,7 @@ async def test_one_command_line_starts_all_nodes_in_any_order(tmp_path):
 
 async def test_first_listed_node_rejoins_after_disk_loss(tmp_path):
     clients = free_addresses(3)
-    nodes = [processes.Node(tmp_path / str(i), {}, processes.Loopback()) for i in range(3)]
+    nodes = [Node(tmp_path / str(i), {}, Loopback()) for i in range(3)]
     try:
         for node, address in zip(nodes, clients):
             node.addresses["client"] = address
@@ -166,8 +158,11 @@ async def test_first_listed_node_rejoins_after_disk_loss(tmp_path):
         await asyncio.gather(*(node.ready() for node in nodes))
         founded = nodes[0].addresses["cluster"]
         async with firn.Client(clients, timeout=SECONDS_MAX) as client:
-            while sum(not member.is_learner for member in (await client.GetStatus()).members) < 3:
-                await asyncio.sleep(processes.POLL_SECONDS)
+            async def all_vote():
+                members = (await client.GetStatus()).members
+                return sum(not member.is_learner for member in members) >= 3
+
+            await until_async(all_vote, "three voters", *nodes)
         await write(clients, b"key")
         lose_disk(nodes[0])
         nodes[0].start(join=",".join(clients))
@@ -181,7 +176,7 @@ async def test_first_listed_node_rejoins_after_disk_loss(tmp_path):
 
 
 async def test_members_rejoin_at_new_addresses(grown):
-    async with grown(processes.Cluster(), 3) as cluster:
+    async with grown(Cluster(), 3) as cluster:
         first, second, third = cluster.nodes
         await write(cluster.endpoints, b"before")
         former = third.client_address
@@ -191,9 +186,11 @@ async def test_members_rejoin_at_new_addresses(grown):
         await third.ready()
         await write([third.client_address], b"moved")
         async with firn.Client([first.client_address], timeout=SECONDS_MAX) as client:
-            while any(member.client_address == former
-                      for member in (await client.GetStatus()).members):
-                await asyncio.sleep(processes.POLL_SECONDS)
+            async def has_moved():
+                return all(member.client_address != former
+                           for member in (await client.GetStatus()).members)
+
+            await until_async(has_moved, "the new address")
 
         for node in cluster.nodes:
             node.stop()

@@ -16,11 +16,11 @@ def _disturb(cluster, capsys):
     """Injects a fault under load and checks the history."""
     async def run(disturbance, what):
         async with Workload(cluster) as workload:
-            await workload.until(WRITES)
+            await workload.await_writes(WRITES)
             leader = await cluster.leader()
             since = time.monotonic_ns()
             await disturbance(leader, workload)
-            await workload.until(WRITES)
+            await workload.await_writes(WRITES)
             gap_ms = workload.gap_ms(since)
             await workload.check()
         with capsys.disabled():
@@ -33,7 +33,7 @@ async def test_killing_and_restarting_the_leader_loses_no_writes(cluster, distur
     async def kill(leader, workload):
         leader.kill()
         if len(cluster.nodes) > 2:
-            await workload.until(WRITES)
+            await workload.await_writes(WRITES)
         leader.start()
         await leader.ready()
     await disturb(kill, "leader killed")
@@ -47,7 +47,7 @@ async def test_killing_two_of_five_nodes_loses_no_writes(cluster, disturb):
         other = next(node for node in cluster.nodes if node is not leader)
         for node in (leader, other):
             node.kill()
-        await workload.until(WRITES)
+        await workload.await_writes(WRITES)
         for node in (leader, other):
             node.start()
             await node.ready()
@@ -61,7 +61,7 @@ async def test_a_paused_leader_is_replaced(cluster, disturb):
     async def pause(leader, workload):
         leader.pause()
         try:
-            await workload.until(WRITES)
+            await workload.await_writes(WRITES)
         finally:
             leader.resume()
     await disturb(pause, "leader paused")
@@ -71,7 +71,7 @@ async def test_stopped_node_exits_cleanly_and_rejoins(cluster, disturb):
     async def stop(leader, workload):
         assert await asyncio.to_thread(leader.stop) == 0, leader.log()
         if len(cluster.nodes) > 2:
-            await workload.until(WRITES)
+            await workload.await_writes(WRITES)
         leader.start()
         await leader.ready()
     await disturb(stop, "leader stopped")

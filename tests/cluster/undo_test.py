@@ -8,7 +8,8 @@ import subprocess
 import pytest
 
 from archiving import Member, moment, noise, outage, run
-from servers import PROGRAM, SECONDS_MAX, clean_environment, until
+from servers import PROGRAM, clean_environment
+from waiting import SECONDS_MAX, until
 
 
 @pytest.fixture(name="node")
@@ -134,7 +135,7 @@ def test_users_and_roles_apply(node):
         assert "1 recreated" in node.firn(*flags, "ann/", "--token", token).stdout
         assert "1 would be recreated" in node.firn(*flags, "bob/", "--token", token,
                                                    "--dry-run").stdout
-    node.await_condition(lambda: node.archive()["lag_ms"] == 0)
+    node.await_condition(lambda: node.archive()["lag_ms"] == 0, "archived")
     signing_key = max((node.data / "NODE-KEY").read_bytes().splitlines(), key=len)
     assert not [path for path in node.settings["archive"].rglob("*")
                 if path.is_file() and signing_key in path.read_bytes()]

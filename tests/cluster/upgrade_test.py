@@ -12,15 +12,18 @@ import urllib.request
 import grpc
 import pytest
 
-import cluster as processes
 import firn
+from cluster import Cluster
+from servers import PROGRAM
 from firn.v1 import kv_pb2, kv_pb2_grpc
+from waiting import SECONDS_MAX, until_async
 
 SOURCE = pathlib.Path(__file__).parents[2]
 RELEASES = {"0.1.0": "5de2ecf9", "0.2.0-pre": "3a37f279", "0.2.0": "f98201e5", "0.3.0": "a904aa1b"}
 WITHOUT_DELETE_RANGE = ("0.1.0", "0.2.0-pre", "0.2.0")
 WITH_USERS = "0.2.0-pre"  # The first of these releases with authentication.
 USERS = ("root", "ann")
+WRITING_SECONDS_MAX = 600
 # The log is so short that a restarted node needs a snapshot from the leader.
 SETTINGS = {"memtable": "64KiB", "log_segment": "1MiB", "log_kept": "1MiB"}
 
@@ -62,9 +65,9 @@ class Writer:
     async def more(self, count):
         """Waits for the given number of additional writes."""
         wanted = self.count + count
-        while self.count < wanted:
-            assert not self._task.done(), await self._task
-            await asyncio.sleep(processes.POLL_SECONDS)
+        await until_async(lambda: self.count >= wanted or self._task.done(), f"{wanted} writes",
+                          seconds=WRITING_SECONDS_MAX)
+        assert self.count >= wanted, await self._task
 
     async def end(self):
         self._ends = True
@@ -74,7 +77,7 @@ class Writer:
 def state(node):
     """Returns the node's progress and its state checksum."""
     url = f"http://{node.addresses['http']}/api/v1/status"
-    with urllib.request.urlopen(url, timeout=processes.SECONDS_MAX) as answer:
+    with urllib.request.urlopen(url, timeout=SECONDS_MAX) as answer:
         status = json.load(answer)
     return status["applied"], status["checksum"]
 
@@ -82,13 +85,12 @@ def state(node):
 async def await_members_on_page(node):
     """Waits until an upgraded node's live page shows all members as up, whatever their release."""
     url = f"http://{node.addresses['http']}/api/v1/cluster"
-    async with asyncio.timeout(processes.SECONDS_MAX):
-        while True:
-            with urllib.request.urlopen(url, timeout=processes.SECONDS_MAX) as answer:
-                roles = sorted(member["role"] for member in json.load(answer)["members"])
-            if roles == ["follower", "follower", "leader"]:
-                return
-            await asyncio.sleep(processes.POLL_SECONDS)
+
+    def roles():
+        with urllib.request.urlopen(url, timeout=SECONDS_MAX) as answer:
+            return sorted(member["role"] for member in json.load(answer)["members"])
+
+    await until_async(lambda: roles() == ["follower", "follower", "leader"], "all members are up")
 
 
 def store(node):
@@ -105,82 +107,82 @@ async def restart(node, program, writer):
     node.start()
     await node.ready()
     await writer.more(100)
-    async with asyncio.timeout(processes.SECONDS_MAX):
-        while store(node) & before:
-            await asyncio.sleep(processes.POLL_SECONDS)
+    await until_async(lambda: not store(node) & before, "a snapshot")
 
 
 async def replace_nodes(cluster, old, token=""):
     """Upgrades nodes one by one while a client writes. With a token, the caller upgrades the first
     node, because an old release's tokens become invalid once its last member is gone."""
-    async with cluster.client(timeout=processes.SECONDS_MAX, token=token) as client:
+    async with cluster.client(timeout=SECONDS_MAX, token=token) as client:
         writer = Writer(client)
         first, second, third = cluster.nodes
-        await restart(third, processes.PROGRAM, writer)
+        await restart(third, PROGRAM, writer)
         await await_members_on_page(third)
-        await restart(second, processes.PROGRAM, writer)
+        await restart(second, PROGRAM, writer)
         await restart(first, old, writer)  # Catches up from an upgraded node.
         await restart(second, old, writer)  # A rollback, which gives the old release a majority.
-        await restart(second, processes.PROGRAM, writer)
+        await restart(second, PROGRAM, writer)
         if not token:
-            await restart(first, processes.PROGRAM, writer)
+            await restart(first, PROGRAM, writer)
         await writer.more(100)
         await writer.end()
         keys = [entry.key async for entry in client.scan()]
         assert keys == [b"%08d" % number for number in range(writer.count)]
 
 
+async def await_in_any_log(cluster, text):
+    await until_async(lambda: any(text in node.log() for node in cluster.nodes), text)
+
+
 async def all_agree(cluster):
-    async with asyncio.timeout(processes.SECONDS_MAX):
-        while len({state(node) for node in cluster.nodes}) > 1:
-            await asyncio.sleep(processes.POLL_SECONDS)
+    await until_async(lambda: len({state(node) for node in cluster.nodes}) == 1, "equal states")
 
 
 @pytest.mark.parametrize("release", RELEASES)
 async def test_rolling_upgrade_while_clients_write(grown, release):
     old = await asyncio.to_thread(build, release)
-    async with grown(processes.Cluster(program=old, **SETTINGS), 3) as cluster:
+    async with grown(Cluster(program=old, **SETTINGS), 3) as cluster:
         await replace_nodes(cluster, old)
         await all_agree(cluster)
-        async with asyncio.timeout(processes.SECONDS_MAX):
-            while not any("every member supports blob files" in node.log() for node in cluster.nodes):
-                await asyncio.sleep(processes.POLL_SECONDS)
+        await await_in_any_log(cluster, "every member supports blob files")
 
 
 @pytest.mark.parametrize("release", WITHOUT_DELETE_RANGE)
 async def test_delete_range_is_refused_until_the_last_node_is_upgraded(grown, release):
     async def upgrade(node):
         assert await asyncio.to_thread(node.stop) == 0, node.log()
-        node.program = processes.PROGRAM
+        node.program = PROGRAM
         node.start()
         await node.ready()
 
     old = await asyncio.to_thread(build, release)
-    async with (grown(processes.Cluster(program=old), 3) as cluster,
-                cluster.client(timeout=processes.SECONDS_MAX) as client):
+    async with (grown(Cluster(program=old), 3) as cluster,
+                cluster.client(timeout=SECONDS_MAX) as client):
         await client.Put(key="k", value="v")
         first, second, last = cluster.nodes
         await upgrade(first)
         await upgrade(second)
         # Without a session, an upgraded node answers even if the old one leads.
-        async with cluster.client(timeout=processes.SECONDS_MAX, request_ids=False) as direct:
+        async with cluster.client(timeout=SECONDS_MAX, request_ids=False) as direct:
             with pytest.raises(firn.Refused, match="level 3, but member 3 runs an older release"):
                 await direct.delete_range("a", "z", endpoint=first.client_address)
         assert (await client.Get(key="k", endpoint=last.client_address)).found
         await upgrade(last)
         await all_agree(cluster)
-        async with asyncio.timeout(processes.SECONDS_MAX):
-            while (await client.Get(key="k", endpoint=last.client_address)).found:
-                with contextlib.suppress(firn.Refused):  # A node remembers it for a few seconds.
-                    await client.delete_range("a", "z")
-                await asyncio.sleep(processes.POLL_SECONDS)
+
+        async def deletes():
+            with contextlib.suppress(firn.Refused):  # A node remembers it for a few seconds.
+                await client.delete_range("a", "z")
+            return not (await client.Get(key="k", endpoint=last.client_address)).found
+
+        await until_async(deletes, "DeleteRange is allowed")
 
 
 def post(node, path, fields):
     """Posts to the etcd API."""
     request = urllib.request.Request(f"http://{node.addresses['etcd']}/v3/auth/{path}",
                                      json.dumps(fields).encode())
-    with urllib.request.urlopen(request, timeout=processes.SECONDS_MAX) as answer:
+    with urllib.request.urlopen(request, timeout=SECONDS_MAX) as answer:
         return json.load(answer)
 
 
@@ -216,18 +218,16 @@ async def is_owned(node, owner, other):
 
 async def test_commands_carry_their_users_once_all_nodes_are_replaced(grown):
     old = await asyncio.to_thread(build, WITH_USERS)
-    nodes = processes.Cluster(program=old, etcd_listen="127.0.0.1:0", **SETTINGS)
+    nodes = Cluster(program=old, etcd_listen="127.0.0.1:0", **SETTINGS)
     async with grown(nodes, 3) as cluster:
         root, ann = await asyncio.to_thread(enable_users, cluster.nodes[0])
         await replace_nodes(cluster, old, root)
         last = cluster.nodes[0]
         assert await asyncio.to_thread(last.stop) == 0, last.log()
-        last.program = processes.PROGRAM
+        last.program = PROGRAM
         last.start()
         await last.ready()
-        async with asyncio.timeout(processes.SECONDS_MAX):
-            while not any("every member supports" in node.log() for node in cluster.nodes):
-                await asyncio.sleep(processes.POLL_SECONDS)
+        await await_in_any_log(cluster, "every member supports")
         leader = await cluster.leader()
         root, ann = await asyncio.to_thread(log_in, leader)
         assert await is_owned(leader, ann, root)

@@ -16,7 +16,8 @@ from collections.abc import Iterator, Sequence
 import pytest
 
 from scrape import Scrape, fetch
-from servers import Firn, until
+from servers import Firn
+from waiting import until
 from wire import Wire
 
 RULES = pathlib.Path(__file__).resolve().parents[2] / "docs/monitoring/etcd-alerts.yml"

@@ -10,7 +10,8 @@ import grpc
 import pytest
 from etcd import rpc_pb2 as pb
 
-from servers import Firn, until
+from servers import Firn
+from waiting import until
 from wire import Wire, as_dictionary
 
 ALL = {"key": b"\0", "range_end": b"\0"}

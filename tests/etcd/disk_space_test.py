@@ -4,7 +4,8 @@ import contextlib
 import pathlib
 import random
 
-from servers import Firn, until
+from servers import Firn
+from waiting import until
 from wire import Wire
 
 MIB = 1 << 20

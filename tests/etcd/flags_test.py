@@ -13,7 +13,8 @@ import subprocess
 import grpc
 import pytest
 
-from servers import PROGRAM, FirnAsEtcd, free_port, until
+from servers import PROGRAM, FirnAsEtcd, free_port
+from waiting import until
 from wire import Wire
 
 Path = pathlib.Path

@@ -8,7 +8,8 @@ import subprocess
 import grpc
 import pytest
 
-from servers import PROGRAM, Firn, until
+from servers import PROGRAM, Firn
+from waiting import until
 from wire import Wire
 
 ALL = {"key": b"\0", "range_end": b"\0"}

@@ -19,7 +19,8 @@ import pytest
 
 from etcd_release import EtcdRelease
 from members_test import certificate
-from servers import ETCD, PROGRAM, NotReady, Server, until
+from servers import ETCD, PROGRAM, NotReady, Server
+from waiting import until
 from wire import Wire
 
 
@@ -89,7 +90,7 @@ class Host(Server):
 
     def ready(self) -> "Host":
         self.await_log("ready to serve client requests")
-        self.await_condition(self._answers)
+        self.await_answer()
         return self
 
     def refusal(self, *flags: str) -> str:

@@ -19,7 +19,7 @@ import pytest
 from etcd_release import EtcdRelease
 from kubernetes_release import find_kubernetes
 from pages import Shell, sections
-from servers import until
+from waiting import until
 
 KUBERNETES, MIGRATION = "etcd/kubernetes.md", "etcd/migration.md"
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
@@ -174,8 +174,8 @@ def test_live_migration_and_rollback_lose_nothing(
         shell.run(freeze)
         shell.run("kubectl get event leased")
         assert "corrupt cluster" in shell.run("kubectl delete event leased || true")
-        shell.run(f"until (($({ETCDCTL} lease timetolive {short_lease} -w json | jq .ttl) < 0)); "
-                  "do sleep 0.5; done")
+        shell.await_success(
+            f"(($({ETCDCTL} lease timetolive {short_lease} -w json | jq .ttl) < 0))")
         shell.run(copy + abort)
         clients.await_writes()
 
@@ -187,6 +187,6 @@ def test_live_migration_and_rollback_lose_nothing(
                 print(f"\nmove to {target}: no writes for {clients.await_writes():.1f} s")
             assert "/registry/events/default/leased" in shell.run(
                 f"{ETCDCTL} lease timetolive --keys {lease:x}")
-            shell.run(f"while {ETCDCTL} get /expiring | grep value; do sleep 0.5; done")
+            shell.await_success(f"! {ETCDCTL} get /expiring | grep value")
             assert not stored(shell, "/expiring", "lease")
         assert clients.verify() == stored(shell, "/registry/configmaps/default/", "mod_revision")

@@ -13,7 +13,8 @@ from typing import Any
 import grpc
 import pytest
 
-from servers import FirnAsEtcd, FirnServer, NotReady, until
+from servers import FirnAsEtcd, FirnServer, NotReady
+from waiting import until
 from wire import message_of
 
 pytestmark = pytest.mark.skipif(not shutil.which("etcdctl"), reason="needs etcd-client")
@@ -63,7 +64,7 @@ class Member(FirnServer):
         return f"{self.ctl('get', 'k')['header']['member_id']:x}"
 
     def takes_writes(self) -> None:
-        until(lambda: self.run("put", "k", "v").returncode == 0, self.log())
+        until(lambda: self.run("put", "k", "v").returncode == 0, "a write", self)
 
     def end(self) -> None:
         if self.process is not None:

@@ -13,7 +13,8 @@ import grpc
 import pytest
 
 from scrape import Scrape, fetch
-from servers import ETCD, PROGRAM, Etcd, Firn, NotReady, until
+from servers import ETCD, PROGRAM, Etcd, Firn, NotReady
+from waiting import until
 from wire import Wire
 
 

@@ -89,7 +89,7 @@ def test_without_a_quorum_http2_serves_probes_but_no_calls() -> None:
         first.kill()
         second.kill()
         first.start(waits=False)
-        first.await_condition(first.ready_file.exists)
+        first.await_condition(first.ready_file.exists, "the ready file")
         assert curl(first.address, "/livez")[0] == 200
         # Without a body: the refusal may reset its upload, which curl 7.88 takes for an error.
         assert b"grpc-status: 14" in curl(first.address, *GRPC_RANGE[:-2], "-XPOST")[1]

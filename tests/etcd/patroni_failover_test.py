@@ -12,7 +12,8 @@ import tempfile
 import pytest
 
 from patroni_test import POSTGRES
-from servers import FirnAsEtcd, Server, in_network_namespace, until
+from servers import FirnAsEtcd, Server, in_network_namespace
+from waiting import until
 
 
 class Patroni(Server):

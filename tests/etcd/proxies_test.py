@@ -10,7 +10,8 @@ import pytest
 
 from flags_test import client, fetch
 from pki import issue
-from servers import FirnAsEtcd, Server, free_port, until
+from servers import FirnAsEtcd, Server, free_port
+from waiting import until
 from wire import Wire
 
 Path = pathlib.Path
@@ -46,7 +47,7 @@ def start_proxy(proxy: Server, port: int, name: str, *arguments: object) -> None
             return False
 
     proxy.launch([program, *arguments])
-    proxy.await_condition(is_listening)
+    proxy.await_condition(is_listening, "the proxy listens")
 
 
 def check_watches(grpc_address: str, json_address: str) -> None:

@@ -16,8 +16,8 @@ def test_each_procedure_keeps_the_data(tmp_path: pathlib.Path) -> None:
         for procedure in procedures:
             shell.run(procedure)
             assert shell.run(COLOUR) == "blue\n"
-        shell.run("until [ $(etcdctl member list | grep -c 'started, m., http://127.0.2') = 3 ]; "
-                  "do sleep 0.1; done")
+        shell.await_success(
+            "[ $(etcdctl member list | grep -c 'started, m., http://127.0.2') = 3 ]")
 
 
 def test_takeover_and_going_back(tmp_path: pathlib.Path) -> None:

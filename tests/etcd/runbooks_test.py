@@ -7,7 +7,8 @@ from collections.abc import Iterator
 import pytest
 
 from hosts import Site, run, start_firn, stop
-from servers import PROGRAM, until
+from servers import PROGRAM
+from waiting import until
 
 
 @pytest.fixture(name="site")

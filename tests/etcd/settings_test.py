@@ -5,7 +5,6 @@ import json
 import os
 import ssl
 import subprocess
-import time
 import urllib.error
 import urllib.request
 
@@ -14,9 +13,9 @@ import pytest
 
 from firn.v1 import kv_pb2
 from servers import PROGRAM, Firn
+from waiting import SECONDS_MAX, until
 from wire import Wire
 
-SECONDS_MAX = 60
 PASSWORD = {"name": "root", "password": "secret"}
 
 
@@ -134,16 +133,16 @@ def test_json_gateway_supports_tls(tmp_path):
 
 def test_auto_compaction_honors_retention():
     with Firn(etcd_retention="20") as server, Wire(server.address) as wire:
-        deadline = time.monotonic() + SECONDS_MAX
-        while True:  # The leader compacts periodically.
+        def put_and_find_compaction():
             answer = wire.call("KV/Put", {"key": b"a", "value": os.urandom(8)})
-            last = int(answer["header"]["revision"])
             try:
                 wire.call("KV/Range", {"key": b"a", "revision": 2})
             except grpc.RpcError as error:
                 assert "compacted" in error.details()
-                break
-            assert time.monotonic() < deadline
+                return int(answer["header"]["revision"])
+            return None
+
+        last = until(put_and_find_compaction, "the leader's periodic compaction", interval=0)
         assert wire.call("KV/Range", {"key": b"a", "revision": last - 10})["kvs"]
 
 

@@ -10,7 +10,8 @@ import threading
 import grpc
 import pytest
 
-from servers import ETCD, PROGRAM, Etcd, Firn, until
+from servers import ETCD, PROGRAM, Etcd, Firn
+from waiting import until
 from wire import Wire
 
 ALL = {"key": b"\0", "range_end": b"\0"}

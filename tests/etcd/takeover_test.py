@@ -14,7 +14,8 @@ import grpc
 import pytest
 
 from hosts import Host, Site, etcd_folder, has_etcdutl, run, start_etcd, start_firn, stop
-from servers import PROGRAM, until
+from servers import PROGRAM
+from waiting import until
 from wire import Wire
 
 

@@ -9,7 +9,8 @@ import os
 import subprocess
 import time
 
-from servers import ANY_PORT, PROGRAM, SECONDS_MAX, FirnServer, clean_environment, until
+from servers import ANY_PORT, PROGRAM, FirnServer, clean_environment
+from waiting import SECONDS_MAX, until
 from wire import Wire
 
 AT_FDCWD, RENAME_EXCHANGE = -100, 2

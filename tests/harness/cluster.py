@@ -4,10 +4,10 @@ with ephemeral ports and a temporary directory."""
 import asyncio
 import pathlib
 import tempfile
-import time
 
 import firn
-from servers import ANY_PORT, POLL_SECONDS, PROGRAM, SECONDS_MAX, FirnServer, NotReady
+from servers import ANY_PORT, PROGRAM, FirnServer
+from waiting import SECONDS_MAX, until_async
 
 
 class Loopback:
@@ -90,16 +90,13 @@ class Cluster:
         return await node.ready()
 
     async def _all_vote(self):
-        deadline = time.monotonic() + SECONDS_MAX
         async with self.client() as client:
-            while True:
+            async def all_vote():
                 await client.follow_leader()
                 members = (await client.GetStatus()).members
-                if sum(not member.is_learner for member in members) == len(self.nodes):
-                    return
-                if time.monotonic() > deadline:
-                    raise NotReady(f"not all nodes have their votes: {members}")
-                await asyncio.sleep(POLL_SECONDS)
+                return sum(not member.is_learner for member in members) == len(self.nodes)
+
+            await until_async(all_vote, f"{len(self.nodes)} voters", *self.nodes)
 
     def node_at(self, client_address):
         return next(node for node in self.nodes if node.client_address == client_address)

@@ -65,7 +65,7 @@ class S3Server(Server):
 
     def start(self):
         self.launch([self.program, *self._words], HOME=str(self.directory), **self._environment)
-        self.await_condition(lambda: self.request("PUT", BUCKET) in (200, 409))
+        self.await_condition(lambda: self.request("PUT", BUCKET) in (200, 409), "the bucket")
 
 
 class Minio(S3Server):

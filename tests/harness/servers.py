@@ -10,19 +10,17 @@ import signal
 import socket
 import subprocess
 import tempfile
-import time
 
 import grpc
 
 from firn.v1 import cluster_pb2_grpc, kv_pb2, kv_pb2_grpc
+from waiting import SECONDS_MAX, until
 from wire import Wire
 
 PROGRAM = os.environ.get("FIRN_PROGRAM", "build/program/bin/firn")
 ETCD = shutil.which("etcd")
 ANY_PORT = "127.0.0.1:0"
-SECONDS_MAX = 60
 KILLED_SECONDS_MAX = 180  # A busy kernel can be slow to tear down a process.
-POLL_SECONDS = 0.02
 # Avoids preexec_fn, which could deadlock in the child on a lock held by a gRPC thread.
 KILL_WITH_PARENT = ["setpriv", "--pdeathsig", "KILL", "--"]
 
@@ -47,17 +45,8 @@ def free_port():
         return listening.getsockname()[1]
 
 
-def until(holds, what, *servers):
-    """Polls until the condition holds. Fails on timeout, with the logs of these servers."""
-    deadline = time.monotonic() + SECONDS_MAX
-    while not holds():
-        assert time.monotonic() < deadline, "\n".join(
-            [f"timed out after {SECONDS_MAX} s: {what}", *(server.log() for server in servers)])
-        time.sleep(POLL_SECONDS)
-
-
 class NotReady(Exception):
-    """A server exited or did not become ready in time. The message contains its log."""
+    """A server exited while a test waited for it. The message contains its log."""
 
 
 class Server:
@@ -100,17 +89,15 @@ class Server:
             raise NotReady(f"{type(self).__name__} ended with {self.process.returncode}:\n"
                            + self.log())
 
-    def await_condition(self, holds):
-        """Raises NotReady if the process exits first."""
-        deadline = time.monotonic() + SECONDS_MAX
-        while not holds():
-            self.check_alive()
-            if time.monotonic() > deadline:
-                raise NotReady(f"timed out after {SECONDS_MAX} s:\n{self.log()}")
-            time.sleep(POLL_SECONDS)
+    def await_condition(self, holds, what="a condition"):
+        """Like `until`, but raises NotReady if the process exits first."""
+        until(lambda: holds() or self.check_alive(), what, self)
 
     def await_log(self, text):
-        self.await_condition(lambda: text in self.log())
+        self.await_condition(lambda: text in self.log(), f"{text!r} in the log")
+
+    def await_answer(self):
+        self.await_condition(self._answers, "an answer of the etcd API")
 
     def _answers(self):
         try:
@@ -181,7 +168,7 @@ class FirnServer(Server):
         self.launch([self.program, "serve", *words, *arguments], **environment)
 
     def await_ready(self):
-        self.await_condition(self.ready_file.exists)
+        self.await_condition(self.ready_file.exists, "the ready file")
         self.addresses.update(json.loads(self.ready_file.read_text()))
         self.address = self.addresses.get("etcd")
 
@@ -198,7 +185,7 @@ class Firn(FirnServer):
         self.serve(self._settings)
         self.await_ready()
         if has_quorum and "tls_certificate" not in self._settings:  # Wire does not support TLS.
-            self.await_condition(self._answers)
+            self.await_answer()
 
 
 class FirnWithStubs(FirnServer):
@@ -212,7 +199,7 @@ class FirnWithStubs(FirnServer):
     def __enter__(self):
         try:
             self.await_ready()
-        except NotReady:
+        except BaseException:
             self.end()
             raise
         self._channel = grpc.insecure_channel(self.addresses["client"])
@@ -231,17 +218,15 @@ class FirnWithStubs(FirnServer):
     def get(self, key):
         return self._once_there_is_a_leader(self.kv.Get, kv_pb2.GetRequest(key=key))
 
-    @staticmethod
-    def _once_there_is_a_leader(method, request):
-        deadline = time.monotonic() + SECONDS_MAX
-        while True:
+    def _once_there_is_a_leader(self, method, request):
+        def response():
             try:
                 return method(request, timeout=SECONDS_MAX)
             except grpc.RpcError as error:
-                reason = dict(error.trailing_metadata()).get("firn-reason")
-                if reason != "NO_LEADER" or time.monotonic() > deadline:
+                if dict(error.trailing_metadata()).get("firn-reason") != "NO_LEADER":
                     raise
-                time.sleep(POLL_SECONDS)
+                return None
+        return until(response, "a leader", self)
 
 
 class FirnAsEtcd(FirnServer):
@@ -281,4 +266,4 @@ class Etcd(Server):
                      "--advertise-client-urls", client, "--listen-peer-urls", peer,
                      "--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}",
                      "--unsafe-no-fsync", "--log-level", "error", "--logger", "zap"])
-        self.await_condition(self._answers)
+        self.await_answer()

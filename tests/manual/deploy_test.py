@@ -38,10 +38,6 @@ def call(shell: Shell, *words: object) -> str:
     return shell.run(shlex.join(map(str, words)))
 
 
-def wait_until(shell: Shell, condition: str) -> None:
-    shell.run(f"SECONDS=0; until {condition}; do ((SECONDS < 60)); sleep 0.3; done")
-
-
 def failure(shell: Shell, command: str) -> str:
     """Runs a command that must fail, and returns its output."""
     return shell.run(f"if {command}; then false; fi")
@@ -79,8 +75,8 @@ def test_cluster_enforces_permissions_fails_over_and_renews_certificates(shell: 
     assert shell.run("cat db1/node.pem") != expiring
     for host in HOSTS:
         for port in (7101, 2379, 7201):
-            wait_until(shell, f"[[ $(openssl s_client -connect {host}:{port} -cert db1/node.pem "
-                              f'-key db1/node.key) == *"$(<{host}/node.pem)"* ]]')
+            shell.await_success(f"[[ $(openssl s_client -connect {host}:{port} -cert db1/node.pem "
+                                f'-key db1/node.key) == *"$(<{host}/node.pem)"* ]]')
         assert shell.run(f"firn get --node {host}:7101 app/failover") == "passed\n"
 
 
@@ -151,7 +147,7 @@ class Pod:
         for mount in self._container["volumeMounts"]:
             call(self._shell, "attach", self.host, folders[mount["name"]], mount["mountPath"])
         call(self._shell, "start_daemon", self.host, *self._command())
-        wait_until(self._shell, self.probe("liveness"))
+        self._shell.await_success(self.probe("liveness"))
 
     def stop(self) -> None:
         call(self._shell, "stop_daemon", self.host, "TERM")
@@ -169,7 +165,7 @@ def start_pods(shell: Shell, pods: list[Pod]) -> None:
     for pod in pods[:-1]:
         pod.start()
     for pod in pods:
-        wait_until(shell, pod.probe("readiness"))
+        shell.await_success(pod.probe("readiness"))
 
 
 def test_manifest_survives_a_lost_volume_and_a_full_restart(
@@ -184,7 +180,7 @@ def test_manifest_survives_a_lost_volume_and_a_full_restart(
     shutil.copy(PACKAGING / "kubernetes.yaml", shell.directory)
     certificates, apply, enable_users, connect = sections(KUBERNETES).values()
     assert "Warning" not in shell.run(certificates + apply)
-    wait_until(shell, "kubectl -n db get pod firn-{0,1,2}")
+    shell.await_success("kubectl -n db get pod firn-{0,1,2}")
     service = get(shell, "service firn")["spec"]
     assert service["clusterIP"] == "None" and service["publishNotReadyAddresses"]
     selector = ",".join(map("=".join, service["selector"].items()))
@@ -195,7 +191,7 @@ def test_manifest_survives_a_lost_volume_and_a_full_restart(
     assert shell.run(connect) == "hello\n"
     assert "permission denied" in failure(shell, "firn get other")
     members = "$(firn members | awk 'NR > 1 { printf $1 $2 }')"
-    wait_until(shell, f"[[ {members} == 1voter2voter3voter ]]")
+    shell.await_success(f"[[ {members} == 1voter2voter3voter ]]")
 
     ready = {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}
     shell.run("kubectl -n db patch pod firn-{0,1,2} --subresource status "
@@ -206,7 +202,7 @@ def test_manifest_survives_a_lost_volume_and_a_full_restart(
     pods[0].stop()
     shutil.rmtree(shell.directory / pods[0].name)
     pods[0].start()
-    wait_until(shell, f"[[ {members} == 2voter3voter4voter ]]")
+    shell.await_success(f"[[ {members} == 2voter3voter4voter ]]")
 
     for pod in pods:
         pod.stop()

@@ -125,7 +125,7 @@ def check_concurrent_visits(port: int) -> None:
 
 
 def wait_for_log(shell: Shell, log: str, text: str, count: int) -> None:
-    shell.run(f"grep -m {count} '{text}' <(tail -n +1 -f {log})")
+    shell.await_success(f"[[ $(grep -c '{text}' {log}) -ge {count} ]]")
 
 
 def test_second_worker_gets_busy(web: Shell) -> None:

@@ -65,14 +65,17 @@ class Hosts:
                 echo 'hosts: files' > etc/nsswitch.conf
                 for n in 1 2 3 4; do echo 127.0.1.$n db$n; done > etc/hosts)""")
 
-    def run(self, commands: str, host: int = 1) -> str:
+    def _on_host(self, commands: str, host: int) -> str:
         script = f"""
             for path in /etc /var/lib /var/backups /usr/local/bin; do
               mount -n --bind db{host}$path $path
             done
             mount -n --bind -o ro {shlex.quote(str(self.programs[host]))} /usr/local/bin/firn
             HOST=db{host} PATH=/usr/local/bin:$PATH\n{commands}"""
-        return self.shell.run(f"unshare --mount bash -euo pipefail -c {shlex.quote(script)}")
+        return f"unshare --mount bash -euo pipefail -c {shlex.quote(script)}"
+
+    def run(self, commands: str, host: int = 1) -> str:
+        return self.shell.run(self._on_host(commands, host))
 
     def follow(self, host: int, page: str, *headings: str) -> str:
         return self.run(commands_of(page, *headings), host)
@@ -80,8 +83,8 @@ class Hosts:
     def fail(self, commands: str) -> str:
         return self.run(f"if {{ {commands}\n}}; then exit 1; fi")
 
-    def until(self, condition: str) -> None:
-        self.run(f"until {condition}; do ((SECONDS < 60)); sleep 0.2; done")
+    def await_success(self, command: str) -> None:
+        self.shell.await_success(self._on_host(command, 1))
 
     def configure(self, host: int, **overrides: str) -> None:
         address = f"127.0.1.{host}"
@@ -104,10 +107,10 @@ class Hosts:
     def expect_voters(self, *hosts: int) -> None:
         """Waits until exactly these hosts are members, vote, and have the key."""
         wanted = json.dumps([[f"127.0.1.{host}:7101", False, 0] for host in hosts])
-        self.until("firn members --json | jq -e "
-                   f"'[.members[] | [.client_address, .learner, .lag]] | sort == {wanted}'")
+        self.await_success("firn members --json | jq -e "
+                           f"'[.members[] | [.client_address, .learner, .lag]] | sort == {wanted}'")
         for host in hosts:
-            self.until(f"firn get user:1 --stale 0 --node db{host}:7101 | grep -x Alice")
+            self.await_success(f"firn get user:1 --stale 0 --node db{host}:7101 | grep -x Alice")
 
     def install(self, program: pathlib.Path, *hosts: int) -> None:
         for host in hosts:
@@ -179,7 +182,7 @@ def test_member_is_added_and_removed(hosts: Hosts) -> None:
     hosts.follow(4, "members", "Add a member")
     hosts.expect_voters(1, 2, 3, 4)
     hosts.follow(1, "members", "Remove a member")
-    hosts.until("curl -s db4:7301/readyz | grep removed")
+    hosts.await_success("curl -s db4:7301/readyz | grep removed")
     hosts.follow(4, "members", "Retire its host")
     hosts.expect_voters(*NODES)
 
@@ -188,7 +191,7 @@ def test_learner_replaces_a_voter(hosts: Hosts) -> None:
     hosts.start()
     hosts.configure(4)
     hosts.follow(4, "members", "Start a learner")
-    hosts.until("firn members | grep -E 'learner.* 0 +active'")
+    hosts.await_success("firn members | grep -E 'learner.* 0 +active'")
     hosts.follow(4, "members", "Swap it for the voter")
     hosts.follow(3, "members", "Retire its host")
     hosts.expect_voters(1, 2, 4)
@@ -246,7 +249,7 @@ def test_deleted_value_remains_where_the_encryption_page_says(hosts: Hosts) -> N
         firn flush; firn compact --all --node db1:7101; firn del secret""")
     assert holders() == {".sst", ".wal", ".firn"}
     hosts.run("firn compact --all --node db1:7101")
-    hosts.until(f"! grep -q {secret} /var/lib/firn/store-*/*.sst")
+    hosts.await_success(f"! grep -q {secret} /var/lib/firn/store-*/*.sst")
     assert holders() == {".wal"}
 
 
@@ -306,7 +309,7 @@ def test_first_node_rejoins_after_losing_its_disk(hosts: Hosts) -> None:
 def test_damaged_node_is_repaired_and_can_be_rebuilt(hosts: Hosts) -> None:
     hosts.start()
     table = hosts.damage(3)
-    hosts.until("grep -q 'repair finished' ~/db3.log")
+    hosts.await_success("grep -q 'repair finished' ~/db3.log")
     assert table in hosts.run("cat ~/db3.log")
     hosts.follow(3, "recovery", "Rebuild the node")
     hosts.expect_voters(*NODES)
@@ -329,7 +332,7 @@ def test_damaged_single_node_is_salvaged(hosts: Hosts) -> None:
 def test_survivor_recovers_from_quorum_loss(hosts: Hosts) -> None:
     hosts.start()
     hosts.run("kill -9 $(cat db[12]/var/lib/pid)")
-    hosts.until("curl -s db3:7301/readyz | grep 'no leader is known'")
+    hosts.await_success("curl -s db3:7301/readyz | grep 'no leader is known'")
     compare = shlex.quote(commands_of("recovery", "Compare the survivors"))
     output = hosts.run(f"echo no | SHELL=/bin/bash script -qc {compare} /dev/null", 3)
     assert re.search(r"term \d", output)
@@ -347,14 +350,14 @@ def test_rollback_needs_the_backup_after_the_last_etcd_node(hosts: Hosts,
     hosts.start()
     hosts.follow(2, "upgrade", "Prepare")
     hosts.install(PROGRAM, 3, 2)
-    hosts.until("firn transfer 3")
-    hosts.until("grep 'cannot raise the cluster level' db3.log")
+    hosts.await_success("firn transfer 3")
+    hosts.await_success("grep 'cannot raise the cluster level' db3.log")
     hosts.run("etcdctl put mixed yes")
     hosts.install(old, 2, 3)
     assert hosts.run("etcdctl get mixed --print-value-only") == "yes\n"
 
     hosts.install(PROGRAM, 3, 2, 1)
-    hosts.until("grep 'every member supports writes that carry their users' db?.log")
+    hosts.await_success("grep 'every member supports writes that carry their users' db?.log")
     hosts.programs = dict.fromkeys(NODES, old)
     hosts.run("cd /var/backups; mkdir firn; mv before-upgrade.firn firn/latest", 2)
     hosts.restore()
@@ -388,7 +391,8 @@ def test_overwritten_node_stays_within_its_sizing(hosts: Hosts) -> None:
     hosts.start(1, memory=f"{memory}MiB", log_kept="8MiB", memtable="8MiB", log_segment="4MiB",
                 request_memory="130MiB")
     hosts.load(50 * 1024, rounds=12)
-    hosts.until("du -sm /var/lib/firn > used")  # Fails if a compaction deletes a file meanwhile.
+    # Fails if a compaction deletes a file meanwhile.
+    hosts.await_success("du -sm /var/lib/firn > used")
     assert 50 <= int(hosts.run("cat used").split()[0]) <= disk
     assert int(hosts.run("grep VmHWM /proc/$(< /var/lib/pid)/status").split()[1]) <= ram * 1024
     assert "space amplification" in hosts.follow(1, "sizing", "Check a running node")
@@ -398,7 +402,7 @@ def test_slow_disk_shows_under_the_documented_names(hosts: Hosts) -> None:
     hosts.start(1)
     hosts.run("strace -f -p $(< /var/lib/pid) -e trace=fdatasync"
               " -e inject=fdatasync:delay_exit=60000 &> strace.log &")
-    hosts.until("firn put user:2 Bob && firn stats | grep 'disk is slow'")
+    hosts.await_success("firn put user:2 Bob && firn stats | grep 'disk is slow'")
     stats = hosts.follow(1, "slow-writes", "Ask the leader")
     assert "currently slow: this node's disk is slow" in stats
     page = hosts.run("curl -fsS db1:7301/page/node_panels.js")  # The live page's labels.
@@ -416,8 +420,9 @@ def test_prometheus_scrapes_every_node_and_answers_the_queries(hosts: Hosts) -> 
               " --web.listen-address 127.0.0.1:9090 &> prometheus.log &")
     queries = [query for query, _ in table_of("monitoring", "What else to watch")]
     for query in ["sum(firn_ready) == 3", *queries]:
-        hosts.until(f"curl -s 127.0.0.1:9090/api/v1/query --data-urlencode 'query={query}' |"
-                    "grep -F '\"value\"'")
+        hosts.await_success("curl -s 127.0.0.1:9090/api/v1/query"
+                            f" --data-urlencode 'query={query}' |"
+                            "grep -F '\"value\"'")
 
 
 def test_every_alert_has_a_remedy() -> None:

@@ -17,9 +17,12 @@ from collections.abc import Iterator
 
 import pytest
 
+from waiting import until
+
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 BLOCK_SECONDS_MAX = 300
 CLONE_NEWNET = 0x40000000
+SUCCEEDED = "the-command-succeeded"
 HEADING_OR_BLOCK = re.compile(r"^#+ ([^\n]+)|^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 
@@ -61,6 +64,7 @@ class Shell(contextlib.ExitStack):
     def __init__(self, directory: pathlib.Path, *programs: pathlib.Path) -> None:
         super().__init__()
         self.directory = directory
+        self._output = directory / ".output"
         firn = pathlib.Path(os.environ.get("FIRN_PROGRAM", "build/program/bin/firn")).absolute()
         path = os.pathsep.join(map(str, [firn.parent, *programs, os.environ["PATH"]]))
         with contextlib.ExitStack() as stack:
@@ -77,18 +81,26 @@ class Shell(contextlib.ExitStack):
     def run(self, commands: str) -> str:
         """Returns the commands' output. Fails the test at the first command that fails."""
         assert self._bash.stdin and self._bash.stdout
-        output = self.directory / ".output"
-        output.unlink(missing_ok=True)  # Earlier background jobs may still write to it.
-        line = f"eval {shlex.quote(commands)} </dev/null &>{shlex.quote(str(output))}; echo\n"
-        self._bash.stdin.write(line.encode())
+        self._output.unlink(missing_ok=True)  # Earlier background jobs may still write to it.
+        line = f"eval {shlex.quote(commands)} </dev/null &>{shlex.quote(str(self._output))}"
+        self._bash.stdin.write(f"{line}; echo\n".encode())
         ended = select.select([self._bash.stdout], [], [], BLOCK_SECONDS_MAX)[0]
         if not ended or not self._bash.stdout.read(1):
-            logs = "".join(f"\n--- {log.name}\n{log.read_text(errors='replace')[-2000:]}"
-                           for log in [output, *sorted(self.directory.glob("*.log"))])
-            pytest.fail(f"commands {'failed' if ended else 'timed out'}:\n{commands}{logs}", False)
-        return output.read_text(errors="replace")
+            pytest.fail(f"commands {'failed' if ended else 'timed out'}:\n{commands}{self.log()}",
+                        False)
+        return self._output.read_text(errors="replace")
 
     def follow(self, page: str, *headings: str) -> str:
         """Runs these sections of a page, or the whole page. Returns the output."""
         commands = sections(page)
         return "".join(self.run(commands[heading]) for heading in headings or commands)
+
+    def await_success(self, command: str) -> None:
+        """Repeats the command until it succeeds."""
+        until(lambda: SUCCEEDED in self.run(f"if {command}; then echo {SUCCEEDED}; fi"),
+              command, self, interval=0.2)
+
+    def log(self) -> str:
+        """The end of the last commands' output, and of each log in the directory."""
+        return "".join(f"\n--- {log.name}\n{log.read_text(errors='replace')[-2000:]}"
+                       for log in [self._output, *sorted(self.directory.glob("*.log"))])

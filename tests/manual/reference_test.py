@@ -16,7 +16,8 @@ sys.path += [str(ROOT / folder) for folder in ("docs/reference", "packaging")]
 
 import generate
 from cluster import Cluster, Node
-from servers import POLL_SECONDS, PROGRAM, SECONDS_MAX
+from servers import PROGRAM
+from waiting import SECONDS_MAX, until
 
 PAGES = ROOT / "docs/reference"
 REGIONS = {
@@ -45,26 +46,28 @@ def leader(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
         cluster.end()
 
 
-async def scrape_every_metric(address: str) -> str:
+def scrape_every_metric(address: str) -> str:
     """Raises an alarm, which a new cluster may refuse at first, and waits for all series."""
     metrics = generate.declared_metrics()
-    clock = asyncio.get_running_loop().time
-    deadline = clock() + SECONDS_MAX
     alarm = '{"action": "ACTIVATE", "memberID": 1, "alarm": "NOSPACE"}'
-    while True:
+    problem = ""
+
+    def complete_scrape() -> str | None:
+        nonlocal problem
         status, problem = fetch(address, "/v3/maintenance/alarm", alarm)
         if status == 200:
             scrape = fetch(address, "/metrics")[1]
             if not (absent := [name for name in metrics if not generate.series(scrape, name)]):
                 return scrape
             problem = f"cannot read the labels of {absent}: make this cluster export them"
-        assert clock() < deadline, problem
-        await asyncio.sleep(POLL_SECONDS)
+        return None
+
+    return until(complete_scrape, lambda: problem)
 
 
 @pytest.fixture(scope="module")
 def reference(leader: Node) -> generate.Reference:
-    return generate.Reference(PROGRAM, asyncio.run(scrape_every_metric(leader.addresses["etcd"])))
+    return generate.Reference(PROGRAM, scrape_every_metric(leader.addresses["etcd"]))
 
 
 @pytest.mark.parametrize("name", REGIONS)

@@ -4,7 +4,8 @@ import json
 import signal
 import subprocess
 
-from firn_process import PROGRAM, SECONDS_MAX, run
+from firn_process import PROGRAM, run
+from waiting import SECONDS_MAX
 
 FIGURES = {"operations_per_second", "keys_per_second", "p50_us", "p99_us", "p999_us", "max_us",
            "server_cpu_us_per_op", "client_cpu_us_per_op", "client_cpu_share", "resident_peak_mib",

@@ -6,10 +6,9 @@ import os
 import shutil
 import socket
 import subprocess
-import time
 from typing import Any
 
-from servers import SECONDS_MAX
+from waiting import SECONDS_MAX, until
 
 BROWSER = shutil.which("chromium")
 KEY_CODES = {"Tab": 9, "Enter": 13, "Home": 36}
@@ -72,10 +71,8 @@ class Browser:
 
     def expect(self, selector: str, pattern: str) -> None:
         """Waits until the text of an element matches. Tabs separate the cells of a row."""
-        deadline = time.monotonic() + SECONDS_MAX
-        while not any(self.each(selector, f"RegExp({pattern!r}).test(e.innerText)")):
-            assert time.monotonic() < deadline, (pattern, self.each("body", "e.innerText"))
-            time.sleep(0.2)
+        until(lambda: any(self.each(selector, f"RegExp({pattern!r}).test(e.innerText)")),
+              lambda: f"{pattern} in {self.each('body', 'e.innerText')}", interval=0.2)
 
     def press(self, *keys: str) -> None:
         for key in keys:

@@ -20,7 +20,8 @@ import pytest
 from browser import BROWSER, Browser
 from firn.v1 import cluster_pb2, kv_pb2
 from firn_process import run
-from servers import ANY_PORT, SECONDS_MAX, FirnWithStubs
+from servers import ANY_PORT, FirnWithStubs
+from waiting import SECONDS_MAX
 
 LABELS = ".chart text, .label, .tick"
 # Markup, a direction override, control characters, invalid and valid UTF-8, and how they look.

@@ -8,7 +8,8 @@ import subprocess
 
 import pytest
 
-from firn_process import PROGRAM, SECONDS_MAX, run
+from firn_process import PROGRAM, run
+from waiting import SECONDS_MAX
 
 
 def processes_of(directory):

@@ -6,7 +6,8 @@ Every output line must also match Python's json module in separators, escapes an
 import json
 import random
 
-from firn_process import INIT, Node, SECONDS_MAX, line_of
+from firn_process import INIT, Node, line_of
+from waiting import SECONDS_MAX
 
 
 def converse(data):

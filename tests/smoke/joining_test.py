@@ -11,7 +11,8 @@ import grpc
 import pytest
 
 from firn.v1 import cluster_pb2
-from servers import ANY_PORT, PROGRAM, SECONDS_MAX, FirnWithStubs, NotReady, until
+from servers import ANY_PORT, PROGRAM, FirnWithStubs, NotReady
+from waiting import SECONDS_MAX, until
 
 PASSWORD = {"name": "root", "password": "secret"}
 

@@ -5,7 +5,8 @@ import signal
 
 import pytest
 
-from firn_process import Node, SECONDS_MAX
+from firn_process import Node
+from waiting import SECONDS_MAX
 
 
 def test_exits_and_cleans_up_at_end_of_input(directory):

@@ -12,7 +12,8 @@ import subprocess
 
 import pytest
 
-from servers import ETCD, PROGRAM, SECONDS_MAX, Etcd, Firn, clean_environment, until
+from servers import ETCD, PROGRAM, Etcd, Firn, clean_environment
+from waiting import SECONDS_MAX, until
 from wire import Wire
 
 PIPES = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}

@@ -11,7 +11,8 @@ import urllib.request
 
 import pytest
 
-from servers import ANY_PORT, PROGRAM, SECONDS_MAX, FirnServer, clean_environment
+from servers import ANY_PORT, PROGRAM, FirnServer, clean_environment
+from waiting import SECONDS_MAX
 
 MONITORING = pathlib.Path(__file__).resolve().parents[2] / "docs" / "monitoring"
 

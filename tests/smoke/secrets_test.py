@@ -7,8 +7,9 @@ import urllib.request
 
 import pytest
 
-from firn_process import PROGRAM, SECONDS_MAX, run
+from firn_process import PROGRAM, run
 from servers import ANY_PORT, FirnWithStubs, NotReady
+from waiting import SECONDS_MAX
 
 
 def ways_to_save(text):

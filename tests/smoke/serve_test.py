@@ -10,8 +10,8 @@ import subprocess
 import pytest
 
 from firn.v1 import cluster_pb2, kv_pb2
-from servers import (ANY_PORT, PROGRAM, SECONDS_MAX, FirnServer, FirnWithStubs, clean_environment,
-                     until)
+from servers import ANY_PORT, PROGRAM, FirnServer, FirnWithStubs, clean_environment
+from waiting import SECONDS_MAX, until
 
 
 class ServerWithoutStreams(FirnWithStubs):

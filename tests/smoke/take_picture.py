@@ -18,7 +18,8 @@ from PIL import Image
 
 from browser import Browser
 from firn.v1 import kv_pb2
-from servers import ANY_PORT, SECONDS_MAX, FirnWithStubs
+from servers import ANY_PORT, FirnWithStubs
+from waiting import SECONDS_MAX
 
 SECONDS = 65
 BYTES_MAX = 150_000

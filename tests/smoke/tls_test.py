@@ -9,7 +9,8 @@ import subprocess
 
 import pytest
 
-from servers import PROGRAM, SECONDS_MAX, FirnWithStubs, NotReady, clean_environment
+from servers import PROGRAM, FirnWithStubs, NotReady, clean_environment
+from waiting import SECONDS_MAX
 
 
 class TestCertificates:
@@ -48,7 +49,7 @@ class TestCertificates:
                 replacement = file.read()
             for kind in ("pem", "key"):
                 os.replace(f"{new}/node-1.{kind}", f"{old}/node-1.{kind}")
-            server.await_condition(lambda: shown().strip() in replacement)
+            server.await_condition(lambda: shown().strip() in replacement, "the new certificate")
             ask = subprocess.run([PROGRAM, "put", "--endpoints", server.addresses["client"],
                                   "--tls-ca", f"{new}/ca.pem", "key", "value"],
                                  env=clean_environment(), capture_output=True, check=False,
@@ -72,7 +73,7 @@ class TestCertificates:
                 stranger.sendall(b"GET / HTTP/1.1\r\n\r\n" * 10)
                 stranger.recv(1)
             line = re.compile(r"^\S+Z (info|warning) grpc what=.*andshake", re.MULTILINE)
-            server.await_condition(lambda: line.search(server.log()))
+            server.await_condition(lambda: line.search(server.log()), line.pattern)
 
     def test_joining_node_verifies_servers_against_tls_ca(self):
         clients, peers = self.authority("clients"), self.authority("peers")

@@ -19,7 +19,8 @@ import pytest
 import firn
 from etcd import rpc_pb2
 from firn.v1 import cluster_pb2, cluster_pb2_grpc, kv_pb2, kv_pb2_grpc
-from servers import PROGRAM, SECONDS_MAX, Firn, clean_environment, until
+from servers import PROGRAM, Firn, clean_environment
+from waiting import SECONDS_MAX, until
 from wire import Wire, message_of
 
 SETTINGS = {"tick": "50ms", "memory": "64MiB"}
@@ -94,7 +95,7 @@ def top_until(holds, node, *words, token=""):
         reports.append(ask(node, "top", "--json", "--interval", "0.5", *words, token=token))
         return holds(reports[-1])
 
-    until(measure, f"the load in {reports}", node)
+    until(measure, lambda: f"the load in {reports}", node)
     return reports[-1]
 
 

@@ -14,7 +14,8 @@ import threading
 import pytest
 
 import firn
-from servers import SECONDS_MAX, FirnWithStubs, until
+from servers import FirnWithStubs
+from waiting import SECONDS_MAX, until
 
 
 @pytest.fixture(name="node", scope="module")

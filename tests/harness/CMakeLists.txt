@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: Apache-2.0
+firn_python_test(harness.waiting quick PYTEST waiting_test.py)
