@@ -2,7 +2,7 @@
 """Named client certificates, in addition to those from `firn cert dev`."""
 import subprocess
 
-from servers import PROGRAM
+from program import run
 
 CURVE = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes")
 NAMES = ("plain", "reader", "writer", "root", "stranger")
@@ -14,8 +14,7 @@ class Certificates:
 
     def __init__(self, folder):
         self.folder = folder
-        subprocess.run([PROGRAM, "cert", "dev", "--directory", folder, "--nodes", "1"], check=True,
-                       stdout=subprocess.DEVNULL)
+        run("cert", "dev", "--directory", folder, "--nodes", "1")
         (folder / "client.ext").write_text("extendedKeyUsage=clientAuth\n")
         self._run("req", "-x509", *CURVE, "-keyout", "other-ca.key", "-out", "other-ca.pem",
                   "-subj", "/CN=another authority")

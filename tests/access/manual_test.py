@@ -7,7 +7,8 @@ import subprocess
 
 import pytest
 
-PROGRAM = pathlib.Path(os.environ["FIRN_PROGRAM"]).resolve()
+from program import PROGRAM
+
 PAGE = pathlib.Path(__file__).parents[2] / "docs/security.md"
 SECONDS_MAX = 120
 
@@ -23,7 +24,7 @@ def test_documented_commands_enable_authentication(tmp_path):
     ran = subprocess.run(
         ["unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", script],
         cwd=tmp_path,
-        env={**environment, "PATH": f"{PROGRAM.parent}:{os.environ['PATH']}"},
+        env={**environment, "PATH": f"{os.path.dirname(PROGRAM)}:{os.environ['PATH']}"},
         text=True, capture_output=True, timeout=SECONDS_MAX, check=False)
     assert ran.returncode == 0, ran.stdout + ran.stderr
     assert "hello" in ran.stdout.splitlines()

@@ -4,13 +4,12 @@ import concurrent.futures
 import os
 import pathlib
 import stat
-import subprocess
 
 import pytest
 
 from callers import Caller
 from guarded import AUTH, KV, OWN_CLUSTER, OWN_KV, OWN_STORAGE, PASSWORD
-from servers import PROGRAM
+from program import run
 
 OTHERS = stat.S_IRWXG | stat.S_IRWXO
 NOBODY = Caller()
@@ -23,9 +22,7 @@ def log_in(guarded, name, password, source="127.0.0.1"):
 
 
 def firn(guarded, *words):
-    verb = subprocess.run([PROGRAM, *map(str, words)], capture_output=True, text=True, check=False,
-                          env={"FIRN_CLIENT_TOKEN": guarded.tokens["root"]})
-    assert verb.returncode == 0, verb.stderr
+    run(*words, FIRN_CLIENT_TOKEN=guarded.tokens["root"])
 
 
 @pytest.fixture(name="usual_umask")

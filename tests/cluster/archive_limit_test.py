@@ -8,8 +8,8 @@ import subprocess
 import grpc
 import pytest
 
-from archiving import Member, noise, outage, restored, run
-from servers import PROGRAM
+from archiving import Member, noise, outage, restored
+from program import PROGRAM, run
 from waiting import SECONDS_MAX, until
 from wire import Wire
 

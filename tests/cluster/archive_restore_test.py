@@ -10,8 +10,9 @@ import urllib.request
 
 import pytest
 
-from archiving import Member, moment, noise, outage, restored, run
-from servers import PROGRAM, FirnAsEtcd, free_port
+from archiving import Member, moment, noise, outage, restored
+from program import PROGRAM, run
+from servers import FirnAsEtcd, free_port
 from waiting import SECONDS_MAX, until
 from wire import Wire
 
@@ -225,8 +226,9 @@ def test_bad_settings_fail_the_start_and_show_no_secret(tmp_path):
                                  (f"s3://bucket/a?{closed}&secret=hunter2", "parameter", 2),
                                  ("s3:/bucket", "expected s3://", 2),
                                  (tmp_path / "data/archive", "inside the data directory", 1)]:
-        said = run("serve", "--data", tmp_path / "data", "--archive", url, exit_code=exit_code,
-                   **credentials).said
+        done = run("serve", "--data", tmp_path / "data", "--archive", url, exit_code=exit_code,
+                   **credentials)
+        said = done.stdout + done.stderr
         assert text in said and "hunter2" not in said
         assert not (tmp_path / "data").exists()
 

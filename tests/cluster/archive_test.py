@@ -3,7 +3,8 @@
 restored. archive_restore_test.py, archive_limit_test.py and undo_test.py have the rest."""
 import shutil
 
-from archiving import Member, moment, restored, run
+from archiving import Member, moment, restored
+from program import run
 
 
 def test_a_delete_is_undone_and_a_destroyed_machine_is_restored(tmp_path):

@@ -12,20 +12,12 @@ import pytest
 
 import firn
 from cluster import Cluster, Loopback, Node
-from servers import PROGRAM
+from program import PROGRAM, run
 from waiting import SECONDS_MAX, until_async
 
 DONE, FAILED, NOT_AVAILABLE = 0, 1, 3
 WRITERS = 4
 WRITES = 300  # Acknowledged writes required before, during and after.
-
-
-def run(*arguments, exit_code=DONE, given=b""):
-    """Runs the CLI and returns its output."""
-    done = subprocess.run([PROGRAM, *map(str, arguments)], input=given,
-                          capture_output=True, timeout=SECONDS_MAX, check=False)
-    assert done.returncode == exit_code, (arguments, done.stdout[:1000], done.stderr)
-    return (done.stdout if exit_code == DONE else done.stderr).decode()
 
 
 def checkpoints(node):
@@ -55,8 +47,8 @@ async def test_backup_under_load_contains_all_earlier_writes(grown, tmp_path):
             path = tmp_path / "monday.firn"
             leader = await cluster.leader()
             follower = next(node for node in cluster.nodes if node is not leader)
-            said = await asyncio.to_thread(run, "backup", path, "--node", follower.client_address)
-            assert said.startswith(f"{path}: ")
+            done = await asyncio.to_thread(run, "backup", path, "--node", follower.client_address)
+            assert done.stdout.startswith(f"{path}: ")
             count = len(written)
             await until_async(lambda: len(written) >= count + WRITES, "more writes")
             for writer in writers:
@@ -64,11 +56,11 @@ async def test_backup_under_load_contains_all_earlier_writes(grown, tmp_path):
             await asyncio.gather(*writers, return_exceptions=True)
         await until_async(lambda: not checkpoints(follower), "the checkpoint is removed")
         assert list(tmp_path.iterdir()) == [path]
-        assert ": whole, " in run("restore", path, "--check")
+        assert ": whole, " in run("restore", path, "--check").stdout
 
         new = Node(tmp_path / "new", {}, Loopback())
         cluster.nodes.append(new)  # For cleanup.
-        assert "firn serve --data" in run("restore", path, "--data", new.directory / "data")
+        assert "firn serve --data" in run("restore", path, "--data", new.directory / "data").stdout
         new.start()
         await new.ready()
         async with firn.Client([new.client_address], timeout=SECONDS_MAX) as client:
@@ -81,7 +73,7 @@ async def test_backup_under_load_contains_all_earlier_writes(grown, tmp_path):
         cluster.nodes.append(other)
         other.start(join=new.client_address)
         await other.ready()
-        assert run("get", "new", "--node", other.client_address) == "value\n"
+        assert run("get", "new", "--node", other.client_address).stdout == "value\n"
 
 
 async def test_large_values_go_to_blob_files_and_survive_a_restore(grown, tmp_path):
@@ -98,15 +90,15 @@ async def test_large_values_go_to_blob_files_and_survive_a_restore(grown, tmp_pa
             # The first flush asks for the cluster level that allows them.
             await until_async(write_and_find_blob_files, "a blob file")
         run("flush", "--node", node.client_address)
-        assert ".blob" in run("levels", "--node", node.client_address)
+        assert ".blob" in run("levels", "--node", node.client_address).stdout
         run("backup", tmp_path / "backup", "--node", node.client_address)
         new = Node(tmp_path / "new", {}, Loopback())
         cluster.nodes.append(new)  # For cleanup.
         run("restore", tmp_path / "backup", "--data", new.directory / "data")
         store = next(new.directory.glob("data/store-*"))
-        assert ".blob" in run("levels", store)
-        assert "+ blob B" in run("inspect", "manifest", max(store.glob("MANIFEST-*")))
-        assert "no errors" in run("inspect", "table", next(store.glob("*.blob")))
+        assert ".blob" in run("levels", store).stdout
+        assert "+ blob B" in run("inspect", "manifest", max(store.glob("MANIFEST-*"))).stdout
+        assert "no errors" in run("inspect", "table", next(store.glob("*.blob"))).stdout
         new.start()
         await new.ready()
         async with firn.Client([new.client_address], timeout=SECONDS_MAX) as client:
@@ -130,7 +122,8 @@ async def test_backup_works_through_pipes_and_truncation_is_detected(grown, tmp_
             received = begun + cut.stdout.read()
             assert cut.wait(SECONDS_MAX) == NOT_AVAILABLE
             assert b"the backup was interrupted" in cut.stderr.read()
-        said = run("restore", "-", "--data", tmp_path / "cut", given=received, exit_code=FAILED)
+        said = run("restore", "-", "--data", tmp_path / "cut", given=received,
+                   exit_code=FAILED).stderr
         assert "standard input is truncated after" in said
         assert not (tmp_path / "cut").exists()
         node.start()

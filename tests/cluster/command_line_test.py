@@ -2,15 +2,12 @@
 """Runs the client commands against real nodes. src/cli/testdata has their exact output."""
 import base64
 import json
-import os
 import random
-import subprocess
 
 import pytest
 
-from servers import PROGRAM
+from program import run, try_run
 
-SECONDS_MAX = 60
 SUCCESS, NO_MATCH, USAGE_ERROR, REFUSED = 0, 1, 2, 4
 
 
@@ -18,14 +15,12 @@ SUCCESS, NO_MATCH, USAGE_ERROR, REFUSED = 0, 1, 2, 4
 def _firn(cluster):
     """Runs a command with --json through the newest node, checks the exit code and returns the
     parsed output."""
-    def run(*arguments, stdin=b"", exit_code=SUCCESS):
-        done = subprocess.run([PROGRAM, arguments[0], "--json", *arguments[1:]], input=stdin,
-                              capture_output=True, timeout=SECONDS_MAX, check=False,
-                              env={**os.environ, "FIRN_ENDPOINTS": cluster.endpoints[-1]})
-        assert done.returncode == exit_code, (arguments, done.stdout, done.stderr)
+    def firn(*arguments, stdin=b"", exit_code=SUCCESS):
+        done = run(arguments[0], "--json", *arguments[1:], given=stdin, exit_code=exit_code,
+                   FIRN_ENDPOINTS=cluster.endpoints[-1])
         values = [json.loads(line) for line in done.stdout.splitlines()]
         return values[0] if len(values) == 1 else values
-    return run
+    return firn
 
 
 async def test_put_get_cas_and_del(firn):
@@ -70,9 +65,7 @@ async def test_scan_output_round_trips_through_batch(firn, cluster):
     assert firn("batch", "--hex", stdin=b"".join(pairs))["batches"] == 2
 
     def text(*arguments, stdin=b""):
-        return subprocess.run([PROGRAM, *arguments, "--endpoints", cluster.endpoints[0]],
-                              input=stdin, capture_output=True, timeout=SECONDS_MAX,
-                              check=True).stdout
+        return run(*arguments, "--endpoints", cluster.endpoints[0], given=stdin, text=False).stdout
     for notation in [[], ["--escaped"], ["--base64"], ["--json"]]:
         scanned = text("scan", *notation)
         for token in tokens:
@@ -111,8 +104,7 @@ async def test_flush_compact_levels_and_stats(firn, cluster):
 
 async def test_node_flag_overrides_endpoints_for_writes(cluster, find_leader):
     leader = (await find_leader(cluster)).leader
-    done = subprocess.run([PROGRAM, "put", "k", "v", "--node", leader], timeout=SECONDS_MAX,
-                          check=False, env={**os.environ, "FIRN_ENDPOINTS": "nowhere"})
+    done = try_run("put", "k", "v", "--node", leader, FIRN_ENDPOINTS="nowhere")
     assert done.returncode == SUCCESS
 
 

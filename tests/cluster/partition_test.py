@@ -3,7 +3,6 @@
 isolated node has the chance to serve stale data. No history may show a lost write or a stale read.
 Prints the write outage in milliseconds."""
 import pathlib
-import subprocess
 import tempfile
 import time
 
@@ -14,8 +13,7 @@ import firn
 import network
 from cluster import Cluster
 from history import Workload
-from servers import PROGRAM
-from waiting import SECONDS_MAX
+from program import run
 
 NODES = 5
 WRITES = 300  # Acknowledged writes required before, during and after a partition.
@@ -26,10 +24,8 @@ class Certificates:
 
     def __init__(self, directory):
         self.directory = pathlib.Path(directory)
-        subprocess.run([PROGRAM, "cert", "dev", "--directory", directory, "--nodes", str(NODES),
-                        *(word for number in range(1, NODES + 1)
-                          for word in ("--host", f"10.77.0.{number}"))],
-                       check=True, capture_output=True, timeout=SECONDS_MAX)
+        run("cert", "dev", "--directory", directory, "--nodes", str(NODES),
+            *(word for number in range(1, NODES + 1) for word in ("--host", f"10.77.0.{number}")))
 
     def of_node(self, number):
         name = str(self.directory / f"node-{number}")

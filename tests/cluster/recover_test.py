@@ -2,22 +2,13 @@
 """Tests recovery from one survivor after a permanent loss of quorum."""
 import json
 import shutil
-import subprocess
 
 import firn
 from cluster import Cluster, Loopback, Node
-from servers import PROGRAM
+from program import run
 from waiting import SECONDS_MAX
 
-DONE, MAKES_NO_SENSE = 0, 2
-
-
-def run(*arguments, exit_code=DONE):
-    """Runs the CLI without a terminal and returns its output."""
-    done = subprocess.run([PROGRAM, *map(str, arguments)], stdin=subprocess.DEVNULL,
-                          capture_output=True, timeout=SECONDS_MAX, check=False)
-    assert done.returncode == exit_code, (arguments, done.stdout, done.stderr)
-    return done.stdout.decode()
+MAKES_NO_SENSE = 2
 
 
 def content_of(directory):
@@ -75,8 +66,8 @@ async def test_last_survivor_of_three_bootstraps_a_new_cluster(grown, tmp_path):
         other.start(join=new.client_address)
         await other.ready()
         there = ("--node", other.client_address, "--json")
-        assert json.loads(run("get", "key0", *there))["value"] == "changed"
-        assert json.loads(run("get", "key999", *there))["revision"] == revisions[999]
+        assert json.loads(run("get", "key0", *there).stdout)["value"] == "changed"
+        assert json.loads(run("get", "key999", *there).stdout)["revision"] == revisions[999]
 
 
 async def test_old_members_do_not_disrupt_the_recovered_cluster(grown, tmp_path):

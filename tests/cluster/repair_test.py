@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Real processes with damaged files: a member is repaired, and a single node says what to do."""
 import shutil
-import subprocess
 
 import pytest
 
 from cluster import Cluster, Loopback, Node
-from servers import PROGRAM, NotReady
+from program import run, try_run
+from servers import NotReady
 from waiting import until_async
 
 SECONDS_MAX = 120
@@ -29,20 +29,19 @@ def delete(path):
     shutil.rmtree(path) if path.is_dir() else path.unlink()
 
 
-def run(*arguments):
-    return subprocess.run([PROGRAM, *map(str, arguments)], stdin=subprocess.DEVNULL,
-                          capture_output=True, timeout=SECONDS_MAX, check=False)
-
-
 async def fill(cluster):
     async with cluster.client(timeout=SECONDS_MAX) as client:
         for i in range(KEYS):
             await client.Put(key=b"key%03d" % i, value=b"%d" % i * 200)
 
 
+def try_backup(node):
+    return try_run("backup", "-", "--node", node.client_address, text=False)
+
+
 def has_all_keys(node):
-    done = run("scan", "key", "--node", node.client_address)
-    return done.returncode == 0 and done.stdout.count(b"\n") == KEYS
+    done = try_run("scan", "key", "--node", node.client_address)
+    return done.returncode == 0 and done.stdout.count("\n") == KEYS
 
 
 @pytest.mark.parametrize("damage", [flip, truncate, delete])
@@ -51,7 +50,6 @@ async def test_member_is_repaired_after_damage_to_each_of_its_files(grown, damag
                 "store-*/SUPER", "ADDRESSES", *(["raft", "store-*"] if damage is delete else [])]
     async with grown(Cluster(memtable="64KiB"), 3) as cluster:
         await fill(cluster)
-        endpoints = ",".join(cluster.endpoints)
         for number, pattern in enumerate(patterns):
             node = cluster.nodes[number % 3]
             node.kill()
@@ -62,12 +60,11 @@ async def test_member_is_repaired_after_damage_to_each_of_its_files(grown, damag
             node.start()
             await node.ready()
             # A backup verifies the store, and a member in doubt cannot lead.
-            await until_async(
-                lambda: run("backup", "-", "--node", node.client_address).returncode == 0,
-                "a backup", seconds=SECONDS_MAX)
-            await until_async(
-                lambda: run("transfer", number % 3 + 1, "--endpoints", endpoints).returncode == 0,
-                "a transfer", seconds=SECONDS_MAX)
+            await until_async(lambda: try_backup(node).returncode == 0, "a backup",
+                              seconds=SECONDS_MAX)
+            transfer = ("transfer", number % 3 + 1, "--endpoints", ",".join(cluster.endpoints))
+            await until_async(lambda: try_run(*transfer).returncode == 0, "a transfer",
+                              seconds=SECONDS_MAX)
             await until_async(lambda: has_all_keys(node), "all keys", seconds=SECONDS_MAX)
             assert all(each.is_running for each in cluster.nodes), pattern
 
@@ -76,7 +73,7 @@ async def test_scrub_finds_a_damaged_table_that_no_client_reads(grown):
     async with grown(Cluster(memtable="64KiB", auto_compaction="false"), 3) as cluster:
         await fill(cluster)
         leader = await cluster.leader()
-        assert run("flush", "--node", leader.client_address).returncode == 0
+        run("flush", "--node", leader.client_address)
         tables = list(leader.directory.glob("data/store-*/*.sst"))
         for table in tables:
             flip(table)
@@ -91,11 +88,11 @@ async def test_damage_that_a_backup_finds_is_reported_before_any_scrub(grown):
     async with grown(Cluster(auto_compaction="false"), 1) as cluster:
         await fill(cluster)
         [node] = cluster.nodes
-        assert run("flush", "--node", node.client_address).returncode == 0
+        run("flush", "--node", node.client_address)
         table = max(node.directory.glob("data/store-*/*.sst"), key=lambda path: path.stat().st_size)
         intact = table.read_bytes()
         flip(table)
-        assert table.name.encode() in run("backup", "-", "--node", node.client_address).stderr
+        assert table.name.encode() in try_backup(node).stderr
         with table.open("r+b") as file:  # Leaves nothing for the scrub to find.
             file.write(intact)
         await until_async(lambda: "repair needed" in node.log() and table.name in node.log(),
@@ -115,7 +112,7 @@ async def test_single_node_names_its_damaged_log_and_can_be_recovered(grown, tmp
         recovered = Node(tmp_path / "recovered", {}, Loopback())
         cluster.nodes.append(recovered)
         done = run("recover", node.directory / "data", "--to", recovered.directory / "data", "--yes")
-        assert done.returncode == 0 and segment.name.encode() in done.stderr
+        assert segment.name in done.stderr
         recovered.start()
         await recovered.ready()
-        assert run("get", "key000", "--node", recovered.client_address).returncode == 0
+        run("get", "key000", "--node", recovered.client_address)

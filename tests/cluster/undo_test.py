@@ -7,8 +7,8 @@ import subprocess
 
 import pytest
 
-from archiving import Member, moment, noise, outage, run
-from servers import PROGRAM, clean_environment
+from archiving import Member, moment, noise, outage
+from program import PROGRAM, clean_environment, run
 from waiting import SECONDS_MAX, until
 
 

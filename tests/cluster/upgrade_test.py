@@ -14,8 +14,8 @@ import pytest
 
 import firn
 from cluster import Cluster
-from servers import PROGRAM
 from firn.v1 import kv_pb2, kv_pb2_grpc
+from program import PROGRAM
 from waiting import SECONDS_MAX, until_async
 
 SOURCE = pathlib.Path(__file__).parents[2]

@@ -10,7 +10,8 @@ import pytest
 
 from flags_test import client, fetch
 from pki import as_arguments, file_flags, issue
-from servers import ETCD, PROGRAM, Server, free_port
+from program import PROGRAM
+from servers import ETCD, Server, free_port
 
 Path = pathlib.Path
 HOST = "127.0.0.2"

@@ -2,7 +2,6 @@
 """`firn etcd serve`: how etcd's flags are translated, and that the restrictions among them hold."""
 import http.client
 import json
-import os
 import pathlib
 import re
 import signal
@@ -13,7 +12,8 @@ import subprocess
 import grpc
 import pytest
 
-from servers import PROGRAM, FirnAsEtcd, free_port
+from program import run, try_run
+from servers import FirnAsEtcd, free_port
 from waiting import until
 from wire import Wire
 
@@ -22,8 +22,7 @@ REJECTED = (OSError, http.client.HTTPException)
 
 
 def dry_run(flags: str, **variables: str) -> subprocess.CompletedProcess:
-    return subprocess.run([PROGRAM, "etcd", "serve", "--dry-run", *flags.split()], text=True,
-                          env={**os.environ, **variables}, capture_output=True, check=False)
+    return try_run("etcd", "serve", "--dry-run", *flags.split(), **variables)
 
 
 def assert_settings(done: subprocess.CompletedProcess, expected: str) -> None:
@@ -72,7 +71,7 @@ def listening(server: FirnAsEtcd) -> set[str]:
 def _pki(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A CA with the certificates client, node-1 and node-2; the list `crl` revokes node-2."""
     pki = tmp_path_factory.mktemp("pki")
-    subprocess.run([PROGRAM, "cert", "dev", "--directory", pki, "--nodes", "2"], check=True)
+    run("cert", "dev", "--directory", pki, "--nodes", "2")
     (pki / "index").touch()
     (pki / "conf").write_text("[ca]\ndefault_ca=ca\ndatabase=index\ndefault_md=sha256\n")
     for action in ("-revoke node-2.pem", "-gencrl -crldays 1 -out crl"):

@@ -14,7 +14,8 @@ import time
 
 import pytest
 
-from servers import KILL_WITH_PARENT, PROGRAM, in_network_namespace
+from program import PROGRAM
+from servers import KILL_WITH_PARENT, in_network_namespace
 
 GO = pathlib.Path("/usr/bin/go")
 GO_PATH = pathlib.Path("/usr/share/gocode")

@@ -3,12 +3,12 @@
 import contextlib
 import http.client
 import json
-import subprocess
 
 import grpc
 import pytest
 
-from servers import PROGRAM, Firn
+from program import run
+from servers import Firn
 from waiting import until
 from wire import Wire
 
@@ -123,8 +123,7 @@ def probes(server: Firn) -> list[int]:
 
 
 def voters(server: Firn) -> int:
-    return subprocess.run([PROGRAM, "members", "--node", server.addresses["client"]], check=True,
-                          capture_output=True, text=True).stdout.count(" voter ")
+    return run("members", "--node", server.addresses["client"]).stdout.count(" voter ")
 
 
 def test_a_member_without_a_quorum_is_live_and_serves_only_if_it_has_caught_up() -> None:

@@ -19,7 +19,8 @@ import pytest
 
 from etcd_release import EtcdRelease
 from members_test import certificate
-from servers import ETCD, PROGRAM, NotReady, Server
+from program import PROGRAM
+from servers import ETCD, NotReady, Server
 from waiting import until
 from wire import Wire
 
@@ -38,7 +39,7 @@ def has_etcdutl() -> bool:
     return (etcd_folder() / "etcdutl").exists()
 
 
-def run(*words: object) -> subprocess.CompletedProcess[str]:
+def run_tool(*words: object) -> subprocess.CompletedProcess[str]:
     return subprocess.run(list(map(str, words)), env={"PATH": os.environ["PATH"]}, timeout=120,
                           capture_output=True, text=True, check=False)
 
@@ -51,7 +52,7 @@ class Host(Server):
         self.site, self.name, self.listed = site, name, [self]
         self.data = self.directory / "data"
         self.move()
-        (self.directory / "etcd").symlink_to(os.path.abspath(PROGRAM))
+        (self.directory / "etcd").symlink_to(PROGRAM)
 
     def move(self) -> None:
         """With TLS the member gets another IP address, and a certificate for that alone."""
@@ -101,13 +102,13 @@ class Host(Server):
 
     def restore(self, snapshot: pathlib.Path, *flags: str) -> None:
         shutil.rmtree(self.data, ignore_errors=True)
-        done = run(etcd_folder() / ("etcdutl" if has_etcdutl() else "etcdctl"), "snapshot",
-                   "restore", snapshot, *self.identity_flags(), *flags)
+        done = run_tool(etcd_folder() / ("etcdutl" if has_etcdutl() else "etcdctl"), "snapshot",
+                        "restore", snapshot, *self.identity_flags(), *flags)
         assert done.returncode == 0, done.stderr
 
     def try_ctl(self, *words: object) -> subprocess.CompletedProcess[str]:
-        return run(etcd_folder() / "etcdctl", f"--endpoints={self.address}", "-w", "json",
-                   "--command-timeout=20s", *words)
+        return run_tool(etcd_folder() / "etcdctl", f"--endpoints={self.address}", "-w", "json",
+                        "--command-timeout=20s", *words)
 
     def ctl(self, *words: object) -> Any:
         done = self.try_ctl(*words)

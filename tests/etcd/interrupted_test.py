@@ -5,8 +5,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from hosts import Site, kills_at_each_step, run, start_etcd, start_firn, stop
-from servers import PROGRAM
+from hosts import Site, kills_at_each_step, start_etcd, start_firn, stop
+from program import run
 
 
 @pytest.fixture(name="site")
@@ -55,7 +55,7 @@ def test_force_new_cluster(site: Site, is_recovered: bool) -> None:
     keys, kills = a.keys(), 0
     stop(hosts)
     if is_recovered:  # The node is then in --data-dir itself.
-        assert run(PROGRAM, "recover", a.data, "--to", a.directory / "new", "--yes").returncode == 0
+        run("recover", a.data, "--to", a.directory / "new", "--yes")
         a.data = a.directory / "new"
     for kills, _ in enumerate(kills_at_each_step(a, "--force-new-cluster"), 1):
         assert a.firn("--force-new-cluster").ready().keys() == keys

@@ -12,7 +12,8 @@ import sys
 import pytest
 
 from kubernetes_release import find_kubernetes
-from servers import PROGRAM, in_network_namespace
+from program import PROGRAM
+from servers import in_network_namespace
 from waiting import until
 
 yaml = pytest.importorskip("yaml")

@@ -11,7 +11,7 @@ import pytest
 
 from go_toolchain import find_go
 from pages import DOCS
-from servers import PROGRAM
+from program import PROGRAM
 
 PACKAGE = "k8s.io/apiserver/pkg/storage/etcd3"
 RELEASE = "v0.37.4"

@@ -6,7 +6,8 @@ import subprocess
 import grpc
 import pytest
 
-from servers import PROGRAM, FirnAsEtcd
+from program import PROGRAM
+from servers import FirnAsEtcd
 from wire import Wire
 
 

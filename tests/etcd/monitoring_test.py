@@ -5,15 +5,15 @@ import pathlib
 import re
 import socket
 import ssl
-import subprocess
 import urllib.request
 from collections.abc import Iterator
 
 import grpc
 import pytest
 
+from program import run
 from scrape import Scrape, fetch
-from servers import ETCD, PROGRAM, Etcd, Firn, NotReady
+from servers import ETCD, Etcd, Firn, NotReady
 from waiting import until
 from wire import Wire
 
@@ -133,7 +133,7 @@ def test_a_stream_that_fails_at_once_has_an_error_status() -> None:
 
 
 def test_an_https_port_requires_the_client_certificate(tmp_path: pathlib.Path) -> None:
-    subprocess.run([PROGRAM, "cert", "dev", "--directory", tmp_path, "--nodes", "1"], check=True)
+    run("cert", "dev", "--directory", tmp_path, "--nodes", "1")
     with Firn(etcd_metrics_listen="http://127.0.0.1:0,https://127.0.0.1:0",
               tls_certificate=tmp_path / "node-1.pem", tls_key=tmp_path / "node-1.key",
               tls_client_ca=tmp_path / "ca.pem", tls_client_certificates="required") as node:

@@ -11,7 +11,8 @@ import tempfile
 
 import pytest
 
-from servers import PROGRAM, in_network_namespace
+from program import PROGRAM
+from servers import in_network_namespace
 
 SOURCES = pathlib.Path(os.environ.get("FIRN_PATRONI")
                        or pathlib.Path(__file__).parents[2] / "build/patroni/source")

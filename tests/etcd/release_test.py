@@ -8,7 +8,7 @@ import pytest
 
 from etcd_release import SUITES, EtcdRelease
 from go_suites import check
-from servers import PROGRAM
+from program import PROGRAM
 
 
 @pytest.mark.parametrize("name", SUITES)

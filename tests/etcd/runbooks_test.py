@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from hosts import Site, run, start_firn, stop
-from servers import PROGRAM
+from hosts import Site, start_firn, stop
+from program import try_run
 from waiting import until
 
 
@@ -25,7 +25,7 @@ def test_other_files_stay_and_the_member_folder_holds_all_data(site: Site) -> No
         (host.data / name).write_text("mine")
         (host.data / name).chmod(0o644)
     host.firn(f"--wal-dir={host.data}/wal").ready().put("k")
-    second = run(PROGRAM, "etcd", "serve", "--data-dir", host.data, "--force-new-cluster")
+    second = try_run("etcd", "serve", "--data-dir", host.data, "--force-new-cluster")
     assert "in use by a running node" in second.stderr
     host.stop()
     host.firn().ready().ctl("snapshot", "save", host.directory / "night.db")
@@ -82,7 +82,7 @@ def test_recover_keeps_the_member_and_names_etcds_tools(site: Site) -> None:
     a.put("k")
     keys, listed = a.keys(), a.members()[a.url]
     stop(hosts)
-    said = run(PROGRAM, "recover", a.data, "--to", a.directory / "new", "--yes").stdout
+    said = try_run("recover", a.data, "--to", a.directory / "new", "--yes").stdout
     assert "etcdctl member add" in said and "--join" not in said
     a.data = a.directory / "new"
     assert (a.firn().ready().keys(), a.members()) == (keys, {a.url: listed})

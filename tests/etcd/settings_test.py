@@ -4,7 +4,6 @@ import base64
 import json
 import os
 import ssl
-import subprocess
 import urllib.error
 import urllib.request
 
@@ -12,7 +11,8 @@ import grpc
 import pytest
 
 from firn.v1 import kv_pb2
-from servers import PROGRAM, Firn
+from program import run, try_run
+from servers import Firn
 from waiting import SECONDS_MAX, until
 from wire import Wire
 
@@ -54,12 +54,10 @@ def test_backup_omits_the_signing_key_and_restore_invalidates_tokens(tmp_path):
         token = log_in(server)
         assert is_roots(server, token)
         own = json.loads((server.directory / "ready").read_text())["client"]
-        subprocess.run([PROGRAM, "backup", tmp_path / "backup", "--endpoints", own,
-                        "--token", token], check=True, capture_output=True)
+        run("backup", tmp_path / "backup", "--endpoints", own, "--token", token)
         key = (server.directory / "data/NODE-KEY").read_bytes()
         assert b"PRIVATE KEY" in key and key not in (tmp_path / "backup").read_bytes()
-        subprocess.run([PROGRAM, "restore", tmp_path / "backup", "--data", tmp_path / "data"],
-                       check=True, capture_output=True)
+        run("restore", tmp_path / "backup", "--data", tmp_path / "data")
         with Firn(data=tmp_path / "data") as restored:
             assert not is_roots(restored, token)
             fresh = log_in(restored)
@@ -105,23 +103,19 @@ def test_auth_also_protects_the_native_api():
             assert put(request, metadata=[("token", token)], timeout=SECONDS_MAX).revision > 0
 
         for words in (["flush"], ["transfer"], ["remove-member", "1"]):
-            refused = subprocess.run([PROGRAM, *words, "--endpoints", own], capture_output=True,
-                                     text=True)
+            refused = try_run(*words, "--endpoints", own)
             assert refused.returncode != 0 and "users are enabled" in refused.stderr, refused
-        get = [PROGRAM, "get", "a", "--endpoints", own]
-        refused = subprocess.run(get, capture_output=True, text=True)
+        get = ["get", "a", "--endpoints", own]
+        refused = try_run(*get)
         assert refused.returncode != 0 and "firn etcd token" in refused.stderr
-        token = subprocess.run(
-            [PROGRAM, "etcd", "token", "--user", "root:secret", "--endpoint", server.address],
-            capture_output=True, text=True, check=True).stdout.strip()
-        assert subprocess.run(get + ["--token", token], capture_output=True).stdout == b"1\n"
-        assert subprocess.run(get, env={"FIRN_CLIENT_TOKEN": token},
-                              capture_output=True).stdout == b"1\n"
+        token = run("etcd", "token", "--user", "root:secret", "--endpoint",
+                    server.address).stdout.strip()
+        assert try_run(*get, "--token", token).stdout == "1\n"
+        assert try_run(*get, FIRN_CLIENT_TOKEN=token).stdout == "1\n"
 
 
 def test_json_gateway_supports_tls(tmp_path):
-    subprocess.run([PROGRAM, "cert", "dev", "--directory", tmp_path, "--nodes", "1"], check=True,
-                   capture_output=True)
+    run("cert", "dev", "--directory", tmp_path, "--nodes", "1")
     context = ssl.create_default_context(cafile=tmp_path / "ca.pem")
     with Firn(tls_certificate=tmp_path / "node-1.pem", tls_key=tmp_path / "node-1.key",
               tls_client_ca=tmp_path / "ca.pem", tls_ca=tmp_path / "ca.pem") as server:

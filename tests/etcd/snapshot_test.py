@@ -10,7 +10,8 @@ import threading
 import grpc
 import pytest
 
-from servers import ETCD, PROGRAM, Etcd, Firn
+from program import run
+from servers import ETCD, Etcd, Firn
 from waiting import until
 from wire import Wire
 
@@ -20,8 +21,7 @@ IGNORED = ("header",)
 
 
 def firn(*words):
-    return subprocess.run([PROGRAM, "etcd", *map(str, words)], check=True, capture_output=True,
-                          text=True).stdout
+    return run("etcd", *words).stdout
 
 
 def known(answer):

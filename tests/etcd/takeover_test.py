@@ -13,8 +13,8 @@ from collections.abc import Iterator
 import grpc
 import pytest
 
-from hosts import Host, Site, etcd_folder, has_etcdutl, run, start_etcd, start_firn, stop
-from servers import PROGRAM
+from hosts import Host, Site, etcd_folder, has_etcdutl, run_tool, start_etcd, start_firn, stop
+from program import PROGRAM, run, try_run
 from waiting import until
 from wire import Wire
 
@@ -65,9 +65,9 @@ def test_serves_a_stopped_etcds_data_and_leaves_its_files_alone(site: Site) -> N
     assert host.etcds_files() == files
 
     assert host.etcd().ready().keys() == before[0]
-    assert "in use by a running etcd" in run(PROGRAM, "etcd", "serve", "--data-dir", host.data,
-                                             "--listen-client-urls=http://127.0.0.1:0",
-                                             "--listen-peer-urls=http://127.0.0.1:0").stderr
+    assert "in use by a running etcd" in try_run("etcd", "serve", "--data-dir", host.data,
+                                                 "--listen-client-urls=http://127.0.0.1:0",
+                                                 "--listen-peer-urls=http://127.0.0.1:0").stderr
     host.put("back")
     latest = host.keys()
     host.stop()
@@ -365,17 +365,17 @@ def test_firn_restore_takes_an_etcd_snapshot(site: Site, server) -> None:
     keys, snapshot = host.keys(), save(host)
     host.stop(signal.SIGKILL)
     shutil.rmtree(host.data)
-    said = run(PROGRAM, "restore", snapshot, "--check").stdout
+    said = try_run("restore", snapshot, "--check").stdout
     assert "whole" in said and f"up to revision {last}" in said
     content = snapshot.read_bytes()
     for damaged in (content.replace(b"key7", b"KEY7"), content[:-5], content[:-4096 - 32]):
         (host.directory / "damaged").write_bytes(damaged)
-        done = run(PROGRAM, "restore", host.directory / "damaged", "--data", host.data)
+        done = try_run("restore", host.directory / "damaged", "--data", host.data)
         assert done.returncode == 1 and "corrupt etcd snapshot" in done.stderr
         assert not host.data.exists()
-    assert "save it to a file" in run("sh", "-c", f"cat {snapshot} | {PROGRAM} restore - --check"
-                                      ).stderr
-    assert "etcdctl member add" in run(PROGRAM, "restore", snapshot, "--data", host.data).stdout
+    assert "save it to a file" in run_tool("sh", "-c",
+                                           f"cat {snapshot} | {PROGRAM} restore - --check").stderr
+    assert "etcdctl member add" in try_run("restore", snapshot, "--data", host.data).stdout
     assert host.firn().ready().keys() == keys
     assert host.put("new") > last + 10**9
     [other] = site.cluster("b")
@@ -388,15 +388,15 @@ def restored(site: Site) -> Host:
     snapshot = save(host.firn().ready())
     host.stop()
     shutil.rmtree(host.data)
-    assert run(PROGRAM, "restore", snapshot, "--data", host.data).returncode == 0
+    run("restore", snapshot, "--data", host.data)
     return host
 
 
 def expect_join_at(host: Host, *urls: str) -> None:
     """Adds a member, and starts it with the list that etcdctl prints."""
     [other] = host.site.cluster("b")
-    added = run(etcd_folder() / "etcdctl", f"--endpoints={host.address}",
-                "--command-timeout=60s", "member", "add", "b", f"--peer-urls={other.url}")
+    added = run_tool(etcd_folder() / "etcdctl", f"--endpoints={host.address}",
+                     "--command-timeout=60s", "member", "add", "b", f"--peer-urls={other.url}")
     assert added.returncode == 0, added.stderr
     [listed] = re.findall('ETCD_INITIAL_CLUSTER="(.*)"', added.stdout)
     assert {item.split("=")[1] for item in listed.split(",")} == {*urls, other.url}

@@ -1,29 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the tests of the archive share: the program, both APIs' contents, and a store's outage."""
+"""What the tests of the archive share: a node, both APIs' contents, and a store's outage."""
 import base64
 import contextlib
 import ctypes
 import datetime
 import json
 import os
-import subprocess
 import time
 
-from servers import ANY_PORT, PROGRAM, FirnServer, clean_environment
+from program import run
+from servers import ANY_PORT, FirnServer
 from waiting import SECONDS_MAX, until
 from wire import Wire
 
 AT_FDCWD, RENAME_EXCHANGE = -100, 2
-
-
-def run(*arguments, exit_code=0, given="", **environment):
-    """Runs the program. The result has both of its streams in `said`."""
-    done = subprocess.run([PROGRAM, *map(str, arguments)], input=given, capture_output=True,
-                          text=True, timeout=SECONDS_MAX, check=False,
-                          env=clean_environment(**environment))
-    done.said = done.stdout + done.stderr
-    assert done.returncode == exit_code, (arguments, done.said[-2000:])
-    return done
 
 
 def moment():

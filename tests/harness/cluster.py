@@ -6,7 +6,8 @@ import pathlib
 import tempfile
 
 import firn
-from servers import ANY_PORT, PROGRAM, FirnServer
+from program import PROGRAM
+from servers import ANY_PORT, FirnServer
 from waiting import SECONDS_MAX, until_async
 
 

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs Firn and Debian's etcd as child processes, for every test that needs a server. Each wait has
-a timeout, and the kernel kills a server that outlives the thread that started it. FIRN_PROGRAM is
-the path to Firn."""
+a timeout, and the kernel kills a server that outlives the thread that started it."""
 import json
 import os
 import pathlib
@@ -14,10 +13,10 @@ import tempfile
 import grpc
 
 from firn.v1 import cluster_pb2_grpc, kv_pb2, kv_pb2_grpc
+from program import PROGRAM, clean_environment
 from waiting import SECONDS_MAX, until
 from wire import Wire
 
-PROGRAM = os.environ.get("FIRN_PROGRAM", "build/program/bin/firn")
 ETCD = shutil.which("etcd")
 ANY_PORT = "127.0.0.1:0"
 KILLED_SECONDS_MAX = 180  # A busy kernel can be slow to tear down a process.
@@ -30,13 +29,6 @@ def in_network_namespace(*words):
     root."""
     return ["unshare", "--net", "--pid", "--kill-child", "--mount-proc",
             "sh", "-c", 'ip link set lo up && "$@"; exit', "sh", *words]
-
-
-def clean_environment(**more):
-    """Omits the tests' variables, which a server would read as settings."""
-    kept = {name: value for name, value in os.environ.items()
-            if not name.startswith(("FIRN_", "ETCD", "GRPC_"))}
-    return {**kept, **more}
 
 
 def free_port():
@@ -234,7 +226,7 @@ class FirnAsEtcd(FirnServer):
 
     def __init__(self, *flags, waits=True):
         super().__init__()
-        (self.directory / "etcd").symlink_to(os.path.abspath(PROGRAM))
+        (self.directory / "etcd").symlink_to(PROGRAM)
         self._words = [self.directory / "etcd", f"--data-dir={self.directory}/lib/etcd",
                        f"--firn-ready-file={self.ready_file}",
                        *(f"--{flag}-urls=http://{ANY_PORT}"

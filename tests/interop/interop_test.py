@@ -17,7 +17,8 @@ from etcd import election_pb2, lock_pb2, rpc_pb2
 from firn.v1 import cluster_pb2, kv_pb2
 
 from go_toolchain import find_go
-from servers import PROGRAM, Firn
+from program import PROGRAM
+from servers import Firn
 from waiting import until
 
 RELAYS = pathlib.Path(__file__).parent / "relays"

@@ -7,10 +7,11 @@ import subprocess
 
 import pytest
 
+from program import try_run
+
 plyvel = pytest.importorskip("plyvel", reason="there is no plyvel: apt-get install python3-plyvel")
 
 LIBRARY = pathlib.Path(os.environ["FIRN_LEVELDB"])
-FIRN = os.environ["FIRN_PROGRAM"]
 PROGRAM = pathlib.Path(__file__).parent / "plyvel_program.py"
 
 
@@ -22,8 +23,7 @@ def run(directory, **environment):
 
 
 def import_leveldb(*words):
-    return subprocess.run([FIRN, "import", "leveldb", *map(str, words)], capture_output=True,
-                          text=True, timeout=120, check=False)
+    return try_run("import", "leveldb", *words)
 
 
 def is_firn(directory):

@@ -8,7 +8,8 @@ import sys
 
 import pytest
 
-FIRN = os.environ["FIRN_PROGRAM"]
+from program import run, try_run
+
 DROP_IN = {"LD_PRELOAD": os.environ["FIRN_PRELOAD"], "ASAN_OPTIONS": "detect_leaks=0"}
 PROGRAM = """
 import plyvel, sys
@@ -36,7 +37,7 @@ def steps(path, names, environment=None):
 
 
 def firn(*words):
-    return subprocess.run([FIRN, *words], capture_output=True, timeout=120, check=False).returncode
+    return try_run(*words).returncode
 
 
 def imported(path, by_earlier_release=False):
@@ -66,7 +67,7 @@ def test_an_earlier_import_survives_repair_and_later_writes_are_saved(tmp_path):
     assert steps(path, "get get", DROP_IN) == "v v"
     assert steps(path, "stray repair") == "error error"
     assert firn("import", "leveldb", path / "leveldb.saved", "--to", tmp_path / "saved") == 0
-    assert subprocess.check_output([FIRN, "open", tmp_path / "saved"], input=b"get stray") == b"s\n"
+    assert run("open", tmp_path / "saved", given="get stray").stdout == "s\n"
 
 
 def test_an_earlier_import_is_repairable_after_destroy(tmp_path):

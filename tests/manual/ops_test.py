@@ -15,12 +15,12 @@ from collections.abc import Iterator
 import pytest
 
 from pages import DOCS, Shell, sections
+from program import PROGRAM
 
 TOOLS = ("age", "curl", "etcdctl", "jq", "prometheus", "promtool", "strace", "systemd-analyze",
          "zstd")
 pytestmark = pytest.mark.skipif(not all(map(shutil.which, TOOLS)), reason=f"needs {TOOLS}")
 
-PROGRAM = pathlib.Path(os.environ.get("FIRN_PROGRAM", "build/program/bin/firn")).absolute()
 OLD_RELEASE = "0.2.0-pre"  # The last one without cluster level 1.
 NODES = (1, 2, 3)
 ENDPOINTS = "db1:7101,db2:7101,db3:7101"
@@ -53,7 +53,7 @@ class Hosts:
 
     def __init__(self, shell: Shell) -> None:
         self.shell = shell
-        self.programs = dict.fromkeys((*NODES, 4), PROGRAM)
+        self.programs: dict[int, str | pathlib.Path] = dict.fromkeys((*NODES, 4), PROGRAM)
         shell.run(SYSTEMCTL + f"export FIRN_ENDPOINTS={ENDPOINTS} ETCDCTL_ENDPOINTS=db1:2379")
         for host in self.programs:
             shell.run(f"""(umask 022; mkdir db{host}; cd db{host}
@@ -112,7 +112,7 @@ class Hosts:
         for host in hosts:
             self.await_success(f"firn get user:1 --stale 0 --node db{host}:7101 | grep -x Alice")
 
-    def install(self, program: pathlib.Path, *hosts: int) -> None:
+    def install(self, program: str | pathlib.Path, *hosts: int) -> None:
         for host in hosts:
             self.programs[host] = program
             self.run("systemctl stop firn; systemctl start firn", host)

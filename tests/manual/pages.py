@@ -17,6 +17,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from program import PROGRAM
 from waiting import until
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
@@ -65,8 +66,7 @@ class Shell(contextlib.ExitStack):
         super().__init__()
         self.directory = directory
         self._output = directory / ".output"
-        firn = pathlib.Path(os.environ.get("FIRN_PROGRAM", "build/program/bin/firn")).absolute()
-        path = os.pathsep.join(map(str, [firn.parent, *programs, os.environ["PATH"]]))
+        path = os.pathsep.join(map(str, [os.path.dirname(PROGRAM), *programs, os.environ["PATH"]]))
         with contextlib.ExitStack() as stack:
             stack.enter_context(private_network())
             self._bash = stack.enter_context(subprocess.Popen(

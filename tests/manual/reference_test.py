@@ -16,7 +16,7 @@ sys.path += [str(ROOT / folder) for folder in ("docs/reference", "packaging")]
 
 import generate
 from cluster import Cluster, Node
-from servers import PROGRAM
+from program import PROGRAM
 from waiting import SECONDS_MAX, until
 
 PAGES = ROOT / "docs/reference"

@@ -4,7 +4,7 @@ import json
 import signal
 import subprocess
 
-from firn_process import PROGRAM, run
+from program import PROGRAM, try_run
 from waiting import SECONDS_MAX
 
 FIGURES = {"operations_per_second", "keys_per_second", "p50_us", "p99_us", "p999_us", "max_us",
@@ -14,9 +14,9 @@ SMALL = ["--peer", "none", "--nodes", "1", "--keys", "1000", "--warm-up", "0"]
 
 
 def test_every_row_has_all_its_figures(scratch, tmp_path):
-    done = run("bench", "cluster", *SMALL, "--workload", "put,get,batch,mixed",
-               "--in-flight", "1,8", "--seconds", "60", "--operations", "50",
-               "--data", scratch, "--json", tmp_path / "rows.json")
+    done = try_run("bench", "cluster", *SMALL, "--workload", "put,get,batch,mixed", "--in-flight",
+                   "1,8", "--seconds", "60", "--operations", "50", "--data", scratch, "--json",
+                   tmp_path / "rows.json")
     assert done.returncode == 0, done.stdout + done.stderr
     with open(tmp_path / "rows.json", encoding="utf-8") as file:
         report = json.load(file)
@@ -37,8 +37,8 @@ def test_every_row_has_all_its_figures(scratch, tmp_path):
 
 
 def test_a_node_that_was_killed_comes_back(scratch, tmp_path):
-    done = run("bench", "cluster", *SMALL, "--workload", "restart", "--rounds", "1",
-               "--seconds", "0.1", "--data", scratch, "--json", tmp_path / "rows.json")
+    done = try_run("bench", "cluster", *SMALL, "--workload", "restart", "--rounds", "1",
+                   "--seconds", "0.1", "--data", scratch, "--json", tmp_path / "rows.json")
     assert done.returncode == 0, done.stdout + done.stderr
     with open(tmp_path / "rows.json", encoding="utf-8") as file:
         row, = json.load(file)["runs"]
@@ -46,10 +46,10 @@ def test_a_node_that_was_killed_comes_back(scratch, tmp_path):
 
 
 def test_etcd_api_workloads_run_after_a_failover(scratch, tmp_path):
-    done = run("bench", "cluster", "--peer", "none", "--nodes", "3", "--api", "etcd",
-               "--workload", "failover,update,list,watch", "--rounds", "1", "--keys", "600",
-               "--in-flight", "2", "--watchers", "150", "--warm-up", "0", "--seconds", "0.2",
-               "--data", scratch, "--json", tmp_path / "rows.json")
+    done = try_run("bench", "cluster", "--peer", "none", "--nodes", "3", "--api", "etcd",
+                   "--workload", "failover,update,list,watch", "--rounds", "1", "--keys", "600",
+                   "--in-flight", "2", "--watchers", "150", "--warm-up", "0", "--seconds", "0.2",
+                   "--data", scratch, "--json", tmp_path / "rows.json")
     assert done.returncode == 0, done.stdout + done.stderr
     with open(tmp_path / "rows.json", encoding="utf-8") as file:
         rows = {row["name"]: row["figures"] for row in json.load(file)["runs"]}
@@ -75,13 +75,13 @@ def test_interrupt_reports_partial_results_and_cleans_up(scratch):
 def test_invalid_arguments_are_rejected():
     for arguments in (["--workload", "dance"], ["--nodes", "0"], ["extra"],
                       ["--batch", "9", "--keys", "8"]):
-        done = run("bench", "cluster", *arguments)
+        done = try_run("bench", "cluster", *arguments)
         assert done.returncode == 2, arguments
         assert done.stdout == "", arguments
 
 
 def test_missing_etcd_error_says_how_to_install_it(scratch):
-    done = run("bench", "cluster", "--firn", "false", "--etcd", "/nowhere/etcd",
-               "--data", scratch)
+    done = try_run("bench", "cluster", "--firn", "false", "--etcd", "/nowhere/etcd", "--data",
+                   scratch)
     assert done.returncode == 1
     assert "apt-get install etcd-server" in done.stderr

@@ -5,8 +5,8 @@ import subprocess
 
 import pytest
 
-from firn_process import PROGRAM
 from go_toolchain import find_go
+from program import PROGRAM
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2] / "bench/pods"
 SMALL = ["--leases=50", "--in-flight=8", "--garbage=50", "--duration=400ms", "--quiet=200ms",

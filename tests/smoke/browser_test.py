@@ -19,7 +19,7 @@ import pytest
 
 from browser import BROWSER, Browser
 from firn.v1 import cluster_pb2, kv_pb2
-from firn_process import run
+from program import run
 from servers import ANY_PORT, FirnWithStubs
 from waiting import SECONDS_MAX
 
@@ -37,11 +37,11 @@ def post(node: FirnWithStubs, path: str, **fields: Any) -> Any:
 
 def write_table(node: FirnWithStubs, *prefixes: bytes) -> None:
     node.put(prefixes[0], b"")  # Waits for a leader.
-    assert run("flush", "--node", node.addresses["client"]).returncode == 0
+    run("flush", "--node", node.addresses["client"])
     node.kv.BatchWrite(kv_pb2.BatchWriteRequest(operations=[
         {"put": {"key": prefix + b"%03d" % number, "value": random.randbytes(100)}}
         for prefix in prefixes for number in range(300)]), timeout=SECONDS_MAX)
-    assert run("flush", "--node", node.addresses["client"]).returncode == 0
+    run("flush", "--node", node.addresses["client"])
 
 
 @pytest.fixture(name="browser", scope="module")
@@ -84,8 +84,8 @@ class TestPages:
 
     def open_levels(self, lines: str, *options: str) -> None:
         database, file = self.folder / "db", self.folder / "levels.html"
-        assert run("open", database, "--create", *options, input=lines).returncode == 0
-        assert run("levels", database, "--html", file).returncode == 0
+        run("open", database, "--create", *options, given=lines)
+        run("levels", database, "--html", file)
         self.browser.call("Page.navigate", url=file.as_uri())
         self.browser.expect(".lane", "Level 0")
 
@@ -99,8 +99,8 @@ class TestPages:
         client = ("--node", node.addresses["client"])
         for keys in (range(999), [999]):
             lines = "".join(f"put secret{i:03} v\n" for i in keys)
-            assert run("batch", *client, input=lines).returncode == 0
-            assert run("flush", *client).returncode == 0
+            run("batch", *client, given=lines)
+            run("flush", *client)
         with grpc.insecure_channel(node.addresses["etcd"]) as etcd:
             for _ in range(7):
                 node.get(b"secret000")

@@ -9,14 +9,15 @@ import tempfile
 
 import pytest
 
-from firn_process import PROGRAM, Node, run
+from firn_process import Node
+from program import PROGRAM, run, try_run
 
 
 def test_usage_errors_exit_with_2_and_print_to_stderr():
     for arguments in ([], ["nonsense"], ["node", "--nonsense"], ["node", "extra"], ["inspect"],
                       ["inspect", "wal"], ["verify"], ["repair"], ["repair", "x"],
                       ["recover", "x"]):
-        done = run(*arguments)
+        done = try_run(*arguments)
         assert done.returncode == 2, arguments
         assert done.stdout == "", arguments
         assert done.stderr != "", arguments
@@ -27,12 +28,12 @@ def test_every_command_rejects_an_unknown_option(directory):
                   "serve", "etcd serve", "etcd export f", "open d --create", "levels",
                   "cert dev", "demo", "node", "restore f", "archive list a",
                   "undo --prefix p", "version"):
-        done = run(*words.split(), "--fiel=x", cwd=directory, input="")
+        done = try_run(*words.split(), "--fiel=x", cwd=directory)
         assert done.returncode == 2, words
         assert "-fiel" in done.stderr, words
-    done = run("cert", "dev", "--directory", "--help", cwd=directory)
+    done = try_run("cert", "dev", "--directory", "--help", cwd=directory)
     assert "--directory requires a value" in done.stderr
-    run("cert", "dev", "--directory=", "--help", cwd=directory)
+    try_run("cert", "dev", "--directory=", "--help", cwd=directory)
     assert os.listdir(directory) == []
 
 
@@ -47,42 +48,42 @@ def test_lost_output_is_a_failure():
 
 def test_unknown_command_suggests_a_similar_one():
     for other, meant in (("delete", "del"), ("set", "put"), ("stauts", "status")):
-        assert f"did you mean '{meant}'" in run(other, "a").stderr
+        assert f"did you mean '{meant}'" in try_run(other, "a").stderr
 
 
 def test_every_command_has_help_with_an_example():
     for arguments in ([], ["node"], ["inspect"], ["inspect", "wal"], ["verify"], ["repair"],
                       ["recover"], ["cert"], ["cert", "dev"]):
-        done = run(*arguments, "--help")
+        done = try_run(*arguments, "--help")
         assert (done.returncode, done.stderr) == (0, ""), arguments
         if arguments:
             assert "firn " + arguments[0] in done.stdout
-    assert "Exit codes" in run("--help").stdout
+    assert "Exit codes" in try_run("--help").stdout
 
 
 def test_every_command_is_in_a_group():
-    text = run("help").stdout
-    assert text == run("--help").stdout
+    text = try_run("help").stdout
+    assert text == try_run("--help").stdout
     assert re.search(r"\nRead and write keys:\n  get ", text)
     assert "Ungrouped" not in text, "add the command to the table in commands/help.cc"
 
 
 def test_help_explains_a_command_and_never_runs_it():
     for words in ("get", "user add", "etcd serve", "help"):
-        assert run("help", *words.split()).stdout == run(*words.split(), "--help").stdout
-    assert "Usage: firn del" in run("help", "del", "--", "key").stdout
-    assert "did you mean 'scan'" in run("help", "ls").stderr
+        assert try_run("help", *words.split()).stdout == try_run(*words.split(), "--help").stdout
+    assert "Usage: firn del" in try_run("help", "del", "--", "key").stdout
+    assert "did you mean 'scan'" in try_run("help", "ls").stderr
 
 
 def test_help_does_not_reveal_the_token():
-    done = run("get", "--help", env={**os.environ, "FIRN_CLIENT_TOKEN": "hunter2"})
+    done = try_run("get", "--help", FIRN_CLIENT_TOKEN="hunter2")
     assert "FIRN_CLIENT_TOKEN" in done.stdout
     assert "hunter2" not in done.stdout
 
 
 def test_version_is_one_line():
     for way in ("version", "--version"):
-        done = run(way)
+        done = try_run(way)
         assert re.search(r"^firn \d+\.\d+\.\d+\n$", done.stdout)
         assert done.returncode == 0
 
@@ -93,7 +94,7 @@ def test_failures_exit_with_1_and_suggest_a_fix():
                       ["repair", "/nonexistent/firn", "--to", "/nonexistent/new"],
                       ["recover", "/nonexistent/firn", "--to", "/nonexistent/new", "--yes"],
                       ["node", "--data", "/nonexistent/parent/directory"]):
-        done = run(*arguments, stdin=None)
+        done = try_run(*arguments)
         assert done.returncode == 1, arguments
         assert done.stdout == "", arguments
         assert len(done.stderr.splitlines()) == 2, done.stderr
@@ -102,21 +103,21 @@ def test_failures_exit_with_1_and_suggest_a_fix():
 def test_bench_runs_the_adjacent_program_or_reports_it_missing(directory):
     program = os.path.join(directory, "firn")
     shutil.copy(PROGRAM, program)
-    done = run("bench", program=program)
+    done = try_run("bench", program=program)
     assert done.returncode == 1
     assert "./dev build release" in done.stderr
     bench = os.path.join(directory, "firn-bench")
     with open(bench, "w", encoding="utf-8") as script:
         script.write('#!/bin/sh\necho "got $*"\n')
     os.chmod(bench, 0o755)
-    done = run("bench", "--entries", "7", "--help", program=program)
+    done = try_run("bench", "--entries", "7", "--help", program=program)
     assert (done.returncode, done.stdout) == (0, "got --entries 7 --help\n")
 
 
 def test_certificates_are_never_overwritten_and_keys_are_private():
     with tempfile.TemporaryDirectory() as parent:
         directory = os.path.join(parent, "certs")
-        done = run("cert", "dev", "--directory", directory, "--nodes", "2", "--host", "db1")
+        done = try_run("cert", "dev", "--directory", directory, "--nodes", "2", "--host", "db1")
         assert (done.returncode, done.stderr) == (0, "")
         assert f"--peer-tls-ca {directory}/ca.pem" in done.stdout
         stems = ("ca", "client", "node-1", "node-2")
@@ -126,10 +127,10 @@ def test_certificates_are_never_overwritten_and_keys_are_private():
             mode = os.stat(os.path.join(directory, stem + ".key")).st_mode
             assert mode & 0o777 == 0o600, stem
         before = os.stat(os.path.join(directory, "ca.key")).st_mtime_ns
-        done = run("cert", "dev", "--directory", directory, "--nodes", "2")
+        done = try_run("cert", "dev", "--directory", directory, "--nodes", "2")
         assert (done.returncode, done.stdout) == (1, "")
         assert "already has all certificates" in done.stderr
-        done = run("cert", "dev", "--directory", directory, "--nodes", "3")
+        done = try_run("cert", "dev", "--directory", directory, "--nodes", "3")
         assert (done.returncode, done.stderr) == (0, "")
         assert "made node-3, " in done.stdout
         assert os.stat(os.path.join(directory, "ca.key")).st_mtime_ns == before
@@ -138,9 +139,9 @@ def test_certificates_are_never_overwritten_and_keys_are_private():
 
 def test_cert_rejects_invalid_arguments():
     for arguments in ([], ["dev", "--nodes", "0"], ["dev", "--nodes", "x"]):
-        assert run("cert", *arguments).returncode == 2, arguments
+        assert try_run("cert", *arguments).returncode == 2, arguments
     with tempfile.TemporaryDirectory() as parent:
-        done = run("cert", "dev", "--directory", parent, "--host", "a,b")
+        done = try_run("cert", "dev", "--directory", parent, "--host", "a,b")
         assert done.returncode == 1
         assert os.listdir(parent) == []
 
@@ -168,8 +169,8 @@ def test_import_of_leveldb_requires_syncing_the_renames():
         leveldb.leveldb_close(ctypes.c_void_p(opened))
         subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", shim],
                        input=FAILING_FSYNC, text=True, check=True)
-        done = run("import", "leveldb", database, env={
-            **os.environ, "LD_PRELOAD": shim, "ASAN_OPTIONS": "verify_asan_link_order=0"})
+        done = try_run("import", "leveldb", database, LD_PRELOAD=shim,
+                       ASAN_OPTIONS="verify_asan_link_order=0")
         assert (done.returncode, done.stdout) == (1, "")
         assert re.search(f"sync.*{os.path.basename(parent)}: ", done.stderr)
 
@@ -208,27 +209,27 @@ def damage(path, offset, directory):
 
 def test_verify_accepts_an_intact_database_without_changing_it(database):
     before = sorted(os.listdir(database))
-    done = run("verify", database)
+    done = try_run("verify", database)
     assert done.returncode == 0, done.stderr
     assert "ok, 1 tables" in done.stdout
     assert sorted(os.listdir(database)) == before
 
 
 def test_inspect_table_shows_its_properties(database):
-    done = run("inspect", "table", newest(database, ".sst"))
+    done = try_run("inspect", "table", newest(database, ".sst"))
     assert done.returncode == 0, done.stderr
     assert re.search(r"entries +2000\n", done.stdout)
     assert re.search(r"smallest key +key00000\n", done.stdout)
 
 
 def test_inspect_wal_shows_unflushed_writes(database):
-    done = run("inspect", "wal", newest(database, ".wal"))
+    done = try_run("inspect", "wal", newest(database, ".wal"))
     assert done.returncode == 0, done.stderr
     assert "put later (10 bytes)" in done.stdout
 
 
 def test_inspect_manifest_shows_the_edits(database):
-    done = run("inspect", "manifest", newest(database, "MANIFEST-000001"))
+    done = try_run("inspect", "manifest", newest(database, "MANIFEST-000001"))
     assert done.returncode == 0, done.stderr
     assert "+ L0 L0_001.sst 2000 entries" in done.stdout
 
@@ -236,7 +237,7 @@ def test_inspect_manifest_shows_the_edits(database):
 def test_inspect_detects_corruption(database, directory):
     for kind, suffix, offset in (("table", ".sst", 100), ("wal", ".wal", 4100),
                                  ("manifest", "MANIFEST-000001", -1)):
-        done = run("inspect", kind, damage(newest(database, suffix), offset, directory))
+        done = try_run("inspect", kind, damage(newest(database, suffix), offset, directory))
         assert done.returncode == 1, (kind, done.stdout)
         assert "corruption: " in done.stderr
 
@@ -262,13 +263,13 @@ def contents(directory):
 def test_repair_copies_an_intact_database_completely(database, directory):
     before = contents(database)
     new = os.path.join(directory, "whole")
-    done = run("repair", database, "--to", new)
+    done = try_run("repair", database, "--to", new)
     assert (done.returncode, done.stderr) == (0, ""), done.stdout
     assert "2001 entries in 2 tables, nothing is lost" in done.stdout
     assert contents(database) == before
-    assert run("verify", new).returncode == 0
+    run("verify", new)
     assert read(new) == {"key00000": "value0", "key01999": "value1999", "later": "in the log"}
-    again = run("repair", database, "--to", new)
+    again = try_run("repair", database, "--to", new)
     assert (again.returncode, again.stdout) == (1, "")
     assert "already exists: " in again.stderr
 
@@ -278,9 +279,9 @@ def test_repair_salvages_readable_data_and_reports_losses(database, directory):
     shutil.copytree(database, damaged)
     shutil.copy(damage(newest(database, ".sst"), 100, directory), damaged)
     os.remove(os.path.join(damaged, "SUPER"))
-    assert "firn repair" in run("verify", damaged).stderr
+    assert "firn repair" in try_run("verify", damaged).stderr
     new = os.path.join(directory, "rest")
-    done = run("repair", damaged, "--to", new)
+    done = try_run("repair", damaged, "--to", new)
     assert (done.returncode, done.stderr) == (3, ""), done.stdout
     assert re.search(r'lost: L0_001.sst @0 to .* before "key', done.stdout)
     assert read(new) == {"key00000": None, "key01999": "value1999", "later": "in the log"}
@@ -291,16 +292,16 @@ def test_repair_rejects_an_open_database_a_nested_target_and_a_node(directory):
     new = os.path.join(directory, "never")
     with Node(used) as node:
         node.init()
-        done = run("repair", used, "--to", new)
+        done = try_run("repair", used, "--to", new)
         assert done.returncode == 1
         assert "busy: " in done.stderr
         assert node.finish() == 0, node.report()
-    done = run("repair", used, "--to", os.path.join(used, "new"))
+    done = try_run("repair", used, "--to", os.path.join(used, "new"))
     assert done.returncode == 1
     assert "repair never modifies" in done.stderr
     with open(os.path.join(used, "IDENTITY"), "w", encoding="utf-8") as file:
         file.write("FIRNNODE")
-    done = run("repair", used, "--to", new)
+    done = try_run("repair", used, "--to", new)
     assert done.returncode == 1
     assert "the other members repair it" in done.stderr
     assert not os.path.exists(new)

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from firn_process import PROGRAM, run
+from program import PROGRAM, try_run
 from waiting import SECONDS_MAX
 
 
@@ -33,8 +33,8 @@ def _data(directory):
 
 
 def test_failover_loses_no_writes(data):
-    done = run("demo", "--data", data, "--nodes", "3", "--script",
-               "wait 1; kill leader; wait 2; restart; pause leader; wait 2; restart; wait 1")
+    done = try_run("demo", "--data", data, "--nodes", "3", "--script",
+                   "wait 1; kill leader; wait 2; restart; pause leader; wait 2; restart; wait 1")
     assert done.returncode == 0, done.stdout + done.stderr
     assert re.search(r"node \d, the leader, was killed\n", done.stdout)
     last = done.stdout.splitlines()[-1]
@@ -76,6 +76,6 @@ def test_killing_the_demo_kills_its_nodes(data):
 def test_rejects_invalid_arguments(data):
     for arguments in (["--script", "kill nobody"], ["--nodes", "0"], ["--nodes", "10"],
                       ["--writers", "0"], ["--seconds", "-1"], ["extra"]):
-        done = run("demo", "--data", data, *arguments)
+        done = try_run("demo", "--data", data, *arguments)
         assert done.returncode == 2, arguments
         assert done.stdout == "", arguments

@@ -1,24 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the program under test, and speaks its line protocol.
-
-FIRN_PROGRAM names the program. Every wait has a timeout, and a node that outlives its test is
-killed.
-"""
+"""Runs `firn node` and speaks its line protocol. A node that outlives its test is killed."""
 import contextlib
 import json
 import os
 import subprocess
 import tempfile
 
-PROGRAM = os.environ.get("FIRN_PROGRAM", "build/program/bin/firn")
-SECONDS_MAX = 120
+from program import PROGRAM
+from waiting import SECONDS_MAX
+
 INIT = {"type": "init", "node_id": "n1", "node_ids": ["n1"]}
-
-
-def run(*arguments, program=PROGRAM, **options):
-    """Runs the program and returns its CompletedProcess, with text output."""
-    return subprocess.run([program, *arguments], capture_output=True, text=True,
-                          timeout=SECONDS_MAX, check=False, **options)
 
 
 def line_of(body):

@@ -9,7 +9,7 @@ import shutil
 
 import pytest
 
-from firn_process import run
+from program import run, try_run
 from servers import FirnWithStubs
 
 PORTS = "--listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 --http-listen="
@@ -83,10 +83,10 @@ def _root(tmp_path_factory):
     with FirnWithStubs(root, "--log-segment", "1MiB") as server:
         server.put(b"k", b"v")
         endpoint = server.addresses["client"]
-        assert run("backup", root / "backup", "--endpoints", endpoint).returncode == 0
+        run("backup", root / "backup", "--endpoints", endpoint)
         assert server.stop() == 0
     (root / "data").rename(root / "node")
-    assert run("open", root / "database", "--create", input="put k v\nflush\n").returncode == 0
+    run("open", root / "database", "--create", given="put k v\nflush\n")
     shutil.copytree(root / "database", root / "backups/000001")
     for engine in ("leveldb", "rocksdb"):
         create_with(engine, root / engine)
@@ -106,8 +106,8 @@ def test_commands_refuse_it_and_change_nothing(root, kind):
     commands = [command for command, meant in COMMANDS.items() if kind not in meant]
     before = state_of(root)
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
-        runs = pool.map(lambda command: run(*command.replace("PATH", kind).split(), cwd=root,
-                                            input=""), commands)
+        runs = pool.map(lambda command: try_run(*command.replace("PATH", kind).split(), cwd=root),
+                        commands)
     for command, done in zip(commands, runs):
         assert done.returncode in (1, 2) and done.stdout == "", (command, done.stderr)
         said = done.stderr.replace(kind + "/", "").replace(kind + ":", "")
@@ -121,16 +121,16 @@ def test_files_of_other_products_are_not_called_corrupt_or_added_to(root):
     before = state_of(root)
     for words in (["inspect", "manifest", next((root / "rocksdb").glob("MANIFEST-*"))],
                   ["cert", "dev", "--directory", root / "rocksdb"]):
-        assert "is a RocksDB database" in run(*words).stderr
-    assert "not a page" in run("levels", "database", "--html", "backup", cwd=root).stderr
+        assert "is a RocksDB database" in try_run(*words).stderr
+    assert "not a page" in try_run("levels", "database", "--html", "backup", cwd=root).stderr
     assert state_of(root) == before
 
 
 def test_a_stopped_nodes_tables_are_read_but_not_its_keys(root):
     before = state_of(root)
-    assert run("verify", "node", cwd=root).stdout.startswith("node/store-1: ok")
-    assert "LEVEL" in run("levels", "node", cwd=root).stdout
-    said = run("open", "node", "--read-only", cwd=root, input="get k").stderr
+    assert try_run("verify", "node", cwd=root).stdout.startswith("node/store-1: ok")
+    assert "LEVEL" in try_run("levels", "node", cwd=root).stdout
+    said = try_run("open", "node", "--read-only", cwd=root, given="get k").stderr
     assert "--endpoints" in said and "no database found" not in said
     assert state_of(root) == before
 
@@ -139,14 +139,14 @@ def test_a_damaged_node_is_not_advised_to_go_back_to_a_copy(root, tmp_path):
     shutil.copytree(root / "node", tmp_path / "node")
     table = next((tmp_path / "node").glob("store-1/*.sst"))
     table.write_bytes(b"?" + table.read_bytes()[1:])
-    assert "firn remove-member" in run("verify", tmp_path / "node").stderr
+    assert "firn remove-member" in try_run("verify", tmp_path / "node").stderr
 
 
 def test_an_import_only_reads_its_source(root, tmp_path):
     before = state_of(root)
-    assert run("import", "leveldb", root / "leveldb", "--to", tmp_path / "new").returncode == 0
+    run("import", "leveldb", root / "leveldb", "--to", tmp_path / "new")
     assert state_of(root) == before
-    assert run("open", tmp_path / "new", input="get k").stdout == "v\n"
+    assert try_run("open", tmp_path / "new", given="get k").stdout == "v\n"
 
 
 def test_an_import_in_place_deletes_only_its_own_leftovers(root, tmp_path):
@@ -154,11 +154,11 @@ def test_an_import_in_place_deletes_only_its_own_leftovers(root, tmp_path):
     write(tmp_path / "db/settings.ini")
     write(tmp_path / "db.importing/notes")
     before = state_of(tmp_path)
-    assert "notes: unexpected file" in run("import", "leveldb", tmp_path / "db").stderr
+    assert "notes: unexpected file" in try_run("import", "leveldb", tmp_path / "db").stderr
     assert state_of(tmp_path) == before
     shutil.rmtree(tmp_path / "db.importing")
     shutil.copytree(root / "database", tmp_path / "db.importing")
-    said = run("import", "leveldb", tmp_path / "db").stdout
+    said = try_run("import", "leveldb", tmp_path / "db").stdout
     assert "settings.ini" in said and "delete" not in said.replace(str(tmp_path), "")
 
 

@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 
-from firn_process import PROGRAM, run
+from program import PROGRAM, run, try_run
 
 # Another release, to write and to read with.
 LIBRARY = os.environ.get("FIRN_ROCKSDB", "librocksdb.so")
@@ -68,8 +68,8 @@ def start_import(source, *flags):
     """Imports into "new" next to the source, and checks that the source stays as it is."""
     before = state_of(source)
     library = ["--library", LIBRARY] if "FIRN_ROCKSDB" in os.environ else []
-    done = run("import", "rocksdb", source, "--to", source.parent / "new",
-               *(flags if "--library" in flags else (*library, *flags)))
+    done = try_run("import", "rocksdb", source, "--to", source.parent / "new",
+                   *(flags if "--library" in flags else (*library, *flags)))
     assert state_of(source) == before
     return done
 
@@ -92,7 +92,7 @@ def refusal(source, *flags):
 def scan(source, *keyspace):
     """Returns the imported keys and values."""
     flags = ["--keyspace", *keyspace] if keyspace else []
-    done = run("scan", "--data", source.parent / "new", "--hex", *flags)
+    done = try_run("scan", "--data", source.parent / "new", "--hex", *flags)
     assert done.returncode == 0, done.stderr
     lines = done.stdout.replace("\\x", "").splitlines()  # That is the empty key.
     return dict(map(bytes.fromhex, line.split("\t")) for line in lines)
@@ -212,7 +212,7 @@ def test_refuses_a_database_that_is_open(source):
     with RocksDB(source) as rocks:
         rocks.write("put", b"k", b"v")
         # Not through start_import: reading LOCK would release the lock of this process.
-        done = run("import", "rocksdb", source, "--to", source.parent / "new")
+        done = try_run("import", "rocksdb", source, "--to", source.parent / "new")
     assert done.returncode == 1 and "stop it, or import a checkpoint" in done.stderr
 
 
@@ -225,11 +225,11 @@ def test_names_the_key_that_firn_cannot_hold(source):
 def test_replaces_what_an_interrupted_import_left_but_no_finished_one(source):
     with RocksDB(source) as rocks:
         rocks.write("put", b"k", b"v")
-    assert run("open", source.parent / "new.importing", "--create", input="put a b").returncode == 0
+    run("open", source.parent / "new.importing", "--create", given="put a b")
     imported(source)
     assert scan(source) == {b"k": b"v"}
     assert "database" in start_import(source).stderr
-    assert "outside" in run("import", "rocksdb", source, "--to", source / "new").stderr
+    assert "outside" in try_run("import", "rocksdb", source, "--to", source / "new").stderr
 
 
 def test_the_program_does_not_depend_on_rocksdb(source):

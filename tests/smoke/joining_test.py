@@ -4,14 +4,14 @@ move and remove members. No node forwards a token."""
 import concurrent.futures
 import json
 import os
-import subprocess
 import urllib.request
 
 import grpc
 import pytest
 
 from firn.v1 import cluster_pb2
-from servers import ANY_PORT, PROGRAM, FirnWithStubs, NotReady
+from program import run
+from servers import ANY_PORT, FirnWithStubs, NotReady
 from waiting import SECONDS_MAX, until
 
 PASSWORD = {"name": "root", "password": "secret"}
@@ -46,8 +46,7 @@ class TestJoining:
         """Issues a certificate for any local node, signed by the named CA."""
         folder = os.path.join(self.directory, name)
         if not os.path.exists(folder):
-            subprocess.run([PROGRAM, "cert", "dev", "--directory", folder, "--nodes", "1"],
-                           check=True, capture_output=True, timeout=SECONDS_MAX)
+            run("cert", "dev", "--directory", folder, "--nodes", "1")
         return ["--peer-tls-certificate", f"{folder}/node-1.pem",
                 "--peer-tls-key", f"{folder}/node-1.key", "--peer-tls-ca", f"{folder}/ca.pem"]
 

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from firn_process import PROGRAM, run
+from program import PROGRAM, run
 from servers import ETCD, Etcd, Firn
 
 PATIENT = ("--timeout", "60")  # Also for the look into the other API.
@@ -19,9 +19,7 @@ class Store:
         self.flags = [*map(str, flags), *PATIENT]
 
     def run(self, command, *words, exit_code=0, lines=""):
-        done = run(command, *self.flags, *words, input=lines)
-        assert done.returncode == exit_code, (command, words, done.stderr)
-        return done
+        return run(command, *self.flags, *words, given=lines, exit_code=exit_code)
 
     def __call__(self, *words, **options):
         """Returns the output, without the numbers of revisions."""
@@ -124,9 +122,8 @@ def test_mistakes_create_nothing_and_select_no_other_store(node, tmp_path):
     assert "--create" in typo.run("put", "k", "v", exit_code=2).stderr
     assert "either" in typo.run("put", "--create", "--etcd", "k", "v", exit_code=2).stderr
     assert not os.listdir(tmp_path)
-    cluster = {**os.environ, "FIRN_ENDPOINTS": node.addresses["client"]}
     for flag in ("--data", "--etcd-endpoint", "--keyspace"):
-        assert run("del", flag, "", "--prefix", "k", env=cluster).returncode == 2
+        run("del", flag, "", "--prefix", "k", FIRN_ENDPOINTS=node.addresses["client"], exit_code=2)
 
 
 def test_a_directory_is_read_unchanged_while_another_process_writes(tmp_path):

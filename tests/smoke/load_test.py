@@ -12,7 +12,8 @@ import subprocess
 
 import pytest
 
-from servers import ETCD, PROGRAM, Etcd, Firn, clean_environment
+from program import PROGRAM, clean_environment, run
+from servers import ETCD, Etcd, Firn
 from waiting import SECONDS_MAX, until
 from wire import Wire
 
@@ -38,10 +39,8 @@ def start(*words, **options):
 
 def firn(*words, given="", exit_code=0):
     """Returns standard output, or standard error for a failure."""
-    with start(*words) as process:
-        out, err = process.communicate(given.encode(), SECONDS_MAX)
-    assert process.returncode == exit_code, (words, err)
-    return (err if exit_code else out).decode()
+    done = run(*words, given=given, exit_code=exit_code)
+    return done.stderr if exit_code else done.stdout
 
 
 def lines_of(*rows):

@@ -11,7 +11,8 @@ import urllib.request
 
 import pytest
 
-from servers import ANY_PORT, PROGRAM, FirnServer, clean_environment
+from program import run
+from servers import ANY_PORT, FirnServer
 from waiting import SECONDS_MAX
 
 MONITORING = pathlib.Path(__file__).resolve().parents[2] / "docs" / "monitoring"
@@ -25,9 +26,7 @@ def metrics_of_a_node():
     with FirnServer() as server:
         server.serve({"http_listen": ANY_PORT, "archive": server.directory / "archive"})
         server.await_ready()
-        subprocess.run([PROGRAM, "put", "--endpoints", server.addresses["client"], "key", "value"],
-                       env=clean_environment(), check=True, capture_output=True,
-                       timeout=SECONDS_MAX)
+        run("put", "--endpoints", server.addresses["client"], "key", "value")
         with urllib.request.urlopen(f"http://{server.addresses['http']}/metrics",
                                     timeout=SECONDS_MAX) as page:
             return set(re.findall(r"^(firn_\w+)", page.read().decode(), re.MULTILINE))

@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 
-from firn_process import PROGRAM, run
+from program import PROGRAM, run, try_run
 
 LINES = r"""put user:1 "Alice \"A.\" Brown"
 put user:2 Bob\x00\xff
@@ -38,11 +38,11 @@ def _database(directory):
 
 
 def test_runs_commands_from_a_pipe(database):
-    done = run("open", database, "--create", input=LINES)
+    done = try_run("open", database, "--create", given=LINES)
     assert (done.returncode, done.stderr) == (0, "")
     assert done.stdout.startswith(EXPECTED), done.stdout
     assert re.search(r"L0_\d+\.sst +\d.* +\d +a key +user:2", done.stdout)
-    again = run("open", database, "--read-only", input="get 'x'\nget user:1\nput a b\n")
+    again = try_run("open", database, "--read-only", given="get 'x'\nget user:1\nput a b\n")
     assert (again.returncode, again.stdout) == (1, "Alice \"A.\" Brown\n")
     assert len(again.stderr.splitlines()) == 2, again.stderr
 
@@ -61,24 +61,23 @@ def test_a_pipe_gets_every_key_even_if_it_is_non_blocking(database):
 
 
 def test_text_is_not_changed_in_silence(database):
-    done = run("open", database, "--create", input="\ufeffput a 1\r\nget a\r\n")
+    done = try_run("open", database, "--create", given="\ufeffput a 1\r\nget a\r\n")
     assert (done.stdout, done.stderr) == ("1\n", "")
-    done = run("open", database, input='put a C:\\new\nput b {"c":1}\n')
+    done = try_run("open", database, given='put a C:\\new\nput b {"c":1}\n')
     assert re.search(r"\\n is read as an escape.*\n.*quotes within a word", done.stderr)
 
 
 def test_reports_and_skips_invalid_commands(database):
-    done = run("open", database, "--create",
-               input='get\nfly\nput "a b\nuse x\nhelp\nquit\nfly')
+    done = try_run("open", database, "--create", given='get\nfly\nput "a b\nuse x\nhelp\nquit\nfly')
     assert done.returncode == 1
     for text in ("usage: get KEY", "unknown command 'fly'; try 'help'", "unterminated quote",
                  "no such keyspace: x"):
         assert text in done.stderr
     assert len(done.stderr.splitlines()) == 4, done.stderr
     assert "scan [PREFIX [COUNT]]" in done.stdout
-    assert run("open", database + "2", input="").returncode == 1
+    assert try_run("open", database + "2").returncode == 1
     assert ("exceeds the limit of 65536"
-            in run("open", database, input=f"put {'k' * 70_000} v").stderr)
+            in try_run("open", database, given=f"put {'k' * 70_000} v").stderr)
 
 
 def test_a_nodes_store_is_read_only(directory):
@@ -86,14 +85,14 @@ def test_a_nodes_store_is_read_only(directory):
     node = os.path.join(directory, "node")
     os.mkdir(node)
     store = os.path.join(node, "store-1")
-    run("open", store, "--create", input="put a b")
+    try_run("open", store, "--create", given="put a b")
     with open(os.path.join(node, "IDENTITY"), "w", encoding="ascii"):
         pass
     for words in (["open", store], ["open", node, "--create"], ["node", "--data", store]):
-        refused = run(*words, input="put a c\n")
+        refused = try_run(*words, given="put a c\n")
         assert refused.returncode == 1, refused
         assert "belongs to a node" in refused.stderr
-    assert run("open", store, "--read-only", input="get a").stdout == "b\n"
+    assert try_run("open", store, "--read-only", given="get a").stdout == "b\n"
 
 
 def test_a_terminal_has_completion_and_history(database, directory):
@@ -117,19 +116,19 @@ def test_a_terminal_has_completion_and_history(database, directory):
 
 def test_levels_draws_tables_by_their_share_of_entries(database):
     lines = "".join(f"put k{i:03} v\n" for i in range(999)) + "flush\ncompact\nput z v\nflush\n"
-    assert run("open", database, "--create", input=lines).returncode == 0
+    run("open", database, "--create", given=lines)
     assert re.search(r"\n +0 +1 .* #{1,3}\.+  \.{39}#\n +\d +1 .* #{13,}\.*  #{40}\n",
-                     run("levels", database).stdout)
+                     try_run("levels", database).stdout)
 
 
 def test_levels_renders_a_local_database(database, directory):
     lines = "put a 1\nflush\nput </script> x\nflush\n"
-    assert run("open", database, "--create", input=lines).returncode == 0
-    drawn = run("levels", database).stdout
+    run("open", database, "--create", given=lines)
+    drawn = try_run("levels", database).stdout
     assert re.search(r"(?m)^ +0 +2 +\d.* +#+\.*#+$", drawn)
     assert re.search(r"(?m)^ +0 +L0_\d+\.sst .* 1 +0 +1 to 1 +a to a$", drawn)
     page = os.path.join(directory, "levels.html")
-    assert run("levels", database, "--html", page).returncode == 0
+    run("levels", database, "--html", page)
     with open(page, encoding="utf-8") as file:
         text = file.read()
     assert '"from":"\\u003c/script>"' in text
@@ -137,6 +136,6 @@ def test_levels_renders_a_local_database(database, directory):
     steps = json.loads(text.partition("const steps = ")[2].partition(";\n")[0])
     assert ([table["name"] for step in steps for table in step["added"]]
             == re.findall(r"L0_\d+\.sst", drawn))
-    nothing = run("levels", directory)
+    nothing = try_run("levels", directory)
     assert (nothing.returncode, nothing.stdout) == (1, "")
     assert "no database" in nothing.stderr

@@ -1,13 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Passwords, tokens and keys work however an editor or shell has saved them."""
 import json
-import os
-import subprocess
 import urllib.request
 
 import pytest
 
-from firn_process import PROGRAM, run
+from program import run, try_run
 from servers import ANY_PORT, FirnWithStubs, NotReady
 from waiting import SECONDS_MAX
 
@@ -26,14 +24,13 @@ def _server(tmp_path_factory):
                              ("user/grant", {"user": "root", "role": "root"}), ("enable", {})):
             urllib.request.urlopen(f"http://{server.addresses['etcd']}/v3/auth/{path}",
                                    json.dumps(fields).encode(), timeout=SECONDS_MAX).close()
-        server.token = log_in(server, "root:pw é\r").stdout.decode().strip()
+        server.token = log_in(server, "root:pw é\r").stdout.strip()
         yield server
 
 
 def log_in(server, user, typed=b""):
-    return subprocess.run([PROGRAM, "etcd", "token", "--endpoint", server.addresses["etcd"],
-                           "--user", user], input=typed, capture_output=True, timeout=SECONDS_MAX,
-                          check=False)
+    return try_run("etcd", "token", "--endpoint", server.addresses["etcd"], "--user", user,
+                   given=typed)
 
 
 def test_passwords(server):
@@ -45,8 +42,8 @@ def test_passwords(server):
 
 def test_client_tokens(server):
     def get(token):
-        return run("get", "key", "--endpoints", server.addresses["client"],
-                   env={**os.environ, "FIRN_CLIENT_TOKEN": token})
+        return try_run("get", "key", "--endpoints", server.addresses["client"],
+                       FIRN_CLIENT_TOKEN=token)
     assert get(f"\ufeff{server.token}\r\n").stdout == "value\n"
     refused = get(f"{server.token}\nmore")
     assert refused.returncode == 2 and server.token not in refused.stderr
@@ -62,7 +59,7 @@ def test_join_tokens(server, tmp_path):
 
 
 def test_certificates_and_keys(tmp_path):
-    assert run("cert", "dev", "--directory", tmp_path, "--nodes", "1").returncode == 0
+    run("cert", "dev", "--directory", tmp_path, "--nodes", "1")
     for path in list(tmp_path.iterdir()):
         path.write_text(path.read_text(), encoding="utf-8-sig", newline="\r\n")
     flags = (f"--tls-certificate {tmp_path}/node-1.pem --tls-key {tmp_path}/node-1.key "
@@ -70,6 +67,7 @@ def test_certificates_and_keys(tmp_path):
              f"--peer-tls-ca {tmp_path}/ca.pem --tls-client-ca {tmp_path}/ca.pem "
              "--tls-client-certificates required")
     with FirnWithStubs(tmp_path, *flags.split()) as server:
-        done = run("put", "k", "v", "--endpoints", server.addresses["client"], "--tls-ca", "ca.pem",
-                   "--tls-cert", "client.pem", "--tls-key", "client.key", cwd=tmp_path)
+        done = try_run("put", "k", "v", "--endpoints", server.addresses["client"], "--tls-ca",
+                       "ca.pem", "--tls-cert", "client.pem", "--tls-key", "client.key",
+                       cwd=tmp_path)
         assert done.returncode == 0, done.stderr

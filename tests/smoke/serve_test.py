@@ -5,12 +5,12 @@ import os
 import pathlib
 import signal
 import socket
-import subprocess
 
 import pytest
 
 from firn.v1 import cluster_pb2, kv_pb2
-from servers import ANY_PORT, PROGRAM, FirnServer, FirnWithStubs, clean_environment
+from program import run, try_run
+from servers import ANY_PORT, FirnServer, FirnWithStubs
 from waiting import SECONDS_MAX, until
 
 
@@ -43,9 +43,7 @@ def test_other_users_cannot_read_its_data(directory):
     with FirnWithStubs(directory) as server:
         server.put(b"hello", b"world")
         backup = os.path.join(directory, "backup")
-        subprocess.run([PROGRAM, "backup", backup, "--endpoints", server.addresses["client"]],
-                       check=True, capture_output=True, timeout=SECONDS_MAX,
-                       env=clean_environment())
+        run("backup", backup, "--endpoints", server.addresses["client"])
         data = os.path.join(directory, "data")
         paths = [backup, data]
         for folder, folders, files in os.walk(data):
@@ -77,8 +75,7 @@ def test_sighup_reloads_the_log_level(directory):
 
 
 def test_commands_in_the_startup_banner_work_with_tls(directory):
-    subprocess.run([PROGRAM, "cert", "dev", "--directory", "certs", "--nodes", "1"], check=True,
-                   capture_output=True, timeout=SECONDS_MAX, cwd=directory)
+    run("cert", "dev", "--directory", "certs", "--nodes", "1", cwd=directory)
     certificate = os.path.join(directory, "certs", "node-1")
     tls = [f"--{kind}tls-{name}" for kind in ("", "peer-") for name in ("certificate", "key")]
     files = [f"{certificate}.pem", f"{certificate}.key"] * 2
@@ -88,8 +85,7 @@ def test_commands_in_the_startup_banner_work_with_tls(directory):
         commands = [line.split() for line in server.log().splitlines()
                     if line.startswith("  firn ")]
         for command in commands[:2]:
-            done = subprocess.run([PROGRAM, *command[1:]], capture_output=True, text=True,
-                                  env=clean_environment(), timeout=SECONDS_MAX, check=False)
+            done = try_run(*command[1:])
             assert done.returncode == 0, done.stderr
         assert done.stdout == "hello\n"
         assert "--peer-tls-ca" in commands[2]
@@ -172,11 +168,8 @@ def test_node_restarts_with_the_same_identity_and_ports(directory):
 
 def test_a_directory_in_use_is_refused_with_a_reason(directory):
     with FirnWithStubs(directory):
-        other = subprocess.run(
-            [PROGRAM, "serve", "--data", os.path.join(directory, "data"), "--listen",
-             ANY_PORT, "--peer-listen", ANY_PORT, "--http-listen", ""],
-            env=clean_environment(), capture_output=True, text=True, timeout=SECONDS_MAX,
-            check=False)
+        other = try_run("serve", "--data", os.path.join(directory, "data"), "--listen", ANY_PORT,
+                        "--peer-listen", ANY_PORT, "--http-listen", "")
         assert other.returncode == 1
         assert "firn serve: " in other.stderr
 
@@ -187,32 +180,26 @@ def test_invalid_settings_are_usage_errors(directory):
             (["--memory", "lots"], {}, "64MiB"),
             (["--listen", "192.0.2.1:1"], {}, "TLS"),
             ([], {"FIRN_MEMROY": "1GiB"}, "FIRN_MEMORY")):
-        run = subprocess.run([PROGRAM, "serve", *arguments], capture_output=True,
-                             env=clean_environment(**environment), text=True,
-                             timeout=SECONDS_MAX, check=False, cwd=directory)
-        assert run.returncode == 2, run.stderr
-        assert expected in run.stderr
+        done = try_run("serve", *arguments, **environment, cwd=directory)
+        assert done.returncode == 2, done.stderr
+        assert expected in done.stderr
     assert os.listdir(directory) == []
 
 
 def test_config_show_reports_the_source_of_each_value(directory):
     path = pathlib.Path(directory, "firn.toml")
     path.write_text('memory = "1GiB"\n')
-    run = subprocess.run([PROGRAM, "config", "show", "--config", str(path), "--data", "here"],
-                         env=clean_environment(FIRN_DRAIN="3s"), capture_output=True,
-                         text=True, timeout=SECONDS_MAX, check=True)
-    lines = {line.split(" = ")[0]: line for line in run.stdout.splitlines()}
+    done = run("config", "show", "--config", str(path), "--data", "here", FIRN_DRAIN="3s")
+    lines = {line.split(" = ")[0]: line for line in done.stdout.splitlines()}
     assert '"1GiB"' in lines["memory"]
     assert f"file {path}" in lines["memory"]
     assert "environment FIRN_DRAIN" in lines["drain"]
     assert "flag --data" in lines["data"]
     assert "# default" in lines["listen"]
-    path.write_text(run.stdout)  # The output is a valid config file.
-    again = subprocess.run([PROGRAM, "config", "show", "--config", str(path)],
-                           env=clean_environment(), capture_output=True, text=True,
-                           timeout=SECONDS_MAX, check=True)
+    path.write_text(done.stdout)  # The output is a valid config file.
+    again = run("config", "show", "--config", str(path))
     assert ([line.split("  #")[0].strip() for line in again.stdout.splitlines()] ==
-            [line.split("  #")[0].strip() for line in run.stdout.splitlines()])
+            [line.split("  #")[0].strip() for line in done.stdout.splitlines()])
 
 
 def test_notifies_the_service_manager(directory):

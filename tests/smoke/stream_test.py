@@ -10,7 +10,8 @@ import subprocess
 import tempfile
 import time
 
-from firn_process import INIT, PROGRAM, line_of
+from firn_process import INIT, line_of
+from program import PROGRAM
 
 LINES = int(os.environ.get("FIRN_STREAM_LINES", 1_000_000))
 # The node's budget is 256 MiB plus 25%. Sanitizers and mapped log pages add to that.

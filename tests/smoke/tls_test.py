@@ -5,11 +5,11 @@ import os
 import re
 import socket
 import ssl
-import subprocess
 
 import pytest
 
-from servers import PROGRAM, FirnWithStubs, NotReady, clean_environment
+from program import run, try_run
+from servers import FirnWithStubs, NotReady
 from waiting import SECONDS_MAX
 
 
@@ -21,8 +21,7 @@ class TestCertificates:
     def authority(self, name):
         """Creates a CA. Returns the folder with its certificate and a node's."""
         folder = os.path.join(self.directory, name)
-        subprocess.run([PROGRAM, "cert", "dev", "--directory", folder, "--nodes", "1"], check=True,
-                       capture_output=True, timeout=SECONDS_MAX)
+        run("cert", "dev", "--directory", folder, "--nodes", "1")
         return folder
 
     def server(self, node, clients, peers, *arguments):
@@ -50,10 +49,8 @@ class TestCertificates:
             for kind in ("pem", "key"):
                 os.replace(f"{new}/node-1.{kind}", f"{old}/node-1.{kind}")
             server.await_condition(lambda: shown().strip() in replacement, "the new certificate")
-            ask = subprocess.run([PROGRAM, "put", "--endpoints", server.addresses["client"],
-                                  "--tls-ca", f"{new}/ca.pem", "key", "value"],
-                                 env=clean_environment(), capture_output=True, check=False,
-                                 timeout=SECONDS_MAX)
+            ask = try_run("put", "--endpoints", server.addresses["client"], "--tls-ca",
+                          f"{new}/ca.pem", "key", "value")
             assert ask.returncode == 0, ask.stderr
 
     def test_failed_start_does_not_bootstrap_a_cluster(self):

@@ -7,8 +7,8 @@ import subprocess
 
 import pytest
 
-from firn_process import PROGRAM, run
-from servers import ETCD, Etcd, Firn, clean_environment
+from program import PROGRAM, run, try_run
+from servers import ETCD, Etcd, Firn
 
 
 class Client:
@@ -18,8 +18,7 @@ class Client:
         self.variables = {name: str(value) for name, value in variables.items()}
 
     def __call__(self, line, exit_code=0, typed=""):
-        done = run(*line.split(), "--timeout", "60", input=typed,
-                   env=clean_environment(**self.variables))
+        done = try_run(*line.split(), "--timeout", "60", given=typed, **self.variables)
         assert done.returncode == exit_code, (line, done.stderr)
         return done.stdout + done.stderr
 
@@ -76,7 +75,7 @@ def manage_users(anybody, apis):
 
 
 def test_users_apply_to_both_apis_over_tls(tmp_path):
-    assert run("cert", "dev", "--directory", tmp_path, "--nodes", "1").returncode == 0
+    run("cert", "dev", "--directory", tmp_path, "--nodes", "1")
     with Firn(tls_certificate=tmp_path / "node-1.pem", tls_key=tmp_path / "node-1.key",
               tls_client_ca=tmp_path / "ca.pem", tls_client_certificates="optional") as node:
         anybody = Client(FIRN_ENDPOINTS=node.addresses["client"],

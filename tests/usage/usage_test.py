@@ -19,7 +19,8 @@ import pytest
 import firn
 from etcd import rpc_pb2
 from firn.v1 import cluster_pb2, cluster_pb2_grpc, kv_pb2, kv_pb2_grpc
-from servers import PROGRAM, Firn, clean_environment
+from program import PROGRAM, clean_environment, run, try_run
+from servers import Firn
 from waiting import SECONDS_MAX, until
 from wire import Wire, message_of
 
@@ -28,17 +29,11 @@ CONTROL = b"\x1b[2J\x07\xc2\x9b\xff/"
 noise = random.Random(1).randbytes
 
 
-def run(*words, **options):
-    return subprocess.run([PROGRAM, *map(str, words)], capture_output=True, timeout=SECONDS_MAX,
-                          env=clean_environment(), check=False, **options)
-
-
 def ask(node, *words, token=""):
     """Returns the output of a command that must succeed, parsed if it is JSON."""
     endpoints = ["--endpoints", node.addresses["client"]] if node else []
     done = run(*words, *endpoints, *(["--token", token] if token else []))
-    assert done.returncode == 0, done.stderr
-    return json.loads(done.stdout) if "--json" in words else done.stdout.decode()
+    return json.loads(done.stdout) if "--json" in words else done.stdout
 
 
 def prefixes(report, area):
@@ -152,12 +147,12 @@ def test_du_escapes_keys_and_says_that_it_estimates(node):
     ["du", "--depth", "0"], ["du", "--limit", "1001"], ["du", "--etcd", "--firn"],
     ["top", "--by", "colour"], ["top", "--interval", "0"], ["top", "--interval", "nan"]])
 def test_a_bad_flag_is_a_usage_error(node, words):
-    assert run(*words, "--endpoints", node.addresses["client"]).returncode == 2
+    assert try_run(*words, "--endpoints", node.addresses["client"]).returncode == 2
 
 
 def test_du_reads_a_directory_with_keyspaces_while_another_process_has_it_open(tmp_path):
     database = tmp_path / "db"
-    assert run("du", "--data", database).returncode != 0 and not database.exists()
+    assert try_run("du", "--data", database).returncode != 0 and not database.exists()
     ask(None, "put", "--data", database, "--create", "--keyspace", "users", "u:1", "x" * 900)
     with subprocess.Popen([PROGRAM, "open", database], stdin=subprocess.PIPE,
                           stdout=subprocess.DEVNULL, env=clean_environment()) as writer:
@@ -167,7 +162,7 @@ def test_du_reads_a_directory_with_keyspaces_while_another_process_has_it_open(t
         assert list(prefixes(ask(None, "du", "--json", "--data", database), "users"))[0] == "u:"
         only = ask(None, "du", "--json", "--data", database, "--keyspace", "users")
         assert [area["keyspace"] for area in only["areas"]] == ["users"]
-        assert b'keyspace "typo" does not exist' in run(
+        assert 'keyspace "typo" does not exist' in try_run(
             "du", "--data", database, "--keyspace", "typo").stderr
 
 
@@ -252,8 +247,8 @@ def test_users_see_only_their_prefixes_and_only_root_sees_the_load():
         assert "/apps/mine/1" in ask(node, "du", "/apps/mine/", token=ann)
         for words in (["du", "/apps/s", "--token", ann], ["du", "/absent", "--token", ann], ["du"],
                       ["top", "--token", ann], ["top"]):
-            refused = run(*words, "--endpoints", node.addresses["client"])
-            assert (refused.returncode, refused.stdout) == (4, b""), refused.stderr
+            refused = try_run(*words, "--endpoints", node.addresses["client"])
+            assert (refused.returncode, refused.stdout) == (4, ""), refused.stderr
 
         def scan():
             list(stub.ScanStream(kv_pb2.ScanRequest(start=b"/apps/mine/", end=b"/apps/mine0"),
@@ -296,4 +291,4 @@ def test_top_sums_the_members_and_names_one_that_is_down_or_older():
         stack.callback(older.stop, 0)
         text = ask(first, "top", "--interval", "0.1")
         assert "node 3 is missing" in text and "too old" in text and "of 3 members" in text
-        assert b"too old" in run("du", "--node", third.addresses["client"]).stderr
+        assert "too old" in try_run("du", "--node", third.addresses["client"]).stderr
