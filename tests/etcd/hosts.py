@@ -18,7 +18,7 @@ from typing import Any
 import pytest
 
 from etcd_release import EtcdRelease
-from members_test import certificate
+from pki import certificate
 from program import PROGRAM
 from servers import ETCD, NotReady, Server
 from waiting import until
@@ -56,11 +56,11 @@ class Host(Server):
 
     def move(self) -> None:
         """With TLS the member gets another IP address, and a certificate for that alone."""
-        self.address, self.url = self.site.new_address(), f"http://{self.site.new_address()}"
+        self.address, self.url = self.site.new_address(), self.site.new_url()
         self._tls = []
         if self.site.authority:
             ip = f"127.0.0.{next(self.site.ip_numbers)}"
-            self.url = f"https://{self.site.new_address(ip)}"
+            self.url = self.site.new_url(ip)
             files = certificate(self.site.authority, f"IP:{ip}")
             self._tls = [f"--peer-cert-file={files['peer_tls_certificate']}",
                          f"--peer-key-file={files['peer_tls_key']}",
@@ -153,6 +153,8 @@ class Host(Server):
 
 
 class Site(contextlib.ExitStack):
+    """The addresses and the certificate authority of a test's machines. It ends their servers."""
+
     def __init__(self) -> None:
         super().__init__()
         self.hosts: list[Host] = []
@@ -165,6 +167,13 @@ class Site(contextlib.ExitStack):
         held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         held.bind((ip, 0))
         return f"{ip}:{held.getsockname()[1]}"
+
+    @property
+    def scheme(self) -> str:
+        return "https" if self.authority else "http"
+
+    def new_url(self, ip: str = "127.0.0.1") -> str:
+        return f"{self.scheme}://{self.new_address(ip)}"
 
     def cluster(self, names: str) -> list[Host]:
         """Hosts whose flags list each other."""

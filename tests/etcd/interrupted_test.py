@@ -1,18 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Kills Firn at every step of a takeover and of --force-new-cluster. The next start must succeed."""
 import shutil
-from collections.abc import Iterator
 
 import pytest
 
 from hosts import Site, kills_at_each_step, start_etcd, start_firn, stop
 from program import run
-
-
-@pytest.fixture(name="site")
-def _site() -> Iterator[Site]:
-    with Site() as site:
-        yield site
 
 
 def test_the_takeover_of_a_single_member(site: Site) -> None:

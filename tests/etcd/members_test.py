@@ -1,18 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Forms and changes clusters as etcd's operators do: --initial-cluster and `etcdctl member`."""
-import contextlib
 import json
 import os
 import pathlib
 import shutil
-import socket
 import subprocess
-from collections.abc import Iterator
 from typing import Any
 
 import grpc
 import pytest
 
+from hosts import Site
+from pki import certificate
 from servers import FirnAsEtcd, FirnServer, NotReady
 from waiting import until
 from wire import message_of
@@ -23,16 +22,23 @@ pytestmark = pytest.mark.skipif(not shutil.which("etcdctl"), reason="needs etcd-
 class Member(FirnServer):
     """A node that the others can reach only on its peer port."""
 
-    def __init__(self, cluster: "Cluster", name: str) -> None:
+    def __init__(self, site: Site, name: str) -> None:
         super().__init__()
-        self.cluster, self.name, self.url = cluster, name, cluster.new_url()
+        self.site, self.name, self.url = site, name, site.new_url()
+        self.ctl_flags: list[str] = []
+        self._tls: dict[str, object] = {}
+        if site.authority:
+            self.ctl_flags.append(f"--cacert={site.authority}/ca.pem")
+            self._tls = certificate(site.authority, "IP:127.0.0.1")
+            self._tls |= {f"tls_{part}": self._tls[f"peer_tls_{part}"]
+                          for part in ("certificate", "key")}
 
     def start(self, members: list["Member"], state: str = "new", **more: object) -> "Member":
-        self.serve({"advertise": self.cluster.new_url().split("//")[1],
+        self.serve({"advertise": self.site.new_address(),
                     "etcd_listen": "127.0.0.1:0", "memory": "64MiB",
                     "peer_listen": self.url.split("//")[1], "name": self.name,
                     "initial_cluster": ",".join(f"{each.name}={each.url}" for each in members),
-                    "initial_cluster_state": state, **self.cluster.settings, **more})
+                    "initial_cluster_state": state, **self._tls, **more})
         return self
 
     def ready(self) -> "Member":
@@ -45,8 +51,8 @@ class Member(FirnServer):
 
     def run(self, *words: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
-            ["etcdctl", f"--endpoints={self.cluster.scheme}://{self.address}", "-w", "json",
-             "--dial-timeout=20s", "--command-timeout=20s", *self.cluster.flags, *words],
+            ["etcdctl", f"--endpoints={self.site.scheme}://{self.address}", "-w", "json",
+             "--dial-timeout=20s", "--command-timeout=20s", *self.ctl_flags, *words],
             env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, check=False)
 
     def ctl(self, *words: str) -> Any:
@@ -73,75 +79,36 @@ class Member(FirnServer):
         super().end()
 
 
-class Cluster(contextlib.ExitStack):
-    def __init__(self) -> None:
-        super().__init__()
-        self.scheme = "http"
-        self.settings: dict[str, object] = {}
-        self.flags: list[str] = []
-
-    def new_url(self) -> str:
-        """Reserves a port without listening on it."""
-        held = self.enter_context(socket.socket())
-        held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        held.bind(("127.0.0.1", 0))
-        return f"{self.scheme}://127.0.0.1:{held.getsockname()[1]}"
-
-    def nodes(self, names: str) -> list[Member]:
-        return [self.enter_context(Member(self, name)) for name in names]
-
-    def started(self, names: str) -> list[Member]:
-        nodes = self.nodes(names)
-        for node in nodes:
-            node.start(nodes)
-        return [node.ready() for node in nodes]
-
-    def use_tls(self, folder: pathlib.Path) -> None:
-        self.scheme = "https"
-        self.settings = certificate(folder, "IP:127.0.0.1")
-        self.settings |= {f"tls_{part}": self.settings[f"peer_tls_{part}"]
-                          for part in ("certificate", "key")}
-        self.flags = [f"--cacert={folder}/ca.pem"]
+def members_at(site: Site, names: str) -> list[Member]:
+    return [site.enter_context(Member(site, name)) for name in names]
 
 
-def certificate(folder: pathlib.Path, host: str) -> dict[str, object]:
-    """Issues a peer certificate that names only a host, as kubeadm does."""
-    def issue(name: str, *words: str) -> None:
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
-                        "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}", "-keyout",
-                        f"{name}.key", "-out", f"{name}.pem", *words],
-                       cwd=folder, check=True, capture_output=True)
-    if not (folder / "ca.pem").exists():
-        issue("ca")
-    issue(host, "-CA", "ca.pem", "-CAkey", "ca.key", "-addext", f"subjectAltName={host}")
-    return {"peer_tls_certificate": folder / f"{host}.pem", "peer_tls_key": folder / f"{host}.key",
-            "peer_tls_ca": folder / "ca.pem"}
-
-
-@pytest.fixture
-def cluster() -> Iterator[Cluster]:
-    with Cluster() as made:
-        yield made
+def started(site: Site, names: str) -> list[Member]:
+    nodes = members_at(site, names)
+    for node in nodes:
+        node.start(nodes)
+    return [node.ready() for node in nodes]
 
 
 @pytest.mark.parametrize("guards", ["none", "auth", "tls and auth"])
-def test_grows_and_shrinks_through_any_member(cluster: Cluster, tmp_path: pathlib.Path,
+def test_grows_and_shrinks_through_any_member(site: Site, tmp_path: pathlib.Path,
                                               guards: str) -> None:
     if "tls" in guards:
-        cluster.use_tls(tmp_path)
-    a, b, c = cluster.nodes("abc")
+        site.authority = tmp_path
+    a, b, c = members_at(site, "abc")
     a.start([a]).ready().ctl("put", "first", "v")
     if "auth" in guards:
         for command in ("user add root:secret", "role add root", "user grant-role root root",
                         "auth enable"):
             a.ctl(*command.split())
         assert "user name" in a.run("member", "add", "b", "--peer-urls", b.url).stderr
-        cluster.flags.append("--user=root:secret")
+        for node in (a, b, c):
+            node.ctl_flags.append("--user=root:secret")
     assert a.add(b, "--learner") == {"ID": 2, "peerURLs": [b.url], "isLearner": True}
     assert "in sync with leader" in a.run("member", "promote", "2").stderr
     assert b.start([a, b], "existing").ready().members()[b.url] == {
         "ID": 2, "name": "b", "peerURLs": [b.url], "isLearner": True,
-        "clientURLs": [f"{cluster.scheme}://{b.address}"]}
+        "clientURLs": [f"{site.scheme}://{b.address}"]}
     a.ctl("member", "promote", "2", "-w", "simple")  # etcdctl 3.4 cannot print it as JSON.
     assert b.add(c) == {"ID": 3, "peerURLs": [c.url]}
     assert c.start([a, b, c], "existing").ready().id() == "3"
@@ -153,8 +120,8 @@ def test_grows_and_shrinks_through_any_member(cluster: Cluster, tmp_path: pathli
 
 
 @pytest.mark.parametrize("order", ["abc", "cba", "cab"])
-def test_any_majority_creates_the_cluster(cluster: Cluster, order: str) -> None:
-    first, second, third = nodes = cluster.nodes(order)
+def test_any_majority_creates_the_cluster(site: Site, order: str) -> None:
+    first, second, third = nodes = members_at(site, order)
     first.start(nodes).await_log("joining a cluster")
     first.kill()
     first.start(nodes)
@@ -167,8 +134,8 @@ def test_any_majority_creates_the_cluster(cluster: Cluster, order: str) -> None:
     third.takes_writes()
 
 
-def test_wiped_member_returns_only_under_a_new_id(cluster: Cluster) -> None:
-    a, b, _ = nodes = cluster.started("abc")
+def test_wiped_member_returns_only_under_a_new_id(site: Site) -> None:
+    a, b, _ = nodes = started(site, "abc")
     for count, state in enumerate(("new", "existing"), 1):
         a.lose_disk()
         with pytest.raises(NotReady):
@@ -176,15 +143,15 @@ def test_wiped_member_returns_only_under_a_new_id(cluster: Cluster) -> None:
         assert a.log().count("has already been bootstrapped") >= count
     assert "unhealthy cluster" in b.run("member", "remove", "3").stderr
     assert "unhealthy cluster" in b.run("member", "add", "d", "--peer-urls",
-                                        cluster.new_url()).stderr
+                                        site.new_url()).stderr
     b.ctl("member", "remove", "1")
     a.start(nodes, "existing")
     b.add(a)
     assert a.ready().id() == "4"
 
 
-def test_wiped_first_member_does_not_create_a_second_cluster(cluster: Cluster) -> None:
-    a, b = cluster.nodes("ab")
+def test_wiped_first_member_does_not_create_a_second_cluster(site: Site) -> None:
+    a, b = members_at(site, "ab")
     a.start([a]).ready().add(b)
     b.start([a, b], "existing").ready()
     a.lose_disk()
@@ -192,8 +159,8 @@ def test_wiped_first_member_does_not_create_a_second_cluster(cluster: Cluster) -
     assert not a.ready_file.exists()
 
 
-def test_join_survives_crashes_between_its_steps(cluster: Cluster) -> None:
-    a, b = cluster.nodes("ab")
+def test_join_survives_crashes_between_its_steps(site: Site) -> None:
+    a, b = members_at(site, "ab")
     a.start([a]).ready().add(b)
     a.ctl("put", "first", "v")  # The announced voter is not part of the quorum.
     a.kill()
@@ -217,9 +184,9 @@ def test_join_survives_crashes_between_its_steps(cluster: Cluster) -> None:
     assert b.ctl("get", "first")["count"] == 1
 
 
-def test_update_outlasts_restarts_and_moves_the_member(cluster: Cluster) -> None:
-    a, b = nodes = cluster.started("ab")
-    urls = [cluster.new_url(), cluster.new_url()]
+def test_update_outlasts_restarts_and_moves_the_member(site: Site) -> None:
+    a, b = nodes = started(site, "ab")
+    urls = [site.new_url(), site.new_url()]
     b.ctl("member", "update", "2", "--peer-urls", ",".join(urls))
     for b.url in (b.url, urls[0]):
         a.takes_writes()
@@ -228,8 +195,8 @@ def test_update_outlasts_restarts_and_moves_the_member(cluster: Cluster) -> None
         assert b.members()[urls[0]]["peerURLs"] == urls
 
 
-def test_reports_etcds_errors(cluster: Cluster) -> None:
-    a, b = cluster.started("ab")
+def test_reports_etcds_errors(site: Site) -> None:
+    a, b = started(site, "ab")
     bad = ([], [""], ["127.0.0.1:1"], ["http://127.0.0.1"], [a.url + "/path"], [a.url + "0000"],
            [f"{a.url},{b.url}"], [a.url] * 100)
     with grpc.insecure_channel(b.address, [("grpc.enable_http_proxy", 0)]) as channel:
@@ -239,7 +206,7 @@ def test_reports_etcds_errors(cluster: Cluster) -> None:
 
         for method, request, error in (
                 *(("Add", {"peerURLs": urls}, "URLs are invalid") for urls in bad),
-                ("Add", {"peerURLs": [cluster.new_url(), a.url]}, "Peer URLs already exists"),
+                ("Add", {"peerURLs": [site.new_url(), a.url]}, "Peer URLs already exists"),
                 ("Update", {"ID": 2, "peerURLs": [a.url]}, "Peer URLs already exists"),
                 ("Update", {"ID": 9, "peerURLs": [a.url]}, "member not found"),
                 ("Remove", {"ID": 0}, "member not found"),
@@ -257,17 +224,16 @@ def test_reports_etcds_errors(cluster: Cluster) -> None:
     assert "not enough started members" in a.run("member", "remove", "1").stderr
 
 
-def test_converts_to_peer_tls_one_member_at_a_time(cluster: Cluster,
-                                                   tmp_path: pathlib.Path) -> None:
+def test_converts_to_peer_tls_one_member_at_a_time(site: Site, tmp_path: pathlib.Path) -> None:
     files = certificate(tmp_path, "IP:127.0.0.1")
     tls = [f"--peer-{flag}-file={files['peer_tls_' + part]}"
            for flag, part in (("cert", "certificate"), ("key", "key"), ("trusted-ca", "ca"))]
-    urls = {name: cluster.new_url() for name in "abc"}
+    urls = {name: site.new_url() for name in "abc"}
     initial = ",".join(f"{name}={url}" for name, url in urls.items())
     nodes: dict[str, FirnAsEtcd] = {}
 
     def start(name: str, *flags: str) -> FirnAsEtcd:
-        nodes[name] = cluster.enter_context(FirnAsEtcd(
+        nodes[name] = site.enter_context(FirnAsEtcd(
             f"--name={name}", f"--data-dir={tmp_path / name}", f"--listen-peer-urls={urls[name]}",
             f"--initial-advertise-peer-urls={urls[name]}", f"--initial-cluster={initial}", *flags,
             waits=False))
@@ -295,10 +261,9 @@ def test_converts_to_peer_tls_one_member_at_a_time(cluster: Cluster,
     assert "without TLS, as" not in nodes["c"].log()
 
 
-def test_rejects_a_wrong_name_token_or_certificate(cluster: Cluster,
-                                                   tmp_path: pathlib.Path) -> None:
-    cluster.use_tls(tmp_path)
-    a, b = nodes = cluster.nodes("ab")
+def test_rejects_a_wrong_name_token_or_certificate(site: Site, tmp_path: pathlib.Path) -> None:
+    site.authority = tmp_path
+    a, b = nodes = members_at(site, "ab")
     a.start([a]).ready().add(b)
     elsewhere = {**certificate(tmp_path, "IP:127.0.0.2"), "peer_advertise": "127.0.0.2:0"}
     for state, settings, error in (("new", {"name": "x"}, "couldn't find local name"),

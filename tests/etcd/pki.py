@@ -20,6 +20,20 @@ def issue(folder: pathlib.Path, name: str, hosts: str, key: str = EC_KEY) -> pat
     return folder / name
 
 
+def certificate(folder: pathlib.Path, host: str) -> dict[str, object]:
+    """Issues a peer certificate that names only a host, as kubeadm does."""
+    def request(name: str, *words: str) -> None:
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+                        "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}", "-keyout",
+                        f"{name}.key", "-out", f"{name}.pem", *words],
+                       cwd=folder, check=True, capture_output=True)
+    if not (folder / "ca.pem").exists():
+        request("ca")
+    request(host, "-CA", "ca.pem", "-CAkey", "ca.key", "-addext", f"subjectAltName={host}")
+    return {"peer_tls_certificate": folder / f"{host}.pem", "peer_tls_key": folder / f"{host}.key",
+            "peer_tls_ca": folder / "ca.pem"}
+
+
 def file_flags(stem: pathlib.Path, prefix: str = "") -> dict[str, str]:
     return {f"{prefix}cert-file": f"{stem}.pem", f"{prefix}key-file": f"{stem}.key",
             f"{prefix}trusted-ca-file": str(stem.parent / "ca.pem")}

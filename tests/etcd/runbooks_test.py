@@ -2,19 +2,12 @@
 """What etcd's operators do to a member's data directory and flags, done to Firn."""
 import pathlib
 import shutil
-from collections.abc import Iterator
 
 import pytest
 
 from hosts import Site, start_firn, stop
 from program import try_run
 from waiting import until
-
-
-@pytest.fixture(name="site")
-def _site() -> Iterator[Site]:
-    with Site() as site:
-        yield site
 
 
 def test_other_files_stay_and_the_member_folder_holds_all_data(site: Site) -> None:

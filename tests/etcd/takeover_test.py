@@ -8,7 +8,6 @@ import signal
 import socket
 import threading
 import urllib.request
-from collections.abc import Iterator
 
 import grpc
 import pytest
@@ -17,12 +16,6 @@ from hosts import Host, Site, etcd_folder, has_etcdutl, run_tool, start_etcd, st
 from program import PROGRAM, run, try_run
 from waiting import until
 from wire import Wire
-
-
-@pytest.fixture(name="site")
-def _site() -> Iterator[Site]:
-    with Site() as site:
-        yield site
 
 
 def fill(host: Host) -> int:
