@@ -13,6 +13,11 @@ FILES = {
     "src/first.cc": '#include <vector>\n#include "group.h"\nstd::vector<Group> groups;',
     "src/second.cc": '#include "user.h"\nName name{DEFINED};',
 }
+# The real ones would take most of each compiler run.
+STANDARD_HEADERS = {
+    "system/string": "#pragma once\nnamespace std { struct string { char first; }; }",
+    "system/vector": "#pragma once\nnamespace std { template <class T> struct vector { T one; }; }",
+}
 
 
 class Project:
@@ -31,8 +36,10 @@ class Project:
 def _project(tmp_path):
     project = Project(tmp_path.resolve())
     unit = {"directory": str(project.root), "file": "build/unit.cxx",
-            "command": "clang++-19 -DDEFINED -std=c++11 -o unit.o -c build/unit.cxx"}
-    for path, text in {**FILES, alone.RECORD: "", "build/compile_commands.json": json.dumps([unit]),
+            "command": f"clang++-19 -DDEFINED -std=c++11 -isystem {project.root}/system"
+                       " -o unit.o -c build/unit.cxx"}
+    for path, text in {**FILES, **STANDARD_HEADERS, alone.RECORD: "",
+                       "build/compile_commands.json": json.dumps([unit]),
                        "build/unit.cxx": '#include "first.cc"\n#include "second.cc"'}.items():
         project.write(path, text)
     assert project.check() == (sorted(FILES), [])
