@@ -6,12 +6,19 @@ import os
 import pathlib
 import re
 import subprocess
+import sys
 
 import pytest
 
 from clone import ROOT
 
 BUILD = pathlib.Path(os.environ["FIRN_BUILD"])
+# One interpreter for several runs of pytest, because imports take longer than collecting.
+COLLECT = """import json, os, sys, pytest
+for folder, arguments in json.loads(sys.argv[1]):
+    os.chdir(folder)
+    assert pytest.main([*arguments, "--collect-only"]) == 0, arguments
+"""
 
 
 def compile_commands(build):
@@ -54,13 +61,15 @@ def test_each_test_has_a_label_that_a_lane_runs(tests):
     assert [test["name"] for test in tests if not labels & set(test.get("LABELS", ()))] == []
 
 
-def collect(test):
-    """Returns the cases that a test with pytest's -k runs, and how many its files have."""
-    done = subprocess.run([*test["command"], "--collect-only"], cwd=test["WORKING_DIRECTORY"],
-                          env={**os.environ, **dict(each.split("=", 1) for each in test["ENVIRONMENT"])},
-                          stdout=subprocess.PIPE, text=True, check=True)
-    cases = set(re.findall(r"(?m)^\S+::.*", done.stdout))
-    return cases, int(re.search(r"(\d+) tests? collected", done.stdout)[1])
+def collect(parts):
+    """Returns the cases that the tests of one file select with -k, and how many the file has."""
+    environment = dict(each.split("=", 1) for test in parts for each in test["ENVIRONMENT"])
+    runs = [(test["WORKING_DIRECTORY"], test["command"][test["command"].index("pytest") + 1:])
+            for test in parts]
+    listed = subprocess.check_output([sys.executable, "-c", COLLECT, json.dumps(runs)], text=True,
+                                     env=os.environ | environment)
+    cases = set(re.findall(r"(?m)^\S+::.*", listed))
+    return cases, int(re.search(r"(\d+) tests? collected", listed)[1])
 
 
 def test_each_python_case_is_run_by_some_test(tests):
@@ -78,5 +87,5 @@ def test_each_python_case_is_run_by_some_test(tests):
              for path in (ROOT / folder).rglob("*_test.py") if "node_modules" not in path.parts}
     assert files - whole - set(in_part) == set()
     for path in set(in_part) - whole:
-        parts = list(map(collect, in_part[path]))
-        assert len(set().union(*(cases for cases, _ in parts))) == parts[0][1], path
+        cases, count = collect(in_part[path])
+        assert len(cases) == count, path
