@@ -76,8 +76,8 @@ if(FIRN_TESTS)
   firn_test(bench_test
     SOURCES documents_test.cc keys_test.cc options_test.cc report_test.cc stats_test.cc
     LINKS firn_bench_parts PkgConfig::lz4 PkgConfig::zstd)
-  firn_python_test(smoke.bench.repeats quick SCRIPT ${PROJECT_SOURCE_DIR}/tests/smoke/bench_test.py
+  firn_python_test(smoke.bench.repeats quick PYTEST ${PROJECT_SOURCE_DIR}/tests/smoke/bench_test.py
     -k earlier_runs ENVIRONMENT FIRN_BENCH_PROGRAM=$<TARGET_FILE:firn_bench>)
-  firn_python_test(smoke.bench extended SCRIPT ${PROJECT_SOURCE_DIR}/tests/smoke/bench_test.py
+  firn_python_test(smoke.bench extended PYTEST ${PROJECT_SOURCE_DIR}/tests/smoke/bench_test.py
     ENVIRONMENT FIRN_BENCH_PROGRAM=$<TARGET_FILE:firn_bench>)
 endif()

@@ -4,7 +4,7 @@ import json
 import os
 import subprocess
 
-from archiving import run
+from program import run
 
 
 def test_an_archive_of_the_library_becomes_a_database(tmp_path):

@@ -9,7 +9,8 @@ import subprocess
 import pytest
 
 from object_stores import S3_SERVERS, client_environment
-from servers import KILL_WITH_PARENT, until
+from servers import KILL_WITH_PARENT
+from waiting import until
 
 KILLS = 4
 WRITES_PER_PHASE = 5000

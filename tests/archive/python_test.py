@@ -2,7 +2,6 @@
 """The Python package with an archive on real S3 servers."""
 import os
 import random
-from unittest import mock
 
 import pytest
 
@@ -11,11 +10,16 @@ from object_stores import S3_SERVERS, client_environment
 
 
 @pytest.mark.parametrize("kind", S3_SERVERS)
-def test_a_database_lives_in_a_bucket(kind, tmp_path):
+def test_a_database_lives_in_a_bucket(kind, tmp_path, monkeypatch):
     if reason := kind.missing():
         pytest.skip(reason)
     rows = {b"%04d" % number: random.Random(number).randbytes(1000) for number in range(3000)}
-    with kind() as server, mock.patch.dict(os.environ, client_environment(), clear=True):
+    with kind() as server:
+        environment = client_environment()
+        for name in os.environ.keys() - environment.keys():
+            monkeypatch.delenv(name)
+        for name, value in environment.items():
+            monkeypatch.setenv(name, value)
         url = server.url("app")
         with firn.open(tmp_path / "first", archive=url) as database:
             database.update(rows)

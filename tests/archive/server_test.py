@@ -5,9 +5,11 @@ import urllib.request
 
 import pytest
 
-from archiving import Member, moment, noise, restored, run
+from archiving import Member, moment, noise, restored
 from object_stores import CREDENTIALS, S3_SERVERS, SECRET_KEY
-from servers import SECONDS_MAX, NotReady, until
+from program import run
+from servers import NotReady
+from waiting import SECONDS_MAX, until
 
 ENVIRONMENT = {**CREDENTIALS, "AWS_CONFIG_FILE": os.devnull,
                "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "no_proxy": "*"}
@@ -38,7 +40,9 @@ def test_undo_backup_and_restore_across_a_restart_of_the_store(bucket, tmp_path)
         until(lambda: node.archive()["error"], "an error", node)
         with urllib.request.urlopen(f"http://{node.addresses['http']}/api/v1/status",
                                     timeout=SECONDS_MAX) as page:
-            assert SECRET_KEY not in page.read().decode() + node.log() + node.firn("status").said
+            status = node.firn("status")
+            assert SECRET_KEY not in (page.read().decode() + node.log()
+                                      + status.stdout + status.stderr)
         bucket.start()
         node.firn("flush")
         until(lambda: node.archive()["cold_bytes"], "cold tables", node)

@@ -15,16 +15,16 @@ endfunction()
 foreach(way cmake fetch_content pip npm)
   firn_install_test(${way} install PYTEST ../manual/from_source_test.py -k test_${way})
 endforeach()
-firn_install_test(python_git install SCRIPT python_package_test.py ${PROJECT_SOURCE_DIR} git)
+firn_install_test(python_git install PYTEST python_package_test.py -k from_git)
 firn_install_test(cargo install PYTEST rust_crate_test.py)
-firn_install_test(debian install SCRIPT bare_debian_test.py ${PROJECT_SOURCE_DIR})
+firn_install_test(debian install PYTEST bare_debian_test.py)
 set_tests_properties(install.debian PROPERTIES COST 3)
 firn_python_test(install.parent_flags install PYTEST parent_flags_test.py)
 
-firn_install_test(library_only packages SCRIPT library_only_test.py ${PROJECT_SOURCE_DIR})
-firn_install_test(fetching packages SCRIPT fetching_test.py ${PROJECT_SOURCE_DIR})
-firn_install_test(python_sdist packages SCRIPT python_package_test.py ${PROJECT_SOURCE_DIR} sdist)
-firn_install_test(node packages SCRIPT node_package_test.py ${PROJECT_SOURCE_DIR})
+firn_install_test(library_only packages PYTEST library_only_test.py)
+firn_install_test(fetching packages PYTEST fetching_test.py)
+firn_install_test(python_sdist packages PYTEST python_package_test.py -k "not from_git")
+firn_install_test(node packages PYTEST node_package_test.py)
 
 firn_install_test(newcomer systems PYTEST newcomer_test.py)
 firn_python_test(install.debian_13 systems PYTEST debian_13_test.py)
@@ -34,7 +34,8 @@ firn_python_test(install.current_libraries systems PYTEST current_libraries_test
 
 # These install this build.
 firn_python_test(install.consumers extended
-  SCRIPT install_test.py ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
+  PYTEST install_test.py ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
 if(FIRN_SERVER)
-  firn_python_test(install.packages quick SCRIPT packages_test.py ${PROJECT_BINARY_DIR})
+  firn_python_test(install.packages quick
+    PYTEST packages_test.py ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR})
 endif()

@@ -1,29 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Installs the build tree into a temporary prefix and builds outside programs against it.
-
-usage: install_test.py SOURCE_FOLDER BUILD_FOLDER [OPTION OF UNITTEST...]
-"""
+"""Installs FIRN_BUILD into a temporary prefix and builds outside programs against it."""
 import os
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
-import unittest
 
+from clone import ROOT
 from shared_object import exported, run
 
-SOURCE = pathlib.Path(sys.argv[1])
-BUILD = pathlib.Path(sys.argv[2])
-CONSUMER = SOURCE / "tests/install/consumer"
-COMPAT = SOURCE / "tests/compat"
+BUILD = pathlib.Path(os.environ["FIRN_BUILD"])
+CONSUMER = ROOT / "tests/install/consumer"
+COMPAT = ROOT / "tests/compat"
 COMPILERS = ("g++", "clang++-19")
 PEDANTIC = ("-Wall", "-Wextra", "-Wpedantic", "-Wshadow", "-Wconversion", "-Werror")
 
 
-class Installed(unittest.TestCase):
+class TestInstalled:
     @classmethod
-    def setUpClass(cls):
+    def setup_class(cls):
         cls.folder = tempfile.TemporaryDirectory()
         cls.root = pathlib.Path(cls.folder.name)
         cls.prefix = cls.root / "prefix"
@@ -34,12 +29,12 @@ class Installed(unittest.TestCase):
                                LD_LIBRARY_PATH=str(cls.library.parent))
 
     @classmethod
-    def tearDownClass(cls):
+    def teardown_class(cls):
         cls.folder.cleanup()
 
     def check(self, program):
         database = self.root / (program.name + ".db")
-        self.assertEqual(run(program, database, env=self.environment), "user:1=Alice\n")
+        assert run(program, database, env=self.environment) == "user:1=Alice\n"
 
     def flags(self, *options, **environment):
         return run("pkg-config", *options, "firn", env={**self.environment, **environment}).split()
@@ -56,11 +51,11 @@ class Installed(unittest.TestCase):
         self.check(build / "consumer")
         self.check(build / "consumer_shared")
         for name in ("bucket", "bucket_shared"):
-            self.assertEqual(run(build / name), "s3://bucket/app\n")
+            assert run(build / name) == "s3://bucket/app\n"
 
     def test_shared_library_needs_no_codec_packages(self):
         nothing = {"PKG_CONFIG_LIBDIR": str(self.root)}
-        self.assertIn("-lfirn", self.flags("--cflags", "--libs", **nothing))
+        assert "-lfirn" in self.flags("--cflags", "--libs", **nothing)
         build = self.root / "build_without"
         run("cmake", "-S", CONSUMER, "-B", build, f"-DCMAKE_PREFIX_PATH={self.prefix}",
             env={**os.environ, **nothing})
@@ -72,48 +67,44 @@ class Installed(unittest.TestCase):
         libraries = [archive if word == "-lfirn" else word
                      for word in self.flags("--libs", "--static")]
         for compiler in COMPILERS:
-            with self.subTest(compiler=compiler):
-                self.check(self.compile(CONSUMER / "main.cc", f"static_{compiler}", *libraries,
-                                        compiler=compiler))
+            self.check(self.compile(CONSUMER / "main.cc", f"static_{compiler}", *libraries,
+                                    compiler=compiler))
 
     def test_first_manual_example_runs_verbatim(self):
-        page = (SOURCE / "docs/library/cmake.md").read_text("utf-8")
+        page = (ROOT / "docs/library/cmake.md").read_text("utf-8")
         example = re.search(r"```cpp\n(.*?)```", page, re.S)
         source = self.root / "example.cc"
         source.write_text(example[1], "utf-8")
         program = self.compile(source, "example", *PEDANTIC, *self.flags("--libs"))
-        self.assertEqual(run(program, cwd=self.root, env=self.environment), "user:1 is Alice\n")
+        assert run(program, cwd=self.root, env=self.environment) == "user:1 is Alice\n"
 
     def test_programs_written_against_earlier_releases_compile_and_run(self):
         programs = sorted(COMPAT.glob("program_*.cc"))
-        self.assertTrue(programs)
+        assert programs
         for source in programs:
-            with self.subTest(program=source.name):
-                program = self.compile(source, source.stem, *self.flags("--libs"))
-                # One that comes with headers overwrites their padding, where newer ones have fields.
-                for headers in COMPAT.glob(source.stem.replace("program_", "headers-") + ".tar.xz"):
-                    old = tempfile.mkdtemp(dir=self.root)
-                    run("tar", "-xf", headers, "-C", old)
-                    run("g++", "-std=c++20", "-I", old, source, *self.flags("--libs"), "-o", program)
-                self.check(program)
+            program = self.compile(source, source.stem, *self.flags("--libs"))
+            # One that comes with headers overwrites their padding, where newer ones have fields.
+            for headers in COMPAT.glob(source.stem.replace("program_", "headers-") + ".tar.xz"):
+                old = tempfile.mkdtemp(dir=self.root)
+                run("tar", "-xf", headers, "-C", old)
+                run("g++", "-std=c++20", "-I", old, source, *self.flags("--libs"), "-o", program)
+            self.check(program)
 
     def test_symbols_of_earlier_releases_are_still_exported(self):
         names = set(exported(self.library, demangled=False))
         lists = sorted(COMPAT.glob("symbols_*.txt"))
-        self.assertTrue(lists)
+        assert lists
         for path in lists:
-            with self.subTest(symbols=path.name):
-                promised = set(re.sub("@.*", "", path.read_text("utf-8")).split())
-                self.assertTrue(promised)
-                self.assertEqual(sorted(promised - names), [])
+            promised = set(re.sub("@.*", "", path.read_text("utf-8")).split())
+            assert promised
+            assert sorted(promised - names) == [], path.name
 
     def test_partial_option_initializers_compile_without_warnings(self):
         include = self.prefix / "include"
         for compiler in COMPILERS:
             for standard in ("c++20", "c++23"):
-                with self.subTest(compiler=compiler, standard=standard):
-                    run(compiler, f"-std={standard}", *PEDANTIC, "-fsyntax-only", "-I", include,
-                        CONSUMER / "options.cc")
+                run(compiler, f"-std={standard}", *PEDANTIC, "-fsyntax-only", "-I", include,
+                    CONSUMER / "options.cc")
 
     def test_each_public_header_is_self_contained_and_checks_the_standard(self):
         include = self.prefix / "include"
@@ -124,13 +115,9 @@ class Installed(unittest.TestCase):
             older = subprocess.run([*command, "-std=c++17"], capture_output=True, text=True,
                                    check=False)
             if header.name == "c.h":
-                self.assertEqual(older.stderr, "")
+                assert older.stderr == ""
                 continue
             first, *others = re.findall(r"error: (.*)", older.stderr)
-            self.assertIn("Firn needs C++20", first)
+            assert "Firn needs C++20" in first
             # Only the note that compilation stopped.
-            self.assertEqual(len(others), 1, older.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
+            assert len(others) == 1, older.stderr

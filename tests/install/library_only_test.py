@@ -1,19 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds and installs only the library (-DFIRN_SERVER=OFF), with the server's dependencies hidden
-from CMake. Checks the installed files, symbols and library dependencies.
-
-usage: library_only_test.py SOURCE_FOLDER
-"""
+from CMake. Checks the installed files, symbols and library dependencies."""
 import os
 import pathlib
 import re
-import sys
 import tempfile
-import unittest
 
+from clone import ROOT
 from shared_object import defined, dynamic, exported, run, words_of_headers
 
-SOURCE = pathlib.Path(sys.argv[1])
 SERVER_PACKAGES = ("CLI11", "GTest", "Protobuf", "gRPC")
 # The shared library's allowed dependencies. xxHash is compiled in.
 MAY_NEED = r"lib(lz4|zstd|stdc\+\+|m|gcc_s|c)\.so\.\d+|ld-linux-[\w-]+\.so\.\d+"
@@ -23,13 +18,13 @@ INSTALLED = r"""include/firn/\w+\.h
 |lib/pkgconfig/firn(-s3)?\.pc"""
 
 
-class LibraryOnly(unittest.TestCase):
+class TestLibraryOnly:
     @classmethod
-    def setUpClass(cls):
+    def setup_class(cls):
         cls.folder = tempfile.TemporaryDirectory()
         root = pathlib.Path(cls.folder.name)
         build, cls.prefix = root / "build", root / "prefix"
-        run("cmake", "-S", SOURCE, "-B", build, "-G", "Ninja", "-DFIRN_SERVER=OFF",
+        run("cmake", "-S", ROOT, "-B", build, "-G", "Ninja", "-DFIRN_SERVER=OFF",
             "-DFIRN_TESTS=OFF", "-DCMAKE_INSTALL_LIBDIR=lib", "-DCMAKE_BUILD_TYPE=Release",
             "-DCMAKE_INTERPROCEDURAL_OPTIMIZATION=ON",
             *[f"-DCMAKE_DISABLE_FIND_PACKAGE_{package}=ON" for package in SERVER_PACKAGES])
@@ -39,83 +34,78 @@ class LibraryOnly(unittest.TestCase):
         cls.archive = cls.prefix / "lib/libfirn.a"
 
     @classmethod
-    def tearDownClass(cls):
+    def teardown_class(cls):
         cls.folder.cleanup()
 
     def test_nothing_but_the_library_is_installed(self):
         files = [str(path.relative_to(self.prefix)) for path in self.prefix.rglob("*")
                  if not path.is_dir()]
-        self.assertIn("lib/libfirn.so", files)
+        assert "lib/libfirn.so" in files
         pattern = re.compile(INSTALLED, re.VERBOSE)
-        self.assertEqual([name for name in files if not pattern.fullmatch(name)], [])
+        assert [name for name in files if not pattern.fullmatch(name)] == []
 
     def test_the_shared_library_needs_nothing_but_the_codecs(self):
         needed = dynamic(self.library, "NEEDED")
-        self.assertEqual([name for name in needed if not re.fullmatch(MAY_NEED, name)], [])
-        self.assertTrue(any(name.startswith("liblz4.") for name in needed), needed)
-        self.assertEqual(dynamic(self.library, "SONAME"), ["libfirn.so.0.2"])
+        assert [name for name in needed if not re.fullmatch(MAY_NEED, name)] == []
+        assert any(name.startswith("liblz4.") for name in needed), needed
+        assert dynamic(self.library, "SONAME") == ["libfirn.so.0.2"]
 
     def test_the_shared_library_exports_what_its_headers_declare_and_nothing_else(self):
         declared = words_of_headers(self.prefix / "include")
         names = exported(self.library)
-        self.assertTrue(any(name.startswith("firn::Database::Open(") for name in names), names)
+        assert any(name.startswith("firn::Database::Open(") for name in names), names
         for name in names:
             if name.startswith("firn_"):  # The C API.
-                self.assertIn(name, declared)
+                assert name in declared
                 continue
             # Programs derive from classes such as ObjectStore.
             owner = re.sub(r"^(typeinfo|typeinfo name|vtable) for ", "", name)
             match = re.fullmatch(r"firn::((?:~?\w+::)*~?\w+).*", owner)
-            self.assertIsNotNone(match, name)
+            assert match is not None, name
             for word in match[1].split("::"):
                 if not word.startswith("operator"):
-                    self.assertIn(word.lstrip("~"), declared, name)
+                    assert word.lstrip("~") in declared, name
 
     def test_honors_install_folders_outside_the_prefix(self):
         with tempfile.TemporaryDirectory() as build:
-            run("cmake", "-S", SOURCE, "-B", build, "-G", "Ninja", "-DFIRN_SERVER=OFF",
+            run("cmake", "-S", ROOT, "-B", build, "-G", "Ninja", "-DFIRN_SERVER=OFF",
                 "-DFIRN_TESTS=OFF", "-DCMAKE_INSTALL_PREFIX=/firn",
                 "-DCMAKE_INSTALL_LIBDIR=/libraries", "-DCMAKE_INSTALL_INCLUDEDIR=/headers")
             flags = run("pkg-config", "--cflags", "--libs", "firn",
                         env={**os.environ, "PKG_CONFIG_PATH": build})
-            self.assertEqual(flags.split(), ["-I/headers", "-L/libraries", "-lfirn"])
+            assert flags.split() == ["-I/headers", "-L/libraries", "-lfirn"]
 
     def test_any_compiler_links_the_static_library(self):
         sections = run("readelf", "-SW", self.archive)
-        self.assertIn(".text", sections)
-        self.assertNotIn(".gnu.lto_", sections)
+        assert ".text" in sections
+        assert ".gnu.lto_" not in sections
         for compiler in ("g++", "clang++-19"):
-            with self.subTest(compiler=compiler):
-                program = self.prefix.parent / f"consumer_{compiler}"
-                run(compiler, "-std=c++20", "-I", self.prefix / "include",
-                    SOURCE / "tests/install/consumer/main.cc", self.archive, "-llz4", "-lzstd",
-                    "-o", program)
-                self.assertEqual(run(program, f"{program}.db"), "user:1=Alice\n")
+            program = self.prefix.parent / f"consumer_{compiler}"
+            run(compiler, "-std=c++20", "-I", self.prefix / "include",
+                ROOT / "tests/install/consumer/main.cc", self.archive, "-llz4", "-lzstd",
+                "-o", program)
+            assert run(program, f"{program}.db") == "user:1=Alice\n"
 
     def test_library_for_buckets_exports_only_its_api_and_links_statically(self):
         names = exported(self.prefix / "lib/libfirn_s3.so")
-        self.assertEqual([name for name in names
-                          if not name.startswith(("firn::OpenObjectStore(", "firn_"))], [])
+        assert [name for name in names
+                if not name.startswith(("firn::OpenObjectStore(", "firn_"))] == []
         program = self.prefix.parent / "bucket"
         run("clang++-19", "-std=c++20", "-I", self.prefix / "include",
-            SOURCE / "tests/install/consumer/bucket.cc", self.prefix / "lib/libfirn_s3.a",
+            ROOT / "tests/install/consumer/bucket.cc", self.prefix / "lib/libfirn_s3.a",
             self.archive, "-lcurl", "-lexpat", "-llz4", "-lzstd", "-o", program)
-        self.assertEqual(run(program), "s3://bucket/app\n")
+        assert run(program) == "s3://bucket/app\n"
 
     def test_builds_without_buckets_if_their_dependencies_are_missing(self):
         with tempfile.TemporaryDirectory() as build:
-            output = run("cmake", "-S", SOURCE, "-B", build, "-G", "Ninja", "-DFIRN_SERVER=OFF",
+            output = run("cmake", "-S", ROOT, "-B", build, "-G", "Ninja", "-DFIRN_SERVER=OFF",
                          "-DFIRN_TESTS=OFF", "-DCMAKE_DISABLE_FIND_PACKAGE_nlohmann_json=ON")
-            self.assertIn("without libfirn_s3", output)
-            self.assertNotIn("firn_s3", run("ninja", "-C", build, "-t", "targets", "all"))
+            assert "without libfirn_s3" in output
+            assert "firn_s3" not in run("ninja", "-C", build, "-t", "targets", "all")
 
     def test_static_library_contains_no_test_hooks(self):
         names = defined(self.archive)
-        self.assertIn("firn::PosixFileSystem()", names)
+        assert "firn::PosixFileSystem()" in names
         seams = [name for name in names
                  if re.search(r"firn::(MemoryFile|MemoryLog|Faulty|Stepped)\w*::|testing::", name)]
-        self.assertEqual(seams, [])
-
-
-if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+        assert seams == []

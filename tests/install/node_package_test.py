@@ -1,46 +1,34 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds the Node.js package and runs its tests, including abstract-level's suite. Then installs it
-into an empty project and runs the README's example.
-
-usage: node_package_test.py SOURCE_FOLDER
-"""
+into an empty project and runs the README's example."""
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
-import unittest
 
-from clone import clean_clone
+from clone import ROOT, clean_clone
 from shared_object import run
 
-SOURCE = pathlib.Path(sys.argv[1])
 
+def test_its_tests_pass_and_the_example_runs():
+    with tempfile.TemporaryDirectory() as folder:
+        root = pathlib.Path(folder)
+        package = clean_clone(root / "repository") / "clients/node"
+        run("npm", "install", "--no-audit", cwd=package)
+        early = subprocess.run(["npm", "pack"], cwd=package, capture_output=True, text=True, check=False)
+        assert early.returncode != 0
+        assert "run npm run build" in early.stderr
+        run("npm", "run", "build", cwd=package)
+        package = (root / "repository").rename(root / "moved") / "clients/node"
+        run("npm", "run", "build", cwd=package)
+        passed = re.search(r"# pass +(\d+)", run("npm", "test", cwd=package))
+        assert int(passed[1]) > 5000
+        run("npm", "pack", "--pack-destination", root, cwd=package)
 
-class Installed(unittest.TestCase):
-    def test_its_tests_pass_and_the_example_runs(self):
-        with tempfile.TemporaryDirectory() as folder:
-            root = pathlib.Path(folder)
-            package = clean_clone(root / "repository") / "clients/node"
-            run("npm", "install", "--no-audit", cwd=package)
-            early = subprocess.run(["npm", "pack"], cwd=package, capture_output=True, text=True, check=False)
-            self.assertNotEqual(early.returncode, 0)
-            self.assertIn("run npm run build", early.stderr)
-            run("npm", "run", "build", cwd=package)
-            package = (root / "repository").rename(root / "moved") / "clients/node"
-            run("npm", "run", "build", cwd=package)
-            passed = re.search(r"# pass +(\d+)", run("npm", "test", cwd=package))
-            self.assertGreater(int(passed[1]), 5000)
-            run("npm", "pack", "--pack-destination", root, cwd=package)
-
-            project = root / "project"
-            project.mkdir()
-            run("npm", "init", "-y", cwd=project)
-            run("npm", "install", "--no-audit", next(root.glob("firn-level-*.tgz")), cwd=project)
-            readme = (SOURCE / "clients/node/README.md").read_text("utf-8")
-            example = re.search(r"```js\n(.*?)```", readme, re.S)[1]
-            self.assertEqual(run("node", "-e", example, cwd=project), "user:1 Alice\nuser:2 Bob\n")
-
-
-if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+        project = root / "project"
+        project.mkdir()
+        run("npm", "init", "-y", cwd=project)
+        run("npm", "install", "--no-audit", next(root.glob("firn-level-*.tgz")), cwd=project)
+        readme = (ROOT / "clients/node/README.md").read_text("utf-8")
+        example = re.search(r"```js\n(.*?)```", readme, re.S)[1]
+        assert run("node", "-e", example, cwd=project) == "user:1 Alice\nuser:2 Bob\n"

@@ -1,20 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds the Debian packages and inspects them without installing. They must be complete, and the
-man pages, completion and config file must match the program.
-
-usage: packages_test.py BUILD_FOLDER
-"""
+"""Builds the Debian packages of FIRN_BUILD and inspects them without installing. They must be
+complete, and the man pages, completion and config file must match the program."""
 import gzip
+import os
 import pathlib
 import re
 import shutil
-import sys
 import tempfile
-import unittest
 
+import pytest
+
+from program import clean_environment
 from shared_object import run
 
-BUILD = pathlib.Path(sys.argv[1])
+BUILD = pathlib.Path(os.environ["FIRN_BUILD"])
 PACKAGES = ("firn", "firn-leveldb", "libfirn0.2", "libfirn-s3-0.2", "libfirn-dev")
 OPTION = re.compile(r"^  (?:-\w,)?(--[\w-]+)", re.M)
 # Prints bash's completions for the last word.
@@ -32,48 +31,49 @@ def verbs_in(text, words):
     return re.findall(r"^  (\w[\w-]*)", listed, re.M)
 
 
-@unittest.skipUnless(shutil.which("dpkg-shlibdeps"), "there is no dpkg-shlibdeps")
-class Packages(unittest.TestCase):
+def verbs_of(program):
+    """Lists every verb that has help, with its help text."""
+    verbs = [()]
+    while verbs:
+        words = verbs.pop()
+        text = run(program, *words, "--help")
+        yield words, text
+        verbs += [(*words, name) for name in verbs_in(text, words) if name != "bench"]
+
+
+@pytest.mark.skipif(not shutil.which("dpkg-shlibdeps"), reason="there is no dpkg-shlibdeps")
+class TestPackages:
     @classmethod
-    def setUpClass(cls):
+    def setup_class(cls):
         cls.folder = tempfile.TemporaryDirectory()
-        cls.addClassCleanup(cls.folder.cleanup)
         root = pathlib.Path(cls.folder.name)
         run("cpack", "--config", BUILD / "CPackConfig.cmake", "-B", root / "made",
-            "-D", "CPACK_DEBIAN_COMPRESSION_TYPE=none")
+            "-D", "CPACK_DEBIAN_COMPRESSION_TYPE=none", env=clean_environment())
         cls.paths = {path.name.split("_")[0]: path for path in (root / "made").glob("*.deb")}
         cls.files = root / "files"
         for path in cls.paths.values():
             run("dpkg-deb", "--extract", path, cls.files)
         cls.program = cls.files / "usr/bin/firn"
+        cls.verbs = list(verbs_of(cls.program))
 
-    def help_of(self, *words):
-        return run(self.program, *words, "--help")
-
-    def verbs(self):
-        """Lists every verb that has help, with its help text."""
-        verbs = [()]
-        while verbs:
-            words = verbs.pop()
-            text = self.help_of(*words)
-            yield words, text
-            below = verbs_in(text, words)
-            verbs += [(*words, name) for name in below if name != "bench"]
+    @classmethod
+    def teardown_class(cls):
+        cls.folder.cleanup()
 
     def field(self, package, name):
         return run("dpkg-deb", "--field", self.paths[package], name).strip()
 
     def test_each_component_has_a_package_that_declares_its_dependencies(self):
-        self.assertEqual(sorted(self.paths), sorted(PACKAGES))
+        assert sorted(self.paths) == sorted(PACKAGES)
         for library in ("libc6", "libgrpc++1.51", "libzstd1"):
-            self.assertIn(f"{library} (>=", self.field("firn", "Depends"))
-        self.assertNotIn("libgrpc", self.field("libfirn0.2", "Depends"))
-        self.assertNotIn("libcurl", self.field("libfirn0.2", "Depends"))
+            assert f"{library} (>=" in self.field("firn", "Depends")
+        assert "libgrpc" not in self.field("libfirn0.2", "Depends")
+        assert "libcurl" not in self.field("libfirn0.2", "Depends")
         for package in ("firn", "libfirn-s3-0.2"):
-            self.assertIn("libcurl4 (>=", self.field(package, "Depends"))
-        self.assertIn("libsnappy", self.field("firn-leveldb", "Depends"))
-        self.assertIn(f"libfirn0.2 (= {self.field('firn', 'Version')})",
-                      self.field("libfirn-dev", "Depends"))
+            assert "libcurl4 (>=" in self.field(package, "Depends")
+        assert "libsnappy" in self.field("firn-leveldb", "Depends")
+        assert (f"libfirn0.2 (= {self.field('firn', 'Version')})"
+                in self.field("libfirn-dev", "Depends"))
 
     def test_files_follow_the_debian_layout(self):
         files = "\n".join(str(path.relative_to(self.files)) for path in self.files.rglob("*")
@@ -83,67 +83,63 @@ class Packages(unittest.TestCase):
                         "usr/include/firn/database.h", "usr/lib/systemd/system/firn.service",
                         "etc/firn/firn.toml",
                         *[f"usr/share/doc/{name}/copyright" for name in PACKAGES]):
-            self.assertRegex(files, f"(?m)^{pattern}$")
-        self.assertNotIn(".debug_info", run("readelf", "-SW", self.program))
-        self.assertTrue((self.files / "var/lib/firn").is_dir())
+            assert re.search(f"(?m)^{pattern}$", files)
+        assert ".debug_info" not in run("readelf", "-SW", self.program)
+        assert (self.files / "var/lib/firn").is_dir()
 
     def test_protos_compile_alone_and_name_their_go_and_java_packages(self):
         share = self.files / "usr/share/firn"
         protos = list((share / "proto/firn/v1").iterdir())
-        self.assertIn("kv.proto", [path.name for path in protos])
+        assert "kv.proto" in [path.name for path in protos]
         run("protoc", "-I", share / "proto", f"--java_out={self.folder.name}", *protos)
         for path in protos:
-            self.assertIn('option go_package = "firn/v1;firnv1";', path.read_text("utf-8"))
-        self.assertTrue(pathlib.Path(self.folder.name, "firn/v1/Kv.java").exists())
+            assert 'option go_package = "firn/v1;firnv1";' in path.read_text("utf-8")
+        assert pathlib.Path(self.folder.name, "firn/v1/Kv.java").exists()
         for name in ("go/main.go", "java/pom.xml"):
-            self.assertTrue((share / "examples" / name).exists())
+            assert (share / "examples" / name).exists()
 
     def test_maintainer_scripts_are_valid_shell(self):
         control = self.files.parent / "control"
         run("dpkg-deb", "--control", self.paths["firn"], control)
         for name in ("postinst", "prerm", "postrm"):
             run("sh", "-n", control / name)
-        self.assertEqual((control / "conffiles").read_text("utf-8"), "/etc/firn/firn.toml\n")
+        assert (control / "conffiles").read_text("utf-8") == "/etc/firn/firn.toml\n"
 
     def test_the_manual_names_every_option(self):
-        for words, text in self.verbs():
+        for words, text in self.verbs:
             name = "-".join(["firn", *words[:1]])
             page = gzip.decompress((self.files / f"usr/share/man/man1/{name}.1.gz").read_bytes())
             options = OPTION.findall(section(text, "Options"))
-            self.assertIn("--help", options)
+            assert "--help" in options
             for option in options:
-                self.assertIn("\\fB" + option.replace("-", "\\-") + "\\fR",
-                              page.decode().replace("\\&", ""), f"{words}")
+                assert ("\\fB" + option.replace("-", "\\-") + "\\fR"
+                        in page.decode().replace("\\&", "")), f"{words}"
 
     def test_bash_completes_every_verb_and_option(self):
         script = self.files / "usr/share/bash-completion/completions/firn"
-        for words, text in self.verbs():
+        for words, text in self.verbs:
             options = run("bash", "-c", COMPLETE, "bash", script, "firn", *words, "--").split()
-            self.assertEqual(options, OPTION.findall(section(text, "Options")), f"{words}")
+            assert options == OPTION.findall(section(text, "Options")), f"{words}"
             verbs = verbs_in(text, words)
             offered = run("bash", "-c", COMPLETE, "bash", script, "firn", *words, "").split()
-            self.assertEqual(offered, [verb for verb in verbs if verb != "bench"], f"{words}")
+            assert offered == [verb for verb in verbs if verb != "bench"], f"{words}"
 
     def test_config_file_has_the_defaults_except_for_the_data_directory(self):
         settings = self.files / "etc/firn/firn.toml"
-        shown = run(self.program, "config", "show", "--config", settings)
+        shown = run(self.program, "config", "show", "--config", settings, env=clean_environment())
         changed = [line.split()[0] for line in shown.splitlines() if "# default" not in line]
-        self.assertEqual(changed, ["data"])
+        assert changed == ["data"]
         all_set = self.files / "all.toml"
         text = re.sub(r"(?m)^#([\w-]+ = )", r"\1", settings.read_text("utf-8"))
         all_set.write_text(text, "utf-8")
-        again = run(self.program, "config", "show", "--config", all_set)
+        again = run(self.program, "config", "show", "--config", all_set, env=clean_environment())
         left = [line.split()[0] for line in again.splitlines() if "# default" in line]
         # Omitted: it is a secret, and others can read the file.
-        self.assertEqual(left, ["join-token"])
-        self.assertEqual(*[re.sub(r" *#.*", "", text) for text in (shown, again)])
+        assert left == ["join-token"]
+        assert re.sub(r" *#.*", "", shown) == re.sub(r" *#.*", "", again)
 
     def test_unit_starts_the_program_with_the_config_file(self):
         unit = (self.files / "usr/lib/systemd/system/firn.service").read_text("utf-8")
         program, *words = re.search(r"(?m)^ExecStart=(.*)$", unit)[1].split()
-        self.assertTrue((self.files / program.lstrip("/")).exists())
-        self.assertEqual(words, ["serve", "--config", "/etc/firn/firn.toml"])
-
-
-if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1], verbosity=2)
+        assert (self.files / program.lstrip("/")).exists()
+        assert words == ["serve", "--config", "/etc/firn/firn.toml"]

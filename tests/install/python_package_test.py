@@ -1,27 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
 """Installs the Python package from a git URL or its source distribution, into an empty environment
-outside the checkout.
-
-usage: python_package_test.py SOURCE_FOLDER git|sdist
-"""
+outside the checkout."""
 import itertools
 import os
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
 import tomllib
-import unittest
 
+import pytest
 from packaging.requirements import Requirement
 
 import rows
-from clone import clean_clone
+from clone import ROOT, clean_clone
 from shared_object import run, shell_in
 
-SOURCE = pathlib.Path(sys.argv[1])
-README = SOURCE / "clients/python/README.md"
+README = ROOT / "clients/python/README.md"
 SAID = """b'Alice'
 b'user:1' b'Alice'
 b'user:2' b'Bob'
@@ -50,49 +45,43 @@ def has_wheel(pip, requirement, version):
         capture_output=True, check=False).returncode == 0
 
 
-class Requirements(unittest.TestCase):
-    @unittest.skipIf(sys.argv[2] == "git", "install.python_sdist asks the package index")
-    def test_grpcio_tools_have_a_wheel_for_every_python_that_grpcio_has_one_for(self):
-        project = tomllib.loads((SOURCE / "pyproject.toml").read_text("utf-8"))
-        tools = [each for each in map(Requirement, project["build-system"]["requires"])
-                 if each.name == "grpcio-tools"]
-        with tempfile.TemporaryDirectory() as folder:
-            pip = (environment(pathlib.Path(folder)), "-m", "pip")
-            versions = [f"3.{minor}" for minor in itertools.takewhile(
-                lambda minor: has_wheel(pip, "grpcio", f"3.{minor}"), itertools.count(11))]
-            self.assertIn("3.14", versions)
-            for version in versions:
-                needed = [f"{each.name}{each.specifier}" for each in tools
-                          if each.marker.evaluate({"python_version": version})]
-                self.assertEqual(len(needed), 1, version)
-                self.assertTrue(has_wheel(pip, needed[0], version), f"{needed} on {version}")
+def test_grpcio_tools_have_a_wheel_for_every_python_that_grpcio_has_one_for():
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))
+    tools = [each for each in map(Requirement, project["build-system"]["requires"])
+             if each.name == "grpcio-tools"]
+    with tempfile.TemporaryDirectory() as folder:
+        pip = (environment(pathlib.Path(folder)), "-m", "pip")
+        versions = [f"3.{minor}" for minor in itertools.takewhile(
+            lambda minor: has_wheel(pip, "grpcio", f"3.{minor}"), itertools.count(11))]
+        assert "3.14" in versions
+        for version in versions:
+            needed = [f"{each.name}{each.specifier}" for each in tools
+                      if each.marker.evaluate({"python_version": version})]
+            assert len(needed) == 1, version
+            assert has_wheel(pip, needed[0], version), f"{needed} on {version}"
 
 
-class Installed(unittest.TestCase):
-    def test_the_example_runs_and_the_cluster_extra_provides_the_client(self):
-        with tempfile.TemporaryDirectory() as folder:
-            root = pathlib.Path(folder)
-            source = clean_clone(root / "repository")
-            pip = (environment(root / "maker"), "-m", "pip", "--quiet")
-            if sys.argv[2] == "sdist":
-                run(*pip, "install", "build")
-                run(pip[0], "-m", "build", "--sdist", "--outdir", root / "sdist", source)
-                address = next((root / "sdist").glob("firn-*.tar.gz"))
-            else:
-                address = f"git+{source.as_uri()}"
-            run(*pip, "wheel", "--no-deps", "--wheel-dir", root, address)
-            wheel = next(root.glob("firn-*.whl"))
+@pytest.mark.parametrize("way", ["from_git", "from_sdist"])
+def test_the_example_runs_and_the_cluster_extra_provides_the_client(way):
+    with tempfile.TemporaryDirectory() as folder:
+        root = pathlib.Path(folder)
+        source = clean_clone(root / "repository")
+        pip = (environment(root / "maker"), "-m", "pip", "--quiet")
+        if way == "from_sdist":
+            run(*pip, "install", "build")
+            run(pip[0], "-m", "build", "--sdist", "--outdir", root / "sdist", source)
+            address = next((root / "sdist").glob("firn-*.tar.gz"))
+        else:
+            address = f"git+{source.as_uri()}"
+        run(*pip, "wheel", "--no-deps", "--wheel-dir", root, address)
+        wheel = next(root.glob("firn-*.whl"))
 
-            python = environment(root / "user")
-            run(python, "-m", "pip", "--quiet", "install", "--no-index", wheel)
-            example = re.search(r"```python\n(.*?)```", README.read_text("utf-8"), re.S)[1]
-            self.assertEqual(run(python, "-c", example, cwd=root), SAID)
-            rows.check_stores_and_reads(shell_in(root), f"{python} {rows.PROGRAMS}/rows.py", root)
-            self.assertIn("firn[cluster]", run(python, "-c", WITHOUT_CLIENT, cwd=root))
+        python = environment(root / "user")
+        run(python, "-m", "pip", "--quiet", "install", "--no-index", wheel)
+        example = re.search(r"```python\n(.*?)```", README.read_text("utf-8"), re.S)[1]
+        assert run(python, "-c", example, cwd=root) == SAID
+        rows.check_stores_and_reads(shell_in(root), f"{python} {rows.PROGRAMS}/rows.py", root)
+        assert "firn[cluster]" in run(python, "-c", WITHOUT_CLIENT, cwd=root)
 
-            run(python, "-m", "pip", "--quiet", "install", f"{wheel}[cluster]")
-            self.assertIn("Client", run(python, "-c", "import firn; print(firn.Client)", cwd=root))
-
-
-if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1], verbosity=2)
+        run(python, "-m", "pip", "--quiet", "install", f"{wheel}[cluster]")
+        assert "Client" in run(python, "-c", "import firn; print(firn.Client)", cwd=root)

@@ -9,6 +9,7 @@ import threading
 import pytest
 
 import firn
+from waiting import until
 
 
 @pytest.fixture(name="database")
@@ -170,8 +171,7 @@ def test_the_scrub_names_a_damaged_table(tmp_path):
         with pytest.raises(firn.InvalidArgument, match="pause"):
             database.set_scrub(pause=-1)
         database.set_scrub(bytes_per_second=1 << 30, pause=datetime.timedelta(hours=1))
-        while database.scrub_status()["passes"] == 0:
-            pass
+        until(lambda: database.scrub_status()["passes"], "a pass of the scrub")
         assert table.name in database.scrub_status()["damage"]
         assert database.statistics()["damaged_tables"] == 1
 

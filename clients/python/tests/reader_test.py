@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests readers, which follow a writer in another process."""
 import datetime
-import os
 import subprocess
 import sys
 import threading
@@ -9,6 +8,7 @@ import threading
 import pytest
 
 import firn
+from waiting import until
 
 WRITER = """if True:
     import itertools, sys, firn
@@ -50,8 +50,7 @@ def test_follows_a_process_across_kills(path):
 def test_polls_unless_told_not_to(path, writer):
     with firn.open_reader(path) as polling, firn.open_reader(path, poll_interval=0) as manual:
         writer["key"] = "value"
-        while "key" not in polling:
-            os.sched_yield()
+        until(lambda: "key" in polling, "a poll")
         assert "key" not in manual and manual.reader_status()["sequence"] == 0
         manual.catch_up(datetime.timedelta(seconds=60))
         assert manual["key"] == b"value" and manual.reader_status()["sequence"] == 1
