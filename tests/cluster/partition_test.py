@@ -3,7 +3,6 @@
 isolated node has the chance to serve stale data. No history may show a lost write or a stale read.
 Prints the write outage in milliseconds."""
 import pathlib
-import subprocess
 import tempfile
 import time
 
@@ -14,11 +13,10 @@ import firn
 import network
 from cluster import Cluster
 from history import Workload
-from servers import PROGRAM
+from program import run
 
 NODES = 5
 WRITES = 300  # Acknowledged writes required before, during and after a partition.
-SECONDS_MAX = 60
 
 
 class Certificates:
@@ -26,10 +24,8 @@ class Certificates:
 
     def __init__(self, directory):
         self.directory = pathlib.Path(directory)
-        subprocess.run([PROGRAM, "cert", "dev", "--directory", directory, "--nodes", str(NODES),
-                        *(word for number in range(1, NODES + 1)
-                          for word in ("--host", f"10.77.0.{number}"))],
-                       check=True, capture_output=True, timeout=SECONDS_MAX)
+        run("cert", "dev", "--directory", directory, "--nodes", str(NODES),
+            *(word for number in range(1, NODES + 1) for word in ("--host", f"10.77.0.{number}")))
 
     def of_node(self, number):
         name = str(self.directory / f"node-{number}")
@@ -59,14 +55,14 @@ def _cut_and_heal(net, capsys):
     """Partitions the network under load, heals it and checks the history."""
     async def run(cluster, cut, what):
         async with Workload(cluster) as workload:
-            await workload.until(WRITES)
+            await workload.await_writes(WRITES)
             leader = await cluster.leader()
             since = time.monotonic_ns()
             cut(leader.place)
-            await workload.until(WRITES)
+            await workload.await_writes(WRITES)
             gap_ms = workload.gap_ms(since)
             net.heal()
-            await workload.until(WRITES)
+            await workload.await_writes(WRITES)
             await workload.check()
         with capsys.disabled():
             print(f"\n{what}: {gap_ms:.0f} ms without an acknowledged write, "

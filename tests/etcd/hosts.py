@@ -18,8 +18,10 @@ from typing import Any
 import pytest
 
 from etcd_release import EtcdRelease
-from members_test import certificate
-from servers import ETCD, PROGRAM, NotReady, Server, until
+from pki import certificate
+from program import PROGRAM
+from servers import ETCD, NotReady, Server
+from waiting import until
 from wire import Wire
 
 
@@ -37,7 +39,7 @@ def has_etcdutl() -> bool:
     return (etcd_folder() / "etcdutl").exists()
 
 
-def run(*words: object) -> subprocess.CompletedProcess[str]:
+def run_tool(*words: object) -> subprocess.CompletedProcess[str]:
     return subprocess.run(list(map(str, words)), env={"PATH": os.environ["PATH"]}, timeout=120,
                           capture_output=True, text=True, check=False)
 
@@ -50,15 +52,15 @@ class Host(Server):
         self.site, self.name, self.listed = site, name, [self]
         self.data = self.directory / "data"
         self.move()
-        (self.directory / "etcd").symlink_to(os.path.abspath(PROGRAM))
+        (self.directory / "etcd").symlink_to(PROGRAM)
 
     def move(self) -> None:
         """With TLS the member gets another IP address, and a certificate for that alone."""
-        self.address, self.url = self.site.new_address(), f"http://{self.site.new_address()}"
+        self.address, self.url = self.site.new_address(), self.site.new_url()
         self._tls = []
         if self.site.authority:
             ip = f"127.0.0.{next(self.site.ip_numbers)}"
-            self.url = f"https://{self.site.new_address(ip)}"
+            self.url = self.site.new_url(ip)
             files = certificate(self.site.authority, f"IP:{ip}")
             self._tls = [f"--peer-cert-file={files['peer_tls_certificate']}",
                          f"--peer-key-file={files['peer_tls_key']}",
@@ -89,7 +91,7 @@ class Host(Server):
 
     def ready(self) -> "Host":
         self.await_log("ready to serve client requests")
-        self.await_condition(self._answers)
+        self.await_answer()
         return self
 
     def refusal(self, *flags: str) -> str:
@@ -100,13 +102,13 @@ class Host(Server):
 
     def restore(self, snapshot: pathlib.Path, *flags: str) -> None:
         shutil.rmtree(self.data, ignore_errors=True)
-        done = run(etcd_folder() / ("etcdutl" if has_etcdutl() else "etcdctl"), "snapshot",
-                   "restore", snapshot, *self.identity_flags(), *flags)
+        done = run_tool(etcd_folder() / ("etcdutl" if has_etcdutl() else "etcdctl"), "snapshot",
+                        "restore", snapshot, *self.identity_flags(), *flags)
         assert done.returncode == 0, done.stderr
 
     def try_ctl(self, *words: object) -> subprocess.CompletedProcess[str]:
-        return run(etcd_folder() / "etcdctl", f"--endpoints={self.address}", "-w", "json",
-                   "--command-timeout=20s", *words)
+        return run_tool(etcd_folder() / "etcdctl", f"--endpoints={self.address}", "-w", "json",
+                        "--command-timeout=20s", *words)
 
     def ctl(self, *words: object) -> Any:
         done = self.try_ctl(*words)
@@ -151,6 +153,8 @@ class Host(Server):
 
 
 class Site(contextlib.ExitStack):
+    """The addresses and the certificate authority of a test's machines. It ends their servers."""
+
     def __init__(self) -> None:
         super().__init__()
         self.hosts: list[Host] = []
@@ -163,6 +167,13 @@ class Site(contextlib.ExitStack):
         held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         held.bind((ip, 0))
         return f"{ip}:{held.getsockname()[1]}"
+
+    @property
+    def scheme(self) -> str:
+        return "https" if self.authority else "http"
+
+    def new_url(self, ip: str = "127.0.0.1") -> str:
+        return f"{self.scheme}://{self.new_address(ip)}"
 
     def cluster(self, names: str) -> list[Host]:
         """Hosts whose flags list each other."""

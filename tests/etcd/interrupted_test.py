@@ -1,18 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Kills Firn at every step of a takeover and of --force-new-cluster. The next start must succeed."""
 import shutil
-from collections.abc import Iterator
 
 import pytest
 
-from hosts import Site, kills_at_each_step, run, start_etcd, start_firn, stop
-from servers import PROGRAM
-
-
-@pytest.fixture(name="site")
-def _site() -> Iterator[Site]:
-    with Site() as site:
-        yield site
+from hosts import Site, kills_at_each_step, start_etcd, start_firn, stop
+from program import run
 
 
 def test_the_takeover_of_a_single_member(site: Site) -> None:
@@ -55,7 +48,7 @@ def test_force_new_cluster(site: Site, is_recovered: bool) -> None:
     keys, kills = a.keys(), 0
     stop(hosts)
     if is_recovered:  # The node is then in --data-dir itself.
-        assert run(PROGRAM, "recover", a.data, "--to", a.directory / "new", "--yes").returncode == 0
+        run("recover", a.data, "--to", a.directory / "new", "--yes")
         a.data = a.directory / "new"
     for kills, _ in enumerate(kills_at_each_step(a, "--force-new-cluster"), 1):
         assert a.firn("--force-new-cluster").ready().keys() == keys

@@ -2,18 +2,12 @@
 """What etcd's operators do to a member's data directory and flags, done to Firn."""
 import pathlib
 import shutil
-from collections.abc import Iterator
 
 import pytest
 
-from hosts import Site, run, start_firn, stop
-from servers import PROGRAM, until
-
-
-@pytest.fixture(name="site")
-def _site() -> Iterator[Site]:
-    with Site() as site:
-        yield site
+from hosts import Site, start_firn, stop
+from program import try_run
+from waiting import until
 
 
 def test_other_files_stay_and_the_member_folder_holds_all_data(site: Site) -> None:
@@ -24,7 +18,7 @@ def test_other_files_stay_and_the_member_folder_holds_all_data(site: Site) -> No
         (host.data / name).write_text("mine")
         (host.data / name).chmod(0o644)
     host.firn(f"--wal-dir={host.data}/wal").ready().put("k")
-    second = run(PROGRAM, "etcd", "serve", "--data-dir", host.data, "--force-new-cluster")
+    second = try_run("etcd", "serve", "--data-dir", host.data, "--force-new-cluster")
     assert "in use by a running node" in second.stderr
     host.stop()
     host.firn().ready().ctl("snapshot", "save", host.directory / "night.db")
@@ -81,7 +75,7 @@ def test_recover_keeps_the_member_and_names_etcds_tools(site: Site) -> None:
     a.put("k")
     keys, listed = a.keys(), a.members()[a.url]
     stop(hosts)
-    said = run(PROGRAM, "recover", a.data, "--to", a.directory / "new", "--yes").stdout
+    said = try_run("recover", a.data, "--to", a.directory / "new", "--yes").stdout
     assert "etcdctl member add" in said and "--join" not in said
     a.data = a.directory / "new"
     assert (a.firn().ready().keys(), a.members()) == (keys, {a.url: listed})
