@@ -34,16 +34,6 @@ constexpr std::uint64_t kEditBytes = 64 << 10;
 // Extra outputs that a compaction installed in parts keeps on disk at any time.
 constexpr std::uint64_t kOutputsAhead = 2;
 
-std::vector<TableNumber> NumbersOf(const CompactionPlan& plan) {
-  std::vector<TableNumber> numbers;
-  for (const CompactionInput& input : plan.inputs) {
-    for (const auto& table : input.tables) {
-      numbers.push_back(table->meta().name.number);
-    }
-  }
-  return numbers;
-}
-
 std::vector<BlobFileId> BlobFilesOf(const CompactionPlan& plan) {
   std::set<BlobFileId> ids;
   for (const CompactionInput& input : plan.inputs) {
@@ -325,7 +315,7 @@ Compactor::RunningJob Compactor::JobFor(const Decision& decision, Depth depth) c
   });
   return {.depth = depth,
           .bounds = plan.inputs.empty() ? std::nullopt : std::optional(plan.bounds()),
-          .blob_file = decision.blob_file,
+          .blob_file = decision.plan.blob_file,
           .space_bytes = std::max(plan.input_bytes(), static_cast<std::uint64_t>(decision.cost)),
           .borrowed_bytes = has_reserved_memory ? 0 : MemoryFor(plan)};
 }
@@ -414,9 +404,9 @@ void Compactor::RunNextJob(Depth depth) {
   if (job->borrowed_bytes > 0) {
     uses_.memory.SizeCache();
   }
-  const std::vector<TableNumber> inputs = NumbersOf(decision.plan);
+  const std::vector<TableNumber> inputs = decision.plan.input_numbers();
   const Result<CompactionResult> result = inputs.empty()
-                                              ? RewriteBlob(decision.blob_file)
+                                              ? RewriteBlob(decision.plan.blob_file)
                                               : RunPlan(std::exchange(decision.plan, {}), &*job);
   // Damaged inputs are skipped immediately, and kNoSpace is transient. Only kIo, a write failure,
   // stops writes.
@@ -511,9 +501,9 @@ std::optional<CompactionPlan> Compactor::PickDamaged(Depth depth) const {
       };
       if (found != damaged_.end() && found->second <= setup_.Now() &&
           std::ranges::none_of(RunningPlans(), conflicts)) {
-        return CompactionPlan{.inputs = {{.level = level, .tables = {table}}},
-                              .target_level = level,
-                              .salvages = true};
+        return CompactionPlan{.kind = PlanKind::kSalvage,
+                              .inputs = {{.level = level, .tables = {table}}},
+                              .target_level = level};
       }
     }
   }
@@ -558,10 +548,11 @@ Result<CompactionResult> Compactor::RunPlan(CompactionPlan plan, RunningJob* job
   FIRN_TRY(uses_.background_error.CheckWritable());
   uses_.reserve.MakeRoom(kEditBytes);
   const auto start = setup_.Now();
-  FIRN_TRY_ASSIGN(CompactionResult result, plan.salvages ? Salvage(plan, job)
-                                           : plan.delete_only || plan.trivial_move
-                                               ? MoveOrDrop(plan)
-                                               : Compact(std::move(plan), job));
+  FIRN_TRY_ASSIGN(CompactionResult result,
+                  plan.kind == PlanKind::kSalvage ? Salvage(plan, job)
+                  : plan.kind == PlanKind::kDeleteOnly || plan.kind == PlanKind::kTrivialMove
+                      ? MoveOrDrop(plan)
+                      : Compact(std::move(plan), job));
   Add(uses_.counters.compactions, 1);
   Add(uses_.counters.compaction_bytes_read, result.bytes_read);
   Add(uses_.counters.compaction_bytes_written, result.bytes_written);
@@ -621,7 +612,7 @@ Result<CompactionResult> Compactor::MoveOrDrop(const CompactionPlan& plan) {
   for (const CompactionInput& input : plan.inputs) {
     for (const auto& table : input.tables) {
       change.edit.removed.push_back({.level = input.level, .table = table->meta().name});
-      if (plan.delete_only) {
+      if (plan.kind == PlanKind::kDeleteOnly) {
         result.entries_dropped += table->meta().properties.entry_count;
       } else {
         change.edit.added.push_back({.level = plan.target_level, .table = table->meta()});
@@ -637,8 +628,7 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, RunningJob* 
   FIRN_TRY_ASSIGN(CompactionPlan plan, FitToFreeSpace(std::move(planned)));
   const auto start = setup_.Now();
   const UnixTime now = tree_.ConfirmedNow();
-  std::vector<TableNumber> inputs = NumbersOf(plan);
-  std::ranges::sort(inputs);
+  std::vector<TableNumber> inputs = plan.input_numbers();
   const LiveSnapshots readers = uses_.snapshots.CurrentSnapshots();
   std::shared_ptr<const Version> version = tree_.version();
   TableOutput::Setup output = OutputFor(job);
@@ -702,7 +692,7 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, RunningJob* 
 // Returns the extra disk space needed. A compaction in parts frees target-level inputs as it goes,
 // so it needs space only for the upper level and a few outputs.
 std::uint64_t Compactor::SpaceNeededFor(const CompactionPlan& plan) const {
-  if (!plan.in_parts) {
+  if (plan.kind != PlanKind::kRewriteInParts) {
     return plan.input_bytes();
   }
   std::uint64_t bytes = kOutputsAhead * setup_.options.table_bytes;
@@ -721,7 +711,7 @@ Result<CompactionPlan> Compactor::FitToFreeSpace(CompactionPlan plan) {
   const int level = plan.inputs.front().level;
   const std::uint64_t ahead = kOutputsAhead * setup_.options.table_bytes;
   if (free < SpaceNeededFor(plan) && level + 1 == plan.target_level) {
-    plan.in_parts = true;
+    plan.kind = PlanKind::kRewriteInParts;
     // The oldest tables lack the tombstones. The guess may be wrong, so every other plan shrinks.
     if (free < SpaceNeededFor(plan) && free > BytesLeftByTombstones(plan) &&
         HasTombstones(*tree_.version()) && hopeful_plans_++ % 2 == 0) {
@@ -732,7 +722,9 @@ Result<CompactionPlan> Compactor::FitToFreeSpace(CompactionPlan plan) {
       plan = OldestOf(plan, *tree_.version(), free - std::min(free, ahead));
     }
   }
-  std::uint64_t need = plan.in_parts ? std::min(ahead, SpaceNeededFor(plan)) : SpaceNeededFor(plan);
+  std::uint64_t need = plan.kind == PlanKind::kRewriteInParts
+                           ? std::min(ahead, SpaceNeededFor(plan))
+                           : SpaceNeededFor(plan);
   if (uses_.reserve.is_nearly_full() && HasTombstones(*tree_.version())) {
     need = std::min(need, LargestInputBytes(plan));  // Nothing else can give space back.
   }
@@ -838,8 +830,8 @@ Result<CompactionResult> Compactor::RunManualCompaction(CompactionPlan plan) {
   const KeyRange range = plan.range();
   const int level = plan.inputs.front().level;
   const int target_level = plan.target_level;
-  if (!plan.meets_damage && setup_.FreeBytes() >= SpaceNeededFor(plan)) {
-    const std::vector<TableNumber> inputs = NumbersOf(plan);
+  if (plan.kind != PlanKind::kInSteps && setup_.FreeBytes() >= SpaceNeededFor(plan)) {
+    const std::vector<TableNumber> inputs = plan.input_numbers();
     Result<CompactionResult> result = RunPlan(std::move(plan), nullptr);
     if (result || result.error().code != ErrorCode::kCorruption || !NoteDamage(inputs)) {
       return result;
@@ -876,7 +868,7 @@ Result<CompactionResult> Compactor::RunInSteps(const KeyRange& range, int level,
 
 // Runs one step and salvages any damaged tables that it finds.
 Result<void> Compactor::RunStep(CompactionPlan plan, CompactionResult& sum) {
-  const std::vector<TableNumber> inputs = NumbersOf(plan);
+  const std::vector<TableNumber> inputs = plan.input_numbers();
   Result<CompactionResult> result = RunPlan(std::move(plan), nullptr);
   if (!result && (result.error().code != ErrorCode::kCorruption || !NoteDamage(inputs))) {
     return std::move(result).error();

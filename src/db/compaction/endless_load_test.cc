@@ -188,8 +188,8 @@ class EndlessLoad {
     jobs_.remove_if([&](Job& job) {
       const auto bytes = static_cast<std::uint64_t>(slices(job) * cpus_per_slice *
                                                     machine_.compaction_speed * kStepSeconds);
-      job.report.NoteRead(job.plan.trivial_move ? 0 : bytes);
-      job.bytes_read += job.plan.trivial_move ? job.input_bytes : bytes;
+      job.report.NoteRead(job.plan.kind == PlanKind::kTrivialMove ? 0 : bytes);
+      job.bytes_read += job.plan.kind == PlanKind::kTrivialMove ? job.input_bytes : bytes;
       if (job.bytes_read < job.input_bytes) {
         InstallPart(job);
         return false;

@@ -26,7 +26,7 @@ class Job {
                                   .relocated_bytes_max = setup_.relocated_bytes_max});
     std::vector<Slice> slices =
         SlicesOf(plan, setup_.slices_max, setup_.output.options.table_bytes);
-    plan.in_parts = slices.front().plan.in_parts;
+    plan.kind = slices.front().plan.kind;
     NoteInputs(plan);
     opened_ = std::move(slices.back().opened);
     MutexLock lock(mutex_);

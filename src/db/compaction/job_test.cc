@@ -79,7 +79,7 @@ class JobTest : public testing::Test {
   Result<void> PlanLevel0(int failing = INT_MAX) { return MergeInParts(0, failing); }
   Result<void> MergeInParts(int level, int failing = INT_MAX) {
     std::optional<CompactionPlan> plan = PlanLevel(*versions_->version(), level);
-    plan->in_parts = true;
+    plan->kind = PlanKind::kRewriteInParts;
     parts_ = 0;
     CompactionSetup setup{
         .output = setup_,

@@ -61,7 +61,6 @@ struct Candidate {
   double cost = 0;
   Planner plan{};  // Called only for the best.
   double fullness = 0;
-  BlobFileId blob_file{};
 };
 
 class Picker {
@@ -99,9 +98,9 @@ class Picker {
     std::ranges::sort(ranks);
     for (const auto& rank : ranks) {
       const Candidate& best = candidates_[std::get<std::size_t>(rank)];
-      std::optional<CompactionPlan> plan = best.plan ? best.plan() : CompactionPlan{};
-      if (plan && (!best.plan || IsAllowed(plan->bounds()))) {
-        return Decision{best.reason, best.gain, best.cost, *std::move(plan), best.blob_file};
+      std::optional<CompactionPlan> plan = best.plan();
+      if (plan && (plan->kind == PlanKind::kBlobRewrite || IsAllowed(plan->bounds()))) {
+        return Decision{best.reason, best.gain, best.cost, *std::move(plan)};
       }
     }
     return std::nullopt;
@@ -213,7 +212,7 @@ class Picker {
     std::erase_if(tables, [this](const auto& table) { return !AccountOf(*table).is_obsolete; });
     if (!tables.empty()) {
       const CompactionPlan plan{
-          .inputs = {{level, tables}}, .target_level = level, .delete_only = true};
+          .kind = PlanKind::kDeleteOnly, .inputs = {{level, tables}}, .target_level = level};
       candidates_.push_back({.reason = PickReason::kObsolete,
                              .gain = Mass().Add(tables).data,
                              .plan = [plan] { return std::optional(plan); }});
@@ -259,7 +258,8 @@ class Picker {
       return !OverlapIn(version_, 1, range).empty() || std::ranges::count_if(level0, overlaps) > 1;
     });
     if (!tables.empty()) {
-      const CompactionPlan plan{.inputs = {{0, tables}}, .target_level = 1, .trivial_move = true};
+      const CompactionPlan plan{
+          .kind = PlanKind::kTrivialMove, .inputs = {{0, tables}}, .target_level = 1};
       candidates_.push_back({.reason = PickReason::kIsolated,
                              .gain = Mass().Add(tables).weight,
                              .plan = [plan] { return std::optional(plan); }});
@@ -367,7 +367,9 @@ class Picker {
         Offer({.reason = PickReason::kReclaim,
                .gain = kScarceSpacePrice * static_cast<double>(blob.garbage_bytes()),
                .cost = static_cast<double>(blob.live_bytes()),
-               .blob_file = blob.id});
+               .plan = [id = blob.id] {
+                 return CompactionPlan{.kind = PlanKind::kBlobRewrite, .blob_file = id};
+               }});
       }
     }
   }

@@ -57,8 +57,7 @@ struct Decision {
   PickReason reason;
   double gain = 0;
   double cost = 0;
-  CompactionPlan plan{};  // Has no inputs if a blob file is to be rewritten.
-  BlobFileId blob_file{};
+  CompactionPlan plan{};
 };
 
 // Returns the best compaction that conflicts with no running one, if any is worthwhile.

@@ -19,7 +19,9 @@ namespace {
 // "L0: 3 4 + L1: 1 -> L1, cut at 7 8", "move L0: 5 -> L1",
 // "L0: 3 4 -> L1, around damage in [d .. f]"
 std::string Describe(const CompactionPlan& plan) {
-  std::string text = plan.trivial_move ? "move " : plan.delete_only ? "drop " : "";
+  std::string text = plan.kind == PlanKind::kTrivialMove  ? "move "
+                     : plan.kind == PlanKind::kDeleteOnly ? "drop "
+                                                          : "";
   for (const CompactionInput& input : plan.inputs) {
     if (&input != &plan.inputs.front()) {
       text += " + ";
@@ -52,8 +54,9 @@ std::string Describe(const Decision& decision) {
   return std::string(kReasons.at(static_cast<std::size_t>(decision.reason))) + ", gain " +
          std::to_string(std::lround(decision.gain)) + ", cost " +
          std::to_string(std::lround(decision.cost)) + ": " +
-         (decision.plan.inputs.empty() ? "blob file " + std::to_string(decision.blob_file.value)
-                                       : Describe(decision.plan));
+         (decision.plan.kind == PlanKind::kBlobRewrite
+              ? "blob file " + std::to_string(decision.plan.blob_file.value)
+              : Describe(decision.plan));
 }
 
 KeyRange ParseRange(const std::string& word) {

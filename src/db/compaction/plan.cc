@@ -28,7 +28,7 @@ CompactionPlan CompletePlan(const Version& version, std::vector<CompactionInput>
     plan.grandparents = version.Overlapping(target_level + 1, plan.range());
   }
   if (level == 0) {
-    plan.in_parts = target_level == 1;
+    plan.kind = target_level == 1 ? PlanKind::kRewriteInParts : PlanKind::kRewrite;
     plan.empty_tables = version.empty_tables();
   }
   return plan;
@@ -52,6 +52,17 @@ std::uint64_t CompactionPlan::input_bytes() const {
   return bytes;
 }
 
+std::vector<TableNumber> CompactionPlan::input_numbers() const {
+  std::vector<TableNumber> numbers;
+  for (const CompactionInput& input : inputs) {
+    for (const auto& table : input.tables) {
+      numbers.push_back(table->meta().name.number);
+    }
+  }
+  std::ranges::sort(numbers);
+  return numbers;
+}
+
 KeyRange CompactionPlan::range() const {
   KeyRange range;
   for (const CompactionInput& input : inputs) {
@@ -71,8 +82,9 @@ PlanBounds CompactionPlan::bounds() const {
 }
 
 TableSpan CompactionPlan::ReplacedInParts() const {
-  const bool replaces =
-      in_parts && inputs.front().level + 1 == target_level && inputs.back().level == target_level;
+  const bool replaces = kind == PlanKind::kRewriteInParts &&
+                        inputs.front().level + 1 == target_level &&
+                        inputs.back().level == target_level;
   return replaces ? TableSpan(inputs.back().tables) : TableSpan();
 }
 
@@ -108,13 +120,15 @@ CompactionPlan PlanDown(const Version& version, int level, TableSpan tables, Tab
     }
   }
   TableList below = moving.is_extended ? version.Overlapping(level + 1, moving) : TableList();
-  const bool trivial_move = level > 0 && tables.size() == 1 && below.empty();
+  const bool is_trivial_move = level > 0 && tables.size() == 1 && below.empty();
   std::erase_if(below, [&](const auto& table) { return std::ranges::count(left_out, table) > 0; });
   CompactionPlan plan = CompletePlan(version,
                                      {{.level = level, .tables = {tables.begin(), tables.end()}},
                                       {.level = level + 1, .tables = std::move(below)}},
                                      level + 1);
-  plan.trivial_move = trivial_move;
+  if (is_trivial_move) {
+    plan.kind = PlanKind::kTrivialMove;
+  }
   plan.left_out = std::move(left_out);
   return plan;
 }
@@ -136,7 +150,9 @@ std::optional<CompactionPlan> PlanLevel(const Version& version, int level, Table
     return std::nullopt;
   }
   CompactionPlan plan = PlanDown(version, level, tables, std::move(left_out));
-  plan.trivial_move = false;
+  if (plan.kind == PlanKind::kTrivialMove) {
+    plan.kind = PlanKind::kRewrite;
+  }
   return plan;
 }
 
@@ -169,7 +185,9 @@ std::optional<CompactionPlan> PlanRange(const Version& version,
   CompactionPlan plan = CompletePlan(version, std::move(inputs), target_level);
   // Check the widened range: entries that a multi-level compaction holds above a damaged table
   // would end up above newer versions in the levels between.
-  plan.meets_damage = MeetsDamage(version, target_level, all);
+  if (MeetsDamage(version, target_level, all)) {
+    plan.kind = PlanKind::kInSteps;
+  }
   return plan;
 }
 

@@ -34,25 +34,35 @@ struct PlanBounds {
   bool ConflictsWith(const PlanBounds& other) const;
 };
 
-struct CompactionPlan {
-  std::vector<CompactionInput> inputs;  // Shallowest level first, levels without tables left out.
-  int target_level = 0;
+enum class PlanKind : std::uint8_t {
+  // Reads the inputs, and replaces them with its outputs at the end (job.h).
+  kRewrite,
+  // Like kRewrite, but replaces inputs of the target level as the job proceeds, to save space.
+  kRewriteInParts,
   // No input overlaps another or anything in the target: the tables change level unread.
-  bool trivial_move = false;
-  // Replaces inputs of the target level as the job proceeds, to save space (job.h).
-  bool in_parts = false;
-  // The only input is damaged and is rewritten in its level (damage.h).
-  bool salvages = false;
+  kTrivialMove,
   // All input keys are obsolete (version_filter.h), so the tables are dropped unread.
-  bool delete_only = false;
+  kDeleteOnly,
+  // The only input is damaged and is rewritten in its level (salvage.h).
+  kSalvage,
+  // Drops the garbage of a blob file (blob_rewrite.h). Has no inputs, and thus no bounds.
+  kBlobRewrite,
+  // Overlaps a damaged table, so it cannot run as one job. PlanStep takes a level at a time.
+  kInSteps,
+};
+
+struct CompactionPlan {
+  PlanKind kind = PlanKind::kRewrite;
+  std::vector<CompactionInput> inputs{};  // Shallowest level first, levels without tables left out.
+  int target_level = 0;
   TableList left_out{};            // Target tables within the range in which no input has a key.
   TableList grandparents{};        // The level below the target, in key order; guides output cuts.
   TableList empty_tables{};        // Tables without entries, removed along with the inputs.
   std::vector<HeldRange> holds{};  // Constraints from the damaged tables that the plan skips.
-  // The plan overlaps a damaged table, so its levels must be compacted one at a time.
-  bool meets_damage = false;
+  BlobFileId blob_file{};          // For kBlobRewrite.
 
   std::uint64_t input_bytes() const;
+  std::vector<TableNumber> input_numbers() const;  // Ascending.
   KeyRange range() const;
   PlanBounds bounds() const;
   // The inputs that are replaced as the job proceeds.

@@ -93,7 +93,7 @@ std::vector<Slice> SlicesOf(CompactionPlan plan, std::size_t count_max, std::uin
   }
   const std::size_t count = std::min<std::uint64_t>(count_max, weight / bytes_min);
   std::vector<Slice> slices;
-  if (count < 2 || plan.target_level == 0 || !plan.holds.empty() || plan.meets_damage) {
+  if (count < 2 || plan.target_level == 0 || !plan.holds.empty()) {
     slices.push_back({.plan = std::move(plan)});
     return slices;
   }
@@ -103,7 +103,7 @@ std::vector<Slice> SlicesOf(CompactionPlan plan, std::size_t count_max, std::uin
   }
   if (!targets.empty() && 2 * targets.size() < count) {
     targets.clear();
-    plan.in_parts = false;
+    plan.kind = PlanKind::kRewrite;
   }
   std::vector<std::shared_ptr<const Table>> opened;
   std::string lower;
