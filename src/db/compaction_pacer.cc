@@ -17,6 +17,15 @@ constexpr std::chrono::milliseconds kCreditMax{100};
 
 }  // namespace
 
+Result<void> CompactionPacer::Pause(std::uint64_t bytes_written) {
+  Charge(bytes_written);
+  setup_.scheduler().Yield();
+  if (is_cancelled()) {
+    return Error{ErrorCode::kClosed, "the database was closed during a compaction"};
+  }
+  return background_error_.CheckWritable();
+}
+
 void CompactionPacer::Charge(std::uint64_t bytes) {
   const std::uint64_t rate = setup_.live->background_bytes_per_second;
   if (rate == 0) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Slows compactions down: all of them together to the user's rate limit, and an optional one to a
-// fifth of the time. Thread-safe.
+// fifth of the time. Ends them if the database closes or becomes read-only. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -10,20 +10,23 @@
 #include <functional>
 
 #include "base/mutex.h"
+#include "db/background_error.h"
 #include "db/engine_setup.h"
+#include "firn/result.h"
 
 namespace firn {
 
 class CompactionPacer {
  public:
-  explicit CompactionPacer(const EngineSetup& setup) : setup_(setup) {}
+  CompactionPacer(const EngineSetup& setup, const BackgroundError& background_error)
+      : setup_(setup), background_error_(background_error) {}
 
   // Ends all sleeps, now and later.
   void Cancel() { is_cancelled_.store(true, std::memory_order_relaxed); }
-  bool is_cancelled() const { return is_cancelled_.load(std::memory_order_relaxed); }
 
   // Sleeps until Options::background_bytes_per_second allows for bytes that were just written.
-  void Charge(std::uint64_t bytes);
+  // An error means that the job must end.
+  Result<void> Pause(std::uint64_t bytes_written);
 
   // The rests of one job, which all its threads take together.
   struct Rests {
@@ -33,7 +36,11 @@ class CompactionPacer {
   void Rest(Rests& rests, const std::function<bool()>& must_hurry);
 
  private:
+  bool is_cancelled() const { return is_cancelled_.load(std::memory_order_relaxed); }
+  void Charge(std::uint64_t bytes);
+
   const EngineSetup& setup_;
+  const BackgroundError& background_error_;
   std::atomic<bool> is_cancelled_{false};
   Mutex mutex_;  // Also guards Rests.
   std::uint64_t rate_ FIRN_GUARDED_BY(mutex_) = 0;

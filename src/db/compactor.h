@@ -1,23 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs background and manual compactions. Picks jobs after every flush and compaction. One task
-// keeps the accounts that the picker decides by, and compacts level 0. Jobs in deeper levels run
-// side by side if their bounds do not conflict. Under load, compactions that only reclaim get a
-// bounded share of the bandwidth.
+// Decides which compaction runs when, and leaves the work to PlanRunner. Picks jobs after every
+// flush and compaction. One task keeps the accounts that the picker decides by, and compacts
+// level 0. Jobs in deeper levels run side by side if their bounds do not conflict. Under load,
+// compactions that only reclaim get a bounded share of the bandwidth.
 //
-// One job of each kind can always run. Further jobs, and threads that merge slices of one, need
+// One job of each depth can always run. Further jobs, and threads that merge slices of one, need
 // memory that the budget can lend and ample disk space.
 //
-// An unreadable table is salvaged immediately, and compactions skip its damaged
-// remainder (damage.h). When space is short, compactions take smaller inputs. One that does not fit
-// is retried with backoff.
+// A salvage precedes other jobs, and a manual compaction runs alone. A failed job is retried with
+// backoff. Thread-safe.
 #pragma once
 
 #include <atomic>
 #include <chrono>
 #include <functional>
 #include <list>
-#include <map>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -36,6 +34,8 @@
 #include "db/lanes.h"
 #include "db/load_meter.h"
 #include "db/memory_budget.h"
+#include "db/plan_runner.h"
+#include "db/salvager.h"
 #include "db/snapshot_list.h"
 #include "db/space_reserve.h"
 #include "db/tree.h"
@@ -61,8 +61,7 @@ class Compactor {
     std::function<void()> after_job;
     std::function<Result<void>()> flush_soon;  // See WritePath::FlushSoon.
   };
-  Compactor(const EngineSetup& setup, Tree& tree, Dependencies uses)
-      : setup_(setup), tree_(tree), uses_(std::move(uses)) {}
+  Compactor(const EngineSetup& setup, Tree& tree, Dependencies uses);
 
   using Planner = std::function<Result<std::optional<CompactionPlan>>()>;
 
@@ -103,7 +102,7 @@ class Compactor {
 
  private:
   enum class Depth : std::uint8_t { kLevel0, kDeep };
-  // A background job. Where one is expected, null stands for a manual compaction.
+  // A background job.
   struct RunningJob {
     Depth depth;
     std::optional<PlanBounds> bounds;  // Unset if it rewrites a blob file.
@@ -114,7 +113,6 @@ class Compactor {
   using RunningJobs = std::list<RunningJob>;
 
   Lane lane() const { return is_overdue_ ? kOverdueLane : kCompactionLane; }
-  TableOutput::Setup OutputFor(const RunningJob* job) const;
   void RunLevel0Task();
   void RunDeepTask();
   void RunNextJob(Depth depth);
@@ -128,32 +126,14 @@ class Compactor {
   RunningJob JobFor(const Decision& decision, Depth depth) const FIRN_REQUIRES(mutex_);
   std::size_t JobsIn(Depth depth) const FIRN_REQUIRES(mutex_);
   bool HasAmpleSpace(std::uint64_t more_bytes) const FIRN_REQUIRES(mutex_);
-  std::size_t MemoryFor(const CompactionPlan& plan) const;
-  std::size_t ReadMemoryBytes() const;
-  std::size_t SlicesMax(const CompactionPlan& plan, const RunningJob* job) const;
-  HelperGate GateFor(const CompactionPlan& plan, bool is_early);
+  bool CanSplit(const CompactionPlan& plan, std::uint64_t more_bytes) const;
+  bool TryBorrow(std::size_t bytes);
+  JobControl ControlFor(RunningJob& job);
   void NotePartInstalled(RunningJob& job, std::string_view last_key);
   std::vector<PlanBounds> RunningPlans() const FIRN_REQUIRES(mutex_);
-  Result<CompactionResult> RunPlan(CompactionPlan plan, RunningJob* job);
-  Result<CompactionResult> RunManualCompaction(CompactionPlan plan);
-  Result<CompactionResult> RunInSteps(const KeyRange& range, int level, int target_level);
-  Result<void> RunStep(CompactionPlan plan, CompactionResult& sum);
-  Result<CompactionResult> CollectGarbage(const std::vector<BlobFileId>& blob_files,
-                                          CompactionResult sum);
-  Result<CompactionResult> RewriteBlob(BlobFileId id);
-  Result<void> RewriteDamaged();
-  bool NoteDamage(const std::vector<TableNumber>& inputs);
-  std::optional<CompactionPlan> PickDamaged(Depth depth) const FIRN_REQUIRES(mutex_);
-  Result<CompactionResult> Salvage(const CompactionPlan& plan, const RunningJob* job);
-  void DeleteInputs();
-  Result<CompactionResult> MoveOrDrop(const CompactionPlan& plan);
-  Result<CompactionResult> Compact(CompactionPlan plan, RunningJob* job);
-  Result<void> Pause(std::uint64_t bytes_written = 0);
   bool MustRunFast() const;
   bool IsLevel0Full() const;
   bool HasRangeDebt() const;
-  std::uint64_t SpaceNeededFor(const CompactionPlan& plan) const;
-  Result<CompactionPlan> FitToFreeSpace(CompactionPlan plan);
   // Returns the best job of that depth that may start now.
   std::optional<Decision> Pick(Depth depth) const FIRN_REQUIRES(mutex_);
   bool IsDue(Depth depth) const FIRN_REQUIRES(mutex_) { return Pick(depth).has_value(); }
@@ -164,9 +144,11 @@ class Compactor {
   DepthState& StateOf(Depth depth) { return depth == Depth::kLevel0 ? level0_ : deep_; }
 
   const EngineSetup& setup_;
-  Tree& tree_;
+  const Tree& tree_;
   const Dependencies uses_;
-  CompactionPacer pacer_{setup_};
+  CompactionPacer pacer_;
+  Salvager salvager_;
+  PlanRunner runner_;
   std::atomic<bool> is_overdue_{false};
   DepthState level0_;
   DepthState deep_;
@@ -190,11 +172,6 @@ class Compactor {
   // Ticks leave the accounts and the memtable alone until then; longer for a larger store.
   std::chrono::nanoseconds next_review_ FIRN_GUARDED_BY(mutex_){0};
   ReclaimBudget budget_ FIRN_GUARDED_BY(mutex_){setup_.options.table_bytes};
-  std::atomic<std::uint64_t> hopeful_plans_{0};  // Those that fit only if tombstones free space.
-  // Damaged tables awaiting salvage, with the earliest time to try.
-  std::map<TableNumber, std::chrono::nanoseconds> damaged_ FIRN_GUARDED_BY(mutex_);
-  // What the installed parts of running jobs have added to the tree, while their inputs remain.
-  std::atomic<std::int64_t> duplicated_bytes_{0};
   int manual_ FIRN_GUARDED_BY(mutex_) = 0;  // Manual compactions, waiting or running.
   bool manual_runs_ FIRN_GUARDED_BY(mutex_) = false;
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;
