@@ -30,6 +30,8 @@ VersionEdit EditFor(std::uint64_t number) {
   VersionEdit edit;
   edit.added.push_back({.level = 0, .table = Meta(number)});
   edit.last_sequence = SequenceNumber{10 * number};
+  TableProperties& properties = edit.added[0].table.properties;
+  properties.smallest_sequence = properties.largest_sequence = *edit.last_sequence;
   edit.min_wal = WalNumber{number};
   edit.applied_index = 7 * number;
   return edit;
@@ -295,7 +297,7 @@ TEST(VersionSet, CarriesShortHistoryIntoNextManifest) {
     auto versions = VersionSet::Recover(files, "/db", Tables(files)).value();
     ASSERT_TRUE(versions->StartManifest());
     VersionEdit large;
-    large.applied_index = 1;
+    large.applied_index = 100;
     large.replica_state = std::string(std::size_t{300} << 10, 's');
     ASSERT_TRUE(versions->Log(large));
   }

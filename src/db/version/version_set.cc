@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "db/version/edit_checks.h"
 
 namespace firn {
 
@@ -143,6 +144,7 @@ Result<void> VersionSet::Append(const VersionEdit& edit) {
   VersionEdit complete = edit;
   complete.next_table = TableNumber{next_table_.load(std::memory_order_relaxed)};
   FIRN_TRY_ASSIGN(State next, After(complete));
+  AssertEditIsSound(complete, *this, *next.version);
   if (Result<void> appended = manifest_->Append(complete); !appended) {
     manifest_is_torn_ = true;
     return appended;
@@ -222,6 +224,8 @@ Result<void> VersionSet::WriteSuper(const std::optional<CleanEnd>& clean_end) {
   const ManifestPosition position = manifest_->position();
   {
     MutexLock lock(mutex_);
+    FIRN_INVARIANT("I-V2", durable_ <= position, durable_.manifest, durable_.edit,
+                   position.manifest, position.edit);
     ++super_writes_;
     super_is_settled_ = false;
   }
