@@ -349,12 +349,27 @@ std::optional<std::pair<Decision, Compactor::RunningJobs::iterator>> Compactor::
   }
   ++StateOf(depth).jobs;
   const auto job = running_.insert(running_.end(), JobFor(*decision, depth));
+  AssertIsDisjoint(*job);
   uses_.memory.Lend(job->borrowed_bytes);
   if (decision->reason == PickReason::kReclaim) {
     budget_.Spend(decision->cost);  // In advance, or all threads would overdraw it.
   }
   StartTasks();
   return std::pair(*std::move(decision), job);
+}
+
+void Compactor::AssertIsDisjoint(const RunningJob& job) const {
+  for (const RunningJob& other : running_) {
+    if (&other == &job) {
+      continue;
+    }
+    if (!job.bounds) {
+      FIRN_INVARIANT("I-C13", job.blob_file != other.blob_file, job.blob_file);
+    } else if (other.bounds) {
+      FIRN_INVARIANT("I-C13", !job.bounds->ConflictsWith(*other.bounds), job.bounds->level,
+                     other.bounds->level);
+    }
+  }
 }
 
 // Lets other jobs compact the outputs so far.
@@ -412,6 +427,7 @@ Result<CompactionResult> Compactor::Run(const Planner& plan) {
       --manual_;
       return Error{ErrorCode::kClosed, "the database was closed"};
     }
+    FIRN_INVARIANT("I-C13", running_.empty(), running_.size());
     manual_runs_ = true;
   }
   Result<CompactionResult> result = CompactionResult{};

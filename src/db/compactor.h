@@ -124,6 +124,7 @@ class Compactor {
   void FlushIfThatReleasesHistory();
   std::optional<std::pair<Decision, RunningJobs::iterator>> TakeDecision(Depth depth);
   RunningJob JobFor(const Decision& decision, Depth depth) const FIRN_REQUIRES(mutex_);
+  void AssertIsDisjoint(const RunningJob& job) const FIRN_REQUIRES(mutex_);
   std::size_t JobsIn(Depth depth) const FIRN_REQUIRES(mutex_);
   bool HasAmpleSpace(std::uint64_t more_bytes) const FIRN_REQUIRES(mutex_);
   bool CanSplit(const CompactionPlan& plan, std::uint64_t more_bytes) const;

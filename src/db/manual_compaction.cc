@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -19,18 +18,6 @@
 
 namespace firn {
 namespace {
-
-std::vector<BlobFileId> BlobFilesOf(const CompactionPlan& plan) {
-  std::set<BlobFileId> ids;
-  for (const CompactionInput& input : plan.inputs) {
-    for (const auto& table : input.tables) {
-      for (const BlobUse& use : table->meta().properties.blob_uses) {
-        ids.insert(use.file);
-      }
-    }
-  }
-  return {ids.begin(), ids.end()};
-}
 
 std::vector<TableNumber> NumbersIn(const Version& version, int level, const KeyRange& range) {
   std::vector<TableNumber> numbers;
@@ -52,7 +39,7 @@ class ManualCompaction {
   explicit ManualCompaction(const ManualCompactionSetup& setup) : setup_(setup) {}
 
   Result<CompactionResult> Run(CompactionPlan plan) {
-    const std::vector<BlobFileId> blob_files = BlobFilesOf(plan);
+    const std::vector<BlobFileId> blob_files = plan.referenced_blob_files();
     FIRN_TRY(CompactTables(std::move(plan)));
     setup_.runner.DeleteInputs();
     FIRN_TRY(CollectGarbage(blob_files));

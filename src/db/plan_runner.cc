@@ -11,6 +11,7 @@
 #include "base/epoch.h"
 #include "base/text/byte_size.h"
 #include "db/background_error.h"
+#include "db/compaction/plan_checks.h"
 #include "db/compaction/slice_merge.h"
 #include "db/compaction/write_controller.h"
 #include "db/compaction_pacer.h"
@@ -111,6 +112,7 @@ void PlanRunner::DeleteInputs() {
 }
 
 Result<CompactionResult> PlanRunner::MoveOrDrop(const CompactionPlan& plan) {
+  AssertPassesNoOlderTable(plan, *tree_.version());
   TreeChange change;
   CompactionResult result;
   for (const CompactionInput& input : plan.inputs) {

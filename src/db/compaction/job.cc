@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
+#include "db/compaction/plan_checks.h"
 #include "db/compaction/run_scan.h"
 #include "db/compaction/separated_values.h"
 #include "db/compaction/slice_merge.h"
@@ -20,7 +21,7 @@ namespace {
 
 class Job {
  public:
-  Job(CompactionPlan plan, CompactionSetup setup) : setup_(std::move(setup)) {
+  Job(CompactionPlan plan, CompactionSetup setup) : setup_(std::move(setup)), bounds_(plan) {
     const SeparatedValues values(RunsOf(plan), setup_.version->blobs(),
                                  {.table_bytes = setup_.output.options.table_bytes,
                                   .relocated_bytes_max = setup_.relocated_bytes_max});
@@ -58,6 +59,7 @@ class Job {
     all.result.tables_merged += static_cast<std::uint64_t>(
         std::ranges::count(removed_, false, &VersionEdit::Removed::may_be_gone));
     all.edit.removed.insert(all.edit.removed.end(), removed_.begin(), removed_.end());
+    bounds_.AssertCover(all.edit, released());
     return all;
   }
 
@@ -108,8 +110,11 @@ class Job {
   }
 
   Result<void> Install(std::size_t slice, VersionEdit part, std::string last_key) {
-    FIRN_TRY(setup_.install(std::move(part), DoneUpTo(slice, last_key)));
+    bounds_.AssertCoverPart(part, released());
+    const std::optional<std::string> done = DoneUpTo(slice, last_key);
+    FIRN_TRY(setup_.install(std::move(part), done));
     MutexLock lock(mutex_);
+    released_ = std::max(released_, done);
     progress_[slice].last_key = std::move(last_key);
     return {};
   }
@@ -128,7 +133,13 @@ class Job {
     return done;
   }
 
+  std::optional<std::string> released() {
+    MutexLock lock(mutex_);
+    return released_;
+  }
+
   CompactionSetup setup_;
+  const OutputBounds bounds_;
   std::vector<VersionEdit::Removed> removed_;  // By the last edit.
   std::vector<std::shared_ptr<const Table>> opened_;
   // A slice uses its own element of these two.
@@ -136,6 +147,8 @@ class Job {
   std::vector<CompactionOutcome> outcomes_;
   Mutex mutex_;
   std::vector<Progress> progress_ FIRN_GUARDED_BY(mutex_);
+  // Other jobs may use the target level up to this key.
+  std::optional<std::string> released_ FIRN_GUARDED_BY(mutex_);
   Result<void> status_ FIRN_GUARDED_BY(mutex_);  // The first failure.
 };
 
@@ -157,6 +170,12 @@ void DeleteOutputs(const VersionEdit& edit, const TableOutput::Setup& output) {
 }
 
 Result<CompactionOutcome> RunCompaction(CompactionPlan plan, CompactionSetup setup) {
+  FIRN_INVARIANT("I-C6", plan.kind != PlanKind::kInSteps);
+  FIRN_INVARIANT("I-C1", std::ranges::is_sorted(setup.readers.sequences));
+  const SequenceNumber applied_to = setup.output.range_deletes_applied_to;
+  FIRN_INVARIANT("I-C7", applied_to <= setup.version->newest_range_tombstone(), applied_to,
+                 setup.version->newest_range_tombstone());
+  AssertPassesNoOlderTable(plan, *setup.version);
   Job job(std::move(plan), std::move(setup));
   return job.Run();
 }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <set>
 #include <utility>
 
 #include "base/check.h"
@@ -61,6 +62,18 @@ std::vector<TableNumber> CompactionPlan::input_numbers() const {
   }
   std::ranges::sort(numbers);
   return numbers;
+}
+
+std::vector<BlobFileId> CompactionPlan::referenced_blob_files() const {
+  std::set<BlobFileId> ids;
+  for (const CompactionInput& input : inputs) {
+    for (const auto& table : input.tables) {
+      for (const BlobUse& use : table->meta().properties.blob_uses) {
+        ids.insert(use.file);
+      }
+    }
+  }
+  return {ids.begin(), ids.end()};
 }
 
 KeyRange CompactionPlan::range() const {

@@ -62,7 +62,8 @@ struct CompactionPlan {
   BlobFileId blob_file{};          // For kBlobRewrite.
 
   std::uint64_t input_bytes() const;
-  std::vector<TableNumber> input_numbers() const;  // Ascending.
+  std::vector<TableNumber> input_numbers() const;         // Ascending.
+  std::vector<BlobFileId> referenced_blob_files() const;  // Ascending.
   KeyRange range() const;
   PlanBounds bounds() const;
   // The inputs that are replaced as the job proceeds.
