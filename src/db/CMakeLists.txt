@@ -13,6 +13,7 @@ firn_part(db
     shared_resources.cc
     space_reserve.cc statistics.cc tombstone_skip_cache.cc transaction.cc tree.cc unlocked_files.cc
     upcoming_values.cc verify.cc version_scan.cc view.cc write_path.cc
+    blob_collector.cc manual_compaction.cc plan_runner.cc salvager.cc
   USES compaction version sstable memtable wal format env base)
 if(FIRN_TESTS)
   firn_test(db_test

@@ -387,7 +387,7 @@ class Opener {
                                      .ticket = next_ticket_++,
                                      .next_wal = versions_->min_wal(),
                                      .last_sequence = last_sequence_,
-                                     .applied = {}});
+                                     .applied = versions_->version()->applied()});
   }
 
   std::shared_ptr<Engine> MakeEngine() {
