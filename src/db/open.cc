@@ -389,7 +389,7 @@ class Opener {
                                      .ticket = next_ticket_++,
                                      .next_wal = versions_->min_wal(),
                                      .last_sequence = last_sequence_,
-                                     .applied = {}});
+                                     .applied = versions_->version()->applied()});
   }
 
   EngineState::Start TakeState() {
