@@ -2,13 +2,12 @@
 #include "archive/history.h"
 
 #include <algorithm>
-#include <array>
-#include <ctime>
 #include <optional>
 #include <utility>
 
 #include "archive/log_piece.h"
 #include "base/check.h"
+#include "base/text/timestamp.h"
 
 namespace firn {
 namespace {
@@ -58,7 +57,7 @@ std::uint64_t NumberOf(const RestoreTarget& target, const StatePoint& point) {
 }
 
 std::string DescribePoint(const RestoreTarget& target, const StatePoint& point) {
-  return DescribeTime(point.time) + " (" + (target.revision_of ? "revision " : "sequence ") +
+  return text::Timestamp(point.time) + " (" + (target.revision_of ? "revision " : "sequence ") +
          std::to_string(NumberOf(target, point)) + ")";
 }
 
@@ -67,7 +66,7 @@ Error NoSuchMoment(const ArchiveStore& store, const RestoreTarget& target,
                    const std::optional<StatePoint>& after) {
   const Moment& moment = target.moment;
   std::string text = store.url() + ": cannot restore " +
-                     (moment.time ? DescribeTime(moment.time->time_since_epoch())
+                     (moment.time ? text::Timestamp(moment.time->time_since_epoch())
                                   : (target.revision_of ? "revision " : "sequence ") +
                                         std::to_string(*moment.sequence));
   if (before && after) {
@@ -162,15 +161,6 @@ Result<RestorePlan> PlanRestore(ArchiveStore& store, const RestoreTarget& target
   return NoSuchMoment(store, target, before, after);
 }
 
-std::string DescribeTime(UnixTime time) {
-  const auto seconds = std::chrono::floor<std::chrono::seconds>(time);
-  const std::time_t whole = seconds.count();
-  std::tm utc{};
-  ::gmtime_r(&whole, &utc);
-  std::array<char, 64> text{};
-  const std::size_t size = std::strftime(text.data(), text.size(), "%FT%T.", &utc);
-  return std::string(text.data(), size) +
-         std::to_string(1000 + (time - seconds).count()).substr(1) + "Z";
-}
+std::string DescribeTime(UnixTime time) { return text::Timestamp(time); }
 
 }  // namespace firn

@@ -9,6 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/text/ascii.h"
+
 namespace firn {
 
 // Splits a list, trims its items and drops the empty ones.
@@ -17,8 +19,8 @@ inline std::vector<std::string> ListItems(std::string_view list, char separator 
   while (!list.empty()) {
     const std::string_view item = list.substr(0, list.find(separator));
     list.remove_prefix(std::min(list.size(), item.size() + 1));
-    if (const std::size_t first = item.find_first_not_of(" \t\n"); first != item.npos) {
-      items.emplace_back(item.substr(first, item.find_last_not_of(" \t\n") + 1 - first));
+    if (const std::string_view trimmed = text::Trim(item, " \t\n"); !trimmed.empty()) {
+      items.emplace_back(trimmed);
     }
   }
   return items;

@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/text/ascii.h"
+
 namespace firn {
 
 inline constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
@@ -49,9 +51,7 @@ inline std::string DecodeSavedText(std::string_view bytes) {
 
 // Also removes the line ends that follow a single line. Spaces stay.
 inline std::string DecodeSavedLine(std::string_view bytes) {
-  std::string line = DecodeSavedText(bytes);
-  line.erase(line.find_last_not_of("\r\n") + 1);
-  return line;
+  return std::string(text::TrimRight(DecodeSavedText(bytes), "\r\n"));
 }
 
 }  // namespace firn

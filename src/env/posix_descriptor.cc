@@ -6,7 +6,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cctype>
 #include <cerrno>
 #include <cstdint>
 #include <cstdlib>
@@ -16,6 +15,7 @@
 #include <system_error>
 
 #include "base/descriptor_shortage.h"
+#include "base/text/ascii.h"
 #include "env/descriptor_table.h"
 #include "env/posix_file_system.h"
 
@@ -48,7 +48,7 @@ std::string Describe(std::string_view operation, std::string_view path, int erro
   std::string reason = error_number == EMFILE   ? kTooManyOpenFiles
                        : error_number == ENFILE ? std::string(kTooManyOpenFiles) + " in system"
                                                 : std::generic_category().message(error_number);
-  reason[0] = static_cast<char>(std::tolower(static_cast<unsigned char>(reason[0])));
+  reason[0] = text::LowerCaseOf(reason[0]);
   return std::string(operation).append(" ").append(path).append(": ").append(reason);
 }
 

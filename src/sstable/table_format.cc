@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <cstdio>
 #include <string>
 
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/hash.h"
+#include "base/text/hex.h"
 
 namespace firn::table_format {
 
@@ -37,11 +37,7 @@ constexpr std::array<std::string_view, 6> kFeatures = {
     "range tombstones", "merge operands",         "expiring entries",
     "blob references",  "compression dictionary", "partitioned index"};
 
-std::string Hex(std::uint64_t value) {
-  char text[17];
-  std::snprintf(text, sizeof text, "%016llx", static_cast<unsigned long long>(value));
-  return text;
-}
+std::string Hex(std::uint64_t value) { return text::HexNumber(value, 16); }
 
 std::uint64_t Checksum(std::string_view bytes, std::uint64_t table_id, std::uint64_t offset) {
   return Hash64(bytes) ^ Mix64(table_id, offset);

@@ -7,6 +7,7 @@
 #include "archive/s3/xml.h"
 #include "base/check.h"
 #include "base/random.h"
+#include "base/text/percent.h"
 
 namespace firn::s3 {
 namespace {
@@ -90,7 +91,7 @@ HttpRequest BucketClient::Prepare(const BucketRequest& request, const Credential
     MutexLock lock(mutex_);
     http.region = region_;
   }
-  http.url = settings_.BucketAddress(http.region) + "/" + PercentEncoded(request.key, "/");
+  http.url = settings_.BucketAddress(http.region) + "/" + text::PercentEncodeUrl(request.key, "/");
   if (!request.query.empty()) {
     http.url += "?" + CanonicalQuery(request.query);
   }

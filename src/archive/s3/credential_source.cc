@@ -10,6 +10,8 @@
 #include "archive/stores/objects.h"
 #include "base/check.h"
 #include "base/printable.h"
+#include "base/text/ascii.h"
+#include "base/text/timestamp.h"
 
 namespace firn::s3 {
 namespace {
@@ -33,7 +35,9 @@ Result<Credentials> CheckedCredentials(Credentials credentials,
     return Error{ErrorCode::kInvalidArgument,
                  "the access key ID or the session token has a space or a non-ASCII character"};
   }
-  credentials.expires_at = ParseTimestamp(expiration);
+  if (const auto time = text::ParseTimestamp(expiration)) {
+    credentials.expires_at = std::chrono::floor<std::chrono::seconds>(*time);
+  }
   if (!expiration.empty() && !credentials.expires_at) {
     return Error{ErrorCode::kInvalidArgument, "expected an Expiration like 2030-01-31T12:00:00Z"};
   }
@@ -58,7 +62,7 @@ Result<Credentials> AssumeRole(const WebIdentity& identity, const std::string& e
   if (!file) {
     return Error{ErrorCode::kIo, file.error().context};
   }
-  const std::string token(Trimmed(*file));
+  const std::string token(text::Trim(*file));
   const std::string form =
       CanonicalQuery({{"Action", "AssumeRoleWithWebIdentity"},
                       {"RoleArn", identity.role},
@@ -151,7 +155,7 @@ Result<Credentials> ParseProcessCredentials(std::string_view json) {
 
 Result<Credentials> ParseStsCredentials(std::string_view xml) {
   const XmlElement answer = ParseXml(xml).value_or(XmlElement());
-  const auto text = [&](const char* name) { return std::string(Trimmed(answer.TextOf(name))); };
+  const auto text = [&](const char* name) { return std::string(text::Trim(answer.TextOf(name))); };
   return CheckedCredentials({text("AccessKeyId"), text("SecretAccessKey"), text("SessionToken")},
                             text("Expiration"));
 }

@@ -7,6 +7,7 @@
 #include "archive/s3/bucket_testing.h"
 #include "archive/s3/command_output.h"
 #include "archive/s3/credential_cache.h"
+#include "base/text/timestamp.h"
 
 namespace firn::s3::credentials_test {
 
@@ -194,10 +195,12 @@ TEST(CommandOutput, EndsACommandThatHangsOrNeverStopsPrinting) {
 TEST(Timestamp, IsReadInEachFormThatSourcesWrite) {
   for (const char* text : {"2030-01-01T00:00:00Z", "2030-01-01T00:00:00.999Z",
                            "2030-01-01T01:30:00+01:30", "2029-12-31T19:00:00.1-0500"}) {
-    EXPECT_EQ(ParseTimestamp(text), 1'893'456'000s) << text;
+    EXPECT_EQ(std::chrono::floor<std::chrono::seconds>(text::ParseTimestamp(text).value()),
+              1'893'456'000s)
+        << text;
   }
   for (const char* text : {"", "2030-01-01", "2030-01-01T00:00:00", "2030-01-01T00:00:00+ab:cd"}) {
-    EXPECT_EQ(ParseTimestamp(text), std::nullopt) << text;
+    EXPECT_EQ(text::ParseTimestamp(text), std::nullopt) << text;
   }
 }
 

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/text/ascii.h"
 #include "env/descriptor_table.h"
 
 namespace firn::s3 {
@@ -161,7 +162,7 @@ class Transfer {
     if (line.starts_with("HTTP/")) {
       headers.clear();  // They were those of an interim response.
     } else if (const std::size_t colon = line.find(':'); colon != line.npos) {
-      headers[LowerCase(line.substr(0, colon))] = Trimmed(line.substr(colon + 1));
+      headers[text::LowerCase(line.substr(0, colon))] = text::Trim(line.substr(colon + 1));
     }
     return headers.size() <= kHeadersMax ? count : 0;
   }

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/printable.h"
+#include "base/text/ascii.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::s3 {
@@ -36,27 +37,27 @@ std::string WithPlainSpaces(std::string_view line) {
 
 // "profile dev" for `[ profile  "dev" ]`.
 std::string IniSectionName(std::string_view line) {
-  const std::string_view title = Trimmed(line.substr(1, line.find(']') - 1));
+  const std::string_view title = text::Trim(line.substr(1, line.find(']') - 1));
   const std::string_view kind = title.substr(0, title.find_first_of(" \t"));
-  const std::string_view name = Unquoted(Trimmed(title.substr(kind.size())));
+  const std::string_view name = Unquoted(text::Trim(title.substr(kind.size())));
   return name.empty() ? std::string(kind) : std::string(kind).append(" ").append(name);
 }
 
 std::string_view IniValue(std::string_view key, std::string_view text) {
   if (key == "credential_process") {  // Its quotes and comments are the shell's.
-    return Trimmed(text);
+    return text::Trim(text);
   }
   for (const std::string_view comment : {" #", " ;", "\t#", "\t;"}) {
     text = text.substr(0, text.find(comment));
   }
-  return Unquoted(Trimmed(text));
+  return Unquoted(text::Trim(text));
 }
 
 class IniParser {
  public:
   // Returns false if the line is malformed.
   bool Parse(std::string_view raw) {
-    const std::string_view line = Trimmed(raw);
+    const std::string_view line = text::Trim(raw);
     if (line.empty() || line[0] == '#' || line[0] == ';') {
       return true;
     }
@@ -66,7 +67,7 @@ class IniParser {
       return line.find(']') != line.npos;
     }
     const std::size_t separator = line.find_first_of("=:");
-    const std::string key = LowerCase(Trimmed(line.substr(0, separator)));
+    const std::string key = text::LowerCase(text::Trim(line.substr(0, separator)));
     if (section_ == nullptr || separator == line.npos || !IsWord(key, "-_.")) {
       return false;
     }
@@ -91,13 +92,7 @@ class IniParser {
   std::size_t parent_indent_ = 0;
 };
 
-std::string AwsVariableOf(std::string_view key) {
-  std::string name = "AWS_";
-  for (const char c : key) {
-    name += c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-  }
-  return name;
-}
+std::string AwsVariableOf(std::string_view key) { return "AWS_" + text::UpperCase(key); }
 
 }  // namespace
 
@@ -192,7 +187,7 @@ Result<Profile> Profile::Load(const Environment& environment, const std::string&
 
 // A variable that is filled from a file often ends with a newline.
 std::string Profile::Variable(std::string_view name) const {
-  return std::string(Trimmed(ValueOf(environment_, name)));
+  return std::string(text::Trim(ValueOf(environment_, name)));
 }
 
 std::string Profile::Setting(std::string_view name) const {
@@ -200,7 +195,7 @@ std::string Profile::Setting(std::string_view name) const {
 }
 
 std::string Profile::Endpoint(std::string_view service) const {
-  if (LowerCase(Setting("ignore_configured_endpoint_urls")) == "true") {
+  if (text::LowerCase(Setting("ignore_configured_endpoint_urls")) == "true") {
     return {};
   }
   const std::string name(service);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/text/ascii.h"
 
 namespace firn::s3 {
 namespace {
@@ -24,7 +25,7 @@ Result<std::string> CheckedEndpoint(std::string_view service, std::string endpoi
     return endpoint;
   }
   endpoint.erase(endpoint.find_last_not_of('/') + 1);
-  const std::string scheme = LowerCase(endpoint.substr(0, endpoint.find("://")));
+  const std::string scheme = text::LowerCase(endpoint.substr(0, endpoint.find("://")));
   const std::string rest = endpoint.substr(std::min(endpoint.size(), scheme.size() + 3));
   if ((scheme != "http" && scheme != "https") || !IsWord(rest, "-_.:[]/") || rest[0] == '/') {
     return BadSetting("invalid endpoint of " + std::string(service) +
@@ -35,12 +36,12 @@ Result<std::string> CheckedEndpoint(std::string_view service, std::string endpoi
 
 // A name with a dot does not match the wildcard in a server's certificate.
 bool IsHostLabel(const std::string& bucket) {
-  return IsWord(bucket, "-") && LowerCase(bucket) == bucket && bucket.size() < 64;
+  return IsWord(bucket, "-") && text::LowerCase(bucket) == bucket && bucket.size() < 64;
 }
 
 HttpOptions HttpOptionsOf(const S3Options& options, const Profile& profile) {
   const auto variable = [&](std::string_view name) {
-    return FirstNonEmpty({profile.Variable(LowerCase(name)), profile.Variable(name)});
+    return FirstNonEmpty({profile.Variable(text::LowerCase(name)), profile.Variable(name)});
   };
   return {.timeout = options.timeout,
           .ca_bundle =
@@ -107,7 +108,7 @@ Result<Settings> ResolveSettings(BucketUrl url, const S3Options& options, Enviro
   }
   settings.is_anonymous = anonymous == "true";
   settings.sends_checksums =
-      LowerCase(profile.Setting("request_checksum_calculation")) != "when_required";
+      text::LowerCase(profile.Setting("request_checksum_calculation")) != "when_required";
   settings.http = HttpOptionsOf(options, profile);
   return settings;
 }

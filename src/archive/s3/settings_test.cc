@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "archive/s3/bucket_testing.h"
+#include "base/text/percent.h"
 
 namespace firn::s3::settings_test {
 
@@ -84,7 +85,7 @@ TEST(StoreUrl, NamesABucketOrADirectory) {
   const TemporaryDirectory directory;
   const std::string path = directory / "a b:c";
   for (const std::string& url :
-       {path, "file://" + PercentEncoded(path, "/"), "file://localhost" + path}) {
+       {path, "file://" + text::PercentEncodeUrl(path, "/"), "file://localhost" + path}) {
     EXPECT_EQ(OpenObjectStore(url).value()->Url(), path);
   }
 }

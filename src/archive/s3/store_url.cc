@@ -7,6 +7,8 @@
 
 #include "base/check.h"
 #include "base/list_items.h"
+#include "base/text/ascii.h"
+#include "base/text/percent.h"
 
 namespace firn::s3 {
 namespace {
@@ -23,7 +25,7 @@ Result<StringMap> ParseUrlParameters(std::string_view query) {
     if (std::ranges::find(kNames, name) == kNames.end()) {
       return BadUrl("unknown parameter: use endpoint, region, profile, addressing or anonymous");
     }
-    const auto value = PercentDecoded(item.substr(std::min(item.size(), name.size() + 1)));
+    const auto value = text::PercentDecode(item.substr(std::min(item.size(), name.size() + 1)));
     if (!value || value->empty() || !parameters.emplace(name, *value).second) {
       return BadUrl("give the parameter " + name + " one value, and write % as %25");
     }
@@ -41,7 +43,7 @@ Result<StoreUrl> ParseBucketUrl(std::string_view rest) {
   }
   FIRN_TRY_ASSIGN(url.parameters,
                   ParseUrlParameters(rest.substr(std::min(rest.size(), path.size() + 1))));
-  path = path.substr(0, path.find_last_not_of('/') + 1);
+  path = text::TrimRight(path, "/");
   const std::string folders = std::string(path.substr(url.bucket.size())) + "/";
   const auto has = [&](std::string_view part) { return folders.find(part) != folders.npos; };
   const auto is_control = [](unsigned char c) { return c < ' '; };
@@ -55,7 +57,7 @@ Result<StoreUrl> ParseBucketUrl(std::string_view rest) {
 Result<StoreUrl> ParseFileUrl(std::string_view rest) {
   constexpr std::string_view kThisHost = "localhost";
   std::optional<std::string> path =
-      PercentDecoded(rest.substr(rest.starts_with(kThisHost) ? kThisHost.size() : 0));
+      text::PercentDecode(rest.substr(rest.starts_with(kThisHost) ? kThisHost.size() : 0));
   if (!path || !path->starts_with('/')) {
     return BadUrl("expected file:///DIRECTORY, with three slashes, or a plain path");
   }
@@ -72,8 +74,8 @@ std::string BucketUrl::Describe() const {
 
 Result<StoreUrl> ParseStoreUrl(std::string_view url) {
   // A misspelled URL must not become a local directory that is mistaken for a bucket.
-  const std::string_view trimmed = Trimmed(url);
-  const std::string scheme = LowerCase(trimmed.substr(0, trimmed.find(':')));
+  const std::string_view trimmed = text::Trim(url);
+  const std::string scheme = text::LowerCase(trimmed.substr(0, trimmed.find(':')));
   const std::string_view rest = trimmed.substr(scheme.size());
   if (rest.starts_with("://") && scheme == "s3") {
     return ParseBucketUrl(rest.substr(3));

@@ -15,6 +15,7 @@
 
 #include "archive/s3/text.h"
 #include "base/check.h"
+#include "base/text/ascii.h"
 
 namespace firn::s3 {
 namespace {
@@ -58,8 +59,9 @@ class MockConnection {
     std::string line;
     std::getline(head >> request.method >> request.target, line);
     while (std::getline(head, line) && line != "\r") {
-      const std::string name = LowerCase(line.substr(0, line.find(':')));
-      FIRN_CHECK(request.headers.emplace(name, Trimmed(line.substr(name.size() + 1))).second, name);
+      const std::string name = text::LowerCase(line.substr(0, line.find(':')));
+      FIRN_CHECK(request.headers.emplace(name, text::Trim(line.substr(name.size() + 1))).second,
+                 name);
     }
     if (request.headers.contains("expect")) {
       Write("HTTP/1.1 100 Continue\r\n\r\n");

@@ -3,7 +3,6 @@
 // The small text formats of S3's protocol and settings.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <initializer_list>
 #include <map>
@@ -17,20 +16,12 @@ using StringMap = std::map<std::string, std::string, std::less<>>;
 
 std::string ValueOf(const StringMap& map, std::string_view name);  // Empty if it is missing.
 std::string FirstNonEmpty(std::initializer_list<std::string> values);
-std::string_view Trimmed(std::string_view text);
-std::string LowerCase(std::string_view text);
 // Whether `text` is not empty, and has only ASCII letters, digits and characters of `others`.
 bool IsWord(std::string_view text, std::string_view others);
 std::optional<std::uint64_t> ParseNumber(std::string_view text);
 
-// Encodes all but letters, digits, "-_.~" and `kept`, as signatures require.
-std::string PercentEncoded(std::string_view text, std::string_view kept = {});
-std::optional<std::string> PercentDecoded(std::string_view text);
 // Sorted, encoded, and with "=" after each name. libcurl 7.88 signs the query as it is given.
 std::string CanonicalQuery(const StringMap& parameters);
-
-// Parses an RFC 3339 timestamp into the time since the Unix epoch, rounded down to seconds.
-std::optional<std::chrono::seconds> ParseTimestamp(std::string_view text);
 
 // Prepares what a server or library said for an error message: one short line without `secrets`.
 std::string Redacted(std::string text, std::initializer_list<std::string_view> secrets);

@@ -8,6 +8,7 @@
 #include "archive/stores/objects.h"
 #include "base/check.h"
 #include "base/crc.h"
+#include "base/text/base64.h"
 
 namespace firn::s3 {
 namespace {
@@ -15,8 +16,6 @@ namespace {
 // In big-endian order and Base64.
 Result<std::string> ChecksumOf(const ObjectContent& content) {
   constexpr std::uint64_t kBufferBytes = 64 << 10;
-  constexpr std::string_view kBase64 =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
   std::uint32_t crc = 0;
   std::string buffer;
   for (std::uint64_t offset = 0; offset < content.bytes; offset += buffer.size()) {
@@ -24,11 +23,8 @@ Result<std::string> ChecksumOf(const ObjectContent& content) {
     FIRN_TRY(content.read(offset, buffer));
     crc = Crc32c(buffer, crc);
   }
-  std::string text;
-  for (int shift = 30; shift >= 0; shift -= 6) {
-    text += kBase64[(std::uint64_t{crc} << 4 >> shift) & 63];
-  }
-  return text + "==";
+  return text::Base64(std::string{static_cast<char>(crc >> 24), static_cast<char>(crc >> 16),
+                                  static_cast<char>(crc >> 8), static_cast<char>(crc)});
 }
 
 // Sends the body of an object or a part. Returns the elements that list a part.

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "archive/s3/text.h"
+#include "base/text/ascii.h"
 
 namespace firn::s3 {
 namespace {
@@ -50,7 +51,7 @@ std::string XmlElement::TextOf(std::string_view descendant) const {
 }
 
 std::optional<XmlElement> ParseXml(std::string_view document) {
-  document = Trimmed(document);  // A slow request is kept alive with leading spaces.
+  document = text::Trim(document);  // A slow request is kept alive with leading spaces.
   if (document.empty() || document.size() > INT_MAX) {
     return std::nullopt;
   }
