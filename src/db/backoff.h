@@ -11,18 +11,19 @@
 #include <chrono>
 #include <cstdint>
 
+#include "base/backoff.h"
 #include "base/mutex.h"
 
 namespace firn {
 
 class Backoff {
  public:
-  static constexpr std::chrono::nanoseconds kShortest = std::chrono::milliseconds(100);
-  static constexpr std::chrono::nanoseconds kLongest = std::chrono::milliseconds(3'200);
+  static constexpr std::chrono::milliseconds kShortest{100};
+  static constexpr std::chrono::milliseconds kLongest{3'200};
 
   void NoteFailure(std::chrono::nanoseconds now, std::uint64_t free_bytes) {
     MutexLock lock(mutex_);
-    delay_ = delay_.count() == 0 ? kShortest : std::min(2 * delay_, kLongest);
+    delay_ = ExponentialBackoff{kShortest, kLongest}.Next(delay_);
     due_ = now + delay_;
     free_bytes_ = free_bytes;
     waiting_.store(true, std::memory_order_relaxed);
@@ -31,7 +32,7 @@ class Backoff {
   void NoteSuccess() {
     if (waiting_.load(std::memory_order_relaxed)) {
       MutexLock lock(mutex_);
-      delay_ = std::chrono::nanoseconds(0);
+      delay_ = {};
       waiting_.store(false, std::memory_order_relaxed);
     }
   }
@@ -53,14 +54,14 @@ class Backoff {
     MutexLock lock(mutex_);
     if (free_bytes >= free_bytes_ + kWorthATry) {
       due_ = std::min(due_, now);
-      delay_ = std::chrono::nanoseconds(0);
+      delay_ = {};
     }
   }
 
  private:
   std::atomic<bool> waiting_{false};
   mutable Mutex mutex_;
-  std::chrono::nanoseconds delay_ FIRN_GUARDED_BY(mutex_){0};
+  std::chrono::milliseconds delay_ FIRN_GUARDED_BY(mutex_){0};
   std::chrono::nanoseconds due_ FIRN_GUARDED_BY(mutex_){0};
   std::uint64_t free_bytes_ FIRN_GUARDED_BY(mutex_) = 0;
 };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "archive/s3/xml.h"
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/random.h"
 #include "base/text/percent.h"
@@ -57,9 +58,10 @@ std::string_view AdviceFor(long status, std::string_view code, std::string_view 
 
 // Exponential, with jitter so that the clients of an overloaded server do not return together.
 std::chrono::nanoseconds BackoffAfter(unsigned attempts) {
-  constexpr std::uint64_t kFirstMicroseconds = 50'000;
-  const std::uint64_t least = kFirstMicroseconds << std::min(attempts - 1, 6U);
-  return std::chrono::microseconds(least + Random(EntropySeed()).Below(least));
+  constexpr ExponentialBackoff kBackoff{std::chrono::milliseconds(100),
+                                        std::chrono::milliseconds(6'400)};
+  Random random(EntropySeed());
+  return EqualJitter(kBackoff.Delay(attempts - 1), random);
 }
 
 }  // namespace
