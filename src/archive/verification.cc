@@ -22,7 +22,8 @@ namespace {
 // Reads one object through a window, for a single pass.
 class ObjectReader final : public ReadableFile {
  public:
-  ObjectReader(ArchiveStore& store, const ArchivedFile& file) : store_(store), file_(file) {}
+  ObjectReader(ArchiveStore& store, const ArchivedFile& file, bool& has_failed)
+      : store_(store), file_(file), has_failed_(has_failed) {}
 
   Result<std::size_t> Read(std::uint64_t offset, std::span<char> out) const override {
     constexpr std::uint64_t kWindowBytes = 4 << 20;
@@ -31,7 +32,9 @@ class ObjectReader final : public ReadableFile {
     if (offset < begin_ || end > begin_ + window_.size()) {
       const std::uint64_t begin = std::min(offset, file_.bytes - file_.tail_bytes);
       const std::uint64_t to = std::max(end, std::min(offset + kWindowBytes, file_.bytes));
-      FIRN_TRY_ASSIGN(window_, store_.GetExactly(file_.object, begin, to - begin));
+      Result<std::string> fetched = store_.GetExactly(file_.object, begin, to - begin);
+      has_failed_ = !fetched;
+      FIRN_TRY_ASSIGN(window_, std::move(fetched));
       begin_ = begin;
     }
     return window_.copy(out.data(), end - offset, offset - begin_);
@@ -41,6 +44,7 @@ class ObjectReader final : public ReadableFile {
  private:
   ArchiveStore& store_;
   const ArchivedFile& file_;
+  bool& has_failed_;
   mutable std::uint64_t begin_ = 0;
   mutable std::string window_;
 };
@@ -51,12 +55,17 @@ class OneObject final : public ReadOnlyFileSystem {
       : ReadOnlyFileSystem(nullptr), store_(store), file_(file) {}
 
   Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string&) override {
-    return std::unique_ptr<ReadableFile>(std::make_unique<ObjectReader>(store_, file_));
+    return std::unique_ptr<ReadableFile>(
+        std::make_unique<ObjectReader>(store_, file_, has_failed_));
   }
+
+  // Whether the last request failed. The errors of the store name the object.
+  bool has_failed() const { return has_failed_; }
 
  private:
   ArchiveStore& store_;
   const ArchivedFile& file_;
+  bool has_failed_ = false;
 };
 
 class Verification {
@@ -117,8 +126,7 @@ class Verification {
   Result<void> CheckTable(const ArchivedFile& file) {
     OneObject files(store_, file);
     const Result<void> checked = CheckTableFile(files, file.name);
-    const bool is_named = checked || checked.error().context.find(file.object) != std::string::npos;
-    return is_named ? checked : store_.At(file.object, checked.error());
+    return checked || files.has_failed() ? checked : store_.At(file.object, checked.error());
   }
 
   Result<void> CheckPiece(std::uint64_t number) {
