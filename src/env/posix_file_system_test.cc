@@ -19,6 +19,7 @@
 #include "base/check.h"
 #include "base/page.h"
 #include "base/sanitizers.h"
+#include "env/descriptor_table.h"
 #include "env/posix_descriptor.h"
 #include "env/testing/temporary_directory.h"
 
@@ -75,6 +76,21 @@ class PosixFiles : public ::testing::Test {
   TemporaryDirectory directory_;
   FileSystem& files_ = *PosixFileSystem();
 };
+
+TEST_F(PosixFiles, AReplacementIsNotWrittenIntoALeftoverDraft) {
+  Put("key.new", "left");
+  files_.Link(directory_ / "key.new", directory_ / "public").value();
+  ReplaceFile(directory_ / "key", "secret", 0600).value();
+  EXPECT_EQ(Content("key"), "secret");
+  EXPECT_EQ(Content("public"), "left");
+  EXPECT_EQ(std::filesystem::status(directory_ / "key").permissions(),
+            std::filesystem::perms{0600});
+}
+
+TEST_F(PosixFiles, AnErrorCanNameAnotherPathThanTheOpenedOne) {
+  EXPECT_EQ(posix::OpenDescriptorAs("open", directory_ / "draft", "final", 0).error().context,
+            "open final: no such file or directory");
+}
 
 TEST_F(PosixFiles, UncachedReadsTakeAnyOffsetAndLength) {
   std::string content;
@@ -518,6 +534,7 @@ TEST_F(PosixFiles, WithoutIdleFilesRunningOutOfDescriptorsIsAnError) {
   const auto failed = posix::OpenDescriptor("open", directory_ / "t", 0);
   EXPECT_EQ(failed.error().code, ErrorCode::kNoSpace);
   EXPECT_NE(failed.error().context.find("too many open files"), std::string::npos);
+  EXPECT_TRUE(posix::LacksDescriptors());
   EXPECT_EQ(posix::SyncDirectoryAt(directory_.path()).error().code, ErrorCode::kIo);
 }
 
