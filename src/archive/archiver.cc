@@ -11,6 +11,8 @@
 namespace firn {
 namespace {
 
+// A tick may write an event, or wait for a mutex whose holder waits for the disk.
+constexpr Lane kArchiveTickLane{"firn-arch-tick", Lane::Work::kLong};
 constexpr Lane kPackLane{"firn-arch-pack", Lane::Work::kLong};
 constexpr Lane kArchiveLogLane{"firn-arch-log", Lane::Work::kLong};
 constexpr Lane kBaseLane{"firn-arch-base", Lane::Work::kLong};
@@ -28,6 +30,7 @@ Archiver::Archiver(Setup setup)
     : setup_(std::move(setup)),
       backlog_(*setup_.files, setup_.files->directory(), scheduler().clock(), setup_.archive),
       log_(*setup_.store, backlog_),
+      tick_task_(scheduler(), kArchiveTickLane, [this] { Tick(); }),
       pack_task_(scheduler(), kPackLane,
                  [this] {
                    backlog_.Pack();
@@ -39,7 +42,8 @@ Archiver::Archiver(Setup setup)
 }
 
 Result<void> Archiver::OnStart(Start start) {
-  constexpr std::array kLanes = {kPackLane, kArchiveLogLane, kBaseLane, kTransferLane};
+  constexpr std::array kLanes = {kArchiveTickLane, kPackLane, kArchiveLogLane, kBaseLane,
+                                 kTransferLane};
   FIRN_TRY(scheduler().Start(kLanes));
   TieredFiles& files = *setup_.files;
   FIRN_TRY(files.DeleteLeftovers(kBacklogFilePrefix));
@@ -75,7 +79,7 @@ void Archiver::Begin() {
       return;
     }
   }
-  timer_ = scheduler().Every(TickOf(setup_.archive.options), [this] { Tick(); });
+  timer_ = scheduler().Every(TickOf(setup_.archive.options), [this] { tick_task_.Schedule(); });
   log_task_.Schedule();
   setup_.files->FetchTailsSoon();
 }
@@ -451,6 +455,7 @@ Result<void> Archiver::OnClosed(bool are_writes_durable) {
     changed_.NotifyAll();
   }
   scheduler().Cancel(*timer_);
+  tick_task_.Stop();
   pack_task_.Stop();
   log_task_.Stop();
   base_task_.Stop();

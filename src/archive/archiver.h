@@ -92,6 +92,7 @@ class Archiver final : public EngineObserver {
   std::optional<BaseUploader> bases_;  // Once claimed, the lane of the bases only.
   Progress captured_;                  // Likewise.
   std::optional<TimerId> timer_;
+  RepeatingTask tick_task_;
   RepeatingTask pack_task_;
   RepeatingTask log_task_;
   RepeatingTask base_task_;
