@@ -80,7 +80,9 @@ Result<void> BaseUploader::UploadTables(const CapturedTree& captured) {
                    .tree = Encode(edit),
                    .files = {}};
   for (const VersionEdit::Added& added : edit.added) {
-    base.files.push_back(uploaded_.at(Describe(added.table.name)));
+    const auto file = uploaded_.find(Describe(added.table.name));
+    FIRN_INVARIANT("I-A1", file != uploaded_.end(), Describe(added.table.name));
+    base.files.push_back(file->second);
   }
   pending_ = {.mark = captured.mark, .base = std::move(base)};
   return {};
@@ -123,6 +125,13 @@ ArchiveManifest BaseUploader::NextManifest(const RunPlace& place) const {
 }
 
 Result<void> BaseUploader::PutManifest(const ArchiveManifest& manifest) {
+  FIRN_INVARIANT("I-A1", uses_.log.PlaceOf(pending_->mark, {}).has_value(), pending_->mark.ticket);
+  FIRN_INVARIANT("I-A2", manifest.base->point.sequence >= pending_->mark.run.start,
+                 manifest.base->point.sequence, pending_->mark.run.start);
+  FIRN_INVARIANT("I-A3",
+                 manifest.horizon >= manifest_.horizon &&
+                     manifest.horizon <= std::max(manifest_.horizon, OwnManifest()),
+                 manifest.horizon, manifest_.horizon, OwnManifest());
   FIRN_TRY_ASSIGN(const bool is_own,
                   uses_.store.PutOnce(ManifestObject(manifest.number), Encode(manifest)));
   // After a long pause, the number may be free only because a later writer has deleted it.

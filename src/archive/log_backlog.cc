@@ -195,6 +195,7 @@ std::optional<BacklogBatch> LogBacklog::Take(std::uint64_t ticket) {
       return std::nullopt;
     }
     batch->end = block->mark;
+    ++batch->blocks;
     batch->last = std::move(block->last);
   }
 }

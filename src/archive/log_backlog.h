@@ -41,6 +41,7 @@ struct BacklogMark {
 // The records for one piece. The first of a run has none.
 struct BacklogBatch {
   BacklogMark end{};
+  std::uint64_t blocks = 0;  // Each has one ticket.
   StatePoint last{};
   std::chrono::nanoseconds since{0};  // When its first record was committed.
   std::string frames{};

@@ -22,6 +22,11 @@ void LogUploader::Prepare(BacklogBatch batch) {
   {
     MutexLock lock(mutex_);
     const Uploaded& previous = uploaded_.back();
+    FIRN_INVARIANT("I-A2",
+                   batch.end.run.number > previous.local_run ||
+                       (batch.end.run.number == previous.local_run &&
+                        batch.end.ticket == previous.ticket + batch.blocks),
+                   batch.end.run.number, previous.local_run, batch.end.ticket, previous.ticket);
     const std::uint64_t number = previous.number + 1;
     in_flight_ = {.number = number,
                   .run = batch.end.run.number == previous.local_run ? previous.run : number,

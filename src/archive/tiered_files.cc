@@ -318,7 +318,9 @@ Result<void> TieredFiles::EvictTable(const ArchivedFile& file) {
   std::shared_ptr<Entry> entry;
   {
     MutexLock lock(mutex_);
-    entry = KnownAs(file.name).entry;
+    const Known& known = KnownAs(file.name);
+    FIRN_INVARIANT("I-A4", known.archived && known.archived->object == file.object, file.name);
+    entry = known.entry;
   }
   const std::shared_ptr<const ColdFile> cold = MakeCold(file, setup_.store);
   if (const auto local = entry->Open()) {
