@@ -106,6 +106,8 @@ LogWrite& LogOverlay::BeginWrite() {
 const LogWrite& LogOverlay::FinishWrite() {
   FIRN_CHECK(writes_.size() > 1);
   finished_.splice(finished_.begin(), writes_, std::prev(writes_.end()));
+  FIRN_INVARIANT("I-R12", DurableIndex() <= storage_.LastIndex(), DurableIndex(),
+                 storage_.LastIndex());
   return finished_.front();
 }
 

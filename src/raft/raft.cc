@@ -5,6 +5,7 @@
 #include <array>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
 
 namespace firn {
@@ -51,6 +52,20 @@ Ballot BallotOf(const RaftMessage& reply) {
     return Ballot::kGrantedInDoubt;
   }
   return reply.hint == kDamagedHint ? Ballot::kDamaged : Ballot::kRejected;
+}
+
+// Whether the message is a vote, a vote request or an acknowledgement of entries.
+bool IsPromise(const RaftMessage& message) {
+  return message.kind == kVote ||
+         (message.kind == kVoteReply && BallotOf(message) > Ballot::kPending) ||
+         (message.kind == kAppendReply && !message.is_rejection && message.index != LogIndex{});
+}
+
+// Whether a node that restarts with `hard` keeps the term and the vote that a promise states.
+bool KeepsPromise(const HardState& hard, const RaftMessage& promise) {
+  const NodeId candidate = promise.kind == kVote ? promise.from : promise.to;
+  return hard.term > promise.term ||
+         (hard.term == promise.term && (promise.kind == kAppendReply || hard.vote == candidate));
 }
 
 // The read round of a heartbeat or its reply, or 0.
@@ -203,15 +218,19 @@ RaftMessage Raft::MessageTo(NodeId to, RaftMessageKind kind) const {
 }
 
 void Raft::Send(const RaftMessage& message) {
+  FIRN_INVARIANT("I-R14", !IsPromise(message), message.to, message.term);
   host_.Send(MessageWriter(message, buffer_).Finish());
 }
 
+// For a message whose write has finished.
 void Raft::Deliver(const RaftMessage& message) {
-  message.to == id() ? Step(message) : Send(message);
+  message.to == id() ? Step(message) : host_.Send(MessageWriter(message, buffer_).Finish());
 }
 
 // For a message that promises something about the term, the vote or the log (I-R14).
 void Raft::SendAfterWrite(const RaftMessage& message) {
+  FIRN_INVARIANT("I-R33", loss_.kind != PossibleLoss::Kind::kVote || !IsPromise(message),
+                 message.to);
   std::vector<RaftMessage>& held = log_.open_write().messages;
   if (message.to == id() || held.size() < kHeldMessagesMax) {
     held.push_back(message);
@@ -226,6 +245,7 @@ bool Raft::HasWrite() const {
 }
 
 LogWrite& Raft::BeginWrite() {
+  FIRN_INVARIANT("I-R38", commit() <= log_.LastIndex(), commit(), log_.LastIndex());
   LogWrite& write = log_.BeginWrite();
   write.hard = state_.hard;
   write.loss = loss_;
@@ -241,6 +261,8 @@ void Raft::FinishWrite() {
   }
   EndDoubtWhenRefilled();
   for (const RaftMessage& message : write.messages) {
+    FIRN_INVARIANT("I-R2", !IsPromise(message) || KeepsPromise(write.hard, message), message.term,
+                   write.hard.term, write.hard.vote);
     Deliver(message);
   }
 }
@@ -250,6 +272,7 @@ LogIndex Raft::AppliableIndex() const {
 }
 
 void Raft::OnApplied(const EntryView& entry) {
+  FIRN_INVARIANT("I-R38", entry.index <= commit(), entry.index, commit());
   applied_ = entry.index;
   unapplied_bytes_ -= std::min<std::uint64_t>(unapplied_bytes_, entry.data.size());
   LeaveJointWhenDue();
@@ -263,6 +286,7 @@ void Raft::ReportDisk(bool is_stalled) {
 }
 
 void Raft::ChangeRole(RaftRole role, Term new_term) {
+  FIRN_INVARIANT("I-R37", new_term >= term(), new_term, term());
   if (new_term != term()) {
     state_.hard.term = new_term;
     state_.hard.vote = {};
@@ -283,6 +307,11 @@ void Raft::ChangeRole(RaftRole role, Term new_term) {
 
 // The empty entry commits what earlier leaders left behind (§3.6.2).
 void Raft::BecomeLeader() {
+  FIRN_INVARIANT("I-R6", log_.PendingSnapshot() == nullptr);
+  FIRN_INVARIANT("I-R3", LastChangeUpTo(commit()) <= applied_, commit(), applied_);
+  FIRN_INVARIANT("I-R32",
+                 loss_.kind == PossibleLoss::Kind::kTail || loss_.IsRepairedAt(log_.last()),
+                 log_.LastIndex(), loss_.bound.index);
   ChangeRole(RaftRole::kLeader, term());
   state_.leader = id();
   last_change_ = log_.LastIndex();
@@ -411,6 +440,8 @@ void Raft::OnVoteRequest(const RaftMessage& request) {
     return Send(reply);
   }
   if (is_granted) {
+    FIRN_INVARIANT("I-R37", state_.hard.vote == NodeId{} || state_.hard.vote == request.from,
+                   state_.hard.vote, request.from);
     state_.hard.vote = request.from;
     ResetElectionTimer();
   }
@@ -495,6 +526,7 @@ void Raft::OnAppend(const RaftMessage& message) {
   LogIndex last = message.index;
   for (EntryReader entries(message); const std::optional<EntryView> entry = entries.Next();) {
     if (!log_.Contains({entry->term, entry->index})) {
+      FIRN_INVARIANT("I-R38", entry->index > commit(), entry->index, commit());
       log_.Append({entry->term, entry->index, entry->kind, std::string(entry->data)});
     }
     last = entry->index;
@@ -556,6 +588,8 @@ ProposalStatus Raft::Propose(std::string data) {
 
 // The leader writes in parallel with its followers, and acknowledges like one of them (§10.2.1).
 void Raft::AppendAsLeader(EntryKind kind, std::string data) {
+  FIRN_INVARIANT("I-R3", kind == EntryKind::kData || LastChangeUpTo(log_.LastIndex()) <= applied_,
+                 log_.LastIndex(), applied_);
   unapplied_bytes_ += data.size();
   log_.Append({term(), log_.LastIndex().Next(), kind, std::move(data)});
   Acknowledge(id(), log_.LastIndex());
@@ -652,6 +686,7 @@ bool Raft::SendAppend(PeerProgress& peer, bool may_carry_entries) {
   if (has_entries) {
     peer.in_flight.push_back(sent);
     peer.next = sent.last.Next();
+    FIRN_INVARIANT("I-R25", peer.in_flight.size() <= config_.in_flight_messages_max, peer.id);
   }
   peer.awaits_reply = IsWindowFull(peer);
   peer.retry_tick = ticks_ + std::min<std::uint64_t>(config_.probe_retry_ticks, 1);
@@ -689,6 +724,8 @@ void Raft::OnAppendAccepted(PeerProgress& peer, LogIndex index) {
   if (!is_news || index > log_.LastIndex()) {
     return;
   }
+  FIRN_INVARIANT("I-R1", peer.id != id() || index <= log_.DurableIndex(), index,
+                 log_.DurableIndex());
   peer.match = index;
   peer.next = std::max(peer.next, index.Next());
   peer.awaits_reply = false;
@@ -730,6 +767,7 @@ bool Raft::AdvanceCommit() {
   if (index <= commit() || index < term_start_) {
     return false;
   }
+  FIRN_INVARIANT("I-R39", log_.TermAt(index) == term(), index, term());
   CommitUpTo(index);
   StartReadRounds();
   BroadcastAppend();
@@ -840,6 +878,7 @@ void Raft::OnRestored(LogIndex applied, Membership membership) {
   if (state_.role != RaftRole::kFollower) {
     StepDown();
   }
+  FIRN_INVARIANT("I-R34", applied >= applied_, applied, applied_);
   applied_ = applied;
   CommitUpTo(applied);
   if (log_.PendingSnapshot() == nullptr) {
@@ -886,6 +925,7 @@ void Raft::ReleaseReads() {
   std::string_view contexts = read_contexts_;
   auto read = reads_.begin();
   for (; read != reads_.end() && read->round != 0 && read->round <= confirmed; ++read) {
+    FIRN_INVARIANT("I-R39", read->index >= term_start_, read->index, term_start_);
     AnswerRead(read->from, read->index, contexts.substr(0, read->context_size));
     contexts.remove_prefix(read->context_size);
   }

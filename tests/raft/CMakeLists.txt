@@ -6,8 +6,8 @@ if(FIRN_OPTIMIZE_HOT_PARTS)
   target_compile_options(firn_random_cluster PRIVATE -O1)
 endif()
 firn_test(raft_test
-  SOURCES etcd_data_test.cc message_test.cc raft_test.cc random_cluster_test.cc recovery_test.cc
-    twin_test.cc
+  SOURCES etcd_data_test.cc invariants_test.cc message_test.cc raft_test.cc random_cluster_test.cc
+    recovery_test.cc twin_test.cc
   LINKS firn_random_cluster
   SLOW *InFiveThousandSeeds
   CONCURRENT RandomSchedules.*)
