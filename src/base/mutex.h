@@ -24,7 +24,6 @@
 #define FIRN_EXCLUDES(...) FIRN_THREAD_ATTRIBUTE(locks_excluded(__VA_ARGS__))
 #define FIRN_ACQUIRE(...) FIRN_THREAD_ATTRIBUTE(acquire_capability(__VA_ARGS__))
 #define FIRN_RELEASE(...) FIRN_THREAD_ATTRIBUTE(release_capability(__VA_ARGS__))
-#define FIRN_TRY_ACQUIRE(...) FIRN_THREAD_ATTRIBUTE(try_acquire_capability(__VA_ARGS__))
 #define FIRN_ASSERT_CAPABILITY(x) FIRN_THREAD_ATTRIBUTE(assert_capability(x))
 #define FIRN_RETURN_CAPABILITY(x) FIRN_THREAD_ATTRIBUTE(lock_returned(x))
 #define FIRN_NO_THREAD_SAFETY_ANALYSIS FIRN_THREAD_ATTRIBUTE(no_thread_safety_analysis)
@@ -38,7 +37,6 @@ class FIRN_CAPABILITY("mutex") Mutex {
   Mutex& operator=(const Mutex&) = delete;
 
   void Lock() FIRN_ACQUIRE() { mutex_.lock(); }
-  bool TryLock() FIRN_TRY_ACQUIRE(true) { return mutex_.try_lock(); }
   void Unlock() FIRN_RELEASE() { mutex_.unlock(); }
 
  private:
