@@ -135,9 +135,9 @@ void Archiver::Tick() {
     }
   }
   if (has_overflowed) {
-    engine_.report({.kind = Event::Kind::kArchive,
-                    .text = "the backlog is full, so the history gets a gap; all data is archived "
-                            "once the store has caught up"});
+    Report({.kind = ArchiveNotice::Kind::kGap,
+            .text = "the backlog is full, so the history gets a gap; all data is archived "
+                    "once the store has caught up"});
   }
   if (is_due) {
     UploadLog();
@@ -307,7 +307,7 @@ Result<void> Archiver::RunBase() {
 }
 
 void Archiver::EndStep(TaskState& state, const Result<void>& result) {
-  std::string text;
+  std::optional<ArchiveNotice> notice;
   bool stops = false;
   {
     MutexLock lock(mutex_);
@@ -321,11 +321,12 @@ void Archiver::EndStep(TaskState& state, const Result<void>& result) {
     stops = !result && EndsArchiving(result.error());
     if (stops) {
       stop_ = result.error();
-      text = "stopped: " + stop_->context;
+      notice = {ArchiveNotice::Kind::kStopped, "stopped: " + stop_->context};
     } else if (!result && !was_failing) {
-      text = "failing, and retrying: " + result.error().Describe();
+      notice = {ArchiveNotice::Kind::kFailing,
+                "failing, and retrying: " + result.error().Describe()};
     } else if (was_failing && !CurrentError()) {
-      text = "working again";
+      notice = {ArchiveNotice::Kind::kResumed, "working again"};
     }
     changed_.NotifyAll();
   }
@@ -333,8 +334,15 @@ void Archiver::EndStep(TaskState& state, const Result<void>& result) {
     backlog_.Discard();
     setup_.files->NoteArchived({});  // The new writer may delete any object.
   }
-  if (!text.empty()) {
-    engine_.report({.kind = Event::Kind::kArchive, .text = std::move(text)});
+  if (notice) {
+    Report(*notice);
+  }
+}
+
+void Archiver::Report(const ArchiveNotice& notice) const {
+  engine_.report({.kind = Event::Kind::kArchive, .text = notice.text});
+  if (setup_.archive.notify) {
+    setup_.archive.notify(notice);
   }
 }
 

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 
+#include "archive/archive_notice.h"
 #include "archive/base_uploader.h"
 #include "archive/claim.h"
 #include "archive/log_backlog.h"
@@ -71,6 +72,7 @@ class Archiver final : public EngineObserver {
   Result<void> RunBase() FIRN_EXCLUDES(mutex_);
   Result<void> StartBase() FIRN_EXCLUDES(mutex_);
   void EndStep(TaskState& state, const Result<void>& result) FIRN_EXCLUDES(mutex_);
+  void Report(const ArchiveNotice& notice) const FIRN_EXCLUDES(mutex_);
   void AwaitRoom() FIRN_EXCLUDES(mutex_);
   Result<void> Proceed() const FIRN_EXCLUDES(mutex_);
   // Waits for `done`, until the deadline of Close or a new failure.
