@@ -289,7 +289,12 @@ Result<void> Archiver::RunBase() {
   if (!bases_->is_pending()) {
     return {};
   }
-  FIRN_TRY_ASSIGN(const std::optional<LocalRun> run, bases_->Commit());
+  Result<std::optional<LocalRun>> committed = bases_->Commit();
+  {
+    MutexLock lock(mutex_);
+    is_record_behind_ = bases_->is_record_behind();
+  }
+  FIRN_TRY_ASSIGN(const std::optional<LocalRun> run, std::move(committed));
   if (!run) {
     return {};
   }
@@ -456,7 +461,8 @@ Result<void> Archiver::OnClosed(bool are_writes_durable) {
                        backlog_.summary().committed_bytes - based_.log_bytes >=
                            setup_.archive.pace.base_log_bytes / kBaseLogBytesPerLeft;
     AwaitAtClose([this, &mark]() FIRN_REQUIRES(mutex_) {
-      return IsRestorable(mark) &&
+      // If the local record stayed behind, readers would take the next open for another history.
+      return IsRestorable(mark) && !is_record_behind_ &&
              !(wants_last_base_ && installs_ != based_.installs && MayCapture(backlog_.summary()));
     });
     is_closed_ = true;

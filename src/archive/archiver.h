@@ -121,6 +121,7 @@ class Archiver final : public EngineObserver {
   std::uint64_t failures_ FIRN_GUARDED_BY(mutex_) = 0;
   std::uint64_t reported_overflows_ FIRN_GUARDED_BY(mutex_) = 0;
   std::optional<Error> stop_ FIRN_GUARDED_BY(mutex_);
+  bool is_record_behind_ FIRN_GUARDED_BY(mutex_) = false;  // As of the last commit of a base.
   bool wants_last_base_ FIRN_GUARDED_BY(mutex_) = false;
   std::optional<Time> close_deadline_ FIRN_GUARDED_BY(mutex_);
   std::uint64_t failures_before_close_ FIRN_GUARDED_BY(mutex_) = 0;

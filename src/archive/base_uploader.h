@@ -41,6 +41,8 @@ class BaseUploader {
   // Afterwards the base is pending, and no longer needs the tree.
   Result<void> UploadTables(const CapturedTree& captured);
   bool is_pending() const { return pending_.has_value(); }
+  // Whether the store may have a manifest that the local record lacks.
+  bool is_record_behind() const { return pending_ && pending_->manifest; }
   // Returns the run that can now be restored. Returns nullopt if the log is still behind the base,
   // or if it will never reach it; the base is then no longer pending.
   Result<std::optional<LocalRun>> Commit();
