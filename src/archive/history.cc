@@ -161,6 +161,4 @@ Result<RestorePlan> PlanRestore(ArchiveStore& store, const RestoreTarget& target
   return NoSuchMoment(store, target, before, after);
 }
 
-std::string DescribeTime(UnixTime time) { return text::Timestamp(time); }
-
 }  // namespace firn

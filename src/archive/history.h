@@ -43,7 +43,4 @@ Result<RestorePlan> PlanRestore(ArchiveStore& store, const RestoreTarget& target
 // The newest manifest, which has a base. kNotFound if there is none.
 Result<ArchiveManifest> ReadRestorableManifest(ArchiveStore& store);
 
-// "2026-12-26T11:42:43.120Z"
-std::string DescribeTime(UnixTime time);
-
 }  // namespace firn

@@ -68,7 +68,6 @@ int Descriptor::Close() {
 
 Error SystemError(std::string_view operation, std::string_view path, int error_number) {
   if (IsDescriptorShortage(error_number)) {
-    NoteDescriptorShortage();
     NoteRefusedDescriptor();
   }
   return {CodeOf(error_number), Describe(operation, path, error_number)};
