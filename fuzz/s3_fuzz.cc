@@ -14,6 +14,8 @@
 #include "archive/s3/store_url.h"
 #include "archive/s3/text.h"
 #include "base/check.h"
+#include "base/text/percent.h"
+#include "base/text/timestamp.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   namespace s3 = firn::s3;
@@ -30,8 +32,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   static_cast<void>(s3::ParseIni(input));
   static_cast<void>(s3::ParseListPage(input));
-  static_cast<void>(s3::ParseTimestamp(input));
-  FIRN_CHECK(s3::PercentDecoded(s3::PercentEncoded(input)) == input);
+  static_cast<void>(text::ParseTimestamp(input));
+  FIRN_CHECK(text::PercentDecode(text::PercentEncodeUrl(input)) == input);
   FIRN_CHECK(s3::Redacted(std::string(input), {"KEY"}).find("KEY") == std::string::npos);
 
   s3::HttpResponse response{206, {{"content-range", std::string(input)}}, "234"};

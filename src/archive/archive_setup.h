@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "archive/archive_notice.h"
 #include "env/scheduler.h"
 #include "firn/archive.h"
 
@@ -41,6 +42,8 @@ struct ArchiveSetup {
   // Nothing is written to the store before BeginArchiving. Commits wait in the backlog.
   bool is_deferred = false;
   ArchivePace pace{};
+  // Optional. Runs on the archive's threads, possibly on several at once.
+  std::function<void(const ArchiveNotice&)> notify{};
 };
 
 // Requests to the store, side by side.

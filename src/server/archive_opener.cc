@@ -32,6 +32,13 @@ bool IsInside(const std::string& inner, const std::string& outer) {
   return !resolve(outer).empty() && resolve(inner).starts_with(resolve(outer));
 }
 
+void LogArchiveNotice(const ArchiveNotice& notice) {
+  Log(notice.kind == ArchiveNotice::Kind::kStopped   ? LogLevel::kError
+      : notice.kind == ArchiveNotice::Kind::kResumed ? LogLevel::kInfo
+                                                     : LogLevel::kWarning,
+      "archive", {{"what", notice.text}});
+}
+
 Result<std::shared_ptr<const MemberArchive>> OpenMemberArchive(const Config& config,
                                                                const MemberFolder& folder,
                                                                const S3Options& requests) {
@@ -60,16 +67,7 @@ Result<std::shared_ptr<const MemberArchive>> OpenMemberArchive(const Config& con
                      .local_bytes_max = archive.local_bytes,
                      .backlog_bytes_max = archive.backlog_bytes,
                      .close_timeout = kArchiveCloseTimeout},
-      open_store);
-}
-
-void LogArchiveEvent(const Event& event) {
-  if (event.kind == Event::Kind::kArchive) {
-    Log(event.text.starts_with("stopped")   ? LogLevel::kError
-        : event.text.starts_with("working") ? LogLevel::kInfo
-                                            : LogLevel::kWarning,
-        "archive", {{"what", event.text}});
-  }
+      open_store, LogArchiveNotice);
 }
 
 }  // namespace
@@ -100,7 +98,6 @@ Result<void> AddArchive(const Config& config, const Identity& identity, NodeSetu
   }
   FIRN_TRY_ASSIGN(setup.archive,
                   OpenMemberArchive(config, folder, {.timeout = kArchiveRequestTimeout}));
-  setup.engine.callbacks.event = LogArchiveEvent;
   Log(LogLevel::kInfo, "archiving", {{"url", config.archive.url}, {"folder", folder.name()}});
   return {};
 }

@@ -5,6 +5,7 @@ Each is a TOML file in a folder beside this one:
 
     found_by    the check that must find it: an argument of run_seeds.cc
     violation   a part of the message with which that check must fail
+    invariant   optional: the number of a FIRN_INVARIANT that must fail in the same run
     first_seed  optional, for a rare defect: the seed that last showed it, to save time
     [[edit]]    replaces `find`, which must occur once in `file`, by `replace`
 
@@ -33,6 +34,17 @@ class Defect:
     found_by: str
     violation: str
     first_seed: int = 1
+    invariant: str = ""
+
+    def shows_in(self, violations: str) -> bool:
+        return self.violation in violations and (
+            not self.invariant or f"invariant {self.invariant}:" in violations)
+
+
+# An abort would hide whether the checks from outside still find a defect.
+RECORD_INVARIANTS = Defect("record_invariants", [Edit(
+    "src/base/check.h", 'internal::CheckFailed(__FILE__, __LINE__, "invariant "',
+    'NoteBrokenInvariant(__FILE__, __LINE__, "invariant "')], found_by="", violation="")
 
 
 class StaleDefect(Exception):

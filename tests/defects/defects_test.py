@@ -2,13 +2,13 @@
 """Every planted defect still fits the source, so that no refactoring drops one unnoticed."""
 import pytest
 
-from defects import Defect, Edit, StaleDefect, plant, read_defects
+from defects import RECORD_INVARIANTS, Defect, Edit, StaleDefect, plant, read_defects
 from run import SEEDS_MAX
 
 
 def test_every_defect_applies_and_has_a_switch():
     defects = read_defects()
-    patched = "".join(plant(defects).values())
+    patched = "".join(plant([*defects, RECORD_INVARIANTS]).values())
     assert defects
     for defect in defects:
         assert f'IsPlanted("{defect.name}")' in patched

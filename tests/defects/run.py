@@ -15,7 +15,7 @@ import subprocess
 import sys
 from collections.abc import Generator
 
-from defects import ROOT, Defect, StaleDefect, plant, read_defects
+from defects import RECORD_INVARIANTS, ROOT, Defect, StaleDefect, plant, read_defects
 
 COPY = ROOT / "build/defects/source"
 BUILD = ROOT / "build/defects/build"
@@ -70,9 +70,10 @@ def search(defect: Defect) -> tuple[bool, str]:
     """Returns whether the defect is found, and a line for the report."""
     seeds = range(defect.first_seed, defect.first_seed + SEEDS_MAX[defect.found_by])
     with contextlib.closing(run_seeds(defect.found_by, seeds, defect.name)) as runs:
-        seed = next((seed for seed, violations in runs if defect.violation in violations), None)
+        seed = next((seed for seed, violations in runs if defect.shows_in(violations)), None)
     if seed is None:
         return False, (f'FAILED: no seed from {seeds[0]} to {seeds[-1]} gives "{defect.violation}"'
+                       f"{defect.invariant and ' and breaks '}{defect.invariant}"
                        f"; see FIRN_DEFECT={defect.name} {PROGRAM} {defect.found_by} FIRST LAST")
     [(_, without)] = run_seeds(defect.found_by, range(seed, seed + 1), "")
     if without:
@@ -90,7 +91,7 @@ def main() -> int:
         parser.error(f"there is no tests/defects/{min(unknown)}.toml")
     jobs = len(os.sched_getaffinity(0))
     try:
-        copy_tree(plant(defects))
+        copy_tree(plant([*defects, RECORD_INVARIANTS]))
         build(jobs)
     except (StaleDefect, subprocess.CalledProcessError) as error:
         print(error, file=sys.stderr)

@@ -7,8 +7,11 @@
 #include <iostream>
 #include <map>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
+#include "defects/is_planted.h"
 #include "raft/random_cluster.h"
 #include "simulation/simulation.h"
 
@@ -42,6 +45,9 @@ int RunSeeds(const std::vector<std::string>& arguments) {
     std::string line = std::to_string(seed);
     for (const std::string& violation : checks.at(arguments[0])(seed)) {
       line += '\t' + violation.substr(0, violation.find('\n'));
+    }
+    for (const std::string_view broken : std::exchange(BrokenInvariants(), {})) {
+      line.append("\t").append(broken);
     }
     std::cout << line << '\n' << std::flush;
   }

@@ -29,11 +29,13 @@ std::string MemberFolder::name() const {
 }
 
 MemberArchive::MemberArchive(std::string url, const MemberFolder& folder, ArchiveOptions options,
-                             StoreOpener open_store)
+                             StoreOpener open_store,
+                             std::function<void(const ArchiveNotice&)> notify)
     : url_(std::move(url)),
       name_(folder.name()),
       options_(std::move(options)),
-      open_store_(std::move(open_store)) {
+      open_store_(std::move(open_store)),
+      notify_(std::move(notify)) {
   options_.store = OpenFolder(options_.store, name_);
 }
 
@@ -46,6 +48,7 @@ Result<std::shared_ptr<Engine>> MemberArchive::OpenEngine(Environment environmen
                                                           const Options& options) const {
   ArchiveSetup setup{.options = options_, .database_id = Hash64(name_)};
   setup.open_store = open_store_;
+  setup.notify = notify_;
   setup.is_deferred = true;
   return OpenArchivedEngine(std::move(environment), directory, options, std::move(setup));
 }

@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "archive/archive_notice.h"
 #include "db/engine.h"
 #include "firn/archive.h"
 #include "replica/archive/member_archive_status.h"
@@ -35,7 +36,7 @@ class MemberArchive {
   // `options.store` is the one at `url`. With `open_store`, a store whose cold tables are in
   // another archive reads them there, and copies them to this one in the background.
   MemberArchive(std::string url, const MemberFolder& folder, ArchiveOptions options,
-                StoreOpener open_store = {});
+                StoreOpener open_store = {}, std::function<void(const ArchiveNotice&)> notify = {});
 
   // See CheckArchiveStore.
   Result<void> Check() const;
@@ -52,6 +53,7 @@ class MemberArchive {
   const std::string name_;
   ArchiveOptions options_;
   const StoreOpener open_store_;
+  const std::function<void(const ArchiveNotice&)> notify_;
 };
 
 }  // namespace firn

@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/text/timestamp.h"
 #include "engine/archive/test_archive.h"
 
 namespace firn::archive_testing::model {
@@ -251,7 +252,7 @@ class Scenario {
       if (span != spans->end()) {
         ASSERT_ARCHIVE_OK(restored);
         ASSERT_EQ(Differences(*restored, ExpectedIn(*span, state)), "")
-            << "at " << DescribeTime(time);
+            << "at " << text::Timestamp(time);
         ++moments_checked_;
       } else {
         ASSERT_FALSE(restored);

@@ -20,6 +20,9 @@ class ArchiveOutage : public ::testing::Test {
   void SetUp() override {
     machine_.setup.pace.backlog_memory_bytes = 4 << 10;
     machine_.setup.options.backlog_bytes_max = 64 << 10;
+    machine_.setup.notify = [this](const ArchiveNotice& notice) {
+      notices_.push_back(notice.kind);
+    };
     machine_.options.callbacks.event = [this](const Event& event) {
       if (event.kind == Event::Kind::kArchive) {
         events_.push_back(event.text.substr(0, event.text.find_first_of(",:")));
@@ -39,6 +42,7 @@ class ArchiveOutage : public ::testing::Test {
   }
 
   std::vector<std::string> events_;
+  std::vector<ArchiveNotice::Kind> notices_;
   TestArchive machine_;
   Content model_;
 };
@@ -58,6 +62,7 @@ TEST_F(ArchiveOutage, AShortOneLeavesNoGap) {
   EXPECT_EQ(BacklogOnDisk(machine_), 0U);
   EXPECT_TRUE(machine_.Restore({.time = middle.first}).value() == middle.second);
   EXPECT_EQ(events_, (std::vector<std::string>{"failing", "working again"}));
+  EXPECT_EQ(notices_, (std::vector{ArchiveNotice::Kind::kFailing, ArchiveNotice::Kind::kResumed}));
 }
 
 TEST_F(ArchiveOutage, ALongOneIsBoundedAndLeavesARecordedGap) {
@@ -72,6 +77,18 @@ TEST_F(ArchiveOutage, ALongOneIsBoundedAndLeavesARecordedGap) {
   EXPECT_EQ(machine_.History().value().back().cause, RunCause::kBacklog);
   EXPECT_TRUE(Mentions(machine_.Restore({.time = in_gap}).error(), "gap"));
   EXPECT_EQ(std::ranges::count(events_, "the backlog is full"), 1);
+}
+
+// An event goes to the disk, which a timer must not touch.
+TEST_F(ArchiveOutage, TheGapIsReportedOnALane) {
+  const auto gaps = [this] { return std::ranges::count(notices_, ArchiveNotice::Kind::kGap); };
+  while (machine_.Status().gaps == 0) {
+    WriteFor(1);
+  }
+  machine_.scheduler->Advance(1s);
+  EXPECT_EQ(gaps(), 0);
+  machine_.scheduler->RunUntilIdle();
+  EXPECT_EQ(gaps(), 1);
 }
 
 TEST_F(ArchiveOutage, ADamagedBacklogFileCausesAGapAndNoDamagedPiece) {

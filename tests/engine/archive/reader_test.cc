@@ -54,6 +54,31 @@ TEST(ArchiveReader, SeesAGrowingPrefixThroughFaultsBulkLoadsAndRestarts) {
   }
 }
 
+TEST(ArchiveReader, FollowsAWriterThatClosedAfterLosingTheAnswerToAManifest) {
+  TestArchive writer;
+  writer.setup.pace.base_interval = 1s;
+  const auto archive_table = [&writer](const std::string& key) {
+    writer.database.Put(key, "1").value();
+    writer.database.Flush().value();
+    writer.Run(3s);
+  };
+  ASSERT_ARCHIVE_OK(writer.Open());
+  ASSERT_ARCHIVE_OK(writer.database.SyncArchive());
+  writer.store->SetHook([](StoreRequest request, std::string_view name) {
+    return request == StoreRequest::kPut && name.starts_with(kManifestPrefix)
+               ? StoreFault::kLoseAnswer
+               : StoreFault::kNone;
+  });
+  archive_table("before");
+  writer.store->SetHook(nullptr);
+  Reader reader = writer.Beside().OpenReader().value();
+  ASSERT_ARCHIVE_OK(writer.Close());
+  ASSERT_ARCHIVE_OK(writer.Open());
+  archive_table("after");
+  ASSERT_ARCHIVE_OK(reader.CatchUp());
+  EXPECT_EQ(ContentOf(reader.database()).value().size(), 2U);
+}
+
 TEST(ArchiveReader, FollowsAWriterThatCrashed) {
   TestArchive writer;
   ASSERT_ARCHIVE_OK(writer.Open());
