@@ -11,6 +11,8 @@
 namespace firn {
 namespace {
 
+// A tick may write an event, or wait for a mutex whose holder waits for the disk.
+constexpr Lane kArchiveTickLane{"firn-arch-tick", Lane::Work::kLong};
 constexpr Lane kPackLane{"firn-arch-pack", Lane::Work::kLong};
 constexpr Lane kArchiveLogLane{"firn-arch-log", Lane::Work::kLong};
 constexpr Lane kBaseLane{"firn-arch-base", Lane::Work::kLong};
@@ -28,6 +30,7 @@ Archiver::Archiver(Setup setup)
     : setup_(std::move(setup)),
       backlog_(*setup_.files, setup_.files->directory(), scheduler().clock(), setup_.archive),
       log_(*setup_.store, backlog_),
+      tick_task_(scheduler(), kArchiveTickLane, [this] { Tick(); }),
       pack_task_(scheduler(), kPackLane,
                  [this] {
                    backlog_.Pack();
@@ -39,7 +42,8 @@ Archiver::Archiver(Setup setup)
 }
 
 Result<void> Archiver::OnStart(Start start) {
-  constexpr std::array kLanes = {kPackLane, kArchiveLogLane, kBaseLane, kTransferLane};
+  constexpr std::array kLanes = {kArchiveTickLane, kPackLane, kArchiveLogLane, kBaseLane,
+                                 kTransferLane};
   FIRN_TRY(scheduler().Start(kLanes));
   TieredFiles& files = *setup_.files;
   FIRN_TRY(files.DeleteLeftovers(kBacklogFilePrefix));
@@ -75,7 +79,7 @@ void Archiver::Begin() {
       return;
     }
   }
-  timer_ = scheduler().Every(TickOf(setup_.archive.options), [this] { Tick(); });
+  timer_ = scheduler().Every(TickOf(setup_.archive.options), [this] { tick_task_.Schedule(); });
   log_task_.Schedule();
   setup_.files->FetchTailsSoon();
 }
@@ -131,9 +135,9 @@ void Archiver::Tick() {
     }
   }
   if (has_overflowed) {
-    engine_.report({.kind = Event::Kind::kArchive,
-                    .text = "the backlog is full, so the history gets a gap; all data is archived "
-                            "once the store has caught up"});
+    Report({.kind = ArchiveNotice::Kind::kGap,
+            .text = "the backlog is full, so the history gets a gap; all data is archived "
+                    "once the store has caught up"});
   }
   if (is_due) {
     UploadLog();
@@ -285,7 +289,12 @@ Result<void> Archiver::RunBase() {
   if (!bases_->is_pending()) {
     return {};
   }
-  FIRN_TRY_ASSIGN(const std::optional<LocalRun> run, bases_->Commit());
+  Result<std::optional<LocalRun>> committed = bases_->Commit();
+  {
+    MutexLock lock(mutex_);
+    is_record_behind_ = bases_->is_record_behind();
+  }
+  FIRN_TRY_ASSIGN(const std::optional<LocalRun> run, std::move(committed));
   if (!run) {
     return {};
   }
@@ -303,7 +312,7 @@ Result<void> Archiver::RunBase() {
 }
 
 void Archiver::EndStep(TaskState& state, const Result<void>& result) {
-  std::string text;
+  std::optional<ArchiveNotice> notice;
   bool stops = false;
   {
     MutexLock lock(mutex_);
@@ -317,11 +326,12 @@ void Archiver::EndStep(TaskState& state, const Result<void>& result) {
     stops = !result && EndsArchiving(result.error());
     if (stops) {
       stop_ = result.error();
-      text = "stopped: " + stop_->context;
+      notice = {ArchiveNotice::Kind::kStopped, "stopped: " + stop_->context};
     } else if (!result && !was_failing) {
-      text = "failing, and retrying: " + result.error().Describe();
+      notice = {ArchiveNotice::Kind::kFailing,
+                "failing, and retrying: " + result.error().Describe()};
     } else if (was_failing && !CurrentError()) {
-      text = "working again";
+      notice = {ArchiveNotice::Kind::kResumed, "working again"};
     }
     changed_.NotifyAll();
   }
@@ -329,8 +339,15 @@ void Archiver::EndStep(TaskState& state, const Result<void>& result) {
     backlog_.Discard();
     setup_.files->NoteArchived({});  // The new writer may delete any object.
   }
-  if (!text.empty()) {
-    engine_.report({.kind = Event::Kind::kArchive, .text = std::move(text)});
+  if (notice) {
+    Report(*notice);
+  }
+}
+
+void Archiver::Report(const ArchiveNotice& notice) const {
+  engine_.report({.kind = Event::Kind::kArchive, .text = notice.text});
+  if (setup_.archive.notify) {
+    setup_.archive.notify(notice);
   }
 }
 
@@ -444,13 +461,15 @@ Result<void> Archiver::OnClosed(bool are_writes_durable) {
                        backlog_.summary().committed_bytes - based_.log_bytes >=
                            setup_.archive.pace.base_log_bytes / kBaseLogBytesPerLeft;
     AwaitAtClose([this, &mark]() FIRN_REQUIRES(mutex_) {
-      return IsRestorable(mark) &&
+      // If the local record stayed behind, readers would take the next open for another history.
+      return IsRestorable(mark) && !is_record_behind_ &&
              !(wants_last_base_ && installs_ != based_.installs && MayCapture(backlog_.summary()));
     });
     is_closed_ = true;
     changed_.NotifyAll();
   }
   scheduler().Cancel(*timer_);
+  tick_task_.Stop();
   pack_task_.Stop();
   log_task_.Stop();
   base_task_.Stop();

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 
+#include "archive/archive_notice.h"
 #include "archive/base_uploader.h"
 #include "archive/claim.h"
 #include "archive/log_backlog.h"
@@ -71,6 +72,7 @@ class Archiver final : public EngineObserver {
   Result<void> RunBase() FIRN_EXCLUDES(mutex_);
   Result<void> StartBase() FIRN_EXCLUDES(mutex_);
   void EndStep(TaskState& state, const Result<void>& result) FIRN_EXCLUDES(mutex_);
+  void Report(const ArchiveNotice& notice) const FIRN_EXCLUDES(mutex_);
   void AwaitRoom() FIRN_EXCLUDES(mutex_);
   Result<void> Proceed() const FIRN_EXCLUDES(mutex_);
   // Waits for `done`, until the deadline of Close or a new failure.
@@ -92,6 +94,7 @@ class Archiver final : public EngineObserver {
   std::optional<BaseUploader> bases_;  // Once claimed, the lane of the bases only.
   Progress captured_;                  // Likewise.
   std::optional<TimerId> timer_;
+  RepeatingTask tick_task_;
   RepeatingTask pack_task_;
   RepeatingTask log_task_;
   RepeatingTask base_task_;
@@ -118,6 +121,7 @@ class Archiver final : public EngineObserver {
   std::uint64_t failures_ FIRN_GUARDED_BY(mutex_) = 0;
   std::uint64_t reported_overflows_ FIRN_GUARDED_BY(mutex_) = 0;
   std::optional<Error> stop_ FIRN_GUARDED_BY(mutex_);
+  bool is_record_behind_ FIRN_GUARDED_BY(mutex_) = false;  // As of the last commit of a base.
   bool wants_last_base_ FIRN_GUARDED_BY(mutex_) = false;
   std::optional<Time> close_deadline_ FIRN_GUARDED_BY(mutex_);
   std::uint64_t failures_before_close_ FIRN_GUARDED_BY(mutex_) = 0;
