@@ -18,7 +18,7 @@
 #include "replica/driver_context.h"
 #include "replica/lane_task.h"
 #include "replica/lanes.h"
-#include "replica/node_directory.h"
+#include "replica/node_parts.h"
 #include "replica/raft_log.h"
 #include "replica/state_machine.h"
 

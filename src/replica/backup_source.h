@@ -15,13 +15,16 @@
 #include <utility>
 #include <vector>
 
-#include "db/engine.h"
+#include "base/strong_id.h"
+#include "env/file_system.h"
 #include "firn/result.h"
 #include "replica/backup/backup_format.h"
 #include "replica/backup/backup_writer.h"
 #include "replica/checkpoint_files.h"
 
 namespace firn {
+
+class Engine;
 
 class BackupSource {
  public:

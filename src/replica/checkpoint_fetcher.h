@@ -20,6 +20,7 @@
 #include "replica/driver_context.h"
 #include "replica/lane_task.h"
 #include "replica/lanes.h"
+#include "replica/state_machine.h"
 
 namespace firn {
 

@@ -19,6 +19,7 @@
 #include <string>
 #include <vector>
 
+#include "db/engine.h"
 #include "firn/result.h"
 #include "raft/progress.h"
 #include "replica/checkpoint_transfer.h"

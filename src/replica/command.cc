@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "etcd/command.h"
-#include "replica/session_table.h"
 #include "wal/operations.h"
 
 namespace firn {

@@ -7,11 +7,15 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "firn/result.h"
 
 namespace firn {
+
+// Client keys cannot start with this.
+inline constexpr std::string_view kReservedPrefix = "\xff\xff\xff\xff";
 
 // Identifies a client request, so that a retry is not applied twice. Session 0 disables
 // deduplication.
@@ -61,6 +65,25 @@ struct Command {
   Author author{};
 
   friend bool operator==(const Command&, const Command&) = default;
+};
+
+// The result of applying a command.
+struct Outcome {
+  enum class Code : std::uint8_t {
+    kApplied = 0,
+    kConditionFailed = 1,  // Nothing was written.
+    kUnknownSession = 2,   // Never opened, closed or expired: the client must open another.
+    kForgotten = 3,        // So old that its result is no longer remembered.
+    // Users or roles changed after the command was authorized. Nothing was written or recorded in
+    // the session. Authorize it again against up-to-date state.
+    kAuthChanged = 4,
+  };
+
+  Code code = Code::kApplied;
+  std::uint64_t revision = 0;  // Its last operation's revision, or the current one if it failed.
+  std::string details{};       // The result of an etcd command (etcd/command.h).
+
+  friend bool operator==(const Outcome&, const Outcome&) = default;
 };
 
 struct GroupHeader {

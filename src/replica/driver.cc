@@ -9,6 +9,7 @@
 #include "base/descriptor_shortage.h"
 #include "replica/lanes.h"
 #include "replica/membership_rules.h"
+#include "replica/node_opener.h"
 #include "wal/operations.h"
 
 namespace firn {

@@ -47,10 +47,11 @@
 #include "replica/log_scrubber.h"
 #include "replica/log_trimmer.h"
 #include "replica/member_lags.h"
-#include "replica/node_opener.h"
+#include "replica/node_parts.h"
 #include "replica/proposals.h"
 #include "replica/range_delete_throttle.h"
 #include "replica/read_index_queue.h"
+#include "replica/replica_status.h"
 #include "replica/requests.h"
 #include "replica/row_prefetcher.h"
 #include "replica/store_repair.h"
@@ -96,18 +97,11 @@ class Driver final : private RaftHost {
   // Does all pending work without waiting. Errors are fatal: the node must stop.
   Result<void> Turn();
 
-  // How many more requests would complete the current batch; 0 if it is not waiting for any. After
-  // StopBatching, the next Turn sends the partial batch.
-  struct Missing {
-    std::size_t commands = 0;
-    std::size_t reads = 0;
-
-    bool any() const { return commands + reads > 0; }
-  };
-  Missing missing() const {
+  MissingRequests missing() const {
     return {.commands = is_leader() ? proposals_.missing_from_batch() : 0,
             .reads = reads_.missing_from_batch()};
   }
+  // The next Turn sends the partial batch.
   void StopBatching() {
     proposals_.StopBatching();
     reads_.StopBatching();
@@ -134,11 +128,6 @@ class Driver final : private RaftHost {
   }
   // Damage that awaits repair, if any: it names the file.
   const std::optional<Error>& store_damage() const { return store_damage_; }
-  // How many damaged stores have been replaced, and what was wrong with the last one.
-  struct StoreRepairs {
-    std::uint64_t count = 0;
-    std::string last_damage{};
-  };
   const StoreRepairs& store_repairs() const { return store_repairs_; }
   const std::optional<Error>& log_damage() const { return scrubber_.damage(); }
   // Why the node is in doubt about its log or its vote (I-R32), or null.

@@ -9,6 +9,9 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
+#include "base/strong_id.h"
+#include "db/database_iterator.h"
+#include "db/engine.h"
 #include "replica/lanes.h"
 
 namespace firn {

@@ -12,12 +12,15 @@
 #include <string_view>
 #include <utility>
 
-#include "db/engine.h"
 #include "env/scheduler.h"
 #include "etcd/row_reader.h"
 #include "etcd/rows.h"
+#include "firn/database.h"
 
 namespace firn {
+
+class Engine;
+struct TracedRead;
 
 // Empty if the read found no value.
 std::optional<etcd::RowReader::Row> RowOf(TracedRead read);

@@ -12,7 +12,7 @@
 #include "replica/driver_context.h"
 #include "replica/lane_task.h"
 #include "replica/lanes.h"
-#include "replica/node_directory.h"
+#include "replica/node_parts.h"
 
 namespace firn {
 

@@ -6,8 +6,7 @@
 // grows while one of them is silent.
 #pragma once
 
-#include <map>
-#include <string>
+#include <cstdint>
 #include <variant>
 #include <vector>
 
@@ -26,17 +25,6 @@ struct ClusterView {
   std::uint64_t cluster_level = 0;
   std::uint64_t lag_max = 1'000;  // How many entries a learner may lag and still be promoted.
 };
-
-// Splits "a:1,b:1" at commas, ignoring blanks.
-std::vector<std::string> SplitAddresses(const std::string& list);
-// Returns the "host:port" of each comma-separated http(s) URL and the "unix://PATH" of each unix(s)
-// URL, or nothing if any is invalid.
-std::vector<std::string> AddressesOfUrls(const std::string& urls);
-// Whether any of the URLs leads to the member, whatever its scheme.
-bool IsAtAnyOf(const Member& member, const std::string& urls);
-
-// Returns the member with the newcomer's peer address but a different directory, or 0.
-NodeId MemberAt(const std::map<NodeId, Member>& members, const Member& newcomer);
 
 // Returns the change to propose, or an immediate reply. Removing the leader yields kNotLeader,
 // because it must transfer leadership first.

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "replica/member_addresses.h"
+
 namespace firn::membership_rules_test {
 namespace {
 

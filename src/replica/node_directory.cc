@@ -9,8 +9,12 @@
 
 #include "archive/restore_directory.h"
 #include "base/check.h"
+#include "db/engine.h"
+#include "replica/command.h"
 #include "replica/historical_reader.h"
-#include "replica/unsynced_marker.h"
+#include "replica/raft_log.h"
+#include "replica/state_machine.h"
+#include "replica/vote_file.h"
 #include "wal/segment_reader.h"
 
 namespace firn {
@@ -329,20 +333,6 @@ Result<bool> RestoreIdentity(const NodeSetup& setup, const Identity& identity) {
   }
   FIRN_TRY(WriteIdentity(files, setup.directory, identity));
   return true;
-}
-
-Result<void> RecordLogEnd(const NodeParts& parts) {
-  VoteRecord record = parts.vote_file->record();
-  if (const LogMark end = parts.log->end(); end != LogMark()) {
-    FIRN_TRY(parts.log->Sync());
-    record.log_end = end;
-  }
-  return parts.vote_file->Write(record);
-}
-
-Result<void> CloseNode(const NodeSetup& setup, NodeParts& parts) {
-  FIRN_TRY(RecordLogEnd(parts));
-  return MarkUnsynced(*setup.environment.files, setup.directory, {});
 }
 
 }  // namespace firn

@@ -13,7 +13,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,16 +20,15 @@
 #include "base/clock.h"
 #include "env/file_system.h"
 #include "etcd/command.h"
-#include "firn/options.h"
 #include "firn/result.h"
-#include "replica/archive/member_archive.h"
 #include "replica/identity.h"
-#include "replica/log_reserve.h"
-#include "replica/raft_log.h"
-#include "replica/state_machine.h"
-#include "replica/vote_file.h"
+#include "replica/node_setup.h"
+#include "replica/replica_state.h"
 
 namespace firn {
+
+class StateMachine;
+struct RaftLogSetup;
 
 inline constexpr std::string_view kCheckpointPrefix = "checkpoint-";
 // These may exist before the node is created, and are left untouched.
@@ -40,36 +38,6 @@ inline constexpr std::string_view kForcedFileName = "FORCED";
 // Marks a directory whose data was deliberately taken from another cluster (recovery.h).
 inline constexpr std::string_view kRecoveredFileName = "RECOVERED";
 inline constexpr std::uint64_t kFirstStore = 1;
-
-struct NodeSetup {
-  Environment environment;
-  std::string directory;
-  Options engine;  // `wal` is turned off here.
-  // Durability of acknowledged entries on this node. The engine's own setting is ignored.
-  Durability durability = Durability::kDisk;
-  // Changes with every reboot. Required for process durability.
-  std::string boot_id{};
-  std::uint64_t log_segment_bytes = std::uint64_t{16} << 20;
-  std::size_t log_cache_bytes = std::size_t{16} << 20;
-  std::size_t log_reserve_files = 0;  // See LogReserve.
-  // Told of damage that the node has repaired by itself. Called on any thread.
-  std::function<void(const std::string&)> warn = [](const std::string&) {};
-  std::shared_ptr<const MemberArchive> archive{};  // May be null.
-};
-
-// A node's open on-disk state. Members are destroyed in reverse order.
-struct NodeParts {
-  std::unique_ptr<FileLock> lock;
-  Identity identity;
-  std::unique_ptr<LogReserve> reserve;
-  std::unique_ptr<VoteFile> vote_file;
-  std::unique_ptr<StateMachine> machine;  // Owns the engine.
-  std::unique_ptr<RaftLog> log;
-  std::string notice;  // A startup warning for the operator; usually empty.
-  // Why the store did not open. `machine` and `log` are then blank, and only in memory.
-  std::optional<Error> store_damage;
-  std::string loss_reason;  // For the possible loss in the vote record. Names the file.
-};
 
 // Creates the directory of a new node: either a cluster's first, as its only member, or a joining
 // one, with no membership and index 0. Removes leftovers of an interrupted attempt. kAlreadyExists
@@ -93,17 +61,11 @@ Result<void> BumpEtcdRevision(StateMachine& machine, const Clock& clock);
 // never reused. The etcd revision jumps too, and its history is marked as compacted.
 Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity);
 
-// Syncs everything for a clean shutdown; log writes must have stopped. Without this call, the next
-// start treats the node as crashed.
-Result<void> CloseNode(const NodeSetup& setup, NodeParts& parts);
-
 // Returns the node's identity, from VOTE if IDENTITY is damaged or missing. Changes nothing.
 // kNotFound if there is no node; kCorruption.
 Result<Identity> IdentifyNode(const NodeSetup& setup);
 // Writes IDENTITY again unless it holds `identity`. Returns whether it had to.
 Result<bool> RestoreIdentity(const NodeSetup& setup, const Identity& identity);
-// Syncs the log and records its end in VOTE. Not concurrently with other writes to either.
-Result<void> RecordLogEnd(const NodeParts& parts);
 
 RaftLogSetup LogSetupOf(const NodeSetup& setup, const ReplicaState& flushed);
 std::string LogPath(const NodeSetup& setup);

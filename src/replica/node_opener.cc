@@ -7,7 +7,9 @@
 
 #include "base/check.h"
 #include "env/volatile_file_system.h"
+#include "replica/archive/member_archive.h"
 #include "replica/log_loss.h"
+#include "replica/node_directory.h"
 #include "replica/unsynced_marker.h"
 
 namespace firn {

@@ -11,7 +11,7 @@
 #pragma once
 
 #include "firn/result.h"
-#include "replica/node_directory.h"
+#include "replica/node_parts.h"
 
 namespace firn {
 

@@ -15,36 +15,17 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "env/file_system.h"
-#include "env/two_slot_file.h"
 #include "firn/result.h"
 #include "raft/types.h"
+#include "replica/log_mark.h"
 #include "wal/log.h"
 #include "wal/log_replay.h"
 
 namespace firn {
-
-// The position just before the log's first entry.
-struct LogStart {
-  LogIndex index;
-  Term term;
-
-  friend bool operator==(const LogStart&, const LogStart&) = default;
-};
-
-// A place between two records of the log.
-struct LogMark {
-  WalNumber segment{};  // 0: unknown.
-  std::uint64_t offset = 0;
-  LogIndex index{};  // The log's last index there.
-
-  bool IsBefore(const LogMark& other) const {
-    return std::pair(segment, offset) < std::pair(other.segment, other.offset);
-  }
-  friend bool operator==(const LogMark&, const LogMark&) = default;
-};
 
 struct RaftLogSetup {
   FileSystem& files;

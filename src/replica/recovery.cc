@@ -8,7 +8,9 @@
 #include "base/check.h"
 #include "db/directory.h"
 #include "db/directory_lock.h"
+#include "db/engine.h"
 #include "replica/log_loss.h"
+#include "replica/state_machine.h"
 
 namespace firn {
 
@@ -31,6 +33,8 @@ Result<void> CopyDirectory(FileSystem& files, const std::string& from, const std
 Recovery::Recovery(NodeSetup to, const std::string& from) : to_(std::move(to)), from_(to_) {
   from_.directory = from;
 }
+
+Recovery::~Recovery() = default;
 
 Result<std::unique_ptr<Recovery>> Recovery::Begin(NodeSetup to, const std::string& from) {
   std::unique_ptr<Recovery> recovery(new Recovery(std::move(to), from));

@@ -11,10 +11,13 @@
 
 #include "firn/result.h"
 #include "replica/identity.h"
+#include "replica/log_mark.h"
 #include "replica/node_directory.h"
 #include "replica/unfinished_node.h"
 
 namespace firn {
+
+class RaftLog;
 
 class Recovery {
  public:
@@ -23,6 +26,7 @@ class Recovery {
   // kAlreadyExists: `to` is not empty; kInvalidArgument: the node never received data; kCorruption,
   // kIo, kNoSpace.
   static Result<std::unique_ptr<Recovery>> Begin(NodeSetup to, const std::string& from);
+  ~Recovery();
 
   const Identity& former() const { return former_; }
   // The node's last log entry. Among several survivors, the one with the highest term, then the

@@ -8,7 +8,12 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "etcd/watch_hub.h"
+#include "replica/backup_source.h"
+#include "replica/driver.h"
 #include "replica/lanes.h"
+#include "replica/node_opener.h"
+#include "replica/replica_setup.h"
 
 namespace firn {
 
@@ -60,10 +65,10 @@ Result<std::unique_ptr<Replica>> Replica::Start(ReplicaSetup setup) {
   setup.driver.seed = SplitMix64(seed);
   setup.driver.boot = SplitMix64(seed);
   std::unique_ptr<Replica> replica(new Replica(std::move(setup), std::move(parts)));
-  const ReplicaSetup& own = replica->setup_;
-  replica->OnStoreChanged(*replica->parts_.machine);
+  const ReplicaSetup& own = *replica->setup_;
+  replica->OnStoreChanged(*replica->parts_->machine);
   FIRN_TRY_ASSIGN(replica->driver_,
-                  Driver::Start({own.driver, own.node, *own.peers, *replica}, replica->parts_));
+                  Driver::Start({own.driver, own.node, *own.peers, *replica}, *replica->parts_));
   replica->Publish(std::nullopt);
   {
     const MutexLock lock(replica->mutex_);
@@ -73,12 +78,22 @@ Result<std::unique_ptr<Replica>> Replica::Start(ReplicaSetup setup) {
   return replica;
 }
 
+Replica::Replica(ReplicaSetup setup, NodeParts parts)
+    : setup_(std::make_unique<const ReplicaSetup>(std::move(setup))),
+      parts_(std::make_unique<NodeParts>(std::move(parts))) {}
+
+Replica::~Replica() { Stop(); }
+
+const Identity& Replica::identity() const { return parts_->identity; }
+
+const std::string& Replica::notice() const { return parts_->notice; }
+
 void Replica::Stop() {
   MutexLock lock(mutex_);
   stopping_ = true;
   changed_.NotifyAll();
-  setup_.node.environment.scheduler->Wait(mutex_, changed_,
-                                          [this]() FIRN_REQUIRES(mutex_) { return has_ended_; });
+  setup_->node.environment.scheduler->Wait(mutex_, changed_,
+                                           [this]() FIRN_REQUIRES(mutex_) { return has_ended_; });
 }
 
 // Coalesces wakeups, and notifies after unlocking so that the task does not block on the mutex. The
@@ -125,7 +140,8 @@ void Replica::Dispatch() {
   }
   for (Input& input : dispatching_) {
     if (const auto* queued = std::get_if<QueuedCommand>(&input)) {
-      driver_->Submit(queued->command, queued->route, *queued->waiter);
+      const auto route = queued->may_forward ? Driver::Route::kForwardable : Driver::Route::kLocal;
+      driver_->Submit(queued->command, route, *queued->waiter);
     } else if (auto* read = std::get_if<ReadCallback>(&input)) {
       driver_->Read(std::move(*read));
     } else if (const auto* message = std::get_if<PeerInput>(&input)) {
@@ -138,8 +154,7 @@ void Replica::Dispatch() {
 }
 
 void Replica::Submit(const Command& command, bool may_forward, CommandWaiter& waiter) {
-  const auto route = may_forward ? Driver::Route::kForwardable : Driver::Route::kLocal;
-  if (!Enqueue(QueuedCommand{command, route, &waiter})) {
+  if (!Enqueue(QueuedCommand{command, may_forward, &waiter})) {
     waiter.OnReply({.status = CommandStatus::kStopped});
   }
 }
@@ -306,7 +321,7 @@ Result<std::unique_ptr<BackupSource>> Replica::BeginBackup() const {
       live->tree().damage().NoteTable(table, error);
     }
   };
-  return BackupSource::Begin(*store, setup_.node.directory, identity().cluster, on_damage);
+  return BackupSource::Begin(*store, setup_->node.directory, identity().cluster, on_damage);
 }
 
 ReplicaStatus Replica::Status() const {
@@ -354,10 +369,10 @@ void Replica::Run() {
   driver_.reset();
   RunRetries();
   if (ran) {
-    ran = CloseNode(setup_.node, parts_);
+    ran = CloseNode(setup_->node, *parts_);
   }
-  if (!ran && setup_.on_failure) {
-    setup_.on_failure(ran.error());
+  if (!ran && setup_->on_failure) {
+    setup_->on_failure(ran.error());
   }
   MutexLock lock(mutex_);
   has_ended_ = true;
@@ -365,11 +380,11 @@ void Replica::Run() {
 }
 
 Result<void> Replica::RunUntilStopped() {
-  const Clock& clock = setup_.node.environment.scheduler->clock();
+  const Clock& clock = setup_->node.environment.scheduler->clock();
   nanoseconds reported_until = clock.Now();  // Time reported to the driver.
   // A single node elects itself at its first tick.
   nanoseconds tick_due =
-      HasOneMember(driver_->replica_state()) ? reported_until : reported_until + setup_.tick;
+      HasOneMember(driver_->replica_state()) ? reported_until : reported_until + setup_->tick;
   nanoseconds batch_deadline = nanoseconds::max();
   while (Await(std::min(tick_due, batch_deadline))) {
     const NodeId leader_before = driver_->state().leader;
@@ -381,7 +396,7 @@ Result<void> Replica::RunUntilStopped() {
       reported_until += elapsed;
       FIRN_TRY(driver_->Tick(static_cast<std::uint64_t>(elapsed.count())));
       are_members_stale_ = true;
-      tick_due = std::max(tick_due + setup_.tick, now);
+      tick_due = std::max(tick_due + setup_->tick, now);
     }
     if (batch_deadline <= clock.Now()) {
       driver_->StopBatching();
@@ -403,9 +418,9 @@ Result<void> Replica::RunUntilStopped() {
 }
 
 bool Replica::Await(nanoseconds due) {
-  Scheduler& scheduler = *setup_.node.environment.scheduler;
+  Scheduler& scheduler = *setup_->node.environment.scheduler;
   MutexLock lock(mutex_);
-  missing_ = inputs_.empty() ? driver_->missing() : Driver::Missing();
+  missing_ = inputs_.empty() ? driver_->missing() : MissingRequests();
   const nanoseconds limit = std::max(due - scheduler.clock().Now(), nanoseconds(0));
   scheduler.WaitFor(mutex_, changed_, limit,
                     [this]() FIRN_REQUIRES(mutex_) { return stopping_ || woken_; });

@@ -16,21 +16,28 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "etcd/watch_hub.h"
-#include "replica/backup_source.h"
-#include "replica/driver.h"
-#include "replica/node_directory.h"
+#include "etcd/store.h"
+#include "firn/result.h"
+#include "raft/types.h"
+#include "replica/command.h"
+#include "replica/driver_host.h"
+#include "replica/identity.h"
+#include "replica/peer_message.h"
+#include "replica/replica_status.h"
+#include "replica/requests.h"
 
 namespace firn {
 
-struct ReplicaSetup {
-  NodeSetup node;
-  PeerSender* peers = nullptr;  // Called in the node's task. Outlives the replica.
-  std::chrono::milliseconds tick{50};
-  DriverConfig driver;  // Start fills in `id` and `boot`.
-  // Called once on the node's task after a fatal error. All requests then get kStopped.
-  std::function<void(const Error&)> on_failure;
-};
+namespace etcd {
+class KeyCounts;
+class WatchHub;
+}  // namespace etcd
+
+class BackupSource;
+class Driver;
+class Engine;
+struct NodeParts;
+struct ReplicaSetup;
 
 // The state currently visible to etcd clients.
 struct EtcdNow {
@@ -41,43 +48,11 @@ struct EtcdNow {
   std::shared_ptr<etcd::KeyCounts> key_counts{};
 };
 
-struct MemberStatus {
-  NodeId id;
-  Member member;
-  bool is_learner = false;
-  // Known only to the leader; zero and false on other nodes.
-  LogIndex match;  // The last entry that it has written.
-  bool is_active = false;
-  bool gets_snapshot = false;
-};
-
-// May be slightly stale.
-struct ReplicaStatus {
-  RaftState raft;
-  LogIndex applied;
-  LogIndex durable;                   // The last entry that is synced here.
-  std::vector<MemberStatus> members;  // As applied here.
-  std::uint64_t waiting_bytes = 0;    // Size of the commands not yet proposed.
-  std::uint64_t write_overdue_ticks = 0;
-  bool needs_space = false;    // The disk is full.
-  std::uint64_t checksum = 0;  // Covers all applied entries.
-  // Writes that were acknowledged before this process started may still be missing here, or the
-  // node is stale and fetches a snapshot.
-  bool is_catching_up = false;
-  std::optional<Error> failure;  // Why the node stopped.
-  // These name the file, and are empty if all is well.
-  std::string store_damage;  // The store awaits another member's copy.
-  std::string doubt;         // The node may have lost entries or its vote, and awaits a leader.
-  bool is_stale = false;     // See Driver.
-  bool is_apply_stuck = false;
-  Driver::StoreRepairs store_repairs{};
-};
-
 class Replica final : private DriverHost {
  public:
   // Opens and starts the node. No other replica may use its scheduler. Fails like OpenNode.
   static Result<std::unique_ptr<Replica>> Start(ReplicaSetup setup);
-  ~Replica() override { Stop(); }
+  ~Replica() override;
   Replica(const Replica&) = delete;
   Replica& operator=(const Replica&) = delete;
 
@@ -115,9 +90,9 @@ class Replica final : private DriverHost {
   void SetWatchHub(etcd::WatchHub* hub) FIRN_EXCLUDES(hub_mutex_);
 
   ReplicaStatus Status() const FIRN_EXCLUDES(mutex_);
-  const Identity& identity() const { return parts_.identity; }
+  const Identity& identity() const;
   // A startup warning for the operator; usually empty.
-  const std::string& notice() const { return parts_.notice; }
+  const std::string& notice() const;
   // The current store. A snapshot may replace it at any time, but the returned one stays readable.
   std::shared_ptr<Engine> engine() const FIRN_EXCLUDES(mutex_);
   EtcdNow etcd() const FIRN_EXCLUDES(mutex_);
@@ -131,7 +106,7 @@ class Replica final : private DriverHost {
  private:
   struct QueuedCommand {
     Command command;
-    Driver::Route route;
+    bool may_forward;
     CommandWaiter* waiter;
   };
   struct PeerInput {
@@ -142,8 +117,7 @@ class Replica final : private DriverHost {
   using Task = std::function<void()>;  // For rare requests.
   using Input = std::variant<QueuedCommand, ReadCallback, PeerInput, Task>;
 
-  Replica(ReplicaSetup setup, NodeParts parts)
-      : setup_(std::move(setup)), parts_(std::move(parts)) {}
+  Replica(ReplicaSetup setup, NodeParts parts);
 
   // DriverHost.
   void Wake() override FIRN_EXCLUDES(mutex_);
@@ -163,8 +137,8 @@ class Replica final : private DriverHost {
   void ReadWhileCatchingUp(const ReadCallback& reply);
   void Publish(std::optional<Error> failure) FIRN_EXCLUDES(mutex_);
 
-  const ReplicaSetup setup_;
-  NodeParts parts_;
+  const std::unique_ptr<const ReplicaSetup> setup_;
+  const std::unique_ptr<NodeParts> parts_;
   // Used only by the task.
   std::unique_ptr<Driver> driver_;
   std::vector<Input> dispatching_;
@@ -179,7 +153,7 @@ class Replica final : private DriverHost {
   mutable Mutex mutex_;
   ConditionVariable changed_;
   bool woken_ FIRN_GUARDED_BY(mutex_) = false;
-  Driver::Missing missing_ FIRN_GUARDED_BY(mutex_);  // Requests to collect before a wakeup.
+  MissingRequests missing_ FIRN_GUARDED_BY(mutex_);  // Requests to collect before a wakeup.
   bool stopping_ FIRN_GUARDED_BY(mutex_) = false;
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;   // Inputs are refused.
   bool has_ended_ FIRN_GUARDED_BY(mutex_) = true;  // The task has exited.

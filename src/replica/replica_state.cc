@@ -11,6 +11,7 @@
 #include <algorithm>
 
 #include "base/coding.h"
+#include "db/compaction/live_snapshots.h"
 
 namespace firn {
 

@@ -9,13 +9,15 @@
 #include <string>
 #include <string_view>
 
-#include "db/compaction/version_filter.h"
+#include "base/strong_id.h"
 #include "etcd/store.h"
 #include "firn/result.h"
 #include "raft/types.h"
 #include "replica/member.h"
 
 namespace firn {
+
+struct Retention;
 
 // The metadata that results from applying the log up to `index`.
 struct ReplicaState {

@@ -7,10 +7,12 @@
 #include <future>
 
 #include "base/random.h"
+#include "db/engine.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"
 #include "replica/node_directory.h"
+#include "replica/replica_setup.h"
 #include "replica/unsynced_marker.h"
 #include "wal/operations.h"
 

@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "raft/types.h"
+#include "replica/command.h"
 #include "replica/member.h"
-#include "replica/session_table.h"
 
 namespace firn {
 

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "db/engine.h"
 #include "wal/operations.h"
 
 namespace firn {

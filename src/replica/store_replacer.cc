@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "replica/archive/member_archive.h"
 #include "replica/state_machine.h"
 
 namespace firn {

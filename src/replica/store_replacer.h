@@ -26,7 +26,7 @@
 #include "replica/lane_task.h"
 #include "replica/lanes.h"
 #include "replica/log_scrubber.h"
-#include "replica/node_directory.h"
+#include "replica/node_parts.h"
 #include "replica/raft_log.h"
 #include "replica/replica_state.h"
 #include "replica/vote_file.h"

@@ -12,13 +12,15 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/mutex.h"
 #include "env/file_system.h"
+#include "env/two_slot_file.h"
 #include "firn/result.h"
 #include "raft/types.h"
 #include "replica/identity.h"
-#include "replica/raft_log.h"
+#include "replica/log_mark.h"
 
 namespace firn {
 

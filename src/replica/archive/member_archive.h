@@ -12,11 +12,14 @@
 #include <string>
 #include <string_view>
 
-#include "db/engine.h"
 #include "firn/archive.h"
+#include "firn/options.h"
 #include "replica/archive/member_archive_status.h"
 
 namespace firn {
+
+class Engine;
+struct Environment;
 
 // The name of a member's folder: "5e0c9a7b1f2d3c4b-2". A restored cluster has another id, so it can
 // use the same URL.

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The limits, intervals and timeouts of a running node.
+#pragma once
+
+#include <cstdint>
+
+#include "raft/types.h"
+
+namespace firn {
+
+struct ReplicaTimings;
+
+struct DriverConfig {
+  NodeId id{};
+  std::uint64_t seed = 0;
+  // Random per run, so that proposal ids, read contexts and checkpoint ids never repeat.
+  std::uint64_t boot = 0;
+  std::uint64_t election_ticks = 10;
+  std::uint64_t group_bytes_max = std::uint64_t{1} << 20;
+  std::uint64_t waiting_bytes_max = std::uint64_t{32} << 20;  // Limit on queued commands.
+  std::uint64_t log_bytes_kept = std::uint64_t{64} << 20;     // Retained for peers to catch up.
+  // A follower drops appends while more committed bytes than this wait to be applied.
+  std::uint64_t apply_backlog_bytes_max = std::uint64_t{64} << 20;
+  // Under load, delay commands and reads to batch them. The owner bounds the delay (StopBatching).
+  bool delays_batches = false;
+  std::uint64_t disk_timeout_ticks = 600;           // A write that takes longer stops the node.
+  std::uint64_t history_checksum_interval = 1'024;  // Entries between checksum comparisons.
+  std::uint64_t row_checksum_interval = std::uint64_t{1} << 20;  // See RowHashInterval.
+  std::uint64_t scrub_round_ticks = 200;                         // See LogScrubber.
+  std::uint64_t scrub_rounds_per_reread = 5;
+  ReplicaTimings* timings = nullptr;  // Optional. Must outlive the driver.
+};
+
+}  // namespace firn

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a Replica is started with.
+#pragma once
+
+#include <chrono>
+#include <functional>
+
+#include "firn/result.h"
+#include "replica/driver_config.h"
+#include "replica/node_setup.h"
+#include "replica/peer_message.h"
+
+namespace firn {
+
+struct ReplicaSetup {
+  NodeSetup node;
+  PeerSender* peers = nullptr;  // Called in the node's task. Outlives the replica.
+  std::chrono::milliseconds tick{50};
+  DriverConfig driver;  // Start fills in `id` and `boot`.
+  // Called once on the node's task after a fatal error. All requests then get kStopped.
+  std::function<void(const Error&)> on_failure;
+};
+
+}  // namespace firn
