@@ -4,7 +4,7 @@ firn_part(replica
     checkpoint_transfer.cc command.cc consistency_checker.cc disk_health.cc driver.cc
     etcd_rows.cc forwarder.cc group_reader.cc group_writes.cc historical_reader.cc identity.cc
     lease_keeper.cc log_loss.cc
-    log_read_ahead.cc log_reserve.cc log_scrubber.cc log_trimmer.cc member.cc member_addresses.cc
+    log_read_ahead.cc log_scrubber.cc log_trimmer.cc member.cc member_addresses.cc
     member_lags.cc membership_rules.cc node_directory.cc node_parts.cc
     node_opener.cc proposals.cc raft_log.cc read_index_queue.cc read_retry.cc recovery.cc replica.cc
     replica_state.cc restoration.cc row_prefetcher.cc session_table.cc state_machine.cc store_checkpoint.cc

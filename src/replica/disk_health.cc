@@ -18,9 +18,7 @@ bool DiskHealth::IsFull() const {
   return is_log_full_ || (!node_.machine->HasRoom() && node_.machine->engine().lacks_space());
 }
 
-bool DiskHealth::IsLowOnSpace() const {
-  return !node_.reserve->is_complete() || node_.machine->engine().is_low_on_space();
-}
+bool DiskHealth::IsLowOnSpace() const { return node_.machine->engine().is_low_on_space(); }
 
 Result<DiskHealth::Verdict> DiskHealth::Tick(const Activity& activity) {
   ++ticks_;
@@ -38,22 +36,9 @@ Result<DiskHealth::Verdict> DiskHealth::Tick(const Activity& activity) {
     next_low_space_hand_over_ = ticks_ + kLowSpaceHandOverInterval * timeout;
   }
   low_ticks_ %= timeout;
-  RefillReserve(activity.is_log_damaged);
   return Verdict{
       .is_stalled = write_ticks_ >= kHungWriteTimeout * timeout || full_ticks_ >= 2 * timeout,
       .should_hand_over = should_hand_over};
-}
-
-// The store's reserve comes first: a compaction may be about to use the free space.
-void DiskHealth::RefillReserve(bool is_log_damaged) {
-  static_cast<void>(refill_.Take());
-  if (!node_.reserve->is_complete() && !node_.machine->engine().is_low_on_space() &&
-      !is_log_damaged && !refill_.is_in_flight()) {
-    refill_.Start([this] {
-      node_.reserve->Refill();
-      return true;
-    });
-  }
 }
 
 }  // namespace firn

@@ -4,15 +4,13 @@
 // election of a healthy one, so it steps down if no member has taken over. A lasting hang stops the
 // node; a full disk does not, since space may be freed. MemberLags judges disks that are only slow.
 //
-// Runs on the driver's thread. The log's reserve is refilled on the log lane.
+// Runs on the driver's thread.
 #pragma once
 
 #include <cstdint>
 
 #include "firn/result.h"
 #include "replica/driver_context.h"
-#include "replica/lane_task.h"
-#include "replica/lanes.h"
 #include "replica/node_parts.h"
 
 namespace firn {
@@ -24,8 +22,7 @@ class DiskHealth {
 
   struct Activity {
     bool is_leader = false;
-    bool is_writing = false;      // A write to the log is in flight.
-    bool is_log_damaged = false;  // It is about to be reopened, so no task may start on it.
+    bool is_writing = false;  // A write to the log is in flight.
   };
   struct Verdict {
     bool is_stalled = false;        // For Raft::ReportDisk.
@@ -40,16 +37,12 @@ class DiskHealth {
 
   // Whether a full disk blocks writing or applying.
   bool IsFull() const;
-  // Whether the node lives on its reserves, which are for deletes.
+  // Whether the node lives on its reserve, which is for deletes.
   bool IsLowOnSpace() const;
   // Age of the write in flight.
   std::uint64_t write_ticks() const { return write_ticks_; }
-  // Whether a task is using the log's directory.
-  bool is_busy() const { return refill_.is_in_flight(); }
 
  private:
-  void RefillReserve(bool is_log_damaged);
-
   const DriverContext& context_;
   const NodeParts& node_;
   std::uint64_t ticks_ = 0;
@@ -58,7 +51,6 @@ class DiskHealth {
   std::uint64_t low_ticks_ = 0;                 // As a leader that is low on space; wraps.
   std::uint64_t next_low_space_hand_over_ = 0;  // A tick.
   bool is_log_full_ = false;                    // The last write failed with kNoSpace.
-  LaneTask<bool> refill_{context_, kRaftLogLane};
 };
 
 }  // namespace firn

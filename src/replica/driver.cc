@@ -526,7 +526,7 @@ void Driver::BeginWrite() {
 
 void Driver::StartWrite() {
   write_.Start([this, last = log().LastIndex(), others = has_other_voters()] {
-    return node_.reserve->Retry([&] { return Write(last, others); });
+    return node_.log_reserve->Retry([&] { return Write(last, others); });
   });
 }
 
@@ -843,8 +843,8 @@ Result<void> Driver::ReopenDamagedLog() {
   const bool may_hand_over =
       is_leader() && has_other_voters() && log_damage_ticks_ < 2 * config_.election_ticks;
   if (!log_damage() || may_hand_over || writing_ != nullptr || raft_->HasWrite() ||
-      replacer_.has_fetched() || scrubber_.is_busy() || disk_.is_busy() || trimmer_.is_busy() ||
-      storage_.is_busy() || sync_.is_in_flight() || !engine()->HasRoom()) {
+      replacer_.has_fetched() || scrubber_.is_busy() || trimmer_.is_busy() || storage_.is_busy() ||
+      sync_.is_in_flight() || !engine()->HasRoom()) {
     return {};
   }
   context_.node.warn(log_damage()->context + "; reopening the log");
@@ -906,8 +906,7 @@ Result<void> Driver::SyncLogPeriodically() {
 
 Result<void> Driver::WatchDisk() {
   const DiskHealth::Activity activity{.is_leader = is_leader(),
-                                      .is_writing = write_.is_in_flight(),
-                                      .is_log_damaged = log_damage().has_value()};
+                                      .is_writing = write_.is_in_flight()};
   FIRN_TRY_ASSIGN(const DiskHealth::Verdict verdict, disk_.Tick(activity));
   raft_->ReportDisk(verdict.is_stalled);
   if (verdict.should_hand_over) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// How a follower catches up after its disk was full.
+// How a follower catches up after its disk was full, and how it uses its reserve.
 #include <gtest/gtest.h>
 
 #include "replica/client_testing.h"
@@ -72,6 +72,44 @@ TEST_F(FullDisk, DropsAFetchedSnapshotToMakeRoomForTheLog) {
   EXPECT_TRUE(cluster.StepUntil([&] { return Stores() == 1; }));
   full.files().ClearFaults();
   EXPECT_TRUE(CatchesUp());
+}
+
+TEST_F(FullDisk, TheReserveServesTheLogBeforeAndAfterASnapshot) {
+  full.Stop();
+  full.log_reserve_files = 2;
+  full.Start();
+  const auto holds = [&](const std::string& name) {
+    return full.disk().OpenReadable("/node/raft/" + name).has_value();
+  };
+  for (const std::uint64_t installs : {0u, 1u}) {
+    ASSERT_TRUE(CatchesUp());
+    ASSERT_EQ(full.installs(), installs);
+    EXPECT_FALSE(full.driver().needs_space());
+
+    full.disk().SetFreeBytes(2 << 20);  // Too little for a file and a segment.
+    full.files().Plant({.kind = OperationKind::kAllocate,
+                        .name_part = ".wal",
+                        .for_ever = true,
+                        .code = ErrorCode::kNoSpace});
+    for (int i = 0; i < 1'000 && holds("RESERVE-0"); ++i) {
+      Write(1);
+    }
+    full.files().ClearFaults();
+    ASSERT_TRUE(CatchesUp());
+    cluster.Steps(50);
+    EXPECT_FALSE(holds("RESERVE-0"));
+    EXPECT_TRUE(full.driver().needs_space());
+
+    full.disk().SetFreeBytes(100 << 20);
+    EXPECT_TRUE(cluster.StepUntil([&] { return !full.driver().needs_space(); }));
+    EXPECT_TRUE(holds("RESERVE-1"));
+
+    if (installs == 0) {
+      cluster.isolated = {full.id()};
+      Write(1'000);
+      cluster.isolated.clear();
+    }
+  }
 }
 
 }  // namespace

@@ -88,7 +88,9 @@ class NodeOpener {
 Result<void> NodeOpener::Open() {
   FIRN_TRY_ASSIGN(parts_.identity, IdentifyNode(setup_));
   FIRN_TRY_ASSIGN(parts_.lock, LockNode(setup_));
-  parts_.reserve = std::make_unique<LogReserve>(files_, LogPath(setup_), setup_.log_reserve_files);
+  parts_.log_reserve = std::make_shared<ReserveFiles>(
+      setup_.environment.files, LogPath(setup_), ReserveFiles::LogLayout(setup_.log_reserve_files));
+  parts_.log_reserve->Adopt();
   FIRN_TRY(ReadVote());
   FIRN_TRY(OpenActiveStore());
   FIRN_TRY(parts_.store_damage ? StartBlank()
@@ -100,7 +102,8 @@ Result<void> NodeOpener::Open() {
     setup_.warn(JoinPath(setup_.directory, kIdentityFileName) +
                 " was damaged or missing, and has been restored: check the disk");
   }
-  parts_.reserve->Refill();
+  parts_.log_reserve->Refill();
+  parts_.machine->engine().AttachLogReserve(parts_.log_reserve);
   FIRN_TRY(MarkDurability(setup_));  // Opening the log synced any writes from before a crash.
   FIRN_TRY(RemoveLeftovers(setup_, parts_.store_damage ? 0 : record_.store));
   MemberArchive::Begin(parts_.machine->engine());
@@ -144,7 +147,7 @@ Result<void> NodeOpener::OpenActiveStore() {
   for (const std::uint64_t number : numbers) {
     // The store's own reserve is gone if the node stopped during a compaction.
     Result<std::unique_ptr<StateMachine>> opened =
-        parts_.reserve->Retry([&] { return OpenStore(setup_, number); });
+        parts_.log_reserve->Retry([&] { return OpenStore(setup_, number); });
     if (opened || opened.error().code != ErrorCode::kCorruption) {
       FIRN_TRY_ASSIGN(parts_.machine, std::move(opened));
       record_.store = number;
@@ -225,7 +228,7 @@ Result<void> NodeOpener::StartLog() {
   if (record_.loss != parts_.vote_file->record().loss) {
     FIRN_TRY(parts_.vote_file->Write(record_));
   }
-  FIRN_TRY(parts_.reserve->Retry([this] { return parts_.log->StartWriting(); }));
+  FIRN_TRY(parts_.log_reserve->Retry([this] { return parts_.log->StartWriting(); }));
   record_.log_end = parts_.log->end();
   return parts_.vote_file->Write(record_);
 }

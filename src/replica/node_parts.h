@@ -7,10 +7,10 @@
 #include <optional>
 #include <string>
 
+#include "db/reserve_files.h"
 #include "env/file_system.h"
 #include "firn/result.h"
 #include "replica/identity.h"
-#include "replica/log_reserve.h"
 #include "replica/node_setup.h"
 #include "replica/raft_log.h"
 #include "replica/state_machine.h"
@@ -22,7 +22,7 @@ namespace firn {
 struct NodeParts {
   std::unique_ptr<FileLock> lock;
   Identity identity;
-  std::unique_ptr<LogReserve> reserve;
+  std::shared_ptr<ReserveFiles> log_reserve;  // Attached to the engine of `machine`.
   std::unique_ptr<VoteFile> vote_file;
   std::unique_ptr<StateMachine> machine;  // Owns the engine.
   std::unique_ptr<RaftLog> log;

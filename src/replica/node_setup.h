@@ -26,7 +26,7 @@ struct NodeSetup {
   std::string boot_id{};
   std::uint64_t log_segment_bytes = std::uint64_t{16} << 20;
   std::size_t log_cache_bytes = std::size_t{16} << 20;
-  std::size_t log_reserve_files = 0;  // See LogReserve.
+  std::size_t log_reserve_files = 0;  // See SpaceReserve.
   // Told of damage that the node has repaired by itself. Called on any thread.
   std::function<void(const std::string&)> warn = [](const std::string&) {};
   std::shared_ptr<const MemberArchive> archive{};  // May be null.

@@ -73,6 +73,7 @@ class TestReplica : private DriverHost {
   SteppedScheduler& scheduler() { return *scheduler_; }
   std::uint64_t log_bytes_kept;               // Takes effect at the next start.
   Durability durability = Durability::kDisk;  // Likewise.
+  std::size_t log_reserve_files = 0;          // Likewise.
   bool disk_is_stuck = false;
   bool may_be_damaged = false;  // Set by a test that has damaged its files: reads may fail.
   std::vector<std::string> warnings;
@@ -210,6 +211,7 @@ class TestReplica : private DriverHost {
         .boot_id = "boot",
         .log_segment_bytes = 64 << 10,
         .log_cache_bytes = 16 << 10,
+        .log_reserve_files = log_reserve_files,
         .warn = [this](const std::string& text) { warnings.push_back(text); }};
   }
 

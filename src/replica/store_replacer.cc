@@ -108,6 +108,7 @@ void StoreReplacer::Switch() {
   is_catching_up_ = false;
   node_.store_damage.reset();
   node_.machine = std::move(fetched_->machine);
+  node_.machine->engine().AttachLogReserve(node_.log_reserve);
   context_.host.OnStoreChanged(*node_.machine);
   context_.host.OnMembersChanged(node_.machine->state());
   context_.peers.SetMembers(node_.machine->state().members);
