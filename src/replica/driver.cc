@@ -511,6 +511,7 @@ void Driver::BeginWrite() {
     return;
   }
   LogWrite& write = raft_->BeginWrite();
+  CheckWrite(write);
   proposed_bytes_ = 0;
   for (const LogEntry& entry : write.entries) {
     prefetcher_.Add(entry);
@@ -521,6 +522,22 @@ void Driver::BeginWrite() {
     StartWrite();
   } else {
     raft_->FinishWrite();  // Its messages only had to wait for the previous write.
+  }
+}
+
+void Driver::CheckWrite(const LogWrite& write) const {
+  const VoteRecord& before = durable_vote_;
+  FIRN_INVARIANT("I-R2", write.hard.term >= before.term, write.hard.term, before.term);
+  const bool has_voted = write.hard.term == before.term && before.vote != NodeId{} &&
+                         before.loss.kind != PossibleLoss::Kind::kVote;
+  FIRN_INVARIANT("I-R2", !has_voted || write.hard.vote == before.vote, write.hard.vote,
+                 before.vote);
+  if (write.snapshot) {
+    FIRN_INVARIANT("I-R6", replacer_.has_fetched() && write.entries.empty(), write.snapshot->index);
+  } else if (!write.entries.empty()) {
+    const LogIndex first = write.entries.front().index;
+    FIRN_INVARIANT("I-R21", first > std::min(applied(), durable_last()), first, applied(),
+                   durable_last());
   }
 }
 
@@ -607,6 +624,7 @@ bool Driver::MayApply() const {
 // A membership change reads no row, and Raft must follow it at once, so it is applied here.
 Result<void> Driver::ApplyCommitted() {
   while (MayApply()) {
+    FIRN_INVARIANT("I-R6", !is_installing(), applied());
     if (std::vector<StoredEntry> batch = NextBatch(); !batch.empty()) {
       applier_.Start(std::move(batch));
     } else if (const Result<LogEntry> change = log().Read(applied().Next())) {
@@ -667,6 +685,7 @@ void Driver::FinishGroup(const Applier::AppliedEntry& group) {
 }
 
 void Driver::NoteApplied(const LogEntry& entry) {
+  FIRN_INVARIANT("I-R1", entry.index <= raft_->commit(), entry.index, raft_->commit());
   if (change_ && entry.index >= change_->index && !replica_state().membership.is_joint()) {
     FinishChange(CommandStatus::kDone);
   }
@@ -778,6 +797,7 @@ Result<void> Driver::MaintainLog() {
     return {};
   }
   FIRN_TRY_ASSIGN(const ReplicaState flushed, machine().Flushed());
+  FIRN_INVARIANT("I-R4", flushed.index <= applied(), flushed.index, applied());
   FIRN_TRY(scrubber_.Tick(flushed.min_log_segment));
   // A node that loses its log must still know from its store that it is not alone.
   if (flushed.index < newest_change_ && flushed.membership.IsSoleVoter(config_.id) &&

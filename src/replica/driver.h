@@ -185,6 +185,8 @@ class Driver final : private RaftHost {
   void FinishChange(CommandStatus status);
 
   void BeginWrite();
+  // Asserts that the write undoes nothing that this node has promised or applied.
+  void CheckWrite(const LogWrite& write) const;
   void StartWrite();
   Result<RaftLog::Places> Write(LogIndex durable_last, bool has_other_voters) const;
   Result<RaftLog::Places> WriteEntries(LogIndex durable_last) const;

@@ -191,14 +191,15 @@ Result<RaftLog::Places> RaftLog::Write(std::span<const LogEntry> entries, LogInd
 }
 
 void RaftLog::Adopt(std::span<LogEntry> entries, const Places& places) {
-  FIRN_CHECK(entries.size() == places.size(), entries.size(), places.size());
+  FIRN_INVARIANT("I-R12", entries.size() == places.size(), entries.size(), places.size());
   if (entries.empty()) {
     return;
   }
   const LogIndex first = entries.front().index;
-  FIRN_CHECK(first > start_.index && first <= LastIndex().Next(), first, LastIndex());
+  FIRN_INVARIANT("I-R12", first > start_.index && first <= LastIndex().Next(), first, LastIndex());
   Truncate(first);
   for (std::size_t i = 0; i < entries.size(); ++i) {
+    FIRN_INVARIANT("I-R12", entries[i].index == LastIndex().Next(), entries[i].index, LastIndex());
     const std::uint64_t size = entries[i].data.size();
     Push({.term = entries[i].term,
           .kind = entries[i].kind,

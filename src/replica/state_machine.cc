@@ -88,7 +88,7 @@ Result<void> StateMachine::FlushWithMinLogSegment(WalNumber segment) {
 }
 
 Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry, const ReadRetry& retry) {
-  FIRN_CHECK(entry.index == state_.index.Next(), entry.index, state_.index);
+  FIRN_INVARIANT("I-R4", entry.index == state_.index.Next(), entry.index, state_.index);
   Applied applied;
   Group group;
   group.first_revision = FirstRevisionAfter(state_);
@@ -278,7 +278,7 @@ Outcome StateMachine::Write(const Command& command, Group& group) {
 }
 
 Result<void> StateMachine::ApplyChange(const LogEntry& entry, const MembershipChange& change) {
-  FIRN_CHECK(entry.index == state_.index.Next(), entry.index, state_.index);
+  FIRN_INVARIANT("I-R4", entry.index == state_.index.Next(), entry.index, state_.index);
   Result<Membership> changed = ApplyMembershipChange(state_.membership, change);
   if (!changed) {
     return Error{ErrorCode::kCorruption, "membership entry " + std::to_string(entry.index.value) +

@@ -103,6 +103,10 @@ void StoreReplacer::StartSwitch() {
 }
 
 void StoreReplacer::Switch() {
+  const LogIndex applied = node_.machine->state().index;
+  const LogIndex fetched = fetched_->machine->state().index;
+  FIRN_INVARIANT("I-R34", fetched >= applied, fetched, applied);
+  FIRN_INVARIANT("I-R9", node_.vote_file->record().store == fetched_->store, fetched_->store);
   retired_.push_back({std::exchange(store_, fetched_->store), node_.machine->shared_engine()});
   retired_.back().successor = fetched_->machine->shared_engine();
   is_catching_up_ = false;
