@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/descriptor_shortage.h"
+#include "env/descriptor_table.h"
 #include "replica/lanes.h"
 #include "replica/membership_rules.h"
 #include "replica/node_opener.h"
@@ -248,7 +248,7 @@ void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
   } else if (question) {
     leases_.Answer(*question, waiter);
   } else if (is_leader() && (disk_.IsFull() || (disk_.IsLowOnSpace() && ConsumesSpace(command)))) {
-    const bool lacks_descriptors = route == Route::kForwarded && RanOutOfDescriptorsRecently();
+    const bool lacks_descriptors = route == Route::kForwarded && posix::LacksDescriptors();
     waiter.OnReply(
         {.status = lacks_descriptors ? CommandStatus::kOverloaded : CommandStatus::kFull});
   } else if (is_leader() && !range_deletes_.Admit(command, *engine(), clock_)) {

@@ -5,6 +5,7 @@
 #include "base/coding.h"
 #include "base/crc.h"
 #include "base/random.h"
+#include "base/text/hex.h"
 
 namespace firn {
 namespace {
@@ -77,13 +78,6 @@ std::uint64_t NewId() {
   return id;
 }
 
-std::string FormatId(std::uint64_t id) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (int shift = 60; shift >= 0; shift -= 4) {
-    text += kDigits[id >> shift & 0xF];
-  }
-  return text;
-}
+std::string FormatId(std::uint64_t id) { return text::HexNumber(id, 16); }
 
 }  // namespace firn

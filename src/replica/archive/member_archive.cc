@@ -3,29 +3,26 @@
 
 #include <algorithm>
 #include <charconv>
-#include <cinttypes>
-#include <cstdio>
 #include <utility>
 
 #include "archive/archived_engine.h"
 #include "base/hash.h"
+#include "base/text/hex.h"
+#include "db/engine.h"
 #include "replica/archive/folder_store.h"
 
 namespace firn {
 
 std::optional<MemberFolder> MemberFolder::Parse(std::string_view name) {
   const std::size_t dash = std::min(name.find('-'), name.size());
-  MemberFolder folder;
-  std::from_chars(name.data(), name.data() + dash, folder.cluster, 16);
+  MemberFolder folder{.cluster = text::ParseHexNumber(name.substr(0, dash)).value_or(0)};
   std::from_chars(name.data() + std::min(dash + 1, name.size()), name.data() + name.size(),
                   folder.node);
   return folder.name() == name ? std::optional(folder) : std::nullopt;
 }
 
 std::string MemberFolder::name() const {
-  char text[40];
-  std::snprintf(text, sizeof text, "%016" PRIx64 "-%" PRIu64, cluster, node);
-  return text;
+  return text::HexNumber(cluster, 16) + "-" + std::to_string(node);
 }
 
 MemberArchive::MemberArchive(std::string url, const MemberFolder& folder, ArchiveOptions options,

@@ -3,13 +3,12 @@
 #include "replica/backup/backup_reader.h"
 
 #include <algorithm>
-#include <array>
-#include <cstdio>
 #include <utility>
 
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/crc.h"
+#include "base/text/hex.h"
 #include "replica/backup/backup_format.h"
 
 namespace firn {
@@ -176,9 +175,8 @@ Result<void> BackupReader::VerifyChecksum(std::uint32_t actual, std::uint32_t ex
   if (actual == expected) {
     return {};
   }
-  std::array<char, 40> text{};
-  std::snprintf(text.data(), text.size(), "checksum %08x want %08x", actual, expected);
-  return Damaged(text.data());
+  return Damaged("checksum " + text::HexNumber(actual, 8) + " want " +
+                 text::HexNumber(expected, 8));
 }
 
 Error BackupReader::Failure(ErrorCode code, const std::string& what) const {
