@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "db/engine.h"
 #include "db/version/version_edit.h"
 #include "env/file_system.h"
 #include "firn/result.h"

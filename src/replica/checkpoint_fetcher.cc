@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "db/engine.h"
 #include "replica/checkpoint_transfer.h"
 #include "replica/identity.h"
 

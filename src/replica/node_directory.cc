@@ -10,6 +10,7 @@
 #include "archive/restore_directory.h"
 #include "base/check.h"
 #include "db/engine.h"
+#include "replica/archive/member_archive.h"
 #include "replica/command.h"
 #include "replica/historical_reader.h"
 #include "replica/raft_log.h"

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/check.h"
+#include "db/engine.h"
 #include "env/file_system.h"
 #include "firn/result.h"
 #include "replica/checkpoint_files.h"
