@@ -10,7 +10,7 @@ firn_part(db
     multi_get.cc open.cc pinned_files.cc reader.cc
     operand_search.cc option_table.cc point_read.cc read_only_file_system.cc read_path.cc
     read_set.cc released_options.cc repair.cc run_cursor.cc scan_bounds.cc scrubber.cc
-    shared_resources.cc
+    reserve_files.cc shared_resources.cc
     space_reserve.cc statistics.cc tombstone_skip_cache.cc transaction.cc tree.cc unlocked_files.cc
     upcoming_values.cc verify.cc version_scan.cc view.cc write_path.cc
   USES compaction version sstable memtable wal format env base)
@@ -19,7 +19,7 @@ if(FIRN_TESTS)
     SOURCES commit_queue_test.cc file_jobs_test.cc
       flush_cut_test.cc flusher_test.cc level_sizing_test.cc
       option_table_test.cc prepared_memory_test.cc publisher_test.cc tombstone_skip_cache_test.cc
-      tree_test.cc view_test.cc write_path_test.cc
+      reserve_files_test.cc tree_test.cc view_test.cc write_path_test.cc
     LINKS firn_db
     SLOW OpeningAhead.KeepsWholeOnly*
     CONCURRENT CommitQueue.* CurrentView.* Publisher.*)

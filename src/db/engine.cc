@@ -155,7 +155,7 @@ void Engine::StartBackgroundWork() {
     setup_.options.resources->shared().Join(this);
   }
   reserve_.AdoptFiles();
-  reserve_.Update(*CurrentViewReference(), SpaceReserve::Files::kGrow);
+  reserve_.Update(ContentsOf(*CurrentViewReference()), SpaceReserve::Files::kGrow);
   flusher_.Schedule();
   compactor_.Schedule();
   load_.Start(setup_.Now());
@@ -182,7 +182,8 @@ void Engine::AfterInstall(const TreeChange& change) {
     observer()->OnInstall(tree_.flushed());
   }
   compactor_.Schedule();
-  reserve_.Update(*CurrentViewReference(), SpaceReserve::Files::kKeep);  // A tick may be too late.
+  // A tick may be too late.
+  reserve_.Update(ContentsOf(*CurrentViewReference()), SpaceReserve::Files::kKeep);
 }
 
 // Without compactions, no delay would let them catch up.
@@ -265,9 +266,9 @@ void Engine::UpdateReserve() {
   const std::shared_ptr<const View> view = CurrentViewReference();
   // Running work may have counted on the space that is free.
   const bool is_working = !view->frozen_newest_first.empty() || compactor_.is_running();
-  reserve_.Update(*view, is_working && reserve_.is_nearly_full() ? Files::kKeep
-                         : is_silent_                            ? Files::kResize
-                                                                 : Files::kGrow);
+  reserve_.Update(ContentsOf(*view), is_working && reserve_.is_nearly_full() ? Files::kKeep
+                                     : is_silent_                            ? Files::kResize
+                                                                             : Files::kGrow);
 }
 
 void Engine::FlushDeletes() {
@@ -328,7 +329,7 @@ Result<void> Engine::Close() {
   if (!setup_.options.read_only) {
     ReleaseSpareSegments();
     if (closed) {
-      reserve_.Update(*CurrentViewReference(), SpaceReserve::Files::kFinal);
+      reserve_.Update(ContentsOf(*CurrentViewReference()), SpaceReserve::Files::kFinal);
     }
     health_.ReportDamage();
     events_.Report({.kind = Event::Kind::kClosed,

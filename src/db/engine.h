@@ -235,6 +235,10 @@ class Engine : public std::enable_shared_from_this<Engine> {
   bool lacks_space() const { return background_error_.no_space().has_value(); }
   // Whether only the reserve is left. The owner of an external log should accept only deletes.
   bool is_low_on_space() const { return reserve_.is_low(); }
+  // See SpaceReserve::AttachLog.
+  void AttachLogReserve(std::shared_ptr<ReserveFiles> files) {
+    reserve_.AttachLog(std::move(files));
+  }
   // kReadOnly once a write or sync has failed.
   Result<void> CheckWritable() const { return background_error_.CheckWritable(); }
   const Options& options() const { return setup_.options; }

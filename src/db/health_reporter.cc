@@ -8,7 +8,7 @@ namespace firn {
 
 void HealthReporter::ReportChanges() {
   const auto no_space = uses_.background_error.no_space();
-  const bool lacks_space = no_space || (uses_.reserve.is_low() && setup_.options.wal);
+  const bool lacks_space = no_space || uses_.reserve.refuses_puts();
   if (lacks_space != std::exchange(had_no_space_, lacks_space)) {
     const std::string why = no_space
                                 ? no_space->context

@@ -20,6 +20,7 @@
 #include "db/leveldb_guard.h"
 #include "db/option_table.h"
 #include "db/read_only_file_system.h"
+#include "db/reserve_files.h"
 #include "db/unlocked_files.h"
 #include "db/version/manifest.h"
 #include "memtable/memtable.h"
@@ -57,7 +58,7 @@ class Opener {
 
   // After Run has failed. Returns whether that freed any space.
   bool ReleaseReserve() {
-    return lock_ != nullptr && SpaceReserve::DeleteFiles(files(), setup_.directory);
+    return lock_ != nullptr && ReserveFiles::DeleteAll(files(), setup_.directory);
   }
 
   std::shared_ptr<Engine> MakeClosed() {

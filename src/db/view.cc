@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/epoch.h"
+#include "db/space_reserve.h"
 
 namespace firn {
 
@@ -31,6 +32,15 @@ Error BelongsToParent() {
 
 [[gnu::cold, gnu::noinline]] bool UnrecoveredWrites::Has(const Lookup& lookup) const {
   return keys.contains(lookup.hash) || ranges.Newest(lookup.key, kSequenceMax).value > 0;
+}
+
+StoreContents ContentsOf(const View& view) {
+  StoreContents store{*view.version, view.active->data_bytes(), view.active->entry_count()};
+  for (const FrozenMemtable& frozen : view.frozen_newest_first) {
+    store.unflushed_bytes += frozen.memtable->data_bytes();
+    store.unflushed_entries += frozen.memtable->entry_count();
+  }
+  return store;
 }
 
 std::shared_ptr<const View> WithOwnWrites(const View& view,

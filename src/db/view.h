@@ -26,6 +26,8 @@
 
 namespace firn {
 
+struct StoreContents;
+
 // A memtable waiting to be flushed.
 struct FrozenMemtable {
   std::shared_ptr<const Memtable> memtable;
@@ -61,6 +63,8 @@ struct View final : ReadOwner {
   std::shared_ptr<const Memtable> own_writes;
   SequenceNumber last_own;
 };
+
+StoreContents ContentsOf(const View& view);
 
 // Above every sequence that the database will ever assign.
 inline constexpr SequenceNumber kFirstOwnSequence{std::uint64_t{1} << 55};

@@ -128,13 +128,10 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
     if (log_ != nullptr) {
       log_->ReleaseSpareSegments();  // One large segment could take the room of a flush.
     }
-    uses_.reserve.Update(*tree_.view().Get(), SpaceReserve::Files::kKeep);
+    uses_.reserve.Update(ContentsOf(*tree_.view().Get()), SpaceReserve::Files::kKeep);
   }
-  // Without a WAL, writes replay an external log that has already accepted them.
-  if (uses_.reserve.is_low() && setup_.options.wal && HasPuts(request)) [[unlikely]] {
-    return Error{ErrorCode::kNoSpace,
-                 setup_.directory + ": only " + std::to_string(uses_.reserve.available_bytes()) +
-                     " bytes are free, reserved for deletes and compactions: free disk space"};
+  if (uses_.reserve.refuses_puts() && HasPuts(request)) [[unlikely]] {
+    return uses_.reserve.PutError();
   }
   FIRN_TRY(uses_.background_error.CheckWritable());
   request.applied_index = options.applied_index;
@@ -352,7 +349,7 @@ bool WritePath::FreeSpaceFor(const Error& error) {
   }
   log_->ReleaseSpareSegments();  // Also makes the next segment small.
   uses_.reserve.Release();
-  uses_.reserve.Update(*tree_.view().Get(), SpaceReserve::Files::kKeep);
+  uses_.reserve.Update(ContentsOf(*tree_.view().Get()), SpaceReserve::Files::kKeep);
   return true;
 }
 

@@ -75,22 +75,6 @@ struct RecoveredState {
   PossibleLoss loss{};
 };
 
-enum class RaftRole : std::uint8_t {
-  kFollower = 0,
-  kCandidate = 1,
-  kLeader = 2,
-  kPreCandidate = 3,
-};
-
-// "leader"
-std::string_view Name(RaftRole role);
-
-struct RaftState {
-  HardState hard;
-  NodeId leader;  // 0: unknown.
-  RaftRole role = RaftRole::kFollower;
-};
-
 enum class ProposalStatus : std::uint8_t {
   kAppended,  // It may still be lost with the leadership. All others are certain failures.
   kNotLeader,

@@ -36,6 +36,22 @@ struct HardState {
   friend bool operator==(const HardState&, const HardState&) = default;
 };
 
+enum class RaftRole : std::uint8_t {
+  kFollower = 0,
+  kCandidate = 1,
+  kLeader = 2,
+  kPreCandidate = 3,
+};
+
+// "leader"
+std::string_view Name(RaftRole role);
+
+struct RaftState {
+  HardState hard;
+  NodeId leader;  // 0: unknown.
+  RaftRole role = RaftRole::kFollower;
+};
+
 // What a node may have promised to others and no longer has on disk (Alagappan et al. 2018,
 // "Protocol-Aware Recovery for Consensus-Based Storage"). The node is in doubt until its log
 // reaches `bound` (I-R32).

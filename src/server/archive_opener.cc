@@ -9,8 +9,10 @@
 #include <system_error>
 
 #include "base/check.h"
+#include "firn/archive.h"
 #include "firn/s3.h"
 #include "net/log.h"
+#include "replica/archive/member_archive.h"
 
 namespace firn::server {
 namespace {

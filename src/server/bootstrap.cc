@@ -12,7 +12,7 @@
 #include "firn/v1/cluster.pb.h"
 #include "net/log.h"
 #include "replica/identity.h"
-#include "replica/membership_rules.h"
+#include "replica/member_addresses.h"
 #include "replica/node_directory.h"
 #include "server/claims.h"
 #include "server/cluster_client.h"

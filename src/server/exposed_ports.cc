@@ -4,7 +4,7 @@
 #include "base/check.h"
 #include "base/list_items.h"
 #include "net/endpoint.h"
-#include "replica/membership_rules.h"
+#include "replica/member_addresses.h"
 #include "server/config.h"
 #include "server/config_validation.h"
 

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "replica/membership_rules.h"
+#include "replica/member_addresses.h"
 
 namespace firn::server::founding_rules_test {
 namespace {

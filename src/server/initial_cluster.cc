@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/printable.h"
-#include "replica/membership_rules.h"
+#include "replica/member_addresses.h"
 
 namespace firn::server {
 

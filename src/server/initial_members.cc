@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "replica/identity.h"
-#include "replica/membership_rules.h"
+#include "replica/member_addresses.h"
 #include "server/initial_cluster.h"
 #include "server/takeover/etcd_directory.h"
 #include "server/takeover/etcd_members.h"

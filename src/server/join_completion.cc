@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "db/engine.h"
 #include "net/log.h"
 #include "server/initial_cluster.h"
 #include "server/join_file.h"

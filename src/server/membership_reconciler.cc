@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "net/log.h"
-#include "replica/membership_rules.h"
+#include "replica/member_addresses.h"
 #include "server/join_file.h"
 #include "server/member/status_queries.h"
 #include "server/moved_members.h"

@@ -10,7 +10,7 @@
 #include "env/posix_file_system.h"
 #include "net/endpoint.h"
 #include "net/log.h"
-#include "replica/membership_rules.h"
+#include "replica/member_addresses.h"
 #include "server/initial_cluster.h"
 #include "server/member/status_queries.h"
 #include "server/peer_calls.h"

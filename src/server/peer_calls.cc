@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/mutex.h"
-#include "replica/membership_rules.h"
+#include "replica/member_addresses.h"
 #include "server/cluster_client.h"
 #include "server/member/blocking_replica.h"
 #include "server/member/status_queries.h"

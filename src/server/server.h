@@ -16,6 +16,7 @@
 #include "etcd/watch_hub.h"
 #include "firn/result.h"
 #include "net/descriptor_budget.h"
+#include "replica/archive/member_archive.h"
 #include "replica/identity.h"
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"

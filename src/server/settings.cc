@@ -9,7 +9,7 @@
 #include "base/duration.h"
 #include "base/list_items.h"
 #include "net/endpoint.h"
-#include "replica/membership_rules.h"
+#include "replica/member_addresses.h"
 #include "replica/requests.h"
 #include "server/config.h"
 #include "server/setting_values.h"

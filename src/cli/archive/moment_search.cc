@@ -11,8 +11,8 @@
 #include "base/check.h"
 #include "env/thread_scheduler.h"
 #include "etcd/rows.h"
+#include "replica/command.h"
 #include "replica/identity.h"
-#include "replica/session_table.h"
 #include "wal/operations.h"
 
 namespace firn::cli {

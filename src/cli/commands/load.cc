@@ -23,7 +23,7 @@
 #include "cli/transfer/directory_load.h"
 #include "cli/transfer/file_reader.h"
 #include "env/posix_descriptor.h"
-#include "replica/session_table.h"
+#include "replica/command.h"
 #include "server/setting_values.h"
 
 namespace firn::cli {

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "cli/store/stores.h"
-#include "replica/session_table.h"
+#include "replica/command.h"
 
 namespace firn::cli {
 namespace {

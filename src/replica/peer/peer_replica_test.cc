@@ -6,12 +6,17 @@
 #include <future>
 
 #include "base/random.h"
+#include "db/engine.h"
+#include "db/version/version_set.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"
 #include "net/tls/certificate_authority.h"
+#include "replica/node_directory.h"
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
+#include "replica/replica_setup.h"
+#include "replica/replica_state.h"
 #include "wal/operations.h"
 
 namespace firn::peer_replica_test {

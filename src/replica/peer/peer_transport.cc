@@ -14,7 +14,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/coding.h"
-#include "replica/membership_rules.h"
+#include "replica/member_addresses.h"
 #include "replica/peer/frame.h"
 #include "replica/peer/peer_acceptor.h"
 #include "replica/peer/peer_link.h"

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "db/engine.h"
 #include "replica/historical_reader.h"
 #include "server/access/user_token.h"
 

@@ -16,6 +16,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "db/engine.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
 #include "net/log.h"

@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "etcd/rpc.pb.h"
 #include "net/endpoint.h"
-#include "replica/membership_rules.h"
+#include "replica/member_addresses.h"
 #include "server/etcd/etcd_error.h"
 #include "server/member/status_queries.h"
 #include "server/service/handlers.h"

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "etcd/key_counts.h"
 #include "etcd/rpc.pb.h"
 #include "etcd/store.h"
 #include "etcd/txn.h"

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/check.h"
+#include "etcd/key_counts.h"
 #include "etcd/rpc.pb.h"
 #include "etcd/store.h"
 #include "firn/result.h"

@@ -16,6 +16,7 @@
 #include <string>
 #include <utility>
 
+#include "db/engine.h"
 #include "etcd/bolt_writer.h"
 #include "etcd/range.h"
 #include "firn/result.h"

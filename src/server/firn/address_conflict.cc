@@ -4,7 +4,7 @@
 
 #include <map>
 
-#include "replica/membership_rules.h"
+#include "replica/member_addresses.h"
 
 namespace firn::server {
 namespace {

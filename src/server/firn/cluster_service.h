@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "net/worker_pool.h"
+#include "replica/archive/member_archive.h"
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
 #include "server/access/node_proof.h"

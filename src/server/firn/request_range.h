@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "replica/session_table.h"
+#include "replica/command.h"
 #include "server/member/rpc_error.h"
 
 namespace firn::server {

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "replica/session_table.h"
+#include "replica/command.h"
 #include "server/firn/request_range.h"
 #include "wal/operations.h"
 

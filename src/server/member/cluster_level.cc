@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "db/engine.h"
 #include "net/log.h"
 #include "server/member/blocking_replica.h"
 

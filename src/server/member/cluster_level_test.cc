@@ -8,10 +8,15 @@
 #include <future>
 
 #include "base/random.h"
+#include "db/engine.h"
+#include "db/version/version_set.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"
 #include "etcd/command.h"
+#include "replica/node_directory.h"
+#include "replica/replica_setup.h"
+#include "replica/replica_state.h"
 #include "server/member/blocking_replica.h"
 #include "wal/operations.h"
 

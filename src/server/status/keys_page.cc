@@ -7,7 +7,7 @@
 
 #include "base/printable.h"
 #include "etcd/rows.h"
-#include "replica/session_table.h"
+#include "replica/command.h"
 #include "server/access/prefix_access.h"
 #include "server/status/page_json.h"
 

@@ -2,6 +2,7 @@
 
 #include "server/status/status_page.h"
 
+#include "db/engine.h"
 #include "server/status/health_diagnosis.h"
 #include "server/status/level_spans.h"
 #include "server/status/page_json.h"

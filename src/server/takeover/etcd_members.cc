@@ -13,7 +13,7 @@
 #include "base/check.h"
 #include "base/crc.h"
 #include "etcd/wal.pb.h"
-#include "replica/membership_rules.h"
+#include "replica/member_addresses.h"
 #include "server/takeover/etcd_wal.h"
 
 namespace firn::server {

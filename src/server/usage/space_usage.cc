@@ -12,7 +12,7 @@
 #include "db/engine.h"
 #include "etcd/rows.h"
 #include "format/keyspace.h"
-#include "replica/session_table.h"
+#include "replica/command.h"
 #include "server/usage/prefix_tree.h"
 
 namespace firn::server {
