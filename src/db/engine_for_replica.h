@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "base/strong_id.h"
@@ -17,6 +18,8 @@
 #include "firn/result.h"
 
 namespace firn {
+
+class ReserveFiles;
 
 class EngineForReplica {
  public:
@@ -50,6 +53,8 @@ class EngineForReplica {
   virtual bool lacks_space() const = 0;
   // Whether only the reserve is left. The replica should accept only deletes.
   virtual bool is_low_on_space() const = 0;
+  // Has the reserve of the store also keep these files for the log (SpaceReserve::AttachLog).
+  virtual void AttachLogReserve(std::shared_ptr<ReserveFiles> files) = 0;
   // kReadOnly once a write or sync has failed.
   virtual Result<void> CheckWritable() const = 0;
   // Records damage that the caller found in a checkpoint's link to a live table.

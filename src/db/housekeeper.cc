@@ -96,9 +96,10 @@ void Housekeeper::UpdateReserve() {
   const std::shared_ptr<const View> view = state_.view();
   // Running work may have counted on the space that is free.
   const bool is_working = !view->frozen_newest_first.empty() || uses_.compactor.is_running();
-  uses_.reserve.Update(*view, is_working && uses_.reserve.is_nearly_full() ? Files::kKeep
-                              : is_silent_                                 ? Files::kResize
-                                                                           : Files::kGrow);
+  uses_.reserve.Update(ContentsOf(*view), is_working && uses_.reserve.is_nearly_full()
+                                              ? Files::kKeep
+                                          : is_silent_ ? Files::kResize
+                                                       : Files::kGrow);
 }
 
 void Housekeeper::FlushDeletes() {

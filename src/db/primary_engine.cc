@@ -127,7 +127,7 @@ Result<void> PrimaryEngine::PersistChangeLog(std::chrono::seconds stored_retenti
 void PrimaryEngine::StartBackgroundWork() {
   events_.Report({.kind = Event::Kind::kOpened, .text = state_.setup.directory});
   reserve_.AdoptFiles();
-  reserve_.Update(*state_.view(), SpaceReserve::Files::kGrow);
+  reserve_.Update(ContentsOf(*state_.view()), SpaceReserve::Files::kGrow);
   flusher_.Schedule();
   compactor_.Schedule();
   housekeeper_.Start();
@@ -152,7 +152,8 @@ void PrimaryEngine::AfterInstall(const TreeChange& change) {
     observer()->OnInstall(state_.tree.flushed());
   }
   compactor_.Schedule();
-  reserve_.Update(*state_.view(), SpaceReserve::Files::kKeep);  // A tick may be too late.
+  // A tick may be too late.
+  reserve_.Update(ContentsOf(*state_.view()), SpaceReserve::Files::kKeep);
 }
 
 // Without compactions, no delay would let them catch up.
@@ -191,7 +192,7 @@ Result<void> PrimaryEngine::Stop() {
   if (!state_.setup.options.read_only) {
     housekeeper_.ReleaseSpareSegments();
     if (closed) {
-      reserve_.Update(*state_.view(), SpaceReserve::Files::kFinal);
+      reserve_.Update(ContentsOf(*state_.view()), SpaceReserve::Files::kFinal);
     }
     health_.ReportDamage();
     events_.Report({.kind = Event::Kind::kClosed,

@@ -17,6 +17,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "db/compaction/write_controller.h"
@@ -86,6 +87,9 @@ class PrimaryEngine final : public Engine, private EngineForReplica {
   FormatGate& format() override { return state_.tree.format(); }
   bool lacks_space() const override { return state_.background_error.no_space().has_value(); }
   bool is_low_on_space() const override { return reserve_.is_low(); }
+  void AttachLogReserve(std::shared_ptr<ReserveFiles> files) override {
+    reserve_.AttachLog(std::move(files));
+  }
   Result<void> CheckWritable() const override { return state_.background_error.CheckWritable(); }
   void NoteDamagedTable(TableNumber table, const Error& error) override {
     state_.tree.damage().NoteTable(table, error);

@@ -26,6 +26,8 @@
 
 namespace firn {
 
+struct StoreContents;
+
 // A memtable waiting to be flushed.
 struct FrozenMemtable {
   std::shared_ptr<const Memtable> memtable;
@@ -64,6 +66,8 @@ struct View final : ReadOwner {
 
 // The keys, values and range tombstones in all memtables.
 std::size_t UnflushedBytes(const View& view);
+
+StoreContents ContentsOf(const View& view);
 
 // Above every sequence that the database will ever assign.
 inline constexpr SequenceNumber kFirstOwnSequence{std::uint64_t{1} << 55};

@@ -6,9 +6,10 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/descriptor_shortage.h"
+#include "env/descriptor_table.h"
 #include "replica/lanes.h"
 #include "replica/membership_rules.h"
+#include "replica/node_opener.h"
 #include "wal/operations.h"
 
 namespace firn {
@@ -247,7 +248,7 @@ void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
   } else if (question) {
     leases_.Answer(*question, waiter);
   } else if (is_leader() && (disk_.IsFull() || (disk_.IsLowOnSpace() && ConsumesSpace(command)))) {
-    const bool lacks_descriptors = route == Route::kForwarded && RanOutOfDescriptorsRecently();
+    const bool lacks_descriptors = route == Route::kForwarded && posix::LacksDescriptors();
     waiter.OnReply(
         {.status = lacks_descriptors ? CommandStatus::kOverloaded : CommandStatus::kFull});
   } else if (is_leader() && !range_deletes_.Admit(command, *engine(), clock_)) {
@@ -510,6 +511,7 @@ void Driver::BeginWrite() {
     return;
   }
   LogWrite& write = raft_->BeginWrite();
+  CheckWrite(write);
   proposed_bytes_ = 0;
   for (const LogEntry& entry : write.entries) {
     prefetcher_.Add(entry);
@@ -523,9 +525,25 @@ void Driver::BeginWrite() {
   }
 }
 
+void Driver::CheckWrite(const LogWrite& write) const {
+  const VoteRecord& before = durable_vote_;
+  FIRN_INVARIANT("I-R2", write.hard.term >= before.term, write.hard.term, before.term);
+  const bool has_voted = write.hard.term == before.term && before.vote != NodeId{} &&
+                         before.loss.kind != PossibleLoss::Kind::kVote;
+  FIRN_INVARIANT("I-R2", !has_voted || write.hard.vote == before.vote, write.hard.vote,
+                 before.vote);
+  if (write.snapshot) {
+    FIRN_INVARIANT("I-R6", replacer_.has_fetched() && write.entries.empty(), write.snapshot->index);
+  } else if (!write.entries.empty()) {
+    const LogIndex first = write.entries.front().index;
+    FIRN_INVARIANT("I-R21", first > std::min(applied(), durable_last()), first, applied(),
+                   durable_last());
+  }
+}
+
 void Driver::StartWrite() {
   write_.Start([this, last = log().LastIndex(), others = has_other_voters()] {
-    return node_.reserve->Retry([&] { return Write(last, others); });
+    return node_.log_reserve->Retry([&] { return Write(last, others); });
   });
 }
 
@@ -607,6 +625,7 @@ bool Driver::MayApply() const {
 // A membership change reads no row, and Raft must follow it at once, so it is applied here.
 Result<void> Driver::ApplyCommitted() {
   while (MayApply()) {
+    FIRN_INVARIANT("I-R6", !is_installing(), applied());
     if (std::vector<StoredEntry> batch = NextBatch(); !batch.empty()) {
       applier_.Start(std::move(batch));
     } else if (const Result<LogEntry> change = log().Read(applied().Next())) {
@@ -667,6 +686,7 @@ void Driver::FinishGroup(const Applier::AppliedEntry& group) {
 }
 
 void Driver::NoteApplied(const LogEntry& entry) {
+  FIRN_INVARIANT("I-R1", entry.index <= raft_->commit(), entry.index, raft_->commit());
   if (change_ && entry.index >= change_->index && !replica_state().membership.is_joint()) {
     FinishChange(CommandStatus::kDone);
   }
@@ -778,6 +798,7 @@ Result<void> Driver::MaintainLog() {
     return {};
   }
   FIRN_TRY_ASSIGN(const ReplicaState flushed, machine().Flushed());
+  FIRN_INVARIANT("I-R4", flushed.index <= applied(), flushed.index, applied());
   FIRN_TRY(scrubber_.Tick(flushed.min_log_segment));
   // A node that loses its log must still know from its store that it is not alone.
   if (flushed.index < newest_change_ && flushed.membership.IsSoleVoter(config_.id) &&
@@ -843,8 +864,8 @@ Result<void> Driver::ReopenDamagedLog() {
   const bool may_hand_over =
       is_leader() && has_other_voters() && log_damage_ticks_ < 2 * config_.election_ticks;
   if (!log_damage() || may_hand_over || writing_ != nullptr || raft_->HasWrite() ||
-      replacer_.has_fetched() || scrubber_.is_busy() || disk_.is_busy() || trimmer_.is_busy() ||
-      storage_.is_busy() || sync_.is_in_flight() || !engine()->for_replica().HasRoom()) {
+      replacer_.has_fetched() || scrubber_.is_busy() || trimmer_.is_busy() || storage_.is_busy() ||
+      sync_.is_in_flight() || !engine()->for_replica().HasRoom()) {
     return {};
   }
   context_.node.warn(log_damage()->context + "; reopening the log");
@@ -906,8 +927,7 @@ Result<void> Driver::SyncLogPeriodically() {
 
 Result<void> Driver::WatchDisk() {
   const DiskHealth::Activity activity{.is_leader = is_leader(),
-                                      .is_writing = write_.is_in_flight(),
-                                      .is_log_damaged = log_damage().has_value()};
+                                      .is_writing = write_.is_in_flight()};
   FIRN_TRY_ASSIGN(const DiskHealth::Verdict verdict, disk_.Tick(activity));
   raft_->ReportDisk(verdict.is_stalled);
   if (verdict.should_hand_over) {

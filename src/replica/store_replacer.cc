@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "replica/archive/member_archive.h"
 #include "replica/state_machine.h"
 
 namespace firn {
@@ -102,11 +103,16 @@ void StoreReplacer::StartSwitch() {
 }
 
 void StoreReplacer::Switch() {
+  const LogIndex applied = node_.machine->state().index;
+  const LogIndex fetched = fetched_->machine->state().index;
+  FIRN_INVARIANT("I-R34", fetched >= applied, fetched, applied);
+  FIRN_INVARIANT("I-R9", node_.vote_file->record().store == fetched_->store, fetched_->store);
   retired_.push_back({std::exchange(store_, fetched_->store), node_.machine->shared_engine()});
   retired_.back().successor = fetched_->machine->shared_engine();
   is_catching_up_ = false;
   node_.store_damage.reset();
   node_.machine = std::move(fetched_->machine);
+  node_.machine->engine().for_replica().AttachLogReserve(node_.log_reserve);
   context_.host.OnStoreChanged(*node_.machine);
   context_.host.OnMembersChanged(node_.machine->state());
   context_.peers.SetMembers(node_.machine->state().members);

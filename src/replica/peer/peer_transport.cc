@@ -3,10 +3,9 @@
 // everything else. One wakeup covers all messages queued since the last.
 #include "replica/peer/peer_transport.h"
 
+#include <algorithm>
 #include <asio/executor_work_guard.hpp>
 #include <asio/post.hpp>
-
-#include <algorithm>
 #include <exception>
 #include <set>
 #include <utility>
@@ -14,7 +13,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/coding.h"
-#include "replica/membership_rules.h"
+#include "replica/member_addresses.h"
 #include "replica/peer/frame.h"
 #include "replica/peer/peer_acceptor.h"
 #include "replica/peer/peer_link.h"

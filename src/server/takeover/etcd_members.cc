@@ -2,18 +2,18 @@
 #include "server/takeover/etcd_members.h"
 
 #include <openssl/sha.h>
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <charconv>
 #include <initializer_list>
+#include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "base/crc.h"
 #include "etcd/wal.pb.h"
-#include "replica/membership_rules.h"
+#include "replica/member_addresses.h"
 #include "server/takeover/etcd_wal.h"
 
 namespace firn::server {

@@ -13,7 +13,7 @@
 #include "db/keyspaces.h"
 #include "etcd/rows.h"
 #include "format/keyspace.h"
-#include "replica/session_table.h"
+#include "replica/command.h"
 #include "server/usage/prefix_tree.h"
 
 namespace firn::server {
