@@ -7,8 +7,10 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <span>
 #include <string_view>
 
@@ -40,6 +42,23 @@ struct Lane {
   friend bool operator==(const Lane&, const Lane&) = default;
 };
 
+// Describes an OwnedLane (owned_lane.h).
+struct LaneOptions {
+  std::string_view name;          // Like Lane::name, but several lanes may have the same.
+  std::size_t threads = 1;        // The number of tasks that may run at once.
+  bool starts_on_demand = false;  // Otherwise all threads start with the lane.
+};
+
+// The scheduler's side of an OwnedLane.
+class LaneQueue {
+ public:
+  static constexpr std::size_t kUnbounded = SIZE_MAX;
+
+  virtual ~LaneQueue() = default;
+  virtual bool Submit(std::size_t waiting_max, std::function<void()> task) = 0;
+  virtual void Drain() = 0;
+};
+
 // For work whose priority changes while it runs.
 using CurrentWork = std::function<Lane::Work()>;
 
@@ -59,6 +78,8 @@ class Scheduler {
 
   // Runs `task` once, later. On a serial lane, that is after the tasks submitted before it.
   virtual void Submit(Lane lane, std::function<void()> task) = 0;
+  // For OwnedLane. Failure to start its threads is fatal.
+  virtual std::unique_ptr<LaneQueue> OpenLane(const LaneOptions& options) = 0;
 
   // The number of threads that long work may keep busy.
   virtual unsigned threads() const = 0;
@@ -70,7 +91,8 @@ class Scheduler {
   virtual void Yield() {}
 
   // Runs `task` every `interval` until cancelled. Missed ticks are skipped. Timer tasks share one
-  // thread and must be short.
+  // thread, so they only schedule work (periodic_task.h): they never wait, or use a file or a
+  // socket.
   virtual TimerId Every(std::chrono::nanoseconds interval, std::function<void()> task) = 0;
   // Cancels the timer and waits for any running tick. Do not call from the task itself, or while
   // holding a mutex that the task takes.

@@ -12,6 +12,7 @@
 #include <atomic>
 #include <csignal>
 #include <ctime>
+#include <filesystem>
 #include <fstream>
 #include <latch>
 #include <string>
@@ -168,6 +169,34 @@ TEST(ThreadScheduler, OfferedWorkGivesWayToATask) {
   helping.WaitIn(*scheduler);
   scheduler->Submit(kSecondLane, [&left, raw = scheduler.get()] { left.WaitIn(*raw); });
   left.WaitIn(*scheduler);
+}
+
+TEST(ThreadScheduler, StalledTenantsDoNotStopTheShortTasksOfAnother) {
+  constexpr Lane kSync{"sync"};
+  const auto thread_count = [] {
+    return std::distance(std::filesystem::directory_iterator("/proc/self/task"), {});
+  };
+  std::latch disks_recover(1);
+  Event synced;
+  const auto pool = MakeSharedThreads(2);
+  const auto healthy = pool->MakeScheduler();
+  ASSERT_TRUE(healthy->Start({&kSync, 1}));
+  const auto threads_before = thread_count();
+  std::vector<std::shared_ptr<Scheduler>> stalled(50);
+  for (auto& tenant : stalled) {
+    tenant = pool->MakeScheduler();
+    ASSERT_TRUE(tenant->Start({&kSync, 1}));
+  }
+  EXPECT_LE(thread_count(), threads_before) << "an idle tenant needs no thread";
+  for (const auto& tenant : stalled) {
+    tenant->Submit(kSync, [&] { disks_recover.wait(); });
+  }
+  healthy->Submit(kSync, [&] { synced.Happen(); });
+  EXPECT_TRUE(synced.WaitIn(*healthy, std::chrono::minutes(1)));
+  disks_recover.count_down();
+  while (thread_count() > threads_before + 3) {  // The replacements end.
+    std::this_thread::yield();
+  }
 }
 
 TEST(ThreadScheduler, WaitsEndOnEventOrTimeout) {

@@ -2,106 +2,41 @@
 #include "env/thread_scheduler.h"
 
 #include <pthread.h>
-#include <signal.h>
-#include <sys/resource.h>
-#include <sys/syscall.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <ctime>
-#include <deque>
 #include <list>
 #include <map>
-#include <string>
 #include <string_view>
-#include <system_error>
 #include <thread>
 #include <utility>
 
 #include "base/check.h"
-#include "env/posix_descriptor.h"
+#include "env/thread_group.h"
 #include "env/usable_cpus.h"
 #include "firn/result.h"
 
 namespace firn {
 
-inline constexpr int kLowPriority = 10;  // The default of nice(1).
-
-// Blocks signals in threads started within its scope, leaving them to the application's threads.
-// Fault signals stay unblocked, or the kernel would kill the process without running the
-// application's crash handler.
-class SignalsBlocked {
- public:
-  SignalsBlocked() {
-    sigset_t blocked;
-    sigfillset(&blocked);
-    for (int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGABRT}) {
-      sigdelset(&blocked, fault);
-    }
-    pthread_sigmask(SIG_SETMASK, &blocked, &before_);
-  }
-  ~SignalsBlocked() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
-  SignalsBlocked(const SignalsBlocked&) = delete;
-  SignalsBlocked& operator=(const SignalsBlocked&) = delete;
-
- private:
-  sigset_t before_;
-};
-
-// Starts `thread` unless it is already running. Returns kIo on failure.
-template <typename Work>
-Result<void> StartThread(std::thread& thread, Work work) {
-  if (thread.joinable()) {
-    return {};
-  }
-  const SignalsBlocked blocked;
-  try {
-    thread = std::thread(std::move(work));
-  } catch (const std::system_error& failure) {
-    Error error = posix::SystemError("start", "a thread", failure.code().value());
-    error.context += ": stop other threads or raise the limit (ulimit -u, or cgroup pids.max)";
-    return error;
-  }
-  return {};
-}
-
-// A scheduler runs on a pool that is either its own or shared. One mutex guards the pool's queues,
-// timers and thread lifetimes; tasks run without it.
-
 namespace {
 
 using std::chrono::nanoseconds;
 
-constexpr std::chrono::seconds kIdleThreadLifetime{10};
-
-bool HasLowPriority(Lane::Work work) {
-  return work == Lane::Work::kBackground || work == Lane::Work::kOptional;
-}
+constexpr nanoseconds kNoTime = nanoseconds::max();
+constexpr nanoseconds kStallCheckInterval = ThreadGroup::kStallTime / 5;
 
 bool IsAwaited(Lane::Work work) { return work != Lane::Work::kOverdue && !HasLowPriority(work); }
 
-// Threads that serve one queue. The first stays; the others are optional.
-struct ThreadGroup {
-  std::string_view name;
-  std::size_t threads_max = 1;
-  Lane::Work work = Lane::Work::kShort;
-
-  bool has_low_priority() const { return HasLowPriority(work); }
-};
-
 // Helpers are kept apart from the threads that run tasks. Each thread that has written a table
 // retains about a megabyte in its malloc arena, and there are often far fewer tasks than helpers.
-ThreadGroup HelpersOf(Lane::Work work, std::size_t threads) {
+ThreadGroup::Policy HelpersOf(Lane::Work work, std::size_t threads) {
   if (IsAwaited(work)) {
     return {"firn-help", threads, Lane::Work::kLong};
   }
   return work == Lane::Work::kOverdue
-             ? ThreadGroup{"firn-help-late", threads, work}
-             : ThreadGroup{"firn-help-nice", threads, Lane::Work::kBackground};
+             ? ThreadGroup::Policy{"firn-help-late", threads, work}
+             : ThreadGroup::Policy{"firn-help-nice", threads, Lane::Work::kBackground};
 }
-
-// A new thread inherits the priority, and cannot raise it.
-thread_local bool is_low_priority_thread = false;
 
 // Unlike CLOCK_MONOTONIC, keeps running during suspend, so that staleness bounds and deadlines
 // still hold after a resume.
@@ -120,15 +55,7 @@ class BootTimeClock final : public Clock {
   }
 };
 
-// The tasks of one lane of one scheduler.
-struct Strand {
-  std::deque<std::function<void()>> tasks;
-  bool is_serial = true;
-  std::size_t active = 0;  // Tasks that run, or are ready to.
-};
-
-using Strands = std::map<std::string_view, Strand>;  // By lane.
-
+// The thread groups and timers of one scheduler, or of several that share them.
 class ThreadPool final : public SharedThreads {
  public:
   ThreadPool(bool is_shared, unsigned threads)
@@ -137,69 +64,46 @@ class ThreadPool final : public SharedThreads {
   std::shared_ptr<Scheduler> MakeScheduler() override;
 
   Result<void> Start(std::span<const Lane> lanes);
-  void Submit(Strands& strands, Lane lane, std::function<void()> task);
+  ThreadGroup& GroupOf(Lane lane) FIRN_EXCLUDES(mutex_);
   bool OfferWork(Lane::Work work, std::function<bool()> step);
   unsigned threads() const { return threads_max_; }
-  // Drains a scheduler's tasks, including those submitted by other tasks.
-  void Drain(const Strands& strands);
+  bool is_shared() const { return is_shared_; }
+  void StopTimers() FIRN_EXCLUDES(mutex_);
   TimerId Every(nanoseconds interval, std::function<void()> task);
   void Cancel(TimerId timer);
   const Clock& clock() const { return clock_; }
 
  private:
-  using Threads = std::list<std::thread>;
-  struct Offer {
-    Lane::Work work;
-    std::function<bool()> step;
-  };
-  struct Queue {
-    ThreadGroup group;
-    std::deque<Strand*> ready{};
-    std::deque<Offer> offers{};
-    std::size_t threads = 0;
-    std::size_t busy = 0;
-    ConditionVariable changed{};
-
-    std::size_t load() const { return busy + ready.size() + offers.size(); }
-  };
   struct Timer {
     nanoseconds interval;
     nanoseconds due;
     std::function<void()> task;
   };
 
-  ThreadGroup GroupOf(Lane lane) const;
-  Queue& QueueOf(const ThreadGroup& group) FIRN_REQUIRES(mutex_);
-  Result<void> AddThread(Queue& queue) FIRN_REQUIRES(mutex_);
-  // Returns false if the queue lacks a thread for `load` tasks at once, and none can start.
-  bool TryProvideFor(Queue& queue, std::size_t load) FIRN_REQUIRES(mutex_);
+  ThreadGroup::Policy PolicyOf(Lane lane) const;
+  ThreadGroup& GroupWith(const ThreadGroup::Policy& policy) FIRN_REQUIRES(mutex_);
+  void NoteShortage() FIRN_EXCLUDES(mutex_);
+  void AddMissingThreads() FIRN_REQUIRES(mutex_);
   std::size_t LoadOf(Lane::Work work) const FIRN_REQUIRES(mutex_);
   // Whether a thread may help with such work if the pool gets `more` tasks.
   bool HasRoomForOffers(Lane::Work work, std::size_t more) const FIRN_REQUIRES(mutex_);
   Result<void> StartTimers() FIRN_REQUIRES(mutex_) {
     return StartThread(timer_thread_, [this] { RunTimers(); });
   }
-  void StopTimers() FIRN_EXCLUDES(mutex_);
-  void RunTasks(Queue& queue, Threads::iterator self) FIRN_EXCLUDES(mutex_);
-  bool AwaitWork(Queue& queue) FIRN_REQUIRES(mutex_);
-  void RunTask(Queue& queue) FIRN_REQUIRES(mutex_);
-  void RunOffer(Queue& queue) FIRN_REQUIRES(mutex_);
+  void Help(Lane::Work work, const std::function<bool()>& step) FIRN_EXCLUDES(mutex_);
   void RunTimers() FIRN_EXCLUDES(mutex_);
 
   const bool is_shared_;
   const unsigned threads_max_;
   const BootTimeClock clock_{};
-  Mutex mutex_;
-  std::map<std::string_view, Queue> queues_ FIRN_GUARDED_BY(mutex_);  // By thread group.
-  ConditionVariable task_ended_;
+  Mutex mutex_;  // Taken before that of a group.
+  std::map<std::string_view, ThreadGroup> groups_ FIRN_GUARDED_BY(mutex_);  // By name.
   bool stopping_ FIRN_GUARDED_BY(mutex_) = false;
-  Threads threads_ FIRN_GUARDED_BY(mutex_);
-  Threads ended_ FIRN_GUARDED_BY(mutex_);  // The last one, which the next one joins.
   std::map<TimerId, Timer> timers_ FIRN_GUARDED_BY(mutex_);
   TimerId last_timer_ FIRN_GUARDED_BY(mutex_) = 0;
   TimerId running_timer_ FIRN_GUARDED_BY(mutex_) = 0;
-  // A thread of low priority has left it to the timer thread to enlarge this queue.
-  Queue* lacking_ FIRN_GUARDED_BY(mutex_) = nullptr;
+  // When the timer thread next starts the threads that groups lack.
+  nanoseconds shortage_due_ FIRN_GUARDED_BY(mutex_) = kNoTime;
   bool timers_stopping_ FIRN_GUARDED_BY(mutex_) = false;
   std::thread timer_thread_ FIRN_GUARDED_BY(mutex_);
   ConditionVariable timers_changed_;
@@ -207,18 +111,12 @@ class ThreadPool final : public SharedThreads {
 
 ThreadPool::~ThreadPool() {
   StopTimers();
-  Threads threads;
   {
     MutexLock lock(mutex_);
     stopping_ = true;
-    for (auto& [name, queue] : queues_) {
-      queue.changed.NotifyAll();
-    }
-    threads.splice(threads.end(), threads_);
-    threads.splice(threads.end(), ended_);
   }
-  for (std::thread& thread : threads) {
-    thread.join();
+  for (auto& [name, group] : groups_) {  // Until it ends, a helper reads the load of all groups.
+    group.Stop();
   }
 }
 
@@ -235,18 +133,7 @@ void ThreadPool::StopTimers() {
   }
 }
 
-void ThreadPool::Drain(const Strands& strands) {
-  if (!is_shared_) {
-    StopTimers();  // They might submit more.
-  }
-  MutexLock lock(mutex_);
-  const auto is_active = [](const auto& entry) { return entry.second.active > 0; };
-  while (std::ranges::any_of(strands, is_active)) {  // A task may submit to any lane.
-    task_ended_.Wait(mutex_);
-  }
-}
-
-ThreadGroup ThreadPool::GroupOf(Lane lane) const {
+ThreadGroup::Policy ThreadPool::PolicyOf(Lane lane) const {
   if (lane.work == Lane::Work::kBackground) {
     return {"firn-compact", threads_max_, lane.work};
   }
@@ -260,75 +147,49 @@ ThreadGroup ThreadPool::GroupOf(Lane lane) const {
     return {"firn-scrubs", 1, lane.work};
   }
   // These wait for the disk much of the time.
-  return {lane.work == Lane::Work::kLong ? "firn-flushes" : "firn-short",
-          std::max(4U, threads_max_), lane.work};
+  const bool is_long = lane.work == Lane::Work::kLong;
+  return {.name = is_long ? "firn-flushes" : "firn-short",
+          .threads_max = std::max(4U, threads_max_),
+          .work = lane.work,
+          .replaces_stalled_threads = !is_long};
 }
 
-ThreadPool::Queue& ThreadPool::QueueOf(const ThreadGroup& group) {
-  Queue& queue = queues_[group.name];
-  if (queue.threads == 0) {
-    queue.group = group;
-  }
-  return queue;
+ThreadGroup& ThreadPool::GroupWith(const ThreadGroup::Policy& policy) {
+  return groups_.try_emplace(policy.name, policy, [this] { NoteShortage(); }).first->second;
+}
+
+ThreadGroup& ThreadPool::GroupOf(Lane lane) {
+  MutexLock lock(mutex_);
+  return GroupWith(PolicyOf(lane));
 }
 
 Result<void> ThreadPool::Start(std::span<const Lane> lanes) {
-  MutexLock lock(mutex_);
   for (const Lane lane : lanes) {
-    if (Queue& queue = QueueOf(GroupOf(lane)); queue.threads == 0) {
-      FIRN_TRY(AddThread(queue));
-    }
+    FIRN_TRY(GroupOf(lane).Start(1));
   }
+  MutexLock lock(mutex_);
   return StartTimers();
 }
 
-Result<void> ThreadPool::AddThread(Queue& queue) {
-  const auto thread = threads_.emplace(threads_.end());
-  Result<void> started = StartThread(*thread, [this, &queue, thread] { RunTasks(queue, thread); });
-  if (started) {
-    ++queue.threads;
-  } else {
-    threads_.erase(thread);
-  }
-  return started;
+void ThreadPool::NoteShortage() {
+  MutexLock lock(mutex_);
+  shortage_due_ = nanoseconds(0);
+  timers_changed_.NotifyAll();
 }
 
-bool ThreadPool::TryProvideFor(Queue& queue, std::size_t load) {
-  if (load <= queue.threads || queue.threads >= queue.group.threads_max || stopping_) {
-    return load <= queue.threads;
-  }
-  if (is_low_priority_thread && !queue.group.has_low_priority()) {
-    lacking_ = &queue;
-    timers_changed_.NotifyAll();
-    return false;
-  }
-  return AddThread(queue).has_value();
-}
-
-void ThreadPool::Submit(Strands& strands, Lane lane, std::function<void()> task) {
-  Queue* queue = nullptr;
-  {
-    MutexLock lock(mutex_);
-    Strand& strand = strands[lane.name];
-    strand.is_serial = lane.order == Lane::Order::kSerial;
-    strand.tasks.push_back(std::move(task));
-    if (strand.is_serial && strand.active > 0) {
-      return;
-    }
-    ++strand.active;
-    queue = &QueueOf(GroupOf(lane));
-    queue->ready.push_back(&strand);
-    if (!TryProvideFor(*queue, queue->load()) && queue->threads == 0) {
-      AddThread(*queue).value();
+void ThreadPool::AddMissingThreads() {
+  shortage_due_ = kNoTime;
+  for (auto& [name, group] : groups_) {
+    if (group.AddMissingThreads()) {
+      shortage_due_ = clock_.Now() + kStallCheckInterval;
     }
   }
-  queue->changed.NotifyOne();  // Outside the mutex, so that the woken thread does not block on it.
 }
 
 std::size_t ThreadPool::LoadOf(Lane::Work work) const {
   std::size_t load = 0;
-  for (const auto& [name, queue] : queues_) {
-    load += queue.group.work == work ? queue.load() : 0;
+  for (const auto& [name, group] : groups_) {
+    load += group.work() == work ? group.load() : 0;
   }
   return load;
 }
@@ -342,87 +203,24 @@ bool ThreadPool::HasRoomForOffers(Lane::Work work, std::size_t more) const {
   return LoadOf(Lane::Work::kLong) + others + more <= threads_max_;
 }
 
+// Concurrent offers may exceed the room, until each helper has done one step.
 bool ThreadPool::OfferWork(Lane::Work work, std::function<bool()> step) {
-  Queue* queue = nullptr;
+  ThreadGroup* helpers = nullptr;
   {
     MutexLock lock(mutex_);
-    queue = &QueueOf(HelpersOf(work, threads_max_));
-    if (!HasRoomForOffers(work, 1) || !TryProvideFor(*queue, queue->load() + 1)) {
+    if (stopping_ || !HasRoomForOffers(work, 1)) {
       return false;
     }
-    queue->offers.push_back({work, std::move(step)});
+    helpers = &GroupWith(HelpersOf(work, threads_max_));
   }
-  queue->changed.NotifyOne();
-  return true;
+  return helpers->Offer([this, work, step = std::move(step)] { Help(work, step); });
 }
 
-void ThreadPool::RunTasks(Queue& queue, Threads::iterator self) {
-  pthread_setname_np(pthread_self(), std::string(queue.group.name).c_str());
-  is_low_priority_thread = queue.group.has_low_priority();
-  if (is_low_priority_thread) {
-    // On Linux, priority is per thread. Failure only affects performance.
-    setpriority(PRIO_PROCESS, static_cast<id_t>(::syscall(SYS_gettid)), kLowPriority);
-  }
-  Threads earlier;
-  {
+void ThreadPool::Help(Lane::Work work, const std::function<bool()>& step) {
+  for (bool is_wanted = true; is_wanted && step();) {
     MutexLock lock(mutex_);
-    while (AwaitWork(queue)) {
-      ++queue.busy;
-      queue.ready.empty() ? RunOffer(queue) : RunTask(queue);
-      --queue.busy;
-    }
-    --queue.threads;
-    if (!stopping_) {
-      earlier.swap(ended_);
-      ended_.splice(ended_.end(), threads_, self);
-    }
+    is_wanted = HasRoomForOffers(work, 0);
   }
-  for (std::thread& thread : earlier) {
-    thread.join();
-  }
-}
-
-// Returns false if the thread is to end.
-bool ThreadPool::AwaitWork(Queue& queue) {
-  const nanoseconds deadline = clock_.Now() + kIdleThreadLifetime;
-  while (queue.ready.empty() && queue.offers.empty()) {
-    const nanoseconds left = deadline - clock_.Now();
-    if (stopping_ || (queue.threads > 1 && left.count() <= 0)) {
-      return false;
-    }
-    queue.threads > 1 ? queue.changed.WaitFor(mutex_, left) : queue.changed.Wait(mutex_);
-  }
-  return true;
-}
-
-void ThreadPool::RunTask(Queue& queue) {
-  Strand& strand = *queue.ready.front();
-  queue.ready.pop_front();
-  std::function<void()> task = std::move(strand.tasks.front());
-  strand.tasks.pop_front();
-  mutex_.Unlock();
-  task();
-  task = nullptr;  // Destroy its captures outside the mutex, before the lane looks idle.
-  mutex_.Lock();
-  if (strand.is_serial && !strand.tasks.empty()) {
-    queue.ready.push_back(&strand);  // Round robin.
-  } else {
-    --strand.active;
-  }
-  task_ended_.NotifyAll();
-}
-
-void ThreadPool::RunOffer(Queue& queue) {
-  Offer offer = std::move(queue.offers.front());
-  queue.offers.pop_front();
-  mutex_.Unlock();
-  for (bool is_wanted = true; is_wanted && offer.step();) {
-    MutexLock lock(mutex_);
-
-    is_wanted = HasRoomForOffers(offer.work, 0);
-  }
-  offer.step = nullptr;
-  mutex_.Lock();
 }
 
 TimerId ThreadPool::Every(nanoseconds interval, std::function<void()> task) {
@@ -446,17 +244,18 @@ void ThreadPool::RunTimers() {
   pthread_setname_np(pthread_self(), "firn-timers");
   mutex_.Lock();
   while (!timers_stopping_) {
-    if (Queue* const queue = std::exchange(lacking_, nullptr)) {
-      TryProvideFor(*queue, queue->threads + 1);
+    if (shortage_due_ <= clock_.Now()) {
+      AddMissingThreads();
     }
     const auto next =
         std::min_element(timers_.begin(), timers_.end(),
                          [](const auto& a, const auto& b) { return a.second.due < b.second.due; });
     const nanoseconds now = clock_.Now();
-    if (next == timers_.end()) {
-      timers_changed_.Wait(mutex_);
-    } else if (next->second.due > now) {
-      timers_changed_.WaitFor(mutex_, next->second.due - now);
+    const nanoseconds due = next == timers_.end() ? kNoTime : next->second.due;
+    if (due > now) {
+      const nanoseconds until = std::min(due, shortage_due_);
+      until == kNoTime ? timers_changed_.Wait(mutex_)
+                       : timers_changed_.WaitFor(mutex_, until - now);
     } else {
       Timer& timer = next->second;
       timer.due += timer.interval;
@@ -475,14 +274,39 @@ void ThreadPool::RunTimers() {
   mutex_.Unlock();
 }
 
+// A strand that has a group to itself.
+class ThreadLaneQueue final : public LaneQueue {
+ public:
+  explicit ThreadLaneQueue(const LaneOptions& options)
+      : group_({.name = options.name,
+                .threads_max = options.threads,
+                .threads_kept = options.starts_on_demand ? 1 : options.threads},
+               nullptr) {
+    group_.Start(options.starts_on_demand ? 0 : options.threads).value();
+  }
+
+  bool Submit(std::size_t waiting_max, std::function<void()> task) override {
+    return group_.Submit(strand_, waiting_max, std::move(task));
+  }
+  void Drain() override { group_.Drain(strand_); }
+
+ private:
+  ThreadGroup::Strand strand_;
+  ThreadGroup group_;
+};
+
 class ThreadScheduler final : public Scheduler {
  public:
   explicit ThreadScheduler(std::shared_ptr<ThreadPool> pool) : pool_(std::move(pool)) {}
-  ~ThreadScheduler() override { pool_->Drain(strands_); }
+  ~ThreadScheduler() override;
 
   Result<void> Start(std::span<const Lane> lanes) override { return pool_->Start(lanes); }
   void Submit(Lane lane, std::function<void()> task) override {
-    pool_->Submit(strands_, lane, std::move(task));
+    ServedLane& served = Find(lane);
+    served.group.Submit(served.strand, LaneQueue::kUnbounded, std::move(task));
+  }
+  std::unique_ptr<LaneQueue> OpenLane(const LaneOptions& options) override {
+    return std::make_unique<ThreadLaneQueue>(options);
   }
   unsigned threads() const override { return pool_->threads(); }
   bool OfferWork(Lane::Work work, std::function<bool()> step) override {
@@ -514,9 +338,52 @@ class ThreadScheduler final : public Scheduler {
   const Clock& clock() const override { return pool_->clock(); }
 
  private:
+  struct ServedLane {
+    Lane lane;
+    ThreadGroup& group;
+    ThreadGroup::Strand strand;
+  };
+
+  ServedLane& Find(Lane lane) FIRN_EXCLUDES(mutex_);
+  // Returns the number of tasks that all lanes have run.
+  std::uint64_t DrainEachLane() FIRN_EXCLUDES(mutex_);
+
   const std::shared_ptr<ThreadPool> pool_;
-  Strands strands_;  // Guarded by the pool's mutex.
+  Mutex mutex_;
+  std::list<ServedLane> lanes_ FIRN_GUARDED_BY(mutex_);
 };
+
+// A task may submit to any lane, so all are idle only once a whole round has run no task.
+ThreadScheduler::~ThreadScheduler() {
+  if (!pool_->is_shared()) {
+    pool_->StopTimers();  // They might submit more.
+  }
+  for (std::uint64_t before = 0, ended = DrainEachLane(); ended != before;) {
+    before = std::exchange(ended, DrainEachLane());
+  }
+}
+
+std::uint64_t ThreadScheduler::DrainEachLane() {
+  std::uint64_t ended = 0;
+  mutex_.Lock();
+  for (const ServedLane& served : lanes_) {
+    mutex_.Unlock();
+    ended += served.group.Drain(served.strand);
+    mutex_.Lock();
+  }
+  mutex_.Unlock();
+  return ended;
+}
+
+ThreadScheduler::ServedLane& ThreadScheduler::Find(Lane lane) {
+  MutexLock lock(mutex_);
+  const auto found = std::ranges::find(lanes_, lane, &ServedLane::lane);
+  if (found != lanes_.end()) {
+    return *found;
+  }
+  lanes_.push_back({lane, pool_->GroupOf(lane), {.is_serial = lane.order == Lane::Order::kSerial}});
+  return lanes_.back();
+}
 
 std::shared_ptr<Scheduler> ThreadPool::MakeScheduler() {
   return std::make_shared<ThreadScheduler>(

@@ -18,6 +18,8 @@ std::shared_ptr<Scheduler> MakeThreadScheduler(unsigned threads = 0);
 
 // A pool shared by many schedulers, for applications with many databases. Each scheduler has its
 // own lanes, and all lanes with the same kind of work share threads, which serve them round robin.
+// After Scheduler::Start, a thread that stalls in a kShort task is replaced until that task ends,
+// so the stalled disks of some databases do not stop the short tasks of the others.
 class SharedThreads : public std::enable_shared_from_this<SharedThreads> {
  public:
   virtual ~SharedThreads() = default;

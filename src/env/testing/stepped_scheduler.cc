@@ -21,7 +21,12 @@ SteppedScheduler::~SteppedScheduler() { RunUntilIdle(); }
 bool SteppedScheduler::RunOne() {
   std::vector<LaneState*> runnable;
   for (auto& [name, lane] : lanes_) {
-    if (!lane.is_held && lane.running < lane.running_max && !lane.tasks.empty()) {
+    if (lane.can_run()) {
+      runnable.push_back(&lane);
+    }
+  }
+  for (LaneState& lane : owned_lanes_) {
+    if (lane.can_run()) {
       runnable.push_back(&lane);
     }
   }
@@ -47,6 +52,9 @@ std::size_t SteppedScheduler::pending() const {
   for (const auto& [name, lane] : lanes_) {
     count += lane.tasks.size();
   }
+  for (const LaneState& lane : owned_lanes_) {
+    count += lane.tasks.size();
+  }
   return count;
 }
 
@@ -54,6 +62,37 @@ void SteppedScheduler::Submit(Lane lane, std::function<void()> task) {
   LaneState& state = lanes_[lane.name];
   state.running_max = lane.order == Lane::Order::kSerial ? 1 : threads_;
   state.tasks.push_back(std::move(task));
+}
+
+class SteppedScheduler::Queue final : public LaneQueue {
+ public:
+  Queue(SteppedScheduler& scheduler, std::size_t threads)
+      : scheduler_(scheduler), lane_(scheduler.owned_lanes_.emplace(scheduler.owned_lanes_.end())) {
+    lane_->running_max = static_cast<unsigned>(threads);
+  }
+  ~Queue() override { scheduler_.owned_lanes_.erase(lane_); }
+
+  bool Submit(std::size_t waiting_max, std::function<void()> task) override {
+    if (lane_->tasks.size() >= waiting_max) {
+      return false;
+    }
+    lane_->tasks.push_back(std::move(task));
+    return true;
+  }
+  void Drain() override {
+    Mutex mutex;
+    ConditionVariable unused;
+    MutexLock lock(mutex);
+    scheduler_.Wait(mutex, unused, [this] { return lane_->tasks.empty() && lane_->running == 0; });
+  }
+
+ private:
+  SteppedScheduler& scheduler_;
+  const std::list<LaneState>::iterator lane_;
+};
+
+std::unique_ptr<LaneQueue> SteppedScheduler::OpenLane(const LaneOptions& options) {
+  return std::make_unique<Queue>(*this, options.threads);
 }
 
 bool SteppedScheduler::OfferWork(Lane::Work work, std::function<bool()> step) {

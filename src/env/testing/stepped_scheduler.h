@@ -13,7 +13,9 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <list>
 #include <map>
+#include <memory>
 #include <string_view>
 
 #include "base/random.h"
@@ -43,6 +45,7 @@ class SteppedScheduler final : public Scheduler {
   std::uint64_t steps_helped() const { return steps_helped_; }
 
   void Submit(Lane lane, std::function<void()> task) override;
+  std::unique_ptr<LaneQueue> OpenLane(const LaneOptions& options) override;
   unsigned threads() const override { return threads_; }
   bool OfferWork(Lane::Work work, std::function<bool()> step) override;
   void Yield() override;
@@ -71,7 +74,10 @@ class SteppedScheduler final : public Scheduler {
     unsigned running_max = 1;
     unsigned most_running = 0;
     bool is_held = false;
+
+    bool can_run() const { return !is_held && running < running_max && !tasks.empty(); }
   };
+  class Queue;
   struct Timer {
     std::chrono::nanoseconds interval;
     std::chrono::nanoseconds due;
@@ -87,6 +93,7 @@ class SteppedScheduler final : public Scheduler {
   std::uint64_t steps_helped_ = 0;
   SkewedClock clock_;
   std::map<std::string_view, LaneState> lanes_;  // By name.
+  std::list<LaneState> owned_lanes_;
   std::map<TimerId, Timer> timers_;
   TimerId last_timer_ = 0;
   bool timer_running_ = false;
