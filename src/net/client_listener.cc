@@ -68,22 +68,23 @@ Result<std::unique_ptr<ClientListener>> ClientListener::Bind(const std::string& 
 
 ClientListener::~ClientListener() { Stop(); }
 
-void ClientListener::Start(const Clock& clock, const ConnectionLimits& limits, SocketHandler take) {
+void ClientListener::Start(Scheduler& scheduler, const Clock& clock, const ConnectionLimits& limits,
+                           SocketHandler take) {
   limiter_ = std::make_shared<ConnectionLimiter>(ConnectionLimiter::Policy{
       .total = limits.total,
       .per_client = limits.per_client != 0 ? limits.per_client : limits.total - limits.total / 10,
       .grace = ConnectionLimiter::Grace{.clock = clock, .period = limits.first_request_timeout},
       .descriptors = descriptors_});
   take_ = std::move(take);
-  thread_ = std::make_unique<WorkerPool>("firn-accept", 1);
-  thread_->Post([this] { Run(); });
+  lane_.emplace(scheduler, LaneOptions{.name = "firn-accept"});
+  lane_->Submit([this] { Run(); });
 }
 
 void ClientListener::Stop() {
-  if (thread_) {
+  if (lane_) {
     const char byte = 0;
     static_cast<void>(posix::RetryOnEintr([&] { return ::write(wake_write_.get(), &byte, 1); }));
-    thread_.reset();
+    lane_.reset();
   }
   sockets_.clear();
 }

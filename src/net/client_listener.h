@@ -10,17 +10,18 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/clock.h"
+#include "env/owned_lane.h"
 #include "env/posix_descriptor.h"
 #include "firn/result.h"
 #include "net/accepted_socket.h"
 #include "net/bound_endpoints.h"
 #include "net/connection_limiter.h"
-#include "net/worker_pool.h"
 
 namespace firn::server {
 
@@ -53,7 +54,8 @@ class ClientListener {
   // Call before Start. Without it, only the connection limits apply.
   void SetDescriptors(PortDescriptors descriptors) { descriptors_ = std::move(descriptors); }
   // Call once. `take` runs on the listener's thread.
-  void Start(const Clock& clock, const ConnectionLimits& limits, SocketHandler take);
+  void Start(Scheduler& scheduler, const Clock& clock, const ConnectionLimits& limits,
+             SocketHandler take);
   // Closes the listening sockets. `take` is not called after this returns.
   void Stop();
 
@@ -91,7 +93,7 @@ class ClientListener {
 
   std::atomic<std::uint64_t> accepted_{0};
   std::atomic<std::uint64_t> refused_{0};
-  std::unique_ptr<WorkerPool> thread_;
+  std::optional<OwnedLane> lane_;
 };
 
 }  // namespace firn::server

@@ -8,16 +8,18 @@
 #include <memory>
 #include <utility>
 
+#include "env/thread_scheduler.h"
 #include "net/socket_testing.h"
 
 namespace firn::server::client_listener_test {
 namespace {
 
 TEST(ClientListener, EvictsConnectionsThatMadeNoRequestInTime) {
+  const auto scheduler = MakeThreadScheduler();
   ManualClock clock;
   std::array<std::promise<std::shared_ptr<AcceptedSocket>>, 3> accepted;
   const auto listener = ClientListener::Bind("127.0.0.1:0").value();
-  listener->Start(clock, {.total = 2},
+  listener->Start(*scheduler, clock, {.total = 2},
                   [next = accepted.begin()](std::shared_ptr<AcceptedSocket> socket) mutable {
                     (next++)->set_value(std::move(socket));
                   });

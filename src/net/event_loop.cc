@@ -70,7 +70,8 @@ void LoopMailbox::Close() {
   std::swap(dropped, tasks_);
 }
 
-Result<std::unique_ptr<EventLoop>> EventLoop::Start(const std::string& name, const Clock& clock) {
+Result<std::unique_ptr<EventLoop>> EventLoop::Start(std::string_view name, Scheduler& scheduler,
+                                                    const Clock& clock) {
   posix::Descriptor epoll(::epoll_create1(EPOLL_CLOEXEC));
   posix::Descriptor wake(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   epoll_event event{.events = EPOLLIN, .data = {.ptr = nullptr}};
@@ -78,23 +79,25 @@ Result<std::unique_ptr<EventLoop>> EventLoop::Start(const std::string& name, con
       ::epoll_ctl(epoll.get(), EPOLL_CTL_ADD, wake.get(), &event) != 0) {
     return posix::SystemError("create an event loop for", "connections", errno);
   }
-  return std::unique_ptr<EventLoop>(
-      new EventLoop(name, clock, std::move(epoll), std::make_shared<LoopMailbox>(std::move(wake))));
+  std::unique_ptr<EventLoop> loop(new EventLoop(scheduler, clock, std::move(epoll),
+                                                std::make_shared<LoopMailbox>(std::move(wake))));
+  loop->lane_.emplace(scheduler, LaneOptions{.name = name}).Submit([&started = *loop] {
+    started.Run();
+  });
+  return loop;
 }
 
-EventLoop::EventLoop(const std::string& name, const Clock& clock, posix::Descriptor epoll,
+EventLoop::EventLoop(Scheduler& scheduler, const Clock& clock, posix::Descriptor epoll,
                      std::shared_ptr<LoopMailbox> mailbox)
-    : clock_(clock),
+    : scheduler_(scheduler),
+      clock_(clock),
       epoll_(std::move(epoll)),
       mailbox_(std::move(mailbox)),
-      now_(clock.Now()),
-      thread_(std::make_unique<WorkerPool>(name, 1)) {
-  thread_->Post([this] { Run(); });
-}
+      now_(clock.Now()) {}
 
 EventLoop::~EventLoop() {
   Post([this] { is_ending_ = true; });
-  thread_.reset();
+  lane_.reset();
 }
 
 void EventLoop::PostAndWait(const std::function<void()>& task) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A protocol-independent event loop on its own thread. Each round it reads from ready sockets, runs
-// posted tasks, and flushes each touched connection once. Nothing may block in it.
+// A protocol-independent event loop on a lane of its own. Each round it reads from ready sockets,
+// runs posted tasks, and flushes each touched connection once. Nothing may block in it.
 //
 // Post, PostAndWait and the mailbox are thread-safe. Use everything else on the loop's thread.
 #pragma once
@@ -12,18 +12,19 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
-#include <string>
+#include <string_view>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "env/owned_lane.h"
 #include "env/posix_descriptor.h"
 #include "firn/result.h"
-#include "net/worker_pool.h"
 
 namespace firn::server {
 
@@ -78,8 +79,9 @@ class EventLoop {
     bool is_touched_ = false;
   };
 
-  // `clock` must outlive the loop. Fails with kIo if descriptors run out.
-  static Result<std::unique_ptr<EventLoop>> Start(const std::string& name, const Clock& clock);
+  // The arguments must outlive the loop. Fails with kIo if descriptors run out.
+  static Result<std::unique_ptr<EventLoop>> Start(std::string_view name, Scheduler& scheduler,
+                                                  const Clock& clock);
   ~EventLoop();  // Destroys the connections that are left.
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
@@ -88,6 +90,7 @@ class EventLoop {
   // Blocks until the task has run. Do not call on the loop's thread.
   void PostAndWait(const std::function<void()>& task);
   const std::shared_ptr<LoopMailbox>& mailbox() const { return mailbox_; }
+  Scheduler& scheduler() const { return scheduler_; }
 
   // Watches for `events` and touches the connection. If the kernel is out of memory, destroys the
   // connection and returns false.
@@ -106,13 +109,14 @@ class EventLoop {
   std::span<char> buffer() { return buffer_; }
 
  private:
-  EventLoop(const std::string& name, const Clock& clock, posix::Descriptor epoll,
+  EventLoop(Scheduler& scheduler, const Clock& clock, posix::Descriptor epoll,
             std::shared_ptr<LoopMailbox> mailbox);
   void Run();
   int SleepMs() const;
   void FireDeadlines();
   void FlushTouched();
 
+  Scheduler& scheduler_;
   const Clock& clock_;
   const posix::Descriptor epoll_;
   const std::shared_ptr<LoopMailbox> mailbox_;
@@ -122,7 +126,7 @@ class EventLoop {
   std::chrono::nanoseconds now_;
   std::array<char, std::size_t{64} << 10> buffer_;
   bool is_ending_ = false;
-  std::unique_ptr<WorkerPool> thread_;
+  std::optional<OwnedLane> lane_;  // Its only task is Run.
 };
 
 }  // namespace firn::server

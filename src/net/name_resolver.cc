@@ -3,6 +3,8 @@
 
 #include <cstddef>
 
+#include "env/thread_scheduler.h"
+
 namespace firn::server {
 namespace {
 
@@ -16,7 +18,7 @@ NameResolver::Request::Request(NameResolver& resolver, std::string host, Callbac
   const auto [lookup, is_new] = resolver_.waiting_.try_emplace(host_);
   lookup->second.push_back(&done_);
   if (is_new) {
-    resolver_.threads_.Post([&resolver, host = host_] { resolver.Run(host); });
+    resolver_.lane_.Submit([&resolver, host = host_] { resolver.Run(host); });
   }
 }
 
@@ -27,13 +29,16 @@ NameResolver::Request::~Request() {
   }
 }
 
-NameResolver::NameResolver(Lookup lookup)
-    : lookup_(std::move(lookup)),
-      threads_("firn-resolver", WorkerPool::OnDemand{kConcurrentLookupsMax}) {}
+NameResolver::NameResolver(std::shared_ptr<Scheduler> scheduler, Lookup lookup)
+    : scheduler_(std::move(scheduler)),
+      lookup_(std::move(lookup)),
+      lane_(*scheduler_,
+            {.name = "firn-resolver", .threads = kConcurrentLookupsMax, .starts_on_demand = true}) {
+}
 
 NameResolver& NameResolver::System() {
-  static auto* const resolver =
-      new NameResolver([](const std::string& host) { return LookUp(host, "0"); });
+  static auto* const resolver = new NameResolver(
+      MakeThreadScheduler(1), [](const std::string& host) { return LookUp(host, "0"); });
   return *resolver;
 }
 

@@ -7,14 +7,15 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/mutex.h"
+#include "env/owned_lane.h"
 #include "firn/result.h"
 #include "net/socket_address.h"
-#include "net/worker_pool.h"
 
 namespace firn::server {
 
@@ -41,18 +42,19 @@ class NameResolver {
   };
 
   // Must outlive its requests. The destructor waits for running lookups.
-  explicit NameResolver(Lookup lookup);
+  NameResolver(std::shared_ptr<Scheduler> scheduler, Lookup lookup);
   // Asks the operating system. It is never destroyed, so that no lookup delays the process's exit.
   static NameResolver& System();
 
  private:
   void Run(const std::string& host) FIRN_EXCLUDES(mutex_);
 
+  const std::shared_ptr<Scheduler> scheduler_;
   const Lookup lookup_;
   Mutex mutex_;
   // Has an entry for each lookup in progress, even if all its requests are cancelled.
   std::map<std::string, std::vector<const Callback*>> waiting_ FIRN_GUARDED_BY(mutex_);
-  WorkerPool threads_;  // Last: its tasks use the rest.
+  OwnedLane lane_;  // Last: its tasks use the rest.
 };
 
 }  // namespace firn::server

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/mutex.h"
+#include "env/thread_scheduler.h"
 #include "net/name_resolver.h"
 
 namespace firn {
@@ -51,7 +52,8 @@ class TestResolver {
   ConditionVariable changed_;
   std::set<std::string> hanging_ FIRN_GUARDED_BY(mutex_);
   std::map<std::string, int> lookups_ FIRN_GUARDED_BY(mutex_);
-  server::NameResolver resolver_{[this](const std::string& host) { return LookUp(host); }};
+  server::NameResolver resolver_{MakeThreadScheduler(),
+                                 [this](const std::string& host) { return LookUp(host); }};
 };
 
 }  // namespace firn

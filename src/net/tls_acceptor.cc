@@ -44,7 +44,7 @@ Result<std::unique_ptr<TlsAcceptor>> TlsAcceptor::Start(const Setup& setup) {
 }
 
 void TlsAcceptor::Continue(std::weak_ptr<Session> session, std::function<void(Progress)> done) {
-  threads_.Post([this, session = std::move(session), done = std::move(done)] {
+  lane_.Submit([this, session = std::move(session), done = std::move(done)] {
     std::shared_ptr<Session> alive = session.lock();
     if (alive == nullptr) {
       return;

@@ -16,10 +16,10 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "env/owned_lane.h"
 #include "firn/result.h"
 #include "net/accepted_socket.h"
 #include "net/tls_reloader.h"
-#include "net/worker_pool.h"
 
 namespace firn::server {
 
@@ -36,6 +36,7 @@ class TlsAcceptor {
   struct Setup {
     TlsSetup tls;
     std::size_t threads_max = 1;
+    Scheduler& scheduler;   // Outlives the acceptor.
     const Clock& clock;     // Outlives the acceptor.
     const char* log_event;  // Names the server in the log.
   };
@@ -51,7 +52,8 @@ class TlsAcceptor {
       : contexts_(std::move(contexts)),
         clock_(setup.clock),
         log_event_(setup.log_event),
-        threads_("firn-tls", WorkerPool::OnDemand{setup.threads_max}) {}
+        lane_(setup.scheduler,
+              {.name = "firn-tls", .threads = setup.threads_max, .starts_on_demand = true}) {}
 
   Progress Step(Session& session);
   void LogFailure(const AcceptedSocket& socket, const std::string& why);
@@ -60,7 +62,7 @@ class TlsAcceptor {
   const Clock& clock_;
   const char* const log_event_;
   std::atomic<std::chrono::nanoseconds> next_log_at_{};
-  WorkerPool threads_;  // Last: its tasks use the rest.
+  OwnedLane lane_;  // Last: its tasks use the rest.
 };
 
 }  // namespace firn::server

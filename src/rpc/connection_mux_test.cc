@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "rpc/connection_mux.h"
+#include "env/thread_scheduler.h"
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>
@@ -68,10 +69,12 @@ class ConnectionMuxTest : public testing::Test {
     loop_->PostAndWait([] {});
   }
 
+  const std::shared_ptr<Scheduler> scheduler_ = MakeThreadScheduler();
   ManualClock clock_;
   std::promise<std::string> grpc_;
   std::promise<std::string> http_;
-  const std::unique_ptr<EventLoop> loop_ = EventLoop::Start("firn-test", clock_).value();
+  const std::unique_ptr<EventLoop> loop_ =
+      EventLoop::Start("firn-test", *scheduler_, clock_).value();
   ConnectionMux mux_{{.loop = *loop_,
                       .take_grpc = [this](const auto&) { grpc_.set_value("gRPC"); },
                       .take_http = [this](const auto&) { http_.set_value("HTTP"); }}};

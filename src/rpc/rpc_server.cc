@@ -150,10 +150,11 @@ Result<std::unique_ptr<RpcServer>> RpcServer::Start(Options options) {
   const Options& used = server->options_;
   const TlsSetup tls{
       .files = used.tls, .client_certificates = used.client_certificates, .protocol = "h2"};
-  FIRN_TRY_ASSIGN(server->tls_, TlsAcceptor::Start({tls, used.loops, used.clock, "grpc"}));
+  FIRN_TRY_ASSIGN(server->tls_,
+                  TlsAcceptor::Start({tls, used.loops, used.scheduler, used.clock, "grpc"}));
   for (std::size_t i = 0; i < used.loops; ++i) {
     auto loop = std::make_unique<Loop>();
-    FIRN_TRY_ASSIGN(loop->events, EventLoop::Start("firn-calls", used.clock));
+    FIRN_TRY_ASSIGN(loop->events, EventLoop::Start("firn-calls", used.scheduler, used.clock));
     server->loops_.push_back(std::move(loop));
   }
   return server;

@@ -29,6 +29,7 @@ namespace firn::server {
 class RpcServer {
  public:
   struct Options {
+    Scheduler& scheduler;   // Outlives the server.
     const Clock& clock;     // Outlives the server.
     RequestBudget& budget;  // Outlives the server.
     SessionOptions session{};

@@ -401,7 +401,7 @@ Result<void> Bootstrapper::StartPreJoinService(const std::string& why) {
   if (port_ != nullptr) {
     return {};
   }
-  FIRN_TRY_ASSIGN(port_, ServePreJoin(config_, scheduler_.clock(), budget_,
+  FIRN_TRY_ASSIGN(port_, ServePreJoin(config_, scheduler_, budget_,
                                       {.listener = std::move(setup_.listener),
                                        .directory = attempt_.directory,
                                        .peer_address = setup_.advertised.peer,

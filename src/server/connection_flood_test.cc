@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "env/thread_scheduler.h"
 #include "grpc/health/v1/health.grpc.pb.h"
 #include "net/socket_testing.h"
 #include "server/rpc_options.h"
@@ -114,7 +115,7 @@ class HandshakeLimitTest : public testing::Test {
     config_.limits.connections_max = 8;
     config_.limits.handshake_max = std::chrono::milliseconds(100);
     port_ = ClientPort::Create({.listener = ClientListener::Bind("127.0.0.1:0").value(),
-                                .server = RpcOptionsOf(config_, clock_, budget_, {})})
+                                .server = RpcOptionsOf(config_, *scheduler_, clock_, budget_)})
                 .value();
     port_->Listen(config_.limits);
   }
@@ -126,6 +127,7 @@ class HandshakeLimitTest : public testing::Test {
   }
 
   Config config_;
+  const std::shared_ptr<Scheduler> scheduler_ = MakeThreadScheduler();
   ManualClock clock_;
   RequestBudget budget_{std::size_t{16} << 20};
   std::unique_ptr<ClientPort> port_;

@@ -33,7 +33,7 @@ MembershipReconciler::MembershipReconciler(LocalNode node, PeerTransport& transp
       advertised_(std::move(advertised)),
       on_removed_(std::move(on_removed)),
       join_list_(SplitAddresses(node_.config.join)) {
-  thread_.Post([this] {
+  lane_.Submit([this] {
     const Result<void> ran = Run();
     if (!ran && ran.error().code != ErrorCode::kClosed) {  // The next startup finishes the work.
       Log(LogLevel::kError, "cannot update this node's membership: restart it to retry",

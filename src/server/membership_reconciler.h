@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A background thread that finds members that have moved, publishes this node's addresses and
+// A background task that finds members that have moved, publishes this node's addresses and
 // requests promotion after a join, retrying each step until it succeeds. After that, whenever no
 // leader is known, it checks whether this node was removed.
 #pragma once
@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "env/owned_lane.h"
 #include "firn/result.h"
-#include "net/worker_pool.h"
 #include "replica/peer/peer_transport.h"
 #include "server/cluster_client.h"
 #include "server/server_addresses.h"
@@ -20,7 +20,7 @@ namespace firn::server {
 class MembershipReconciler {
  public:
   // `transport` must outlive the reconciler. `on_removed` is called at most once. The destructor
-  // waits for the thread, which exits once `node` is stopping.
+  // waits for the task, which ends once `node` is stopping.
   MembershipReconciler(LocalNode node, PeerTransport& transport, AdvertisedAddresses advertised,
                        std::function<void()> on_removed);
 
@@ -40,7 +40,7 @@ class MembershipReconciler {
   const AdvertisedAddresses advertised_;
   const std::function<void()> on_removed_;
   const std::vector<std::string> join_list_;  // Probed for members that have moved.
-  WorkerPool thread_{"firn-join", 1};
+  OwnedLane lane_{node_.scheduler, {.name = "firn-join"}};
 };
 
 }  // namespace firn::server

@@ -32,7 +32,7 @@ class FixedReply final : public ServerCall {
 
 }  // namespace
 
-Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config, const Clock& clock,
+Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config, Scheduler& scheduler,
                                                  RequestBudget& budget, WaitingNode node) {
   v1::GetStatusResponse status;
   status.set_directory_id(FormatId(node.directory));
@@ -45,11 +45,12 @@ Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config, const Clo
   const auto reply = [&status](const RpcStatus& outcome) {
     return [outcome, status] { return std::make_shared<FixedReply>(outcome, status); };
   };
-  const MethodMap methods = {{kGetStatusPath, reply({})},
-                             {"", reply(StatusOf(NotJoinedYet(node.why)))}};
+  RpcServer::Options server = RpcOptionsOf(config, scheduler, scheduler.clock(), budget);
+  server.session.methods = {{kGetStatusPath, reply({})},
+                            {"", reply(StatusOf(NotJoinedYet(node.why)))}};
   FIRN_TRY_ASSIGN(std::unique_ptr<ClientPort> port,
                   ClientPort::Create({.listener = std::move(node.listener),
-                                      .server = RpcOptionsOf(config, clock, budget, methods),
+                                      .server = std::move(server),
                                       .reflection = config.reflection}));
   port->Listen(config.limits);
   return port;

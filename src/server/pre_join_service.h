@@ -27,7 +27,7 @@ struct WaitingNode {
 };
 
 // Serves until the port is destroyed. `clock` and `budget` must outlive it.
-Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config, const Clock& clock,
+Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config, Scheduler& scheduler,
                                                  RequestBudget& budget, WaitingNode node);
 
 }  // namespace firn::server

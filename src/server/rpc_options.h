@@ -8,8 +8,9 @@
 
 namespace firn::server {
 
-// Options for a client port, before or after joining. `clock` and `budget` outlive the server.
-RpcServer::Options RpcOptionsOf(const Config& config, const Clock& clock, RequestBudget& budget,
-                                MethodMap methods);
+// Options for a client port, before or after joining, without methods. The last three arguments
+// outlive the server.
+RpcServer::Options RpcOptionsOf(const Config& config, Scheduler& scheduler, const Clock& clock,
+                                RequestBudget& budget);
 
 }  // namespace firn::server

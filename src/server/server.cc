@@ -197,10 +197,11 @@ struct Server::ThreadPools {
   ~ThreadPools() { replica.Stop(); }
 
   Replica& replica;
-  WorkerPool copying{"firn-backup", 1};
-  WorkerPool maintenance{"firn-maint", 1};
-  WorkerPool measuring{"firn-usage", WorkerPool::OnDemand{1}};
-  WorkerPool workers;
+  Scheduler& scheduler;
+  OwnedLane copying{scheduler, {.name = "firn-backup"}};
+  OwnedLane maintenance{scheduler, {.name = "firn-maint"}};
+  OwnedLane measuring{scheduler, {.name = "firn-usage", .starts_on_demand = true}};
+  OwnedLane workers;
   std::optional<PasswordWorkers> passwords{};  // For the etcd API.
 };
 
@@ -364,6 +365,7 @@ Result<void> Server::ReadCertificates() {
 PeerTransportConfig Server::PeerConfigFor(const std::string& peer_address) const {
   PeerTransportConfig peer_config;
   peer_config.identity = bootstrap_.identity;
+  peer_config.scheduler = scheduler_;
   peer_config.listen = peer_address;
   peer_config.advertise = advertised_.peer;
   peer_config.advertises_membership = keeps_peer_address_;
@@ -437,8 +439,10 @@ void Server::PrepareServices(const std::optional<JwtCodec>& jwt) {
       config_.archive.local_bytes != 0 ? kWorkersMinWithColdTables : kWorkersMin;
   const std::size_t worker_count =
       config_.workers != 0 ? config_.workers : std::max(workers_min, std::size_t{2} * UsableCpus());
-  pools_.reset(new ThreadPools{.replica = *node_.replica,
-                               .workers = WorkerPool("firn-worker", worker_count)});
+  pools_.reset(new ThreadPools{
+      .replica = *node_.replica,
+      .scheduler = *scheduler_,
+      .workers = OwnedLane(*scheduler_, {.name = "firn-worker", .threads = worker_count})});
   status_watch_.emplace(*node_.replica, clock_);
   auth_.reset(new Authentication{
       .keys = NodeKeys(NodeKeys::ClusterOf(*node_.replica, *scheduler_), config_.data, clock_)});
@@ -494,12 +498,11 @@ Result<void> Server::StartFirn(std::unique_ptr<ClientListener> listener) {
                                                          .timings = measured_->timings,
                                                          .past = measured_->latency_window,
                                                          .facts = facts});
-  MethodMap methods;
-  firn_services_->table().AddTo(methods);
-  FIRN_TRY_ASSIGN(port_, ClientPort::Create(
-                             {.listener = std::move(listener),
-                              .server = RpcOptionsOf(config_, clock_, budget_, std::move(methods)),
-                              .reflection = config_.reflection}));
+  RpcServer::Options options = RpcOptionsOf(config_, *scheduler_, clock_, budget_);
+  firn_services_->table().AddTo(options.session.methods);
+  FIRN_TRY_ASSIGN(port_, ClientPort::Create({.listener = std::move(listener),
+                                             .server = std::move(options),
+                                             .reflection = config_.reflection}));
   port_->Listen(FitConnections(config_.limits, descriptors_));
   return {};
 }
@@ -532,7 +535,7 @@ void Server::StartTimers() {
 
 void Server::CreateEtcdServices(std::size_t password_threads) {
   hub_ = NewWatchHub(*node_.replica, scheduler_, config_.etcd_progress);
-  pools_->passwords.emplace(clock_, password_threads);
+  pools_->passwords.emplace(*scheduler_, clock_, password_threads);
   etcd_services_ = std::make_unique<EtcdServices>(
       EtcdServices::Setup{.replica = *node_.replica,
                           .peers = *node_.transport,
@@ -559,7 +562,7 @@ Result<void> Server::StartEtcd(std::unique_ptr<ClientListener> listener) {
     return {};
   }
   listener->SetDescriptors(descriptors_.ForPortWithSpares());
-  const RpcServer::Options options = RpcOptionsOf(config_, clock_, budget_, {});
+  const RpcServer::Options options = RpcOptionsOf(config_, *scheduler_, clock_, budget_);
   CreateEtcdServices(options.loops);
   const auto render_metrics = [this] {
     return RenderMetrics(Report()) + etcd_services_->RenderMetrics();
@@ -590,8 +593,10 @@ Result<void> Server::StartEtcd(std::unique_ptr<ClientListener> listener) {
 }
 
 void Server::StartObserver() {
-  ClusterObserver::Setup setup{
-      .clock = clock_, .report = [this] { return ReportWithoutTables(); }, .ask = nullptr};
+  ClusterObserver::Setup setup{.scheduler = *scheduler_,
+                               .clock = clock_,
+                               .report = [this] { return ReportWithoutTables(); },
+                               .ask = nullptr};
   if (!config_.http_listen.empty()) {
     setup.ask = [this](const MemberStatus& member) { return SurveyMember(AsMember(), member); };
   }
@@ -631,6 +636,7 @@ Result<void> Server::StartPages(const std::string& listen) {
   const bool asks_for_certificate = config_.client_certificates != ClientCertificates::kIgnored;
   FIRN_TRY_ASSIGN(http_,
                   NodePages::Start({.listener = std::move(listener),
+                                    .scheduler = *scheduler_,
                                     .clock = clock_,
                                     .report = [this] { return Report(); },
                                     .cluster = [this] { return observer_->Report(); },

@@ -28,15 +28,15 @@ namespace firn {
 
 namespace {
 
-// Lets Asio run handlers on a WorkerPool.
-struct PoolExecutor {
-  server::WorkerPool* pool;
+// Lets Asio run handlers on a lane.
+struct LaneExecutor {
+  OwnedLane* lane;
 
   template <typename Function>
   void execute(Function function) const {  // NOLINT(readability-identifier-naming): Asio's name.
-    pool->Post([movable = std::make_shared<Function>(std::move(function))] { (*movable)(); });
+    lane->Submit([movable = std::make_shared<Function>(std::move(function))] { (*movable)(); });
   }
-  bool operator==(const PoolExecutor&) const noexcept = default;
+  bool operator==(const LaneExecutor&) const noexcept = default;
 };
 
 }  // namespace
@@ -163,7 +163,7 @@ void PeerStream::ShakeHands(asio::ssl::stream_base::handshake_type side,
     });
   };
   tls_->async_handshake(side,
-                        asio::bind_executor(PoolExecutor{&core_.handshakes}, std::move(finish)));
+                        asio::bind_executor(LaneExecutor{&core_.handshakes}, std::move(finish)));
 }
 
 void PeerStream::ReadPreamble(std::function<void(const Preamble&)> next) {

@@ -90,15 +90,15 @@ void PeerTransport::Start(PeerEvents events) {
                                    : receive(from, kind, std::move(bytes));
   };
   asio::post(core_->io, [this] { acceptor_->Accept(); });
-  thread_ = std::make_unique<server::WorkerPool>("firn-peers", 1);
-  thread_->Post([this] {
+  lane_ = std::make_unique<OwnedLane>(*core_->config.scheduler, LaneOptions{.name = "firn-peers"});
+  lane_->Submit([this] {
     const auto work = asio::make_work_guard(core_->io);
     core_->io.run();
   });
 }
 
 void PeerTransport::Stop() {
-  if (has_stopped_.exchange(true) || thread_ == nullptr) {
+  if (has_stopped_.exchange(true) || lane_ == nullptr) {
     return;
   }
   asio::post(core_->io, [this] {
@@ -109,7 +109,7 @@ void PeerTransport::Stop() {
     links_.clear();
     core_->io.stop();
   });
-  thread_ = nullptr;  // Waits for its task.
+  lane_ = nullptr;  // Waits for its task.
 }
 
 void PeerTransport::Send(const RaftMessage& message) {

@@ -20,10 +20,11 @@
 #include <string>
 #include <string_view>
 
+#include "env/owned_lane.h"
+#include "env/thread_scheduler.h"
 #include "firn/result.h"
 #include "net/name_resolver.h"
 #include "net/tls/tls_settings.h"
-#include "net/worker_pool.h"
 #include "raft/types.h"
 #include "replica/identity.h"
 #include "replica/peer/peer_call.h"
@@ -54,6 +55,7 @@ struct PeerTransportConfig {
   // The advertised address accepts no TLS, and only peers that require TLS are dialled with it.
   bool listens_in_plaintext = false;
   server::NameResolver* resolver = &server::NameResolver::System();
+  std::shared_ptr<Scheduler> scheduler = MakeThreadScheduler(1);  // Must have real threads.
 
   std::size_t frame_bytes_max = std::size_t{192} << 20;  // A batch may have 128 MiB.
   // Queue limits per peer, for Raft messages and for all others.
@@ -153,7 +155,7 @@ class PeerTransport final : public PeerSender {
   const std::unique_ptr<PeerAcceptor> acceptor_;
   std::map<NodeId, std::shared_ptr<PeerLink>> links_;
   std::atomic<bool> has_stopped_ = false;
-  std::unique_ptr<server::WorkerPool> thread_;  // Runs `core_->io`. Null unless started.
+  std::unique_ptr<OwnedLane> lane_;  // Runs `core_->io`. Null unless started.
 };
 
 }  // namespace firn

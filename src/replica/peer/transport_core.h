@@ -14,6 +14,7 @@
 
 #include "base/mutex.h"
 #include "base/random.h"
+#include "env/owned_lane.h"
 #include "net/tls_reloader.h"
 #include "raft/types.h"
 #include "replica/peer/peer_queues.h"
@@ -90,7 +91,8 @@ struct TransportCore {
   std::set<NodeId> plaintext_peers;          // By their latest hellos.
   std::unique_ptr<server::TlsReloader> tls;  // Set before the first connection.
   asio::io_context io{1};  // Destroying its pending handlers may use everything above.
-  server::WorkerPool handshakes{"firn-peer-tls", server::WorkerPool::OnDemand{1}};  // Uses `io`.
+  // Its tasks use `io`.
+  OwnedLane handshakes{*config.scheduler, {.name = "firn-peer-tls", .starts_on_demand = true}};
 };
 
 }  // namespace firn

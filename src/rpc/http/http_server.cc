@@ -34,8 +34,8 @@ void EnableKeepAlive(int socket) {
 Result<std::unique_ptr<HttpServer>> HttpServer::Start(Setup setup) {
   const TlsSetup tls_setup{
       .files = setup.tls, .client_certificates = setup.client_certificates, .protocol = "http/1.1"};
-  FIRN_TRY_ASSIGN(auto tls,
-                  TlsAcceptor::Start({tls_setup, setup.tls_threads, setup.clock, "http"}));
+  FIRN_TRY_ASSIGN(auto tls, TlsAcceptor::Start({tls_setup, setup.tls_threads,
+                                                setup.loop.scheduler(), setup.clock, "http"}));
   return std::unique_ptr<HttpServer>(new HttpServer(std::move(setup), std::move(tls)));
 }
 

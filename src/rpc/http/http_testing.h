@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "env/thread_scheduler.h"
 #include "net/client_listener.h"
 #include "net/socket_testing.h"
 #include "rpc/http/http_server.h"
@@ -82,12 +83,13 @@ class TestHttpServer {
                            .tls = tls,
                            .client_certificates = client_certificates})
             .value();
-    listener_->Start(clock_, {.total = 10'000}, [this](std::shared_ptr<AcceptedSocket> socket) {
-      server_->Serve(std::move(socket));
-      MutexLock lock(mutex_);
-      ++taken_;
-      changed_.NotifyAll();
-    });
+    listener_->Start(*scheduler_, clock_, {.total = 10'000},
+                     [this](std::shared_ptr<AcceptedSocket> socket) {
+                       server_->Serve(std::move(socket));
+                       MutexLock lock(mutex_);
+                       ++taken_;
+                       changed_.NotifyAll();
+                     });
   }
   ~TestHttpServer() { Stop(); }
 
@@ -137,13 +139,14 @@ class TestHttpServer {
     changed_.NotifyAll();
   }
 
+  const std::shared_ptr<Scheduler> scheduler_ = MakeThreadScheduler();
   ManualClock clock_;
   Mutex mutex_;
   ConditionVariable changed_;
   std::deque<Asked> asked_ FIRN_GUARDED_BY(mutex_);
   std::size_t taken_ FIRN_GUARDED_BY(mutex_) = 0;  // Accepted connections.
   std::unique_ptr<ClientListener> listener_ = ClientListener::Bind("127.0.0.1:0").value();
-  std::unique_ptr<EventLoop> loop_ = EventLoop::Start("firn-test", clock_).value();
+  std::unique_ptr<EventLoop> loop_ = EventLoop::Start("firn-test", *scheduler_, clock_).value();
   std::unique_ptr<HttpServer> server_;
 };
 

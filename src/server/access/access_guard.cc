@@ -78,7 +78,7 @@ void AccessGuard::Decide(const std::shared_ptr<const Pending>& pending, bool is_
     verdict->is_fresh = is_fresh;
     return pending->then(*verdict);
   }
-  setup_.workers.Post([this, pending, is_fresh] {
+  setup_.workers.Submit([this, pending, is_fresh] {
     Verdict decided = *TryToDecide(pending->question, true);
     decided.is_fresh = is_fresh;
     pending->runner.Post([pending, decided = std::move(decided)] { pending->then(decided); });
@@ -133,12 +133,12 @@ void AccessGuard::AdmitLargeMessage(Sender sender,
       (setup_.control.CanIdentifyWithoutBlocking(sender.credentials) && IsKnown(sender))) {
     return then({});
   }
-  setup_.workers.Post([this, sender = std::move(sender), then = std::move(then)] {
+  setup_.workers.Submit([this, sender = std::move(sender), then = std::move(then)] {
     const auto decide = [this, sender, then] { then(CheckIdentity(sender)); };
     if (IsKnown(sender) || setup_.replica.etcd().leader == NodeId{}) {
       return decide();
     }
-    setup_.replica.Read([this, decide](CommandStatus) { setup_.workers.Post(decide); });
+    setup_.replica.Read([this, decide](CommandStatus) { setup_.workers.Submit(decide); });
   });
 }
 

@@ -13,7 +13,7 @@
 #include <optional>
 #include <string_view>
 
-#include "net/worker_pool.h"
+#include "env/owned_lane.h"
 #include "replica/replica.h"
 #include "rpc/rpc_status.h"
 #include "server/access/access_control.h"
@@ -42,7 +42,7 @@ class AccessGuard {
     Replica& replica;
     const AccessControl& control;
     const NodeProofs& proofs;
-    WorkerPool& workers;
+    OwnedLane& workers;
     const ClusterLevel& level;
     AccessLog& log;
   };
@@ -56,7 +56,7 @@ class AccessGuard {
   AccessGuard(const Setup& setup, const Dialect& dialect) : setup_(setup), dialect_(dialect) {}
 
   // Runs the checks that may block.
-  WorkerPool& workers() const { return setup_.workers; }
+  OwnedLane& workers() const { return setup_.workers; }
   bool is_on() const { return setup_.control.is_on(); }
   // Returns the local auth revision, or 0 if auth is disabled. Permissions must be rechecked when
   // it changes.

@@ -6,7 +6,7 @@
 
 #include <span>
 
-#include "net/worker_pool.h"
+#include "env/owned_lane.h"
 #include "replica/replica.h"
 #include "server/access/access_control.h"
 #include "server/access/access_log.h"
@@ -23,7 +23,7 @@ struct EtcdAuthService {
 
   EtcdNode& node;
   Replica& replica;
-  WorkerPool& workers;
+  OwnedLane& workers;
   ClusterLevel& level;
   const AccessControl& access;
   AccessLog& access_log;

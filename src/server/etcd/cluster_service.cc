@@ -126,7 +126,7 @@ void Change(EtcdClusterService& service, CallContext& call, const MembershipRequ
     if (request.kind == MembershipRequest::Kind::kPromote && !IsListedAsLearner(*member)) {
       return call.End(kErrMemberNotLearner);
     }
-    service.workers.Post([&service, &call, request, &response] {
+    service.workers.Submit([&service, &call, request, &response] {
       call.End(ChangeAndList(service, request, response));
     });
   });
@@ -151,7 +151,7 @@ void AnswerMemberList(EtcdClusterService& service, CallContext& call,
                       const etcdserverpb::MemberListRequest& request,
                       etcdserverpb::MemberListResponse& response) {
   const auto end = [&service, &call, &response] {
-    service.workers.Post([&service, &call, &response] {
+    service.workers.Submit([&service, &call, &response] {
       call.End(List(service, service.replica.Status().members, response));
     });
   };

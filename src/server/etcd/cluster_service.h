@@ -6,7 +6,7 @@
 #include <functional>
 #include <span>
 
-#include "net/worker_pool.h"
+#include "env/owned_lane.h"
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
 #include "server/etcd/etcd_node.h"
@@ -21,7 +21,7 @@ struct EtcdClusterService {
 
   EtcdNode& node;
   Replica& replica;
-  WorkerPool& workers;
+  OwnedLane& workers;
   StatusWatch& status_watch;
   ClusterLevel& level;
   const PeerTransport& peers;

@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "base/check.h"
+#include "env/periodic_task.h"
 #include "rpc/http/http2_request.h"
 #include "server/etcd/etcd_error.h"
+#include "server/member/lanes.h"
 
 namespace firn::server {
 namespace {
@@ -32,11 +34,12 @@ constexpr std::size_t JsonBytesMax(std::size_t request) {
 EtcdApi::EtcdApi(Setup setup)
     : setup_(std::move(setup)),
       compaction_(setup_.retention),
-      monitor_({.node = setup_.services.node(),
+      monitor_({.scheduler = *setup_.scheduler,
+                .node = setup_.services.node(),
                 .replica = setup_.replica,
                 .availability = setup_.availability,
                 .render_metrics = setup_.render_metrics}),
-      gateway_(setup_.services.table(), gate_) {}
+      gateway_(*setup_.scheduler, setup_.services.table(), gate_) {}
 
 Result<std::unique_ptr<EtcdApi>> EtcdApi::Start(Setup setup) {
   std::unique_ptr<EtcdApi> api(new EtcdApi(std::move(setup)));
@@ -151,10 +154,11 @@ void EtcdApi::StopAccepting() {
 // Sends GOAWAY before ending streams. Otherwise clients would reopen their streams on the same
 // connection and be cancelled permanently.
 void EtcdApi::Shutdown(std::chrono::milliseconds drain) {
-  const TimerId ending = setup_.scheduler->Every(
-      kGoAwayDelay, [this] { setup_.services.open_streams().EndAll(kErrStopped); });
+  PeriodicTask ending(*setup_.scheduler, kStatusLane,
+                      [this] { setup_.services.open_streams().EndAll(kErrStopped); });
+  ending.Start(kGoAwayDelay);
   port_->server().Shutdown(drain);
-  setup_.scheduler->Cancel(ending);
+  ending.Stop();
 }
 
 void EtcdApi::Poll(bool serves) {

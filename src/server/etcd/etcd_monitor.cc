@@ -131,12 +131,12 @@ bool ServeChecks(const EtcdMonitor::Setup& setup, const HttpRequest& request,
 void EtcdMonitor::Handle(HttpRequest request, const std::shared_ptr<ResponseWriter>& writer) {
   // A client that hangs up leaves its request in the queue.
   constexpr std::size_t kQueuedMax = 1'024;
-  WorkerPool& thread = request.path == "/metrics" ? scrapes_ : probes_;
+  OwnedLane& lane = request.path == "/metrics" ? scrapes_ : probes_;
   HttpRequest line{.method = std::move(request.method),
                    .path = std::move(request.path),
                    .query = std::move(request.query)};
-  if (!thread.PostUnlessBusy(kQueuedMax,
-                             [this, line = std::move(line), writer] { Respond(line, writer); })) {
+  if (!lane.TrySubmit(kQueuedMax,
+                      [this, line = std::move(line), writer] { Respond(line, writer); })) {
     writer->Send(PlainResponse(429, "too many monitoring requests are queued: retry later\n"));
   }
 }

@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "net/worker_pool.h"
+#include "env/owned_lane.h"
 #include "replica/replica.h"
 #include "rpc/http/http_message.h"
 #include "rpc/http/response_writer.h"
@@ -22,6 +22,7 @@ class EtcdMonitor {
  public:
   // The referenced objects must outlive the monitor, which must outlive its HTTP servers.
   struct Setup {
+    Scheduler& scheduler;
     const EtcdNode& node;
     Replica& replica;
     const Availability& availability;
@@ -36,9 +37,9 @@ class EtcdMonitor {
   void Respond(const HttpRequest& request, const std::shared_ptr<ResponseWriter>& writer) const;
 
   const Setup setup_;
-  // Separate threads, so that neither calls nor scrapes can starve the probes.
-  WorkerPool probes_{"firn-health", 1};
-  WorkerPool scrapes_{"firn-metrics", WorkerPool::OnDemand{.threads_max = 1}};
+  // Separate lanes, so that neither calls nor scrapes can starve the probes.
+  OwnedLane probes_{setup_.scheduler, {.name = "firn-health"}};
+  OwnedLane scrapes_{setup_.scheduler, {.name = "firn-metrics", .starts_on_demand = true}};
 };
 
 }  // namespace firn::server

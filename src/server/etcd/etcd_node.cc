@@ -165,7 +165,7 @@ void EtcdNode::AwaitLinearizable(CallContext& call, std::function<void()> then) 
 void EtcdNode::ReadAndEnd(CallContext& call, etcdserverpb::ResponseHeader& header,
                           std::function<RpcStatus()> read) const {
   AwaitLinearizable(call, [this, &call, &header, read = std::move(read)] {
-    setup_.workers.Post([this, &call, &header, read] {
+    setup_.workers.Submit([this, &call, &header, read] {
       FillHeader(header);
       call.End(read());
     });

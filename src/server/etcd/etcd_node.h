@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "env/owned_lane.h"
 #include "etcd/command.h"
 #include "etcd/rpc.pb.h"
-#include "net/worker_pool.h"
 #include "replica/replica.h"
 #include "replica/timings.h"
 #include "server/access/task_runner.h"
@@ -38,7 +38,7 @@ class EtcdNode {
     const Limits& limits;
     const Availability& availability;
     const ClusterLevel& level;
-    WorkerPool& workers;
+    OwnedLane& workers;
     const Clock& clock;
     EtcdMeasurements& measurements;
   };

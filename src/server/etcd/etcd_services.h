@@ -43,8 +43,8 @@ class EtcdServices {
     StatusWatch& status_watch;
     ClusterLevel& level;
     AccessGuard::Setup guard;
-    WorkerPool& workers;
-    WorkerPool& copying;
+    OwnedLane& workers;
+    OwnedLane& copying;
     PasswordWorkers& passwords;
     etcd::WatchHub& hub;
     StreamWatch& streams;

@@ -79,7 +79,7 @@ class JsonGateway::Call : public Interface {
     }
     this->method().AdmitLargeMessage(
         GetCredentials(), false, [this, then](const RpcStatus& status) {
-          gateway_.threads_.Post(
+          gateway_.lane_.Submit(
               [this, then, status] { then(status.ok() ? ChargeFields() : status); });
         });
   }
@@ -116,10 +116,10 @@ class JsonGateway::Unary final : public Call<CallContext>,
 
   void Begin() { AdmitBody(std::bind_front(&Unary::Answer, shared_from_this())); }
 
-  void Post(std::function<void()> task) override { gateway_.threads_.Post(std::move(task)); }
+  void Post(std::function<void()> task) override { gateway_.lane_.Submit(std::move(task)); }
   void End(const RpcStatus& status) override {
     RecordEnd(status, method().counts->Now() - started_at_);
-    gateway_.threads_.Post([self = std::exchange(until_end_, nullptr), status] {
+    gateway_.lane_.Submit([self = std::exchange(until_end_, nullptr), status] {
       if (status.ok()) {
         self->metrics_.NoteSent(self->exchange_->response().ByteSizeLong());
       }
@@ -232,7 +232,7 @@ class JsonGateway::Stream final : public Call<IncomingCall>,
   // Thread-safe.
   void Wake() {
     if (wakes_.fetch_add(1) == 0) {
-      gateway_.threads_.Post([self = shared_from_this()] { self->Run(); });
+      gateway_.lane_.Submit([self = shared_from_this()] { self->Run(); });
     }
   }
 
@@ -344,11 +344,11 @@ void JsonGateway::Handle(HttpRequest request, std::shared_ptr<ResponseWriter> wr
       return writer->Send(JsonFailure({RpcCode::kUnavailable, kNotCaughtUp}));
     }
     if (method->row.handler.new_stream != nullptr) {
-      threads_.Post(std::bind_front(
+      lane_.Submit(std::bind_front(
           &Stream::Begin,
           std::make_shared<Stream>(*this, *method, std::move(request), std::move(writer))));
     } else {
-      threads_.Post(std::bind_front(
+      lane_.Submit(std::bind_front(
           &Unary::Begin,
           std::make_shared<Unary>(*this, *method, std::move(request), std::move(writer))));
     }

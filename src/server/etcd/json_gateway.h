@@ -8,7 +8,7 @@
 #include <memory>
 
 #include "base/mutex.h"
-#include "net/worker_pool.h"
+#include "env/owned_lane.h"
 #include "rpc/http/http_message.h"
 #include "rpc/http/response_writer.h"
 #include "server/etcd/catch_up_gate.h"
@@ -19,7 +19,10 @@ namespace firn::server {
 class JsonGateway {
  public:
   // The arguments must outlive the gateway, which must outlive its HTTP server.
-  JsonGateway(const MethodTable& methods, CatchUpGate& gate) : methods_(methods), gate_(gate) {}
+  JsonGateway(Scheduler& scheduler, const MethodTable& methods, CatchUpGate& gate)
+      : methods_(methods),
+        gate_(gate),
+        lane_(scheduler, {.name = "firn-json", .threads = 4, .starts_on_demand = true}) {}
   // Waits for all calls to end. Destroying the HTTP server cancels the streams.
   ~JsonGateway();
 
@@ -38,7 +41,7 @@ class JsonGateway {
   ConditionVariable idle_;
   std::size_t open_calls_ FIRN_GUARDED_BY(mutex_) = 0;
   // A call uses a thread only while it has work to do. Destroyed first.
-  WorkerPool threads_{"firn-json", WorkerPool::OnDemand{.threads_max = 4}};
+  OwnedLane lane_;
 };
 
 }  // namespace firn::server

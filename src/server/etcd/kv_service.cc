@@ -295,7 +295,7 @@ void EtcdKvService::SplitKeyCounts() const {
   const std::shared_ptr<const HistoricalReader> rows =
       now.state.revision > 1 ? RowsAt(now.engine, now.state.sequence) : nullptr;
   if (rows != nullptr && now.key_counts->BeginSplit()) {
-    workers.Post(
+    workers.Submit(
         [now, rows] { static_cast<void>(now.key_counts->Split(*rows, now.state.sequence)); });
   }
 }

@@ -7,7 +7,7 @@
 
 #include <span>
 
-#include "net/worker_pool.h"
+#include "env/owned_lane.h"
 #include "replica/replica.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/page_counts.h"
@@ -27,7 +27,7 @@ struct EtcdKvService {
   Replica& replica;
   const Limits& limits;
   const Availability& availability;
-  WorkerPool& workers;
+  OwnedLane& workers;
   StreamWatch& streams;  // The streaming scans of both APIs.
   PageCounts counts{};
 };

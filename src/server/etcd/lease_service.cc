@@ -189,7 +189,7 @@ void AnswerLeaseTimeToLive(EtcdLeaseService& service, CallContext& call,
     }
     service.node.AskLease({.lease = lease}, [&service, end](CommandStatus lease_status,
                                                             const etcd::LeaseAnswer& answer) {
-      service.workers.Post([end, lease_status, answer] { end(lease_status, answer); });
+      service.workers.Submit([end, lease_status, answer] { end(lease_status, answer); });
     });
   });
 }

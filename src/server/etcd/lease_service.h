@@ -8,7 +8,7 @@
 #include <span>
 
 #include "base/clock.h"
-#include "net/worker_pool.h"
+#include "env/owned_lane.h"
 #include "replica/replica.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/lease_ids.h"
@@ -24,7 +24,7 @@ struct EtcdLeaseService {
   EtcdNode& node;
   Replica& replica;
   const Availability& availability;
-  WorkerPool& workers;
+  OwnedLane& workers;
   StatusWatch& status_watch;
   const Clock& clock;
   LeaseIds& ids;

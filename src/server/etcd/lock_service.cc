@@ -130,7 +130,7 @@ class LeaderObserver final : public TypedStream<EtcdLockService, v3electionpb::L
 
  private:
   void CheckOwner() {
-    service_.workers.Post([self = shared_from_this()] {
+    service_.workers.Submit([self = shared_from_this()] {
       const RpcStatus permitted = self->stream_.Check(self->request_, self->is_admitted_);
       if (!permitted.ok()) {
         return self->outbox_->End(permitted);

@@ -6,8 +6,8 @@
 
 #include <span>
 
+#include "env/owned_lane.h"
 #include "etcd/watch_hub.h"
-#include "net/worker_pool.h"
 #include "replica/replica.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/lease_ids.h"
@@ -23,7 +23,7 @@ struct EtcdLockService {
   EtcdNode& node;
   Replica& replica;
   const Availability& availability;
-  WorkerPool& workers;
+  OwnedLane& workers;
   StatusWatch& status_watch;
   etcd::WatchHub& hub;
   LeaseIds& ids;

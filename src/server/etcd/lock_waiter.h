@@ -41,7 +41,7 @@ class LockWaiter final : public etcd::WatchReceiver,
 
   void Take(etcd::WatchNotification notification) override;
   bool HasRoom() const override { return true; }
-  void Post(std::function<void()> task) override { service_.workers.Post(std::move(task)); }
+  void Post(std::function<void()> task) override { service_.workers.Submit(std::move(task)); }
 
  private:
   void PutKey();

@@ -67,7 +67,7 @@ Result<std::uint32_t> HashAt(const EtcdNow& now, std::uint64_t revision) {
 template <typename Response>
 void HashAndEnd(EtcdMaintenanceService& service, CallContext& call, std::int64_t revision,
                 Response& response, const std::function<void(const etcd::StoreState&)>& fill) {
-  service.workers.Post([&service, &call, revision, &response, fill] {
+  service.workers.Submit([&service, &call, revision, &response, fill] {
     const EtcdNow now = service.replica.etcd();
     const std::uint64_t chosen =
         revision <= 0 ? now.state.revision : static_cast<std::uint64_t>(revision);
@@ -89,7 +89,7 @@ void HashAndEnd(EtcdMaintenanceService& service, CallContext& call, std::int64_t
 
 void AnswerStatus(EtcdMaintenanceService& service, CallContext& call,
                   const etcdserverpb::StatusRequest&, etcdserverpb::StatusResponse& response) {
-  service.workers.Post([&service, &call, &response] {
+  service.workers.Submit([&service, &call, &response] {
     const ReplicaStatus status = service.replica.Status();
     const StoreSize size = StoreSizeOf(*service.replica.engine());
     service.node.FillHeader(*response.mutable_header());
@@ -190,7 +190,7 @@ void AnswerAlarm(EtcdMaintenanceService& service, CallContext& call,
 void AnswerDefragment(EtcdMaintenanceService& service, CallContext& call,
                       const etcdserverpb::DefragmentRequest&,
                       etcdserverpb::DefragmentResponse& response) {
-  service.workers.Post([&service, &call, &response] {
+  service.workers.Submit([&service, &call, &response] {
     const Result<void> done = Defragment(*service.replica.engine());
     service.node.FillHeader(*response.mutable_header());
     call.End(done ? RpcStatus{} : EtcdStatusOf(done.error()));

@@ -5,7 +5,7 @@
 
 #include <span>
 
-#include "net/worker_pool.h"
+#include "env/owned_lane.h"
 #include "replica/replica.h"
 #include "server/etcd/etcd_node.h"
 #include "server/member/cluster_level.h"
@@ -22,8 +22,8 @@ struct EtcdMaintenanceService {
   EtcdNode& node;
   Replica& replica;
   const Limits& limits;
-  WorkerPool& workers;
-  WorkerPool& copying;  // Backups and snapshots, part by part.
+  OwnedLane& workers;
+  OwnedLane& copying;  // Backups and snapshots, part by part.
   StatusWatch& status_watch;
   ClusterLevel& level;
   StreamWatch& streams;

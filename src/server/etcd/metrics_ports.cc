@@ -26,7 +26,8 @@ Result<void> MetricsPorts::Start(EtcdMonitor& monitor, const RpcServer::Options&
   if (ports_.empty()) {
     return {};
   }
-  FIRN_TRY_ASSIGN(loop_, EventLoop::Start("firn-monitor", client_port.clock));
+  FIRN_TRY_ASSIGN(loop_,
+                  EventLoop::Start("firn-monitor", client_port.scheduler, client_port.clock));
   for (Port& port : ports_) {
     HttpServer::Setup setup{.loop = *loop_,
                             .clock = client_port.clock,
@@ -38,7 +39,8 @@ Result<void> MetricsPorts::Start(EtcdMonitor& monitor, const RpcServer::Options&
     }
     FIRN_TRY_ASSIGN(port.server, HttpServer::Start(std::move(setup)));
     const std::size_t limit = 2 * kPageLimits.connections_max;  // The server evicts before this.
-    port.listener->Start(client_port.clock, {.total = limit, .per_client = limit},
+    port.listener->Start(client_port.scheduler, client_port.clock,
+                         {.total = limit, .per_client = limit},
                          std::bind_front(&HttpServer::Serve, port.server.get()));
     Log(LogLevel::kInfo, "serving etcd metrics", {{"url", port.url}});
   }

@@ -19,13 +19,15 @@ RpcStatus TooManyPasswords() {
 
 }  // namespace
 
-PasswordWorkers::PasswordWorkers(const Clock& clock, std::size_t threads_max)
-    : clock_(clock), threads_("firn-password", WorkerPool::OnDemand{.threads_max = threads_max}) {}
+PasswordWorkers::PasswordWorkers(Scheduler& scheduler, const Clock& clock, std::size_t threads_max)
+    : clock_(clock),
+      lane_(scheduler,
+            {.name = "firn-password", .threads = threads_max, .starts_on_demand = true}) {}
 
 void PasswordWorkers::Run(Task task) {
   const auto shared = std::make_shared<const Task>(std::move(task));
   const auto run = [this, shared] { (*shared)(is_stopping_ ? kErrStopped : RpcStatus{}); };
-  if (!threads_.PostUnlessBusy(kQueuedMax, run)) {
+  if (!lane_.TrySubmit(kQueuedMax, run)) {
     (*shared)(TooManyPasswords());
   }
 }

@@ -12,7 +12,7 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
-#include "net/worker_pool.h"
+#include "env/owned_lane.h"
 #include "rpc/rpc_status.h"
 
 namespace firn::server {
@@ -25,7 +25,7 @@ class PasswordWorkers {
   static constexpr std::size_t kQueuedMax = 500;
   static constexpr std::size_t kDelayedMax = 1'000;
 
-  PasswordWorkers(const Clock& clock, std::size_t threads_max);
+  PasswordWorkers(Scheduler& scheduler, const Clock& clock, std::size_t threads_max);
 
   // Each calls the task once. A task that is refused runs before they return.
   void Run(Task task);
@@ -41,7 +41,7 @@ class PasswordWorkers {
   Mutex mutex_;
   std::multimap<std::chrono::nanoseconds, Task> delayed_ FIRN_GUARDED_BY(mutex_);  // By due time.
   std::atomic<bool> is_stopping_{false};
-  WorkerPool threads_;
+  OwnedLane lane_;
 };
 
 }  // namespace firn::server

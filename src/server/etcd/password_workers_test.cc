@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #include "server/etcd/password_workers.h"
+#include "env/thread_scheduler.h"
 
 #include <gtest/gtest.h>
 
@@ -24,9 +25,10 @@ class PasswordWorkTest : public testing::Test {
     begun.get_future().wait();
   }
 
+  const std::shared_ptr<Scheduler> scheduler_ = MakeThreadScheduler();
   ManualClock clock_;
   std::promise<void> go_on_;
-  PasswordWorkers work_{clock_, 1};
+  PasswordWorkers work_{*scheduler_, clock_, 1};
 };
 
 TEST_F(PasswordWorkTest, RejectsTasksImmediatelyWhenQueueIsFull) {

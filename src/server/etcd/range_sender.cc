@@ -72,7 +72,7 @@ void RangeSender::ScheduleChunk() {
   if (has_left_) {
     return;
   }
-  service_.workers.Post([self = shared_from_this()] {
+  service_.workers.Submit([self = shared_from_this()] {
     if (const std::optional<RpcStatus> end = self->SendChunk()) {
       self->outbox_->End(*end);
     } else if (self->outbox_->HasRoom()) {

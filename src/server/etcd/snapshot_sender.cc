@@ -28,7 +28,7 @@ void SnapshotSender::Receive(const etcdserverpb::SnapshotRequest&, const Verdict
     return outbox_->End({RpcCode::kInvalidArgument, "Snapshot accepts only one request per call"});
   }
   slot_ = service_.streams.Add([&copying = service_.copying, weak = weak_from_this()] {
-    copying.Post([weak] {
+    copying.Submit([weak] {
       if (const std::shared_ptr<SnapshotSender> self = weak.lock()) {
         self->Cancel();
       }
@@ -50,7 +50,7 @@ void SnapshotSender::Cancel() {
 }
 
 void SnapshotSender::ScheduleStep() {
-  service_.copying.Post([self = shared_from_this()] {
+  service_.copying.Submit([self = shared_from_this()] {
     if (self->has_left_) {
       return;
     }

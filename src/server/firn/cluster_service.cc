@@ -108,7 +108,7 @@ RpcStatus NotLeaderStatus(const Replica& replica) {
 
 // Returns a proof that the newcomer can send to the leader instead of its token.
 void RedirectWithProof(const MemberChange& change) {
-  change.service.workers.Post([change] {
+  change.service.workers.Submit([change] {
     const Result<std::string> proof =
         change.service.proofs.Prove(*change.join, ProofFor::kAdministrator);
     RpcStatus status = NotLeaderStatus(change.service.replica);
@@ -211,7 +211,7 @@ void BeginChange(const MemberChange& change, const MembershipOrError& validated)
   if (RemovesLeader(request, status, service.replica.identity().node)) {
     StepDown(change);
   } else if (is_leader && request.replaces != NodeId{}) {
-    service.workers.Post([change, request] {
+    service.workers.Submit([change, request] {
       change.service.level.Raise();  // If that fails, the replica refuses the joint change.
       ProposeChange(change, request);
     });
@@ -339,7 +339,7 @@ void DescribeNode(const ClusterService& service, v1::GetStatusResponse& response
 
 void AnswerGetStatus(ClusterService& service, CallContext& call, const v1::GetStatusRequest&,
                      v1::GetStatusResponse& response) {
-  service.workers.Post([&service, &call, &response] {
+  service.workers.Submit([&service, &call, &response] {
     DescribeNode(service, response);
     call.End({});
   });

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "net/worker_pool.h"
+#include "env/owned_lane.h"
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
 #include "server/access/node_proof.h"
@@ -41,7 +41,7 @@ struct ClusterService {
   Replica& replica;
   const Limits& limits;
   const Availability& availability;
-  WorkerPool& workers;
+  OwnedLane& workers;
   StatusWatch& status_watch;
   ClusterLevel& level;
   const NodeProofs& proofs;

@@ -33,10 +33,10 @@ class FirnServices {
     StatusWatch& status_watch;
     ClusterLevel& level;
     AccessGuard::Setup guard;
-    WorkerPool& workers;
-    WorkerPool& maintenance;
-    WorkerPool& copying;
-    WorkerPool& measuring;
+    OwnedLane& workers;
+    OwnedLane& maintenance;
+    OwnedLane& copying;
+    OwnedLane& measuring;
     StreamWatch& streams;
     CallCounts& counts;
     const NodeTimings& timings;

@@ -146,7 +146,7 @@ void RaiseLevelForRangeDeletes(KvService& service, CallContext& call) {
 // for any write, rather than occupy a worker.
 void AwaitLevelOfRangeDeletes(KvService& service, CallContext& call) {
   service.replica.Read([&service, &call](CommandStatus status) {
-    service.workers.Post([&service, &call, status] {
+    service.workers.Submit([&service, &call, status] {
       status == CommandStatus::kDone
           ? RaiseLevelForRangeDeletes(service, call)
           : call.End(StatusOfFailure(status, RequestKind::kRead, service.replica));
@@ -391,12 +391,12 @@ class ScanSender final : public WatchedStream<KvService, v1::ScanRequest, v1::Sc
     plan_ = std::move(std::get<ScanPlan>(plan));
     AwaitFreshness(service_.replica, verdict.is_fresh, request.consistency(),
                    [self = shared_from_this()](CommandStatus status) {
-                     self->service_.workers.Post([self, status] { self->Open(status); });
+                     self->service_.workers.Submit([self, status] { self->Open(status); });
                    });
   }
 
   void HasRoomAgain() override {
-    service_.workers.Post([self = shared_from_this()] {
+    service_.workers.Submit([self = shared_from_this()] {
       const RpcStatus permitted = self->stream_.Recheck(self->request_, self->permitted_at_);
       permitted.ok() ? self->SendPage() : self->outbox_->End(permitted);
     });

@@ -5,7 +5,7 @@
 
 #include <span>
 
-#include "net/worker_pool.h"
+#include "env/owned_lane.h"
 #include "replica/replica.h"
 #include "server/firn/page_token.h"
 #include "server/firn/scan_pins.h"
@@ -24,7 +24,7 @@ struct KvService {
   const Limits& limits;
   const Availability& availability;
   ClusterLevel& level;
-  WorkerPool& workers;
+  OwnedLane& workers;
   StreamWatch& streams;  // The streaming scans of both APIs.
   ScanPins& pins;
   const PageTokenSeal seal{};

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Unit tests, on virtual time, for scan pins, the stream watch, page tokens and the worker pool.
+// Unit tests, on virtual time, for scan pins.
 #include "server/firn/scan_pins.h"
 
 #include <gtest/gtest.h>

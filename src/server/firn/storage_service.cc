@@ -40,14 +40,14 @@ class BackupSender final
     request_ = request;
     permitted_at_ = verdict.access.revision();
     service_.replica.Read([self = shared_from_this()](CommandStatus status) {
-      self->service_.copying.Post([self, status] { self->Accept(status); });
+      self->service_.copying.Submit([self, status] { self->Accept(status); });
     });
   }
 
   // Shutdown aborts the backup, which could otherwise take hours.
   void HasRoomAgain() override {
     if (service_.availability.is_open()) {
-      service_.copying.Post([self = shared_from_this()] { self->SendPart(); });
+      service_.copying.Submit([self = shared_from_this()] { self->SendPart(); });
     } else {
       Refuse(service_.availability.WhyClosed());
     }
@@ -98,8 +98,8 @@ void RunMaintenance(StorageService& service, CallContext& call, std::function<Rp
   if (!service.availability.is_open()) {
     return call.End(StatusOf(service.availability.WhyClosed()));
   }
-  if (!service.maintenance.PostUnlessBusy(service.limits.maintenance_max,
-                                          [&call, task = std::move(task)] { call.End(task()); })) {
+  if (!service.maintenance.TrySubmit(service.limits.maintenance_max,
+                                     [&call, task = std::move(task)] { call.End(task()); })) {
     call.End(StatusOf(Overloaded("too many flushes and compactions are queued", kQueueRetryMs)));
   }
 }
@@ -170,7 +170,7 @@ double SpaceAmplification(const Engine& engine) {
 
 void AnswerGetLevels(StorageService& service, CallContext& call, const v1::GetLevelsRequest&,
                      v1::GetLevelsResponse& response) {
-  service.workers.Post([&service, &call, &response] {
+  service.workers.Submit([&service, &call, &response] {
     for (const LevelInfo& level : service.replica.engine()->Levels()) {
       v1::Level& described = *response.add_levels();
       described.set_level(static_cast<std::uint32_t>(level.level));
@@ -212,7 +212,7 @@ void AddTiming(const std::string& what, const Histogram::Values& all,
 void AnswerGetStorageStats(StorageService& service, CallContext& call,
                            const v1::GetStorageStatsRequest&,
                            v1::GetStorageStatsResponse& response) {
-  service.workers.Post([&service, &call, &response] {
+  service.workers.Submit([&service, &call, &response] {
     const std::shared_ptr<Engine> engine = service.replica.engine();
     const Statistics statistics = engine->GetStatistics();
     response.set_space_amplification(SpaceAmplification(*engine));
@@ -303,7 +303,7 @@ void AnswerGetSpaceUsage(StorageService& service, CallContext& call,
   if (const auto* error = std::get_if<RpcError>(&query)) {
     return call.End(StatusOf(*error));
   }
-  if (!service.measuring.PostUnlessBusy(
+  if (!service.measuring.TrySubmit(
           kWaitingMax, [&service, &call, &response, asked = std::get<SpaceQuery>(query)] {
             MeasureAndEnd(service, call, asked, response);
           })) {

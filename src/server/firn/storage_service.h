@@ -6,7 +6,7 @@
 
 #include <span>
 
-#include "net/worker_pool.h"
+#include "env/owned_lane.h"
 #include "replica/replica.h"
 #include "server/member/availability.h"
 #include "server/service/limits.h"
@@ -23,10 +23,10 @@ struct StorageService {
   Replica& replica;
   const Limits& limits;
   const Availability& availability;
-  WorkerPool& workers;
-  WorkerPool& maintenance;  // Flushes and compactions, one at a time.
-  WorkerPool& copying;      // Backups and snapshots, part by part.
-  WorkerPool& measuring;    // Estimates of space, one at a time.
+  OwnedLane& workers;
+  OwnedLane& maintenance;  // Flushes and compactions, one at a time.
+  OwnedLane& copying;      // Backups and snapshots, part by part.
+  OwnedLane& measuring;    // Estimates of space, one at a time.
   LoadSampler& load;
   StreamWatch& backups;
   const NodeTimings& timings;

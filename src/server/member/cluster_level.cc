@@ -82,7 +82,7 @@ void ClusterLevel::MaybeRaiseInBackground() {
   if ((setup_.serves_etcd || now.state != etcd::StoreState{} ||
        setup_.replica.engine()->has_met_large_values()) &&
       now.leader == setup_.replica.identity().node) {
-    setup_.workers.Post([this] { RaiseFor(Trigger::kTimer, kClusterLevel); });
+    setup_.workers.Submit([this] { RaiseFor(Trigger::kTimer, kClusterLevel); });
   }
 }
 

@@ -15,8 +15,8 @@
 #include <utility>
 
 #include "base/mutex.h"
+#include "env/owned_lane.h"
 #include "env/scheduler.h"
-#include "net/worker_pool.h"
 #include "replica/replica.h"
 
 namespace firn::server {
@@ -28,7 +28,7 @@ class ClusterLevel {
     Replica& replica;
     Scheduler& scheduler;  // For waiting.
     const Clock& clock;
-    WorkerPool& workers;
+    OwnedLane& workers;
     // Returns the level that the member reports, or an error if it does not respond within about a
     // second.
     std::function<Result<std::uint64_t>(const MemberStatus& member)> ask;

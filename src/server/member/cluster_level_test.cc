@@ -50,7 +50,6 @@ class ClusterLevelTest : public testing::Test {
 
   ReplicaSetup SetupNow() {
     ReplicaSetup setup;
-    scheduler_ = MakeThreadScheduler();
     setup.node.environment = {.files = PosixFileSystem(),
                               .scheduler = scheduler_,
                               .seed = EntropySeed(),
@@ -81,9 +80,7 @@ class ClusterLevelTest : public testing::Test {
   void RaiseInBackground() {
     clock_.Advance(std::chrono::minutes(1));
     level_->MaybeRaiseInBackground();
-    std::promise<void> ended;
-    workers_.Post([&ended] { ended.set_value(); });
-    ended.get_future().get();
+    workers_.Drain();
   }
   void FlushLargeValue() {
     std::string put;
@@ -97,10 +94,10 @@ class ClusterLevelTest : public testing::Test {
   TemporaryDirectory directory_;
   NoPeers peers_;
   ManualClock clock_;
-  std::shared_ptr<Scheduler> scheduler_;
+  const std::shared_ptr<Scheduler> scheduler_ = MakeThreadScheduler();
   std::unique_ptr<Replica> replica_;
   std::optional<ClusterLevel> level_;
-  WorkerPool workers_{"test", 1};
+  OwnedLane workers_{*scheduler_, {.name = "test"}};
   Result<std::uint64_t> answer_ = std::uint64_t{0};
   std::vector<NodeId> asked_;
 };

@@ -9,7 +9,7 @@
 #include <functional>
 #include <utility>
 
-#include "net/worker_pool.h"
+#include "env/owned_lane.h"
 #include "server/access/access.h"
 #include "server/access/task_runner.h"
 #include "server/service/incoming_call.h"
@@ -37,8 +37,8 @@ class CallContext : public IncomingCall, public TaskRunner {
   virtual bool IsAbandoned() const { return false; }
   // Runs a task that builds the response on a worker. The call may delay the task while the client
   // has a backlog of responses, or skip it if the client is gone. Any thread.
-  virtual void PostRead(WorkerPool& workers, std::function<void()> task) {
-    workers.Post(std::move(task));
+  virtual void PostRead(OwnedLane& workers, std::function<void()> task) {
+    workers.Submit(std::move(task));
   }
 
   // The caller's permissions; unrestricted if auth is disabled.

@@ -21,7 +21,8 @@ SessionOptions SessionOptionsFor(const Limits& limits, MethodMap methods) {
 }
 
 ClientPort::ClientPort(Setup& setup)
-    : clock_(setup.server.clock),
+    : scheduler_(setup.server.scheduler),
+      clock_(setup.server.clock),
       standard_(setup.server.session.methods, setup.health_of, setup.reflection),
       listener_(std::move(setup.listener)) {}
 
@@ -32,7 +33,7 @@ Result<std::unique_ptr<ClientPort>> ClientPort::Create(Setup setup) {
 }
 
 void ClientPort::Listen(const Limits& limits, SocketHandler take) {
-  listener_->Start(clock_,
+  listener_->Start(scheduler_, clock_,
                    {.total = static_cast<std::size_t>(limits.connections_max),
                     .per_client = static_cast<std::size_t>(limits.connections_per_client_max),
                     .first_request_timeout = limits.handshake_max},

@@ -42,6 +42,7 @@ class ClientPort {
  private:
   explicit ClientPort(Setup& setup);
 
+  Scheduler& scheduler_;
   const Clock& clock_;
   StandardServices standard_;
   std::unique_ptr<RpcServer> server_;

@@ -63,8 +63,8 @@ void GrpcUnaryCall::Post(std::function<void()> task) {
   PostToLoop([this, task = std::move(task)]() mutable { RunWhenWritable(std::move(task)); });
 }
 
-void GrpcUnaryCall::PostRead(WorkerPool& workers, std::function<void()> task) {
-  workers.Post([this, &workers, task = std::move(task)] {
+void GrpcUnaryCall::PostRead(OwnedLane& workers, std::function<void()> task) {
+  workers.Submit([this, &workers, task = std::move(task)] {
     if (IsAbandoned()) {
       End(StatusOf(Cancelled()));
     } else if (connection().budget.IsBacklogged()) {
@@ -177,7 +177,7 @@ void GrpcStreamCall::OnClose() {
   outbox_->Close();
   // Destroying a handler that reads the store may close or delete files, so a worker does it.
   if (stream != nullptr && method().guard != nullptr) {
-    method().guard->workers().Post([last = std::move(stream)] {});
+    method().guard->workers().Submit([last = std::move(stream)] {});
   }
 }
 

@@ -29,7 +29,7 @@ class GrpcUnaryCall : public ServerCall, public CallContext {
   Credentials GetCredentials() const final;
   void Post(std::function<void()> task) final;
   bool IsAbandoned() const final { return is_abandoned_.load(std::memory_order_relaxed); }
-  void PostRead(WorkerPool& workers, std::function<void()> task) final;
+  void PostRead(OwnedLane& workers, std::function<void()> task) final;
   void End(const RpcStatus& status) final;
 
  private:

@@ -59,7 +59,7 @@ class GuardedStream final : public TaskRunner, public std::enable_shared_from_th
 
   // Only checks use this, so the method has a guard.
   void Post(std::function<void()> task) override {
-    stream_.method.guard->workers().Post(std::move(task));
+    stream_.method.guard->workers().Submit(std::move(task));
   }
   bool BeginBatch() FIRN_EXCLUDES(mutex_);
   void CheckBatch() FIRN_EXCLUDES(mutex_);

@@ -8,13 +8,13 @@ namespace firn::server {
 ClusterObserver::ClusterObserver(const Setup& setup)
     : setup_(setup),
       survey_({.clock = setup.clock, .ask = setup.ask, .post = [this](std::function<void()> call) {
-                 callers_.Post(std::move(call));
+                 callers_.Submit(std::move(call));
                }}) {
   Observe();
 }
 
 void ClusterObserver::Tick() {
-  thread_.PostUnlessBusy(1, [this] { Observe(); });
+  lane_.TrySubmit(1, [this] { Observe(); });
 }
 
 void ClusterObserver::Observe() {

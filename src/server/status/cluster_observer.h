@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Looks at the node once a second, on a thread of its own. It records events, keeps the summary
+// Looks at the node once a second, on a lane of its own. It records events, keeps the summary
 // that other members ask for, and surveys those members. Thread-safe.
 #pragma once
 
@@ -10,7 +10,7 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
-#include "net/worker_pool.h"
+#include "env/owned_lane.h"
 #include "server/status/cluster_page.h"
 #include "server/status/event_log.h"
 #include "server/status/member_survey.h"
@@ -20,6 +20,7 @@ namespace firn::server {
 class ClusterObserver {
  public:
   struct Setup {
+    Scheduler& scheduler;
     const Clock& clock;
     std::function<NodeReport()> report;  // Needs no tables.
     // See MemberSurvey. Null if the node has no page, and therefore needs no survey.
@@ -47,8 +48,9 @@ class ClusterObserver {
   EventLog events_ FIRN_GUARDED_BY(mutex_);
   MemberSurvey survey_;
   // Each runs its remaining tasks when it is destroyed, and those use the fields above it.
-  WorkerPool callers_{"firn-survey", WorkerPool::OnDemand{.threads_max = 8}};
-  WorkerPool thread_{"firn-observe", 1};
+  OwnedLane callers_{setup_.scheduler,
+                     {.name = "firn-survey", .threads = 8, .starts_on_demand = true}};
+  OwnedLane lane_{setup_.scheduler, {.name = "firn-observe"}};
 };
 
 }  // namespace firn::server

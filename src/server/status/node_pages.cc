@@ -81,18 +81,19 @@ void NodePages::Handle(const HttpRequest& request, const std::shared_ptr<Respons
     writer->Send({.status = 405, .type = kText, .body = "method not allowed: use GET or HEAD\n"});
   } else if (request.path == "/api/v1/keys") {
     const auto respond = [this, request, writer] { writer->Send(setup_.keys(request)); };
-    if (!key_reader_.PostUnlessBusy(kPageLimits.connections_max, respond)) {
+    if (!key_reader_.TrySubmit(kPageLimits.connections_max, respond)) {
       writer->Send({.status = 503, .type = kText, .body = "too many requests are waiting\n"});
     }
   } else {
-    renderer_.Post([this, request, writer] { writer->Send(Render(request)); });
+    renderer_.Submit([this, request, writer] { writer->Send(Render(request)); });
   }
 }
 
 Result<std::unique_ptr<NodePages>> NodePages::Start(Setup setup) {
+  Scheduler& scheduler = setup.scheduler;
   const Clock& clock = setup.clock;
   std::unique_ptr<NodePages> pages(new NodePages(std::move(setup)));
-  FIRN_TRY_ASSIGN(pages->loop_, EventLoop::Start("firn-pages", clock));
+  FIRN_TRY_ASSIGN(pages->loop_, EventLoop::Start("firn-pages", scheduler, clock));
   FIRN_TRY_ASSIGN(pages->server_,
                   HttpServer::Start({.loop = *pages->loop_,
                                      .clock = clock,
@@ -102,7 +103,7 @@ Result<std::unique_ptr<NodePages>> NodePages::Start(Setup setup) {
                                      .client_certificates = pages->setup_.client_certificates}));
   // Exceeds the server's limit, because the server evicts where the listener would reject.
   const std::size_t limit = 2 * kPageLimits.connections_max;
-  pages->setup_.listener->Start(clock, {.total = limit, .per_client = limit},
+  pages->setup_.listener->Start(scheduler, clock, {.total = limit, .per_client = limit},
                                 std::bind_front(&HttpServer::Serve, pages->server_.get()));
   return pages;
 }

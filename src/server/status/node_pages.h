@@ -10,9 +10,9 @@
 #include <string>
 
 #include "base/clock.h"
+#include "env/owned_lane.h"
 #include "firn/result.h"
 #include "net/client_listener.h"
-#include "net/worker_pool.h"
 #include "rpc/http/http_server.h"
 #include "server/status/cluster_page.h"
 #include "server/status/node_report.h"
@@ -32,6 +32,7 @@ class NodePages {
  public:
   struct Setup {
     std::unique_ptr<ClientListener> listener;  // Bound but not started.
+    Scheduler& scheduler;
     const Clock& clock;
     // These are called on a dedicated thread.
     std::function<NodeReport()> report;
@@ -63,9 +64,10 @@ class NodePages {
   std::string live_figures_;  // Only the renderer uses these two.
   std::chrono::nanoseconds live_expires_at_{0};
   std::unique_ptr<EventLoop> loop_;
-  WorkerPool renderer_{"firn-render", 1};  // A report takes engine locks, so it stays off the loop.
-  WorkerPool key_reader_{"firn-keys", WorkerPool::OnDemand{.threads_max = 1}};
-  std::unique_ptr<HttpServer> server_;  // Destroyed first, because it posts to the pools.
+  // A report takes engine locks, so it stays off the loop.
+  OwnedLane renderer_{setup_.scheduler, {.name = "firn-render"}};
+  OwnedLane key_reader_{setup_.scheduler, {.name = "firn-keys", .starts_on_demand = true}};
+  std::unique_ptr<HttpServer> server_;  // Destroyed first, because it submits to the lanes.
 };
 
 }  // namespace firn::server

@@ -7,6 +7,7 @@
 #include <semaphore>
 #include <thread>
 
+#include "env/thread_scheduler.h"
 #include "net/network_address.h"
 #include "net/socket_testing.h"
 #include "server/status/report_testing.h"
@@ -69,12 +70,14 @@ class NodePagesTest : public testing::Test {
     return report_;
   }
 
+  const std::shared_ptr<Scheduler> scheduler_ = MakeThreadScheduler();
   ManualClock clock_;
   std::atomic<int> cluster_reports_ = 0;
   std::binary_semaphore keys_begun_{0};
   std::binary_semaphore keys_read_{0};
   std::unique_ptr<NodePages> pages_ =
       NodePages::Start({.listener = ClientListener::Bind("127.0.0.1:0").value(),
+                        .scheduler = *scheduler_,
                         .clock = clock_,
                         .report = [this] { return Report(); },
                         .cluster =
