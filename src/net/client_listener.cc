@@ -48,14 +48,9 @@ Result<void> ClientListener::BindList(const std::string& endpoints, AddressList 
   return {};
 }
 
-Result<std::unique_ptr<ClientListener>> ClientListener::Bind(const std::string& addresses,
-                                                             const std::string& second_addresses) {
+Result<std::unique_ptr<ClientListener>> ClientListener::Bind(const std::string& addresses) {
   std::unique_ptr<ClientListener> listener(new ClientListener);
-  const AddressList first = second_addresses.empty() ? AddressList::kOnly : AddressList::kFirst;
-  FIRN_TRY(listener->BindList(addresses, first));
-  if (!second_addresses.empty()) {
-    FIRN_TRY(listener->BindList(second_addresses, AddressList::kSecond));
-  }
+  FIRN_TRY(listener->BindList(addresses, AddressList::kOnly));
   std::array<int, 2> pipe{};
   if (::pipe2(pipe.data(), O_CLOEXEC | O_NONBLOCK) != 0) {
     return posix::SystemError("create a pipe for", addresses, errno);
@@ -64,6 +59,13 @@ Result<std::unique_ptr<ClientListener>> ClientListener::Bind(const std::string& 
   listener->wake_write_ = posix::Descriptor(pipe[1]);
   FIRN_TRY_ASSIGN(listener->reserve_, posix::OpenDescriptor("open", "/dev/null", O_RDONLY));
   return listener;
+}
+
+Result<void> ClientListener::BindSecondList(const std::string& addresses) {
+  for (Socket& socket : sockets_) {
+    socket.options.list = AddressList::kFirst;
+  }
+  return BindList(addresses, AddressList::kSecond);
 }
 
 ClientListener::~ClientListener() { Stop(); }

@@ -39,11 +39,9 @@ class ClientListener {
     std::uint64_t refused = 0;  // Over the limit, or out of descriptors.
   };
 
-  // Listens on two lists of endpoints, as BoundEndpoints binds them. An http or unix URL is served
-  // without TLS. Each accepted socket tells which list its address is in, so that a server can give
-  // the lists different protocols. Errors name the address and the reason.
-  static Result<std::unique_ptr<ClientListener>> Bind(const std::string& addresses,
-                                                      const std::string& second_addresses = "");
+  // Listens on a list of endpoints, as BoundEndpoints binds them. An http or unix URL is served
+  // without TLS. Errors name the address and the reason.
+  static Result<std::unique_ptr<ClientListener>> Bind(const std::string& addresses);
   ~ClientListener();  // Calls Stop.
   ClientListener(const ClientListener&) = delete;
   ClientListener& operator=(const ClientListener&) = delete;
@@ -51,6 +49,9 @@ class ClientListener {
   // See BoundEndpoints::address.
   const std::string& address() const { return address_; }
 
+  // Like Bind. Each accepted socket then tells which list its address is in, so that a server can
+  // give the lists different protocols. Call at most once, before Start.
+  Result<void> BindSecondList(const std::string& addresses);
   // Call before Start. Without it, only the connection limits apply.
   void SetDescriptors(PortDescriptors descriptors) { descriptors_ = std::move(descriptors); }
   // Call once. `take` runs on the listener's thread.

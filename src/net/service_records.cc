@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "net/service_records.h"
+#include "base/text/ascii.h"
 
 #include <arpa/nameser.h>
 #include <netdb.h>
@@ -38,10 +39,7 @@ bool ReadTargets(const std::vector<unsigned char>& response, std::vector<Network
                     target.data(), NS_MAXDNAME) < 0) {
       return false;
     }
-    std::string host = target.data();
-    for (char& c : host) {
-      c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    }
+    const std::string host = text::LowerCase(target.data());
     if (!host.empty()) {  // The target "." means that there is no such service.
       targets.push_back(
           {host, static_cast<std::uint16_t>(::ns_get16(record.rdata + kSrvPortOffset))});

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "rpc/wire_format.h"
 
-#include <openssl/evp.h>
 #include <zlib.h>
 
 #include <algorithm>
@@ -9,6 +8,9 @@
 #include <charconv>
 
 #include "base/check.h"
+#include "base/text/ascii.h"
+#include "base/text/base64.h"
+#include "base/text/percent.h"
 
 namespace firn::server {
 namespace {
@@ -21,27 +23,8 @@ const unsigned char* Unsigned(const char* bytes) {
   return reinterpret_cast<const unsigned char*>(bytes);
 }
 
-std::string EncodeBase64(std::string_view bytes) {
-  std::string text((bytes.size() + 2) / 3 * 4 + 1, '\0');
-  EVP_EncodeBlock(Unsigned(text.data()), Unsigned(bytes.data()), static_cast<int>(bytes.size()));
-  text.resize((bytes.size() * 4 + 2) / 3);  // Without padding.
-  return text;
-}
-
-// HTTP/2 forbids a space at either end of a value.
-std::string PercentEncode(std::string_view text) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
-  std::string encoded;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const auto byte = static_cast<unsigned char>(text[i]);
-    if ((byte > ' ' && byte <= '~' && byte != '%') ||
-        (byte == ' ' && i > 0 && i + 1 < text.size())) {
-      encoded.push_back(text[i]);
-    } else {
-      encoded.append({'%', kDigits[byte / 16], kDigits[byte % 16]});
-    }
-  }
-  return encoded;
+std::string EncodeBinaryValue(std::string_view bytes) {
+  return std::string(text::TrimRight(text::Base64(bytes), "="));
 }
 
 }  // namespace
@@ -128,24 +111,17 @@ std::string DecodeMetadataValue(std::string_view name, std::string_view value) {
   if (!name.ends_with("-bin")) {
     return std::string(value);
   }
-  std::string padded(value.substr(0, value.find('=')));
-  const std::size_t length = padded.size() * 3 / 4;
-  padded.resize((padded.size() + 3) / 4 * 4, '=');
-  std::string bytes(padded.size(), '\0');
-  const int decoded = EVP_DecodeBlock(Unsigned(bytes.data()), Unsigned(padded.data()),
-                                      static_cast<int>(padded.size()));
-  bytes.resize(decoded < 0 ? 0 : length);
-  return bytes;
+  return text::ParseUnpaddedBase64(value.substr(0, value.find('='))).value_or("");
 }
 
 MetadataList EncodeTrailers(const RpcStatus& status) {
   MetadataList trailers = {{"grpc-status", std::to_string(static_cast<int>(status.code))}};
   if (!status.message.empty()) {
-    trailers.emplace_back("grpc-message",
-                          PercentEncode(status.message.substr(0, kStatusMessageBytesMax)));
+    trailers.emplace_back("grpc-message", text::PercentEncodeHeader(
+                                              status.message.substr(0, kStatusMessageBytesMax)));
   }
   for (const auto& [name, value] : status.trailers) {
-    trailers.emplace_back(name, name.ends_with("-bin") ? EncodeBase64(value) : value);
+    trailers.emplace_back(name, name.ends_with("-bin") ? EncodeBinaryValue(value) : value);
   }
   return trailers;
 }

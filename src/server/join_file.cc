@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/join_file.h"
 
-#include <charconv>
 #include <optional>
 #include <utility>
 
+#include "base/text/hex.h"
 #include "env/posix_file_system.h"
 #include "replica/identity.h"
 #include "replica/node_directory.h"
@@ -27,11 +27,9 @@ Result<std::optional<JoinAttempt>> ReadJoinFile(const std::string& directory) {
                       .client_address = values["client"],
                       .peer_address = values["peer"],
                       .defers_to = values["defers-to"]};
-  const std::string& id = values["directory"];
-  const auto [end, error] =
-      std::from_chars(id.data(), id.data() + id.size(), attempt.directory, 16);
-  if (error != std::errc() || end != id.data() + id.size() || attempt.directory == 0 ||
-      attempt.join_list.empty() || attempt.client_address.empty() || attempt.peer_address.empty()) {
+  attempt.directory = text::ParseHexNumber(values["directory"]).value_or(0);
+  if (attempt.directory == 0 || attempt.join_list.empty() || attempt.client_address.empty() ||
+      attempt.peer_address.empty()) {
     return Error{ErrorCode::kCorruption,
                  path + ": invalid join state; delete the data directory and join again"};
   }

@@ -13,6 +13,7 @@
 #include "base/descriptor_shortage.h"
 #include "base/list_items.h"
 #include "base/random.h"
+#include "env/descriptor_table.h"
 #include "env/posix_file_system.h"
 #include "env/usable_cpus.h"
 #include "net/bound_endpoints.h"
@@ -109,12 +110,11 @@ Result<Listening> ExplainBindError(const Config& config, std::string_view settin
 }
 
 Result<std::optional<JwtCodec>> JwtCodecOf(const Config& config) {
-  constexpr std::string_view kSetting = "etcd-auth-token";
   Result<std::optional<JwtCodec>> codec = JwtCodec::FromSetting(config.etcd_auth_token);
-  if (codec || !codec.error().context.starts_with(kSetting)) {
-    return codec;
+  if (!codec) {
+    return InvalidConfig(config.NameOf("etcd-auth-token") + ": " + codec.error().context);
   }
-  return InvalidConfig(config.NameOf(kSetting) + codec.error().context.substr(kSetting.size()));
+  return codec;
 }
 
 // Gives each address of the list the port of `bound` in place of 0, and `scheme` if it has none.
@@ -160,15 +160,15 @@ Result<std::unique_ptr<ClientListener>> BindNativePort(const Config& config,
 
 Result<std::unique_ptr<ClientListener>> BindEtcdPort(const Config& config,
                                                      const std::string& former) {
-  auto listener =
-      ClientListener::Bind(CompleteAddresses(config.etcd_listen, former), config.etcd_http_listen);
-  const auto has_failed = [&listener](const std::string& url) {
-    return !listener && listener.error().context.find(" " + ParseEndpoint(url).address + ":") !=
-                            std::string::npos;
-  };
-  const bool is_for_http = std::ranges::any_of(ListItems(config.etcd_http_listen), has_failed);
-  return ExplainBindError(config, is_for_http ? "etcd-http-listen" : "etcd-listen",
-                          std::move(listener));
+  FIRN_TRY_ASSIGN(
+      auto listener,
+      ExplainBindError(config, "etcd-listen",
+                       ClientListener::Bind(CompleteAddresses(config.etcd_listen, former))));
+  if (!config.etcd_http_listen.empty()) {
+    FIRN_TRY(ExplainBindError(config, "etcd-http-listen",
+                              listener->BindSecondList(config.etcd_http_listen)));
+  }
+  return listener;
 }
 
 }  // namespace
@@ -682,7 +682,7 @@ NodeReport Server::ReportWithoutTables() const {
   replica.needs_space = IsDiskFull(replica);
   std::vector<std::string> causes =
       DiagnoseLatency(measured_->latency_window.Since(times), LatencyWindow::kLength, replica);
-  if (RanOutOfDescriptorsRecently()) {
+  if (posix::LacksDescriptors()) {
     causes.emplace_back(kDescriptorShortage);
   }
   return {.version = FIRN_VERSION,

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <vector>
 
+#include "base/text/ascii.h"
 #include "net/tls/openssl.h"
 
 namespace firn {
@@ -36,24 +37,19 @@ std::vector<std::string> NodeUris(const x509_st& certificate) {
   return uris;
 }
 
-bool IsSameHost(std::string_view one, std::string_view other) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
-  return std::ranges::equal(one, other, {}, lower, lower);
-}
-
 // A wildcard is a whole first label, and stands for exactly one. OpenSSL's X509_check_host also
 // takes a part of a label, and a host that begins with a dot for all its subdomains.
 bool MatchesHost(std::string_view name, std::string_view host) {
-  if (IsSameHost(name, host)) {
+  if (text::EqualsIgnoringCase(name, host)) {
     return true;
   }
   host.remove_suffix(host.ends_with('.') ? 1 : 0);
   const std::size_t dot = host.find('.');
   if (!name.starts_with("*.") || dot == 0 || dot == std::string_view::npos) {
-    return IsSameHost(name, host);
+    return text::EqualsIgnoringCase(name, host);
   }
   return host.substr(0, dot).find('*') == std::string_view::npos &&
-         IsSameHost(name.substr(1), host.substr(dot));
+         text::EqualsIgnoringCase(name.substr(1), host.substr(dot));
 }
 
 }  // namespace

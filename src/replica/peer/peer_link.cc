@@ -3,6 +3,7 @@
 // Only a connection that lasts a while resets the backoff. If connecting alone did, a peer that
 // accepts and closes, or two processes with the same identity, would cause a tight loop.
 #include "replica/peer/peer_link.h"
+#include "base/backoff.h"
 
 #include <algorithm>
 #include <utility>
@@ -69,9 +70,9 @@ void PeerLink::Connect(PeerChannel channel) {
 
 void PeerLink::ConnectLater(PeerChannel channel) {
   ChannelState& state = StateOf(channel);
-  const auto half = static_cast<std::uint64_t>(state.backoff.count()) / 2;
-  state.timer.expires_after(std::chrono::milliseconds(half + core_.random.Below(half + 1)));
-  state.backoff = std::clamp(2 * state.backoff, core_.config.redial_min, core_.config.redial_max);
+  state.timer.expires_after(EqualJitter(state.backoff, core_.random));
+  state.backoff =
+      ExponentialBackoff{core_.config.redial_min, core_.config.redial_max}.Next(state.backoff);
   state.timer.async_wait([self = shared_from_this(), channel](const asio::error_code& error) {
     if (!error) {
       const bool starts_over = channel == PeerChannel::kData && self->is_unreachable_;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "rpc/http/cross_origin.h"
+#include "base/text/ascii.h"
 
 #include <cstddef>
 #include <string_view>
@@ -19,7 +20,8 @@ bool IsSameHost(std::string_view origin, std::string_view host) {
     return false;
   }
   const std::string_view port = origin.starts_with("https:") ? ":443" : ":80";
-  return EqualsIgnoringCase(WithoutPort(origin.substr(scheme + 3), port), WithoutPort(host, port));
+  return text::EqualsIgnoringCase(WithoutPort(origin.substr(scheme + 3), port),
+                                  WithoutPort(host, port));
 }
 
 }  // namespace

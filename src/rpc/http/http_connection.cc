@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "rpc/http/http_connection.h"
+#include "base/text/hex.h"
+#include "base/text/timestamp.h"
 
 #include <sys/epoll.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <charconv>
-#include <ctime>
 
 namespace firn::server {
 
@@ -42,21 +42,6 @@ constexpr std::array<std::pair<int, std::string_view>, 18> kReasons{{
 std::string_view ReasonOf(int status) {
   const auto found = std::ranges::find(kReasons, status, &std::pair<int, std::string_view>::first);
   return found == kReasons.end() ? "" : found->second;
-}
-
-// RFC 9110 format: "Sun, 06 Nov 1994 08:49:37 GMT".
-std::string DateOf(std::chrono::milliseconds unix_time) {
-  const std::time_t seconds = std::chrono::duration_cast<std::chrono::seconds>(unix_time).count();
-  std::tm utc{};
-  std::array<char, 40> text{};
-  ::gmtime_r(&seconds, &utc);
-  const std::size_t size = std::strftime(text.data(), text.size(), "%a, %d %b %Y %T GMT", &utc);
-  return {text.data(), size};
-}
-
-std::string HexOf(std::size_t number) {
-  std::array<char, 16> text{};
-  return {text.data(), std::to_chars(text.data(), text.data() + text.size(), number, 16).ptr};
 }
 
 // Monitoring endpoints are served even at the connection limit.
@@ -236,7 +221,7 @@ void HttpConnection::SendHead(const HttpResponse& response, bool is_stream) {
   keeps_alive_ = keeps_alive_ && !is_stopping_ && (!is_stream || is_chunked_);
   std::string head = "HTTP/1.1 " + std::to_string(response.status) + " ";
   head.append(ReasonOf(response.status)).append("\r\nDate: ");
-  head += DateOf(setup_.clock.UnixNow()) + "\r\nContent-Type: " + response.type;
+  head += text::HttpDate(setup_.clock.UnixNow()) + "\r\nContent-Type: " + response.type;
   if (!is_stream) {
     head += "\r\nContent-Length: " + std::to_string(response.body.size());
   } else if (is_chunked_) {
@@ -257,7 +242,7 @@ void HttpConnection::SendPart(std::string_view part) {
   if (!is_chunked_) {
     return Send(std::string(part));
   }
-  std::string chunk = HexOf(part.size()) + "\r\n";
+  std::string chunk = text::HexNumber(part.size()) + "\r\n";
   chunk.append(part).append("\r\n");
   Send(std::move(chunk));
 }

@@ -12,14 +12,6 @@
 
 namespace firn::server {
 
-// ASCII only and locale-independent, for header and host names.
-constexpr char LowerCaseOf(char c) {
-  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-}
-constexpr bool EqualsIgnoringCase(std::string_view a, std::string_view b) {
-  return std::ranges::equal(a, b, {}, LowerCaseOf, LowerCaseOf);
-}
-
 class BodyCharge;
 
 struct HttpRequest {

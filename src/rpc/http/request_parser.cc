@@ -4,6 +4,7 @@
 // interpret differently: folded lines, codings other than chunked, and empty field names. We reject
 // those here.
 #include "rpc/http/request_parser.h"
+#include "base/text/ascii.h"
 
 #include <algorithm>
 #include <iterator>
@@ -41,7 +42,7 @@ struct RequestParser::Callbacks {
       }
       headers.emplace_back();
     }
-    std::transform(at, at + size, std::back_inserter(headers.back().first), LowerCaseOf);
+    std::transform(at, at + size, std::back_inserter(headers.back().first), text::LowerCaseOf);
     return 0;
   }
 
@@ -183,7 +184,7 @@ void RequestParser::CheckHeaders() {
     if (is_http_1_0_) {
       return Refuse(400, "Transfer-Encoding requires HTTP/1.1");
     }
-    if (codings > 1 || !EqualsIgnoringCase(request_.Header("transfer-encoding"), "chunked")) {
+    if (codings > 1 || !text::EqualsIgnoringCase(request_.Header("transfer-encoding"), "chunked")) {
       return Refuse(501, "only Transfer-Encoding: chunked is supported");
     }
   }
@@ -208,7 +209,7 @@ void RequestParser::CheckExpectation() {
   if (expected.empty() || is_http_1_0_) {
     return;
   }
-  if (!EqualsIgnoringCase(expected, "100-continue")) {
+  if (!text::EqualsIgnoringCase(expected, "100-continue")) {
     return Refuse(417, "only Expect: 100-continue is supported");
   }
   awaits_continue_ = true;

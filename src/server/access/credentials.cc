@@ -2,15 +2,15 @@
 
 #include "server/access/credentials.h"
 
-#include "rpc/http/http_message.h"
+#include "base/text/ascii.h"
 
 namespace firn::server {
 
 std::string TokenFrom(const std::string& token, const std::string& authorization) {
   constexpr std::string_view kBearer = "bearer ";
   const std::string& given = token.empty() ? authorization : token;
-  const bool has_scheme =
-      given.size() > kBearer.size() && EqualsIgnoringCase(given.substr(0, kBearer.size()), kBearer);
+  const bool has_scheme = given.size() > kBearer.size() &&
+                          text::EqualsIgnoringCase(given.substr(0, kBearer.size()), kBearer);
   return has_scheme ? given.substr(kBearer.size()) : given;
 }
 

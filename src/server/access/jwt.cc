@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/duration.h"
+#include "base/text/base64.h"
 #include "env/posix_file_system.h"
 #include "net/tls/openssl.h"
 
@@ -32,27 +33,8 @@ unsigned char* MutableBytes(std::string& text) {
   return reinterpret_cast<unsigned char*>(text.data());
 }
 
-std::string ToBase64Url(std::string_view bytes) {
-  std::string text(bytes.size() / 3 * 4 + 5, '\0');
-  text.resize(static_cast<std::size_t>(
-      EVP_EncodeBlock(MutableBytes(text), openssl::Bytes(bytes), static_cast<int>(bytes.size()))));
-  std::erase(text, '=');
-  std::ranges::replace(text, '+', '-');
-  std::ranges::replace(text, '/', '_');
-  return text;
-}
-
-// Returns "" unless the text is a canonical encoding.
-std::string FromBase64Url(std::string_view text) {
-  std::string padded(text);
-  padded.resize((text.size() + 3) / 4 * 4, 'A');
-  std::ranges::replace(padded, '-', '+');
-  std::ranges::replace(padded, '_', '/');
-  std::string bytes(padded.size(), '\0');
-  EVP_DecodeBlock(MutableBytes(bytes), openssl::Bytes(padded), static_cast<int>(padded.size()));
-  bytes.resize(text.size() * 3 / 4);
-  return ToBase64Url(bytes) == text ? bytes : std::string();
-}
+// Returns "" unless the part is a canonical encoding.
+std::string DecodePart(std::string_view part) { return text::ParseBase64Url(part).value_or(""); }
 
 // A JWT holds an ECDSA signature as two integers of `width` bytes; OpenSSL uses DER.
 using EcdsaSignature = std::unique_ptr<ECDSA_SIG, openssl::FreeWith<ECDSA_SIG_free>>;
@@ -108,9 +90,7 @@ constexpr SignMethod kSignMethods[] = {
     {"ES384", EVP_PKEY_EC, "SHA384", 384}, {"ES512", EVP_PKEY_EC, "SHA512", 521},
     {"EdDSA", EVP_PKEY_ED25519, nullptr}};
 
-Error BadTokenSetting(const std::string& what) {
-  return {ErrorCode::kInvalidArgument, "etcd-auth-token: " + what};
-}
+Error BadTokenSetting(const std::string& what) { return {ErrorCode::kInvalidArgument, what}; }
 
 using JwtOptions = std::map<std::string, std::string>;
 
@@ -284,7 +264,7 @@ Result<std::optional<JwtCodec>> JwtCodec::FromSetting(std::string_view setting) 
 
 Result<std::string> JwtCodec::Sign(const TokenClaims& claims) const {
   const auto encode = [](const nlohmann::json& json) {
-    return ToBase64Url(json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+    return text::Base64Url(json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
   };
   const std::string text = encode({{"alg", signer_->algorithm()}, {"typ", "JWT"}}) + "." +
                            encode({{"username", claims.user},
@@ -292,19 +272,19 @@ Result<std::string> JwtCodec::Sign(const TokenClaims& claims) const {
                                    {"exp", claims.expires.count()},
                                    {"firn_login", claims.login}});
   FIRN_TRY_ASSIGN(const std::string signature, signer_->Sign(text));
-  return text + "." + ToBase64Url(signature);
+  return text + "." + text::Base64Url(signature);
 }
 
 // Parses no JSON until the signature is verified.
 std::optional<TokenClaims> JwtCodec::Verify(std::string_view token) const {
   const std::string_view text = token.substr(0, token.rfind('.'));
   if (std::ranges::count(token, '.') != 2 ||
-      !signer_->Verify(text, FromBase64Url(token.substr(text.size() + 1)))) {
+      !signer_->Verify(text, DecodePart(token.substr(text.size() + 1)))) {
     return std::nullopt;
   }
   const std::size_t dot = text.find('.');
-  const auto header = nlohmann::json::parse(FromBase64Url(text.substr(0, dot)), nullptr, false);
-  const auto claims = nlohmann::json::parse(FromBase64Url(text.substr(dot + 1)), nullptr, false);
+  const auto header = nlohmann::json::parse(DecodePart(text.substr(0, dot)), nullptr, false);
+  const auto claims = nlohmann::json::parse(DecodePart(text.substr(dot + 1)), nullptr, false);
   const auto not_before = NumericClaim(claims, "nbf", 0);
   const auto expires = NumericClaim(claims, "exp", INT64_MAX);
   const auto revision = NumericClaim(claims, "revision", std::nullopt);

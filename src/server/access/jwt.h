@@ -27,7 +27,7 @@ struct TokenClaims {
 class JwtCodec {
  public:
   // Parses "jwt,sign-method=M,priv-key=FILE,pub-key=FILE,ttl=5m" and loads the keys. Returns
-  // nullopt for "" and "simple".
+  // nullopt for "" and "simple". The caller adds the name of the setting to an error.
   static Result<std::optional<JwtCodec>> FromSetting(std::string_view setting);
 
   std::chrono::milliseconds ttl() const { return ttl_; }

@@ -4,19 +4,15 @@
 // replayed for another purpose or cluster.
 #include "server/access/node_keys.h"
 
-#include <fcntl.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
-#include <unistd.h>
 
 #include <array>
-#include <cerrno>
 #include <map>
 #include <utility>
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
 #include "net/log.h"
 #include "net/tls/openssl.h"
@@ -60,27 +56,6 @@ Result<Key> FromPem(const std::string& path, const std::string& pem) {
   return key;
 }
 
-// Creates the file with its final mode, so it is never exposed, and renames it once complete.
-Result<void> WritePrivate(const std::string& path, const std::string& content) {
-  const std::string draft = path + ".new";
-  if (::unlink(draft.c_str()) != 0 && errno != ENOENT) {
-    return posix::SystemError("delete", draft, errno);
-  }
-  {
-    const posix::Descriptor file(
-        ::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kPrivateMode));
-    if (!file.valid()) {
-      return posix::SystemError("create", draft, errno);
-    }
-    FIRN_TRY(posix::WriteAt(file.get(), draft, 0, content));
-    FIRN_TRY(posix::SyncData(file.get(), draft));
-  }
-  if (std::rename(draft.c_str(), path.c_str()) != 0) {
-    return posix::SystemError("rename to", path, errno);
-  }
-  return posix::SyncDirectoryAt(posix::ParentOf(path));
-}
-
 Result<Key> ReadOrMakeKey(const std::string& path) {
   const Result<std::string> text = ReadWholeFile(*PosixFileSystem(), path);
   if (text) {
@@ -97,7 +72,7 @@ Result<Key> ReadOrMakeKey(const std::string& path) {
     return OpenSslFailed("generate the node key");
   }
   FIRN_TRY_ASSIGN(const std::string pem, openssl::PrivateKeyToPem(*key));
-  FIRN_TRY(WritePrivate(path, pem));
+  FIRN_TRY(ReplaceFile(path, pem, kPrivateMode));
   return key;
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/descriptor_shortage.h"
+#include "env/descriptor_table.h"
 
 namespace firn::server {
 
@@ -68,7 +69,7 @@ RpcStatus EtcdStatusOf(CommandStatus status) {
     case CommandStatus::kStopped: return kErrStopped;
     case CommandStatus::kRefused: return kErrRequestTooLarge;
     case CommandStatus::kFull:
-      return RanOutOfDescriptorsRecently()
+      return posix::LacksDescriptors()
                  ? RpcStatus{RpcCode::kResourceExhausted,
                              std::string("etcdserver: ") + kDescriptorShortage}
                  : kErrNoSpace;

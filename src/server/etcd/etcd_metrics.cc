@@ -5,11 +5,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <map>
 #include <optional>
 #include <string_view>
 
+#include "base/text/hex.h"
 #include "replica/store_size.h"
 #include "replica/timings.h"
 #include "server/etcd/etcd_version.h"
@@ -22,8 +22,7 @@ namespace firn::server {
 namespace {
 
 std::string IdLabel(std::string_view name, NodeId id) {
-  std::array<char, 16> hex{};
-  return MetricLabel(name, {hex.data(), std::to_chars(hex.begin(), hex.end(), id.value, 16).ptr});
+  return MetricLabel(name, text::HexNumber(id.value));
 }
 
 void WriteServerMetrics(MetricsText& out, const EtcdMetricsSources& from,

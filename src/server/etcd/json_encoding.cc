@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/etcd/json_encoding.h"
+#include "base/text/ascii.h"
 
 #include <google/protobuf/util/json_util.h>
 #include <nlohmann/json.hpp>
@@ -45,7 +46,7 @@ std::string ToJson(const google::protobuf::Message& message) {
 }
 
 RpcStatus FromJson(std::string_view json, google::protobuf::Message& message) {
-  if (json.find_first_not_of(" \t\r\n") == std::string_view::npos) {
+  if (text::Trim(json).empty()) {
     return RpcStatus{};
   }
   google::protobuf::util::JsonParseOptions options;

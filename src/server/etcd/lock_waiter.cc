@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/etcd/lock_waiter.h"
 
-#include <charconv>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -11,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
+#include "base/text/hex.h"
 #include "etcd/txn.h"
 #include "replica/historical_reader.h"
 #include "server/etcd/etcd_error.h"
@@ -22,11 +22,6 @@ namespace {
 
 constexpr std::uint64_t kOwnLeaseSeconds = 60;
 constexpr std::chrono::seconds kRenewal{20};
-
-std::string Hex(std::int64_t number) {
-  char text[16];
-  return {text, std::to_chars(text, std::end(text), static_cast<std::uint64_t>(number), 16).ptr};
-}
 
 }  // namespace
 
@@ -68,7 +63,7 @@ LockWaiter::LockWaiter(EtcdLockService& service, std::uint64_t auth_revision,
       then_(std::move(then)) {}
 
 void LockWaiter::Enter() {
-  entry_.key = prefix_ + Hex(entry_.lease);
+  entry_.key = prefix_ + text::HexNumber(static_cast<std::uint64_t>(entry_.lease));
   if (!owns_lease_) {
     return PutKey();
   }

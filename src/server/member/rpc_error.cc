@@ -7,6 +7,7 @@
 #include <array>
 
 #include "base/descriptor_shortage.h"
+#include "env/descriptor_table.h"
 
 namespace firn::server {
 namespace {
@@ -115,9 +116,8 @@ RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& le
               .reason = Reason::REFUSED,
               .text = std::string(reason)};
     case CommandStatus::kFull:
-      return Overloaded(RanOutOfDescriptorsRecently()
-                            ? kDescriptorShortage
-                            : "the leader's disk is full: free space on it",
+      return Overloaded(posix::LacksDescriptors() ? kDescriptorShortage
+                                                  : "the leader's disk is full: free space on it",
                         kFullRetryMs);
     case CommandStatus::kUnknown:
     case CommandStatus::kDone: break;

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/descriptor_shortage.h"
+#include "env/descriptor_table.h"
 
 namespace firn::server {
 
@@ -44,7 +44,7 @@ bool IsLearner(const ReplicaStatus& status, NodeId id) {
 }
 
 bool IsDiskFull(const ReplicaStatus& status) {
-  return status.needs_space && !RanOutOfDescriptorsRecently();
+  return status.needs_space && !posix::LacksDescriptors();
 }
 
 }  // namespace firn::server

@@ -2,6 +2,7 @@
 #include "server/status/condition_log.h"
 
 #include "base/descriptor_shortage.h"
+#include "env/descriptor_table.h"
 #include "net/log.h"
 #include "server/member/status_queries.h"
 #include "server/status/health_diagnosis.h"
@@ -41,7 +42,7 @@ void ConditionLog::LogFullDisk(bool is_full) {
 }
 
 void ConditionLog::LogDescriptorShortage() {
-  const bool lacks = RanOutOfDescriptorsRecently();
+  const bool lacks = posix::LacksDescriptors();
   if (std::exchange(lacks_descriptors_, lacks) != lacks) {
     Log(lacks ? LogLevel::kWarning : LogLevel::kInfo,
         lacks ? kDescriptorShortage : "file descriptors are available again",

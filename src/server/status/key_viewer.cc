@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/status/key_viewer.h"
+#include "base/text/ascii.h"
 
 #include <algorithm>
 
@@ -17,7 +18,9 @@ bool IsFromThisMachine(const HttpRequest& request) {
 // visitor (DNS rebinding).
 bool NamesThisNode(std::string_view authority, const PortProtection& port) {
   const std::string_view host = authority.substr(0, authority.rfind(':'));
-  const auto is_host = [host](std::string_view name) { return EqualsIgnoringCase(name, host); };
+  const auto is_host = [host](std::string_view name) {
+    return text::EqualsIgnoringCase(name, host);
+  };
   return authority.starts_with('[') || host.find_first_not_of("0123456789.") == host.npos ||
          is_host("localhost") || std::ranges::any_of(port.host_names, is_host);
 }

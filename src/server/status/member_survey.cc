@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/backoff.h"
 #include "server/member/status_queries.h"
 
 namespace firn::server {
@@ -43,8 +44,8 @@ void MemberSurvey::Ask(const MemberStatus& member) {
   const MutexLock lock(mutex_);
   Entry& entry = entries_[member.id];
   entry.is_calling = false;
-  entry.backoff =
-      summary ? std::chrono::seconds(0) : std::clamp(2 * entry.backoff, kInterval, kBackoffMax);
+  entry.backoff = summary ? std::chrono::milliseconds(0)
+                          : ExponentialBackoff{kInterval, kBackoffMax}.Next(entry.backoff);
   entry.retry_at = now + entry.backoff;
   if (summary) {
     entry.summary = *std::move(summary);

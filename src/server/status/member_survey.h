@@ -52,7 +52,7 @@ class MemberSurvey {
     bool has_answered_since_connecting = false;
     bool is_calling = false;
     // A release without peer calls logs each attempt as a refused handshake.
-    std::chrono::seconds backoff{0};
+    std::chrono::milliseconds backoff{0};
     std::chrono::nanoseconds retry_at{0};
   };
 

@@ -5,13 +5,13 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <initializer_list>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "base/crc.h"
+#include "base/text/hex.h"
 #include "etcd/wal.pb.h"
 #include "replica/membership_rules.h"
 #include "server/takeover/etcd_wal.h"
@@ -37,11 +37,7 @@ std::string TextOf(const json& value) { return value.is_string() ? value.get<std
 
 json ParseJson(std::string_view text) { return json::parse(text, nullptr, false); }
 
-NodeId ParseMemberId(std::string_view hex) {
-  NodeId id;
-  std::from_chars(hex.data(), hex.data() + hex.size(), id.value, 16);
-  return id;
-}
+NodeId ParseMemberId(std::string_view hex) { return {text::ParseHexNumber(hex).value_or(0)}; }
 
 Member MemberOf(const json& record) {
   Member member;

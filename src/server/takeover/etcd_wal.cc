@@ -4,7 +4,6 @@
 #include <google/protobuf/unknown_field_set.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -12,6 +11,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/crc.h"
+#include "base/text/hex.h"
 #include "etcd/wal.pb.h"
 
 namespace firn::server {
@@ -35,13 +35,6 @@ Result<bool> IsZeroFrom(const ReadableFile& file, std::uint64_t offset) {
     }
     offset += count;
   }
-}
-
-std::optional<std::uint64_t> ParseNamePart(std::string_view digits) {
-  std::uint64_t number = 0;
-  const char* const end = digits.data() + digits.size();
-  const auto parsed = std::from_chars(digits.data(), end, number, 16);
-  return parsed.ec == std::errc() && parsed.ptr == end ? std::optional(number) : std::nullopt;
 }
 
 // Returns nothing for an entry that leaves the data and the members alone.
@@ -188,8 +181,8 @@ Result<std::vector<EtcdFileName>> ListEtcdFiles(FileSystem& files, const std::st
   }
   for (const std::string_view name : *names) {
     if (name.size() == 2 * kNameDigits + 1 + suffix.size() && name.ends_with(suffix)) {
-      const auto sequence = ParseNamePart(name.substr(0, kNameDigits));
-      const auto index = ParseNamePart(name.substr(kNameDigits + 1, kNameDigits));
+      const auto sequence = text::ParseHexNumber(name.substr(0, kNameDigits));
+      const auto index = text::ParseHexNumber(name.substr(kNameDigits + 1, kNameDigits));
       if (sequence && index) {
         found.push_back({*sequence, *index, JoinPath(directory, name)});
       }

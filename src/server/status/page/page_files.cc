@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/status/page/page_files.h"
 
-#include <openssl/evp.h>
 #include <openssl/sha.h>
 
 #include <array>
@@ -12,6 +11,7 @@ namespace firn::server {
 namespace {
 
 constexpr std::pair<std::string_view, std::string_view> kPageFiles[] = {
+#include "base/text/base64.h"
 #include "page_files.inc"
 };
 
@@ -31,9 +31,7 @@ std::string WithoutImports(std::string_view module) {
 std::string HashSource(const std::string& text) {
   std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
   SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
-  std::array<unsigned char, 2 * SHA256_DIGEST_LENGTH> base64{};
-  const int length = EVP_EncodeBlock(base64.data(), digest.data(), SHA256_DIGEST_LENGTH);
-  return "'sha256-" + std::string(base64.begin(), base64.begin() + length) + "'";
+  return "'sha256-" + text::Base64(std::string(digest.begin(), digest.end())) + "'";
 }
 
 void Fill(std::string& page, std::string_view mark, const std::string& text) {
