@@ -20,8 +20,6 @@
 #include "server/initial_members.h"
 #include "server/join_file.h"
 #include "server/peer_calls.h"
-#include "server/pre_join_service.h"
-#include "server/service/client_port.h"
 #include "server/takeover/etcd_directory.h"
 #include "server/takeover/member_folder.h"
 #include "server/takeover_founder.h"
@@ -81,7 +79,7 @@ class Bootstrapper {
   Result<BootstrapResult> TakePlace(const PeerReply& seen, std::string address);
 
   const BootstrapOptions& setup_;
-  const Config& config_ = setup_.local.config;
+  const ClusterSettings& config_ = setup_.local.config;
   Scheduler& scheduler_ = setup_.local.scheduler;
   JoinAttempt attempt_;
   Mutex deferral_mutex_;  // The peer port reads attempt_.defers_to.
@@ -89,8 +87,7 @@ class Bootstrapper {
   std::optional<InitialMembers> initial_;
   const EtcdDirectory* const etcd_ = config_.etcd_directory.get();
   const std::uint64_t token_hash_ = Hash64(config_.initial_cluster_token);
-  RequestBudget budget_{config_.limits.RequestBudgetBytes()};
-  std::unique_ptr<ClientPort> port_;  // Null unless the pre-join service is running.
+  bool serves_probes_ = false;
 };
 
 Result<BootstrapResult> Bootstrapper::Run() {
@@ -361,7 +358,7 @@ Result<void> Bootstrapper::Defer(const std::string& name) {
 }
 
 Result<BootstrapResult> Bootstrapper::TakePlace(const PeerReply& seen, std::string address) {
-  if (etcd_ == nullptr && config_.initial_cluster_state == ClusterState::kNew &&
+  if (etcd_ == nullptr && config_.is_new_cluster &&
       ((seen.cluster ^ token_hash_) & kTokenBits) != 0) {
     return Error{ErrorCode::kInvalidArgument,
                  "cluster ID mismatch: " + address +
@@ -398,16 +395,13 @@ Result<BootstrapResult> Bootstrapper::TakePlace(const PeerReply& seen, std::stri
 
 Result<void> Bootstrapper::StartPreJoinService(const std::string& why) {
   setup_.on_wait(why);
-  if (port_ != nullptr) {
+  if (std::exchange(serves_probes_, true)) {
     return {};
   }
-  FIRN_TRY_ASSIGN(port_, ServePreJoin(config_, scheduler_, budget_,
-                                      {.listener = std::move(setup_.listener),
-                                       .directory = attempt_.directory,
-                                       .peer_address = setup_.advertised.peer,
-                                       .awaited_addresses = list_,
-                                       .why = why}));
-  return {};
+  return setup_.serve_probes({.directory = attempt_.directory,
+                              .peer_address = setup_.advertised.peer,
+                              .awaited_addresses = list_,
+                              .why = why});
 }
 
 }  // namespace

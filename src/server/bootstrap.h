@@ -7,27 +7,33 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "firn/result.h"
-#include "net/client_listener.h"
 #include "replica/identity.h"
 #include "replica/node_directory.h"
 #include "replica/peer/peer_transport.h"
 #include "server/local_node.h"
 #include "server/server_addresses.h"
+#include "server/start_kind.h"
 #include "server/takeover/takeover_rules.h"
 
 namespace firn::server {
-
-enum class StartKind : std::uint8_t { kRestarted, kFounded, kJoined };
 
 struct BootstrapResult {
   Identity identity;
   StartKind start_kind = StartKind::kRestarted;
   std::optional<EtcdPosition> origin{};  // Set if the cluster began with etcd's data.
+};
+
+// What a node tells the others until it is in a cluster.
+struct WaitingNode {
+  std::uint64_t directory = 0;
+  std::string peer_address;
+  std::vector<std::string> awaited_addresses;  // The --join list.
+  std::string why;                             // What the node is waiting for.
 };
 
 struct BootstrapOptions {
@@ -36,8 +42,8 @@ struct BootstrapOptions {
   AdvertisedAddresses advertised;
   // Transport settings for the peer address, with no identity yet.
   PeerTransportConfig peer_config;
-  // Bound but not started. Consumed if the node has to wait.
-  std::unique_ptr<ClientListener>& listener;
+  // Makes the client port answer probes until Bootstrap returns. Called at most once.
+  std::function<Result<void>(const WaitingNode&)> serve_probes;
   // Called with the reason the node is still waiting.
   std::function<void(const std::string& why)> on_wait;
 };

@@ -41,12 +41,13 @@ Result<std::string> ListenForCallers(const LocalNode& node, PeerTransportConfig 
   return caller;
 }
 
-void RecordClaim(const Config& config, const std::string& by, Availability& availability) {
+void RecordClaim(const ClusterSettings& config, const std::string& by,
+                 const ClaimHandler& on_claim) {
   const std::string& data = config.data;
   if (ReadWholeFile(*PosixFileSystem(), JoinPath(data, kRecoveredFileName))) {
     return;  // The node was recovered from that cluster, which still has live members.
   }
-  if (!availability.Claim(by)) {
+  if (!on_claim(by)) {
     return;
   }
   const std::string rejoin =
@@ -62,7 +63,7 @@ void RecordClaim(const Config& config, const std::string& by, Availability& avai
 }
 
 Result<void> RecheckClaim(const LocalNode& node, PeerTransportConfig peer_config,
-                          Availability& availability) {
+                          const ClaimHandler& on_claim) {
   const std::string path = JoinPath(node.config.data, kClaimFileName);
   if (!ReadWholeFile(*PosixFileSystem(), path)) {
     return {};
@@ -72,7 +73,7 @@ Result<void> RecheckClaim(const LocalNode& node, PeerTransportConfig peer_config
   if (by.empty()) {
     return PosixFileSystem()->Delete(path);
   }
-  RecordClaim(node.config, by, availability);
+  RecordClaim(node.config, by, on_claim);
   return {};
 }
 

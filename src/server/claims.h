@@ -7,12 +7,12 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <string>
 
 #include "firn/result.h"
 #include "replica/peer/peer_transport.h"
 #include "server/local_node.h"
-#include "server/member/availability.h"
 
 namespace firn::server {
 
@@ -26,9 +26,13 @@ inline constexpr std::chrono::milliseconds kLongListen{1'500};
 Result<std::string> ListenForCallers(const LocalNode& node, PeerTransportConfig peer_config,
                                      std::chrono::milliseconds duration);
 
-void RecordClaim(const Config& config, const std::string& by, Availability& availability);
+// Makes the node reject all requests. Returns false if it has been claimed before.
+using ClaimHandler = std::function<bool(const std::string& by)>;
+
+void RecordClaim(const ClusterSettings& config, const std::string& by,
+                 const ClaimHandler& on_claim);
 // Call before opening the peer port.
 Result<void> RecheckClaim(const LocalNode& node, PeerTransportConfig peer_config,
-                          Availability& availability);
+                          const ClaimHandler& on_claim);
 
 }  // namespace firn::server

@@ -17,7 +17,7 @@
 #include "firn/v1/cluster.grpc.pb.h"
 #include "net/log.h"
 #include "rpc/library_log.h"
-#include "server/access/credentials.h"
+#include "server/access/node_proof.h"
 
 namespace firn::server {
 
@@ -60,7 +60,7 @@ void CaptureGrpcLog() {
 }
 
 // Returns the CA files for other servers' client ports. If there are none, the system's apply.
-std::vector<std::string> AuthoritiesOfServers(const Config& config) {
+std::vector<std::string> AuthoritiesOfServers(const ClusterSettings& config) {
   if (!config.server_authority.empty()) {
     return {config.server_authority};
   }
@@ -69,7 +69,7 @@ std::vector<std::string> AuthoritiesOfServers(const Config& config) {
   return files;
 }
 
-Result<std::string> JoinTokenOf(const Config& config) {
+Result<std::string> JoinTokenOf(const ClusterSettings& config) {
   std::string saved = config.join_token;
   if (!config.join_token_file.empty()) {
     FIRN_TRY_ASSIGN(saved, ReadWholeFile(*PosixFileSystem(), config.join_token_file));
@@ -88,7 +88,7 @@ Result<std::string> JoinTokenOf(const Config& config) {
 Result<ClusterClient> ClusterClient::Make(const LocalNode& node, std::vector<std::string> endpoints,
                                           ProofFor purpose) {
   CaptureGrpcLog();
-  const Config& config = node.config;
+  const ClusterSettings& config = node.config;
   ClusterClient made(node, std::move(endpoints), purpose);
   if (node.replica == nullptr && !config.peer_tls.is_on()) {
     FIRN_TRY_ASSIGN(made.token_, JoinTokenOf(config));

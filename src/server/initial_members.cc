@@ -32,7 +32,7 @@ struct InitialMembers::Waiting {
   bool has_seen_data = false;  // Any node that responded has etcd's data.
 };
 
-Result<InitialMembers> InitialMembers::Of(const Config& config) {
+Result<InitialMembers> InitialMembers::Of(const ClusterSettings& config) {
   FIRN_TRY_ASSIGN(const std::vector<Member> listed, ParseInitialCluster(config.initial_cluster));
   InitialMembers members(config);
   if (members.etcd_ != nullptr) {
@@ -47,13 +47,15 @@ Result<void> InitialMembers::ReadFlags(const std::vector<Member>& listed) {
   own_name_ = config_->name;
   const auto self = std::ranges::find(listed, own_name_, &Member::name);
   if (self == listed.end() || own_name_.empty()) {
-    return InvalidConfig("couldn't find local name \"" + own_name_ +
-                         "\" in the initial cluster configuration: set --name to one of its names");
+    return Error{ErrorCode::kInvalidArgument,
+                 "couldn't find local name \"" + own_name_ +
+                     "\" in the initial cluster configuration: set --name to one of its names"};
   }
-  const bool is_new = config_->initial_cluster_state == ClusterState::kNew;
+  const bool is_new = config_->is_new_cluster;
   if (!is_new && listed.size() == 1) {
-    return InvalidConfig(
-        "--initial-cluster lists no other member: add the members of the existing cluster");
+    return Error{
+        ErrorCode::kInvalidArgument,
+        "--initial-cluster lists no other member: add the members of the existing cluster"};
   }
   own_ = static_cast<std::size_t>(self - listed.begin());
   const std::string& token = config_->initial_cluster_token;

@@ -14,7 +14,7 @@
 
 #include "firn/result.h"
 #include "replica/member.h"
-#include "server/config.h"
+#include "server/cluster_settings.h"
 #include "server/peer_calls.h"
 
 namespace firn::server {
@@ -22,7 +22,7 @@ namespace firn::server {
 class InitialMembers {
  public:
   // `config` must outlive the result. kInvalidArgument.
-  static Result<InitialMembers> Of(const Config& config);
+  static Result<InitialMembers> Of(const ClusterSettings& config);
 
   std::size_t size() const { return entries_.size(); }
   std::map<NodeId, Member> ById() const;
@@ -57,7 +57,7 @@ class InitialMembers {
   };
   struct Waiting;
 
-  explicit InitialMembers(const Config& config) : config_(&config) {}
+  explicit InitialMembers(const ClusterSettings& config) : config_(&config) {}
 
   Result<void> ReadFlags(const std::vector<Member>& listed);
   void ReadEtcdFiles(const std::vector<Member>& listed);
@@ -67,7 +67,7 @@ class InitialMembers {
   std::string WhyUnrelated(const Entry& other, const PeerReply& reply) const;
   void Decide(const Waiting& waiting, Survey& survey) const;
 
-  const Config* config_;
+  const ClusterSettings* config_;
   const EtcdDirectory* etcd_ = config_->etcd_directory.get();
   std::vector<Entry> entries_;
   std::size_t own_ = 0;

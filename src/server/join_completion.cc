@@ -47,7 +47,7 @@ bool WasRemovedWhileJoining(const LocalNode& node, const std::vector<Member>& in
 
 Result<void> FinishJoining(LocalNode node, PeerTransport& transport,
                            std::function<bool()> is_stopping) {
-  const Config& config = node.config;
+  const ClusterSettings& config = node.config;
   FIRN_TRY_ASSIGN(const std::optional<JoinAttempt> attempt, ReadJoinFile(config.data));
   if (!attempt || !attempt->has_peer_urls()) {
     return {};
@@ -55,8 +55,7 @@ Result<void> FinishJoining(LocalNode node, PeerTransport& transport,
   FIRN_TRY_ASSIGN(const auto initial, ParseInitialCluster(attempt->join_list));
   Log(LogLevel::kInfo, "catching up with the other members");
   // A takeover creates a cluster, whatever state etcd's member was first started with.
-  const bool is_existing =
-      config.initial_cluster_state == ClusterState::kExisting && !ReadOrigin(config.data);
+  const bool is_existing = !config.is_new_cluster && !ReadOrigin(config.data);
   node.is_stopping = std::move(is_stopping);
   for (int poll = 1; !node.is_stopping(); ++poll) {
     const ReplicaStatus status = node.replica->Status();
@@ -84,7 +83,7 @@ Result<void> FinishJoining(LocalNode node, PeerTransport& transport,
 }
 
 void AwaitPublication(const LocalNode& node) {
-  if (!node.uses_peer_urls() || node.config.etcd_listen.empty()) {
+  if (!node.uses_peer_urls() || !node.config.serves_etcd) {
     return;
   }
   const std::string name = etcd::MemberRowName(node.replica->identity().node.value);

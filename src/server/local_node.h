@@ -10,7 +10,7 @@
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
 #include "server/access/node_proof.h"
-#include "server/config.h"
+#include "server/cluster_settings.h"
 
 namespace firn::server {
 
@@ -19,7 +19,7 @@ inline constexpr std::chrono::milliseconds kStopPollInterval{10};
 
 // The referenced objects must outlive every user.
 struct LocalNode {
-  const Config& config;
+  const ClusterSettings& config;
   Scheduler& scheduler;
   std::function<bool()> is_stopping;  // Polled while waiting.
   // These are null until the node is a member.

@@ -25,7 +25,7 @@ constexpr int kUrlRefusalsMax = 50;
 constexpr std::chrono::milliseconds kUrlRetryInterval{200};
 constexpr std::chrono::seconds kSoleVoterWaitMax{5};
 
-std::vector<Member> ListedMembers(const Config& config) {
+std::vector<Member> ListedMembers(const ClusterSettings& config) {
   return ParseInitialCluster(config.initial_cluster).value_or(std::vector<Member>());
 }
 
@@ -48,8 +48,8 @@ bool HasMoved(const LocalNode& node, const Member& registered, const std::string
          (!LeadsToSelf(node, registered.peer_address) && LeadsToSelf(node, advertised));
 }
 
-std::string UrlsAt(const Config& config, const std::string& advertised) {
-  const std::string url = UrlOfAddress(advertised, config.peer_port_has_tls());
+std::string UrlsAt(const ClusterSettings& config, const std::string& advertised) {
+  const std::string url = UrlOfAddress(advertised, config.peer_port_has_tls);
   const std::vector<Member> listed = ListedMembers(config);
   const auto own = std::ranges::find(listed, config.name, &Member::name);
   return own != listed.end() && IsAtAnyOf(*own, url) ? own->peer_urls : url;

@@ -262,12 +262,12 @@ std::string PeerAddressesOf(const Member& member) {
   return addresses;
 }
 
-Result<PeerReply> AskPeer(const Config& config, const std::string& addresses,
+Result<PeerReply> AskPeer(const ClusterSettings& config, const std::string& addresses,
                           const PeerRequest& request) {
   std::string failures;
   for (const std::string& address : SplitAddresses(addresses)) {
     Result<PeerReply> reply =
-        AskAt(address, config.peer_port_has_tls() ? config.peer_tls : TlsFiles(), request);
+        AskAt(address, config.peer_port_has_tls ? config.peer_tls : TlsFiles(), request);
     if (reply) {
       return reply;
     }
@@ -334,13 +334,10 @@ Result<std::uint64_t> ProbeLevel(const LocalNode& node, const MemberStatus& memb
   return view.supported_level;
 }
 
-Result<MemberSummary> SurveyMember(const LocalNode& node, const MemberStatus& member) {
-  FIRN_TRY_ASSIGN(const PeerReply reply, AskMember(node, member, {}));
+Result<PeerReply> SurveyMember(const LocalNode& node, const MemberStatus& member) {
+  FIRN_TRY_ASSIGN(PeerReply reply, AskMember(node, member, {}));
   FIRN_TRY(CheckResponder(node, member, reply, member.member.peer_address));
-  if (reply.summary.empty()) {
-    return MemberSummary{.applied = reply.applied.value};
-  }
-  return DecodeMemberSummary(reply.summary);
+  return reply;
 }
 
 MembershipReply ChangeAtLeader(LocalNode node, const MembershipRequest& request) {

@@ -13,9 +13,8 @@
 #include "firn/result.h"
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
-#include "server/config.h"
+#include "server/cluster_settings.h"
 #include "server/local_node.h"
-#include "server/status/member_summary.h"
 #include "server/takeover/takeover_rules.h"
 
 namespace firn::server {
@@ -45,7 +44,7 @@ std::string Encode(const PeerReply& reply);
 // The addresses of all of a member's peer URLs, separated by commas.
 std::string PeerAddressesOf(const Member& member);
 // Tries each of the comma-separated addresses once, and blocks for a few seconds at most for each.
-Result<PeerReply> AskPeer(const Config& config, const std::string& addresses,
+Result<PeerReply> AskPeer(const ClusterSettings& config, const std::string& addresses,
                           const PeerRequest& request = {});
 
 // What a member's replies contain besides its replica's status.
@@ -64,7 +63,7 @@ Result<PeerReply> ProbeMember(const LocalNode& node, const MemberStatus& member)
 Result<std::uint64_t> ProbeLevel(const LocalNode& node, const MemberStatus& member);
 
 // Asks a member for its summary, always on the peer port.
-Result<MemberSummary> SurveyMember(const LocalNode& node, const MemberStatus& member);
+Result<PeerReply> SurveyMember(const LocalNode& node, const MemberStatus& member);
 
 // Has the leader, which may be this node, make a change that the caller has authorized. Retries for
 // a few seconds. Unless the change removes this node, it is then usually visible in Status.

@@ -9,7 +9,6 @@
 #include "replica/identity.h"
 #include "server/firn/cluster_service.h"
 #include "server/member/rpc_error.h"
-#include "server/rpc_options.h"
 #include "server/service/client_port.h"
 
 namespace firn::server {
@@ -32,8 +31,9 @@ class FixedReply final : public ServerCall {
 
 }  // namespace
 
-Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config, Scheduler& scheduler,
-                                                 RequestBudget& budget, WaitingNode node) {
+Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config, RpcServer::Options server,
+                                                 std::unique_ptr<ClientListener> listener,
+                                                 const WaitingNode& node) {
   v1::GetStatusResponse status;
   status.set_directory_id(FormatId(node.directory));
   status.set_peer_address(node.peer_address);
@@ -45,11 +45,10 @@ Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config, Scheduler
   const auto reply = [&status](const RpcStatus& outcome) {
     return [outcome, status] { return std::make_shared<FixedReply>(outcome, status); };
   };
-  RpcServer::Options server = RpcOptionsOf(config, scheduler, scheduler.clock(), budget);
   server.session.methods = {{kGetStatusPath, reply({})},
                             {"", reply(StatusOf(NotJoinedYet(node.why)))}};
   FIRN_TRY_ASSIGN(std::unique_ptr<ClientPort> port,
-                  ClientPort::Create({.listener = std::move(node.listener),
+                  ClientPort::Create({.listener = std::move(listener),
                                       .server = std::move(server),
                                       .reflection = config.reflection}));
   port->Listen(config.limits);

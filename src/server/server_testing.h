@@ -10,8 +10,8 @@
 #include <memory>
 #include <string>
 
-#include "env/scheduler.h"
 #include "env/testing/temporary_directory.h"
+#include "env/thread_scheduler.h"
 #include "firn/v1/cluster.grpc.pb.h"
 #include "firn/v1/kv.grpc.pb.h"
 #include "firn/v1/storage.grpc.pb.h"
@@ -33,8 +33,8 @@ class ServerTest : public testing::Test {
     config_.limits.batch_bytes_max = std::size_t{1} << 20;
   }
 
-  void Start() {
-    server_ = Server::Start(config_, {.on_failure = {}, .is_stopping = {}}).value();
+  void Start(const Clock* clock = nullptr) {
+    server_ = Server::Start(config_, {.on_failure = {}, .is_stopping = {}}, clock).value();
     Connect();
   }
   void Connect() {
@@ -92,6 +92,7 @@ class ServerTest : public testing::Test {
 
   const std::shared_ptr<Scheduler> scheduler_ = MakeThreadScheduler();
   TemporaryDirectory directory_;
+  ManualClock manual_clock_;  // For Start.
   Config config_;
   std::unique_ptr<Server> server_;
   std::shared_ptr<grpc::Channel> channel_;

@@ -32,17 +32,19 @@ std::string OwnRecord(const std::set<std::string>& records, const std::string& a
 
 }  // namespace
 
-Result<Config> DiscoverInitialCluster(Config config, const std::string& advertised) {
-  const bool has_tls = config.peer_port_has_tls();
+Result<ClusterSettings> DiscoverInitialCluster(ClusterSettings config,
+                                               const std::string& advertised) {
+  const bool has_tls = config.peer_port_has_tls;
   const std::string service =
       std::string(has_tls ? "_etcd-server-ssl" : "_etcd-server") +
       (config.discovery_srv_name.empty() ? "" : "-" + config.discovery_srv_name) + "._tcp." +
       config.discovery_srv;
-  const std::string setting = config.NameOf("discovery-srv");
+  const std::string& setting = config.discovery_srv_spelling;
   const Result<std::vector<NetworkAddress>> targets = LookUpService(service);
   if (!targets) {
-    return InvalidConfig(setting + ": " + targets.error().context + "; check the records with `" +
-                         "dig SRV " + service + "`");
+    return Error{ErrorCode::kInvalidArgument, setting + ": " + targets.error().context +
+                                                  "; check the records with `" + "dig SRV " +
+                                                  service + "`"};
   }
   std::set<std::string> records;
   for (const NetworkAddress& target : *targets) {
@@ -56,8 +58,9 @@ Result<Config> DiscoverInitialCluster(Config config, const std::string& advertis
   }
   config.name = OwnRecord(records, advertised);
   if (config.name.empty()) {
-    return InvalidConfig(setting + ": " + service + " lists " + listed + ", but not " + advertised +
-                         ": add a record for it, or correct " + config.NameOf("peer-advertise"));
+    return Error{ErrorCode::kInvalidArgument,
+                 setting + ": " + service + " lists " + listed + ", but not " + advertised +
+                     ": add a record for it, or correct " + config.peer_advertise_spelling};
   }
   Log(LogLevel::kInfo, "found members in DNS", {{"service", service}, {"members", listed}});
   return config;

@@ -6,13 +6,14 @@
 #include <string>
 
 #include "firn/result.h"
-#include "server/config.h"
+#include "server/cluster_settings.h"
 
 namespace firn::server {
 
 // Returns the configuration to bootstrap with. Its `initial_cluster` names each member by its
 // address, so that all members arrive at the same list, and its `name` is that of the record that
 // leads to `advertised`. Blocks on the name server.
-Result<Config> DiscoverInitialCluster(Config config, const std::string& advertised);
+Result<ClusterSettings> DiscoverInitialCluster(ClusterSettings config,
+                                               const std::string& advertised);
 
 }  // namespace firn::server

@@ -11,8 +11,8 @@
 
 namespace firn::server {
 
-// Like CreateNode, with the data of Config::etcd_directory. The node is built beside its directory
-// and renamed into place, so a crash leaves either a whole node or none.
+// Like CreateNode, with the data of ClusterSettings::etcd_directory. The node is built beside its
+// directory and renamed into place, so a crash leaves either a whole node or none.
 Result<void> CreateNodeFromEtcd(const BootstrapOptions& setup, const Identity& identity,
                                 const ReplicaState& initial);
 

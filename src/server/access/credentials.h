@@ -7,9 +7,6 @@
 
 namespace firn::server {
 
-// Metadata key for a node proof, in requests and responses.
-inline constexpr const char* kNodeProofMetadata = "firn-node-proof-bin";
-
 // Only the transport fills this in. The certificate name comes from the TLS session, never from
 // client-supplied text. Tokens are verified by their signature.
 struct Credentials {

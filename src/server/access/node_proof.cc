@@ -2,6 +2,8 @@
 
 #include "server/access/node_proof.h"
 
+#include <google/protobuf/message.h>
+
 #include <algorithm>
 #include <utility>
 

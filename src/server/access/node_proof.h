@@ -6,8 +6,6 @@
 // for the encoding. Thread-safe.
 #pragma once
 
-#include <google/protobuf/message.h>
-
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -21,7 +19,14 @@
 #include "replica/identity.h"
 #include "server/access/node_keys.h"
 
+namespace google::protobuf {
+class Message;
+}  // namespace google::protobuf
+
 namespace firn::server {
+
+// Metadata key for a node proof, in requests and responses.
+inline constexpr const char* kNodeProofMetadata = "firn-node-proof-bin";
 
 // On whose behalf a node makes a request.
 enum class ProofFor : std::uint8_t {

@@ -34,37 +34,37 @@ constexpr std::size_t JsonBytesMax(std::size_t request) {
 EtcdApi::EtcdApi(Setup setup)
     : setup_(std::move(setup)),
       compaction_(setup_.retention),
-      monitor_({.scheduler = *setup_.scheduler,
+      monitor_({.scheduler = setup_.node.scheduler,
                 .node = setup_.services.node(),
-                .replica = setup_.replica,
-                .availability = setup_.availability,
+                .replica = setup_.node.replica,
+                .availability = setup_.node.availability,
                 .render_metrics = setup_.render_metrics}),
-      gateway_(*setup_.scheduler, setup_.services.table(), gate_) {}
+      gateway_(setup_.node.scheduler, setup_.services.table(), gate_) {}
 
 Result<std::unique_ptr<EtcdApi>> EtcdApi::Start(Setup setup) {
   std::unique_ptr<EtcdApi> api(new EtcdApi(std::move(setup)));
   api->DeleteStaleSnapshots();
-  api->setup_.replica.SetWatchHub(&api->setup_.hub);
+  api->setup_.node.replica.SetWatchHub(&api->setup_.hub);
   FIRN_TRY(api->Listen());
   return api;
 }
 
 // Releases up to 0.2.0 spool snapshots to files, which a crash leaves behind.
 void EtcdApi::DeleteStaleSnapshots() const {
-  const std::shared_ptr<FileSystem> files = setup_.replica.engine()->files();
-  const Result<std::vector<std::string>> names = files->List(setup_.directory);
+  const std::shared_ptr<FileSystem> files = setup_.node.replica.engine()->files();
+  const Result<std::vector<std::string>> names = files->List(setup_.node.directory);
   for (const std::string& name : names ? *names : std::vector<std::string>()) {
     if (name.starts_with("etcd-snapshot-")) {
-      static_cast<void>(files->Delete(JoinPath(setup_.directory, name)));
+      static_cast<void>(files->Delete(JoinPath(setup_.node.directory, name)));
     }
   }
 }
 
 Result<void> EtcdApi::Listen() {
   RpcServer::Options server = setup_.server;
-  server.session = SessionOptionsFor(setup_.limits, {});
+  server.session = SessionOptionsFor(setup_.node.limits, {});
   setup_.services.table().AddTo(server.session.methods);
-  server.session.message_bytes_max = setup_.limits.etcd_request_bytes_max + kFramingBytes;
+  server.session.message_bytes_max = setup_.node.limits.etcd_request_bytes_max + kFramingBytes;
   server.session.streams_max = kStreamsMax;
   if (setup_.streams_max != 0) {
     server.session.streams_max = setup_.streams_max;
@@ -76,7 +76,7 @@ Result<void> EtcdApi::Listen() {
     return has_caught_up_ ? RpcStatus{} : RpcStatus{RpcCode::kUnavailable, kNotCaughtUp};
   };
   const auto handle = std::bind_front(&EtcdApi::HandleHttp, this);
-  const std::size_t body_bytes_max = JsonBytesMax(setup_.limits.etcd_request_bytes_max);
+  const std::size_t body_bytes_max = JsonBytesMax(setup_.node.limits.etcd_request_bytes_max);
   server.session.http = MakeHttpCallFactory({handle, body_bytes_max, setup_.server.budget});
   FIRN_TRY_ASSIGN(port_, ClientPort::Create({.listener = std::move(setup_.listener),
                                              .server = std::move(server),
@@ -97,7 +97,7 @@ Result<void> EtcdApi::Listen() {
                            .take_grpc = std::bind_front(&EtcdApi::ServeGrpc, this),
                            .take_http = std::bind_front(&HttpServer::Serve, http_.get()),
                            .take_http2 = std::bind_front(&EtcdApi::ServeHttp2, this)});
-  Limits limits = setup_.limits;
+  Limits limits = setup_.node.limits;
   limits.connections_max = kConnectionsMax + kHttpReserve;
   port_->Listen(limits, std::bind_front(&ConnectionMux::Add, mux_.get()));
   return {};
@@ -134,9 +134,9 @@ void EtcdApi::HandleHttp(HttpRequest request, std::shared_ptr<ResponseWriter> wr
 // Stops notifications first, then the listener, the mux and the servers, in that order.
 EtcdApi::~EtcdApi() {
   gate_.Abandon();
-  setup_.replica.SetWatchHub(nullptr);
+  setup_.node.replica.SetWatchHub(nullptr);
   setup_.hub.Stop();
-  setup_.passwords.Stop();
+  setup_.services.passwords().Stop();
   if (port_) {
     port_->listener().Stop();
   }
@@ -148,13 +148,13 @@ EtcdApi::~EtcdApi() {
 void EtcdApi::StopAccepting() {
   gate_.Abandon();
   port_->listener().Stop();
-  setup_.passwords.Stop();
+  setup_.services.passwords().Stop();
 }
 
 // Sends GOAWAY before ending streams. Otherwise clients would reopen their streams on the same
 // connection and be cancelled permanently.
 void EtcdApi::Shutdown(std::chrono::milliseconds drain) {
-  PeriodicTask ending(*setup_.scheduler, kStatusLane,
+  PeriodicTask ending(setup_.node.scheduler, kStatusLane,
                       [this] { setup_.services.open_streams().EndAll(kErrStopped); });
   ending.Start(kGoAwayDelay);
   port_->server().Shutdown(drain);
@@ -163,12 +163,12 @@ void EtcdApi::Shutdown(std::chrono::milliseconds drain) {
 
 void EtcdApi::Poll(bool serves) {
   port_->health().SetServing(serves);
-  const ReplicaStatus status = setup_.replica.Status();
+  const ReplicaStatus status = setup_.node.replica.Status();
   if (serves || !status.is_catching_up) {
     has_caught_up_ = true;
   }
   gate_.Poll(has_caught_up_);
-  setup_.passwords.Poll();
+  setup_.services.passwords().Poll();
   // The watchers of a stale member would hear nothing, just as without a leader.
   setup_.services.open_streams().NoteLeader(status.raft.leader != NodeId{} && !status.is_stale);
   CompactWhenDue();
@@ -179,28 +179,28 @@ void EtcdApi::Poll(bool serves) {
 }
 
 void EtcdApi::CompactWhenDue() {
-  const EtcdNow now = setup_.replica.etcd();
+  const EtcdNow now = setup_.node.replica.etcd();
   const std::optional<std::uint64_t> revision =
       compaction_.Next(setup_.server.clock.Now(), now.state.revision, now.state.compacted);
-  if (!revision || now.leader != setup_.replica.identity().node) {
+  if (!revision || now.leader != setup_.node.replica.identity().node) {
     return;
   }
   const auto command = std::make_shared<const std::string>(etcd::Encode(
       etcd::Compact{.revision = static_cast<std::int64_t>(*revision)}, now.state.auth_revision));
-  setup_.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, false,
-                        [command](const CommandReply&) {});
+  setup_.node.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, false,
+                             [command](const CommandReply&) {});
 }
 
 // Runs on every start, because the name or URL may have changed.
 void EtcdApi::Publish() {
   const auto command = std::make_shared<const std::string>(etcd::Encode(
-      etcd::Introduce{.node = setup_.replica.identity().node.value,
+      etcd::Introduce{.node = setup_.node.replica.identity().node.value,
                       .member = {.name = setup_.name, .client_url = setup_.client_url}}));
-  setup_.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
-                        [this, command](const CommandReply& reply) {
-                          is_published_ = reply.status == CommandStatus::kDone;
-                          is_publishing_ = false;
-                        });
+  setup_.node.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
+                             [this, command](const CommandReply& reply) {
+                               is_published_ = reply.status == CommandStatus::kDone;
+                               is_publishing_ = false;
+                             });
 }
 
 }  // namespace firn::server

@@ -26,15 +26,10 @@ namespace firn::server {
 class EtcdApi {
  public:
   struct Setup {
-    // These must outlive the port, which also polls and stops the last two.
+    // These must outlive the port, which also stops the hub and the password workers.
+    const ServedNode& node;
     EtcdServices& services;
-    Replica& replica;
-    const Limits& limits;
-    const Availability& availability;
     etcd::WatchHub& hub;
-    PasswordWorkers& passwords;
-    std::string directory;  // The data directory.
-    std::shared_ptr<Scheduler> scheduler;
     std::unique_ptr<ClientListener> listener;  // Bound, not started.
     std::string name;                          // The node name reported to clients.
     std::string client_url;                    // Comma-separated.

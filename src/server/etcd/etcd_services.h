@@ -21,9 +21,10 @@
 #include "server/etcd/lock_service.h"
 #include "server/etcd/maintenance_service.h"
 #include "server/etcd/open_streams.h"
+#include "server/etcd/password_workers.h"
 #include "server/etcd/watch_service.h"
-#include "server/service/call_counts.h"
 #include "server/service/method_table.h"
+#include "server/service/service_context.h"
 
 namespace firn::server {
 
@@ -35,30 +36,18 @@ class EtcdServices {
   }
 
   struct Setup {
-    Replica& replica;
-    const PeerTransport& peers;
-    const Clock& clock;
-    const Limits& limits;
-    const Availability& availability;
-    StatusWatch& status_watch;
-    ClusterLevel& level;
-    AccessGuard::Setup guard;
-    OwnedLane& workers;
-    OwnedLane& copying;
-    PasswordWorkers& passwords;
     etcd::WatchHub& hub;
-    StreamWatch& streams;
-    CallCounts& counts;
-    EtcdMeasurements& measurements;
-    std::string directory;  // The data directory.
+    std::size_t password_threads = 1;
     std::uint64_t seed = 0;
     std::function<MembershipReply(const MembershipRequest&)> change_at_leader;
   };
-  explicit EtcdServices(const Setup& setup);
+  EtcdServices(ServiceContext& context, const Setup& setup);
+  ~EtcdServices();
 
   const MethodTable& table() const { return table_; }
   const EtcdNode& node() const { return node_; }
   const EtcdKvService& kv() const { return kv_; }
+  PasswordWorkers& passwords() { return passwords_; }
   OpenStreams& open_streams() { return open_streams_; }
   // May block.
   std::string RenderMetrics() const { return RenderEtcdMetrics(metrics_); }
@@ -71,6 +60,7 @@ class EtcdServices {
   EtcdNode node_;
   LeaseIds ids_;
   OpenStreams open_streams_;
+  PasswordWorkers passwords_;
   EtcdKvService kv_;
   EtcdWatchService watch_;
   EtcdLeaseService lease_;

@@ -35,6 +35,8 @@ class PasswordWorkers {
   void Poll() FIRN_EXCLUDES(mutex_);
   // Rejects waiting and future tasks.
   void Stop() FIRN_EXCLUDES(mutex_);
+  // Waits for the queued tasks.
+  void Drain() { lane_.Drain(); }
 
  private:
   const Clock& clock_;

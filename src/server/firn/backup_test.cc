@@ -107,14 +107,19 @@ TEST_F(BackupCallTest, CancelledBackupLeavesNoCheckpoint) {
 }
 
 TEST_F(BackupCallTest, AbortsBackupWhenReaderStalls) {
-  config_.limits.backup_idle_max = std::chrono::milliseconds(200);
-  Start();
+  config_.limits.backup_idle_max = std::chrono::milliseconds(1);
+  Start(&manual_clock_);
   FillWithMuch();
   grpc::ClientContext context;
   const Stream stream = storage_->Backup(&context, {});
   v1::BackupResponse response;
   ASSERT_TRUE(stream->Read(&response) && stream->Read(&response));
-  Await([this] { return Checkpoints() == 0; });
+  EXPECT_EQ(Checkpoints(), 1u);
+  Await([this] {
+    // Each part that still fits into the buffers renews the limit.
+    manual_clock_.Advance(config_.limits.backup_idle_max);
+    return Checkpoints() == 0;
+  });
   BackupReader::Visitor nobody;
   BackupReader reader("it", nobody);
   ASSERT_TRUE(reader.Take(response.part() + ReadOn(*stream)));

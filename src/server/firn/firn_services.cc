@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "base/printable.h"
+#include "server/member/replica_failure.h"
 #include "server/member/rpc_error.h"
-#include "server/member/status_queries.h"
 
 namespace firn::server {
 namespace {
@@ -50,45 +50,47 @@ RpcStatus StatusOfFailedRead(CommandStatus status, const Replica& replica) {
 
 }  // namespace
 
-FirnServices::FirnServices(const Setup& setup)
-    : guard_(setup.guard, {.status_of_denial = StatusOfDenial,
-                           .status_of_failed_read = StatusOfFailedRead,
-                           .is_checked_by_every_release = false}),
-      pins_(setup.clock,
-            {.count_max = setup.limits.scans_max, .idle_max = setup.limits.scan_idle_max}),
-      backups_(setup.clock,
-               {.count_max = setup.limits.backups_max, .idle_max = setup.limits.backup_idle_max}),
-      kv_{.replica = setup.replica,
-          .limits = setup.limits,
-          .availability = setup.availability,
-          .level = setup.level,
-          .workers = setup.workers,
-          .streams = setup.streams,
+FirnServices::FirnServices(ServiceContext& context, const NodeFacts& facts)
+    : guard_(context.GuardSetup(), {.status_of_denial = StatusOfDenial,
+                                    .status_of_failed_read = StatusOfFailedRead,
+                                    .is_checked_by_every_release = false}),
+      pins_(context.clock,
+            {.count_max = context.limits.scans_max, .idle_max = context.limits.scan_idle_max}),
+      backups_(context.clock, {.count_max = context.limits.backups_max,
+                               .idle_max = context.limits.backup_idle_max}),
+      kv_{.replica = context.replica,
+          .limits = context.limits,
+          .availability = context.availability,
+          .level = context.level,
+          .workers = context.workers,
+          .streams = context.streams,
           .pins = pins_},
-      storage_{.replica = setup.replica,
-               .limits = setup.limits,
-               .availability = setup.availability,
-               .workers = setup.workers,
-               .maintenance = setup.maintenance,
-               .copying = setup.copying,
-               .measuring = setup.measuring,
-               .load = setup.counts.load(),
+      storage_{.replica = context.replica,
+               .limits = context.limits,
+               .availability = context.availability,
+               .workers = context.workers,
+               .maintenance = context.maintenance,
+               .copying = context.copying,
+               .measuring = context.measuring,
+               .load = context.measured.counts.load(),
                .backups = backups_,
-               .timings = setup.timings,
-               .past = setup.past},
-      cluster_{.replica = setup.replica,
-               .limits = setup.limits,
-               .availability = setup.availability,
-               .workers = setup.workers,
-               .status_watch = setup.status_watch,
-               .level = setup.level,
-               .proofs = setup.guard.proofs,
-               .peers = setup.peers,
-               .clock = setup.clock,
-               .facts = setup.facts},
-      table_({.guard = guard_, .counts = setup.counts, .limits = setup.limits}) {
+               .timings = context.measured.timings,
+               .past = context.measured.latency_window},
+      cluster_{.replica = context.replica,
+               .limits = context.limits,
+               .availability = context.availability,
+               .workers = context.workers,
+               .status_watch = context.status_watch,
+               .level = context.level,
+               .proofs = context.proofs,
+               .peers = context.peers,
+               .clock = context.clock,
+               .facts = facts},
+      table_({.guard = guard_, .counts = context.measured.counts, .limits = context.limits}) {
   table_.Add(Methods(), kv_, storage_, cluster_);
 }
+
+FirnServices::~FirnServices() = default;
 
 void FirnServices::Sweep() {
   pins_.Sweep();

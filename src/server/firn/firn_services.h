@@ -11,8 +11,8 @@
 #include "server/firn/kv_service.h"
 #include "server/firn/scan_pins.h"
 #include "server/firn/storage_service.h"
-#include "server/service/call_counts.h"
 #include "server/service/method_table.h"
+#include "server/service/service_context.h"
 #include "server/service/stream_watch.h"
 
 namespace firn::server {
@@ -23,27 +23,9 @@ class FirnServices {
     return MethodsOf<KvService, StorageService, ClusterService>();
   }
 
-  // The referenced objects must outlive the services.
-  struct Setup {
-    Replica& replica;
-    const PeerTransport& peers;
-    const Clock& clock;
-    const Limits& limits;
-    const Availability& availability;
-    StatusWatch& status_watch;
-    ClusterLevel& level;
-    AccessGuard::Setup guard;
-    OwnedLane& workers;
-    OwnedLane& maintenance;
-    OwnedLane& copying;
-    OwnedLane& measuring;
-    StreamWatch& streams;
-    CallCounts& counts;
-    const NodeTimings& timings;
-    const LatencyWindow& past;
-    NodeFacts facts;
-  };
-  explicit FirnServices(const Setup& setup);
+  // `context` must outlive the services.
+  FirnServices(ServiceContext& context, const NodeFacts& facts);
+  ~FirnServices();
 
   const MethodTable& table() const { return table_; }
   // Ends idle paged scans and stalled backups, and ticks the load sampler. Call once a second.

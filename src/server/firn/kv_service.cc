@@ -24,7 +24,7 @@
 #include "server/firn/snapshot_reads.h"
 #include "server/firn/watched_stream.h"
 #include "server/firn/write_validation.h"
-#include "server/member/status_queries.h"
+#include "server/member/replica_failure.h"
 #include "server/service/handlers.h"
 
 namespace firn::server {

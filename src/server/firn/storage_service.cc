@@ -11,7 +11,7 @@
 #include "server/access/prefix_access.h"
 #include "server/firn/operator_validation.h"
 #include "server/firn/watched_stream.h"
-#include "server/member/status_queries.h"
+#include "server/member/replica_failure.h"
 #include "server/service/handlers.h"
 #include "server/usage/space_usage.h"
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # This node as a member of its cluster, as the services see it: state to wait for, and errors.
 firn_part(member
-  SOURCES blocking_replica.cc cluster_level.cc rpc_error.cc status_queries.cc status_watch.cc
+  SOURCES blocking_replica.cc cluster_level.cc replica_failure.cc rpc_error.cc status_queries.cc
+    status_watch.cc
   USES rpc net replica env base
   LINKS firn_messages)

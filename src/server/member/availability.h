@@ -15,6 +15,19 @@ class Availability {
  public:
   bool is_open() const { return is_open_.load(std::memory_order_relaxed); }
 
+  // What startup is waiting for; empty once the node is serving.
+  std::string startup_status() const FIRN_EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    return startup_status_;
+  }
+  void SetStartupStatus(const std::string& why) FIRN_EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    startup_status_ = why;
+  }
+
+  // A stopping node fails its health checks, but serves requests until Drain.
+  bool is_stopping() const { return is_stopping_.load(); }
+  void NoteStopping() { is_stopping_.store(true); }
   // Rejects new requests because the node is shutting down.
   void Drain() { is_open_.store(false); }
 
@@ -52,7 +65,9 @@ class Availability {
  private:
   std::atomic<bool> is_open_{true};
   std::atomic<bool> was_removed_{false};
+  std::atomic<bool> is_stopping_{false};
   mutable Mutex mutex_;
+  std::string startup_status_ FIRN_GUARDED_BY(mutex_) = "the node is starting";
   std::string claimed_by_ FIRN_GUARDED_BY(mutex_);
 };
 

@@ -1,18 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Questions that the services ask about a replica's status.
+// Questions about a replica's status.
 #pragma once
 
-#include <string_view>
-
 #include "replica/replica.h"
-#include "server/member/rpc_error.h"
 
 namespace firn::server {
 
-// The firn.v1 status of a request that the replica failed, with the leader as a hint.
-RpcStatus StatusOfFailure(CommandStatus status, RequestKind kind, const Replica& replica,
-                          std::string_view reason = {});
 const MemberStatus* FindMember(const ReplicaStatus& status, NodeId id);
 bool IsVoter(const ReplicaStatus& status, NodeId id);
 bool IsLearner(const ReplicaStatus& status, NodeId id);

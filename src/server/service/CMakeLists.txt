@@ -2,9 +2,9 @@
 # The method table, and the calls that take a request from the transport to its handler.
 firn_part(service
   SOURCES call_context.cc call_counts.cc client_port.cc grpc_call.cc guarded_stream.cc
-    health_service.cc method_table.cc outbox.cc reflection_service.cc request_key.cc stream_meter.cc
-    stream_watch.cc
-  USES status usage access member rpc net replica base
+    health_service.cc method_table.cc outbox.cc reflection_service.cc request_key.cc
+    service_context.cc stream_meter.cc stream_watch.cc
+  USES status usage access member rpc peer net replica env base
   LINKS firn_messages)
 if(FIRN_TESTS)
   # One program for four folders: many of the cases need a whole server, which is slow to link.

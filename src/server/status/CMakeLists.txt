@@ -2,7 +2,8 @@
 # What a node reports about itself: metrics, health checks and the live page.
 find_package(nlohmann_json REQUIRED)
 firn_part(status
-  SOURCES activity_tracker.cc cluster_observer.cc cluster_page.cc condition_log.cc event_log.cc
+  SOURCES activity_tracker.cc cluster_observer.cc cluster_page.cc condition_detector.cc
+    condition_log.cc event_log.cc
     health_diagnosis.cc key_viewer.cc keys_page.cc latency_diagnosis.cc level_spans.cc
     member_summary.cc member_survey.cc metrics_page.cc metrics_text.cc node_pages.cc node_report.cc
     process_usage.cc status_page.cc

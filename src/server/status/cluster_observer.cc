@@ -28,7 +28,18 @@ void ClusterObserver::Observe() {
     survey_.Poll(report);
   }
   const MutexLock lock(mutex_);
+  events_.NoteConditions(conditions_.NoteReport(report));
   events_.Note(report);
+}
+
+void ClusterObserver::NoteStatus(const ReplicaStatus& status) {
+  ConditionChanges changes;
+  {
+    const MutexLock lock(mutex_);
+    changes = conditions_.NoteStatus(status);
+    events_.NoteConditions(changes);
+  }
+  setup_.log.Write(changes);
 }
 
 ClusterReport ClusterObserver::Report() {

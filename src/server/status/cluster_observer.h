@@ -12,6 +12,8 @@
 #include "base/mutex.h"
 #include "env/owned_lane.h"
 #include "server/status/cluster_page.h"
+#include "server/status/condition_detector.h"
+#include "server/status/condition_log.h"
 #include "server/status/event_log.h"
 #include "server/status/member_survey.h"
 
@@ -25,11 +27,14 @@ class ClusterObserver {
     std::function<NodeReport()> report;  // Needs no tables.
     // See MemberSurvey. Null if the node has no page, and therefore needs no survey.
     std::function<Result<MemberSummary>(const MemberStatus&)> ask;
+    ConditionLog log;
   };
   explicit ClusterObserver(const Setup& setup);
 
   // Call every MemberSurvey::kInterval. Does not block.
   void Tick();
+  // See ConditionDetector::NoteStatus. Calls must not overlap.
+  void NoteStatus(const ReplicaStatus& status) FIRN_EXCLUDES(mutex_);
   ClusterReport Report() FIRN_EXCLUDES(mutex_);
   // Returns a quick function for this node's encoded summary. It may outlive the observer.
   std::function<std::string()> SummarySource() const;
@@ -45,6 +50,7 @@ class ClusterObserver {
   const Setup setup_;
   const std::shared_ptr<Published> published_ = std::make_shared<Published>();
   Mutex mutex_;
+  ConditionDetector conditions_ FIRN_GUARDED_BY(mutex_){setup_.clock};
   EventLog events_ FIRN_GUARDED_BY(mutex_);
   MemberSurvey survey_;
   // Each runs its remaining tasks when it is destroyed, and those use the fields above it.

@@ -10,11 +10,12 @@ namespace {
 
 TEST(ConditionLog, LogsEachRepairOnceEvenIfNoPollSawTheDamage) {
   const ManualClock clock;
-  ConditionLog log(clock, "data", [] { return std::size_t{1024}; });
+  ConditionDetector detector(clock);
+  const ConditionLog log{"data", [] { return std::size_t{1024}; }};
   ReplicaStatus status;
   const auto poll = [&] {
     testing::internal::CaptureStderr();
-    log.Note(status);
+    log.Write(detector.NoteStatus(status));
     return testing::internal::GetCapturedStderr();
   };
   status.store_repairs = {.count = 1, .last_damage = "L0_006.sst"};

@@ -1,57 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/status/event_log.h"
 
-#include <numeric>
 #include <utility>
-
-#include "server/status/health_diagnosis.h"
 
 namespace firn::server {
 namespace {
 
-// Within the recent window of 30 seconds.
-constexpr std::chrono::milliseconds kNotableStall{300};
+// An empty text makes no event.
+struct ConditionTexts {
+  std::string_view kind;
+  std::string begins;
+  std::string ends;
+};
 
-void AddMemberConditions(const NodeReport& report, EventLog::Conditions& conditions) {
-  for (const auto& [id, state] : report.activity.members) {
-    const std::string node = NodeLabel(id);
-    if (state == Replication::kUnreachable) {
-      conditions["down " + node] = {"member", node + " stopped responding", node + " is back"};
-    } else if (state == Replication::kSnapshot) {
-      conditions["snapshot " + node] = {"snapshot", node + " is receiving a snapshot", ""};
-    } else if (state == Replication::kLagging) {
-      conditions["lag " + node] = {"member", node + " began to lag", ""};
-    }
+ConditionTexts TextsOf(const NodeCondition& condition) {
+  using enum NodeCondition::Kind;
+  const std::string& subject = condition.subject;
+  switch (condition.kind) {
+    case kDiskFull: return {"disk", "the disk is full", "the disk has space again"};
+    case kRepair: return {"damage", condition.cause, "the repair has finished"};
+    case kMemberDown: return {"member", subject + " stopped responding", subject + " is back"};
+    case kMemberSnapshot: return {"snapshot", subject + " is receiving a snapshot", ""};
+    case kMemberLag: return {"member", subject + " began to lag", ""};
+    case kWriteStall:
+      return {"stall", "writes began to stall behind flushes or compactions",
+              "write stalls have ended"};
+    case kLogStall: return {"stall", "a Raft log write stalled", "Raft log writes have resumed"};
+    case kAlarm:
+      return {"alarm", "the " + subject + " alarm was raised",
+              "the " + subject + " alarm was cleared"};
+    case kArchiveFailure:
+      return {"archive", "archiving failed: " + condition.cause, "archiving has resumed"};
+    case kNodeFailure: return {"node", "this node failed: " + condition.cause, ""};
+    case kOutOfDescriptors: break;
   }
-}
-
-void AddStorageConditions(const NodeReport& report, EventLog::Conditions& conditions) {
-  const auto& stalls = report.activity.recent.stalls;
-  if (std::reduce(stalls.begin(), stalls.end()) >= kNotableStall) {
-    conditions["stall"] = {"stall", "writes began to stall behind flushes or compactions",
-                           "write stalls have ended"};
-  }
-  if (IsLogWriteStalled(report.replica)) {
-    conditions["log"] = {"stall", "a Raft log write stalled", "Raft log writes have resumed"};
-  }
-  if (report.replica.needs_space) {
-    conditions["disk"] = {"disk", "the disk is full", "the disk has space again"};
-  }
-  for (const etcd::Alarm& alarm : report.alarms) {
-    const std::string name = "the " + std::string(alarm.name()) + " alarm";
-    conditions[name] = {"alarm", name + " was raised", name + " was cleared"};
-  }
-  if (const std::optional<HealthProblem> repair = RepairProblem(report.replica)) {
-    conditions["repair"] = {"damage", repair->reason, "the repair has finished"};
-  }
-  if (report.archive && report.archive->progress.error) {
-    conditions["archive"] = {"archive",
-                             "archiving failed: " + report.archive->progress.error->context,
-                             "archiving has resumed"};
-  }
-  if (report.replica.failure) {
-    conditions["failure"] = {"node", "this node failed: " + report.replica.failure->Describe(), ""};
-  }
+  return {};
 }
 
 }  // namespace
@@ -61,7 +44,7 @@ void EventLog::Note(const NodeReport& report) {
     return;
   }
   unix_time_ = report.activity.recent.ended_at;
-  State now{{}, {}, report.store, report.cluster_level};
+  State now{{}, report.store, report.cluster_level};
   for (const MemberStatus& member : report.replica.members) {
     now.is_learner[member.id] = member.is_learner;
   }
@@ -69,10 +52,8 @@ void EventLog::Note(const NodeReport& report) {
     Add("node", false, "this node started with release " + report.version);
     state_ = now;
   }
-  AddMemberConditions(report, now.conditions);
-  AddStorageConditions(report, now.conditions);
   NoteMembership(*state_, now);
-  NoteConditions(*state_, now);
+  AddConditionEvents();
   const RaftState& raft = report.replica.raft;
   const bool has_leader = raft.leader != NodeId{};
   if (has_leader && (!had_leader_ || raft.hard.term != leader_term_)) {
@@ -107,20 +88,27 @@ void EventLog::NoteMembership(const State& before, const State& now) {
   for (const auto& [id, is_learner] : before.is_learner) {
     if (!now.is_learner.contains(id)) {
       Add("member", false, NodeLabel(id) + " was removed");
-      state_->conditions.erase("down " + NodeLabel(id));  // It is not back.
     }
   }
 }
 
-void EventLog::NoteConditions(const State& before, const State& now) {
-  for (const auto& [name, condition] : before.conditions) {
-    if (!now.conditions.contains(name) && !condition.ends.empty()) {
-      Add(condition.kind, false, condition.ends);
+void EventLog::NoteConditions(const ConditionChanges& changes) {
+  for (const ConditionChange& change : changes) {
+    if (change.step != ConditionChange::Step::kChangedCause) {
+      pending_.push_back(change);
+    }
+    if (pending_.size() > kEventsMax) {
+      pending_.erase(pending_.begin());
     }
   }
-  for (const auto& [name, condition] : now.conditions) {
-    if (!before.conditions.contains(name)) {
-      Add(condition.kind, true, condition.begins);
+}
+
+void EventLog::AddConditionEvents() {
+  for (const auto& [step, condition] : std::exchange(pending_, {})) {
+    const bool begins = step == ConditionChange::Step::kBegan;
+    const ConditionTexts texts = TextsOf(condition);
+    if (const std::string& text = begins ? texts.begins : texts.ends; !text.empty()) {
+      Add(texts.kind, begins, text);
     }
   }
 }

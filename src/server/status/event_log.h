@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The recent events that a node has seen, for the live page. It finds them by comparing successive
-// reports, so it misses a condition that begins and ends between two. Not thread-safe.
+// The recent events that a node has seen, for the live page. They are changes of conditions, and
+// differences between successive reports. Not thread-safe.
 #pragma once
 
 #include <chrono>
@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "server/status/condition_detector.h"
 #include "server/status/node_report.h"
 
 namespace firn::server {
@@ -26,33 +27,27 @@ struct NodeEvent {
 
 class EventLog {
  public:
+  // They become events at the next report.
+  void NoteConditions(const ConditionChanges& changes);
   // Ignores the reports of a starting node.
   void Note(const NodeReport& report);
   const std::deque<NodeEvent>& events() const { return events_; }  // Oldest first.
 
   static constexpr std::size_t kEventsMax = 100;
 
-  // A lasting problem, with the texts for its beginning and its end.
-  struct Condition {
-    std::string_view kind;
-    std::string begins;
-    std::string ends;  // Empty if another event reports the end.
-  };
-  using Conditions = std::map<std::string, Condition>;  // By a name that stays while it lasts.
-
  private:
   struct State {
-    Conditions conditions;
     std::map<NodeId, bool> is_learner;  // For each member.
     const void* store = nullptr;
     std::uint64_t cluster_level = 0;
   };
 
   void NoteMembership(const State& before, const State& now);
-  void NoteConditions(const State& before, const State& now);
+  void AddConditionEvents();
   void Add(std::string_view kind, bool is_problem, std::string text);
 
   std::deque<NodeEvent> events_;
+  ConditionChanges pending_;
   std::optional<State> state_;
   Term leader_term_{};  // The last term with a known leader.
   bool had_leader_ = false;

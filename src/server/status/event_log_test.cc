@@ -13,17 +13,25 @@ class EventLogTest : public testing::Test {
   // Returns the new events, after checking that a second report adds none.
   std::string Note() {
     const std::size_t before = log_.events().size();
-    log_.Note(report_);
+    Observe();
     std::string texts;
     for (std::size_t i = before; i < log_.events().size(); ++i) {
       texts += (texts.empty() ? "" : "; ") + log_.events()[i].text;
     }
     const std::size_t after = log_.events().size();
-    log_.Note(report_);
+    Observe();
     EXPECT_EQ(log_.events().size(), after);
     return texts;
   }
 
+  void Observe() {
+    log_.NoteConditions(detector_.NoteReport(report_));
+    log_.NoteConditions(detector_.NoteStatus(report_.replica));
+    log_.Note(report_);
+  }
+
+  ManualClock clock_;
+  ConditionDetector detector_{clock_};
   EventLog log_;
   NodeReport report_ = ReportOfALeader();
 };
@@ -64,10 +72,22 @@ TEST_F(EventLogTest, RecordsWhatHappensToTheStore) {
   EXPECT_EQ(Note(), "write stalls have ended; the cluster level rose to 2");
 }
 
+TEST_F(EventLogTest, SeesTheSameDiskAndRepairsAsTheLog) {
+  Note();
+  report_.replica.needs_space = true;
+  EXPECT_EQ(Note(), "the disk is full");
+  report_.replica.needs_space = false;
+  EXPECT_EQ(Note(), "");
+  clock_.Advance(ConditionDetector::kDiskRecoveryDelay);
+  EXPECT_EQ(Note(), "the disk has space again");
+  report_.replica.store_repairs = {.count = 1, .last_damage = "L0_006.sst"};
+  EXPECT_EQ(Note(), "the store is damaged: L0_006.sst; the repair has finished");
+}
+
 TEST_F(EventLogTest, KeepsOnlyTheLatestEvents) {
   for (std::uint64_t term = 1; term <= 10 * EventLog::kEventsMax; ++term) {
     report_.replica.raft.hard.term = {term};
-    log_.Note(report_);
+    Observe();
   }
   EXPECT_EQ(log_.events().size(), EventLog::kEventsMax);
   EXPECT_EQ(log_.events().back().text, "node 1 leads in term 1000");

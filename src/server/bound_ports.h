@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Binds a node's ports, and divides the file descriptors among them.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "firn/result.h"
+#include "net/bound_endpoints.h"
+#include "net/client_listener.h"
+#include "net/descriptor_budget.h"
+#include "server/config.h"
+#include "server/etcd/metrics_ports.h"
+#include "server/server_addresses.h"
+
+namespace firn::server {
+
+// Bound, not started. A listener is null if its port is disabled.
+struct BoundPorts {
+  ServerAddresses addresses;
+  std::unique_ptr<ClientListener> client;
+  PortDescriptors client_descriptors;
+  std::unique_ptr<ClientListener> etcd;
+  std::unique_ptr<MetricsPorts> metrics;
+  std::unique_ptr<ClientListener> http;
+  BoundEndpoints peer;  // Only reserved: the transport binds it again.
+};
+
+DescriptorBudget DescriptorBudgetOf(const Config& config);
+// A port 0 becomes the port of the previous start. Errors name the setting to change.
+Result<BoundPorts> BindPorts(const Config& config, const DescriptorBudget& descriptors);
+// Lowers the connection limit to what the descriptors allow, with a warning.
+Limits FitConnections(Limits limits, const DescriptorBudget& descriptors);
+// The comma-separated URLs that etcd clients are given.
+std::string EtcdUrlsOf(const Config& config, const ServerAddresses& bound);
+
+}  // namespace firn::server

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The settings that founding, joining, moving and leaving a cluster depend on.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "net/tls/tls_settings.h"
+
+namespace firn::server {
+
+struct EtcdDirectory;
+
+// A field without a comment holds the server's setting of that name.
+struct ClusterSettings {
+  std::string data;
+  std::string name;
+  std::string peer_listen;
+  std::string join;
+  std::string join_token;
+  std::string join_token_file;
+  std::string initial_cluster;
+  std::string initial_cluster_token;
+  bool is_new_cluster = true;  // --initial-cluster-state
+  std::string discovery_srv;
+  std::string discovery_srv_name;
+  TlsFiles tls;
+  TlsFiles peer_tls;
+  bool peer_port_has_tls = false;  // The advertised peer address requires TLS.
+  std::string server_authority;
+  bool serves_etcd = false;                             // The etcd API is enabled.
+  bool acts_as_etcd = false;                            // Started by `firn etcd serve`.
+  std::shared_ptr<const EtcdDirectory> etcd_directory;  // Set if the node takes etcd's data over.
+  // How the user writes these two settings, for messages.
+  std::string discovery_srv_spelling;
+  std::string peer_advertise_spelling;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Derives the settings of a node's components from its configuration.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+
+#include "env/scheduler.h"
+#include "firn/result.h"
+#include "net/descriptor_budget.h"
+#include "replica/node_directory.h"
+#include "replica/peer/peer_transport.h"
+#include "server/access/jwt.h"
+#include "server/cluster_settings.h"
+#include "server/config.h"
+
+namespace firn::server {
+
+NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& scheduler);
+ClusterSettings ClusterSettingsOf(const Config& config);
+// Leaves the identity, the addresses and the scheduler to the caller.
+PeerTransportConfig PeerConfigOf(const Config& config, const DescriptorBudget& descriptors);
+// Loads the keys. Errors name the setting.
+Result<std::optional<JwtCodec>> JwtCodecOf(const Config& config);
+std::size_t WorkerThreadsOf(const Config& config);
+const char* DurabilityName(const Config& config);
+
+}  // namespace firn::server

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/health_monitor.h"
+
+#include <chrono>
+#include <utility>
+
+#include "server/etcd/etcd_api.h"
+#include "server/member/lanes.h"
+
+namespace firn::server {
+
+HealthMonitor::HealthMonitor(ServiceContext& context, HealthService& health,
+                             std::function<void(const ReplicaStatus&)> on_status)
+    : context_(context),
+      health_(health),
+      on_status_(std::move(on_status)),
+      poll_(context.scheduler, kStatusLane, [this] { Poll(); }) {
+  constexpr std::chrono::milliseconds kStatusInterval{50};
+  Poll();
+  poll_.Start(kStatusInterval);
+}
+
+HealthMonitor::~HealthMonitor() {
+  poll_.Stop();
+  context_.status_watch.End();
+}
+
+void HealthMonitor::AddEtcd(EtcdApi& etcd, std::function<void()> on_ready) {
+  {
+    const MutexLock lock(mutex_);
+    etcd_ = &etcd;
+    on_etcd_ready_ = std::move(on_ready);
+  }
+  Poll();
+}
+
+void HealthMonitor::Poll() {
+  const MutexLock lock(mutex_);
+  const ReplicaStatus status = context_.replica.Status();
+  const bool serves = !context_.availability.is_stopping() && context_.availability.is_open() &&
+                      status.raft.leader.value != 0 && !status.failure && !status.is_catching_up &&
+                      !status.is_apply_stuck;
+  if (std::exchange(serves_, serves) != serves) {
+    health_.SetServing(serves);
+  }
+  if (etcd_ != nullptr) {
+    etcd_->Poll(serves);
+    if (on_etcd_ready_ && etcd_->is_published()) {
+      std::exchange(on_etcd_ready_, nullptr)();
+    }
+  }
+  on_status_(status);
+  context_.status_watch.Poll();
+  context_.level.MaybeRaiseInBackground();
+}
+
+}  // namespace firn::server

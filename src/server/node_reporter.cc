@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node_reporter.h"
+
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "base/descriptor_shortage.h"
+#include "db/engine.h"
+#include "env/descriptor_table.h"
+#include "net/endpoint.h"
+#include "server/component_settings.h"
+#include "server/member/lanes.h"
+#include "server/member/status_queries.h"
+#include "server/page_addresses.h"
+#include "server/peer_calls.h"
+#include "server/process_limits.h"
+#include "server/status/keys_page.h"
+#include "server/status/process_usage.h"
+
+namespace firn::server {
+
+NodeReporter::NodeReporter(const Config& config, Scheduler& scheduler,
+                           const Availability& availability, NodeMeasurements& measured)
+    : config_(config),
+      scheduler_(scheduler),
+      availability_(availability),
+      measured_(measured),
+      observer_(ObserverSetup()),
+      sample_(scheduler, kSampleLane, [this] { Sample(); }) {}
+
+NodeReporter::~NodeReporter() {
+  if (sources_) {
+    scheduler_.Cancel(observer_timer_);
+  }
+  sample_.Stop();
+}
+
+ClusterObserver::Setup NodeReporter::ObserverSetup() const {
+  ClusterObserver::Setup setup{.scheduler = scheduler_,
+                               .clock = clock_,
+                               .report = [this] { return ReportWithoutTables(); },
+                               .ask = nullptr,
+                               .log = {config_.data, DescriptorLimit}};
+  if (!config_.http_listen.empty()) {
+    setup.ask = [this](const MemberStatus& member) { return AskForSummary(member); };
+  }
+  return setup;
+}
+
+Result<MemberSummary> NodeReporter::AskForSummary(const MemberStatus& member) const {
+  FIRN_TRY_ASSIGN(const PeerReply reply, SurveyMember(sources_->member, member));
+  if (reply.summary.empty()) {
+    return MemberSummary{.applied = reply.applied.value};
+  }
+  return DecodeMemberSummary(reply.summary);
+}
+
+Result<void> NodeReporter::StartPages(std::unique_ptr<ClientListener> listener) {
+  // Probes and anonymous browsers have no certificate.
+  const bool asks_for_certificate = config_.client_certificates != ClientCertificates::kIgnored;
+  FIRN_TRY_ASSIGN(
+      pages_, NodePages::Start(
+                  {.listener = std::move(listener),
+                   .scheduler = scheduler_,
+                   .clock = clock_,
+                   .report = [this] { return Report(); },
+                   .cluster = [this] { return observer_.Report(); },
+                   .keys = KeysPageHandler(),
+                   .tls = HasTlsEndpoint(config_.http_listen) ? config_.tls : TlsFiles(),
+                   .client_certificates = asks_for_certificate ? ClientCertificates::kOptional
+                                                               : ClientCertificates::kIgnored}));
+  return {};
+}
+
+void NodeReporter::Attach(Sources sources) {
+  sources_.emplace(std::move(sources));
+  observer_timer_ = scheduler_.Every(MemberSurvey::kInterval, [this] { observer_.Tick(); });
+  sample_.Start(LatencyWindow::kStep);
+}
+
+void NodeReporter::NoteStatus(const ReplicaStatus& status) {
+  activity_.NoteMembers(status, clock_.Now(), config_.tick, [this](NodeId id) {
+    return id == context().replica.identity().node || context().peers.ReachOf(id).has_incoming;
+  });
+  observer_.NoteStatus(status);
+}
+
+void NodeReporter::Sample() {
+  activity_.Note(ActivityTotals());
+  measured_.latency_window.Note(
+      Measure(measured_.timings, context().replica.engine()->GetStatistics()));
+}
+
+Result<Access> NodeReporter::IdentifyViewer(const Credentials& caller) const {
+  if (context().replica.Status().is_catching_up) {
+    return Error{ErrorCode::kUnavailable, "the node is catching up with its cluster"};
+  }
+  return context().access.Identify(caller);
+}
+
+std::function<HttpResponse(const HttpRequest&)> NodeReporter::KeysPageHandler() const {
+  const auto measure = [this](const SpaceQuery& query) {
+    return MeasureSpace(*context().replica.engine(), query);
+  };
+  return std::bind_front(&KeysPage::Respond,
+                         std::make_shared<KeysPage>(KeysPage::Setup{
+                             .clock = clock_,
+                             .port = PortProtectionOf(config_),
+                             .is_open = [this] { return availability_.startup_status().empty(); },
+                             .levels = [this] { return context().replica.engine()->Levels(); },
+                             .measure = measure,
+                             .identify = std::bind_front(&NodeReporter::IdentifyViewer, this),
+                             .log = measured_.access_log}));
+}
+
+ActivitySample NodeReporter::ActivityTotals() const {
+  ActivitySample totals =
+      SampleActivity(clock_.Now() - started_, measured_.counts.ByGroup(), measured_.timings.replica,
+                     context().replica.engine()->GetStatistics());
+  const ProcessUsage process = ReadProcessUsage().value_or(ProcessUsage());
+  totals.cpu_time = process.cpu_time;
+  totals.resident_bytes = process.resident_bytes;
+  totals.ended_at = clock_.UnixNow();
+  return totals;
+}
+
+NodeReport NodeReporter::Report() const {
+  NodeReport report = ReportWithoutTables();
+  if (report.startup_status.empty()) {
+    const std::shared_ptr<Engine> engine = context().replica.engine();
+    report.levels = engine->Levels();
+    report.blob_files = engine->BlobFiles();
+  }
+  return report;
+}
+
+NodeReport NodeReporter::ReportWithoutTables() const {
+  if (std::string why = availability_.startup_status(); !why.empty()) {
+    return {.version = FIRN_VERSION,
+            .durability = DurabilityName(config_),
+            .startup_status = std::move(why)};
+  }
+  const std::shared_ptr<Engine> engine = context().replica.engine();
+  const ClientListener::Statistics connections = sources_->clients.GetStatistics();
+  const Measured times = Measure(measured_.timings, engine->GetStatistics());
+  ReplicaStatus replica = context().replica.Status();
+  replica.needs_space = IsDiskFull(replica);
+  std::vector<std::string> causes =
+      DiagnoseLatency(measured_.latency_window.Since(times), LatencyWindow::kLength, replica);
+  if (posix::LacksDescriptors()) {
+    causes.emplace_back(kDescriptorShortage);
+  }
+  return {.version = FIRN_VERSION,
+          .durability = DurabilityName(config_),
+          .name = config_.name,
+          .page_url = sources_->page_url,
+          .identity = context().replica.identity(),
+          .uptime = std::chrono::duration_cast<std::chrono::seconds>(clock_.Now() - started_),
+          .is_draining = availability_.is_stopping(),
+          .claimed_by = availability_.claimed_by(),
+          .was_removed = availability_.was_removed(),
+          .replica = std::move(replica),
+          .cluster_level = context().replica.cluster_level(),
+          .store = engine.get(),
+          .alarms = context().replica.etcd().state.alarms,
+          .engine = engine->GetStatistics(),
+          .disk = DiskUsageOf(config_.data),
+          .archive = sources_->archive ? std::optional(sources_->archive->StatusOf(*engine))
+                                       : std::nullopt,
+          .activity = activity_.Get(ActivityTotals()),
+          .peers = context().peers.Statistics(),
+          .rpc = {.calls = measured_.counts.All(),
+                  .connections_accepted = connections.accepted,
+                  .connections_refused = connections.refused,
+                  .access = measured_.access_log.counters()},
+          .times = times,
+          .slow_because = std::move(causes)};
+}
+
+}  // namespace firn::server

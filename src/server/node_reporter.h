@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Everything that a node reports about itself: it samples the activity, builds the reports, and
+// serves the status pages. It starts before the replica, so that the pages show the progress of
+// startup. Thread-safe once attached.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "env/periodic_task.h"
+#include "firn/result.h"
+#include "net/client_listener.h"
+#include "replica/archive/member_archive.h"
+#include "server/config.h"
+#include "server/local_node.h"
+#include "server/service/service_context.h"
+#include "server/status/cluster_observer.h"
+#include "server/status/node_pages.h"
+
+namespace firn::server {
+
+class NodeReporter {
+ public:
+  // The arguments must outlive the reporter.
+  NodeReporter(const Config& config, Scheduler& scheduler, const Availability& availability,
+               NodeMeasurements& measured);
+  ~NodeReporter();
+
+  // Fails like NodePages::Start.
+  Result<void> StartPages(std::unique_ptr<ClientListener> listener);
+
+  // The parts of a running node. They must outlive the reporter.
+  struct Sources {
+    const ServiceContext& context;
+    LocalNode member;
+    const ClientListener& clients;
+    std::shared_ptr<const MemberArchive> archive;  // May be null.
+    std::string page_url;
+  };
+  // Starts sampling. Call once, before NoteStatus and before the startup status becomes empty.
+  void Attach(Sources sources);
+  // Call every few tens of milliseconds. Calls must not overlap.
+  void NoteStatus(const ReplicaStatus& status);
+
+  NodeReport Report() const;
+  ClusterObserver& observer() { return observer_; }
+  std::chrono::nanoseconds started() const { return started_; }
+
+ private:
+  const ServiceContext& context() const { return sources_->context; }
+  ClusterObserver::Setup ObserverSetup() const;
+  Result<MemberSummary> AskForSummary(const MemberStatus& member) const;
+  std::function<HttpResponse(const HttpRequest&)> KeysPageHandler() const;
+  Result<Access> IdentifyViewer(const Credentials& caller) const;
+  NodeReport ReportWithoutTables() const;
+  ActivitySample ActivityTotals() const;
+  void Sample();
+
+  const Config& config_;
+  Scheduler& scheduler_;
+  const Availability& availability_;
+  NodeMeasurements& measured_;
+  const Clock& clock_ = measured_.clock;
+  const std::chrono::nanoseconds started_ = clock_.Now();
+  std::optional<Sources> sources_;
+  ActivityTracker activity_;
+  // Their tasks use the fields above them.
+  ClusterObserver observer_;
+  std::unique_ptr<NodePages> pages_;
+  PeriodicTask sample_;
+  TimerId observer_timer_ = 0;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/service/service_context.h"
+
+namespace firn::server {
+
+ServiceContext::ServiceContext(const ServedNode& node, const Options& options)
+    : ServedNode(node),
+      copying(scheduler, {.name = "firn-backup"}),
+      maintenance(scheduler, {.name = "firn-maint"}),
+      measuring(scheduler, {.name = "firn-usage", .starts_on_demand = true}),
+      workers(scheduler, {.name = "firn-worker", .threads = options.worker_threads}),
+      streams(clock, {.count_max = limits.scans_max, .idle_max = limits.scan_idle_max}),
+      status_watch(replica, clock),
+      keys(NodeKeys::ClusterOf(replica, scheduler), directory, clock),
+      proofs(keys, replica.identity(), options.peer_tls, clock),
+      level({.replica = replica,
+             .scheduler = scheduler,
+             .clock = clock,
+             .workers = workers,
+             .ask = options.probe_level,
+             .is_stopping = [this] { return availability.is_stopping(); },
+             .serves_etcd = options.serves_etcd}),
+      access(replica, keys, level, options.tokens) {}
+
+ServiceContext::~ServiceContext() { DrainLanes(); }
+
+AccessGuard::Setup ServiceContext::GuardSetup() {
+  return {.replica = replica,
+          .control = access,
+          .proofs = proofs,
+          .workers = workers,
+          .level = level,
+          .log = measured.access_log};
+}
+
+void ServiceContext::DrainLanes() {
+  for (OwnedLane* lane : {&workers, &measuring, &maintenance, &copying}) {
+    lane->Drain();
+  }
+}
+
+}  // namespace firn::server

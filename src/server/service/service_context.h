@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the services of both APIs share: authentication, lanes, and the watches of status and
+// streams. Must outlive the replica, whose last callbacks use it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "base/clock.h"
+#include "env/owned_lane.h"
+#include "replica/peer/peer_transport.h"
+#include "replica/replica.h"
+#include "server/access/access_control.h"
+#include "server/access/access_guard.h"
+#include "server/access/node_keys.h"
+#include "server/access/node_proof.h"
+#include "server/member/availability.h"
+#include "server/member/cluster_level.h"
+#include "server/member/status_watch.h"
+#include "server/service/limits.h"
+#include "server/service/node_measurements.h"
+#include "server/service/stream_watch.h"
+
+namespace firn::server {
+
+// The node that the services run on.
+struct ServedNode {
+  Replica& replica;
+  PeerTransport& peers;
+  Scheduler& scheduler;
+  const Clock& clock;
+  const Limits& limits;
+  const Availability& availability;
+  NodeMeasurements& measured;
+  const std::string& directory;
+};
+
+struct ServiceContext : ServedNode {
+  struct Options {
+    std::size_t worker_threads;
+    TlsFiles peer_tls;
+    AccessControl::TokenOptions tokens;
+    bool serves_etcd;
+    // Returns the cluster level that another member supports.
+    std::function<Result<std::uint64_t>(const MemberStatus&)> probe_level;
+  };
+  ServiceContext(const ServedNode& node, const Options& options);
+  ~ServiceContext();
+
+  AccessGuard::Setup GuardSetup();
+  // Waits for all tasks. Stop the replica first, because its last callbacks submit more.
+  void DrainLanes();
+
+  // A task may submit to its own lane and to those above it.
+  OwnedLane copying;      // Backups and snapshots, part by part.
+  OwnedLane maintenance;  // Flushes and compactions.
+  OwnedLane measuring;    // Estimates of space.
+  OwnedLane workers;      // Any other step of a call that may block.
+
+  StreamWatch streams;  // Streaming scans.
+  StatusWatch status_watch;
+  NodeKeys keys;
+  NodeProofs proofs;
+  ClusterLevel level;
+  AccessControl access;
+};
+
+}  // namespace firn::server

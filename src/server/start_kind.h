@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How a node became a member of its cluster at this startup.
+#pragma once
+
+#include <cstdint>
+
+namespace firn::server {
+
+enum class StartKind : std::uint8_t { kRestarted, kFounded, kJoined };
+
+}  // namespace firn::server

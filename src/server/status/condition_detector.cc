@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/status/condition_detector.h"
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+#include "env/descriptor_table.h"
+#include "server/member/status_queries.h"
+#include "server/status/health_diagnosis.h"
+
+namespace firn::server {
+namespace {
+
+// Within the recent window of 30 seconds.
+constexpr std::chrono::milliseconds kNotableStall{300};
+
+const NodeCondition* FindCondition(const std::vector<NodeCondition>& conditions,
+                                   const NodeCondition& wanted) {
+  for (const NodeCondition& condition : conditions) {
+    if (condition.kind == wanted.kind && condition.subject == wanted.subject) {
+      return &condition;
+    }
+  }
+  return nullptr;
+}
+
+// Replaces `active`, and appends the differences to `changes`, ends first.
+void UpdateConditions(std::vector<NodeCondition>& active, std::vector<NodeCondition> now,
+                      ConditionChanges& changes) {
+  using enum ConditionChange::Step;
+  for (const NodeCondition& condition : active) {
+    if (FindCondition(now, condition) == nullptr) {
+      changes.push_back({kEnded, condition});
+    }
+  }
+  for (const NodeCondition& condition : now) {
+    const NodeCondition* before = FindCondition(active, condition);
+    if (before == nullptr || before->cause != condition.cause) {
+      changes.push_back({before == nullptr ? kBegan : kChangedCause, condition});
+    }
+  }
+  active = std::move(now);
+}
+
+std::vector<NodeCondition> ReportedConditions(const NodeReport& report) {
+  using enum NodeCondition::Kind;
+  std::vector<NodeCondition> conditions;
+  for (const auto& [id, state] : report.activity.members) {
+    if (state == Replication::kUnreachable) {
+      conditions.push_back({kMemberDown, NodeLabel(id)});
+    } else if (state == Replication::kSnapshot) {
+      conditions.push_back({kMemberSnapshot, NodeLabel(id)});
+    } else if (state == Replication::kLagging) {
+      conditions.push_back({kMemberLag, NodeLabel(id)});
+    }
+  }
+  const auto& stalls = report.activity.recent.stalls;
+  if (std::reduce(stalls.begin(), stalls.end()) >= kNotableStall) {
+    conditions.push_back({kWriteStall});
+  }
+  if (IsLogWriteStalled(report.replica)) {
+    conditions.push_back({kLogStall});
+  }
+  for (const etcd::Alarm& alarm : report.alarms) {  // Several members may raise the same one.
+    if (NodeCondition raised{kAlarm, std::string(alarm.name())};
+        FindCondition(conditions, raised) == nullptr) {
+      conditions.push_back(std::move(raised));
+    }
+  }
+  if (report.archive && report.archive->progress.error) {
+    conditions.push_back(
+        {.kind = kArchiveFailure, .cause = report.archive->progress.error->context});
+  }
+  if (report.replica.failure) {
+    conditions.push_back({.kind = kNodeFailure, .cause = report.replica.failure->Describe()});
+  }
+  return conditions;
+}
+
+}  // namespace
+
+std::vector<NodeCondition> ConditionDetector::ConditionsIn(const ReplicaStatus& status) const {
+  using enum NodeCondition::Kind;
+  std::vector<NodeCondition> conditions;
+  if (disk_full_at_ && clock_.Now() - *disk_full_at_ < kDiskRecoveryDelay) {
+    conditions.push_back({kDiskFull});
+  }
+  if (posix::LacksDescriptors()) {
+    conditions.push_back({kOutOfDescriptors});
+  }
+  if (const std::optional<HealthProblem> problem = RepairProblem(status)) {
+    conditions.push_back({.kind = kRepair, .cause = problem->reason, .advice = problem->next_step});
+  }
+  return conditions;
+}
+
+ConditionChanges ConditionDetector::NoteStatus(const ReplicaStatus& status) {
+  if (IsDiskFull(status)) {
+    disk_full_at_ = clock_.Now();
+  }
+  ConditionChanges changes;
+  // A small store can be found damaged and be replaced between two calls.
+  if (std::exchange(store_repairs_, status.store_repairs.count) != status.store_repairs.count) {
+    ReplicaStatus before = status;
+    before.store_damage = status.store_repairs.last_damage;
+    UpdateConditions(from_status_, ConditionsIn(before), changes);
+  }
+  UpdateConditions(from_status_, ConditionsIn(status), changes);
+  return changes;
+}
+
+ConditionChanges ConditionDetector::NoteReport(const NodeReport& report) {
+  ConditionChanges changes;
+  UpdateConditions(from_report_, ReportedConditions(report), changes);
+  // A removed member is not back.
+  std::erase_if(changes, [&report](const ConditionChange& change) {
+    return change.condition.kind == NodeCondition::Kind::kMemberDown &&
+           std::ranges::none_of(report.replica.members, [&change](const MemberStatus& member) {
+             return NodeLabel(member.id) == change.condition.subject;
+           });
+  });
+  return changes;
+}
+
+}  // namespace firn::server

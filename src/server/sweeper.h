@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A node's periodic chores: it ends idle scans and backups, reports omitted lines of the access
+// log, pings the peers, and reloads their certificates.
+#pragma once
+
+#include "env/periodic_task.h"
+#include "server/firn/firn_services.h"
+#include "server/service/service_context.h"
+
+namespace firn::server {
+
+class Sweeper {
+ public:
+  // The referenced objects must outlive the sweeper.
+  Sweeper(ServiceContext& context, FirnServices& services, bool reloads_certificates);
+  ~Sweeper();
+
+ private:
+  void Sweep();
+  void ReloadCertificates();
+
+  ServiceContext& context_;
+  FirnServices& services_;
+  PeriodicTask sweep_;
+  PeriodicTask reload_;
+};
+
+}  // namespace firn::server
