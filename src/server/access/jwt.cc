@@ -6,7 +6,6 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <map>
@@ -16,6 +15,8 @@
 #include "base/duration.h"
 #include "base/text/base64.h"
 #include "env/posix_file_system.h"
+#include "json/json_value.h"
+#include "json/json_view.h"
 #include "net/tls/openssl.h"
 
 namespace firn::server {
@@ -64,21 +65,13 @@ std::string EcdsaToDer(std::string_view raw, int width) {
 }
 
 // Clamps the claim to a range that is safe to convert. Returns nullopt if it is not a number.
-std::optional<std::int64_t> NumericClaim(const nlohmann::json& claims, const char* name,
+std::optional<std::int64_t> NumericClaim(const JsonView& claims, const char* name,
                                          std::optional<std::int64_t> if_missing) {
-  const auto claim = claims.find(name);
-  if (claim == claims.end()) {
-    return if_missing;
+  const JsonView claim = claims[name];
+  if (const std::optional<double> number = claim.Number()) {
+    return static_cast<std::int64_t>(std::clamp(*number, 0.0, 1e18));
   }
-  if (!claim->is_number()) {
-    return std::nullopt;
-  }
-  return static_cast<std::int64_t>(std::clamp(claim->get<double>(), 0.0, 1e18));
-}
-
-std::string TextClaim(const nlohmann::json& claims, const char* name) {
-  const auto claim = claims.find(name);
-  return claim != claims.end() && claim->is_string() ? claim->get<std::string>() : std::string();
+  return claim.exists() ? std::nullopt : if_missing;
 }
 
 constexpr SignMethod kSignMethods[] = {
@@ -263,14 +256,12 @@ Result<std::optional<JwtCodec>> JwtCodec::FromSetting(std::string_view setting) 
 }
 
 Result<std::string> JwtCodec::Sign(const TokenClaims& claims) const {
-  const auto encode = [](const nlohmann::json& json) {
-    return text::Base64Url(json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
-  };
+  const auto encode = [](const JsonObject& json) { return text::Base64Url(json.Text()); };
   const std::string text = encode({{"alg", signer_->algorithm()}, {"typ", "JWT"}}) + "." +
-                           encode({{"username", claims.user},
+                           encode({{"exp", claims.expires.count()},
+                                   {"firn_login", claims.login},
                                    {"revision", claims.auth_revision},
-                                   {"exp", claims.expires.count()},
-                                   {"firn_login", claims.login}});
+                                   {"username", claims.user}});
   FIRN_TRY_ASSIGN(const std::string signature, signer_->Sign(text));
   return text + "." + text::Base64Url(signature);
 }
@@ -283,20 +274,20 @@ std::optional<TokenClaims> JwtCodec::Verify(std::string_view token) const {
     return std::nullopt;
   }
   const std::size_t dot = text.find('.');
-  const auto header = nlohmann::json::parse(DecodePart(text.substr(0, dot)), nullptr, false);
-  const auto claims = nlohmann::json::parse(DecodePart(text.substr(dot + 1)), nullptr, false);
+  const auto header = JsonView::Parse(DecodePart(text.substr(0, dot)));
+  const auto claims = JsonView::Parse(DecodePart(text.substr(dot + 1)));
   const auto not_before = NumericClaim(claims, "nbf", 0);
   const auto expires = NumericClaim(claims, "exp", INT64_MAX);
   const auto revision = NumericClaim(claims, "revision", std::nullopt);
-  if (TextClaim(header, "alg") != signer_->algorithm() || header.contains("crit") || !not_before ||
+  if (header["alg"].String() != signer_->algorithm() || header["crit"].exists() || !not_before ||
       !expires || !revision) {
     return std::nullopt;
   }
-  return TokenClaims{.user = TextClaim(claims, "username"),
+  return TokenClaims{.user = claims["username"].String(),
                      .not_before = std::chrono::seconds(*not_before),
                      .expires = std::chrono::seconds(*expires),
                      .auth_revision = static_cast<std::uint64_t>(*revision),
-                     .login = TextClaim(claims, "firn_login")};
+                     .login = claims["firn_login"].String()};
 }
 
 }  // namespace firn::server

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 # etcd's API, version 3: proto/etcd over src/etcd.
-find_package(nlohmann_json REQUIRED)
 firn_part(etcd_api
   SOURCES auth_service.cc auto_compaction.cc catch_up_gate.cc cluster_service.cc etcd_api.cc
     etcd_error.cc etcd_metrics.cc etcd_monitor.cc etcd_node.cc etcd_services.cc import_service.cc
@@ -8,8 +7,8 @@ firn_part(etcd_api
     lease_service.cc lock_service.cc lock_waiter.cc login_throttle.cc maintenance_service.cc
     metrics_ports.cc open_streams.cc password_workers.cc passwords.cc quota.cc range_sender.cc
     response_builder.cc snapshot_export.cc snapshot_plan.cc snapshot_sender.cc watch_service.cc
-  USES service status access member peer http rpc etcd replica db env base
-  LINKS firn_etcd_messages crypt nlohmann_json::nlohmann_json)
+  USES service status access member peer http rpc etcd replica db json env base
+  LINKS firn_etcd_messages crypt)
 if(FIRN_TESTS)
   firn_test(etcd_api_test
     SOURCES auto_compaction_test.cc catch_up_gate_test.cc login_throttle_test.cc

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/etcd/etcd_monitor.h"
 
-#include <nlohmann/json.hpp>
-
 #include <algorithm>
 #include <array>
 #include <map>
@@ -10,6 +8,7 @@
 #include <sstream>
 #include <string_view>
 
+#include "json/json_value.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_version.h"
 #include "server/member/status_queries.h"
@@ -54,10 +53,8 @@ void ProbeQuorum(const EtcdMonitor::Setup& setup,
 void ServeHealth(const EtcdMonitor::Setup& setup, const HttpRequest& request,
                  const std::shared_ptr<ResponseWriter>& writer) {
   const auto send = [writer](const std::string& reason) {
-    const nlohmann::ordered_json body = {{"health", reason.empty() ? "true" : "false"},
-                                         {"reason", reason}};
-    writer->Send({.status = reason.empty() ? 200 : 503,
-                  .body = body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)});
+    const JsonObject body = {{"health", reason.empty() ? "true" : "false"}, {"reason", reason}};
+    writer->Send({.status = reason.empty() ? 200 : 503, .body = body.Text()});
   };
   if (const std::optional<Error> failure = setup.replica.Status().failure) {
     return send(failure->Describe());
@@ -153,10 +150,10 @@ void EtcdMonitor::Respond(const HttpRequest& request,
     writer->Send(
         {.type = "text/plain; version=0.0.4; charset=utf-8", .body = setup_.render_metrics()});
   } else if (path == "/version") {
-    const nlohmann::ordered_json versions = {{"etcdserver", kEtcdVersion},
-                                             {"etcdcluster", kEtcdClusterVersion},
-                                             {"storage", kEtcdClusterVersion}};
-    writer->Send({.body = versions.dump()});
+    const JsonObject versions = {{"etcdserver", kEtcdVersion},
+                                 {"etcdcluster", kEtcdClusterVersion},
+                                 {"storage", kEtcdClusterVersion}};
+    writer->Send({.body = versions.Text()});
   } else if (path == "/health") {
     ServeHealth(setup_, request, writer);
   } else if (!ServeChecks(setup_, request, writer)) {

@@ -1,21 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/etcd/json_encoding.h"
 #include "base/text/ascii.h"
+#include "json/json_value.h"
 
 #include <google/protobuf/util/json_util.h>
-#include <nlohmann/json.hpp>
 
 #include <utility>
 
 namespace firn::server {
-namespace {
-
-// Replaces invalid UTF-8, because an error message may quote the request.
-std::string Dump(const nlohmann::ordered_json& json) {
-  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
-}
-
-}  // namespace
 
 int HttpStatusOf(RpcCode code) {
   switch (code) {
@@ -59,16 +51,18 @@ RpcStatus FromJson(std::string_view json, google::protobuf::Message& message) {
 
 HttpResponse JsonFailure(const RpcStatus& status) {
   return {.status = HttpStatusOf(status.code),
-          .body = Dump(
-              {{"error", status.message}, {"message", status.message}, {"code", status.code}})};
+          .body = JsonObject{{"error", status.message},
+                             {"message", status.message},
+                             {"code", static_cast<int>(status.code)}}
+                      .Text()};
 }
 
 std::string StreamFailure(const RpcStatus& status) {
-  const nlohmann::ordered_json error = {{"code", status.code},
-                                        {"message", status.message},
-                                        {"grpc_code", status.code},
-                                        {"http_code", HttpStatusOf(status.code)}};
-  return Dump({{"error", error}}) + "\n";
+  const JsonObject error = {{"code", static_cast<int>(status.code)},
+                            {"message", status.message},
+                            {"grpc_code", static_cast<int>(status.code)},
+                            {"http_code", HttpStatusOf(status.code)}};
+  return JsonObject{{"error", error}}.Text() + "\n";
 }
 
 std::string_view TakeObject(std::string_view& text) {

@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # What a node reports about itself: metrics, health checks and the live page.
-find_package(nlohmann_json REQUIRED)
 firn_part(status
   SOURCES activity_tracker.cc cluster_observer.cc cluster_page.cc condition_detector.cc
     condition_log.cc event_log.cc
     health_diagnosis.cc key_viewer.cc keys_page.cc latency_diagnosis.cc level_spans.cc
     member_summary.cc member_survey.cc metrics_page.cc metrics_text.cc node_pages.cc node_report.cc
     process_usage.cc status_page.cc
-  USES page usage access member http rpc peer net tls replica member_archive etcd env base
-  LINKS nlohmann_json::nlohmann_json)
+  USES page usage access member http rpc peer net tls replica member_archive etcd json env base)
 if(FIRN_TESTS)
   firn_test(status_test
     SOURCES activity_tracker_test.cc cluster_page_test.cc condition_log_test.cc

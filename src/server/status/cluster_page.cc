@@ -57,7 +57,7 @@ std::string StateOf(const MemberView& view) {
 }
 
 // Only this node's own Raft state names the leader, so that there are never two.
-PageJson RoleOf(const MemberView& view, NodeId leader) {
+const char* RoleOf(const MemberView& view, NodeId leader) {
   if (view.member.is_learner) {
     return "learner";
   }
@@ -71,29 +71,31 @@ PageJson RoleOf(const MemberView& view, NodeId leader) {
                                                                               : "voter";
 }
 
-PageJson TextOrNull(const std::string& text) { return text.empty() ? PageJson() : PageJson(text); }
+JsonValue TextOrNull(const std::string& text) {
+  return text.empty() ? JsonValue() : JsonValue(text);
+}
 
-PageJson MemberJson(const MemberView& view, NodeId leader) {
+JsonObject MemberJson(const MemberView& view, NodeId leader) {
   const MemberSummary unknown;
   const MemberSummary& last = view.last != nullptr ? *view.last : unknown;
-  PageJson json = {{"id", std::to_string(view.member.id.value)},
-                   {"name", TextOrNull(last.name.empty() ? view.member.member.name : last.name)},
-                   {"role", RoleOf(view, leader)},
-                   {"state", StateOf(view)},
-                   {"lag", view.lag ? PageJson(*view.lag) : PageJson()},
-                   {"client_address", view.member.member.client_address},
-                   {"url", TextOrNull(last.page_url)},
-                   {"version", TextOrNull(last.version)},
-                   {"is_older", view.last != nullptr && last.version.empty()}};
+  JsonObject json = {{"id", std::to_string(view.member.id.value)},
+                     {"name", TextOrNull(last.name.empty() ? view.member.member.name : last.name)},
+                     {"role", RoleOf(view, leader)},
+                     {"state", StateOf(view)},
+                     {"lag", view.lag ? JsonValue(*view.lag) : JsonValue()},
+                     {"client_address", view.member.member.client_address},
+                     {"url", TextOrNull(last.page_url)},
+                     {"version", TextOrNull(last.version)},
+                     {"is_older", view.last != nullptr && last.version.empty()}};
   if (view.current != nullptr) {
-    json["applied"] = last.applied;
+    json.Add("applied", last.applied);
   }
   if (view.current != nullptr && last.window_ms > 0) {
     const auto window = static_cast<double>(last.window_ms);
-    json["uptime_seconds"] = last.uptime_seconds;
-    json["requests_per_second"] = 1'000 * static_cast<double>(last.requests) / window;
-    json["cpu_cores"] = static_cast<double>(last.cpu_ms) / window;
-    json["resident_bytes"] = last.resident_bytes;
+    json.Add("uptime_seconds", last.uptime_seconds);
+    json.Add("requests_per_second", 1'000 * static_cast<double>(last.requests) / window);
+    json.Add("cpu_cores", static_cast<double>(last.cpu_ms) / window);
+    json.Add("resident_bytes", last.resident_bytes);
   }
   return json;
 }
@@ -129,19 +131,19 @@ std::string RenderCluster(const ClusterReport& report) {
   const NodeId leader = node.replica.raft.leader;
   const MemberSummary own = SummarizeMember(node);
   const std::vector<MemberView> views = ViewsOf(report, own);
-  PageJson members = PageJson::array();
+  JsonArray members;
   for (const MemberView& view : views) {
-    members.push_back(MemberJson(view, leader));
+    members.Append(MemberJson(view, leader));
   }
-  PageJson events = PageJson::array();
+  JsonArray events;
   for (const NodeEvent& event : report.events) {
-    events.push_back({{"unix_ms", event.unix_time.count()},
-                      {"kind", event.kind},
-                      {"is_problem", event.is_problem},
-                      {"text", event.text}});
+    events.Append(JsonObject{{"unix_ms", event.unix_time.count()},
+                             {"kind", event.kind},
+                             {"is_problem", event.is_problem},
+                             {"text", event.text}});
   }
   const auto id_or_null = [](NodeId id) {
-    return id == NodeId{} ? PageJson() : PageJson(std::to_string(id.value));
+    return id == NodeId{} ? JsonValue() : JsonValue(std::to_string(id.value));
   };
   return PageText({{"cluster", FormatId(node.identity.cluster)},
                    {"node", id_or_null(node.identity.node)},

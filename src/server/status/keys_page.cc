@@ -20,12 +20,12 @@ const char* AreaName(Area area) {
   return area == Area::kKeys ? "firn" : area == Area::kEtcd ? "etcd" : "internal";
 }
 
-PageJson KeyOrNull(std::string_view key, bool is_visible) {
-  return is_visible ? PageJson(Printable(key, kShownKeyBytesMax)) : PageJson();
+JsonValue KeyOrNull(std::string_view key, bool is_visible) {
+  return is_visible ? JsonValue(Printable(key, kShownKeyBytesMax)) : JsonValue();
 }
 
 // Internal rows get no name, because theirs contain users and leased keys.
-PageJson BoundaryJson(std::string_view row, const KeyViewer& viewer) {
+JsonObject BoundaryJson(std::string_view row, const KeyViewer& viewer) {
   Area area = row.starts_with(kReservedPrefix) ? Area::kOther : Area::kKeys;
   if (row.starts_with(etcd::KeyRowName({})) || row.starts_with(etcd::ValueRowName({}))) {
     area = Area::kEtcd;
@@ -35,34 +35,38 @@ PageJson BoundaryJson(std::string_view row, const KeyViewer& viewer) {
           {"key", KeyOrNull(row, area != Area::kOther && viewer.MayRead({.key = row}))}};
 }
 
-PageJson LevelWithKeysJson(const LevelInfo& level, const std::vector<LevelSpan>& spans,
-                           const KeyViewer& viewer) {
-  PageJson json = LevelJson(level);
-  PageJson& list = json["spans"] = PageJson::array();
+JsonObject LevelWithKeysJson(const LevelInfo& level, const std::vector<LevelSpan>& spans,
+                             const KeyViewer& viewer) {
+  JsonObject json = LevelJson(level);
+  JsonArray list;
   for (const LevelSpan& span : spans) {
-    list.push_back(SpanJson(span));
-    list.back().update({{"name", span.name},
-                        {"entries", span.entries},
-                        {"first", BoundaryJson(span.first_key, viewer)},
-                        {"last", BoundaryJson(span.last_key, viewer)}});
+    JsonObject row = SpanJson(span);
+    row.Add("name", span.name);
+    row.Add("entries", span.entries);
+    row.Add("first", BoundaryJson(span.first_key, viewer));
+    row.Add("last", BoundaryJson(span.last_key, viewer));
+    list.Append(row);
   }
+  json.Add("spans", list);
   return json;
 }
 
-PageJson SpaceJson(const Space& space) {
+JsonObject SpaceJson(const Space& space) {
   return {{"bytes", space.bytes}, {"old_bytes", space.old_bytes}, {"keys", space.keys}};
 }
 
-PageJson AreaJson(const AreaSpace& area, const KeyViewer& viewer) {
-  PageJson json = SpaceJson(area.total);
-  json["area"] = AreaName(area.area);
-  json["other"] = SpaceJson(area.other);
-  PageJson& list = json["prefixes"] = PageJson::array();
+JsonObject AreaJson(const AreaSpace& area, const KeyViewer& viewer) {
+  JsonObject json = SpaceJson(area.total);
+  json.Add("area", AreaName(area.area));
+  json.Add("other", SpaceJson(area.other));
+  JsonArray list;
   for (const PrefixSpace& prefix : area.prefixes) {
-    list.push_back(SpaceJson(prefix.space));
-    list.back()["depth"] = prefix.depth;
-    list.back()["prefix"] = KeyOrNull(prefix.prefix, MayReadPrefix(viewer.access, prefix.prefix));
+    JsonObject row = SpaceJson(prefix.space);
+    row.Add("depth", prefix.depth);
+    row.Add("prefix", KeyOrNull(prefix.prefix, MayReadPrefix(viewer.access, prefix.prefix)));
+    list.Append(row);
   }
+  json.Add("prefixes", list);
   return json;
 }
 
@@ -118,22 +122,24 @@ HttpResponse KeysPage::Respond(const HttpRequest& request) {
   if (viewer.takes_token && !viewer.obstacle.empty() && !request.Header("authorization").empty()) {
     setup_.log.NoteRefusal(request.path, "", request.address, refusal_reason::kInvalidToken);
   }
-  PageJson levels = PageJson::array();
+  JsonArray levels;
   for (std::size_t i = 0; i < levels_.size(); ++i) {
-    levels.push_back(LevelWithKeysJson(levels_[i], spans_[i], viewer));
+    levels.Append(LevelWithKeysJson(levels_[i], spans_[i], viewer));
   }
-  PageJson space = {{"unix_ms", measurement.unix_time.count()}, {"areas", PageJson::array()}};
+  JsonObject space = {{"unix_ms", measurement.unix_time.count()}};
+  JsonArray areas;
   if (measurement.areas) {
     for (const AreaSpace& area : *measurement.areas) {
-      space["areas"].push_back(AreaJson(area, viewer));
+      areas.Append(AreaJson(area, viewer));
     }
-  } else {  // The context of a failed read may name a key.
-    space["error"] = "cannot read the store: run `firn du` for the cause";
   }
-  return {.body = PageText({{"viewer",
-                             {{"user", viewer.access.user()},
-                              {"obstacle", viewer.obstacle},
-                              {"takes_token", viewer.takes_token}}},
+  space.Add("areas", areas);
+  if (!measurement.areas) {  // The context of a failed read may name a key.
+    space.Add("error", "cannot read the store: run `firn du` for the cause");
+  }
+  return {.body = PageText({{"viewer", JsonObject{{"user", viewer.access.user()},
+                                                  {"obstacle", viewer.obstacle},
+                                                  {"takes_token", viewer.takes_token}}},
                             {"space", space},
                             {"levels", levels}})};
 }

@@ -53,12 +53,12 @@ std::vector<std::vector<LevelSpan>> SpansOf(const std::vector<LevelInfo>& levels
   return spans;
 }
 
-PageJson SpanJson(const LevelSpan& span) {
+JsonObject SpanJson(const LevelSpan& span) {
   return {
       {"left", span.left}, {"right", span.right}, {"tables", span.tables}, {"bytes", span.bytes}};
 }
 
-PageJson LevelJson(const LevelInfo& level) {
+JsonObject LevelJson(const LevelInfo& level) {
   return {{"level", level.level},
           {"tables", level.tables.size()},
           {"total_bytes", level.total_bytes},

@@ -28,7 +28,7 @@ struct LevelSpan {
 // Returns the spans of each level: at most 128 if it is sorted.
 std::vector<std::vector<LevelSpan>> SpansOf(const std::vector<LevelInfo>& levels);
 // These reveal no key.
-PageJson SpanJson(const LevelSpan& span);
-PageJson LevelJson(const LevelInfo& level);
+JsonObject SpanJson(const LevelSpan& span);
+JsonObject LevelJson(const LevelInfo& level);
 
 }  // namespace firn::server

@@ -3,26 +3,20 @@
 // The JSON that the status pages share.
 #pragma once
 
-#include <nlohmann/json.hpp>
-
 #include <string>
 #include <vector>
 
+#include "json/json_value.h"
 #include "server/status/health_diagnosis.h"
 
 namespace firn::server {
 
-using PageJson = nlohmann::ordered_json;
+inline std::string PageText(const JsonObject& json) { return json.Text() + "\n"; }
 
-// Replaces invalid UTF-8, which paths in error messages may contain. -1 writes one line.
-inline std::string PageText(const PageJson& json, int indent = -1) {
-  return json.dump(indent, ' ', false, PageJson::error_handler_t::replace) + "\n";
-}
-
-inline PageJson HealthJson(const std::vector<HealthProblem>& problems) {
-  PageJson list = PageJson::array();
+inline JsonObject HealthJson(const std::vector<HealthProblem>& problems) {
+  JsonArray list;
   for (const HealthProblem& problem : problems) {
-    list.push_back({{"reason", problem.reason}, {"next_step", problem.next_step}});
+    list.Append(JsonObject{{"reason", problem.reason}, {"next_step", problem.next_step}});
   }
   return {{"state", problems.empty() ? "healthy" : problems.front().state}, {"problems", list}};
 }

@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # etcd's snapshots and data directories as a source of data. Nothing here changes etcd's files.
-find_package(nlohmann_json REQUIRED)
 find_package(OpenSSL REQUIRED)
 firn_part(takeover
   SOURCES bolt_file.cc etcd_directory.cc etcd_members.cc etcd_wal.cc member_folder.cc
     snapshot_import.cc takeover_rules.cc
-  USES replica etcd db env base
-  LINKS firn_etcd_messages nlohmann_json::nlohmann_json OpenSSL::Crypto)
+  USES replica etcd db json env base
+  LINKS firn_etcd_messages OpenSSL::Crypto)
 if(FIRN_TESTS)
   firn_test(takeover_test SOURCES etcd_wal_test.cc takeover_rules_test.cc LINKS firn_takeover)
 endif()

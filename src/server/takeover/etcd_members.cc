@@ -2,10 +2,8 @@
 #include "server/takeover/etcd_members.h"
 
 #include <openssl/sha.h>
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <initializer_list>
 #include <utility>
 #include <vector>
 
@@ -13,6 +11,7 @@
 #include "base/crc.h"
 #include "base/text/hex.h"
 #include "etcd/wal.pb.h"
+#include "json/json_view.h"
 #include "replica/membership_rules.h"
 #include "server/takeover/etcd_wal.h"
 
@@ -20,34 +19,17 @@ namespace firn::server {
 
 namespace {
 
-using nlohmann::json;
-
-// Returns null if there is no such field.
-const json& FieldAt(const json& object, std::initializer_list<const char*> path) {
-  static const json none;
-  const json* at = &object;
-  for (const char* name : path) {
-    const auto found = at->find(name);
-    at = found == at->end() ? &none : &*found;
-  }
-  return *at;
-}
-
-std::string TextOf(const json& value) { return value.is_string() ? value.get<std::string>() : ""; }
-
-json ParseJson(std::string_view text) { return json::parse(text, nullptr, false); }
-
 NodeId ParseMemberId(std::string_view hex) { return {text::ParseHexNumber(hex).value_or(0)}; }
 
-Member MemberOf(const json& record) {
+Member MemberOf(const JsonView& record) {
   Member member;
-  for (const json& url : FieldAt(record, {"peerURLs"})) {
-    member.peer_urls += (member.peer_urls.empty() ? "" : ",") + TextOf(url);
+  for (const auto& [index, url] : record["peerURLs"].Items()) {
+    member.peer_urls += (member.peer_urls.empty() ? "" : ",") + url.String();
   }
   const std::vector<std::string> addresses = AddressesOfUrls(member.peer_urls);
   member.peer_address = addresses.empty() ? "" : addresses.front();
-  member.name = TextOf(FieldAt(record, {"name"}));
-  member.wants_vote = FieldAt(record, {"isLearner"}) != true;
+  member.name = record["name"].String();
+  member.wants_vote = !record["isLearner"].IsTrue();
   return member;
 }
 
@@ -59,14 +41,14 @@ Result<EtcdMembers> ReadSnapshotFile(FileSystem& files, const EtcdFileName& name
       !snapshot.ParseFromString(file.snapshot())) {
     return Error{ErrorCode::kCorruption, name.path + " does not match its checksum"};
   }
-  const json store = ParseJson(snapshot.v2_store());
-  const json& top = FieldAt(store, {"Root", "Children"});
-  EtcdMembers members{.index = name.index, .has_v2_keys = !FieldAt(top, {"1", "Children"}).empty()};
-  for (const auto& item : FieldAt(top, {"0", "Children", "members", "Children"}).items()) {
+  const JsonView store = JsonView::Parse(snapshot.v2_store());
+  const JsonView top = store["Root"]["Children"];
+  EtcdMembers members{.index = name.index, .has_v2_keys = !top["1"]["Children"].Items().empty()};
+  for (const auto& item : top["0"]["Children"]["members"]["Children"].Items()) {
     const auto record = [&item](const char* key) {
-      return ParseJson(TextOf(FieldAt(item.value(), {"Children", key, "Value"})));
+      return JsonView::Parse(item.second["Children"][key]["Value"].String());
     };
-    Member& member = members.by_id[ParseMemberId(item.key())] = MemberOf(record("raftAttributes"));
+    Member& member = members.by_id[ParseMemberId(item.first)] = MemberOf(record("raftAttributes"));
     member.name = MemberOf(record("attributes")).name;
   }
   return members;
@@ -78,7 +60,7 @@ Result<EtcdMembers> EtcdMembers::Read(FileSystem& files, const std::string& snap
                                       const BoltFile& database, std::uint64_t applied) {
   EtcdMembers members{.index = applied};
   FIRN_TRY(database.reader.VisitBucket("members", [&](std::string_view id, std::string_view text) {
-    members.by_id[ParseMemberId(id)] = MemberOf(ParseJson(text));
+    members.by_id[ParseMemberId(id)] = MemberOf(JsonView::Parse(text));
     return Result<void>();
   }));
   FIRN_TRY_ASSIGN(const auto version, database.Get("meta", "storageVersion"));
@@ -102,7 +84,7 @@ void EtcdMembers::Apply(const std::string& member_change) {
     return;
   }
   const NodeId id{change.member()};
-  const json record = ParseJson(change.json());
+  const JsonView record = JsonView::Parse(change.json());
   const Member member = MemberOf(record);
   const auto known = by_id.find(id);
   const bool has_free_urls = std::ranges::none_of(by_id, [&](const auto& other) {
@@ -112,7 +94,7 @@ void EtcdMembers::Apply(const std::string& member_change) {
   });
   if (change.type() == MemberChange::REMOVE) {
     by_id.erase(id);
-  } else if (FieldAt(record, {"isPromote"}) == true) {
+  } else if (record["isPromote"].IsTrue()) {
     if (known != by_id.end()) {
       known->second.wants_vote = true;
     }
