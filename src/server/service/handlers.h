@@ -6,7 +6,9 @@
 
 #include <google/protobuf/message.h>
 
+#include <cstddef>
 #include <memory>
+#include <new>
 #include <tuple>
 #include <typeinfo>
 
@@ -39,29 +41,40 @@ class TypedExchange final : public Exchange {
   std::tuple<State...> state_;
 };
 
-// Contains its exchange, so that a call takes one allocation.
-template <typename Arguments>
-class TypedGrpcCall final : public GrpcUnaryCall {
+// Contains its exchange, so that a call takes one allocation. Methods whose exchanges have similar
+// sizes share one instantiation, because each is slow to compile.
+inline constexpr std::size_t kExchangeSizeStep = 64;
+
+template <std::size_t Bytes>
+class SizedGrpcCall final : public GrpcUnaryCall {
  public:
-  using GrpcUnaryCall::GrpcUnaryCall;
+  static std::shared_ptr<ServerCall> Make(const BoundMethod& bound) {
+    return std::make_shared<SizedGrpcCall>(bound);
+  }
+
+  explicit SizedGrpcCall(const BoundMethod& bound)
+      : GrpcUnaryCall(bound), exchange_(bound.row.handler.construct_exchange(storage_)) {}
+  ~SizedGrpcCall() override { exchange_->~Exchange(); }
 
  private:
-  Exchange& exchange() override { return exchange_; }
+  Exchange& exchange() override { return *exchange_; }
 
-  Arguments exchange_;
+  alignas(Exchange) std::byte storage_[Bytes];
+  Exchange* const exchange_;
 };
 
 template <auto Function, typename Service, typename Request, typename Response, typename... State>
 constexpr MethodHandler Unary(void (*)(Service&, CallContext&, const Request&, Response&,
                                        State&...)) {
   using Arguments = TypedExchange<Function, Service, Request, Response, State...>;
+  static_assert(alignof(Arguments) == alignof(Exchange));
+  constexpr std::size_t kSteps = (sizeof(Arguments) + kExchangeSizeStep - 1) / kExchangeSizeStep;
   return {.service = &typeid(Service),
           .type = RpcType::kUnary,
           .request = Prototype<Request>,
           .response = Prototype<Response>,
-          .new_grpc_call = [](const BoundMethod& method) -> std::shared_ptr<ServerCall> {
-            return std::make_shared<TypedGrpcCall<Arguments>>(method);
-          },
+          .new_grpc_call = SizedGrpcCall<kSteps * kExchangeSizeStep>::Make,
+          .construct_exchange = [](void* at) -> Exchange* { return new (at) Arguments; },
           .new_exchange = [] { return std::unique_ptr<Exchange>(new Arguments); }};
 }
 

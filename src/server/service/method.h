@@ -49,6 +49,8 @@ struct MethodHandler {
   const google::protobuf::Message& (*request)();
   const google::protobuf::Message& (*response)();
   std::shared_ptr<ServerCall> (*new_grpc_call)(const BoundMethod& method);
+  // For a unary handler: constructs the exchange inside its gRPC call.
+  Exchange* (*construct_exchange)(void* at) = nullptr;
   // Exactly one of these is set.
   std::unique_ptr<Exchange> (*new_exchange)() = nullptr;
   std::shared_ptr<StreamHandler> (*new_stream)(const StreamContext& stream) = nullptr;
