@@ -9,12 +9,12 @@
 
 namespace firn::server {
 
-HealthMonitor::HealthMonitor(ServiceContext& context, HealthService& health,
+HealthMonitor::HealthMonitor(ApiRuntime& runtime, HealthService& health,
                              std::function<void(const ReplicaStatus&)> on_status)
-    : context_(context),
+    : runtime_(runtime),
       health_(health),
       on_status_(std::move(on_status)),
-      poll_(context.scheduler, kStatusLane, [this] { Poll(); }) {
+      poll_(runtime.scheduler, kStatusLane, [this] { Poll(); }) {
   constexpr std::chrono::milliseconds kStatusInterval{50};
   Poll();
   poll_.Start(kStatusInterval);
@@ -22,7 +22,7 @@ HealthMonitor::HealthMonitor(ServiceContext& context, HealthService& health,
 
 HealthMonitor::~HealthMonitor() {
   poll_.Stop();
-  context_.status_watch.End();
+  runtime_.status_watch.End();
 }
 
 void HealthMonitor::AddEtcd(EtcdApi& etcd, std::function<void()> on_ready) {
@@ -36,8 +36,8 @@ void HealthMonitor::AddEtcd(EtcdApi& etcd, std::function<void()> on_ready) {
 
 void HealthMonitor::Poll() {
   const MutexLock lock(mutex_);
-  const ReplicaStatus status = context_.replica.Status();
-  const bool serves = !context_.availability.is_stopping() && context_.availability.is_open() &&
+  const ReplicaStatus status = runtime_.replica.Status();
+  const bool serves = !runtime_.availability.is_stopping() && runtime_.availability.is_open() &&
                       status.raft.leader.value != 0 && !status.failure && !status.is_catching_up &&
                       !status.is_apply_stuck;
   if (std::exchange(serves_, serves) != serves) {
@@ -50,8 +50,8 @@ void HealthMonitor::Poll() {
     }
   }
   on_status_(status);
-  context_.status_watch.Poll();
-  context_.level.MaybeRaiseInBackground();
+  runtime_.status_watch.Poll();
+  runtime_.level.MaybeRaiseInBackground();
 }
 
 }  // namespace firn::server

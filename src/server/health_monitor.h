@@ -9,8 +9,8 @@
 
 #include "base/mutex.h"
 #include "env/periodic_task.h"
+#include "server/service/api_runtime.h"
 #include "server/service/health_service.h"
-#include "server/service/service_context.h"
 
 namespace firn::server {
 
@@ -20,7 +20,7 @@ class HealthMonitor {
  public:
   // Polls once before it returns. `on_status` gets each status, and its calls do not overlap. The
   // other arguments must outlive the monitor.
-  HealthMonitor(ServiceContext& context, HealthService& health,
+  HealthMonitor(ApiRuntime& runtime, HealthService& health,
                 std::function<void(const ReplicaStatus&)> on_status);
   // Fails the waits for a status, which nothing else would end.
   ~HealthMonitor();
@@ -31,7 +31,7 @@ class HealthMonitor {
  private:
   void Poll() FIRN_EXCLUDES(mutex_);
 
-  ServiceContext& context_;
+  ApiRuntime& runtime_;
   HealthService& health_;
   const std::function<void(const ReplicaStatus&)> on_status_;
   Mutex mutex_;

@@ -81,7 +81,7 @@ void NodeReporter::Attach(Sources sources) {
 
 void NodeReporter::NoteStatus(const ReplicaStatus& status) {
   activity_.NoteMembers(status, clock_.Now(), config_.tick, [this](NodeId id) {
-    return id == context().replica.identity().node || context().peers.ReachOf(id).has_incoming;
+    return id == runtime().replica.identity().node || runtime().peers.ReachOf(id).has_incoming;
   });
   observer_.NoteStatus(status);
 }
@@ -89,26 +89,26 @@ void NodeReporter::NoteStatus(const ReplicaStatus& status) {
 void NodeReporter::Sample() {
   activity_.Note(ActivityTotals());
   measured_.latency_window.Note(
-      Measure(measured_.timings, context().replica.engine()->GetStatistics()));
+      Measure(measured_.timings, runtime().replica.engine()->GetStatistics()));
 }
 
 Result<Access> NodeReporter::IdentifyViewer(const Credentials& caller) const {
-  if (context().replica.Status().is_catching_up) {
+  if (runtime().replica.Status().is_catching_up) {
     return Error{ErrorCode::kUnavailable, "the node is catching up with its cluster"};
   }
-  return context().access.Identify(caller);
+  return runtime().access.Identify(caller);
 }
 
 std::function<HttpResponse(const HttpRequest&)> NodeReporter::KeysPageHandler() const {
   const auto measure = [this](const SpaceQuery& query) {
-    return MeasureSpace(*context().replica.engine(), query);
+    return MeasureSpace(*runtime().replica.engine(), query);
   };
   return std::bind_front(&KeysPage::Respond,
                          std::make_shared<KeysPage>(KeysPage::Setup{
                              .clock = clock_,
                              .port = PortProtectionOf(config_),
                              .is_open = [this] { return availability_.startup_status().empty(); },
-                             .levels = [this] { return context().replica.engine()->Levels(); },
+                             .levels = [this] { return runtime().replica.engine()->Levels(); },
                              .measure = measure,
                              .identify = std::bind_front(&NodeReporter::IdentifyViewer, this),
                              .log = measured_.access_log}));
@@ -117,7 +117,7 @@ std::function<HttpResponse(const HttpRequest&)> NodeReporter::KeysPageHandler() 
 ActivitySample NodeReporter::ActivityTotals() const {
   ActivitySample totals =
       SampleActivity(clock_.Now() - started_, measured_.counts.ByGroup(), measured_.timings.replica,
-                     context().replica.engine()->GetStatistics());
+                     runtime().replica.engine()->GetStatistics());
   const ProcessUsage process = ReadProcessUsage().value_or(ProcessUsage());
   totals.cpu_time = process.cpu_time;
   totals.resident_bytes = process.resident_bytes;
@@ -128,7 +128,7 @@ ActivitySample NodeReporter::ActivityTotals() const {
 NodeReport NodeReporter::Report() const {
   NodeReport report = ReportWithoutTables();
   if (report.startup_status.empty()) {
-    const std::shared_ptr<Engine> engine = context().replica.engine();
+    const std::shared_ptr<Engine> engine = runtime().replica.engine();
     report.levels = engine->Levels();
     report.blob_files = engine->BlobFiles();
   }
@@ -141,10 +141,10 @@ NodeReport NodeReporter::ReportWithoutTables() const {
             .durability = DurabilityName(config_),
             .startup_status = std::move(why)};
   }
-  const std::shared_ptr<Engine> engine = context().replica.engine();
+  const std::shared_ptr<Engine> engine = runtime().replica.engine();
   const ClientListener::Statistics connections = sources_->clients.GetStatistics();
   const Measured times = Measure(measured_.timings, engine->GetStatistics());
-  ReplicaStatus replica = context().replica.Status();
+  ReplicaStatus replica = runtime().replica.Status();
   replica.needs_space = IsDiskFull(replica);
   std::vector<std::string> causes =
       DiagnoseLatency(measured_.latency_window.Since(times), LatencyWindow::kLength, replica);
@@ -155,21 +155,21 @@ NodeReport NodeReporter::ReportWithoutTables() const {
           .durability = DurabilityName(config_),
           .name = config_.name,
           .page_url = sources_->page_url,
-          .identity = context().replica.identity(),
+          .identity = runtime().replica.identity(),
           .uptime = std::chrono::duration_cast<std::chrono::seconds>(clock_.Now() - started_),
           .is_draining = availability_.is_stopping(),
           .claimed_by = availability_.claimed_by(),
           .was_removed = availability_.was_removed(),
           .replica = std::move(replica),
-          .cluster_level = context().replica.cluster_level(),
+          .cluster_level = runtime().replica.cluster_level(),
           .store = engine.get(),
-          .alarms = context().replica.etcd().state.alarms,
+          .alarms = runtime().replica.etcd().state.alarms,
           .engine = engine->GetStatistics(),
           .disk = DiskUsageOf(config_.data),
           .archive = sources_->archive ? std::optional(sources_->archive->StatusOf(*engine))
                                        : std::nullopt,
           .activity = activity_.Get(ActivityTotals()),
-          .peers = context().peers.Statistics(),
+          .peers = runtime().peers.Statistics(),
           .rpc = {.calls = measured_.counts.All(),
                   .connections_accepted = connections.accepted,
                   .connections_refused = connections.refused,

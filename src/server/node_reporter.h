@@ -17,7 +17,7 @@
 #include "replica/archive/member_archive.h"
 #include "server/config.h"
 #include "server/local_node.h"
-#include "server/service/service_context.h"
+#include "server/service/api_runtime.h"
 #include "server/status/cluster_observer.h"
 #include "server/status/node_pages.h"
 
@@ -35,7 +35,7 @@ class NodeReporter {
 
   // The parts of a running node. They must outlive the reporter.
   struct Sources {
-    const ServiceContext& context;
+    const ApiRuntime& runtime;
     LocalNode member;
     const ClientListener& clients;
     std::shared_ptr<const MemberArchive> archive;  // May be null.
@@ -51,7 +51,7 @@ class NodeReporter {
   std::chrono::nanoseconds started() const { return started_; }
 
  private:
-  const ServiceContext& context() const { return sources_->context; }
+  const ApiRuntime& runtime() const { return sources_->runtime; }
   ClusterObserver::Setup ObserverSetup() const;
   Result<MemberSummary> AskForSummary(const MemberStatus& member) const;
   std::function<HttpResponse(const HttpRequest&)> KeysPageHandler() const;

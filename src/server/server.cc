@@ -43,8 +43,8 @@
 #include "server/peer_calls.h"
 #include "server/pre_join_service.h"
 #include "server/rpc_options.h"
+#include "server/service/api_runtime.h"
 #include "server/service/client_port.h"
-#include "server/service/service_context.h"
 #include "server/srv_discovery.h"
 #include "server/status/metrics_page.h"
 #include "server/sweeper.h"
@@ -84,7 +84,7 @@ class RunningServer final : public Server {
                              std::unique_ptr<ClientListener>& listener);
   Result<std::unique_ptr<Replica>> StartOnceReadable(const ReplicaSetup& setup);
   Result<void> StartReplica(const NodeSetup& setup, const std::string& peer_address);
-  void CreateContext(const std::optional<JwtCodec>& jwt);
+  void CreateRuntime(const std::optional<JwtCodec>& jwt);
   Result<void> StartFirn(std::unique_ptr<ClientListener> listener);
   void StartMonitors();
   Result<void> StartEtcd(std::unique_ptr<ClientListener> listener);
@@ -115,7 +115,7 @@ class RunningServer final : public Server {
   NodeMeasurements measured_{.clock = clock_};
 
   // Startup fills these in as it proceeds. The replica's last callbacks use the first three.
-  std::unique_ptr<ServiceContext> context_;
+  std::unique_ptr<ApiRuntime> runtime_;
   std::unique_ptr<EtcdServices> etcd_services_;  // Null unless enabled, as are hub_ and etcd_.
   std::unique_ptr<PeerTransport> transport_;
   std::unique_ptr<Replica> replica_;
@@ -141,12 +141,12 @@ RunningServer::~RunningServer() {
   etcd_.reset();
   reporter_.reset();
   port_.reset();
-  if (context_) {
+  if (runtime_) {
     replica_->Stop();
     if (etcd_services_) {
       etcd_services_->passwords().Drain();
     }
-    context_->DrainLanes();
+    runtime_->DrainLanes();
   }
   // These pin the replica's store.
   firn_services_.reset();
@@ -170,7 +170,7 @@ Result<void> RunningServer::Open() {
     FIRN_TRY(reporter_->StartPages(std::move(ports.http)));
   }
   FIRN_TRY(StartMember(ports));
-  CreateContext(jwt);
+  CreateRuntime(jwt);
   FIRN_TRY(StartFirn(std::move(ports.client)));
   StartMonitors();
   availability_.SetStartupStatus("catching up with the other members");
@@ -243,7 +243,7 @@ Result<void> RunningServer::BootstrapNode(const NodeSetup& setup, const std::str
 
 LocalNode RunningServer::AsMember() const {
   return {cluster_,       *scheduler_,       [this] { return availability_.is_stopping(); },
-          replica_.get(), &context_->proofs, transport_.get()};
+          replica_.get(), &runtime_->proofs, transport_.get()};
 }
 
 // Client ports reload their certificates for each connection, so those are only checked here.
@@ -316,7 +316,7 @@ Result<void> RunningServer::StartReplica(const NodeSetup& setup, const std::stri
   return {};
 }
 
-void RunningServer::CreateContext(const std::optional<JwtCodec>& jwt) {
+void RunningServer::CreateRuntime(const std::optional<JwtCodec>& jwt) {
   const ServedNode node{.replica = *replica_,
                         .peers = *transport_,
                         .scheduler = *scheduler_,
@@ -326,12 +326,12 @@ void RunningServer::CreateContext(const std::optional<JwtCodec>& jwt) {
                         .measured = measured_,
                         .directory = config_.data};
   const auto probe = [this](const MemberStatus& member) { return ProbeLevel(AsMember(), member); };
-  context_ = std::make_unique<ServiceContext>(
-      node, ServiceContext::Options{.worker_threads = WorkerThreadsOf(config_),
-                                    .peer_tls = config_.peer_tls,
-                                    .tokens = {clock_, jwt, config_.etcd_token_ttl},
-                                    .serves_etcd = cluster_.serves_etcd,
-                                    .probe_level = probe});
+  runtime_ = std::make_unique<ApiRuntime>(
+      node, ApiRuntime::Options{.worker_threads = WorkerThreadsOf(config_),
+                                .peer_tls = config_.peer_tls,
+                                .tokens = {clock_, jwt, config_.etcd_token_ttl},
+                                .serves_etcd = cluster_.serves_etcd,
+                                .probe_level = probe});
 }
 
 Result<void> RunningServer::StartFirn(std::unique_ptr<ClientListener> listener) {
@@ -342,7 +342,7 @@ Result<void> RunningServer::StartFirn(std::unique_ptr<ClientListener> listener) 
       .started = reporter_->started(),
       .etcd_urls = ListItems(addresses_.etcd.empty() ? "" : EtcdUrlsOf(config_, addresses_)),
       .archive = archive_};
-  firn_services_ = std::make_unique<FirnServices>(*context_, facts);
+  firn_services_ = std::make_unique<FirnServices>(*runtime_, facts);
   RpcServer::Options options = RpcOptions();
   firn_services_->table().AddTo(options.session.methods);
   FIRN_TRY_ASSIGN(port_, ClientPort::Create({.listener = std::move(listener),
@@ -353,16 +353,16 @@ Result<void> RunningServer::StartFirn(std::unique_ptr<ClientListener> listener) 
 }
 
 void RunningServer::StartMonitors() {
-  reporter_->Attach({.context = *context_,
+  reporter_->Attach({.runtime = *runtime_,
                      .member = AsMember(),
                      .clients = port_->listener(),
                      .archive = archive_,
                      .page_url = PageUrl(config_, addresses_.http, advertised_.client)});
   health_ = std::make_unique<HealthMonitor>(
-      *context_, port_->health(),
+      *runtime_, port_->health(),
       [this](const ReplicaStatus& status) { reporter_->NoteStatus(status); });
   // etcd's operators renew certificates without sending a signal.
-  sweeper_ = std::make_unique<Sweeper>(*context_, *firn_services_,
+  sweeper_ = std::make_unique<Sweeper>(*runtime_, *firn_services_,
                                        /*reloads_certificates=*/config_.acts_as_etcd);
 }
 
@@ -374,7 +374,7 @@ Result<void> RunningServer::StartEtcd(std::unique_ptr<ClientListener> listener) 
   const RpcServer::Options options = RpcOptions();
   hub_ = NewWatchHub(*replica_, scheduler_, config_.etcd_progress);
   etcd_services_ = std::make_unique<EtcdServices>(
-      *context_,
+      *runtime_,
       EtcdServices::Setup{.hub = *hub_,
                           .password_threads = options.loops,
                           .seed = EntropySeed(),
@@ -384,7 +384,7 @@ Result<void> RunningServer::StartEtcd(std::unique_ptr<ClientListener> listener) 
   };
   FIRN_TRY_ASSIGN(
       etcd_,
-      EtcdApi::Start({.node = *context_,
+      EtcdApi::Start({.node = *runtime_,
                       .services = *etcd_services_,
                       .hub = *hub_,
                       .listener = std::move(listener),
@@ -428,7 +428,7 @@ void RunningServer::StepDown() {
   if (status.raft.role != RaftRole::kLeader || !IsVoter(status, self) || !has_successor) {
     return;
   }
-  const bool has_moved = context_->status_watch.WaitFor(
+  const bool has_moved = runtime_->status_watch.WaitFor(
       *scheduler_, [this] { replica_->TransferLeadership({}); },
       [self](const ReplicaStatus& now) {
         return now.raft.leader != self && now.raft.leader.value != 0;

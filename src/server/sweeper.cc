@@ -8,11 +8,11 @@
 
 namespace firn::server {
 
-Sweeper::Sweeper(ServiceContext& context, FirnServices& services, bool reloads_certificates)
-    : context_(context),
+Sweeper::Sweeper(ApiRuntime& runtime, FirnServices& services, bool reloads_certificates)
+    : runtime_(runtime),
       services_(services),
-      sweep_(context.scheduler, kSweepLane, [this] { Sweep(); }),
-      reload_(context.scheduler, kSweepLane, [this] { ReloadCertificates(); }) {
+      sweep_(runtime.scheduler, kSweepLane, [this] { Sweep(); }),
+      reload_(runtime.scheduler, kSweepLane, [this] { ReloadCertificates(); }) {
   constexpr std::chrono::seconds kSweepInterval{1};
   constexpr std::chrono::seconds kCertificateInterval{10};
   sweep_.Start(kSweepInterval);
@@ -28,15 +28,15 @@ Sweeper::~Sweeper() {
 
 void Sweeper::Sweep() {
   services_.Sweep();
-  context_.streams.Sweep();
-  context_.measured.access_log.ReportOmitted();
-  if (context_.replica.cluster_level() >= kLevelOfPings) {
-    context_.peers.Ping();
+  runtime_.streams.Sweep();
+  runtime_.measured.access_log.ReportOmitted();
+  if (runtime_.replica.cluster_level() >= kLevelOfPings) {
+    runtime_.peers.Ping();
   }
 }
 
 void Sweeper::ReloadCertificates() {
-  if (const Result<void> read = context_.peers.ReadCertificates(); !read) {
+  if (const Result<void> read = runtime_.peers.ReadCertificates(); !read) {
     Log(LogLevel::kWarning, "failed to reload certificates", {{"why", read.error().context}});
   }
 }

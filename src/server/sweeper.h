@@ -6,21 +6,21 @@
 
 #include "env/periodic_task.h"
 #include "server/firn/firn_services.h"
-#include "server/service/service_context.h"
+#include "server/service/api_runtime.h"
 
 namespace firn::server {
 
 class Sweeper {
  public:
   // The referenced objects must outlive the sweeper.
-  Sweeper(ServiceContext& context, FirnServices& services, bool reloads_certificates);
+  Sweeper(ApiRuntime& runtime, FirnServices& services, bool reloads_certificates);
   ~Sweeper();
 
  private:
   void Sweep();
   void ReloadCertificates();
 
-  ServiceContext& context_;
+  ApiRuntime& runtime_;
   FirnServices& services_;
   PeriodicTask sweep_;
   PeriodicTask reload_;

@@ -23,8 +23,8 @@
 #include "server/etcd/open_streams.h"
 #include "server/etcd/password_workers.h"
 #include "server/etcd/watch_service.h"
+#include "server/service/api_runtime.h"
 #include "server/service/method_table.h"
-#include "server/service/service_context.h"
 
 namespace firn::server {
 
@@ -41,7 +41,7 @@ class EtcdServices {
     std::uint64_t seed = 0;
     std::function<MembershipReply(const MembershipRequest&)> change_at_leader;
   };
-  EtcdServices(ServiceContext& context, const Setup& setup);
+  EtcdServices(ApiRuntime& runtime, const Setup& setup);
   ~EtcdServices();
 
   const MethodTable& table() const { return table_; }

@@ -11,8 +11,8 @@
 #include "server/firn/kv_service.h"
 #include "server/firn/scan_pins.h"
 #include "server/firn/storage_service.h"
+#include "server/service/api_runtime.h"
 #include "server/service/method_table.h"
-#include "server/service/service_context.h"
 #include "server/service/stream_watch.h"
 
 namespace firn::server {
@@ -23,8 +23,8 @@ class FirnServices {
     return MethodsOf<KvService, StorageService, ClusterService>();
   }
 
-  // `context` must outlive the services.
-  FirnServices(ServiceContext& context, const NodeFacts& facts);
+  // `runtime` must outlive the services.
+  FirnServices(ApiRuntime& runtime, const NodeFacts& facts);
   ~FirnServices();
 
   const MethodTable& table() const { return table_; }

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # The method table, and the calls that take a request from the transport to its handler.
 firn_part(service
-  SOURCES call_context.cc call_counts.cc client_port.cc grpc_call.cc guarded_stream.cc
+  SOURCES api_runtime.cc call_context.cc call_counts.cc client_port.cc grpc_call.cc guarded_stream.cc
     health_service.cc method_table.cc outbox.cc reflection_service.cc request_key.cc
-    service_context.cc stream_meter.cc stream_watch.cc
+    stream_meter.cc stream_watch.cc
   USES status usage access member rpc peer net replica env base
   LINKS firn_messages)
 if(FIRN_TESTS)

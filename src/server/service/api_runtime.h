@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What the services of both APIs share: authentication, lanes, and the watches of status and
-// streams. Must outlive the replica, whose last callbacks use it.
+// streams. Must outlive the replica, whose last callbacks use it. Handlers never see it: each
+// service lists the parts that it uses.
 #pragma once
 
 #include <cstddef>
@@ -38,7 +39,7 @@ struct ServedNode {
   const std::string& directory;
 };
 
-struct ServiceContext : ServedNode {
+struct ApiRuntime : ServedNode {
   struct Options {
     std::size_t worker_threads;
     TlsFiles peer_tls;
@@ -47,8 +48,8 @@ struct ServiceContext : ServedNode {
     // Returns the cluster level that another member supports.
     std::function<Result<std::uint64_t>(const MemberStatus&)> probe_level;
   };
-  ServiceContext(const ServedNode& node, const Options& options);
-  ~ServiceContext();
+  ApiRuntime(const ServedNode& node, const Options& options);
+  ~ApiRuntime();
 
   AccessGuard::Setup GuardSetup();
   // Waits for all tasks. Stop the replica first, because its last callbacks submit more.

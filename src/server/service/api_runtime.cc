@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/service/service_context.h"
+#include "server/service/api_runtime.h"
 
 namespace firn::server {
 
-ServiceContext::ServiceContext(const ServedNode& node, const Options& options)
+ApiRuntime::ApiRuntime(const ServedNode& node, const Options& options)
     : ServedNode(node),
       copying(scheduler, {.name = "firn-backup"}),
       maintenance(scheduler, {.name = "firn-maint"}),
@@ -22,9 +22,9 @@ ServiceContext::ServiceContext(const ServedNode& node, const Options& options)
              .serves_etcd = options.serves_etcd}),
       access(replica, keys, level, options.tokens) {}
 
-ServiceContext::~ServiceContext() { DrainLanes(); }
+ApiRuntime::~ApiRuntime() { DrainLanes(); }
 
-AccessGuard::Setup ServiceContext::GuardSetup() {
+AccessGuard::Setup ApiRuntime::GuardSetup() {
   return {.replica = replica,
           .control = access,
           .proofs = proofs,
@@ -33,7 +33,7 @@ AccessGuard::Setup ServiceContext::GuardSetup() {
           .log = measured.access_log};
 }
 
-void ServiceContext::DrainLanes() {
+void ApiRuntime::DrainLanes() {
   for (OwnedLane* lane : {&workers, &measuring, &maintenance, &copying}) {
     lane->Drain();
   }
