@@ -10,6 +10,7 @@
 #include <filesystem>
 
 #include "etcd/rpc.pb.h"
+#include "net/client_listener.h"
 #include "server/access/user_token.h"
 #include "server/server_testing.h"
 

@@ -3,8 +3,10 @@
 
 #include "base/random.h"
 #include "env/posix_file_system.h"
+#include "env/thread_scheduler.h"
 #include "replica/backup/backup_reader.h"
 #include "replica/backup_source.h"
+#include "replica/node_directory.h"
 #include "replica/restoration.h"
 #include "server/server_testing.h"
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/client.h"
+#include "net/client_listener.h"
 #include "server/server_testing.h"
 
 namespace firn::server::kv_service_test {

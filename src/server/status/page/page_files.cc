@@ -7,11 +7,12 @@
 #include <sstream>
 #include <utility>
 
+#include "base/text/base64.h"
+
 namespace firn::server {
 namespace {
 
 constexpr std::pair<std::string_view, std::string_view> kPageFiles[] = {
-#include "base/text/base64.h"
 #include "page_files.inc"
 };
 
