@@ -67,7 +67,7 @@ if(FIRN_TESTS)
 endif()
 if(FIRN_SERVER)
   add_subdirectory(proto)
-  foreach(part net/tls net rpc rpc/http raft etcd replica/backup replica/archive replica
+  foreach(part json net/tls net rpc rpc/http raft etcd replica/backup replica/archive replica
       replica/peer client server/member server/access server/usage server/status/page server/status
       server/service server/firn server/etcd server/takeover server cli/node cli cli/archive
       cli/store cli/transfer cli/undo cli/commands)

@@ -6,7 +6,7 @@
 set(request_parts memtable net rpc etcd usage service transfer)
 set(startup_parts precompiled_rpc proto client server client_verbs cli_store undo cli)
 set(other_parts base env format wal sstable stores version compaction db archive tls http raft
-  backup replica peer member access page status firn_api etcd_api node messages etcd_messages)
+  json backup replica peer member access page status firn_api etcd_api node messages etcd_messages)
 
 foreach(part IN LISTS request_parts)
   target_compile_options(firn_${part} PRIVATE -O2)

@@ -17,6 +17,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "env/thread_scheduler.h"
 #include "rpc/http/http_message.h"
 #include "rpc/http/http_server.h"
 #include "rpc/http/request_parser.h"
@@ -123,9 +124,10 @@ class Server {
   }
 
  private:
+  const std::shared_ptr<firn::Scheduler> scheduler_ = firn::MakeThreadScheduler();
   const firn::ManualClock clock_;
   const std::unique_ptr<firn::server::EventLoop> loop_ =
-      firn::server::EventLoop::Start("firn-fuzz", clock_).value();
+      firn::server::EventLoop::Start("firn-fuzz", *scheduler_, clock_).value();
   const std::unique_ptr<firn::server::HttpServer> server_ =
       firn::server::HttpServer::Start(
           {.loop = *loop_,

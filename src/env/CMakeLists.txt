@@ -2,7 +2,8 @@
 firn_part(env
   SOURCES cgroup.cc descriptor_table.cc directory_watch.cc file_system.cc parallel.cc
     posix_descriptor.cc posix_direct_file.cc
-    posix_file_system.cc posix_log_file.cc posix_readable_file.cc thread_scheduler.cc
+    posix_file_system.cc posix_log_file.cc posix_readable_file.cc thread_group.cc
+    thread_scheduler.cc
     two_slot_file.cc usable_cpus.cc volatile_file_system.cc
   USES base
   LINKS Threads::Threads)
@@ -11,7 +12,7 @@ if(FIRN_TESTS OR FIRN_FUZZ)
 endif()
 if(FIRN_TESTS)
   firn_test(env_test
-    SOURCES cgroup_test.cc memory_file_system_test.cc parallel_test.cc
+    SOURCES cgroup_test.cc memory_file_system_test.cc owned_lane_test.cc parallel_test.cc
       posix_file_system_test.cc repeating_task_test.cc
       scheduler_test.cc usable_cpus_test.cc
     LINKS firn_env

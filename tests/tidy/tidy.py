@@ -35,14 +35,14 @@ FORMER_NAME = re.compile(rf"\b({'|'.join(GLOSSARY)})\b")
 SOURCE_PATH = re.compile(r"`([\w/]+\.(?:h|cc))`")
 
 # The top-level folders of src, as docs/internals/README.md lists them. Each uses only earlier ones.
-LAYERS = ("base env format wal memtable sstable db archive bindings net rpc raft etcd replica "
+LAYERS = ("base env format wal memtable sstable db archive bindings json net rpc raft etcd replica "
           "client server cli").split()
 SERVICES = ("src/server/",)
 # Third-party headers that only some places may include.
 GUARDED_HEADERS = [
     ("leveldb/", ("src/bindings/leveldb/", "src/cli/leveldb_reader.cc", "bench/",
                   "tests/leveldb/")),
-    ("nlohmann/", (*SERVICES, "src/archive/s3/", "src/cli/", "bench/", "tests/")),
+    ("nlohmann/", (*SERVICES, "src/json/", "src/archive/s3/", "src/cli/", "bench/", "tests/")),
     ("simdjson", ("src/cli/transfer/json_text.cc",)),
     ("curl/", ("src/archive/s3/http_client.cc",)),
     ("expat", ("src/archive/s3/xml.cc",)),
@@ -69,7 +69,7 @@ SYSTEM_FACILITIES = [
      ("src/base/clock.h", "bench/")),
     (r"\bs?rand\(|std::random_device|std::mt19937", "base/random.h", ("src/base/random.cc",)),
     (r"std::j?thread\b(?!::)", "env/scheduler.h",
-     ("src/env/", "bench/", "src/net/worker_pool.", "clients/python/extension/")),
+     ("src/env/", "bench/", "clients/python/extension/")),
 ]
 STRING = re.compile(r'"(\\.|[^"\\])*"')
 INCLUDE = re.compile(r'^\s*#\s*include\s+(["<])([^">]+)[">]')

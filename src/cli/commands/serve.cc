@@ -26,6 +26,7 @@
 #include "cli/setting_flags.h"
 #include "env/posix_file_system.h"
 #include "env/scheduler.h"
+#include "env/thread_scheduler.h"
 #include "net/bound_socket.h"
 #include "net/log.h"
 #include "server/bootstrap.h"
