@@ -48,14 +48,9 @@ Result<void> ClientListener::BindList(const std::string& endpoints, AddressList 
   return {};
 }
 
-Result<std::unique_ptr<ClientListener>> ClientListener::Bind(const std::string& addresses,
-                                                             const std::string& second_addresses) {
+Result<std::unique_ptr<ClientListener>> ClientListener::Bind(const std::string& addresses) {
   std::unique_ptr<ClientListener> listener(new ClientListener);
-  const AddressList first = second_addresses.empty() ? AddressList::kOnly : AddressList::kFirst;
-  FIRN_TRY(listener->BindList(addresses, first));
-  if (!second_addresses.empty()) {
-    FIRN_TRY(listener->BindList(second_addresses, AddressList::kSecond));
-  }
+  FIRN_TRY(listener->BindList(addresses, AddressList::kOnly));
   std::array<int, 2> pipe{};
   if (::pipe2(pipe.data(), O_CLOEXEC | O_NONBLOCK) != 0) {
     return posix::SystemError("create a pipe for", addresses, errno);
@@ -66,24 +61,32 @@ Result<std::unique_ptr<ClientListener>> ClientListener::Bind(const std::string& 
   return listener;
 }
 
+Result<void> ClientListener::BindSecondList(const std::string& addresses) {
+  for (Socket& socket : sockets_) {
+    socket.options.list = AddressList::kFirst;
+  }
+  return BindList(addresses, AddressList::kSecond);
+}
+
 ClientListener::~ClientListener() { Stop(); }
 
-void ClientListener::Start(const Clock& clock, const ConnectionLimits& limits, SocketHandler take) {
+void ClientListener::Start(Scheduler& scheduler, const Clock& clock, const ConnectionLimits& limits,
+                           SocketHandler take) {
   limiter_ = std::make_shared<ConnectionLimiter>(ConnectionLimiter::Policy{
       .total = limits.total,
       .per_client = limits.per_client != 0 ? limits.per_client : limits.total - limits.total / 10,
       .grace = ConnectionLimiter::Grace{.clock = clock, .period = limits.first_request_timeout},
       .descriptors = descriptors_});
   take_ = std::move(take);
-  thread_ = std::make_unique<WorkerPool>("firn-accept", 1);
-  thread_->Post([this] { Run(); });
+  lane_.emplace(scheduler, LaneOptions{.name = "firn-accept"});
+  lane_->Submit([this] { Run(); });
 }
 
 void ClientListener::Stop() {
-  if (thread_) {
+  if (lane_) {
     const char byte = 0;
     static_cast<void>(posix::RetryOnEintr([&] { return ::write(wake_write_.get(), &byte, 1); }));
-    thread_.reset();
+    lane_.reset();
   }
   sockets_.clear();
 }

@@ -10,17 +10,18 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/clock.h"
+#include "env/owned_lane.h"
 #include "env/posix_descriptor.h"
 #include "firn/result.h"
 #include "net/accepted_socket.h"
 #include "net/bound_endpoints.h"
 #include "net/connection_limiter.h"
-#include "net/worker_pool.h"
 
 namespace firn::server {
 
@@ -38,11 +39,9 @@ class ClientListener {
     std::uint64_t refused = 0;  // Over the limit, or out of descriptors.
   };
 
-  // Listens on two lists of endpoints, as BoundEndpoints binds them. An http or unix URL is served
-  // without TLS. Each accepted socket tells which list its address is in, so that a server can give
-  // the lists different protocols. Errors name the address and the reason.
-  static Result<std::unique_ptr<ClientListener>> Bind(const std::string& addresses,
-                                                      const std::string& second_addresses = "");
+  // Listens on a list of endpoints, as BoundEndpoints binds them. An http or unix URL is served
+  // without TLS. Errors name the address and the reason.
+  static Result<std::unique_ptr<ClientListener>> Bind(const std::string& addresses);
   ~ClientListener();  // Calls Stop.
   ClientListener(const ClientListener&) = delete;
   ClientListener& operator=(const ClientListener&) = delete;
@@ -50,10 +49,14 @@ class ClientListener {
   // See BoundEndpoints::address.
   const std::string& address() const { return address_; }
 
+  // Like Bind. Each accepted socket then tells which list its address is in, so that a server can
+  // give the lists different protocols. Call at most once, before Start.
+  Result<void> BindSecondList(const std::string& addresses);
   // Call before Start. Without it, only the connection limits apply.
   void SetDescriptors(PortDescriptors descriptors) { descriptors_ = std::move(descriptors); }
   // Call once. `take` runs on the listener's thread.
-  void Start(const Clock& clock, const ConnectionLimits& limits, SocketHandler take);
+  void Start(Scheduler& scheduler, const Clock& clock, const ConnectionLimits& limits,
+             SocketHandler take);
   // Closes the listening sockets. `take` is not called after this returns.
   void Stop();
 
@@ -91,7 +94,7 @@ class ClientListener {
 
   std::atomic<std::uint64_t> accepted_{0};
   std::atomic<std::uint64_t> refused_{0};
-  std::unique_ptr<WorkerPool> thread_;
+  std::optional<OwnedLane> lane_;
 };
 
 }  // namespace firn::server

@@ -10,6 +10,8 @@
 #include <array>
 #include <cstdint>
 
+#include "base/text/ascii.h"
+
 namespace firn::server {
 
 namespace {
@@ -38,10 +40,7 @@ bool ReadTargets(const std::vector<unsigned char>& response, std::vector<Network
                     target.data(), NS_MAXDNAME) < 0) {
       return false;
     }
-    std::string host = target.data();
-    for (char& c : host) {
-      c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    }
+    const std::string host = text::LowerCase(target.data());
     if (!host.empty()) {  // The target "." means that there is no such service.
       targets.push_back(
           {host, static_cast<std::uint16_t>(::ns_get16(record.rdata + kSrvPortOffset))});

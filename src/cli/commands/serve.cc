@@ -7,13 +7,13 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <optional>
 
 #include "base/check.h"
@@ -26,6 +26,7 @@
 #include "cli/setting_flags.h"
 #include "env/posix_file_system.h"
 #include "env/scheduler.h"
+#include "env/thread_scheduler.h"
 #include "net/bound_socket.h"
 #include "net/log.h"
 #include "server/bootstrap.h"

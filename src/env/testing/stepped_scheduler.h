@@ -13,7 +13,9 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <list>
 #include <map>
+#include <memory>
 #include <string_view>
 #include <vector>
 
@@ -45,6 +47,7 @@ class SteppedScheduler final : public Scheduler {
   std::uint64_t steps_helped() const { return steps_helped_; }
 
   void Submit(Lane lane, std::function<void()> task) override;
+  std::unique_ptr<LaneQueue> OpenLane(const LaneOptions& options) override;
   unsigned threads() const override { return threads_; }
   bool OfferWork(Lane::Work work, std::function<bool()> step) override;
   void Yield() override;
@@ -76,6 +79,7 @@ class SteppedScheduler final : public Scheduler {
 
     bool can_run() const { return !is_held && running < running_max && !tasks.empty(); }
   };
+  class Queue;
   struct Timer {
     std::chrono::nanoseconds interval;
     std::chrono::nanoseconds due;
@@ -92,6 +96,7 @@ class SteppedScheduler final : public Scheduler {
   std::uint64_t steps_helped_ = 0;
   SkewedClock clock_;
   std::map<std::string_view, LaneState> lanes_;  // By name.
+  std::list<LaneState> owned_lanes_;
   std::map<TimerId, Timer> timers_;
   std::vector<LaneState*> woken_by_timer_;
   TimerId last_timer_ = 0;

@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/backoff.h"
+
 namespace firn {
 
 PeerLink::PeerLink(TransportCore& core, PeerToDial peer)
@@ -69,9 +71,9 @@ void PeerLink::Connect(PeerChannel channel) {
 
 void PeerLink::ConnectLater(PeerChannel channel) {
   ChannelState& state = StateOf(channel);
-  const auto half = static_cast<std::uint64_t>(state.backoff.count()) / 2;
-  state.timer.expires_after(std::chrono::milliseconds(half + core_.random.Below(half + 1)));
-  state.backoff = std::clamp(2 * state.backoff, core_.config.redial_min, core_.config.redial_max);
+  state.timer.expires_after(EqualJitter(state.backoff, core_.random));
+  state.backoff =
+      ExponentialBackoff{core_.config.redial_min, core_.config.redial_max}.Next(state.backoff);
   state.timer.async_wait([self = shared_from_this(), channel](const asio::error_code& error) {
     if (!error) {
       const bool starts_over = channel == PeerChannel::kData && self->is_unreachable_;

@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <string_view>
 
+#include "base/text/ascii.h"
+
 namespace firn::server {
 
 namespace {
@@ -19,7 +21,8 @@ bool IsSameHost(std::string_view origin, std::string_view host) {
     return false;
   }
   const std::string_view port = origin.starts_with("https:") ? ":443" : ":80";
-  return EqualsIgnoringCase(WithoutPort(origin.substr(scheme + 3), port), WithoutPort(host, port));
+  return text::EqualsIgnoringCase(WithoutPort(origin.substr(scheme + 3), port),
+                                  WithoutPort(host, port));
 }
 
 }  // namespace

@@ -9,6 +9,8 @@
 #include <thread>
 #include <vector>
 
+#include "env/thread_scheduler.h"
+
 namespace firn::server::password_workers_test {
 namespace {
 
@@ -24,9 +26,10 @@ class PasswordWorkTest : public testing::Test {
     begun.get_future().wait();
   }
 
+  const std::shared_ptr<Scheduler> scheduler_ = MakeThreadScheduler();
   ManualClock clock_;
   std::promise<void> go_on_;
-  PasswordWorkers work_{clock_, 1};
+  PasswordWorkers work_{*scheduler_, clock_, 1};
 };
 
 TEST_F(PasswordWorkTest, RejectsTasksImmediatelyWhenQueueIsFull) {

@@ -3,8 +3,10 @@
 
 #include "base/random.h"
 #include "env/posix_file_system.h"
+#include "env/thread_scheduler.h"
 #include "replica/backup/backup_reader.h"
 #include "replica/backup_source.h"
+#include "replica/node_directory.h"
 #include "replica/restoration.h"
 #include "server/server_testing.h"
 
@@ -107,14 +109,19 @@ TEST_F(BackupCallTest, CancelledBackupLeavesNoCheckpoint) {
 }
 
 TEST_F(BackupCallTest, AbortsBackupWhenReaderStalls) {
-  config_.limits.backup_idle_max = std::chrono::milliseconds(200);
-  Start();
+  config_.limits.backup_idle_max = std::chrono::milliseconds(1);
+  Start(&manual_clock_);
   FillWithMuch();
   grpc::ClientContext context;
   const Stream stream = storage_->Backup(&context, {});
   v1::BackupResponse response;
   ASSERT_TRUE(stream->Read(&response) && stream->Read(&response));
-  Await([this] { return Checkpoints() == 0; });
+  EXPECT_EQ(Checkpoints(), 1u);
+  Await([this] {
+    // Each part that still fits into the buffers renews the limit.
+    manual_clock_.Advance(config_.limits.backup_idle_max);
+    return Checkpoints() == 0;
+  });
   BackupReader::Visitor nobody;
   BackupReader reader("it", nobody);
   ASSERT_TRUE(reader.Take(response.part() + ReadOn(*stream)));

@@ -9,9 +9,11 @@
 #include "firn/v1/cluster.pb.h"
 #include "net/log.h"
 #include "replica/archive/member_archive.h"
+#include "server/access/node_proof.h"
 #include "server/firn/address_conflict.h"
 #include "server/firn/member_authority.h"
 #include "server/firn/operator_validation.h"
+#include "server/member/replica_failure.h"
 #include "server/member/status_queries.h"
 #include "server/service/handlers.h"
 
@@ -108,7 +110,7 @@ RpcStatus NotLeaderStatus(const Replica& replica) {
 
 // Returns a proof that the newcomer can send to the leader instead of its token.
 void RedirectWithProof(const MemberChange& change) {
-  change.service.workers.Post([change] {
+  change.service.workers.Submit([change] {
     const Result<std::string> proof =
         change.service.proofs.Prove(*change.join, ProofFor::kAdministrator);
     RpcStatus status = NotLeaderStatus(change.service.replica);
@@ -211,7 +213,7 @@ void BeginChange(const MemberChange& change, const MembershipOrError& validated)
   if (RemovesLeader(request, status, service.replica.identity().node)) {
     StepDown(change);
   } else if (is_leader && request.replaces != NodeId{}) {
-    service.workers.Post([change, request] {
+    service.workers.Submit([change, request] {
       change.service.level.Raise();  // If that fails, the replica refuses the joint change.
       ProposeChange(change, request);
     });
@@ -339,7 +341,7 @@ void DescribeNode(const ClusterService& service, v1::GetStatusResponse& response
 
 void AnswerGetStatus(ClusterService& service, CallContext& call, const v1::GetStatusRequest&,
                      v1::GetStatusResponse& response) {
-  service.workers.Post([&service, &call, &response] {
+  service.workers.Submit([&service, &call, &response] {
     DescribeNode(service, response);
     call.End({});
   });

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "net/worker_pool.h"
+#include "env/owned_lane.h"
 #include "replica/archive/member_archive.h"
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
@@ -42,7 +42,7 @@ struct ClusterService {
   Replica& replica;
   const Limits& limits;
   const Availability& availability;
-  WorkerPool& workers;
+  OwnedLane& workers;
   StatusWatch& status_watch;
   ClusterLevel& level;
   const NodeProofs& proofs;

@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "base/printable.h"
+#include "server/member/replica_failure.h"
 #include "server/member/rpc_error.h"
-#include "server/member/status_queries.h"
 
 namespace firn::server {
 namespace {
@@ -50,45 +50,47 @@ RpcStatus StatusOfFailedRead(CommandStatus status, const Replica& replica) {
 
 }  // namespace
 
-FirnServices::FirnServices(const Setup& setup)
-    : guard_(setup.guard, {.status_of_denial = StatusOfDenial,
-                           .status_of_failed_read = StatusOfFailedRead,
-                           .is_checked_by_every_release = false}),
-      pins_(setup.clock,
-            {.count_max = setup.limits.scans_max, .idle_max = setup.limits.scan_idle_max}),
-      backups_(setup.clock,
-               {.count_max = setup.limits.backups_max, .idle_max = setup.limits.backup_idle_max}),
-      kv_{.replica = setup.replica,
-          .limits = setup.limits,
-          .availability = setup.availability,
-          .level = setup.level,
-          .workers = setup.workers,
-          .streams = setup.streams,
+FirnServices::FirnServices(ApiRuntime& runtime, const NodeFacts& facts)
+    : guard_(runtime.GuardSetup(), {.status_of_denial = StatusOfDenial,
+                                    .status_of_failed_read = StatusOfFailedRead,
+                                    .is_checked_by_every_release = false}),
+      pins_(runtime.clock,
+            {.count_max = runtime.limits.scans_max, .idle_max = runtime.limits.scan_idle_max}),
+      backups_(runtime.clock, {.count_max = runtime.limits.backups_max,
+                               .idle_max = runtime.limits.backup_idle_max}),
+      kv_{.replica = runtime.replica,
+          .limits = runtime.limits,
+          .availability = runtime.availability,
+          .level = runtime.level,
+          .workers = runtime.workers,
+          .streams = runtime.streams,
           .pins = pins_},
-      storage_{.replica = setup.replica,
-               .limits = setup.limits,
-               .availability = setup.availability,
-               .workers = setup.workers,
-               .maintenance = setup.maintenance,
-               .copying = setup.copying,
-               .measuring = setup.measuring,
-               .load = setup.counts.load(),
+      storage_{.replica = runtime.replica,
+               .limits = runtime.limits,
+               .availability = runtime.availability,
+               .workers = runtime.workers,
+               .maintenance = runtime.maintenance,
+               .copying = runtime.copying,
+               .measuring = runtime.measuring,
+               .load = runtime.measured.counts.load(),
                .backups = backups_,
-               .timings = setup.timings,
-               .past = setup.past},
-      cluster_{.replica = setup.replica,
-               .limits = setup.limits,
-               .availability = setup.availability,
-               .workers = setup.workers,
-               .status_watch = setup.status_watch,
-               .level = setup.level,
-               .proofs = setup.guard.proofs,
-               .peers = setup.peers,
-               .clock = setup.clock,
-               .facts = setup.facts},
-      table_({.guard = guard_, .counts = setup.counts, .limits = setup.limits}) {
+               .timings = runtime.measured.timings,
+               .past = runtime.measured.latency_window},
+      cluster_{.replica = runtime.replica,
+               .limits = runtime.limits,
+               .availability = runtime.availability,
+               .workers = runtime.workers,
+               .status_watch = runtime.status_watch,
+               .level = runtime.level,
+               .proofs = runtime.proofs,
+               .peers = runtime.peers,
+               .clock = runtime.clock,
+               .facts = facts},
+      table_({.guard = guard_, .counts = runtime.measured.counts, .limits = runtime.limits}) {
   table_.Add(Methods(), kv_, storage_, cluster_);
 }
+
+FirnServices::~FirnServices() = default;
 
 void FirnServices::Sweep() {
   pins_.Sweep();

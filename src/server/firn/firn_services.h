@@ -11,7 +11,7 @@
 #include "server/firn/kv_service.h"
 #include "server/firn/scan_pins.h"
 #include "server/firn/storage_service.h"
-#include "server/service/call_counts.h"
+#include "server/service/api_runtime.h"
 #include "server/service/method_table.h"
 #include "server/service/stream_watch.h"
 
@@ -23,27 +23,9 @@ class FirnServices {
     return MethodsOf<KvService, StorageService, ClusterService>();
   }
 
-  // The referenced objects must outlive the services.
-  struct Setup {
-    Replica& replica;
-    const PeerTransport& peers;
-    const Clock& clock;
-    const Limits& limits;
-    const Availability& availability;
-    StatusWatch& status_watch;
-    ClusterLevel& level;
-    AccessGuard::Setup guard;
-    WorkerPool& workers;
-    WorkerPool& maintenance;
-    WorkerPool& copying;
-    WorkerPool& measuring;
-    StreamWatch& streams;
-    CallCounts& counts;
-    const NodeTimings& timings;
-    const LatencyWindow& past;
-    NodeFacts facts;
-  };
-  explicit FirnServices(const Setup& setup);
+  // `runtime` must outlive the services.
+  FirnServices(ApiRuntime& runtime, const NodeFacts& facts);
+  ~FirnServices();
 
   const MethodTable& table() const { return table_; }
   // Ends idle paged scans and stalled backups, and ticks the load sampler. Call once a second.

@@ -83,7 +83,7 @@ void ClusterLevel::MaybeRaiseInBackground() {
   if ((setup_.serves_etcd || now.state != etcd::StoreState{} ||
        setup_.replica.engine()->for_replica().format().requested() > kOldestFormat) &&
       now.leader == setup_.replica.identity().node) {
-    setup_.workers.Post([this] { RaiseFor(Trigger::kTimer, kClusterLevel); });
+    setup_.workers.Submit([this] { RaiseFor(Trigger::kTimer, kClusterLevel); });
   }
 }
 

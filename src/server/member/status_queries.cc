@@ -4,29 +4,9 @@
 
 #include <algorithm>
 
-#include "base/descriptor_shortage.h"
+#include "env/descriptor_table.h"
 
 namespace firn::server {
-
-namespace {
-
-// Returns the leader unless it is this node.
-LeaderHint LeaderOf(const Replica& replica) {
-  const ReplicaStatus status = replica.Status();
-  const NodeId leader = status.raft.leader;
-  if (leader == replica.identity().node) {
-    return {};  // This node became leader after rejecting the call, so a hint is useless.
-  }
-  const MemberStatus* member = FindMember(status, leader);
-  return {.node = leader, .address = member == nullptr ? "" : member->member.client_address};
-}
-
-}  // namespace
-
-RpcStatus StatusOfFailure(CommandStatus status, RequestKind kind, const Replica& replica,
-                          std::string_view reason) {
-  return StatusOf(RpcErrorOf(status, kind, LeaderOf(replica), reason));
-}
 
 const MemberStatus* FindMember(const ReplicaStatus& status, NodeId id) {
   const auto found = std::ranges::find(status.members, id, &MemberStatus::id);
@@ -44,7 +24,7 @@ bool IsLearner(const ReplicaStatus& status, NodeId id) {
 }
 
 bool IsDiskFull(const ReplicaStatus& status) {
-  return status.needs_space && !RanOutOfDescriptorsRecently();
+  return status.needs_space && !posix::LacksDescriptors();
 }
 
 }  // namespace firn::server

@@ -8,13 +8,13 @@ namespace firn::server {
 ClusterObserver::ClusterObserver(const Setup& setup)
     : setup_(setup),
       survey_({.clock = setup.clock, .ask = setup.ask, .post = [this](std::function<void()> call) {
-                 callers_.Post(std::move(call));
+                 callers_.Submit(std::move(call));
                }}) {
   Observe();
 }
 
 void ClusterObserver::Tick() {
-  thread_.PostUnlessBusy(1, [this] { Observe(); });
+  lane_.TrySubmit(1, [this] { Observe(); });
 }
 
 void ClusterObserver::Observe() {
@@ -28,7 +28,18 @@ void ClusterObserver::Observe() {
     survey_.Poll(report);
   }
   const MutexLock lock(mutex_);
+  events_.NoteConditions(conditions_.NoteReport(report));
   events_.Note(report);
+}
+
+void ClusterObserver::NoteStatus(const ReplicaStatus& status) {
+  ConditionChanges changes;
+  {
+    const MutexLock lock(mutex_);
+    changes = conditions_.NoteStatus(status);
+    events_.NoteConditions(changes);
+  }
+  setup_.log.Write(changes);
 }
 
 ClusterReport ClusterObserver::Report() {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Looks at the node once a second, on a thread of its own. It records events, keeps the summary
+// Looks at the node once a second, on a lane of its own. It records events, keeps the summary
 // that other members ask for, and surveys those members. Thread-safe.
 #pragma once
 
@@ -10,8 +10,10 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
-#include "net/worker_pool.h"
+#include "env/owned_lane.h"
 #include "server/status/cluster_page.h"
+#include "server/status/condition_detector.h"
+#include "server/status/condition_log.h"
 #include "server/status/event_log.h"
 #include "server/status/member_survey.h"
 
@@ -20,15 +22,19 @@ namespace firn::server {
 class ClusterObserver {
  public:
   struct Setup {
+    Scheduler& scheduler;
     const Clock& clock;
     std::function<NodeReport()> report;  // Needs no tables.
     // See MemberSurvey. Null if the node has no page, and therefore needs no survey.
     std::function<Result<MemberSummary>(const MemberStatus&)> ask;
+    ConditionLog log;
   };
   explicit ClusterObserver(const Setup& setup);
 
   // Call every MemberSurvey::kInterval. Does not block.
   void Tick();
+  // See ConditionDetector::NoteStatus. Calls must not overlap.
+  void NoteStatus(const ReplicaStatus& status) FIRN_EXCLUDES(mutex_);
   ClusterReport Report() FIRN_EXCLUDES(mutex_);
   // Returns a quick function for this node's encoded summary. It may outlive the observer.
   std::function<std::string()> SummarySource() const;
@@ -44,11 +50,13 @@ class ClusterObserver {
   const Setup setup_;
   const std::shared_ptr<Published> published_ = std::make_shared<Published>();
   Mutex mutex_;
+  ConditionDetector conditions_ FIRN_GUARDED_BY(mutex_){setup_.clock};
   EventLog events_ FIRN_GUARDED_BY(mutex_);
   MemberSurvey survey_;
   // Each runs its remaining tasks when it is destroyed, and those use the fields above it.
-  WorkerPool callers_{"firn-survey", WorkerPool::OnDemand{.threads_max = 8}};
-  WorkerPool thread_{"firn-observe", 1};
+  OwnedLane callers_{setup_.scheduler,
+                     {.name = "firn-survey", .threads = 8, .starts_on_demand = true}};
+  OwnedLane lane_{setup_.scheduler, {.name = "firn-observe"}};
 };
 
 }  // namespace firn::server

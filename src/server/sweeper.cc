@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/sweeper.h"
+
+#include <chrono>
+
+#include "net/log.h"
+#include "server/member/lanes.h"
+
+namespace firn::server {
+
+Sweeper::Sweeper(ApiRuntime& runtime, FirnServices& services, bool reloads_certificates)
+    : runtime_(runtime),
+      services_(services),
+      sweep_(runtime.scheduler, kSweepLane, [this] { Sweep(); }),
+      reload_(runtime.scheduler, kSweepLane, [this] { ReloadCertificates(); }) {
+  constexpr std::chrono::seconds kSweepInterval{1};
+  constexpr std::chrono::seconds kCertificateInterval{10};
+  sweep_.Start(kSweepInterval);
+  if (reloads_certificates) {
+    reload_.Start(kCertificateInterval);
+  }
+}
+
+Sweeper::~Sweeper() {
+  sweep_.Stop();
+  reload_.Stop();
+}
+
+void Sweeper::Sweep() {
+  services_.Sweep();
+  runtime_.streams.Sweep();
+  runtime_.measured.access_log.ReportOmitted();
+  if (runtime_.replica.cluster_level() >= kLevelOfPings) {
+    runtime_.peers.Ping();
+  }
+}
+
+void Sweeper::ReloadCertificates() {
+  if (const Result<void> read = runtime_.peers.ReadCertificates(); !read) {
+    Log(LogLevel::kWarning, "failed to reload certificates", {{"why", read.error().context}});
+  }
+}
+
+}  // namespace firn::server
