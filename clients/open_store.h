@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "firn/archive.h"
 #include "firn/object_store.h"
+#include "firn/open_options.h"
 #include "firn/s3.h"
 
 namespace firn {
@@ -27,15 +27,14 @@ inline Result<std::shared_ptr<ObjectStore>> OpenStore(const std::string& url) {
 #endif
 }
 
-// Like Database::Open with an archive, whose store `url` names.
-inline Result<Database> OpenArchived(const std::string& directory, const Options& options,
-                                     const std::string& url, ArchiveOptions archive) {
+// Opens a database with an archive, whose store `url` names.
+inline Result<Database> OpenArchived(const std::string& directory, OpenOptions options,
+                                     const std::string& url) {
   Result<std::shared_ptr<ObjectStore>> store = OpenStore(url);
   if (!store) {
     return std::move(store).error();
   }
-  archive.store = *std::move(store);
-  return Database::Open(directory, options, {}, archive);
+  return options.SetArchiveStore(*store).Open(directory);
 }
 
 }  // namespace firn

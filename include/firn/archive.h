@@ -4,8 +4,9 @@
 // is about a second old, can be restored to any moment within its retention, and can hold the
 // tables for which the local disk has no room.
 //
-//   firn::ArchiveOptions archive{.store = firn::OpenObjectStore("s3://bucket/app").value()};
-//   firn::Result<firn::Database> database = firn::Database::Open("/var/lib/app", {}, {}, archive);
+//   firn::OpenOptions options;  // From firn/open_options.h.
+//   options.SetArchive({.store = firn::OpenObjectStore("s3://bucket/app").value()});
+//   firn::Result<firn::Database> database = options.Open("/var/lib/app");
 //
 // Other machines can follow the archive (firn/archive_reader.h).
 //

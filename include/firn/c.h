@@ -63,7 +63,7 @@ FIRN_API const char* firn_value_data(const firn_value* value);
 FIRN_API size_t firn_value_size(const firn_value* value);
 FIRN_API void firn_value_free(firn_value* value);
 
-/* Options are set by their names in firn/options.h, with numeric values. Booleans are 0 or 1;
+/* Options are set by their names in the manual's reference. As integers, booleans are 0 or 1;
  * durability is 0 (process) or 1 (disk); compression is 0 (none), 1 (LZ4) or 2 (Zstd); durations
  * are in milliseconds. An unknown name, or a value that the option cannot hold, returns
  * FIRN_INVALID_ARGUMENT. A NULL function removes a callback. */
@@ -71,6 +71,11 @@ FIRN_API void firn_value_free(firn_value* value);
 typedef struct firn_options firn_options;
 FIRN_API firn_options* firn_options_new(void);
 FIRN_API firn_error* firn_options_set(firn_options* options, const char* name, uint64_t value);
+/* For real numbers. An integer option accepts a whole number. */
+FIRN_API firn_error* firn_options_set_double(firn_options* options, const char* name, double value);
+/* For strings, which may hold any bytes and are copied, and for enumerations by name: "zstd". */
+FIRN_API firn_error* firn_options_set_string(firn_options* options, const char* name,
+                                             const char* value, size_t value_size);
 FIRN_API void firn_options_free(firn_options* options);
 
 /* Memory and threads that several databases share. May be freed while they are open. */
@@ -347,11 +352,17 @@ FIRN_API firn_error* firn_verify_archive(const firn_store* store, uint64_t* obje
 FIRN_API firn_error* firn_restore_archive(const firn_store* store, const char* directory,
                                           const uint64_t* time, const uint64_t* sequence,
                                           firn_archive_point* restored);
+FIRN_API firn_error* firn_restore_archive_with_options(const firn_store* store,
+                                                       const char* directory, const uint64_t* time,
+                                                       const uint64_t* sequence,
+                                                       const firn_options* options,
+                                                       firn_archive_point* restored);
 FIRN_API firn_error* firn_open_archive_at(const firn_store* store, const char* scratch_directory,
                                           const uint64_t* time, const uint64_t* sequence,
                                           const firn_options* options, firn_database** database);
 /* Opens a reader that follows the archive (firn/archive_reader.h). Its options also include
- * poll_interval and cache_bytes. If `cache_directory` is NULL, the cache is in memory. */
+ * poll_interval and cache_bytes. If `cache_directory` is NULL, the option of that name
+ * applies; by default the cache is in memory. */
 FIRN_API firn_error* firn_open_archive_reader(const firn_store* store, const char* cache_directory,
                                               const firn_options* options, firn_database** reader);
 

@@ -123,6 +123,7 @@ class Database {
   //   kCorruption       names the file and offset
   //   kIo               includes failure to start a thread
   //   kNotFound, kAlreadyExists, kNoSpace
+  // These are shorthands for OpenOptions (firn/open_options.h), which takes every option.
   // The tags give programs that were compiled with fewer options the functions that expect those.
   [[gnu::abi_tag("v3")]] static Result<Database> Open(const std::string& directory,
                                                       const Options& options = {});

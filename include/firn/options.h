@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// All options. Each has a unit, a working default and advice on when to change it. Database::Open
+// Each option has a unit, a working default and advice on when to change it. Database::Open
 // rejects invalid or contradictory values with an error that names the option. Only memory sizes
 // are adjusted silently: the budget is raised to four memtables, and with shared resources a
 // memtable shrinks to a quarter of the database's share.
+//
+// The layouts of these structs are fixed. Further options are set through firn/open_options.h.
 #pragma once
 
 #include <chrono>

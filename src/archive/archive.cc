@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The public API of firn/archive.h and firn/archive_reader.h, on real files and threads.
+// The public API of the archive, with its part of OpenOptions, on real files and threads.
 #include "firn/archive.h"
 
 #include <utility>
@@ -12,8 +12,12 @@
 #include "archive/verification.h"
 #include "base/check.h"
 #include "db/database_handle.h"
+#include "db/option_table.h"
+#include "db/option_values.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
+#include "firn/archive_reader.h"
+#include "firn/open_options.h"
 
 namespace firn {
 namespace {
@@ -24,17 +28,45 @@ Result<ArchiveSetup> SetupFor(const std::shared_ptr<ObjectStore>& store) {
   return setup;
 }
 
+Result<Database> OpenWithArchive(const std::string& directory, OptionValues used) {
+  Environment environment = SystemEnvironment(used);
+  FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
+                  OpenArchivedEngine(std::move(environment), directory, used.options,
+                                     {.options = used.archive}));
+  return DatabaseOf(std::move(engine));
+}
+
+Result<Environment> EnvironmentForRestore(OptionValues& used) {
+  FIRN_TRY(used.status);
+  if (used.options.in_memory) {
+    return Error{ErrorCode::kInvalidArgument, "an archive cannot be opened with option in_memory"};
+  }
+  Environment environment = SystemEnvironment(used);
+  FIRN_TRY(CheckOptions(used.options, used.extended));
+  return environment;
+}
+
 }  // namespace
+
+OpenOptions& OpenOptions::SetArchive(const ArchiveOptions& archive) {
+  values_->archive = archive;
+  values_->open_archived = &OpenWithArchive;
+  return *this;
+}
+
+OpenOptions& OpenOptions::SetArchiveStore(const std::shared_ptr<ObjectStore>& store) {
+  values_->archive.store = store;
+  values_->open_archived = store != nullptr ? &OpenWithArchive : nullptr;
+  return *this;
+}
 
 Result<Database> Database::Open(const std::string& directory, const Options& options,
                                 const MergeOperators& merge_operators,
                                 const ArchiveOptions& archive) {
-  Options used = options;
-  Environment environment = SystemEnvironment(used, merge_operators);
-  FIRN_TRY_ASSIGN(
-      std::shared_ptr<Engine> engine,
-      OpenArchivedEngine(std::move(environment), directory, used, {.options = archive}));
-  return DatabaseOf(std::move(engine));
+  return OpenOptions(options)
+      .SetMergeOperators(merge_operators)
+      .SetArchive(archive)
+      .Open(directory);
 }
 
 Result<void> Database::SyncArchive(std::chrono::milliseconds timeout) {
@@ -64,40 +96,66 @@ Result<ArchiveReport> VerifyArchive(const std::shared_ptr<ObjectStore>& store) {
   return VerifyObjects(archive, *setup.scheduler);
 }
 
+Result<ArchivePoint> OpenOptions::RestoreArchive(const std::shared_ptr<ObjectStore>& store,
+                                                 const std::string& directory,
+                                                 const Moment& moment) const {
+  OptionValues used = *values_;
+  FIRN_TRY_ASSIGN(const Environment environment, EnvironmentForRestore(used));
+  FIRN_TRY_ASSIGN(const StatePoint point,
+                  RestoreFromArchive(environment, {.options = {.store = store}}, directory,
+                                     {.moment = moment}, RestoredTables::kDownloaded));
+  return point.ToPublic();
+}
+
+Result<Database> OpenOptions::OpenArchiveAt(const std::shared_ptr<ObjectStore>& store,
+                                            const Moment& moment,
+                                            const std::string& scratch_directory) const {
+  FIRN_TRY_ASSIGN(const ArchiveSetup setup, SetupFor(store));
+  OptionValues used = *values_;
+  FIRN_TRY_ASSIGN(Environment environment, EnvironmentForRestore(used));
+  FIRN_TRY(RestoreFromArchive(environment, setup, scratch_directory, {.moment = moment},
+                              RestoredTables::kCold));
+  FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
+                  OpenColdEngine(std::move(environment), scratch_directory, used.options, setup));
+  return DatabaseOf(std::move(engine));
+}
+
+Result<Reader> OpenOptions::OpenArchiveReader(const std::shared_ptr<ObjectStore>& store) const {
+  FIRN_TRY(values_->status);
+  const ExtendedOptions& extended = values_->extended;
+  const ArchiveReaderOptions following{.cache_directory = extended.cache_directory,
+                                       .cache_bytes = extended.cache_bytes};
+  FIRN_TRY_ASSIGN(Followed followed, FollowArchive({.options = {.store = store}}, PosixFileSystem(),
+                                                   options(), following));
+  followed.extended = extended;
+  FIRN_TRY_ASSIGN(
+      auto engine,
+      firn::OpenReader(
+          std::move(followed), MakeThreadScheduler(options().background_threads), options(),
+          {extended.poll_interval.value_or(following.poll_interval), values_->merge_operators}));
+  return Reader(std::move(engine));
+}
+
 Result<ArchivePoint> RestoreArchive(const std::shared_ptr<ObjectStore>& store,
                                     const std::string& directory, const Moment& moment) {
-  Options options;
-  FIRN_TRY_ASSIGN(const StatePoint point,
-                  RestoreFromArchive(SystemEnvironment(options, {}), {.options = {.store = store}},
-                                     directory, {.moment = moment}, RestoredTables::kDownloaded));
-  return point.ToPublic();
+  return OpenOptions().RestoreArchive(store, directory, moment);
 }
 
 Result<Database> OpenArchiveAt(const std::shared_ptr<ObjectStore>& store, const Moment& moment,
                                const std::string& scratch_directory, const Options& options,
                                const MergeOperators& merge_operators) {
-  FIRN_TRY_ASSIGN(const ArchiveSetup setup, SetupFor(store));
-  if (options.in_memory) {
-    return Error{ErrorCode::kInvalidArgument, "an archive cannot be opened with option in_memory"};
-  }
-  Options used = options;
-  Environment environment = SystemEnvironment(used, merge_operators);
-  FIRN_TRY(RestoreFromArchive(environment, setup, scratch_directory, {.moment = moment},
-                              RestoredTables::kCold));
-  FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
-                  OpenColdEngine(std::move(environment), scratch_directory, used, setup));
-  return DatabaseOf(std::move(engine));
+  return OpenOptions(options)
+      .SetMergeOperators(merge_operators)
+      .OpenArchiveAt(store, moment, scratch_directory);
 }
 
 Result<Reader> OpenArchiveReader(const std::shared_ptr<ObjectStore>& store, const Options& options,
                                  const ArchiveReaderOptions& reader_options) {
-  FIRN_TRY_ASSIGN(Followed followed, FollowArchive({.options = {.store = store}}, PosixFileSystem(),
-                                                   options, reader_options));
-  FIRN_TRY_ASSIGN(
-      std::shared_ptr<Engine> engine,
-      OpenReader(std::move(followed), MakeThreadScheduler(options.background_threads), options,
-                 {reader_options.poll_interval, reader_options.merge_operators}));
-  return Reader(std::move(engine));
+  return OpenOptions(options)
+      .SetMergeOperators(reader_options.merge_operators)
+      .SetPollInterval(reader_options.poll_interval)
+      .SetArchiveReaderCache(reader_options.cache_directory, reader_options.cache_bytes)
+      .OpenArchiveReader(store);
 }
 
 }  // namespace firn

@@ -11,12 +11,14 @@
 #include "db/database_handle.h"
 #include "db/engine.h"
 #include "db/open.h"
+#include "db/option_values.h"
 #include "db/shared_resources.h"
 #include "db/snapshot_handle.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
 #include "env/volatile_file_system.h"
 #include "firn/database.h"
+#include "firn/open_options.h"
 #include "firn/resources.h"
 #include "format/entry.h"
 
@@ -36,20 +38,20 @@ Snapshot::Snapshot(std::shared_ptr<const internal::SnapshotHandle> handle)
 
 std::uint64_t Snapshot::sequence() const { return handle().sequence().value; }
 
-Result<Database> Database::Open(const std::string& directory, const Options& options) {
-  return Open(directory, options, {});
-}
-
-Result<Database> Database::Open(const std::string& directory, const Options& options,
-                                const MergeOperators& merge_operators) {
-  Options used = options;
-  Environment environment = SystemEnvironment(used, merge_operators);
+Result<Database> OpenOptions::Open(const std::string& directory) const {
+  FIRN_TRY(values_->status);
+  if (values_->open_archived != nullptr) {
+    return values_->open_archived(directory, *values_);
+  }
+  OptionValues used = *values_;
+  Environment environment = SystemEnvironment(used);
   FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
-                  Engine::Open(std::move(environment), directory, used));
+                  Engine::Open(std::move(environment), directory, used.options));
   return DatabaseOf(std::move(engine));
 }
 
-Environment SystemEnvironment(Options& used, const MergeOperators& merge_operators) {
+Environment SystemEnvironment(OptionValues& values) {
+  Options& used = values.options;
   if (used.resources != nullptr) {
     while (used.resources->shared().is_inherited()) {
       used.resources = used.resources->shared().Replacement();
@@ -61,7 +63,8 @@ Environment SystemEnvironment(Options& used, const MergeOperators& merge_operato
                                            ? used.resources->shared().MakeScheduler()
                                            : MakeThreadScheduler(used.background_threads),
                           .seed = EntropySeed(),
-                          .merge_operators = merge_operators};
+                          .merge_operators = values.merge_operators,
+                          .extended = values.extended};
   if (used.in_memory) {
     environment.copies = std::exchange(environment.files, std::make_shared<VolatileFileSystem>());
     used.wal = false;

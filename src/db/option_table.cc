@@ -1,101 +1,136 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/option_table.h"
 
+#include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <initializer_list>
-#include <limits>
-#include <string>
+#include <iterator>
 #include <type_traits>
 #include <utility>
+#include <variant>
 
 #include "db/engine_setup.h"
-#include "firn/archive.h"
-#include "firn/archive_reader.h"
-#include "firn/reader.h"
+#include "db/option_values.h"
 
 namespace firn {
 namespace {
 
-// One member of Options. A duration's range is in the duration's own unit, and an enumeration is
-// limited to its EnumeratorNames.
-template <typename T>
-struct Option {
-  constexpr Option(std::string_view option_name, T Options::* option_member)
-      : name(option_name), member(option_member) {}
-
-  constexpr Option Range(std::uint64_t lowest, std::uint64_t highest) const {
-    Option row = *this;
-    row.min = lowest;
-    row.max = highest;
-    return row;
+template <auto Member>
+OptionField FieldOfMember(OptionValues& values) {
+  if constexpr (std::is_invocable_v<decltype(Member), Options&>) {
+    return &(values.options.*Member);
+  } else if constexpr (std::is_invocable_v<decltype(Member), ArchiveOptions&>) {
+    return &(values.archive.*Member);
+  } else {
+    return &(values.extended.*Member);
   }
+}
 
-  // Lets SetOptions change the option. Without `published`, Engine::SetOptions must apply it.
-  constexpr Option Mutable(std::optional<T> MutableOptions::* requested,
-                           std::atomic<T> LiveOptions::* published = nullptr) const {
-    Option row = *this;
-    row.change = requested;
-    row.live = published;
-    return row;
-  }
-
-  std::string_view name;
-  T Options::* member;
-  std::uint64_t min = 0;
-  std::uint64_t max = std::numeric_limits<std::uint64_t>::max();
-  std::optional<T> MutableOptions::* change = nullptr;
-  std::atomic<T> LiveOptions::* live = nullptr;
-};
-
-template <typename... Types>
-using OptionOfAny = std::variant<Option<Types>...>;
+template <auto Member>
+constexpr OptionRow Option(std::string_view name) {
+  return {.name = name, .field = &FieldOfMember<Member>};
+}
 
 // CheckOptions reports the first row that is out of range. An alias is a second row for a member.
-constexpr WithOptionTypes<OptionOfAny> kOptionTable[] = {
-    Option("create_if_missing", &Options::create_if_missing),
-    Option("error_if_exists", &Options::error_if_exists),
-    Option("in_memory", &Options::in_memory),
-    Option("read_only", &Options::read_only),
-    Option("memory_budget_bytes", &Options::memory_budget_bytes)
+constexpr OptionRow kOptionTable[] = {
+    Option<&Options::create_if_missing>("create_if_missing"),
+    Option<&Options::error_if_exists>("error_if_exists"),
+    Option<&Options::in_memory>("in_memory"),
+    Option<&Options::read_only>("read_only"),
+    Option<&Options::memory_budget_bytes>("memory_budget_bytes")
         .Range(64ULL << 10, 16ULL << 40)
-        .Mutable(&MutableOptions::memory_budget_bytes),
-    Option("memtable_bytes", &Options::memtable_bytes)
+        .Setting(
+            "memory",
+            "Memory budget for memtables, the block cache and filters; the default shrinks to a "
+            "quarter of a container's limit"),
+    Option<&Options::memtable_bytes>("memtable_bytes")
         .Range(1ULL << 10, 4ULL << 30)
-        .Mutable(&MutableOptions::memtable_bytes),
-    Option("block_bytes", &Options::block_bytes).Range(1ULL << 10, 1ULL << 20),
-    Option("bloom_bits_per_key", &Options::bloom_bits_per_key).Range(0, 32),
-    Option("table_bytes", &Options::table_bytes).Range(4ULL << 10, 1ULL << 30),
-    Option("level0_tables_max", &Options::level0_tables_max).Range(1, 1000),
-    Option("level0_bytes_max", &Options::level0_bytes_max),
-    Option("level1_bytes_max", &Options::level1_bytes_max),
-    Option("level_ratio", &Options::level_ratio).Range(2, 100),
-    Option("durability", &Options::durability)
-        .Mutable(&MutableOptions::durability, &LiveOptions::durability),
-    Option("wal", &Options::wal),
-    Option("wal_append", &Options::wal_append),
-    Option("compression", &Options::compression),
-    Option("sync_interval", &Options::sync_interval).Range(0, 3'600'000),
-    Option("auto_compaction", &Options::auto_compaction)
-        .Mutable(&MutableOptions::auto_compaction, &LiveOptions::auto_compaction),
-    Option("compact_when_idle", &Options::compact_when_idle)
-        .Mutable(&MutableOptions::compact_when_idle, &LiveOptions::compact_when_idle),
-    Option("background_bytes_per_second", &Options::background_bytes_per_second)
-        .Mutable(&MutableOptions::background_bytes_per_second,
-                 &LiveOptions::background_bytes_per_second),
-    Option("background_threads", &Options::background_threads).Range(0, 1024),
-    Option("keep_changes_for", &Options::keep_changes_for),
-    Option("change_retention", &Options::keep_changes_for),
+        .Setting("memtable", "Memtable size that triggers a flush"),
+    Option<&Options::block_bytes>("block_bytes")
+        .Range(1ULL << 10, 1ULL << 20)
+        .Setting("block-size", "Uncompressed size of a data block"),
+    Option<&Options::bloom_bits_per_key>("bloom_bits_per_key")
+        .Range(0, 32)
+        .Setting("bloom-bits", "Bloom filter bits per key; 0 disables filters"),
+    Option<&Options::table_bytes>("table_bytes")
+        .Range(4ULL << 10, 1ULL << 30)
+        .Setting("table-size", "Target size of the tables that compactions write"),
+    Option<&Options::level0_tables_max>("level0_tables_max")
+        .Range(1, 1000)
+        .Setting("level0-tables", "Number of level 0 tables that triggers a compaction"),
+    Option<&Options::level0_bytes_max>("level0_bytes_max")
+        .Setting("level0-size", "Size of level 0 that triggers a compaction; 0 follows --memtable"),
+    Option<&Options::level1_bytes_max>("level1_bytes_max")
+        .Setting("level1-size", "Size above which level 1 is compacted; 0 follows the data"),
+    Option<&Options::level_ratio>("level_ratio")
+        .Range(2, 100)
+        .Setting("level-ratio", "Largest size ratio between adjacent deeper levels"),
+    Option<&Options::durability>("durability"),
+    Option<&Options::wal>("wal"),
+    Option<&Options::wal_append>("wal_append"),
+    Option<&Options::compression>("compression")
+        .Setting("compression", "Block compression: none, lz4 or zstd", "CODEC"),
+    Option<&Options::sync_interval>("sync_interval").Range(0, 3'600'000),
+    Option<&Options::auto_compaction>("auto_compaction")
+        .Setting("auto-compaction", "Compact tables automatically"),
+    Option<&Options::compact_when_idle>("compact_when_idle")
+        .Setting("compact-when-idle",
+                 "Compact before a level is full if that frees space or speeds up reads"),
+    Option<&Options::background_bytes_per_second>("background_bytes_per_second")
+        .Setting("background-rate",
+                 "Bytes that compactions may write per second; 0 means no limit"),
+    Option<&Options::background_threads>("background_threads")
+        .Range(0, 1024)
+        .Setting("background-threads",
+                 "Threads for compaction and compression; 0 means one per CPU, at least two"),
+    Option<&Options::keep_changes_for>("keep_changes_for"),
+    Option<&Options::keep_changes_for>("change_retention"),
+
+    // The archive and the readers check the ranges of these when they use them.
+    Option<&ArchiveOptions::retention>("archive_retention").For(OptionScope::kArchive),
+    Option<&ArchiveOptions::interval>("archive_interval").For(OptionScope::kArchive),
+    Option<&ArchiveOptions::local_bytes_max>("local_bytes_max").For(OptionScope::kArchive),
+    Option<&ArchiveOptions::backlog_bytes_max>("archive_backlog_bytes_max")
+        .For(OptionScope::kArchive),
+    Option<&ArchiveOptions::close_timeout>("archive_close_timeout").For(OptionScope::kArchive),
+    Option<&ExtendedOptions::poll_interval>("poll_interval").For(OptionScope::kReader),
+    Option<&ExtendedOptions::cache_directory>("cache_directory").For(OptionScope::kArchiveReader),
+    Option<&ExtendedOptions::cache_bytes>("cache_bytes").For(OptionScope::kArchiveReader),
 };
 
 constexpr std::string_view kDurabilityNames[] = {"process", "disk"};
 constexpr std::string_view kWalAppendNames[] = {"auto", "write", "mapped"};
 constexpr std::string_view kCompressionNames[] = {"none", "lz4", "zstd"};
 
+// An option that SetOptions changes. Without `live`, Engine::SetOptions must apply it.
+template <typename T>
+struct MutableOption {
+  MutableOption(std::string_view option_name, T Options::* option_member,
+                std::optional<T> MutableOptions::* requested,
+                std::atomic<T> LiveOptions::* published = nullptr)
+      : name(option_name), member(option_member), change(requested), live(published) {}
+
+  std::string_view name;
+  T Options::* member;
+  std::optional<T> MutableOptions::* change;
+  std::atomic<T> LiveOptions::* live;
+};
+
 template <typename Visit>
-void ForEachOption(const Visit& visit) {
-  for (const auto& row : kOptionTable) {
-    std::visit(visit, row);
-  }
+void ForEachMutableOption(const Visit& visit) {
+  visit(MutableOption("memory_budget_bytes", &Options::memory_budget_bytes,
+                      &MutableOptions::memory_budget_bytes));
+  visit(MutableOption("memtable_bytes", &Options::memtable_bytes, &MutableOptions::memtable_bytes));
+  visit(MutableOption("durability", &Options::durability, &MutableOptions::durability,
+                      &LiveOptions::durability));
+  visit(MutableOption("auto_compaction", &Options::auto_compaction,
+                      &MutableOptions::auto_compaction, &LiveOptions::auto_compaction));
+  visit(MutableOption("compact_when_idle", &Options::compact_when_idle,
+                      &MutableOptions::compact_when_idle, &LiveOptions::compact_when_idle));
+  visit(MutableOption("background_bytes_per_second", &Options::background_bytes_per_second,
+                      &MutableOptions::background_bytes_per_second,
+                      &LiveOptions::background_bytes_per_second));
 }
 
 std::optional<OptionField> FindField(
@@ -108,46 +143,25 @@ std::optional<OptionField> FindField(
   return std::nullopt;
 }
 
-Error BadOption(std::string_view option, const std::string& why) {
-  return {ErrorCode::kInvalidArgument, "option " + std::string(option) + " " + why};
-}
-
-template <typename T>
-Result<void> CheckOptionRange(const Option<T>& row, T value) {
-  std::uint64_t number = 0;
-  std::uint64_t max = row.max;
-  if constexpr (std::is_class_v<T>) {
-    number = static_cast<std::uint64_t>(value.count());
-  } else {
-    number = static_cast<std::uint64_t>(value);
-  }
-  if constexpr (std::is_enum_v<T>) {
-    max = EnumeratorNames(value).size() - 1;
-  }
-  if (number < row.min || number > max) {
-    return BadOption(row.name, "is " + std::to_string(number) + ", must be in the range " +
-                                   std::to_string(row.min) + " to " + std::to_string(max));
-  }
-  return {};
-}
-
 }  // namespace
 
-std::optional<OptionField> FindOption(Options& options, std::string_view name) {
-  std::optional<OptionField> found;
-  ForEachOption([&](const auto& row) {
-    if (row.name == name) {
-      found.emplace(&(options.*row.member));
-    }
-  });
-  return found;
+std::span<const OptionRow> OptionTable() { return kOptionTable; }
+
+const OptionRow* FindOptionRow(std::string_view name) {
+  const OptionRow* const row = std::ranges::find(kOptionTable, name, &OptionRow::name);
+  return row != std::end(kOptionTable) ? row : nullptr;
+}
+
+std::optional<OptionField> FindOption(OptionValues& values, std::string_view name) {
+  const OptionRow* const row = FindOptionRow(name);
+  return row != nullptr ? std::optional(row->field(values)) : std::nullopt;
 }
 
 std::optional<OptionField> FindOption(MutableOptions& options, std::string_view name) {
   std::optional<OptionField> found;
-  ForEachOption([&](const auto& row) {
-    if (row.name == name && row.change != nullptr) {
-      found.emplace(&(options.*row.change));
+  ForEachMutableOption([&](const auto& option) {
+    if (option.name == name) {
+      found.emplace(&(options.*option.change));
     }
   });
   return found;
@@ -156,23 +170,6 @@ std::optional<OptionField> FindOption(MutableOptions& options, std::string_view 
 std::optional<OptionField> FindOption(KeyspaceOptions& options, std::string_view name) {
   return FindField(
       name, {{"compression", &options.compression}, {"expire_after", &options.expire_after}});
-}
-
-std::optional<OptionField> FindOption(ArchiveOptions& options, std::string_view name) {
-  return FindField(name, {{"archive_retention", &options.retention},
-                          {"archive_interval", &options.interval},
-                          {"local_bytes_max", &options.local_bytes_max},
-                          {"archive_backlog_bytes_max", &options.backlog_bytes_max},
-                          {"archive_close_timeout", &options.close_timeout}});
-}
-
-std::optional<OptionField> FindOption(ArchiveReaderOptions& options, std::string_view name) {
-  return FindField(
-      name, {{"poll_interval", &options.poll_interval}, {"cache_bytes", &options.cache_bytes}});
-}
-
-std::optional<OptionField> FindOption(ReaderOptions& options, std::string_view name) {
-  return FindField(name, {{"poll_interval", &options.poll_interval}});
 }
 
 std::optional<OptionField> FindOption(ScrubOptions& options, std::string_view name) {
@@ -190,45 +187,86 @@ std::span<const std::string_view> EnumeratorNames(Durability) { return kDurabili
 std::span<const std::string_view> EnumeratorNames(WalAppend) { return kWalAppendNames; }
 std::span<const std::string_view> EnumeratorNames(Compression) { return kCompressionNames; }
 
-Result<void> CheckOptions(const Options& options) {
-  for (const auto& any : kOptionTable) {
-    FIRN_TRY(std::visit([&](const auto& row) { return CheckOptionRange(row, options.*row.member); },
-                        any));
+std::optional<std::string> RangeProblem(const OptionRow& row, const OptionField& field) {
+  if (!row.range && field.type() != OptionType::kEnum) {
+    return std::nullopt;
+  }
+  const OptionRange range =
+      row.range.value_or(OptionRange{.max = static_cast<double>(field.enumerators().size()) - 1});
+  const auto check = [&](double number, const std::string& shown) -> std::optional<std::string> {
+    if (number >= range.min && number <= range.max) {
+      return std::nullopt;
+    }
+    return "is " + shown + ", must be in the range " + FormatReal(range.min) + " to " +
+           FormatReal(range.max);
+  };
+  const auto check_count = [&](std::uint64_t count, const char* unit) {
+    return check(static_cast<double>(count), std::to_string(count) + unit);
+  };
+  const OptionValue value = field.Get();
+  if (const auto* count = std::get_if<std::uint64_t>(&value)) {
+    return check_count(*count, "");
+  }
+  if (const auto* duration = std::get_if<std::chrono::milliseconds>(&value)) {
+    return check_count(static_cast<std::uint64_t>(duration->count()), "");
+  }
+  if (const auto* text = std::get_if<std::string>(&value)) {
+    return check_count(text->size(), " bytes long");  // The bytes may be a secret.
+  }
+  const auto* number = std::get_if<double>(&value);
+  return number != nullptr ? check(*number, FormatReal(*number)) : std::nullopt;
+}
+
+std::optional<OptionProblem> FindOptionProblem(const Options& options,
+                                               const ExtendedOptions& extended) {
+  OptionValues values{.options = options, .extended = extended};
+  for (const OptionRow& row : kOptionTable) {
+    if (std::optional<std::string> problem = RangeProblem(row, row.field(values))) {
+      return OptionProblem{&row, *std::move(problem)};
+    }
   }
   if (options.read_only && options.error_if_exists) {
-    return BadOption("read_only", "conflicts with error_if_exists");
+    return OptionProblem{FindOptionRow("read_only"), "conflicts with error_if_exists"};
   }
   if (!options.create_if_missing && options.error_if_exists) {
-    return BadOption("error_if_exists", "requires create_if_missing");
+    return OptionProblem{FindOptionRow("error_if_exists"), "requires create_if_missing"};
   }
   if (!options.wal && options.durability == Durability::kDisk) {
-    return BadOption("durability", "cannot be kDisk with wal off");
+    return OptionProblem{FindOptionRow("durability"), "cannot be kDisk with wal off"};
+  }
+  return std::nullopt;
+}
+
+Result<void> CheckOptions(const Options& options, const ExtendedOptions& extended) {
+  if (const std::optional<OptionProblem> problem = FindOptionProblem(options, extended)) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "option " + std::string(problem->row->name) + " " + problem->predicate};
   }
   return {};
 }
 
 std::shared_ptr<LiveOptions> MakeLiveOptions(const Options& options) {
   auto live = std::make_shared<LiveOptions>();
-  ForEachOption([&](const auto& row) {
-    if (row.live != nullptr) {
-      (*live).*row.live = options.*row.member;
+  ForEachMutableOption([&](const auto& option) {
+    if (option.live != nullptr) {
+      (*live).*option.live = options.*option.member;
     }
   });
   return live;
 }
 
 void ApplyChanges(const MutableOptions& changed, Options& options) {
-  ForEachOption([&](const auto& row) {
-    if (row.change != nullptr && changed.*row.change) {
-      options.*row.member = *(changed.*row.change);
+  ForEachMutableOption([&](const auto& option) {
+    if (changed.*option.change) {
+      options.*option.member = *(changed.*option.change);
     }
   });
 }
 
 void ApplyChanges(const MutableOptions& changed, LiveOptions& live) {
-  ForEachOption([&](const auto& row) {
-    if (row.live != nullptr && changed.*row.change) {
-      live.*row.live = *(changed.*row.change);
+  ForEachMutableOption([&](const auto& option) {
+    if (option.live != nullptr && changed.*option.change) {
+      live.*option.live = *(changed.*option.change);
     }
   });
 }

@@ -5,25 +5,31 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <type_traits>
-#include <variant>
 
 #include "db/engine_setup.h"
+#include "db/option_values.h"
 
 namespace firn::option_table_test {
 namespace {
 
 // Sets one option by its name, and returns what CheckOptions objects to.
 std::string ObjectionTo(std::string_view name, std::uint64_t value) {
-  Options options;
-  std::visit(
-      [value]<typename T>(T* field) {
-        if constexpr (std::is_scalar_v<T> || std::is_same_v<T, std::chrono::milliseconds>) {
-          *field = static_cast<T>(value);
-        }
-      },
-      FindOption(options, name).value());
+  OptionValues values;
+  Options& options = values.options;
+  const OptionField field = FindOption(values, name).value();
+  if (name ==
+      "durability") {  // A field refuses an unknown enumerator, but the struct can hold one.
+    options.durability = static_cast<Durability>(value);
+  } else if (name == "wal_append") {
+    options.wal_append = static_cast<WalAppend>(value);
+  } else if (name == "compression") {
+    options.compression = static_cast<Compression>(value);
+  } else {
+    EXPECT_TRUE(field.Set(value) || field.Set(std::chrono::milliseconds(value)));
+  }
   const Result<void> checked = CheckOptions(options);
   return checked ? "" : checked.error().context;
 }
@@ -61,6 +67,16 @@ TEST(OptionTable, AcceptsBothEndsOfEachReleasedRangeAndNothingBeyond) {
   }
 }
 
+TEST(OptionTable, ARangeLimitsRealsSignedIntegersAndTheLengthOfStrings) {
+  const OptionRow row = OptionRow{.name = "option"}.Range(-2, 2.5);
+  const auto problem = [&](auto member) { return RangeProblem(row, &member).value_or(""); };
+  const std::string range = ", must be in the range -2 to 2.5";
+  EXPECT_EQ(problem(2.5) + problem(-2) + problem(std::optional<std::string>()), "");
+  EXPECT_EQ(problem(2.6), "is 2.6" + range);
+  EXPECT_EQ(problem(-3), "is -3" + range);
+  EXPECT_EQ(problem(std::string("secret")), "is 6 bytes long" + range);
+}
+
 TEST(OptionTable, RejectsContradictions) {
   EXPECT_EQ(CheckOptions({.error_if_exists = true, .read_only = true}).error().context,
             "option read_only conflicts with error_if_exists");
@@ -71,12 +87,12 @@ TEST(OptionTable, RejectsContradictions) {
 }
 
 TEST(OptionTable, FindsOnlyTheOptionsOfTheGivenStruct) {
-  Options options;
+  OptionValues values;
   MutableOptions changed;
-  EXPECT_TRUE(FindOption(options, "wal") == OptionField(&options.wal));
+  EXPECT_TRUE(FindOption(values, "wal") == OptionField(&values.options.wal));
   EXPECT_TRUE(FindOption(changed, "durability") == OptionField(&changed.durability));
   EXPECT_FALSE(FindOption(changed, "wal"));
-  EXPECT_FALSE(FindOption(options, "expire_after"));
+  EXPECT_FALSE(FindOption(values, "expire_after"));
 }
 
 TEST(OptionTable, AChangeLeavesOtherOptionsAlone) {
@@ -96,11 +112,12 @@ TEST(OptionTable, AChangeLeavesOtherOptionsAlone) {
 
 TEST(OptionNames, OldAndNewAreInterchangeable) {
   static_assert(std::is_same_v<MutableOptions, ChangedOptions>);
-  Options options{.keep_changes_for = std::chrono::hours(1)};
+  OptionValues values{.options = {.keep_changes_for = std::chrono::hours(1)}};
+  Options& options = values.options;
   EXPECT_EQ(options.change_retention(), std::chrono::hours(1));
   options.change_retention() = std::chrono::hours(2);
   EXPECT_EQ(options.keep_changes_for, std::chrono::hours(2));
-  EXPECT_TRUE(FindOption(options, "change_retention") == OptionField(&options.keep_changes_for));
+  EXPECT_TRUE(FindOption(values, "change_retention") == OptionField(&options.keep_changes_for));
 }
 
 }  // namespace

@@ -3,10 +3,7 @@
 // Entry points for programs that were compiled when Options had fewer fields. They keep the symbols
 // of that release, read only its fields, and leave the newer ones at their defaults.
 //
-// The first new field after a release changes the ABI tag of Database::Open. Freeze that release's
-// layout here, and forward its symbols. Options itself has no tag, which would break forward
-// declarations. Old and new code in one process may therefore share its implicit constructors, so
-// a new field must take the place of padding.
+// Options never changes again: a new option goes into ExtendedOptions (docs/internals/options.md).
 #include <chrono>
 #include <cstddef>
 #include <cstdint>

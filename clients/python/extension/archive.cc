@@ -99,11 +99,13 @@ py::dict VerifyObjects(const py::object& archive) {
 }
 
 py::dict RestoreMoment(const py::object& archive, const py::object& directory,
-                       const py::object& time, std::optional<std::uint64_t> sequence) {
+                       const py::object& time, std::optional<std::uint64_t> sequence,
+                       const py::kwargs& arguments) {
+  const std::string path = PathOf(directory);
+  const Moment moment = MomentOf(time, sequence);
+  const OpenOptions options = OpenOptionsOf(arguments);
   return ReportOf(WithStore(
-      archive, [path = PathOf(directory), moment = MomentOf(time, sequence)](const Store& store) {
-        return RestoreArchive(store, path, moment);
-      }));
+      archive, [=](const Store& store) { return options.RestoreArchive(store, path, moment); }));
 }
 
 std::unique_ptr<Database> OpenMoment(const py::object& archive, const py::object& scratch_directory,
@@ -111,21 +113,22 @@ std::unique_ptr<Database> OpenMoment(const py::object& archive, const py::object
                                      const py::kwargs& arguments) {
   const std::string path = PathOf(scratch_directory);
   const Moment moment = MomentOf(time, sequence);
-  const Options options = OptionsOf(arguments);
+  const OpenOptions options = OpenOptionsOf(arguments);
   firn::Database opened = WithStore(
-      archive, [=](const Store& store) { return OpenArchiveAt(store, moment, path, options); });
+      archive, [=](const Store& store) { return options.OpenArchiveAt(store, moment, path); });
   return Database::Adopt(OpenDatabase(std::move(opened)), path);
 }
 
 std::unique_ptr<Database> OpenFollowing(const py::object& archive,
                                         const py::object& cache_directory,
                                         const py::kwargs& arguments) {
-  const py::kwargs rest = CopyOf(arguments);
-  ArchiveReaderOptions following = TakeArchiveReaderOptions(rest);
-  following.cache_directory = cache_directory.is_none() ? "" : PathOf(cache_directory);
-  const Options options = OptionsOf(rest);
-  firn::Reader reader = WithStore(
-      archive, [=](const Store& store) { return OpenArchiveReader(store, options, following); });
+  OpenOptions options =
+      OpenOptionsOf(arguments, {OptionScope::kReader, OptionScope::kArchiveReader});
+  if (!cache_directory.is_none()) {
+    options.Set("cache_directory", PathOf(cache_directory));
+  }
+  firn::Reader reader =
+      WithStore(archive, [=](const Store& store) { return options.OpenArchiveReader(store); });
   return Database::Adopt(OpenDatabase::Of(std::move(reader)), PathOf(archive));
 }
 

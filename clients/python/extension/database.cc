@@ -403,16 +403,13 @@ void DefineKeyspaces(DatabaseClass& type) {
 std::unique_ptr<Database> Database::Open(const py::object& directory, const py::object& archive,
                                          const py::kwargs& arguments) {
   const std::string path = PathOf(directory);
-  const py::kwargs rest = CopyOf(arguments);
-  const ArchiveOptions archive_options = TakeArchiveOptions(rest);
-  const Options options = OptionsOf(rest);
+  const OpenOptions options = OpenOptionsOf(arguments, {OptionScope::kArchive});
   const auto url = archive.is_none() ? std::nullopt : std::optional(PathOf(archive));
-  if (!url && rest.size() < arguments.size()) {
+  if (!url && HasOptionFor(arguments, OptionScope::kArchive)) {
     throw py::type_error("local_bytes_max and the archive_ options need the option archive");
   }
   firn::Database opened = Interruptible([=]() -> Result<firn::Database> {
-    Result<firn::Database> database = url ? OpenArchived(path, options, *url, archive_options)
-                                          : firn::Database::Open(path, options);
+    Result<firn::Database> database = url ? OpenArchived(path, options, *url) : options.Open(path);
     if (!database && database.error().code == ErrorCode::kBusy) {
       Error error = std::move(database).error();
       error.context +=

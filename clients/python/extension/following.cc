@@ -46,11 +46,8 @@ py::dict GetReaderStatus(const Database& self) {
 
 std::unique_ptr<Database> OpenReader(const py::object& directory, const py::kwargs& arguments) {
   const std::string path = PathOf(directory);
-  const py::kwargs rest = CopyOf(arguments);
-  const ReaderOptions reader_options = TakeReaderOptions(rest);
-  const Options options = OptionsOf(rest);
-  firn::Reader reader =
-      Interruptible([=] { return firn::Reader::Open(path, options, reader_options); });
+  const OpenOptions options = OpenOptionsOf(arguments, {OptionScope::kReader});
+  firn::Reader reader = Interruptible([=] { return options.OpenReader(path); });
   return Database::Adopt(OpenDatabase::Of(std::move(reader)), path);
 }
 

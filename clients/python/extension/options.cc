@@ -1,127 +1,112 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "options.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cmath>
-#include <cstddef>
+#include <cstdint>
 #include <optional>
-#include <span>
 #include <string>
-#include <string_view>
-#include <type_traits>
-#include <variant>
 
-#include "db/option_table.h"
+#include "db/option_field.h"
 #include "failure.h"
 #include "gil.h"
 
 namespace firn::python {
 namespace {
 
-template <typename T>
-void Parse(const py::handle& value, T& field) {
-  field = value.cast<T>();
-}
-
-template <typename Count, typename Unit>
-void Parse(const py::handle& value, std::chrono::duration<Count, Unit>& field) {
+std::chrono::milliseconds CastDuration(const py::handle& value) {
   const double seconds = py::hasattr(value, "total_seconds")
                              ? Call(value.attr("total_seconds")).cast<double>()
                              : value.cast<double>();
-  const double count = std::ceil(seconds * Unit::den / Unit::num);
+  const double count = std::ceil(seconds * 1000);
   if (!(std::abs(count) < 9e18)) {
     throw py::value_error("the duration in seconds is out of range");
   }
-  field = std::chrono::duration<Count, Unit>(static_cast<Count>(count));
+  return std::chrono::milliseconds(static_cast<std::int64_t>(count));
 }
 
-template <typename T>
-  requires std::is_enum_v<T>
-void Parse(const py::handle& value, T& field) {
-  const auto name = value.cast<std::string>();
-  const std::span<const std::string_view> names = EnumeratorNames(field);
-  std::string known;
-  for (std::size_t i = 0; i < names.size(); ++i) {
-    if (name == names[i]) {
-      field = static_cast<T>(i);
-      return;
-    }
-    known.append(known.empty() ? "" : ", ").append(names[i]);
+OptionValue CastOption(const py::handle& value, OptionType type) {
+  switch (type) {
+    case OptionType::kBoolean: return value.cast<bool>();
+    case OptionType::kUnsigned: return value.cast<std::uint64_t>();
+    case OptionType::kSigned: return static_cast<double>(value.cast<std::int64_t>());
+    case OptionType::kReal: return value.cast<double>();
+    case OptionType::kDuration: return CastDuration(value);
+    case OptionType::kEnum:
+    case OptionType::kString: break;
   }
-  throw Failure({ErrorCode::kInvalidArgument, "'" + name + "' is not one of " + known});
+  return value.cast<std::string>();
 }
 
-template <typename T>
-void Parse(const py::handle& value, std::optional<T>& field) {
-  field.reset();
-  if (!value.is_none()) {
-    Parse(value, field.emplace());
+void Parse(const py::handle& value, const OptionField& field) {
+  const bool is_unset = field.is_optional() && value.is_none();
+  if (field.Set(is_unset ? OptionValue() : CastOption(value, field.type()))) {
+    return;
   }
+  if (field.type() == OptionType::kEnum) {
+    throw Failure({ErrorCode::kInvalidArgument,
+                   "'" + value.cast<std::string>() + "' is not " + field.DescribeType()});
+  }
+  throw py::cast_error();
 }
 
-// Parses the arguments that the struct has, and removes them.
-template <typename Struct>
-Struct TakeOptions(const py::kwargs& arguments) {
-  Struct options;
-  const py::kwargs given = CopyOf(arguments);
+// `find` returns the field of a name, or nothing.
+template <typename Find>
+void ParseArguments(const py::kwargs& arguments, const Find& find) {
+  // A conversion may run Python code, which must not change what is being iterated.
+  const auto given = py::reinterpret_steal<py::kwargs>(PyDict_Copy(arguments.ptr()));
   for (const auto& argument : given) {
     const auto name = py::cast<std::string>(argument.first);
-    const py::handle value = argument.second;
-    const std::optional<OptionField> field = FindOption(options, name);
+    const std::optional<OptionField> field = find(name);
     if (!field) {
-      continue;
+      throw py::type_error("unknown option '" + name + "'");
     }
-    PyDict_DelItem(arguments.ptr(), argument.first.ptr());
     try {
-      std::visit([value](auto* each) { Parse(value, *each); }, *field);
+      Parse(argument.second, *field);
     } catch (const py::cast_error&) {
       throw py::type_error("option " + name + " cannot be " +
-                           py::cast<std::string>(py::repr(value)));
+                           py::cast<std::string>(py::repr(argument.second)));
     }
   }
-  return options;
 }
 
 template <typename Struct>
 Struct ParseOptions(const py::kwargs& arguments) {
-  const py::kwargs rest = CopyOf(arguments);
-  Struct options = TakeOptions<Struct>(rest);
-  if (!rest.empty()) {
-    throw py::type_error("unknown option '" + py::cast<std::string>(rest.begin()->first) + "'");
-  }
+  Struct options;
+  ParseArguments(arguments, [&](const std::string& name) { return FindOption(options, name); });
   return options;
 }
 
 }  // namespace
 
 std::chrono::milliseconds DurationOf(const py::handle& seconds) {
-  std::chrono::milliseconds duration{0};
   try {
-    Parse(seconds, duration);
+    return CastDuration(seconds);
   } catch (const py::cast_error&) {
     throw py::type_error("a duration is a number of seconds or a timedelta, not " +
                          py::cast<std::string>(py::repr(seconds)));
   }
-  return duration;
 }
 
-ArchiveOptions TakeArchiveOptions(const py::kwargs& arguments) {
-  return TakeOptions<ArchiveOptions>(arguments);
-}
-
-ArchiveReaderOptions TakeArchiveReaderOptions(const py::kwargs& arguments) {
-  return TakeOptions<ArchiveReaderOptions>(arguments);
-}
-
-ReaderOptions TakeReaderOptions(const py::kwargs& arguments) {
-  return TakeOptions<ReaderOptions>(arguments);
-}
-
-Options OptionsOf(const py::kwargs& arguments) {
+OpenOptions OpenOptionsOf(const py::kwargs& arguments, std::initializer_list<OptionScope> scopes) {
   if (arguments.contains("change_retention") && arguments.contains("keep_changes_for")) {
     throw py::type_error("keep_changes_for is an alias of change_retention: pass only one");
   }
-  return ParseOptions<Options>(arguments);
+  OpenOptions options;
+  ParseArguments(arguments, [&](const std::string& name) {
+    const OptionRow* const row = FindOptionRow(name);
+    const bool applies = row != nullptr && (row->scope == OptionScope::kAll ||
+                                            std::ranges::count(scopes, row->scope) > 0);
+    return applies ? std::optional(row->field(options.values())) : std::nullopt;
+  });
+  return options;
+}
+
+bool HasOptionFor(const py::kwargs& arguments, OptionScope scope) {
+  return std::ranges::any_of(OptionTable(), [&](const OptionRow& row) {
+    return row.scope == scope && arguments.contains(std::string(row.name));
+  });
 }
 
 MutableOptions MutableOptionsOf(const py::kwargs& arguments) {
@@ -138,8 +123,12 @@ KeyspaceOptions KeyspaceOptionsOf(const py::kwargs& arguments) {
 
 WriteOptions WriteOptionsOf(const py::handle& durability, const py::handle& expire_after) {
   WriteOptions options;
-  Parse(durability, options.durability);
-  Parse(expire_after, options.expire_after);
+  if (!durability.is_none()) {
+    Parse(durability, &options.durability);
+  }
+  if (!expire_after.is_none()) {
+    options.expire_after = CastDuration(expire_after);
+  }
   return options;
 }
 

@@ -1,33 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Converts Python keyword arguments to options. Names match firn/options.h, durations are seconds
-// or a timedelta, and codecs and durability levels are strings.
+// Converts Python keyword arguments to options. Names are those of the table of options, durations
+// are seconds or a timedelta, and enumerations are strings.
 #pragma once
 
 #include <pybind11/pybind11.h>
 
 #include <chrono>
+#include <initializer_list>
 
-#include "firn/archive.h"
-#include "firn/archive_reader.h"
+#include "db/option_table.h"
+#include "firn/open_options.h"
 #include "firn/options.h"
-#include "firn/reader.h"
 
 namespace firn::python {
 
 namespace py = pybind11;
 
-inline py::kwargs CopyOf(const py::kwargs& arguments) {
-  return py::reinterpret_steal<py::kwargs>(PyDict_Copy(arguments.ptr()));
-}
-
 std::chrono::milliseconds DurationOf(const py::handle& seconds);
 
-Options OptionsOf(const py::kwargs& arguments);
-// These remove the options that they return from `arguments`.
-ArchiveOptions TakeArchiveOptions(const py::kwargs& arguments);
-ArchiveReaderOptions TakeArchiveReaderOptions(const py::kwargs& arguments);
-ReaderOptions TakeReaderOptions(const py::kwargs& arguments);
+// Accepts the options for every way to open, and those for `scopes`.
+OpenOptions OpenOptionsOf(const py::kwargs& arguments,
+                          std::initializer_list<OptionScope> scopes = {});
+bool HasOptionFor(const py::kwargs& arguments, OptionScope scope);
+
 MutableOptions MutableOptionsOf(const py::kwargs& arguments);
 ScrubOptions ScrubOptionsOf(const py::kwargs& arguments);
 KeyspaceOptions KeyspaceOptionsOf(const py::kwargs& arguments);

@@ -224,7 +224,7 @@ def verify_archive(archive: _Path) -> ArchiveReport:
     """Reads every object that any restore needs, and checks every checksum."""
 
 def restore_archive(archive: _Path, directory: _Path, *, time: _Moment | None = None,
-                    sequence: int | None = None) -> ArchivePoint:
+                    sequence: int | None = None, background_threads: int = 0) -> ArchivePoint:
     """Creates a database as it was at a time or a sequence, by default the newest."""
 
 def open_archive_at(archive: _Path, scratch_directory: _Path, *, time: _Moment | None = None,

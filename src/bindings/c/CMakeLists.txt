@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # firn/c.h
-firn_part(c SOURCES archive.cc c.cc USES archive stores db format base)
+firn_part(c SOURCES archive.cc c.cc options.cc USES archive stores db format base)
 target_compile_definitions(firn_c PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 # Its one function that is in libfirn_s3 (cmake/S3.cmake), and so holds machine code.
 add_library(firn_c_s3 OBJECT EXCLUDE_FROM_ALL s3.cc)
@@ -8,6 +8,7 @@ target_include_directories(firn_c_s3 PRIVATE $<TARGET_PROPERTY:firn_c,INCLUDE_DI
 target_link_libraries(firn_c_s3 PRIVATE firn_build_flags)
 firn_disable_lto(firn_c_s3)
 if(FIRN_TESTS)
+  firn_test(c_options_test SOURCES options_test.cc LINKS firn_c)
   enable_language(C)
   add_executable(c_test c_test.c)
   target_include_directories(c_test PRIVATE ${PROJECT_SOURCE_DIR}/include)

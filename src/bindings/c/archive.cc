@@ -51,7 +51,7 @@ firn_error* firn_open_directory_store(const char* directory, firn_store** store)
 }
 void firn_store_free(firn_store* store) { delete store; }
 void firn_options_set_archive(firn_options* options, const firn_store* store) {
-  options->archive.store = store == nullptr ? nullptr : store->store;
+  options->open.SetArchiveStore(store == nullptr ? nullptr : store->store);
 }
 
 firn_error* firn_sync_archive(firn_database* database, uint64_t timeout_milliseconds) {
@@ -93,8 +93,15 @@ firn_error* firn_verify_archive(const firn_store* store, uint64_t* objects, uint
 firn_error* firn_restore_archive(const firn_store* store, const char* directory,
                                  const uint64_t* time, const uint64_t* sequence,
                                  firn_archive_point* restored) {
+  return firn_restore_archive_with_options(store, directory, time, sequence, nullptr, restored);
+}
+
+firn_error* firn_restore_archive_with_options(const firn_store* store, const char* directory,
+                                              const uint64_t* time, const uint64_t* sequence,
+                                              const firn_options* options,
+                                              firn_archive_point* restored) {
   const Result<ArchivePoint> point =
-      RestoreArchive(store->store, directory, MomentOf(time, sequence));
+      OrDefaults(options).RestoreArchive(store->store, directory, MomentOf(time, sequence));
   if (restored != nullptr) {
     *restored = PointOf(point ? *point : ArchivePoint());
   }
@@ -104,17 +111,16 @@ firn_error* firn_restore_archive(const firn_store* store, const char* directory,
 firn_error* firn_open_archive_at(const firn_store* store, const char* scratch_directory,
                                  const uint64_t* time, const uint64_t* sequence,
                                  const firn_options* options, firn_database** database) {
-  const firn_options given = OrDefaults(options);
-  return Give(OpenArchiveAt(store->store, MomentOf(time, sequence), scratch_directory,
-                            given.options, given.merge_operators),
-              database, HandleOfDatabase);
+  return Give(
+      OrDefaults(options).OpenArchiveAt(store->store, MomentOf(time, sequence), scratch_directory),
+      database, HandleOfDatabase);
 }
 
 firn_error* firn_open_archive_reader(const firn_store* store, const char* cache_directory,
                                      const firn_options* options, firn_database** reader) {
-  firn_options given = OrDefaults(options);
-  given.archive_reader.merge_operators = given.merge_operators;
-  given.archive_reader.cache_directory = cache_directory != nullptr ? cache_directory : "";
-  return Give(OpenArchiveReader(store->store, given.options, given.archive_reader), reader,
-              HandleOfReader);
+  OpenOptions given = OrDefaults(options);
+  if (cache_directory != nullptr) {
+    given.Set("cache_directory", cache_directory);
+  }
+  return Give(given.OpenArchiveReader(store->store), reader, HandleOfReader);
 }

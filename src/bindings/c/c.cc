@@ -6,27 +6,20 @@
 #include <cstdint>
 #include <cstdlib>
 #include <cstring>
-#include <initializer_list>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <type_traits>
 #include <utility>
-#include <variant>
 
 #include "base/printable.h"
 #include "bindings/c/handles.h"
-#include "db/option_table.h"
 #include "firn/c.h"
 #include "firn/database.h"
 #include "firn/reader.h"
 #include "firn/resources.h"
 #include "format/merge_failure.h"
 
-struct firn_write_options {
-  firn::WriteOptions options;
-};
 struct firn_resources {
   std::shared_ptr<firn::Resources> resources;
 };
@@ -51,9 +44,6 @@ struct firn_change_stream {
 
 namespace firn::c {
 
-inline std::string_view View(const char* data, std::size_t size) {
-  return data == nullptr ? std::string_view() : std::string_view(data, size);
-}
 inline std::optional<std::string_view> End(const char* data, std::size_t size) {
   return data == nullptr ? std::nullopt : std::optional(std::string_view(data, size));
 }
@@ -119,11 +109,7 @@ void firn_value_free(firn_value* value) { delete value; }
 
 firn_error* firn_open(const char* directory, const firn_options* options,
                       firn_database** database) {
-  const firn_options given = OrDefaults(options);
-  return Give(given.archive.store == nullptr
-                  ? Database::Open(directory, given.options, given.merge_operators)
-                  : Database::Open(directory, given.options, given.merge_operators, given.archive),
-              database, HandleOfDatabase);
+  return Give(OrDefaults(options).Open(directory), database, HandleOfDatabase);
 }
 firn_error* firn_close(firn_database* database) { return ErrorOf(database->database.Close()); }
 void firn_database_free(firn_database* database) { delete database; }
@@ -134,9 +120,7 @@ firn_error* firn_restore(const char* backup, const char* directory) {
 
 firn_error* firn_open_reader(const char* directory, const firn_options* options,
                              firn_database** reader) {
-  firn_options given = OrDefaults(options);
-  given.reader.merge_operators = given.merge_operators;
-  return Give(Reader::Open(directory, given.options, given.reader), reader, HandleOfReader);
+  return Give(OrDefaults(options).OpenReader(directory), reader, HandleOfReader);
 }
 firn_error* firn_catch_up(firn_database* reader, uint64_t timeout_milliseconds) {
   return reader->reader == nullptr
@@ -345,60 +329,11 @@ MergeFunction MergeFunctionOf(firn_merge_function function, void* context) {
   };
 }
 
-// Converts an option value. Returns false, and changes nothing, if the field cannot hold it.
-template <typename T>
-bool Assign(T& field, std::uint64_t value) {
-  if constexpr (std::is_class_v<T>) {  // A duration. Rounds up, because 0 disables a feature.
-    if (!std::in_range<std::int64_t>(value)) {
-      return false;
-    }
-    field = std::chrono::ceil<T>(std::chrono::milliseconds(value));
-  } else {
-    if constexpr (std::is_enum_v<T>) {
-      if (value >= EnumeratorNames(field).size()) {
-        return false;
-      }
-    } else if (std::is_same_v<T, unsigned> && !std::in_range<unsigned>(value)) {
-      return false;
-    }
-    field = static_cast<T>(value);
-  }
-  return true;
-}
-template <typename T>
-bool Assign(std::optional<T>& field, std::uint64_t value) {
-  T converted{};
-  const bool fits = Assign(converted, value);
-  field = fits ? converted : field;
-  return fits;
-}
-
-// Assigns the value to each of the fields that FindOption has found for the name.
-firn_error* SetOption(const char* name, std::uint64_t value,
-                      std::initializer_list<std::optional<OptionField>> fields) {
-  std::string problem = "is unknown";
-  for (const std::optional<OptionField>& field : fields) {
-    if (field) {
-      const bool fits = std::visit([value](auto* each) { return Assign(*each, value); }, *field);
-      problem = fits ? "" : "is out of range: " + std::to_string(value);
-    }
-  }
-  return problem.empty() ? nullptr
-                         : ErrorOf({ErrorCode::kInvalidArgument,
-                                    "option \"" + std::string(name) + "\" " + problem});
-}
-
 }  // namespace
 }  // namespace firn::c
 
 firn_options* firn_options_new(void) { return new firn_options; }
 void firn_options_free(firn_options* options) { delete options; }
-firn_error* firn_options_set(firn_options* options, const char* name, uint64_t value) {
-  return SetOption(name, value,
-                   {FindOption(options->options, name), FindOption(options->keyspace, name),
-                    FindOption(options->reader, name), FindOption(options->archive, name),
-                    FindOption(options->archive_reader, name)});
-}
 
 firn_resources* firn_resources_new(size_t memory_budget_bytes) {
   return new firn_resources{Resources::Make(memory_budget_bytes)};
@@ -409,26 +344,26 @@ firn_resources* firn_resources_new_with_threads(size_t memory_budget_bytes,
 }
 void firn_resources_free(firn_resources* resources) { delete resources; }
 void firn_options_set_resources(firn_options* options, const firn_resources* resources) {
-  options->options.resources = resources == nullptr ? nullptr : resources->resources;
+  options->open.options().resources = resources == nullptr ? nullptr : resources->resources;
 }
 
 void firn_options_set_merge(firn_options* options, firn_merge_function function, void* context) {
-  options->options.callbacks.merge = MergeFunctionOf(function, context);
+  options->open.options().callbacks.merge = MergeFunctionOf(function, context);
 }
 
 void firn_options_set_merge_operator(firn_options* options, const char* keyspace,
                                      firn_merge_function function, void* context, int associative) {
-  options->merge_operators[keyspace] = {.merge = MergeFunctionOf(function, context),
-                                        .associative = associative != 0};
+  options->open.SetMergeOperator(
+      keyspace, {.merge = MergeFunctionOf(function, context), .associative = associative != 0});
 }
 
 void firn_options_set_filter(firn_options* options, firn_filter_function function, void* context) {
   if (function == nullptr) {
-    options->options.callbacks.filter = nullptr;
+    options->open.options().callbacks.filter = nullptr;
     return;
   }
-  options->options.callbacks.filter = [=](std::string_view keyspace, std::string_view key,
-                                          std::string_view value) {
+  options->open.options().callbacks.filter = [=](std::string_view keyspace, std::string_view key,
+                                                 std::string_view value) {
     char* result = nullptr;
     std::size_t size = 0;
     const int verdict = function(context, std::string(keyspace).c_str(), key.data(), key.size(),
@@ -440,25 +375,16 @@ void firn_options_set_filter(firn_options* options, firn_filter_function functio
 
 void firn_options_set_event(firn_options* options, firn_event_function function, void* context) {
   if (function == nullptr) {
-    options->options.callbacks.event = nullptr;
+    options->open.options().callbacks.event = nullptr;
     return;
   }
-  options->options.callbacks.event = [=](const Event& event) {
+  options->open.options().callbacks.event = [=](const Event& event) {
     function(context, std::string(Name(event.kind)).c_str(), event.text.c_str());
   };
 }
 
 firn_write_options* firn_write_options_new(void) { return new firn_write_options; }
 void firn_write_options_free(firn_write_options* options) { delete options; }
-firn_error* firn_write_options_set(firn_write_options* options, const char* name, uint64_t value) {
-  return SetOption(name, value, {FindOption(options->options, name)});
-}
-
-firn_error* firn_set_option(firn_database* database, const char* name, uint64_t value) {
-  MutableOptions changed;
-  firn_error* const error = SetOption(name, value, {FindOption(changed, name)});
-  return error != nullptr ? error : ErrorOf(database->database.SetOptions(changed));
-}
 
 firn_batch* firn_batch_new(void) { return new firn_batch; }
 void firn_batch_free(firn_batch* batch) { delete batch; }

@@ -13,9 +13,9 @@
 #include <variant>
 
 #include "firn/archive.h"
-#include "firn/archive_reader.h"
 #include "firn/c.h"
 #include "firn/database.h"
+#include "firn/open_options.h"
 #include "firn/reader.h"
 
 struct firn_error {
@@ -30,12 +30,11 @@ struct firn_value {
   }
 };
 struct firn_options {
-  firn::Options options;
+  firn::OpenOptions open;
   firn::KeyspaceOptions keyspace;
-  firn::ReaderOptions reader;
-  firn::ArchiveOptions archive;
-  firn::ArchiveReaderOptions archive_reader;
-  firn::MergeOperators merge_operators;
+};
+struct firn_write_options {
+  firn::WriteOptions options;
 };
 struct firn_database {
   firn::Database database;
@@ -78,8 +77,11 @@ inline firn_database* HandleOfReader(Reader opened) {
   return new firn_database{std::move(reader->database()), reader};
 }
 
-inline firn_options OrDefaults(const firn_options* options) {
-  return options == nullptr ? firn_options() : *options;
+inline std::string_view View(const char* data, std::size_t size) {
+  return data == nullptr ? std::string_view() : std::string_view(data, size);
+}
+inline OpenOptions OrDefaults(const firn_options* options) {
+  return options == nullptr ? OpenOptions() : options->open;
 }
 inline std::chrono::milliseconds Milliseconds(std::uint64_t count) {
   return std::chrono::milliseconds(std::min<std::uint64_t>(count, INT64_MAX));

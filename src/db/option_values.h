@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The contents of a firn::OpenOptions.
+#pragma once
+
+#include <string>
+
+#include "db/extended_options.h"
+#include "firn/archive.h"
+#include "firn/database.h"
+#include "firn/options.h"
+#include "firn/result.h"
+
+namespace firn {
+
+struct OptionValues {
+  Options options{};
+  ExtendedOptions extended{};
+  ArchiveOptions archive{};
+  MergeOperators merge_operators{};
+  // Null unless the database is archived. Only the archive's setters name the function, so a
+  // program that calls none of them links none of the archive.
+  Result<Database> (*open_archived)(const std::string& directory, OptionValues used) = nullptr;
+  Result<void> status{};  // The first failure of OpenOptions::Set.
+};
+
+}  // namespace firn
