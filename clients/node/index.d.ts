@@ -74,19 +74,58 @@ declare class FirnLevel<KDefault = string, VDefault = string>
   static verifyArchive (archive: string): Promise<{ objects: number, bytes: number, damage: string[] }>
 
   /** Creates a database in a new or empty folder, as it was at a moment, by default the newest. */
-  static restoreArchive (archive: string, location: string, moment?: Moment): Promise<ArchivePoint>
+  static restoreArchive (archive: string, location: string, moment?: Moment, options?: OpenOptions): Promise<ArchivePoint>
 }
 
 export interface DatabaseOptions<K, V>
   extends AbstractDatabaseOptions<K, V>, Omit<OpenOptions, 'passive'> {}
 
+/** The manual's reference explains each option, in snake case. Durations are milliseconds. */
 export interface OpenOptions extends AbstractOpenOptions {
-  /** Compress with LZ4. Defaults to true. */
-  compression?: boolean | undefined
+  /** Defaults to true, which is 'lz4'. */
+  compression?: boolean | 'none' | 'lz4' | 'zstd' | undefined
   /** Total memory budget in bytes. Defaults to 256 MiB. */
   memoryBudgetBytes?: number | undefined
   /** Bytes buffered in memory before they are flushed to a table. Defaults to 64 MiB. */
   writeBufferSize?: number | undefined
+  /** The same as `writeBufferSize`, which it overrides. */
+  memtableBytes?: number | undefined
+  /** Keep the whole database in memory. The location is then only a name. */
+  inMemory?: boolean | undefined
+  /** Open a copy or a checkpoint without changing any file. */
+  readOnly?: boolean | undefined
+  /** With 'disk', every write is like one with `sync`. Defaults to 'process'. */
+  durability?: 'process' | 'disk' | undefined
+  /** The most milliseconds before a write is synced in the background. Defaults to 100. */
+  syncInterval?: number | undefined
+  /** Keep a write-ahead log. Without one, a crash loses the writes that are not flushed. */
+  wal?: boolean | undefined
+  /** How the write-ahead log is written. Defaults to 'auto'. */
+  walAppend?: 'auto' | 'write' | 'mapped' | undefined
+  /** Uncompressed size of a data block. Defaults to 8 KiB. */
+  blockBytes?: number | undefined
+  /** Defaults to 10; 0 disables filters. */
+  bloomBitsPerKey?: number | undefined
+  /** Target size of the tables that compactions write. Defaults to 64 MiB. */
+  tableBytes?: number | undefined
+  /** Number of level 0 tables that triggers a compaction. Defaults to 12. */
+  level0TablesMax?: number | undefined
+  /** Size of level 0 that triggers a compaction. The default, 0, follows the memtable's size. */
+  level0BytesMax?: number | undefined
+  /** Size above which level 1 is compacted. The default, 0, follows the data. */
+  level1BytesMax?: number | undefined
+  /** Largest size ratio between adjacent deeper levels. Defaults to 10. */
+  levelRatio?: number | undefined
+  /** Run compactions in the background. Defaults to true. */
+  autoCompaction?: boolean | undefined
+  /** Compact before a level is full if that frees space or speeds up reads. Defaults to true. */
+  compactWhenIdle?: boolean | undefined
+  /** Rate limit for the writes of compactions. Defaults to 0: none. */
+  backgroundBytesPerSecond?: number | undefined
+  /** How many milliseconds to retain changes, for readers in other languages. Defaults to 0. */
+  changeRetention?: number | undefined
+  /** The same as `changeRetention`, which overrides it. */
+  keepChangesFor?: number | undefined
   /** The most threads that compact at once, up to 1,024. Defaults to 0: one per usable CPU. */
   backgroundThreads?: number | undefined
   /**
@@ -96,6 +135,10 @@ export interface OpenOptions extends AbstractOpenOptions {
   reader?: boolean | undefined
   /** Milliseconds between a reader's looks for new writes. Defaults to 2, or 1,000 for an archive. */
   pollInterval?: number | undefined
+  /** The cache of an archive's reader, instead of the location. If empty, it is in memory. */
+  cacheDirectory?: string | undefined
+  /** The size of that cache, instead of `localBytesMax`. */
+  cacheBytes?: number | undefined
   /** Archive the database continuously in a directory, or at a URL such as s3://bucket/prefix. */
   archive?: string | undefined
   /** How many milliseconds back a restore can go. Defaults to a week. */

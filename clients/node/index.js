@@ -52,11 +52,40 @@ function toMoment (moment) {
   return { time, sequence: moment.sequence }
 }
 
-function toNativeOptions (options) {
-  const { archive, at, archiveRetention, archiveInterval, localBytesMax, archiveBacklogBytesMax, archiveCloseTimeout } = options
-  const counts = { archiveRetention, archiveInterval, localBytesMax, archiveBacklogBytesMax, archiveCloseTimeout }
-  checkCounts({ ...counts, pollInterval: options.pollInterval })
-  if ([archive, at, ...Object.values(counts)].some(value => value !== undefined)) checkArchive(archive)
+function toCodec (compression) {
+  try {
+    native.checkOptions({ compression })
+    return compression
+  } catch {
+    return compression === false ? 'none' : undefined
+  }
+}
+
+// These options are as lenient as classic-level's: an unknown kind of value is ignored, and a size
+// loses its fraction.
+function fromClassicOptions (options) {
+  const { compression, memoryBudgetBytes, writeBufferSize, backgroundThreads } = options
+  const toNumber = value => ['number', 'bigint'].includes(typeof value) ? value : undefined
+  const toSize = value => typeof value === 'number'
+    ? BigInt.asUintN(64, BigInt(Number.isFinite(value) ? Math.trunc(value) : 0))
+    : toNumber(value)
+  return {
+    ...options,
+    compression: toCodec(compression),
+    memoryBudgetBytes: toSize(memoryBudgetBytes),
+    memtableBytes: options.memtableBytes ?? toSize(writeBufferSize),
+    backgroundThreads: toNumber(backgroundThreads)
+  }
+}
+
+function toNativeOptions (location, given) {
+  const options = fromClassicOptions(given)
+  const { archive, at } = options
+  const needsArchive = native.checkOptions(options)
+  if (needsArchive || archive !== undefined || at !== undefined) checkArchive(archive)
+  // Only the reader of an archive uses these.
+  options.cacheDirectory ??= location
+  options.cacheBytes ??= options.localBytesMax
   if (at === undefined) return options
   if (options.reader) throw new TypeError("The options 'at' and 'reader' exclude each other")
   return { ...options, at: toMoment(at) }
@@ -85,8 +114,9 @@ class FirnLevel extends AbstractLevel {
   }
 
   async _open (options) {
-    const nativeOptions = toNativeOptions(options)
-    if (options.createIfMissing && !options.reader) await mkdir(this.#location, { recursive: true })
+    const nativeOptions = toNativeOptions(this.#location, options)
+    const writesFiles = !options.reader && !options.readOnly && !options.inMemory
+    if (options.createIfMissing && writesFiles) await mkdir(this.#location, { recursive: true })
     return this[kNative].open(this.#location, nativeOptions)
   }
 
@@ -228,10 +258,10 @@ class FirnLevel extends AbstractLevel {
     return native.verifyArchive(archive)
   }
 
-  static async restoreArchive (archive, location, moment = {}) {
+  static async restoreArchive (archive, location, moment = {}, options = {}) {
     checkArchive(archive)
     checkLocation(location)
-    return native.restoreArchive(archive, location, toMoment(moment))
+    return native.restoreArchive(archive, location, toMoment(moment), fromClassicOptions(options))
   }
 }
 

@@ -3,7 +3,8 @@
 # it, and `npm install` provides the headers.
 cmake_path(GET CMAKE_CURRENT_SOURCE_DIR PARENT_PATH package)
 set(packages ${package}/node_modules)
-add_library(firn_node_module MODULE archive.cc database.cc open.cc work_queue.cc)
+add_library(firn_node_module MODULE archive.cc database.cc open.cc options.cc work_queue.cc)
+target_include_directories(firn_node_module PRIVATE ${PROJECT_SOURCE_DIR}/src)  # For the table of options.
 target_include_directories(firn_node_module SYSTEM PRIVATE
   ${packages}/node-addon-api ${packages}/node-api-headers/include)
 target_compile_definitions(firn_node_module PRIVATE NAPI_VERSION=8 NODE_ADDON_API_CPP_EXCEPTIONS
@@ -28,6 +29,7 @@ if(FIRN_TESTS)
   list(FILTER files INCLUDE REGEX "-test[.]js$")
   add_test(NAME node_client COMMAND node node_modules/.bin/tape ${files} WORKING_DIRECTORY ${package})
   set_tests_properties(node_client PROPERTIES LABELS quick COST 2 ENVIRONMENT "${FIRN_HOST_ENVIRONMENT}")
+  set_property(TEST node_client APPEND PROPERTY ENVIRONMENT FIRN_SOURCE=${PROJECT_SOURCE_DIR})
 endif()
 string(TOLOWER "${CMAKE_SYSTEM_NAME}" system)
 string(REPLACE x86_64 x64 processor "${CMAKE_SYSTEM_PROCESSOR}")

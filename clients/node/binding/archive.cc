@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "open_store.h"
+#include "options.h"
 #include "values.h"
 #include "work_queue.h"
 
@@ -65,25 +66,17 @@ Napi::Value VerifyObjects(const Napi::CallbackInfo& info) {  // URL
   });
 }
 
-Napi::Value RestoreMoment(const Napi::CallbackInfo& info) {  // URL, directory, moment
+Napi::Value RestoreMoment(const Napi::CallbackInfo& info) {  // URL, directory, moment, options
   return WithStore(
       info,
-      [directory = BytesOf(info[1]), moment = MomentOf(info[2].As<Napi::Object>())](
-          const Store& store) { return RestoreArchive(store, directory, moment); },
+      [directory = BytesOf(info[1]), moment = MomentOf(info[2].As<Napi::Object>()),
+       options = OpenOptionsOf(info[3].As<Napi::Object>())](const Store& store) {
+        return options.RestoreArchive(store, directory, moment);
+      },
       PointOf);
 }
 
 }  // namespace
-
-ArchiveOptions ArchiveOptionsOf(const Napi::Object& given) {
-  ArchiveOptions options;
-  ReadDuration(given.Get("archiveRetention"), options.retention);
-  ReadDuration(given.Get("archiveInterval"), options.interval);
-  ReadDuration(given.Get("archiveCloseTimeout"), options.close_timeout);
-  ReadCount(given.Get("archiveBacklogBytesMax"), options.backlog_bytes_max);
-  ReadCount(given.Get("localBytesMax"), options.local_bytes_max);
-  return options;
-}
 
 Moment MomentOf(const Napi::Object& given) {
   Moment moment;

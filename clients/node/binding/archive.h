@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The archive's options and reports, and the functions that need no open database. index.js has
+// The archive's moments and reports, and the functions that need no open database. index.js has
 // checked the types of all arguments.
 #pragma once
 
@@ -10,8 +10,6 @@
 
 namespace firn::node {
 
-// Leaves the store unset.
-ArchiveOptions ArchiveOptionsOf(const Napi::Object& given);
 // Converts { time, sequence }, with the time in milliseconds since 1970.
 Moment MomentOf(const Napi::Object& given);
 Napi::Object ReportOf(Napi::Env env, const ArchiveStatus& status);

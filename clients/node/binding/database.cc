@@ -20,6 +20,7 @@
 
 #include "archive.h"
 #include "open.h"
+#include "options.h"
 #include "values.h"
 #include "work_queue.h"
 
@@ -472,6 +473,7 @@ Napi::Object Init(Napi::Env env, Napi::Object exports) {
   env.SetInstanceData(classes.release());
   exports.Set("Database", HeldDatabase::Define(env));
   exports.Set("destroy", Napi::Function::New(env, Destroy));
+  exports.Set("checkOptions", Napi::Function::New(env, CheckGivenOptions));
   DefineArchive(env, exports);
   return exports;
 }

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "options.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "db/option_field.h"
+#include "db/option_table.h"
+#include "values.h"
+
+namespace firn::node {
+namespace {
+
+std::string CamelCase(std::string_view name) {
+  std::string text;
+  char previous = 0;
+  for (const char c : name) {
+    if (c != '_') {
+      text += previous == '_' && c >= 'a' ? static_cast<char>(c - 'a' + 'A') : c;
+    }
+    previous = c;
+  }
+  return text;
+}
+
+bool Assign(const OptionField& field, const Napi::Value& value) {
+  if (value.IsBoolean()) {
+    return field.Set(value.ToBoolean().Value());
+  }
+  if (value.IsBigInt()) {
+    bool is_exact = false;
+    const std::uint64_t number = value.As<Napi::BigInt>().Uint64Value(&is_exact);
+    return is_exact && field.Set(number);
+  }
+  if (value.IsNumber() && field.type() == OptionType::kDuration) {
+    std::uint64_t count = 0;
+    return OptionField(&count).Set(value.ToNumber().DoubleValue()) &&
+           field.Set(std::chrono::milliseconds(count));
+  }
+  if (value.IsNumber()) {
+    return field.Set(value.ToNumber().DoubleValue());
+  }
+  const bool is_bytes =
+      value.IsTypedArray() && value.As<Napi::TypedArray>().TypedArrayType() == napi_uint8_array;
+  return (value.IsString() || is_bytes) && field.Set(BytesOf(value));
+}
+
+Napi::Error InvalidValue(const OptionRow& row, const OptionField& field, const Napi::Value& value) {
+  const std::string name = CamelCase(row.name);
+  const bool is_count =
+      field.type() == OptionType::kUnsigned || field.type() == OptionType::kDuration;
+  if (is_count && row.range && value.IsNumber()) {
+    return ErrorOf(
+        value.Env(),
+        {ErrorCode::kInvalidArgument,
+         "option " + name + " is " + BytesOf(value) + ", must be an integer in the range " +
+             FormatReal(row.range->min) + " to " + FormatReal(row.range->max)});
+  }
+  return Napi::TypeError::New(value.Env(),
+                              "The option '" + name + "' must be " +
+                                  (is_count ? "a non-negative integer" : field.DescribeType()));
+}
+
+}  // namespace
+
+OpenOptions OpenOptionsOf(const Napi::Object& given) {
+  OpenOptions options;
+  for (const OptionRow& row : OptionTable()) {
+    const OptionField field = row.field(options.values());
+    const Napi::Value value = given.Get(CamelCase(row.name));
+    if (!value.IsUndefined() && !Assign(field, value)) {
+      throw InvalidValue(row, field, value);
+    }
+  }
+  return options;
+}
+
+Napi::Value CheckGivenOptions(const Napi::CallbackInfo& info) {
+  const auto given = info[0].As<Napi::Object>();
+  OpenOptionsOf(given);
+  const bool needs_archive = std::ranges::any_of(OptionTable(), [&](const OptionRow& row) {
+    return row.scope == OptionScope::kArchive && !given.Get(CamelCase(row.name)).IsUndefined();
+  });
+  return Napi::Boolean::New(info.Env(), needs_archive);
+}
+
+}  // namespace firn::node

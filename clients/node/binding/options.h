@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Converts a JavaScript object to options. Names are those of the table of options in camel case,
+// and durations are milliseconds. Other names are ignored, because abstract-level has its own.
+#pragma once
+
+#include <napi.h>
+
+#include "firn/open_options.h"
+
+namespace firn::node {
+
+// Throws if an option cannot hold its value.
+OpenOptions OpenOptionsOf(const Napi::Object& given);
+
+// Throws like OpenOptionsOf for its argument. Returns whether one of the options needs an archive.
+Napi::Value CheckGivenOptions(const Napi::CallbackInfo& info);
+
+}  // namespace firn::node
