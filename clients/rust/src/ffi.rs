@@ -161,6 +161,10 @@ functions! {
     fn firn_options_new() -> *mut firn_options;
     fn firn_options_set(options: *mut firn_options, name: *const c_char, value: u64)
         -> *mut firn_error;
+    fn firn_options_set_double(options: *mut firn_options, name: *const c_char, value: f64)
+        -> *mut firn_error;
+    fn firn_options_set_string(options: *mut firn_options, name: *const c_char, value: *const u8,
+        value_size: usize) -> *mut firn_error;
     fn firn_options_free(options: *mut firn_options);
     fn firn_resources_new_with_threads(memory_budget_bytes: usize, background_threads: c_uint)
         -> *mut firn_resources;

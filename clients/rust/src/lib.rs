@@ -55,6 +55,7 @@ mod ffi;
 mod handle;
 mod iter;
 mod keyspace;
+mod option_value;
 mod options;
 mod pinned;
 mod range;
@@ -73,6 +74,7 @@ pub use database::Database;
 pub use error::{Error, ErrorKind, Result};
 pub use iter::Iter;
 pub use keyspace::Keyspace;
+pub use option_value::OptionValue;
 pub use options::{
     Compression, Durability, KeyspaceOptions, MutableOption, Options, Resources, WalAppend,
     WriteOptions,

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Typed options. The C API sets them by name, and checks their ranges when a database opens.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ffi::CString;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::callbacks::{self, Callbacks, Event, FilterVerdict, MergeOperator, MergeResult};
-use crate::error::{Result, check};
+use crate::error::{Result, c_string, check};
+use crate::ffi;
 use crate::handle::Handle;
-use crate::{ffi, time};
+use crate::option_value::{OptionValue, Value, integers};
 
 /// The failures that an acknowledged write survives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,54 +46,32 @@ pub enum WalAppend {
     Mapped = 2,
 }
 
-trait Number {
-    fn number(self) -> u64;
-}
-
-macro_rules! numbers {
-    ($($type:ty),*) => {$(
-        impl Number for $type {
-            fn number(self) -> u64 {
-                self as u64
-            }
-        }
-    )*};
-}
-
-numbers!(bool, u32, u64, usize, Durability, Compression, WalAppend);
-
-impl Number for Duration {
-    fn number(self) -> u64 {
-        time::milliseconds(self)
-    }
-}
+integers!(Durability, Compression, WalAppend);
 
 /// The options that have been set, by their names in the C API.
 #[derive(Clone, Debug, Default)]
-struct Values(BTreeMap<&'static str, u64>);
+struct Values(BTreeMap<Cow<'static, str>, OptionValue>);
 
 impl Values {
-    /// # Safety
-    ///
-    /// `options` is a new object that nothing else frees, and `set` is its setter.
-    unsafe fn fill<T: ffi::Object>(
-        &self,
-        options: *mut T,
-        set: unsafe extern "C" fn(*mut T, *const std::ffi::c_char, u64) -> *mut ffi::firn_error,
-    ) -> Result<Handle<'static, T>> {
-        // SAFETY: Guaranteed by the caller.
-        let options = unsafe { Handle::new(options) };
-        for (&name, &value) in &self.0 {
-            let name = CString::new(name).expect("a name is an identifier");
-            // SAFETY: The options are live and not shared, and the name is a C string.
-            unsafe { check(set(options.raw(), name.as_ptr(), value)) }?;
+    fn to_options(&self) -> Result<Handle<'static, ffi::firn_options>> {
+        // SAFETY: The options are new, and nothing else frees them.
+        let options = unsafe { Handle::new(ffi::firn_options_new()) };
+        for (name, value) in &self.0 {
+            let name = c_string("an option's name", name.as_bytes())?;
+            let (raw, name) = (options.raw(), name.as_ptr());
+            // SAFETY: The options are live and not shared, the name is a C string, and the library
+            // copies the bytes.
+            unsafe {
+                check(match &value.0 {
+                    Value::Integer(number) => ffi::firn_options_set(raw, name, *number),
+                    Value::Real(number) => ffi::firn_options_set_double(raw, name, *number),
+                    Value::Bytes(bytes) => {
+                        ffi::firn_options_set_string(raw, name, bytes.as_ptr(), bytes.len())
+                    }
+                })
+            }?;
         }
         Ok(options)
-    }
-
-    fn to_options(&self) -> Result<Handle<'static, ffi::firn_options>> {
-        // SAFETY: The options are new, and this is their setter.
-        unsafe { self.fill(ffi::firn_options_new(), ffi::firn_options_set) }
     }
 }
 
@@ -105,7 +85,7 @@ macro_rules! setters {
         $(
             $(#[$doc])*
             pub fn $name(mut self, value: $type) -> Self {
-                self.values.0.insert(stringify!($name), value.number());
+                self.values.0.insert(stringify!($name).into(), value.into());
                 self
             }
         )*
@@ -190,6 +170,19 @@ impl Options {
         /// How often a [`Reader`](crate::Reader) looks for new writes: every 2 ms by default. At
         /// zero, only `catch_up` advances it.
         poll_interval: Duration,
+    }
+
+    /// Sets any option by its name in the manual, such as one from a configuration file. Opening
+    /// fails if the name is unknown, or if the option cannot hold the value.
+    ///
+    /// ```
+    /// let options = firn::Options::new().set("in_memory", true).set("compression", "zstd");
+    /// firn::Database::open_with("cache", &options)?;
+    /// # Ok::<(), firn::Error>(())
+    /// ```
+    pub fn set(mut self, name: &str, value: impl Into<OptionValue>) -> Self {
+        self.values.0.insert(name.to_owned().into(), value.into());
+        self
     }
 
     /// Shares memory and threads with other databases.
@@ -325,9 +318,18 @@ impl WriteOptions {
     }
 
     pub(crate) fn to_handle(&self) -> Handle<'static, ffi::firn_write_options> {
-        // SAFETY: The options are new, and this is their setter.
-        unsafe { self.values.fill(ffi::firn_write_options_new(), ffi::firn_write_options_set) }
-            .expect("the setters' types allow only values that the library accepts")
+        // SAFETY: The options are new, and nothing else frees them.
+        let options = unsafe { Handle::new(ffi::firn_write_options_new()) };
+        for (name, value) in &self.values.0 {
+            let name = CString::new(name.as_bytes()).expect("a name is an identifier");
+            let Value::Integer(number) = value.0 else {
+                unreachable!("write options are integers")
+            };
+            // SAFETY: The options are live and not shared, and the name is a C string.
+            unsafe { check(ffi::firn_write_options_set(options.raw(), name.as_ptr(), number)) }
+                .expect("the setters' types allow only values that the library accepts");
+        }
+        options
     }
 }
 
@@ -352,11 +354,11 @@ pub enum MutableOption {
 impl MutableOption {
     pub(crate) fn name_and_value(self) -> (&'static std::ffi::CStr, u64) {
         match self {
-            Self::MemoryBudgetBytes(value) => (c"memory_budget_bytes", value.number()),
-            Self::MemtableBytes(value) => (c"memtable_bytes", value.number()),
-            Self::Durability(value) => (c"durability", value.number()),
-            Self::AutoCompaction(value) => (c"auto_compaction", value.number()),
-            Self::CompactWhenIdle(value) => (c"compact_when_idle", value.number()),
+            Self::MemoryBudgetBytes(value) => (c"memory_budget_bytes", value as u64),
+            Self::MemtableBytes(value) => (c"memtable_bytes", value as u64),
+            Self::Durability(value) => (c"durability", value as u64),
+            Self::AutoCompaction(value) => (c"auto_compaction", value as u64),
+            Self::CompactWhenIdle(value) => (c"compact_when_idle", value as u64),
             Self::BackgroundBytesPerSecond(value) => (c"background_bytes_per_second", value),
         }
     }
@@ -397,7 +399,11 @@ mod tests {
         let header = include_str!("../../../include/firn/options.h");
         let mut expected = fields(header, "Options");
         expected.retain(|name| !["keep_changes_for", "resources", "callbacks"].contains(&&**name));
-        expected.extend(["change_retention".into(), "poll_interval".into()]);
+        expected.push("change_retention".into());
+        let extended =
+            fields(include_str!("../../../src/db/extended_options.h"), "ExtendedOptions");
+        // The crate has no reader for archives.
+        expected.extend(extended.into_iter().filter(|name| !name.starts_with("cache_")));
         assert_eq!(Options::NAMES, expected);
         assert_eq!(KeyspaceOptions::NAMES, fields(header, "KeyspaceOptions"));
         assert_eq!(WriteOptions::NAMES, fields(header, "WriteOptions"));

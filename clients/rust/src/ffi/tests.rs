@@ -37,7 +37,7 @@ macro_rules! c_types {
 c_types! {
     c_void => "void", u8 => "char", i8 => "char", c_int => "int",
     c_uint => "unsigned", i64 => "int64_t", u64 => "uint64_t", usize => "size_t",
-    firn_entry => "firn_entry"
+    f64 => "double", firn_entry => "firn_entry"
 }
 
 impl<T: CType> CType for *const T {

@@ -4,6 +4,7 @@
 mod features;
 mod misuse;
 mod model;
+mod options;
 
 use std::time::Duration;
 
