@@ -12,11 +12,12 @@
 #include <string>
 #include <string_view>
 
+#include "db/extended_options.h"
 #include "firn/options.h"
 #include "firn/result.h"
 #include "net/log.h"
 #include "net/tls/tls_settings.h"
-#include "server/etcd/auto_compaction.h"
+#include "server/etcd/etcd_retention.h"
 #include "server/service/limits.h"
 
 namespace firn::server {
@@ -82,6 +83,7 @@ struct Config {
   LogLevel log_level = LogLevel::kInfo;
   Durability durability = Durability::kDisk;
   Options engine;
+  ExtendedOptions extended;
   std::size_t log_segment_bytes = std::size_t{16} << 20;
   std::size_t log_kept_bytes = std::size_t{64} << 20;
   ArchiveConfig archive;

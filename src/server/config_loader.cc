@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/config_loader.h"
 
-#define TOML_EXCEPTIONS 0
 #include <regex.h>
 #include <toml++/toml.h>
 #include <unistd.h>
@@ -12,6 +11,9 @@
 #include "base/check.h"
 #include "base/edit_distance.h"
 #include "base/saved_text.h"
+#include "base/text/ascii.h"
+#include "base/text/byte_size.h"
+#include "db/option_field.h"
 #include "env/posix_file_system.h"
 #include "firn/limits.h"
 #include "server/config.h"
@@ -71,10 +73,8 @@ bool IsMisspelling(std::string_view name, std::string_view known) {
 
 // The inverse of SettingName.
 std::string EnvironmentName(std::string_view setting) {
-  std::string name(kPrefix);
-  for (const char c : setting) {
-    name += c == '-' ? '_' : (c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c);
-  }
+  std::string name = std::string(kPrefix) + text::UpperCase(setting);
+  std::ranges::replace(name, '-', '_');
   return name;
 }
 
@@ -134,24 +134,29 @@ Result<void> AssignEnvironment(LoadedConfig& loaded, const Assignments& environm
   return {};
 }
 
-// Accepts top-level keys with string, integer or boolean values.
+// Accepts top-level keys with string, integer or boolean values, and floats where they apply.
 Result<void> AssignFile(LoadedConfig& loaded, const std::string& path) {
   const auto error_at = [&path](const toml::source_region& source, const std::string& what) {
     return InvalidConfig(path + " line " + std::to_string(source.begin.line) + ": " + what);
   };
   FIRN_TRY_ASSIGN(const std::string content, ReadWholeFile(*PosixFileSystem(), path));
-  const toml::parse_result parsed = toml::parse(DecodeSavedText(content));
-  if (!parsed) {
-    return error_at(parsed.error().source(), std::string(parsed.error().description()));
+  toml::table table;
+  try {  // The installed library is built to throw.
+    table = toml::parse(DecodeSavedText(content));
+  } catch (const toml::parse_error& error) {
+    return error_at(error.source(), std::string(error.description()));
   }
-  for (const auto& [key, node] : parsed.table()) {
+  for (const auto& [key, node] : table) {
+    const Setting* const setting = Find(key.str());
     std::string text;
     if (const auto* string = node.as_string()) {
       text = string->get();
     } else if (const auto* number = node.as_integer()) {
       text = std::to_string(number->get());
     } else if (const auto* boolean = node.as_boolean()) {
-      text = boolean->get() ? "true" : "false";
+      text = FormatBoolean(boolean->get());
+    } else if (node.is_floating_point() && setting != nullptr && setting->is_real) {
+      text = FormatReal(node.as_floating_point()->get());
     } else {
       return error_at(node.source(),
                       std::string(key.str()) + " is neither a string, an integer nor a boolean");
@@ -183,10 +188,10 @@ void FitToContainer(LoadedConfig& loaded, std::uint64_t limit) {
   ShrinkDefault(loaded, "memory", config.engine.memory_budget_bytes, quarter);
   ShrinkDefault(loaded, "request-memory", config.limits.request_memory_bytes, quarter);
   if (config.engine.memory_budget_bytes > limit / 3 * 2) {
-    loaded.warnings.push_back(config.NameOf("memory") + " " +
-                              FormatBytes(config.engine.memory_budget_bytes) +
-                              " is too large for the container's limit of " + FormatBytes(limit) +
-                              ": lower it or raise the limit, or the kernel may kill the node");
+    loaded.warnings.push_back(
+        config.NameOf("memory") + " " + text::ExactSize(config.engine.memory_budget_bytes) +
+        " is too large for the container's limit of " + text::ExactSize(limit) +
+        ": lower it or raise the limit, or the kernel may kill the node");
   }
 }
 
@@ -203,7 +208,7 @@ void FitToMemory(LoadedConfig& loaded) {
   ShrinkDefault(loaded, "etcd-request-max", request, batch_max);
   if (const std::size_t fitting = std::min(batch_max, kValueBytesMax); request > fitting) {
     loaded.warnings.push_back(SpellSettings(
-        config, "{etcd-request-max} is lowered to " + FormatBytes(fitting) +
+        config, "{etcd-request-max} is lowered to " + text::ExactSize(fitting) +
                     ": a request must fit " +
                     (fitting == kValueBytesMax ? "the largest value" : "a quarter of {memory}")));
     request = fitting;
@@ -213,10 +218,8 @@ void FitToMemory(LoadedConfig& loaded) {
 }  // namespace
 
 std::string SettingName(std::string_view variable) {
-  std::string name(variable.substr(variable.find('_') + 1));
-  for (char& c : name) {
-    c = c == '_' ? '-' : (c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c);
-  }
+  std::string name = text::LowerCase(variable.substr(variable.find('_') + 1));
+  std::ranges::replace(name, '_', '-');
   return name;
 }
 

@@ -2,10 +2,12 @@
 #include "server/config_validation.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "base/check.h"
 #include "base/duration.h"
 #include "base/list_items.h"
+#include "base/text/byte_size.h"
 #include "db/option_table.h"
 #include "firn/limits.h"
 #include "net/endpoint.h"
@@ -100,12 +102,12 @@ Result<void> CheckWriteSize(const Config& config, const std::string& setting, st
                             std::size_t bytes_max) {
   const std::size_t quarter = config.engine.memory_budget_bytes / 4;
   if (bytes > bytes_max) {
-    return InvalidConfig(setting + " must be at most " + FormatBytes(bytes_max));
+    return InvalidConfig(setting + " must be at most " + text::ExactSize(bytes_max));
   }
   if (bytes + kBatchMargin > quarter) {
-    return InvalidConfig(setting + " " + FormatBytes(bytes) + ": must be at least " +
-                         FormatBytes(kBatchMargin) + " below a quarter of {memory}, which is " +
-                         FormatBytes(quarter));
+    return InvalidConfig(setting + " " + text::ExactSize(bytes) + ": must be at least " +
+                         text::ExactSize(kBatchMargin) + " below a quarter of {memory}, which is " +
+                         text::ExactSize(quarter));
   }
   return {};
 }
@@ -113,8 +115,8 @@ Result<void> CheckWriteSize(const Config& config, const std::string& setting, st
 Result<void> CheckLimits(const Config& config) {
   const Limits& limits = config.limits;
   if (config.engine.memory_budget_bytes < kMemoryMin) {
-    return InvalidConfig("{memory} " + FormatBytes(config.engine.memory_budget_bytes) +
-                         ": must be at least " + FormatBytes(kMemoryMin));
+    return InvalidConfig("{memory} " + text::ExactSize(config.engine.memory_budget_bytes) +
+                         ": must be at least " + text::ExactSize(kMemoryMin));
   }
   FIRN_TRY(CheckWriteSize(config, "{value-max}", limits.value_bytes_max, kValueBytesMax));
   FIRN_TRY(CheckWriteSize(config, "{batch-max}", limits.batch_bytes_max, kBatchBytesMax));
@@ -141,7 +143,7 @@ Result<void> CheckLimits(const Config& config) {
     return InvalidConfig("{election-ticks} must be at least " + std::to_string(kElectionTicksMin));
   }
   if (limits.page_bytes_max < kPageMin) {
-    return InvalidConfig("{page-max} must be at least " + FormatBytes(kPageMin));
+    return InvalidConfig("{page-max} must be at least " + text::ExactSize(kPageMin));
   }
   return {};
 }
@@ -150,7 +152,7 @@ Result<void> CheckArchive(const ArchiveConfig& archive) {
   constexpr std::size_t kLocalMin = std::size_t{1} << 20;
   if (archive.local_bytes != 0 && (archive.url.empty() || archive.local_bytes < kLocalMin)) {
     return InvalidConfig("archive-local-limit needs archive, and must be at least " +
-                         FormatBytes(kLocalMin));
+                         text::ExactSize(kLocalMin));
   }
   if (archive.interval < std::chrono::milliseconds(10) ||
       archive.interval > std::chrono::hours(1)) {
@@ -163,24 +165,17 @@ Result<void> CheckArchive(const ArchiveConfig& archive) {
   return {};
 }
 
-// Runs the engine's validation and translates option names to setting names.
-Result<void> CheckEngine(Options options) {
+Result<void> CheckEngine(const Config& config) {
+  Options options = config.engine;
   options.wal = false;  // The Raft log replaces the WAL.
-  const Result<void> checked = CheckOptions(options);
-  if (checked) {
+  const std::optional<OptionProblem> problem = FindOptionProblem(options, config.extended);
+  if (!problem) {
     return {};
   }
-  std::string text = checked.error().context;
-  for (const auto& [option, setting] :
-       {std::pair{"memory_budget_bytes", "{memory}"}, std::pair{"memtable_bytes", "{memtable}"},
-        std::pair{"level0_tables_max", "{level0-tables}"},
-        std::pair{"background_threads", "{background-threads}"}}) {
-    for (std::size_t at = 0; (at = text.find(option)) != std::string::npos;) {
-      text.replace(at, std::string_view(option).size(), setting);
-    }
-  }
-  constexpr std::string_view kOption = "option ";
-  return InvalidConfig(text.starts_with(kOption) ? text.substr(kOption.size()) : text);
+  const OptionRow& row = *problem->row;
+  const std::string name =
+      row.setting.empty() ? std::string(row.name) : "{" + std::string(row.setting) + "}";
+  return InvalidConfig(name + " " + problem->predicate);
 }
 
 // The message has its settings in braces.
@@ -215,7 +210,7 @@ Result<void> CheckSettings(const Config& config) {
   }
   FIRN_TRY(CheckLimits(config));
   FIRN_TRY(CheckArchive(config.archive));
-  return CheckEngine(config.engine);
+  return CheckEngine(config);
 }
 
 }  // namespace

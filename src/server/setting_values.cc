@@ -1,54 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/setting_values.h"
 
-#include <algorithm>
-#include <array>
 #include <charconv>
 #include <limits>
 
 #include "base/duration.h"
+#include "base/text/byte_size.h"
 #include "net/endpoint.h"
 #include "net/socket_address.h"
 
 namespace firn::server {
 
-namespace {
-
-struct Unit {
-  std::string_view name;
-  std::uint64_t factor;
-};
-
-constexpr std::array kByteUnits = {Unit{"GiB", std::uint64_t{1} << 30},
-                                   Unit{"MiB", std::uint64_t{1} << 20},
-                                   Unit{"KiB", std::uint64_t{1} << 10}};
-
-}  // namespace
-
 Error InvalidInput(std::string_view text, std::string_view wanted) {
   return {ErrorCode::kInvalidArgument, "'" + std::string(text) + "' is not " + std::string(wanted)};
 }
 
-Result<std::size_t> ParseBytes(std::string_view text) {
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  const std::string_view unit = text.substr(static_cast<std::size_t>(end - text.data()));
-  const auto found = std::ranges::find(kByteUnits, unit, &Unit::name);
-  const std::uint64_t factor = found == kByteUnits.end() ? 1 : found->factor;
-  if (error != std::errc() || (found == kByteUnits.end() && !unit.empty()) ||
-      number > static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max()) / factor) {
-    return InvalidInput(text, "a size: use a byte count or a value like 16KiB, 64MiB or 1GiB");
-  }
-  return number * factor;
-}
-
-std::string FormatBytes(std::size_t bytes) {
-  for (const Unit& unit : kByteUnits) {
-    if (bytes >= unit.factor && bytes % unit.factor == 0) {
-      return std::to_string(bytes / unit.factor) + std::string(unit.name);
+Result<bool> ParseBoolean(std::string_view text) {
+  for (const std::string_view yes : {"true", "yes", "on", "1"}) {
+    if (text == yes) {
+      return true;
     }
   }
-  return std::to_string(bytes);
+  for (const std::string_view no : {"false", "no", "off", "0"}) {
+    if (text == no) {
+      return false;
+    }
+  }
+  return InvalidInput(text, "true or false");
+}
+
+std::string FormatBoolean(bool on) { return on ? "true" : "false"; }
+
+Result<std::size_t> ParseBytes(std::string_view text) {
+  if (const auto bytes = text::ParseSize(text)) {
+    return *bytes;
+  }
+  return InvalidInput(text, "a size: use a byte count or a value like 16KiB, 64MiB or 1GiB");
 }
 
 Result<std::chrono::milliseconds> ParseTime(std::string_view text) {

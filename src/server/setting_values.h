@@ -18,13 +18,17 @@ namespace firn::server {
 // "'5' is not " followed by `wanted`.
 Error InvalidInput(std::string_view text, std::string_view wanted);
 
+// "true", "yes", "on", "1", and their opposites.
+Result<bool> ParseBoolean(std::string_view text);
+std::string FormatBoolean(bool on);
+
 // "67108864", "64MiB", "16KiB", "1GiB".
 Result<std::size_t> ParseBytes(std::string_view text);
-std::string FormatBytes(std::size_t bytes);
 
 // "250ms", "10s", "5m", "1h".
 Result<std::chrono::milliseconds> ParseTime(std::string_view text);
 
+inline constexpr std::uint64_t kSettingCountMax = 1'000'000'000;
 Result<std::uint64_t> ParseCount(std::string_view text, std::uint64_t max);
 
 // "host:port", with port 0 to 65535 and an IPv6 host in brackets.

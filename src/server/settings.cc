@@ -3,34 +3,23 @@
 
 #include <algorithm>
 #include <type_traits>
+#include <vector>
 
 #include "archive/s3/store_url.h"
 #include "base/check.h"
 #include "base/duration.h"
 #include "base/list_items.h"
+#include "base/text/byte_size.h"
+#include "db/option_table.h"
 #include "net/endpoint.h"
 #include "replica/membership_rules.h"
-#include "replica/requests.h"
 #include "server/config.h"
+#include "server/setting_options.h"
 #include "server/setting_values.h"
 
 namespace firn::server {
 
 namespace {
-
-Result<bool> ParseBoolean(std::string_view text) {
-  for (const std::string_view yes : {"true", "yes", "on", "1"}) {
-    if (text == yes) {
-      return true;
-    }
-  }
-  for (const std::string_view no : {"false", "no", "off", "0"}) {
-    if (text == no) {
-      return false;
-    }
-  }
-  return InvalidInput(text, "true or false");
-}
 
 Result<std::string> ParseText(std::string_view text) { return std::string(text); }
 std::string FormatText(std::string text) { return text; }
@@ -141,19 +130,16 @@ constexpr ValueType<std::string> kAddressList{"HOST:PORT,…", ParseAddressList,
 constexpr ValueType<std::string> kEndpoints{"HOST:PORT,…", ParseEndpoints, FormatText};
 constexpr ValueType<std::string> kNameList{"NAME,…", ParseText, FormatText};
 constexpr ValueType<std::string> kMetricsUrls{"URL,…", ParseMetricsUrls, FormatText};
-constexpr ValueType<std::size_t> kBytes{"BYTES", ParseBytes, FormatBytes};
+constexpr ValueType<std::size_t> kBytes{"BYTES", ParseBytes, text::ExactSize};
 constexpr ValueType<std::chrono::milliseconds> kDuration{"TIME", ParseTime, FormatDuration};
 constexpr ValueType<std::chrono::milliseconds> kPeriod{"TIME", ParsePeriod, FormatPeriod};
 constexpr ValueType<std::string> kStoreUrl{"URL", ParseOptionalUrl, FormatText};
 constexpr ValueType<EtcdRetention> kRetention{"AMOUNT", ParseRetention, FormatRetention};
-constexpr ValueType<bool> kSwitch{"", ParseBoolean,
-                                  [](bool on) { return std::string(on ? "true" : "false"); }};
+constexpr ValueType<bool> kSwitch{"", ParseBoolean, FormatBoolean};
 constexpr ValueType<std::uint64_t> kCount{
-    "N", [](std::string_view text) { return ParseCount(text, 1'000'000'000); },
+    "N", [](std::string_view text) { return ParseCount(text, kSettingCountMax); },
     [](std::uint64_t count) { return std::to_string(count); }};
 
-constexpr std::pair<std::string_view, Compression> kCompressions[] = {
-    {"none", Compression::kNone}, {"lz4", Compression::kLz4}, {"zstd", Compression::kZstd}};
 constexpr std::pair<std::string_view, ClientCertificates> kClientCertificates[] = {
     {"ignored", ClientCertificates::kIgnored},
     {"optional", ClientCertificates::kOptional},
@@ -203,10 +189,24 @@ Setting Define(std::string_view name, ValueType<Value> type, std::string_view ab
   return {name, type.placeholder, about, set, get, type.is_secret};
 }
 
+// Gives a row of the engine's table its place among the settings.
+Setting EngineOption(std::string_view name) { return SettingOf(*FindOptionRow(name)); }
+
+// Adds the rows that have no place of their own, before the settings of the Raft log.
+std::vector<Setting> WithOtherEngineOptions(std::span<const Setting> placed) {
+  std::vector<Setting> all(placed.begin(), placed.end());
+  for (const OptionRow& row : OptionTable()) {
+    if (!row.setting.empty() && std::ranges::count(placed, row.setting, &Setting::name) == 0) {
+      all.insert(std::ranges::find(all, "log-segment", &Setting::name), SettingOf(row));
+    }
+  }
+  return all;
+}
+
 }  // namespace
 
 std::span<const Setting> Settings() {
-  static const std::vector<Setting> all = {
+  static const std::vector<Setting> placed = {
       Define("data", kDirectory, "Data directory; created if missing", &Config::data),
       Define("listen", kAddress, "Address for clients; port 0 picks a free port", &Config::listen),
       Define("peer-listen", kEndpoints, "Addresses for other members", &Config::peer_listen),
@@ -328,25 +328,16 @@ std::span<const Setting> Settings() {
              &Config::peer_listen_plaintext),
       Define("reflection", kSwitch, "Enable gRPC server reflection", &Config::reflection),
 
-      Define("memory", kBytes,
-             "Memory budget for memtables, the block cache and filters; the default shrinks to a "
-             "quarter of a container's limit",
-             &Config::engine, &Options::memory_budget_bytes),
-      Define("memtable", kBytes, "Memtable size that triggers a flush", &Config::engine,
-             &Options::memtable_bytes),
+      EngineOption("memory_budget_bytes"),
+      EngineOption("memtable_bytes"),
       Define("durability", Choice<kDurabilities>("MODE"),
              "What acknowledged writes survive: disk (power loss) or process (server crashes, but "
              "not a cluster-wide power loss)",
              &Config::durability),
-      Define("compression", Choice<kCompressions>("CODEC"), "Block compression: none, lz4 or zstd",
-             &Config::engine, &Options::compression),
-      Define("auto-compaction", kSwitch, "Compact tables automatically", &Config::engine,
-             &Options::auto_compaction),
-      Define("level0-tables", kCount, "Number of level 0 tables that triggers a compaction",
-             &Config::engine, &Options::level0_tables_max),
-      Define("background-threads", kCount,
-             "Threads for compaction and compression; 0 means one per CPU, at least two",
-             &Config::engine, &Options::background_threads),
+      EngineOption("compression"),
+      EngineOption("auto_compaction"),
+      EngineOption("level0_tables_max"),
+      EngineOption("background_threads"),
       Define("log-segment", kBytes, "Maximum size of a Raft log segment",
              &Config::log_segment_bytes),
       Define("log-kept", kBytes,
@@ -407,6 +398,7 @@ std::span<const Setting> Settings() {
       Define("scan-idle", kDuration, "Idle timeout between the pages of a scan", &Config::limits,
              &Limits::scan_idle_max),
   };
+  static const std::vector<Setting> all = WithOtherEngineOptions(placed);
   return all;
 }
 

@@ -23,6 +23,7 @@ struct Setting {
   std::function<std::string(const Config& config)> get;
   // Secrets are never displayed and cannot be flags, which other local users can see.
   bool is_secret = false;
+  bool is_real = false;  // The configuration file may give it as a float.
 };
 // In display order.
 std::span<const Setting> Settings();

@@ -65,7 +65,7 @@ class Packages(unittest.TestCase):
 
     def test_each_component_has_a_package_that_declares_its_dependencies(self):
         self.assertEqual(sorted(self.paths), sorted(PACKAGES))
-        for library in ("libc6", "libgrpc++1.51", "libzstd1"):
+        for library in ("libc6", "libgrpc++1.51", "libtomlplusplus3", "libzstd1"):
             self.assertIn(f"{library} (>=", self.field("firn", "Depends"))
         self.assertNotIn("libgrpc", self.field("libfirn0.2", "Depends"))
         self.assertNotIn("libcurl", self.field("libfirn0.2", "Depends"))
