@@ -71,16 +71,28 @@ def option(statement: str, comment: str) -> list[str]:
     return [code(name), code(re.sub("std::|chrono::", "", kind)), default, comment]
 
 
-def option_table() -> dict[str, tuple[str, str, bool]]:
-    """Maps each row of the table of options to its member, its range, and whether it is mutable."""
+def option_table(struct: str = "Options") -> dict[str, tuple[str, str, bool]]:
+    """Maps a struct's rows in the table of options to member, range, and whether it is mutable."""
     def limit(text: str) -> str:
         number, _, shift = re.sub("ULL|'", "", text).partition(" << ")
-        return f"{number} {' KMGT'[int(shift) // 10]}iB" if shift else f"{int(number):,}"
+        return f"{number} {' KMGT'[int(shift) // 10]}iB" if shift else f"{float(number):,.15g}"
 
-    rows = re.findall(r'Option\("(\w+)",\s*&Options::(\w+)\)(?:\s*\.Range\((.+?),\s*(.+?)\))?'
-                      r"(\s*\.Mutable)?", source("src/db/option_table.cc"))
-    return {name: (member, f"{limit(low)} to {limit(high)}" if low else "", bool(mutable))
-            for name, member, low, high, mutable in rows}
+    text = source("src/db/option_table.cc")
+    rows = re.findall(rf'Option<&{struct}::(\w+)>\("(\w+)"\)(?:\s*\.Range\((.+?),\s*(.+?)\))?', text)
+    return {name: (member, f"{limit(low)} to {limit(high)}" if low else "",
+                   f'MutableOption("{name}"' in text) for member, name, low, high in rows}
+
+
+def ranged_options(struct: str, rows: Rows) -> str:
+    ranges = {code(each): row[1] for each, row in option_table(struct).items()}
+    return table("option | type | default | range | description",
+                 ([*row[:3], ranges.get(row[0], ""), row[3]] for row in rows))
+
+
+def extended_options() -> str:
+    body, = parse(r"(?ms)^struct ExtendedOptions \{$(.*?)^\};", source("src/**/extended_options.h"))
+    return "## Further options\n\nIn C++, `OpenOptions` sets these.\n\n" + ranged_options(
+        "ExtendedOptions", (option(*each) for each in declarations(body)))
 
 
 def declared_metrics() -> dict[str, str]:
@@ -132,9 +144,7 @@ class Reference:
                 known.setdefault(row[0], f"See [{name}](#{name.lower()}).")
             text += f"## {name}\n\n{comments[f'struct {name} {{']}".strip() + "\n\n"
             if name == "Options":
-                ranges = {code(each): row[1] for each, row in option_table().items()}
-                text += table("option | type | default | range | description",
-                              ([*row[:3], ranges.get(row[0], ""), row[3]] for row in rows))
+                text += ranged_options(name, rows) + extended_options()
             else:
                 text += table("option | type | default | description", rows)
         for line, name, body in re.findall(r"(?ms)^(enum class (\w+) .*?)$(.*?)^\};", header):
@@ -146,6 +156,8 @@ class Reference:
     def settings(self, old: str) -> str:
         about = dict(re.findall(r'Define\(\s*"([\w-]+)",[^,]+,\s*' + LITERALS,
                                 source("src/server/settings.cc")))
+        about |= re.findall(r'\.Setting\(\s*"([\w-]+)",\s*' + LITERALS,
+                            source("src/db/option_table.cc"))
         values = {flag.name[2:]: flag.value for flag in next(self.verbs("serve")).options}
         return table("setting | value | default | description", (
             [code(name), code(values.get(name, "")), code(default), unquote(about[name])]
