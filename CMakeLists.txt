@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
-project(firn VERSION 0.3.0 LANGUAGES CXX DESCRIPTION "An ordered key-value store")
+project(firn VERSION 0.4.0 LANGUAGES CXX DESCRIPTION "An ordered key-value store")
 
 # Inside another project, by FetchContent or add_subdirectory, Firn is the library alone.
 option(FIRN_SERVER "Build the node, the command line and the server, not just the library"
