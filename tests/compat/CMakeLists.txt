@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # What earlier releases stored. Programs written against them, program_0.1.0.cc among others, are
 # compiled by tests/install, which also looks for the symbols that they exported.
-firn_test(stored_test SOURCES stored_test.cc LINKS firn_archive)
+firn_test(stored_test SOURCES open_options_test.cc stored_test.cc LINKS firn_archive)
 target_include_directories(stored_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 target_compile_definitions(stored_test PRIVATE FIRN_CMAKE="${CMAKE_COMMAND}")
 add_executable(write_sample EXCLUDE_FROM_ALL write_sample.cc)
@@ -9,7 +9,7 @@ target_include_directories(write_sample PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(write_sample PRIVATE firn_build_flags firn_archive)
 firn_python_test(compat.c_api quick PYTEST c_api_test.py releases_test.py)
 if(FIRN_INSTALL)
-  firn_python_test(compat.built_for_0_2 quick PYTEST built_for_0_2_test.py
+  firn_python_test(compat.built_for_releases quick PYTEST built_for_releases_test.py
     ENVIRONMENT ${FIRN_CONSUMER_ENVIRONMENT})
 endif()
 

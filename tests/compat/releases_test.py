@@ -28,10 +28,15 @@ def test_every_earlier_release_has_fixtures_and_an_upgrade_test():
         assert f'"{version}": "{commit}"' in upgrades
 
 
-def test_options_gain_a_field_only_with_a_new_abi_tag():
+def test_the_last_release_has_programs_and_symbols():
+    version, _ = EARLIER[0]
+    for name in ("headers-{}.tar.xz", "c-program-{}.tar.xz", "program_{}.cc", "symbols_{}.txt"):
+        assert (HERE / name.format(version)).exists()
+
+
+def test_options_gain_no_field():
     header = (ROOT / "include/firn/options.h").read_text()
     body = re.search(r"(?ms)^struct Options \{$(.*?)^\};", header)[1]
     (tag,) = set(re.findall(r'abi_tag\("(\w+)"\)', (ROOT / "include/firn/database.h").read_text()))
     fields = re.findall(r"(?m)^ +[\w:<>]+ \w+(?: = .*|\{.*\});$", body)
-    assert (tag, len(fields)) == ("v3", 25), (
-        "if this tag has been released, follow src/db/released_options.cc; then update this test")
+    assert (tag, len(fields)) == ("v3", 25), "follow docs/internals/options.md"
