@@ -149,7 +149,7 @@ Result<Archiver*> ArchiverOf(const Engine& engine) {
 Result<std::shared_ptr<Engine>> OpenArchivedEngine(Environment environment,
                                                    const std::string& directory,
                                                    const Options& options, ArchiveSetup setup) {
-  FIRN_TRY(CheckOptions(options));
+  FIRN_TRY(CheckOptions(options, environment.extended));
   if (options.read_only || options.in_memory) {
     return Error{ErrorCode::kInvalidArgument,
                  "a database with an archive cannot have the option read_only or in_memory"};

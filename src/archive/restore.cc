@@ -40,6 +40,7 @@ Result<StatePoint> Build(const RestoreJob& job, const std::string& directory) {
                  .scheduler = job.environment.scheduler,
                  .seed = job.environment.seed,
                  .retention = job.environment.retention,
+                 .extended = job.environment.extended,
                  .allows_blob_files = job.environment.allows_blob_files},
                 directory, base.point);
   FIRN_TRY(replay.WriteTree(tree));

@@ -181,6 +181,7 @@ Result<void> DataDirectory::ForceNewCluster() {
   FIRN_TRY(Lock());
   NodeSetup draft = NewNodeSetup(server::DraftOf(node_));
   draft.engine = config_.engine;
+  draft.environment.extended = config_.extended;
   FIRN_TRY_ASSIGN(auto recovery, Recovery::Begin(draft, config_.data));
   server::Log(server::LogLevel::kWarning, "forcing a new cluster of this member alone",
               {{"term", std::to_string(recovery->last().term.value)},

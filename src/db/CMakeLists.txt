@@ -7,7 +7,7 @@ firn_part(db
     flusher.cc follower.cc health_reporter.cc
     history_accountant.cc insert_operation.cc iterator.cc keyspaces.cc known_tables.cc
     level_sizing.cc leveldb_guard.cc memory_budget.cc merged_value.cc merging_cursor.cc
-    multi_get.cc open.cc pinned_files.cc reader.cc
+    multi_get.cc open.cc open_options.cc option_field.cc pinned_files.cc reader.cc
     operand_search.cc option_table.cc point_read.cc read_only_file_system.cc read_path.cc
     read_set.cc released_options.cc repair.cc run_cursor.cc scan_bounds.cc scrubber.cc
     shared_resources.cc
@@ -17,7 +17,7 @@ firn_part(db
 if(FIRN_TESTS)
   firn_test(db_test
     SOURCES commit_queue_test.cc file_jobs_test.cc
-      flush_cut_test.cc flusher_test.cc level_sizing_test.cc
+      flush_cut_test.cc flusher_test.cc level_sizing_test.cc option_field_test.cc
       option_table_test.cc prepared_memory_test.cc publisher_test.cc tombstone_skip_cache_test.cc
       tree_test.cc view_test.cc write_path_test.cc
     LINKS firn_db

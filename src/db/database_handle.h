@@ -92,9 +92,11 @@ class DatabaseHandle {
 
 namespace firn {
 
+struct OptionValues;
+
 // The first and the last step of Database::Open. SystemEnvironment has real files and threads, and
 // adjusts the options to them.
-Environment SystemEnvironment(Options& used, const MergeOperators& merge_operators);
+Environment SystemEnvironment(OptionValues& values);
 Database DatabaseOf(std::shared_ptr<Engine> engine);
 
 }  // namespace firn

@@ -15,6 +15,7 @@
 #include "db/compaction/levels.h"
 #include "db/compaction/live_snapshots.h"
 #include "db/engine_observer.h"
+#include "db/extended_options.h"
 #include "db/version/version_set.h"
 #include "env/file_system.h"
 #include "env/scheduler.h"
@@ -40,6 +41,7 @@ struct Environment {
   // Called after every change of the tree, before the next one. Tests check the tree in it.
   std::function<void(const Version& version, const VersionEdit& change)> after_change{};
   MergeOperators merge_operators{};
+  ExtendedOptions extended{};
   // Starts the scrub at open, unless the database is read-only.
   std::optional<ScrubOptions> scrub{};
   bool holds_reserve = false;  // Preallocates the files of the SpaceReserve.

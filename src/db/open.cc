@@ -471,7 +471,7 @@ std::shared_ptr<Engine> MakeClosedEngine(Environment environment, const std::str
 
 Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std::string& directory,
                                              const Options& options) {
-  FIRN_TRY(CheckOptions(options));
+  FIRN_TRY(CheckOptions(options, environment.extended));
   const std::string path = environment.files->CanonicalPath(directory);
   // Writers depend on these lanes.
   constexpr std::array kLanes = {kFlushLane, kSyncLane, kCompactionLane, kOverdueLane,

@@ -16,6 +16,7 @@ namespace firn {
 struct Followed {
   std::unique_ptr<FollowSource> source;
   std::string directory;  // Where FollowSource::table_files has the tables. Errors name it.
+  ExtendedOptions extended{};
 };
 
 // The reader takes `scheduler` for itself. Returns an engine for the constructor of Reader.

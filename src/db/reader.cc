@@ -13,8 +13,10 @@
 #include "db/open.h"
 #include "db/open_reader.h"
 #include "db/option_table.h"
+#include "db/option_values.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
+#include "firn/open_options.h"
 
 namespace firn {
 namespace {
@@ -45,6 +47,7 @@ Result<void> CheckReaderOptions(const Options& options, const ReaderOptions& rea
 Result<std::shared_ptr<Engine>> OpenReader(Followed followed, std::shared_ptr<Scheduler> scheduler,
                                            Options options, const ReaderOptions& reader_options) {
   FIRN_TRY(CheckReaderOptions(options, reader_options));
+  FIRN_TRY(CheckOptions(options, followed.extended));
   options.read_only = true;
   FIRN_TRY(scheduler->Start(std::array{kPrepareLane, Follower::kSleepLane}));
   const std::shared_ptr<FileSystem> files = followed.source->table_files();
@@ -52,20 +55,25 @@ Result<std::shared_ptr<Engine>> OpenReader(Followed followed, std::shared_ptr<Sc
       MakeClosedEngine({.files = files,
                         .scheduler = std::move(scheduler),
                         .copies = files,
-                        .merge_operators = reader_options.merge_operators},
+                        .merge_operators = reader_options.merge_operators,
+                        .extended = followed.extended},
                        followed.directory, options);
   FIRN_TRY(engine->StartFollowing(std::move(followed.source), reader_options.poll_interval));
   return engine;
 }
 
-Result<Reader> Reader::Open(const std::string& directory, const Options& options,
-                            const ReaderOptions& reader_options) {
+Result<Reader> OpenOptions::OpenReader(const std::string& directory) const {
+  FIRN_TRY(values_->status);
+  const ReaderOptions reader_options{
+      values_->extended.poll_interval.value_or(ReaderOptions().poll_interval),
+      values_->merge_operators};
+  const Options& options = values_->options;
   FIRN_TRY(CheckReaderOptions(options, reader_options));
   const std::string path = PosixFileSystem()->CanonicalPath(directory);
   FIRN_TRY_ASSIGN(
       std::shared_ptr<Engine> engine,
-      OpenReader({MakeDirectorySource(PosixFileSystem(), path), path},
-                 MakeThreadScheduler(options.background_threads), options, reader_options));
+      firn::OpenReader({MakeDirectorySource(PosixFileSystem(), path), path, values_->extended},
+                       MakeThreadScheduler(options.background_threads), options, reader_options));
   return Reader(std::move(engine));
 }
 

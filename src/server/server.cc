@@ -81,6 +81,7 @@ NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& sc
   setup.log_reserve_files = kLogReserveFiles;
   setup.directory = config.data;
   setup.engine = config.engine;
+  setup.environment.extended = config.extended;
   setup.durability = config.durability;
   setup.boot_id = BootId();
   setup.log_segment_bytes = config.log_segment_bytes;

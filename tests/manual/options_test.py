@@ -17,11 +17,14 @@ MUTABLE = {name for name, (_, _, is_mutable) in ROWS.items() if is_mutable}
 ALIASES = {"change_retention": "keep_changes_for"}
 TABLE = generate.source("src/db/option_table.cc")
 HEADER = generate.source("include/firn/options.h")
+EXTENDED = generate.source("src/**/extended_options.h")
+LISTED = generate.source("tests/compat/options.golden")
 STUB = generate.source("clients/python/firn/_engine.pyi")
 NOT_BY_NAME = {"resources", "callbacks", "store"}  # Objects, which each binding sets in its way.
 PYTHON_TYPES = {"bool": "bool", "unsigned": "int", "size_t": "int", "uint64_t": "int",
                 "milliseconds": "_Time", "seconds": "_Time", "Durability": "_Durability",
-                "WalAppend": "_WalAppend", "Compression": "_Compression"}
+                "WalAppend": "_WalAppend", "Compression": "_Compression", "int": "int",
+                "double": "float", "string": "str | bytes"}
 
 
 def members(struct, header=HEADER):
@@ -45,12 +48,14 @@ def keywords(function):
 def test_every_member_has_a_row_of_its_name():
     assert {name: member for name, (member, _, _) in ROWS.items()} == {
         name: name for name in members("Options")} | ALIASES
+    assert {name: row[0] for name, row in generate.option_table("ExtendedOptions").items()} == {
+        name: name for name in members("ExtendedOptions", EXTENDED)}
 
 
 def test_mutable_rows_are_the_members_of_mutable_options():
     assert MUTABLE == members("ChangedOptions").keys()
-    for name, row in re.findall(r'Option\("(\w+)"([^"]*?\)),\n', TABLE):
-        assert set(re.findall(r"&(?:Mutable|Live)Options::(\w+)", row)) <= {name}
+    for name, row in re.findall(r'MutableOption\("(\w+)"([^;]*)', TABLE):
+        assert set(re.findall(r"&\w*Options::(\w+)", row)) == {name}
 
 
 @pytest.mark.parametrize("struct", ["KeyspaceOptions", "ScrubOptions", "WriteOptions"])
@@ -80,9 +85,11 @@ def test_stub_has_every_option_with_its_type(function, struct):
     expected |= {alias: expected[name] for alias, name in ALIASES.items() if name in expected}
     if function == "open":
         archive = members("ArchiveOptions", generate.source("include/firn/archive.h"))
-        body, = generate.parse(r"(?s)FindOption\(ArchiveOptions&(.*?)\n\}", TABLE)
-        names = {member: name for name, member in re.findall(r'"(\w+)", &options\.(\w+)', body)}
+        names = {row[0]: name for name, row in generate.option_table("ArchiveOptions").items()}
         expected |= {names[member]: PYTHON_TYPES[kind] for member, (kind, _) in archive.items()}
+        expected |= {name: PYTHON_TYPES[kind]
+                     for name, (kind, _) in members("ExtendedOptions", EXTENDED).items()
+                     if re.search(rf"(?m)^{name} \w+ (all|archive) ", LISTED)}
         expected["archive"] = "_Path"
     assert keywords(function) == expected
 

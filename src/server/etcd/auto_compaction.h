@@ -9,13 +9,9 @@
 #include <deque>
 #include <optional>
 
-namespace firn::server {
+#include "server/etcd/etcd_retention.h"
 
-// How much history to retain. If both are zero, all of it.
-struct EtcdRetention {
-  std::uint64_t revisions = 0;
-  std::chrono::milliseconds time{0};
-};
+namespace firn::server {
 
 class AutoCompaction {
  public:
