@@ -40,6 +40,7 @@ Result<StatePoint> Build(const RestoreJob& job, const std::string& directory) {
                  .scheduler = job.environment.scheduler,
                  .seed = job.environment.seed,
                  .retention = job.environment.retention,
+                 .extended = job.environment.extended,
                  .format_level = job.environment.format_level},
                 directory, base.point);
   FIRN_TRY(replay.WriteTree(tree));

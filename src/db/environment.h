@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "db/compaction/live_snapshots.h"
+#include "db/extended_options.h"
 #include "db/version/applied_point.h"
 #include "db/version/format_level.h"
 #include "env/file_system.h"
@@ -36,6 +37,7 @@ struct Environment {
   // Called after every change of the tree, before the next one. Tests check the tree in it.
   std::function<void(const Version& version, const VersionEdit& change)> after_change{};
   MergeOperators merge_operators{};
+  ExtendedOptions extended{};
   // Starts the scrub at open, unless the database is read-only.
   std::optional<ScrubOptions> scrub{};
   bool holds_reserve = false;                  // Preallocates the files of the SpaceReserve.

@@ -493,7 +493,7 @@ std::shared_ptr<Engine> MakeClosedEngine(Environment environment) {
 
 Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std::string& directory,
                                              const Options& options) {
-  FIRN_TRY(CheckOptions(options));
+  FIRN_TRY(CheckOptions(options, environment.extended));
   const std::string path = environment.files->CanonicalPath(directory);
   FIRN_TRY(environment.scheduler->Start(LanesFor(options)));
   if (environment.copies == nullptr) {

@@ -13,9 +13,11 @@
 #include "db/open.h"
 #include "db/open_reader.h"
 #include "db/option_table.h"
+#include "db/option_values.h"
 #include "db/reader_engine.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
+#include "firn/open_options.h"
 
 namespace firn {
 namespace {
@@ -49,13 +51,15 @@ Follower& FollowerOf(Engine& engine) { return static_cast<ReaderEngine&>(engine)
 Result<std::shared_ptr<Engine>> OpenReader(Followed followed, std::shared_ptr<Scheduler> scheduler,
                                            Options options, const ReaderOptions& reader_options) {
   FIRN_TRY(CheckReaderOptions(options, reader_options));
+  FIRN_TRY(CheckOptions(options, followed.extended));
   options.read_only = true;
   FIRN_TRY(scheduler->Start(std::array{kPrepareLane, Follower::kLane}));
   const std::shared_ptr<FileSystem> files = followed.source->table_files();
   EngineState::Start state = EmptyEngineState({.files = files,
                                                .scheduler = std::move(scheduler),
                                                .copies = files,
-                                               .merge_operators = reader_options.merge_operators},
+                                               .merge_operators = reader_options.merge_operators,
+                                               .extended = followed.extended},
                                               followed.directory, options);
   auto engine =
       ShareEngine(std::make_unique<ReaderEngine>(std::move(state), std::move(followed.source)));
@@ -63,14 +67,18 @@ Result<std::shared_ptr<Engine>> OpenReader(Followed followed, std::shared_ptr<Sc
   return std::shared_ptr<Engine>(std::move(engine));
 }
 
-Result<Reader> Reader::Open(const std::string& directory, const Options& options,
-                            const ReaderOptions& reader_options) {
+Result<Reader> OpenOptions::OpenReader(const std::string& directory) const {
+  FIRN_TRY(values_->status);
+  const ReaderOptions reader_options{
+      values_->extended.poll_interval.value_or(ReaderOptions().poll_interval),
+      values_->merge_operators};
+  const Options& options = values_->options;
   FIRN_TRY(CheckReaderOptions(options, reader_options));
   const std::string path = PosixFileSystem()->CanonicalPath(directory);
   FIRN_TRY_ASSIGN(
       std::shared_ptr<Engine> engine,
-      OpenReader({MakeDirectorySource(PosixFileSystem(), path), path},
-                 MakeThreadScheduler(options.background_threads), options, reader_options));
+      firn::OpenReader({MakeDirectorySource(PosixFileSystem(), path), path, values_->extended},
+                       MakeThreadScheduler(options.background_threads), options, reader_options));
   return Reader(std::move(engine));
 }
 

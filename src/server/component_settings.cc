@@ -31,6 +31,7 @@ NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& sc
   setup.environment.seed = EntropySeed();
   setup.environment.scrub = ScrubOptions{.pause = kScrubPause};
   setup.warn = [](const std::string& what) { Log(LogLevel::kWarning, "damage", {{"what", what}}); };
+  setup.environment.extended = config.extended;
   setup.environment.holds_reserve = true;
   setup.log_reserve_files = kLogReserveFiles;
   setup.directory = config.data;

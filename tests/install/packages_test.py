@@ -65,7 +65,7 @@ class TestPackages:
 
     def test_each_component_has_a_package_that_declares_its_dependencies(self):
         assert sorted(self.paths) == sorted(PACKAGES)
-        for library in ("libc6", "libgrpc++1.51", "libzstd1"):
+        for library in ("libc6", "libgrpc++1.51", "libtomlplusplus3", "libzstd1"):
             assert f"{library} (>=" in self.field("firn", "Depends")
         assert "libgrpc" not in self.field("libfirn0.2", "Depends")
         assert "libcurl" not in self.field("libfirn0.2", "Depends")
