@@ -13,7 +13,8 @@ add_executable(firn_bench_cluster_program main.cc)
 set_target_properties(firn_bench_cluster_program PROPERTIES
   OUTPUT_NAME firn-bench-cluster RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 target_link_libraries(firn_bench_cluster_program PRIVATE firn_build_flags
-  firn_bench_cluster_options firn_etcd_messages firn_client_verbs nlohmann_json::nlohmann_json)
+  firn_bench_cluster_options firn_etcd_messages firn_proto firn_cli_common
+  nlohmann_json::nlohmann_json)
 
 if(FIRN_TESTS)
   firn_test_code(firn_bench_cluster_options)

@@ -11,7 +11,7 @@
 
 #include <thread>
 
-#include "cli/child_process.h"
+#include "cli/common/child_process.h"
 #include "etcd/rpc.pb.h"
 #include "options.h"
 #include "system.h"

@@ -14,8 +14,8 @@
 #include <cstdlib>
 #include <sstream>
 
-#include "cli/client_command.h"
 #include "cli/commands/commands.h"
+#include "cli/store/client_command.h"
 #include "client/testing_transport.h"
 #include "golden/golden.h"
 #include "replica/backup/backup_format.h"

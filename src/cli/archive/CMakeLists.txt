@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # What the commands that read an archive share.
 firn_part(archive_commands
-  SOURCES archive_catalog.cc archive_location.cc archive_restore.cc moment_search.cc time_text.cc
-  USES replica member_archive backup archive
-    s3 db wal env base)
+  SOURCES archive_catalog.cc archive_location.cc archive_restore.cc moment_flags.cc
+    moment_search.cc time_text.cc
+  USES cli_common replica member_archive backup archive s3 db wal env base)
 if(FIRN_TESTS)
   firn_test(archive_commands_test SOURCES archive_location_test.cc time_text_test.cc
     LINKS firn_archive_commands)

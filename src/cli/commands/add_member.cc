@@ -2,8 +2,8 @@
 //
 // `firn add-member` adds a learner.
 #include "base/check.h"
-#include "cli/client_command.h"
 #include "cli/commands/commands.h"
+#include "cli/store/client_command.h"
 
 namespace firn::cli {
 

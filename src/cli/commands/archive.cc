@@ -7,11 +7,11 @@
 
 #include "base/check.h"
 #include "cli/archive/archive_catalog.h"
-#include "cli/byte_count.h"
+#include "cli/archive/moment_flags.h"
 #include "cli/commands/commands.h"
-#include "cli/json_output.h"
-#include "cli/moment_flags.h"
-#include "cli/text_table.h"
+#include "cli/common/byte_count.h"
+#include "cli/common/json_output.h"
+#include "cli/common/text_table.h"
 
 namespace firn::cli {
 

@@ -8,12 +8,12 @@
 
 #include "base/check.h"
 #include "cli/archive/archive_location.h"
-#include "cli/atomic_file.h"
-#include "cli/byte_count.h"
-#include "cli/client_command.h"
 #include "cli/commands/commands.h"
-#include "cli/private_files.h"
-#include "cli/progress_line.h"
+#include "cli/common/atomic_file.h"
+#include "cli/common/byte_count.h"
+#include "cli/common/private_files.h"
+#include "cli/common/progress_line.h"
+#include "cli/store/client_command.h"
 #include "replica/backup/backup_format.h"
 #include "replica/backup/backup_reader.h"
 

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cli/batch_lines.h"
 #include "cli/commands/commands.h"
-#include "cli/input.h"
+#include "cli/common/input.h"
+#include "cli/store/batch_lines.h"
 #include "cli/store/store_command.h"
 
 namespace firn::cli {

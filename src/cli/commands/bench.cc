@@ -6,9 +6,9 @@
 #include <cerrno>
 
 #include "base/check.h"
-#include "cli/child_process.h"
 #include "cli/commands/commands.h"
-#include "cli/paths.h"
+#include "cli/common/child_process.h"
+#include "cli/common/paths.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::cli {

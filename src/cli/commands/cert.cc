@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "base/check.h"
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
-#include "cli/path_kind.h"
+#include "cli/common/command_line.h"
+#include "cli/common/path_kind.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
 #include "net/tls/certificate_authority.h"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "cli/notation.h"
+#include "cli/common/notation.h"
 
 namespace firn::cli {
 

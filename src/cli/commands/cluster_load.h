@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/client_command.h"
+#include "cli/store/client_command.h"
 #include "cli/store/store.h"
 #include "cli/transfer/staged_load.h"
 

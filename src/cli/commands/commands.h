@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/client_command.h"
-#include "cli/command_line.h"
+#include "cli/common/command_line.h"
+#include "cli/store/client_command.h"
 
 namespace firn::cli {
 

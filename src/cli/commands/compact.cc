@@ -2,9 +2,9 @@
 //
 // `firn compact` compacts a node's tables.
 #include "base/check.h"
-#include "cli/byte_count.h"
-#include "cli/client_command.h"
 #include "cli/commands/commands.h"
+#include "cli/common/byte_count.h"
+#include "cli/store/client_command.h"
 
 namespace firn::cli {
 

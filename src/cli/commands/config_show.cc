@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
-#include "cli/setting_flags.h"
+#include "cli/commands/setting_flags.h"
+#include "cli/common/command_line.h"
 #include "server/config.h"
 #include "server/settings.h"
 

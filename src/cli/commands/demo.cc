@@ -17,15 +17,15 @@
 #include <utility>
 
 #include "base/check.h"
-#include "cli/child_process.h"
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
-#include "cli/demo_load.h"
-#include "cli/demo_script.h"
-#include "cli/error_report.h"
-#include "cli/input.h"
-#include "cli/path_kind.h"
-#include "cli/text_table.h"
+#include "cli/commands/demo_load.h"
+#include "cli/commands/demo_script.h"
+#include "cli/common/child_process.h"
+#include "cli/common/command_line.h"
+#include "cli/common/error_report.h"
+#include "cli/common/input.h"
+#include "cli/common/path_kind.h"
+#include "cli/common/text_table.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::cli {

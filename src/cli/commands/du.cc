@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cli/byte_count.h"
 #include "cli/commands/commands.h"
-#include "cli/path_kind.h"
+#include "cli/commands/usage_output.h"
+#include "cli/common/byte_count.h"
+#include "cli/common/path_kind.h"
 #include "cli/store/store_command.h"
-#include "cli/usage_output.h"
 #include "db/directory_source.h"
 #include "db/open_reader.h"
 #include "env/posix_file_system.h"

@@ -7,12 +7,12 @@
 #include <optional>
 
 #include "base/check.h"
-#include "cli/atomic_file.h"
-#include "cli/byte_count.h"
 #include "cli/commands/commands.h"
-#include "cli/prefix_end.h"
-#include "cli/private_files.h"
-#include "cli/progress_line.h"
+#include "cli/common/atomic_file.h"
+#include "cli/common/byte_count.h"
+#include "cli/common/prefix_end.h"
+#include "cli/common/private_files.h"
+#include "cli/common/progress_line.h"
 #include "cli/store/store_command.h"
 #include "cli/transfer/directory_dump.h"
 #include "cli/transfer/dump_writer.h"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `firn etcd`, the parent of the commands that concern etcd.
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
+#include "cli/common/command_line.h"
 
 namespace firn::cli {
 

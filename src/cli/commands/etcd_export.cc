@@ -4,9 +4,9 @@
 #include <cstdio>
 
 #include "base/check.h"
-#include "cli/atomic_file.h"
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
+#include "cli/common/atomic_file.h"
+#include "cli/common/command_line.h"
 #include "cli/store/etcd_command.h"
 #include "etcd/rpc.pb.h"
 #include "firn/result.h"

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "base/check.h"
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
+#include "cli/common/command_line.h"
 #include "cli/store/etcd_command.h"
 #include "etcd/command.h"
 #include "etcd/import.pb.h"

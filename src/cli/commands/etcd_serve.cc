@@ -9,14 +9,14 @@
 #include <optional>
 #include <vector>
 
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/config_show.h"
 #include "cli/commands/serve.h"
-#include "cli/error_report.h"
-#include "cli/etcd_flags.h"
-#include "cli/paths.h"
-#include "cli/setting_flags.h"
+#include "cli/commands/setting_flags.h"
+#include "cli/common/command_line.h"
+#include "cli/common/error_report.h"
+#include "cli/common/paths.h"
+#include "cli/etcd/etcd_flags.h"
 #include "net/log.h"
 #include "server/etcd/etcd_version.h"
 

@@ -3,8 +3,8 @@
 // `firn etcd token` prints an auth token.
 #include <cstdio>
 
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
+#include "cli/common/command_line.h"
 #include "cli/store/etcd_command.h"
 
 namespace firn::cli {

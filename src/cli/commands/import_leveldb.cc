@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
-#include "cli/imported_database.h"
-#include "cli/leveldb_reader.h"
-#include "cli/path_kind.h"
+#include "cli/common/command_line.h"
+#include "cli/common/path_kind.h"
+#include "cli/import/imported_database.h"
+#include "cli/import/leveldb_reader.h"
 #include "db/directory_format.h"
 #include "db/leveldb_guard.h"
 #include "db/version/manifest.h"

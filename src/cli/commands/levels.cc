@@ -11,12 +11,12 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cli/blob_file_table.h"
-#include "cli/byte_count.h"
-#include "cli/client_command.h"
 #include "cli/commands/commands.h"
-#include "cli/path_kind.h"
-#include "cli/text_table.h"
+#include "cli/common/blob_file_table.h"
+#include "cli/common/byte_count.h"
+#include "cli/common/path_kind.h"
+#include "cli/common/text_table.h"
+#include "cli/store/client_command.h"
 #include "db/directory_format.h"
 #include "db/version/key_scale.h"
 #include "db/version/manifest.h"

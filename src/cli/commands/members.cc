@@ -4,9 +4,9 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cli/client_command.h"
 #include "cli/commands/commands.h"
-#include "cli/text_table.h"
+#include "cli/common/text_table.h"
+#include "cli/store/client_command.h"
 
 namespace firn::cli {
 

@@ -16,10 +16,10 @@
 #include <utility>
 
 #include "base/check.h"
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
-#include "cli/input.h"
-#include "cli/path_kind.h"
+#include "cli/common/command_line.h"
+#include "cli/common/input.h"
+#include "cli/common/path_kind.h"
 #include "cli/store/shell.h"
 #include "cli/store/store_command.h"
 #include "cli/store/stores.h"

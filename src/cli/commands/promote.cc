@@ -2,8 +2,8 @@
 //
 // `firn promote` makes a learner a voter.
 #include "base/check.h"
-#include "cli/client_command.h"
 #include "cli/commands/commands.h"
+#include "cli/store/client_command.h"
 
 namespace firn::cli {
 

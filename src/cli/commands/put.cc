@@ -3,7 +3,7 @@
 // `firn put` writes a key.
 #include "base/check.h"
 #include "cli/commands/commands.h"
-#include "cli/input.h"
+#include "cli/common/input.h"
 #include "cli/store/key_actions.h"
 #include "cli/store/store_command.h"
 

@@ -8,14 +8,14 @@
 #include <string>
 
 #include "base/check.h"
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
-#include "cli/etcd_data_directory.h"
-#include "cli/file_owner.h"
-#include "cli/new_cluster.h"
-#include "cli/path_kind.h"
-#include "cli/paths.h"
-#include "cli/private_files.h"
+#include "cli/common/command_line.h"
+#include "cli/common/file_owner.h"
+#include "cli/common/new_cluster.h"
+#include "cli/common/path_kind.h"
+#include "cli/common/paths.h"
+#include "cli/common/private_files.h"
+#include "cli/etcd/etcd_data_directory.h"
 #include "replica/recovery.h"
 
 namespace firn::cli {

@@ -5,12 +5,12 @@
 #include <string>
 
 #include "base/check.h"
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
-#include "cli/path_kind.h"
-#include "cli/private_files.h"
-#include "cli/restore_archive.h"
-#include "cli/restore_sources.h"
+#include "cli/commands/restore_archive.h"
+#include "cli/commands/restore_sources.h"
+#include "cli/common/command_line.h"
+#include "cli/common/path_kind.h"
+#include "cli/common/private_files.h"
 #include "server/stop_signals.h"
 
 namespace firn::cli {

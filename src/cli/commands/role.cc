@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "cli/commands/commands.h"
-#include "cli/prefix_end.h"
+#include "cli/common/prefix_end.h"
 #include "cli/store/etcd_command.h"
 #include "etcd/rpc.pb.h"
 

@@ -4,10 +4,10 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cli/byte_count.h"
-#include "cli/client_command.h"
 #include "cli/commands/commands.h"
-#include "cli/text_table.h"
+#include "cli/common/byte_count.h"
+#include "cli/common/text_table.h"
+#include "cli/store/client_command.h"
 
 namespace firn::cli {
 

@@ -14,10 +14,10 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cli/byte_count.h"
-#include "cli/client_command.h"
 #include "cli/commands/commands.h"
-#include "cli/usage_output.h"
+#include "cli/commands/usage_output.h"
+#include "cli/common/byte_count.h"
+#include "cli/store/client_command.h"
 #include "env/thread_scheduler.h"
 
 namespace firn::cli {

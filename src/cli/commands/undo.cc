@@ -11,9 +11,9 @@
 
 #include "base/check.h"
 #include "cli/archive/archive_restore.h"
-#include "cli/client_command.h"
+#include "cli/archive/moment_flags.h"
 #include "cli/commands/commands.h"
-#include "cli/moment_flags.h"
+#include "cli/store/client_command.h"
 #include "cli/undo/prefix_undo.h"
 #include "env/thread_scheduler.h"
 #include "replica/historical_reader.h"

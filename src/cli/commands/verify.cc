@@ -4,10 +4,10 @@
 #include <cinttypes>
 #include <cstdio>
 
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
-#include "cli/error_report.h"
-#include "cli/path_kind.h"
+#include "cli/common/command_line.h"
+#include "cli/common/error_report.h"
+#include "cli/common/path_kind.h"
 #include "firn/database.h"
 
 namespace firn::cli {

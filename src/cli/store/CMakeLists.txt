@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
+# Connects a command to a cluster, and reads and writes the keys of a directory or of either API.
 firn_part(cli_store
-  SOURCES directory_store.cc etcd_command.cc etcd_connection.cc etcd_store.cc firn_store.cc
-    key_actions.cc shell.cc store.cc store_command.cc
-  USES client_verbs usage client replica db env base
+  SOURCES batch_lines.cc client_command.cc directory_store.cc etcd_command.cc etcd_connection.cc
+    etcd_store.cc firn_store.cc key_actions.cc shell.cc store.cc store_command.cc
+  USES cli_common client replica tls db env base
   LINKS firn_etcd_messages PRECOMPILED rpc)

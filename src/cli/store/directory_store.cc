@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "cli/notation.h"
+#include "cli/common/notation.h"
 #include "cli/store/stores.h"
 #include "firn/reader.h"
 

@@ -10,8 +10,8 @@
 
 #include "base/check.h"
 #include "base/saved_text.h"
-#include "cli/input.h"
-#include "cli/private_files.h"
+#include "cli/common/input.h"
+#include "cli/common/private_files.h"
 
 namespace firn::cli {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/client_command.h"
+#include "cli/store/client_command.h"
 #include "cli/store/etcd_connection.h"
 
 namespace firn::cli {

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cli/client_command.h"
+#include "cli/store/client_command.h"
 #include "cli/store/store.h"
 #include "client/retry_loop.h"
 

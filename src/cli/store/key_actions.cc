@@ -4,8 +4,8 @@
 #include <cstdio>
 
 #include "base/check.h"
-#include "cli/batch_lines.h"
-#include "cli/prefix_end.h"
+#include "cli/common/prefix_end.h"
+#include "cli/store/batch_lines.h"
 
 namespace firn::cli {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "cli/client_command.h"
+#include "cli/store/client_command.h"
 #include "cli/store/store.h"
 
 namespace firn::cli {

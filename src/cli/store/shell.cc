@@ -12,12 +12,12 @@
 #include <utility>
 
 #include "base/check.h"
-#include "cli/blob_file_table.h"
-#include "cli/byte_count.h"
-#include "cli/input.h"
-#include "cli/notation.h"
+#include "cli/common/blob_file_table.h"
+#include "cli/common/byte_count.h"
+#include "cli/common/input.h"
+#include "cli/common/notation.h"
+#include "cli/common/text_table.h"
 #include "cli/store/key_actions.h"
-#include "cli/text_table.h"
 
 namespace firn::cli {
 namespace {

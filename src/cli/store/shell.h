@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The commands of `firn open` and `firn shell`. A line has one command, with whitespace between
-// words. Keys and values are escaped text (cli/notation.h), quoted if they contain spaces.
+// words. Keys and values are escaped text (cli/common/notation.h), quoted if they contain spaces.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/client_command.h"
+#include "cli/store/client_command.h"
 #include "cli/store/store.h"
 
 namespace firn::cli {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "cli/path_kind.h"
+#include "cli/common/path_kind.h"
 #include "cli/store/stores.h"
 
 namespace firn::cli {

@@ -15,7 +15,7 @@
 #include <memory>
 #include <string>
 
-#include "cli/client_command.h"
+#include "cli/store/client_command.h"
 #include "cli/store/store.h"
 #include "firn/options.h"
 

@@ -5,7 +5,7 @@
 #include <numeric>
 
 #include "base/check.h"
-#include "cli/prefix_end.h"
+#include "cli/common/prefix_end.h"
 #include "etcd/range.h"
 #include "replica/session_table.h"
 

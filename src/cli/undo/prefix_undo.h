@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/client_command.h"
+#include "cli/store/client_command.h"
 #include "cli/undo/live_keys.h"
 #include "etcd/row_reader.h"
 

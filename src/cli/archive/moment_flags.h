@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The flags that select a moment of an archive.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "cli/archive/moment_search.h"
+#include "cli/common/command_line.h"
+
+namespace firn::cli {
+
+class MomentFlags {
+ public:
+  // `time_flag` names the one that takes a time.
+  MomentFlags(const Command& command, const std::string& time_flag);
+
+  // These are for the command's action.
+  bool has_any() const;
+  Result<WantedMoment> Read() const;  // kInvalidArgument.
+  const std::string& from() const { return from_; }
+
+ private:
+  const Command command_;
+  const std::string time_flag_;
+  const std::string& time_;
+  const std::uint64_t& revision_;
+  const std::uint64_t& etcd_revision_;
+  const std::string& from_;
+};
+
+// Declares --from.
+const std::string& FromOption(const Command& command);
+
+}  // namespace firn::cli

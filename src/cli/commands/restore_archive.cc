@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/commands/restore_archive.h"
+
+#include <cstdio>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "cli/archive/archive_location.h"
+#include "cli/archive/archive_restore.h"
+#include "cli/common/file_owner.h"
+#include "cli/common/new_cluster.h"
+#include "cli/common/path_kind.h"
+#include "cli/common/paths.h"
+
+namespace firn::cli {
+
+namespace {
+
+Result<int> RestoreLibraryMoment(const FoundMoment& moment, const std::string& directory) {
+  FIRN_TRY(RejectNodeDirectory(directory));
+  const std::string target = ResolvePath(directory).string();
+  const auto owner = IntendedOwner(target);
+  FIRN_TRY_ASSIGN(const ArchivePoint point,
+                  RestoreArchive(moment.archive.store, target, moment.target.moment));
+  FIRN_TRY(TransferOwnership(target, owner));
+  const StatePoint state{.time = point.time.time_since_epoch(), .sequence = {point.sequence}};
+  std::printf("%s: a database with the state of %s\n", directory.c_str(),
+              DescribePoint(state).c_str());
+  return kOk;
+}
+
+Result<int> RestoreMemberMoment(const FoundMoment& moment, const std::string& directory,
+                                bool is_cold) {
+  FIRN_TRY(RequireTarget(directory, {PathKind::kUnfinishedNode}));
+  const std::string target = ResolvePath(directory).string();
+  const auto owner = IntendedOwner(target);
+  FIRN_TRY_ASSIGN(const RestoredNode node,
+                  RestoreNode(moment, NewNodeSetup(target),
+                              is_cold ? RestoredTables::kCold : RestoredTables::kDownloaded));
+  FIRN_TRY(TransferOwnership(target, owner));
+  const std::string source = moment.archive.store->Url();
+  PrintNewCluster(directory, node.identity,
+                  ", with the state of " + DescribePoint(node.point) + " from " + source);
+  if (is_cold) {
+    std::printf("its tables are still in the archive: add --archive and --archive-local-limit\n");
+  }
+  return kOk;
+}
+
+Result<int> RestoreMoment(const std::vector<FoundArchive>& archives, const WantedMoment& wanted,
+                          const std::string& directory, bool is_cold) {
+  const FoundArchive& first = archives.front();
+  const bool is_library =
+      !first.member && first.history && first.history->back().last.applied.state.empty();
+  if (is_library && wanted.etcd_revision) {
+    return Error{ErrorCode::kInvalidArgument, "an archive of the library has no etcd revisions"};
+  }
+  if (is_cold && !first.member) {
+    return Error{
+        ErrorCode::kInvalidArgument,
+        "--cold needs a member's folder; a program opens the library's archive in an empty "
+        "directory, with local_bytes_max"};
+  }
+  if (is_library) {
+    return RestoreLibraryMoment(
+        {.archive = first, .target = {.moment = {wanted.time, wanted.revision}}}, directory);
+  }
+  FIRN_TRY_ASSIGN(const FoundMoment moment, FindMoment(archives, wanted));
+  for (const std::string& note : moment.notes) {
+    std::fprintf(stderr, "firn restore: %s\n", note.c_str());
+  }
+  return RestoreMemberMoment(moment, directory, is_cold);
+}
+
+}  // namespace
+
+ArchiveRestoreFlags::ArchiveRestoreFlags(const Command& command)
+    : moment_(command, "--at"),
+      is_cold_(
+          command.Flag("--cold", "Leave the tables in the archive, for --archive-local-limit")) {}
+
+Result<std::optional<int>> ArchiveRestoreFlags::RestoreIfArchive(
+    const std::string& source, const std::string& directory) const {
+  using ExitCode = std::optional<int>;
+  const Result<WantedMoment> wanted = moment_.Read();
+  if (!wanted) {
+    std::fprintf(stderr, "firn restore: %s\n", wanted.error().context.c_str());
+    return ExitCode(kUsage);
+  }
+  std::error_code ignored;
+  const bool is_url = IsStoreUrl(source);
+  const bool needs_archive = moment_.has_any() || is_cold_;
+  if (!is_url && !needs_archive &&
+      (source == "-" || !std::filesystem::is_directory(source, ignored))) {
+    return ExitCode();
+  }
+  // A backup at a file URL is no directory, and so no store.
+  const Result<std::vector<FoundArchive>> archives = FindArchives(source, moment_.from());
+  if (!archives && !needs_archive && archives.error().code != ErrorCode::kUnavailable &&
+      (!is_url || !SplitStoreUrl(source).name.empty())) {
+    return ExitCode();
+  }
+  FIRN_TRY(archives);
+  if (directory.empty()) {
+    std::fputs("firn restore: this is an archive, which 'firn archive verify' checks\n", stderr);
+    return ExitCode(kUsage);
+  }
+  Result<int> restored = RestoreMoment(*archives, *wanted, directory, is_cold_);
+  if (!restored && restored.error().code == ErrorCode::kNotFound && !wanted->is_newest()) {
+    return Error{ErrorCode::kInvalidArgument, restored.error().context};  // The path is right.
+  }
+  FIRN_TRY_ASSIGN(const int exit_code, std::move(restored));
+  return ExitCode(exit_code);
+}
+
+Result<void> CopyStoredBackup(const BackupPlace& place, const server::StopSignals& signals,
+                              const std::function<Result<void>(std::string_view)>& take) {
+  BackupDownload download(place);
+  while (!signals.HasReason()) {
+    const Result<std::string> bytes = download.Next();
+    if (!bytes && bytes.error().code == ErrorCode::kNotFound) {
+      return Error{ErrorCode::kNotFound, place.Url() + ": holds neither a backup nor an archive"};
+    }
+    FIRN_TRY(bytes);
+    if (bytes->empty()) {
+      return {};
+    }
+    FIRN_TRY(take(*bytes));
+  }
+  return Error{ErrorCode::kClosed, "interrupted; nothing was restored"};
+}
+
+}  // namespace firn::cli

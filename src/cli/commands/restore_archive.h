@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The parts of `firn restore` that read an object store.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "cli/archive/moment_flags.h"
+#include "replica/backup/stored_backup.h"
+#include "server/stop_signals.h"
+
+namespace firn::cli {
+
+class ArchiveRestoreFlags {
+ public:
+  explicit ArchiveRestoreFlags(const Command& command);
+
+  // Creates a node from a member's archive, or a database from the library's, and returns the exit
+  // code. Returns nothing if `source` may be a backup instead. `directory` is empty for --check.
+  Result<std::optional<int>> RestoreIfArchive(const std::string& source,
+                                              const std::string& directory) const;
+
+ private:
+  const MomentFlags moment_;
+  const bool& is_cold_;
+};
+
+// Passes the backup to `take`, piece by piece. A signal aborts it with kClosed.
+Result<void> CopyStoredBackup(const BackupPlace& place, const server::StopSignals& signals,
+                              const std::function<Result<void>(std::string_view)>& take);
+
+}  // namespace firn::cli

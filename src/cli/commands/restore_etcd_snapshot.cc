@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <cstdio>
+#include <memory>
+#include <string>
+
+#include "base/check.h"
+#include "cli/commands/restore_sources.h"
+#include "cli/common/file_owner.h"
+#include "cli/common/new_cluster.h"
+#include "cli/common/path_kind.h"
+#include "cli/common/paths.h"
+#include "replica/unfinished_node.h"
+#include "server/takeover/snapshot_import.h"
+
+namespace firn::cli {
+
+namespace {
+
+std::string DescribeImport(const server::ImportSummary& summary) {
+  return std::to_string(summary.changes) + " changes of etcd's keys up to revision " +
+         std::to_string(summary.revision);
+}
+
+Result<void> CheckEtcdSnapshot(const RestoreRequest& request, const server::BoltFile& snapshot) {
+  const auto discard = [&](const etcd::Command&) {
+    return request.signals.HasReason() ? Error{ErrorCode::kClosed, "interrupted"} : Result<void>();
+  };
+  FIRN_TRY_ASSIGN(const auto summary, server::ImportSnapshot(snapshot, {discard, ""}, 0));
+  std::printf("%s: %s, %s\n", request.source.c_str(), snapshot.has_checksum ? "whole" : "readable",
+              DescribeImport(summary).c_str());
+  return {};
+}
+
+Result<server::ImportSummary> CreateStoreFrom(const server::BoltFile& snapshot,
+                                              const NodeSetup& setup,
+                                              const server::StopSignals& signals) {
+  ReplicaState initial;
+  initial.term = Term{1};
+  FIRN_TRY_ASSIGN(const auto store, CreateStore(setup, initial));
+  FIRN_TRY_ASSIGN(const auto summary,
+                  server::LoadSnapshot(snapshot, *store, [&] { return signals.HasReason(); }));
+  FIRN_TRY(store->engine().Flush());
+  FIRN_TRY(store->engine().Close());
+  return summary;
+}
+
+}  // namespace
+
+Result<void> RestoreEtcdSnapshot(const RestoreRequest& request) {
+  FIRN_TRY_ASSIGN(const auto snapshot, server::BoltFile::Open(request.source));
+  if (!snapshot.has_checksum) {
+    std::fprintf(stderr,
+                 "%s has no checksum. A copy of etcd's database lacks the writes that are only in "
+                 "its WAL.\n",
+                 request.source.c_str());
+  }
+  if (request.directory.empty()) {
+    return CheckEtcdSnapshot(request, snapshot);
+  }
+  FIRN_TRY(RequireTarget(request.directory, {PathKind::kUnfinishedNode}));
+  const NodeSetup setup = NewNodeSetup(ResolvePath(request.directory).string());
+  const auto owner = IntendedOwner(setup.directory);
+  FIRN_TRY_ASSIGN(const auto node,
+                  UnfinishedNode::Begin(setup, 0));  // A snapshot names no cluster.
+  FIRN_TRY_ASSIGN(const auto summary, CreateStoreFrom(snapshot, setup, request.signals));
+  FIRN_TRY_ASSIGN(const Identity identity, node->Bootstrap(NodeId{1}));
+  FIRN_TRY(TransferOwnership(setup.directory, owner));
+  PrintNewCluster(request.directory, identity, ", with " + DescribeImport(summary),
+                  FlagStyle::kEtcd);
+  return {};
+}
+
+}  // namespace firn::cli

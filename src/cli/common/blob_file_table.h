@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Lists blob files below the tables of a database, for every command that shows those.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cli/common/byte_count.h"
+#include "cli/common/text_table.h"
+#include "firn/statistics.h"
+
+namespace firn::cli {
+
+// Starts with an empty line. Returns "" if there are no blob files.
+inline std::string BlobFileTable(const std::vector<BlobFileInfo>& files) {
+  std::vector<TextRow> rows{{"BLOB FILE", "SIZE", "GARBAGE"}};
+  for (const BlobFileInfo& file : files) {
+    rows.push_back({file.name, Bytes(file.size_bytes), Bytes(file.garbage_bytes)});
+  }
+  return files.empty() ? "" : "\n" + TextTable(rows);
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/common/input.h"
+
+#include <cerrno>
+#include <system_error>
+#include <utility>
+
+#include "base/saved_text.h"
+
+namespace firn::cli {
+
+namespace {
+
+Error CannotRead(const std::string& name) {
+  return {errno == ENOENT ? ErrorCode::kNotFound : ErrorCode::kIo,
+          name + ": " + std::generic_category().message(errno)};
+}
+
+Result<std::string> ReadAll(const std::string& name, std::FILE* file) {
+  std::string bytes;
+  char buffer[65536];
+  while (const std::size_t count = std::fread(buffer, 1, sizeof buffer, file)) {
+    bytes.append(buffer, count);
+    if (bytes.size() > kInputBytesMax) {
+      return Error{ErrorCode::kInvalidArgument,
+                   name + ": more than " + std::to_string(kInputBytesMax) + " bytes"};
+    }
+  }
+  if (std::ferror(file) != 0) {
+    return CannotRead(name);
+  }
+  return bytes;
+}
+
+// Fits the largest value with every byte escaped as \xNN.
+constexpr std::size_t kLineBytesMax = 4 * kInputBytesMax;
+
+bool IsStandardInput(const std::string& path) { return path.empty() || path == "-"; }
+
+}  // namespace
+
+Result<std::string> ReadInput(const std::string& path, std::FILE* standard_input) {
+  if (IsStandardInput(path)) {
+    return ReadAll("standard input", standard_input);
+  }
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "rb"),
+                                                             std::fclose);
+  return file ? ReadAll(path, file.get()) : CannotRead(path);
+}
+
+Result<InputLines> InputLines::Open(const std::string& path, std::FILE* standard_input) {
+  if (IsStandardInput(path)) {
+    return InputLines("standard input", File(standard_input, [](std::FILE*) { return 0; }));
+  }
+  File file(std::fopen(path.c_str(), "rb"), std::fclose);
+  if (!file) {
+    return CannotRead(path);
+  }
+  return InputLines(path, std::move(file));
+}
+
+Result<std::optional<std::string>> InputLines::Next() {
+  std::string line;
+  int byte = 0;
+  while ((byte = ::getc_unlocked(file_.get())) != EOF && byte != '\n') {
+    line += static_cast<char>(byte);
+    if (line.size() > kLineBytesMax) {
+      return Error{ErrorCode::kInvalidArgument, name_ + ": line too long"};
+    }
+  }
+  if (std::ferror(file_.get()) != 0) {
+    return CannotRead(name_);
+  }
+  return byte == EOF && line.empty() ? std::nullopt : std::optional(std::move(line));
+}
+
+Result<std::string_view> StripSavedLine(std::string_view line) {
+  if (HasUtf16Mark(line)) {
+    return Error{ErrorCode::kInvalidArgument, "the text is UTF-16; save it as UTF-8"};
+  }
+  line.remove_prefix(line.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
+  line.remove_suffix(line.ends_with('\r') ? 1 : 0);
+  return line;
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The output of --json. Each value is printed on one line, with fields in insertion order. UTF-8
+// keys and values become plain strings. Others are base64-encoded, and the field name gets the
+// suffix "_base64". An explicitly selected notation applies to all keys and values.
+#pragma once
+
+#include <nlohmann/json.hpp>
+
+#include <string>
+#include <string_view>
+
+#include "cli/common/notation.h"
+
+namespace firn::cli {
+
+using Json = nlohmann::ordered_json;
+
+inline std::string JsonLine(const Json& json) {
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+}
+
+void AddBytes(Json& json, const std::string& name, std::string_view bytes, Notation notation);
+
+// Decodes a field written by AddBytes, or returns kInvalidArgument.
+Result<std::string> TakeBytes(const Json& json, const std::string& name, Notation notation);
+
+}  // namespace firn::cli

@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A node may also be in --data-dir itself, where `firn restore`, `firn recover` and earlier
+// releases put it. It stays there until --force-new-cluster replaces it.
+#include "cli/etcd/etcd_data_directory.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <memory>
+#include <system_error>
+#include <utility>
+
+#include "base/check.h"
+#include "cli/common/new_cluster.h"
+#include "cli/common/path_kind.h"
+#include "cli/common/private_files.h"
+#include "env/posix_file_system.h"
+#include "net/log.h"
+#include "replica/recovery.h"
+#include "replica/unsynced_marker.h"
+#include "server/access/node_keys.h"
+#include "server/takeover/bolt_file.h"
+#include "server/takeover/etcd_directory.h"
+#include "server/takeover/member_folder.h"
+
+namespace firn::cli {
+
+namespace {
+
+bool PathExists(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
+
+// IDENTITY goes last, so that a retry still recognizes the node. Other programs' files stay.
+Result<void> RemoveNodeAmongOtherFiles(const std::string& directory) {
+  FIRN_TRY_ASSIGN(const auto names, PosixFileSystem()->List(directory));
+  for (const std::string& name : names) {
+    if (IsStoreOrLog(name) || name == kRecoveredFileName || name == kJoinFileName ||
+        name == server::kNodeKeyFileName || name.starts_with(kUnsyncedMarkPrefix)) {
+      FIRN_TRY(server::RemoveTree(JoinPath(directory, name)));
+    }
+  }
+  return server::RemoveTree(JoinPath(directory, kIdentityFileName));
+}
+
+class DataDirectory {
+ public:
+  DataDirectory(const EtcdDataFlags& flags, server::Config& config)
+      : flags_(flags), config_(config) {}
+
+  Result<posix::Descriptor> Prepare();
+
+ private:
+  Result<void> Lock();
+  Result<void> FinishReplacement();
+  Result<void> PrepareNewNode();
+  Result<void> CheckEtcdHasNotRun() const;
+  Result<void> ForceNewCluster();
+
+  const EtcdDataFlags& flags_;
+  server::Config& config_;
+  const std::string top_ = config_.data;
+  const std::string member_ = server::MemberFolderIn(top_);
+  const std::string node_ = server::NodeDirectoryIn(member_);
+  const std::string replacement_ = node_ + ".new";
+  const std::string database_ = server::EtcdDatabaseIn(member_);
+  const std::string forced_ = JoinPath(node_, kForcedFileName);
+  posix::Descriptor lock_;
+};
+
+Result<posix::Descriptor> DataDirectory::Prepare() {
+  using enum PathKind;
+  FIRN_TRY(RequireTarget(top_, {kNode, kUnfinishedNode, kEtcd, kOtherDirectory}));
+  if (PathExists(member_)) {
+    FIRN_TRY(Lock());
+    FIRN_TRY(FinishReplacement());
+    FIRN_TRY(server::RemoveTree(server::DraftOf(node_)));
+  }
+  FIRN_TRY_ASSIGN(const PathKind kind, RecognizePath(top_));
+  const bool is_on_top = kind == kNode || kind == kUnfinishedNode;
+  if (is_on_top && PathExists(node_)) {
+    return Error{ErrorCode::kConflict,
+                 top_ + " and " + node_ + " both hold a node: move the outdated one's files away"};
+  }
+  config_.data = is_on_top ? top_ : node_;
+  const Result<Identity> identity = IdentifyNode(NewNodeSetup(config_.data));
+  // Only a complete node gets into member/firn with RECOVERED.
+  if (identity || identity.error().code != ErrorCode::kNotFound ||
+      PathExists(JoinPath(config_.data, kRecoveredFileName))) {
+    FIRN_TRY(CheckEtcdHasNotRun());
+    FIRN_TRY(flags_.forces_new_cluster ? ForceNewCluster() : server::RemoveTree(forced_));
+  } else {
+    FIRN_TRY(is_on_top ? CheckEtcdHasNotRun() : PrepareNewNode());
+  }
+  return std::move(lock_);
+}
+
+// The node's own locks come too late for the steps here. Not every file system locks directories.
+Result<void> DataDirectory::Lock() {
+  if (lock_.valid()) {
+    return {};
+  }
+  for (const std::string& directory : {top_, member_}) {
+    if (!PathExists(directory)) {
+      FIRN_TRY(PosixFileSystem()->CreateDirectory(directory));
+    }
+  }
+  FIRN_TRY_ASSIGN(lock_, posix::OpenDescriptor("open", member_, O_RDONLY | O_DIRECTORY));
+  if (::flock(lock_.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+    return Error{ErrorCode::kBusy, top_ + ": in use by a running node"};
+  }
+  return {};
+}
+
+Result<void> DataDirectory::FinishReplacement() {
+  if (!PathExists(replacement_)) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const PathKind kind, RecognizePath(top_));
+  FIRN_TRY(kind == PathKind::kNode ? RemoveNodeAmongOtherFiles(top_) : server::RemoveTree(node_));
+  return server::RenameTree(replacement_, node_);
+}
+
+Result<void> DataDirectory::PrepareNewNode() {
+  const auto logs = PosixFileSystem()->List(JoinPath(member_, "wal"));
+  if (PathExists(database_) || (logs && !logs->empty())) {
+    if (!config_.join.empty()) {
+      return Error{ErrorCode::kConflict,
+                   member_ + " holds etcd's data: move it away, or start without --firn-join"};
+    }
+    FIRN_TRY_ASSIGN(auto etcd, server::EtcdDirectory::Inspect(
+                                   {member_, flags_.wal_directory, flags_.forces_new_cluster}));
+    config_.etcd_directory = std::make_shared<server::EtcdDirectory>(std::move(etcd));
+  }
+  FIRN_TRY(Lock());
+  if (!PathExists(node_)) {
+    FIRN_TRY(PosixFileSystem()->CreateDirectory(node_));
+  }
+  for (const std::string_view name : {kOriginFileName, kForcedFileName}) {
+    FIRN_TRY(server::RemoveTree(JoinPath(node_, name)));
+    FIRN_TRY(server::RemoveTree(JoinPath(node_, name) + ".new"));
+  }
+  return flags_.forces_new_cluster ? ReplaceFile(forced_, "") : Result<void>();
+}
+
+Result<void> DataDirectory::CheckEtcdHasNotRun() const {
+  if (!PathExists(database_)) {
+    return {};
+  }
+  const Result<server::BoltFile> file = server::BoltFile::Open(database_);
+  const Result<std::string> fingerprint = file ? file->Fingerprint() : file.error();
+  if (!fingerprint && fingerprint.error().code != ErrorCode::kCorruption) {
+    return fingerprint.error();
+  }
+  const std::optional<server::Origin> origin = server::ReadOrigin(config_.data);
+  if (origin && fingerprint && origin->fingerprint == *fingerprint) {
+    return {};
+  }
+  const std::string own = config_.data == top_ ? "all but `member` in " + top_ : node_;
+  return Error{
+      ErrorCode::kConflict,
+      database_ +
+          " has changed since Firn started here: etcd has run, or a snapshot was "
+          "restored, and each copy may have writes that the other lacks. To keep etcd's data, "
+          "move " +
+          own + " away on every member. To keep Firn's, move " + member_ + "/snap and " + member_ +
+          "/wal away"};
+}
+
+// A flag that stays in the unit file must not drop the members that were added since.
+Result<void> DataDirectory::ForceNewCluster() {
+  if (PathExists(forced_)) {
+    server::Log(server::LogLevel::kWarning, "ignoring",
+                {{"what", "--force-new-cluster"},
+                 {"why", "the previous start had it too; to force again, start once without it"}});
+    return {};
+  }
+  FIRN_TRY(Lock());
+  NodeSetup draft = NewNodeSetup(server::DraftOf(node_));
+  draft.engine = config_.engine;
+  FIRN_TRY_ASSIGN(auto recovery, Recovery::Begin(draft, config_.data));
+  server::Log(server::LogLevel::kWarning, "forcing a new cluster of this member alone",
+              {{"term", std::to_string(recovery->last().term.value)},
+               {"index", std::to_string(recovery->last().index.value)},
+               {"lost", "writes that never reached this member" +
+                            (recovery->damage().empty() ? "" : "; " + recovery->damage())}});
+  FIRN_TRY(recovery->Finish());
+  recovery.reset();
+  if (const std::optional<server::Origin> origin = server::ReadOrigin(config_.data)) {
+    FIRN_TRY(server::WriteOrigin(draft.directory, *origin));
+  }
+  FIRN_TRY(ReplaceFile(JoinPath(draft.directory, kForcedFileName), ""));
+  FIRN_TRY(server::RenameTree(draft.directory, replacement_));
+  config_.data = node_;
+  return FinishReplacement();
+}
+
+}  // namespace
+
+Result<posix::Descriptor> PrepareEtcdDataDirectory(const EtcdDataFlags& flags,
+                                                   server::Config& config) {
+  std::error_code reported_later;
+  std::filesystem::create_directories(posix::ParentOf(config.data), reported_later);
+  const mode_t mask = KeepNewFilesPrivate();
+  Result<posix::Descriptor> lock = DataDirectory(flags, config).Prepare();
+  ::umask(mask);  // Serve needs the original one.
+  return lock;
+}
+
+std::string NodeOfDataDirectory(const std::string& directory) {
+  const std::string node = server::NodeDirectoryIn(server::MemberFolderIn(directory));
+  return PathExists(node) ? node : directory;
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The entry point of `firn`.
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <cstdlib>
+#include <exception>
+
+#include "cli/commands/commands.h"
+#include "cli/store/client_command.h"
+#include "env/posix_descriptor.h"
+
+namespace firn::cli {
+namespace {
+
+// A daemon may start with its standard streams closed. The first sockets and files would then reuse
+// those descriptors and receive our output.
+void OpenMissingStreams() {
+  for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+    if (::fcntl(stream, F_GETFD) < 0) {
+      static_cast<void>(::open("/dev/null", O_RDWR));  // Takes the lowest free descriptor.
+    }
+  }
+}
+
+// A pipe that another program has made non-blocking fails reads and writes instead of waiting.
+// Reopening it changes the mode for this process only.
+void WaitOnPipes() {
+  for (const int stream : {STDIN_FILENO, STDOUT_FILENO}) {
+    const int flags = ::fcntl(stream, F_GETFL);
+    struct stat status{};
+    if ((flags & O_NONBLOCK) == 0 || ::fstat(stream, &status) != 0 || !S_ISFIFO(status.st_mode)) {
+      continue;
+    }
+    const std::string path = "/proc/self/fd/" + std::to_string(stream);
+    const posix::Descriptor own(::open(path.c_str(), (flags & O_ACCMODE) | O_NONBLOCK));
+    if (own.valid() && ::fcntl(own.get(), F_SETFL, 0) == 0) {
+      ::dup2(own.get(), stream);
+    }
+  }
+}
+
+// A command whose output was lost has failed.
+int FinishOutput(int exit_code) {
+  if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) {
+    return exit_code;
+  }
+  std::fputs("firn: cannot write to standard output\n", stderr);
+  return exit_code == kOk ? kFailed : exit_code;
+}
+
+int Main(int argc, char** argv) {
+  std::vector<std::string> arguments(argv + 1, argv + argc);
+  RewriteHelpRequest(arguments);
+  if (const std::optional<int> exit_code = RunIfEtcdServe(argv[0], arguments)) {
+    return *exit_code;
+  }
+  CommandLine line;
+  line.app.set_version_flag("--version", "firn " FIRN_VERSION, "Print the version");
+  line.app.footer(
+      "Exit codes: 0 success, 1 failure, 2 usage error.\n"
+      "Commands that work on keys or talk to a cluster have more codes; see 'firn help COMMAND'.");
+  const Command firn(line);
+  const ClientEnvironment environment;
+  AddNodeCommand(firn);
+  AddServeCommand(firn);
+  AddConfigCommand(firn);
+  AddInspectCommand(firn);
+  AddVerifyCommand(firn);
+  AddOpenCommand(firn);
+  AddImportCommand(firn);
+  AddRepairCommand(firn);
+  AddRecoverCommand(firn);
+  AddRestoreCommand(firn);
+  AddArchiveCommand(firn);
+  AddCertCommand(firn);
+  AddEtcdCommand(firn);
+  AddClientCommands({firn, environment});
+  AddUndoCommand({firn, environment});
+  AddShellCommand({firn, environment});
+  AddLoadCommand({firn, environment});
+  AddDumpCommand({firn, environment});
+  AddDemoCommand(firn);
+  AddBenchCommand(firn);
+  firn.Add("version", "Print the version").app().callback([] { std::puts("firn " FIRN_VERSION); });
+  AddHelpCommand(firn);
+  try {
+    if (const Result<int> ran = line.Run(arguments); !ran) {
+      std::fprintf(stderr, "%s\nRun with --help for more information.\n",
+                   ran.error().context.c_str());
+      return kUsage;
+    }
+  } catch (const CLI::ParseError& error) {
+    // Help goes to standard output and is not an error.
+    return line.app.exit(error) == 0 ? kOk : kUsage;
+  }
+  return line.exit_code;
+}
+
+}  // namespace
+
+}  // namespace firn::cli
+
+int main(int argc, char** argv) {
+  firn::cli::OpenMissingStreams();
+  firn::cli::WaitOnPipes();
+  // gRPC's own resolver waits for DNS even if /etc/hosts has the name, for longer than a probe
+  // lasts.
+  ::setenv("GRPC_DNS_RESOLVER", "native", 0);
+  try {
+    return firn::cli::FinishOutput(firn::cli::Main(argc, argv));
+  } catch (const std::exception& error) {  // Thrown by libraries, such as std::bad_alloc.
+    std::fprintf(stderr, "firn: %s\n", error.what());
+    return firn::cli::kFailed;
+  }
+}

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Support for the commands that talk to a cluster: common flags, connecting, output and exit codes.
+// testdata/client_output.golden holds their output.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <cstdio>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "cli/common/command_line.h"
+#include "cli/common/exit_code.h"
+#include "cli/common/json_output.h"
+#include "cli/common/notation.h"
+#include "client/client.h"
+
+namespace firn::cli {
+
+struct Streams {
+  std::FILE* in = stdin;
+  std::FILE* out = stdout;
+  std::FILE* err = stderr;
+};
+
+// The commands' dependencies, which tests replace.
+struct ClientEnvironment {
+  Streams streams{};
+  std::function<Result<std::unique_ptr<client::Client>>(client::ClientOptions)> connect =
+      [](client::ClientOptions options) { return client::Client::Make(std::move(options)); };
+};
+
+// An exit code, or an error to report. FIRN_TRY propagates both kinds of error.
+using Outcome = std::variant<int, Error, client::Failure>;
+
+// The connection and output settings of a running command.
+struct ClientContext {
+  template <typename Request>
+  auto Call(const Request& request) const {
+    return client->Call(request, options);
+  }
+
+  // Prints the error, if any, and returns the exit code.
+  int Report(const Outcome& outcome) const;
+  // Writes a line to standard error.
+  void Warn(const std::string& text) const;
+  // Writes to standard output.
+  void Print(const std::string& text) const;
+  // Prints `json` with --json and `text` otherwise. Returns kOk.
+  int PrintResult(const Json& json, const std::string& text) const;
+  // Encode output and decode arguments in the selected notation.
+  std::string Encode(std::string_view bytes) const { return Write(notation, bytes); }
+  Result<std::string> Decode(const std::string& text) const { return Read(notation, text); }
+
+  std::string command;
+  Streams streams;
+  std::unique_ptr<client::Client> client{};  // Null if the command works on a directory.
+  client::ClientOptions client_options{};
+  client::CallOptions options{};
+  Notation notation = Notation::kLiteral;
+  bool is_json = false;
+};
+
+// The program that client commands are added to. `environment` must outlive parsing.
+struct ClientRoot {
+  const Command& firn;
+  const ClientEnvironment& environment;
+};
+
+// The flags that say how to reach a cluster, through either API.
+class ConnectionFlags {
+ public:
+  // The command must own this object.
+  void Declare(const Command& command);
+  // Whether a flag or the environment names a node.
+  bool has_endpoints() const { return has_endpoints_; }
+  // Sets the context's client and options.
+  Result<void> Connect(const ClientEnvironment& environment, ClientContext& context);
+
+ private:
+  Result<void> LoadTlsFiles(std::FILE* in);
+
+  client::ClientOptions options_;
+  std::string endpoints_ = options_.endpoints.front();
+  std::string node_;
+  std::optional<double> timeout_seconds_;
+  bool has_endpoints_ = false;
+};
+
+// Splits the value of a flag such as --endpoints.
+std::vector<std::string> SplitEndpoints(std::string_view list);
+
+// A subcommand with the common flags.
+class ClientCommand : public Command {
+ public:
+  ClientCommand(const ClientRoot& root, const std::string& name, const std::string& summary,
+                const std::string& examples);
+
+  // Sets the action, which runs once the client has been created.
+  void Run(std::function<Outcome(const ClientContext&)> action) const;
+
+ protected:
+  // If this option is given, the action gets no client.
+  void WorkLocallyWith(const std::string& option) const;
+
+ private:
+  struct Flags;
+
+  const ClientEnvironment& environment_;
+  Flags& flags_;
+};
+
+// Whether the server lacks the method that was called, and its path starts with `prefix`.
+bool IsUnknownMethod(const client::Failure& failure, const std::string& prefix);
+
+// Formats the id as in node logs. As a number, it would overflow some JSON parsers.
+std::string ClusterName(std::uint64_t cluster_id);
+
+std::string NodeName(std::uint64_t id);
+
+// Prints the result of a write. Returns kOk.
+int PrintRevision(const ClientContext& context, std::uint64_t revision);
+
+inline constexpr const char* kStaleHelp =
+    "Allow data up to this many milliseconds old (0: any age)";
+
+// Timeout for the status of each node after the first, so that dead nodes do not hold up a table.
+inline constexpr std::chrono::milliseconds kStatusTimeout{1'000};
+
+}  // namespace firn::cli
