@@ -3,7 +3,6 @@
 add_executable(firn_cli main.cc)
 set_target_properties(firn_cli PROPERTIES
   OUTPUT_NAME firn RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
-target_compile_definitions(firn_cli PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 target_link_libraries(firn_cli PRIVATE firn_build_flags firn_commands)
 if(NOT FIRN_SANITIZE)
   # RPCs allocate and free in batches that overflow glibc's thread cache, which costs a fifth of a

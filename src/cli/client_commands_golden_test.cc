@@ -9,7 +9,6 @@
 #include <google/protobuf/message.h>
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
-#include <CLI/CLI.hpp>
 
 #include <cstdlib>
 #include <sstream>
@@ -199,16 +198,12 @@ struct Scenario {
 
 int Parse(const std::vector<std::string>& words, const ClientEnvironment& environment) {
   CommandLine line;
-  AddClientCommands({Command(line), environment});
-  try {
-    const Result<int> exit_code = line.Run(words);
-    if (exit_code) {
-      return *exit_code;
-    }
-    std::fprintf(environment.streams.err, "%s\n", exit_code.error().context.c_str());
-  } catch (const CLI::ParseError& error) {
-    std::fprintf(environment.streams.err, "%s\n", error.what());
+  AddClientCommands({line.program(), environment});
+  const Result<int> exit_code = line.Run(words);
+  if (exit_code) {
+    return *exit_code;
   }
+  std::fprintf(environment.streams.err, "%s\n", exit_code.error().context.c_str());
   return kUsage;
 }
 

@@ -8,9 +8,12 @@
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
+#include <optional>
+#include <string>
+#include <vector>
 
 #include "cli/commands/commands.h"
-#include "cli/store/client_command.h"
+#include "cli/common/command_line.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::cli {
@@ -59,45 +62,14 @@ int Main(int argc, char** argv) {
     return *exit_code;
   }
   CommandLine line;
-  line.app.set_version_flag("--version", "firn " FIRN_VERSION, "Print the version");
-  line.app.footer(
-      "Exit codes: 0 success, 1 failure, 2 usage error.\n"
-      "Commands that work on keys or talk to a cluster have more codes; see 'firn help COMMAND'.");
-  const Command firn(line);
-  const ClientEnvironment environment;
-  AddNodeCommand(firn);
-  AddServeCommand(firn);
-  AddConfigCommand(firn);
-  AddInspectCommand(firn);
-  AddVerifyCommand(firn);
-  AddOpenCommand(firn);
-  AddImportCommand(firn);
-  AddRepairCommand(firn);
-  AddRecoverCommand(firn);
-  AddRestoreCommand(firn);
-  AddArchiveCommand(firn);
-  AddCertCommand(firn);
-  AddEtcdCommand(firn);
-  AddClientCommands({firn, environment});
-  AddUndoCommand({firn, environment});
-  AddShellCommand({firn, environment});
-  AddLoadCommand({firn, environment});
-  AddDumpCommand({firn, environment});
-  AddDemoCommand(firn);
-  AddBenchCommand(firn);
-  firn.Add("version", "Print the version").app().callback([] { std::puts("firn " FIRN_VERSION); });
-  AddHelpCommand(firn);
-  try {
-    if (const Result<int> ran = line.Run(arguments); !ran) {
-      std::fprintf(stderr, "%s\nRun with --help for more information.\n",
-                   ran.error().context.c_str());
-      return kUsage;
-    }
-  } catch (const CLI::ParseError& error) {
-    // Help goes to standard output and is not an error.
-    return line.app.exit(error) == 0 ? kOk : kUsage;
+  DeclareProgram(line.program());
+  const Result<int> exit_code = line.Run(arguments);
+  if (!exit_code) {
+    std::fprintf(stderr, "%s\nRun with --help for more information.\n",
+                 exit_code.error().context.c_str());
+    return kUsage;
   }
-  return line.exit_code;
+  return *exit_code;
 }
 
 }  // namespace

@@ -14,8 +14,8 @@ MomentFlags::MomentFlags(const Command& command, const std::string& time_flag)
       revision_(UnsignedOption(command, "--revision", "Last firn.v1 revision of the state")),
       etcd_revision_(UnsignedOption(command, "--etcd-revision", "Last etcd revision of the state")),
       from_(FromOption(command)) {
-  command.app().get_option(time_flag)->excludes("--revision", "--etcd-revision");
-  command.app().get_option("--revision")->excludes("--etcd-revision");
+  command.argument(time_flag).Excludes({"--revision", "--etcd-revision"});
+  command.argument("--revision").Excludes({"--etcd-revision"});
 }
 
 bool MomentFlags::has_any() const {

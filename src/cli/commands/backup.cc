@@ -77,9 +77,8 @@ void AddBackupCommand(const ClientRoot& root) {
       "  firn restore monday.firn --data /var/lib/firn\n\n"
       "The backup contains every write acknowledged before it starts. The file is\n"
       "renamed into place once it is complete and synced.\n");
-  command.app()
-      .get_option("--timeout")
-      ->description("Seconds to wait for each response [120 once the transfer has started]");
+  command.argument("--timeout")
+      .Help("Seconds to wait for each response [120 once the transfer has started]");
   const auto& path = command.Required("FILE", "Output file or URL, or - for standard output");
   const bool& force = command.Flag("--force", "Overwrite an existing file");
   const bool& progress = command.Flag("--progress", "Show progress even without a terminal");

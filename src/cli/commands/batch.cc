@@ -73,11 +73,11 @@ void AddBatchCommand(const ClientRoot& root) {
       "decoded.\n",
       StoreAccess::kCreate);
   const bool& literal = command.Flag("--literal", "Keep backslashes instead of decoding escapes");
-  command.app().get_option("--literal")->excludes("--escaped", "--hex", "--base64");
+  command.argument("--literal").Excludes({"--escaped", "--hex", "--base64"});
   const auto& file = command.Option("--file", "Read this file instead of standard input");
   const int& size = command.Option(
       "--at-once", "Operations per atomic batch (128 for etcd); longer input is split", 10'000,
-      CLI::Range(1, 1'000'000));
+      InRange(1, 1'000'000));
   command.Run([&, command](const ClientContext& context) -> Outcome {
     FIRN_TRY_ASSIGN(InputLines input, InputLines::Open(file, context.streams.in));
     Progress done;

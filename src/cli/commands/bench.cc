@@ -16,11 +16,11 @@ namespace firn::cli {
 void AddBenchCommand(const Command& firn) {
   const Command bench =
       firn.Add("bench", "Benchmark against RocksDB and LevelDB, or etcd ('bench cluster')");
-  bench.app().prefix_command()->set_help_flag();
+  bench.LeaveArgumentsUnparsed();
   bench.Run([bench]() -> Result<int> {
     FIRN_TRY_ASSIGN(const std::string self, OwnProgram());
     std::string program = SplitPath(self).directory + "/firn-bench";
-    std::vector<std::string> arguments = bench.app().remaining();
+    std::vector<std::string> arguments = bench.unparsed_arguments();
     if (!arguments.empty() && arguments.front() == "cluster") {
       program += "-cluster";
       arguments.erase(arguments.begin());

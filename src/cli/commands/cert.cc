@@ -87,10 +87,9 @@ Existing files are kept.)");
   const Command dev = cert.Add("dev", "Create a development CA with node and client certificates");
   const auto& directory = dev.Option<std::string>("--directory", "Output directory", "certs");
   const auto& nodes =
-      dev.Option<std::uint64_t>("--nodes", "Number of node certificates", 5, CLI::Range(1U, 1000U));
+      dev.Option<std::uint64_t>("--nodes", "Number of node certificates", 5, InRange(1U, 1000U));
   const auto& hosts = dev.Option<std::vector<std::string>>(
       "--host", "Host name or IP address in addition to localhost (repeatable)");
-  dev.app().get_option("--host")->allow_extra_args(false);
   dev.Run([&]() -> Result<int> {
     FIRN_TRY_ASSIGN(const std::string names, IssueMissing(directory, nodes, hosts));
     const char* in = directory.c_str();

@@ -9,9 +9,13 @@
 #include <vector>
 
 #include "cli/common/command_line.h"
-#include "cli/store/client_command.h"
 
 namespace firn::cli {
+
+struct ClientRoot;
+
+// Declares all commands.
+void DeclareProgram(const Command& firn);
 
 void AddArchiveCommand(const Command& firn);
 void AddBenchCommand(const Command& firn);
@@ -56,49 +60,26 @@ void AddCompactCommand(const ClientRoot& root);
 void AddCountCommand(const ClientRoot& root);
 void AddDelCommand(const ClientRoot& root);
 void AddDuCommand(const ClientRoot& root);
-void AddDumpCommand(const ClientRoot& root);  // Only in the program.
+void AddDumpCommand(const ClientRoot& root);
 void AddFlushCommand(const ClientRoot& root);
 void AddGetCommand(const ClientRoot& root);
 void AddLevelsCommand(const ClientRoot& root);
-void AddLoadCommand(const ClientRoot& root);  // Only in the program.
+void AddLoadCommand(const ClientRoot& root);
 void AddMembersCommand(const ClientRoot& root);
 void AddPromoteCommand(const ClientRoot& root);
 void AddPutCommand(const ClientRoot& root);
 void AddRemoveMemberCommand(const ClientRoot& root);
 void AddRoleCommand(const ClientRoot& root);
 void AddScanCommand(const ClientRoot& root);
-void AddShellCommand(const ClientRoot& root);  // Only in the program.
+void AddShellCommand(const ClientRoot& root);
 void AddStatsCommand(const ClientRoot& root);
 void AddStatusCommand(const ClientRoot& root);
 void AddTopCommand(const ClientRoot& root);
 void AddTransferCommand(const ClientRoot& root);
-void AddUndoCommand(const ClientRoot& root);  // Only in the program.
+void AddUndoCommand(const ClientRoot& root);
 void AddUserCommand(const ClientRoot& root);
 
-inline void AddClientCommands(const ClientRoot& root) {
-  AddGetCommand(root);
-  AddPutCommand(root);
-  AddDelCommand(root);
-  AddCasCommand(root);
-  AddScanCommand(root);
-  AddCountCommand(root);
-  AddBatchCommand(root);
-  AddUserCommand(root);
-  AddRoleCommand(root);
-  AddAuthCommand(root);
-  AddStatusCommand(root);
-  AddMembersCommand(root);
-  AddTransferCommand(root);
-  AddAddMemberCommand(root);
-  AddPromoteCommand(root);
-  AddRemoveMemberCommand(root);
-  AddDuCommand(root);
-  AddTopCommand(root);
-  AddLevelsCommand(root);
-  AddStatsCommand(root);
-  AddFlushCommand(root);
-  AddCompactCommand(root);
-  AddBackupCommand(root);
-}
+// All of these but dump, load, shell and undo.
+void AddClientCommands(const ClientRoot& root);
 
 }  // namespace firn::cli

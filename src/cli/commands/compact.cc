@@ -11,9 +11,9 @@ namespace firn::cli {
 void AddCompactCommand(const ClientRoot& root) {
   const ClientCommand command(root, "compact", "Compact a level of a node into the next level",
                               "  firn compact\n  firn compact --level 1\n  firn compact --all\n");
-  const auto& level = command.Option("--level", "Level to compact [0]", 0U, CLI::Range(0, 5));
+  const auto& level = command.Option("--level", "Level to compact [0]", 0U, InRange(0, 5));
   const bool& all = command.Flag("--all", "Compact all levels");
-  command.app().get_option("--all")->excludes("--level");
+  command.argument("--all").Excludes({"--level"});
   command.Run([&](const ClientContext& context) -> Outcome {
     v1::TriggerCompactionRequest request;
     request.set_level(level);

@@ -52,7 +52,7 @@ void AddConfigCommand(const Command& firn) {
   firn config show --config /etc/firn/firn.toml --memory 1GiB
 
 Prints each setting in configuration file syntax, with the source of its value.)");
-  AddSettingFlags(show.app());
+  AddSettingFlags(show);
   show.Run([show] { return ShowConfig(SourcesOf(show)); });
 }
 

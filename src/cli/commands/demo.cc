@@ -466,8 +466,8 @@ Script steps are kill TARGET, pause TARGET, restart [NODE] and wait SECONDS, whe
 follower or a node ID. Finally restarts all nodes and verifies every write.
 Ctrl-C stops all nodes.)");
   const auto& data = command.Option("--data", "Keep the nodes' data and logs in this directory");
-  const int& nodes = command.Option("--nodes", "Number of nodes", 5, CLI::Range(1, 9));
-  const int& writers = command.Option("--writers", "Concurrent writers", 8, CLI::Range(1, 999));
+  const int& nodes = command.Option("--nodes", "Number of nodes", 5, InRange(1, 9));
+  const int& writers = command.Option("--writers", "Concurrent writers", 8, InRange(1, 999));
   const auto& script = command.Option("--script", "Fault injection steps, separated by semicolons");
   const double& seconds =
       command.Option<double>("--seconds", "Duration [until the script ends or you quit]");

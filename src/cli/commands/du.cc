@@ -165,7 +165,7 @@ void AddDuCommand(const ClientRoot& root) {
                              "  firn du --data ./db --keyspace users --json\n",
                              StoreAccess::kRead);
   const PrefixFlags flags(command, 20);
-  command.app().get_option("--firn")->excludes("--etcd", "--data");
+  command.argument("--firn").Excludes({"--etcd", "--data"});
   command.Run([command, flags](const ClientContext& context) -> Outcome {
     FIRN_TRY(command.CheckFlags());
     const StoreFlags& store = command.store_flags();

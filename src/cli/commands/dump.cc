@@ -34,20 +34,19 @@ Exit codes: 0 success, 2 usage error or unfit format, 3 unavailable, 4 refused, 
 
 struct DumpFlags {
   void Declare(const Command& command) {
-    CLI::App& app = command.app();
-    app.add_option("FILE", path, "Output file, or - for standard output")->capture_default_str();
-    app.add_option("--format", format, "Format [by the name of FILE, else jsonl]")
-        ->check(CLI::IsMember({"jsonl", "csv", "tsv"}));
-    app.add_option("--start", start, "Start of the range (inclusive)");
-    app.add_option("--end", end, "End of the range (exclusive)");
-    app.add_option("--prefix", prefix, "Dump the keys with this prefix")
-        ->excludes("--start", "--end");
-    app.add_flag("--no-keyspaces", omits_keyspaces, "Dump only the keys outside of keyspaces")
-        ->excludes("--keyspace");
-    app.add_flag("--no-expiry", options.drops_expiry, "Omit expiry times and leases");
-    app.add_flag("--plain", options.is_plain, "CSV: for programs; no guards or byte order mark");
-    app.add_flag("--force", may_replace, "Overwrite an existing file");
-    app.add_flag("--progress", shows_progress, "Show progress even without a terminal");
+    command.Bind("FILE", path, "Output file, or - for standard output").ShowDefault();
+    command.Bind("--format", format, "Format [by the name of FILE, else jsonl]")
+        .Check(OneOf({"jsonl", "csv", "tsv"}));
+    command.Bind("--start", start, "Start of the range (inclusive)");
+    command.Bind("--end", end, "End of the range (exclusive)");
+    command.Bind("--prefix", prefix, "Dump the keys with this prefix")
+        .Excludes({"--start", "--end"});
+    command.Bind("--no-keyspaces", omits_keyspaces, "Dump only the keys outside of keyspaces")
+        .Excludes({"--keyspace"});
+    command.Bind("--no-expiry", options.drops_expiry, "Omit expiry times and leases");
+    command.Bind("--plain", options.is_plain, "CSV: for programs; no guards or byte order mark");
+    command.Bind("--force", may_replace, "Overwrite an existing file");
+    command.Bind("--progress", shows_progress, "Show progress even without a terminal");
   }
 
   Result<transfer::DumpOptions> ReadDumpOptions() const {
@@ -206,9 +205,9 @@ class DumpJob {
 void AddDumpCommand(const ClientRoot& root) {
   const StoreCommand command(root, "dump", "Write keys as JSON Lines, CSV or TSV", "",
                              StoreAccess::kRead);
-  command.app().footer(kDumpHelp);
+  command.SetFooter(kDumpHelp);
   for (const char* notation : {"--base64", "--hex"}) {  // They would not apply to the file.
-    command.app().remove_option(command.app().get_option(notation));
+    command.RemoveArgument(notation);
   }
   auto& flags = command.New<DumpFlags>();
   flags.Declare(command);

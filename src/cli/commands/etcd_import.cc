@@ -46,7 +46,7 @@ void AddEtcdImportCommand(const Command& parent) {
       "--bump-revision",
       "Skip this many revisions and mark the history as compacted; use it if "
       "clients have seen writes after the snapshot",
-      0, CLI::Range(std::uint64_t{0}, kRevisionBumpMax).description(""));
+      0, InRange(std::uint64_t{0}, kRevisionBumpMax).Unlisted());
   RunLoggedIn(command, std::chrono::minutes(10), [&](EtcdConnection& connection) -> Result<int> {
     FIRN_TRY_ASSIGN(const auto snapshot, server::BoltFile::Open(path));
     FIRN_TRY_ASSIGN(const auto imported,

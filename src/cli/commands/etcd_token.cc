@@ -15,7 +15,7 @@ void AddEtcdTokenCommand(const Command& parent) {
     std::puts(connection.token().c_str());
     return kOk;
   });
-  token.app().get_option("--user")->required();
+  token.argument("--user").Required();
 }
 
 }  // namespace firn::cli

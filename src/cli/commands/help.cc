@@ -3,10 +3,7 @@
 // `firn help` shows the help of a command, or lists the commands by task.
 #include <algorithm>
 #include <cstdio>
-#include <memory>
-#include <sstream>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "cli/commands/commands.h"
@@ -16,7 +13,7 @@ namespace firn::cli {
 namespace {
 
 // Every command of the program belongs in one row.
-constexpr std::pair<const char*, const char*> kCommandGroups[] = {
+constexpr CommandGroup kCommandGroups[] = {
     {"Read and write keys", "get put del scan count cas batch shell open"},
     {"Move data in and out", "load dump import etcd"},
     {"Run a server", "serve config cert demo node"},
@@ -25,30 +22,6 @@ constexpr std::pair<const char*, const char*> kCommandGroups[] = {
     {"Examine and tune", "du top stats levels inspect flush compact bench"},
     {"Back up and recover", "backup restore archive undo verify repair recover"},
     {"About", "help version"},
-};
-
-class GroupingFormatter final : public CLI::Formatter {
- public:
-  std::string make_subcommands(const CLI::App* app, CLI::AppFormatMode /*mode*/) const override {
-    std::vector<const CLI::App*> left = app->get_subcommands({});
-    std::string text;
-    for (const auto& [title, names] : kCommandGroups) {
-      text += std::string("\n") + title + ":\n";
-      std::istringstream words(names);
-      for (std::string name; words >> name;) {
-        const auto command = std::ranges::find(left, name, &CLI::App::get_name);
-        if (command != left.end()) {
-          text += make_subcommand(*command);
-          left.erase(command);
-        }
-      }
-    }
-    text += left.empty() ? "" : "\nUngrouped:\n";
-    for (const CLI::App* command : left) {
-      text += make_subcommand(command);
-    }
-    return text;
-  }
 };
 
 }  // namespace
@@ -66,11 +39,9 @@ void AddHelpCommand(const Command& firn) {
   const Command help = firn.Add("help", "List the commands, or explain one",
                                 "Examples:\n  firn help scan\n  firn help user add");
   help.Option("COMMAND", "Command to explain");
-  const auto formatter = std::make_shared<GroupingFormatter>();
-  firn.app().formatter(formatter);  // Only later subcommands would inherit it.
-  help.Run([firn, formatter] {
-    std::fputs(formatter->make_help(&firn.app(), "firn", CLI::AppFormatMode::Normal).c_str(),
-               stdout);
+  firn.GroupSubcommands(kCommandGroups);
+  help.Run([firn] {
+    std::fputs(firn.HelpText().c_str(), stdout);
     return kOk;
   });
 }

@@ -133,8 +133,7 @@ a release that can read the database.)");
   const auto& to = command.Required("--to", "Directory for the new database");
   const auto& library = command.Option("--library", "Path of librocksdb.so [the newest installed]");
   const auto& ttl = command.Option<std::int32_t>(
-      "--ttl", "For DBWithTTL: seconds after which values expire (0: never)", 0,
-      CLI::NonNegativeNumber);
+      "--ttl", "For DBWithTTL: seconds after which values expire (0: never)", 0, NonNegative());
   command.Run([&, command]() -> Result<int> {
     FIRN_TRY(RequireSource(from, PathKind::kRocksDB));
     FIRN_TRY(RequireTarget(to));

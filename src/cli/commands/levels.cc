@@ -285,7 +285,7 @@ void AddLevelsCommand(const ClientRoot& root) {
                               "  firn levels /var/lib/app --html levels.html\n");
   const auto& directory = command.Option("DIR", "Read this database instead of querying a node");
   const auto& page = command.Option("--html", "Write an HTML animation of the history of DIR");
-  command.app().get_option("--html")->type_name("FILE");
+  command.argument("--html").Placeholder("FILE");
   command.Run([&](const ClientContext& context) -> Outcome {
     if (!directory.empty() || !page.empty()) {
       const Result<void> drawn = DrawLevels(context, directory, page);

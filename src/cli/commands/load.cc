@@ -77,35 +77,32 @@ void HandleLoadSignals() {
 
 struct LoadFlags {
   void Declare(const Command& command) {
-    CLI::App& app = command.app();
-    app.add_option("FILE", path, "Input file, or - for standard input")->required();
-    app.add_option("--key", key_fields, "Comma-separated fields that make the key");
-    app.add_option("--key-prefix", key_prefix, "Put this before every key");
-    app.add_option("--key-separator", input.key_separator, "Put this between the fields of a key")
-        ->capture_default_str();
-    app.add_option("--value", input.value_field, "Field that is the value [the row, as JSON]");
-    app.add_option("--duplicates", duplicates,
-                   "If rows share a key: fail, or keep the first or last")
-        ->check(CLI::IsMember({"fail", "first", "last"}))
-        ->capture_default_str();
-    app.add_flag("--no-expiry", drops_expiry, "Ignore the expiry times and leases of a dump");
-    app.add_option("--format", format, "Format of FILE [by its name or content]")
-        ->check(CLI::IsMember({"jsonl", "csv", "tsv"}));
-    app.add_option("--encoding", input.encoding,
-                   "Encoding, such as windows-1252 [UTF-8 or UTF-16]");
-    app.add_option("--skip", skipped_lines, "Ignore this many lines at the start");
-    app.add_option("--separator", separator, "CSV: one character, or 'tab' [by the header]");
-    app.add_option("--columns", columns, "CSV: comma-separated names, if there is no header");
-    app.add_flag("--no-quotes", ignores_quotes, "CSV: quotes are ordinary characters");
-    app.add_flag("--trim", input.trims, "CSV: remove the spaces around cells");
-    app.add_option("--memory", memory, "Memory for sorting and writing, at least 8MiB")
-        ->capture_default_str();
-    app.add_option("--temp-dir", temp_directory,
-                   "Where to sort what exceeds it [in --data, else $TMPDIR or /var/tmp]")
-        ->check(CLI::ExistingDirectory.description(""));
-    app.add_option("--resume-from", resume_from, "Continue a failed load into a cluster (hex key)")
-        ->excludes("--data");
-    app.add_flag("--progress", shows_progress, "Show progress even without a terminal");
+    command.Bind("FILE", path, "Input file, or - for standard input").Required();
+    command.Bind("--key", key_fields, "Comma-separated fields that make the key");
+    command.Bind("--key-prefix", key_prefix, "Put this before every key");
+    command.Bind("--key-separator", input.key_separator, "Put this between the fields of a key")
+        .ShowDefault();
+    command.Bind("--value", input.value_field, "Field that is the value [the row, as JSON]");
+    command.Bind("--duplicates", duplicates, "If rows share a key: fail, or keep the first or last")
+        .Check(OneOf({"fail", "first", "last"}))
+        .ShowDefault();
+    command.Bind("--no-expiry", drops_expiry, "Ignore the expiry times and leases of a dump");
+    command.Bind("--format", format, "Format of FILE [by its name or content]")
+        .Check(OneOf({"jsonl", "csv", "tsv"}));
+    command.Bind("--encoding", input.encoding, "Encoding, such as windows-1252 [UTF-8 or UTF-16]");
+    command.Bind("--skip", skipped_lines, "Ignore this many lines at the start");
+    command.Bind("--separator", separator, "CSV: one character, or 'tab' [by the header]");
+    command.Bind("--columns", columns, "CSV: comma-separated names, if there is no header");
+    command.Bind("--no-quotes", ignores_quotes, "CSV: quotes are ordinary characters");
+    command.Bind("--trim", input.trims, "CSV: remove the spaces around cells");
+    command.Bind("--memory", memory, "Memory for sorting and writing, at least 8MiB").ShowDefault();
+    command
+        .Bind("--temp-dir", temp_directory,
+              "Where to sort what exceeds it [in --data, else $TMPDIR or /var/tmp]")
+        .Check(ExistingDirectory().Unlisted());
+    command.Bind("--resume-from", resume_from, "Continue a failed load into a cluster (hex key)")
+        .Excludes({"--data"});
+    command.Bind("--progress", shows_progress, "Show progress even without a terminal");
   }
 
   Result<transfer::InputOptions> ReadInputOptions(const Command& command,
@@ -253,7 +250,7 @@ class LoadJob {
     StoreFlags& target = command_.store_flags();
     if (!target.keyspace.empty()) {
       staging.keyspace = std::exchange(target.keyspace, "");
-      command_.app().get_option("--keyspace")->clear();
+      command_.argument("--keyspace").Forget();
     }
     target.creates = true;
     const std::string directory = ResolvePath(target.directory).string();
@@ -350,9 +347,9 @@ class LoadJob {
 void AddLoadCommand(const ClientRoot& root) {
   const StoreCommand command(root, "load", "Load keys from JSON Lines, CSV or TSV", "",
                              StoreAccess::kWrite);
-  command.app().footer(kLoadHelp);
+  command.SetFooter(kLoadHelp);
   for (const char* notation : {"--base64", "--hex"}) {  // They would not apply to the file.
-    command.app().remove_option(command.app().get_option(notation));
+    command.RemoveArgument(notation);
   }
   auto& flags = command.New<LoadFlags>();
   flags.Declare(command);

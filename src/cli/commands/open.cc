@@ -146,7 +146,7 @@ void AddShellCommand(const ClientRoot& root) {
       "  echo 'count /registry/' | firn shell --etcd --read-only\n\n"
       "Reads one command per line, like 'firn open'. Exits with 1 if any command failed.\n",
       StoreAccess::kCreate);
-  command.app().add_flag("--read-only", command.store_flags().is_read_only, "Refuse writes");
+  command.Bind("--read-only", command.store_flags().is_read_only, "Refuse writes");
   command.Run([command](const ClientContext& context) {
     return command.WithStore(context, [&](Store& store) -> Outcome {
       const auto on_miss = [&](const KeySpan& keys) { command.PointToOtherApi(context, keys); };

@@ -13,7 +13,7 @@ void AddPromoteCommand(const ClientRoot& root) {
   const auto& id = command.Required<std::uint64_t>("NODE", "ID of a learner that has caught up");
   const auto& replaces =
       command.Option<std::uint64_t>("--replace", "Remove this voter in the same step", 0,
-                                    CLI::Range(std::uint64_t{1}, UINT64_MAX).description(""));
+                                    InRange(std::uint64_t{1}, UINT64_MAX).Unlisted());
   command.Run([&](const ClientContext& context) -> Outcome {
     v1::PromoteMemberRequest request;
     request.set_node_id(id);

@@ -327,7 +327,7 @@ configuration file. `firn config show` prints the effective settings. On SIGTERM
 transfers leadership, finishes the requests in flight, flushes its memtables and exits.
 
 Exit codes: 0 clean shutdown, 1 failure, 2 invalid settings.)");
-  AddSettingFlags(serve.app());
+  AddSettingFlags(serve);
   serve.Run([serve] { return RunServe(SourcesOf(serve)); });
 }
 

@@ -11,18 +11,18 @@
 
 namespace firn::cli {
 
-void AddSettingFlags(CLI::App& app) {
-  app.add_option("--config", "TOML configuration file")->option_text("FILE");
+void AddSettingFlags(const Command& command) {
+  command.Unbound("--config", "TOML configuration file").Placeholder("FILE");
   for (const server::Setting& setting : server::Settings()) {
     if (setting.is_secret) {
       continue;
     }
     const std::string value = setting.get(server::Config{});
     const std::string help = std::string(setting.about) + (value.empty() ? "" : " [" + value + "]");
-    CLI::Option* option = app.add_option("--" + std::string(setting.name), help);
-    option->option_text(std::string(setting.placeholder));
+    const Argument option = command.Unbound("--" + std::string(setting.name), help);
+    option.Placeholder(std::string(setting.placeholder));
     if (setting.placeholder.empty()) {  // A boolean flag without a value means true.
-      option->expected(0, 1)->default_str("true")->option_text("[true|false]");
+      option.ImplicitValue("true").Placeholder("[true|false]");
     }
   }
 }
@@ -32,12 +32,12 @@ server::ConfigSources SourcesOf(const Command& command) {
   for (const server::Setting& setting : server::Settings()) {
     const std::string flag = "--" + std::string(setting.name);
     if (!setting.is_secret && command.Has(flag)) {
-      flags.emplace_back(setting.name, command.app()[flag]->as<std::string>());
+      flags.emplace_back(setting.name, command.argument(flag).text());
     }
   }
   return {.flags = flags,
           .environment = server::FirnEnvironment(),
-          .file = command.app()["--config"]->as<std::string>(),
+          .file = command.argument("--config").text(),
           .memory_limit = CgroupMemoryLimit(*PosixFileSystem())};
 }
 

@@ -12,7 +12,7 @@
 namespace firn::cli {
 
 // Generates the flags from the settings table. Secrets have none, since `ps` would show them.
-void AddSettingFlags(CLI::App& app);
+void AddSettingFlags(const Command& command);
 
 // Collects the flags that were passed, the environment and the configuration file.
 server::ConfigSources SourcesOf(const Command& command);

@@ -357,15 +357,13 @@ void AddTopCommand(const ClientRoot& root) {
                               "  firn top --json --interval 10\n");
   const PrefixFlags flags(command, 10);
   const bool& only_etcd = command.Flag("--etcd", "Show only the calls of etcd's API");
-  command.app().get_option("--firn")->excludes("--etcd");
+  command.argument("--firn").Excludes({"--etcd"});
   auto& dimensions = command.New<std::vector<std::string>>({"client", "user", "prefix"});
-  command.app()
-      .add_option("--by", dimensions, "Comma-separated tables to show [client,user,prefix]")
-      ->delimiter(',')
-      ->allow_extra_args(false)
-      ->check(CLI::IsMember({"client", "user", "prefix", "method"}));
+  command.Bind("--by", dimensions, "Comma-separated tables to show [client,user,prefix]")
+      .CommaSeparated()
+      .Check(OneOf({"client", "user", "prefix", "method"}));
   const double& interval = command.Option<double>("--interval", "Seconds to measure for each table",
-                                                  2, CLI::Range(0.1, 30.0));
+                                                  2, InRange(0.1, 30.0));
   const std::uint64_t& count =
       UnsignedOption(command, "--count",
                      "Number of refreshes, where 0 is no limit [0 on a terminal, otherwise 1]");

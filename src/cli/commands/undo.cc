@@ -233,7 +233,7 @@ void AddUndoCommand(const ClientRoot& root) {
   const bool& includes_expired =
       command.Flag("--expired", "Also bring back keys whose lease has ended, without a lease");
   const auto& api = command.Option<std::string>("--api", "Only the keys of this API", "",
-                                                CLI::IsMember({"firn", "etcd"}));
+                                                OneOf({"firn", "etcd"}));
   const auto& archive = command.Option("--archive", "URL of the archive [as the nodes report it]");
   const auto& etcd = command.Option("--etcd-endpoint", "Address of the etcd API [likewise]");
   command.Run([&, moment](const ClientContext& context) -> Outcome {

@@ -22,12 +22,12 @@ struct PrefixFlags {
         only_firn(command.Flag("--firn", "Show only the keys of firn.v1")),
         depth(command.Option<int>(
             "--depth", "Levels of prefixes to list [1, and more below one that has most of all]", 0,
-            CLI::Range(1, server::kPrefixDepthMax))),
+            InRange(1, server::kPrefixDepthMax))),
         separators(command.Option(
             "--separator",
             "Characters that end a level [" + std::string(server::kDefaultSeparators) + "]")),
         limit(command.Option<std::size_t>("--limit", "Maximum rows of each kind", default_limit,
-                                          CLI::Range(std::size_t{1}, server::kPrefixCountMax))) {}
+                                          InRange(std::size_t{1}, server::kPrefixCountMax))) {}
 
   const std::string& prefix;
   const bool& only_firn;

@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/common/command_line.h"
 
+#include <CLI/CLI.hpp>
+
 #include <algorithm>
 #include <array>
 #include <cctype>
 #include <cstdlib>
+#include <optional>
+#include <sstream>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 #include "base/check.h"
@@ -168,9 +173,118 @@ Result<const CLI::App*> FindCommand(const CLI::App& app, const std::string& word
                     (nearest.empty() ? "" : "; did you mean '" + nearest + "'?"));
 }
 
+class GroupingFormatter final : public CLI::Formatter {
+ public:
+  explicit GroupingFormatter(std::span<const CommandGroup> groups) : groups_(groups) {}
+
+  std::string make_subcommands(const CLI::App* app, CLI::AppFormatMode /*mode*/) const override {
+    std::vector<const CLI::App*> left = app->get_subcommands({});
+    std::string text;
+    for (const auto& [title, names] : groups_) {
+      text += std::string("\n") + title + ":\n";
+      std::istringstream words(names);
+      for (std::string name; words >> name;) {
+        const auto command = std::ranges::find(left, name, &CLI::App::get_name);
+        if (command != left.end()) {
+          text += make_subcommand(*command);
+          left.erase(command);
+        }
+      }
+    }
+    text += left.empty() ? "" : "\nUngrouped:\n";
+    for (const CLI::App* command : left) {
+      text += make_subcommand(command);
+    }
+    return text;
+  }
+
+ private:
+  std::span<const CommandGroup> groups_;
+};
+
+ValueCheck CheckOf(const CLI::Validator& validator) {
+  return {.error_of = [validator](const std::string& text) { return validator(text); },
+          .description = validator.get_description()};
+}
+
 }  // namespace
 
+template <typename T>
+ValueCheck InRange(T min, T max) {
+  return CheckOf(CLI::Range(min, max));
+}
+
+template ValueCheck InRange(int, int);
+template ValueCheck InRange(std::uint32_t, std::uint32_t);
+template ValueCheck InRange(std::uint64_t, std::uint64_t);
+template ValueCheck InRange(double, double);
+
+ValueCheck NonNegative() { return CheckOf(CLI::NonNegativeNumber); }
+
+ValueCheck OneOf(const std::vector<std::string>& words) { return CheckOf(CLI::IsMember(words)); }
+
+ValueCheck ExistingDirectory() { return CheckOf(CLI::ExistingDirectory); }
+
+Argument Argument::Required() const {
+  option_->required();
+  return *this;
+}
+
+Argument Argument::Check(const ValueCheck& check) const {
+  if (check.error_of) {
+    option_->check(check.error_of, check.description);
+  }
+  return *this;
+}
+
+Argument Argument::Excludes(std::initializer_list<const char*> names) const {
+  for (const char* name : names) {
+    option_->excludes(name);
+  }
+  return *this;
+}
+
+Argument Argument::CommaSeparated() const {
+  option_->delimiter(',');
+  return *this;
+}
+
+Argument Argument::ImplicitValue(const std::string& value) const {
+  option_->expected(0, 1)->default_str(value);
+  return *this;
+}
+
+Argument Argument::Help(const std::string& text) const {
+  option_->description(text);
+  return *this;
+}
+
+Argument Argument::ShowDefault() const {
+  option_->capture_default_str();
+  return *this;
+}
+
+Argument Argument::Placeholder(const std::string& text) const {
+  option_->option_text(text);
+  return *this;
+}
+
+std::string Argument::text() const { return option_->as<std::string>(); }
+
+void Argument::Forget() const { option_->clear(); }
+
+struct CommandLineState {
+  CLI::App app{"Firn, an ordered key-value store", "firn"};
+  std::vector<std::unique_ptr<void, void (*)(void*)>> values;
+  int exit_code = kOk;
+};
+
+CommandLine::CommandLine() : state_(std::make_unique<CommandLineState>()) {}
+
+CommandLine::~CommandLine() = default;
+
 Result<int> CommandLine::Run(std::vector<std::string> arguments) {
+  CLI::App& app = state_->app;
   if (!arguments.empty() && !arguments.front().empty() && !arguments.front().starts_with('-')) {
     FIRN_TRY_ASSIGN(const CLI::App* command, FindCommand(app, arguments.front()));
     if (std::ranges::count(kKeyCommands, arguments.front()) > 0) {
@@ -180,9 +294,17 @@ Result<int> CommandLine::Run(std::vector<std::string> arguments) {
     }
   }
   std::ranges::reverse(arguments);  // CLI11 consumes them from the back.
-  app.parse(std::move(arguments));
-  return exit_code;
+  try {
+    app.parse(std::move(arguments));
+  } catch (const CLI::Success& request) {  // --help or --version.
+    return app.exit(request);
+  } catch (const CLI::ParseError& error) {
+    return UsageError(error.what());
+  }
+  return state_->exit_code;
 }
+
+Command::Command(CommandLineState& line) : line_(&line), app_(&line.app) {}
 
 Command Command::Add(const std::string& name, const std::string& summary,
                      const std::string& footer) const {
@@ -195,11 +317,71 @@ Command Command::Add(const std::string& name, const std::string& summary,
   return child;
 }
 
+void Command::Own(void* value, void (*destroy)(void*)) const {
+  line_->values.emplace_back(value, destroy);
+}
+
+template <typename T>
+Argument Command::Bind(const std::string& name, T& value, const std::string& help) const {
+  if constexpr (std::is_same_v<T, bool>) {
+    return Argument(*app_->add_flag(name, value, help));
+  } else {
+    return Argument(*app_->add_option(name, value, help)->allow_extra_args(false));
+  }
+}
+
+template Argument Command::Bind(const std::string&, bool&, const std::string&) const;
+template Argument Command::Bind(const std::string&, int&, const std::string&) const;
+template Argument Command::Bind(const std::string&, std::uint32_t&, const std::string&) const;
+template Argument Command::Bind(const std::string&, std::uint64_t&, const std::string&) const;
+template Argument Command::Bind(const std::string&, double&, const std::string&) const;
+template Argument Command::Bind(const std::string&, std::optional<double>&,
+                                const std::string&) const;
+template Argument Command::Bind(const std::string&, std::string&, const std::string&) const;
+template Argument Command::Bind(const std::string&, std::optional<std::string>&,
+                                const std::string&) const;
+template Argument Command::Bind(const std::string&, std::vector<std::string>&,
+                                const std::string&) const;
+
+Argument Command::Unbound(const std::string& name, const std::string& help) const {
+  return Argument(*app_->add_option(name, help));
+}
+
 const bool& Command::Flag(const std::string& name, const std::string& help) const {
   bool& value = New(false);
-  app_->add_flag(name, value, help);
+  Bind(name, value, help);
   return value;
 }
+
+Argument Command::argument(const std::string& name) const {
+  return Argument(*app_->get_option(name));
+}
+
+void Command::RemoveArgument(const std::string& name) const {
+  app_->remove_option(app_->get_option(name));
+}
+
+void Command::LeaveArgumentsUnparsed() const { app_->prefix_command()->set_help_flag(); }
+
+std::vector<std::string> Command::unparsed_arguments() const { return app_->remaining(); }
+
+void Command::AddVersionFlag(const std::string& version) const {
+  app_->set_version_flag("--version", version, "Print the version");
+}
+
+void Command::SetFooter(const std::string& footer) const { app_->footer(footer); }
+
+// Later subcommands would inherit the formatter.
+void Command::GroupSubcommands(std::span<const CommandGroup> groups) const {
+  app_->formatter(std::make_shared<GroupingFormatter>(groups));
+}
+
+// App::help would describe the subcommand that is running.
+std::string Command::HelpText() const {
+  return app_->get_formatter()->make_help(app_, app_->get_name(), CLI::AppFormatMode::Normal);
+}
+
+bool Command::Has(const std::string& name) const { return app_->count(name) > 0; }
 
 void Command::Run(std::function<Result<int>()> action) const {
   app_->callback([line = line_, name = name_, action = std::move(action)] {
@@ -218,7 +400,7 @@ const std::uint64_t& UnsignedOption(const Command& command, const char* name, co
   const auto check = [](const std::string& text) {
     return text.starts_with('-') ? "must not be negative, got " + text : "";
   };
-  return command.Option<std::uint64_t>(name, help, 0, CLI::Validator(check, ""));
+  return command.Option<std::uint64_t>(name, help, 0, {.error_of = check});
 }
 
 }  // namespace firn::cli

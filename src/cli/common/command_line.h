@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Declares commands on top of CLI11. Declaring an argument returns a reference to its value, which
-// lives as long as the CommandLine, so a command's flags and action stand together:
+// Declares commands and their arguments. CLI11 parses them, and only command_line.cc compiles it.
+// Declaring an argument returns a reference to its value, which lives as long as the CommandLine,
+// so a command's flags and action stand together:
 //
 //   const Command verify = firn.Add("verify", "Verify a database", kVerifyHelp);
 //   const auto& directory = verify.Required("DIR", "Database directory");
 //   verify.Run([&] { return Verify(directory); });
 #pragma once
 
-#include <CLI/CLI.hpp>
-
 #include <cstdint>
 #include <functional>
+#include <initializer_list>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,42 +21,96 @@
 #include "cli/common/exit_code.h"
 #include "firn/result.h"
 
+namespace CLI {  // NOLINT(readability-identifier-naming): CLI11's name.
+class App;
+class Option;
+}  // namespace CLI
+
 namespace firn::cli {
 
-struct CommandLine {
-  // Parses the arguments after the program name, runs the command and returns its exit code. Fails
-  // for an unknown command or a misspelled option. CLI11 throws on other usage errors and --help.
-  Result<int> Run(std::vector<std::string> arguments);
+// A condition on the value of an argument. The default accepts every value.
+struct ValueCheck {
+  // The same check, but the help does not mention it.
+  ValueCheck Unlisted() const { return {.error_of = error_of}; }
 
-  CLI::App app{"Firn, an ordered key-value store", "firn"};
-  std::vector<std::shared_ptr<void>> values;  // Owns the values of all arguments.
-  int exit_code = kOk;
+  std::function<std::string(const std::string&)> error_of{};  // Returns "" for a valid value.
+  std::string description{};
 };
+
+// Both bounds are inclusive. T is int, std::uint32_t, std::uint64_t or double.
+template <typename T>
+ValueCheck InRange(T min, T max);
+ValueCheck NonNegative();
+ValueCheck OneOf(const std::vector<std::string>& words);
+ValueCheck ExistingDirectory();
+
+// A copyable handle to a flag, an option or a positional argument.
+class Argument {
+ public:
+  explicit Argument(CLI::Option& option) : option_(&option) {}
+
+  Argument Required() const;
+  Argument Check(const ValueCheck& check) const;
+  // The others must have been declared.
+  Argument Excludes(std::initializer_list<const char*> names) const;
+  Argument CommaSeparated() const;
+  // The option may be given without a value, which then is `value`.
+  Argument ImplicitValue(const std::string& value) const;
+
+  // These change only the help.
+  Argument Help(const std::string& text) const;
+  Argument ShowDefault() const;
+  Argument Placeholder(const std::string& text) const;  // Replaces the type and the default.
+
+  // The rest is for the command's action.
+  std::string text() const;
+  // Makes Command::Has return false.
+  void Forget() const;
+
+ private:
+  CLI::Option* option_;
+};
+
+// A section in the help's list of commands.
+struct CommandGroup {
+  const char* title;
+  const char* names;  // Separated by spaces.
+};
+
+struct CommandLineState;
 
 // A copyable handle to the program or one of its subcommands.
 class Command {
  public:
-  explicit Command(CommandLine& line) : line_(&line), app_(&line.app) {}
+  explicit Command(CommandLineState& line);
 
   // Adds a subcommand. Without a `footer`, its help ends with this command's footer.
   Command Add(const std::string& name, const std::string& summary,
               const std::string& footer = "") const;
 
-  // Allocates a value for options that are declared through app().
+  // Allocates a value that lives as long as the CommandLine.
   template <typename T>
   T& New(T initial = {}) const {
-    return *static_cast<T*>(
-        line_->values.emplace_back(std::make_shared<T>(std::move(initial))).get());
+    T* const value = new T(std::move(initial));
+    Own(value, [](void* owned) { delete static_cast<T*>(owned); });
+    return *value;
   }
 
-  // A name without dashes declares a positional argument. The help shows a non-empty default.
+  // Declares an argument that is parsed into `value`. A name without dashes is positional. A bool
+  // is a flag, and a vector a repeatable option. command_line.cc lists the supported types.
+  template <typename T>
+  Argument Bind(const std::string& name, T& value, const std::string& help) const;
+  // Declares an option whose value is read with Argument::text.
+  Argument Unbound(const std::string& name, const std::string& help) const;
+
+  // These bind a new value. The help shows a non-empty default.
   template <typename T = std::string>
   T& Option(const std::string& name, const std::string& help, const T& initial = {},
-            const CLI::Validator& check = {}) const {
+            const ValueCheck& check = {}) const {
     T& value = New(initial);
-    CLI::Option* option = app_->add_option(name, value, help)->check(check);
+    const Argument option = Bind(name, value, help).Check(check);
     if (initial != T{}) {
-      option->capture_default_str();
+      option.ShowDefault();
     }
     return value;
   }
@@ -63,24 +118,54 @@ class Command {
   template <typename T = std::string>
   T& Required(const std::string& name, const std::string& help) const {
     T& value = New<T>();
-    app_->add_option(name, value, help)->required();
+    Bind(name, value, help).Required();
     return value;
   }
 
   const bool& Flag(const std::string& name, const std::string& help) const;
 
+  // Both require a declared argument.
+  Argument argument(const std::string& name) const;
+  void RemoveArgument(const std::string& name) const;
+
+  // Leaves all arguments, even --help, to unparsed_arguments().
+  void LeaveArgumentsUnparsed() const;
+  std::vector<std::string> unparsed_arguments() const;
+
+  void AddVersionFlag(const std::string& version) const;
+  void SetFooter(const std::string& footer) const;
+  // Must follow the last Add. `groups` must outlive the CommandLine.
+  void GroupSubcommands(std::span<const CommandGroup> groups) const;
+  std::string HelpText() const;
+
   // Sets the action, which returns the exit code. An Error is reported by Fail.
   void Run(std::function<Result<int>()> action) const;
 
   // Whether the argument was given, possibly with an empty value.
-  bool Has(const std::string& name) const { return app_->count(name) > 0; }
-  CLI::App& app() const { return *app_; }
+  bool Has(const std::string& name) const;
   const std::string& name() const { return name_; }  // Such as "etcd import".
 
  private:
-  CommandLine* line_;
+  void Own(void* value, void (*destroy)(void*)) const;
+
+  CommandLineState* line_;
   CLI::App* app_;
   std::string name_;
+};
+
+class CommandLine {
+ public:
+  CommandLine();
+  ~CommandLine();
+
+  Command program() { return Command(*state_); }
+
+  // Parses the arguments after the program name, runs the command or prints the requested help, and
+  // returns the exit code. An Error is a usage error.
+  Result<int> Run(std::vector<std::string> arguments);
+
+ private:
+  const std::unique_ptr<CommandLineState> state_;
 };
 
 // Declares an option that rejects negative numbers. CLI11 would parse -1 as the largest value.

@@ -133,28 +133,28 @@ int ClientContext::PrintResult(const Json& json, const std::string& text) const 
 }
 
 void ConnectionFlags::Declare(const Command& command) {
-  CLI::App& app = command.app();
-  const auto add = [&app](const char* flag, const char* variable, std::string& value,
-                          const std::string& help) {
+  const auto add = [&command](const char* flag, const char* variable, std::string& value,
+                              const std::string& help) {
     DefaultFromEnvironment(variable, value);
-    return app.add_option(flag, value, help + " (env: " + variable + ")");
+    return command.Bind(flag, value, help + " (env: " + variable + ")");
   };
-  const auto note = [this](const std::string&) { has_endpoints_ = true; };
-  std::string from_environment;
-  DefaultFromEnvironment("FIRN_ENDPOINTS", from_environment);
-  has_endpoints_ = !from_environment.empty();
   add("--endpoints", "FIRN_ENDPOINTS", endpoints_, "Comma-separated host:port of any nodes")
-      ->capture_default_str()
-      ->each(note);
-  app.add_option("--node", node_, "Send requests only to this node (host:port)")->each(note);
-  app.add_option("--timeout", timeout_seconds_,
-                 "Timeout in seconds, including retries [10, or 1 if no node is reachable]");
+      .ShowDefault();
+  command.Bind("--node", node_, "Send requests only to this node (host:port)");
+  command.Bind("--timeout", timeout_seconds_,
+               "Timeout in seconds, including retries [10, or 1 if no node is reachable]");
   client::TlsOptions& tls = options_.tls;
-  app.add_flag("--tls", tls.is_on, "Use TLS with the system's trust store");
+  command.Bind("--tls", tls.is_on, "Use TLS with the system's trust store");
   add("--tls-ca", "FIRN_CLIENT_TLS_CA", tls.authorities, "Use TLS with this CA bundle (PEM)");
   add("--tls-cert", "FIRN_CLIENT_TLS_CERT", tls.certificate, "Client certificate file (PEM)");
   add("--tls-key", "FIRN_CLIENT_TLS_KEY", tls.key, "Client private key file (PEM)");
   add("--token", "FIRN_CLIENT_TOKEN", options_.token, "Auth token from 'firn etcd token'");
+}
+
+bool ConnectionFlags::HasEndpoints(const Command& command) {
+  std::string from_environment;
+  DefaultFromEnvironment("FIRN_ENDPOINTS", from_environment);
+  return !from_environment.empty() || command.Has("--endpoints") || command.Has("--node");
 }
 
 // Replaces the paths in options_.tls with the files' contents.
@@ -214,12 +214,11 @@ ClientCommand::ClientCommand(const ClientRoot& root, const std::string& name,
       environment_(root.environment),
       flags_(New<Flags>()) {
   flags_.connection.Declare(*this);
-  app().add_flag("--json", flags_.is_json, "Print JSON");
-  app().add_flag("--escaped", flags_.is_escaped, "Accept \\xNN escapes in keys and values");
-  app().add_flag("--hex", flags_.is_hex, "Hex-encode keys and values")->excludes("--escaped");
-  app()
-      .add_flag("--base64", flags_.is_base64, "Base64-encode keys and values")
-      ->excludes("--hex", "--escaped");
+  Bind("--json", flags_.is_json, "Print JSON");
+  Bind("--escaped", flags_.is_escaped, "Accept \\xNN escapes in keys and values");
+  Bind("--hex", flags_.is_hex, "Hex-encode keys and values").Excludes({"--escaped"});
+  Bind("--base64", flags_.is_base64, "Base64-encode keys and values")
+      .Excludes({"--hex", "--escaped"});
 }
 
 void ClientCommand::WorkLocallyWith(const std::string& option) const {

@@ -79,7 +79,7 @@ class ConnectionFlags {
   // The command must own this object.
   void Declare(const Command& command);
   // Whether a flag or the environment names a node.
-  bool has_endpoints() const { return has_endpoints_; }
+  static bool HasEndpoints(const Command& command);
   // Sets the context's client and options.
   Result<void> Connect(const ClientEnvironment& environment, ClientContext& context);
 
@@ -90,7 +90,6 @@ class ConnectionFlags {
   std::string endpoints_ = options_.endpoints.front();
   std::string node_;
   std::optional<double> timeout_seconds_;
-  bool has_endpoints_ = false;
 };
 
 // Splits the value of a flag such as --endpoints.

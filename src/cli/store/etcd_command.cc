@@ -59,15 +59,13 @@ void RunLoggedIn(const Command& command, std::chrono::seconds timeout,
                  std::function<Result<int>(EtcdConnection&)> action) {
   auto& endpoint = command.Option<std::string>(
       "--endpoint", "Address of the etcd API, unless --endpoints tells it", "127.0.0.1:2379");
-  command.app().add_option("--etcd-endpoint", endpoint, "The same as --endpoint");
+  command.Bind("--etcd-endpoint", endpoint, "The same as --endpoint");
   const auto& user = command.Option(
       "--user", "NAME (password read from standard input) or NAME:PASSWORD (visible in ps)");
   auto& connection = command.New<ConnectionFlags>();
   connection.Declare(command);
-  command.app()
-      .get_option("--timeout")
-      ->description("Timeout in seconds for each response [" + std::to_string(timeout.count()) +
-                    "]");
+  command.argument("--timeout")
+      .Help("Timeout in seconds for each response [" + std::to_string(timeout.count()) + "]");
   command.Run([&, command, timeout, action = std::move(action)]() -> Result<int> {
     KeepNewFilesPrivate();
     ClientContext context{.command = command.name(), .streams = {}};
@@ -75,7 +73,7 @@ void RunLoggedIn(const Command& command, std::chrono::seconds timeout,
     client::ClientOptions options = context.client_options;
     options.timeout = command.Has("--timeout") ? options.timeout : timeout;
     const bool is_named = command.Has("--endpoint") || command.Has("--etcd-endpoint");
-    const auto etcd = connection.has_endpoints() && !is_named
+    const auto etcd = ConnectionFlags::HasEndpoints(command) && !is_named
                           ? EtcdConnection::Discover(context, options)
                           : EtcdConnection::Open(options, endpoint);
     if (!etcd) {

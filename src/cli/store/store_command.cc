@@ -73,14 +73,14 @@ StoreCommand::StoreCommand(const ClientRoot& root, const std::string& name,
     : ClientCommand(root, name, summary, examples),
       access_(access),
       store_flags_(New<StoreFlags>()) {
-  app().add_option("--data", store_flags_.directory, "Use the embedded database in this directory");
-  app().add_option("--keyspace", store_flags_.keyspace, "Use this keyspace of that database");
+  Bind("--data", store_flags_.directory, "Use the embedded database in this directory");
+  Bind("--keyspace", store_flags_.keyspace, "Use this keyspace of that database");
   if (access == StoreAccess::kCreate) {
-    app().add_flag("--create", store_flags_.creates, "Create the database and keyspace if missing");
+    Bind("--create", store_flags_.creates, "Create the database and keyspace if missing");
   }
-  app().add_flag("--etcd", store_flags_.is_etcd, "Use the keys of etcd's API, not of firn.v1");
-  app().add_option("--etcd-endpoint", store_flags_.etcd_endpoint,
-                   std::string("Implies --etcd. ") + kEtcdEndpointHelp);
+  Bind("--etcd", store_flags_.is_etcd, "Use the keys of etcd's API, not of firn.v1");
+  Bind("--etcd-endpoint", store_flags_.etcd_endpoint,
+       std::string("Implies --etcd. ") + kEtcdEndpointHelp);
   WorkLocallyWith("--data");
 }
 

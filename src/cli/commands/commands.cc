@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/commands/commands.h"
+
+#include <cstdio>
+
+#include "cli/store/client_command.h"
+
+namespace firn::cli {
+
+void AddClientCommands(const ClientRoot& root) {
+  AddGetCommand(root);
+  AddPutCommand(root);
+  AddDelCommand(root);
+  AddCasCommand(root);
+  AddScanCommand(root);
+  AddCountCommand(root);
+  AddBatchCommand(root);
+  AddUserCommand(root);
+  AddRoleCommand(root);
+  AddAuthCommand(root);
+  AddStatusCommand(root);
+  AddMembersCommand(root);
+  AddTransferCommand(root);
+  AddAddMemberCommand(root);
+  AddPromoteCommand(root);
+  AddRemoveMemberCommand(root);
+  AddDuCommand(root);
+  AddTopCommand(root);
+  AddLevelsCommand(root);
+  AddStatsCommand(root);
+  AddFlushCommand(root);
+  AddCompactCommand(root);
+  AddBackupCommand(root);
+}
+
+void DeclareProgram(const Command& firn) {
+  static constexpr const char* kVersionLine = "firn " FIRN_VERSION;
+  firn.AddVersionFlag(kVersionLine);
+  firn.SetFooter(
+      "Exit codes: 0 success, 1 failure, 2 usage error.\n"
+      "Commands that work on keys or talk to a cluster have more codes; see 'firn help COMMAND'.");
+  const auto& environment = firn.New<ClientEnvironment>();
+  AddNodeCommand(firn);
+  AddServeCommand(firn);
+  AddConfigCommand(firn);
+  AddInspectCommand(firn);
+  AddVerifyCommand(firn);
+  AddOpenCommand(firn);
+  AddImportCommand(firn);
+  AddRepairCommand(firn);
+  AddRecoverCommand(firn);
+  AddRestoreCommand(firn);
+  AddArchiveCommand(firn);
+  AddCertCommand(firn);
+  AddEtcdCommand(firn);
+  AddClientCommands({firn, environment});
+  AddUndoCommand({firn, environment});
+  AddShellCommand({firn, environment});
+  AddLoadCommand({firn, environment});
+  AddDumpCommand({firn, environment});
+  AddDemoCommand(firn);
+  AddBenchCommand(firn);
+  firn.Add("version", "Print the version").Run([] {
+    std::puts(kVersionLine);
+    return kOk;
+  });
+  AddHelpCommand(firn);
+}
+
+}  // namespace firn::cli
