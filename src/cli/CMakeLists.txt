@@ -14,8 +14,8 @@ if(FIRN_TESTS)
   firn_test(cli_test
     SOURCES client_against_server_test.cc client_commands_golden_test.cc
       commands/demo_script_test.cc common/atomic_file_test.cc common/error_report_test.cc
-      common/notation_test.cc common/private_files_test.cc store/batch_lines_test.cc
-      store/store_test.cc
+      common/json_output_test.cc common/notation_test.cc common/private_files_test.cc
+      store/batch_lines_test.cc store/store_test.cc
     LINKS firn_commands firn_proto
     CONCURRENT *)
 endif()

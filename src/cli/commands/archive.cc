@@ -17,10 +17,10 @@ namespace firn::cli {
 
 namespace {
 
-Json PointJson(const StatePoint& point) {
-  Json json{{"time", DescribeTime(point.time)}, {"revision", point.sequence.value}};
+JsonObject PointJson(const StatePoint& point) {
+  JsonObject json{{"time", DescribeTime(point.time)}, {"revision", point.sequence.value}};
   if (const std::optional<ReplicaState> state = ReplicaStateAt(point)) {
-    json["etcd_revision"] = state->etcd.revision;
+    json.Set("etcd_revision", state->etcd.revision);
   }
   return json;
 }
@@ -41,7 +41,7 @@ TextRow SpanRow(const std::string& member, const HistorySpan& span) {
 
 int ListArchives(const std::vector<FoundArchive>& archives, bool is_json) {
   std::vector<TextRow> rows{{"MEMBER", "FROM", "TO", "REVISIONS", "ETCD REVISIONS", "BEGAN WITH"}};
-  Json spans = Json::array();
+  JsonArray spans;
   int exit_code = kOk;
   for (const FoundArchive& archive : archives) {
     if (!archive.history) {
@@ -52,10 +52,10 @@ int ListArchives(const std::vector<FoundArchive>& archives, bool is_json) {
     const std::string member = archive.member ? archive.member->name() : "";
     for (const HistorySpan& span : *archive.history) {
       rows.push_back(SpanRow(member, span));
-      spans.push_back({{"member", member},
-                       {"first", PointJson(span.first)},
-                       {"last", PointJson(span.last)},
-                       {"cause", Describe(span.cause)}});
+      spans.Append(JsonObject{{"member", member},
+                              {"first", PointJson(span.first)},
+                              {"last", PointJson(span.last)},
+                              {"cause", Describe(span.cause)}});
     }
   }
   std::fputs((is_json ? JsonLine({{"spans", spans}}) : TextTable(rows)).c_str(), stdout);

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "cli/commands/commands.h"
 #include "cli/common/input.h"
+#include "cli/common/json_output.h"
 #include "cli/store/batch_lines.h"
 #include "cli/store/store_command.h"
 
@@ -52,10 +53,10 @@ Outcome SendBatches(const ClientContext& context, Store& store, BatchLines& line
   if (done.batches == 0) {
     return Error{ErrorCode::kInvalidArgument, "the batch is empty; expected 'put KEY VALUE' lines"};
   }
-  Json json{{"operations", done.operations}, {"revision", done.revision}};
+  JsonObject json{{"operations", done.operations}, {"revision", done.revision}};
   std::string text = std::to_string(done.operations) + " operations";
   if (done.batches > 1) {
-    json["batches"] = done.batches;
+    json.Set("batches", done.batches);
     text += " in " + std::to_string(done.batches) + " batches";
   }
   return context.PrintResult(json, text + ", revision " + std::to_string(done.revision) + "\n");

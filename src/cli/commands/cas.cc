@@ -3,6 +3,7 @@
 // `firn cas` changes a key if a condition holds.
 #include "base/check.h"
 #include "cli/commands/commands.h"
+#include "cli/common/json_output.h"
 #include "cli/store/store_command.h"
 
 namespace firn::cli {

@@ -24,6 +24,7 @@
 #include "cli/common/command_line.h"
 #include "cli/common/error_report.h"
 #include "cli/common/input.h"
+#include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/text_table.h"
 #include "env/posix_descriptor.h"
@@ -158,10 +159,9 @@ struct DemoNode {
     if (process.HasEnded()) {
       return Error{ErrorCode::kIo, "a node exited during startup; see " + directory + "/log"};
     }
-    const Json ready =
-        Json::parse(ReadInput(directory + "/ready", nullptr).value_or(""), nullptr, false);
-    if (ready.contains("client") && ready["client"].is_string()) {
-      address = ready["client"].get<std::string>();
+    const auto ready = ParseJsonStrings(ReadInput(directory + "/ready", nullptr).value_or(""));
+    if (ready && ready->contains("client")) {
+      address = ready->at("client");
     }
     return !address.empty();
   }

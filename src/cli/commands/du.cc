@@ -11,6 +11,7 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/usage_output.h"
 #include "cli/common/byte_count.h"
+#include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
 #include "cli/store/store_command.h"
 #include "db/directory_source.h"
@@ -127,31 +128,32 @@ std::string SpaceText(const ClientContext& context, const SpaceReport& report) {
          ". All figures are estimates. OLD is overwritten, deleted, expired or history.\n";
 }
 
-Json SpaceJson(const ClientContext& context, const SpaceReport& report) {
+JsonObject SpaceJson(const ClientContext& context, const SpaceReport& report) {
   const std::uint64_t total = report.bytes();
-  const auto with = [total](Json json, const Space& space) {
-    json["bytes"] = space.bytes;
-    json["share"] = std::round(1e4 * ShareOf(space.bytes, total)) / 1e4;
-    json["old_bytes"] = space.old_bytes;
-    json["keys"] = space.keys;
+  const auto with = [total](JsonObject json, const Space& space) {
+    json.Set("bytes", space.bytes);
+    json.Set("share", std::round(1e4 * ShareOf(space.bytes, total)) / 1e4);
+    json.Set("old_bytes", space.old_bytes);
+    json.Set("keys", space.keys);
     return json;
   };
-  Json areas = Json::array();
+  JsonArray areas;
   for (const AreaSpace& area : report.areas) {
-    Json json{{"area", AreaName(report, area.area)}};
+    JsonObject json{{"area", AreaName(report, area.area)}};
     if (area.area == Area::kKeyspace) {
       AddBytes(json, "keyspace", area.keyspace, Notation::kLiteral);
     }
     json = with(std::move(json), area.total);
-    json["prefixes"] = Json::array();
+    JsonArray prefixes;
     for (const PrefixSpace& prefix : area.prefixes) {
-      Json named;
+      JsonObject named;
       AddBytes(named, "prefix", prefix.prefix, context.notation);
-      named["depth"] = prefix.depth;
-      json["prefixes"].push_back(with(std::move(named), prefix.space));
+      named.Set("depth", prefix.depth);
+      prefixes.Append(with(std::move(named), prefix.space));
     }
-    json["other"] = with({}, area.other);
-    areas.push_back(std::move(json));
+    json.Set("prefixes", prefixes);
+    json.Set("other", with({}, area.other));
+    areas.Append(json);
   }
   return {{"source", report.source}, {"estimated", true}, {"bytes", total}, {"areas", areas}};
 }

@@ -10,6 +10,7 @@
 #include "cli/commands/commands.h"
 #include "cli/common/atomic_file.h"
 #include "cli/common/byte_count.h"
+#include "cli/common/json_output.h"
 #include "cli/common/prefix_end.h"
 #include "cli/common/private_files.h"
 #include "cli/common/progress_line.h"

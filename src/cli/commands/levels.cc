@@ -14,6 +14,7 @@
 #include "cli/commands/commands.h"
 #include "cli/common/blob_file_table.h"
 #include "cli/common/byte_count.h"
+#include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/text_table.h"
 #include "cli/store/client_command.h"
@@ -124,12 +125,12 @@ Result<std::vector<BlobFileInfo>> LiveBlobFiles(Edits edits) {
   return files;
 }
 
-Json JsonOfBlobFiles(const std::vector<BlobFileInfo>& files) {
-  Json json = Json::array();
+JsonArray JsonOfBlobFiles(const std::vector<BlobFileInfo>& files) {
+  JsonArray json;
   for (const BlobFileInfo& file : files) {
-    json.push_back({{"name", file.name},
-                    {"size_bytes", file.size_bytes},
-                    {"garbage_bytes", file.garbage_bytes}});
+    json.Append(JsonObject{{"name", file.name},
+                           {"size_bytes", file.size_bytes},
+                           {"garbage_bytes", file.garbage_bytes}});
   }
   return json;
 }
@@ -176,39 +177,39 @@ std::string TextOf(const Tables& live) {
                         : TextTable(SummaryRows(levels)) + "\n" + TextTable(rows);
 }
 
-Json StepsOf(const Edits& edits) {
+JsonArray StepsOf(const Edits& edits) {
   const Tables live = LiveTables(edits);
   const KeyScale scale = ScaleOfHistory(edits, live);
-  Json steps = Json::array();
+  JsonArray steps;
   for (const VersionEdit& edit : edits) {
-    Json removed = Json::array();
+    JsonArray removed;
     for (const VersionEdit::Removed& each : edit.removed) {
-      removed.push_back(Describe(each.table));
+      removed.Append(Describe(each.table));
     }
-    Json added = Json::array();
+    JsonArray added;
     for (const auto& [level, table] : edit.added) {
       const TableProperties& properties = table.properties;
       const KeyScale::Span span = scale.SpanOf(table.smallest_key(), table.largest_key());
-      added.push_back({{"name", Describe(table.name)},
-                       {"level", level},
-                       {"bytes", table.bytes()},
-                       {"entries", properties.entry_count},
-                       {"deletes", properties.tombstone_count},
-                       {"oldest", properties.smallest_sequence.value},
-                       {"newest", properties.largest_sequence.value},
-                       {"from", Write(Notation::kEscaped, table.smallest_key())},
-                       {"to", Write(Notation::kEscaped, table.largest_key())},
-                       {"left", span.left},
-                       {"right", span.right}});
+      added.Append(JsonObject{{"name", Describe(table.name)},
+                              {"level", level},
+                              {"bytes", table.bytes()},
+                              {"entries", properties.entry_count},
+                              {"deletes", properties.tombstone_count},
+                              {"oldest", properties.smallest_sequence.value},
+                              {"newest", properties.largest_sequence.value},
+                              {"from", Write(Notation::kEscaped, table.smallest_key())},
+                              {"to", Write(Notation::kEscaped, table.largest_key())},
+                              {"left", span.left},
+                              {"right", span.right}});
     }
     if (!removed.empty() || !added.empty()) {
-      steps.push_back({{"removed", removed}, {"added", added}});
+      steps.Append(JsonObject{{"removed", removed}, {"added", added}});
     }
   }
   return steps;
 }
 
-Result<void> WritePage(const std::string& path, const Json& steps) {
+Result<void> WritePage(const std::string& path, const JsonArray& steps) {
   std::error_code missing;
   if (std::filesystem::file_size(path, missing) > 0 && !missing &&
       !FileStartsWith(*PosixFileSystem(), path, server::LevelsPageStart())) {
@@ -216,7 +217,7 @@ Result<void> WritePage(const std::string& path, const Json& steps) {
                  path + " is not a page of 'firn levels'; choose another file"};
   }
   std::ofstream file(path, std::ios::binary | std::ios::trunc);
-  file << server::LevelsPage(steps.dump());
+  file << server::LevelsPage(steps.Text());
   file.close();
   return file ? Result<void>() : Error{ErrorCode::kIo, "cannot write " + path};
 }
@@ -239,14 +240,14 @@ Result<void> DrawLevels(const ClientContext& context, const std::string& path,
   return {};
 }
 
-Json ToJson(const ClientContext& context, const v1::Level& level) {
-  Json tables = Json::array();
+JsonObject ToJson(const ClientContext& context, const v1::Level& level) {
+  JsonArray tables;
   for (const v1::SSTable& table : level.sstables()) {
-    Json json{
+    JsonObject json{
         {"name", table.name()}, {"size_bytes", table.size_bytes()}, {"entries", table.entries()}};
     AddBytes(json, "min_key", table.min_key(), context.notation);
     AddBytes(json, "max_key", table.max_key(), context.notation);
-    tables.push_back(std::move(json));
+    tables.Append(json);
   }
   return {{"level", level.level()},
           {"sorted", level.sorted()},
@@ -295,9 +296,9 @@ void AddLevelsCommand(const ClientRoot& root) {
       return drawn ? kOk : kFailed;
     }
     FIRN_TRY_ASSIGN(const auto response, context.Call(v1::GetLevelsRequest()));
-    Json levels = Json::array();
+    JsonArray levels;
     for (const v1::Level& level : response.levels()) {
-      levels.push_back(ToJson(context, level));
+      levels.Append(ToJson(context, level));
     }
     std::vector<BlobFileInfo> blob_files;
     for (const v1::BlobFile& file : response.blob_files()) {

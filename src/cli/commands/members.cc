@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "cli/commands/commands.h"
+#include "cli/common/json_output.h"
 #include "cli/common/text_table.h"
 #include "cli/store/client_command.h"
 
@@ -12,7 +13,7 @@ namespace firn::cli {
 
 namespace {
 
-Json ToJson(const v1::Member& member) {
+JsonObject ToJson(const v1::Member& member) {
   return {{"node_id", member.node_id()},
           {"learner", member.is_learner()},
           {"peer_address", member.peer_address()},
@@ -27,9 +28,9 @@ Json ToJson(const v1::Member& member) {
 // Only the leader knows each member's replication progress.
 std::string MembersText(const ClientContext& context, const v1::GetStatusResponse& status) {
   if (context.is_json) {
-    Json json = Json::array();
+    JsonArray json;
     for (const v1::Member& member : status.members()) {
-      json.push_back(ToJson(member));
+      json.Append(ToJson(member));
     }
     return JsonLine({{"leader_id", status.leader_id()}, {"members", json}});
   }

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "cli/commands/commands.h"
+#include "cli/common/json_output.h"
 #include "cli/common/prefix_end.h"
 #include "cli/store/etcd_command.h"
 #include "etcd/rpc.pb.h"
@@ -63,10 +64,10 @@ class PermissionFlags {
 
 // Names the keys by the flags that grant or revoke them.
 std::string DescribeKeys(const ClientContext& context, const authpb::Permission& permission,
-                         Json& json) {
+                         JsonObject& json) {
   const std::string& end = permission.range_end();
   if (permission.key() == ZeroKey() && end == ZeroKey()) {
-    json["all"] = true;
+    json.Set("all", true);
     return "--all";
   }
   const auto add = [&](const std::string& name, const std::string& bytes) {
@@ -110,14 +111,14 @@ void AddRoleShow(const ClientRoot& parent) {
     request.set_role(name);
     FIRN_TRY_ASSIGN(const auto response,
                     etcd.Read<pb::AuthRoleGetResponse>("/etcdserverpb.Auth/RoleGet", request));
-    Json permissions = Json::array();
+    JsonArray permissions;
     std::string text;
     for (const authpb::Permission& permission : response.perm()) {
       const auto type = static_cast<std::size_t>(permission.permtype());
       const std::string access = type < kPermissionNames.size() ? kPermissionNames[type] : "none";
-      Json json{{"access", access}};
+      JsonObject json{{"access", access}};
       text += access + " " + DescribeKeys(context, permission, json) + "\n";
-      permissions.push_back(std::move(json));
+      permissions.Append(json);
     }
     return context.PrintResult({{"permissions", permissions}}, text);
   });

@@ -7,7 +7,6 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -22,6 +21,7 @@
 #include "cli/commands/setting_flags.h"
 #include "cli/common/command_line.h"
 #include "cli/common/error_report.h"
+#include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/private_files.h"
 #include "env/posix_file_system.h"
@@ -144,14 +144,14 @@ Result<void> WriteReadyFile(const server::Server& node, const std::string& path,
     return {};
   }
   const server::ServerAddresses& addresses = node.addresses();
-  const nlohmann::json ready = {{"cluster", FormatId(node.identity().cluster)},
-                                {"node", node.identity().node.value},
-                                {"process", ::getpid()},
-                                {"client", addresses.client},
-                                {"peer", addresses.peer},
-                                {"http", addresses.http},
-                                {"etcd", addresses.etcd}};
-  return ReplaceFile(path, ready.dump() + "\n", mode);
+  const JsonObject ready{{"client", addresses.client},
+                         {"cluster", FormatId(node.identity().cluster)},
+                         {"etcd", addresses.etcd},
+                         {"http", addresses.http},
+                         {"node", node.identity().node.value},
+                         {"peer", addresses.peer},
+                         {"process", ::getpid()}};
+  return ReplaceFile(path, JsonLine(ready), mode);
 }
 
 // Earlier releases left the data world-readable.

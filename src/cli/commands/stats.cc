@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cli/commands/commands.h"
 #include "cli/common/byte_count.h"
+#include "cli/common/json_output.h"
 #include "cli/common/text_table.h"
 #include "cli/store/client_command.h"
 
@@ -19,20 +20,20 @@ std::string Fixed(double number) {
   return text;
 }
 
-Json ToJson(const v1::GetStorageStatsResponse& stats) {
-  Json stalls = Json::array();
+JsonObject ToJson(const v1::GetStorageStatsResponse& stats) {
+  JsonArray stalls;
   for (const v1::Stall& stall : stats.stalls()) {
-    stalls.push_back(
-        {{"cause", stall.cause()}, {"count", stall.count()}, {"duration_us", stall.duration_us()}});
+    stalls.Append(JsonObject{
+        {"cause", stall.cause()}, {"count", stall.count()}, {"duration_us", stall.duration_us()}});
   }
-  Json timings = Json::array();
+  JsonArray timings;
   for (const v1::Timing& timing : stats.timings()) {
-    timings.push_back({{"what", timing.what()},
-                       {"count", timing.count()},
-                       {"total_us", timing.total_us()},
-                       {"median_us", timing.median_us()},
-                       {"p99_us", timing.p99_us()},
-                       {"recent_median_us", timing.recent_median_us()}});
+    timings.Append(JsonObject{{"what", timing.what()},
+                              {"count", timing.count()},
+                              {"total_us", timing.total_us()},
+                              {"median_us", timing.median_us()},
+                              {"p99_us", timing.p99_us()},
+                              {"recent_median_us", timing.recent_median_us()}});
   }
   return {{"read_amplification", stats.read_amplification()},
           {"write_amplification", stats.write_amplification()},
@@ -48,7 +49,7 @@ Json ToJson(const v1::GetStorageStatsResponse& stats) {
           {"memory_budget", stats.memory_budget()},
           {"stalls", stalls},
           {"timings", timings},
-          {"slow_because", stats.slow_because()}};
+          {"slow_because", JsonArray::Of(stats.slow_because())}};
 }
 
 // "0.35 ms"

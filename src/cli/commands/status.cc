@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "cli/commands/commands.h"
 #include "cli/common/byte_count.h"
+#include "cli/common/json_output.h"
 #include "cli/common/text_table.h"
 #include "cli/store/client_command.h"
 
@@ -77,36 +78,36 @@ TextRow RowOf(const NodeStatus& node) {
   return row;
 }
 
-Json ToJson(const NodeStatus& node) {
-  Json json{
+JsonObject ToJson(const NodeStatus& node) {
+  JsonObject json{
       {"node_id", node.node}, {"address", node.address}, {"reachable", node.status.has_value()}};
   if (!node.status) {
-    json["error"] = node.status.error().Describe();
+    json.Set("error", node.status.error().Describe());
     return json;
   }
   const v1::GetStatusResponse& status = *node.status;
-  json["role"] = RoleName(status.role());
-  json["term"] = status.term();
-  json["leader_id"] = status.leader_id();
-  json["commit_index"] = status.commit_index();
-  json["applied_index"] = status.applied_index();
-  json["durable_index"] = status.durable_index();
-  json["durability"] = status.durability();
-  json["version"] = status.version();
+  json.Set("role", RoleName(status.role()));
+  json.Set("term", status.term());
+  json.Set("leader_id", status.leader_id());
+  json.Set("commit_index", status.commit_index());
+  json.Set("applied_index", status.applied_index());
+  json.Set("durable_index", status.durable_index());
+  json.Set("durability", status.durability());
+  json.Set("version", status.version());
   if (status.has_cluster_level()) {
-    json["supported_level"] = status.supported_level();
-    json["cluster_level"] = status.cluster_level().level();
+    json.Set("supported_level", status.supported_level());
+    json.Set("cluster_level", status.cluster_level().level());
   }
-  json["uptime_ms"] = status.uptime_ms();
-  json["failure"] = status.failure();
+  json.Set("uptime_ms", status.uptime_ms());
+  json.Set("failure", status.failure());
   if (const v1::Archive& archive = status.archive(); status.has_archive()) {
-    json["archive"] = {{"url", archive.url()},
-                       {"name", archive.name()},
-                       {"lag_ms", archive.lag_ms()},
-                       {"error", archive.error()},
-                       {"stopped", archive.is_stopped()},
-                       {"local_bytes", archive.local_bytes()},
-                       {"cold_bytes", archive.cold_bytes()}};
+    json.Set("archive", JsonObject{{"url", archive.url()},
+                                   {"name", archive.name()},
+                                   {"lag_ms", archive.lag_ms()},
+                                   {"error", archive.error()},
+                                   {"stopped", archive.is_stopped()},
+                                   {"local_bytes", archive.local_bytes()},
+                                   {"cold_bytes", archive.cold_bytes()}});
   }
   return json;
 }
@@ -168,9 +169,9 @@ void AddStatusCommand(const ClientRoot& root) {
   command.Run([&](const ClientContext& context) -> Outcome {
     FIRN_TRY_ASSIGN(const auto first, context.Call(v1::GetStatusRequest()));
     const std::vector<NodeStatus> nodes = QueryMembers(context, first);
-    Json list = Json::array();
+    JsonArray list;
     for (const NodeStatus& node : nodes) {
-      list.push_back(ToJson(node));
+      list.Append(ToJson(node));
     }
     return context.PrintResult({{"cluster_id", ClusterName(first.cluster_id())},
                                 {"leader_id", first.leader_id()},

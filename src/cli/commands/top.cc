@@ -17,6 +17,7 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/usage_output.h"
 #include "cli/common/byte_count.h"
+#include "cli/common/json_output.h"
 #include "cli/store/client_command.h"
 #include "env/thread_scheduler.h"
 
@@ -256,40 +257,42 @@ std::string LoadText(const ClientContext& context, const std::vector<WatchedMemb
   return text + FigureTable(std::move(rows));
 }
 
-Json WithRates(Json json, const LoadRates& rates) {
+JsonObject WithRates(JsonObject json, const LoadRates& rates) {
   const auto rounded = [](double rate) { return std::round(100 * rate) / 100; };
-  json["requests_per_second"] = rounded(rates.requests);
-  json["bytes_in_per_second"] = rounded(rates.bytes_in);
-  json["bytes_out_per_second"] = rounded(rates.bytes_out);
-  json["ms_per_second"] = rounded(1000 * rates.seconds);
+  json.Set("requests_per_second", rounded(rates.requests));
+  json.Set("bytes_in_per_second", rounded(rates.bytes_in));
+  json.Set("bytes_out_per_second", rounded(rates.bytes_out));
+  json.Set("ms_per_second", rounded(1000 * rates.seconds));
   return json;
 }
 
-Json LoadJson(const ClientContext& context, const std::vector<WatchedMember>& members,
-              const LoadView& view) {
+JsonObject LoadJson(const ClientContext& context, const std::vector<WatchedMember>& members,
+                    const LoadView& view) {
   const ClusterLoad load(members, view);
-  Json json{{"estimated", true}, {"members", Json::array()}};
+  JsonArray watched;
   for (const WatchedMember& member : members) {
-    json["members"].push_back(
-        {{"node_id", member.node}, {"address", member.address}, {"seconds", member.seconds}});
+    JsonObject json{
+        {"node_id", member.node}, {"address", member.address}, {"seconds", member.seconds}};
     if (member.failure) {
-      json["members"].back()["error"] = member.failure->Describe();
+      json.Set("error", member.failure->Describe());
     }
+    watched.Append(json);
   }
-  json["total"] = WithRates({}, load.total());
+  JsonObject json{{"estimated", true}, {"members", watched}};
+  json.Set("total", WithRates({}, load.total()));
   for (const std::string& dimension : view.dimensions) {
     LoadRates other;
-    Json rows = Json::array();
+    JsonArray rows;
     for (const LoadRow& row : load.RowsBy(dimension, other)) {
-      Json named;
+      JsonObject named;
       AddBytes(named, dimension, row.name, row.api.empty() ? Notation::kLiteral : context.notation);
       if (!row.api.empty()) {
-        named["api"] = row.api;
-        named["depth"] = row.depth;
+        named.Set("api", row.api);
+        named.Set("depth", row.depth);
       }
-      rows.push_back(WithRates(std::move(named), row.rates));
+      rows.Append(WithRates(std::move(named), row.rates));
     }
-    json["by_" + dimension] = {{"rows", rows}, {"other", WithRates({}, other)}};
+    json.Set("by_" + dimension, JsonObject{{"rows", rows}, {"other", WithRates({}, other)}});
   }
   return json;
 }

@@ -13,6 +13,7 @@
 #include "cli/archive/archive_restore.h"
 #include "cli/archive/moment_flags.h"
 #include "cli/commands/commands.h"
+#include "cli/common/json_output.h"
 #include "cli/store/client_command.h"
 #include "cli/undo/prefix_undo.h"
 #include "env/thread_scheduler.h"
@@ -167,13 +168,13 @@ std::vector<PrefixUndo> PlanUndos(const ClientContext& context, const UndoCluste
 
 void PrintUndoResult(const ClientContext& context, const FoundMoment& moment,
                      const std::vector<PrefixUndo>& undos, bool is_dry_run) {
-  Json json{{"archive", moment.archive.store->Url()},
-            {"time", DescribeTime(moment.point.time)},
-            {"revision", moment.point.sequence.value},
-            {"dry_run", is_dry_run}};
+  JsonObject json{{"archive", moment.archive.store->Url()},
+                  {"time", DescribeTime(moment.point.time)},
+                  {"revision", moment.point.sequence.value},
+                  {"dry_run", is_dry_run}};
   std::string text;
   for (const PrefixUndo& undo : undos) {
-    json[undo.api_name()] = undo.SummaryJson();
+    json.Set(undo.api_name(), undo.SummaryJson());
     text += undo.keys() == 0 ? "" : undo.Summary();
   }
   context.PrintResult(json, text);

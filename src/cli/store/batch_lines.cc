@@ -45,7 +45,7 @@ std::string KeyText(Notation notation, std::string_view key) {
 
 std::string EntryLine(const LineFormat& format, const v1::KeyValue& entry) {
   if (format.is_json) {
-    Json json;
+    JsonObject json;
     AddBytes(json, "key", entry.key(), format.notation);
     AddBytes(json, "value", entry.value(), format.notation);
     return JsonLine(json);
@@ -94,13 +94,13 @@ Result<void> BatchLines::ReadEntry(std::string_view line) {
 }
 
 Result<void> BatchLines::ReadJson(std::string_view line) {
-  const Json json = Json::parse(line, nullptr, false);
-  if (json.is_discarded()) {
+  const std::optional<JsonStrings> json = ParseJsonStrings(line);
+  if (!json) {
     return BadLine("invalid JSON");
   }
   v1::Operation::PutOperation& put = *Add().mutable_put();
-  FIRN_TRY_ASSIGN(*put.mutable_key(), TakeBytes(json, "key", format_.notation));
-  FIRN_TRY_ASSIGN(*put.mutable_value(), TakeBytes(json, "value", format_.notation));
+  FIRN_TRY_ASSIGN(*put.mutable_key(), TakeBytes(*json, "key", format_.notation));
+  FIRN_TRY_ASSIGN(*put.mutable_value(), TakeBytes(*json, "value", format_.notation));
   return {};
 }
 

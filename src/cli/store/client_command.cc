@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/saved_text.h"
 #include "cli/common/input.h"
+#include "cli/common/json_output.h"
 #include "client/endpoint_text.h"
 #include "net/tls/pem_pair.h"
 
@@ -127,7 +128,7 @@ void ClientContext::Print(const std::string& text) const {
   std::fwrite(text.data(), 1, text.size(), streams.out);
 }
 
-int ClientContext::PrintResult(const Json& json, const std::string& text) const {
+int ClientContext::PrintResult(const JsonObject& json, const std::string& text) const {
   Print(is_json ? JsonLine(json) : text);
   return kOk;
 }

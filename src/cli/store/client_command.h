@@ -53,7 +53,7 @@ struct ClientContext {
   // Writes to standard output.
   void Print(const std::string& text) const;
   // Prints `json` with --json and `text` otherwise. Returns kOk.
-  int PrintResult(const Json& json, const std::string& text) const;
+  int PrintResult(const JsonObject& json, const std::string& text) const;
   // Encode output and decode arguments in the selected notation.
   std::string Encode(std::string_view bytes) const { return Write(notation, bytes); }
   Result<std::string> Decode(const std::string& text) const { return Read(notation, text); }

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/saved_text.h"
 #include "cli/common/input.h"
+#include "cli/common/json_output.h"
 #include "cli/common/private_files.h"
 
 namespace firn::cli {
@@ -133,7 +134,7 @@ int PrintNames(const ClientContext& context, const char* field,
   for (const std::string& name : names) {
     text += Write(Notation::kEscaped, name) + "\n";
   }
-  return context.PrintResult({{field, names}}, text);
+  return context.PrintResult({{field, JsonArray::Of(names)}}, text);
 }
 
 }  // namespace firn::cli

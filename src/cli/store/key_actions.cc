@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "base/check.h"
+#include "cli/common/json_output.h"
 #include "cli/common/prefix_end.h"
 #include "cli/store/batch_lines.h"
 
@@ -14,7 +15,7 @@ namespace {
 std::string ScanLine(const KeyActions& actions, const StoreEntry& entry, bool keys_only) {
   const ClientContext& context = actions.context;
   if (keys_only && context.is_json) {
-    Json json;
+    JsonObject json;
     AddBytes(json, "key", entry.key, context.notation);
     return JsonLine(json);
   }
@@ -35,12 +36,12 @@ std::string ScanLine(const KeyActions& actions, const StoreEntry& entry, bool ke
 Reply<bool> KeyActions::Get(std::string_view key, Staleness staleness, bool is_raw) const {
   FIRN_TRY_ASSIGN(const std::optional<StoredValue> found, store.Get(key, staleness));
   if (context.is_json) {
-    Json json{{"found", found.has_value()}};
+    JsonObject json{{"found", found.has_value()}};
     if (found) {
       AddBytes(json, "value", found->value, context.notation);
     }
     if (found && store.kind() != StoreKind::kDirectory) {
-      json["revision"] = found->revision;
+      json.Set("revision", found->revision);
     }
     context.Print(JsonLine(json));
   } else if (found) {
@@ -62,14 +63,14 @@ Reply<WriteOutcome> KeyActions::DeletePrefix(const std::string& prefix, bool is_
     return InvalidRequest("an empty prefix deletes every key; add --yes to confirm");
   }
   FIRN_TRY_ASSIGN(const WriteOutcome deleted, store.DeleteRange(SpanOfPrefix(prefix)));
-  Json json = Json::object();
+  JsonObject json;
   std::string text = "prefix deleted";
   if (deleted.keys) {
-    json["deleted"] = *deleted.keys;
+    json.Set("deleted", *deleted.keys);
     text = std::to_string(*deleted.keys) + (*deleted.keys == 1 ? " key deleted" : " keys deleted");
   }
   if (deleted.keys != std::uint64_t{0}) {  // Else nothing was written.
-    json["revision"] = deleted.revision;
+    json.Set("revision", deleted.revision);
     text += is_shell ? "" : ", revision " + std::to_string(deleted.revision);
   }
   context.PrintResult(json, text + "\n");

@@ -15,6 +15,7 @@
 #include "cli/common/blob_file_table.h"
 #include "cli/common/byte_count.h"
 #include "cli/common/input.h"
+#include "cli/common/json_output.h"
 #include "cli/common/notation.h"
 #include "cli/common/text_table.h"
 #include "cli/store/key_actions.h"
@@ -177,7 +178,7 @@ class ShellCommands {
   Outcome Keyspaces(const Words& /*words*/) {
     FIRN_TRY_ASSIGN(const std::vector<std::string> names, database().Keyspaces());
     for (const std::string& name : names) {
-      Json json;
+      JsonObject json;
       AddBytes(json, "keyspace", name, Notation::kLiteral);
       session_.context.PrintResult(json, Escape(name) + "\n");
     }

@@ -5,6 +5,7 @@
 #include <numeric>
 
 #include "base/check.h"
+#include "cli/common/json_output.h"
 #include "cli/common/prefix_end.h"
 #include "etcd/range.h"
 #include "replica/session_table.h"
@@ -115,7 +116,7 @@ void PrefixUndo::Record(const UndoKey& key) {
   leases_kept_ += key.is_to_write() && key.lease != 0 ? 1 : 0;
   leases_dropped_ += key.is_to_write() && key.has_lost_lease ? 1 : 0;
   if (key.fate == Fate::kTooLarge || (options_.is_dry_run && key.fate != Fate::kUnchanged)) {
-    Json json{{"api", api_name()}, {"outcome", kFateNames[fate]}};
+    JsonObject json{{"api", api_name()}, {"outcome", kFateNames[fate]}};
     AddBytes(json, "key", key.key, context_.notation);
     context_.PrintResult(json, std::string(api_name()) + "\t" + kFateActions[fate] + "\t" +
                                    context_.Encode(key.key) + "\n");
@@ -145,13 +146,13 @@ std::string PrefixUndo::Summary() const {
   return text;
 }
 
-Json PrefixUndo::SummaryJson() const {
-  Json json{{"keys", keys()}};
+JsonObject PrefixUndo::SummaryJson() const {
+  JsonObject json{{"keys", keys()}};
   for (std::size_t fate = 0; fate < counts_.size(); ++fate) {
-    json[kFateNames[fate]] = counts_[fate];
+    json.Set(kFateNames[fate], counts_[fate]);
   }
-  json["leases_kept"] = leases_kept_;
-  json["leases_dropped"] = leases_dropped_;
+  json.Set("leases_kept", leases_kept_);
+  json.Set("leases_dropped", leases_dropped_);
   return json;
 }
 

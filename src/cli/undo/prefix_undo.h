@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/common/json_output.h"
 #include "cli/store/client_command.h"
 #include "cli/undo/live_keys.h"
 #include "etcd/row_reader.h"
@@ -44,7 +45,7 @@ class PrefixUndo {
   const char* api_name() const { return api_ == Api::kFirn ? "firn" : "etcd"; }
   // What has been done so far.
   std::string Summary() const;
-  Json SummaryJson() const;
+  JsonObject SummaryJson() const;
 
  private:
   // Fills `batch_` from key `from` on. Returns the key to go on from, or "" after the last.
