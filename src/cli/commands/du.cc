@@ -15,9 +15,11 @@
 #include "cli/common/path_kind.h"
 #include "cli/store/store_command.h"
 #include "db/directory_source.h"
+#include "db/engine.h"
 #include "db/open_reader.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
+#include "firn/reader.h"
 #include "server/usage/space_usage.h"
 
 namespace firn::cli {

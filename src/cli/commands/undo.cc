@@ -15,7 +15,10 @@
 #include "cli/commands/commands.h"
 #include "cli/common/json_output.h"
 #include "cli/store/client_command.h"
+#include "cli/store/etcd_connection.h"
+#include "cli/store/stores.h"
 #include "cli/undo/prefix_undo.h"
+#include "db/engine.h"
 #include "env/thread_scheduler.h"
 #include "replica/historical_reader.h"
 
@@ -65,7 +68,7 @@ client::Reply<UndoCluster> DiscoverCluster(const ClientContext& context,
   UndoCluster cluster{.etcd_url = request.etcd_url};
   if (!request.etcd_url.empty() && !request.archive_url.empty()) {
     FIRN_TRY_ASSIGN(const auto etcd, ConnectToEtcd(context, request.etcd_url));
-    FIRN_TRY_ASSIGN(cluster.id, AskEtcdClusterId(*etcd));
+    FIRN_TRY_ASSIGN(cluster.id, etcd->AskClusterId());
   } else {
     std::string endpoint;
     FIRN_TRY_ASSIGN(const auto first,
@@ -140,7 +143,7 @@ Result<FoundMoment> AwaitMoment(const UndoCluster& cluster, const UndoRequest& r
 
 std::vector<PrefixUndo> PlanUndos(const ClientContext& context, const UndoCluster& cluster,
                                   const UndoRequest& request) {
-  using Connection = client::Reply<std::unique_ptr<LiveKeys>>;
+  using Connection = client::Reply<std::unique_ptr<Store>>;
   std::vector<PrefixUndo> undos;
   if (request.api != "etcd") {
     undos.emplace_back(context, request.options, PrefixUndo::Api::kFirn, [&]() -> Connection {
@@ -149,18 +152,18 @@ std::vector<PrefixUndo> PlanUndos(const ClientContext& context, const UndoCluste
         return client::Failure{client::FailureKind::kInvalid,
                                "--endpoints and --etcd-endpoint name different clusters"};
       }
-      return NewFirnKeys(context);
+      return NewFirnStore(*context.client, context.options);
     });
   }
   if (request.api != "firn") {
     undos.emplace_back(context, request.options, PrefixUndo::Api::kEtcd, [&]() -> Connection {
       FIRN_TRY_ASSIGN(auto etcd, ConnectToEtcd(context, cluster.etcd_url));
-      FIRN_TRY_ASSIGN(const std::uint64_t id, AskEtcdClusterId(*etcd));
+      FIRN_TRY_ASSIGN(const std::uint64_t id, etcd->AskClusterId());
       if (id != cluster.id) {
         return InvalidRequest(cluster.etcd_url +
                               " belongs to another cluster: check --etcd-endpoint");
       }
-      return NewEtcdKeys(std::move(etcd));
+      return NewEtcdStore(std::move(etcd));
     });
   }
   return undos;

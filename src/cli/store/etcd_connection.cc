@@ -223,6 +223,13 @@ Reply<Done> EtcdConnection::ReadStream(const char* path, const Message& request,
   return Done{};
 }
 
+// An empty transaction needs no permission for any key.
+Reply<std::uint64_t> EtcdConnection::AskClusterId() {
+  FIRN_TRY_ASSIGN(const auto response,
+                  Read<etcdserverpb::TxnResponse>(kEtcdTxn, etcdserverpb::TxnRequest()));
+  return response.header().cluster_id();
+}
+
 // A repeated attempt would count as another failed login.
 Reply<Done> EtcdConnection::LogIn(const std::string& name, const std::string& password) {
   etcdserverpb::AuthenticateRequest request;

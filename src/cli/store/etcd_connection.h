@@ -56,6 +56,8 @@ class EtcdConnection {
   Reply<Done> ReadStream(const char* path, const Message& request, Message& response,
                          const std::function<bool()>& on_response);
 
+  Reply<std::uint64_t> AskClusterId();
+
   // Replaces the token.
   Reply<Done> LogIn(const std::string& name, const std::string& password);
   const std::string& token() const { return token_; }

@@ -60,6 +60,35 @@ Reply<Done> AddEtcdWrite(const StoreEntry& entry, etcdserverpb::TxnRequest& txn)
   return Done{};
 }
 
+void AddEtcdCondition(std::string_view key, const KeyCondition& condition,
+                      etcdserverpb::TxnRequest& txn) {
+  etcdserverpb::Compare& compare = *txn.add_compare();
+  compare.set_key(std::string(key));
+  compare.set_target(condition.value ? etcdserverpb::Compare::VALUE : etcdserverpb::Compare::MOD);
+  if (condition.value) {
+    compare.set_value(*condition.value);
+  } else {
+    compare.set_mod_revision(static_cast<std::int64_t>(condition.revision.value_or(0)));
+  }
+}
+
+std::optional<StoredValue> FirstValue(const RangeResponse& response) {
+  if (response.kvs().empty()) {
+    return std::nullopt;
+  }
+  const mvccpb::KeyValue& found = response.kvs(0);
+  return StoredValue{found.value(), static_cast<std::uint64_t>(found.mod_revision())};
+}
+
+bool IsOverLimit(const client::Failure& failure) {
+  return failure.context.find("too many operations") != std::string::npos ||
+         failure.context.find("request is too large") != std::string::npos;
+}
+
+bool HasLeaseEnded(const client::Failure& failure) {
+  return failure.context.find("requested lease not found") != std::string::npos;
+}
+
 class EtcdStore final : public Store {
  public:
   explicit EtcdStore(std::unique_ptr<EtcdConnection> connection) : etcd_(std::move(connection)) {}
@@ -75,12 +104,7 @@ class EtcdStore final : public Store {
     request.set_key(std::string(key));
     request.set_serializable(staleness == Staleness(0));
     FIRN_TRY_ASSIGN(const RangeResponse response, Range(request));
-    if (response.kvs().empty()) {
-      return std::optional<StoredValue>();
-    }
-    const mvccpb::KeyValue& found = response.kvs(0);
-    return std::optional(
-        StoredValue{found.value(), static_cast<std::uint64_t>(found.mod_revision())});
+    return FirstValue(response);
   }
 
   Reply<Done> Scan(const StoreScan& scan, const Visitor& visit) override {
@@ -125,17 +149,10 @@ class EtcdStore final : public Store {
 
   Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) override {
     etcdserverpb::TxnRequest txn;
-    etcdserverpb::Compare& compare = *txn.add_compare();
-    compare.set_key(std::string(entry.key));
-    compare.set_target(condition.value ? etcdserverpb::Compare::VALUE : etcdserverpb::Compare::MOD);
-    if (condition.value) {
-      compare.set_value(*condition.value);
-    } else {
-      compare.set_mod_revision(static_cast<std::int64_t>(condition.revision.value_or(0)));
-    }
+    AddEtcdCondition(entry.key, condition, txn);
     FIRN_TRY(AddEtcdWrite(entry, txn));
     RangeRequest& current = *txn.add_failure()->mutable_request_range();
-    current.set_key(compare.key());
+    current.set_key(std::string(entry.key));
     current.set_keys_only(true);
     FIRN_TRY_ASSIGN(const auto response, etcd_->Write<etcdserverpb::TxnResponse>(kEtcdTxn, txn));
     std::int64_t revision = response.succeeded() ? response.header().revision() : 0;
@@ -160,6 +177,18 @@ class EtcdStore final : public Store {
                         .keys = static_cast<std::uint64_t>(response.deleted())};
   }
 
+  Reply<StoredValues> GetEach(std::span<const std::string_view> keys) override {
+    StoredValues values;
+    FIRN_TRY(AppendValues(keys, values));
+    return values;
+  }
+
+  Reply<std::vector<PutOutcome>> PutEach(std::span<const GuardedPut> puts) override {
+    std::vector<PutOutcome> outcomes;
+    FIRN_TRY(PutAndAppendOutcomes(puts, outcomes));
+    return outcomes;
+  }
+
   Reply<std::optional<std::chrono::seconds>> LeaseTtl(std::int64_t lease) override {
     etcdserverpb::LeaseTimeToLiveRequest request;
     request.set_id(lease);
@@ -178,6 +207,64 @@ class EtcdStore final : public Store {
   }
 
  private:
+  // For a transaction that has no condition of its own, and is safe to repeat.
+  Reply<etcdserverpb::TxnResponse> SendOperations(const etcdserverpb::TxnRequest& txn) {
+    FIRN_TRY_ASSIGN(auto response, etcd_->Read<etcdserverpb::TxnResponse>(kEtcdTxn, txn));
+    if (response.responses_size() != txn.success_size()) {
+      return client::Failure{client::FailureKind::kServer, "malformed response from the etcd API"};
+    }
+    return response;
+  }
+
+  Reply<Done> AppendValues(std::span<const std::string_view> keys, StoredValues& values) {
+    etcdserverpb::TxnRequest txn;
+    for (const std::string_view key : keys) {
+      txn.add_success()->mutable_request_range()->set_key(std::string(key));
+    }
+    const auto reply = SendOperations(txn);
+    if (reply) {
+      for (const etcdserverpb::ResponseOp& read : reply->responses()) {
+        values.push_back(FirstValue(read.response_range()));
+      }
+      return Done{};
+    }
+    if (!IsOverLimit(reply.error()) || keys.size() <= 1) {
+      return reply.error();
+    }
+    FIRN_TRY(AppendValues(keys.first(keys.size() / 2), values));
+    return AppendValues(keys.subspan(keys.size() / 2), values);
+  }
+
+  // Each put is a nested transaction, which fails its own comparison if it is repeated. One put's
+  // error refuses them all, so halving finds that put.
+  Reply<Done> PutAndAppendOutcomes(std::span<const GuardedPut> puts,
+                                   std::vector<PutOutcome>& outcomes) {
+    etcdserverpb::TxnRequest txn;
+    for (const GuardedPut& put : puts) {
+      etcdserverpb::TxnRequest& nested = *txn.add_success()->mutable_request_txn();
+      AddEtcdCondition(put.key, {.revision = put.revision}, nested);
+      FIRN_TRY(AddEtcdWrite({.key = put.key, .value = put.value, .lease = put.lease}, nested));
+    }
+    const auto reply = SendOperations(txn);
+    if (reply) {
+      for (const etcdserverpb::ResponseOp& nested : reply->responses()) {
+        outcomes.push_back(nested.response_txn().succeeded() ? PutOutcome::kApplied
+                                                             : PutOutcome::kKeyChanged);
+      }
+      return Done{};
+    }
+    const bool has_lease_ended = HasLeaseEnded(reply.error());
+    if (!has_lease_ended && !IsOverLimit(reply.error())) {
+      return reply.error();
+    }
+    if (puts.size() > 1) {
+      FIRN_TRY(PutAndAppendOutcomes(puts.first(puts.size() / 2), outcomes));
+      return PutAndAppendOutcomes(puts.subspan(puts.size() / 2), outcomes);
+    }
+    outcomes.push_back(has_lease_ended ? PutOutcome::kLeaseEnded : PutOutcome::kTooLarge);
+    return Done{};
+  }
+
   // Pins the request to the revision that it read.
   Reply<RangeResponse> Range(RangeRequest& request) {
     FIRN_TRY_ASSIGN(auto response, etcd_->Read<RangeResponse>("/etcdserverpb.KV/Range", request));

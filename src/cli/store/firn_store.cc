@@ -2,6 +2,9 @@
 //
 // The keys of a cluster's firn.v1 API.
 #include <algorithm>
+#include <latch>
+#include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -13,6 +16,7 @@ namespace firn::cli {
 namespace {
 
 constexpr std::uint64_t kFirnPageKeys = 10'000;
+constexpr const char* kNoExpiry = "keys of firn.v1 cannot expire";
 
 template <typename Request>
 void SetStaleness(Request& request, Staleness staleness) {
@@ -25,6 +29,27 @@ void SetStaleness(Request& request, Staleness staleness) {
 bool LacksDeleteRange(const client::Failure& failure) {
   return IsUnknownMethod(failure, "firn.v1.") ||
          failure.context.find("DeleteRange needs cluster level") != std::string::npos;
+}
+
+std::optional<StoredValue> TakeValue(v1::GetResponse& response) {
+  if (!response.found()) {
+    return std::nullopt;
+  }
+  return StoredValue{std::move(*response.mutable_value()), response.revision()};
+}
+
+v1::CompareAndSetRequest CompareAndSetOf(const KeyCondition& condition, const StoreEntry& entry) {
+  v1::CompareAndSetRequest request;
+  request.set_key(std::string(entry.key));
+  if (condition.value) {
+    request.set_value(*condition.value);
+  } else if (condition.revision) {
+    request.set_revision(*condition.revision);
+  } else {
+    request.set_absent(true);
+  }
+  entry.is_delete ? request.set_delete_(true) : request.set_new_value(std::string(entry.value));
+  return request;
 }
 
 class FirnStore final : public Store {
@@ -43,10 +68,7 @@ class FirnStore final : public Store {
     request.set_key(std::string(key));
     SetStaleness(request, staleness);
     FIRN_TRY_ASSIGN(v1::GetResponse response, client_.Call(request, options_));
-    if (!response.found()) {
-      return std::optional<StoredValue>();
-    }
-    return std::optional(StoredValue{std::move(*response.mutable_value()), response.revision()});
+    return TakeValue(response);
   }
 
   // Page tokens are valid only on the node that started the scan, and the requests must be
@@ -77,7 +99,7 @@ class FirnStore final : public Store {
 
   Reply<WriteOutcome> Write(std::span<const StoreEntry> entries) override {
     if (std::ranges::any_of(entries, CanExpire)) {
-      return InvalidRequest("keys of firn.v1 cannot expire");
+      return InvalidRequest(kNoExpiry);
     }
     if (entries.size() == 1) {
       return WriteOne(entries.front());
@@ -97,19 +119,9 @@ class FirnStore final : public Store {
 
   Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) override {
     if (CanExpire(entry)) {
-      return InvalidRequest("keys of firn.v1 cannot expire");
+      return InvalidRequest(kNoExpiry);
     }
-    v1::CompareAndSetRequest request;
-    request.set_key(std::string(entry.key));
-    if (condition.value) {
-      request.set_value(*condition.value);
-    } else if (condition.revision) {
-      request.set_revision(*condition.revision);
-    } else {
-      request.set_absent(true);
-    }
-    entry.is_delete ? request.set_delete_(true) : request.set_new_value(std::string(entry.value));
-    FIRN_TRY_ASSIGN(const auto response, client_.Call(request, options_));
+    FIRN_TRY_ASSIGN(const auto response, client_.Call(CompareAndSetOf(condition, entry), options_));
     return WriteOutcome{.revision = response.revision(), .applied = response.applied()};
   }
 
@@ -133,6 +145,37 @@ class FirnStore final : public Store {
                                                          : DeleteInBatches(keys);
   }
 
+  Reply<StoredValues> GetEach(std::span<const std::string_view> keys) override {
+    StoredValues values(keys.size());
+    const auto build = [&](std::size_t i) {
+      v1::GetRequest request;
+      request.set_key(std::string(keys[i]));
+      return request;
+    };
+    FIRN_TRY(CallInParallel(keys.size(), build, [&](std::size_t i, v1::GetResponse& response) {
+      values[i] = TakeValue(response);
+    }));
+    return values;
+  }
+
+  // A request has only one condition.
+  Reply<std::vector<PutOutcome>> PutEach(std::span<const GuardedPut> puts) override {
+    if (std::ranges::any_of(puts, [](const GuardedPut& put) { return put.lease != 0; })) {
+      return InvalidRequest(kNoExpiry);
+    }
+    std::vector<PutOutcome> outcomes(puts.size());
+    const auto build = [&](std::size_t i) {
+      const GuardedPut& put = puts[i];
+      return CompareAndSetOf(
+          {.revision = put.revision == 0 ? std::nullopt : std::optional(put.revision)},
+          {.key = put.key, .value = put.value});
+    };
+    FIRN_TRY(CallInParallel(puts.size(), build, [&](std::size_t i, const auto& response) {
+      outcomes[i] = response.applied() ? PutOutcome::kApplied : PutOutcome::kKeyChanged;
+    }));
+    return outcomes;
+  }
+
  private:
   static bool CanExpire(const StoreEntry& entry) { return entry.expires || entry.lease != 0; }
 
@@ -140,6 +183,30 @@ class FirnStore final : public Store {
   Reply<WriteOutcome> Send(const Request& request) {
     FIRN_TRY_ASSIGN(const auto response, client_.Call(request, options_));
     return WriteOutcome{.revision = response.revision()};
+  }
+
+  // Waits for all calls, and returns the first failure. `take` runs on several threads.
+  template <typename Build, typename Take>
+  Reply<Done> CallInParallel(std::size_t count, const Build& build, const Take& take) {
+    std::vector<std::optional<client::Failure>> failures(count);
+    const auto pending = std::make_shared<std::latch>(std::ssize(failures));
+    for (std::size_t i = 0; i < count; ++i) {
+      client_.Start(build(i), options_, [&, i, pending](auto reply) {
+        if (reply) {
+          take(i, *reply);
+        } else {
+          failures[i] = std::move(reply).error();
+        }
+        pending->count_down();
+      });
+    }
+    pending->wait();
+    for (std::optional<client::Failure>& failure : failures) {
+      if (failure) {
+        return *std::move(failure);
+      }
+    }
+    return Done{};
   }
 
   // A Put may be larger than a batch.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The keys that a command works on: those of an embedded database, of firn.v1 or of etcd's API.
-// store_command.h opens a Store from flags. This header needs neither CLI11 nor gRPC.
+// store_command.h opens a Store from flags.
 //
 // A Store is not thread-safe, except that Write may run on several threads at once.
 #pragma once
@@ -15,6 +15,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "client/failure.h"
 #include "firn/database.h"
@@ -45,6 +46,8 @@ struct StoredValue {
   std::string value;
   std::uint64_t revision = 0;  // Of the key's last write. A directory has none.
 };
+
+using StoredValues = std::vector<std::optional<StoredValue>>;
 
 // The views are valid only during the call that receives or passes the entry.
 struct StoreEntry {
@@ -82,6 +85,17 @@ struct WriteOutcome {
   std::optional<std::uint64_t> keys{};  // How many keys DeleteRange deleted, if known.
 };
 
+// A put that applies only if the key's last write has this revision, or with 0 if it is missing.
+struct GuardedPut {
+  std::string_view key;
+  std::string_view value;
+  std::int64_t lease = 0;
+  std::uint64_t revision = 0;
+};
+
+// Only etcd's API reports the last two.
+enum class PutOutcome : std::uint8_t { kApplied, kKeyChanged, kLeaseEnded, kTooLarge };
+
 class Store {
  public:
   // Returns false to end the scan early.
@@ -103,6 +117,11 @@ class Store {
   virtual Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) = 0;
   // Atomic, except in a firn.v1 cluster that is too old for it, which deletes batch by batch.
   virtual Reply<WriteOutcome> DeleteRange(const KeySpan& keys) = 0;
+
+  // These handle independent keys in about one round trip, not atomically. The results are in the
+  // order of the arguments. A directory has no revisions, and returns kInvalid.
+  virtual Reply<StoredValues> GetEach(std::span<const std::string_view> keys);
+  virtual Reply<std::vector<PutOutcome>> PutEach(std::span<const GuardedPut> puts);
 
   // Only etcd's API has leases; the others return kInvalid. A lease that has ended has no TTL.
   virtual Reply<std::optional<std::chrono::seconds>> LeaseTtl(std::int64_t lease);

@@ -15,6 +15,8 @@ namespace {
 
 using Fate = UndoKey::Fate;
 
+// Half of what etcd allows in a transaction by default.
+constexpr std::size_t kUndoBatchKeys = 64;
 // A batch ends with the key that exceeds this.
 constexpr std::size_t kUndoBatchBytes = std::size_t{512} << 10;
 
@@ -76,17 +78,16 @@ Result<std::string> PrefixUndo::ReadEtcdBatch(const etcd::RowReader& past,
 }
 
 client::Reply<Done> PrefixUndo::RunBatch(std::span<UndoKey> batch) {
-  std::vector<UndoKey*> keys;
-  for (UndoKey& key : batch) {
-    keys.push_back(&key);
+  std::vector<std::string_view> keys;
+  for (const UndoKey& key : batch) {
+    keys.push_back(key.key);
   }
-  FIRN_TRY(live_->Compare(keys));
-  for (UndoKey& key : batch) {
-    FIRN_TRY(Decide(key));
+  FIRN_TRY_ASSIGN(const StoredValues live, live_->GetEach(keys));
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    FIRN_TRY(Decide(batch[i], live[i]));
   }
-  std::erase_if(keys, [](const UndoKey* key) { return !key->is_to_write(); });
-  if (!keys.empty() && !options_.is_dry_run) {
-    FIRN_TRY(live_->Write(keys));
+  if (!options_.is_dry_run) {
+    FIRN_TRY(WriteBack(batch));
   }
   for (const UndoKey& key : batch) {
     Record(key);
@@ -95,16 +96,61 @@ client::Reply<Done> PrefixUndo::RunBatch(std::span<UndoKey> batch) {
 }
 
 // A key whose lease has ended would be gone by now anyway. It may be a lock.
-client::Reply<Done> PrefixUndo::Decide(UndoKey& key) {
+client::Reply<Done> PrefixUndo::Decide(UndoKey& key, const std::optional<StoredValue>& live) {
+  if (live) {
+    key.live_revision = live->revision;
+    key.fate = live->value == key.value ? Fate::kUnchanged : Fate::kChanged;
+  }
   if (key.fate == Fate::kChanged && options_.overwrites) {
     key.fate = Fate::kRevert;
   }
   if (key.is_to_write() && key.lease != 0) {
-    FIRN_TRY_ASSIGN(const bool has_lease, live_->HasLease(key.lease));
+    FIRN_TRY_ASSIGN(const bool has_lease, HasLease(key.lease));
     if (!has_lease) {
       key.lease = 0;
       key.has_lost_lease = true;
       key.fate = options_.includes_expired ? key.fate : Fate::kLeaseEnded;
+    }
+  }
+  return Done{};
+}
+
+client::Reply<bool> PrefixUndo::HasLease(std::int64_t lease) {
+  constexpr std::size_t kCachedLeasesMax = 10'000;
+  if (leases_.size() == kCachedLeasesMax) {
+    leases_.clear();
+  }
+  if (!leases_.contains(lease)) {
+    FIRN_TRY_ASSIGN(const auto ttl, live_->LeaseTtl(lease));
+    leases_[lease] = ttl.has_value();
+  }
+  return leases_[lease];
+}
+
+client::Reply<Done> PrefixUndo::WriteBack(std::span<UndoKey> batch) {
+  std::vector<GuardedPut> puts;
+  for (const UndoKey& key : batch) {
+    if (key.is_to_write()) {
+      puts.push_back({key.key, key.value, key.lease, key.live_revision});
+    }
+  }
+  if (puts.empty()) {
+    return Done{};
+  }
+  FIRN_TRY_ASSIGN(const std::vector<PutOutcome> outcomes, live_->PutEach(puts));
+  auto outcome = outcomes.begin();
+  for (UndoKey& key : batch) {
+    if (!key.is_to_write()) {
+      continue;
+    }
+    switch (*outcome++) {
+      case PutOutcome::kApplied: break;
+      case PutOutcome::kKeyChanged: key.fate = Fate::kChanged; break;
+      case PutOutcome::kTooLarge: key.fate = Fate::kTooLarge; break;
+      case PutOutcome::kLeaseEnded:
+        key.fate = Fate::kLeaseEnded;
+        leases_.erase(key.lease);
+        break;
     }
   }
   return Done{};

@@ -2,7 +2,7 @@
 //
 // Brings past keys back into a running cluster, through one API, a batch at a time. Each write is
 // guarded by a comparison, so an undo never overwrites a write that it has not seen, and repeating
-// it is harmless. Not thread-safe.
+// it is harmless. Requests carry the caller's credentials, so roles apply. Not thread-safe.
 #pragma once
 
 #include <array>
@@ -10,13 +10,16 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "cli/common/json_output.h"
 #include "cli/store/client_command.h"
-#include "cli/undo/live_keys.h"
+#include "cli/store/store.h"
 #include "etcd/row_reader.h"
 
 namespace firn::cli {
@@ -28,10 +31,33 @@ struct UndoOptions {
   bool is_dry_run = false;
 };
 
+struct UndoKey {
+  enum class Fate : std::uint8_t {
+    kRecreate,  // It is missing now.
+    kRevert,    // It has another value now.
+    kUnchanged,
+    kChanged,     // It has another value now, which stays.
+    kLeaseEnded,  // It stays as it is.
+    kTooLarge,    // For the cluster's limits.
+  };
+  static constexpr std::size_t kFates = 6;
+
+  bool is_to_write() const { return fate == Fate::kRecreate || fate == Fate::kRevert; }
+
+  // From the archive.
+  std::string key;
+  std::string value;
+  std::int64_t lease = 0;
+
+  Fate fate = Fate::kRecreate;
+  std::uint64_t live_revision = 0;  // 0 if the key is missing.
+  bool has_lost_lease = false;
+};
+
 class PrefixUndo {
  public:
   enum class Api : std::uint8_t { kFirn, kEtcd };
-  using Connect = std::function<client::Reply<std::unique_ptr<LiveKeys>>()>;
+  using Connect = std::function<client::Reply<std::unique_ptr<Store>>()>;
 
   // `connect` is called only if the prefix had keys in this API.
   PrefixUndo(const ClientContext& context, UndoOptions options, Api api, Connect connect)
@@ -52,15 +78,18 @@ class PrefixUndo {
   Result<std::string> ReadFirnBatch(const etcd::RowReader& past, const std::string& from);
   Result<std::string> ReadEtcdBatch(const etcd::RowReader& past, const std::string& from);
   client::Reply<Done> RunBatch(std::span<UndoKey> batch);
-  client::Reply<Done> Decide(UndoKey& key);
+  client::Reply<Done> Decide(UndoKey& key, const std::optional<StoredValue>& live);
+  client::Reply<bool> HasLease(std::int64_t lease);
+  client::Reply<Done> WriteBack(std::span<UndoKey> batch);
   void Record(const UndoKey& key);
 
   const ClientContext& context_;
   const UndoOptions options_;
   const Api api_;
   const Connect connect_;
-  std::unique_ptr<LiveKeys> live_;
+  std::unique_ptr<Store> live_;
   std::vector<UndoKey> batch_;
+  std::unordered_map<std::int64_t, bool> leases_;  // Whether each still exists.
   std::array<std::uint64_t, UndoKey::kFates> counts_{};
   std::uint64_t leases_kept_ = 0;  // These count written keys.
   std::uint64_t leases_dropped_ = 0;
