@@ -212,24 +212,37 @@ TEST(ClientOverGrpc, ReportsAnUnsentRequestAsNotApplied) {
 }
 
 TEST(ClientOverGrpc, ExplainsGrpcErrorMessages) {
-  const grpc::ClientContext never_sent;
-  const auto text = [&never_sent](grpc::StatusCode code, const std::string& words) {
-    return AttemptOf(grpc::Status(code, words), never_sent).text;
+  const auto text = [](RpcCode code, const std::string& words) {
+    return AttemptOf({code, words}).text;
   };
-  EXPECT_EQ(text(grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded"),
+  EXPECT_EQ(text(RpcCode::kDeadlineExceeded, "Deadline Exceeded"),
             "timed out waiting for a response");
   const std::string unconnected = "failed to connect to all addresses; last error: ";
-  EXPECT_EQ(text(grpc::StatusCode::UNAVAILABLE, unconnected + "Socket closed"),
+  EXPECT_EQ(text(RpcCode::kUnavailable, unconnected + "Socket closed"),
             unconnected + "Socket closed; the node may require TLS or a client certificate");
-  EXPECT_EQ(text(grpc::StatusCode::UNAVAILABLE, unconnected + "wrong version number"),
+  EXPECT_EQ(text(RpcCode::kUnavailable, unconnected + "wrong version number"),
             unconnected + "wrong version number; the node does not use TLS");
 }
 
 TEST(ClientOverGrpc, ACallThatGetsNoAnswerMayHaveBeenSent) {
-  const grpc::ClientContext unanswered;
-  EXPECT_TRUE(
-      AttemptOf({grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded"}, unanswered).was_sent);
-  EXPECT_TRUE(AttemptOf({grpc::StatusCode::UNAVAILABLE, "Socket closed"}, unanswered).was_sent);
+  EXPECT_TRUE(AttemptOf({RpcCode::kDeadlineExceeded, "Deadline Exceeded"}).was_sent);
+  EXPECT_TRUE(AttemptOf({RpcCode::kUnavailable, "Socket closed"}).was_sent);
+}
+
+TEST(ClientOverGrpc, SendOnceReturnsTheTrailersAndDoesNotRetry) {
+  FakeNode node;
+  const std::string proof("\0\xff", 2);
+  node.Fail({.code = grpc::StatusCode::UNAVAILABLE, .trailers = {{"proof-bin", proof}}});
+  const OutgoingRequest outgoing{.path = MethodOf<v1::OpenSessionRequest>::kInfo.path,
+                                 .endpoint = node.address(),
+                                 .timeout = std::chrono::minutes(1)};
+  v1::OpenSessionResponse response;
+  const RpcStatus failed = SendOnce({}, outgoing, response);
+  EXPECT_EQ(failed.code, RpcCode::kUnavailable);
+  EXPECT_EQ(failed.message, "as scripted");
+  EXPECT_EQ(TrailerOf(failed, "proof-bin"), proof);
+  EXPECT_TRUE(SendOnce({}, outgoing, response).ok());
+  EXPECT_EQ(response.session(), 77U);
 }
 
 TEST(ClientOverGrpc, RejectsAnOversizedRequestImmediately) {
@@ -260,7 +273,7 @@ TEST(ClientOverGrpc, DistinguishesAPartialResponseFromNoResponse) {
         {.path = path, .endpoint = node.address(), .request = request, .timeout = timeout},
         [&landed](Attempt attempt) { landed.set_value(std::move(attempt)); });
     const Attempt attempt = landed.get_future().get();
-    EXPECT_EQ(attempt.code, StatusCode::DEADLINE_EXCEEDED) << attempt.text;
+    EXPECT_EQ(attempt.code, RpcCode::kDeadlineExceeded) << attempt.text;
     return attempt.has_begun;
   };
   v1::GetRequest get;

@@ -4,13 +4,17 @@
 // be cancelled.
 #include "client/grpc_transport.h"
 
+#include <grpc/support/log.h>
 #include <grpcpp/alarm.h>
+#include <grpcpp/client_context.h>
+#include <grpcpp/completion_queue.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/security/credentials.h>
 #include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/channel_arguments.h>
 #include <grpcpp/support/client_callback.h>
+#include <grpcpp/version_info.h>
 
 #include <algorithm>
 #include <charconv>
@@ -28,6 +32,8 @@
 #include "base/check.h"
 #include "base/mutex.h"
 #include "client/transport.h"
+#include "net/log.h"
+#include "rpc/library_log.h"
 
 #if defined(__SANITIZE_THREAD__)
 #define FIRN_THREAD_SANITIZER
@@ -56,11 +62,26 @@ void AnnotateTakeover(void*) {}
 
 using std::chrono::milliseconds;
 
-std::string_view TrailerOf(const grpc::ClientContext& context, const char* name) {
-  const auto& trailers = context.GetServerTrailingMetadata();
-  const auto found = trailers.find(name);
-  return found == trailers.end() ? std::string_view()
-                                 : std::string_view(found->second.data(), found->second.size());
+RpcStatus StatusOfCall(const grpc::Status& status, const grpc::ClientContext& context) {
+  // A code that gRPC does not define must not wrap around to one that it does.
+  const unsigned code = std::min(static_cast<unsigned>(status.error_code()), 255U);
+  RpcStatus converted{.code = static_cast<RpcCode>(code), .message = status.error_message()};
+  if (!status.ok()) {
+    for (const auto& [name, value] : context.GetServerTrailingMetadata()) {
+      converted.trailers.emplace_back(std::string(name.data(), name.size()),
+                                      std::string(value.data(), value.size()));
+    }
+  }
+  return converted;
+}
+
+void AddMetadataOf(const OutgoingRequest& outgoing, grpc::ClientContext& context) {
+  if (!outgoing.may_forward) {
+    context.AddMetadata("firn-forward", "no");
+  }
+  for (const auto& [name, value] : outgoing.metadata) {
+    context.AddMetadata(name, value);
+  }
 }
 
 std::uint64_t NumberOf(std::string_view text) {
@@ -69,36 +90,36 @@ std::uint64_t NumberOf(std::string_view text) {
   return number;
 }
 
-v1::ErrorDetail DetailOf(const grpc::ClientContext& context) {
+v1::ErrorDetail DetailOf(const RpcStatus& status) {
   v1::ErrorDetail detail;
   v1::ErrorDetail::Reason reason = v1::ErrorDetail::REASON_UNSPECIFIED;
-  if (v1::ErrorDetail::Reason_Parse(std::string(TrailerOf(context, "firn-reason")), &reason)) {
+  if (v1::ErrorDetail::Reason_Parse(std::string(TrailerOf(status, "firn-reason")), &reason)) {
     detail.set_reason(reason);
   }
-  detail.set_leader_id(NumberOf(TrailerOf(context, "firn-leader-id")));
-  detail.set_leader_address(std::string(TrailerOf(context, "firn-leader")));
-  detail.set_retry_after_ms(NumberOf(TrailerOf(context, "firn-retry-after-ms")));
+  detail.set_leader_id(NumberOf(TrailerOf(status, "firn-leader-id")));
+  detail.set_leader_address(std::string(TrailerOf(status, "firn-leader")));
+  detail.set_retry_after_ms(NumberOf(TrailerOf(status, "firn-retry-after-ms")));
   return detail;
 }
 
 // Only these messages of gRPC prove that a call never had a connection. Its peer() does not: that
 // may stay unresolved until the node answers.
-bool WasSent(const grpc::Status& status) {
-  const std::string text = status.error_message();
-  return status.error_code() != StatusCode::UNAVAILABLE ||
+bool WasSent(const RpcStatus& status) {
+  const std::string& text = status.message;
+  return status.code != RpcCode::kUnavailable ||
          !(text.starts_with("failed to connect to all addresses") ||
            text.starts_with("DNS resolution failed"));
 }
 
 // Translates gRPC's error messages into actionable ones.
-void Explain(const grpc::Status& status, Attempt& attempt) {
+void Explain(const RpcStatus& status, Attempt& attempt) {
   const auto contains = [&status](const char* words) {
-    return status.error_message().find(words) != std::string::npos;
+    return status.message.find(words) != std::string::npos;
   };
-  if (attempt.code == StatusCode::RESOURCE_EXHAUSTED && contains("message larger than max")) {
+  if (attempt.code == RpcCode::kResourceExhausted && contains("message larger than max")) {
     attempt.detail.set_reason(v1::ErrorDetail::REFUSED);  // The node never received it.
     attempt.text = "the request exceeds the node's size limit: " + attempt.text;
-  } else if (attempt.code == StatusCode::DEADLINE_EXCEEDED && contains("Deadline Exceeded")) {
+  } else if (attempt.code == RpcCode::kDeadlineExceeded && contains("Deadline Exceeded")) {
     attempt.text = "timed out waiting for a response";
   } else if (!attempt.was_sent && (contains("Socket closed") || contains("Connection reset"))) {
     attempt.text += "; the node may require TLS or a client certificate";
@@ -116,7 +137,7 @@ gpr_timespec DeadlineAfter(std::chrono::milliseconds delay) {
 Attempt ReadResponse(const grpc::ByteBuffer& buffer) {
   std::vector<grpc::Slice> slices;
   if (!buffer.Dump(&slices).ok()) {
-    return {.code = StatusCode::INTERNAL, .text = "cannot read the response"};
+    return {.code = RpcCode::kInternal, .text = "cannot read the response"};
   }
   Attempt attempt;
   attempt.response.reserve(buffer.Length());
@@ -248,11 +269,11 @@ class StreamReactor final : public BidiReactor, public std::enable_shared_from_t
       tracked = std::move(tracked_);
       timed_out = timed_out_;
     }
-    Attempt end = AttemptOf(status, tracked->context());
+    Attempt end = AttemptOf(StatusOfCall(status, tracked->context()));
     tracked.reset();  // The callback may destroy the transport.
     end.is_end = status.ok();
     if (timed_out && !status.ok()) {
-      end = {.code = StatusCode::DEADLINE_EXCEEDED, .text = "timed out reading from the stream"};
+      end = {.code = RpcCode::kDeadlineExceeded, .text = "timed out reading from the stream"};
     }
     bool is_awaited = false;
     {
@@ -348,8 +369,8 @@ class UnaryReactor final : public grpc::ClientUnaryReactor {
 
   void OnDone(const grpc::Status& status) override {
     const std::unique_ptr<UnaryReactor> self(this);
-    Attempt attempt =
-        status.ok() ? ReadResponse(response_) : AttemptOf(status, tracked_->context());
+    Attempt attempt = status.ok() ? ReadResponse(response_)
+                                  : AttemptOf(StatusOfCall(status, tracked_->context()));
     attempt.has_begun = has_begun_;
     tracked_.reset();  // The callback may destroy the transport.
     done_(std::move(attempt));
@@ -372,15 +393,21 @@ std::shared_ptr<grpc::ChannelCredentials> CredentialsFor(const TlsOptions& tls) 
                                .pem_cert_chain = tls.certificate});
 }
 
-// Reconnects to a restarted node within a second, and ignores proxies set in the environment.
-grpc::ChannelArguments ChannelArguments(int connection) {
+// Shares no connection with other channels, and ignores proxies set in the environment.
+grpc::ChannelArguments DirectChannelArguments() {
   grpc::ChannelArguments arguments;
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+  return arguments;
+}
+
+// Reconnects to a restarted node within a second.
+grpc::ChannelArguments ChannelArguments(int connection) {
+  grpc::ChannelArguments arguments = DirectChannelArguments();
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 50);
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 1'000);  // Also the connect timeout.
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 1'000);
-  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
-  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt("firn.connection", connection);
   arguments.SetMaxReceiveMessageSize(-1);  // The node bounds what it sends.
   return arguments;
@@ -430,15 +457,10 @@ class GrpcTransport final : public Transport {
 
   std::unique_ptr<TrackedContext> Prepare(const OutgoingRequest& outgoing) {
     auto tracked = std::make_unique<TrackedContext>(calls_, StubFor(outgoing.endpoint));
-    if (!outgoing.may_forward) {
-      tracked->context().AddMetadata("firn-forward", "no");
-    }
     if (!token_.empty()) {
       tracked->context().AddMetadata("token", token_);
     }
-    for (const auto& [name, value] : outgoing.metadata) {
-      tracked->context().AddMetadata(name, value);
-    }
+    AddMetadataOf(outgoing, tracked->context());
     return tracked;
   }
 
@@ -507,15 +529,66 @@ std::shared_ptr<Transport> MakeGrpcTransport(const ClientOptions& options) {
 
 std::shared_ptr<Alarms> MakeGrpcAlarms() { return std::make_shared<GrpcAlarms>(); }
 
-Attempt AttemptOf(const grpc::Status& status, const grpc::ClientContext& context) {
-  Attempt attempt{.code = status.error_code()};
+RpcStatus SendOnce(const TlsOptions& tls, const OutgoingRequest& outgoing,
+                   google::protobuf::MessageLite& response) {
+  grpc::GenericStub stub(
+      grpc::CreateCustomChannel(outgoing.endpoint, CredentialsFor(tls), DirectChannelArguments()));
+  grpc::CompletionQueue queue;
+  grpc::ClientContext context;
+  context.set_deadline(DeadlineAfter(outgoing.timeout));
+  AddMetadataOf(outgoing, context);
+  const grpc::Slice slice(outgoing.request);
+  const grpc::ByteBuffer request(&slice, 1);
+  grpc::ByteBuffer received;
+  grpc::Status status;
+  const auto call = stub.PrepareUnaryCall(&context, outgoing.path, request, &queue);
+  call->StartCall();
+  call->Finish(&received, &status, &status);
+  void* tag = nullptr;
+  bool is_ok = false;
+  while (queue.Next(&tag, &is_ok)) {  // The call's end is the only event.
+    queue.Shutdown();
+  }
   if (!status.ok()) {
-    attempt.text = status.error_message();
-    attempt.detail = DetailOf(context);
+    return StatusOfCall(status, context);
+  }
+  const Attempt read = ReadResponse(received);
+  if (read.code != RpcCode::kOk || !response.ParseFromString(read.response)) {
+    return {.code = RpcCode::kInternal, .message = "malformed response"};
+  }
+  return {};
+}
+
+std::string_view TrailerOf(const RpcStatus& status, std::string_view name) {
+  for (const auto& [each, value] : status.trailers) {
+    if (each == name) {
+      return value;
+    }
+  }
+  return {};
+}
+
+Attempt AttemptOf(const RpcStatus& status) {
+  Attempt attempt{.code = status.code};
+  if (!status.ok()) {
+    attempt.text = status.message;
+    attempt.detail = DetailOf(status);
     attempt.was_sent = WasSent(status);
     Explain(status, attempt);
   }
   return attempt;
+}
+
+void CaptureGrpcLog() {
+#if GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR < 65
+  gpr_set_log_function([](gpr_log_func_args* line) {
+    server::Log(line->severity == GPR_LOG_SEVERITY_ERROR ? server::LogLevel::kWarning
+                                                         : server::LogLevel::kInfo,
+                "grpc", {{"what", line->message}});
+  });
+#else
+  server::CaptureLibraryLog();  // Later releases log through Abseil.
+#endif
 }
 
 }  // namespace firn::client

@@ -94,7 +94,7 @@ TEST_F(CallerTest, BacksOffInARedirectLoop) {
 
 TEST_F(CallerTest, RotatesEndpointsWhileThereIsNoLeader) {
   Script({FailsBecause(Detail::NO_LEADER), FailsBecause(Detail::NO_LEADER),
-          FailsWith(StatusCode::UNAVAILABLE), FailsBecause(Detail::DRAINING), Answer(Found("v"))});
+          FailsWith(RpcCode::kUnavailable), FailsBecause(Detail::DRAINING), Answer(Found("v"))});
   EXPECT_EQ(client().Get("k").value(), "v");
   EXPECT_EQ(Asked(), (Nodes{"a:1", "b:2", "c:3", "a:1", "b:2"}));
   ASSERT_EQ(alarms_->delays.size(), 4U);
@@ -105,7 +105,7 @@ TEST_F(CallerTest, RotatesEndpointsWhileThereIsNoLeader) {
 
 TEST_F(CallerTest, FailsOverWhenTheLeaderDies) {
   Script({FailsBecause(Detail::NOT_LEADER, "x:9"), Answer(Found("1")),
-          FailsWith(StatusCode::UNAVAILABLE), Answer(Found("2"))});
+          FailsWith(RpcCode::kUnavailable), Answer(Found("2"))});
   EXPECT_EQ(client().Get("k").value(), "1");
   EXPECT_EQ(client().Get("k").value(), "2");
   EXPECT_EQ(Asked(), (Nodes{"a:1", "x:9", "x:9", "a:1"}));
@@ -128,7 +128,7 @@ TEST_F(CallerTest, TimeoutDoesNotHideTheOverloadReason) {
   full.text = "the disk is full";
   Script({Answer(Session(7)), full});
   for (int i = 0; i < 1000; ++i) {
-    transport_->script.push_back(FailsWith(StatusCode::DEADLINE_EXCEEDED));
+    transport_->script.push_back(FailsWith(RpcCode::kDeadlineExceeded));
   }
   const Reply<std::uint64_t> reply = client().Put("k", "v");
   ASSERT_FALSE(reply);
@@ -147,7 +147,7 @@ TEST_F(CallerTest, CapsAnAttemptByItsTimeoutAndTheDeadline) {
 
 TEST_F(CallerTest, ExtendsTheTimeoutForALargeRequest) {
   options_.timeout = milliseconds(60'000);
-  Script({Answer(Session(7)), FailsWith(StatusCode::DEADLINE_EXCEEDED), Answer(Written(5))});
+  Script({Answer(Session(7)), FailsWith(RpcCode::kDeadlineExceeded), Answer(Written(5))});
   EXPECT_EQ(client().Put("k", std::string(std::size_t{15} << 20, 'v')).value(), 5U);
   EXPECT_GT(transport_->sent[1].timeout, milliseconds(17'000));
   EXPECT_GT(transport_->sent[2].timeout, milliseconds(34'000));  // Doubled for a slow link.
@@ -155,7 +155,7 @@ TEST_F(CallerTest, ExtendsTheTimeoutForALargeRequest) {
 
 TEST_F(CallerTest, UsesTheFullDeadlineAfterAPartialResponse) {
   options_.timeout = milliseconds(60'000);
-  Attempt late = FailsWith(StatusCode::DEADLINE_EXCEEDED);
+  Attempt late = FailsWith(RpcCode::kDeadlineExceeded);
   Script({late, late, Answer(Found("v"))});
   transport_->script[1].has_begun = true;
   EXPECT_EQ(client().Get("k").value(), "v");
@@ -186,7 +186,7 @@ TEST_F(CallerTest, HugeRetryHintDoesNotOutlastTheCall) {
 
 TEST_F(CallerTest, RetriesAWriteWithTheSameId) {
   Script({Answer(Session(7)), FailsBecause(Detail::OUTCOME_UNKNOWN),
-          FailsWith(StatusCode::DEADLINE_EXCEEDED), FailsBecause(Detail::NODE_STOPPED),
+          FailsWith(RpcCode::kDeadlineExceeded), FailsBecause(Detail::NODE_STOPPED),
           Answer(Written(5)), Answer(Written(6))});
   EXPECT_EQ(client().Put("k", "v").value(), 5U);
   EXPECT_EQ(client().Put("k", "w").value(), 6U);
@@ -207,7 +207,7 @@ TEST_F(CallerTest, DoesNotRetryAnAmbiguousWriteWithoutId) {
 }
 
 TEST_F(CallerTest, DoesNotRetryAnAmbiguousMembershipChange) {
-  Script({FailsBecause(Detail::NO_LEADER), FailsWith(StatusCode::UNAVAILABLE)});
+  Script({FailsBecause(Detail::NO_LEADER), FailsWith(RpcCode::kUnavailable)});
   v1::RemoveMemberRequest request;
   request.set_node_id(3);
   EXPECT_EQ(client().Call(request).error().kind, FailureKind::kUnknownOutcome);
@@ -226,13 +226,13 @@ TEST_F(CallerTest, RetriesAnUnsentMembershipChange) {
 
 // Nodes may differ in what they allow.
 TEST_F(CallerTest, AmbiguousWriteStaysUnknownAfterALaterRejection) {
-  for (const StatusCode code : {StatusCode::INVALID_ARGUMENT, StatusCode::PERMISSION_DENIED}) {
+  for (const RpcCode code : {RpcCode::kInvalidArgument, RpcCode::kPermissionDenied}) {
     client_.reset();
-    Script({Answer(Session(7)), FailsWith(StatusCode::UNAVAILABLE), FailsWith(code)});
+    Script({Answer(Session(7)), FailsWith(RpcCode::kUnavailable), FailsWith(code)});
     EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
   }
   client_.reset();
-  Script({Answer(Session(7)), FailsWith(StatusCode::UNAVAILABLE),
+  Script({Answer(Session(7)), FailsWith(RpcCode::kUnavailable),
           FailsBecause(Detail::NOT_LEADER, "x:9")});
   v1::PutRequest request;
   EXPECT_EQ(client().Call(request, {.endpoint = "a:1"}).error().kind, FailureKind::kUnknownOutcome);
@@ -260,7 +260,7 @@ TEST_F(CallerTest, KeepsRetryingWhileAnyNodeIsReachable) {
 }
 
 TEST_F(CallerTest, AmbiguousWriteTimesOutWithUnknownOutcome) {
-  Script({Answer(Session(7)), FailsWith(StatusCode::UNAVAILABLE)});
+  Script({Answer(Session(7)), FailsWith(RpcCode::kUnavailable)});
   for (int i = 0; i < 1000; ++i) {
     transport_->script.push_back(FailsBecause(Detail::NO_LEADER));
   }
@@ -276,7 +276,7 @@ TEST_F(CallerTest, RenewsAnExpiredSessionIfNothingWasApplied) {
 }
 
 TEST_F(CallerTest, NeverRetriesAnAmbiguousWriteInANewSession) {
-  Script({Answer(Session(7)), FailsWith(StatusCode::UNAVAILABLE),
+  Script({Answer(Session(7)), FailsWith(RpcCode::kUnavailable),
           FailsBecause(Detail::SESSION_EXPIRED)});
   EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
   Script({Answer(Session(8)), Answer(Written(5))});
@@ -298,21 +298,21 @@ TEST_F(CallerTest, ReportsAForgottenResultAsUnknownOutcome) {
 }
 
 TEST_F(CallerTest, RetriesUntilASessionOpens) {
-  Script({FailsBecause(Detail::NO_LEADER), FailsWith(StatusCode::UNAVAILABLE), Answer(Session(7)),
+  Script({FailsBecause(Detail::NO_LEADER), FailsWith(RpcCode::kUnavailable), Answer(Session(7)),
           Answer(Written(5))});
   EXPECT_EQ(client().Put("k", "v").value(), 5U);
   EXPECT_EQ(Asked(), (Nodes{"a:1", "b:2", "c:3", "c:3"}));
 }
 
 TEST_F(CallerTest, ANodeWithoutSessionsIsReported) {
-  Script({FailsWith(StatusCode::UNIMPLEMENTED)});
+  Script({FailsWith(RpcCode::kUnimplemented)});
   EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kInvalid);
 }
 
 TEST_F(CallerTest, DoesNotRetryPermanentErrors) {
-  for (const auto& [code, kind] : {std::pair(StatusCode::INVALID_ARGUMENT, FailureKind::kInvalid),
-                                   std::pair(StatusCode::UNAUTHENTICATED, FailureKind::kRefused),
-                                   std::pair(StatusCode::DATA_LOSS, FailureKind::kServer)}) {
+  for (const auto& [code, kind] : {std::pair(RpcCode::kInvalidArgument, FailureKind::kInvalid),
+                                   std::pair(RpcCode::kUnauthenticated, FailureKind::kRefused),
+                                   std::pair(RpcCode::kDataLoss, FailureKind::kServer)}) {
     Script({FailsWith(code)});
     EXPECT_EQ(client().Get("k").error().kind, kind);
   }
@@ -322,7 +322,7 @@ TEST_F(CallerTest, DoesNotRetryPermanentErrors) {
 }
 
 TEST_F(CallerTest, FailsOnAMalformedResponse) {
-  Script({{.code = StatusCode::OK, .response = "\xff\xff"}});
+  Script({{.code = RpcCode::kOk, .response = "\xff\xff"}});
   EXPECT_EQ(client().Get("k").error().kind, FailureKind::kServer);
 }
 
@@ -349,7 +349,7 @@ TEST_F(CallerTest, PinnedWriteOpensItsSessionOnTheSameNode) {
 
 TEST_F(CallerTest, AllowsForwardingOnlyAfterDirectAttemptsFail) {
   for (int i = 0; i < 4; ++i) {
-    transport_->script.push_back(FailsWith(StatusCode::UNAVAILABLE));
+    transport_->script.push_back(FailsWith(RpcCode::kUnavailable));
   }
   transport_->script.push_back(Answer(Found("v")));
   EXPECT_EQ(client().Get("k").value(), "v");
@@ -365,7 +365,7 @@ TEST_F(CallerTest, UsesAShortTimeoutForForwardedAttempts) {
   Script({Answer(Session(7))});
   for (int i = 0; i < 7; ++i) {
     transport_->script.push_back(
-        FailsWith(i % 4 == 3 ? StatusCode::DEADLINE_EXCEEDED : StatusCode::UNAVAILABLE));
+        FailsWith(i % 4 == 3 ? RpcCode::kDeadlineExceeded : RpcCode::kUnavailable));
   }
   transport_->script.push_back(Answer(Written(5)));
   EXPECT_EQ(client().Put("k", "v").value(), 5U);

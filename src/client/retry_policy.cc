@@ -10,28 +10,28 @@ namespace {
 // Handles a status without a reason from the node. Errors from gRPC itself, such as a broken
 // connection or memory exhaustion, do not reveal what the node did. Only errors that blame the
 // request or the client guarantee that nothing was applied.
-Diagnosis DiagnoseBareStatus(StatusCode code) {
+Diagnosis DiagnoseBareStatus(RpcCode code) {
   switch (code) {
-    case StatusCode::UNAVAILABLE:
-    case StatusCode::DEADLINE_EXCEEDED:
-    case StatusCode::CANCELLED:
-    case StatusCode::INTERNAL:  // Includes stream resets.
-    case StatusCode::UNKNOWN:
+    case RpcCode::kUnavailable:
+    case RpcCode::kDeadlineExceeded:
+    case RpcCode::kCancelled:
+    case RpcCode::kInternal:  // Includes stream resets.
+    case RpcCode::kUnknown:
       return {
           .remedy = Remedy::kTryNextNode, .maybe_applied = true, .kind = FailureKind::kUnavailable};
-    case StatusCode::INVALID_ARGUMENT:
-    case StatusCode::OUT_OF_RANGE:
-    case StatusCode::UNIMPLEMENTED: return {.kind = FailureKind::kInvalid};
-    case StatusCode::RESOURCE_EXHAUSTED:
+    case RpcCode::kInvalidArgument:
+    case RpcCode::kOutOfRange:
+    case RpcCode::kUnimplemented: return {.kind = FailureKind::kInvalid};
+    case RpcCode::kResourceExhausted:
       return {.remedy = Remedy::kRetrySameNode,
               .maybe_applied = true,
               .kind = FailureKind::kUnavailable};
-    case StatusCode::PERMISSION_DENIED:
-    case StatusCode::UNAUTHENTICATED: return {.kind = FailureKind::kRefused};
-    case StatusCode::FAILED_PRECONDITION:
-    case StatusCode::NOT_FOUND:
-    case StatusCode::ALREADY_EXISTS: return {.maybe_applied = true, .kind = FailureKind::kRefused};
-    case StatusCode::ABORTED: return {.kind = FailureKind::kScanExpired};
+    case RpcCode::kPermissionDenied:
+    case RpcCode::kUnauthenticated: return {.kind = FailureKind::kRefused};
+    case RpcCode::kFailedPrecondition:
+    case RpcCode::kNotFound:
+    case RpcCode::kAlreadyExists: return {.maybe_applied = true, .kind = FailureKind::kRefused};
+    case RpcCode::kAborted: return {.kind = FailureKind::kScanExpired};
     default: return {.maybe_applied = true, .kind = FailureKind::kServer};
   }
 }

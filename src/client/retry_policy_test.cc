@@ -24,15 +24,15 @@ TEST(Diagnosis, OnlyExplicitRejectionsCountAsNotApplied) {
 
 // When a node runs low on memory, gRPC may abort any call, even one that has committed.
 TEST(Diagnosis, BareStatusCountsAsNotAppliedOnlyForRequestErrors) {
-  for (int code = 1; code <= static_cast<int>(StatusCode::UNAUTHENTICATED); ++code) {
-    const auto status = static_cast<StatusCode>(code);
+  for (int code = 1; code <= static_cast<int>(RpcCode::kUnauthenticated); ++code) {
+    const auto status = static_cast<RpcCode>(code);
     const bool is_fault_of_request =
-        status == StatusCode::INVALID_ARGUMENT || status == StatusCode::OUT_OF_RANGE ||
-        status == StatusCode::UNIMPLEMENTED || status == StatusCode::PERMISSION_DENIED ||
-        status == StatusCode::UNAUTHENTICATED || status == StatusCode::ABORTED;
+        status == RpcCode::kInvalidArgument || status == RpcCode::kOutOfRange ||
+        status == RpcCode::kUnimplemented || status == RpcCode::kPermissionDenied ||
+        status == RpcCode::kUnauthenticated || status == RpcCode::kAborted;
     EXPECT_EQ(Diagnose(FailsWith(status)).maybe_applied, !is_fault_of_request) << code;
   }
-  EXPECT_EQ(Diagnose(FailsWith(StatusCode::RESOURCE_EXHAUSTED)).remedy, Remedy::kRetrySameNode);
+  EXPECT_EQ(Diagnose(FailsWith(RpcCode::kResourceExhausted)).remedy, Remedy::kRetrySameNode);
 }
 
 TEST(Diagnosis, UnsentRequestWasNotApplied) {
@@ -47,7 +47,7 @@ TEST(Diagnosis, RedirectsOnlyIfALeaderIsNamed) {
 
 TEST(Diagnosis, UnknownReasonsFallBackToTheStatusCode) {
   Attempt attempt = FailsBecause(static_cast<Detail::Reason>(99));
-  attempt.code = StatusCode::INVALID_ARGUMENT;
+  attempt.code = RpcCode::kInvalidArgument;
   EXPECT_EQ(Diagnose(attempt), (Diagnosis{.kind = FailureKind::kInvalid}));
 }
 

@@ -75,7 +75,7 @@ TEST_F(ScanStreamTest, EmptyScanEndsImmediately) {
 }
 
 TEST_F(ScanStreamTest, RetriesUntilTheFirstPageArrives) {
-  Script({FailsBecause(Detail::NO_LEADER), FailsWith(StatusCode::UNAVAILABLE), Page({"a"}),
+  Script({FailsBecause(Detail::NO_LEADER), FailsWith(RpcCode::kUnavailable), Page({"a"}),
           EndOfStream()});
   ScanStream stream = Open();
   EXPECT_EQ(Drain(stream), "a |");
@@ -85,7 +85,7 @@ TEST_F(ScanStreamTest, RetriesUntilTheFirstPageArrives) {
 }
 
 TEST_F(ScanStreamTest, ReportsScanExpiredWhenTheStreamBreaks) {
-  Script({Page({"a", "b"}), FailsWith(StatusCode::UNAVAILABLE)});
+  Script({Page({"a", "b"}), FailsWith(RpcCode::kUnavailable)});
   ScanStream stream = Open();
   const std::string end =
       "| scan expired: a:1: the scan was interrupted: as scripted; restart the scan";
@@ -97,7 +97,7 @@ TEST_F(ScanStreamTest, ReportsScanExpiredWhenTheStreamBreaks) {
 TEST_F(ScanStreamTest, ResumesAfterTheLastEntryIfAllowed) {
   scan_.set_start("a");
   scan_.set_end("x");
-  Script({Page({"a", "b"}), FailsWith(StatusCode::UNAVAILABLE), FailsBecause(Detail::DRAINING),
+  Script({Page({"a", "b"}), FailsWith(RpcCode::kUnavailable), FailsBecause(Detail::DRAINING),
           Page({"c"}), EndOfStream()});
   ScanStream stream = Open({.may_change_state = true});
   EXPECT_EQ(Drain(stream), "a b c |");
@@ -110,7 +110,7 @@ TEST_F(ScanStreamTest, ResumesAfterTheLastEntryIfAllowed) {
 
 TEST_F(ScanStreamTest, ResumesAReverseScan) {
   scan_.set_reverse(true);
-  Script({Page({"d", "c"}), FailsWith(StatusCode::CANCELLED), Page({"b"}), EndOfStream()});
+  Script({Page({"d", "c"}), FailsWith(RpcCode::kCancelled), Page({"b"}), EndOfStream()});
   ScanStream stream = Open({.may_change_state = true});
   EXPECT_EQ(Drain(stream), "d c b |");
   EXPECT_EQ(Sent(1).start(), "");
@@ -118,10 +118,10 @@ TEST_F(ScanStreamTest, ResumesAReverseScan) {
 }
 
 TEST_F(ScanStreamTest, ReportsPermanentErrorsUnchanged) {
-  Script({FailsWith(StatusCode::INVALID_ARGUMENT)});
+  Script({FailsWith(RpcCode::kInvalidArgument)});
   ScanStream refused = Open();
   EXPECT_EQ(refused.Next().error().kind, FailureKind::kInvalid);
-  Script({Page({"a"}), FailsWith(StatusCode::DATA_LOSS)});
+  Script({Page({"a"}), FailsWith(RpcCode::kDataLoss)});
   ScanStream damaged = Open({.may_change_state = true});
   EXPECT_EQ(Drain(damaged), "a | server failure: a:1: as scripted");
 }
@@ -133,7 +133,7 @@ TEST_F(ScanStreamTest, FailsOnAMalformedPage) {
 }
 
 TEST_F(ScanStreamTest, GivesUpWhenNoNodeAnswersInTime) {
-  std::vector<Attempt> script(200, FailsWith(StatusCode::UNAVAILABLE));
+  std::vector<Attempt> script(200, FailsWith(RpcCode::kUnavailable));
   Script(script);
   ScanStream stream = Open({.timeout = milliseconds(1'000)});
   EXPECT_EQ(stream.Next().error().kind, FailureKind::kUnavailable);
@@ -155,7 +155,7 @@ TEST_F(ScanStreamTest, OnlyRetryableReadsUseTheAttemptTimeout) {
 }
 
 TEST_F(ScanStreamTest, UsesOnlyThePinnedEndpoint) {
-  Script({FailsWith(StatusCode::UNAVAILABLE), Page({"a"}), EndOfStream()});
+  Script({FailsWith(RpcCode::kUnavailable), Page({"a"}), EndOfStream()});
   ScanStream stream = Open({.endpoint = "b:2"});
   EXPECT_EQ(Drain(stream), "a |");
   EXPECT_EQ(transport_->sent[0].endpoint, "b:2");

@@ -5,8 +5,6 @@
 // and run each callback exactly once, either inline or on their own thread.
 #pragma once
 
-#include <grpcpp/support/status.h>
-
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -15,14 +13,16 @@
 #include <vector>
 
 #include "firn/v1/kv.pb.h"
+#include "rpc/rpc_status.h"
 
 namespace firn::client {
 
-using grpc::StatusCode;
+using server::RpcCode;
+using server::RpcStatus;
 
 // The result of sending a request to a node once.
 struct Attempt {
-  StatusCode code = StatusCode::OK;
+  RpcCode code = RpcCode::kOk;
   std::string text{};        // Error message.
   v1::ErrorDetail detail{};  // Set if the node gave a reason for the failure.
   std::string response{};    // Set on success.

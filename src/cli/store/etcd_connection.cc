@@ -17,7 +17,7 @@ namespace firn::cli {
 
 namespace {
 
-using client::StatusCode;
+using client::RpcCode;
 
 // What to do about an error of etcd's API, or "".
 std::string AdviceOnEtcdError(const client::Attempt& attempt, bool has_certificate) {
@@ -48,15 +48,15 @@ v1::ErrorDetail::Reason ReasonOfEtcdError(const client::Attempt& attempt) {
     return attempt.text.find(words) != std::string::npos;
   };
   switch (attempt.code) {
-    case StatusCode::FAILED_PRECONDITION:
-    case StatusCode::NOT_FOUND: return Detail::REFUSED;
-    case StatusCode::RESOURCE_EXHAUSTED:
+    case RpcCode::kFailedPrecondition:
+    case RpcCode::kNotFound: return Detail::REFUSED;
+    case RpcCode::kResourceExhausted:
       return attempt.text == "etcdserver: too many requests" ? Detail::OVERLOADED : Detail::REFUSED;
-    case StatusCode::OUT_OF_RANGE:
+    case RpcCode::kOutOfRange:
       return says("compacted") ? Detail::SCAN_EXPIRED : Detail::REASON_UNSPECIFIED;
-    case StatusCode::UNAVAILABLE:
+    case RpcCode::kUnavailable:
       return says("etcdserver: no leader") ? Detail::NO_LEADER : Detail::REASON_UNSPECIFIED;
-    case StatusCode::UNKNOWN:  // etcd's code for errors that it has no table entry for.
+    case RpcCode::kUnknown:  // etcd's code for errors that it has no table entry for.
       return says("auth: ") ? Detail::REFUSED : Detail::REASON_UNSPECIFIED;
     default:
       return says("user name is empty") || says("revision of auth store is old") ||
@@ -67,7 +67,7 @@ v1::ErrorDetail::Reason ReasonOfEtcdError(const client::Attempt& attempt) {
 }
 
 client::Attempt TranslateEtcdError(client::Attempt attempt, bool has_certificate) {
-  if (attempt.code == StatusCode::OK || attempt.detail.reason() != 0) {
+  if (attempt.code == RpcCode::kOk || attempt.detail.reason() != 0) {
     return attempt;
   }
   attempt.detail.set_reason(ReasonOfEtcdError(attempt));
@@ -210,7 +210,7 @@ Reply<Done> EtcdConnection::ReadStream(const char* path, const Message& request,
                  [read](client::Attempt attempt) { read->set_value(std::move(attempt)); });
     const client::Attempt attempt =
         TranslateEtcdError(next.get(), !options_.tls.certificate.empty());
-    if (attempt.code != StatusCode::OK) {
+    if (attempt.code != RpcCode::kOk) {
       return client::Failure{client::Diagnose(attempt).kind, endpoint + ": " + attempt.text};
     }
     if (attempt.is_end) {
