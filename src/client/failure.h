@@ -5,10 +5,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
+
+#include "base/check.h"
 
 namespace firn::client {
 
@@ -47,10 +49,10 @@ class [[nodiscard]] Reply {
  public:
   using value_type = T;
 
-  Reply(T value) : state_(std::in_place_index<0>, std::move(value)) {}
-  Reply(Failure failure) : state_(std::in_place_index<1>, std::move(failure)) {}
+  Reply(T value) : value_(std::in_place, std::move(value)) {}
+  Reply(Failure failure) : failure_(std::move(failure)) {}
 
-  bool has_value() const noexcept { return state_.index() == 0; }
+  bool has_value() const noexcept { return value_.has_value(); }
   explicit operator bool() const noexcept { return has_value(); }
 
   T& value() & { return Checked(); }
@@ -62,18 +64,26 @@ class [[nodiscard]] Reply {
   const T* operator->() const { return &const_cast<Reply*>(this)->Checked(); }
 
   // Requires !has_value().
-  const Failure& error() const& { return std::get<1>(state_); }
-  Failure&& error() && { return std::get<1>(std::move(state_)); }
+  const Failure& error() const& {
+    FIRN_CHECK(!has_value());
+    return failure_;
+  }
+  Failure&& error() && {
+    FIRN_CHECK(!has_value());
+    return std::move(failure_);
+  }
 
  private:
   T& Checked() {
-    if (T* value = std::get_if<0>(&state_)) [[likely]] {
-      return *value;
+    if (has_value()) [[likely]] {
+      return *value_;
     }
-    internal::AbortOnBadReplyAccess(std::get<1>(state_));
+    internal::AbortOnBadReplyAccess(failure_);
   }
 
-  std::variant<T, Failure> state_;
+  // A std::variant would instantiate several times as many functions for each T.
+  std::optional<T> value_;
+  Failure failure_{};
 };
 
 }  // namespace firn::client
