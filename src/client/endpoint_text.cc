@@ -4,16 +4,11 @@
 #include <charconv>
 #include <cstddef>
 
+#include "base/text/ascii.h"
+
 namespace firn::client {
 
 namespace {
-
-std::string_view Trim(std::string_view text, std::string_view characters) {
-  const std::size_t start = text.find_first_not_of(characters);
-  return start == std::string_view::npos
-             ? std::string_view()
-             : text.substr(start, text.find_last_not_of(characters) + 1 - start);
-}
 
 bool IsPort(std::string_view text) {
   unsigned port = 0;
@@ -36,7 +31,7 @@ Result<std::string> ReadEndpoint(std::string_view text, bool has_tls) {
   const auto invalid = [text](const std::string& what) {
     return Error{ErrorCode::kInvalidArgument, "endpoint '" + std::string(text) + "' " + what};
   };
-  std::string_view address = Trim(text, " \t\r\n'\"");
+  std::string_view address = text::Trim(text, " \t\r\n'\"");
   if (const std::size_t scheme_end = address.find("://"); scheme_end != std::string_view::npos) {
     const std::string_view scheme = address.substr(0, scheme_end);
     if (scheme == "https" && !has_tls) {

@@ -5,6 +5,7 @@
 
 #include "base/printable.h"
 #include "base/saved_text.h"
+#include "base/text/ascii.h"
 
 namespace firn::client {
 
@@ -24,10 +25,7 @@ Result<void> CheckMetadata(std::string_view name, std::string_view value) {
 }
 
 Result<std::string> ReadToken(std::string_view saved) {
-  constexpr std::string_view kBlanks = " \t\r\n";
-  std::string token = DecodeSavedText(saved);
-  token.erase(token.find_last_not_of(kBlanks) + 1);
-  token.erase(0, token.find_first_not_of(kBlanks));
+  std::string token(text::Trim(DecodeSavedText(saved)));
   if (const Result<void> valid = CheckMetadata("token", token); !valid) {
     return Error{ErrorCode::kInvalidArgument,
                  valid.error().context + "; use the output of 'firn etcd token'"};

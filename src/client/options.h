@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/retry_policy.h"
+#include "base/backoff.h"
 
 namespace firn::client {
 
@@ -32,7 +32,9 @@ struct ClientOptions {
   // Calls fail once all endpoints have been unreachable for this long. With 0 they retry until
   // their deadline, and so survive a full cluster restart.
   std::chrono::milliseconds absence_timeout{0};
-  BackOffLimits back_off{};
+  // Bounds the random wait before each retry, unless the node asks for a longer one.
+  ExponentialBackoff back_off{.first = std::chrono::milliseconds(20),
+                              .last = std::chrono::milliseconds(500)};
   // Connections per node, used round robin. More than one helps load generators.
   int connections = 1;
   // Gives each write an id, so that a retried write is applied once. Without ids, a write whose

@@ -8,8 +8,11 @@
 #include <optional>
 #include <utility>
 
+#include "base/backoff.h"
+#include "base/random.h"
 #include "client/failure.h"
 #include "client/metadata.h"
+#include "client/retry_policy.h"
 
 namespace firn::client {
 
@@ -212,7 +215,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
   }
 
   void AwaitLeader() {
-    BackOffLimits limits = retry_loop_.options_.back_off;
+    ExponentialBackoff limits = retry_loop_.options_.back_off;
     if (retry_loop_.deps_.clock->Now() - began_ < kElectionTime) {
       limits.last = std::min(limits.last, kElectionWaitMax);
     }
@@ -233,13 +236,13 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
 
   // Schedules the next attempt after a backoff of at least `least`.
   void Wait(milliseconds least) { Wait(least, retry_loop_.options_.back_off); }
-  void Wait(milliseconds least, const BackOffLimits& limits) {
+  void Wait(milliseconds least, const ExponentialBackoff& limits) {
     immediate_redirects_ = 0;
     milliseconds wait = least;
     bool is_closing = false;
     {
       const MutexLock lock(retry_loop_.mutex_);
-      wait += BackOff(limits, waits_++, retry_loop_.random_);
+      wait += FullJitter(limits.Delay(waits_++), retry_loop_.random_);
       is_closing = retry_loop_.is_closing_;
     }
     if (is_closing) {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/retry_policy.h"
 
-#include <algorithm>
-
 namespace firn::client {
 
 namespace {
@@ -65,14 +63,6 @@ Diagnosis Diagnose(const Attempt& attempt) {
     case v1::ErrorDetail::REFUSED: return {.kind = FailureKind::kRefused};
     default: return DiagnoseBareStatus(attempt.code);  // Includes reasons from newer versions.
   }
-}
-
-std::chrono::milliseconds BackOff(const BackOffLimits& limits, int attempts_before,
-                                  Random& random) {
-  const int doublings = std::clamp(attempts_before, 0, 20);
-  const std::int64_t bound = std::min(limits.first.count() << doublings, limits.last.count());
-  return std::chrono::milliseconds(
-      random.Below(static_cast<std::uint64_t>(std::max<std::int64_t>(bound, 0)) + 1));
 }
 
 }  // namespace firn::client

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/backoff.h"
+#include "base/random.h"
 #include "client/failure.h"
 #include "client/testing_transport.h"
 
@@ -53,11 +55,11 @@ TEST(Diagnosis, UnknownReasonsFallBackToTheStatusCode) {
 
 TEST(BackOff, StaysWithinItsBoundAndUsesAllOfIt) {
   Random random(3);
-  const BackOffLimits limits{.first = milliseconds(8), .last = milliseconds(50)};
+  const ExponentialBackoff limits{.first = milliseconds(8), .last = milliseconds(50)};
   for (int before = 0; before < 40; ++before) {
     milliseconds longest(0);
     for (int i = 0; i < 500; ++i) {
-      longest = std::max(longest, BackOff(limits, before, random));
+      longest = std::max(longest, FullJitter(limits.Delay(before), random));
     }
     EXPECT_EQ(longest, std::min(milliseconds(8) * (1 << std::min(before, 10)), milliseconds(50)));
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/text/timestamp.h"
 #include "cli/archive/archive_location.h"
 #include "firn/s3.h"
 #include "replica/archive/folder_store.h"
@@ -64,7 +65,7 @@ std::optional<ReplicaState> ReplicaStateAt(const StatePoint& point) {
 
 std::string DescribePoint(const StatePoint& point) {
   const std::optional<ReplicaState> state = ReplicaStateAt(point);
-  return DescribeTime(point.time) + (state ? " (revision " : " (sequence ") +
+  return text::Timestamp(point.time) + (state ? " (revision " : " (sequence ") +
          std::to_string(point.sequence.value) +
          (state ? ", etcd revision " + std::to_string(state->etcd.revision) : "") + ")";
 }

@@ -7,6 +7,7 @@
 
 #include "archive/s3/store_url.h"
 #include "base/check.h"
+#include "base/text/ascii.h"
 #include "firn/s3.h"
 
 namespace firn::cli {
@@ -14,7 +15,7 @@ namespace firn::cli {
 bool IsStoreUrl(std::string_view argument) {
   const Result<s3::StoreUrl> url = s3::ParseStoreUrl(argument);
   const std::string* path = url ? std::get_if<std::string>(&*url) : nullptr;
-  return !s3::Trimmed(argument).empty() && (path == nullptr || *path != argument);
+  return !text::Trim(argument).empty() && (path == nullptr || *path != argument);
 }
 
 SplitUrl SplitStoreUrl(std::string_view url) {
@@ -27,7 +28,7 @@ SplitUrl SplitStoreUrl(std::string_view url) {
   if (bucket != nullptr && bucket->prefix.empty()) {
     return {.parent = std::string(url), .name = ""};
   }
-  path.erase(path.find_last_not_of('/') + 1);
+  path.resize(text::TrimRight(path, "/").size());
   const std::size_t slash = path.rfind('/');
   if (slash == std::string::npos) {
     return {.parent = ".", .name = path};

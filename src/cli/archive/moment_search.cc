@@ -9,6 +9,7 @@
 #include "archive/archive_setup.h"
 #include "archive/log_reader.h"
 #include "base/check.h"
+#include "base/text/timestamp.h"
 #include "env/thread_scheduler.h"
 #include "etcd/rows.h"
 #include "replica/identity.h"
@@ -141,7 +142,8 @@ Error SeveralClusters(std::span<const FoundMoment> candidates) {
   for (const FoundMoment& candidate : candidates) {
     const std::vector<HistorySpan>& history = *candidate.archive.history;
     text += "\n  --from " + FormatId(ClusterOf(candidate.archive)) + "   " +
-            DescribeTime(history.front().first.time) + " to " + DescribePoint(history.back().last);
+            text::Timestamp(history.front().first.time) + " to " +
+            DescribePoint(history.back().last);
   }
   return {ErrorCode::kInvalidArgument, text};
 }

@@ -10,63 +10,19 @@
 #include <string>
 #include <utility>
 
-#include "archive/history.h"
 #include "base/check.h"
 #include "base/list_items.h"
 #include "base/saved_text.h"
+#include "base/text/ascii.h"
+#include "base/text/time_scanner.h"
+#include "base/text/timestamp.h"
 
 namespace firn::cli {
 namespace {
 
 using std::chrono::milliseconds;
-
-constexpr std::string_view kDigits = "0123456789";
-
-// Consumes lower-case text from the left. After a mismatch, is_complete stays false.
-class TimeScanner {
- public:
-  explicit TimeScanner(std::string_view text) : rest_(text) {}
-
-  bool is_complete() const { return is_valid_ && rest_.empty(); }
-  void Require(bool holds) { is_valid_ = is_valid_ && holds; }
-  std::size_t digits_ahead() const {
-    return std::min(rest_.find_first_not_of(kDigits), rest_.size());
-  }
-
-  bool Skip(std::string_view word) {
-    const bool matches = rest_.starts_with(word);
-    rest_.remove_prefix(matches ? word.size() : 0);
-    return matches;
-  }
-  std::string_view TakeAll(std::string_view characters) {
-    const std::string_view taken = rest_.substr(0, rest_.find_first_not_of(characters));
-    rest_.remove_prefix(taken.size());
-    return taken;
-  }
-  std::int64_t TakeNumber(std::size_t digits_min, std::size_t digits_max) {
-    const std::size_t digits = std::min(digits_ahead(), digits_max);
-    Require(digits >= digits_min);
-    std::int64_t number = 0;
-    for (const char digit : rest_.substr(0, digits)) {
-      number = number * 10 + (digit - '0');
-    }
-    rest_.remove_prefix(digits);
-    return number;
-  }
-  // Returns the thousandths of an optional fraction, rounded down.
-  std::int64_t TakeFraction() {
-    if (!Skip(".") && !Skip(",")) {
-      return 0;
-    }
-    Require(digits_ahead() > 0);
-    const std::string digits = std::string(TakeAll(kDigits)) + "000";
-    return TimeScanner(digits).TakeNumber(3, 3);
-  }
-
- private:
-  std::string_view rest_;
-  bool is_valid_ = true;
-};
+using text::CivilTime;
+using text::TimeScanner;
 
 // Removes what copying from a document adds.
 std::string NormalizeTime(std::string_view saved) {
@@ -78,13 +34,7 @@ std::string NormalizeTime(std::string_view saved) {
       text.replace(at, from.size(), to);
     }
   }
-  constexpr std::string_view kPadding = " \r\n'\"";
-  text.erase(text.find_last_not_of(kPadding) + 1);
-  text.erase(0, text.find_first_not_of(kPadding));
-  for (char& c : text) {
-    c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  }
-  return text;
+  return text::LowerCase(text::Trim(text, " \r\n'\""));
 }
 
 // Returns 0 for an unknown unit.
@@ -119,68 +69,6 @@ std::optional<milliseconds> ReadAge(std::string_view text) {
     age += milliseconds(thousandths * unit);
   } while (in.digits_ahead() > 0 && ++terms < kTermsMax);
   return in.is_complete() ? std::optional(age) : std::nullopt;
-}
-
-struct CivilTime {
-  std::optional<std::chrono::year_month_day> date{};  // Empty for today.
-  milliseconds of_day{0};
-  std::optional<std::chrono::minutes> offset{};  // From UTC. Empty for local time.
-};
-
-// The year comes first, because other orders are ambiguous.
-std::chrono::year_month_day TakeDate(TimeScanner& in) {
-  const auto year = static_cast<int>(in.TakeNumber(4, 4));
-  const auto take_part = [&in] {
-    const bool is_separated = in.Skip("-") || in.Skip("/");
-    return static_cast<unsigned>(in.TakeNumber(is_separated ? 1 : 2, 2));
-  };
-  const std::chrono::month month(take_part());
-  const auto date = std::chrono::year(year) / month / std::chrono::day(take_part());
-  in.Require(date.ok());
-  return date;
-}
-
-milliseconds TakeTimeOfDay(TimeScanner& in) {
-  const std::int64_t hour = in.TakeNumber(1, 2);
-  in.Skip(":");
-  const std::int64_t minute = in.TakeNumber(2, 2);
-  std::int64_t thousandths = 0;
-  if (in.Skip(":") || in.digits_ahead() > 0) {
-    thousandths = in.TakeNumber(2, 2) * 1000;
-    thousandths += in.TakeFraction();
-  }
-  in.Require(hour < 24 && minute < 60 && thousandths < 61'000);
-  return milliseconds((hour * 60 + minute) * 60'000 + thousandths);
-}
-
-// "z", "utc", "+01:00", "gmt+1", or Go's "+0000 utc".
-std::optional<std::chrono::minutes> TakeZone(TimeScanner& in) {
-  in.Skip(" ");
-  const bool is_utc = in.Skip("z") || in.Skip("utc") || in.Skip("gmt");
-  const int sign = in.Skip("+") ? 1 : in.Skip("-") ? -1 : 0;
-  if (sign == 0) {
-    return is_utc ? std::optional(std::chrono::minutes(0)) : std::nullopt;
-  }
-  const std::int64_t hours = in.TakeNumber(1, 2);
-  const std::int64_t minutes = in.Skip(":") || in.digits_ahead() > 0 ? in.TakeNumber(2, 2) : 0;
-  in.Require(hours < 24 && minutes < 60);
-  in.Skip(" utc");
-  return std::chrono::minutes(sign * (hours * 60 + minutes));
-}
-
-std::optional<CivilTime> ReadCivilTime(std::string_view text) {
-  TimeScanner in(text);
-  CivilTime time;
-  if (in.digits_ahead() > 2) {
-    time.date = TakeDate(in);
-  } else {
-    in.Require(text.find(':') <= 2);
-  }
-  if (!time.date || ((in.Skip("t") || in.Skip(" ")) && in.digits_ahead() > 0)) {
-    time.of_day = TakeTimeOfDay(in);
-  }
-  time.offset = TakeZone(in);
-  return in.is_complete() ? std::optional(time) : std::nullopt;
 }
 
 std::chrono::seconds LocalOffsetAt(ArchiveTime time) {
@@ -229,7 +117,7 @@ Result<ArchiveTime> ParseAnyTime(std::string_view typed, ArchiveTime now) {
   if (const std::optional<milliseconds> age = ReadAge(text)) {
     return now - *age;
   }
-  const std::optional<CivilTime> civil = ReadCivilTime(text);
+  const std::optional<CivilTime> civil = text::ParseCivilTime(text);
   if (!civil) {
     return BadTime(typed,
                    "is not a time: use '10m ago', '11:42', '2026-12-26 11:42:43', "
@@ -250,8 +138,8 @@ Result<ArchiveTime> ParsePastTime(std::string_view text, ArchiveTime now) {
     return BadTime(text, "is before 1970");
   }
   if (time > now) {
-    return BadTime(text, "is in the future: it means " + DescribeTime(time.time_since_epoch()) +
-                             ", and now is " + DescribeTime(now.time_since_epoch()));
+    return BadTime(text, "is in the future: it means " + text::Timestamp(time.time_since_epoch()) +
+                             ", and now is " + text::Timestamp(now.time_since_epoch()));
   }
   return time;
 }

@@ -5,7 +5,7 @@
 
 #include <cstdlib>
 
-#include "archive/history.h"
+#include "base/text/timestamp.h"
 
 namespace firn::cli::time_text_test {
 namespace {
@@ -16,7 +16,7 @@ std::string Parsed(std::string_view text) {
   const ArchiveTime now =
       std::chrono::sys_days(std::chrono::year(2026) / 12 / 26) + std::chrono::hours(12);
   const Result<ArchiveTime> time = ParsePastTime(text, now);
-  return time ? DescribeTime(time->time_since_epoch()) : time.error().context;
+  return time ? text::Timestamp(time->time_since_epoch()) : time.error().context;
 }
 
 TEST(TimeText, ReadsOneMomentInManySpellings) {

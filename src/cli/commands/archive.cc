@@ -6,10 +6,11 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/text/byte_size.h"
+#include "base/text/timestamp.h"
 #include "cli/archive/archive_catalog.h"
 #include "cli/archive/moment_flags.h"
 #include "cli/commands/commands.h"
-#include "cli/common/byte_count.h"
 #include "cli/common/json_output.h"
 #include "cli/common/text_table.h"
 
@@ -18,7 +19,7 @@ namespace firn::cli {
 namespace {
 
 JsonObject PointJson(const StatePoint& point) {
-  JsonObject json{{"time", DescribeTime(point.time)}, {"revision", point.sequence.value}};
+  JsonObject json{{"time", text::Timestamp(point.time)}, {"revision", point.sequence.value}};
   if (const std::optional<ReplicaState> state = ReplicaStateAt(point)) {
     json.Set("etcd_revision", state->etcd.revision);
   }
@@ -32,8 +33,8 @@ TextRow SpanRow(const std::string& member, const HistorySpan& span) {
   const std::optional<ReplicaState> first = ReplicaStateAt(span.first);
   const std::optional<ReplicaState> last = ReplicaStateAt(span.last);
   return {member.empty() ? "-" : member,
-          DescribeTime(span.first.time),
-          DescribeTime(span.last.time),
+          text::Timestamp(span.first.time),
+          text::Timestamp(span.last.time),
           range(span.first.sequence.value, span.last.sequence.value),
           first && last ? range(first->etcd.revision, last->etcd.revision) : "-",
           std::string(Describe(span.cause))};
@@ -78,7 +79,7 @@ Result<int> VerifyArchives(const std::vector<FoundArchive>& archives) {
     const std::string verdict =
         damaged == 0 ? "whole" : std::to_string(damaged) + " damaged or missing";
     std::printf("%s: %s, %s in %s objects\n", archive.store->Url().c_str(), verdict.c_str(),
-                Bytes(report->bytes).c_str(), std::to_string(report->objects).c_str());
+                text::RoundedSize(report->bytes).c_str(), std::to_string(report->objects).c_str());
     std::fflush(stdout);
   }
   if (exit_code != kOk) {

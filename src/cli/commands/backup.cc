@@ -7,10 +7,10 @@
 #include <optional>
 
 #include "base/check.h"
+#include "base/text/byte_size.h"
 #include "cli/archive/archive_location.h"
 #include "cli/commands/commands.h"
 #include "cli/common/atomic_file.h"
-#include "cli/common/byte_count.h"
 #include "cli/common/private_files.h"
 #include "cli/common/progress_line.h"
 #include "cli/store/client_command.h"
@@ -62,8 +62,9 @@ int PrintBackup(const ClientContext& context, const std::string& name, const Bac
                               {"index", head.index},
                               {"term", head.term},
                               {"revision", head.revision}},
-                             name + ": " + Bytes(reader.offset()) + ", cluster " + cluster +
-                                 " up to revision " + std::to_string(head.revision) + "\n");
+                             name + ": " + text::RoundedSize(reader.offset()) + ", cluster " +
+                                 cluster + " up to revision " + std::to_string(head.revision) +
+                                 "\n");
 }
 
 }  // namespace

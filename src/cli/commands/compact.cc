@@ -2,8 +2,8 @@
 //
 // `firn compact` compacts a node's tables.
 #include "base/check.h"
+#include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
-#include "cli/common/byte_count.h"
 #include "cli/store/client_command.h"
 
 namespace firn::cli {
@@ -24,9 +24,9 @@ void AddCompactCommand(const ClientRoot& root) {
                                 {"bytes_read", result.bytes_read()},
                                 {"bytes_written", result.bytes_written()}},
                                std::to_string(result.tables_read()) + " tables (" +
-                                   Bytes(result.bytes_read()) + ") became " +
+                                   text::RoundedSize(result.bytes_read()) + ") became " +
                                    std::to_string(result.tables_written()) + " (" +
-                                   Bytes(result.bytes_written()) + ")\n");
+                                   text::RoundedSize(result.bytes_written()) + ")\n");
   });
 }
 

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/usage_output.h"
-#include "cli/common/byte_count.h"
 #include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
 #include "cli/store/store_command.h"
@@ -108,7 +108,8 @@ std::string SpaceText(const ClientContext& context, const SpaceReport& report) {
   const std::uint64_t total = report.bytes();
   std::vector<TextRow> rows{{"SIZE", "SHARE", "OLD", "KEYS", "PREFIX"}};
   const auto add = [&](const Space& space, const std::string& name) {
-    rows.push_back({Bytes(space.bytes), FixedPoint(100 * ShareOf(space.bytes, total), 1) + "%",
+    rows.push_back({text::RoundedSize(space.bytes),
+                    FixedPoint(100 * ShareOf(space.bytes, total), 1) + "%",
                     FixedPoint(100 * ShareOf(space.old_bytes, space.bytes), 0) + "%",
                     std::to_string(space.keys), name});
   };
@@ -126,7 +127,7 @@ std::string SpaceText(const ClientContext& context, const SpaceReport& report) {
   if (report.areas.empty()) {
     return "no such data in " + source + "\n";
   }
-  return FigureTable(std::move(rows)) + Bytes(total) + " in " + source +
+  return FigureTable(std::move(rows)) + text::RoundedSize(total) + " in " + source +
          ". All figures are estimates. OLD is overwritten, deleted, expired or history.\n";
 }
 

@@ -7,9 +7,9 @@
 #include <optional>
 
 #include "base/check.h"
+#include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
 #include "cli/common/atomic_file.h"
-#include "cli/common/byte_count.h"
 #include "cli/common/json_output.h"
 #include "cli/common/prefix_end.h"
 #include "cli/common/private_files.h"
@@ -144,7 +144,7 @@ class DumpJob {
         database != nullptr ? transfer::EstimateKeys(*database, ScopeOf(keys)) : 0;
     transfer::DumpWriter writer(options, [&](std::string_view bytes) {
       if (has_progress) {
-        progress.ShowStep("dumping", writer.keys(), all, Bytes(bytes_ + bytes.size()));
+        progress.ShowStep("dumping", writer.keys(), all, text::RoundedSize(bytes_ + bytes.size()));
       }
       return Append(bytes);
     });
@@ -159,7 +159,8 @@ class DumpJob {
     progress.Clear();
     return context_.PrintResult(
         {{"file", flags_.path}, {"keys", writer.keys()}, {"size_bytes", bytes_}},
-        flags_.path + ": " + transfer::Counted(writer.keys(), "key") + ", " + Bytes(bytes_) + "\n");
+        flags_.path + ": " + transfer::Counted(writer.keys(), "key") + ", " +
+            text::RoundedSize(bytes_) + "\n");
   }
 
   Outcome ReadKeys(Store& store, const KeySpan& keys, transfer::RecordSink& sink) const {

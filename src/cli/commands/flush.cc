@@ -2,8 +2,8 @@
 //
 // `firn flush` writes a node's memtables to tables.
 #include "base/check.h"
+#include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
-#include "cli/common/byte_count.h"
 #include "cli/store/client_command.h"
 
 namespace firn::cli {
@@ -13,7 +13,7 @@ void AddFlushCommand(const ClientRoot& root) {
   command.Run([&](const ClientContext& context) -> Outcome {
     FIRN_TRY_ASSIGN(const auto table, context.Call(v1::FlushMemTableRequest()));
     const std::string text = table.sstable() + ": " + std::to_string(table.entries()) +
-                             " entries, " + Bytes(table.size_bytes()) + "\n";
+                             " entries, " + text::RoundedSize(table.size_bytes()) + "\n";
     return context.PrintResult({{"sstable", table.sstable()},
                                 {"entries", table.entries()},
                                 {"size_bytes", table.size_bytes()}},

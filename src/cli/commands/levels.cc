@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
 #include "cli/common/blob_file_table.h"
-#include "cli/common/byte_count.h"
 #include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/text_table.h"
@@ -67,8 +67,8 @@ std::vector<TextRow> SummaryRows(const Shapes& levels) {
         keys.push_back(scale.SpanOf(table.first, table.last));
       }
     }
-    rows.push_back({std::to_string(number), std::to_string(level.tables.size()), Bytes(level.bytes),
-                    BarOf(bytes, 16), BarOf(keys, 40)});
+    rows.push_back({std::to_string(number), std::to_string(level.tables.size()),
+                    text::RoundedSize(level.bytes), BarOf(bytes, 16), BarOf(keys, 40)});
   }
   return rows;
 }
@@ -165,7 +165,7 @@ std::string TextOf(const Tables& live) {
     levels[id.first].tables.push_back(KeysOf(table));
     levels[id.first].bytes += table.bytes();
     const TableProperties& properties = table.properties;
-    rows.push_back({std::to_string(id.first), id.second, Bytes(table.bytes()),
+    rows.push_back({std::to_string(id.first), id.second, text::RoundedSize(table.bytes()),
                     std::to_string(properties.entry_count),
                     std::to_string(properties.tombstone_count),
                     std::to_string(properties.smallest_sequence.value) + " to " +
@@ -263,12 +263,12 @@ std::string LevelsText(const ClientContext& context, const v1::GetLevelsResponse
   for (const v1::Level& level : response.levels()) {
     LevelShape& shape = shapes[static_cast<int>(level.level())];
     shape.bytes = level.total_bytes();
-    limits[std::to_string(level.level())] = Bytes(level.max_bytes());
+    limits[std::to_string(level.level())] = text::RoundedSize(level.max_bytes());
     for (const v1::SSTable& table : level.sstables()) {
       shape.tables.push_back({table.min_key(), table.max_key(), table.entries()});
-      tables.push_back({std::to_string(level.level()), table.name(), Bytes(table.size_bytes()),
-                        std::to_string(table.entries()), context.Encode(table.min_key()),
-                        context.Encode(table.max_key())});
+      tables.push_back({std::to_string(level.level()), table.name(),
+                        text::RoundedSize(table.size_bytes()), std::to_string(table.entries()),
+                        context.Encode(table.min_key()), context.Encode(table.max_key())});
     }
   }
   std::vector<TextRow> levels = SummaryRows(shapes);

@@ -11,9 +11,10 @@
 
 #include "base/check.h"
 #include "base/list_items.h"
+#include "base/text/ascii.h"
+#include "base/text/byte_size.h"
 #include "cli/commands/cluster_load.h"
 #include "cli/commands/commands.h"
-#include "cli/common/byte_count.h"
 #include "cli/common/file_owner.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
@@ -122,7 +123,7 @@ struct LoadFlags {
     FIRN_TRY_ASSIGN(options.key_separator, context.Decode(input.key_separator));
     for (std::size_t at = 0; !columns.empty() && at <= columns.size();) {  // Keeps empty names.
       const std::size_t end = std::min(columns.find(',', at), columns.size());
-      options.columns.push_back(CLI::detail::trim_copy(columns.substr(at, end - at)));
+      options.columns.emplace_back(text::Trim(columns.substr(at, end - at), " \t\r\n\v\f"));
       at = end + 1;
     }
     if (separator == "tab" || separator == "\\t") {
@@ -224,7 +225,7 @@ class LoadJob {
       }
       done += static_cast<std::uint64_t>(count);
       if (done >= kQuietBytes) {
-        progress_.ShowStep("reading", done, size, Bytes(done));
+        progress_.ShowStep("reading", done, size, text::RoundedSize(done));
       }
       return static_cast<std::size_t>(count);
     };

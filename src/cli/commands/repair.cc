@@ -9,8 +9,8 @@
 #include <filesystem>
 
 #include "base/random.h"
+#include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
-#include "cli/common/byte_count.h"
 #include "cli/common/command_line.h"
 #include "cli/common/error_report.h"
 #include "cli/common/file_owner.h"
@@ -51,7 +51,8 @@ class Progress {
     }
     if (is_terminal_ && read - shown_ >= kShownEvery) {
       shown_ = read;
-      std::fprintf(stderr, "\r%s of %s ", Bytes(read).c_str(), Bytes(all).c_str());
+      std::fprintf(stderr, "\r%s of %s ", text::RoundedSize(read).c_str(),
+                   text::RoundedSize(all).c_str());
     }
     return {};
   }

@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/text/byte_size.h"
 #include "cli/archive/archive_location.h"
 #include "cli/commands/restore_archive.h"
 #include "cli/commands/restore_sources.h"
-#include "cli/common/byte_count.h"
 #include "cli/common/file_owner.h"
 #include "cli/common/new_cluster.h"
 #include "cli/common/path_kind.h"
@@ -95,8 +95,8 @@ struct BackupInput {
 
 // "5.2 MiB of cluster 000000000000004d up to revision 655359"
 std::string Describe(const BackupHead& head) {
-  return Bytes(head.bytes) + " of cluster " + FormatId(head.cluster) + " up to revision " +
-         std::to_string(head.revision);
+  return text::RoundedSize(head.bytes) + " of cluster " + FormatId(head.cluster) +
+         " up to revision " + std::to_string(head.revision);
 }
 
 Result<void> CheckBackup(const BackupInput& input) {

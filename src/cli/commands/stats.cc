@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
-#include "cli/common/byte_count.h"
 #include "cli/common/json_output.h"
 #include "cli/common/text_table.h"
 #include "cli/store/client_command.h"
@@ -84,7 +84,8 @@ std::string StatsText(const v1::GetStorageStatsResponse& stats) {
       {"filter false positives", number(stats.filter_false_positives()), "unnecessary table reads"},
       {"cache hits", number(stats.cache_hits()), ""},
       {"cache misses", number(stats.cache_misses()), ""},
-      {"memory", Bytes(stats.memory_bytes()), "of " + Bytes(stats.memory_budget())}};
+      {"memory", text::RoundedSize(stats.memory_bytes()),
+       "of " + text::RoundedSize(stats.memory_budget())}};
   for (const v1::Stall& stall : stats.stalls()) {
     rows.push_back({"stalls: " + stall.cause(), number(stall.count()),
                     Milliseconds(stall.duration_us()) + " total"});

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
-#include "cli/common/byte_count.h"
 #include "cli/common/json_output.h"
 #include "cli/common/text_table.h"
 #include "cli/store/client_command.h"
@@ -119,8 +119,8 @@ std::string ArchiveText(const v1::Archive& archive) {
                      archive.url() + ", lag " + std::to_string(lag / 1000) + "." +
                      std::to_string(lag / 100 % 10) + "s";
   if (archive.cold_bytes() > 0) {
-    text +=
-        ", " + Bytes(archive.local_bytes()) + " local and " + Bytes(archive.cold_bytes()) + " cold";
+    text += ", " + text::RoundedSize(archive.local_bytes()) + " local and " +
+            text::RoundedSize(archive.cold_bytes()) + " cold";
   }
   return archive.error().empty() ? text : text + ": " + archive.error();
 }

@@ -14,9 +14,10 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/text/ascii.h"
+#include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/usage_output.h"
-#include "cli/common/byte_count.h"
 #include "cli/common/json_output.h"
 #include "cli/store/client_command.h"
 #include "env/thread_scheduler.h"
@@ -210,7 +211,7 @@ class ClusterLoad {
 
 TextRow RatesRow(const LoadRates& rates, const std::string& name) {
   const auto bytes = [](double rate) {
-    return Bytes(static_cast<std::uint64_t>(std::round(rate)));
+    return text::RoundedSize(static_cast<std::uint64_t>(std::round(rate)));
   };
   return {FixedPoint(rates.requests, 1), bytes(rates.bytes_in), bytes(rates.bytes_out),
           FixedPoint(1000 * rates.seconds, 1), name};
@@ -237,8 +238,7 @@ std::string LoadText(const ClientContext& context, const std::vector<WatchedMemb
       RatesRow(load.total(), "total of " + std::to_string(answered) + " of " +
                                  std::to_string(members.size()) + " members")};
   for (const std::string& dimension : view.dimensions) {
-    std::string title = dimension;
-    std::ranges::transform(title, title.begin(), [](char c) { return c - 'a' + 'A'; });
+    const std::string title = text::UpperCase(dimension);
     rows.insert(rows.end(), {TextRow(rows.front().size()), header(title)});
     LoadRates other;
     for (const LoadRow& row : load.RowsBy(dimension, other)) {

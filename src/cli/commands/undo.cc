@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/text/timestamp.h"
 #include "cli/archive/archive_restore.h"
 #include "cli/archive/moment_flags.h"
 #include "cli/commands/commands.h"
@@ -172,7 +173,7 @@ std::vector<PrefixUndo> PlanUndos(const ClientContext& context, const UndoCluste
 void PrintUndoResult(const ClientContext& context, const FoundMoment& moment,
                      const std::vector<PrefixUndo>& undos, bool is_dry_run) {
   JsonObject json{{"archive", moment.archive.store->Url()},
-                  {"time", DescribeTime(moment.point.time)},
+                  {"time", text::Timestamp(moment.point.time)},
                   {"revision", moment.point.sequence.value},
                   {"dry_run", is_dry_run}};
   std::string text;
@@ -193,7 +194,7 @@ Outcome RunUndo(const ClientContext& context, const UndoRequest& request) {
   }
   if (request.wanted.time) {  // An age would name a later moment the next time.
     context.Warn("to repeat this undo, use --to " +
-                 DescribeTime(request.wanted.time->time_since_epoch()));
+                 text::Timestamp(request.wanted.time->time_since_epoch()));
   }
   FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> store, OpenPastStore(moment));
   const HistoricalReader past(store, store->TakeSnapshot());

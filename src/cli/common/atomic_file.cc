@@ -19,6 +19,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "base/text/hex.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::cli {
@@ -90,10 +91,8 @@ Result<AtomicFile> AtomicFile::Begin(const std::string& path, bool may_replace) 
   if (kind == Kind::kFile && !may_replace) {
     return AlreadyExists(path);
   }
-  std::array<char, 32> suffix{};
-  std::snprintf(suffix.data(), suffix.size(), ".%08llx.part",
-                static_cast<unsigned long long>(EntropySeed() & 0xffffffff));
-  const std::string temp_path = path + suffix.data();
+  const std::string temp_path =
+      path + "." + text::HexNumber(EntropySeed() & 0xffffffff, 8) + ".part";
   RemoveOnSignals(temp_path);
   Result<posix::Descriptor> created =
       posix::OpenDescriptor("create", posix::ParentOf(path), O_WRONLY | O_TMPFILE);
@@ -101,14 +100,10 @@ Result<AtomicFile> AtomicFile::Begin(const std::string& path, bool may_replace) 
   file.is_unnamed_ = created && ::access(ProcPathOf(*created).c_str(), F_OK) == 0 &&
                      ::access(temp_path.c_str(), F_OK) != 0 && errno == ENOENT;
   if (!file.is_unnamed_) {
-    created = posix::OpenDescriptor("create", temp_path, O_WRONLY | O_CREAT | O_EXCL);
+    // The temporary path means nothing to the user.
+    created = posix::OpenDescriptorAs("create", temp_path, path, O_WRONLY | O_CREAT | O_EXCL);
   }
-  if (!created) {  // Report the final path; the temporary one means nothing to the user.
-    Error error = created.error();
-    error.context.replace(error.context.find(temp_path), temp_path.size(), path);
-    return error;
-  }
-  file.file_ = *std::move(created);
+  FIRN_TRY_ASSIGN(file.file_, std::move(created));
   file.temp_path_ = temp_path;
   return file;
 }

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/byte_count.h"
+#include "base/text/byte_size.h"
 #include "cli/common/text_table.h"
 #include "firn/statistics.h"
 
@@ -16,7 +16,8 @@ namespace firn::cli {
 inline std::string BlobFileTable(const std::vector<BlobFileInfo>& files) {
   std::vector<TextRow> rows{{"BLOB FILE", "SIZE", "GARBAGE"}};
   for (const BlobFileInfo& file : files) {
-    rows.push_back({file.name, Bytes(file.size_bytes), Bytes(file.garbage_bytes)});
+    rows.push_back(
+        {file.name, text::RoundedSize(file.size_bytes), text::RoundedSize(file.garbage_bytes)});
   }
   return files.empty() ? "" : "\n" + TextTable(rows);
 }

@@ -1,49 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/common/notation.h"
 
-#include <charconv>
 #include <optional>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
+#include "base/text/hex.h"
 #include "base/utf8.h"
 
 namespace firn::cli {
 namespace {
-
-constexpr std::string_view kHexDigits = "0123456789abcdef";
-
-Error Malformed(const std::string& notation, std::size_t at, const char* hint) {
-  return {ErrorCode::kInvalidArgument,
-          "invalid " + notation + " text at offset " + std::to_string(at) + ": " + hint};
-}
-
-// Decodes the two hex digits at `at`.
-std::optional<char> HexByte(std::string_view text, std::size_t at) {
-  if (at + 2 > text.size()) {
-    return std::nullopt;
-  }
-  unsigned char byte = 0;
-  const char* const end = text.data() + at + 2;
-  const bool is_valid = std::from_chars(end - 2, end, byte, 16).ptr == end;
-  return is_valid ? std::optional(static_cast<char>(byte)) : std::nullopt;
-}
 
 // Excludes control, bidirectional formatting and invisible characters.
 bool IsVisible(char32_t point) {
   return point >= 0x20 && !(point >= 0x7F && point < 0xA0) &&
          !(point >= 0x200B && point <= 0x200F) && !(point >= 0x2028 && point <= 0x202E) &&
          !(point >= 0x2060 && point <= 0x206F) && point != 0xAD && point != 0xFEFF;
-}
-
-std::string WriteHex(std::string_view bytes) {
-  std::string text;
-  text.reserve(bytes.size() * 2);
-  for (const char c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    text += kHexDigits[byte >> 4];
-    text += kHexDigits[byte & 15];
-  }
-  return text;
 }
 
 std::string WriteEscaped(std::string_view bytes) {
@@ -57,29 +28,11 @@ std::string WriteEscaped(std::string_view bytes) {
       text += bytes.substr(start, at - start);
     } else {
       for (const char c : bytes.substr(start, at - start)) {
-        text += "\\x" + WriteHex({&c, 1});
+        text += "\\x" + text::Hex({&c, 1});
       }
     }
   }
   return text;
-}
-
-std::string WriteBase64(std::string_view bytes) {
-  std::string text;
-  AppendBase64(text, bytes);
-  return text;
-}
-
-Result<std::string> ReadHex(std::string_view text) {
-  std::string bytes;
-  for (std::size_t at = 0; at < text.size(); at += 2) {
-    const std::optional<char> byte = HexByte(text, at);
-    if (!byte) {
-      return Malformed("hexadecimal", at, "expected two digits per byte");
-    }
-    bytes += *byte;
-  }
-  return bytes;
 }
 
 // Decodes the escape at `at`, just after the backslash, and advances `at` past it.
@@ -87,7 +40,7 @@ std::optional<char> ReadEscape(std::string_view text, std::size_t& at) {
   constexpr std::string_view kNames = "\\ntr0";
   constexpr std::string_view kMeanings("\\\n\t\r\0", 5);
   if (at < text.size() && text[at] == 'x') {
-    const std::optional<char> byte = HexByte(text, at + 1);
+    const std::optional<char> byte = text::ParseHexByte(text, at + 1);
     at += 3;
     return byte;
   }
@@ -107,7 +60,9 @@ Result<std::string> ReadEscaped(std::string_view text) {
     }
     const std::optional<char> byte = ReadEscape(text, at);
     if (!byte) {
-      return Malformed("escaped", start, "write \\\\ for a backslash and \\xNN for a byte");
+      return Error{ErrorCode::kInvalidArgument,
+                   "invalid escaped text at offset " + std::to_string(start) +
+                       ": write \\\\ for a backslash and \\xNN for a byte"};
     }
     bytes += *byte;
   }
@@ -118,8 +73,8 @@ Result<std::string> ReadEscaped(std::string_view text) {
 
 std::string Write(Notation notation, std::string_view bytes) {
   switch (notation) {
-    case Notation::kHex: return WriteHex(bytes);
-    case Notation::kBase64: return WriteBase64(bytes);
+    case Notation::kHex: return text::Hex(bytes);
+    case Notation::kBase64: return text::Base64(bytes);
     case Notation::kLiteral:
     case Notation::kEscaped: break;
   }
@@ -128,8 +83,8 @@ std::string Write(Notation notation, std::string_view bytes) {
 
 Result<std::string> Read(Notation notation, std::string_view text) {
   switch (notation) {
-    case Notation::kHex: return ReadHex(text);
-    case Notation::kBase64: return ParseBase64(text);
+    case Notation::kHex: return text::ParseHex(text);
+    case Notation::kBase64: return text::ParseBase64(text);
     case Notation::kLiteral: return std::string(text);
     case Notation::kEscaped: break;
   }

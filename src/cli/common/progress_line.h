@@ -12,7 +12,7 @@
 #include <string>
 #include <utility>
 
-#include "cli/common/byte_count.h"
+#include "base/text/byte_size.h"
 
 namespace firn::cli {
 
@@ -26,8 +26,8 @@ class ProgressLine {
       return;
     }
     next_ = done + all / (is_terminal_ ? kTerminalSteps : kSteps) + 1;
-    std::fprintf(err_, is_terminal_ ? "\r%s of %s \033[K" : "%s of %s\n", Bytes(done).c_str(),
-                 Bytes(all).c_str());
+    std::fprintf(err_, is_terminal_ ? "\r%s of %s \033[K" : "%s of %s\n",
+                 text::RoundedSize(done).c_str(), text::RoundedSize(all).c_str());
     std::fflush(err_);
   }
 

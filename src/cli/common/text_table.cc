@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <cstddef>
 
+#include "base/text/ascii.h"
+
 namespace firn::cli {
 
 namespace {
@@ -43,8 +45,7 @@ std::string TextTable(const std::vector<TextRow>& rows) {
       line += columns[i].is_numeric ? gap + row[i] : row[i] + gap;
       line += "  ";
     }
-    line.erase(line.find_last_not_of(' ') + 1);
-    text += line + "\n";
+    text.append(text::TrimRight(line, " ")) += '\n';
   }
   return text;
 }

@@ -8,12 +8,12 @@
 // replaced, only to find out where to send the error.
 #include "cli/node/json_message.h"
 
-#include <charconv>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/printable.h"
+#include "base/text/hex.h"
 #include "base/utf8.h"
 #include "cli/node/request.h"
 
@@ -159,9 +159,9 @@ Result<JsonMessage> UnwrapEnvelope(JsonValue& root, const std::optional<std::str
 
 // Whether `text` starts with a \u escape of one of the 1,024 surrogates from `first`.
 bool StartsWithSurrogate(std::string_view text, unsigned first) {
-  unsigned unit = 0;
+  std::uint64_t unit = 0;
   if (text.size() >= 6 && text.starts_with("\\u")) {
-    std::from_chars(text.data() + 2, text.data() + 6, unit, 16);
+    unit = text::ParseHexNumber(text.substr(2, 4)).value_or(0);
   }
   return unit >= first && unit < first + 0x400;
 }

@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/saved_text.h"
+#include "base/text/hex.h"
 #include "cli/common/input.h"
 #include "cli/common/json_output.h"
 #include "client/endpoint_text.h"
@@ -247,11 +248,7 @@ void ClientCommand::Run(std::function<Outcome(const ClientContext&)> action) con
   });
 }
 
-std::string ClusterName(std::uint64_t cluster_id) {
-  char text[17];
-  std::snprintf(text, sizeof text, "%016llx", static_cast<unsigned long long>(cluster_id));
-  return text;
-}
+std::string ClusterName(std::uint64_t cluster_id) { return text::HexNumber(cluster_id, 16); }
 
 int PrintRevision(const ClientContext& context, std::uint64_t revision) {
   return context.PrintResult({{"revision", revision}},

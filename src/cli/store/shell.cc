@@ -12,8 +12,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/text/byte_size.h"
 #include "cli/common/blob_file_table.h"
-#include "cli/common/byte_count.h"
 #include "cli/common/input.h"
 #include "cli/common/json_output.h"
 #include "cli/common/notation.h"
@@ -196,11 +196,11 @@ class ShellCommands {
     std::vector<TextRow> tables{{"LEVEL", "TABLE", "SIZE", "ENTRIES", "FROM", "TO"}};
     for (const LevelInfo& level : database().Levels()) {
       levels.push_back({std::to_string(level.level), std::to_string(level.tables.size()),
-                        Bytes(level.total_bytes), Bytes(level.max_bytes)});
+                        text::RoundedSize(level.total_bytes), text::RoundedSize(level.max_bytes)});
       for (const TableInfo& table : level.tables) {
-        tables.push_back({std::to_string(level.level), table.name, Bytes(table.size_bytes),
-                          std::to_string(table.entries), Escape(table.min_key),
-                          Escape(table.max_key)});
+        tables.push_back({std::to_string(level.level), table.name,
+                          text::RoundedSize(table.size_bytes), std::to_string(table.entries),
+                          Escape(table.min_key), Escape(table.max_key)});
       }
     }
     return Print(TextTable(levels) + (tables.size() > 1 ? "\n" + TextTable(tables) : "") +

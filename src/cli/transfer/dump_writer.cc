@@ -6,9 +6,10 @@
 #include <charconv>
 #include <utility>
 
-#include "base/base64.h"
 #include "base/check.h"
 #include "base/saved_text.h"
+#include "base/text/ascii.h"
+#include "base/text/base64.h"
 #include "cli/transfer/json_text.h"
 #include "cli/transfer/spreadsheet_guard.h"
 #include "cli/transfer/text_input.h"
@@ -72,7 +73,7 @@ void DumpWriter::AppendField(std::string_view name, std::string_view bytes) {
     AppendJsonString(buffer_ += "\":", bytes);
     buffer_ += ',';
   } else {
-    AppendBase64(buffer_ += "_base64\":\"", bytes);
+    text::AppendBase64(buffer_ += "_base64\":\"", bytes);
     buffer_ += "\",";
   }
 }
@@ -110,7 +111,7 @@ Result<void> DumpWriter::AppendCell(std::string_view text, bool is_key) {
     return c == '"' || c == ',' || c == ';' || c == '\t' || c == '\r' || c == '\n';
   };
   const bool is_quoted =
-      std::ranges::any_of(text, is_special) || Trimmed(text).size() != text.size() ||
+      std::ranges::any_of(text, is_special) || text::Trim(text).size() != text.size() ||
       (is_key && (text.empty() || text == "key" || text.starts_with(kByteOrderMark)));
   buffer_.append(is_quoted ? 1 : 0, '"');
   buffer_.append(!options_.is_plain && NeedsGuard(text) ? 1 : 0, '\'');

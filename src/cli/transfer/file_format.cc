@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/transfer/file_format.h"
 
+#include "base/text/ascii.h"
 #include "cli/transfer/text_input.h"
 
 namespace firn::transfer {
@@ -17,7 +18,8 @@ std::optional<FileFormat> FormatNamed(std::string_view name) {
 
 std::string ExtensionOf(std::string_view path) {
   const std::size_t dot = path.find_last_of("./");
-  return dot == std::string_view::npos || path[dot] == '/' ? "" : Lowercase(path.substr(dot + 1));
+  return dot == std::string_view::npos || path[dot] == '/' ? ""
+                                                           : text::LowerCase(path.substr(dot + 1));
 }
 
 std::optional<FileFormat> FormatOfPath(std::string_view path) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/text/ascii.h"
 #include "cli/transfer/json_lines_reader.h"
 #include "cli/transfer/table_reader.h"
 #include "cli/transfer/text_input.h"
@@ -15,7 +16,7 @@ constexpr std::size_t kSniffedBytes = 4096;
 
 // A table's first column may be called "[id]", so a bracket alone is not enough.
 bool LooksLikeJson(std::string_view text) {
-  const std::string_view inside = text.starts_with('[') ? Trimmed(text.substr(1)) : text;
+  const std::string_view inside = text.starts_with('[') ? text::Trim(text.substr(1)) : text;
   return inside.starts_with('{') || text.starts_with("[]");
 }
 
@@ -31,13 +32,13 @@ Result<void> ReadRecords(const std::string& name, ByteSource source, const Input
       return BadInput(name + " is empty" + (options.skipped_lines > 0 ? " after --skip" : ""));
     }
     if (input.line() > options.skipped_lines &&
-        !Trimmed(text.substr(0, text.find_first_of("\r\n"))).empty()) {
+        !text::Trim(text.substr(0, text.find_first_of("\r\n"))).empty()) {
       break;
     }
     FIRN_TRY(input.SkipLine());
   }
   const bool is_json = options.format ? options.format == FileFormat::kJsonLines
-                                      : LooksLikeJson(Trimmed(input.text()));
+                                      : LooksLikeJson(text::Trim(input.text()));
   if (!is_json) {
     return ReadTable(input, options, sink);
   }

@@ -5,9 +5,10 @@
 #include <charconv>
 #include <optional>
 
-#include "base/base64.h"
 #include "base/check.h"
 #include "base/saved_text.h"
+#include "base/text/ascii.h"
+#include "base/text/base64.h"
 #include "cli/transfer/json_text.h"
 
 namespace firn::transfer {
@@ -105,7 +106,7 @@ class DumpLine {
       return BadInput("the field " + Quoted(field.name) + " repeats an earlier one");
     }
     if (is_base64) {
-      FIRN_TRY_ASSIGN(bytes.decoded, ParseBase64(field.text));
+      FIRN_TRY_ASSIGN(bytes.decoded, text::ParseBase64(field.text));
     }
     bytes.text = is_base64 ? bytes.decoded : field.text;
     return true;
@@ -170,7 +171,7 @@ class JsonLinesReader {
 
   Result<void> ReadLine(std::string_view line, std::uint64_t number) {
     // Files that were concatenated have marks on later lines too.
-    line = Trimmed(line.substr(line.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0));
+    line = text::Trim(line.substr(line.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0));
     if (line.empty()) {
       return {};
     }

@@ -10,6 +10,8 @@
 #include <deque>
 #include <vector>
 
+#include "base/text/ascii.h"
+#include "base/text/hex.h"
 #include "cli/transfer/record.h"
 #include "cli/transfer/text_input.h"
 
@@ -85,7 +87,6 @@ bool IsValidUtf8(std::string_view bytes) {
 }
 
 void AppendJsonString(std::string& json, std::string_view text) {
-  constexpr std::string_view kHex = "0123456789abcdef";
   json += '"';
   std::size_t copied = 0;
   for (std::size_t at = 0; at < text.size(); ++at) {
@@ -101,7 +102,7 @@ void AppendJsonString(std::string& json, std::string_view text) {
       case '\n': json += 'n'; break;
       case '\r': json += 'r'; break;
       case '\t': json += 't'; break;
-      default: json += {'u', '0', '0', kHex[byte >> 4], kHex[byte & 15]};
+      default: text::AppendHexByte(json += "u00", text[at]);
     }
   }
   json.append(text.substr(copied)) += '"';
@@ -193,7 +194,7 @@ class JsonObjectParser::Walker {
     if (value.current_location().get(end) != simdjson::SUCCESS) {
       return simdjson::INCOMPLETE_ARRAY_OR_OBJECT;
     }
-    field.text = Trimmed({field.text.data(), end});
+    field.text = text::Trim({field.text.data(), end});
     return simdjson::SUCCESS;
   }
 
@@ -210,7 +211,7 @@ class JsonObjectParser::Walker {
       field.type = first == '{' ? Type::kObject : Type::kArray;
       return WalkContainer(value, field, place);
     }
-    field.text = Trimmed(field.text);
+    field.text = text::Trim(field.text);
     if (IsJsonNumber(field.text)) {
       field.type = Type::kNumber;
     } else if (field.text == "true" || field.text == "false") {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/text/ascii.h"
 #include "cli/transfer/text_input.h"
 
 namespace firn::transfer {
@@ -24,7 +25,7 @@ bool IsNumberWord(std::string_view letters, bool follows_digit) {
                                           "november", "december", "mai",    "oktober",   "dezember",
                                           "enero",    "abril",    "agosto", "diciembre"};
   constexpr std::string_view kSuffixes[] = {"e", "a", "p", "am", "pm", "t", "z"};
-  const std::string word = Lowercase(letters.substr(0, 10));
+  const std::string word = text::LowerCase(letters.substr(0, 10));
   return (follows_digit && std::ranges::count(kSuffixes, word) > 0) ||
          (word.size() >= 3 && std::ranges::any_of(kMonths, [&word](std::string_view month) {
             return month.starts_with(word);
@@ -65,7 +66,7 @@ bool NeedsGuard(std::string_view text) {
   while (!text.empty() && static_cast<unsigned char>(text.front()) <= ' ') {
     text.remove_prefix(1);
   }
-  const std::string word = Lowercase(Trimmed(text).substr(0, 6));
+  const std::string word = text::LowerCase(text::Trim(text).substr(0, 6));
   return text.substr(0, 1).find_first_of("=+-@#") == 0 || word == "true" || word == "false" ||
          LooksLikeNumberOrDate(text);
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/text/ascii.h"
 #include "cli/transfer/json_text.h"
 #include "cli/transfer/record.h"
 
@@ -35,7 +36,7 @@ std::vector<std::size_t> ColumnsNamed(const Names& names, const std::string& wan
   std::vector<std::size_t> exact;
   std::vector<std::size_t> similar;
   for (std::size_t i = 0; i < names.size(); ++i) {
-    if (names[i].size() == wanted.size() && Lowercase(names[i]) == Lowercase(wanted)) {
+    if (text::EqualsIgnoringCase(names[i], wanted)) {
       (names[i] == wanted ? exact : similar).push_back(i);
     }
   }
@@ -87,7 +88,7 @@ Result<std::string> SeparatorsToTry(TextInput& input, const InputOptions& option
   if (line.size() == 7 && line.starts_with('"') && line.ends_with('"')) {
     line = line.substr(1, 5);
   }
-  if (line.size() == 5 && Lowercase(line).starts_with("sep=")) {
+  if (line.size() == 5 && text::LowerCase(line).starts_with("sep=")) {
     separators = line.substr(4);
     FIRN_TRY(input.SkipLine());
   }
@@ -123,7 +124,7 @@ Result<void> AddCandidates(const TextInput& input, const InputOptions& options, 
     }
     next.header = {.dialect = dialect, .is_quoted = row.cells().front().is_quoted};
     for (const Cell& cell : row.cells()) {
-      next.header.names.emplace_back(Trimmed(cell.text));
+      next.header.names.emplace_back(text::Trim(cell.text));
     }
     next.filled = row.CountFilled();
     next.lines = row.lines();

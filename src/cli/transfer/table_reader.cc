@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/saved_text.h"
+#include "base/text/ascii.h"
 #include "cli/transfer/json_text.h"
 #include "cli/transfer/spreadsheet_guard.h"
 #include "cli/transfer/table_header.h"
@@ -35,7 +36,7 @@ class TableReader {
       FIRN_TRY(BuildKey());
       FIRN_TRY_ASSIGN(const std::string_view value, BuildValue());
       FIRN_TRY(sink_.Add({.key = key_, .value = value, .line = input.line()}));
-      last_label_.assign(Trimmed(row_.cells().front().text).substr(0, kLabelBytes));
+      last_label_.assign(text::Trim(row_.cells().front().text).substr(0, kLabelBytes));
       last_line_ = input.line();
     }
     input.Consume(row_.bytes(), row_.lines());
@@ -44,7 +45,7 @@ class TableReader {
 
   // A row of totals cannot be told from data for certain, so it is loaded.
   void NoteTotals(const TextInput& input) const {
-    const std::string label = Lowercase(last_label_);
+    const std::string label = text::LowerCase(last_label_);
     if (label == "total" || label == "totals" || label == "total:" || label == "grand total" ||
         label == "sum") {
       options_.note(input.Where(last_line_) +
@@ -58,7 +59,7 @@ class TableReader {
   // In a dump, quotes mark an empty key.
   bool IsBlank() const {
     return std::ranges::all_of(row_.cells(), [this](const Cell& cell) {
-      return Trimmed(cell.text).empty() && !(cell.is_quoted && options_.is_dump());
+      return text::Trim(cell.text).empty() && !(cell.is_quoted && options_.is_dump());
     });
   }
 
@@ -67,7 +68,7 @@ class TableReader {
     for (std::size_t i = 0; i < cells.size(); ++i) {
       std::string_view text = cells[i].text;
       text.remove_prefix(text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
-      if (Trimmed(text) != header_.names[i]) {
+      if (text::Trim(text) != header_.names[i]) {
         return false;
       }
     }
@@ -80,7 +81,7 @@ class TableReader {
     }
     if (const std::size_t count = row_.cells().size(); count != header_.names.size()) {
       return BadInput("expected " + Counted(header_.names.size(), "cell") + ", but the row has " +
-                      std::to_string(count) + ": " + Quoted(Trimmed(text)) +
+                      std::to_string(count) + ": " + Quoted(text::Trim(text)) +
                       (count > header_.names.size() ? "; quote cells that contain the separator"
                        : text.ends_with('\n') || text.ends_with('\r')
                            ? ""
@@ -101,7 +102,7 @@ class TableReader {
     bool is_empty = true;
     for (const std::size_t& column : header_.key_columns) {
       const Cell& cell = row_.cells()[column];
-      if (!cell.is_quoted && Trimmed(cell.text).size() != cell.text.size()) {
+      if (!cell.is_quoted && text::Trim(cell.text).size() != cell.text.size()) {
         return BadInput("the key " + Quoted(cell.text) +
                         " has spaces around it: add --trim to remove them, or quote the cell");
       }
@@ -125,7 +126,7 @@ class TableReader {
     }
     object_ = "{";
     for (std::size_t i = 0; i < cells.size(); ++i) {
-      if (header_.names[i].empty() && !Trimmed(cells[i].text).empty()) {
+      if (header_.names[i].empty() && !text::Trim(cells[i].text).empty()) {
         return BadInput("column " + std::to_string(i + 1) + " has " + Quoted(cells[i].text) +
                         " but no name: name it, or replace the header with --skip and --columns");
       }

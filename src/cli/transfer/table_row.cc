@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/text/ascii.h"
 #include "cli/transfer/record.h"
 #include "cli/transfer/text_input.h"
 
@@ -46,8 +47,8 @@ Result<bool> TableRow::Parse(std::string_view text, bool reaches_end, const Dial
 }
 
 std::size_t TableRow::CountFilled() const {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(cells_, [](const Cell& cell) { return !Trimmed(cell.text).empty(); }));
+  return static_cast<std::size_t>(std::ranges::count_if(
+      cells_, [](const Cell& cell) { return !text::Trim(cell.text).empty(); }));
 }
 
 bool TableRow::SkipLineFeed(std::string_view text) {
@@ -69,7 +70,7 @@ void TableRow::TakePlain(std::string_view text, const Dialect& dialect) {
     ++end;
   }
   const std::string_view cell = text.substr(at_, end - at_);
-  cells_.push_back({.text = dialect.trims ? Trimmed(cell) : cell});
+  cells_.push_back({.text = dialect.trims ? text::Trim(cell) : cell});
   at_ = end;
 }
 

@@ -93,12 +93,4 @@ std::uint64_t CountLineEnds(std::string_view text) {
   return count;
 }
 
-std::string Lowercase(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  }
-  return lower;
-}
-
 }  // namespace firn::transfer

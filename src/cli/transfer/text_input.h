@@ -59,21 +59,6 @@ class TextInput {
 // Counts LF, CRLF and CR.
 std::uint64_t CountLineEnds(std::string_view text);
 
-// Removes spaces, tabs and line ends from both sides.
-inline std::string_view Trimmed(std::string_view text) {
-  const auto is_space = [](char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; };
-  while (!text.empty() && is_space(text.front())) {
-    text.remove_prefix(1);
-  }
-  while (!text.empty() && is_space(text.back())) {
-    text.remove_suffix(1);
-  }
-  return text;
-}
-
-// Changes only ASCII letters.
-std::string Lowercase(std::string_view text);
-
 inline constexpr const char* kNotUtf8 =
     "the text is not UTF-8: name its encoding, such as --encoding windows-1252 for Excel in "
     "Western Europe and the Americas";
