@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "client/wire_cause.h"
 
 namespace firn::client {
 
@@ -34,6 +35,7 @@ struct Failure {
 
   // "unavailable: 127.0.0.1:7101: connection refused"
   std::string Describe() const;
+  bool Has(WireCause cause) const { return HasCause(context, cause); }
 
   friend bool operator==(const Failure&, const Failure&) = default;
 };

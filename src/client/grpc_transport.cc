@@ -32,6 +32,7 @@
 #include "base/check.h"
 #include "base/mutex.h"
 #include "client/transport.h"
+#include "client/wire_cause.h"
 #include "net/log.h"
 #include "rpc/library_log.h"
 
@@ -102,28 +103,24 @@ v1::ErrorDetail DetailOf(const RpcStatus& status) {
   return detail;
 }
 
-// Only these messages of gRPC prove that a call never had a connection. Its peer() does not: that
+// Only gRPC's message proves that a call never had a connection. Its peer() does not: that
 // may stay unresolved until the node answers.
 bool WasSent(const RpcStatus& status) {
-  const std::string& text = status.message;
   return status.code != RpcCode::kUnavailable ||
-         !(text.starts_with("failed to connect to all addresses") ||
-           text.starts_with("DNS resolution failed"));
+         !HasCause(status.message, WireCause::kNeverConnected);
 }
 
 // Translates gRPC's error messages into actionable ones.
 void Explain(const RpcStatus& status, Attempt& attempt) {
-  const auto contains = [&status](const char* words) {
-    return status.message.find(words) != std::string::npos;
-  };
-  if (attempt.code == RpcCode::kResourceExhausted && contains("message larger than max")) {
+  const auto has = [&status](WireCause cause) { return HasCause(status.message, cause); };
+  if (attempt.code == RpcCode::kResourceExhausted && has(WireCause::kMessageTooLarge)) {
     attempt.detail.set_reason(v1::ErrorDetail::REFUSED);  // The node never received it.
     attempt.text = "the request exceeds the node's size limit: " + attempt.text;
-  } else if (attempt.code == RpcCode::kDeadlineExceeded && contains("Deadline Exceeded")) {
+  } else if (attempt.code == RpcCode::kDeadlineExceeded && has(WireCause::kDeadlinePassed)) {
     attempt.text = "timed out waiting for a response";
-  } else if (!attempt.was_sent && (contains("Socket closed") || contains("Connection reset"))) {
+  } else if (!attempt.was_sent && has(WireCause::kConnectionClosed)) {
     attempt.text += "; the node may require TLS or a client certificate";
-  } else if (!attempt.was_sent && contains("wrong version number")) {
+  } else if (!attempt.was_sent && has(WireCause::kPeerLacksTls)) {
     attempt.text += "; the node does not use TLS";
   }
 }

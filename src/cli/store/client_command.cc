@@ -61,20 +61,14 @@ bool IsLeaderless(const ClientContext& context) {
 
 // A node of an earlier release lacks some methods too, but never GetStatus.
 bool IsEtcdPort(const ClientContext& context, const client::Failure& failure) {
-  if (!IsUnknownMethod(failure, "firn.v1.")) {
+  if (!failure.Has(client::WireCause::kUnknownFirnMethod)) {
     return false;
   }
   const auto status = context.client->Call(v1::GetStatusRequest(), context.options);
-  return !status && IsUnknownMethod(status.error(), "firn.v1.");
+  return !status && status.error().Has(client::WireCause::kUnknownFirnMethod);
 }
 
 }  // namespace
-
-// The first form is Firn's, the second that of Go's gRPC.
-bool IsUnknownMethod(const client::Failure& failure, const std::string& prefix) {
-  return failure.context.find("unknown method /" + prefix) != std::string::npos ||
-         failure.context.find("unknown service " + prefix) != std::string::npos;
-}
 
 // Ignores a trailing comma, and quotes that shells and config files leave around the list.
 std::vector<std::string> SplitEndpoints(std::string_view list) {

@@ -115,9 +115,6 @@ class ClientCommand : public Command {
   Flags& flags_;
 };
 
-// Whether the server lacks the method that was called, and its path starts with `prefix`.
-bool IsUnknownMethod(const client::Failure& failure, const std::string& prefix);
-
 // Formats the id as in node logs. As a number, it would overflow some JSON parsers.
 std::string ClusterName(std::uint64_t cluster_id);
 

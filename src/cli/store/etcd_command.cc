@@ -88,7 +88,7 @@ void RunLoggedIn(const Command& command, std::chrono::seconds timeout,
 }
 
 Error AsError(const client::Failure& failure) {
-  const bool is_denied = failure.context.find("permission denied") != std::string::npos;
+  const bool is_denied = failure.Has(client::WireCause::kPermissionDenied);
   switch (failure.kind) {
     case client::FailureKind::kInvalid:
     case client::FailureKind::kRefused:

@@ -11,6 +11,7 @@
 #include "client/grpc_transport.h"
 #include "client/metadata.h"
 #include "client/retry_policy.h"
+#include "client/wire_cause.h"
 #include "etcd/rpc.pb.h"
 
 namespace firn::cli {
@@ -18,24 +19,23 @@ namespace firn::cli {
 namespace {
 
 using client::RpcCode;
+using client::WireCause;
 
 // What to do about an error of etcd's API, or "".
 std::string AdviceOnEtcdError(const client::Attempt& attempt, bool has_certificate) {
-  const auto says = [&](const char* words) {
-    return attempt.text.find(words) != std::string::npos;
-  };
-  if (says("user name is empty")) {
+  const auto has = [&](WireCause cause) { return HasCause(attempt.text, cause); };
+  if (has(WireCause::kNoUser)) {
     return std::string(has_certificate ? "the client certificate's common name is not a user"
                                        : "users are enabled") +
            ": get a token with `firn etcd token` and pass it as --token";
   }
-  if (says("invalid auth token") || says("revision of auth store is old")) {
+  if (has(WireCause::kInvalidToken) || has(WireCause::kOutdatedToken)) {
     return "get a new token with `firn etcd token`";
   }
-  if (says("root user does not")) {
+  if (has(WireCause::kNoRootUser)) {
     return "first run `firn user add root` and `firn user grant root root`";
   }
-  if (says("unknown method /etcdserverpb.")) {
+  if (has(WireCause::kUnknownEtcdMethod)) {
     return "this is not a node's --etcd-listen address; pass a firn.v1 address as --endpoints";
   }
   return "";
@@ -44,23 +44,21 @@ std::string AdviceOnEtcdError(const client::Attempt& attempt, bool has_certifica
 // Gives an error of etcd's API the reason that firn.v1 would send, on which retries depend.
 v1::ErrorDetail::Reason ReasonOfEtcdError(const client::Attempt& attempt) {
   using Detail = v1::ErrorDetail;
-  const auto says = [&](const char* words) {
-    return attempt.text.find(words) != std::string::npos;
-  };
+  const auto has = [&](WireCause cause) { return HasCause(attempt.text, cause); };
   switch (attempt.code) {
     case RpcCode::kFailedPrecondition:
     case RpcCode::kNotFound: return Detail::REFUSED;
     case RpcCode::kResourceExhausted:
-      return attempt.text == "etcdserver: too many requests" ? Detail::OVERLOADED : Detail::REFUSED;
+      return has(WireCause::kTooManyRequests) ? Detail::OVERLOADED : Detail::REFUSED;
     case RpcCode::kOutOfRange:
-      return says("compacted") ? Detail::SCAN_EXPIRED : Detail::REASON_UNSPECIFIED;
+      return has(WireCause::kCompacted) ? Detail::SCAN_EXPIRED : Detail::REASON_UNSPECIFIED;
     case RpcCode::kUnavailable:
-      return says("etcdserver: no leader") ? Detail::NO_LEADER : Detail::REASON_UNSPECIFIED;
+      return has(WireCause::kNoLeader) ? Detail::NO_LEADER : Detail::REASON_UNSPECIFIED;
     case RpcCode::kUnknown:  // etcd's code for errors that it has no table entry for.
-      return says("auth: ") ? Detail::REFUSED : Detail::REASON_UNSPECIFIED;
+      return has(WireCause::kAuthError) ? Detail::REFUSED : Detail::REASON_UNSPECIFIED;
     default:
-      return says("user name is empty") || says("revision of auth store is old") ||
-                     says("invalid auth management")
+      return has(WireCause::kNoUser) || has(WireCause::kOutdatedToken) ||
+                     has(WireCause::kInvalidAuthChange)
                  ? Detail::REFUSED
                  : Detail::REASON_UNSPECIFIED;
   }
@@ -126,7 +124,7 @@ Reply<std::unique_ptr<EtcdConnection>> EtcdConnection::Discover(
   const auto status = context.client->Call(
       v1::GetStatusRequest(), {.timeout = options.timeout, .endpoint = context.options.endpoint},
       &node);
-  if (!status && IsUnknownMethod(status.error(), "firn.v1.")) {
+  if (!status && status.error().Has(client::WireCause::kUnknownFirnMethod)) {
     std::string endpoints;
     for (const std::string& endpoint : options.endpoints) {
       endpoints += endpoint + ",";

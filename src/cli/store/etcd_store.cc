@@ -80,15 +80,6 @@ std::optional<StoredValue> FirstValue(const RangeResponse& response) {
   return StoredValue{found.value(), static_cast<std::uint64_t>(found.mod_revision())};
 }
 
-bool IsOverLimit(const client::Failure& failure) {
-  return failure.context.find("too many operations") != std::string::npos ||
-         failure.context.find("request is too large") != std::string::npos;
-}
-
-bool HasLeaseEnded(const client::Failure& failure) {
-  return failure.context.find("requested lease not found") != std::string::npos;
-}
-
 class EtcdStore final : public Store {
  public:
   explicit EtcdStore(std::unique_ptr<EtcdConnection> connection) : etcd_(std::move(connection)) {}
@@ -228,7 +219,7 @@ class EtcdStore final : public Store {
       }
       return Done{};
     }
-    if (!IsOverLimit(reply.error()) || keys.size() <= 1) {
+    if (!reply.error().Has(client::WireCause::kTxnOverLimit) || keys.size() <= 1) {
       return reply.error();
     }
     FIRN_TRY(AppendValues(keys.first(keys.size() / 2), values));
@@ -253,8 +244,8 @@ class EtcdStore final : public Store {
       }
       return Done{};
     }
-    const bool has_lease_ended = HasLeaseEnded(reply.error());
-    if (!has_lease_ended && !IsOverLimit(reply.error())) {
+    const bool has_lease_ended = reply.error().Has(client::WireCause::kLeaseNotFound);
+    if (!has_lease_ended && !reply.error().Has(client::WireCause::kTxnOverLimit)) {
       return reply.error();
     }
     if (puts.size() > 1) {

@@ -27,8 +27,8 @@ void SetStaleness(Request& request, Staleness staleness) {
 
 // True if a member is too old, or has yet to show that it is not.
 bool LacksDeleteRange(const client::Failure& failure) {
-  return IsUnknownMethod(failure, "firn.v1.") ||
-         failure.context.find("DeleteRange needs cluster level") != std::string::npos;
+  return failure.Has(client::WireCause::kUnknownFirnMethod) ||
+         failure.Has(client::WireCause::kLevelLacksDeleteRange);
 }
 
 std::optional<StoredValue> TakeValue(v1::GetResponse& response) {

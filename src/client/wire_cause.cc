@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/wire_cause.h"
+
+#include <algorithm>
+
+namespace firn::client {
+namespace {
+
+struct WireText {
+  enum Position : std::uint8_t { kAnywhere, kStart, kWhole };
+
+  bool IsIn(std::string_view message) const {
+    switch (position) {
+      case kStart: return message.starts_with(words);
+      case kWhole: return message == words;
+      case kAnywhere: break;
+    }
+    return message.find(words) != std::string_view::npos;
+  }
+
+  WireCause cause;
+  std::string_view words;
+  Position position = kAnywhere;
+};
+
+constexpr WireText kWireTexts[] = {
+    {WireCause::kNeverConnected, "failed to connect to all addresses", WireText::kStart},
+    {WireCause::kNeverConnected, "DNS resolution failed", WireText::kStart},
+    {WireCause::kConnectionClosed, "Socket closed"},
+    {WireCause::kConnectionClosed, "Connection reset"},
+    {WireCause::kPeerLacksTls, "wrong version number"},
+    {WireCause::kDeadlinePassed, "Deadline Exceeded"},
+    {WireCause::kMessageTooLarge, "message larger than max"},
+    {WireCause::kUnknownFirnMethod, "unknown method /firn.v1."},
+    {WireCause::kUnknownFirnMethod, "unknown service firn.v1."},  // Go's gRPC.
+    {WireCause::kUnknownEtcdMethod, "unknown method /etcdserverpb."},
+    {WireCause::kLevelLacksDeleteRange, "DeleteRange needs cluster level"},
+    {WireCause::kAuthError, "auth: "},
+    {WireCause::kNoUser, "user name is empty"},
+    {WireCause::kInvalidToken, "invalid auth token"},
+    {WireCause::kOutdatedToken, "revision of auth store is old"},
+    {WireCause::kNoRootUser, "root user does not"},
+    {WireCause::kInvalidAuthChange, "invalid auth management"},
+    {WireCause::kPermissionDenied, "permission denied"},
+    {WireCause::kCompacted, "compacted"},
+    {WireCause::kNoLeader, "etcdserver: no leader"},
+    {WireCause::kTooManyRequests, "etcdserver: too many requests", WireText::kWhole},
+    {WireCause::kTxnOverLimit, "too many operations"},
+    {WireCause::kTxnOverLimit, "request is too large"},
+    {WireCause::kLeaseNotFound, "requested lease not found"},
+};
+
+}  // namespace
+
+bool HasCause(std::string_view message, WireCause cause) {
+  return std::ranges::any_of(kWireTexts, [&](const WireText& known) {
+    return known.cause == cause && known.IsIn(message);
+  });
+}
+
+}  // namespace firn::client

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The causes that gRPC, etcd and released Firn servers report only as text. wire_cause.cc is the
+// one place that knows those texts. A new cause in firn.v1 gets an ErrorDetail reason instead.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace firn::client {
+
+enum class WireCause : std::uint8_t {
+  // gRPC's client.
+  kNeverConnected,
+  kConnectionClosed,
+  kPeerLacksTls,
+  kDeadlinePassed,
+  kMessageTooLarge,
+
+  // Released servers.
+  kUnknownFirnMethod,
+  kUnknownEtcdMethod,
+  kLevelLacksDeleteRange,
+
+  // etcd's API.
+  kAuthError,
+  kNoUser,
+  kInvalidToken,
+  kOutdatedToken,
+  kNoRootUser,
+  kInvalidAuthChange,
+  kPermissionDenied,
+  kCompacted,
+  kNoLeader,
+  kTooManyRequests,
+  kTxnOverLimit,
+  kLeaseNotFound,
+};
+
+// One message may have several causes, such as kNeverConnected and kPeerLacksTls.
+bool HasCause(std::string_view message, WireCause cause);
+
+}  // namespace firn::client
