@@ -16,7 +16,7 @@ namespace firn::cli {
 namespace {
 
 // Totals of the batches applied so far.
-struct Progress {
+struct BatchProgress {
   std::uint64_t operations = 0;
   std::uint64_t batches = 0;
   std::uint64_t revision = 0;
@@ -35,7 +35,8 @@ Reply<WriteOutcome> WriteOperations(Store& store, const v1::BatchWriteRequest& b
 }
 
 // Input that fits in one batch is read completely before anything is sent.
-Outcome SendBatches(const ClientContext& context, Store& store, BatchLines& lines, Progress& done) {
+Outcome SendBatches(const ClientContext& context, Store& store, BatchLines& lines,
+                    BatchProgress& done) {
   for (bool has_warned = false;;) {
     FIRN_TRY_ASSIGN(const v1::BatchWriteRequest batch, lines.Next());
     if (!lines.warning().empty() && !std::exchange(has_warned, true)) {
@@ -81,7 +82,7 @@ void AddBatchCommand(const ClientRoot& root) {
       InRange(1, 1'000'000));
   command.Run([&, command](const ClientContext& context) -> Outcome {
     FIRN_TRY_ASSIGN(InputLines input, InputLines::Open(file, context.streams.in));
-    Progress done;
+    BatchProgress done;
     const int exit_code = context.Report(command.WithStore(context, [&](Store& store) {
       const BatchLimits limits = store.batch_limits();
       BatchLines lines(
