@@ -69,8 +69,8 @@ if(FIRN_SERVER)
   add_subdirectory(proto)
   foreach(part net/tls net rpc rpc/http raft etcd replica/backup replica/archive replica
       replica/peer client server/member server/access server/usage server/status/page server/status
-      server/service server/firn server/etcd server/takeover server cli/node cli cli/archive
-      cli/store cli/transfer cli/undo cli/commands)
+      server/service server/firn server/etcd server/takeover server cli/common cli/archive cli/etcd
+      cli/import cli/node cli/store cli/transfer cli/undo cli/commands cli)
     add_subdirectory(src/${part})
   endforeach()
   add_subdirectory(clients/python)

@@ -4,12 +4,16 @@
 # long to optimise and serve no request. The rest keeps the preset's level.
 
 set(request_parts memtable net rpc etcd usage service transfer)
-set(startup_parts precompiled_rpc proto client server client_verbs cli_store undo cli)
+set(startup_parts_without_rpc cli_common cli_etcd import)
+set(startup_parts precompiled_rpc proto client server cli_store undo commands cli
+  ${startup_parts_without_rpc})
 set(other_parts base env format wal sstable stores version compaction db archive tls http raft
   backup replica peer member access page status firn_api etcd_api node messages etcd_messages)
 
 foreach(part IN LISTS request_parts)
   target_compile_options(firn_${part} PRIVATE -O2)
+endforeach()
+foreach(part IN LISTS request_parts startup_parts_without_rpc)
   # GCC 12 crashes on headers that were precompiled at another level.
   set_target_properties(firn_${part} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
 endforeach()

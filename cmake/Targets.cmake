@@ -51,8 +51,8 @@ set(FIRN_HEADERS_part <algorithm> <array> <atomic> <chrono> <condition_variable>
   <thread> <unordered_map> <unordered_set> <utility> <variant> <vector>)
 set(FIRN_HEADERS_hot_part ${FIRN_HEADERS_part})
 set(FIRN_HEADERS_test ${FIRN_HEADERS_part} <gtest/gtest.h>)
-set(FIRN_HEADERS_rpc <grpcpp/grpcpp.h>
-  <firn/v1/cluster.grpc.pb.h> <firn/v1/kv.grpc.pb.h> <firn/v1/storage.grpc.pb.h>)
+set(FIRN_HEADERS_rpc ${FIRN_HEADERS_part}
+  <firn/v1/cluster.pb.h> <firn/v1/kv.pb.h> <firn/v1/storage.pb.h>)
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
   # Older GCC falsely reports overlap when concatenating a literal and a string (bug 105651) and, at
@@ -87,7 +87,7 @@ function(firn_precompile target kind)
       add_library(${owner} OBJECT EXCLUDE_FROM_ALL ${source})
     endif()
     if(kind STREQUAL rpc)
-      target_link_libraries(${owner} PRIVATE firn_proto)
+      target_link_libraries(${owner} PRIVATE firn_messages)
     elseif(kind STREQUAL hot_part)
       target_compile_options(${owner} PRIVATE -O1)
     endif()

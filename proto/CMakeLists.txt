@@ -69,7 +69,10 @@ list(APPEND PROTO_MESSAGES ${cpp}.pb.cc)
 add_library(firn_messages STATIC ${PROTO_MESSAGES})
 target_include_directories(firn_messages SYSTEM PUBLIC ${PROTO_CPP})
 target_link_libraries(firn_messages PUBLIC protobuf::libprotobuf)
-add_library(firn_proto STATIC ${PROTO_SERVICES})
+add_library(firn_grpc INTERFACE)  # An imported target is visible only in this folder.
+target_link_libraries(firn_grpc INTERFACE gRPC::grpc++)
+# The stubs are for tests and the cluster benchmark. The program makes generic calls.
+add_library(firn_proto STATIC EXCLUDE_FROM_ALL ${PROTO_SERVICES})
 target_link_libraries(firn_proto PUBLIC firn_messages gRPC::grpc++)
 firn_instrument_foreign(firn_messages firn_etcd_messages firn_proto)
 target_precompile_headers(firn_messages PRIVATE <google/protobuf/extension_set.h>

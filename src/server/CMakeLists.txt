@@ -17,6 +17,6 @@ if(FIRN_TESTS)
       initial_cluster_test.cc page_addresses_test.cc
       server_test.cc service_manager_test.cc setting_values_test.cc
       settings_test.cc
-    LINKS firn_server
+    LINKS firn_server firn_proto
     CONCURRENT *)
 endif()

@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/cluster_client.h"
 
-#include <grpc/support/log.h>
-#include <grpcpp/create_channel.h>
-#include <grpcpp/security/credentials.h>
-#include <grpcpp/version_info.h>
-
 #include <chrono>
 #include <utility>
 
@@ -13,10 +8,10 @@
 #include "client/failure.h"
 #include "client/grpc_transport.h"
 #include "client/metadata.h"
+#include "client/retry_policy.h"
 #include "env/posix_file_system.h"
-#include "firn/v1/cluster.grpc.pb.h"
 #include "net/log.h"
-#include "rpc/library_log.h"
+#include "rpc/rpc_status.h"
 #include "server/access/credentials.h"
 
 namespace firn::server {
@@ -28,35 +23,9 @@ constexpr std::chrono::milliseconds kProbeTimeout{1'000};
 constexpr std::chrono::milliseconds kRetry{200};
 
 // Whether the code may mean a failed connection or a timeout rather than a server's reply.
-bool IsUnreachable(grpc::StatusCode code) {
-  return code == grpc::StatusCode::UNAVAILABLE || code == grpc::StatusCode::DEADLINE_EXCEEDED ||
-         code == grpc::StatusCode::CANCELLED;
-}
-
-// Uses a new channel for each call: one created while the node was down would wait out gRPC's
-// backoff, and the host name may resolve differently by now.
-std::unique_ptr<v1::ClusterService::Stub> StubOf(
-    const std::string& endpoint, const std::shared_ptr<grpc::ChannelCredentials>& credentials) {
-  grpc::ChannelArguments arguments;
-  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Nodes connect directly.
-  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  return v1::ClusterService::NewStub(grpc::CreateCustomChannel(endpoint, credentials, arguments));
-}
-
-void SetTimeout(grpc::ClientContext& context, std::chrono::milliseconds limit) {
-  context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-                                    gpr_time_from_millis(limit.count(), GPR_TIMESPAN)));
-}
-
-void CaptureGrpcLog() {
-#if GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR < 65
-  gpr_set_log_function([](gpr_log_func_args* line) {
-    Log(line->severity == GPR_LOG_SEVERITY_ERROR ? LogLevel::kWarning : LogLevel::kInfo, "grpc",
-        {{"what", line->message}});
-  });
-#else
-  CaptureLibraryLog();  // Later releases log through Abseil.
-#endif
+bool IsUnreachable(RpcCode code) {
+  return code == RpcCode::kUnavailable || code == RpcCode::kDeadlineExceeded ||
+         code == RpcCode::kCancelled;
 }
 
 // Returns the CA files for other servers' client ports. If there are none, the system's apply.
@@ -87,30 +56,25 @@ Result<std::string> JoinTokenOf(const Config& config) {
 
 Result<ClusterClient> ClusterClient::Make(const LocalNode& node, std::vector<std::string> endpoints,
                                           ProofFor purpose) {
-  CaptureGrpcLog();
+  client::CaptureGrpcLog();
   const Config& config = node.config;
   ClusterClient made(node, std::move(endpoints), purpose);
   if (node.replica == nullptr && !config.peer_tls.is_on()) {
     FIRN_TRY_ASSIGN(made.token_, JoinTokenOf(config));
   }
-  made.credentials_ = grpc::InsecureChannelCredentials();
-  client::ClientOptions settings{.endpoints = made.endpoints_, .timeout = kAttemptMax};
   if (config.tls.is_on()) {
     const auto files = PosixFileSystem();
-    grpc::SslCredentialsOptions options;
-    FIRN_TRY_ASSIGN(options.pem_cert_chain, ReadWholeFile(*files, config.tls.certificate));
-    FIRN_TRY_ASSIGN(options.pem_private_key, ReadWholeFile(*files, config.tls.key));
+    made.tls_.is_on = true;
+    FIRN_TRY_ASSIGN(made.tls_.certificate, ReadWholeFile(*files, config.tls.certificate));
+    FIRN_TRY_ASSIGN(made.tls_.key, ReadWholeFile(*files, config.tls.key));
     for (const std::string& file : AuthoritiesOfServers(config)) {
       FIRN_TRY_ASSIGN(const std::string authority, ReadWholeFile(*files, file));
-      options.pem_root_certs += authority + "\n";
+      made.tls_.authorities += authority + "\n";
     }
-    settings.tls = {.is_on = true,
-                    .authorities = options.pem_root_certs,
-                    .certificate = options.pem_cert_chain,
-                    .key = options.pem_private_key};
-    made.credentials_ = grpc::SslCredentials(options);
   }
-  FIRN_TRY_ASSIGN(made.client_, client::Client::Make(std::move(settings)));
+  FIRN_TRY_ASSIGN(made.client_,
+                  client::Client::Make(
+                      {.endpoints = made.endpoints_, .timeout = kAttemptMax, .tls = made.tls_}));
   return made;
 }
 
@@ -123,15 +87,18 @@ bool ClusterClient::Pause() const {
 }
 
 Result<v1::GetStatusResponse> ClusterClient::Probe(const std::string& endpoint) const {
-  const auto stub = StubOf(endpoint, credentials_);
-  grpc::ClientContext context;
-  SetTimeout(context, kProbeTimeout);
   v1::GetStatusResponse response;
-  const grpc::Status status = stub->GetStatus(&context, {}, &response);
+  const RpcStatus status =
+      client::SendOnce(tls_,
+                       {.path = client::MethodOf<v1::GetStatusRequest>::kInfo.path,
+                        .endpoint = endpoint,
+                        .timeout = kProbeTimeout,
+                        .may_forward = true},
+                       response);
   if (!status.ok()) {
-    const bool is_unreachable = IsUnreachable(status.error_code());
+    const bool is_unreachable = IsUnreachable(status.code);
     return Error{is_unreachable ? ErrorCode::kIo : ErrorCode::kInvalidArgument,
-                 endpoint + ": " + status.error_message()};
+                 endpoint + ": " + status.message};
   }
   return response;
 }
@@ -200,20 +167,23 @@ Result<v1::AddMemberResponse> ClusterClient::SendWithToken(
     const v1::AddMemberRequest& request) const {
   std::string problem;
   for (const std::string& endpoint : endpoints_) {
-    const auto stub = StubOf(endpoint, credentials_);
-    grpc::ClientContext context;
-    SetTimeout(context, kAttemptMax);
-    context.AddMetadata("token", token_);
     v1::AddMemberResponse response;
-    const grpc::Status status = stub->AddMember(&context, request, &response);
+    const RpcStatus status =
+        client::SendOnce(tls_,
+                         {.path = client::MethodOf<v1::AddMemberRequest>::kInfo.path,
+                          .endpoint = endpoint,
+                          .request = request.SerializeAsString(),
+                          .timeout = kAttemptMax,
+                          .may_forward = true,
+                          .metadata = {{"token", token_}}},
+                         response);
     if (status.ok()) {
       return response;
     }
-    const auto& trailers = context.GetServerTrailingMetadata();
-    if (const auto proof = trailers.find(kNodeProofMetadata); proof != trailers.end()) {
-      return Send(request, std::string(proof->second.data(), proof->second.size()));
+    if (const auto proof = client::TrailerOf(status, kNodeProofMetadata); !proof.empty()) {
+      return Send(request, std::string(proof));
     }
-    const client::Attempt attempt = client::AttemptOf(status, context);
+    const client::Attempt attempt = client::AttemptOf(status);
     problem = endpoint + ": " + attempt.text;
     if (client::Diagnose(attempt).remedy == client::Remedy::kGiveUp) {
       return Error{ErrorCode::kInvalidArgument, problem};

@@ -16,10 +16,6 @@
 #include "raft/types.h"
 #include "server/local_node.h"
 
-namespace grpc {
-class ChannelCredentials;
-}  // namespace grpc
-
 namespace firn::server {
 
 class ClusterClient {
@@ -62,9 +58,9 @@ class ClusterClient {
   LocalNode node_;
   std::vector<std::string> endpoints_;
   ProofFor purpose_;
-  std::string token_;                                      // Only sent to endpoints_.
-  std::shared_ptr<grpc::ChannelCredentials> credentials_;  // For calls to one address.
-  std::unique_ptr<client::Client> client_;                 // For calls to the leader.
+  std::string token_;                       // Only sent to endpoints_.
+  client::TlsOptions tls_;                  // For calls to one address.
+  std::unique_ptr<client::Client> client_;  // For calls to the leader.
 };
 
 }  // namespace firn::server

@@ -40,23 +40,27 @@ LAYERS = ("base env format wal memtable sstable db archive bindings net rpc raft
 SERVICES = ("src/server/",)
 # Third-party headers that only some places may include.
 GUARDED_HEADERS = [
-    ("leveldb/", ("src/bindings/leveldb/", "src/cli/leveldb_reader.cc", "bench/",
+    ("leveldb/", ("src/bindings/leveldb/", "src/cli/import/leveldb_reader.cc", "bench/",
                   "tests/leveldb/")),
-    ("nlohmann/", (*SERVICES, "src/archive/s3/", "src/cli/", "bench/", "tests/")),
+    ("nlohmann/", (*SERVICES, "src/archive/s3/", "src/cli/common/json_output.cc", "src/cli/node/",
+                   "bench/", "tests/")),
     ("simdjson", ("src/cli/transfer/json_text.cc",)),
     ("curl/", ("src/archive/s3/http_client.cc",)),
     ("expat", ("src/archive/s3/xml.cc",)),
-    ("CLI/", ("src/cli/", "bench/")),
+    ("CLI/", ("src/cli/common/command_line.cc", "bench/")),
     ("asio", ("src/replica/peer/",)),
     ("openssl/", ("src/archive/s3/testing_", "src/net/", "src/rpc/", "src/replica/peer/", *SERVICES)),
     ("nghttp2/", ("src/rpc/",)),
     ("llhttp", ("src/rpc/http/",)),
-    ("grpc", ("src/rpc/", *SERVICES, "src/client/", "src/cli/", "bench/cluster/")),
+    ("grpc", ("src/rpc/", *SERVICES, "src/client/", "bench/cluster/")),
     ("google/protobuf", ("src/rpc/", *SERVICES, "src/client/", "src/cli/", "bench/cluster/")),
     ("firn/v1/", (*SERVICES, "src/client/", "src/cli/", "bench/cluster/",
                   "fuzz/request_fuzz.cc")),
     ("toml++/", ("src/server/config_loader.cc",)),
 ]
+# Of the program, one source includes gRPC's library or stubs, so that no header passes them on.
+GRPC_LIBRARY = re.compile(r"^grpc(?!.*\.pb\.h$)|\.grpc\.pb\.h$")
+GRPC_TRANSPORT = "src/client/grpc_transport.cc"
 TEST_CODE = re.compile(r"(^fuzz/|tests?/|_test|testing).*\.(cc|h|py|js)$|CMakeLists\.txt$")
 FOR_TESTS = re.compile(r"((env|stores)/testing/|golden/|(^|/)testing_|_testing\.h$|^gtest/)")
 # Time, randomness and threads go through interfaces, so that tests can control them.
@@ -201,6 +205,8 @@ def check_include(tree: Tree, path: str, number: int, kind: str, name: str) -> N
             tree.report(path, number, "public-header", f"{name}: only the standard and firn/")
     elif path.startswith("src/") and not is_test(path):
         check_uses(tree, path, number, name)
+        if GRPC_LIBRARY.search(name) and path != GRPC_TRANSPORT:
+            tree.report(path, number, "third-party", f"{name}: call through {GRPC_TRANSPORT}")
     if path.startswith("src/") and kind == '"':
         check_order(tree, path, number, name)
     if path.startswith(("src/", "include/", "bench/")) and not is_test(path) and (

@@ -18,6 +18,6 @@ if(FIRN_TESTS)
       ../firn/kv_service_test.cc ../firn/member_authority_test.cc
       ../firn/operator_validation_test.cc ../firn/page_token_test.cc ../firn/scan_pins_test.cc
       ../firn/scan_test.cc ../firn/usage_test.cc ../firn/write_validation_test.cc
-    LINKS firn_server
+    LINKS firn_server firn_proto
     CONCURRENT *)
 endif()
