@@ -7,11 +7,11 @@
 #include <firn/v1/cluster.grpc.pb.h>
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/impl/codegen/client_unary_call.h>
-#include <nlohmann/json.hpp>
 
+#include <nlohmann/json.hpp>
 #include <thread>
 
-#include "cli/child_process.h"
+#include "cli/common/child_process.h"
 #include "etcd/rpc.pb.h"
 #include "options.h"
 #include "system.h"

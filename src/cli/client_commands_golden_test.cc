@@ -9,13 +9,12 @@
 #include <google/protobuf/message.h>
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
-#include <CLI/CLI.hpp>
 
 #include <cstdlib>
 #include <sstream>
 
-#include "cli/client_command.h"
 #include "cli/commands/commands.h"
+#include "cli/store/client_command.h"
 #include "client/testing_transport.h"
 #include "golden/golden.h"
 #include "replica/backup/backup_format.h"
@@ -92,13 +91,13 @@ client::Attempt ParseFailure(std::istringstream& words) {
   words >> reason >> leader;
   std::getline(words >> std::ws, text);
   if (reason == "LOST") {
-    client::Attempt attempt = client::FailsWith(client::StatusCode::UNAVAILABLE);
+    client::Attempt attempt = client::FailsWith(client::RpcCode::kUnavailable);
     attempt.text = text;
     return attempt;
   }
   v1::ErrorDetail::Reason parsed = v1::ErrorDetail::REASON_UNSPECIFIED;
   if (!v1::ErrorDetail::Reason_Parse(reason, &parsed)) {
-    client::Attempt attempt = client::FailsWith(client::StatusCode::INVALID_ARGUMENT);
+    client::Attempt attempt = client::FailsWith(client::RpcCode::kInvalidArgument);
     attempt.text = text;
     return attempt;
   }
@@ -199,16 +198,12 @@ struct Scenario {
 
 int Parse(const std::vector<std::string>& words, const ClientEnvironment& environment) {
   CommandLine line;
-  AddClientCommands({Command(line), environment});
-  try {
-    const Result<int> exit_code = line.Run(words);
-    if (exit_code) {
-      return *exit_code;
-    }
-    std::fprintf(environment.streams.err, "%s\n", exit_code.error().context.c_str());
-  } catch (const CLI::ParseError& error) {
-    std::fprintf(environment.streams.err, "%s\n", error.what());
+  AddClientCommands({line.program(), environment});
+  const Result<int> exit_code = line.Run(words);
+  if (exit_code) {
+    return *exit_code;
   }
+  std::fprintf(environment.streams.err, "%s\n", exit_code.error().context.c_str());
   return kUsage;
 }
 

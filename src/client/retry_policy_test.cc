@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/backoff.h"
+#include "base/random.h"
 #include "client/failure.h"
 #include "client/testing_transport.h"
 
@@ -24,15 +26,15 @@ TEST(Diagnosis, OnlyExplicitRejectionsCountAsNotApplied) {
 
 // When a node runs low on memory, gRPC may abort any call, even one that has committed.
 TEST(Diagnosis, BareStatusCountsAsNotAppliedOnlyForRequestErrors) {
-  for (int code = 1; code <= static_cast<int>(StatusCode::UNAUTHENTICATED); ++code) {
-    const auto status = static_cast<StatusCode>(code);
+  for (int code = 1; code <= static_cast<int>(RpcCode::kUnauthenticated); ++code) {
+    const auto status = static_cast<RpcCode>(code);
     const bool is_fault_of_request =
-        status == StatusCode::INVALID_ARGUMENT || status == StatusCode::OUT_OF_RANGE ||
-        status == StatusCode::UNIMPLEMENTED || status == StatusCode::PERMISSION_DENIED ||
-        status == StatusCode::UNAUTHENTICATED || status == StatusCode::ABORTED;
+        status == RpcCode::kInvalidArgument || status == RpcCode::kOutOfRange ||
+        status == RpcCode::kUnimplemented || status == RpcCode::kPermissionDenied ||
+        status == RpcCode::kUnauthenticated || status == RpcCode::kAborted;
     EXPECT_EQ(Diagnose(FailsWith(status)).maybe_applied, !is_fault_of_request) << code;
   }
-  EXPECT_EQ(Diagnose(FailsWith(StatusCode::RESOURCE_EXHAUSTED)).remedy, Remedy::kRetrySameNode);
+  EXPECT_EQ(Diagnose(FailsWith(RpcCode::kResourceExhausted)).remedy, Remedy::kRetrySameNode);
 }
 
 TEST(Diagnosis, UnsentRequestWasNotApplied) {
@@ -47,17 +49,17 @@ TEST(Diagnosis, RedirectsOnlyIfALeaderIsNamed) {
 
 TEST(Diagnosis, UnknownReasonsFallBackToTheStatusCode) {
   Attempt attempt = FailsBecause(static_cast<Detail::Reason>(99));
-  attempt.code = StatusCode::INVALID_ARGUMENT;
+  attempt.code = RpcCode::kInvalidArgument;
   EXPECT_EQ(Diagnose(attempt), (Diagnosis{.kind = FailureKind::kInvalid}));
 }
 
 TEST(BackOff, StaysWithinItsBoundAndUsesAllOfIt) {
   Random random(3);
-  const BackOffLimits limits{.first = milliseconds(8), .last = milliseconds(50)};
+  const ExponentialBackoff limits{.first = milliseconds(8), .last = milliseconds(50)};
   for (int before = 0; before < 40; ++before) {
     milliseconds longest(0);
     for (int i = 0; i < 500; ++i) {
-      longest = std::max(longest, BackOff(limits, before, random));
+      longest = std::max(longest, FullJitter(limits.Delay(before), random));
     }
     EXPECT_EQ(longest, std::min(milliseconds(8) * (1 << std::min(before, 10)), milliseconds(50)));
   }

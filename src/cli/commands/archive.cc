@@ -6,21 +6,22 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/text/byte_size.h"
+#include "base/text/timestamp.h"
 #include "cli/archive/archive_catalog.h"
-#include "cli/byte_count.h"
+#include "cli/archive/moment_flags.h"
 #include "cli/commands/commands.h"
-#include "cli/json_output.h"
-#include "cli/moment_flags.h"
-#include "cli/text_table.h"
+#include "cli/common/json_output.h"
+#include "cli/common/text_table.h"
 
 namespace firn::cli {
 
 namespace {
 
-Json PointJson(const StatePoint& point) {
-  Json json{{"time", DescribeTime(point.time)}, {"revision", point.sequence.value}};
+JsonObject PointJson(const StatePoint& point) {
+  JsonObject json{{"time", text::Timestamp(point.time)}, {"revision", point.sequence.value}};
   if (const std::optional<ReplicaState> state = ReplicaStateAt(point)) {
-    json["etcd_revision"] = state->etcd.revision;
+    json.Set("etcd_revision", state->etcd.revision);
   }
   return json;
 }
@@ -32,8 +33,8 @@ TextRow SpanRow(const std::string& member, const HistorySpan& span) {
   const std::optional<ReplicaState> first = ReplicaStateAt(span.first);
   const std::optional<ReplicaState> last = ReplicaStateAt(span.last);
   return {member.empty() ? "-" : member,
-          DescribeTime(span.first.time),
-          DescribeTime(span.last.time),
+          text::Timestamp(span.first.time),
+          text::Timestamp(span.last.time),
           range(span.first.sequence.value, span.last.sequence.value),
           first && last ? range(first->etcd.revision, last->etcd.revision) : "-",
           std::string(Describe(span.cause))};
@@ -41,7 +42,7 @@ TextRow SpanRow(const std::string& member, const HistorySpan& span) {
 
 int ListArchives(const std::vector<FoundArchive>& archives, bool is_json) {
   std::vector<TextRow> rows{{"MEMBER", "FROM", "TO", "REVISIONS", "ETCD REVISIONS", "BEGAN WITH"}};
-  Json spans = Json::array();
+  JsonArray spans;
   int exit_code = kOk;
   for (const FoundArchive& archive : archives) {
     if (!archive.history) {
@@ -52,10 +53,10 @@ int ListArchives(const std::vector<FoundArchive>& archives, bool is_json) {
     const std::string member = archive.member ? archive.member->name() : "";
     for (const HistorySpan& span : *archive.history) {
       rows.push_back(SpanRow(member, span));
-      spans.push_back({{"member", member},
-                       {"first", PointJson(span.first)},
-                       {"last", PointJson(span.last)},
-                       {"cause", Describe(span.cause)}});
+      spans.Append(JsonObject{{"member", member},
+                              {"first", PointJson(span.first)},
+                              {"last", PointJson(span.last)},
+                              {"cause", Describe(span.cause)}});
     }
   }
   std::fputs((is_json ? JsonLine({{"spans", spans}}) : TextTable(rows)).c_str(), stdout);
@@ -78,7 +79,7 @@ Result<int> VerifyArchives(const std::vector<FoundArchive>& archives) {
     const std::string verdict =
         damaged == 0 ? "whole" : std::to_string(damaged) + " damaged or missing";
     std::printf("%s: %s, %s in %s objects\n", archive.store->Url().c_str(), verdict.c_str(),
-                Bytes(report->bytes).c_str(), std::to_string(report->objects).c_str());
+                text::RoundedSize(report->bytes).c_str(), std::to_string(report->objects).c_str());
     std::fflush(stdout);
   }
   if (exit_code != kOk) {

@@ -7,13 +7,13 @@
 #include <optional>
 
 #include "base/check.h"
+#include "base/text/byte_size.h"
 #include "cli/archive/archive_location.h"
-#include "cli/atomic_file.h"
-#include "cli/byte_count.h"
-#include "cli/client_command.h"
 #include "cli/commands/commands.h"
-#include "cli/private_files.h"
-#include "cli/progress_line.h"
+#include "cli/common/atomic_file.h"
+#include "cli/common/private_files.h"
+#include "cli/common/progress_line.h"
+#include "cli/store/client_command.h"
 #include "replica/backup/backup_format.h"
 #include "replica/backup/backup_reader.h"
 
@@ -62,8 +62,9 @@ int PrintBackup(const ClientContext& context, const std::string& name, const Bac
                               {"index", head.index},
                               {"term", head.term},
                               {"revision", head.revision}},
-                             name + ": " + Bytes(reader.offset()) + ", cluster " + cluster +
-                                 " up to revision " + std::to_string(head.revision) + "\n");
+                             name + ": " + text::RoundedSize(reader.offset()) + ", cluster " +
+                                 cluster + " up to revision " + std::to_string(head.revision) +
+                                 "\n");
 }
 
 }  // namespace
@@ -77,9 +78,8 @@ void AddBackupCommand(const ClientRoot& root) {
       "  firn restore monday.firn --data /var/lib/firn\n\n"
       "The backup contains every write acknowledged before it starts. The file is\n"
       "renamed into place once it is complete and synced.\n");
-  command.app()
-      .get_option("--timeout")
-      ->description("Seconds to wait for each response [120 once the transfer has started]");
+  command.argument("--timeout")
+      .Help("Seconds to wait for each response [120 once the transfer has started]");
   const auto& path = command.Required("FILE", "Output file or URL, or - for standard output");
   const bool& force = command.Flag("--force", "Overwrite an existing file");
   const bool& progress = command.Flag("--progress", "Show progress even without a terminal");

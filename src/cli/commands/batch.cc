@@ -5,9 +5,10 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cli/batch_lines.h"
 #include "cli/commands/commands.h"
-#include "cli/input.h"
+#include "cli/common/input.h"
+#include "cli/common/json_output.h"
+#include "cli/store/batch_lines.h"
 #include "cli/store/store_command.h"
 
 namespace firn::cli {
@@ -15,7 +16,7 @@ namespace firn::cli {
 namespace {
 
 // Totals of the batches applied so far.
-struct Progress {
+struct BatchProgress {
   std::uint64_t operations = 0;
   std::uint64_t batches = 0;
   std::uint64_t revision = 0;
@@ -34,7 +35,8 @@ Reply<WriteOutcome> WriteOperations(Store& store, const v1::BatchWriteRequest& b
 }
 
 // Input that fits in one batch is read completely before anything is sent.
-Outcome SendBatches(const ClientContext& context, Store& store, BatchLines& lines, Progress& done) {
+Outcome SendBatches(const ClientContext& context, Store& store, BatchLines& lines,
+                    BatchProgress& done) {
   for (bool has_warned = false;;) {
     FIRN_TRY_ASSIGN(const v1::BatchWriteRequest batch, lines.Next());
     if (!lines.warning().empty() && !std::exchange(has_warned, true)) {
@@ -52,10 +54,10 @@ Outcome SendBatches(const ClientContext& context, Store& store, BatchLines& line
   if (done.batches == 0) {
     return Error{ErrorCode::kInvalidArgument, "the batch is empty; expected 'put KEY VALUE' lines"};
   }
-  Json json{{"operations", done.operations}, {"revision", done.revision}};
+  JsonObject json{{"operations", done.operations}, {"revision", done.revision}};
   std::string text = std::to_string(done.operations) + " operations";
   if (done.batches > 1) {
-    json["batches"] = done.batches;
+    json.Set("batches", done.batches);
     text += " in " + std::to_string(done.batches) + " batches";
   }
   return context.PrintResult(json, text + ", revision " + std::to_string(done.revision) + "\n");
@@ -73,14 +75,14 @@ void AddBatchCommand(const ClientRoot& root) {
       "decoded.\n",
       StoreAccess::kCreate);
   const bool& literal = command.Flag("--literal", "Keep backslashes instead of decoding escapes");
-  command.app().get_option("--literal")->excludes("--escaped", "--hex", "--base64");
+  command.argument("--literal").Excludes({"--escaped", "--hex", "--base64"});
   const auto& file = command.Option("--file", "Read this file instead of standard input");
   const int& size = command.Option(
       "--at-once", "Operations per atomic batch (128 for etcd); longer input is split", 10'000,
-      CLI::Range(1, 1'000'000));
+      InRange(1, 1'000'000));
   command.Run([&, command](const ClientContext& context) -> Outcome {
     FIRN_TRY_ASSIGN(InputLines input, InputLines::Open(file, context.streams.in));
-    Progress done;
+    BatchProgress done;
     const int exit_code = context.Report(command.WithStore(context, [&](Store& store) {
       const BatchLimits limits = store.batch_limits();
       BatchLines lines(

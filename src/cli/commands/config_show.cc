@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
-#include "cli/setting_flags.h"
+#include "cli/commands/setting_flags.h"
+#include "cli/common/command_line.h"
 #include "server/config.h"
 #include "server/settings.h"
 
@@ -52,7 +52,7 @@ void AddConfigCommand(const Command& firn) {
   firn config show --config /etc/firn/firn.toml --memory 1GiB
 
 Prints each setting in configuration file syntax, with the source of its value.)");
-  AddSettingFlags(show.app());
+  AddSettingFlags(show);
   show.Run([show] { return ShowConfig(SourcesOf(show)); });
 }
 

@@ -17,15 +17,16 @@
 #include <utility>
 
 #include "base/check.h"
-#include "cli/child_process.h"
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
-#include "cli/demo_load.h"
-#include "cli/demo_script.h"
-#include "cli/error_report.h"
-#include "cli/input.h"
-#include "cli/path_kind.h"
-#include "cli/text_table.h"
+#include "cli/commands/demo_load.h"
+#include "cli/commands/demo_script.h"
+#include "cli/common/child_process.h"
+#include "cli/common/command_line.h"
+#include "cli/common/error_report.h"
+#include "cli/common/input.h"
+#include "cli/common/json_output.h"
+#include "cli/common/path_kind.h"
+#include "cli/common/text_table.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::cli {
@@ -158,10 +159,9 @@ struct DemoNode {
     if (process.HasEnded()) {
       return Error{ErrorCode::kIo, "a node exited during startup; see " + directory + "/log"};
     }
-    const Json ready =
-        Json::parse(ReadInput(directory + "/ready", nullptr).value_or(""), nullptr, false);
-    if (ready.contains("client") && ready["client"].is_string()) {
-      address = ready["client"].get<std::string>();
+    const auto ready = ParseJsonStrings(ReadInput(directory + "/ready", nullptr).value_or(""));
+    if (ready && ready->contains("client")) {
+      address = ready->at("client");
     }
     return !address.empty();
   }
@@ -466,8 +466,8 @@ Script steps are kill TARGET, pause TARGET, restart [NODE] and wait SECONDS, whe
 follower or a node ID. Finally restarts all nodes and verifies every write.
 Ctrl-C stops all nodes.)");
   const auto& data = command.Option("--data", "Keep the nodes' data and logs in this directory");
-  const int& nodes = command.Option("--nodes", "Number of nodes", 5, CLI::Range(1, 9));
-  const int& writers = command.Option("--writers", "Concurrent writers", 8, CLI::Range(1, 999));
+  const int& nodes = command.Option("--nodes", "Number of nodes", 5, InRange(1, 9));
+  const int& writers = command.Option("--writers", "Concurrent writers", 8, InRange(1, 999));
   const auto& script = command.Option("--script", "Fault injection steps, separated by semicolons");
   const double& seconds =
       command.Option<double>("--seconds", "Duration [until the script ends or you quit]");

@@ -8,15 +8,18 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cli/byte_count.h"
+#include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
-#include "cli/path_kind.h"
+#include "cli/commands/usage_output.h"
+#include "cli/common/json_output.h"
+#include "cli/common/path_kind.h"
 #include "cli/store/store_command.h"
-#include "cli/usage_output.h"
 #include "db/directory_source.h"
+#include "db/engine.h"
 #include "db/open_reader.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
+#include "firn/reader.h"
 #include "server/usage/space_usage.h"
 
 namespace firn::cli {
@@ -105,7 +108,8 @@ std::string SpaceText(const ClientContext& context, const SpaceReport& report) {
   const std::uint64_t total = report.bytes();
   std::vector<TextRow> rows{{"SIZE", "SHARE", "OLD", "KEYS", "PREFIX"}};
   const auto add = [&](const Space& space, const std::string& name) {
-    rows.push_back({Bytes(space.bytes), FixedPoint(100 * ShareOf(space.bytes, total), 1) + "%",
+    rows.push_back({text::RoundedSize(space.bytes),
+                    FixedPoint(100 * ShareOf(space.bytes, total), 1) + "%",
                     FixedPoint(100 * ShareOf(space.old_bytes, space.bytes), 0) + "%",
                     std::to_string(space.keys), name});
   };
@@ -123,35 +127,36 @@ std::string SpaceText(const ClientContext& context, const SpaceReport& report) {
   if (report.areas.empty()) {
     return "no such data in " + source + "\n";
   }
-  return FigureTable(std::move(rows)) + Bytes(total) + " in " + source +
+  return FigureTable(std::move(rows)) + text::RoundedSize(total) + " in " + source +
          ". All figures are estimates. OLD is overwritten, deleted, expired or history.\n";
 }
 
-Json SpaceJson(const ClientContext& context, const SpaceReport& report) {
+JsonObject SpaceJson(const ClientContext& context, const SpaceReport& report) {
   const std::uint64_t total = report.bytes();
-  const auto with = [total](Json json, const Space& space) {
-    json["bytes"] = space.bytes;
-    json["share"] = std::round(1e4 * ShareOf(space.bytes, total)) / 1e4;
-    json["old_bytes"] = space.old_bytes;
-    json["keys"] = space.keys;
+  const auto with = [total](JsonObject json, const Space& space) {
+    json.Set("bytes", space.bytes);
+    json.Set("share", std::round(1e4 * ShareOf(space.bytes, total)) / 1e4);
+    json.Set("old_bytes", space.old_bytes);
+    json.Set("keys", space.keys);
     return json;
   };
-  Json areas = Json::array();
+  JsonArray areas;
   for (const AreaSpace& area : report.areas) {
-    Json json{{"area", AreaName(report, area.area)}};
+    JsonObject json{{"area", AreaName(report, area.area)}};
     if (area.area == Area::kKeyspace) {
       AddBytes(json, "keyspace", area.keyspace, Notation::kLiteral);
     }
     json = with(std::move(json), area.total);
-    json["prefixes"] = Json::array();
+    JsonArray prefixes;
     for (const PrefixSpace& prefix : area.prefixes) {
-      Json named;
+      JsonObject named;
       AddBytes(named, "prefix", prefix.prefix, context.notation);
-      named["depth"] = prefix.depth;
-      json["prefixes"].push_back(with(std::move(named), prefix.space));
+      named.Set("depth", prefix.depth);
+      prefixes.Append(with(std::move(named), prefix.space));
     }
-    json["other"] = with({}, area.other);
-    areas.push_back(std::move(json));
+    json.Set("prefixes", prefixes);
+    json.Set("other", with({}, area.other));
+    areas.Append(json);
   }
   return {{"source", report.source}, {"estimated", true}, {"bytes", total}, {"areas", areas}};
 }
@@ -165,7 +170,7 @@ void AddDuCommand(const ClientRoot& root) {
                              "  firn du --data ./db --keyspace users --json\n",
                              StoreAccess::kRead);
   const PrefixFlags flags(command, 20);
-  command.app().get_option("--firn")->excludes("--etcd", "--data");
+  command.argument("--firn").Excludes({"--etcd", "--data"});
   command.Run([command, flags](const ClientContext& context) -> Outcome {
     FIRN_TRY(command.CheckFlags());
     const StoreFlags& store = command.store_flags();

@@ -7,12 +7,13 @@
 #include <optional>
 
 #include "base/check.h"
-#include "cli/atomic_file.h"
-#include "cli/byte_count.h"
+#include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
-#include "cli/prefix_end.h"
-#include "cli/private_files.h"
-#include "cli/progress_line.h"
+#include "cli/common/atomic_file.h"
+#include "cli/common/json_output.h"
+#include "cli/common/prefix_end.h"
+#include "cli/common/private_files.h"
+#include "cli/common/progress_line.h"
 #include "cli/store/store_command.h"
 #include "cli/transfer/directory_dump.h"
 #include "cli/transfer/dump_writer.h"
@@ -34,20 +35,19 @@ Exit codes: 0 success, 2 usage error or unfit format, 3 unavailable, 4 refused, 
 
 struct DumpFlags {
   void Declare(const Command& command) {
-    CLI::App& app = command.app();
-    app.add_option("FILE", path, "Output file, or - for standard output")->capture_default_str();
-    app.add_option("--format", format, "Format [by the name of FILE, else jsonl]")
-        ->check(CLI::IsMember({"jsonl", "csv", "tsv"}));
-    app.add_option("--start", start, "Start of the range (inclusive)");
-    app.add_option("--end", end, "End of the range (exclusive)");
-    app.add_option("--prefix", prefix, "Dump the keys with this prefix")
-        ->excludes("--start", "--end");
-    app.add_flag("--no-keyspaces", omits_keyspaces, "Dump only the keys outside of keyspaces")
-        ->excludes("--keyspace");
-    app.add_flag("--no-expiry", options.drops_expiry, "Omit expiry times and leases");
-    app.add_flag("--plain", options.is_plain, "CSV: for programs; no guards or byte order mark");
-    app.add_flag("--force", may_replace, "Overwrite an existing file");
-    app.add_flag("--progress", shows_progress, "Show progress even without a terminal");
+    command.Bind("FILE", path, "Output file, or - for standard output").ShowDefault();
+    command.Bind("--format", format, "Format [by the name of FILE, else jsonl]")
+        .Check(OneOf({"jsonl", "csv", "tsv"}));
+    command.Bind("--start", start, "Start of the range (inclusive)");
+    command.Bind("--end", end, "End of the range (exclusive)");
+    command.Bind("--prefix", prefix, "Dump the keys with this prefix")
+        .Excludes({"--start", "--end"});
+    command.Bind("--no-keyspaces", omits_keyspaces, "Dump only the keys outside of keyspaces")
+        .Excludes({"--keyspace"});
+    command.Bind("--no-expiry", options.drops_expiry, "Omit expiry times and leases");
+    command.Bind("--plain", options.is_plain, "CSV: for programs; no guards or byte order mark");
+    command.Bind("--force", may_replace, "Overwrite an existing file");
+    command.Bind("--progress", shows_progress, "Show progress even without a terminal");
   }
 
   Result<transfer::DumpOptions> ReadDumpOptions() const {
@@ -144,7 +144,7 @@ class DumpJob {
         database != nullptr ? transfer::EstimateKeys(*database, ScopeOf(keys)) : 0;
     transfer::DumpWriter writer(options, [&](std::string_view bytes) {
       if (has_progress) {
-        progress.ShowStep("dumping", writer.keys(), all, Bytes(bytes_ + bytes.size()));
+        progress.ShowStep("dumping", writer.keys(), all, text::RoundedSize(bytes_ + bytes.size()));
       }
       return Append(bytes);
     });
@@ -159,7 +159,8 @@ class DumpJob {
     progress.Clear();
     return context_.PrintResult(
         {{"file", flags_.path}, {"keys", writer.keys()}, {"size_bytes", bytes_}},
-        flags_.path + ": " + transfer::Counted(writer.keys(), "key") + ", " + Bytes(bytes_) + "\n");
+        flags_.path + ": " + transfer::Counted(writer.keys(), "key") + ", " +
+            text::RoundedSize(bytes_) + "\n");
   }
 
   Outcome ReadKeys(Store& store, const KeySpan& keys, transfer::RecordSink& sink) const {
@@ -206,9 +207,9 @@ class DumpJob {
 void AddDumpCommand(const ClientRoot& root) {
   const StoreCommand command(root, "dump", "Write keys as JSON Lines, CSV or TSV", "",
                              StoreAccess::kRead);
-  command.app().footer(kDumpHelp);
+  command.SetFooter(kDumpHelp);
   for (const char* notation : {"--base64", "--hex"}) {  // They would not apply to the file.
-    command.app().remove_option(command.app().get_option(notation));
+    command.RemoveArgument(notation);
   }
   auto& flags = command.New<DumpFlags>();
   flags.Declare(command);

@@ -3,8 +3,8 @@
 // `firn etcd token` prints an auth token.
 #include <cstdio>
 
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
+#include "cli/common/command_line.h"
 #include "cli/store/etcd_command.h"
 
 namespace firn::cli {
@@ -15,7 +15,7 @@ void AddEtcdTokenCommand(const Command& parent) {
     std::puts(connection.token().c_str());
     return kOk;
   });
-  token.app().get_option("--user")->required();
+  token.argument("--user").Required();
 }
 
 }  // namespace firn::cli

@@ -10,13 +10,13 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
-#include "cli/imported_database.h"
-#include "cli/notation.h"
-#include "cli/path_kind.h"
-#include "cli/paths.h"
-#include "cli/rocksdb_reader.h"
+#include "cli/common/command_line.h"
+#include "cli/common/notation.h"
+#include "cli/common/path_kind.h"
+#include "cli/common/paths.h"
+#include "cli/import/imported_database.h"
+#include "cli/import/rocksdb_reader.h"
 #include "env/posix_descriptor.h"
 #include "firn/database.h"
 
@@ -133,8 +133,7 @@ a release that can read the database.)");
   const auto& to = command.Required("--to", "Directory for the new database");
   const auto& library = command.Option("--library", "Path of librocksdb.so [the newest installed]");
   const auto& ttl = command.Option<std::int32_t>(
-      "--ttl", "For DBWithTTL: seconds after which values expire (0: never)", 0,
-      CLI::NonNegativeNumber);
+      "--ttl", "For DBWithTTL: seconds after which values expire (0: never)", 0, NonNegative());
   command.Run([&, command]() -> Result<int> {
     FIRN_TRY(RequireSource(from, PathKind::kRocksDB));
     FIRN_TRY(RequireTarget(to));

@@ -11,12 +11,13 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cli/blob_file_table.h"
-#include "cli/byte_count.h"
-#include "cli/client_command.h"
+#include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
-#include "cli/path_kind.h"
-#include "cli/text_table.h"
+#include "cli/common/blob_file_table.h"
+#include "cli/common/json_output.h"
+#include "cli/common/path_kind.h"
+#include "cli/common/text_table.h"
+#include "cli/store/client_command.h"
 #include "db/directory_format.h"
 #include "db/version/key_scale.h"
 #include "db/version/manifest.h"
@@ -66,8 +67,8 @@ std::vector<TextRow> SummaryRows(const Shapes& levels) {
         keys.push_back(scale.SpanOf(table.first, table.last));
       }
     }
-    rows.push_back({std::to_string(number), std::to_string(level.tables.size()), Bytes(level.bytes),
-                    BarOf(bytes, 16), BarOf(keys, 40)});
+    rows.push_back({std::to_string(number), std::to_string(level.tables.size()),
+                    text::RoundedSize(level.bytes), BarOf(bytes, 16), BarOf(keys, 40)});
   }
   return rows;
 }
@@ -124,12 +125,12 @@ Result<std::vector<BlobFileInfo>> LiveBlobFiles(Edits edits) {
   return files;
 }
 
-Json JsonOfBlobFiles(const std::vector<BlobFileInfo>& files) {
-  Json json = Json::array();
+JsonArray JsonOfBlobFiles(const std::vector<BlobFileInfo>& files) {
+  JsonArray json;
   for (const BlobFileInfo& file : files) {
-    json.push_back({{"name", file.name},
-                    {"size_bytes", file.size_bytes},
-                    {"garbage_bytes", file.garbage_bytes}});
+    json.Append(JsonObject{{"name", file.name},
+                           {"size_bytes", file.size_bytes},
+                           {"garbage_bytes", file.garbage_bytes}});
   }
   return json;
 }
@@ -164,7 +165,7 @@ std::string TextOf(const Tables& live) {
     levels[id.first].tables.push_back(KeysOf(table));
     levels[id.first].bytes += table.bytes();
     const TableProperties& properties = table.properties;
-    rows.push_back({std::to_string(id.first), id.second, Bytes(table.bytes()),
+    rows.push_back({std::to_string(id.first), id.second, text::RoundedSize(table.bytes()),
                     std::to_string(properties.entry_count),
                     std::to_string(properties.tombstone_count),
                     std::to_string(properties.smallest_sequence.value) + " to " +
@@ -176,39 +177,39 @@ std::string TextOf(const Tables& live) {
                         : TextTable(SummaryRows(levels)) + "\n" + TextTable(rows);
 }
 
-Json StepsOf(const Edits& edits) {
+JsonArray StepsOf(const Edits& edits) {
   const Tables live = LiveTables(edits);
   const KeyScale scale = ScaleOfHistory(edits, live);
-  Json steps = Json::array();
+  JsonArray steps;
   for (const VersionEdit& edit : edits) {
-    Json removed = Json::array();
+    JsonArray removed;
     for (const VersionEdit::Removed& each : edit.removed) {
-      removed.push_back(Describe(each.table));
+      removed.Append(Describe(each.table));
     }
-    Json added = Json::array();
+    JsonArray added;
     for (const auto& [level, table] : edit.added) {
       const TableProperties& properties = table.properties;
       const KeyScale::Span span = scale.SpanOf(table.smallest_key(), table.largest_key());
-      added.push_back({{"name", Describe(table.name)},
-                       {"level", level},
-                       {"bytes", table.bytes()},
-                       {"entries", properties.entry_count},
-                       {"deletes", properties.tombstone_count},
-                       {"oldest", properties.smallest_sequence.value},
-                       {"newest", properties.largest_sequence.value},
-                       {"from", Write(Notation::kEscaped, table.smallest_key())},
-                       {"to", Write(Notation::kEscaped, table.largest_key())},
-                       {"left", span.left},
-                       {"right", span.right}});
+      added.Append(JsonObject{{"name", Describe(table.name)},
+                              {"level", level},
+                              {"bytes", table.bytes()},
+                              {"entries", properties.entry_count},
+                              {"deletes", properties.tombstone_count},
+                              {"oldest", properties.smallest_sequence.value},
+                              {"newest", properties.largest_sequence.value},
+                              {"from", Write(Notation::kEscaped, table.smallest_key())},
+                              {"to", Write(Notation::kEscaped, table.largest_key())},
+                              {"left", span.left},
+                              {"right", span.right}});
     }
     if (!removed.empty() || !added.empty()) {
-      steps.push_back({{"removed", removed}, {"added", added}});
+      steps.Append(JsonObject{{"removed", removed}, {"added", added}});
     }
   }
   return steps;
 }
 
-Result<void> WritePage(const std::string& path, const Json& steps) {
+Result<void> WritePage(const std::string& path, const JsonArray& steps) {
   std::error_code missing;
   if (std::filesystem::file_size(path, missing) > 0 && !missing &&
       !FileStartsWith(*PosixFileSystem(), path, server::LevelsPageStart())) {
@@ -216,7 +217,7 @@ Result<void> WritePage(const std::string& path, const Json& steps) {
                  path + " is not a page of 'firn levels'; choose another file"};
   }
   std::ofstream file(path, std::ios::binary | std::ios::trunc);
-  file << server::LevelsPage(steps.dump());
+  file << server::LevelsPage(steps.Text());
   file.close();
   return file ? Result<void>() : Error{ErrorCode::kIo, "cannot write " + path};
 }
@@ -239,14 +240,14 @@ Result<void> DrawLevels(const ClientContext& context, const std::string& path,
   return {};
 }
 
-Json ToJson(const ClientContext& context, const v1::Level& level) {
-  Json tables = Json::array();
+JsonObject ToJson(const ClientContext& context, const v1::Level& level) {
+  JsonArray tables;
   for (const v1::SSTable& table : level.sstables()) {
-    Json json{
+    JsonObject json{
         {"name", table.name()}, {"size_bytes", table.size_bytes()}, {"entries", table.entries()}};
     AddBytes(json, "min_key", table.min_key(), context.notation);
     AddBytes(json, "max_key", table.max_key(), context.notation);
-    tables.push_back(std::move(json));
+    tables.Append(json);
   }
   return {{"level", level.level()},
           {"sorted", level.sorted()},
@@ -262,12 +263,12 @@ std::string LevelsText(const ClientContext& context, const v1::GetLevelsResponse
   for (const v1::Level& level : response.levels()) {
     LevelShape& shape = shapes[static_cast<int>(level.level())];
     shape.bytes = level.total_bytes();
-    limits[std::to_string(level.level())] = Bytes(level.max_bytes());
+    limits[std::to_string(level.level())] = text::RoundedSize(level.max_bytes());
     for (const v1::SSTable& table : level.sstables()) {
       shape.tables.push_back({table.min_key(), table.max_key(), table.entries()});
-      tables.push_back({std::to_string(level.level()), table.name(), Bytes(table.size_bytes()),
-                        std::to_string(table.entries()), context.Encode(table.min_key()),
-                        context.Encode(table.max_key())});
+      tables.push_back({std::to_string(level.level()), table.name(),
+                        text::RoundedSize(table.size_bytes()), std::to_string(table.entries()),
+                        context.Encode(table.min_key()), context.Encode(table.max_key())});
     }
   }
   std::vector<TextRow> levels = SummaryRows(shapes);
@@ -285,7 +286,7 @@ void AddLevelsCommand(const ClientRoot& root) {
                               "  firn levels /var/lib/app --html levels.html\n");
   const auto& directory = command.Option("DIR", "Read this database instead of querying a node");
   const auto& page = command.Option("--html", "Write an HTML animation of the history of DIR");
-  command.app().get_option("--html")->type_name("FILE");
+  command.argument("--html").Placeholder("FILE");
   command.Run([&](const ClientContext& context) -> Outcome {
     if (!directory.empty() || !page.empty()) {
       const Result<void> drawn = DrawLevels(context, directory, page);
@@ -295,9 +296,9 @@ void AddLevelsCommand(const ClientRoot& root) {
       return drawn ? kOk : kFailed;
     }
     FIRN_TRY_ASSIGN(const auto response, context.Call(v1::GetLevelsRequest()));
-    Json levels = Json::array();
+    JsonArray levels;
     for (const v1::Level& level : response.levels()) {
-      levels.push_back(ToJson(context, level));
+      levels.Append(ToJson(context, level));
     }
     std::vector<BlobFileInfo> blob_files;
     for (const v1::BlobFile& file : response.blob_files()) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `firn node` serves the JSON line protocol (cli/node) on the standard streams.
+#include "cli/node/node.h"
+
 #include <unistd.h>
 
 #include <cstdio>
@@ -8,11 +10,10 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "cli/commands/commands.h"
+#include "cli/common/path_kind.h"
 #include "cli/node/data_directory.h"
 #include "cli/node/handlers.h"
-#include "cli/node/node.h"
 #include "cli/node/stdio_loop.h"
-#include "cli/path_kind.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
 #include "server/stop_signals.h"

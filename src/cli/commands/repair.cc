@@ -2,6 +2,8 @@
 //
 // `firn repair` salvages a corrupt database into a new one, leaving the original unchanged. A
 // signal aborts it like any other failure: partial output is removed first.
+#include "db/repair.h"
+
 #include <unistd.h>
 
 #include <cinttypes>
@@ -9,15 +11,14 @@
 #include <filesystem>
 
 #include "base/random.h"
-#include "cli/byte_count.h"
-#include "cli/command_line.h"
+#include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
-#include "cli/error_report.h"
-#include "cli/file_owner.h"
-#include "cli/path_kind.h"
-#include "cli/paths.h"
-#include "cli/private_files.h"
-#include "db/repair.h"
+#include "cli/common/command_line.h"
+#include "cli/common/error_report.h"
+#include "cli/common/file_owner.h"
+#include "cli/common/path_kind.h"
+#include "cli/common/paths.h"
+#include "cli/common/private_files.h"
 #include "env/posix_file_system.h"
 #include "server/stop_signals.h"
 
@@ -51,7 +52,8 @@ class Progress {
     }
     if (is_terminal_ && read - shown_ >= kShownEvery) {
       shown_ = read;
-      std::fprintf(stderr, "\r%s of %s ", Bytes(read).c_str(), Bytes(all).c_str());
+      std::fprintf(stderr, "\r%s of %s ", text::RoundedSize(read).c_str(),
+                   text::RoundedSize(all).c_str());
     }
     return {};
   }

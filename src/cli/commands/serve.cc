@@ -18,12 +18,13 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
-#include "cli/command_line.h"
 #include "cli/commands/commands.h"
-#include "cli/error_report.h"
-#include "cli/path_kind.h"
-#include "cli/private_files.h"
-#include "cli/setting_flags.h"
+#include "cli/commands/setting_flags.h"
+#include "cli/common/command_line.h"
+#include "cli/common/error_report.h"
+#include "cli/common/json_output.h"
+#include "cli/common/path_kind.h"
+#include "cli/common/private_files.h"
 #include "env/posix_file_system.h"
 #include "env/scheduler.h"
 #include "env/thread_scheduler.h"
@@ -145,14 +146,14 @@ Result<void> WriteReadyFile(const server::Server& node, const std::string& path,
     return {};
   }
   const server::ServerAddresses& addresses = node.addresses();
-  const nlohmann::json ready = {{"cluster", FormatId(node.identity().cluster)},
-                                {"node", node.identity().node.value},
-                                {"process", ::getpid()},
-                                {"client", addresses.client},
-                                {"peer", addresses.peer},
-                                {"http", addresses.http},
-                                {"etcd", addresses.etcd}};
-  return ReplaceFile(path, ready.dump() + "\n", mode);
+  const JsonObject ready{{"client", addresses.client},
+                         {"cluster", FormatId(node.identity().cluster)},
+                         {"etcd", addresses.etcd},
+                         {"http", addresses.http},
+                         {"node", node.identity().node.value},
+                         {"peer", addresses.peer},
+                         {"process", ::getpid()}};
+  return ReplaceFile(path, JsonLine(ready), mode);
 }
 
 // Earlier releases left the data world-readable.
@@ -328,7 +329,7 @@ configuration file. `firn config show` prints the effective settings. On SIGTERM
 transfers leadership, finishes the requests in flight, flushes its memtables and exits.
 
 Exit codes: 0 clean shutdown, 1 failure, 2 invalid settings.)");
-  AddSettingFlags(serve.app());
+  AddSettingFlags(serve);
   serve.Run([serve] { return RunServe(SourcesOf(serve)); });
 }
 

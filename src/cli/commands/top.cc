@@ -14,10 +14,12 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cli/byte_count.h"
-#include "cli/client_command.h"
+#include "base/text/ascii.h"
+#include "base/text/byte_size.h"
 #include "cli/commands/commands.h"
-#include "cli/usage_output.h"
+#include "cli/commands/usage_output.h"
+#include "cli/common/json_output.h"
+#include "cli/store/client_command.h"
 #include "env/thread_scheduler.h"
 
 namespace firn::cli {
@@ -209,7 +211,7 @@ class ClusterLoad {
 
 TextRow RatesRow(const LoadRates& rates, const std::string& name) {
   const auto bytes = [](double rate) {
-    return Bytes(static_cast<std::uint64_t>(std::round(rate)));
+    return text::RoundedSize(static_cast<std::uint64_t>(std::round(rate)));
   };
   return {FixedPoint(rates.requests, 1), bytes(rates.bytes_in), bytes(rates.bytes_out),
           FixedPoint(1000 * rates.seconds, 1), name};
@@ -236,8 +238,7 @@ std::string LoadText(const ClientContext& context, const std::vector<WatchedMemb
       RatesRow(load.total(), "total of " + std::to_string(answered) + " of " +
                                  std::to_string(members.size()) + " members")};
   for (const std::string& dimension : view.dimensions) {
-    std::string title = dimension;
-    std::ranges::transform(title, title.begin(), [](char c) { return c - 'a' + 'A'; });
+    const std::string title = text::UpperCase(dimension);
     rows.insert(rows.end(), {TextRow(rows.front().size()), header(title)});
     LoadRates other;
     for (const LoadRow& row : load.RowsBy(dimension, other)) {
@@ -256,40 +257,42 @@ std::string LoadText(const ClientContext& context, const std::vector<WatchedMemb
   return text + FigureTable(std::move(rows));
 }
 
-Json WithRates(Json json, const LoadRates& rates) {
+JsonObject WithRates(JsonObject json, const LoadRates& rates) {
   const auto rounded = [](double rate) { return std::round(100 * rate) / 100; };
-  json["requests_per_second"] = rounded(rates.requests);
-  json["bytes_in_per_second"] = rounded(rates.bytes_in);
-  json["bytes_out_per_second"] = rounded(rates.bytes_out);
-  json["ms_per_second"] = rounded(1000 * rates.seconds);
+  json.Set("requests_per_second", rounded(rates.requests));
+  json.Set("bytes_in_per_second", rounded(rates.bytes_in));
+  json.Set("bytes_out_per_second", rounded(rates.bytes_out));
+  json.Set("ms_per_second", rounded(1000 * rates.seconds));
   return json;
 }
 
-Json LoadJson(const ClientContext& context, const std::vector<WatchedMember>& members,
-              const LoadView& view) {
+JsonObject LoadJson(const ClientContext& context, const std::vector<WatchedMember>& members,
+                    const LoadView& view) {
   const ClusterLoad load(members, view);
-  Json json{{"estimated", true}, {"members", Json::array()}};
+  JsonArray watched;
   for (const WatchedMember& member : members) {
-    json["members"].push_back(
-        {{"node_id", member.node}, {"address", member.address}, {"seconds", member.seconds}});
+    JsonObject json{
+        {"node_id", member.node}, {"address", member.address}, {"seconds", member.seconds}};
     if (member.failure) {
-      json["members"].back()["error"] = member.failure->Describe();
+      json.Set("error", member.failure->Describe());
     }
+    watched.Append(json);
   }
-  json["total"] = WithRates({}, load.total());
+  JsonObject json{{"estimated", true}, {"members", watched}};
+  json.Set("total", WithRates({}, load.total()));
   for (const std::string& dimension : view.dimensions) {
     LoadRates other;
-    Json rows = Json::array();
+    JsonArray rows;
     for (const LoadRow& row : load.RowsBy(dimension, other)) {
-      Json named;
+      JsonObject named;
       AddBytes(named, dimension, row.name, row.api.empty() ? Notation::kLiteral : context.notation);
       if (!row.api.empty()) {
-        named["api"] = row.api;
-        named["depth"] = row.depth;
+        named.Set("api", row.api);
+        named.Set("depth", row.depth);
       }
-      rows.push_back(WithRates(std::move(named), row.rates));
+      rows.Append(WithRates(std::move(named), row.rates));
     }
-    json["by_" + dimension] = {{"rows", rows}, {"other", WithRates({}, other)}};
+    json.Set("by_" + dimension, JsonObject{{"rows", rows}, {"other", WithRates({}, other)}});
   }
   return json;
 }
@@ -357,15 +360,13 @@ void AddTopCommand(const ClientRoot& root) {
                               "  firn top --json --interval 10\n");
   const PrefixFlags flags(command, 10);
   const bool& only_etcd = command.Flag("--etcd", "Show only the calls of etcd's API");
-  command.app().get_option("--firn")->excludes("--etcd");
+  command.argument("--firn").Excludes({"--etcd"});
   auto& dimensions = command.New<std::vector<std::string>>({"client", "user", "prefix"});
-  command.app()
-      .add_option("--by", dimensions, "Comma-separated tables to show [client,user,prefix]")
-      ->delimiter(',')
-      ->allow_extra_args(false)
-      ->check(CLI::IsMember({"client", "user", "prefix", "method"}));
+  command.Bind("--by", dimensions, "Comma-separated tables to show [client,user,prefix]")
+      .CommaSeparated()
+      .Check(OneOf({"client", "user", "prefix", "method"}));
   const double& interval = command.Option<double>("--interval", "Seconds to measure for each table",
-                                                  2, CLI::Range(0.1, 30.0));
+                                                  2, InRange(0.1, 30.0));
   const std::uint64_t& count =
       UnsignedOption(command, "--count",
                      "Number of refreshes, where 0 is no limit [0 on a terminal, otherwise 1]");

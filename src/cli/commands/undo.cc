@@ -10,11 +10,16 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/text/timestamp.h"
 #include "cli/archive/archive_restore.h"
-#include "cli/client_command.h"
+#include "cli/archive/moment_flags.h"
 #include "cli/commands/commands.h"
-#include "cli/moment_flags.h"
+#include "cli/common/json_output.h"
+#include "cli/store/client_command.h"
+#include "cli/store/etcd_connection.h"
+#include "cli/store/stores.h"
 #include "cli/undo/prefix_undo.h"
+#include "db/engine.h"
 #include "env/thread_scheduler.h"
 #include "replica/historical_reader.h"
 
@@ -64,7 +69,7 @@ client::Reply<UndoCluster> DiscoverCluster(const ClientContext& context,
   UndoCluster cluster{.etcd_url = request.etcd_url};
   if (!request.etcd_url.empty() && !request.archive_url.empty()) {
     FIRN_TRY_ASSIGN(const auto etcd, ConnectToEtcd(context, request.etcd_url));
-    FIRN_TRY_ASSIGN(cluster.id, AskEtcdClusterId(*etcd));
+    FIRN_TRY_ASSIGN(cluster.id, etcd->AskClusterId());
   } else {
     std::string endpoint;
     FIRN_TRY_ASSIGN(const auto first,
@@ -139,7 +144,7 @@ Result<FoundMoment> AwaitMoment(const UndoCluster& cluster, const UndoRequest& r
 
 std::vector<PrefixUndo> PlanUndos(const ClientContext& context, const UndoCluster& cluster,
                                   const UndoRequest& request) {
-  using Connection = client::Reply<std::unique_ptr<LiveKeys>>;
+  using Connection = client::Reply<std::unique_ptr<Store>>;
   std::vector<PrefixUndo> undos;
   if (request.api != "etcd") {
     undos.emplace_back(context, request.options, PrefixUndo::Api::kFirn, [&]() -> Connection {
@@ -148,18 +153,18 @@ std::vector<PrefixUndo> PlanUndos(const ClientContext& context, const UndoCluste
         return client::Failure{client::FailureKind::kInvalid,
                                "--endpoints and --etcd-endpoint name different clusters"};
       }
-      return NewFirnKeys(context);
+      return NewFirnStore(*context.client, context.options);
     });
   }
   if (request.api != "firn") {
     undos.emplace_back(context, request.options, PrefixUndo::Api::kEtcd, [&]() -> Connection {
       FIRN_TRY_ASSIGN(auto etcd, ConnectToEtcd(context, cluster.etcd_url));
-      FIRN_TRY_ASSIGN(const std::uint64_t id, AskEtcdClusterId(*etcd));
+      FIRN_TRY_ASSIGN(const std::uint64_t id, etcd->AskClusterId());
       if (id != cluster.id) {
         return InvalidRequest(cluster.etcd_url +
                               " belongs to another cluster: check --etcd-endpoint");
       }
-      return NewEtcdKeys(std::move(etcd));
+      return NewEtcdStore(std::move(etcd));
     });
   }
   return undos;
@@ -167,13 +172,13 @@ std::vector<PrefixUndo> PlanUndos(const ClientContext& context, const UndoCluste
 
 void PrintUndoResult(const ClientContext& context, const FoundMoment& moment,
                      const std::vector<PrefixUndo>& undos, bool is_dry_run) {
-  Json json{{"archive", moment.archive.store->Url()},
-            {"time", DescribeTime(moment.point.time)},
-            {"revision", moment.point.sequence.value},
-            {"dry_run", is_dry_run}};
+  JsonObject json{{"archive", moment.archive.store->Url()},
+                  {"time", text::Timestamp(moment.point.time)},
+                  {"revision", moment.point.sequence.value},
+                  {"dry_run", is_dry_run}};
   std::string text;
   for (const PrefixUndo& undo : undos) {
-    json[undo.api_name()] = undo.SummaryJson();
+    json.Set(undo.api_name(), undo.SummaryJson());
     text += undo.keys() == 0 ? "" : undo.Summary();
   }
   context.PrintResult(json, text);
@@ -189,7 +194,7 @@ Outcome RunUndo(const ClientContext& context, const UndoRequest& request) {
   }
   if (request.wanted.time) {  // An age would name a later moment the next time.
     context.Warn("to repeat this undo, use --to " +
-                 DescribeTime(request.wanted.time->time_since_epoch()));
+                 text::Timestamp(request.wanted.time->time_since_epoch()));
   }
   FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> store, OpenPastStore(moment));
   const HistoricalReader past(store, store->TakeSnapshot());
@@ -233,7 +238,7 @@ void AddUndoCommand(const ClientRoot& root) {
   const bool& includes_expired =
       command.Flag("--expired", "Also bring back keys whose lease has ended, without a lease");
   const auto& api = command.Option<std::string>("--api", "Only the keys of this API", "",
-                                                CLI::IsMember({"firn", "etcd"}));
+                                                OneOf({"firn", "etcd"}));
   const auto& archive = command.Option("--archive", "URL of the archive [as the nodes report it]");
   const auto& etcd = command.Option("--etcd-endpoint", "Address of the etcd API [likewise]");
   command.Run([&, moment](const ClientContext& context) -> Outcome {

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cli/client_command.h"
+#include "cli/store/client_command.h"
 #include "cli/store/store.h"
 #include "client/retry_loop.h"
 
@@ -55,6 +55,8 @@ class EtcdConnection {
   // timeout applies to each response. Nothing is retried.
   Reply<Done> ReadStream(const char* path, const Message& request, Message& response,
                          const std::function<bool()>& on_response);
+
+  Reply<std::uint64_t> AskClusterId();
 
   // Replaces the token.
   Reply<Done> LogIn(const std::string& name, const std::string& password);

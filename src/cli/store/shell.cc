@@ -12,12 +12,13 @@
 #include <utility>
 
 #include "base/check.h"
-#include "cli/blob_file_table.h"
-#include "cli/byte_count.h"
-#include "cli/input.h"
-#include "cli/notation.h"
+#include "base/text/byte_size.h"
+#include "cli/common/blob_file_table.h"
+#include "cli/common/input.h"
+#include "cli/common/json_output.h"
+#include "cli/common/notation.h"
+#include "cli/common/text_table.h"
 #include "cli/store/key_actions.h"
-#include "cli/text_table.h"
 
 namespace firn::cli {
 namespace {
@@ -177,7 +178,7 @@ class ShellCommands {
   Outcome Keyspaces(const Words& /*words*/) {
     FIRN_TRY_ASSIGN(const std::vector<std::string> names, database().Keyspaces());
     for (const std::string& name : names) {
-      Json json;
+      JsonObject json;
       AddBytes(json, "keyspace", name, Notation::kLiteral);
       session_.context.PrintResult(json, Escape(name) + "\n");
     }
@@ -195,11 +196,11 @@ class ShellCommands {
     std::vector<TextRow> tables{{"LEVEL", "TABLE", "SIZE", "ENTRIES", "FROM", "TO"}};
     for (const LevelInfo& level : database().Levels()) {
       levels.push_back({std::to_string(level.level), std::to_string(level.tables.size()),
-                        Bytes(level.total_bytes), Bytes(level.max_bytes)});
+                        text::RoundedSize(level.total_bytes), text::RoundedSize(level.max_bytes)});
       for (const TableInfo& table : level.tables) {
-        tables.push_back({std::to_string(level.level), table.name, Bytes(table.size_bytes),
-                          std::to_string(table.entries), Escape(table.min_key),
-                          Escape(table.max_key)});
+        tables.push_back({std::to_string(level.level), table.name,
+                          text::RoundedSize(table.size_bytes), std::to_string(table.entries),
+                          Escape(table.min_key), Escape(table.max_key)});
       }
     }
     return Print(TextTable(levels) + (tables.size() > 1 ? "\n" + TextTable(tables) : "") +

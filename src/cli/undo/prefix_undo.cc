@@ -5,7 +5,8 @@
 #include <numeric>
 
 #include "base/check.h"
-#include "cli/prefix_end.h"
+#include "cli/common/json_output.h"
+#include "cli/common/prefix_end.h"
 #include "etcd/range.h"
 #include "replica/command.h"
 
@@ -14,6 +15,8 @@ namespace {
 
 using Fate = UndoKey::Fate;
 
+// Half of what etcd allows in a transaction by default.
+constexpr std::size_t kUndoBatchKeys = 64;
 // A batch ends with the key that exceeds this.
 constexpr std::size_t kUndoBatchBytes = std::size_t{512} << 10;
 
@@ -75,17 +78,16 @@ Result<std::string> PrefixUndo::ReadEtcdBatch(const etcd::RowReader& past,
 }
 
 client::Reply<Done> PrefixUndo::RunBatch(std::span<UndoKey> batch) {
-  std::vector<UndoKey*> keys;
-  for (UndoKey& key : batch) {
-    keys.push_back(&key);
+  std::vector<std::string_view> keys;
+  for (const UndoKey& key : batch) {
+    keys.push_back(key.key);
   }
-  FIRN_TRY(live_->Compare(keys));
-  for (UndoKey& key : batch) {
-    FIRN_TRY(Decide(key));
+  FIRN_TRY_ASSIGN(const StoredValues live, live_->GetEach(keys));
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    FIRN_TRY(Decide(batch[i], live[i]));
   }
-  std::erase_if(keys, [](const UndoKey* key) { return !key->is_to_write(); });
-  if (!keys.empty() && !options_.is_dry_run) {
-    FIRN_TRY(live_->Write(keys));
+  if (!options_.is_dry_run) {
+    FIRN_TRY(WriteBack(batch));
   }
   for (const UndoKey& key : batch) {
     Record(key);
@@ -94,16 +96,61 @@ client::Reply<Done> PrefixUndo::RunBatch(std::span<UndoKey> batch) {
 }
 
 // A key whose lease has ended would be gone by now anyway. It may be a lock.
-client::Reply<Done> PrefixUndo::Decide(UndoKey& key) {
+client::Reply<Done> PrefixUndo::Decide(UndoKey& key, const std::optional<StoredValue>& live) {
+  if (live) {
+    key.live_revision = live->revision;
+    key.fate = live->value == key.value ? Fate::kUnchanged : Fate::kChanged;
+  }
   if (key.fate == Fate::kChanged && options_.overwrites) {
     key.fate = Fate::kRevert;
   }
   if (key.is_to_write() && key.lease != 0) {
-    FIRN_TRY_ASSIGN(const bool has_lease, live_->HasLease(key.lease));
+    FIRN_TRY_ASSIGN(const bool has_lease, HasLease(key.lease));
     if (!has_lease) {
       key.lease = 0;
       key.has_lost_lease = true;
       key.fate = options_.includes_expired ? key.fate : Fate::kLeaseEnded;
+    }
+  }
+  return Done{};
+}
+
+client::Reply<bool> PrefixUndo::HasLease(std::int64_t lease) {
+  constexpr std::size_t kCachedLeasesMax = 10'000;
+  if (leases_.size() == kCachedLeasesMax) {
+    leases_.clear();
+  }
+  if (!leases_.contains(lease)) {
+    FIRN_TRY_ASSIGN(const auto ttl, live_->LeaseTtl(lease));
+    leases_[lease] = ttl.has_value();
+  }
+  return leases_[lease];
+}
+
+client::Reply<Done> PrefixUndo::WriteBack(std::span<UndoKey> batch) {
+  std::vector<GuardedPut> puts;
+  for (const UndoKey& key : batch) {
+    if (key.is_to_write()) {
+      puts.push_back({key.key, key.value, key.lease, key.live_revision});
+    }
+  }
+  if (puts.empty()) {
+    return Done{};
+  }
+  FIRN_TRY_ASSIGN(const std::vector<PutOutcome> outcomes, live_->PutEach(puts));
+  auto outcome = outcomes.begin();
+  for (UndoKey& key : batch) {
+    if (!key.is_to_write()) {
+      continue;
+    }
+    switch (*outcome++) {
+      case PutOutcome::kApplied: break;
+      case PutOutcome::kKeyChanged: key.fate = Fate::kChanged; break;
+      case PutOutcome::kTooLarge: key.fate = Fate::kTooLarge; break;
+      case PutOutcome::kLeaseEnded:
+        key.fate = Fate::kLeaseEnded;
+        leases_.erase(key.lease);
+        break;
     }
   }
   return Done{};
@@ -115,7 +162,7 @@ void PrefixUndo::Record(const UndoKey& key) {
   leases_kept_ += key.is_to_write() && key.lease != 0 ? 1 : 0;
   leases_dropped_ += key.is_to_write() && key.has_lost_lease ? 1 : 0;
   if (key.fate == Fate::kTooLarge || (options_.is_dry_run && key.fate != Fate::kUnchanged)) {
-    Json json{{"api", api_name()}, {"outcome", kFateNames[fate]}};
+    JsonObject json{{"api", api_name()}, {"outcome", kFateNames[fate]}};
     AddBytes(json, "key", key.key, context_.notation);
     context_.PrintResult(json, std::string(api_name()) + "\t" + kFateActions[fate] + "\t" +
                                    context_.Encode(key.key) + "\n");
@@ -145,13 +192,13 @@ std::string PrefixUndo::Summary() const {
   return text;
 }
 
-Json PrefixUndo::SummaryJson() const {
-  Json json{{"keys", keys()}};
+JsonObject PrefixUndo::SummaryJson() const {
+  JsonObject json{{"keys", keys()}};
   for (std::size_t fate = 0; fate < counts_.size(); ++fate) {
-    json[kFateNames[fate]] = counts_[fate];
+    json.Set(kFateNames[fate], counts_[fate]);
   }
-  json["leases_kept"] = leases_kept_;
-  json["leases_dropped"] = leases_dropped_;
+  json.Set("leases_kept", leases_kept_);
+  json.Set("leases_dropped", leases_dropped_);
   return json;
 }
 
