@@ -4,8 +4,7 @@ import json
 import signal
 import subprocess
 
-from program import PROGRAM, try_run
-from waiting import SECONDS_MAX
+from program import COMMAND_SECONDS_MAX, PROGRAM, try_run
 
 FIGURES = {"operations_per_second", "keys_per_second", "p50_us", "p99_us", "p999_us", "max_us",
            "server_cpu_us_per_op", "client_cpu_us_per_op", "client_cpu_share", "resident_peak_mib",
@@ -68,7 +67,7 @@ def test_interrupt_reports_partial_results_and_cleans_up(scratch):
                 break
         bench.send_signal(signal.SIGINT)
         rest = bench.stderr.read()
-        assert bench.wait(SECONDS_MAX) == 1, rest
+        assert bench.wait(COMMAND_SECONDS_MAX) == 1, rest
         assert "interrupted" in rest
 
 

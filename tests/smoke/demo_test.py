@@ -8,8 +8,7 @@ import subprocess
 
 import pytest
 
-from program import PROGRAM, try_run
-from waiting import SECONDS_MAX
+from program import COMMAND_SECONDS_MAX, PROGRAM, try_run
 
 
 def processes_of(directory):
@@ -54,7 +53,7 @@ def test_interrupt_stops_all_nodes(data):
         assert len(processes_of(data)) == 4
         demo.send_signal(signal.SIGINT)
         rest = demo.stdout.read()
-        assert demo.wait(SECONDS_MAX) == 0, rest
+        assert demo.wait(COMMAND_SECONDS_MAX) == 0, rest
         assert "lost 0" in rest
 
 
@@ -67,8 +66,8 @@ def test_killing_the_demo_kills_its_nodes(data):
         ended = os.pidfd_open(node)
         try:
             demo.kill()
-            demo.wait(SECONDS_MAX)
-            assert select.select([ended], [], [], SECONDS_MAX)[0]
+            demo.wait(COMMAND_SECONDS_MAX)
+            assert select.select([ended], [], [], COMMAND_SECONDS_MAX)[0]
         finally:
             os.close(ended)
 

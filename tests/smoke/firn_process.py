@@ -6,8 +6,7 @@ import os
 import subprocess
 import tempfile
 
-from program import PROGRAM
-from waiting import SECONDS_MAX
+from program import COMMAND_SECONDS_MAX, PROGRAM
 
 INIT = {"type": "init", "node_id": "n1", "node_ids": ["n1"]}
 
@@ -34,7 +33,7 @@ class Node:
     def __exit__(self, *unused):
         if self.process.poll() is None:
             self.process.kill()
-        self.process.wait(SECONDS_MAX)
+        self.process.wait(COMMAND_SECONDS_MAX)
         with contextlib.suppress(BrokenPipeError):
             self.process.stdin.close()
         self.process.stdout.close()
@@ -67,7 +66,7 @@ class Node:
     def finish(self):
         """Closes the input and returns the exit code."""
         self.process.stdin.close()
-        return self.process.wait(SECONDS_MAX)
+        return self.process.wait(COMMAND_SECONDS_MAX)
 
     def report(self):
         """What the node has written to standard error so far."""

@@ -7,14 +7,14 @@ import json
 import random
 
 from firn_process import INIT, Node, line_of
-from waiting import SECONDS_MAX
+from program import COMMAND_SECONDS_MAX
 
 
 def converse(data):
     """Feeds `data` to a fresh node. Returns the response bodies and error reports."""
     with Node() as node:
         # The responses are small enough that a single-threaded exchange cannot block.
-        output, _ = node.process.communicate(data, timeout=SECONDS_MAX)
+        output, _ = node.process.communicate(data, timeout=COMMAND_SECONDS_MAX)
         assert node.process.returncode == 0, node.report()
         lines = output.decode("ascii").splitlines()
         for line in lines:

@@ -6,7 +6,7 @@ import signal
 import pytest
 
 from firn_process import Node
-from waiting import SECONDS_MAX
+from program import COMMAND_SECONDS_MAX
 
 
 def test_exits_and_cleans_up_at_end_of_input(directory):
@@ -26,7 +26,7 @@ def test_exits_cleanly_on_signals(directory, number):
         node.init()
         node.ask(type="wal_append", payload="x")
         node.process.send_signal(number)
-        assert node.process.wait(SECONDS_MAX) == 0, node.report()
+        assert node.process.wait(COMMAND_SECONDS_MAX) == 0, node.report()
         assert os.listdir(directory) == []
         assert node.receive() is None
 
@@ -45,7 +45,7 @@ def test_signal_in_mid_stream_keeps_acknowledged_writes(directory):
         node.process.send_signal(signal.SIGTERM)
         while node.receive() is not None:
             answered += 1
-        assert node.process.wait(SECONDS_MAX) == 0, node.report()
+        assert node.process.wait(COMMAND_SECONDS_MAX) == 0, node.report()
     with Node(data) as node:
         node.init()
         entries = node.ask(type="memtable_scan")["entries"]
@@ -61,7 +61,7 @@ def test_handles_a_signal_while_output_is_blocked(directory):
         # After one byte, the node is blocked on a response that exceeds the pipe buffer.
         assert node.process.stdout.read(1) == b"{"
         node.process.send_signal(signal.SIGTERM)
-        assert node.process.wait(SECONDS_MAX) == 1
+        assert node.process.wait(COMMAND_SECONDS_MAX) == 1
         assert "unread replies" in node.report()
         assert os.listdir(directory) == []
 
@@ -72,7 +72,7 @@ def test_exits_with_an_error_when_output_is_closed(directory):
         node.process.stdout.close()
         node.send(type="lsm_level_info")
         node.process.stdin.flush()
-        assert node.process.wait(SECONDS_MAX) == 1
+        assert node.process.wait(COMMAND_SECONDS_MAX) == 1
         assert "write standard output" in node.report()
         assert os.listdir(directory) == []
 
@@ -82,7 +82,7 @@ def test_a_directory_in_use_is_refused(directory):
     with Node(data) as first:
         first.init()
         with Node(data) as second:
-            assert second.process.wait(SECONDS_MAX) == 1
+            assert second.process.wait(COMMAND_SECONDS_MAX) == 1
             assert "busy: " in second.report()
         assert first.ask(type="memtable_put", key="a", value="1")["size_bytes"] == 2
 

@@ -5,9 +5,8 @@ import urllib.request
 
 import pytest
 
-from program import run, try_run
+from program import COMMAND_SECONDS_MAX, run, try_run
 from servers import ANY_PORT, FirnWithStubs, NotReady
-from waiting import SECONDS_MAX
 
 
 def ways_to_save(text):
@@ -23,7 +22,7 @@ def _server(tmp_path_factory):
                              ("role/add", {"name": "root"}),
                              ("user/grant", {"user": "root", "role": "root"}), ("enable", {})):
             urllib.request.urlopen(f"http://{server.addresses['etcd']}/v3/auth/{path}",
-                                   json.dumps(fields).encode(), timeout=SECONDS_MAX).close()
+                                   json.dumps(fields).encode(), timeout=COMMAND_SECONDS_MAX).close()
         server.token = log_in(server, "root:pw é\r").stdout.strip()
         yield server
 
