@@ -98,7 +98,7 @@ class Shell(contextlib.ExitStack):
     def await_success(self, command: str) -> None:
         """Repeats the command until it succeeds."""
         until(lambda: SUCCEEDED in self.run(f"if {command}; then echo {SUCCEEDED}; fi"),
-              command, self, interval=0.2)
+              command, self, seconds=BLOCK_SECONDS_MAX, interval=0.2)
 
     def log(self) -> str:
         """The end of the last commands' output, and of each log in the directory."""
