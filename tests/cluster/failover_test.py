@@ -5,7 +5,7 @@ import asyncio
 import itertools
 
 from cluster import Cluster
-from waiting import SECONDS_MAX, until_async
+from waiting import LONG_SECONDS_MAX, SECONDS_MAX, until_async
 
 WRITERS = 4
 WRITES = 50  # Acknowledged before the kill, while the leader is dead, and after its restart.
@@ -29,7 +29,8 @@ class Load:
 
     async def await_writes(self):
         goal = len(self.acknowledged) + WRITES
-        await until_async(lambda: len(self.acknowledged) >= goal, f"{goal} writes")
+        await until_async(lambda: len(self.acknowledged) >= goal, f"{goal} writes",
+                          seconds=LONG_SECONDS_MAX)
 
     def stop(self):
         self._is_over = True

@@ -14,7 +14,7 @@ import subprocess
 import time
 
 import firn
-from waiting import until_async
+from waiting import LONG_SECONDS_MAX, until_async
 
 PROGRAM = os.environ.get("FIRN_HISTORY_CHECK", "build/program/tests/simulation/history_check")
 CHECK_SECONDS_MAX = 120
@@ -22,7 +22,6 @@ KEYS = 3
 CALLS_PER_KEY = 150  # Keys are rotated, because short histories are faster to check.
 ABSENT = 0
 CALL_SECONDS_MAX = 30
-WRITING_SECONDS_MAX = 600
 READ_SECONDS_MAX = 1  # For a read pinned to one node, which may be partitioned.
 
 
@@ -87,7 +86,7 @@ class Workload:
                     task.result()
             return self.writes >= goal
 
-        await until_async(has_written, f"{goal} writes", seconds=WRITING_SECONDS_MAX, interval=0.01)
+        await until_async(has_written, f"{goal} writes", seconds=LONG_SECONDS_MAX, interval=0.01)
 
     async def check(self):
         """Stops, rereads every key via the nodes in turn, and checks the history."""

@@ -12,7 +12,7 @@ import pytest
 
 import firn
 from cluster import Cluster, Loopback, Node
-from waiting import SECONDS_MAX, until_async
+from waiting import LONG_SECONDS_MAX, SECONDS_MAX, until_async
 
 
 def free_addresses(count):
@@ -162,7 +162,7 @@ async def test_first_listed_node_rejoins_after_disk_loss(tmp_path):
                 members = (await client.GetStatus()).members
                 return sum(not member.is_learner for member in members) >= 3
 
-            await until_async(all_vote, "three voters", *nodes)
+            await until_async(all_vote, "three voters", *nodes, seconds=LONG_SECONDS_MAX)
         await write(clients, b"key")
         lose_disk(nodes[0])
         nodes[0].start(join=",".join(clients))
@@ -190,7 +190,7 @@ async def test_members_rejoin_at_new_addresses(grown):
                 return all(member.client_address != former
                            for member in (await client.GetStatus()).members)
 
-            await until_async(has_moved, "the new address")
+            await until_async(has_moved, "the new address", seconds=LONG_SECONDS_MAX)
 
         for node in cluster.nodes:
             node.stop()

@@ -16,14 +16,13 @@ import firn
 from cluster import Cluster
 from firn.v1 import kv_pb2, kv_pb2_grpc
 from program import PROGRAM
-from waiting import SECONDS_MAX, until_async
+from waiting import LONG_SECONDS_MAX, SECONDS_MAX, until_async
 
 SOURCE = pathlib.Path(__file__).parents[2]
 RELEASES = {"0.1.0": "5de2ecf9", "0.2.0-pre": "3a37f279", "0.2.0": "f98201e5", "0.3.0": "a904aa1b"}
 WITHOUT_DELETE_RANGE = ("0.1.0", "0.2.0-pre", "0.2.0")
 WITH_USERS = "0.2.0-pre"  # The first of these releases with authentication.
 USERS = ("root", "ann")
-WRITING_SECONDS_MAX = 600
 # The log is so short that a restarted node needs a snapshot from the leader.
 SETTINGS = {"memtable": "64KiB", "log_segment": "1MiB", "log_kept": "1MiB"}
 
@@ -66,7 +65,7 @@ class Writer:
         """Waits for the given number of additional writes."""
         wanted = self.count + count
         await until_async(lambda: self.count >= wanted or self._task.done(), f"{wanted} writes",
-                          seconds=WRITING_SECONDS_MAX)
+                          seconds=LONG_SECONDS_MAX)
         assert self.count >= wanted, await self._task
 
     async def end(self):

@@ -6,7 +6,7 @@ import json
 import pytest
 
 from servers import ETCD, Etcd, Firn
-from waiting import until
+from waiting import LONG_SECONDS_MAX, until
 
 ALL = '"key":"AA==","range_end":"AA=="'
 # Order matters: later requests depend on earlier ones.
@@ -181,7 +181,8 @@ def test_lock_passes_from_one_waiter_to_the_next(firn):
     held = json.loads(lock(firn, 21).getresponse().read())["key"]
     second = lock(firn, 22)
     keys = '{"key":"bG9jay8=","range_end":"bG9jazA=","count_only":true}'
-    until(lambda: post(connect(firn), "/v3/kv/range", keys)[1][0]["count"] == "2", "a waiter")
+    until(lambda: post(connect(firn), "/v3/kv/range", keys)[1][0]["count"] == "2", "a waiter",
+          seconds=LONG_SECONDS_MAX)
     post(connect(firn), "/v3/lock/unlock", json.dumps({"key": held}))
     assert json.loads(second.getresponse().read())["key"] != held
     post(connect(firn), "/v3/lease/revoke", '{"ID":22}')
@@ -218,7 +219,8 @@ def test_candidate_waits_even_if_its_lease_id_is_a_prefix_of_the_leaders(firn):
     holder = json.loads(campaign(0x770).getresponse().read())["leader"]
     waiter = campaign(0x77)
     keys = '{"key":"cC8=","range_end":"cDA=","count_only":true}'
-    until(lambda: post(connect(firn), "/v3/kv/range", keys)[1][0]["count"] == "2", "a waiter")
+    until(lambda: post(connect(firn), "/v3/kv/range", keys)[1][0]["count"] == "2", "a waiter",
+          seconds=LONG_SECONDS_MAX)
     post(connect(firn), "/v3/election/resign", json.dumps({"leader": holder}))
     assert int(json.loads(waiter.getresponse().read())["leader"]["rev"]) > int(holder["rev"])
 

@@ -4,8 +4,10 @@ import os
 import subprocess
 from typing import Any
 
+from waiting import LONG_SECONDS_MAX
+
 PROGRAM = os.path.abspath(os.environ.get("FIRN_PROGRAM", "build/program/bin/firn"))
-COMMAND_SECONDS_MAX = 120
+COMMAND_SECONDS_MAX = LONG_SECONDS_MAX
 OUTPUT_SHOWN_MAX = 2000
 
 

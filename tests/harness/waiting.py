@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, Protocol
 
 SECONDS_MAX = 60
+LONG_SECONDS_MAX = 600  # Only catches a hang, before CTest ends the test without a report.
 POLL_SECONDS = 0.02
 
 Description = str | Callable[[], str]

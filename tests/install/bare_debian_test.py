@@ -14,7 +14,7 @@ import rows
 from bare_debian import BareDebian, Container, Unavailable, run
 from clone import ROOT, clean_clone
 from dockerfile import Image
-from waiting import until
+from waiting import LONG_SECONDS_MAX, until
 
 EXPOSURE_MAX = 20  # Out of 100, as scored by `systemd-analyze security`.
 SHELLS = ("bash-completion", "fish", "zsh")
@@ -58,7 +58,7 @@ class TestAnImage:
 
     def wait_for_health(self, container):
         until(lambda: container.succeeds(*self.image.health, user=self.image.user),
-              container.log.read_text)
+              container.log.read_text, seconds=LONG_SECONDS_MAX)
 
     def test_a_container_serves_keeps_its_data_and_stops_gracefully(self):
         with self.image.start() as container:

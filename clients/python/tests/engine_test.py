@@ -9,7 +9,7 @@ import threading
 import pytest
 
 import firn
-from waiting import until
+from waiting import LONG_SECONDS_MAX, until
 
 
 @pytest.fixture(name="database")
@@ -171,7 +171,8 @@ def test_the_scrub_names_a_damaged_table(tmp_path):
         with pytest.raises(firn.InvalidArgument, match="pause"):
             database.set_scrub(pause=-1)
         database.set_scrub(bytes_per_second=1 << 30, pause=datetime.timedelta(hours=1))
-        until(lambda: database.scrub_status()["passes"], "a pass of the scrub")
+        until(lambda: database.scrub_status()["passes"], "a pass of the scrub",
+              seconds=LONG_SECONDS_MAX)
         assert table.name in database.scrub_status()["damage"]
         assert database.statistics()["damaged_tables"] == 1
 

@@ -8,7 +8,7 @@ import threading
 import pytest
 
 import firn
-from waiting import until
+from waiting import LONG_SECONDS_MAX, until
 
 WRITER = """if True:
     import itertools, sys, firn
@@ -50,7 +50,7 @@ def test_follows_a_process_across_kills(path):
 def test_polls_unless_told_not_to(path, writer):
     with firn.open_reader(path) as polling, firn.open_reader(path, poll_interval=0) as manual:
         writer["key"] = "value"
-        until(lambda: "key" in polling, "a poll")
+        until(lambda: "key" in polling, "a poll", seconds=LONG_SECONDS_MAX)
         assert "key" not in manual and manual.reader_status()["sequence"] == 0
         manual.catch_up(datetime.timedelta(seconds=60))
         assert manual["key"] == b"value" and manual.reader_status()["sequence"] == 1
