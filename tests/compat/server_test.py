@@ -17,7 +17,8 @@ import grpc
 import pytest
 
 from firn.v1 import kv_pb2
-from servers import PROGRAM, FirnWithStubs, clean_environment
+from program import PROGRAM, clean_environment
+from servers import FirnWithStubs
 
 FOLDER = pathlib.Path(__file__).parent
 # One line for each version of a format, and its archive beside this file.

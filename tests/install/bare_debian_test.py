@@ -247,7 +247,8 @@ class TestInstalled:
         self.systemctl("restart", "firn")
         self.run_there("firn", "dump", "/rows/dumped.jsonl", "--prefix", "docs/")
         with open(self.machine.system.root / "rows/dumped.jsonl", encoding="utf-8") as dumped:
-            assert list(map(json.loads, dumped)) == records, "other rows came back"
+            are_equal = list(map(json.loads, dumped)) == records  # Too long for pytest's diff.
+        assert are_equal, "other rows came back"
 
     def test_the_service_waits_until_it_is_started(self):
         assert self.property("UnitFileState") == "disabled"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""firn bench reports every row for every engine and cleans up after it"""
+"""firn bench reports every row for every engine and cleans up after itself."""
 import html.parser
 import json
 import os

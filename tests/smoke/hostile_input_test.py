@@ -86,7 +86,7 @@ def test_rejects_excessive_and_ambiguous_input():
     assert_refused(body + b'"key": "k", "value": ' + deep + b"}}", "nested deeper")
     assert_refused(body + b'"key": "k", "key": "l", "value": ""}}', "appears twice")
     assert_refused(body + b'"key": "k", "value": [' + b"1," * 300_000 + b"1]}}",
-                        "more than 262144 values")
+                   "more than 262144 values")
 
 
 def test_survives_random_input():
