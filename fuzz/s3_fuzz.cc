@@ -32,8 +32,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   static_cast<void>(s3::ParseIni(input));
   static_cast<void>(s3::ParseListPage(input));
-  static_cast<void>(text::ParseTimestamp(input));
-  FIRN_CHECK(text::PercentDecode(text::PercentEncodeUrl(input)) == input);
+  static_cast<void>(firn::text::ParseTimestamp(input));
+  FIRN_CHECK(firn::text::PercentDecode(firn::text::PercentEncodeUrl(input)) == input);
   FIRN_CHECK(s3::Redacted(std::string(input), {"KEY"}).find("KEY") == std::string::npos);
 
   s3::HttpResponse response{206, {{"content-range", std::string(input)}}, "234"};

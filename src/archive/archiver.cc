@@ -79,7 +79,8 @@ void Archiver::Begin() {
       return;
     }
   }
-  timer_ = scheduler().Every(TickOf(setup_.archive.options), [this] { tick_task_.Schedule(); });
+  tick_task_.Start(TickOf(setup_.archive.options));
+  is_started_ = true;
   log_task_.Schedule();
   setup_.files->FetchTailsSoon();
 }
@@ -448,7 +449,7 @@ void Archiver::OnClosing() {
 
 Result<void> Archiver::OnClosed(bool are_writes_durable) {
   constexpr std::uint64_t kBaseLogBytesPerLeft = 16;
-  if (!timer_) {
+  if (!is_started_) {
     pack_task_.Stop();
     backlog_.Discard();
     return {};
@@ -468,7 +469,6 @@ Result<void> Archiver::OnClosed(bool are_writes_durable) {
     is_closed_ = true;
     changed_.NotifyAll();
   }
-  scheduler().Cancel(*timer_);
   tick_task_.Stop();
   pack_task_.Stop();
   log_task_.Stop();

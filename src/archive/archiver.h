@@ -17,6 +17,7 @@
 #include "archive/log_uploader.h"
 #include "archive/tiered_files.h"
 #include "db/engine_observer.h"
+#include "env/periodic_task.h"
 #include "env/repeating_task.h"
 
 namespace firn {
@@ -93,8 +94,8 @@ class Archiver final : public EngineObserver {
   std::optional<Claim> claim_;         // The log's lane only.
   std::optional<BaseUploader> bases_;  // Once claimed, the lane of the bases only.
   Progress captured_;                  // Likewise.
-  std::optional<TimerId> timer_;
-  RepeatingTask tick_task_;
+  bool is_started_ = false;
+  PeriodicTask tick_task_;
   RepeatingTask pack_task_;
   RepeatingTask log_task_;
   RepeatingTask base_task_;

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/event_log.h"
 
-#include <array>
 #include <chrono>
-#include <cstdio>
-#include <ctime>
 
 #include "base/check.h"
+#include "base/text/timestamp.h"
 #include "db/directory.h"
 #include "firn/result.h"
 
@@ -14,21 +12,9 @@ namespace firn {
 
 namespace {
 
-// "2026-12-22T02:13:25.120Z", in UTC.
-std::string TimeOf(std::chrono::milliseconds since_1970) {
-  const std::time_t seconds = since_1970.count() / 1000;
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  std::array<char, 40> text{};
-  const std::size_t length = std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S", &parts);
-  std::array<char, 8> rest{};
-  std::snprintf(rest.data(), rest.size(), ".%03dZ", static_cast<int>(since_1970.count() % 1000));
-  return std::string(text.data(), length) + rest.data();
-}
-
 // Keeps each event on one line, even if a name contains a newline.
 std::string AsLine(const Event& event, std::chrono::milliseconds now) {
-  std::string line = TimeOf(now) + " " + std::string(Name(event.kind)) + ": " + event.text;
+  std::string line = text::Timestamp(now) + " " + std::string(Name(event.kind)) + ": " + event.text;
   for (char& byte : line) {
     byte = byte == '\n' ? ' ' : byte;
   }
@@ -73,12 +59,6 @@ std::string_view Name(Event::Kind kind) {
     case Event::Kind::kArchive: return "archive";
   }
   return "unknown";
-}
-
-std::string InMebibytes(std::uint64_t bytes) {
-  std::array<char, 32> text{};
-  std::snprintf(text.data(), text.size(), "%.1f MiB", static_cast<double>(bytes) / (1 << 20));
-  return text.data();
 }
 
 void EventLog::Report(const Event& event) {

@@ -3,9 +3,6 @@
 // Reports events (firn/event.h) to the user's callback and to EVENTS.log. Thread-safe.
 #pragma once
 
-#include <cstdint>
-#include <string>
-
 #include "base/mutex.h"
 #include "db/engine_setup.h"
 #include "firn/event.h"
@@ -23,8 +20,5 @@ class EventLog {
   const EngineSetup& setup_;
   Mutex mutex_;  // Held while a line is appended.
 };
-
-// "12.3 MiB"
-std::string InMebibytes(std::uint64_t bytes);
 
 }  // namespace firn

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/epoch.h"
+#include "base/text/byte_size.h"
 #include "db/compaction/merge_helper.h"
 #include "db/compaction/version_filter.h"
 #include "db/flush_cut.h"
@@ -220,10 +221,11 @@ Result<FlushResult> Flusher::Install(Written written) {
   const auto now = setup_.Now();
   uses_.controller.NoteFlushed(now - std::max(written.start, last_install_));
   last_install_ = now;
-  uses_.events.Report({.kind = Event::Kind::kFlushed,
-                       .text = InMebibytes(bytes) + (bytes > 0 ? " to " + result.table.name : ""),
-                       .bytes = bytes,
-                       .took = now - written.start});
+  uses_.events.Report(
+      {.kind = Event::Kind::kFlushed,
+       .text = text::SizeInMebibytes(bytes) + (bytes > 0 ? " to " + result.table.name : ""),
+       .bytes = bytes,
+       .took = now - written.start});
   return result;
 }
 

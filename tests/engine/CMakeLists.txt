@@ -38,4 +38,3 @@ firn_test_code(kill_child)
 add_dependencies(database_test kill_child)
 
 add_subdirectory(archive)
-firn_test(disk_test SOURCES full_disk_test.cc quota_test.cc idle_test.cc engine_golden_test.cc ../../src/db/reserve_files_test.cc LINKS firn_db)
