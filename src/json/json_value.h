@@ -42,7 +42,16 @@ class JsonValue {
 class JsonArray : public JsonValue {
  public:
   JsonArray();
+  template <typename Range>
+  static JsonArray Of(const Range& values) {
+    JsonArray array;
+    for (const auto& value : values) {
+      array.Append(value);
+    }
+    return array;
+  }
 
+  bool empty() const { return text_ == "[]"; }
   void Append(const JsonValue& value) { Insert(value.Text()); }
 };
 

@@ -37,6 +37,7 @@ std::vector<std::pair<std::string, JsonView>> JsonView::Items() const {
   return items;
 }
 
+bool JsonView::IsString() const { return exists() && value_->is_string(); }
 bool JsonView::IsTrue() const { return exists() && value_->is_boolean() && value_->get<bool>(); }
 
 std::optional<double> JsonView::Number() const {
@@ -44,7 +45,7 @@ std::optional<double> JsonView::Number() const {
 }
 
 std::string JsonView::String() const {
-  return exists() && value_->is_string() ? value_->get<std::string>() : std::string();
+  return IsString() ? value_->get<std::string>() : std::string();
 }
 
 }  // namespace firn

@@ -24,6 +24,7 @@ class JsonView {
   // The fields of an object by name, or the elements of an array by index.
   std::vector<std::pair<std::string, JsonView>> Items() const;
 
+  bool IsString() const;
   bool IsTrue() const;
   std::optional<double> Number() const;
   std::string String() const;

@@ -42,8 +42,7 @@ SERVICES = ("src/server/",)
 GUARDED_HEADERS = [
     ("leveldb/", ("src/bindings/leveldb/", "src/cli/import/leveldb_reader.cc", "bench/",
                   "tests/leveldb/")),
-    ("nlohmann/", (*SERVICES, "src/json/", "src/archive/s3/", "src/cli/common/json_output.cc",
-                   "src/cli/node/", "bench/", "tests/")),
+    ("nlohmann/", (*SERVICES, "src/json/", "src/archive/s3/", "src/cli/node/", "bench/", "tests/")),
     ("simdjson", ("src/cli/transfer/json_text.cc",)),
     ("curl/", ("src/archive/s3/http_client.cc",)),
     ("expat", ("src/archive/s3/xml.cc",)),

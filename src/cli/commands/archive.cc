@@ -21,7 +21,7 @@ namespace {
 JsonObject PointJson(const StatePoint& point) {
   JsonObject json{{"time", text::Timestamp(point.time)}, {"revision", point.sequence.value}};
   if (const std::optional<ReplicaState> state = ReplicaStateAt(point)) {
-    json.Set("etcd_revision", state->etcd.revision);
+    json.Add("etcd_revision", state->etcd.revision);
   }
   return json;
 }

@@ -57,7 +57,7 @@ Outcome SendBatches(const ClientContext& context, Store& store, BatchLines& line
   JsonObject json{{"operations", done.operations}, {"revision", done.revision}};
   std::string text = std::to_string(done.operations) + " operations";
   if (done.batches > 1) {
-    json.Set("batches", done.batches);
+    json.Add("batches", done.batches);
     text += " in " + std::to_string(done.batches) + " batches";
   }
   return context.PrintResult(json, text + ", revision " + std::to_string(done.revision) + "\n");

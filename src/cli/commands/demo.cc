@@ -159,9 +159,9 @@ struct DemoNode {
     if (process.HasEnded()) {
       return Error{ErrorCode::kIo, "a node exited during startup; see " + directory + "/log"};
     }
-    const auto ready = ParseJsonStrings(ReadInput(directory + "/ready", nullptr).value_or(""));
-    if (ready && ready->contains("client")) {
-      address = ready->at("client");
+    const JsonView ready = JsonView::Parse(ReadInput(directory + "/ready", nullptr).value_or(""));
+    if (ready["client"].IsString()) {
+      address = ready["client"].String();
     }
     return !address.empty();
   }

@@ -134,10 +134,10 @@ std::string SpaceText(const ClientContext& context, const SpaceReport& report) {
 JsonObject SpaceJson(const ClientContext& context, const SpaceReport& report) {
   const std::uint64_t total = report.bytes();
   const auto with = [total](JsonObject json, const Space& space) {
-    json.Set("bytes", space.bytes);
-    json.Set("share", std::round(1e4 * ShareOf(space.bytes, total)) / 1e4);
-    json.Set("old_bytes", space.old_bytes);
-    json.Set("keys", space.keys);
+    json.Add("bytes", space.bytes);
+    json.Add("share", std::round(1e4 * ShareOf(space.bytes, total)) / 1e4);
+    json.Add("old_bytes", space.old_bytes);
+    json.Add("keys", space.keys);
     return json;
   };
   JsonArray areas;
@@ -151,11 +151,11 @@ JsonObject SpaceJson(const ClientContext& context, const SpaceReport& report) {
     for (const PrefixSpace& prefix : area.prefixes) {
       JsonObject named;
       AddBytes(named, "prefix", prefix.prefix, context.notation);
-      named.Set("depth", prefix.depth);
+      named.Add("depth", prefix.depth);
       prefixes.Append(with(std::move(named), prefix.space));
     }
-    json.Set("prefixes", prefixes);
-    json.Set("other", with({}, area.other));
+    json.Add("prefixes", prefixes);
+    json.Add("other", with({}, area.other));
     areas.Append(json);
   }
   return {{"source", report.source}, {"estimated", true}, {"bytes", total}, {"areas", areas}};

@@ -67,7 +67,7 @@ std::string DescribeKeys(const ClientContext& context, const authpb::Permission&
                          JsonObject& json) {
   const std::string& end = permission.range_end();
   if (permission.key() == ZeroKey() && end == ZeroKey()) {
-    json.Set("all", true);
+    json.Add("all", true);
     return "--all";
   }
   const auto add = [&](const std::string& name, const std::string& bytes) {

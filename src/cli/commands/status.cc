@@ -82,26 +82,26 @@ JsonObject ToJson(const NodeStatus& node) {
   JsonObject json{
       {"node_id", node.node}, {"address", node.address}, {"reachable", node.status.has_value()}};
   if (!node.status) {
-    json.Set("error", node.status.error().Describe());
+    json.Add("error", node.status.error().Describe());
     return json;
   }
   const v1::GetStatusResponse& status = *node.status;
-  json.Set("role", RoleName(status.role()));
-  json.Set("term", status.term());
-  json.Set("leader_id", status.leader_id());
-  json.Set("commit_index", status.commit_index());
-  json.Set("applied_index", status.applied_index());
-  json.Set("durable_index", status.durable_index());
-  json.Set("durability", status.durability());
-  json.Set("version", status.version());
+  json.Add("role", RoleName(status.role()));
+  json.Add("term", status.term());
+  json.Add("leader_id", status.leader_id());
+  json.Add("commit_index", status.commit_index());
+  json.Add("applied_index", status.applied_index());
+  json.Add("durable_index", status.durable_index());
+  json.Add("durability", status.durability());
+  json.Add("version", status.version());
   if (status.has_cluster_level()) {
-    json.Set("supported_level", status.supported_level());
-    json.Set("cluster_level", status.cluster_level().level());
+    json.Add("supported_level", status.supported_level());
+    json.Add("cluster_level", status.cluster_level().level());
   }
-  json.Set("uptime_ms", status.uptime_ms());
-  json.Set("failure", status.failure());
+  json.Add("uptime_ms", status.uptime_ms());
+  json.Add("failure", status.failure());
   if (const v1::Archive& archive = status.archive(); status.has_archive()) {
-    json.Set("archive", JsonObject{{"url", archive.url()},
+    json.Add("archive", JsonObject{{"url", archive.url()},
                                    {"name", archive.name()},
                                    {"lag_ms", archive.lag_ms()},
                                    {"error", archive.error()},

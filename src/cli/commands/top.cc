@@ -259,10 +259,10 @@ std::string LoadText(const ClientContext& context, const std::vector<WatchedMemb
 
 JsonObject WithRates(JsonObject json, const LoadRates& rates) {
   const auto rounded = [](double rate) { return std::round(100 * rate) / 100; };
-  json.Set("requests_per_second", rounded(rates.requests));
-  json.Set("bytes_in_per_second", rounded(rates.bytes_in));
-  json.Set("bytes_out_per_second", rounded(rates.bytes_out));
-  json.Set("ms_per_second", rounded(1000 * rates.seconds));
+  json.Add("requests_per_second", rounded(rates.requests));
+  json.Add("bytes_in_per_second", rounded(rates.bytes_in));
+  json.Add("bytes_out_per_second", rounded(rates.bytes_out));
+  json.Add("ms_per_second", rounded(1000 * rates.seconds));
   return json;
 }
 
@@ -274,12 +274,12 @@ JsonObject LoadJson(const ClientContext& context, const std::vector<WatchedMembe
     JsonObject json{
         {"node_id", member.node}, {"address", member.address}, {"seconds", member.seconds}};
     if (member.failure) {
-      json.Set("error", member.failure->Describe());
+      json.Add("error", member.failure->Describe());
     }
     watched.Append(json);
   }
   JsonObject json{{"estimated", true}, {"members", watched}};
-  json.Set("total", WithRates({}, load.total()));
+  json.Add("total", WithRates({}, load.total()));
   for (const std::string& dimension : view.dimensions) {
     LoadRates other;
     JsonArray rows;
@@ -287,12 +287,12 @@ JsonObject LoadJson(const ClientContext& context, const std::vector<WatchedMembe
       JsonObject named;
       AddBytes(named, dimension, row.name, row.api.empty() ? Notation::kLiteral : context.notation);
       if (!row.api.empty()) {
-        named.Set("api", row.api);
-        named.Set("depth", row.depth);
+        named.Add("api", row.api);
+        named.Add("depth", row.depth);
       }
       rows.Append(WithRates(std::move(named), row.rates));
     }
-    json.Set("by_" + dimension, JsonObject{{"rows", rows}, {"other", WithRates({}, other)}});
+    json.Add("by_" + dimension, JsonObject{{"rows", rows}, {"other", WithRates({}, other)}});
   }
   return json;
 }

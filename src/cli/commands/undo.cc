@@ -178,7 +178,7 @@ void PrintUndoResult(const ClientContext& context, const FoundMoment& moment,
                   {"dry_run", is_dry_run}};
   std::string text;
   for (const PrefixUndo& undo : undos) {
-    json.Set(undo.api_name(), undo.SummaryJson());
+    json.Add(undo.api_name(), undo.SummaryJson());
     text += undo.keys() == 0 ? "" : undo.Summary();
   }
   context.PrintResult(json, text);

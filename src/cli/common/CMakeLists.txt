@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # What the commands share: arguments, input and output, and paths.
 find_package(CLI11 REQUIRED)
-find_package(nlohmann_json REQUIRED)
 firn_part(cli_common
   SOURCES atomic_file.cc child_process.cc command_line.cc error_report.cc file_owner.cc input.cc
     json_output.cc new_cluster.cc notation.cc path_kind.cc paths.cc private_files.cc text_table.cc
-  USES replica backup archive db wal env base)
-target_link_libraries(firn_cli_common PRIVATE CLI11::CLI11 nlohmann_json::nlohmann_json)
+  USES replica backup json archive db wal env base)
+target_link_libraries(firn_cli_common PRIVATE CLI11::CLI11)

@@ -5,7 +5,6 @@
 
 #include <cmath>
 #include <cstdint>
-#include <vector>
 
 namespace firn::cli::json_output_test {
 namespace {
@@ -20,17 +19,12 @@ TEST(JsonOutput, WritesEachTypeAsItself) {
                          "\"a\\\"\":\"\\n\xef\xbf\xbd\"}");
 }
 
-TEST(JsonOutput, AReplacedFieldKeepsItsPosition) {
-  JsonObject json{{"b", 1}, {"a", JsonArray()}};
-  json.Set("c", JsonObject());
-  json.Set("b", JsonArray::Of(std::vector{-1, 2}));
-  EXPECT_EQ(json.Text(), R"({"b":[-1,2],"a":[],"c":{}})");
-}
-
-TEST(JsonOutput, ParsesOnlyTheStringsOfAnObject) {
-  EXPECT_EQ(ParseJsonStrings(R"({"a":"x","b":1,"c":{"d":"y"}})"), (JsonStrings{{"a", "x"}}));
-  EXPECT_EQ(ParseJsonStrings(R"(["a"])"), JsonStrings());
-  EXPECT_FALSE(ParseJsonStrings("{"));
+TEST(JsonOutput, TakesBytesOnlyFromTheStringsOfAnObject) {
+  const JsonView json = JsonView::Parse(R"({"a":"","b":1,"c_base64":"/w=="})");
+  EXPECT_EQ(TakeBytes(json, "a", Notation::kLiteral).value(), "");
+  EXPECT_FALSE(TakeBytes(json, "b", Notation::kLiteral));
+  EXPECT_EQ(TakeBytes(json, "c", Notation::kLiteral).value(), "\xff");
+  EXPECT_FALSE(TakeBytes(JsonView::Parse(R"(["a"])"), "a", Notation::kLiteral));
 }
 
 }  // namespace

@@ -94,13 +94,13 @@ Result<void> BatchLines::ReadEntry(std::string_view line) {
 }
 
 Result<void> BatchLines::ReadJson(std::string_view line) {
-  const std::optional<JsonStrings> json = ParseJsonStrings(line);
-  if (!json) {
+  const JsonView json = JsonView::Parse(line);
+  if (!json.exists()) {
     return BadLine("invalid JSON");
   }
   v1::Operation::PutOperation& put = *Add().mutable_put();
-  FIRN_TRY_ASSIGN(*put.mutable_key(), TakeBytes(*json, "key", format_.notation));
-  FIRN_TRY_ASSIGN(*put.mutable_value(), TakeBytes(*json, "value", format_.notation));
+  FIRN_TRY_ASSIGN(*put.mutable_key(), TakeBytes(json, "key", format_.notation));
+  FIRN_TRY_ASSIGN(*put.mutable_value(), TakeBytes(json, "value", format_.notation));
   return {};
 }
 

@@ -41,7 +41,7 @@ Reply<bool> KeyActions::Get(std::string_view key, Staleness staleness, bool is_r
       AddBytes(json, "value", found->value, context.notation);
     }
     if (found && store.kind() != StoreKind::kDirectory) {
-      json.Set("revision", found->revision);
+      json.Add("revision", found->revision);
     }
     context.Print(JsonLine(json));
   } else if (found) {
@@ -66,11 +66,11 @@ Reply<WriteOutcome> KeyActions::DeletePrefix(const std::string& prefix, bool is_
   JsonObject json;
   std::string text = "prefix deleted";
   if (deleted.keys) {
-    json.Set("deleted", *deleted.keys);
+    json.Add("deleted", *deleted.keys);
     text = std::to_string(*deleted.keys) + (*deleted.keys == 1 ? " key deleted" : " keys deleted");
   }
   if (deleted.keys != std::uint64_t{0}) {  // Else nothing was written.
-    json.Set("revision", deleted.revision);
+    json.Add("revision", deleted.revision);
     text += is_shell ? "" : ", revision " + std::to_string(deleted.revision);
   }
   context.PrintResult(json, text + "\n");

@@ -195,10 +195,10 @@ std::string PrefixUndo::Summary() const {
 JsonObject PrefixUndo::SummaryJson() const {
   JsonObject json{{"keys", keys()}};
   for (std::size_t fate = 0; fate < counts_.size(); ++fate) {
-    json.Set(kFateNames[fate], counts_[fate]);
+    json.Add(kFateNames[fate], counts_[fate]);
   }
-  json.Set("leases_kept", leases_kept_);
-  json.Set("leases_dropped", leases_dropped_);
+  json.Add("leases_kept", leases_kept_);
+  json.Add("leases_dropped", leases_dropped_);
   return json;
 }
 
