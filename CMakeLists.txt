@@ -67,10 +67,13 @@ if(FIRN_TESTS)
 endif()
 if(FIRN_SERVER)
   add_subdirectory(proto)
-  foreach(part json net/tls net rpc rpc/http raft etcd replica/backup replica/archive replica
-      replica/peer client server/member server/access server/usage server/status/page server/status
-      server/service server/firn server/etcd server/takeover server cli/common cli/archive cli/etcd
-      cli/import cli/node cli/store cli/transfer cli/undo cli/commands cli)
+  foreach(part json net/tls net rpc rpc/http raft etcd
+      replica/types replica/log replica/state replica/archive replica/node replica/snapshot
+      replica/backup replica peer client cluster/member cluster/takeover cluster
+      server/config server/member server/access server/usage server/status/page server/status
+      server/service server/firn server/etcd server
+      cli/common cli/archive cli/etcd cli/import cli/node cli/store cli/transfer cli/undo
+      cli/commands cli)
     add_subdirectory(src/${part})
   endforeach()
   add_subdirectory(clients/python)

@@ -4,11 +4,12 @@
 # long to optimise and serve no request. The rest keeps the preset's level.
 
 set(request_parts memtable net rpc etcd usage service transfer)
-set(startup_parts_without_rpc cli_common cli_etcd import)
-set(startup_parts precompiled_rpc proto client server cli_store undo commands cli
+set(startup_parts_without_rpc server_config cli_common cli_etcd import)
+set(startup_parts precompiled_rpc proto client cluster server cli_store undo commands cli
   ${startup_parts_without_rpc})
-set(other_parts base env format wal sstable stores version compaction db archive tls http raft
-  json backup replica peer member access page status firn_api etcd_api node messages etcd_messages)
+set(other_parts base env format wal sstable stores ${FIRN_DB_PARTS} archive tls http raft
+  json replica_types replica_log replica_state replica_node replica_snapshot backup replica peer
+  cluster_member member access page status firn_api etcd_api node messages etcd_messages)
 
 foreach(part IN LISTS request_parts)
   target_compile_options(firn_${part} PRIVATE -O2)

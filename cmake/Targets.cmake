@@ -39,10 +39,11 @@ function(firn_instrument_foreign)
   endforeach()
 endfunction()
 
+set(FIRN_DB_PARTS version db_directory db_tree db_read compaction db_write db_repair db_follow db)
+
 # Tests spend their time in these parts. A build for tests optimises nothing else, which compiles
 # 2.5 times faster under sanitizers.
-set(FIRN_HOT_PARTS base env env_testing format wal memtable sstable version compaction db
-  raft)
+set(FIRN_HOT_PARTS base env env_testing format wal memtable sstable ${FIRN_DB_PARTS} raft)
 
 # Third-party headers dominate the compile time of small files, so they are precompiled per kind of
 # target. Release builds skip this for parts, so that a compiler cache can share their objects.

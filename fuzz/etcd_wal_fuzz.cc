@@ -6,9 +6,9 @@
 #include <string>
 
 #include "base/check.h"
+#include "cluster/takeover/etcd_members.h"
+#include "cluster/takeover/etcd_wal.h"
 #include "env/testing/memory_file_system.h"
-#include "server/takeover/etcd_members.h"
-#include "server/takeover/etcd_wal.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string bytes(reinterpret_cast<const char*>(data), size);

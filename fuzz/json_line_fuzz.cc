@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "cli/node/json_message.h"
-#include "cli/node/testing_node.h"
+#include "cli/node/node_testing.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   std::string_view rest(reinterpret_cast<const char*>(data), size);

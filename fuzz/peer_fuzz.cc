@@ -12,8 +12,8 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/crc.h"
-#include "replica/peer/frame.h"
-#include "replica/peer/handshake.h"
+#include "peer/frame.h"
+#include "peer/handshake.h"
 
 namespace {
 

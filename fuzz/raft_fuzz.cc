@@ -4,7 +4,7 @@
 // crash the node or move its commit index back.
 #include "base/check.h"
 #include "base/coding.h"
-#include "raft/test_node.h"
+#include "raft/node_testing.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace firn;

@@ -11,13 +11,13 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/crc.h"
-#include "replica/checkpoint_transfer.h"
-#include "replica/command.h"
 #include "replica/consistency_checker.h"
 #include "replica/forwarder.h"
-#include "replica/identity.h"
-#include "replica/raft_log.h"
-#include "replica/vote_file.h"
+#include "replica/log/raft_log.h"
+#include "replica/log/vote_file.h"
+#include "replica/snapshot/checkpoint_transfer.h"
+#include "replica/types/command.h"
+#include "replica/types/identity.h"
 
 namespace {
 

@@ -17,12 +17,12 @@
 #include <vector>
 
 #include "base/check.h"
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 #include "etcd/range.h"
 #include "firn/v1/cluster.pb.h"
 #include "firn/v1/kv.pb.h"
 #include "firn/v1/storage.pb.h"
-#include "replica/state_machine.h"
+#include "replica/state/state_machine.h"
 #include "server/firn/operator_validation.h"
 #include "server/firn/scan_plan.h"
 #include "server/firn/snapshot_reads.h"

@@ -155,7 +155,7 @@ class Reference:
 
     def settings(self, old: str) -> str:
         about = dict(re.findall(r'Define\(\s*"([\w-]+)",[^,]+,\s*' + LITERALS,
-                                source("src/server/settings.cc")))
+                                source("src/server/config/settings.cc")))
         about |= re.findall(r'\.Setting\(\s*"([\w-]+)",\s*' + LITERALS,
                             source("src/db/option_table.cc"))
         values = {flag.name[2:]: flag.value for flag in next(self.verbs("serve")).options}

@@ -12,7 +12,7 @@
 #include "archive/replay.h"
 #include "archive/tiered_files.h"
 #include "base/check.h"
-#include "db/directory.h"
+#include "db/directory/directory.h"
 #include "env/volatile_file_system.h"
 
 namespace firn {

@@ -16,7 +16,7 @@
 #include "archive/log_backlog.h"
 #include "archive/log_uploader.h"
 #include "archive/tiered_files.h"
-#include "db/engine_observer.h"
+#include "db/tree/engine_observer.h"
 #include "env/periodic_task.h"
 #include "env/repeating_task.h"
 

@@ -14,7 +14,7 @@
 #include "archive/claim.h"
 #include "archive/log_uploader.h"
 #include "archive/tiered_files.h"
-#include "db/engine_observer.h"
+#include "db/tree/engine_observer.h"
 
 namespace firn {
 

@@ -11,7 +11,7 @@
 
 #include "archive/archive_store.h"
 #include "archive/state_point.h"
-#include "db/engine_observer.h"
+#include "db/tree/engine_observer.h"
 
 namespace firn {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "db/directory.h"
+#include "db/directory/directory.h"
 #include "db/version/manifest.h"
 #include "db/version/superblock.h"
 

@@ -13,7 +13,7 @@
 #include "archive/log_piece.h"
 #include "archive/replay.h"
 #include "base/check.h"
-#include "db/read_only_file_system.h"
+#include "db/directory/read_only_file_system.h"
 #include "env/parallel.h"
 
 namespace firn {

@@ -15,7 +15,7 @@
 
 #include "cli/commands/commands.h"
 #include "cli/store/client_command.h"
-#include "client/testing_transport.h"
+#include "client/transport_testing.h"
 #include "golden/golden.h"
 #include "replica/backup/backup_format.h"
 #include "replica/backup/backup_writer.h"

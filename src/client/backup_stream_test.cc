@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "client/client.h"
-#include "client/testing_transport.h"
+#include "client/transport_testing.h"
 #include "firn/v1/storage.pb.h"
 
 namespace firn::client::backup_stream_test {

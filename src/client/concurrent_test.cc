@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "client/client.h"
-#include "client/testing_transport.h"
+#include "client/transport_testing.h"
 
 namespace firn::client::concurrent_test {
 namespace {

@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "client/client.h"
-#include "client/testing_transport.h"
+#include "client/transport_testing.h"
 
 namespace firn::client::retry_loop_test {
 namespace {

@@ -6,7 +6,7 @@
 #include "base/backoff.h"
 #include "base/random.h"
 #include "client/failure.h"
-#include "client/testing_transport.h"
+#include "client/transport_testing.h"
 
 namespace firn::client::retry_policy_test {
 namespace {

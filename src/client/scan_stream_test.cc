@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "client/client.h"
-#include "client/testing_transport.h"
+#include "client/transport_testing.h"
 
 namespace firn::client::scan_stream_test {
 namespace {

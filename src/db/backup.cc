@@ -10,8 +10,8 @@
 
 #include "base/check.h"
 #include "db/checkpoint.h"
-#include "db/directory.h"
-#include "db/file_jobs.h"
+#include "db/directory/directory.h"
+#include "db/directory/file_jobs.h"
 #include "db/version/manifest.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"

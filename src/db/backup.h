@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "db/engine_state.h"
+#include "db/tree/engine_state.h"
 #include "env/file_system.h"
 #include "env/scheduler.h"
 #include "firn/database.h"

@@ -8,11 +8,11 @@
 
 #include <memory>
 
-#include "db/compactor.h"
+#include "db/compaction/compactor.h"
 #include "db/engine.h"
-#include "db/engine_state.h"
-#include "db/keyspaces.h"
-#include "db/write_path.h"
+#include "db/tree/engine_state.h"
+#include "db/write/keyspaces.h"
+#include "db/write/write_path.h"
 #include "firn/bulk_load.h"
 
 namespace firn {

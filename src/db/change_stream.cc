@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "base/check.h"
-#include "db/change_log.h"
 #include "db/database_handle.h"
-#include "db/database_iterator.h"
+#include "db/read/database_iterator.h"
+#include "db/write/change_log.h"
 #include "format/keyspace.h"
 #include "wal/operations.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "db/directory.h"
+#include "db/directory/directory.h"
 
 namespace firn {
 

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "db/engine.h"
-#include "db/engine_state.h"
+#include "db/tree/engine_state.h"
 #include "firn/result.h"
 
 namespace firn {

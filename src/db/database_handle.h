@@ -12,8 +12,8 @@
 
 #include "base/check.h"
 #include "db/engine.h"
-#include "db/keyspaces.h"
-#include "db/scan_bounds.h"
+#include "db/read/scan_bounds.h"
+#include "db/write/keyspaces.h"
 #include "firn/database.h"
 
 namespace firn::internal {

@@ -5,11 +5,11 @@
 
 #include "base/check.h"
 #include "db/engine_core.h"
-#include "db/estimate.h"
 #include "db/option_table.h"
-#include "db/snapshot_handle.h"
+#include "db/read/estimate.h"
+#include "db/read/snapshot_handle.h"
+#include "db/repair/verify.h"
 #include "db/statistics.h"
-#include "db/verify.h"
 
 namespace firn {
 

@@ -20,11 +20,11 @@
 #include <vector>
 
 #include "base/strong_id.h"
-#include "db/commit_request.h"
 #include "db/engine_for_replica.h"
-#include "db/environment.h"
-#include "db/read_trace.h"
+#include "db/read/read_trace.h"
+#include "db/tree/environment.h"
 #include "db/version/applied_point.h"
+#include "db/write/commit_request.h"
 #include "firn/database.h"
 
 namespace firn {

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "db/engine.h"
-#include "db/engine_state.h"
-#include "db/keyspaces.h"
-#include "db/read_path.h"
+#include "db/read/read_path.h"
+#include "db/tree/engine_state.h"
+#include "db/write/keyspaces.h"
 
 namespace firn {
 

@@ -11,9 +11,9 @@
 #include <optional>
 
 #include "base/strong_id.h"
-#include "db/compaction/live_snapshots.h"
 #include "db/version/applied_point.h"
 #include "db/version/format_level.h"
+#include "db/version/live_snapshots.h"
 #include "db/version/store_size.h"
 #include "firn/result.h"
 

@@ -8,12 +8,12 @@
 #include <chrono>
 #include <cstdint>
 
-#include "db/background_error.h"
-#include "db/counters.h"
-#include "db/engine_setup.h"
-#include "db/event_log.h"
-#include "db/space_reserve.h"
-#include "db/tree.h"
+#include "db/tree/background_error.h"
+#include "db/tree/counters.h"
+#include "db/tree/engine_setup.h"
+#include "db/tree/event_log.h"
+#include "db/tree/space_reserve.h"
+#include "db/tree/tree.h"
 
 namespace firn {
 

@@ -8,16 +8,16 @@
 #include <atomic>
 #include <chrono>
 
+#include "db/compaction/compactor.h"
+#include "db/compaction/load_meter.h"
 #include "db/compaction/write_controller.h"
-#include "db/compactor.h"
-#include "db/counters.h"
-#include "db/engine_state.h"
-#include "db/flusher.h"
 #include "db/health_reporter.h"
-#include "db/lanes.h"
-#include "db/load_meter.h"
-#include "db/space_reserve.h"
-#include "db/write_path.h"
+#include "db/tree/counters.h"
+#include "db/tree/engine_state.h"
+#include "db/tree/lanes.h"
+#include "db/tree/space_reserve.h"
+#include "db/write/flusher.h"
+#include "db/write/write_path.h"
 #include "env/periodic_task.h"
 #include "env/repeating_task.h"
 

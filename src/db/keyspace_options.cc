@@ -2,8 +2,8 @@
 #include "db/keyspace_options.h"
 
 #include "db/engine.h"
-#include "db/keyspaces.h"
-#include "db/snapshot_handle.h"
+#include "db/read/snapshot_handle.h"
+#include "db/write/keyspaces.h"
 
 namespace firn {
 

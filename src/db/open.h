@@ -18,7 +18,7 @@
 #include <string>
 
 #include "db/engine.h"
-#include "db/engine_state.h"
+#include "db/tree/engine_state.h"
 
 namespace firn {
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "db/engine.h"
-#include "db/follow_source.h"
+#include "db/follow/follow_source.h"
 #include "firn/reader.h"
 
 namespace firn {

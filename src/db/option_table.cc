@@ -10,8 +10,8 @@
 #include <utility>
 #include <variant>
 
-#include "db/engine_setup.h"
 #include "db/option_values.h"
+#include "db/tree/engine_setup.h"
 
 namespace firn {
 namespace {

@@ -11,8 +11,8 @@
 #include <string>
 #include <string_view>
 
-#include "db/extended_options.h"
 #include "db/option_field.h"
+#include "db/tree/extended_options.h"
 #include "firn/options.h"
 #include "firn/result.h"
 

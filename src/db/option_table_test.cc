@@ -9,8 +9,8 @@
 #include <string>
 #include <type_traits>
 
-#include "db/engine_setup.h"
 #include "db/option_values.h"
+#include "db/tree/engine_setup.h"
 
 namespace firn::option_table_test {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "db/extended_options.h"
+#include "db/tree/extended_options.h"
 #include "firn/archive.h"
 #include "firn/database.h"
 #include "firn/options.h"

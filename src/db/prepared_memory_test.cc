@@ -4,7 +4,7 @@
 #include <string>
 
 #include "db/engine_core.h"
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 #include "memtable/arena.h"
 
 namespace firn::prepared_memory_test {

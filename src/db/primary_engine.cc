@@ -8,8 +8,8 @@
 #include "db/backup.h"
 #include "db/bulk_load.h"
 #include "db/checkpoint.h"
+#include "db/repair/verify.h"
 #include "db/statistics.h"
-#include "db/verify.h"
 
 namespace firn {
 

@@ -20,19 +20,19 @@
 #include <utility>
 #include <vector>
 
+#include "db/compaction/compactor.h"
 #include "db/compaction/write_controller.h"
-#include "db/compactor.h"
-#include "db/counters.h"
 #include "db/engine.h"
 #include "db/engine_core.h"
 #include "db/engine_for_replica.h"
-#include "db/event_log.h"
-#include "db/flusher.h"
 #include "db/health_reporter.h"
 #include "db/housekeeper.h"
-#include "db/scrubber.h"
-#include "db/space_reserve.h"
-#include "db/write_path.h"
+#include "db/repair/scrubber.h"
+#include "db/tree/counters.h"
+#include "db/tree/event_log.h"
+#include "db/tree/space_reserve.h"
+#include "db/write/flusher.h"
+#include "db/write/write_path.h"
 #include "wal/log.h"
 
 namespace firn {

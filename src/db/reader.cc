@@ -8,8 +8,8 @@
 
 #include "base/check.h"
 #include "db/database_handle.h"
-#include "db/directory_source.h"
-#include "db/follower.h"
+#include "db/follow/directory_source.h"
+#include "db/follow/follower.h"
 #include "db/open.h"
 #include "db/open_reader.h"
 #include "db/option_table.h"

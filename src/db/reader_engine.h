@@ -10,8 +10,8 @@
 
 #include "db/engine.h"
 #include "db/engine_core.h"
-#include "db/follow_source.h"
-#include "db/follower.h"
+#include "db/follow/follow_source.h"
+#include "db/follow/follower.h"
 
 namespace firn {
 

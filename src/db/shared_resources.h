@@ -13,7 +13,7 @@
 
 #include "base/fork.h"
 #include "base/mutex.h"
-#include "db/memory_budget.h"
+#include "db/tree/memory_budget.h"
 #include "env/scheduler.h"
 #include "env/thread_scheduler.h"
 

@@ -5,8 +5,8 @@
 #include <chrono>
 #include <utility>
 
-#include "db/compaction/damage.h"
-#include "db/view.h"
+#include "db/tree/view.h"
+#include "db/version/damage.h"
 #include "firn/statistics.h"
 
 namespace firn {

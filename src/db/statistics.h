@@ -5,8 +5,8 @@
 
 #include <vector>
 
-#include "db/counters.h"
-#include "db/engine_state.h"
+#include "db/tree/counters.h"
+#include "db/tree/engine_state.h"
 #include "firn/statistics.h"
 #include "wal/log.h"
 

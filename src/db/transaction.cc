@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Implements firn::Transaction. Writes go to a pending batch and to a private memtable on top of
-// the View (db/view.h), so all reads and writes behave as in the database. Reads are recorded and
-// validated at commit (db/read_set.h).
+// the View (db/tree/view.h), so all reads and writes behave as in the database. Reads are recorded
+// and validated at commit (db/read/read_set.h).
 #include "firn/transaction.h"
 
 #include <memory>
@@ -13,8 +13,8 @@
 #include "base/check.h"
 #include "db/database_handle.h"
 #include "db/engine_core.h"
-#include "db/insert_operation.h"
-#include "db/snapshot_handle.h"
+#include "db/read/snapshot_handle.h"
+#include "db/write/insert_operation.h"
 #include "wal/operations.h"
 
 namespace firn {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "etcd/command.h"
-#include "etcd/testing_rows.h"
+#include "etcd/rows_testing.h"
 
 namespace firn::etcd::auth_test {
 namespace {

@@ -11,7 +11,7 @@
 #include "base/random.h"
 #include "etcd/import.h"
 #include "etcd/range.h"
-#include "etcd/testing_rows.h"
+#include "etcd/rows_testing.h"
 
 namespace firn::etcd::key_counts_test {
 namespace {

@@ -5,8 +5,8 @@
 
 #include <string>
 
+#include "etcd/rows_testing.h"
 #include "etcd/store.h"
-#include "etcd/testing_rows.h"
 #include "etcd/txn.h"
 
 namespace firn::etcd::range_test {

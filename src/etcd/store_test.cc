@@ -9,7 +9,7 @@
 #include <iterator>
 
 #include "base/check.h"
-#include "etcd/testing_rows.h"
+#include "etcd/rows_testing.h"
 
 namespace firn::etcd::store_test {
 namespace {

@@ -13,7 +13,7 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "env/testing/stepped_scheduler.h"
-#include "etcd/testing_rows.h"
+#include "etcd/rows_testing.h"
 
 namespace firn::etcd::watch_hub_test {
 namespace {

@@ -15,12 +15,12 @@
 #include <vector>
 
 #include "firn/result.h"
-#include "replica/driver_context.h"
-#include "replica/lane_task.h"
-#include "replica/lanes.h"
-#include "replica/node_parts.h"
-#include "replica/raft_log.h"
-#include "replica/state_machine.h"
+#include "replica/log/raft_log.h"
+#include "replica/node/driver_context.h"
+#include "replica/node/lane_task.h"
+#include "replica/node/node_parts.h"
+#include "replica/state/state_machine.h"
+#include "replica/types/lanes.h"
 
 namespace firn {
 

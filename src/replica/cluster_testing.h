@@ -15,12 +15,12 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 #include "raft/safety_monitor.h"
-#include "replica/member.h"
-#include "replica/peer_message.h"
-#include "replica/replica_state.h"
 #include "replica/replica_testing.h"
+#include "replica/state/replica_state.h"
+#include "replica/types/member.h"
+#include "replica/types/peer_message.h"
 
 namespace firn {
 

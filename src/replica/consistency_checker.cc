@@ -10,8 +10,8 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/hash.h"
-#include "db/database_iterator.h"
-#include "replica/identity.h"
+#include "db/read/database_iterator.h"
+#include "replica/types/identity.h"
 
 namespace firn {
 namespace {

@@ -14,10 +14,10 @@
 #include <string>
 #include <string_view>
 
-#include "replica/driver_context.h"
-#include "replica/lane_task.h"
-#include "replica/lanes.h"
-#include "replica/state_machine.h"
+#include "replica/node/driver_context.h"
+#include "replica/node/lane_task.h"
+#include "replica/state/state_machine.h"
+#include "replica/types/lanes.h"
 
 namespace firn {
 

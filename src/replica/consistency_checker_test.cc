@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 #include "replica/elected_cluster_testing.h"
 
 namespace firn::consistency_checker_test {

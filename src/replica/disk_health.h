@@ -10,8 +10,8 @@
 #include <cstdint>
 
 #include "firn/result.h"
-#include "replica/driver_context.h"
-#include "replica/node_parts.h"
+#include "replica/node/driver_context.h"
+#include "replica/node/node_parts.h"
 
 namespace firn {
 

@@ -7,9 +7,9 @@
 
 #include "base/check.h"
 #include "env/descriptor_table.h"
-#include "replica/lanes.h"
 #include "replica/membership_rules.h"
-#include "replica/node_opener.h"
+#include "replica/node/node_opener.h"
+#include "replica/types/lanes.h"
 #include "wal/operations.h"
 
 namespace firn {

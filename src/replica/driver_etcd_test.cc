@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "replica/client_testing.h"
-#include "replica/historical_reader.h"
+#include "replica/state/historical_reader.h"
 
 namespace firn::driver_etcd_test {
 namespace {

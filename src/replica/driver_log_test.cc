@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "replica/client_testing.h"
-#include "replica/lanes.h"
+#include "replica/types/lanes.h"
 
 namespace firn::driver_log_test {
 namespace {

@@ -17,9 +17,9 @@
 #include <string_view>
 
 #include "raft/types.h"
-#include "replica/command.h"
-#include "replica/peer_message.h"
-#include "replica/requests.h"
+#include "replica/types/command.h"
+#include "replica/types/peer_message.h"
+#include "replica/types/requests.h"
 
 namespace firn {
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
-#include "replica/command.h"
-#include "replica/replica_state.h"
+#include "replica/state/replica_state.h"
+#include "replica/types/command.h"
 
 namespace firn {
 namespace {

@@ -17,8 +17,8 @@
 #include "replica/applier.h"
 #include "replica/proposals.h"
 #include "replica/read_index_queue.h"
-#include "replica/requests.h"
-#include "replica/state_machine.h"
+#include "replica/state/state_machine.h"
+#include "replica/types/requests.h"
 
 namespace firn {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "replica/log_loss.h"
+#include "replica/log/log_loss.h"
 #include "wal/segment_reader.h"
 
 namespace firn {

@@ -9,10 +9,10 @@
 #include <string>
 
 #include "firn/result.h"
-#include "replica/driver_context.h"
-#include "replica/lane_task.h"
-#include "replica/lanes.h"
-#include "replica/node_parts.h"
+#include "replica/node/driver_context.h"
+#include "replica/node/lane_task.h"
+#include "replica/node/node_parts.h"
+#include "replica/types/lanes.h"
 
 namespace firn {
 

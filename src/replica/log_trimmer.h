@@ -13,12 +13,12 @@
 
 #include "firn/result.h"
 #include "raft/progress.h"
-#include "replica/checkpoint_source.h"
-#include "replica/driver_context.h"
-#include "replica/lane_task.h"
-#include "replica/lanes.h"
-#include "replica/node_parts.h"
-#include "replica/replica_state.h"
+#include "replica/node/driver_context.h"
+#include "replica/node/lane_task.h"
+#include "replica/node/node_parts.h"
+#include "replica/snapshot/checkpoint_source.h"
+#include "replica/state/replica_state.h"
+#include "replica/types/lanes.h"
 
 namespace firn {
 

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <utility>
 
-#include "replica/member_addresses.h"
-#include "replica/requests.h"
+#include "replica/types/member_addresses.h"
+#include "replica/types/requests.h"
 
 namespace firn {
 namespace {

@@ -12,8 +12,8 @@
 
 #include "raft/membership.h"
 #include "raft/progress.h"
-#include "replica/replica_state.h"
-#include "replica/requests.h"
+#include "replica/state/replica_state.h"
+#include "replica/types/requests.h"
 
 namespace firn {
 

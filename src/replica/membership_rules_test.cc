@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "replica/member_addresses.h"
+#include "replica/types/member_addresses.h"
 
 namespace firn::membership_rules_test {
 namespace {

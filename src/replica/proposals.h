@@ -15,10 +15,10 @@
 
 #include "raft/raft.h"
 #include "replica/adaptive_batcher.h"
-#include "replica/command.h"
-#include "replica/driver_context.h"
-#include "replica/requests.h"
-#include "replica/state_machine.h"
+#include "replica/node/driver_context.h"
+#include "replica/state/state_machine.h"
+#include "replica/types/command.h"
+#include "replica/types/requests.h"
 
 namespace firn {
 

@@ -8,7 +8,7 @@
 
 #include "db/engine_core.h"
 #include "replica/elected_cluster_testing.h"
-#include "replica/state_machine_testing.h"
+#include "replica/state/state_machine_testing.h"
 
 namespace firn::range_delete_test {
 namespace {

@@ -11,7 +11,7 @@
 #include <cstddef>
 
 #include "db/engine.h"
-#include "replica/command.h"
+#include "replica/types/command.h"
 
 namespace firn {
 

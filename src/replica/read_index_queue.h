@@ -21,8 +21,8 @@
 
 #include "raft/raft.h"
 #include "replica/adaptive_batcher.h"
-#include "replica/driver_context.h"
-#include "replica/requests.h"
+#include "replica/node/driver_context.h"
+#include "replica/types/requests.h"
 
 namespace firn {
 

@@ -3,10 +3,10 @@
 // (docs/internals/repair.md).
 #include <gtest/gtest.h>
 
-#include "db/lanes.h"
+#include "db/tree/lanes.h"
 #include "replica/client_testing.h"
 #include "replica/damage_testing.h"
-#include "replica/historical_reader.h"
+#include "replica/state/historical_reader.h"
 
 namespace firn::repair_test {
 namespace {

@@ -9,11 +9,11 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "etcd/watch_hub.h"
-#include "replica/backup_source.h"
+#include "replica/backup/backup_source.h"
 #include "replica/driver.h"
-#include "replica/lanes.h"
-#include "replica/node_opener.h"
+#include "replica/node/node_opener.h"
 #include "replica/replica_setup.h"
+#include "replica/types/lanes.h"
 
 namespace firn {
 

@@ -19,12 +19,12 @@
 #include "etcd/store.h"
 #include "firn/result.h"
 #include "raft/types.h"
-#include "replica/command.h"
-#include "replica/driver_host.h"
-#include "replica/identity.h"
-#include "replica/peer_message.h"
-#include "replica/replica_status.h"
-#include "replica/requests.h"
+#include "replica/types/command.h"
+#include "replica/types/driver_host.h"
+#include "replica/types/identity.h"
+#include "replica/types/peer_message.h"
+#include "replica/types/replica_status.h"
+#include "replica/types/requests.h"
 
 namespace firn {
 

@@ -7,9 +7,9 @@
 #include <functional>
 
 #include "firn/result.h"
-#include "replica/driver_config.h"
-#include "replica/node_setup.h"
-#include "replica/peer_message.h"
+#include "replica/node/node_setup.h"
+#include "replica/types/driver_config.h"
+#include "replica/types/peer_message.h"
 
 namespace firn {
 

@@ -11,9 +11,9 @@
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"
-#include "replica/node_directory.h"
+#include "replica/log/unsynced_marker.h"
+#include "replica/node/node_directory.h"
 #include "replica/replica_setup.h"
-#include "replica/unsynced_marker.h"
 #include "wal/operations.h"
 
 namespace firn::replica_test {

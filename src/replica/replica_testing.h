@@ -13,10 +13,10 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 #include "raft/safety_monitor.h"
 #include "replica/driver.h"
-#include "replica/node_opener.h"
+#include "replica/node/node_opener.h"
 #include "wal/segment_reader.h"
 
 namespace firn {

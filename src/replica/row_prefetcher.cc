@@ -3,8 +3,8 @@
 
 #include <utility>
 
-#include "replica/command.h"
-#include "replica/group_reader.h"
+#include "replica/state/group_reader.h"
+#include "replica/types/command.h"
 
 namespace firn {
 

@@ -13,9 +13,9 @@
 
 #include "db/engine.h"
 #include "raft/types.h"
-#include "replica/driver_context.h"
-#include "replica/lane_task.h"
-#include "replica/lanes.h"
+#include "replica/node/driver_context.h"
+#include "replica/node/lane_task.h"
+#include "replica/types/lanes.h"
 
 namespace firn {
 

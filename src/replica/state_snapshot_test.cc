@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "replica/elected_cluster_testing.h"
-#include "replica/requests.h"
+#include "replica/types/requests.h"
 
 namespace firn::state_snapshot_test {
 namespace {

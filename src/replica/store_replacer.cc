@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "replica/archive/member_archive.h"
-#include "replica/state_machine.h"
+#include "replica/state/state_machine.h"
 
 namespace firn {
 namespace {

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "firn/result.h"
-#include "replica/node_directory.h"
-#include "server/config.h"
+#include "replica/node/node_directory.h"
+#include "server/config/config.h"
 
 namespace firn::server {
 

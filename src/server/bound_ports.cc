@@ -6,10 +6,10 @@
 
 #include "base/check.h"
 #include "base/list_items.h"
+#include "cluster/addresses_file.h"
 #include "net/endpoint.h"
 #include "net/log.h"
 #include "replica/membership_rules.h"
-#include "server/addresses_file.h"
 #include "server/process_limits.h"
 
 namespace firn::server {

@@ -6,13 +6,13 @@
 #include <memory>
 #include <string>
 
+#include "cluster/server_addresses.h"
 #include "firn/result.h"
 #include "net/bound_endpoints.h"
 #include "net/client_listener.h"
 #include "net/descriptor_budget.h"
-#include "server/config.h"
+#include "server/config/config.h"
 #include "server/etcd/metrics_ports.h"
-#include "server/server_addresses.h"
 
 namespace firn::server {
 

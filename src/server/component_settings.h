@@ -7,14 +7,14 @@
 #include <memory>
 #include <optional>
 
+#include "cluster/cluster_settings.h"
 #include "env/scheduler.h"
 #include "firn/result.h"
 #include "net/descriptor_budget.h"
-#include "replica/node_directory.h"
-#include "replica/peer/peer_transport.h"
+#include "peer/peer_transport.h"
+#include "replica/node/node_directory.h"
 #include "server/access/jwt.h"
-#include "server/cluster_settings.h"
-#include "server/config.h"
+#include "server/config/config.h"
 
 namespace firn::server {
 

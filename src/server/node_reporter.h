@@ -11,12 +11,12 @@
 #include <optional>
 #include <string>
 
+#include "cluster/local_node.h"
 #include "env/periodic_task.h"
 #include "firn/result.h"
 #include "net/client_listener.h"
 #include "replica/archive/member_archive.h"
-#include "server/config.h"
-#include "server/local_node.h"
+#include "server/config/config.h"
 #include "server/service/api_runtime.h"
 #include "server/status/cluster_observer.h"
 #include "server/status/node_pages.h"

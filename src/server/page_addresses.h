@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "server/config.h"
+#include "server/config/config.h"
 #include "server/status/key_viewer.h"
 
 namespace firn::server {

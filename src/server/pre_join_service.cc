@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "firn/v1/cluster.pb.h"
-#include "replica/identity.h"
+#include "replica/types/identity.h"
 #include "server/firn/cluster_service.h"
 #include "server/member/rpc_error.h"
 #include "server/service/client_port.h"

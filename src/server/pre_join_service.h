@@ -6,11 +6,11 @@
 
 #include <memory>
 
+#include "cluster/bootstrap.h"
 #include "firn/result.h"
 #include "net/client_listener.h"
 #include "rpc/rpc_server.h"
-#include "server/bootstrap.h"
-#include "server/config.h"
+#include "server/config/config.h"
 #include "server/service/client_port.h"
 
 namespace firn::server {

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "rpc/rpc_server.h"
-#include "server/config.h"
+#include "server/config/config.h"
 
 namespace firn::server {
 

@@ -8,12 +8,12 @@
 #include <memory>
 
 #include "base/clock.h"
+#include "cluster/server_addresses.h"
+#include "cluster/start_kind.h"
 #include "firn/result.h"
 #include "replica/archive/member_archive.h"
-#include "replica/identity.h"
-#include "server/config.h"
-#include "server/server_addresses.h"
-#include "server/start_kind.h"
+#include "replica/types/identity.h"
+#include "server/config/config.h"
 
 namespace firn::server {
 

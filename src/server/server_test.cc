@@ -7,8 +7,8 @@
 #include <fstream>
 #include <future>
 
-#include "server/bootstrap.h"
-#include "server/join_file.h"
+#include "cluster/bootstrap.h"
+#include "cluster/join_file.h"
 #include "server/server_testing.h"
 
 namespace firn::server::server_test {

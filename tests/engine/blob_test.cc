@@ -14,10 +14,10 @@
 #include "db/compaction/blob_rewrite.h"
 #include "db/compaction/separated_values.h"
 #include "db/engine_core.h"
-#include "db/repair.h"
+#include "db/repair/repair.h"
 #include "engine/cost_meter.h"
+#include "engine/engine_testing.h"
 #include "engine/script_runner.h"
-#include "engine/test_engine.h"
 #include "format/blob_reference.h"
 
 namespace firn::blob_test {

@@ -10,7 +10,7 @@
 #include <string>
 #include <thread>
 
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 

@@ -3,7 +3,7 @@
 // Change streams: a follower receives every write in order, or an error.
 #include <gtest/gtest.h>
 
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 

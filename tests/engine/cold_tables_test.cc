@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "base/random.h"
-#include "db/database_iterator.h"
-#include "engine/test_engine.h"
+#include "db/read/database_iterator.h"
+#include "engine/engine_testing.h"
 
 namespace firn::cold_tables_test {
 namespace {

@@ -12,7 +12,7 @@
 #include <string>
 
 #include "base/random.h"
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 
 namespace firn {
 

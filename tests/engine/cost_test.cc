@@ -18,7 +18,7 @@
 
 #include "base/random.h"
 #include "engine/cost_meter.h"
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 
 namespace firn::cost_test {
 namespace {

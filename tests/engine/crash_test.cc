@@ -9,9 +9,9 @@
 #include <cstdio>
 #include <set>
 
-#include "db/directory.h"
+#include "db/directory/directory.h"
+#include "engine/run_testing.h"
 #include "engine/scripts.h"
-#include "engine/test_run.h"
 
 namespace firn::crash_test {
 namespace {

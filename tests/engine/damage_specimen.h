@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "db/directory.h"
+#include "db/directory/directory.h"
 #include "engine/scripts.h"
 #include "wal/log_format.h"
 

@@ -14,7 +14,7 @@
 #include <functional>
 
 #include "engine/damage_specimen.h"
-#include "engine/test_run.h"
+#include "engine/run_testing.h"
 
 namespace firn::damage_test {
 namespace {

@@ -12,9 +12,9 @@
 #include <utility>
 
 #include "base/check.h"
-#include "db/compaction/damage.h"
+#include "db/version/damage.h"
+#include "engine/run_testing.h"
 #include "engine/script_runner.h"
-#include "engine/test_run.h"
 #include "sstable/table_format.h"
 
 namespace firn::damaged_merge_test {

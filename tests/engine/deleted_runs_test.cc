@@ -16,8 +16,8 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "base/sanitizers.h"
-#include "db/database_iterator.h"
-#include "engine/test_engine.h"
+#include "db/read/database_iterator.h"
+#include "engine/engine_testing.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 

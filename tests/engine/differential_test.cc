@@ -7,10 +7,10 @@
 #include <deque>
 #include <map>
 
-#include "db/directory.h"
+#include "db/directory/directory.h"
+#include "engine/engine_testing.h"
 #include "engine/rocksdb_reference.h"
-#include "engine/test_engine.h"
-#include "engine/test_run.h"
+#include "engine/run_testing.h"
 
 namespace firn::differential_test {
 namespace {

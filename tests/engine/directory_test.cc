@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "base/child_process_testing.h"
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"

@@ -18,7 +18,7 @@
 #include <map>
 
 #include "base/printable.h"
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 #include "golden/golden.h"
 
 namespace firn::engine_golden_test {

@@ -12,8 +12,8 @@
 #include <string>
 
 #include "db/database_handle.h"
-#include "engine/test_engine.h"
-#include "engine/test_run.h"
+#include "engine/engine_testing.h"
+#include "engine/run_testing.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 #include "format/operand.h"

@@ -8,8 +8,8 @@
 
 #include <cstdio>
 
+#include "engine/run_testing.h"
 #include "engine/scripts.h"
-#include "engine/test_run.h"
 
 namespace firn::fault_test {
 namespace {

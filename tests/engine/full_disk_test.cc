@@ -9,8 +9,8 @@
 
 #include "base/check.h"
 #include "base/sanitizers.h"
+#include "engine/engine_testing.h"
 #include "engine/script_runner.h"
-#include "engine/test_engine.h"
 
 namespace firn::full_disk_test {
 namespace {

@@ -10,10 +10,10 @@
 #include <string>
 
 #include "base/mutex.h"
-#include "db/directory.h"
-#include "db/lanes.h"
+#include "db/directory/directory.h"
 #include "db/shared_resources.h"
-#include "engine/test_engine.h"
+#include "db/tree/lanes.h"
+#include "engine/engine_testing.h"
 #include "firn/resources.h"
 
 namespace firn::housekeeping_test {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "engine/cost_meter.h"
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 
 namespace firn::idle_test {
 namespace {

@@ -22,7 +22,7 @@
 #include <new>
 
 #include "engine/kill_ledger.h"
-#include "engine/test_run.h"
+#include "engine/run_testing.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"

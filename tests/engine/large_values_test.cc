@@ -16,7 +16,7 @@
 
 #include "base/random.h"
 #include "engine/resident_memory.h"
-#include "engine/test_run.h"
+#include "engine/run_testing.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 

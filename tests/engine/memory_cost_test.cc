@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "engine/cost_meter.h"
+#include "engine/engine_testing.h"
 #include "engine/script_runner.h"
-#include "engine/test_engine.h"
 
 namespace firn::memory_cost_test {
 namespace {

@@ -9,9 +9,9 @@
 #include <optional>
 #include <string>
 
+#include "engine/engine_testing.h"
+#include "engine/run_testing.h"
 #include "engine/script_runner.h"
-#include "engine/test_engine.h"
-#include "engine/test_run.h"
 
 namespace firn::merge_test {
 namespace {

@@ -12,8 +12,8 @@
 #include <sstream>
 
 #include "base/printable.h"
-#include "engine/test_engine.h"
-#include "engine/test_run.h"
+#include "engine/engine_testing.h"
+#include "engine/run_testing.h"
 
 namespace firn::model_test {
 namespace {

@@ -13,7 +13,7 @@
 
 #include "db/engine_core.h"
 #include "engine/cost_meter.h"
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 #include "format/blob_reference.h"
 
 namespace firn::overlapped_reads_test {

@@ -15,7 +15,7 @@
 
 #include "base/random.h"
 #include "db/backup.h"
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"
 

@@ -9,11 +9,11 @@
 #include <optional>
 #include <string>
 
-#include "db/database_iterator.h"
-#include "db/repair.h"
+#include "db/read/database_iterator.h"
+#include "db/repair/repair.h"
 #include "engine/cost_meter.h"
+#include "engine/engine_testing.h"
 #include "engine/script_runner.h"
-#include "engine/test_engine.h"
 
 namespace firn::range_deletes_test {
 namespace {

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <string>
 
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 
 namespace firn::reopen_test {
 namespace {

@@ -3,14 +3,14 @@
 // Repairs damaged databases with a known history. The original never changes. A repair that reports
 // no loss recovers everything. Otherwise it recovers only values that were once written, and minor
 // damage loses little. An unfinished repair leaves nothing that can be opened.
-#include "db/repair.h"
+#include "db/repair/repair.h"
 
 #include <gtest/gtest.h>
 
 #include <set>
 
 #include "engine/damage_specimen.h"
-#include "engine/test_run.h"
+#include "engine/run_testing.h"
 
 namespace firn::repair_test {
 namespace {

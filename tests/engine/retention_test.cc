@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 
 namespace firn::retention_test {
 namespace {

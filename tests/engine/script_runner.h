@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 
 namespace firn {
 

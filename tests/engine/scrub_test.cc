@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "db/directory.h"
+#include "db/directory/directory.h"
 #include "db/engine_core.h"
+#include "engine/engine_testing.h"
 #include "engine/script_runner.h"
-#include "engine/test_engine.h"
 #include "env/testing/temporary_directory.h"
 
 namespace firn::scrub_test {

@@ -15,12 +15,12 @@
 #include <vector>
 
 #include "base/epoch.h"
-#include "db/directory.h"
+#include "db/directory/directory.h"
 #include "db/engine_core.h"
-#include "db/lanes.h"
+#include "db/tree/lanes.h"
 #include "engine/cost_meter.h"
+#include "engine/run_testing.h"
 #include "engine/scripts.h"
-#include "engine/test_run.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"

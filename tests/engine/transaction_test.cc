@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 

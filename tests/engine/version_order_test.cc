@@ -10,8 +10,8 @@
 #include <string>
 #include <utility>
 
-#include "db/compaction/damage.h"
-#include "engine/test_engine.h"
+#include "db/version/damage.h"
+#include "engine/engine_testing.h"
 
 namespace firn::version_order_test {
 namespace {

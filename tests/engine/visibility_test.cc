@@ -10,7 +10,7 @@
 #include <thread>
 #include <utility>
 
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 
 namespace firn::visibility_test {
 namespace {

@@ -11,7 +11,7 @@
 #include <map>
 #include <sstream>
 
-#include "raft/test_node.h"
+#include "raft/node_testing.h"
 
 namespace firn::etcd_data_test {
 namespace {

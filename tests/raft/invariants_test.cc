@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/random.h"
-#include "raft/test_node.h"
+#include "raft/node_testing.h"
 
 namespace firn::invariants_test {
 namespace {

@@ -8,7 +8,7 @@
 
 #include <functional>
 
-#include "raft/test_node.h"
+#include "raft/node_testing.h"
 
 // NOLINTBEGIN(bugprone-reserved-identifier, readability-identifier-naming): the sanitizers' name.
 extern "C" [[gnu::weak]] int __sanitizer_install_malloc_and_free_hooks(

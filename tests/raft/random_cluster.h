@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "raft/node_testing.h"
 #include "raft/safety_monitor.h"
-#include "raft/test_node.h"
 
 namespace firn {
 

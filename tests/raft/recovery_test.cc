@@ -5,7 +5,7 @@
 #include <deque>
 #include <set>
 
-#include "raft/test_node.h"
+#include "raft/node_testing.h"
 
 namespace firn::raft_recovery_test {
 namespace {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/test_run.h"
+#include "engine/run_testing.h"
 #include "env/testing/temporary_directory.h"
 #include "raft/random_cluster.h"
 

@@ -4,9 +4,9 @@
 // Others open what a kill or a power loss leaves, and then follow the recovery.
 #include <gtest/gtest.h>
 
+#include "engine/run_testing.h"
 #include "engine/scripts.h"
-#include "engine/test_run.h"
-#include "readers/test_reader.h"
+#include "readers/reader_testing.h"
 
 namespace firn::reader_crash_test {
 namespace {

@@ -4,9 +4,9 @@
 // operations. A reader always shows a prefix, and catches up once its own faults end.
 #include <gtest/gtest.h>
 
+#include "engine/run_testing.h"
 #include "engine/scripts.h"
-#include "engine/test_run.h"
-#include "readers/test_reader.h"
+#include "readers/reader_testing.h"
 
 namespace firn::reader_fault_test {
 namespace {

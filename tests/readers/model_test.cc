@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "base/hash.h"
-#include "engine/test_run.h"
-#include "readers/test_reader.h"
+#include "engine/run_testing.h"
+#include "readers/reader_testing.h"
 
 namespace firn::reader_model_test {
 namespace {

@@ -15,9 +15,9 @@
 #include <thread>
 #include <vector>
 
-#include "db/directory_source.h"
-#include "engine/test_engine.h"
-#include "engine/test_run.h"
+#include "db/follow/directory_source.h"
+#include "engine/engine_testing.h"
+#include "engine/run_testing.h"
 #include "env/directory_watch.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"

@@ -7,9 +7,9 @@
 
 #include <string>
 
-#include "db/directory.h"
-#include "db/lanes.h"
-#include "readers/test_reader.h"
+#include "db/directory/directory.h"
+#include "db/tree/lanes.h"
+#include "readers/reader_testing.h"
 #include "wal/log_format.h"
 #include "wal/wal_file_name.h"
 

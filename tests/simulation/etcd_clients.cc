@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "replica/historical_reader.h"
+#include "replica/state/historical_reader.h"
 
 namespace firn::simulation {
 namespace {

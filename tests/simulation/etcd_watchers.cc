@@ -5,7 +5,7 @@
 #include <chrono>
 #include <utility>
 
-#include "replica/historical_reader.h"
+#include "replica/state/historical_reader.h"
 
 namespace firn::simulation {
 namespace {

@@ -8,7 +8,7 @@
 #include <cstdlib>
 #include <iostream>
 
-#include "engine/test_run.h"
+#include "engine/run_testing.h"
 
 namespace firn::simulation::simulation_test {
 namespace {

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "etcd/command.h"
-#include "replica/historical_reader.h"
+#include "replica/state/historical_reader.h"
 #include "wal/operations.h"
 
 namespace firn::simulation {

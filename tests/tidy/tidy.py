@@ -36,8 +36,8 @@ SOURCE_PATH = re.compile(r"`([\w/]+\.(?:h|cc))`")
 
 # The top-level folders of src, as docs/internals/README.md lists them. Each uses only earlier ones.
 LAYERS = ("base env format wal memtable sstable db archive bindings json net rpc raft etcd replica "
-          "client server cli").split()
-SERVICES = ("src/server/",)
+          "peer client cluster server cli").split()
+SERVICES = ("src/cluster/", "src/server/")
 # Third-party headers that only some places may include.
 GUARDED_HEADERS = [
     ("leveldb/", ("src/bindings/leveldb/", "src/cli/import/leveldb_reader.cc", "bench/",
@@ -47,21 +47,22 @@ GUARDED_HEADERS = [
     ("curl/", ("src/archive/s3/http_client.cc",)),
     ("expat", ("src/archive/s3/xml.cc",)),
     ("CLI/", ("src/cli/common/command_line.cc", "bench/")),
-    ("asio", ("src/replica/peer/",)),
-    ("openssl/", ("src/archive/s3/testing_", "src/net/", "src/rpc/", "src/replica/peer/", *SERVICES)),
+    ("asio", ("src/peer/",)),
+    ("openssl/", ("src/archive/s3/http_server_testing.", "src/archive/s3/mock_s3_testing.",
+                  "src/net/", "src/rpc/", "src/peer/", *SERVICES)),
     ("nghttp2/", ("src/rpc/",)),
     ("llhttp", ("src/rpc/http/",)),
     ("grpc", ("src/rpc/", *SERVICES, "src/client/", "bench/cluster/")),
     ("google/protobuf", ("src/rpc/", *SERVICES, "src/client/", "src/cli/", "bench/cluster/")),
     ("firn/v1/", (*SERVICES, "src/client/", "src/cli/", "bench/cluster/",
                   "fuzz/request_fuzz.cc")),
-    ("toml++/", ("src/server/config_loader.cc",)),
+    ("toml++/", ("src/server/config/config_loader.cc",)),
 ]
 # Of the program, one source includes gRPC's library or stubs, so that no header passes them on.
 GRPC_LIBRARY = re.compile(r"^grpc(?!.*\.pb\.h$)|\.grpc\.pb\.h$")
 GRPC_TRANSPORT = "src/client/grpc_transport.cc"
 TEST_CODE = re.compile(r"(^fuzz/|tests?/|_test|testing).*\.(cc|h|py|js)$|CMakeLists\.txt$")
-FOR_TESTS = re.compile(r"((env|stores)/testing/|golden/|(^|/)testing_|_testing\.h$|^gtest/)")
+FOR_TESTS = re.compile(r"((env|stores)/testing/|golden/|_testing\.h$|^gtest/)")
 # Time, randomness and threads go through interfaces, so that tests can control them.
 # Each row: pattern, what to use instead, places that are exempt.
 SYSTEM_FACILITIES = [
@@ -105,8 +106,7 @@ HOME_FOLDER = re.compile(r"""["'](~|/home|/root)/|Path\.home\(|expanduser\(|home
 
 
 def is_test(path: str) -> bool:
-    return path.startswith("tests/") or re.search(
-        r"(_(test|testing)|/testing_\w+)\.(cc|h)$", path) is not None
+    return path.startswith("tests/") or re.search(r"_(test|testing)\.(cc|h)$", path) is not None
 
 
 def closure(reach: dict[str, set[str]]) -> dict[str, set[str]]:

@@ -401,7 +401,7 @@ mod tests {
         expected.retain(|name| !["keep_changes_for", "resources", "callbacks"].contains(&&**name));
         expected.push("change_retention".into());
         let extended =
-            fields(include_str!("../../../src/db/extended_options.h"), "ExtendedOptions");
+            fields(include_str!("../../../src/db/tree/extended_options.h"), "ExtendedOptions");
         // The crate has no reader for archives.
         expected.extend(extended.into_iter().filter(|name| !name.starts_with("cache_")));
         assert_eq!(Options::NAMES, expected);

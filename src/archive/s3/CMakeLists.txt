@@ -12,7 +12,7 @@ if(FIRN_TESTS)
   find_package(OpenSSL REQUIRED)
   firn_test(s3_test
     SOURCES bucket_store_test.cc conformance_test.cc credentials_test.cc settings_test.cc
-      testing_http_server.cc testing_mock_s3.cc
+      http_server_testing.cc mock_s3_testing.cc
     LINKS firn_s3 OpenSSL::SSL
     EXTENDED BucketConformance.ListsMoreThanAPage
     CONCURRENT *Concurrent*)

@@ -11,7 +11,7 @@
 #include <string>
 
 #include "archive/s3/bucket_store.h"
-#include "archive/s3/testing_mock_s3.h"
+#include "archive/s3/mock_s3_testing.h"
 #include "archive/stores/objects.h"
 #include "archive/stores/objects_testing.h"
 #include "base/check.h"

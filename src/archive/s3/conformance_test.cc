@@ -6,8 +6,8 @@
 #include <cstdlib>
 
 #include "archive/s3/bucket_store.h"
+#include "archive/s3/mock_s3_testing.h"
 #include "archive/s3/settings.h"
-#include "archive/s3/testing_mock_s3.h"
 #include "archive/stores/conformance_testing.h"
 #include "env/thread_scheduler.h"
 

@@ -17,9 +17,9 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "db/directory.h"
-#include "db/directory_format.h"
-#include "db/leveldb_guard.h"
+#include "db/directory/directory.h"
+#include "db/directory/directory_format.h"
+#include "db/directory/leveldb_guard.h"
 #include "env/posix_file_system.h"
 #include "firn/database.h"
 #include "format/entry.h"

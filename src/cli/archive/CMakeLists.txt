@@ -3,8 +3,10 @@
 firn_part(archive_commands
   SOURCES archive_catalog.cc archive_location.cc archive_restore.cc moment_flags.cc
     moment_search.cc time_text.cc
-  USES cli_common replica member_archive backup archive s3 db wal env base)
+  USES cli_common backup replica_node replica_state member_archive archive replica_types s3 wal
+    etcd env base)
 if(FIRN_TESTS)
-  firn_test(archive_commands_test SOURCES archive_location_test.cc time_text_test.cc
+  firn_test(archive_commands_test
+  SOURCES archive_location_test.cc time_text_test.cc
     LINKS firn_archive_commands)
 endif()

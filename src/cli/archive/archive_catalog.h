@@ -12,7 +12,7 @@
 #include "archive/history.h"
 #include "firn/object_store.h"
 #include "replica/archive/member_archive.h"
-#include "replica/replica_state.h"
+#include "replica/state/replica_state.h"
 
 namespace firn::cli {
 

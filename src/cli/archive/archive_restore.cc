@@ -8,7 +8,7 @@
 #include "env/thread_scheduler.h"
 #include "env/volatile_file_system.h"
 #include "firn/s3.h"
-#include "replica/unfinished_node.h"
+#include "replica/node/unfinished_node.h"
 
 namespace firn::cli {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "archive/restore.h"
 #include "cli/archive/moment_search.h"
-#include "replica/identity.h"
-#include "replica/node_directory.h"
+#include "replica/node/node_directory.h"
+#include "replica/types/identity.h"
 
 namespace firn::cli {
 

@@ -12,8 +12,8 @@
 #include "base/text/timestamp.h"
 #include "env/thread_scheduler.h"
 #include "etcd/rows.h"
-#include "replica/command.h"
-#include "replica/identity.h"
+#include "replica/types/command.h"
+#include "replica/types/identity.h"
 #include "wal/operations.h"
 
 namespace firn::cli {

@@ -9,8 +9,8 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/setting_flags.h"
 #include "cli/common/command_line.h"
-#include "server/config.h"
-#include "server/settings.h"
+#include "server/config/config.h"
+#include "server/config/settings.h"
 
 namespace firn::cli {
 

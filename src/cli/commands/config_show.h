@@ -3,7 +3,7 @@
 // The action of `firn config show`, which `firn etcd serve --dry-run` shares.
 #pragma once
 
-#include "server/config_loader.h"
+#include "server/config/config_loader.h"
 
 namespace firn::cli {
 

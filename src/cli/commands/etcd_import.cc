@@ -8,10 +8,10 @@
 #include "cli/commands/commands.h"
 #include "cli/common/command_line.h"
 #include "cli/store/etcd_command.h"
+#include "cluster/takeover/snapshot_import.h"
 #include "etcd/command.h"
 #include "etcd/import.pb.h"
 #include "firn/result.h"
-#include "server/takeover/snapshot_import.h"
 
 namespace firn::cli {
 

@@ -18,7 +18,7 @@
 #include "cli/common/path_kind.h"
 #include "cli/common/text_table.h"
 #include "cli/store/client_command.h"
-#include "db/directory_format.h"
+#include "db/directory/directory_format.h"
 #include "db/version/key_scale.h"
 #include "db/version/manifest.h"
 #include "db/version/superblock.h"

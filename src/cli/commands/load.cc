@@ -24,8 +24,8 @@
 #include "cli/transfer/directory_load.h"
 #include "cli/transfer/file_reader.h"
 #include "env/posix_descriptor.h"
-#include "replica/command.h"
-#include "server/setting_values.h"
+#include "replica/types/command.h"
+#include "server/config/setting_values.h"
 
 namespace firn::cli {
 namespace {

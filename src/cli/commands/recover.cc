@@ -16,7 +16,7 @@
 #include "cli/common/paths.h"
 #include "cli/common/private_files.h"
 #include "cli/etcd/etcd_data_directory.h"
-#include "replica/recovery.h"
+#include "replica/node/recovery.h"
 
 namespace firn::cli {
 

@@ -2,7 +2,7 @@
 //
 // `firn repair` salvages a corrupt database into a new one, leaving the original unchanged. A
 // signal aborts it like any other failure: partial output is removed first.
-#include "db/repair.h"
+#include "db/repair/repair.h"
 
 #include <unistd.h>
 

@@ -21,7 +21,7 @@
 #include "cli/common/paths.h"
 #include "cli/common/progress_line.h"
 #include "replica/backup/backup_reader.h"
-#include "replica/restoration.h"
+#include "replica/backup/restoration.h"
 #include "server/stop_signals.h"
 
 namespace firn::cli {

@@ -9,8 +9,8 @@
 #include "cli/common/new_cluster.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
-#include "replica/unfinished_node.h"
-#include "server/takeover/snapshot_import.h"
+#include "cluster/takeover/snapshot_import.h"
+#include "replica/node/unfinished_node.h"
 
 namespace firn::cli {
 

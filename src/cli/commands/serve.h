@@ -4,7 +4,7 @@
 #pragma once
 
 #include "firn/result.h"
-#include "server/config_loader.h"
+#include "server/config/config_loader.h"
 
 namespace firn::cli {
 

@@ -6,8 +6,8 @@
 #include "cli/common/command_line.h"
 #include "env/cgroup.h"
 #include "env/posix_file_system.h"
-#include "server/config.h"
-#include "server/settings.h"
+#include "server/config/config.h"
+#include "server/config/settings.h"
 
 namespace firn::cli {
 

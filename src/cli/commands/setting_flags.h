@@ -7,7 +7,7 @@
 
 #include "cli/common/command_line.h"
 #include "firn/result.h"
-#include "server/config_loader.h"
+#include "server/config/config_loader.h"
 
 namespace firn::cli {
 

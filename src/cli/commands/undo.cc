@@ -21,7 +21,7 @@
 #include "cli/undo/prefix_undo.h"
 #include "db/engine.h"
 #include "env/thread_scheduler.h"
-#include "replica/historical_reader.h"
+#include "replica/state/historical_reader.h"
 
 namespace firn::cli {
 

@@ -11,7 +11,7 @@
 #include <system_error>
 
 #include "cli/common/paths.h"
-#include "replica/node_directory.h"
+#include "replica/node/node_directory.h"
 
 namespace firn::cli {
 

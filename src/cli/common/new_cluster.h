@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <string>
 
-#include "replica/identity.h"
-#include "replica/node_directory.h"
+#include "replica/node/node_directory.h"
+#include "replica/types/identity.h"
 
 namespace firn::cli {
 

@@ -9,7 +9,7 @@
 #include <optional>
 
 #include "env/posix_descriptor.h"
-#include "replica/node_directory.h"
+#include "replica/node/node_directory.h"
 
 namespace firn::cli {
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "firn/result.h"
-#include "server/config_loader.h"
+#include "server/config/config_loader.h"
 
 namespace firn::cli {
 

@@ -19,14 +19,14 @@
 #include "cli/common/new_cluster.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/private_files.h"
+#include "cluster/member/node_keys.h"
+#include "cluster/takeover/bolt_file.h"
+#include "cluster/takeover/etcd_directory.h"
+#include "cluster/takeover/member_folder.h"
 #include "env/posix_file_system.h"
 #include "net/log.h"
-#include "replica/recovery.h"
-#include "replica/unsynced_marker.h"
-#include "server/access/node_keys.h"
-#include "server/takeover/bolt_file.h"
-#include "server/takeover/etcd_directory.h"
-#include "server/takeover/member_folder.h"
+#include "replica/log/unsynced_marker.h"
+#include "replica/node/recovery.h"
 
 namespace firn::cli {
 

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What `firn etcd serve` does with the contents of --data-dir, before the node starts.
-// server/takeover/member_folder.h has the layout, and docs/etcd/takeover.md the rules.
+// cluster/takeover/member_folder.h has the layout, and docs/etcd/takeover.md the rules.
 #pragma once
 
 #include <string>
 
 #include "env/posix_descriptor.h"
 #include "firn/result.h"
-#include "server/config.h"
+#include "server/config/config.h"
 
 namespace firn::cli {
 

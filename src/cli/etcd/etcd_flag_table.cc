@@ -10,8 +10,8 @@
 #include "base/list_items.h"
 #include "cli/etcd/go_flag_values.h"
 #include "net/endpoint.h"
-#include "server/setting_values.h"
-#include "server/settings.h"
+#include "server/config/setting_values.h"
+#include "server/config/settings.h"
 
 namespace firn::cli {
 

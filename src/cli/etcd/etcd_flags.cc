@@ -25,8 +25,8 @@
 #include "net/tls/certificate_names.h"
 #include "net/tls/pem_pair.h"
 #include "net/tls/tls_context.h"
-#include "server/setting_values.h"
-#include "server/settings.h"
+#include "server/config/setting_values.h"
+#include "server/config/settings.h"
 
 namespace firn::cli {
 

@@ -11,7 +11,7 @@
 #include "cli/etcd/etcd_data_directory.h"
 #include "env/posix_descriptor.h"
 #include "firn/result.h"
-#include "server/config_loader.h"
+#include "server/config/config_loader.h"
 
 namespace firn::cli {
 

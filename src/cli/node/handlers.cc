@@ -7,8 +7,8 @@
 
 #include "base/check.h"
 #include "cli/node/node.h"
+#include "db/tree/view.h"
 #include "db/version/table_file.h"
-#include "db/view.h"
 
 namespace firn::node {
 

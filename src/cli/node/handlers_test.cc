@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "cli/node/node.h"
-#include "cli/node/testing_node.h"
+#include "cli/node/node_testing.h"
 #include "firn/limits.h"
 
 namespace firn::node::handlers_test {

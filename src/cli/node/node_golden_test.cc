@@ -11,8 +11,8 @@
 //   codes              the table from the engine's errors to codes
 #include <gtest/gtest.h>
 
+#include "cli/node/node_testing.h"
 #include "cli/node/reply_code.h"
-#include "cli/node/testing_node.h"
 #include "golden/golden.h"
 
 namespace firn::node::node_golden_test {

@@ -3,5 +3,5 @@
 firn_part(cli_store
   SOURCES batch_lines.cc client_command.cc directory_store.cc etcd_command.cc etcd_connection.cc
     etcd_store.cc firn_store.cc key_actions.cc shell.cc store.cc store_command.cc
-  USES cli_common client replica tls db env base
+  USES cli_common replica_types client tls base
   LINKS firn_etcd_messages PRECOMPILED rpc)

@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "cli/store/stores.h"
-#include "replica/command.h"
+#include "replica/types/command.h"
 
 namespace firn::cli {
 namespace {

@@ -7,7 +7,7 @@
 #include "cli/transfer/directory_dump.h"
 #include "cli/transfer/dump_writer.h"
 #include "cli/transfer/records_testing.h"
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 
 namespace firn::transfer::directory_load_test {
 namespace {

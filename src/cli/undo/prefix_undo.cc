@@ -8,7 +8,7 @@
 #include "cli/common/json_output.h"
 #include "cli/common/prefix_end.h"
 #include "etcd/range.h"
-#include "replica/command.h"
+#include "replica/types/command.h"
 
 namespace firn::cli {
 namespace {

@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "base/strong_id.h"
-#include "db/compaction/live_snapshots.h"
 #include "db/compaction/plan.h"
+#include "db/version/live_snapshots.h"
 #include "format/entry.h"
 #include "format/expiry.h"
 #include "sstable/table_sample.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "db/compaction/damage.h"
+#include "db/version/damage.h"
 
 namespace firn {
 namespace {

@@ -7,7 +7,7 @@
 #include <array>
 #include <cstdint>
 
-#include "db/compaction/levels.h"
+#include "db/version/levels.h"
 
 namespace firn {
 

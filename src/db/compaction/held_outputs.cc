@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "db/compaction/damage.h"
+#include "db/version/damage.h"
 #include "firn/result.h"
 #include "format/entry.h"
 #include "sstable/table_cursor.h"

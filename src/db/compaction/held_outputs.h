@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "db/compaction/damage.h"
+#include "db/version/damage.h"
 #include "db/version/table_output.h"
 #include "firn/result.h"
 #include "format/entry.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/strong_id.h"
-#include "db/compaction/live_snapshots.h"
+#include "db/version/live_snapshots.h"
 #include "db/version/table_file.h"
 
 namespace firn {

@@ -23,8 +23,8 @@
 #include <optional>
 #include <string_view>
 
-#include "db/compaction/live_snapshots.h"
 #include "db/compaction/plan.h"
+#include "db/version/live_snapshots.h"
 #include "db/version/table_output.h"
 #include "env/parallel.h"
 #include "firn/options.h"

@@ -14,8 +14,8 @@
 
 #include "base/strong_id.h"
 #include "db/compaction/accounting.h"
-#include "db/compaction/levels.h"
 #include "db/compaction/plan.h"
+#include "db/version/levels.h"
 
 namespace firn {
 

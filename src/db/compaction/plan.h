@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/strong_id.h"
-#include "db/compaction/damage.h"
+#include "db/version/damage.h"
 #include "db/version/version.h"
 
 namespace firn {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/strong_id.h"
-#include "db/compaction/damage.h"
 #include "db/compaction/plan.h"
+#include "db/version/damage.h"
 #include "db/version/version.h"
 #include "db/version/version_edit.h"
 

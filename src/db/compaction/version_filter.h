@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "base/strong_id.h"
-#include "db/compaction/live_snapshots.h"
+#include "db/version/live_snapshots.h"
 #include "format/entry.h"
 #include "format/operand.h"
 #include "format/range_set.h"

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(version
-  SOURCES blob_liveness.cc blob_set.cc edit_checks.cc
-    confirmed_clock.cc damage_registry.cc key_scale.cc manifest.cc superblock.cc
+  SOURCES blob_liveness.cc blob_set.cc confirmed_clock.cc damage.cc damage_registry.cc
+    edit_checks.cc key_scale.cc level_sizing.cc levels.cc manifest.cc superblock.cc
     table_directory.cc table_file.cc table_meta.cc table_output.cc version.cc version_edit.cc
     version_set.cc
-  USES format sstable wal env base)
+  USES sstable wal env format base)
 if(FIRN_TESTS)
   firn_test(version_test
-    SOURCES edit_checks_test.cc format_level_test.cc key_scale_test.cc manifest_test.cc table_file_test.cc
-      version_test.cc
+  SOURCES edit_checks_test.cc format_level_test.cc key_scale_test.cc manifest_test.cc
+    table_file_test.cc version_test.cc
     LINKS firn_version)
 endif()

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-firn_part(member_archive SOURCES folder_store.cc member_archive.cc USES archive stores db env base)
+firn_part(member_archive
+  SOURCES folder_store.cc member_archive.cc
+  USES archive db base)
 if(FIRN_TESTS)
-  firn_test(member_archive_test SOURCES folder_store_test.cc handover_test.cc
+  firn_test(member_archive_test
+  SOURCES folder_store_test.cc handover_test.cc
     LINKS firn_member_archive firn_stores_testing)
 endif()

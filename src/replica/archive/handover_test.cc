@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What a member needs of the archive when it replaces its store, and when it sends one.
-#include "engine/archive/test_archive.h"
+#include "engine/archive/archive_testing.h"
 
 namespace firn::archive_testing::handover {
 

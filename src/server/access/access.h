@@ -9,8 +9,8 @@
 #include <string_view>
 #include <utility>
 
+#include "cluster/member/node_proof.h"
 #include "etcd/auth.h"
-#include "server/access/node_proof.h"
 
 namespace firn::server {
 

@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "db/engine.h"
-#include "replica/historical_reader.h"
+#include "replica/state/historical_reader.h"
 #include "server/access/user_token.h"
 
 namespace firn::server {

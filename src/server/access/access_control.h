@@ -17,12 +17,12 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "cluster/member/node_keys.h"
 #include "etcd/auth.h"
 #include "replica/replica.h"
 #include "server/access/access.h"
 #include "server/access/credentials.h"
 #include "server/access/jwt.h"
-#include "server/access/node_keys.h"
 #include "server/member/cluster_level.h"
 
 namespace firn::server {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/access/access_query.h"
 
-#include "replica/historical_reader.h"
+#include "replica/state/historical_reader.h"
 
 namespace firn::server {
 

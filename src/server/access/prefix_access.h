@@ -5,7 +5,7 @@
 
 #include <string_view>
 
-#include "db/scan_bounds.h"
+#include "db/read/scan_bounds.h"
 #include "server/access/access.h"
 
 namespace firn::server {

@@ -7,12 +7,13 @@ firn_part(etcd_api
     lease_service.cc lock_service.cc lock_waiter.cc login_throttle.cc maintenance_service.cc
     metrics_ports.cc open_streams.cc password_workers.cc passwords.cc quota.cc range_sender.cc
     response_builder.cc snapshot_export.cc snapshot_plan.cc snapshot_sender.cc watch_service.cc
-  USES service status access member peer http rpc etcd replica db json env base
+  USES service status access member cluster_member replica server_config replica_state db peer
+    db_read replica_types http rpc net etcd env base json
   LINKS firn_etcd_messages crypt)
 if(FIRN_TESTS)
   firn_test(etcd_api_test
-    SOURCES auto_compaction_test.cc catch_up_gate_test.cc login_throttle_test.cc
-      password_workers_test.cc passwords_test.cc snapshot_export_test.cc
+  SOURCES auto_compaction_test.cc catch_up_gate_test.cc login_throttle_test.cc
+    password_workers_test.cc passwords_test.cc snapshot_export_test.cc
     LINKS firn_etcd_api
     CONCURRENT *)
 endif()

@@ -9,7 +9,7 @@
 #include <deque>
 #include <optional>
 
-#include "server/etcd/etcd_retention.h"
+#include "server/config/etcd_retention.h"
 
 namespace firn::server {
 

@@ -7,11 +7,11 @@
 #include <vector>
 
 #include "base/check.h"
+#include "cluster/member/status_queries.h"
 #include "etcd/rpc.pb.h"
 #include "net/endpoint.h"
-#include "replica/member_addresses.h"
+#include "replica/types/member_addresses.h"
 #include "server/etcd/etcd_error.h"
-#include "server/member/status_queries.h"
 #include "server/service/handlers.h"
 
 namespace firn::server {

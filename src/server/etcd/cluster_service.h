@@ -7,7 +7,7 @@
 #include <span>
 
 #include "env/owned_lane.h"
-#include "replica/peer/peer_transport.h"
+#include "peer/peer_transport.h"
 #include "replica/replica.h"
 #include "server/etcd/etcd_node.h"
 #include "server/member/cluster_level.h"

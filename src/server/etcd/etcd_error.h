@@ -6,7 +6,7 @@
 
 #include "etcd/store.h"
 #include "firn/result.h"
-#include "replica/requests.h"
+#include "replica/types/requests.h"
 #include "rpc/rpc_status.h"
 #include "server/access/access.h"
 

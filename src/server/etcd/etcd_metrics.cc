@@ -10,10 +10,10 @@
 #include <string_view>
 
 #include "base/text/hex.h"
-#include "replica/store_size.h"
-#include "replica/timings.h"
+#include "cluster/member/status_queries.h"
+#include "replica/state/store_size.h"
+#include "replica/types/timings.h"
 #include "server/etcd/etcd_version.h"
-#include "server/member/status_queries.h"
 #include "server/status/metrics_text.h"
 #include "server/status/node_report.h"
 #include "server/status/process_usage.h"

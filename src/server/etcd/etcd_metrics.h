@@ -6,11 +6,11 @@
 #include <string>
 
 #include "etcd/watch_hub.h"
-#include "replica/peer/peer_transport.h"
+#include "peer/peer_transport.h"
 #include "replica/replica.h"
-#include "replica/timings.h"
+#include "replica/types/timings.h"
+#include "server/config/limits.h"
 #include "server/etcd/etcd_node.h"
-#include "server/service/limits.h"
 #include "server/service/method_table.h"
 
 namespace firn::server {

@@ -8,10 +8,10 @@
 #include <sstream>
 #include <string_view>
 
+#include "cluster/member/status_queries.h"
 #include "json/json_value.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_version.h"
-#include "server/member/status_queries.h"
 
 namespace firn::server {
 

@@ -6,9 +6,9 @@
 #include <memory>
 #include <utility>
 
+#include "cluster/member/status_queries.h"
 #include "net/log.h"
 #include "server/etcd/etcd_error.h"
-#include "server/member/status_queries.h"
 
 namespace firn::server {
 

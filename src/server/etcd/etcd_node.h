@@ -16,13 +16,13 @@
 #include "etcd/command.h"
 #include "etcd/rpc.pb.h"
 #include "replica/replica.h"
-#include "replica/timings.h"
+#include "replica/types/timings.h"
 #include "server/access/task_runner.h"
+#include "server/config/limits.h"
 #include "server/etcd/quota.h"
 #include "server/member/availability.h"
 #include "server/member/cluster_level.h"
 #include "server/service/call_context.h"
-#include "server/service/limits.h"
 
 namespace firn::server {
 

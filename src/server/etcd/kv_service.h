@@ -9,10 +9,10 @@
 
 #include "env/owned_lane.h"
 #include "replica/replica.h"
+#include "server/config/limits.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/page_counts.h"
 #include "server/member/availability.h"
-#include "server/service/limits.h"
 #include "server/service/method.h"
 #include "server/service/stream_watch.h"
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "etcd/rpc.pb.h"
-#include "replica/historical_reader.h"
+#include "replica/state/historical_reader.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
 #include "server/service/handlers.h"

@@ -12,7 +12,7 @@
 #include "base/mutex.h"
 #include "base/text/hex.h"
 #include "etcd/txn.h"
-#include "replica/historical_reader.h"
+#include "replica/state/historical_reader.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/proto_conversion.h"

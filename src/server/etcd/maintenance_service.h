@@ -7,10 +7,10 @@
 
 #include "env/owned_lane.h"
 #include "replica/replica.h"
+#include "server/config/limits.h"
 #include "server/etcd/etcd_node.h"
 #include "server/member/cluster_level.h"
 #include "server/member/status_watch.h"
-#include "server/service/limits.h"
 #include "server/service/method.h"
 #include "server/service/stream_watch.h"
 

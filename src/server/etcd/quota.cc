@@ -4,7 +4,7 @@
 
 #include <chrono>
 
-#include "replica/store_size.h"
+#include "replica/state/store_size.h"
 
 namespace firn::server {
 

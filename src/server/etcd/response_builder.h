@@ -12,8 +12,8 @@
 #include "etcd/rpc.pb.h"
 #include "etcd/store.h"
 #include "firn/result.h"
-#include "replica/historical_reader.h"
 #include "replica/replica.h"
+#include "replica/state/historical_reader.h"
 #include "rpc/rpc_status.h"
 #include "server/etcd/page_counts.h"
 

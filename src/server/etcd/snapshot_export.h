@@ -20,8 +20,8 @@
 #include "etcd/bolt_writer.h"
 #include "etcd/range.h"
 #include "firn/result.h"
-#include "replica/historical_reader.h"
 #include "replica/replica.h"
+#include "replica/state/historical_reader.h"
 #include "server/etcd/snapshot_plan.h"
 
 namespace firn::server {

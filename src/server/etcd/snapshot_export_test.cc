@@ -14,7 +14,7 @@
 #include "env/testing/memory_file_system.h"
 #include "etcd/bolt_reader.h"
 #include "etcd/range.h"
-#include "replica/pod_store_testing.h"
+#include "replica/state/pod_store_testing.h"
 #include "server/etcd/proto_conversion.h"
 
 namespace firn::server::snapshot_export_test {

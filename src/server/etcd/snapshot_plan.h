@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-#include "db/version_scan.h"
+#include "db/read/version_scan.h"
 #include "etcd/store.h"
 #include "firn/result.h"
 

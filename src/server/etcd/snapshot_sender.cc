@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "replica/store_size.h"
+#include "replica/state/store_size.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_version.h"
 #include "server/etcd/proto_conversion.h"

@@ -16,7 +16,7 @@
 #include "base/mutex.h"
 #include "etcd/rpc.pb.h"
 #include "net/log.h"
-#include "replica/historical_reader.h"
+#include "replica/state/historical_reader.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/proto_conversion.h"
 #include "server/service/handlers.h"

@@ -4,7 +4,7 @@
 
 #include <map>
 
-#include "replica/member_addresses.h"
+#include "replica/types/member_addresses.h"
 
 namespace firn::server {
 namespace {

@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "replica/peer/peer_transport.h"
+#include "peer/peer_transport.h"
 #include "replica/replica.h"
 #include "server/member/rpc_error.h"
 

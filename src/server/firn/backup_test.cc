@@ -5,9 +5,9 @@
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
 #include "replica/backup/backup_reader.h"
-#include "replica/backup_source.h"
-#include "replica/node_directory.h"
-#include "replica/restoration.h"
+#include "replica/backup/backup_source.h"
+#include "replica/backup/restoration.h"
+#include "replica/node/node_directory.h"
 #include "server/server_testing.h"
 
 namespace firn::server::backup_test {

@@ -6,15 +6,15 @@
 #include <optional>
 #include <variant>
 
+#include "cluster/member/node_proof.h"
+#include "cluster/member/status_queries.h"
 #include "firn/v1/cluster.pb.h"
 #include "net/log.h"
 #include "replica/archive/member_archive.h"
-#include "server/access/node_proof.h"
 #include "server/firn/address_conflict.h"
 #include "server/firn/member_authority.h"
 #include "server/firn/operator_validation.h"
 #include "server/member/replica_failure.h"
-#include "server/member/status_queries.h"
 #include "server/service/handlers.h"
 
 namespace firn::server {

@@ -10,15 +10,15 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "cluster/member/node_proof.h"
 #include "env/owned_lane.h"
+#include "peer/peer_transport.h"
 #include "replica/archive/member_archive.h"
-#include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
-#include "server/access/node_proof.h"
+#include "server/config/limits.h"
 #include "server/member/availability.h"
 #include "server/member/cluster_level.h"
 #include "server/member/status_watch.h"
-#include "server/service/limits.h"
 #include "server/service/method.h"
 
 namespace firn::server {

@@ -7,11 +7,11 @@
 
 #include "env/owned_lane.h"
 #include "replica/replica.h"
+#include "server/config/limits.h"
 #include "server/firn/page_token.h"
 #include "server/firn/scan_pins.h"
 #include "server/member/availability.h"
 #include "server/member/cluster_level.h"
-#include "server/service/limits.h"
 #include "server/service/method.h"
 #include "server/service/stream_watch.h"
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <string>
 
-#include "replica/requests.h"
+#include "replica/types/requests.h"
 
 namespace firn::server {
 

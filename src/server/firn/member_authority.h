@@ -7,8 +7,8 @@
 #include <optional>
 #include <vector>
 
+#include "cluster/member/node_proof.h"
 #include "replica/replica.h"
-#include "server/access/node_proof.h"
 #include "server/member/rpc_error.h"
 
 namespace firn::server {

@@ -8,9 +8,9 @@
 
 #include "firn/v1/cluster.pb.h"
 #include "firn/v1/storage.pb.h"
-#include "replica/requests.h"
+#include "replica/types/requests.h"
+#include "server/config/limits.h"
 #include "server/member/rpc_error.h"
-#include "server/service/limits.h"
 #include "server/usage/space_usage.h"
 
 namespace firn::server {

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "replica/command.h"
+#include "replica/types/command.h"
 #include "server/member/rpc_error.h"
 
 namespace firn::server {

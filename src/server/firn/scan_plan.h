@@ -11,10 +11,10 @@
 
 #include "firn/iterator.h"
 #include "firn/v1/kv.pb.h"
+#include "server/config/limits.h"
 #include "server/firn/page_token.h"
 #include "server/firn/scan_pins.h"
 #include "server/member/rpc_error.h"
-#include "server/service/limits.h"
 
 namespace firn::server {
 

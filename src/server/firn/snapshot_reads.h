@@ -8,9 +8,9 @@
 #include <optional>
 
 #include "firn/v1/kv.pb.h"
+#include "server/config/limits.h"
 #include "server/firn/scan_pins.h"
 #include "server/member/rpc_error.h"
-#include "server/service/limits.h"
 
 namespace firn::server {
 

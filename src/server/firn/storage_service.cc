@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "firn/v1/storage.pb.h"
-#include "replica/backup_source.h"
+#include "replica/backup/backup_source.h"
 #include "server/access/prefix_access.h"
 #include "server/firn/operator_validation.h"
 #include "server/firn/watched_stream.h"
@@ -18,9 +18,9 @@
 namespace firn::server {
 namespace {
 
-// Streams a backup (replica/backup_source.h), holding one part in memory until the client has read
-// it. A slow client does not stall the node, because the remaining data stays on disk. The copying
-// thread owns the fields.
+// Streams a backup (replica/backup/backup_source.h), holding one part in memory until the client
+// has read it. A slow client does not stall the node, because the remaining data stays on disk. The
+// copying thread owns the fields.
 class BackupSender final
     : public WatchedStream<StorageService, v1::BackupRequest, v1::BackupResponse>,
       public std::enable_shared_from_this<BackupSender> {

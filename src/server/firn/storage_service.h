@@ -8,8 +8,8 @@
 
 #include "env/owned_lane.h"
 #include "replica/replica.h"
+#include "server/config/limits.h"
 #include "server/member/availability.h"
-#include "server/service/limits.h"
 #include "server/service/method.h"
 #include "server/service/stream_watch.h"
 #include "server/status/latency_diagnosis.h"

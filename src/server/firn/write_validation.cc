@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "replica/command.h"
+#include "replica/types/command.h"
 #include "server/firn/request_range.h"
 #include "wal/operations.h"
 

@@ -10,9 +10,9 @@
 #include <variant>
 
 #include "firn/v1/kv.pb.h"
-#include "replica/command.h"
+#include "replica/types/command.h"
+#include "server/config/limits.h"
 #include "server/member/rpc_error.h"
-#include "server/service/limits.h"
 
 namespace firn::server {
 

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "cluster/member/blocking_replica.h"
 #include "db/engine.h"
 #include "net/log.h"
-#include "server/member/blocking_replica.h"
 
 namespace firn::server {
 

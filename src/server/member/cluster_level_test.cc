@@ -8,16 +8,16 @@
 #include <future>
 
 #include "base/random.h"
+#include "cluster/member/blocking_replica.h"
 #include "db/engine.h"
 #include "db/version/version_set.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"
 #include "etcd/command.h"
-#include "replica/node_directory.h"
+#include "replica/node/node_directory.h"
 #include "replica/replica_setup.h"
-#include "replica/replica_state.h"
-#include "server/member/blocking_replica.h"
+#include "replica/state/replica_state.h"
 #include "wal/operations.h"
 
 namespace firn::server::cluster_level_test {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/member/replica_failure.h"
 
-#include "server/member/status_queries.h"
+#include "cluster/member/status_queries.h"
 
 namespace firn::server {
 namespace {

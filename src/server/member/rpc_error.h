@@ -14,7 +14,7 @@
 
 #include "firn/result.h"
 #include "firn/v1/kv.pb.h"
-#include "replica/requests.h"
+#include "replica/types/requests.h"
 #include "rpc/rpc_status.h"
 
 namespace firn::server {

@@ -6,9 +6,9 @@
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"
-#include "replica/node_directory.h"
+#include "replica/node/node_directory.h"
 #include "replica/replica_setup.h"
-#include "replica/replica_state.h"
+#include "replica/state/replica_state.h"
 
 namespace firn::server::status_watch_test {
 namespace {

@@ -11,17 +11,17 @@
 #include <string>
 
 #include "base/clock.h"
+#include "cluster/member/node_keys.h"
+#include "cluster/member/node_proof.h"
 #include "env/owned_lane.h"
-#include "replica/peer/peer_transport.h"
+#include "peer/peer_transport.h"
 #include "replica/replica.h"
 #include "server/access/access_control.h"
 #include "server/access/access_guard.h"
-#include "server/access/node_keys.h"
-#include "server/access/node_proof.h"
+#include "server/config/limits.h"
 #include "server/member/availability.h"
 #include "server/member/cluster_level.h"
 #include "server/member/status_watch.h"
-#include "server/service/limits.h"
 #include "server/service/node_measurements.h"
 #include "server/service/stream_watch.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/service/call_counts.h"
 
-#include "replica/timings.h"
+#include "replica/types/timings.h"
 #include "server/member/rpc_error.h"
 
 namespace firn::server {

@@ -11,7 +11,7 @@
 #include "firn/result.h"
 #include "net/client_listener.h"
 #include "rpc/rpc_server.h"
-#include "server/service/limits.h"
+#include "server/config/limits.h"
 #include "server/service/standard_services.h"
 
 namespace firn::server {

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "server/access/node_proof.h"
+#include "cluster/member/node_proof.h"
 #include "server/member/rpc_error.h"
 
 namespace firn::server {

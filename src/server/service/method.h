@@ -16,7 +16,7 @@
 #include "rpc/field_count.h"
 #include "rpc/server_call.h"
 #include "server/access/access_rule.h"
-#include "server/service/limits.h"
+#include "server/config/limits.h"
 
 namespace firn::server {
 

@@ -15,9 +15,9 @@
 
 #include "rpc/server_call.h"
 #include "server/access/access_guard.h"
+#include "server/config/limits.h"
 #include "server/service/bound_method.h"
 #include "server/service/call_counts.h"
-#include "server/service/limits.h"
 #include "server/service/method.h"
 
 namespace firn::server {

@@ -2,17 +2,16 @@
 # What a node reports about itself: metrics, health checks and the live page.
 firn_part(status
   SOURCES activity_tracker.cc cluster_observer.cc cluster_page.cc condition_detector.cc
-    condition_log.cc event_log.cc
-    health_diagnosis.cc key_viewer.cc keys_page.cc latency_diagnosis.cc level_spans.cc
-    member_summary.cc member_survey.cc metrics_page.cc metrics_text.cc node_pages.cc node_report.cc
-    process_usage.cc status_page.cc
-  USES page usage access member http rpc peer net tls replica member_archive etcd json env base)
+    condition_log.cc event_log.cc health_diagnosis.cc key_viewer.cc keys_page.cc
+    latency_diagnosis.cc level_spans.cc member_summary.cc member_survey.cc metrics_page.cc
+    metrics_text.cc node_pages.cc node_report.cc process_usage.cc status_page.cc
+  USES access cluster_member replica usage member_archive db peer replica_types version http net
+    etcd env base json page)
 if(FIRN_TESTS)
   firn_test(status_test
-    SOURCES activity_tracker_test.cc cluster_page_test.cc condition_log_test.cc
-      event_log_test.cc health_diagnosis_test.cc keys_page_test.cc latency_diagnosis_test.cc
-      member_survey_test.cc metrics_page_test.cc metrics_text_test.cc node_pages_test.cc
-      status_page_test.cc
+  SOURCES activity_tracker_test.cc cluster_page_test.cc condition_log_test.cc event_log_test.cc
+    health_diagnosis_test.cc keys_page_test.cc latency_diagnosis_test.cc member_survey_test.cc
+    metrics_page_test.cc metrics_text_test.cc node_pages_test.cc status_page_test.cc
     LINKS firn_status
     CONCURRENT *)
 endif()

@@ -5,8 +5,8 @@
 #include <numeric>
 #include <utility>
 
+#include "cluster/member/status_queries.h"
 #include "env/descriptor_table.h"
-#include "server/member/status_queries.h"
 #include "server/status/health_diagnosis.h"
 
 namespace firn::server {

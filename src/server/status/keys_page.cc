@@ -7,7 +7,7 @@
 
 #include "base/printable.h"
 #include "etcd/rows.h"
-#include "replica/command.h"
+#include "replica/types/command.h"
 #include "server/access/prefix_access.h"
 #include "server/status/page_json.h"
 

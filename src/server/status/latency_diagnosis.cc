@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "server/member/status_queries.h"
+#include "cluster/member/status_queries.h"
 
 namespace firn::server {
 

@@ -12,7 +12,7 @@
 #include "base/mutex.h"
 #include "firn/statistics.h"
 #include "replica/replica.h"
-#include "replica/timings.h"
+#include "replica/types/timings.h"
 
 namespace firn::server {
 

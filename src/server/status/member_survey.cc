@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/backoff.h"
-#include "server/member/status_queries.h"
+#include "cluster/member/status_queries.h"
 
 namespace firn::server {
 

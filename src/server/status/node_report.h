@@ -13,10 +13,10 @@
 #include <vector>
 
 #include "firn/statistics.h"
+#include "peer/peer_statistics.h"
 #include "replica/archive/member_archive_status.h"
-#include "replica/identity.h"
-#include "replica/peer/peer_statistics.h"
 #include "replica/replica.h"
+#include "replica/types/identity.h"
 #include "server/access/access_log.h"
 #include "server/status/activity_tracker.h"
 #include "server/status/latency_diagnosis.h"

@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "replica/peer/peer_statistics.h"
+#include "peer/peer_statistics.h"
 #include "replica/replica.h"
 #include "server/status/node_report.h"
 #include "server/status/status_page.h"

@@ -3,10 +3,10 @@
 firn_part(usage
   SOURCES hidden_samples.cc key_sample.cc key_sampling.cc load_sampler.cc prefix_tree.cc
     space_usage.cc table_sampling.cc
-  USES replica etcd db version sstable memtable format base)
+  USES db db_write db_read db_tree replica_types version sstable etcd memtable format base)
 if(FIRN_TESTS)
   firn_test(usage_test
-    SOURCES load_sampler_test.cc prefix_tree_test.cc space_usage_test.cc
+  SOURCES load_sampler_test.cc prefix_tree_test.cc space_usage_test.cc
     LINKS firn_usage
     SLOW *AfterAMillionLightOnes
     CONCURRENT *Concurrent*)

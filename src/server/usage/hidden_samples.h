@@ -7,7 +7,7 @@
 #include <span>
 
 #include "base/strong_id.h"
-#include "db/view.h"
+#include "db/tree/view.h"
 #include "server/usage/key_sample.h"
 
 namespace firn::server {

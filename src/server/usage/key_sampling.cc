@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "db/engine.h"
-#include "db/view.h"
+#include "db/tree/view.h"
 #include "memtable/memtable_cursor.h"
 #include "server/usage/hidden_samples.h"
 #include "server/usage/strata.h"

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "db/scan_bounds.h"
+#include "db/read/scan_bounds.h"
 #include "firn/result.h"
 #include "server/usage/key_sample.h"
 

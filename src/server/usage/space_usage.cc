@@ -8,12 +8,12 @@
 
 #include "base/check.h"
 #include "base/printable.h"
-#include "db/change_log.h"
 #include "db/engine.h"
-#include "db/keyspaces.h"
+#include "db/write/change_log.h"
+#include "db/write/keyspaces.h"
 #include "etcd/rows.h"
 #include "format/keyspace.h"
-#include "replica/command.h"
+#include "replica/types/command.h"
 #include "server/usage/prefix_tree.h"
 
 namespace firn::server {

@@ -7,7 +7,7 @@
 #include <map>
 #include <thread>
 
-#include "engine/test_engine.h"
+#include "engine/engine_testing.h"
 #include "env/thread_scheduler.h"
 #include "etcd/rows.h"
 

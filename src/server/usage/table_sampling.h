@@ -9,7 +9,7 @@
 #include <memory>
 #include <vector>
 
-#include "db/scan_bounds.h"
+#include "db/read/scan_bounds.h"
 #include "db/version/table_file.h"
 #include "firn/result.h"
 #include "format/entry.h"

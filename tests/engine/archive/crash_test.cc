@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Power losses and failures of the local disk, at each operation.
-#include "engine/archive/test_archive.h"
+#include "engine/archive/archive_testing.h"
 
 namespace firn::archive_testing::crash {
 

@@ -3,7 +3,7 @@
 // Moments, retention and damage.
 #include "archive/frames.h"
 #include "archive/log_piece.h"
-#include "engine/archive/test_archive.h"
+#include "engine/archive/archive_testing.h"
 
 namespace firn::archive_testing::history {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/text/timestamp.h"
-#include "engine/archive/test_archive.h"
+#include "engine/archive/archive_testing.h"
 
 namespace firn::archive_testing::model {
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "engine/archive/test_archive.h"
+#include "engine/archive/archive_testing.h"
 
 namespace firn::archive_testing::readers {
 

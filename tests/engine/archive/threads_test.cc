@@ -3,7 +3,7 @@
 // The public API, on real files and threads.
 #include <thread>
 
-#include "engine/archive/test_archive.h"
+#include "engine/archive/archive_testing.h"
 #include "env/testing/temporary_directory.h"
 
 namespace firn::archive_testing::threads {

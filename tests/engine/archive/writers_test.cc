@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Two writers on one prefix, and other mistakes.
-#include "engine/archive/test_archive.h"
+#include "engine/archive/archive_testing.h"
 
 namespace firn::archive_testing::writers {
 

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cluster/addresses_file.h"
+
+#include <optional>
+#include <string_view>
+
+#include "base/check.h"
+#include "cluster/join_file.h"
+#include "cluster/name_value_lines.h"
+#include "env/posix_file_system.h"
+
+namespace firn::server {
+
+namespace {
+
+constexpr std::string_view kAddressesFileName = "ADDRESSES";
+
+}  // namespace
+
+Result<ServerAddresses> FormerAddresses(const std::string& directory) {
+  const auto text = ReadWholeFile(*PosixFileSystem(), JoinPath(directory, kAddressesFileName));
+  auto values = ParseNameValueLines(text ? *text : "");
+  ServerAddresses former{values["client"], values["peer"], values["http"], values["etcd"]};
+  if (former.client.empty()) {
+    FIRN_TRY_ASSIGN(const std::optional<JoinAttempt> attempt, ReadJoinFile(directory));
+    if (attempt) {
+      former.client = attempt->client_address;
+      former.peer = attempt->peer_address;
+    }
+  }
+  return former;
+}
+
+Result<void> WriteAddressesFile(const std::string& directory, const ServerAddresses& addresses) {
+  const std::string path = JoinPath(directory, kAddressesFileName);
+  const std::string text = "client " + addresses.client + "\npeer " + addresses.peer + "\nhttp " +
+                           addresses.http + "\netcd " + addresses.etcd + "\n";
+  // A restart on a full disk must need no space for this.
+  const Result<std::string> stored = ReadWholeFile(*PosixFileSystem(), path);
+  return stored && *stored == text ? Result<void>() : ReplaceFile(path, text);
+}
+
+}  // namespace firn::server

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The ADDRESSES file, which stores ephemeral ports for reuse after a restart. Its format is that of
+// name_value_lines.h.
+#pragma once
+
+#include <string>
+
+#include "cluster/server_addresses.h"
+#include "firn/result.h"
+
+namespace firn::server {
+
+// Reads ADDRESSES, or failing that, the addresses in JOIN. Missing entries are empty.
+Result<ServerAddresses> FormerAddresses(const std::string& directory);
+Result<void> WriteAddressesFile(const std::string& directory, const ServerAddresses& addresses);
+
+}  // namespace firn::server

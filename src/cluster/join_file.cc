@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cluster/join_file.h"
+
+#include <optional>
+#include <utility>
+
+#include "base/text/hex.h"
+#include "cluster/name_value_lines.h"
+#include "env/posix_file_system.h"
+#include "replica/node/node_directory.h"
+#include "replica/types/identity.h"
+
+namespace firn::server {
+
+Result<std::optional<JoinAttempt>> ReadJoinFile(const std::string& directory) {
+  const std::string path = JoinPath(directory, kJoinFileName);
+  const Result<std::string> text = ReadWholeFile(*PosixFileSystem(), path);
+  if (!text) {
+    if (text.error().code == ErrorCode::kNotFound) {
+      return std::optional<JoinAttempt>();
+    }
+    return text.error();
+  }
+  auto values = ParseNameValueLines(*text);
+  JoinAttempt attempt{.directory = 0,
+                      .join_list = values["through"],
+                      .client_address = values["client"],
+                      .peer_address = values["peer"],
+                      .defers_to = values["defers-to"]};
+  attempt.directory = text::ParseHexNumber(values["directory"]).value_or(0);
+  if (attempt.directory == 0 || attempt.join_list.empty() || attempt.client_address.empty() ||
+      attempt.peer_address.empty()) {
+    return Error{ErrorCode::kCorruption,
+                 path + ": invalid join state; delete the data directory and join again"};
+  }
+  return std::optional(std::move(attempt));
+}
+
+Result<void> WriteJoinFile(const std::string& directory, const JoinAttempt& attempt) {
+  Result<void> made = PosixFileSystem()->CreateDirectory(directory);
+  if (!made && made.error().code != ErrorCode::kAlreadyExists) {
+    return made;
+  }
+  return ReplaceFile(JoinPath(directory, kJoinFileName),
+                     "directory " + FormatId(attempt.directory) + "\nthrough " + attempt.join_list +
+                         "\nclient " + attempt.client_address + "\npeer " + attempt.peer_address +
+                         (attempt.defers_to.empty() ? "" : "\ndefers-to " + attempt.defers_to) +
+                         "\n");
+}
+
+Result<void> DeleteJoinFile(const std::string& directory) {
+  Result<void> deleted = PosixFileSystem()->Delete(JoinPath(directory, kJoinFileName));
+  if (!deleted && deleted.error().code == ErrorCode::kNotFound) {
+    return {};
+  }
+  return deleted;
+}
+
+}  // namespace firn::server

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cluster/server_addresses.h"
+
+#include "net/endpoint.h"
+
+namespace firn::server {
+
+std::string WithFormerPort(const std::string& address, const std::string& bound) {
+  return WithDefaultPort(address, PortOf(bound));
+}
+
+std::string AdvertisedOr(const std::string& advertised, const std::string& bound) {
+  return advertised.empty() ? bound : WithFormerPort(advertised, bound);
+}
+
+}  // namespace firn::server

@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cluster/takeover/snapshot_import.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "base/coding.h"
+#include "base/random.h"
+#include "etcd/auth.pb.h"
+#include "etcd/kv.pb.h"
+#include "etcd/lease.pb.h"
+#include "etcd/rows.h"
+#include "replica/node/node_directory.h"
+
+namespace firn::server {
+
+namespace {
+
+// Batch size of one import command.
+constexpr std::size_t kImportBatchBytes = std::size_t{512} << 10;
+constexpr std::size_t kImportBatchKeys = 2'000;
+
+Error Unreadable(const std::string& bucket) {
+  return {ErrorCode::kCorruption,
+          "etcd snapshot: malformed record in bucket " + bucket + "; take a new snapshot"};
+}
+
+class SnapshotImporter {
+ public:
+  SnapshotImporter(const ImportTarget& target, const etcd::BoltReader& snapshot,
+                   std::uint64_t compacted)
+      : target_(target), snapshot_(snapshot), compacted_(compacted) {}
+
+  Result<void> Run(std::uint64_t revision_bump) {
+    FIRN_TRY(target_.apply(etcd::Import{.begins = true, .revisions = {}}));
+    FIRN_TRY(snapshot_.VisitBucket("key", [this](std::string_view key, std::string_view value) {
+      return AddChange(key, value);
+    }));
+    FIRN_TRY(Flush(compacted_ >= last_revision_ ? compacted_ : 0));
+    if (revision_bump != 0) {
+      compacted_ = last_revision() + revision_bump;
+      FIRN_TRY(Flush(compacted_));
+    }
+    // Import leases after keys. If a lease expired mid-import, its later keys would never expire.
+    FIRN_TRY(ImportBucket<leasepb::Lease>("lease"));
+    return ImportUsers();
+  }
+
+  std::uint64_t key_count() const { return key_count_; }
+  std::uint64_t last_revision() const { return std::max(last_revision_, compacted_); }
+
+ private:
+  // One change in a buffered revision.
+  struct Key {
+    bool is_delete = false;
+    mvccpb::KeyValue value;
+  };
+  struct Revision {
+    std::uint64_t number = 0;
+    std::vector<Key> keys;
+  };
+
+  template <typename Message>
+  Result<void> ImportBucket(const std::string& bucket) {
+    return snapshot_.VisitBucket(bucket, [&](std::string_view, std::string_view value) {
+      Message message;
+      return message.ParseFromArray(value.data(), static_cast<int>(value.size()))
+                 ? ImportRecord(message)
+                 : Unreadable(bucket);
+    });
+  }
+
+  Result<void> ImportRecord(const leasepb::Lease& lease) {
+    return target_.apply(etcd::Grant{.lease = static_cast<std::uint64_t>(lease.id()),
+                                     .seconds = static_cast<std::uint64_t>(lease.ttl())});
+  }
+
+  Result<void> AddChange(std::string_view name, std::string_view value) {
+    if (value.empty()) {  // What --bump-revision writes. That revision is also marked as compacted.
+      return {};
+    }
+    Key key{.is_delete = name.ends_with('t') && name.size() > 17, .value = {}};
+    if (name.size() < 17 ||
+        !key.value.ParseFromArray(value.data(), static_cast<int>(value.size()))) {
+      return Unreadable("key");
+    }
+    const std::uint64_t revision = FromBigEndian(name);
+    if (revision != last_revision_) {
+      const bool ends_compacted = compacted_ >= last_revision_ && compacted_ < revision;
+      if (ends_compacted && compacted_ > 0) {
+        FIRN_TRY(Flush(compacted_));
+      } else if (bytes_ > kImportBatchBytes || keys_ > kImportBatchKeys) {
+        FIRN_TRY(Flush(0));
+      }
+      pending_.push_back({.number = revision, .keys = {}});
+      last_revision_ = revision;
+    }
+    bytes_ += value.size();
+    ++keys_;
+    ++key_count_;
+    pending_.back().keys.push_back(std::move(key));
+    return {};
+  }
+
+  // A revision is sent in a single request, however many keys it deleted.
+  Error WithAdviceOnSize(Error error) const {
+    error.context += "; revision " + std::to_string(last_revision_) + " changes " +
+                     std::to_string(pending_.back().keys.size()) +
+                     " keys: " + target_.advice_on_size;
+    return error;
+  }
+
+  Result<void> Flush(std::uint64_t compacted) {
+    etcd::Import import{.revisions = {}, .compacted = compacted};
+    for (const Revision& revision : pending_) {
+      import.revisions.push_back({.number = revision.number, .keys = {}});
+      for (const Key& key : revision.keys) {
+        import.revisions.back().keys.push_back(
+            {.is_delete = key.is_delete,
+             .key = key.value.key(),
+             .create_revision = static_cast<std::uint64_t>(key.value.create_revision()),
+             .version = static_cast<std::uint64_t>(key.value.version()),
+             .lease = static_cast<std::uint64_t>(key.value.lease()),
+             .value = key.value.value()});
+      }
+    }
+    if (!pending_.empty() || compacted != 0) {
+      if (const Result<void> sent = target_.apply(import); !sent) {
+        return keys_ > 2 * kImportBatchKeys ? WithAdviceOnSize(sent.error()) : sent.error();
+      }
+    }
+    pending_.clear();
+    bytes_ = 0;
+    keys_ = 0;
+    return {};
+  }
+
+  Result<void> ImportRecord(const authpb::Role& role) {
+    using Kind = etcd::ChangeAuth::Kind;
+    FIRN_TRY(target_.apply(etcd::ChangeAuth{.kind = Kind::kAddRole, .name = role.name()}));
+    for (const authpb::Permission& permission : role.keypermission()) {
+      FIRN_TRY(target_.apply(etcd::ChangeAuth{
+          .kind = Kind::kGrantPermission,
+          .name = role.name(),
+          .keys = {.key = permission.key(), .end = permission.range_end()},
+          .permission = static_cast<etcd::Permission::Kind>(permission.permtype())}));
+    }
+    return {};
+  }
+
+  Result<void> ImportRecord(const authpb::User& user) {
+    using Kind = etcd::ChangeAuth::Kind;
+    FIRN_TRY(target_.apply(
+        etcd::ChangeAuth{.kind = Kind::kAddUser, .name = user.name(), .text = user.password()}));
+    for (const std::string& role : user.roles()) {
+      FIRN_TRY(target_.apply(
+          etcd::ChangeAuth{.kind = Kind::kGrantRole, .name = user.name(), .text = role}));
+    }
+    return {};
+  }
+
+  // Runs last, because enabling authentication blocks anonymous requests.
+  Result<void> ImportUsers() {
+    FIRN_TRY(ImportBucket<authpb::Role>("authRoles"));
+    FIRN_TRY(ImportBucket<authpb::User>("authUsers"));
+    bool is_enabled = false;
+    FIRN_TRY(snapshot_.VisitBucket("auth", [&](std::string_view key, std::string_view value) {
+      is_enabled = is_enabled || (key == "authEnabled" && value == "\1");
+      return Result<void>();
+    }));
+    if (!is_enabled) {
+      return {};
+    }
+    std::string secret;
+    for (int i = 0; i < 4; ++i) {
+      PutLittle(secret, EntropySeed());
+    }
+    return target_.apply(etcd::ChangeAuth{.kind = etcd::ChangeAuth::Kind::kEnable, .text = secret});
+  }
+
+  const ImportTarget& target_;
+  const etcd::BoltReader& snapshot_;
+  std::uint64_t compacted_;
+  std::uint64_t last_revision_ = 1;  // An empty store is at revision 1.
+  std::vector<Revision> pending_;
+  std::size_t bytes_ = 0;
+  std::size_t keys_ = 0;
+  std::uint64_t key_count_ = 0;
+};
+
+}  // namespace
+
+Result<ImportSummary> ImportSnapshot(const BoltFile& snapshot, const ImportTarget& target,
+                                     std::uint64_t revision_bump) {
+  FIRN_TRY_ASSIGN(const std::uint64_t compacted, snapshot.CompactedRevision());
+  SnapshotImporter importer(target, snapshot.reader, compacted);
+  FIRN_TRY(importer.Run(revision_bump));
+  return ImportSummary{.changes = importer.key_count(), .revision = importer.last_revision()};
+}
+
+Result<ImportSummary> LoadSnapshot(const BoltFile& snapshot, StateMachine& store,
+                                   const std::function<bool()>& is_stopping) {
+  const auto apply = [&](const etcd::Command& command) -> Result<void> {
+    if (is_stopping()) {
+      return Error{ErrorCode::kClosed, "interrupted; nothing was copied"};
+    }
+    if (const std::size_t longest = etcd::LongestStoredKey(command);
+        longest > etcd::kEtcdKeyBytesMax) {
+      return Error{ErrorCode::kConflict,
+                   "etcd's data has a key or name of " + std::to_string(longest) +
+                       " bytes, and Firn stores at most " + std::to_string(etcd::kEtcdKeyBytesMax) +
+                       ": delete it with etcd, and compact the history"};
+    }
+    return ApplyOffline(store, command);
+  };
+  return ImportSnapshot(snapshot, {apply, "compact past it with etcd"}, 0);
+}
+
+}  // namespace firn::server

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns a database of etcd into the commands that rebuild it in an empty store: keys with their
+// history, leases, users and roles. It holds one batch in memory at a time.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "cluster/takeover/bolt_file.h"
+#include "etcd/command.h"
+#include "firn/result.h"
+#include "replica/state/state_machine.h"
+
+namespace firn::server {
+
+struct ImportSummary {
+  std::uint64_t changes = 0;
+  std::uint64_t revision = 0;
+};
+
+struct ImportTarget {
+  std::function<Result<void>(const etcd::Command&)> apply;
+  std::string advice_on_size;  // What to do about a revision that is too large for one command.
+};
+
+// A `revision_bump` skips that many revisions, and marks the history as compacted.
+Result<ImportSummary> ImportSnapshot(const BoltFile& snapshot, const ImportTarget& target,
+                                     std::uint64_t revision_bump);
+
+// Imports into a store that no replica is using, and does not flush it at the end. Returns kClosed
+// once `is_stopping`.
+Result<ImportSummary> LoadSnapshot(const BoltFile& snapshot, StateMachine& store,
+                                   const std::function<bool()>& is_stopping);
+
+}  // namespace firn::server

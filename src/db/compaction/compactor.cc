@@ -1,0 +1,494 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/compaction/compactor.h"
+
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "base/strong_id.h"
+#include "db/compaction/manual_compaction.h"
+#include "db/compaction/picker.h"
+#include "db/tree/lanes.h"
+#include "db/tree/view.h"
+
+namespace firn {
+
+Compactor::Compactor(const EngineSetup& setup, Tree& tree, Dependencies uses)
+    : setup_(setup),
+      tree_(tree),
+      uses_(std::move(uses)),
+      pacer_(setup, uses_.background_error),
+      salvager_(setup, tree, pacer_, uses_.events),
+      runner_(setup, tree,
+              {.snapshots = uses_.snapshots,
+               .memory = uses_.memory,
+               .reserve = uses_.reserve,
+               .controller = uses_.controller,
+               .background_error = uses_.background_error,
+               .counters = uses_.counters,
+               .events = uses_.events,
+               .pacer = pacer_,
+               .salvager = salvager_,
+               .filter = uses_.filter}) {}
+
+void Compactor::Schedule() {
+  // At low priority, compactions get a tenth of a CPU that others want.
+  constexpr double kOverdueFullness = 1.5;
+  MutexLock lock(mutex_);
+  is_overdue_ = setup_.scheduler().threads() > 1 &&
+                Fullness(*tree_.version(), 0, setup_.limits) >= kOverdueFullness;
+  level0_task_.MoveTo(lane());
+  are_accounts_stale_ = true;
+  StartTasks();
+}
+
+void Compactor::StartTasks() {
+  if (stopped_ || manual_ > 0 || uses_.background_error.stopped()) {
+    return;
+  }
+  are_accounts_stale_ |= history_.IsDue();
+  if (!setup_.live->auto_compaction) {
+    if (are_accounts_stale_ && history_.has_trimmed()) {
+      level0_task_.Schedule();  // Only to update the size in use.
+    }
+    return;
+  }
+  if (JobsIn(Depth::kLevel0) == 0 && level0_.backoff.IsDue(setup_.Now()) &&
+      (are_accounts_stale_ || is_memtable_unchecked_ || IsDue(Depth::kLevel0))) {
+    level0_task_.Schedule();
+  }
+  if (!is_deep_task_queued_ && deep_.backoff.IsDue(setup_.Now()) && IsDue(Depth::kDeep)) {
+    is_deep_task_queued_ = true;
+    ++deep_tasks_;
+    setup_.scheduler().Submit(lane(), [this] { RunDeepTask(); });
+  }
+}
+
+void Compactor::AwaitTasks() {
+  level0_task_.Await();
+  MutexLock lock(mutex_);
+  setup_.scheduler().Wait(mutex_, changed_,
+                          [this]() FIRN_REQUIRES(mutex_) { return deep_tasks_ == 0; });
+}
+
+void Compactor::Tick(bool is_at_rest) {
+  FlushIfThatReleasesHistory();
+  const AccountingFacts facts = CurrentFacts();
+  const std::shared_ptr<const View> view = tree_.view().Get();
+  MutexLock lock(mutex_);
+  const bool was_overdrawn = budget_.is_overdrawn();
+  budget_.Earn(setup_.Now(), uses_.counters.user_bytes.load(std::memory_order_relaxed), is_at_rest);
+  const bool comes_to_rest = !std::exchange(is_at_rest_, is_at_rest) && is_at_rest;
+  if (comes_to_rest || setup_.Now() >= next_review_) {
+    const std::pair readers(facts.readers.sequences.front(), facts.readers.latest());
+    are_accounts_stale_ |= horizon_.IsReached(*view->version, facts);
+    is_memtable_unchecked_ |=
+        (std::exchange(checked_readers_, readers) != readers || comes_to_rest) &&
+        !view->active->empty();
+  }
+  const bool retries =
+      level0_.backoff.waiting() || deep_.backoff.waiting() || salvager_.has_damaged_tables();
+  if (comes_to_rest || are_accounts_stale_ || is_memtable_unchecked_ || retries ||
+      history_.IsDue() || was_overdrawn != budget_.is_overdrawn()) {
+    StartTasks();
+  }
+}
+
+AccountingFacts Compactor::CurrentFacts() const {
+  return {.readers = uses_.snapshots.CurrentSnapshots(),
+          .confirmed_now = tree_.ConfirmedNow(),
+          .wall_now = setup_.UnixNow()};
+}
+
+void Compactor::UpdateAccounts() {
+  {
+    MutexLock lock(mutex_);
+    if (stopped_ || !std::exchange(are_accounts_stale_, false)) {
+      return;
+    }
+  }
+  const std::shared_ptr<const Version> version = tree_.version();
+  const AccountingFacts facts = CurrentFacts();
+  Accounts accounts = accountant_.Update(*version, facts);
+  history_.Update(accounts);
+  MutexLock lock(mutex_);
+  accounts_.swap(accounts);
+  horizon_ = accountant_.horizon();
+  are_accounts_stale_ |= horizon_.IsReached(*version, facts);
+  next_review_ = setup_.Now() + accountant_.review_interval();
+  StartTasks();  // A level-0 job may hold up this task for long.
+}
+
+// Deletes free nothing while they are in a memtable. Under load it is flushed soon anyway.
+void Compactor::FlushIfThatFreesMuch() {
+  constexpr double kFreedBytesMin = 1 << 20;
+  constexpr double kStoreBytesPerFreed = 16;
+  bool is_at_rest = false;
+  {
+    MutexLock lock(mutex_);
+    if (stopped_ || are_accounts_stale_ || !setup_.live->auto_compaction ||
+        !std::exchange(is_memtable_unchecked_, false)) {
+      return;
+    }
+    is_at_rest = is_at_rest_ && setup_.live->compact_when_idle;
+    next_review_ = setup_.Now() + accountant_.review_interval();
+  }
+  const std::shared_ptr<const View> view = tree_.view().Get();
+  if (!setup_.live->compact_when_idle && view->active->ranges().empty()) {
+    return;
+  }
+  const Accountant::Freed freed = accountant_.FreedBy(
+      *view->version, [&view](const Lookup& lookup) { return view->active->Find(lookup); },
+      uses_.snapshots.CurrentSnapshots().sequences.front());
+  const auto memtable_bytes = static_cast<double>(uses_.memory.memtable_bytes());
+  const double at_rest =
+      std::max(std::min(kFreedBytesMin, memtable_bytes / 16), freed.of / kStoreBytesPerFreed);
+  if (freed.bytes >= memtable_bytes || (is_at_rest && freed.bytes >= at_rest)) {
+    if (const Result<void> frozen = uses_.flush_soon(); !frozen) {
+      NoteNoSpaceForFlush();
+    }
+    MutexLock lock(mutex_);
+    checked_readers_ = {};  // Check again, in case the memtable was not frozen.
+  }
+}
+
+void Compactor::FlushIfThatReleasesHistory() {
+  if (setup_.live->auto_compaction && history_.IsFlushDue(uses_.memory.memtable_bytes())) {
+    static_cast<void>(uses_.flush_soon());  // Retried at the next tick.
+  }
+}
+
+void Compactor::NoteHistoryTrimmed(Retention retention) {
+  history_.NoteTrimmed(std::move(retention));
+  if (history_.IsDue()) {
+    Schedule();
+  }
+}
+
+// A job may install a part or end while the View is read, so the duplicates are read on both sides.
+StoreSize Compactor::store_size() const {
+  const std::int64_t before = runner_.duplicated_bytes();
+  std::uint64_t total = UncompressedBytesOf(*tree_.view().Get());
+  const std::int64_t duplicated = std::max({std::int64_t{0}, before, runner_.duplicated_bytes()});
+  total -= std::min(total, static_cast<std::uint64_t>(duplicated));
+  return {.total = total, .in_use = history_.BytesInUse(total)};
+}
+
+std::vector<PlanBounds> Compactor::RunningPlans() const {
+  std::vector<PlanBounds> plans;
+  for (const RunningJob& job : running_) {
+    if (job.bounds) {
+      plans.push_back(*job.bounds);
+    }
+  }
+  return plans;
+}
+
+std::size_t Compactor::JobsIn(Depth depth) const {
+  return static_cast<std::size_t>(std::ranges::count(running_, depth, &RunningJob::depth));
+}
+
+std::optional<Decision> Compactor::Pick(Depth depth) const {
+  // The deeper levels leave a thread to level 0.
+  const std::size_t jobs = JobsIn(depth);
+  if (jobs > 0 && (depth == Depth::kLevel0 || jobs + 1 >= setup_.scheduler().threads())) {
+    return std::nullopt;
+  }
+  const int first_level = depth == Depth::kLevel0 ? 0 : 1;
+  const int last_level = depth == Depth::kLevel0 ? 0 : kLevelCount - 1;
+  std::vector<PlanBounds> running = RunningPlans();
+  std::optional<Decision> decision;
+  if (auto damaged = salvager_.Pick(first_level, last_level, running)) {
+    decision = Decision{.reason = PickReason::kDamaged, .plan = *std::move(damaged)};
+  } else {
+    const std::shared_ptr<const Version> version = tree_.version();
+    const Effort effort = is_at_rest_ ? Effort::kAtRest : Effort::kUnderLoad;
+    std::vector<BlobFileId> blob_files;
+    std::ranges::transform(running_, std::back_inserter(blob_files), &RunningJob::blob_file);
+    decision = PickCompaction(
+        {.version = *version,
+         .limits = setup_.limits,
+         .accounts = accounts_,
+         .running = std::move(running),
+         .blob_files_in_rewrite = std::move(blob_files),
+         .first_level = first_level,
+         .last_level = last_level,
+         .effort = setup_.live->compact_when_idle ? effort : Effort::kLeast,
+         .may_reclaim = !budget_.is_overdrawn(),
+         .has_range_debt = HasRangeDebt(),
+         .table_entries_max = uses_.memory.CompactionBufferBytes() / sizeof(std::uint64_t)});
+  }
+  if (decision && jobs > 0) {
+    const RunningJob job = JobFor(*decision, depth);
+    if (!HasAmpleSpace(job.space_bytes) || !uses_.memory.CanLend(job.borrowed_bytes)) {
+      return std::nullopt;
+    }
+  }
+  return decision;
+}
+
+Compactor::RunningJob Compactor::JobFor(const Decision& decision, Depth depth) const {
+  const CompactionPlan& plan = decision.plan;
+  const bool has_reserved_memory = std::ranges::none_of(running_, [depth](const RunningJob& job) {
+    return job.depth == depth && job.borrowed_bytes == 0;
+  });
+  return {
+      .depth = depth,
+      .bounds = plan.kind == PlanKind::kBlobRewrite ? std::nullopt : std::optional(plan.bounds()),
+      .blob_file = plan.blob_file,
+      .space_bytes = std::max(plan.input_bytes(), static_cast<std::uint64_t>(decision.cost)),
+      .borrowed_bytes = has_reserved_memory ? 0 : runner_.MemoryFor(plan)};
+}
+
+// Work side by side holds several sets of outputs. They may take half of what is free, which leaves
+// the reserve alone.
+bool Compactor::HasAmpleSpace(std::uint64_t more_bytes) const {
+  for (const RunningJob& job : running_) {
+    more_bytes += job.space_bytes;
+  }
+  return !uses_.reserve.is_nearly_full() && more_bytes <= uses_.reserve.available_bytes() / 2;
+}
+
+// `more_bytes` is the plan's disk space, unless a running job already counts it.
+bool Compactor::CanSplit(const CompactionPlan& plan, std::uint64_t more_bytes) const {
+  MutexLock lock(mutex_);
+  return HasAmpleSpace(more_bytes) && uses_.memory.CanLend(runner_.MemoryFor(plan));
+}
+
+bool Compactor::TryBorrow(std::size_t bytes) {
+  MutexLock lock(mutex_);
+  if (!uses_.memory.CanLend(bytes)) {
+    return false;
+  }
+  uses_.memory.Lend(bytes);
+  return true;
+}
+
+JobControl Compactor::ControlFor(RunningJob& job) {
+  JobControl control{
+      .can_split = [this](const CompactionPlan& plan) { return CanSplit(plan, 0); },
+      .try_borrow = [this](std::size_t bytes) { return TryBorrow(bytes); },
+      .priority = [this] { return lane().work; },
+      .after_part = [this, &job](std::string_view last_key) { NotePartInstalled(job, last_key); }};
+  // When writes resume, they need the CPU more than an optional compaction does.
+  if (job.depth == Depth::kLevel0 && !IsLevel0Full() && !HasRangeDebt()) {
+    control.must_hurry = [this] { return MustRunFast(); };
+  }
+  return control;
+}
+
+void Compactor::RunLevel0Task() {
+  UpdateAccounts();
+  FlushIfThatReleasesHistory();
+  FlushIfThatFreesMuch();
+  RunNextJob(Depth::kLevel0);
+  MutexLock lock(mutex_);
+  StartTasks();
+}
+
+void Compactor::RunDeepTask() {
+  RunNextJob(Depth::kDeep);
+  MutexLock lock(mutex_);
+  StartTasks();
+  --deep_tasks_;
+  changed_.NotifyAll();
+}
+
+void Compactor::RunNextJob(Depth depth) {
+  auto taken = TakeDecision(depth);
+  if (!taken) {
+    return;
+  }
+  auto& [decision, job] = *taken;
+  if (job->borrowed_bytes > 0) {
+    uses_.memory.SizeCache();
+  }
+  const std::vector<TableNumber> inputs = decision.plan.input_numbers();
+  const Result<CompactionResult> result =
+      runner_.Run(std::exchange(decision.plan, {}), ControlFor(*job));
+  // Damaged inputs are skipped immediately, and kNoSpace is transient. Only kIo, a write failure,
+  // stops writes.
+  const bool succeeded = result.has_value() || salvager_.NoteDamage(result.error(), inputs);
+  if (succeeded) {
+    StateOf(depth).backoff.NoteSuccess();
+  } else {
+    StateOf(depth).backoff.NoteFailure(setup_.Now(), setup_.FreeBytes());
+    if (result.error().code == ErrorCode::kIo) {
+      uses_.background_error.Stop(result.error());
+    }
+  }
+  {
+    MutexLock lock(mutex_);
+    uses_.memory.TakeBack(job->borrowed_bytes);
+    running_.erase(job);
+    if (decision.reason == PickReason::kReclaim) {
+      budget_.Spend(static_cast<double>(result ? result->bytes_written : 0) - decision.cost);
+    }
+  }
+  runner_.DeleteInputs();
+  uses_.after_job();
+  --StateOf(depth).jobs;
+}
+
+std::optional<std::pair<Decision, Compactor::RunningJobs::iterator>> Compactor::TakeDecision(
+    Depth depth) {
+  MutexLock lock(mutex_);
+  is_deep_task_queued_ = is_deep_task_queued_ && depth != Depth::kDeep;
+  if (stopped_ || manual_ > 0 || !setup_.live->auto_compaction ||
+      !StateOf(depth).backoff.IsDue(setup_.Now())) {
+    return std::nullopt;
+  }
+  std::optional<Decision> decision = Pick(depth);
+  if (!decision) {
+    return std::nullopt;
+  }
+  ++StateOf(depth).jobs;
+  const auto job = running_.insert(running_.end(), JobFor(*decision, depth));
+  AssertIsDisjoint(*job);
+  uses_.memory.Lend(job->borrowed_bytes);
+  if (decision->reason == PickReason::kReclaim) {
+    budget_.Spend(decision->cost);  // In advance, or all threads would overdraw it.
+  }
+  StartTasks();
+  return std::pair(*std::move(decision), job);
+}
+
+void Compactor::AssertIsDisjoint(const RunningJob& job) const {
+  for (const RunningJob& other : running_) {
+    if (&other == &job) {
+      continue;
+    }
+    if (!job.bounds) {
+      FIRN_INVARIANT("I-C13", job.blob_file != other.blob_file, job.blob_file);
+    } else if (other.bounds) {
+      FIRN_INVARIANT("I-C13", !job.bounds->ConflictsWith(*other.bounds), job.bounds->level,
+                     other.bounds->level);
+    }
+  }
+}
+
+// Lets other jobs compact the outputs so far.
+void Compactor::NotePartInstalled(RunningJob& job, std::string_view last_key) {
+  MutexLock lock(mutex_);
+  if (std::string& smallest = job.bounds->range.smallest; smallest <= last_key) {
+    smallest.assign(last_key).push_back('\0');
+    StartTasks();
+  }
+}
+
+void Compactor::RecheckFreeSpace() {
+  for (Backoff* backoff : {&level0_.backoff, &deep_.backoff}) {
+    if (backoff->waiting()) {
+      backoff->NoteFree(setup_.Now(), setup_.FreeBytes());
+    }
+  }
+}
+
+bool Compactor::IsFlushOfDeletesDue(const View& view, bool is_silent) const {
+  constexpr std::uint64_t kManyTombstones = 16'384;
+  constexpr std::uint64_t kEntriesPerTombstoneMax = 8;
+  const std::uint64_t tombstones = view.active->tombstone_count();
+  if ((setup_.options.wal || setup_.environment.holds_reserve) && setup_.live->auto_compaction &&
+      uses_.reserve.is_nearly_full() && is_silent &&
+      (tombstones > 0 || !view.active->ranges().empty())) {
+    return true;  // Any space is worth it, and the flush also frees the log.
+  }
+  if (!setup_.live->compact_when_idle || !setup_.live->auto_compaction ||
+      !level0_.backoff.IsDue(setup_.Now()) || tombstones < kManyTombstones ||
+      !AreTombstonesDense(tombstones, view.active->entry_count())) {
+    return false;
+  }
+  std::uint64_t entries = 0;
+  view.version->ForEachTable(
+      [&entries](int, const TableMeta& table) { entries += table.properties.entry_count; });
+  return entries <= kEntriesPerTombstoneMax * tombstones;
+}
+
+void Compactor::NoteNoSpaceForFlush() {
+  level0_.backoff.NoteFailure(setup_.Now(), setup_.FreeBytes());
+}
+
+Result<CompactionResult> Compactor::Run(const Planner& plan) {
+  {
+    MutexLock lock(mutex_);
+    ++manual_;  // Prevents new background jobs.
+  }
+  AwaitTasks();
+  {
+    MutexLock lock(mutex_);
+    setup_.scheduler().Wait(mutex_, changed_,
+                            [this]() FIRN_REQUIRES(mutex_) { return stopped_ || !manual_runs_; });
+    if (stopped_) {
+      --manual_;
+      return Error{ErrorCode::kClosed, "the database was closed"};
+    }
+    FIRN_INVARIANT("I-C13", running_.empty(), running_.size());
+    manual_runs_ = true;
+  }
+  Result<CompactionResult> result = CompactionResult{};
+  if (auto planned = plan(); !planned) {
+    result = std::move(planned).error();
+  } else if (*planned) {
+    const JobControl control{
+        .can_split =
+            [this](const CompactionPlan& step) { return CanSplit(step, step.input_bytes()); },
+        .try_borrow = [this](std::size_t bytes) { return TryBorrow(bytes); }};
+    result = RunManualCompaction(*std::exchange(*planned, std::nullopt),
+                                 {setup_, tree_, runner_, salvager_, control});
+  }
+  runner_.DeleteInputs();
+  {
+    MutexLock lock(mutex_);
+    --manual_;
+    manual_runs_ = false;
+    changed_.NotifyAll();
+  }
+  Schedule();
+  return result;
+}
+
+// A review of the accounts is no job, unless it is sure to find one.
+std::uint64_t Compactor::pending() const {
+  MutexLock lock(mutex_);
+  const bool level0 =
+      level0_.jobs > 0 || IsDue(Depth::kLevel0) || (level0_task_.is_scheduled() && HasRangeDebt());
+  const std::size_t deep = std::max<std::size_t>(deep_.jobs, IsDue(Depth::kDeep) ? 1 : 0);
+  return (level0 ? 1u : 0u) + deep + (manual_runs_ ? 1u : 0u);
+}
+
+bool Compactor::is_running() const {
+  MutexLock lock(mutex_);
+  return !running_.empty() || manual_runs_;
+}
+
+void Compactor::Stop() {
+  {
+    MutexLock lock(mutex_);
+    stopped_ = true;
+    changed_.NotifyAll();
+  }
+  level0_task_.Stop();
+  AwaitTasks();
+  MutexLock lock(mutex_);
+  setup_.scheduler().Wait(mutex_, changed_,
+                          [this]() FIRN_REQUIRES(mutex_) { return !manual_runs_; });
+}
+
+// Whether the running level-0 compaction is holding anything up, or the CPU is idle anyway.
+bool Compactor::MustRunFast() const {
+  MutexLock lock(mutex_);
+  return is_at_rest_ || stopped_ || manual_ > 0 || IsLevel0Full();
+}
+
+bool Compactor::HasRangeDebt() const {
+  return tree_.version()->range_tombstones().memory_bytes() > uses_.memory.RangeTombstoneBytesMax();
+}
+
+bool Compactor::IsLevel0Full() const { return Fullness(*tree_.version(), 0, setup_.limits) >= 1; }
+
+}  // namespace firn

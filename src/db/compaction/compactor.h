@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Decides which compaction runs when, and leaves the work to PlanRunner. Picks jobs after every
+// flush and compaction. One task keeps the accounts that the picker decides by, and compacts
+// level 0. Jobs in deeper levels run side by side if their bounds do not conflict. Under load,
+// compactions that only reclaim get a bounded share of the bandwidth.
+//
+// One job of each depth can always run. Further jobs, and threads that merge slices of one, need
+// memory that the budget can lend and ample disk space.
+//
+// A salvage precedes other jobs, and a manual compaction runs alone. A failed job is retried with
+// backoff. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <list>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "db/compaction/accounting.h"
+#include "db/compaction/compaction_pacer.h"
+#include "db/compaction/history_accountant.h"
+#include "db/compaction/job.h"
+#include "db/compaction/load_meter.h"
+#include "db/compaction/picker.h"
+#include "db/compaction/plan_runner.h"
+#include "db/compaction/salvager.h"
+#include "db/compaction/write_controller.h"
+#include "db/tree/counters.h"
+#include "db/tree/engine_setup.h"
+#include "db/tree/event_log.h"
+#include "db/tree/lanes.h"
+#include "db/tree/memory_budget.h"
+#include "db/tree/snapshot_list.h"
+#include "db/tree/space_reserve.h"
+#include "db/tree/tree.h"
+#include "env/repeating_task.h"
+#include "env/scheduler.h"
+#include "firn/result.h"
+#include "firn/statistics.h"
+
+namespace firn {
+
+class Compactor {
+ public:
+  struct Dependencies {
+    const SnapshotList& snapshots;
+    MemoryBudget& memory;
+    SpaceReserve& reserve;
+    WriteController& controller;
+    BackgroundError& background_error;
+    WriteCounters& counters;
+    EventLog& events;
+    StoredFilter filter;  // Null if the program has no filter.
+    // Runs after each background job, once its inputs are deleted.
+    std::function<void()> after_job;
+    std::function<Result<void>()> flush_soon;  // See WritePath::FlushSoon.
+  };
+  Compactor(const EngineSetup& setup, Tree& tree, Dependencies uses);
+
+  using Planner = std::function<Result<std::optional<CompactionPlan>>()>;
+
+  // Starts the background jobs that are due. Call after the tree changes.
+  void Schedule();
+
+  // Starts the jobs that have become due without a change to the tree: by time, by a released
+  // snapshot, or because the load has ended. Takes constant time if none has.
+  void Tick(bool is_at_rest);
+
+  // Waits for background jobs, calls `plan` (which may flush), and runs the result exclusively on
+  // this thread. Fails with the error of `plan`, kCorruption for an input, kNoSpace, kIo, kReadOnly
+  // or kClosed.
+  Result<CompactionResult> Run(const Planner& plan);
+
+  // See Engine::NoteHistoryTrimmed.
+  void NoteHistoryTrimmed(Retention retention);
+  // Reads no file.
+  StoreSize store_size() const;
+
+  // Whether to flush the active memtable because its tombstones slow reads, or because the disk is
+  // nearly full. False while level-0 compactions wait for space.
+  bool IsFlushOfDeletesDue(const View& view, bool is_silent) const;
+  // Reports that such a flush ran out of space.
+  void NoteNoSpaceForFlush();
+
+  // Rechecks free space after a compaction ran out of it.
+  void RecheckFreeSpace();
+
+  // Jobs that run, wait for a thread, or are due.
+  std::uint64_t pending() const;
+  bool is_running() const;
+
+  // Makes running jobs end at their next pause.
+  void RequestCancel() { pacer_.Cancel(); }
+  // Waits for running jobs and starts no more. Call after RequestCancel.
+  void Stop();
+
+ private:
+  enum class Depth : std::uint8_t { kLevel0, kDeep };
+  // A background job.
+  struct RunningJob {
+    Depth depth;
+    std::optional<PlanBounds> bounds;  // Unset if it rewrites a blob file.
+    BlobFileId blob_file;
+    std::uint64_t space_bytes;
+    std::size_t borrowed_bytes;
+  };
+  using RunningJobs = std::list<RunningJob>;
+
+  Lane lane() const { return is_overdue_ ? kOverdueLane : kCompactionLane; }
+  void RunLevel0Task();
+  void RunDeepTask();
+  void RunNextJob(Depth depth);
+  void StartTasks() FIRN_REQUIRES(mutex_);
+  void AwaitTasks();
+  AccountingFacts CurrentFacts() const;
+  void UpdateAccounts();
+  void FlushIfThatFreesMuch();
+  void FlushIfThatReleasesHistory();
+  std::optional<std::pair<Decision, RunningJobs::iterator>> TakeDecision(Depth depth);
+  RunningJob JobFor(const Decision& decision, Depth depth) const FIRN_REQUIRES(mutex_);
+  void AssertIsDisjoint(const RunningJob& job) const FIRN_REQUIRES(mutex_);
+  std::size_t JobsIn(Depth depth) const FIRN_REQUIRES(mutex_);
+  bool HasAmpleSpace(std::uint64_t more_bytes) const FIRN_REQUIRES(mutex_);
+  bool CanSplit(const CompactionPlan& plan, std::uint64_t more_bytes) const;
+  bool TryBorrow(std::size_t bytes);
+  JobControl ControlFor(RunningJob& job);
+  void NotePartInstalled(RunningJob& job, std::string_view last_key);
+  std::vector<PlanBounds> RunningPlans() const FIRN_REQUIRES(mutex_);
+  bool MustRunFast() const;
+  bool IsLevel0Full() const;
+  bool HasRangeDebt() const;
+  // Returns the best job of that depth that may start now.
+  std::optional<Decision> Pick(Depth depth) const FIRN_REQUIRES(mutex_);
+  bool IsDue(Depth depth) const FIRN_REQUIRES(mutex_) { return Pick(depth).has_value(); }
+  struct DepthState {
+    Backoff backoff{};                 // For failed jobs.
+    std::atomic<std::size_t> jobs{0};  // Until their inputs are deleted.
+  };
+  DepthState& StateOf(Depth depth) { return depth == Depth::kLevel0 ? level0_ : deep_; }
+
+  const EngineSetup& setup_;
+  const Tree& tree_;
+  const Dependencies uses_;
+  CompactionPacer pacer_;
+  Salvager salvager_;
+  PlanRunner runner_;
+  std::atomic<bool> is_overdue_{false};
+  DepthState level0_;
+  DepthState deep_;
+  RepeatingTask level0_task_{setup_.scheduler(), kCompactionLane, [this] { RunLevel0Task(); },
+                             RepeatingTask::Again::kBehindOthers};
+  mutable Mutex mutex_;
+  ConditionVariable changed_;
+  RunningJobs running_ FIRN_GUARDED_BY(mutex_);
+  // A deep task picks its job when it starts, and then submits the next task.
+  std::size_t deep_tasks_ FIRN_GUARDED_BY(mutex_) = 0;
+  bool is_deep_task_queued_ FIRN_GUARDED_BY(mutex_) = false;
+  Accountant accountant_{setup_.limits.small_table_bytes,
+                         uses_.filter != nullptr};  // Level-0 task.
+  HistoryAccountant history_{setup_, tree_, uses_.snapshots, uses_.counters};
+  Accounts accounts_ FIRN_GUARDED_BY(mutex_);
+  Accountant::Horizon horizon_ FIRN_GUARDED_BY(mutex_);
+  bool are_accounts_stale_ FIRN_GUARDED_BY(mutex_) = true;
+  bool is_memtable_unchecked_ FIRN_GUARDED_BY(mutex_) = false;
+  // The oldest and the latest reader when the memtable was last checked.
+  std::pair<SequenceNumber, SequenceNumber> checked_readers_ FIRN_GUARDED_BY(mutex_);
+  // Ticks leave the accounts and the memtable alone until then; longer for a larger store.
+  std::chrono::nanoseconds next_review_ FIRN_GUARDED_BY(mutex_){0};
+  ReclaimBudget budget_ FIRN_GUARDED_BY(mutex_){setup_.options.table_bytes};
+  int manual_ FIRN_GUARDED_BY(mutex_) = 0;  // Manual compactions, waiting or running.
+  bool manual_runs_ FIRN_GUARDED_BY(mutex_) = false;
+  bool stopped_ FIRN_GUARDED_BY(mutex_) = false;
+  bool is_at_rest_ FIRN_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace firn

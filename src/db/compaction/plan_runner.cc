@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/compaction/plan_runner.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/check.h"
+#include "base/epoch.h"
+#include "base/text/byte_size.h"
+#include "db/compaction/compaction_pacer.h"
+#include "db/compaction/plan_checks.h"
+#include "db/compaction/salvager.h"
+#include "db/compaction/slice_merge.h"
+#include "db/compaction/write_controller.h"
+#include "db/read/operand_search.h"
+#include "db/tree/background_error.h"
+#include "db/tree/counters.h"
+#include "db/tree/engine_setup.h"
+#include "db/tree/event_log.h"
+#include "db/tree/memory_budget.h"
+#include "db/tree/snapshot_list.h"
+#include "db/tree/space_reserve.h"
+#include "db/tree/tree.h"
+
+namespace firn {
+namespace {
+
+// Adds to `all` how much the parts of one job grow the tree, until the job ends. Thread-safe.
+class InstalledParts {
+ public:
+  explicit InstalledParts(std::atomic<std::int64_t>& all) : all_(all) {}
+  ~InstalledParts() { all_ -= bytes_; }
+  InstalledParts(const InstalledParts&) = delete;
+  InstalledParts& operator=(const InstalledParts&) = delete;
+
+  void Add(const VersionEdit& part, const Version& before) {
+    std::int64_t bytes = 0;
+    for (const VersionEdit::Added& added : part.added) {
+      if (!added.table.name.is_blob_file()) {
+        bytes += static_cast<std::int64_t>(added.table.uncompressed_bytes());
+      }
+    }
+    before.ForEachTable([&](int, const TableMeta& table) {
+      if (std::ranges::count(part.removed, table.name, &VersionEdit::Removed::table) > 0) {
+        bytes -= static_cast<std::int64_t>(table.uncompressed_bytes());
+      }
+    });
+    bytes_ += bytes;
+    all_ += bytes;
+  }
+
+ private:
+  std::atomic<std::int64_t>& all_;
+  std::atomic<std::int64_t> bytes_{0};
+};
+
+}  // namespace
+
+PlanRunner::PlanRunner(const EngineSetup& setup, Tree& tree, Dependencies uses)
+    : setup_(setup),
+      tree_(tree),
+      uses_(std::move(uses)),
+      fitter_(setup.options.table_bytes),
+      blobs_(setup, tree, uses_.pacer, uses_.reserve) {}
+
+Result<CompactionResult> PlanRunner::Run(CompactionPlan plan, const JobControl& control) {
+  FIRN_TRY(uses_.background_error.CheckWritable());
+  if (plan.kind == PlanKind::kBlobRewrite) {  // Counts only with its bytes, and is no event.
+    FIRN_TRY_ASSIGN(const CompactionResult collected, blobs_.Collect(plan.blob_file));
+    CountWork(collected);
+    return collected;
+  }
+  uses_.reserve.MakeRoom(kManifestEditBytes);
+  const auto start = setup_.Now();
+  FIRN_TRY_ASSIGN(const CompactionResult result, RunOnTables(std::move(plan), control));
+  Add(uses_.counters.compactions, 1);
+  CountWork(result);
+  uses_.events.Report({.kind = Event::Kind::kMerged,
+                       .text = std::to_string(result.tables_merged) + " tables into " +
+                               std::to_string(result.tables_written) + ", " +
+                               text::SizeInMebibytes(result.bytes_written) + " written, " +
+                               std::to_string(result.tables_moved) + " trivially moved",
+                       .bytes = result.bytes_written,
+                       .took = setup_.Now() - start});
+  return result;
+}
+
+Result<CompactionResult> PlanRunner::RunOnTables(CompactionPlan plan, const JobControl& control) {
+  if (plan.kind == PlanKind::kSalvage) {
+    return uses_.salvager.Run(plan, OutputFor(control));
+  }
+  if (plan.kind == PlanKind::kTrivialMove || plan.kind == PlanKind::kDeleteOnly) {
+    return MoveOrDrop(plan);
+  }
+  FIRN_TRY_ASSIGN(CompactionPlan fitted, MakeRoomFor(std::move(plan)));
+  return Rewrite(std::move(fitted), control);
+}
+
+void PlanRunner::CountWork(const CompactionResult& result) {
+  Add(uses_.counters.compaction_bytes_read, result.bytes_read);
+  Add(uses_.counters.compaction_bytes_written, result.bytes_written);
+  Add(uses_.counters.compaction_entries_dropped, result.entries_dropped);
+}
+
+// The previous View releases the inputs when its last read ends.
+void PlanRunner::DeleteInputs() {
+  CollectEpochs();
+  tree_.DeleteRemoved();
+}
+
+Result<CompactionResult> PlanRunner::MoveOrDrop(const CompactionPlan& plan) {
+  AssertPassesNoOlderTable(plan, *tree_.version());
+  TreeChange change;
+  CompactionResult result;
+  for (const CompactionInput& input : plan.inputs) {
+    for (const auto& table : input.tables) {
+      change.edit.removed.push_back({.level = input.level, .table = table->meta().name});
+      if (plan.kind == PlanKind::kDeleteOnly) {
+        result.entries_dropped += table->meta().properties.entry_count;
+      } else {
+        change.edit.added.push_back({.level = plan.target_level, .table = table->meta()});
+        ++result.tables_moved;
+      }
+    }
+  }
+  FIRN_TRY(tree_.Install(change));
+  return result;
+}
+
+Result<CompactionPlan> PlanRunner::MakeRoomFor(CompactionPlan plan) {
+  FIRN_TRY_ASSIGN(std::uint64_t free, setup_.files().FreeBytes(setup_.directory));
+  free += uses_.reserve.held_bytes();
+  PlanFitter::Fitted fitted =
+      fitter_.Fit(std::move(plan), *tree_.version(),
+                  {.free_bytes = free, .is_nearly_full = uses_.reserve.is_nearly_full()});
+  switch (fitted.verdict) {
+    case PlanFitter::Verdict::kRun: uses_.reserve.MakeRoom(fitted.bytes); break;
+    case PlanFitter::Verdict::kRunOnReserve: uses_.reserve.Release(); break;
+    case PlanFitter::Verdict::kNoSpace:
+      return Error{ErrorCode::kNoSpace, setup_.directory + ": a compaction needs " +
+                                            std::to_string(fitted.bytes) + " bytes, " +
+                                            std::to_string(free) + " are free"};
+  }
+  return std::move(fitted.plan);
+}
+
+Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobControl& control) {
+  const auto start = setup_.Now();
+  const UnixTime now = tree_.ConfirmedNow();
+  const LiveSnapshots readers = uses_.snapshots.CurrentSnapshots();
+  std::shared_ptr<const Version> version = tree_.version();
+  TableOutput::Setup output = OutputFor(control);
+  output.expiry_applied_to = now;
+  output.range_deletes_applied_to = readers.SeenByAll(version->newest_range_tombstone());
+  CompactionPacer::Rests rests{.works_since = start};
+  WriteController::Job report(uses_.controller, plan);
+  InstalledParts parts(duplicated_bytes_);
+  const auto install = [this, &readers](VersionEdit edit) {
+    setup_.scheduler().Yield();
+    edit.readers = readers.SequencesOfRanges();
+    return tree_.Install({.edit = std::move(edit), .oldest_readable = readers.latest()});
+  };
+  // Do not hold the View, which would pin the current memtables for the whole compaction. Move the
+  // version into the job, or it would pin the tables that parts replace.
+  CompactionSetup setup{
+      .output = output,
+      .directory = setup_.directory,
+      .version = std::move(version),
+      .readers = readers,
+      .read_memory_bytes = ReadMemoryBytes(),
+      .filter_memory_bytes = uses_.memory.CompactionBufferBytes(),
+      .relocated_bytes_max =
+          tree_.format().Allows(FormatLevel::kBlobFiles) ? setup_.FreeBytes() / 4 : 0,
+      .merges = setup_.merges.get(),
+      .now = now,
+      .has_operand_above =
+          [this, inputs = plan.input_numbers(),
+           target_level = std::max(1, plan.target_level)](std::string_view key) {
+            return HasOperandAbove(*tree_.view().Get(), key, target_level, inputs);
+          },
+      .filter = uses_.filter,
+      .slices_max = SlicesMax(plan, control),
+      .helpers = GateFor(plan, control),
+      .pause =
+          [this, &control, &rests, &report](const CompactionProgress& progress) {
+            report.NoteRead(progress.bytes_read);
+            if (control.must_hurry) {
+              uses_.pacer.Rest(rests, control.must_hurry);
+            }
+            return uses_.pacer.Pause(progress.bytes_written);
+          },
+      .install = [this, &control, &install, &report, &parts](
+                     VersionEdit part, std::optional<std::string_view> last_key) -> Result<void> {
+        report.NoteInstalled(part);
+        parts.Add(part, *tree_.version());
+        FIRN_TRY(install(std::move(part)));
+        if (control.after_part && last_key) {
+          control.after_part(*last_key);
+        }
+        DeleteInputs();
+        return {};
+      }};
+  FIRN_TRY_ASSIGN(CompactionOutcome outcome, RunCompaction(std::move(plan), std::move(setup)));
+  FIRN_TRY(install(std::move(outcome.edit)));
+  return outcome.result;
+}
+
+TableOutput::Setup PlanRunner::OutputFor(const JobControl& control) const {
+  TableOutput::Setup output = tree_.output_setup();
+  if (control.priority) {
+    output.help.work = control.priority;
+  }
+  return output;
+}
+
+std::size_t PlanRunner::MemoryFor(const CompactionPlan& plan) const {
+  return MemoryOfSlice(plan, setup_.options.table_bytes, ReadMemoryBytes(),
+                       uses_.memory.CompactionBufferBytes());
+}
+
+// Many threads keep the disk busy with smaller reads.
+std::size_t PlanRunner::ReadMemoryBytes() const {
+  constexpr std::size_t kFullBuffers = 4;
+  return uses_.memory.CompactionBufferBytes() * kFullBuffers /
+         std::max<std::size_t>(kFullBuffers, setup_.scheduler().threads());
+}
+
+// More slices than threads even out their sizes, and give work to threads that become idle later.
+std::size_t PlanRunner::SlicesMax(const CompactionPlan& plan, const JobControl& control) const {
+  constexpr std::size_t kSlicesPerThread = 4;
+  const unsigned threads = setup_.scheduler().threads();
+  return threads > 1 && control.can_split(plan) ? kSlicesPerThread * threads : 1;
+}
+
+HelperGate PlanRunner::GateFor(const CompactionPlan& plan, const JobControl& control) const {
+  const std::size_t bytes = MemoryFor(plan);
+  const auto try_enter = [this, bytes, control] {
+    if ((control.must_hurry && !control.must_hurry()) || !control.try_borrow(bytes)) {
+      return false;
+    }
+    uses_.memory.SizeCache();
+    return true;
+  };
+  return {.try_enter = try_enter, .leave = [this, bytes] { uses_.memory.TakeBack(bytes); }};
+}
+
+}  // namespace firn

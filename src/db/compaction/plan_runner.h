@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Runs a plan of any kind on the calling thread, installs its result in the tree, and reports it.
+// Thread-safe for plans whose bounds do not conflict.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string_view>
+
+#include "db/compaction/blob_collector.h"
+#include "db/compaction/job.h"
+#include "db/compaction/plan.h"
+#include "db/compaction/plan_fitter.h"
+#include "env/parallel.h"
+#include "firn/result.h"
+#include "firn/statistics.h"
+
+namespace firn {
+
+class BackgroundError;
+class CompactionPacer;
+class EventLog;
+class MemoryBudget;
+class Salvager;
+class SnapshotList;
+class SpaceReserve;
+class Tree;
+class WriteController;
+struct EngineSetup;
+struct WriteCounters;
+
+// How a job shares the machine with other jobs. Any thread of the job may call these.
+struct JobControl {
+  // Whether there is disk space to run the plan in slices, and memory for a second one.
+  std::function<bool(const CompactionPlan& plan)> can_split;
+  // Borrows from the memory budget if it can lend that much. The runner returns the memory.
+  std::function<bool(std::size_t bytes)> try_borrow;
+
+  // The others may be null.
+
+  CurrentWork priority{};  // For helping threads.
+  // Makes the job optional: while this is false, it rests and takes no helpers.
+  std::function<bool()> must_hurry{};
+  // Reports that the job is done with the target level up to this key.
+  std::function<void(std::string_view last_key)> after_part{};
+};
+
+class PlanRunner {
+ public:
+  struct Dependencies {
+    const SnapshotList& snapshots;
+    MemoryBudget& memory;
+    SpaceReserve& reserve;
+    WriteController& controller;
+    const BackgroundError& background_error;
+    WriteCounters& counters;
+    EventLog& events;
+    CompactionPacer& pacer;
+    Salvager& salvager;
+    StoredFilter filter;  // Null if the program has no filter.
+  };
+  PlanRunner(const EngineSetup& setup, Tree& tree, Dependencies uses);
+
+  // Blocks until done. If space is short, it may compact fewer tables (plan_fitter.h). A plan of
+  // kind kInSteps is not allowed. Fails with kCorruption for an input, kNoSpace, kIo, kReadOnly or
+  // kClosed.
+  Result<CompactionResult> Run(CompactionPlan plan, const JobControl& control);
+  // Call once no plan holds the inputs. Those that reads still use are left to a later call or
+  // tick.
+  void DeleteInputs();
+
+  // The memory that each thread of the job takes.
+  std::size_t MemoryFor(const CompactionPlan& plan) const;
+  // What the installed parts of running jobs have added to the tree, while their inputs remain. A
+  // job counts a part before it installs it, and forgets its parts after its inputs are gone.
+  std::int64_t duplicated_bytes() const { return duplicated_bytes_; }
+
+ private:
+  Result<CompactionResult> RunOnTables(CompactionPlan plan, const JobControl& control);
+  void CountWork(const CompactionResult& result);
+  Result<CompactionResult> MoveOrDrop(const CompactionPlan& plan);
+  Result<CompactionResult> Rewrite(CompactionPlan plan, const JobControl& control);
+  Result<CompactionPlan> MakeRoomFor(CompactionPlan plan);
+  TableOutput::Setup OutputFor(const JobControl& control) const;
+  std::size_t ReadMemoryBytes() const;
+  std::size_t SlicesMax(const CompactionPlan& plan, const JobControl& control) const;
+  HelperGate GateFor(const CompactionPlan& plan, const JobControl& control) const;
+
+  const EngineSetup& setup_;
+  Tree& tree_;
+  const Dependencies uses_;
+  PlanFitter fitter_;
+  BlobCollector blobs_;
+  std::atomic<std::int64_t> duplicated_bytes_{0};
+};
+
+}  // namespace firn

@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/follow/directory_source.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "db/directory/directory.h"
+#include "db/directory/directory_lock.h"
+#include "db/follow/pinned_files.h"
+#include "db/version/manifest.h"
+#include "db/version/superblock.h"
+#include "env/directory_watch.h"
+#include "env/posix_file_system.h"
+
+namespace firn {
+namespace {
+
+class DirectorySource final : public FollowSource {
+ public:
+  DirectorySource(std::shared_ptr<FileSystem> files, std::string directory)
+      : files_(std::move(files)), directory_(std::move(directory)) {}
+
+  std::shared_ptr<FileSystem> table_files() override { return tables_; }
+
+  Result<void> Refresh() override {
+    tail_.Refresh();
+    auto named = files_->OpenReadable(JoinPath(directory_, kSuperFileName));
+    if (!named) {
+      return named.error().code == ErrorCode::kNotFound ? NoDatabase() : std::move(named).error();
+    }
+    if (super_ == nullptr) {
+      super_ = *std::move(named);
+      return {};
+    }
+    FIRN_TRY_ASSIGN(const std::string before, ReadSlots(*super_));
+    FIRN_TRY_ASSIGN(const std::string by_name, ReadSlots(**named));
+    FIRN_TRY_ASSIGN(const std::string after, ReadSlots(*super_));
+    if (before == after && by_name != before) {
+      is_replaced_ = true;
+    }
+    return CheckSameHistory();
+  }
+
+  Result<std::shared_ptr<const VersionEdit>> ReadTree() override {
+    FIRN_TRY(CheckSameHistory());
+    FIRN_TRY_ASSIGN(std::string slots, ReadSlots(*super_));
+    while (tree_ == nullptr || slots != slots_) {
+      const Result<void> read = ReadManifestOfSuper();
+      if (read) {
+        slots_ = slots;
+        continue;
+      }
+      // The writer may have replaced the manifest meanwhile.
+      FIRN_TRY_ASSIGN(std::string now, ReadSlots(*super_));
+      if (now == slots) {
+        return read.error();
+      }
+      slots = std::move(now);
+    }
+    return tree_;
+  }
+
+  Result<TailChunk> ReadLog(SequenceNumber sequence) override {
+    if (sequence < tree_->last_sequence.value_or(SequenceNumber{})) {
+      return TailChunk{.records = {}, .is_last = true};
+    }
+    if (sequence < last_record_) {
+      tail_.Rewind();
+      last_record_ = {};
+    }
+    for (;;) {
+      FIRN_TRY_ASSIGN(TailChunk chunk, tail_.Read());
+      last_record_ = chunk.records.empty() ? last_record_ : chunk.records.back().first;
+      std::erase_if(chunk.records,
+                    [sequence](const TailRecord& record) { return record.first <= sequence; });
+      if (chunk.is_last || !chunk.records.empty()) {
+        return chunk;
+      }
+    }
+  }
+
+  Result<std::shared_ptr<const void>> Pin(const TableName& name) override {
+    auto pin = tables_->Pin(JoinPath(directory_, Describe(name)));
+    if (pin || pin.error().code != ErrorCode::kNotFound) {
+      return pin;
+    }
+    // If the file is lost, only the reads that need it fail.
+    FIRN_TRY_ASSIGN(const std::string slots, ReadSlots(*super_));
+    const std::shared_ptr<const VersionEdit> before = tree_;
+    if (slots != slots_) {
+      FIRN_TRY(ReadTree());
+    }
+    if (tree_ != before) {
+      return pin;
+    }
+    FIRN_TRY_ASSIGN(const DirectoryListing listing, ListDirectory(*files_, directory_));
+    if (listing.has_archive) {
+      return Error{ErrorCode::kInvalidArgument,
+                   JoinPath(directory_, Describe(name)) +
+                       ": not on this disk: if the writer has a local limit, follow its archive"};
+    }
+    return std::shared_ptr<const void>();
+  }
+
+  std::shared_ptr<DirectoryWatch> WatchIfAtRest() override {
+    if (files_ != PosixFileSystem() ||
+        (!tail_.is_at_rest() && IsBeingWritten(*files_, directory_).value_or(true))) {
+      return nullptr;
+    }
+    if (watch_ == nullptr) {
+      watch_ = DirectoryWatch::Create(directory_);
+    }
+    return watch_;
+  }
+
+ private:
+  static Result<std::string> ReadSlots(const ReadableFile& super) {
+    std::string slots(2 * kSlotBytes, '\0');
+    FIRN_TRY(super.Read(0, slots));
+    return slots;
+  }
+
+  Error NoDatabase() const { return {ErrorCode::kNotFound, directory_ + ": no database found"}; }
+
+  Result<void> CheckSameHistory() const {
+    if (is_replaced_) {
+      return Error{ErrorCode::kNotFound,
+                   directory_ + ": replaced by another database or a copy: open a new reader"};
+    }
+    return tail_.lost_records() ? *tail_.lost_records() : Result<void>();
+  }
+
+  // Takes only the edits that SUPER counts. Later ones may be unsynced, or be a bulk load that the
+  // writer is about to roll back.
+  Result<void> ReadManifestOfSuper() {
+    const Result<SuperSlot> super = Superblock::Read(*files_, directory_);
+    if (!super) {
+      return tree_ == nullptr && IsBeingCreated() ? NoDatabase() : super.error();
+    }
+    const ManifestPosition durable = super->durable;
+    if (durable <= position_) {  // An older slot stands in while the newer one is being written.
+      return {};
+    }
+    const bool is_same = durable.manifest == position_.manifest;
+    const ManifestPrefix known =
+        is_same ? ManifestPrefix{position_.edit, manifest_bytes_} : ManifestPrefix{};
+    FIRN_TRY_ASSIGN(ManifestContent content, ReadDurableEdits(*files_, directory_, durable, known));
+    if (is_same) {
+      content.edits.insert(content.edits.begin(), *tree_);
+    }
+    Result<VersionEdit> tree = Combine(std::move(content.edits));
+    if (!tree) {
+      return Error{tree.error().code, JoinPath(directory_, ManifestFileName(durable.manifest)) +
+                                          ": " + tree.error().context};
+    }
+    tree_ = std::make_shared<const VersionEdit>(*std::move(tree));
+    position_ = durable;
+    manifest_bytes_ = content.valid_bytes;
+    tail_.SetMinLive(tree_->min_wal.value_or(WalNumber{}));
+    return {};
+  }
+
+  // The first slot is durable before any table or log exists.
+  bool IsBeingCreated() const {
+    const Result<DirectoryListing> listing = ListDirectory(*files_, directory_);
+    return listing && listing->tables.empty() && listing->segments.empty();
+  }
+
+  const std::shared_ptr<FileSystem> files_;
+  const std::string directory_;
+  const std::shared_ptr<PinnedFiles> tables_ = std::make_shared<PinnedFiles>(files_);
+
+  std::unique_ptr<ReadableFile> super_;
+  std::string slots_;  // tree_ is at least as new as these.
+  bool is_replaced_ = false;
+  ManifestPosition position_;
+  std::uint64_t manifest_bytes_ = 0;  // Up to position_.
+  std::shared_ptr<const VersionEdit> tree_;
+
+  LogTail tail_{*files_, directory_};
+  SequenceNumber last_record_;  // The first sequence of the last record that tail_ returned.
+  std::shared_ptr<DirectoryWatch> watch_;
+};
+
+}  // namespace
+
+std::unique_ptr<FollowSource> MakeDirectorySource(std::shared_ptr<FileSystem> files,
+                                                  std::string directory) {
+  return std::make_unique<DirectorySource>(std::move(files), std::move(directory));
+}
+
+}  // namespace firn

@@ -1,0 +1,289 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/read/read_path.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "base/fork.h"
+#include "db/directory/file_jobs.h"
+#include "db/read/multi_get.h"
+#include "db/read/point_read.h"
+#include "db/read/snapshot_handle.h"
+
+namespace firn {
+
+namespace {
+
+// Keeps a value alive beyond its ReadContext. Pins a computed value, a block (independent of cache
+// and table), or the view that owns the memtable. A forked child never releases that view.
+internal::Pin PinOf(ReadContext& read_context) {
+  using Block = ReadContext::BlockReference;
+  using Owner = ForkSafe<std::shared_ptr<const ReadOwner>>;
+  if (std::unique_ptr<const std::string> value = read_context.TakeValue()) {
+    return {
+        value.release(), [](const void* holder) {
+          const std::unique_ptr<const std::string> last(static_cast<const std::string*>(holder));
+        }};
+  }
+  if (Block block = read_context.block()) {
+    return {block.Release(), [](const void* holder) {
+              const Block last = Block::Adopt(static_cast<const RefCounted*>(holder));
+            }};
+  }
+  read_context.LeaveEpoch();
+  return {std::make_unique<Owner>(read_context.owner_reference()).release(),
+          [](const void* holder) {
+            const std::unique_ptr<const Owner> last(static_cast<const Owner*>(holder));
+          }};
+}
+
+}  // namespace
+
+Result<void> ReadPath::CheckReadable(const Snapshot* snapshot) const {
+  if (snapshot != nullptr && !snapshot->handle().IsIn(state_.snapshots)) [[unlikely]] {
+    return Error{ErrorCode::kInvalidArgument, "the snapshot belongs to a different database"};
+  }
+  return state_.CheckOpen();
+}
+
+// Takes the sequence before the View, so that the View has every write up to it. The View may
+// already lack versions for that sequence, but is complete at its own (docs/invariants.md I-E2).
+ViewHold ReadPath::HoldForRead(const Snapshot* snapshot, SequenceNumber& sequence) const {
+  sequence = snapshot != nullptr ? snapshot->handle().sequence() : state_.snapshots.latest();
+  if (snapshot != nullptr && snapshot->handle().view() != nullptr) {
+    return {.lock = nullptr, .view = snapshot->handle().view()};
+  }
+  ViewHold hold = state_.tree.view().Hold();
+  if (snapshot == nullptr) {
+    sequence = std::max(sequence, hold.view->oldest_readable);
+  }
+  return hold;
+}
+
+Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options,
+                             ReadContext& read_context, ReadTrace& trace) const {
+  read_context.SetFillCache(options.fill_cache);
+  // Like HoldForRead, under the caller's epoch.
+  SequenceNumber sequence = state_.snapshots.latest();
+  const View* view = state_.tree.view().Peek();
+  sequence = std::max(sequence, view->oldest_readable);
+  if (options.snapshot != nullptr) {
+    const internal::SnapshotHandle& snapshot = options.snapshot->handle();
+    sequence = snapshot.sequence();
+    view = snapshot.view() != nullptr ? snapshot.view().get() : view;
+  }
+  read_context.SetOwner(view);
+  const Lookup lookup(key, sequence);
+  Result<Found> found = FindNewest(*view, lookup, read_context, trace);
+  bool exists = found.has_value() && found->has_value();
+  if (exists && (**found).kind != Kind::kPut) [[unlikely]] {
+    found = ValueOf(*view, lookup, *found, read_context);
+    exists = found.has_value() && found->has_value();
+  }
+  if (!read_context.has_given_up()) [[likely]] {
+    CountRead(trace, exists);
+  }
+  return found;
+}
+
+[[gnu::cold, gnu::noinline]] Result<Found> ReadPath::ValueOf(const View& view, const Lookup& lookup,
+                                                             const Found& newest,
+                                                             ReadContext& read_context) const {
+  if (!newest || newest->kind == Kind::kPut) {
+    return newest;
+  }
+  KeyState value{.sequence = newest->sequence, .kind = Kind::kPut, .value = {}};
+  if (HasExpiry(newest->kind) && IsExpired(newest->value, state_.setup.UnixNow())) {
+    return Found{};
+  }
+  if (HasExpiry(newest->kind) || IsBlobReference(newest->kind)) {
+    FIRN_TRY_ASSIGN(const Found loaded, WithLoadedValue(view, newest, read_context));
+    value.value = HasExpiry(loaded->kind) ? WithoutExpiry(loaded->value) : loaded->value;
+    return Found(value);
+  }
+  if (newest->kind == Kind::kMerge) {
+    const ValueContext context{.merges = state_.setup.merges, .now = state_.setup.UnixNow()};
+    FIRN_TRY_ASSIGN(MergeResult merged,
+                    MergedValue(view, {lookup, *newest}, context, read_context));
+    if (!merged.IsLive(context.now)) {
+      return Found{};
+    }
+    value.value = read_context.KeepValue(*std::move(merged.bytes));
+    return Found(value);
+  }
+  return Found{};
+}
+
+void ReadPath::CountRead(const ReadTrace& trace, bool found) const {
+  counters_.Add(ReadEvent::kGets);
+  if (found) {
+    counters_.Add(ReadEvent::kGetsFound);
+  }
+  if (trace.source == ReadTrace::kMemtable) {
+    counters_.Add(ReadEvent::kMemtableHits);
+  }
+}
+
+Result<TracedRead> ReadPath::Get(std::string_view key, const ReadOptions& options) const {
+  FIRN_TRY(CheckReadable(options.snapshot));
+  ReadContext read_context;
+  TracedRead read;
+  FIRN_TRY_ASSIGN(const Found found, Find(key, options, read_context, read.trace));
+  if (found) {
+    read.value = read_context.ToString(found->value);
+    read.sequence = found->sequence;
+  }
+  return read;
+}
+
+Result<std::optional<TracedRead>> ReadPath::GetInMemory(std::string_view key,
+                                                        const Snapshot* snapshot) const {
+  FIRN_TRY(CheckReadable(snapshot));
+  ReadContext read_context;
+  read_context.StayInMemory();
+  TracedRead read;
+  const Result<Found> found = Find(key, {.snapshot = snapshot}, read_context, read.trace);
+  if (read_context.has_given_up()) {
+    return std::optional<TracedRead>();
+  }
+  FIRN_TRY(found);
+  if (*found) {
+    read.value = read_context.ToString((**found).value);
+    read.sequence = (**found).sequence;
+  }
+  return std::optional(std::move(read));
+}
+
+Result<std::optional<PinnedValue>> ReadPath::GetPinned(std::string_view key,
+                                                       const ReadOptions& options) const {
+  if (!state_.IsOpen() || options.snapshot != nullptr) [[unlikely]] {
+    FIRN_TRY(CheckReadable(options.snapshot));
+  }
+  ReadContext read_context;
+  ReadTrace trace;
+  Result<Found> found = Find(key, options, read_context, trace);
+  if (!found) [[unlikely]] {
+    return std::move(found).error();
+  }
+  if (!*found) {
+    return std::optional<PinnedValue>();
+  }
+  return std::optional<PinnedValue>(std::in_place, (**found).value, PinOf(read_context));
+}
+
+Result<std::vector<std::optional<std::string>>> ReadPath::MultiGet(
+    std::span<const std::string_view> keys, const ReadOptions& options) const {
+  FIRN_TRY(CheckReadable(options.snapshot));
+  // One reference serves all keys, since a disk read would leave the epoch anyway.
+  SequenceNumber sequence;
+  const ViewHold hold = HoldForRead(options.snapshot, sequence);
+  using enum MultiGetCall::Caching;
+  return MultiGetCall(*this, *hold.view, options.fill_cache ? kAll : kNothing)
+      .Run(keys, {&sequence, 1});
+}
+
+Result<std::vector<std::optional<std::string>>> ReadPath::MultiGetAt(
+    std::span<const std::string_view> keys, std::span<const SequenceNumber> sequences,
+    std::size_t bytes_max) const {
+  FIRN_CHECK(keys.size() == sequences.size(), keys.size(), sequences.size());
+  FIRN_TRY(state_.CheckOpen());
+  const ViewHold hold = state_.tree.view().Hold();
+  // Watches and snapshots read each value once.
+  return MultiGetCall(*this, *hold.view, MultiGetCall::Caching::kKeysFirst, bytes_max)
+      .Run(keys, sequences);
+}
+
+Result<std::optional<std::string>> ReadPath::GetIn(const View& view, std::string_view key,
+                                                   SequenceNumber as_of, ReadSet& reads) const {
+  FIRN_TRY(state_.CheckOpen());
+  reads.AddKey(key);
+  ReadContext read_context;
+  read_context.SetOwner(&view);
+  ReadTrace trace;
+  Lookup lookup(key, kSequenceMax);
+  lookup.reader = as_of;
+  FIRN_TRY_ASSIGN(
+      const Found newest,
+      WithLoadedValue(view, FindWithOwnWrites(view, lookup, read_context, trace), read_context));
+  const UnixTime now = state_.setup.UnixNow();
+  MergeResult value = newest ? MergeResult::Of(newest->kind, newest->value) : MergeResult{};
+  if (newest && newest->kind == Kind::kMerge) {
+    FIRN_TRY_ASSIGN(value,
+                    MergedValue(view, {lookup, *newest}, {state_.setup.merges, now}, read_context));
+  }
+  CountRead(trace, value.IsLive(now));
+  if (!value.IsLive(now)) {
+    return std::optional<std::string>();
+  }
+  if (value.expires) {
+    reads.AddExpiry(*newest, *value.expires);
+  }
+  return std::move(value.bytes);
+}
+
+std::unique_ptr<internal::DatabaseIterator> ReadPath::NewIterator(
+    const ScanOptions& options, ScanScope scope, Result<void> usable,
+    std::shared_ptr<const View> view) const {
+  if (usable) {
+    usable = CheckReadable(options.snapshot);
+  }
+  const Snapshot* const snapshot = usable ? options.snapshot : nullptr;
+  const SequenceNumber latest = state_.snapshots.latest();
+  SequenceNumber sequence;
+  ViewHold hold = HoldForRead(snapshot, sequence);
+  // A reader's snapshot has a View that lacks later writes.
+  const SequenceNumber complete =
+      snapshot != nullptr && snapshot->handle().view() == nullptr ? latest : sequence;
+  if (view != nullptr) {
+    hold.view = std::move(view);
+  }
+  // Checked after choosing the sequence, so a keyspace created later is invisible anyway.
+  if (scope == ScanScope::kAllButKeyspaces && !expects_keyspaces_.load(std::memory_order_acquire)) {
+    scope = ScanScope::kAll;
+  }
+  Result<ScanBounds> bounds = BoundsOf(options);
+  if (usable && !bounds) {
+    usable = bounds.error();
+  }
+  return std::make_unique<internal::DatabaseIterator>(
+      internal::DatabaseIterator::Setup{
+          .hold = std::move(hold),
+          .sequence = sequence,
+          .complete = complete,
+          .bounds = bounds ? *std::move(bounds) : ScanBounds{},
+          .snapshot = options.snapshot != nullptr ? std::optional(*options.snapshot) : std::nullopt,
+          .fill_cache = options.fill_cache,
+          .scope = scope,
+          .values = {.merges = state_.setup.merges, .now = state_.setup.UnixNow()}},
+      std::move(usable));
+}
+
+void ReadPath::OpenTablesAt(std::string_view prefix) const {
+  const std::shared_ptr<const Version> version = state_.view()->version;
+  TableList tables;
+  FileJobs jobs;
+  const auto add_first_of = [&](const SortedRun& run) {
+    const std::size_t first = run.LowerBound(prefix);
+    if (first < run.tables().size() &&
+        run.tables()[first]->meta().smallest_key().substr(0, prefix.size()) <= prefix) {
+      const std::size_t bytes =
+          tables.emplace_back(run.tables()[first])->meta().EstimatedOpenBytes();
+      ++jobs.count;
+      jobs.total_bytes += bytes;
+      jobs.memory_bytes = std::max(jobs.memory_bytes, bytes);
+    }
+  };
+  std::ranges::for_each(version->level0_runs(), add_first_of);
+  for (int level = 1; level < kLevelCount; ++level) {
+    add_first_of(version->sorted_level(level));
+  }
+  // After a failure, the scan opens the table again and reports the error.
+  static_cast<void>(RunFileJobs(state_.file_job_limits(), jobs, [&tables](std::size_t index) {
+    return tables[index]->OpenForReads();
+  }));
+}
+
+}  // namespace firn

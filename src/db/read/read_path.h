@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The read path chooses a View and a sequence, then runs a point read or a scan
+// (db/read/database_iterator.h). It serves writers and readers alike. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "db/read/database_iterator.h"
+#include "db/read/point_read.h"
+#include "db/read/read_set.h"
+#include "db/read/read_trace.h"
+#include "db/read/scan_bounds.h"
+#include "db/tree/counters.h"
+#include "db/tree/engine_state.h"
+#include "firn/database.h"
+
+namespace firn {
+
+class ReadPath {
+ public:
+  explicit ReadPath(const EngineState& state) : state_(state) {}
+
+  // See Engine.
+  Result<TracedRead> Get(std::string_view key, const ReadOptions& options) const;
+  Result<std::optional<TracedRead>> GetInMemory(std::string_view key,
+                                                const Snapshot* snapshot) const;
+  Result<std::optional<PinnedValue>> GetPinned(std::string_view key,
+                                               const ReadOptions& options) const;
+  Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
+                                                           const ReadOptions& options) const;
+  Result<std::vector<std::optional<std::string>>> MultiGetAt(
+      std::span<const std::string_view> keys, std::span<const SequenceNumber> sequences,
+      std::size_t bytes_max) const;
+
+  // Reads in a transaction's view, at its snapshot.
+  Result<std::optional<std::string>> GetIn(const View& view, std::string_view key,
+                                           SequenceNumber as_of, ReadSet& reads) const;
+  // If `usable` is an error, the iterator is empty and reports it. A transaction passes its own
+  // `view`.
+  std::unique_ptr<internal::DatabaseIterator> NewIterator(
+      const ScanOptions& options, ScanScope scope = ScanScope::kAll, Result<void> usable = {},
+      std::shared_ptr<const View> view = nullptr) const;
+  // Opens side by side the tables that a scan of `prefix` would open one after another as it
+  // starts.
+  void OpenTablesAt(std::string_view prefix) const;
+
+  // Call before the tree has rows of keyspaces. Until then, scans need not skip them.
+  void ExpectKeyspaces() { expects_keyspaces_.store(true, std::memory_order_release); }
+
+  const ReadCounters& counters() const { return counters_; }
+
+ private:
+  class MultiGetCall;
+
+  Result<void> CheckReadable(const Snapshot* snapshot) const;
+  // Returns the View to read, and sets `sequence`.
+  ViewHold HoldForRead(const Snapshot* snapshot, SequenceNumber& sequence) const;
+  Result<Found> Find(std::string_view key, const ReadOptions& options, ReadContext& read_context,
+                     ReadTrace& trace) const;
+  // Resolves the newest version to a value, or nullopt if it is deleted or expired.
+  Result<Found> ValueOf(const View& view, const Lookup& lookup, const Found& newest,
+                        ReadContext& read_context) const;
+  void CountRead(const ReadTrace& trace, bool found) const;
+
+  const EngineState& state_;
+  std::atomic<bool> expects_keyspaces_{false};
+  mutable ReadCounters counters_;
+};
+
+}  // namespace firn

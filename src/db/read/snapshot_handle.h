@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Implements firn::Snapshot. Like an iterator, it shares ownership of its data and the directory
+// lock, so it may outlive its Database without the files changing. A reader's snapshot also keeps
+// its View, because the writer's compactions do not know of it.
+#pragma once
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/fork.h"
+#include "db/tree/snapshot_list.h"
+#include "db/tree/view.h"
+
+namespace firn {
+class Engine;
+}  // namespace firn
+
+namespace firn::internal {
+
+class SnapshotHandle {
+ public:
+  // Adopts a sequence that is already registered in the list, which `engine` keeps alive. If `hold`
+  // has no View, reads use the current one.
+  SnapshotHandle(std::shared_ptr<const Engine> engine, SnapshotList& list, SequenceNumber taken,
+                 ViewHold hold)
+      : engine_(std::move(engine)),
+        lock_(std::move(hold.lock)),
+        list_(list),
+        taken_(taken),
+        view_(std::move(hold.view)),
+        sequence_(*view_ != nullptr ? std::max(taken, (*view_)->oldest_readable) : taken) {}
+  ~SnapshotHandle() { list_.Release(taken_); }
+  SnapshotHandle(const SnapshotHandle&) = delete;
+  SnapshotHandle& operator=(const SnapshotHandle&) = delete;
+
+  SequenceNumber sequence() const { return sequence_; }
+  // Null unless the engine is a reader.
+  const std::shared_ptr<const View>& view() const { return *view_; }
+  const Engine* engine() const { return engine_.get(); }
+  bool IsIn(const SnapshotList& list) const { return &list == &list_; }
+
+ private:
+  const std::shared_ptr<const Engine> engine_;
+  const std::shared_ptr<const FileLock> lock_;
+  SnapshotList& list_;
+  const SequenceNumber taken_;
+  const ForkSafe<std::shared_ptr<const View>> view_;
+  const SequenceNumber sequence_;
+};
+
+}  // namespace firn::internal

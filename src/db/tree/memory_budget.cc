@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/tree/memory_budget.h"
+
+#include <algorithm>
+
+#include "db/tree/lanes.h"
+#include "sstable/block_memory.h"
+
+namespace firn {
+namespace {
+
+constexpr std::size_t kCompactionShare = 32;
+constexpr std::size_t kCompactionsMax = 2;
+// Fixed overhead: table write buffers, mapped parts of the log, and the heaps of half a dozen
+// threads. Budgets below 36 MiB reserve half for it, which is an underestimate.
+constexpr std::size_t kFixedBytes = std::size_t{18} << 20;
+// A memtable uses 9 KiB for its first entry, so smaller limits apply to its data size.
+constexpr std::size_t kMemtableMemoryMin = std::size_t{16} << 10;
+
+// Memory unavailable to memtables and the cache.
+std::size_t ReservedBytes(std::size_t budget) {
+  return std::min(kFixedBytes, budget / 2) + kCompactionsMax * (budget / kCompactionShare);
+}
+
+// Reads need some cache to be of any use, however tight the budget.
+std::size_t CacheMin(std::size_t budget) { return budget / 8; }
+
+}  // namespace
+
+MemoryBudget::MemoryBudget(const Options& options, Scheduler& scheduler)
+    : budget_(BudgetOf(options.memory_budget_bytes, options.memtable_bytes)),
+      cache_preparer_(
+          std::make_shared<RepeatingTask>(scheduler, kPrepareLane, block_memory::Prepare)),
+      cache_(std::make_shared<BlockCache>(budget() - options.memtable_bytes,
+                                          [preparer = cache_preparer_] { preparer->Schedule(); })),
+      chunks_(std::make_shared<ChunkPool>(options.memtable_bytes)),
+      memtable_bytes_(options.memtable_bytes) {}
+
+std::shared_ptr<Memtable> MemoryBudget::NewMemtable() const {
+  return std::make_shared<Memtable>(chunks_, memtable_bytes());
+}
+
+void MemoryBudget::SetMemtableBytes(std::size_t bytes) {
+  const std::size_t clamped = std::clamp<std::size_t>(bytes, 1, budget() / 4);
+  memtable_bytes_.store(clamped, std::memory_order_relaxed);
+  chunks_->SetMemtableBytes(clamped);
+}
+
+void MemoryBudget::Resize(std::size_t budget_bytes, std::size_t memtable_bytes) {
+  budget_.store(BudgetOf(budget_bytes, memtable_bytes), std::memory_order_relaxed);
+  SetMemtableBytes(memtable_bytes);
+  SizeCache();
+}
+
+bool MemoryBudget::IsFull(const Memtable& active) const {
+  const std::size_t limit = memtable_bytes();
+  if (active.empty()) {
+    return false;
+  }
+  if (limit >= kMemtableMemoryMin) {
+    return active.Fills(limit);
+  }
+  // The filter may still be sized for a higher limit.
+  return active.data_bytes() >= limit ||
+         active.memory_bytes() - active.filter_bytes() >= kMemtableMemoryMin;
+}
+
+// The memory use of a full memtable.
+std::size_t MemoryBudget::MemtableMemory() const {
+  return std::max(memtable_bytes(), kMemtableMemoryMin);
+}
+
+std::size_t MemoryBudget::MemtablesMax() const {
+  const std::size_t share =
+      std::min(budget() / 4 * 3, budget() - ReservedBytes(budget()) - CacheMin(budget()));
+  const std::size_t resident =
+      std::min(cache_->resident_bytes() + range_tombstone_bytes() + lent_bytes_, share / 2);
+  return std::max<std::size_t>(2, (share - resident) / MemtableMemory());
+}
+
+std::size_t MemoryBudget::FrozenBytes(const Memtable* active) {
+  MutexLock lock(mutex_);
+  std::erase_if(frozen_, [](const auto& memtable) { return memtable.expired(); });
+  std::size_t bytes = 0;
+  for (const auto& memtable : frozen_) {
+    if (const std::shared_ptr<const Memtable> held = memtable.lock();
+        held && held.get() != active) {
+      bytes += held->memory_bytes();
+    }
+  }
+  return bytes;
+}
+
+void MemoryBudget::SizeCacheAhead(const Memtable& active) {
+  SizeCache(std::min(active.memory_bytes(), MemtableMemory()));
+}
+
+void MemoryBudget::SizeCache(std::size_t next_memtable_bytes) {
+  // Count the active memtable as full, and spare chunks as part of the next one.
+  const std::size_t next = std::max(chunks_->surplus_bytes(), next_memtable_bytes);
+  const std::size_t taken = MemtableMemory() + next + FrozenBytes() + range_tombstone_bytes() +
+                            lent_bytes_ + ReservedBytes(budget());
+  cache_->SetCapacity(std::max(CacheMin(budget()), budget() - std::min(budget(), taken)));
+}
+
+std::size_t MemoryBudget::CompactionBufferBytes() const { return budget() / kCompactionShare; }
+
+bool MemoryBudget::CanLend(std::size_t bytes) {
+  const std::size_t lent = lent_bytes_ + bytes;
+  const std::size_t needed = MemtableMemory() + std::max(MemtableMemory(), FrozenBytes()) +
+                             range_tombstone_bytes() + ReservedBytes(budget()) +
+                             std::max(CacheMin(budget()), cache_->resident_bytes());
+  return lent <= budget() / 4 && needed + lent <= budget();
+}
+
+void MemoryBudget::ReleaseSpareMemory() {
+  cache_->ReleaseUnused();
+  chunks_->ReleaseSpareMemory();
+}
+
+}  // namespace firn

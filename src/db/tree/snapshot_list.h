@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tracks the latest published sequence and those of all open snapshots. Thread-safe. A forked child
+// neither registers its own snapshots nor releases its parent's.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "base/fork.h"
+#include "base/mutex.h"
+#include "base/strong_id.h"
+#include "db/version/live_snapshots.h"
+
+namespace firn {
+
+class SnapshotList {
+ public:
+  // The sequence of the latest published write.
+  SequenceNumber latest() const { return SequenceNumber{latest_.load(std::memory_order_acquire)}; }
+  // Advanced by the Publisher.
+  std::atomic<std::uint64_t>& latest_sequence() { return latest_; }
+
+  SequenceNumber Take() {
+    if (mark_.is_inherited()) {
+      return latest();
+    }
+    MutexLock lock(mutex_);
+    const SequenceNumber sequence = latest();
+    open_.insert(sequence);
+    return sequence;
+  }
+
+  void Release(SequenceNumber sequence) {
+    if (mark_.is_inherited()) {
+      return;
+    }
+    MutexLock lock(mutex_);
+    open_.erase(open_.find(sequence));
+  }
+
+  // Whether any open snapshot is at or above this sequence.
+  bool HasAnySince(SequenceNumber sequence) const {
+    MutexLock lock(mutex_);
+    return HasSince(sequence);
+  }
+  // Atomically calls `publish` unless HasAnySince(sequence). Returns whether it did.
+  template <typename Publish>
+  bool PublishIfNoSnapshotSince(SequenceNumber sequence, Publish&& publish) {
+    MutexLock lock(mutex_);
+    if (HasSince(sequence)) {
+      return false;
+    }
+    publish();
+    return true;
+  }
+
+  // Takes a historical snapshot for keys with history. Returns nullopt if the sequence is no longer
+  // retained or not yet reached.
+  std::optional<SequenceNumber> TakePast(SequenceNumber sequence) {
+    MutexLock lock(mutex_);
+    if (retention_.prefix.empty() || sequence < Since() || sequence > latest()) {
+      return std::nullopt;
+    }
+    if (!mark_.is_inherited()) {
+      open_.insert(sequence);
+    }
+    return sequence;
+  }
+
+  // `since` and the forgotten range must never move back.
+  void SetRetention(Retention retention) {
+    MutexLock lock(mutex_);
+    retention_ = std::move(retention);
+  }
+
+  // The start of the retained history, ignoring open snapshots.
+  SequenceNumber retained_since() const {
+    MutexLock lock(mutex_);
+    return retention_.since;
+  }
+
+  // Returns the distinct sequences of open snapshots and the latest published one. Later snapshots
+  // are never older than that, except within retained history.
+  LiveSnapshots CurrentSnapshots() const {
+    MutexLock lock(mutex_);
+    std::vector<SequenceNumber> readers;
+    for (SequenceNumber sequence : open_) {
+      if (readers.empty() || readers.back() != sequence) {
+        readers.push_back(sequence);
+      }
+    }
+    const SequenceNumber last = latest();
+    if (readers.empty() || readers.back() != last) {
+      readers.push_back(last);
+    }
+    Retention retention = retention_;
+    retention.since = Since();
+    return {.sequences = std::move(readers), .retention = std::move(retention)};
+  }
+
+ private:
+  bool HasSince(SequenceNumber sequence) const FIRN_REQUIRES(mutex_) {
+    return !open_.empty() && *open_.rbegin() >= sequence;
+  }
+  // An open snapshot also pins all later history, so a caller that takes one before a request can
+  // read any state that the response refers to. The result never decreases, because no snapshot is
+  // taken below it.
+  SequenceNumber Since() const FIRN_REQUIRES(mutex_) {
+    return open_.empty() ? retention_.since : std::min(retention_.since, *open_.begin());
+  }
+
+  // In a cache line that only publishing writes to.
+  alignas(64) std::atomic<std::uint64_t> latest_{0};
+  alignas(64) const ProcessMark mark_;
+  mutable Mutex mutex_;
+  std::multiset<SequenceNumber> open_ FIRN_GUARDED_BY(mutex_);
+  Retention retention_ FIRN_GUARDED_BY(mutex_);
+};
+
+}  // namespace firn

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/tree/space_reserve.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/check.h"
+#include "db/tree/background_error.h"
+#include "db/tree/backoff.h"
+#include "db/tree/engine_setup.h"
+#include "db/version/version.h"
+
+namespace firn {
+namespace {
+
+// Released space stays free for longer than failed work waits for its retry.
+constexpr std::chrono::nanoseconds kRefillAfter = Backoff::kLongest + std::chrono::seconds(1);
+// A disk is nearly full when less than this many reserves are available.
+constexpr std::uint64_t kNearlyFullReserves = 4;
+
+struct SpaceNeeds {
+  std::uint64_t flush;  // Includes a new manifest and new log segments.
+  std::uint64_t compaction;
+};
+
+SpaceNeeds NeedsOf(const StoreContents& store, const Options& options) {
+  constexpr std::uint64_t kOpenBytes = 144 << 10;  // Two small log segments and a manifest.
+  constexpr std::uint64_t kLogBytesMax = 1 << 20;
+  std::uint64_t tables = 0;
+  std::uint64_t largest = 0;
+  std::uint64_t manifest = 0;
+  store.version.ForEachFile([&](int, const TableMeta& table) {
+    tables += table.bytes();
+    largest = std::max(largest, table.bytes());
+    manifest += 128 + 16 * table.properties.blob_uses.size() + table.smallest_key().size() +
+                table.largest_key().size();
+  });
+  // The share of the tables lets compactions take more than the smallest steps.
+  return {
+      .flush = kOpenBytes + manifest +
+               std::min((tables + store.unflushed_bytes) / 8, kLogBytesMax) +
+               SpaceReserve::FlushBytes(store.unflushed_bytes, store.unflushed_entries),
+      .compaction = std::max<std::uint64_t>(
+          largest + largest / 8,
+          std::min<std::uint64_t>(tables / 8, options.memtable_bytes + 2 * options.table_bytes))};
+}
+
+}  // namespace
+
+SpaceReserve::SpaceReserve(const EngineSetup& setup, BackgroundError& background_error)
+    : setup_(setup),
+      background_error_(background_error),
+      has_wal_(setup.options.wal),
+      store_files_(setup.environment.files, setup.directory, ReserveFiles::StoreLayout()) {}
+
+void SpaceReserve::AdoptFiles() {
+  if (setup_.environment.holds_reserve) {
+    store_files_.Adopt();
+  }
+}
+
+void SpaceReserve::AttachLog(std::shared_ptr<ReserveFiles> files) {
+  FIRN_CHECK(log_files_ == nullptr);
+  log_files_ = std::move(files);
+  has_log_files_ = true;
+}
+
+Error SpaceReserve::PutError() const {
+  return {ErrorCode::kNoSpace,
+          setup_.directory + ": only " + std::to_string(available_bytes()) +
+              " bytes are free, reserved for deletes and compactions: free disk space"};
+}
+
+void SpaceReserve::Update(const StoreContents& store, Files files) {
+  const SpaceNeeds needs = NeedsOf(store, setup_.options);
+  const std::uint64_t reserve = needs.flush + needs.compaction;
+  MutexLock lock(mutex_);
+  const Result<std::uint64_t> free = setup_.files().FreeBytes(setup_.directory);
+  if (!free) {
+    return;
+  }
+  const std::uint64_t available = *free + held_bytes();
+  available_bytes_ = available;
+  is_nearly_full_ = available < kNearlyFullReserves * reserve;
+  // Hysteresis keeps each put from flipping the state.
+  is_store_low_ = (has_wal_ || setup_.environment.holds_reserve) && setup_.live->auto_compaction &&
+                  available < (is_store_low_ ? reserve + reserve / 8 : reserve);
+  const bool is_in_use =
+      files != Files::kFinal && released_at_ && setup_.Now() - *released_at_ < kRefillAfter;
+  if (setup_.environment.holds_reserve && files != Files::kKeep && !is_in_use) {
+    Resize(std::min(available, is_nearly_full_ ? reserve : needs.flush), files != Files::kGrow);
+  }
+  // The store comes first: a compaction may be about to use the free space.
+  if (has_log_files_ && !is_store_low_ && files != Files::kFinal) {
+    log_files_->Refill();
+  }
+}
+
+void SpaceReserve::Resize(std::uint64_t bytes, bool may_shrink) {
+  const Result<bool> grown = store_files_.GrowTo(bytes);
+  if (!grown) {  // The error may concern other names too, and is reported only once.
+    background_error_.NoteFailure(grown.error());
+  } else if (!*grown) {
+    released_at_ = setup_.Now();  // Delays the next attempt.
+  }
+  if (may_shrink) {
+    store_files_.ShrinkTo(bytes);
+  }
+}
+
+bool SpaceReserve::Release() {
+  if (!setup_.environment.holds_reserve) {
+    return false;
+  }
+  MutexLock lock(mutex_);
+  released_at_ = setup_.Now();
+  return store_files_.Release();
+}
+
+void SpaceReserve::MakeRoom(std::uint64_t bytes) {
+  if (setup_.environment.holds_reserve && setup_.FreeBytes() < bytes) {
+    Release();
+  }
+}
+
+}  // namespace firn

@@ -1,0 +1,623 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/write/write_path.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/check.h"
+#include "base/printable.h"
+#include "db/write/change_log.h"
+#include "db/write/insert_operation.h"
+#include "db/write/keyspaces.h"
+#include "format/entry.h"
+#include "wal/operations.h"
+
+namespace firn {
+
+namespace {
+
+// Requests are appended as one record up to this size, and more follow in the next.
+constexpr std::size_t kRecordBytesSoft = std::size_t{1} << 20;
+
+// On failure, stores the error in the request, which is then not written.
+bool MeetsPrecondition(CommitRequest& request) {
+  if (request.precondition != nullptr) {
+    request.result = (*request.precondition)();
+    return request.result.has_value();
+  }
+  return true;
+}
+
+// Returns how many leading requests share one log record.
+std::size_t CountForOneRecord(CommitQueue::Group requests) {
+  const bool requires_log_sync = requests.front()->requires_log_sync;
+  std::size_t count = 0;
+  std::size_t bytes = 0;
+  for (const CommitRequest* request : requests) {
+    // Non-durable writes are visible immediately, durable ones only after the sync.
+    const bool is_first = count == 0;  // The first precondition is already checked.
+    if (request->exclusive != nullptr || request->FindDropped() != nullptr ||
+        (request->precondition != nullptr && !is_first) ||
+        (request->requires_log_sync && !requires_log_sync) ||
+        (bytes > 0 && bytes + request->user_bytes() > kRecordBytesSoft)) {
+      break;
+    }
+    bytes += request->user_bytes();
+    ++count;
+  }
+  return count;
+}
+
+bool HasPuts(const CommitRequest& request) {
+  if (request.operations.empty()) {
+    return request.kind != Kind::kDelete;
+  }
+  bool puts = false;
+  static_cast<void>(VisitOperations(request.operations, [&puts](const BatchOperation& operation) {
+    puts = puts || (operation.kind != Kind::kDelete && operation.kind != Kind::kRangeDelete);
+    return Result<void>();
+  }));
+  return puts;
+}
+
+Result<void> CheckRequest(const CommitRequest& request, const WriteOptions& options,
+                          const Options& database) {
+  auto invalid = [](std::string why) { return Error{ErrorCode::kInvalidArgument, std::move(why)}; };
+  if (request.key.size() > kKeyBytesMax) {
+    return invalid("key of " + std::to_string(request.key.size()) + " bytes exceeds the limit of " +
+                   std::to_string(kKeyBytesMax));
+  }
+  if (request.value.size() > kValueBytesMax) {
+    return invalid("value of " + std::to_string(request.value.size()) +
+                   " bytes exceeds the limit of " + std::to_string(kValueBytesMax));
+  }
+  if (request.user_bytes() > kBatchBytesMax) {
+    return invalid("write of " + std::to_string(request.user_bytes()) +
+                   " bytes exceeds the limit of " + std::to_string(kBatchBytesMax));
+  }
+  if (options.applied_index && database.wal) {
+    return invalid("applied_index requires option wal to be off");
+  }
+  if (!database.wal && !database.in_memory && options.durability == Durability::kDisk) {
+    return invalid("durability kDisk requires option wal to be on");
+  }
+  return {};
+}
+
+Result<void> CheckOperations(CommitRequest& request) {
+  const Result<void> valid =
+      VisitOperations(request.operations, [&](const BatchOperation& operation) -> Result<void> {
+        request.has_operands = request.has_operands || operation.kind == Kind::kMerge;
+        if (operation.kind == Kind::kRangeDelete) {
+          request.deletes_ranges = true;
+          if (!operation.reaches_end && operation.value < operation.key) {
+            const std::size_t prefix = IsKeyspaceKey(operation.key) ? kKeyspacePrefixBytes : 0;
+            return Error{ErrorCode::kInvalidArgument,
+                         "delete range has its end before its start: from \"" +
+                             Printable(operation.key.substr(prefix), 32) + "\" to \"" +
+                             Printable(operation.value.substr(prefix), 32) + "\""};
+          }
+        }
+        return {};
+      });
+  return valid ? valid : Error{ErrorCode::kInvalidArgument, valid.error().context};
+}
+
+}  // namespace
+
+void WritePath::Start(std::unique_ptr<Log> log, SequenceNumber last_sequence,
+                      std::uint64_t ticket) {
+  const std::shared_ptr<const View> view = tree_.view().Get();
+  log_ = std::move(log);
+  active_ = view->active;
+  active_ticket_ = ticket;
+  last_sequence_ = last_sequence.value;
+  applied_ = view->version->applied();
+  publisher_.Publish(last_sequence_);
+}
+
+void WritePath::StartPeriodicSync() {
+  if (log_ != nullptr && setup_.options.sync_interval.count() > 0) {
+    syncer_.Start(setup_.options.sync_interval);
+  }
+}
+
+Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& options) {
+  FIRN_TRY(CheckRequest(request, options, setup_.options));
+  const std::string_view operations = request.operations;
+  if (!operations.empty()) {
+    FIRN_TRY(CheckOperations(request));
+  }
+  if (uses_.reserve.IsUpdateDueAfter(request.user_bytes())) [[unlikely]] {
+    if (log_ != nullptr) {
+      log_->ReleaseSpareSegments();  // One large segment could take the room of a flush.
+    }
+    uses_.reserve.Update(ContentsOf(*tree_.view().Get()), SpaceReserve::Files::kKeep);
+  }
+  if (uses_.reserve.refuses_puts() && HasPuts(request)) [[unlikely]] {
+    return uses_.reserve.PutError();
+  }
+  FIRN_TRY(uses_.background_error.CheckWritable());
+  request.applied_index = options.applied_index;
+  request.requires_log_sync =
+      options.durability.value_or(setup_.live->durability) == Durability::kDisk && log_ != nullptr;
+  // Operands carry their write time, which expiring values need.
+  const bool stamps = request.has_operands && !request.is_replayed;
+  const std::string stamped = stamps ? WithWriteTimes(operations, setup_.UnixNow()) : std::string();
+  const std::size_t bytes = stamps ? stamped.size() : request.user_bytes();
+
+  do {  // Several large writes may wait for memory that only one of them gets.
+    request.Renew();
+    if ((bytes > kRecordBytesSoft || active_is_full_.load(std::memory_order_relaxed)) &&
+        request.may_wait) [[unlikely]] {
+      FIRN_TRY(AwaitMemory());
+    }
+    request.operations = stamps ? std::string_view(stamped) : operations;
+    Commit(request);
+    request.operations = operations;
+  } while (request.memtable_full);
+
+  if (!request.result) [[unlikely]] {
+    return request.result;
+  }
+  if (request.requires_log_sync) {
+    FIRN_TRY(SyncLog());
+  }
+  if (request.visible_sequence > 0 && !request.defers_visibility &&
+      !publisher_.IsVisible(request.visible_sequence)) [[unlikely]] {
+    FIRN_TRY(publisher_.Await(request.visible_sequence));
+  }
+  if (uses_.controller.under_pressure() && request.may_wait) [[unlikely]] {
+    ThrottleWriter(bytes);
+  }
+  if (request.deletes_ranges && request.may_wait) [[unlikely]] {
+    ThrottleRangeDeletes(operations);
+  }
+  return {};
+}
+
+// Returns once `own` has a result. As leader, commits the requests of other writers too.
+void WritePath::Commit(CommitRequest& own) {
+  Requests requests = queue_.Join(own);
+  while (!requests.empty()) {
+    CommitRequest& first = *requests.front();
+    std::size_t done = 1;
+    if (closed_) {
+      first.result = Error{ErrorCode::kClosed, "the database is closed"};
+    } else if (first.exclusive != nullptr) {
+      first.result = (*first.exclusive)();
+    } else if (const auto* dropped = first.FindDropped()) {
+      first.result = DroppedKeyspace(*dropped);
+    } else if (MeetsPrecondition(first)) {
+      done = CountForOneRecord(requests);
+      if (Result<void> committed = CommitRecord(requests.first(done)); !committed) {
+        for (CommitRequest* request : requests.first(done)) {
+          request->result = committed;
+        }
+      }
+    }
+    requests = done < requests.size() ? requests.subspan(done) : queue_.Next(own);
+  }
+}
+
+// The steps of every write. After an error none of the requests has had any effect.
+Result<void> WritePath::CommitRecord(Requests requests) {
+  FIRN_TRY_ASSIGN(const bool has_room, MakeRoom(requests));
+  if (!has_room) [[unlikely]] {
+    requests.front()->memtable_full = true;  // A large request is alone in its record.
+    return {};
+  }
+  insertion_points_.clear();
+  for (const CommitRequest* request : requests) {  // Overlaps cache misses with the log write.
+    insertion_points_.push_back(request->operations.empty() ? active_->Expect(request->key)
+                                                            : InsertionPoint{});
+  }
+  EngineObserver* const observer = setup_.environment.observer.get();
+  if (log_ != nullptr || observer != nullptr) {
+    EncodeRecord(requests);
+  }
+  FIRN_TRY(AppendToLog());
+  const ReplicaWrite* const replica = requests.front()->replica;
+  const SequenceNumber first{replica != nullptr ? replica->first_sequence.value
+                                                : last_sequence_ + 1};
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    Insert(*requests[i], insertion_points_[i]);
+  }
+  if (observer != nullptr) [[unlikely]] {
+    observer->OnCommit({.first = first,
+                        .last = {last_sequence_},
+                        .parts = append_parts_,
+                        .applied_index = applied_.index,
+                        .applied_state = applied_.state});
+  }
+  Publish(requests);
+  active_is_full_.store(uses_.memory.IsFull(*active_), std::memory_order_relaxed);
+  return {};
+}
+
+// Switches a full memtable, or lets it exceed its limit if too many await a flush. Returns false if
+// a single large request would overshoot too far and must wait.
+Result<bool> WritePath::MakeRoom(Requests requests) {
+  const bool would_overflow = requests.size() == 1 && WouldOverflow(requests.front()->user_bytes());
+  if (!would_overflow && !uses_.memory.IsFull(*active_)) [[likely]] {
+    return true;
+  }
+  const std::size_t free_memtables = FreeMemtables();
+  if (free_memtables == 0) {
+    return !would_overflow || !requests.front()->may_wait;
+  }
+  if (free_memtables == 1) {
+    uses_.controller.NoteLastFreeze(UserBytes() - user_bytes_at_switch_);
+  }
+  FIRN_TRY(SwitchMemtable());
+  return true;
+}
+
+void WritePath::Publish(Requests requests) {
+  if (requests.front()->requires_log_sync) {
+    publisher_.PublishWhenSynced(last_sequence_, log_->end_position());
+  } else if (publisher_.Publish(last_sequence_)) [[likely]] {
+    return;
+  }
+  for (CommitRequest* request : requests) {
+    request->visible_sequence = last_sequence_;
+  }
+}
+
+void WritePath::EncodeRecord(Requests requests) {
+  append_parts_.clear();
+  // Sized beforehand: the parts point into it.
+  append_heads_.resize(requests.size() * kOperationHeadBytesMax);
+  char* head = append_heads_.data();
+  for (const CommitRequest* request : requests) {
+    if (!request->operations.empty()) {
+      append_parts_.push_back(request->operations);
+      continue;
+    }
+    char* const start = head;
+    head = StoreOperationHead(
+        start, {.kind = request->kind, .key = request->key, .value = request->value});
+    append_parts_.emplace_back(start, static_cast<std::size_t>(head - start));
+    append_parts_.push_back(request->key);
+    append_parts_.push_back(request->value);
+  }
+}
+
+Result<void> WritePath::AppendToLog() {
+  if (log_ == nullptr) {
+    return {};
+  }
+  const SequenceNumber first{last_sequence_ + 1};
+  Result<void> appended = log_->Append(first, append_parts_);
+  if (!appended && FreeSpaceFor(appended.error())) [[unlikely]] {
+    appended = log_->Append(first, append_parts_);
+  }
+  if (!appended) {
+    StopUnlessFull(appended.error());
+    return appended;
+  }
+  appended_.fetch_add(1, std::memory_order_release);
+  return {};
+}
+
+// `expected` is the insertion hint for a single operation. Batches ignore it.
+void WritePath::Insert(const CommitRequest& request, const InsertionPoint& expected) {
+  if (request.applied_index) {
+    applied_.index = std::max(applied_.index, *request.applied_index);
+  }
+  if (request.replica != nullptr) {
+    FIRN_CHECK(request.replica->first_sequence.value > last_sequence_,
+               request.replica->first_sequence, last_sequence_);
+    last_sequence_ = request.replica->first_sequence.value - 1;
+    applied_.state = request.replica->state;
+  }
+  AddSingleWriter(uses_.counters.writes, 1);
+  AddSingleWriter(uses_.counters.user_bytes, request.user_bytes());
+  const SequenceNumber first{last_sequence_ + 1};
+  if (request.operations.empty()) {
+    active_->Insert({.key = request.key,
+                     .sequence = SequenceNumber{++last_sequence_},
+                     .kind = request.kind,
+                     .value = request.value},
+                    expected);
+    if (setup_.options.change_retention().count() > 0) [[unlikely]] {
+      std::string operation;
+      request.kind == Kind::kDelete ? EncodeDelete(operation, request.key)
+                                    : EncodePut(operation, request.key, request.value);
+      RecordChange(first, operation);
+    }
+    return;
+  }
+  InsertionQueue insertions(*active_);
+  const Result<void> decoded =
+      VisitOperations(request.operations, [&](const BatchOperation& operation) -> Result<void> {
+        InsertOperation(operation, {++last_sequence_}, insertions,
+                        {.clock = setup_.scheduler().clock(), .view = &tree_.view()});
+        return {};
+      });
+  insertions.Drain();
+  FIRN_CHECK(decoded.has_value());  // Validated before it was queued.
+  if (setup_.options.change_retention().count() > 0) [[unlikely]] {
+    RecordChange(first, request.operations);
+  }
+}
+
+void WritePath::RecordChange(SequenceNumber first, std::string_view operations) {
+  InsertChange(*active_, {first, {last_sequence_}, operations}, setup_.UnixNow(),
+               setup_.options.change_retention());
+}
+
+bool WritePath::FreeSpaceFor(const Error& error) {
+  if (error.code != ErrorCode::kNoSpace || !setup_.environment.holds_reserve) {
+    return false;
+  }
+  log_->ReleaseSpareSegments();  // Also makes the next segment small.
+  uses_.reserve.Release();
+  uses_.reserve.Update(ContentsOf(*tree_.view().Get()), SpaceReserve::Files::kKeep);
+  return true;
+}
+
+// kNoSpace leaves the log intact, and a retry may succeed.
+void WritePath::StopUnlessFull(const Error& error) {
+  if (error.code != ErrorCode::kNoSpace) {
+    uses_.background_error.Stop(error);
+  }
+}
+
+std::size_t WritePath::FreeMemtables() const {
+  const std::size_t used = tree_.view().Get()->frozen_newest_first.size() + 1;
+  return std::max(used, uses_.memory.MemtablesMax()) - used;
+}
+
+// Whether a large write would take the memtable far beyond its limit.
+bool WritePath::WouldOverflow(std::size_t bytes) const {
+  return bytes > kRecordBytesSoft && !active_->empty() &&
+         active_->memory_bytes() + bytes > uses_.memory.memtable_bytes();
+}
+
+Result<void> WritePath::SwitchMemtable() {
+  FrozenMemtable frozen{.memtable = active_,
+                        .ticket = active_ticket_,
+                        .next_wal = {},
+                        .last_sequence = {last_sequence_},
+                        .applied = applied_};
+  if (log_ != nullptr) {
+    Result<WalNumber> segment = log_->StartSegment();
+    if (!segment && FreeSpaceFor(segment.error())) {
+      segment = log_->StartSegment();
+    }
+    if (!segment) {
+      StopUnlessFull(segment.error());
+      return std::move(segment).error();
+    }
+    frozen.next_wal = *segment;
+  }
+  uses_.memory.NoteFrozen(active_);
+  active_ = uses_.memory.NewMemtable();
+  tree_.Freeze(std::move(frozen), active_);
+  active_is_full_.store(false, std::memory_order_relaxed);
+  uses_.flusher.Schedule();
+  ++active_ticket_;
+  user_bytes_at_switch_ = UserBytes();
+  return {};
+}
+
+Result<void> WritePath::AwaitMemory() {
+  const auto start = setup_.Now();
+  if (MayFreeze()) {
+    // Cheap if Housekeeper::PrepareMemory has kept up.
+    uses_.memory.SizeCacheAhead(*tree_.view().Get()->active);
+    return {};  // The next commit freezes the memtable.
+  }
+  uses_.flusher.Schedule();
+  Result<void> room = uses_.flusher.AwaitFewerThan(uses_.memory.MemtablesMax() - 1);
+  uses_.controller.NoteStall();
+  CountDelay({.duration = setup_.Now() - start, .cause = DelayCause::kMemtables});
+  return room;
+}
+
+void WritePath::ThrottleWriter(std::uint64_t bytes) {
+  if (const auto delay = uses_.controller.Charge(bytes)) {
+    setup_.scheduler().Pause(delay->duration);
+    CountDelay(*delay);
+  }
+}
+
+// Slows the writer but never stops it, because a snapshot may keep every tombstone alive.
+void WritePath::ThrottleRangeDeletes(std::string_view operations) {
+  constexpr std::chrono::milliseconds kPause{1};
+  constexpr std::size_t kKeyBytesPerPause = 128;
+  if (!has_range_debt_.load(std::memory_order_relaxed)) {
+    return;
+  }
+  std::size_t pauses = 0;
+  static_cast<void>(VisitOperations(operations, [&pauses](const BatchOperation& operation) {
+    if (operation.kind == Kind::kRangeDelete) {
+      pauses += 1 + (operation.key.size() + operation.value.size()) / kKeyBytesPerPause;
+    }
+    return Result<void>();
+  }));
+  std::chrono::nanoseconds paused{0};
+  for (; pauses > 0 && has_range_debt_.load(std::memory_order_relaxed); --pauses) {
+    if (uses_.is_compacting() && !uses_.background_error.stopped()) {
+      setup_.scheduler().Pause(kPause);
+      paused += kPause;
+    } else {
+      has_range_debt_.store(false, std::memory_order_relaxed);  // Until the next version.
+    }
+  }
+  if (paused.count() > 0) {
+    CountDelay({.duration = paused, .cause = DelayCause::kDebt});
+  }
+}
+
+std::optional<std::chrono::nanoseconds> WritePath::ChargeNonBlockingWrite(std::uint64_t bytes) {
+  const auto delay =
+      uses_.controller.under_pressure() ? uses_.controller.ChargeInBursts(bytes) : std::nullopt;
+  if (!delay) {
+    return std::nullopt;
+  }
+  CountDelay(*delay);
+  return delay->duration;
+}
+
+void WritePath::CountDelay(const WriteController::Delay& delay) {
+  Add(uses_.counters.delays, 1);
+  Add(delay.cause == DelayCause::kMemtables ? uses_.counters.delay_memtables_ns
+      : delay.cause == DelayCause::kLevel0  ? uses_.counters.delay_level0_ns
+                                            : uses_.counters.delay_debt_ns,
+      static_cast<std::uint64_t>(delay.duration.count()));
+}
+
+Result<void> WritePath::SyncLog() {
+  const std::uint64_t appended = appended_.load(std::memory_order_acquire);
+  Result<void> synced = log_->Sync();
+  if (!synced) {
+    uses_.background_error.Stop(synced.error());
+    publisher_.NoteFailure(synced.error());
+    return synced;
+  }
+  publisher_.NoteSynced(log_->synced_position());
+  std::uint64_t before = synced_.load(std::memory_order_relaxed);
+  while (before < appended &&
+         !synced_.compare_exchange_weak(before, appended, std::memory_order_relaxed)) {
+  }
+  return {};
+}
+
+Result<void> WritePath::Sync() {
+  if (setup_.options.wal) {
+    FIRN_TRY(uses_.background_error.CheckWritable());
+    return SyncLog();
+  }
+  if (!setup_.options.in_memory) {
+    FIRN_TRY(FlushActive());
+  }
+  return {};
+}
+
+Result<void> WritePath::RunExclusively(const std::function<Result<void>()>& action) {
+  CommitRequest request;
+  request.exclusive = &action;
+  Commit(request);
+  return std::move(request.result);
+}
+
+Result<FlushResult> WritePath::FlushActive() {
+  std::uint64_t ticket = 0;
+  FIRN_TRY(RunExclusively([this, &ticket]() -> Result<void> {
+    FIRN_TRY(uses_.background_error.CheckWritable());
+    ticket = active_ticket_;
+    uses_.flusher.Expect(ticket);
+    Result<void> switched = SwitchMemtable();
+    if (!switched) {
+      uses_.flusher.Forget(ticket);
+    }
+    return switched;
+  }));
+  uses_.memory.SizeCache();
+  return uses_.flusher.Await(ticket);
+}
+
+Result<void> WritePath::FlushSoon() {
+  return RunExclusively([this]() -> Result<void> {
+    FIRN_TRY(uses_.background_error.CheckWritable());
+    if (tree_.view().Get()->frozen_newest_first.empty()) {
+      FIRN_TRY(SwitchMemtable());
+    }
+    return {};
+  });
+}
+
+// Switches memtables, so that no level-0 table has entries both older and newer than the load.
+Result<SequenceNumber> WritePath::ReserveSequence() {
+  SequenceNumber reserved;
+  const std::function<Result<void>()> note = [&]() -> Result<void> {
+    reserved = {last_sequence_ + 1};
+    return active_->empty() ? Result<void>() : SwitchMemtable();
+  };
+  std::string nothing;
+  EncodeRangeDelete(nothing, "", "");
+  CommitRequest request;
+  request.operations = nothing;
+  request.precondition = &note;
+  FIRN_TRY(Write(request, {}));
+  return reserved;
+}
+
+Result<std::uint64_t> WritePath::HoldBack() {
+  std::uint64_t hold = 0;
+  FIRN_TRY(RunExclusively([&]() -> Result<void> {
+    hold = publisher_.HoldBack();
+    return {};
+  }));
+  return hold;
+}
+
+Result<void> WritePath::ReleaseHold(std::uint64_t hold) {
+  std::uint64_t last = 0;
+  const Result<void> ran = RunExclusively([&]() -> Result<void> {
+    last = last_sequence_;
+    return {};
+  });
+  publisher_.Release(hold, log_ != nullptr ? log_->synced_position() : UINT64_MAX - 1);
+  FIRN_TRY(ran);
+  return publisher_.Await(last);
+}
+
+Result<std::uint64_t> WritePath::LastAppliedIndex() {
+  std::uint64_t index = 0;
+  FIRN_TRY(RunExclusively([&]() -> Result<void> {
+    index = applied_.index;
+    return {};
+  }));
+  return index;
+}
+
+Result<void> WritePath::NoteApplied(AppliedPoint applied) {
+  FIRN_CHECK(!setup_.options.wal);
+  return RunExclusively([&]() -> Result<void> {
+    applied_ = std::move(applied);
+    return {};
+  });
+}
+
+bool WritePath::HasUnsyncedWrites() const {
+  return appended_.load(std::memory_order_acquire) != synced_.load(std::memory_order_relaxed);
+}
+
+void WritePath::SyncInBackground() {
+  if (!uses_.background_error.stopped() && HasUnsyncedWrites()) {
+    static_cast<void>(SyncLog());  // A failure stops writes and is reported to the next writer.
+  }
+}
+
+void WritePath::MarkIdleLog() {
+  if (log_ != nullptr && !uses_.background_error.stopped() && !HasUnsyncedWrites()) {
+    static_cast<void>(RunExclusively([this] { return log_->MarkSynced(); }));
+  }
+}
+
+Result<void> WritePath::Close() {
+  syncer_.Stop();
+  return RunExclusively([this]() -> Result<void> {
+    closed_ = true;
+    if (setup_.options.read_only) {
+      return {};
+    }
+    // If writes have stopped, the last acknowledged ones may not be durable, so report the error.
+    FIRN_TRY(uses_.background_error.CheckWritable());
+    if (log_ == nullptr) {
+      return {};
+    }
+    FIRN_TRY(SyncLog());
+    FIRN_TRY(log_->MarkSynced());
+    FIRN_TRY(log_->Sync());
+    return tree_.NoteCleanEnd(
+        {.segment = log_->current_segment(), .last_sequence = SequenceNumber{last_sequence_}});
+  });
+}
+
+}  // namespace firn

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The write path, from request to memtable. A writer first stalls if memory is full. The commit
+// leader (commit_queue.h) then commits it in a group; see CommitRecord. A durable write syncs
+// outside the queue, so that the next group can form, and becomes visible only afterwards. Finally,
+// the writer is throttled if background work is behind. Owns the log. Thread-safe after Start.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "db/compaction/write_controller.h"
+#include "db/tree/background_error.h"
+#include "db/tree/counters.h"
+#include "db/tree/engine_setup.h"
+#include "db/tree/lanes.h"
+#include "db/tree/memory_budget.h"
+#include "db/tree/snapshot_list.h"
+#include "db/tree/space_reserve.h"
+#include "db/tree/tree.h"
+#include "db/write/commit_queue.h"
+#include "db/write/flusher.h"
+#include "db/write/publisher.h"
+#include "env/periodic_task.h"
+#include "firn/options.h"
+#include "firn/result.h"
+#include "memtable/memtable.h"
+#include "wal/log.h"
+
+namespace firn {
+
+class WritePath {
+ public:
+  struct Dependencies {
+    SnapshotList& snapshots;
+    MemoryBudget& memory;
+    SpaceReserve& reserve;
+    WriteController& controller;
+    BackgroundError& background_error;
+    WriteCounters& counters;
+    Flusher& flusher;
+    std::function<bool()> is_compacting;  // Whether a compaction is running or due.
+  };
+  WritePath(const EngineSetup& setup, Tree& tree, const Dependencies& uses)
+      : setup_(setup), tree_(tree), uses_(uses) {}
+
+  // Continues behind the recovered writes, in the tree's active memtable, which will be flushed
+  // under `ticket`. `log` is null if the database has no WAL or is read-only.
+  void Start(std::unique_ptr<Log> log, SequenceNumber last_sequence, std::uint64_t ticket);
+  // Syncs and marks the log, and rejects all later writes.
+  Result<void> Close();
+
+  Result<void> Write(CommitRequest& request, const WriteOptions& options);
+  // Makes all acknowledged writes durable.
+  Result<void> Sync();
+  // Syncs new writes every sync_interval, until Close.
+  void StartPeriodicSync();
+  // Call periodically. Records in the log that all its writes are synced, if they are.
+  void MarkIdleLog();
+
+  // Flushes the active memtable, even if it is empty.
+  Result<FlushResult> FlushActive();
+  // Freezes the active memtable unless a flush is pending. Does not wait. kNoSpace leaves the state
+  // unchanged.
+  Result<void> FlushSoon();
+
+  // Reserves the sequence for all entries of a bulk load.
+  Result<SequenceNumber> ReserveSequence();
+  // Hides all later commits until ReleaseHold, which blocks other writers. For atomic writes that
+  // are too large for one batch.
+  Result<std::uint64_t> HoldBack();
+  // Returns once all earlier commits are visible.
+  Result<void> ReleaseHold(std::uint64_t hold);
+
+  // How far the writes reflect the external log that replaces the WAL.
+  Result<std::uint64_t> LastAppliedIndex();
+  Result<void> NoteApplied(AppliedPoint applied);
+
+  // Whether a non-blocking write would fit in memory.
+  bool HasRoom() const { return !active_is_full_.load(std::memory_order_relaxed) || MayFreeze(); }
+  // See EngineForReplica::ChargeNonBlockingWrite.
+  std::optional<std::chrono::nanoseconds> ChargeNonBlockingWrite(std::uint64_t bytes);
+
+  // Call for each new version. If its range tombstones take twice their share of the memory budget,
+  // range deletes are throttled while compactions retire them.
+  void NoteRangeTombstones(const RangeSet& tombstones) {
+    has_range_debt_.store(uses_.memory.IsRangeDebt(tombstones), std::memory_order_relaxed);
+  }
+
+  // For its upkeep; only this class appends. May be null.
+  Log* log() const { return log_.get(); }
+
+ private:
+  using Requests = CommitQueue::Group;
+  void Commit(CommitRequest& own);
+  Result<void> AwaitMemory();
+  void ThrottleWriter(std::uint64_t bytes);
+  void ThrottleRangeDeletes(std::string_view operations);
+  void CountDelay(const WriteController::Delay& delay);
+  Result<void> SyncLog();
+  bool HasUnsyncedWrites() const;
+  void SyncInBackground();
+  Result<void> RunExclusively(const std::function<Result<void>()>& action);
+  // After kNoSpace from the log, frees what it can. Returns whether a retry may succeed.
+  bool FreeSpaceFor(const Error& error);
+  void StopUnlessFull(const Error& error);
+
+  // Commit leader only.
+  Result<void> CommitRecord(Requests requests);
+  Result<bool> MakeRoom(Requests requests);
+  void EncodeRecord(Requests requests);
+  Result<void> AppendToLog();
+  void Insert(const CommitRequest& request, const InsertionPoint& expected);
+  void RecordChange(SequenceNumber first, std::string_view operations);
+  void Publish(Requests requests);
+  Result<void> SwitchMemtable();
+  bool WouldOverflow(std::size_t bytes) const;
+  std::size_t FreeMemtables() const;  // How many more the memory budget allows.
+  bool MayFreeze() const { return FreeMemtables() > 0; }
+  std::uint64_t UserBytes() const {
+    return uses_.counters.user_bytes.load(std::memory_order_relaxed);
+  }
+
+  const EngineSetup& setup_;
+  Tree& tree_;
+  const Dependencies uses_;
+  std::unique_ptr<Log> log_;
+  CommitQueue queue_;
+  Publisher publisher_{uses_.snapshots.latest_sequence()};
+
+  // Accessed only by the commit leader.
+  std::shared_ptr<Memtable> active_;
+  std::uint64_t active_ticket_ = 1;
+  std::uint64_t user_bytes_at_switch_ = 0;
+  std::uint64_t last_sequence_ = 0;
+  AppliedPoint applied_;
+  bool closed_ = false;
+  std::vector<std::string_view> append_parts_;  // The record, for the log and the observer.
+  std::vector<char> append_heads_;
+  std::vector<InsertionPoint> insertion_points_;  // One per request in the record.
+
+  // Read by writers before they commit.
+  std::atomic<bool> active_is_full_{false};
+  std::atomic<bool> has_range_debt_{false};
+  std::atomic<std::uint64_t> appended_{0};  // Total records appended.
+  std::atomic<std::uint64_t> synced_{0};    // appended_ at the start of the last successful sync.
+
+  PeriodicTask syncer_{setup_.scheduler(), kLogSyncLane, [this] { SyncInBackground(); }};
+};
+
+}  // namespace firn

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/write/write_path.h"
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+#include "base/random.h"
+#include "engine/engine_testing.h"
+
+namespace firn::write_path_test {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::nanoseconds;
+
+class Backpressure : public testing::Test {
+ protected:
+  ~Backpressure() override { engine_.files().SetHook(nullptr); }
+
+  void Put(int count) {
+    for (int i = 0; i < count; ++i) {
+      engine_.Put(std::to_string(random_.Next()), std::string(200, 'v')).value();
+    }
+  }
+  // Leaves level 0 at ten times its limit.
+  void LoadWithoutCompactions() {
+    Options options = SmallOptions();
+    options.auto_compaction = false;
+    options.compression = Compression::kNone;
+    engine_.Open(options).value();
+    for (int table = 0; table < 30; ++table) {
+      Put(30);
+      engine_.engine().Flush().value();
+    }
+  }
+  bool IsThrottled() {
+    return engine_.engine().for_replica().ChargeNonBlockingWrite(1 << 30).has_value();
+  }
+  Statistics statistics() { return engine_.engine().GetStatistics(); }
+
+  TestEngine engine_;
+  Random random_{1};
+};
+
+TEST_F(Backpressure, AppliesOnlyWhileCompactionsAreOnAndBehind) {
+  LoadWithoutCompactions();
+  EXPECT_FALSE(IsThrottled());
+  engine_.engine().SetOptions({.auto_compaction = true}).value();
+  EXPECT_TRUE(IsThrottled());
+  EXPECT_GT(statistics().delay_level0, nanoseconds(0));
+  engine_.scheduler().RunUntilIdle();
+  EXPECT_FALSE(IsThrottled());
+}
+
+TEST_F(Backpressure, CountsTheProgressOfARunningCompaction) {
+  LoadWithoutCompactions();
+  engine_.engine().SetOptions({.auto_compaction = true}).value();
+  bool ended_early = false;
+  engine_.files().SetHook([&](const Operation& operation) {
+    if (operation.kind == OperationKind::kSync && operation.path.ends_with(".sst") &&
+        engine_.engine().CurrentViewReference()->version->tables(0).size() >= 30) {
+      ended_early = ended_early || !IsThrottled();
+    }
+  });
+  engine_.scheduler().RunUntilIdle();
+  EXPECT_TRUE(ended_early);
+}
+
+TEST_F(Backpressure, PausesWritersBeforeTheyRunOutOfMemtables) {
+  Options options;
+  options.memtable_bytes = 1 << 20;
+  options.memory_budget_bytes = 4 << 20;
+  options.auto_compaction = false;
+  engine_.Open(options).value();
+  engine_.files().SetHook([this](const Operation& operation) {
+    if (operation.kind == OperationKind::kSync && operation.path.ends_with(".sst")) {
+      engine_.scheduler().Advance(milliseconds(500));
+    }
+  });
+  Put(40'000);
+  // A writer that is not paced waits at most once for each flush.
+  EXPECT_GT(statistics().write_delays, statistics().flushes + 2);
+  EXPECT_GT(statistics().delay_memtables, nanoseconds(0));
+}
+
+}  // namespace
+}  // namespace firn::write_path_test

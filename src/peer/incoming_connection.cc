@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "peer/incoming_connection.h"
+
+#include <asio/post.hpp>
+
+#include <cstring>
+#include <utility>
+
+#include "net/network_address.h"
+#include "net/socket_address.h"
+#include "peer/peer_acceptor.h"
+
+namespace firn {
+
+namespace {
+
+constexpr std::size_t kReadBytes = std::size_t{64} << 10;
+
+std::string RemoteAddress(PeerSocket& socket) {
+  asio::error_code error;
+  const PeerEndpoint endpoint = socket.remote_endpoint(error);
+  if (error) {
+    return "an unknown address";
+  }
+  server::SocketAddress address;
+  std::memcpy(&address.storage, endpoint.data(), endpoint.size());
+  return address.family() == AF_UNIX
+             ? "a Unix socket"
+             : Format({server::AddressOfPeer(socket.native_handle()), address.port()});
+}
+
+}  // namespace
+
+IncomingConnection::IncomingConnection(TransportCore& core, PeerSocket socket, bool has_tls,
+                                       PeerAcceptor& acceptor)
+    : PeerStream(core, std::move(socket), has_tls),
+      acceptor_(acceptor),
+      from_(RemoteAddress(socket_)),
+      decoder_(core.config.frame_bytes_max) {}
+
+void IncomingConnection::Start() {
+  core_.stats.Update([](PeerTransportStatistics& all) {
+    ++all.accepted;
+    ++all.incoming_handshakes;
+  });
+  SetTimer(core_.config.handshake_timeout, [this] {
+    if (is_reading_) {
+      return;
+    }
+    const std::string waited = std::to_string(core_.config.handshake_timeout.count()) + " ms";
+    if (is_open_) {
+      Disconnect(LossCause::kStalled, "sending the handshake reply timed out after " + waited);
+    } else {
+      Refuse(HandshakeError::kTimeout, "no hello in " + waited);
+    }
+  });
+  Secure(asio::ssl::stream_base::server, [this] {
+    ReadPreamble([this](const Preamble& preamble) {
+      ReadHandshake(preamble.body_bytes, [this, preamble] {
+        preamble.is_call ? OnCall(preamble) : OnHello(preamble.version);
+      });
+    });
+  });
+}
+
+void IncomingConnection::OnCall(const Preamble& preamble) {
+  const Result<std::string_view> request = DecodeCall(preamble, input_);
+  if (!request) {
+    return Refuse(HandshakeError::kNotAPeer, request.error().context);
+  }
+  if (!core_.events.call) {
+    return Refuse(HandshakeError::kUnreachable, "this node is starting");
+  }
+  const auto is_from = [this](NodeId node, const std::string& address) {
+    return CertificateNames(node, address);
+  };
+  const auto reply = [this, &io = core_.io, weak = weak_from_this()](const std::string& bytes) {
+    asio::post(io, [this, weak, bytes] {
+      if (const auto alive = weak.lock(); alive && !is_closed_) {
+        SendReply(bytes);
+      }
+    });
+  };
+  if (!core_.events.call({*request, is_from, reply})) {
+    Refuse(HandshakeError::kNotAPeer, "malformed call");
+  }
+}
+
+void IncomingConnection::SendReply(const std::string& reply) {
+  WriteHandshake(EncodeCall(reply), [this](const asio::error_code&, std::size_t) {
+    core_.stats.Update([](PeerTransportStatistics& all) { --all.incoming_handshakes; });
+    End();
+  });
+}
+
+void IncomingConnection::OnHello(std::uint32_t version) {
+  Result<Hello> hello =
+      version == kPeerVersion
+          ? DecodeHello(input_)
+          : Error{ErrorCode::kUnsupported, "it speaks version " + std::to_string(kPeerVersion) +
+                                               ", the dialler " + std::to_string(version)};
+  if (hello) {
+    hello_ = *std::move(hello);
+    SendAnswer(AnswerTo(hello_));
+  } else if (hello.error().code == ErrorCode::kUnsupported) {
+    SendAnswer(RejectHello(core_.config.identity,
+                           {.why = HandshakeError::kVersion, .text = hello.error().context}));
+  } else {
+    Refuse(HandshakeError::kNotAPeer, hello.error().context);
+  }
+}
+
+Answer IncomingConnection::AnswerTo(const Hello& hello) {
+  const Identity& self = core_.config.identity;
+  const auto known = core_.members.find(hello.from);
+  Answer answer =
+      CheckHello(hello, self, known == core_.members.end() ? "" : known->second.directory);
+  if (!answer.refused && !CertificateNames(hello.from, hello.address)) {
+    answer.refused = Refused{HandshakeError::kCertificate,
+                             "the dialler's certificate does not name node " +
+                                 std::to_string(hello.from.value) + " at " + hello.address};
+  }
+  if (!answer.refused) {
+    answer.refused = acceptor_.Admit(*this);
+  } else if (answer.refused->why == HandshakeError::kOtherCluster && hello.to_member &&
+             core_.events.claimed && CertificateNames(hello.from, hello.address)) {
+    core_.events.claimed(NodeLabel(hello.from) + " at " + hello.address + " in cluster " +
+                         FormatId(hello.cluster));
+  }
+  is_open_ = !answer.refused;
+  return answer;
+}
+
+void IncomingConnection::SendAnswer(const Answer& answer) {
+  if (is_open_) {
+    core_.stats.Update([this](PeerTransportStatistics& all) {
+      --all.incoming_handshakes;
+      ++all.IncomingOpen(hello_.channel);
+    });
+  }
+  WriteHandshake(Encode(answer), [this, answer](const asio::error_code& error, std::size_t) {
+    if (answer.refused) {
+      return Refuse(answer.refused->why, answer.refused->text);
+    }
+    if (error) {
+      return Disconnect(LossCause::kClosed, Describe(error));
+    }
+    is_reading_ = true;
+    input_.resize(kReadBytes);
+    StartIdleTimer();
+    Read();
+  });
+}
+
+void IncomingConnection::StartIdleTimer() {
+  SetTimer(core_.config.silence_max, [this] {
+    if (!std::exchange(has_read_, false)) {
+      Disconnect(LossCause::kSilent, "no data received for " +
+                                         std::to_string(core_.config.silence_max.count()) + " ms");
+    } else {
+      StartIdleTimer();
+    }
+  });
+}
+
+void IncomingConnection::Read() {
+  ReadSome([this](const asio::error_code& error, std::size_t bytes) {
+    if (error) {
+      const bool is_cut = !decoder_.is_between_frames();
+      Disconnect(LossCause::kClosed,
+                 Describe(error) + (is_cut ? ", in the middle of a frame" : ""));
+    } else {
+      OnRead({input_.data(), bytes});
+    }
+  });
+}
+
+// Event handlers at most queue messages, so they cannot close this connection.
+void IncomingConnection::OnRead(std::string_view bytes) {
+  has_read_ = true;
+  std::uint64_t messages = 0;
+  const Result<void> fed = decoder_.Feed(bytes, [&](PeerMessageKind kind, std::string payload) {
+    ++messages;
+    core_.events.receive(hello_.from, kind, std::move(payload));
+  });
+  core_.stats.Update([&](PeerTransportStatistics& all) {
+    all.bytes_received += bytes.size();
+    all.by_peer[hello_.from].bytes_received += bytes.size();
+    all.frames_received += messages;
+  });
+  if (fed) {
+    Read();
+  } else {
+    Disconnect(LossCause::kMalformed, fed.error().context);
+  }
+}
+
+void IncomingConnection::Refuse(HandshakeError why, const std::string& text) {
+  core_.stats.Update([&](PeerTransportStatistics& all) {
+    ++all.Incoming(why);
+    --all.incoming_handshakes;
+  });
+  acceptor_.Report(why, from_ + " refused: " + text);
+  End();
+}
+
+// A control connection ends with its data connection, which is counted and logged for both.
+void IncomingConnection::Disconnect(LossCause cause, const std::string& text) {
+  const bool is_data = hello_.channel == PeerChannel::kData;
+  core_.stats.Update([&](PeerTransportStatistics& all) {
+    --all.IncomingOpen(hello_.channel);
+    if (is_data) {
+      ++all.Of(cause);
+      all.by_peer[hello_.from].receive_failures += cause == LossCause::kNotNeeded ? 0 : 1;
+    }
+  });
+  if (is_data || (cause != LossCause::kClosed && cause != LossCause::kNotNeeded)) {
+    core_.Log("peer " + std::to_string(hello_.from.value) + " from " + from_ +
+              (is_data ? ": connection ended: " : ": control connection ended: ") + text);
+  }
+  End();
+}
+
+void IncomingConnection::End() {
+  Shutdown();
+  acceptor_.Remove(*this);
+}
+
+}  // namespace firn

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+// Redialling and the control connection, against a peer that is played by hand. Every pause lasts
+// an hour, so a test that ends has not waited for one.
+#include <gtest/gtest.h>
+
+#include <optional>
+#include <thread>
+
+#include "net/name_resolver_testing.h"
+#include "peer/frame.h"
+#include "peer/peer_testing.h"
+
+namespace firn::peer_link_test {
+namespace {
+
+using enum RaftMessageKind;
+
+constexpr std::chrono::hours kNever{1};
+
+class PeerLinkTest : public testing::Test {
+ protected:
+  PeerLinkTest() {
+    config.redial_min = config.redial_max = config.connect_interval = config.heartbeat = kNever;
+    config.silence_max = config.stall_max = config.handshake_timeout = 2 * kNever;
+    config.resolver = &names.resolver();
+  }
+
+  void Start() {
+    const std::string address = listener->address();
+    one.emplace(config).transport().SetMembers(
+        {{kTwo,
+          {.directory = {},
+           .peer_address = "two" + address.substr(address.find(':')),
+           .client_address = {}}}});
+  }
+  RawSocket AcceptData() { return AcceptAs(2, *listener); }
+  RawSocket AcceptControl() {
+    RawSocket control = AcceptAs(2, *listener, PeerChannel::kControl);
+    while (one->statistics().outgoing_control_open == 0) {
+      std::this_thread::yield();
+    }
+    return control;
+  }
+  RawSocket AcceptAsAnEarlierRelease() {
+    RawSocket data = AcceptData();
+    AcceptAs(2, *listener, PeerChannel::kControl, Refused{HandshakeError::kVersion, "features"})
+        .AwaitEnd();
+    return data;
+  }
+  // Returns the frame that is sent.
+  std::string Send(RaftMessageKind kind, const std::string& bytes) {
+    one->transport().Send(RaftMessage{.kind = kind, .to = kTwo, .bytes = bytes});
+    return EncodeFrame(PeerMessageKind::kRaft, bytes);
+  }
+  void ExpectCarries(const RawSocket& socket, RaftMessageKind kind) {
+    const std::string frame = Send(kind, "kind " + std::to_string(static_cast<int>(kind)));
+    EXPECT_EQ(socket.Read(frame.size()), frame);
+  }
+  // The peer's own connection gives the transport time for any dial that is due, and a reason.
+  std::uint64_t DialsOnceThePeerConnects() {
+    const RawSocket incoming = ConnectAs(2, *one);
+    EXPECT_TRUE(incoming.Write(EncodeFrame(PeerMessageKind::kRaft, "up")));
+    one->Take();
+    return one->statistics().dials;
+  }
+
+  TestResolver names;
+  PeerTransportConfig config = TestNode::Config(1);
+  std::optional<RawSocket> listener = RawSocket::Listen();
+  std::optional<TestNode> one;
+};
+
+TEST_F(PeerLinkTest, RedialsAResetAtOnceWithoutTheNameServerOrAnAlarm) {
+  Start();
+  {
+    const RawSocket data = AcceptData();
+    ExpectCarries(data, kAppend);
+    names.Hang("two");
+  }
+  const RawSocket data = AcceptData();
+  one->AwaitLosses(kTwo, 1);
+  ExpectCarries(data, kAppend);
+  EXPECT_FALSE(one->was_unreachable(kTwo));
+}
+
+TEST_F(PeerLinkTest, ReportsThePeerUnreachableWhenTheRedialIsRefused) {
+  Start();
+  {
+    const RawSocket data = AcceptAsAnEarlierRelease();
+    listener.reset();
+  }
+  one->AwaitUnreachable(kTwo);
+}
+
+// A proxy does that for a peer that is down.
+TEST_F(PeerLinkTest, ReportsThePeerUnreachableWhenTheRedialIsClosedWithoutAnAnswer) {
+  Start();
+  AcceptAsAnEarlierRelease();
+  listener->Accept();
+  one->AwaitUnreachable(kTwo);
+}
+
+TEST_F(PeerLinkTest, BacksOffFromAPeerThatAnswersAndCloses) {
+  Start();
+  AcceptAsAnEarlierRelease();
+  AcceptAsAnEarlierRelease();
+  one->AwaitLosses(kTwo, 2);
+  EXPECT_EQ(DialsOnceThePeerConnects(), 4u);
+}
+
+TEST_F(PeerLinkTest, RedialsAtOnceAfterEveryConnectionThatLasted) {
+  config.connect_interval = std::chrono::milliseconds(1);
+  config.heartbeat = std::chrono::milliseconds(5);
+  Start();
+  for (int reset = 0; reset < 4; ++reset) {
+    EXPECT_EQ(AcceptData().Read(kFrameHeaderBytes), EncodeHeartbeat());
+  }
+  EXPECT_FALSE(one->was_unreachable(kTwo));
+}
+
+TEST_F(PeerLinkTest, ControlMessagesPassDataThatIsStuck) {
+  Start();
+  const RawSocket data = AcceptData();
+  const RawSocket control = AcceptControl();
+  const std::string large(std::size_t{15} << 20, 'x');
+  std::string stuck = Send(kAppend, large);
+  stuck += Send(kAppend, "empty");
+  stuck += Send(kSnapshot, "snapshot");
+  for (const PeerMessageKind kind : {PeerMessageKind::kForward, PeerMessageKind::kChunk}) {
+    const std::string_view bytes =
+        kind == PeerMessageKind::kForward ? large : std::string_view("chunk");
+    one->Send(kTwo, kind, std::string(bytes));
+    stuck += EncodeFrame(kind, bytes);
+  }
+  for (const RaftMessageKind kind :
+       {kHeartbeat, kHeartbeatReply, kAppendReply, kVote, kVoteReply, kPreVote, kPreVoteReply,
+        kTimeoutNow, kReadIndex, kReadIndexReply}) {
+    ExpectCarries(control, kind);
+  }
+  EXPECT_TRUE(data.Read(stuck.size()) == stuck);
+}
+
+TEST_F(PeerLinkTest, DataConnectionStandsInWhileTheControlConnectionIsRedialled) {
+  Start();
+  const RawSocket data = AcceptData();
+  AcceptControl();
+  while (one->statistics().dials < 3) {
+    std::this_thread::yield();
+  }
+  ExpectCarries(data, kHeartbeat);
+  ExpectCarries(AcceptControl(), kHeartbeat);
+  EXPECT_FALSE(one->was_unreachable(kTwo));
+}
+
+TEST_F(PeerLinkTest, EarlierReleaseGetsEverythingOnOneConnectionUntilItIsUpgraded) {
+  Start();
+  {
+    const RawSocket data = AcceptAsAnEarlierRelease();
+    one->AwaitLog("it runs an earlier release");
+    ExpectCarries(data, kHeartbeat);
+    ExpectCarries(data, kAppend);
+    EXPECT_EQ(DialsOnceThePeerConnects(), 2u);
+  }
+  const RawSocket data = AcceptData();
+  ExpectCarries(AcceptControl(), kHeartbeat);
+}
+
+}  // namespace
+}  // namespace firn::peer_link_test

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The transport between cluster nodes: framed messages over TCP or Unix sockets, with optional
+// mutual TLS (docs/protocol/peer.md). Each node dials every other member, once for data and once
+// for control messages. It sends on the connections it dialled, and reads from those it accepted.
+// Messages to an unreachable or slow peer are dropped. Each peer's queue is bounded in bytes, so a
+// stalled peer delays no other.
+//
+// Thread-safe. All I/O runs on one dedicated thread, and TLS handshakes on another. Send costs a
+// copy, a checksum and a brief lock.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "env/owned_lane.h"
+#include "env/thread_scheduler.h"
+#include "firn/result.h"
+#include "net/name_resolver.h"
+#include "net/tls/tls_settings.h"
+#include "peer/peer_call.h"
+#include "peer/peer_statistics.h"
+#include "raft/types.h"
+#include "replica/types/identity.h"
+#include "replica/types/peer_message.h"
+
+namespace firn {
+
+// Whether and where the transport can reach a peer.
+struct PeerReach {
+  // The peer has a verified, open connection to this node.
+  bool has_incoming = false;
+  std::string advertised;  // The address in its hello.
+  std::string address;     // The address of the open outgoing connection, if any.
+  bool has_tls = false;    // That connection uses TLS.
+
+  bool is_connected() const { return has_incoming || !address.empty(); }
+};
+
+struct PeerTransportConfig {
+  std::string listen = "127.0.0.1:0";  // A list for BoundEndpoints. A URL's scheme decides on TLS.
+  std::string advertise;  // The address peers dial; defaults to the bound one. See `Hello`.
+  bool advertises_membership = false;  // Its address in SetMembers replaces `advertise`.
+  Identity identity;                   // Member::directory is FormatId(identity.directory).
+  // Every node's certificate must name the host of its address and chain to the CA. Without TLS,
+  // anyone who reaches the port is trusted.
+  server::TlsFiles tls;
+  // The advertised address accepts no TLS, and only peers that require TLS are dialled with it.
+  bool listens_in_plaintext = false;
+  server::NameResolver* resolver = &server::NameResolver::System();
+  std::shared_ptr<Scheduler> scheduler = MakeThreadScheduler(1);  // Must have real threads.
+
+  std::size_t frame_bytes_max = std::size_t{192} << 20;  // A batch may have 128 MiB.
+  // Queue limits per peer, for Raft messages and for all others.
+  std::size_t urgent_bytes_max = std::size_t{16} << 20;
+  std::size_t bulk_bytes_max = std::size_t{8} << 20;
+  std::size_t connections_max = 64;  // Accepted and open.
+  std::size_t handshakes_max = 32;   // Accepted, not open yet. The oldest is evicted.
+
+  std::chrono::milliseconds handshake_timeout{5'000};  // From the first packet to the answer.
+  std::chrono::milliseconds heartbeat{1'000};          // Interval on an idle connection.
+  std::chrono::milliseconds silence_max{4'000};        // Idle timeout; may take twice as long.
+  std::chrono::milliseconds stall_max{8'000};          // Timeout for a peer that stops reading.
+  std::chrono::milliseconds redial_min{20};            // Doubles with each failure, with jitter.
+  std::chrono::milliseconds redial_max{1'000};
+  // The longest pause between attempts to reach a peer that is down. A node that has lost its disk
+  // relies on it to notice its cluster (docs/decisions/0027-cluster-bootstrap.md). A connection
+  // that lasts this long resets the backoff.
+  std::chrono::milliseconds connect_interval{60};
+  std::chrono::milliseconds accept_pause{100};  // After a failed accept.
+
+  std::uint64_t seed = 0;  // For jitter; 0 picks a random seed.
+  // Optional logger. `is_refusal` marks a failed handshake that an operator must fix. Called on the
+  // transport's thread or from Listen; must be quick.
+  std::function<void(const std::string& line, bool is_refusal)> log;
+};
+
+// Called on the transport's thread; must be quick.
+struct PeerEvents {
+  std::function<void(NodeId from, PeerMessageKind kind, std::string bytes)> receive;
+  // The peer is probably down: a dial failed, or it stopped reading. Messages to it were dropped.
+  std::function<void(NodeId)> unreachable;
+  // Recent messages to this peer may have been lost, to a reset or a full queue.
+  std::function<void(NodeId)> lost = [](NodeId) {};
+  // A member of another cluster has dialled this node as one of its own. The text identifies the
+  // dialler. May be null.
+  std::function<void(const std::string&)> claimed = nullptr;
+  // Returns false if the request is malformed. If null, calls are refused.
+  std::function<bool(const PeerCall&)> call = nullptr;
+};
+
+// Declared only, to keep Asio out of this header.
+struct TransportCore;
+class PeerAcceptor;
+class PeerLink;
+
+class PeerTransport final : public PeerSender {
+ public:
+  // Binds the port; connections queue until Start. kInvalidArgument for an invalid address or
+  // limit; kIo if the port is in use or a TLS file is unusable.
+  static Result<std::unique_ptr<PeerTransport>> Listen(PeerTransportConfig config);
+  // Calls Stop.
+  ~PeerTransport() override;
+  PeerTransport(const PeerTransport&) = delete;
+  PeerTransport& operator=(const PeerTransport&) = delete;
+
+  // See BoundEndpoints::address.
+  std::string address() const;
+  bool has_tls() const;  // Whether the port requires it.
+
+  // Starts accepting and dialling. Call once. Messages sent earlier are queued.
+  void Start(PeerEvents events);
+  // Closes all connections. Once it returns, no events fire and nothing is sent. Waits for a
+  // running handler, so it must not be called from a handler.
+  void Stop();
+
+  void Send(const RaftMessage& message) override;
+  void Send(const PeerMessage& message) override;
+  // Connected non-members that advertised an address are reachable too: a node that was down for a
+  // long time must be able to answer a leader it does not know.
+  void SetMembers(const std::map<NodeId, Member>& members) override;
+
+  // Reloads the TLS files for future connections. Fails like Listen, keeping the old certificates.
+  Result<void> ReadCertificates();
+
+  // Sets a fallback address for a member. The handshake still verifies its identity.
+  void Suggest(NodeId member, const std::string& address);
+
+  // Measures the round-trip time to each connected peer. Requires kLevelOfPings.
+  void Ping();
+
+  PeerTransportStatistics Statistics() const;
+  PeerReach ReachOf(NodeId peer) const;
+
+ private:
+  explicit PeerTransport(PeerTransportConfig config);
+
+  void Send(NodeId to, PeerMessageKind kind, SendClass send_class, std::string_view bytes);
+  void OnPing(NodeId from, std::string payload);
+  void Drop(DropCause cause);
+  void Flush();
+  bool IsPeer(NodeId id, const Member& member) const;
+  void OnPeer(NodeId peer);
+  // Keeps exactly one link to each peer that can be dialled.
+  void ReconcileLinks();
+
+  const std::unique_ptr<TransportCore> core_;
+  const std::unique_ptr<PeerAcceptor> acceptor_;
+  std::map<NodeId, std::shared_ptr<PeerLink>> links_;
+  std::atomic<bool> has_stopped_ = false;
+  std::unique_ptr<OwnedLane> lane_;  // Runs `core_->io`. Null unless started.
+};
+
+}  // namespace firn

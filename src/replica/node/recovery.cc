@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/node/recovery.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "db/directory/directory.h"
+#include "db/directory/directory_lock.h"
+#include "db/engine.h"
+#include "replica/log/log_loss.h"
+#include "replica/state/state_machine.h"
+
+namespace firn {
+
+namespace {
+
+// Not recursive.
+Result<void> CopyDirectory(FileSystem& files, const std::string& from, const std::string& to) {
+  FIRN_TRY(files.CreateDirectory(to));
+  FIRN_TRY_ASSIGN(const auto names, files.List(from));
+  for (const std::string& name : names) {
+    if (name != "LOCK") {
+      FIRN_TRY(CopyFile(files, JoinPath(from, name), files, JoinPath(to, name)));
+    }
+  }
+  return files.SyncDirectory(to);
+}
+
+}  // namespace
+
+Recovery::Recovery(NodeSetup to, const std::string& from) : to_(std::move(to)), from_(to_) {
+  from_.directory = from;
+}
+
+Recovery::~Recovery() = default;
+
+Result<std::unique_ptr<Recovery>> Recovery::Begin(NodeSetup to, const std::string& from) {
+  std::unique_ptr<Recovery> recovery(new Recovery(std::move(to), from));
+  Result<Identity> former = IdentifyNode(recovery->from_);
+  if (!former && former.error().code == ErrorCode::kNotFound) {
+    return Error{ErrorCode::kNotFound, from + ": not a node's data directory"};
+  }
+  FIRN_TRY_ASSIGN(recovery->former_, std::move(former));
+  FIRN_TRY_ASSIGN(recovery->fingerprint_, recovery->Fingerprint());
+  FIRN_TRY_ASSIGN(recovery->target_,
+                  UnfinishedNode::Begin(recovery->to_, recovery->former_.cluster));
+  FIRN_TRY(recovery->ReadLog());
+  return recovery;
+}
+
+Result<std::string> Recovery::Fingerprint() const {
+  FileSystem& files = *from_.environment.files;
+  std::string fingerprint;
+  FIRN_TRY_ASSIGN(const std::vector<std::uint64_t> stores, StoresFrom(from_, 0));
+  for (const std::uint64_t store : stores) {
+    const std::string path = StorePath(from_, store);
+    FIRN_TRY_ASSIGN(const bool is_used, IsBeingWritten(files, path));
+    if (is_used) {
+      return Error{ErrorCode::kBusy, from_.directory + ": in use by a running node"};
+    }
+    // Opening a store rewrites its SUPER. A partly fetched store has none.
+    fingerprint +=
+        path + ReadWholeFile(files, JoinPath(path, kSuperFileName)).value_or(std::string());
+  }
+  return fingerprint;
+}
+
+// A damaged log counts up to the damage.
+Result<void> Recovery::ReadLog() {
+  FileSystem& files = *to_.environment.files;
+  VoteRecord vote;
+  if (const auto vote_file = VoteFile::Open(files, LogPath(from_))) {
+    vote = (*vote_file)->record();
+  } else if (vote_file.error().code == ErrorCode::kCorruption) {
+    FIRN_TRY_ASSIGN(const std::vector<std::uint64_t> stores, StoresFrom(from_, kFirstStore));
+    vote.store = stores.empty() ? kFirstStore : std::ranges::min(stores);
+    damage_ = vote_file.error().context;
+  } else {
+    return vote_file.error();
+  }
+  store_ = vote.store;
+  ReplicaState flushed;
+  {
+    Options options = from_.engine;
+    options.read_only = true;
+    FIRN_TRY_ASSIGN(const auto engine,
+                    Engine::Open(from_.environment, StorePath(from_, store_), options));
+    const AppliedPoint applied = engine->Applied();
+    if (applied.state.empty() || applied.index == 0) {
+      return Error{ErrorCode::kInvalidArgument,
+                   from_.directory + ": this node never received its cluster's data"};
+    }
+    FIRN_TRY_ASSIGN(flushed, DecodeReplicaState(applied.state));
+  }
+  has_peer_urls_ = std::ranges::any_of(
+      flushed.members, [](const auto& member) { return !member.second.peer_urls.empty(); });
+  const RaftLogSetup log = LogSetupOf(from_, flushed);
+  FIRN_TRY_ASSIGN(log_, RaftLog::Inspect(log));
+  last_ = {.index = log_->LastIndex(), .term = log_->TermAt(log_->LastIndex())};
+  FIRN_TRY_ASSIGN(const LogLoss found, AssessLogLoss(log, *log_, vote));
+  if (found.loss.kind == PossibleLoss::Kind::kLog && found.loss.bound.index > last_.index) {
+    damage_ = found.reason;
+  } else if (vote.loss.kind >= PossibleLoss::Kind::kLog) {
+    damage_ = LogPath(from_) + ": the node was still waiting for entries that it had lost";
+  }
+  return {};
+}
+
+Result<Identity> Recovery::Finish() {
+  FileSystem& files = *to_.environment.files;
+  FIRN_TRY(CopyDirectory(files, StorePath(from_, store_), target_->store()));
+  const Result<void> applied = ApplyLog();
+  FIRN_TRY_ASSIGN(const std::string fingerprint, Fingerprint());
+  if (fingerprint != fingerprint_) {
+    return Error{ErrorCode::kBusy, from_.directory + ": the node was started during the copy"};
+  }
+  FIRN_TRY(applied);
+  return target_->Bootstrap(former_.node);
+}
+
+// Membership changes matter only for the node ids they use; the new cluster has its own members.
+Result<void> Recovery::ApplyLog() {
+  FIRN_TRY_ASSIGN(const std::unique_ptr<StateMachine> machine, OpenStore(to_, kFirstStore));
+  while (machine->state().index < last_.index) {
+    if (!machine->HasRoom()) {
+      FIRN_TRY(machine->engine().Flush());
+    }
+    FIRN_TRY_ASSIGN(const LogEntry entry, log_->Read(machine->state().index.Next()));
+    FIRN_TRY(machine->Replay(entry));
+  }
+  FIRN_TRY(machine->engine().Flush());
+  return machine->engine().Close();
+}
+
+}  // namespace firn

@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+// Layout and rules are in docs/format/replica-state.md. They determine which rows exist, so any
+// change, even to a limit, must take effect on all nodes at the same entry.
+//
+//   session row   prefix 's' id:u64be                   -> used_ms:varint [owner:string]
+//   result row    prefix 'r' id:u64be slot:u16be        -> sequence:varint code:u8 revision:varint
+#include "replica/state/session_table.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "base/coding.h"
+#include "db/engine.h"
+#include "wal/operations.h"
+
+namespace firn {
+namespace {
+
+// Each entry closes a few at most, since a session may have a thousand results.
+constexpr int kClosedAtOnce = 3;
+
+void PutBig(std::string& out, std::uint64_t value, int bytes) {
+  for (int shift = (bytes - 1) * 8; shift >= 0; shift -= 8) {
+    out.push_back(static_cast<char>(value >> shift));
+  }
+}
+
+std::uint64_t TakeBig(std::string_view bytes) {
+  std::uint64_t value = 0;
+  for (const char byte : bytes) {
+    value = value << 8 | static_cast<std::uint8_t>(byte);
+  }
+  return value;
+}
+
+std::string KeyStart(char kind) { return std::string(kReservedPrefix) + kind; }
+
+std::string SessionKey(std::uint64_t id) {
+  std::string key = KeyStart('s');
+  PutBig(key, id, 8);
+  return key;
+}
+
+std::string ResultKey(std::uint64_t id, std::uint64_t sequence) {
+  std::string key = KeyStart('r');
+  PutBig(key, id, 8);
+  PutBig(key, sequence % SessionTable::kResultsMax, 2);
+  return key;
+}
+
+Error BadRow(std::string_view what) {
+  return {ErrorCode::kCorruption, std::string("session table: bad ").append(what)};
+}
+
+}  // namespace
+
+Result<SessionTable> SessionTable::Load(Engine& engine) {
+  SessionTable table(engine);
+  ScanOptions options;
+  options.prefix = KeyStart('s');
+  Iterator rows = engine.NewIterator(options);
+  for (rows.SeekToFirst(); rows.valid(); rows.Next()) {
+    if (rows.key().size() != options.prefix.size() + 8) {
+      return BadRow("session key");
+    }
+    Decoder in(rows.value());
+    const std::uint64_t id = TakeBig(rows.key().substr(options.prefix.size()));
+    const std::uint64_t used_ms = in.Varint();
+    const std::string_view owner = in.done() ? std::string_view() : in.String();
+    if (!in.ok()) {
+      return BadRow("session row");
+    }
+    table.sessions_[id] = {.used_ms = used_ms, .last_sequence = 0, .owner = std::string(owner)};
+    table.by_use_.insert({used_ms, id});
+  }
+  FIRN_TRY(rows.status());
+  options.prefix = KeyStart('r');
+  Iterator results = engine.NewIterator(options);
+  for (results.SeekToFirst(); results.valid(); results.Next()) {
+    if (results.key().size() != options.prefix.size() + 10) {
+      return BadRow("result key");
+    }
+    Decoder in(results.value());
+    const auto session =
+        table.sessions_.find(TakeBig(results.key().substr(options.prefix.size(), 8)));
+    const std::uint64_t sequence = in.Varint();
+    if (!in.ok() || session == table.sessions_.end()) {
+      return BadRow("result row");
+    }
+    session->second.last_sequence = std::max(session->second.last_sequence, sequence);
+  }
+  FIRN_TRY(results.status());
+  return table;
+}
+
+// A request may overtake an earlier one of its session, so a sequence below the last is new as long
+// as its slot holds nothing newer.
+Result<std::optional<Outcome>> SessionTable::Check(const RequestTag& tag) const {
+  const auto session = sessions_.find(tag.session);
+  if (session == sessions_.end()) {
+    return std::optional(Outcome{.code = Outcome::Code::kUnknownSession});
+  }
+  if (tag.sequence > session->second.last_sequence) {
+    return std::optional<Outcome>();
+  }
+  if (tag.sequence + kResultsMax <= session->second.last_sequence) {
+    return std::optional(Outcome{.code = Outcome::Code::kForgotten});
+  }
+  const std::string key = ResultKey(tag.session, tag.sequence);
+  Remembered stored;
+  if (const auto found = unwritten_.find(key); found != unwritten_.end()) {
+    stored = found->second;
+  } else {
+    FIRN_TRY_ASSIGN(const TracedRead read, engine_->Get(key, {}));
+    if (!read.value) {
+      return std::optional<Outcome>();
+    }
+    Decoder in(*read.value);
+    stored.sequence = in.Varint();
+    stored.outcome.code = static_cast<Outcome::Code>(in.Little<std::uint8_t>());
+    stored.outcome.revision = in.Varint();
+    if (!in.ok()) {
+      return BadRow("result row");
+    }
+  }
+  return stored.sequence < tag.sequence ? std::nullopt : std::optional(stored.outcome);
+}
+
+bool SessionTable::IsOwnedByOtherUser(std::uint64_t id, std::string_view user) const {
+  const auto session = sessions_.find(id);
+  return session != sessions_.end() && !session->second.owner.empty() &&
+         session->second.owner != user;
+}
+
+// Also rewrites the row of an open session.
+std::uint64_t SessionTable::Open(std::uint64_t id, const Use& use, std::string& operations) {
+  std::string row;
+  PutVarint(row, use.now_ms);
+  if (!use.user.empty()) {
+    PutString(row, use.user);
+  }
+  EncodePut(operations, SessionKey(id), row);
+  Session& session = sessions_[id];
+  by_use_.erase({session.used_ms, id});
+  session.used_ms = use.now_ms;
+  session.owner = use.user;
+  by_use_.insert({use.now_ms, id});
+  return 1;
+}
+
+std::uint64_t SessionTable::Close(std::uint64_t id, std::string& operations) {
+  const auto session = sessions_.find(id);
+  if (session == sessions_.end()) {
+    return 0;
+  }
+  const std::uint64_t results = std::min(session->second.last_sequence, kResultsMax);
+  for (std::uint64_t back = 0; back < results; ++back) {
+    const std::string key = ResultKey(id, session->second.last_sequence - back);
+    EncodeDelete(operations, key);
+    unwritten_.erase(key);
+  }
+  EncodeDelete(operations, SessionKey(id));
+  by_use_.erase({session->second.used_ms, id});
+  sessions_.erase(session);
+  return results + 1;
+}
+
+std::uint64_t SessionTable::Remember(const RequestTag& tag, const Outcome& outcome, const Use& use,
+                                     std::string& operations) {
+  Session& session = sessions_.at(tag.session);
+  session.last_sequence = std::max(session.last_sequence, tag.sequence);
+  std::string row;
+  PutVarint(row, tag.sequence);
+  row.push_back(static_cast<char>(outcome.code));
+  PutVarint(row, outcome.revision);
+  std::string key = ResultKey(tag.session, tag.sequence);
+  EncodePut(operations, key, row);
+  unwritten_[std::move(key)] = {.sequence = tag.sequence, .outcome = outcome};
+  const bool gets_owner = session.owner.empty() && !use.user.empty();
+  if (!gets_owner && use.now_ms < session.used_ms + kUseGranuleMs) {
+    return 1;
+  }
+  const std::string owner(gets_owner ? use.user : session.owner);
+  return 1 + Open(tag.session, {.user = owner, .now_ms = use.now_ms}, operations);
+}
+
+std::uint64_t SessionTable::Expire(std::uint64_t now_ms, std::string& operations) {
+  std::uint64_t count = 0;
+  for (int closed = 0; closed < kClosedAtOnce && !by_use_.empty(); ++closed) {
+    const auto [used_ms, id] = *by_use_.begin();
+    if (used_ms + kExpiryMs > now_ms && sessions_.size() <= kSessionsMax) {
+      break;
+    }
+    count += Close(id, operations);
+  }
+  return count;
+}
+
+}  // namespace firn

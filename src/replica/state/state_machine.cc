@@ -1,0 +1,333 @@
+// SPDX-License-Identifier: Apache-2.0
+// A group becomes one batch, which the engine sees only at the end. So that commands see each
+// other's effects, written keys (for conditions) and recorded results (for duplicate requests) are
+// tracked alongside the batch.
+#include "replica/state/state_machine.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "base/hash.h"
+#include "etcd/command.h"
+#include "raft/message.h"
+#include "replica/state/etcd_rows.h"
+#include "replica/state/group_reader.h"
+#include "replica/state/group_writes.h"
+#include "replica/state/historical_reader.h"
+#include "wal/operations.h"
+
+namespace firn {
+
+struct StateMachine::Group {
+  std::uint64_t NextRevision() const { return first_revision + count; }
+  std::uint64_t LastRevision() const { return first_revision + count - 1; }
+  // Call for every command before the first one runs.
+  void Reserve(const Command& command) {
+    has_conditions = has_conditions || command.condition.kind != Condition::Kind::kNone;
+    if (command.kind != Command::Kind::kEtcd) {
+      // An operation is at least two bytes; recording a result adds two operations.
+      etcd_count_max -= std::min<std::uint64_t>(etcd_count_max, command.operations.size() / 2 + 2);
+    }
+  }
+
+  std::uint64_t first_revision = 0;
+  std::uint64_t count = 0;  // Operations so far.
+  std::string operations;
+  bool has_conditions = false;
+  bool is_wide = false;
+  bool trims_history = false;
+  std::uint64_t etcd_count_max = kGroupOperationsMax;  // What the other commands leave.
+  std::optional<GroupReader> stored;
+  std::optional<EtcdRows> etcd_rows;  // Set if the group has etcd commands.
+  std::vector<etcd::LeaseChange> lease_changes;
+  GroupWrites written;  // Only kept for a group that has conditions.
+};
+
+Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine> engine,
+                                                         const ReplicaState& initial) {
+  const AppliedPoint applied = engine->Applied();
+  ReplicaState state = initial;
+  if (applied.state.empty()) {
+    FIRN_TRY(engine->for_replica().NoteApplied(
+        {.index = initial.index.value, .state = Encode(initial)}));
+    FIRN_TRY(engine->Flush());
+  } else {
+    FIRN_TRY_ASSIGN(state, DecodeReplicaState(applied.state));
+    if (state.index.value != applied.index) {
+      return Error{ErrorCode::kCorruption,
+                   "replica state: at index " + std::to_string(state.index.value) +
+                       ", but the tables are at index " + std::to_string(applied.index)};
+    }
+  }
+  FIRN_TRY_ASSIGN(state.etcd.alarms,
+                  etcd::ReadAlarms(HistoricalReader(engine, engine->TakeSnapshot())));
+  FIRN_TRY_ASSIGN(SessionTable sessions, SessionTable::Load(*engine));
+  FIRN_TRY_ASSIGN(const TracedRead level, engine->Get(kClusterLevelKey, {}));
+  std::unique_ptr<StateMachine> machine(
+      new StateMachine(std::move(engine), std::move(sessions), std::move(state)));
+  machine->SetClusterLevel(level.value.value_or(""));
+  const auto rows = OpenRows(machine->engine(), etcd::LeaseRows());
+  for (; rows->valid(); rows->Next()) {
+    FIRN_TRY_ASSIGN(const std::uint64_t seconds, etcd::DecodeLeaseRow(rows->value()));
+    machine->lessor_.Grant(etcd::LeaseOfRow(rows->name()), seconds);
+  }
+  FIRN_TRY(rows->status());
+  machine->engine().for_replica().NoteHistoryTrimmed(RetentionOf(machine->state()));
+  return machine;
+}
+
+Result<void> StateMachine::FlushSoon() {
+  FIRN_TRY(NoteApplied());
+  return engine_->for_replica().FlushSoon();
+}
+
+Result<void> StateMachine::FlushWithMinLogSegment(WalNumber segment) {
+  state_.min_log_segment = segment;
+  FIRN_TRY(NoteApplied());
+  FIRN_TRY(engine_->Flush());
+  return {};
+}
+
+Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry, const ReadRetry& retry) {
+  FIRN_INVARIANT("I-R4", entry.index == state_.index.Next(), entry.index, state_.index);
+  Applied applied;
+  Group group;
+  group.first_revision = FirstRevisionAfter(state_);
+  if (!entry.data.empty()) {
+    std::vector<Command> commands;
+    FIRN_TRY_ASSIGN(const GroupHeader header, DecodeGroup(entry.data, commands));
+    for (const Command& command : commands) {
+      group.Reserve(command);
+    }
+    group.stored.emplace(*engine_, commands, retry);
+    applied.proposal = header.proposal;
+    group.is_wide = header.is_wide;
+    state_.clock_ms += std::min(header.elapsed_ms, kElapsedMax);
+    applied.outcomes.resize(commands.size());
+    for (std::size_t i = 0; i < commands.size(); ++i) {
+      FIRN_TRY_ASSIGN(applied.outcomes[i], Run(commands[i], group));
+    }
+    group.count += sessions_.Expire(state_.clock_ms, group.operations);
+    applied.lease_changes = std::move(group.lease_changes);
+    applied.has_read_disk = group.stored->has_read_disk();
+  }
+  FIRN_CHECK(group.is_wide || group.count < std::uint64_t{1} << kOrdinalBits, group.count);
+  state_.revision_floor = group.NextRevision();
+  Advance(entry, applied);
+  FIRN_TRY(Commit(group));
+  if (group.trims_history) {
+    engine_->for_replica().NoteHistoryTrimmed(RetentionOf(state_));
+  }
+  return applied;
+}
+
+// Hands the group's writes and the resulting state to the engine.
+Result<void> StateMachine::Commit(const Group& group) {
+  if (group.count == 0) {
+    return NoteApplied();
+  }
+  const std::string state = Encode(state_);
+  const ReplicaWrite replica{.first_sequence = {group.first_revision}, .state = state};
+  CommitRequest request;
+  request.operations = group.operations;
+  request.replica = &replica;
+  request.may_wait = false;
+  WriteOptions options;
+  options.applied_index = state_.index.value;
+  FIRN_TRY(engine_->Write(request, options));
+  sessions_.GroupWritten();
+  return {};
+}
+
+// etcd commands carry their own auth revision.
+Result<Outcome> StateMachine::Run(const Command& command, Group& group) {
+  if (command.kind == Command::Kind::kEtcd) {
+    return RunEtcd(command, group);
+  }
+  if (!IsPermittedNow(command.author)) {
+    return Outcome{.code = Outcome::Code::kAuthChanged, .revision = group.LastRevision()};
+  }
+  if (command.kind == Command::Kind::kOpenSession) {
+    const std::uint64_t id = group.NextRevision();
+    group.count += sessions_.Open(id, UseBy(command.author), group.operations);
+    return Outcome{.code = Outcome::Code::kApplied, .revision = id};
+  }
+  if (state_.etcd.auth_enabled &&
+      sessions_.IsOwnedByOtherUser(command.tag.session, command.author.user)) {
+    return Outcome{.code = Outcome::Code::kUnknownSession, .revision = 0};
+  }
+  if (command.kind == Command::Kind::kCloseSession) {
+    const std::uint64_t closed = sessions_.Close(command.tag.session, group.operations);
+    group.count += closed;
+    return Outcome{.code = closed > 0 ? Outcome::Code::kApplied : Outcome::Code::kUnknownSession,
+                   .revision = group.LastRevision()};
+  }
+  return RunWrite(command, group);
+}
+
+// A command has no author if the submitting member saw authentication as disabled, or had not yet
+// applied kLevelOfAuthors.
+bool StateMachine::IsPermittedNow(const Author& author) const {
+  if (author.auth_revision == 0) {
+    return !state_.etcd.auth_enabled || cluster_level_ < kLevelOfAuthors;
+  }
+  return author.auth_revision == state_.etcd.auth_revision;
+}
+
+Result<Outcome> StateMachine::RunWrite(const Command& command, Group& group) {
+  if (command.tag.session != 0) {
+    FIRN_TRY_ASSIGN(const std::optional<Outcome> known,
+                    group.stored->retry().Run([&] { return sessions_.Check(command.tag); }));
+    if (known) {
+      return *known;
+    }
+  }
+  FIRN_TRY_ASSIGN(const bool holds, Holds(command.condition, group));
+  const Outcome outcome =
+      holds ? Write(command, group)
+            : Outcome{.code = Outcome::Code::kConditionFailed, .revision = group.LastRevision()};
+  if (command.tag.session != 0) {
+    group.count +=
+        sessions_.Remember(command.tag, outcome, UseBy(command.author), group.operations);
+  }
+  return outcome;
+}
+
+Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
+  if (!group.etcd_rows) {
+    group.etcd_rows.emplace(*group.stored,
+                            EtcdRows::Operations{.encoded = group.operations,
+                                                 .count = group.count,
+                                                 .first_revision = group.first_revision,
+                                                 .count_max = group.etcd_count_max,
+                                                 .is_wide = group.is_wide},
+                            *key_counts_);
+  }
+  FIRN_TRY_ASSIGN(const etcd::Request request, etcd::DecodeRequest(command.operations));
+  const etcd::StoreState before = state_.etcd;
+  FIRN_TRY_ASSIGN(const etcd::TxnResult result,
+                  etcd::Run(request, {.rows = *group.etcd_rows, .state = state_.etcd}));
+  if (timings_ != nullptr) {
+    timings_->etcd.NoteCommand(request.command, result);
+  }
+  const auto* revoke = std::get_if<etcd::Revoke>(&request.command);
+  const auto* grant = std::get_if<etcd::Grant>(&request.command);
+  using enum etcd::LeaseChange::Kind;
+  if (grant != nullptr && result.error == etcd::TxnError::kNone) {
+    group.lease_changes.push_back({kGrant, grant->lease, grant->seconds});
+  } else if (revoke != nullptr && result.error == etcd::TxnError::kNone) {
+    group.lease_changes.push_back({kRevoke, revoke->lease});
+  } else if (revoke != nullptr && result.error == etcd::TxnError::kTooManyKeys) {
+    group.lease_changes.push_back({kPartialRevoke, revoke->lease});
+  }
+  if (before == etcd::StoreState{.alarms = before.alarms}) {
+    engine_->for_replica().SetRetention(RetentionOf(state_));
+  }
+  group.trims_history = group.trims_history || state_.etcd.compacted != before.compacted;
+  // A follower derives the entry's index from this revision, so it must not run ahead.
+  const std::uint64_t revision_max = (state_.index.Next().Next().value << kOrdinalBits) - 2;
+  return Outcome{.code = Outcome::Code::kApplied,
+                 .revision = std::min(group.LastRevision(), revision_max),
+                 .details = etcd::Encode(result)};
+}
+
+Result<bool> StateMachine::Holds(const Condition& condition, Group& group) {
+  if (condition.kind == Condition::Kind::kNone) {
+    return true;
+  }
+  std::optional<std::string> value;
+  std::uint64_t revision = 0;
+  if (const auto written = group.written.Find(condition.key)) {
+    value = written->value;
+    revision = written->revision;
+  } else {
+    FIRN_TRY_ASSIGN(TracedRead read, group.stored->Get(condition.key));
+    value = std::move(read.value);
+    revision = read.sequence.value;
+  }
+  switch (condition.kind) {
+    case Condition::Kind::kAbsent: return !value.has_value();
+    case Condition::Kind::kValue: return value == condition.value;
+    case Condition::Kind::kRevision: return value && revision == condition.revision;
+    case Condition::Kind::kNone: break;
+  }
+  return true;
+}
+
+void StateMachine::SetClusterLevel(std::string_view row) {
+  cluster_level_ = DecodeClusterLevel(row);
+  engine_->for_replica().format().Allow(FormatLevelAt(cluster_level_));
+}
+
+Outcome StateMachine::Write(const Command& command, Group& group) {
+  const Result<void> visited =
+      VisitOperations(command.operations, [&](const BatchOperation& operation) -> Result<void> {
+        if (group.has_conditions) {
+          group.written.Record(operation, group.NextRevision());
+        }
+        if (operation.key == kClusterLevelKey) {
+          SetClusterLevel(operation.value);
+        }
+        ++group.count;
+        return {};
+      });
+  FIRN_CHECK(visited.has_value());  // Decoding the group has checked them.
+  group.operations += command.operations;
+  return {.code = Outcome::Code::kApplied, .revision = group.LastRevision()};
+}
+
+Result<void> StateMachine::ApplyChange(const LogEntry& entry, const MembershipChange& change) {
+  FIRN_INVARIANT("I-R4", entry.index == state_.index.Next(), entry.index, state_.index);
+  Result<Membership> changed = ApplyMembershipChange(state_.membership, change);
+  if (!changed) {
+    return Error{ErrorCode::kCorruption, "membership entry " + std::to_string(entry.index.value) +
+                                             ": " + changed.error().context};
+  }
+  state_.membership = *std::move(changed);
+  if (!change.context.empty() && !change.steps.empty()) {
+    const NodeId node = change.steps.front().node;
+    FIRN_TRY_ASSIGN(state_.members[node], DecodeMember(change.context));
+    state_.largest_node = std::max(state_.largest_node, node);
+  }
+  std::erase_if(state_.members,
+                [this](const auto& member) { return !state_.membership.HasMember(member.first); });
+  Advance(entry, {});
+  return NoteApplied();
+}
+
+Result<void> StateMachine::Replay(const LogEntry& entry) {
+  if (entry.kind == EntryKind::kData) {
+    FIRN_TRY_ASSIGN(const Applied applied, Apply(entry));
+    lessor_.NoteChanges(applied.lease_changes);
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const MembershipChange change, DecodeMembershipChange(entry.view()));
+  return ApplyChange(entry, change);
+}
+
+Result<void> StateMachine::NoteApplied() {
+  return engine_->for_replica().NoteApplied({.index = state_.index.value, .state = Encode(state_)});
+}
+
+// Nodes that applied the same entries with the same outcomes have the same checksum, and nearly
+// never otherwise.
+void StateMachine::Advance(const LogEntry& entry, const Applied& applied) {
+  std::uint64_t sum = Mix64(state_.checksum, entry.index.value);
+  sum = Mix64(sum, entry.term.value);
+  sum = Mix64(sum, Hash64(entry.data));
+  for (const Outcome& outcome : applied.outcomes) {
+    sum = Mix64(sum, static_cast<std::uint64_t>(outcome.code));
+    sum = Mix64(sum, outcome.revision);
+    if (!outcome.details.empty()) {
+      sum = Mix64(sum, Hash64(outcome.details));
+    }
+  }
+  state_.checksum = sum;
+  state_.index = entry.index;
+  state_.term = entry.term;
+  if (state_.revision_floor <= entry.index.Next().value << kOrdinalBits) {
+    state_.revision_floor = 0;
+  }
+}
+
+}  // namespace firn

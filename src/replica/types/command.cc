@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/types/command.h"
+
+#include <utility>
+
+#include "base/check.h"
+#include "base/coding.h"
+#include "etcd/command.h"
+#include "wal/operations.h"
+
+namespace firn {
+namespace {
+
+constexpr std::uint8_t kGroupVersion = 1;
+constexpr std::uint8_t kWideGroupVersion = 2;
+constexpr std::uint8_t kAuthorKind = 5;  // Prefixes a command; numbered like Command::Kind.
+
+Error Corrupt(std::string_view what) {
+  return {ErrorCode::kCorruption, std::string("group: ").append(what)};
+}
+
+void PutCondition(std::string& out, const Condition& condition) {
+  out.push_back(static_cast<char>(condition.kind));
+  if (condition.kind == Condition::Kind::kNone) {
+    return;
+  }
+  PutString(out, condition.key);
+  if (condition.kind == Condition::Kind::kValue) {
+    PutString(out, condition.value);
+  } else if (condition.kind == Condition::Kind::kRevision) {
+    PutVarint(out, condition.revision);
+  }
+}
+
+Result<Condition> DecodeCondition(Decoder& in) {
+  Condition condition;
+  const auto kind = in.Little<std::uint8_t>();
+  condition.kind = static_cast<Condition::Kind>(kind);
+  switch (condition.kind) {
+    case Condition::Kind::kNone: return condition;
+    case Condition::Kind::kAbsent: condition.key = in.String(); return condition;
+    case Condition::Kind::kValue:
+      condition.key = in.String();
+      condition.value = in.String();
+      return condition;
+    case Condition::Kind::kRevision:
+      condition.key = in.String();
+      condition.revision = in.Varint();
+      return condition;
+  }
+  return Error{ErrorCode::kUnsupported,
+               "group: condition " + std::to_string(kind) + " needs a newer version"};
+}
+
+// A range that reached the reserved rows would delete sessions, users and etcd's keys.
+Result<void> CheckRangeDelete(std::string_view operations) {
+  if (operations.empty()) {
+    return Corrupt("a range delete without a range");
+  }
+  FIRN_TRY_ASSIGN(const BatchOperation range, DecodeOperation(operations));
+  if (range.kind != Kind::kRangeDelete || !operations.empty()) {
+    return Corrupt("a range delete with other operations");
+  }
+  if (range.reaches_end || range.value < range.key || range.value > kReservedPrefix) {
+    return Corrupt("a range delete that is reversed or reaches the reserved rows");
+  }
+  return {};
+}
+
+Result<Command> DecodeCommand(Decoder& in) {
+  Command command;
+  auto kind = in.Little<std::uint8_t>();
+  if (kind == kAuthorKind) {
+    command.author.user = in.String();
+    command.author.auth_revision = in.Varint();
+    if (in.ok() && command.author == Author{}) {
+      return Corrupt("empty author");
+    }
+    kind = in.Little<std::uint8_t>();
+  }
+  if (kind == 0 || kind == kAuthorKind ||
+      kind > static_cast<std::uint8_t>(Command::Kind::kDeleteRange)) {
+    return in.ok() ? Error{ErrorCode::kUnsupported,
+                           "group: command " + std::to_string(kind) + " needs a newer version"}
+                   : Corrupt("truncated command");
+  }
+  command.kind = static_cast<Command::Kind>(kind);
+  command.tag.session = in.Varint();
+  command.tag.sequence = in.Varint();
+  if (command.kind == Command::Kind::kEtcd) {
+    command.operations = in.String();
+    FIRN_TRY(etcd::DecodeRequest(command.operations));
+  }
+  if (command.kind == Command::Kind::kDeleteRange) {
+    command.operations = in.String();
+    FIRN_TRY(CheckRangeDelete(command.operations));
+  }
+  if (command.kind == Command::Kind::kWrite) {
+    FIRN_TRY_ASSIGN(command.condition, DecodeCondition(in));
+    command.operations = in.String();
+    if (in.ok() && command.operations.empty()) {
+      return Corrupt("a write without operations");
+    }
+    FIRN_TRY(
+        VisitOperations(command.operations, [](const BatchOperation& operation) -> Result<void> {
+          return operation.kind == Kind::kRangeDelete ? Corrupt("a write with a range delete")
+                                                      : Result<void>();
+        }));
+  }
+  return in.ok() ? Result<Command>(command) : Corrupt("truncated command");
+}
+
+}  // namespace
+
+std::string EncodeClusterLevel(std::uint64_t level) {
+  std::string value;
+  PutVarint(value, level);
+  std::string operations;
+  EncodePut(operations, kClusterLevelKey, value);
+  return operations;
+}
+
+std::uint64_t DecodeClusterLevel(std::string_view value) {
+  Decoder in(value);
+  const std::uint64_t level = in.Varint();
+  return in.ok() ? level : 0;
+}
+
+GroupBuilder::GroupBuilder(const GroupHeader& header) {
+  bytes_.push_back(static_cast<char>(header.is_wide ? kWideGroupVersion : kGroupVersion));
+  PutLittle(bytes_, header.proposal);
+  PutVarint(bytes_, header.elapsed_ms);
+}
+
+void GroupBuilder::MakeWide() { bytes_.front() = static_cast<char>(kWideGroupVersion); }
+
+void GroupBuilder::Add(const Command& command) {
+  if (command.author != Author{}) {
+    bytes_.push_back(static_cast<char>(kAuthorKind));
+    PutString(bytes_, command.author.user);
+    PutVarint(bytes_, command.author.auth_revision);
+  }
+  bytes_.push_back(static_cast<char>(command.kind));
+  PutVarint(bytes_, command.tag.session);
+  PutVarint(bytes_, command.tag.sequence);
+  if (command.kind == Command::Kind::kWrite) {
+    PutCondition(bytes_, command.condition);
+  }
+  if (command.kind != Command::Kind::kOpenSession && command.kind != Command::Kind::kCloseSession) {
+    PutString(bytes_, command.operations);
+  }
+}
+
+Result<GroupHeader> DecodeGroup(std::string_view bytes, std::vector<Command>& commands) {
+  Decoder in(bytes);
+  const auto version = in.Little<std::uint8_t>();
+  GroupHeader header;
+  header.proposal = in.Little<std::uint64_t>();
+  header.elapsed_ms = in.Varint();
+  if (!in.ok()) {
+    return Corrupt("truncated header");
+  }
+  header.is_wide = version == kWideGroupVersion;
+  if (version != kGroupVersion && !header.is_wide) {
+    return Error{ErrorCode::kUnsupported, "group: version " + std::to_string(version) +
+                                              ", this program reads version " +
+                                              std::to_string(kWideGroupVersion)};
+  }
+  if (in.done()) {
+    return Corrupt("no commands");
+  }
+  while (!in.done()) {
+    FIRN_TRY_ASSIGN(const Command command, DecodeCommand(in));
+    commands.push_back(command);
+  }
+  return header;
+}
+
+}  // namespace firn

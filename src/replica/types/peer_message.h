@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Messages between nodes, and the interface to the transport. It may lose, delay, duplicate and
+// reorder them, so its users must retry.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "firn/result.h"
+#include "raft/message.h"
+#include "raft/types.h"
+#include "replica/types/member.h"
+
+namespace firn {
+
+enum class PeerMessageKind : std::uint8_t {
+  kRaft = 1,          // A RaftMessage's bytes.
+  kForward = 2,       // A client's command, for the leader (forwarder.h).
+  kForwardReply = 3,  // The leader's reply.
+  kFetch = 4,         // Requests a checkpoint chunk (checkpoint_transfer.h).
+  kChunk = 5,         // That chunk.
+  kInstalled = 6,     // Whether the checkpoint was installed.
+  kChecksum = 7,      // A node's checksum at an index (consistency_checker.h).
+  kPing = 8,          // Measures the round-trip time. The transport handles it.
+};
+
+// In order of priority. Control messages travel apart from the others, and overtake them.
+enum class SendClass : std::uint8_t {
+  kControl,  // Always small: heartbeats, votes, acknowledgements and requests.
+  kEntries,  // Appends. Those without entries too, or they would overtake and be rejected.
+  kBulk,     // Forwarded commands and checkpoint chunks.
+};
+
+constexpr SendClass ClassOf(PeerMessageKind kind) {
+  switch (kind) {
+    case PeerMessageKind::kFetch:
+    case PeerMessageKind::kInstalled:
+    case PeerMessageKind::kPing:
+    case PeerMessageKind::kChecksum: return SendClass::kControl;
+    case PeerMessageKind::kRaft: return SendClass::kEntries;
+    case PeerMessageKind::kForward:
+    case PeerMessageKind::kForwardReply:
+    case PeerMessageKind::kChunk: return SendClass::kBulk;
+  }
+  return SendClass::kBulk;
+}
+
+constexpr SendClass ClassOf(RaftMessageKind kind) {
+  return kind == RaftMessageKind::kAppend || kind == RaftMessageKind::kSnapshot
+             ? SendClass::kEntries
+             : SendClass::kControl;
+}
+
+struct PeerMessage {
+  PeerMessageKind kind = PeerMessageKind::kRaft;
+  NodeId to;
+  std::string bytes;
+};
+
+inline Error MalformedMessage(std::string_view what, std::string_view bytes) {
+  return {ErrorCode::kCorruption,
+          "malformed " + std::string(what) + " (" + std::to_string(bytes.size()) + " bytes)"};
+}
+
+// Called only on the node's task. Must not block.
+class PeerSender {
+ public:
+  virtual ~PeerSender() = default;
+  virtual void Send(const RaftMessage& message) = 0;
+  virtual void Send(const PeerMessage& message) = 0;
+  // `members` includes this node.
+  virtual void SetMembers(const std::map<NodeId, Member>& members) = 0;
+};
+
+}  // namespace firn

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a running node reports about itself and its cluster.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "firn/result.h"
+#include "raft/types.h"
+#include "replica/types/member.h"
+
+namespace firn {
+
+struct MemberStatus {
+  NodeId id;
+  Member member;
+  bool is_learner = false;
+  // Known only to the leader; zero and false on other nodes.
+  LogIndex match;  // The last entry that it has written.
+  bool is_active = false;
+  bool gets_snapshot = false;
+};
+
+// How many damaged stores have been replaced, and what was wrong with the last one.
+struct StoreRepairs {
+  std::uint64_t count = 0;
+  std::string last_damage{};
+};
+
+// May be slightly stale.
+struct ReplicaStatus {
+  RaftState raft;
+  LogIndex applied;
+  LogIndex durable;                   // The last entry that is synced here.
+  std::vector<MemberStatus> members;  // As applied here.
+  std::uint64_t waiting_bytes = 0;    // Size of the commands not yet proposed.
+  std::uint64_t write_overdue_ticks = 0;
+  bool needs_space = false;    // The disk is full.
+  std::uint64_t checksum = 0;  // Covers all applied entries.
+  // Writes that were acknowledged before this process started may still be missing here, or the
+  // node is stale and fetches a snapshot.
+  bool is_catching_up = false;
+  std::optional<Error> failure;  // Why the node stopped.
+  // These name the file, and are empty if all is well.
+  std::string store_damage;  // The store awaits another member's copy.
+  std::string doubt;         // The node may have lost entries or its vote, and awaits a leader.
+  bool is_stale = false;     // See Driver.
+  bool is_apply_stuck = false;
+  StoreRepairs store_repairs{};
+};
+
+}  // namespace firn

@@ -1,0 +1,405 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/config/settings.h"
+
+#include <algorithm>
+#include <type_traits>
+#include <vector>
+
+#include "archive/s3/store_url.h"
+#include "base/check.h"
+#include "base/duration.h"
+#include "base/list_items.h"
+#include "base/text/byte_size.h"
+#include "db/option_table.h"
+#include "net/endpoint.h"
+#include "replica/types/member_addresses.h"
+#include "server/config/config.h"
+#include "server/config/setting_options.h"
+#include "server/config/setting_values.h"
+
+namespace firn::server {
+
+namespace {
+
+Result<std::string> ParseText(std::string_view text) { return std::string(text); }
+std::string FormatText(std::string text) { return text; }
+
+Result<std::string> ParseOptionalAddress(std::string_view text) {
+  if (!text.empty()) {
+    FIRN_TRY(CheckAddress(text));
+  }
+  return std::string(text);
+}
+
+Result<std::string> ParsePageAddress(std::string_view text) {
+  constexpr std::string_view kScheme = "https://";
+  if (!text.starts_with(kScheme)) {
+    return ParseOptionalAddress(text);
+  }
+  FIRN_TRY(CheckAddress(text.substr(kScheme.size())));
+  return std::string(text);
+}
+
+Result<std::string> ParsePeerAddress(std::string_view text) {
+  if (!UnixPathOf(text)) {
+    return ParseOptionalAddress(text);
+  }
+  FIRN_TRY(CheckEndpoint(text));
+  return std::string(text);
+}
+
+Result<std::string> ParseAddressList(std::string_view text) {
+  for (const std::string& address : SplitAddresses(std::string(text))) {
+    FIRN_TRY(CheckAddress(address));
+  }
+  return std::string(text);
+}
+
+Result<std::string> ParseEndpoints(std::string_view text) {
+  for (const std::string& address : ListItems(text)) {
+    FIRN_TRY(CheckEndpoint(address));
+  }
+  return std::string(text);
+}
+
+Result<std::string> ParseMetricsUrls(std::string_view text) {
+  for (const std::string& url : SplitAddresses(std::string(text))) {
+    FIRN_TRY(CheckUrl(url));
+  }
+  return std::string(text);
+}
+
+Result<EtcdRetention> ParseRetention(std::string_view text) {
+  constexpr std::uint64_t kRevisionsMax = 1'000'000'000'000;
+  EtcdRetention retention;
+  if (text.find_first_not_of("0123456789") != std::string_view::npos) {
+    FIRN_TRY_ASSIGN(retention.time, ParseTime(text));
+  } else if (!text.empty()) {
+    FIRN_TRY_ASSIGN(retention.revisions, ParseCount(text, kRevisionsMax));
+  }
+  return retention;
+}
+
+std::string FormatRetention(EtcdRetention retention) {
+  return retention.revisions != 0      ? std::to_string(retention.revisions)
+         : retention.time.count() != 0 ? FormatDuration(retention.time)
+                                       : "";
+}
+
+// The error does not repeat the text, which may hold a secret.
+Result<std::string> ParseOptionalUrl(std::string_view text) {
+  if (!text.empty()) {
+    FIRN_TRY(s3::ParseStoreUrl(text));
+  }
+  return std::string(text);
+}
+
+Result<std::chrono::milliseconds> ParsePeriod(std::string_view text) {
+  constexpr std::uint64_t kDaysMax = 36'500;
+  if (!text.ends_with('d')) {
+    return ParseTime(text);
+  }
+  FIRN_TRY_ASSIGN(const std::uint64_t days, ParseCount(text.substr(0, text.size() - 1), kDaysMax));
+  return std::chrono::milliseconds(std::chrono::days(days));
+}
+
+std::string FormatPeriod(std::chrono::milliseconds period) {
+  const auto days = std::chrono::floor<std::chrono::days>(period);
+  return days == period ? std::to_string(days.count()) + "d" : FormatDuration(period);
+}
+
+template <typename Value>
+struct ValueType {
+  std::string_view placeholder;
+  Result<Value> (*parse)(std::string_view text);
+  std::string (*format)(Value value);
+  bool is_secret = false;
+};
+
+constexpr ValueType<std::string> kDirectory{"DIR", ParseText, FormatText};
+constexpr ValueType<std::string> kTokenType{"TYPE", ParseText, FormatText};
+constexpr ValueType<std::string> kFile{"FILE", ParseText, FormatText};
+constexpr ValueType<std::string> kMemberName{"NAME", ParseText, FormatText};
+constexpr ValueType<std::string> kMemberList{"NAME=URL,…", ParseText, FormatText};
+constexpr ValueType<std::string> kSecret{"SECRET", ParseText, FormatText, true};
+constexpr ValueType<std::string> kAddress{"HOST:PORT", ParseOptionalAddress, FormatText};
+constexpr ValueType<std::string> kPageAddress{"HOST:PORT", ParsePageAddress, FormatText};
+constexpr ValueType<std::string> kPeerAddress{"HOST:PORT", ParsePeerAddress, FormatText};
+constexpr ValueType<std::string> kDomain{"DOMAIN", ParseText, FormatText};
+constexpr ValueType<std::string> kAddressList{"HOST:PORT,…", ParseAddressList, FormatText};
+constexpr ValueType<std::string> kEndpoints{"HOST:PORT,…", ParseEndpoints, FormatText};
+constexpr ValueType<std::string> kNameList{"NAME,…", ParseText, FormatText};
+constexpr ValueType<std::string> kMetricsUrls{"URL,…", ParseMetricsUrls, FormatText};
+constexpr ValueType<std::size_t> kBytes{"BYTES", ParseBytes, text::ExactSize};
+constexpr ValueType<std::chrono::milliseconds> kDuration{"TIME", ParseTime, FormatDuration};
+constexpr ValueType<std::chrono::milliseconds> kPeriod{"TIME", ParsePeriod, FormatPeriod};
+constexpr ValueType<std::string> kStoreUrl{"URL", ParseOptionalUrl, FormatText};
+constexpr ValueType<EtcdRetention> kRetention{"AMOUNT", ParseRetention, FormatRetention};
+constexpr ValueType<bool> kSwitch{"", ParseBoolean, FormatBoolean};
+constexpr ValueType<std::uint64_t> kCount{
+    "N", [](std::string_view text) { return ParseCount(text, kSettingCountMax); },
+    [](std::uint64_t count) { return std::to_string(count); }};
+
+constexpr std::pair<std::string_view, ClientCertificates> kClientCertificates[] = {
+    {"ignored", ClientCertificates::kIgnored},
+    {"optional", ClientCertificates::kOptional},
+    {"required", ClientCertificates::kRequired}};
+constexpr std::pair<std::string_view, TlsVersion> kTlsVersions[] = {{"TLS1.2", TlsVersion::k12},
+                                                                    {"TLS1.3", TlsVersion::k13}};
+constexpr std::pair<std::string_view, LogLevel> kLogLevels[] = {
+    {"info", LogLevel::kInfo}, {"warning", LogLevel::kWarning}, {"error", LogLevel::kError}};
+constexpr std::pair<std::string_view, ClusterState> kClusterStates[] = {
+    {"new", ClusterState::kNew}, {"existing", ClusterState::kExisting}};
+constexpr std::pair<std::string_view, Durability> kDurabilities[] = {
+    {"disk", Durability::kDisk}, {"process", Durability::kProcess}};
+
+// An enum, given the names of its values.
+template <const auto& Names, typename Value = decltype(Names[0].second)>
+ValueType<Value> Choice(std::string_view placeholder) {
+  const auto parse = [](std::string_view text) -> Result<Value> {
+    std::string known;
+    for (const auto& [name, value] : Names) {
+      if (name == text) {
+        return value;
+      }
+      known += (known.empty() ? "" : ", ") + std::string(name);
+    }
+    return InvalidInput(text, "one of " + known);
+  };
+  const auto format = [](Value value) {
+    const auto found = std::ranges::find(Names, value, &std::pair<std::string_view, Value>::second);
+    return std::string(found == std::end(Names) ? "" : found->first);
+  };
+  return {placeholder, parse, format};
+}
+
+// `path` is the chain of member pointers from Config to the setting's field.
+template <typename Value, typename... Member>
+Setting Define(std::string_view name, ValueType<Value> type, std::string_view about,
+               Member... path) {
+  const auto set = [type, path...](Config& config, std::string_view text) -> Result<void> {
+    FIRN_TRY_ASSIGN(const Value value, type.parse(text));
+    auto& field = (config.*....*path);
+    field = static_cast<std::remove_reference_t<decltype(field)>>(value);
+    return {};
+  };
+  const auto get = [type, path...](const Config& config) {
+    return type.format(static_cast<Value>((config.*....*path)));
+  };
+  return {name, type.placeholder, about, set, get, type.is_secret};
+}
+
+// Gives a row of the engine's table its place among the settings.
+Setting EngineOption(std::string_view name) { return SettingOf(*FindOptionRow(name)); }
+
+// Adds the rows that have no place of their own, before the settings of the Raft log.
+std::vector<Setting> WithOtherEngineOptions(std::span<const Setting> placed) {
+  std::vector<Setting> all(placed.begin(), placed.end());
+  for (const OptionRow& row : OptionTable()) {
+    if (!row.setting.empty() && std::ranges::count(placed, row.setting, &Setting::name) == 0) {
+      all.insert(std::ranges::find(all, "log-segment", &Setting::name), SettingOf(row));
+    }
+  }
+  return all;
+}
+
+}  // namespace
+
+std::span<const Setting> Settings() {
+  static const std::vector<Setting> placed = {
+      Define("data", kDirectory, "Data directory; created if missing", &Config::data),
+      Define("listen", kAddress, "Address for clients; port 0 picks a free port", &Config::listen),
+      Define("peer-listen", kEndpoints, "Addresses for other members", &Config::peer_listen),
+      Define("http-listen", kPageAddress,
+             "Address for metrics and status pages, with TLS if prefixed with https://; empty "
+             "disables them",
+             &Config::http_listen),
+      Define("etcd-listen", kEndpoints,
+             "Addresses for the etcd API, without TLS if prefixed with http:// or unix://; empty "
+             "disables it",
+             &Config::etcd_listen),
+      Define("etcd-http-listen", kEndpoints,
+             "Separate addresses for the etcd API's JSON, health checks and metrics",
+             &Config::etcd_http_listen),
+      Define("etcd-gateway", kSwitch, "Serve the etcd API as JSON too", &Config::etcd_gateway),
+      Define("etcd-metrics-listen", kMetricsUrls,
+             "Additional URLs that serve only etcd's metrics and health probes",
+             &Config::etcd_metrics_listen),
+      Define("advertise", kAddress, "Client address to advertise; defaults to --listen",
+             &Config::advertise),
+      Define("peer-advertise", kPeerAddress, "Peer address to advertise; defaults to --peer-listen",
+             &Config::peer_advertise),
+      Define("etcd-advertise", kEndpoints,
+             "etcd API addresses to advertise; defaults to --etcd-listen", &Config::etcd_advertise),
+      Define("etcd-retention", kRetention,
+             "etcd history to keep, in revisions (10000) or time (1h); empty disables automatic "
+             "compaction",
+             &Config::etcd_retention),
+      Define("etcd-auth-token", kTokenType,
+             "Auth token type: simple, or jwt,sign-method=RS256,priv-key=FILE,pub-key=FILE,ttl=5m",
+             &Config::etcd_auth_token),
+      Define("etcd-token-ttl", kDuration, "Lifetime of simple auth tokens; 0s disables expiry",
+             &Config::etcd_token_ttl),
+      Define("etcd-quota", kBytes, "Store size that raises the NOSPACE alarm; 0 disables the quota",
+             &Config::limits, &Limits::etcd_quota_bytes),
+      Define("etcd-progress", kDuration,
+             "Interval between progress notifications on idle etcd watches",
+             &Config::etcd_progress),
+      Define("join", kAddressList,
+             "Client addresses of the cluster's nodes; all nodes can share one list, and the first "
+             "creates the cluster if none exists",
+             &Config::join),
+      Define("join-token", kSecret,
+             "Root token for joining, instead of --join-token-file; not allowed as a flag",
+             &Config::join_token),
+      Define("join-token-file", kFile,
+             "Root token for joining a cluster with auth enabled and no peer TLS; overrides "
+             "FIRN_JOIN_TOKEN",
+             &Config::join_token_file),
+      Define("learner", kSwitch, "Join as a non-voting member", &Config::learner),
+      Define("name", kMemberName, "This member's name in --initial-cluster and etcd's member list",
+             &Config::name),
+      Define("initial-cluster", kMemberList,
+             "Names and peer URLs of all members, instead of --join", &Config::initial_cluster),
+      Define("initial-cluster-state", Choice<kClusterStates>("STATE"),
+             "new to create the cluster, or existing to join it after `etcdctl member add`",
+             &Config::initial_cluster_state),
+      Define("initial-cluster-token", kMemberName,
+             "Only members with the same token form a cluster", &Config::initial_cluster_token),
+      Define("discovery-srv", kDomain,
+             "Domain whose DNS SRV records list all members, instead of --initial-cluster",
+             &Config::discovery_srv),
+      Define("discovery-srv-name", kMemberName,
+             "Suffix of the service that --discovery-srv looks up", &Config::discovery_srv_name),
+      Define("ready-file", kFile, "Write the bound addresses to this JSON file once serving",
+             &Config::ready_file),
+      Define("log-level", Choice<kLogLevels>("LEVEL"),
+             "Minimum log level: info, warning or error; reloaded on SIGHUP", &Config::log_level),
+      Define("drain", kDuration, "Grace period for in-flight requests at shutdown", &Config::drain),
+
+      Define("insecure", kSwitch, "Allow non-loopback addresses without TLS", &Config::insecure),
+      Define("tls-certificate", kFile, "Certificate chain presented to clients; enables TLS",
+             &Config::tls, &TlsFiles::certificate),
+      Define("tls-key", kFile, "Private key for --tls-certificate", &Config::tls, &TlsFiles::key),
+      Define("tls-client-ca", kFile, "CA for verifying client certificates", &Config::tls,
+             &TlsFiles::authority),
+      Define("tls-client-certificates", Choice<kClientCertificates>("MODE"),
+             "Client certificate policy: ignored, optional or required",
+             &Config::client_certificates),
+      Define("tls-certificate-users", kSwitch,
+             "Authenticate a client as the user in its certificate's common name", &Config::tls,
+             &TlsFiles::policy, &TlsPolicy::names_users),
+      Define("tls-crl", kFile, "Revocation list for client certificates", &Config::tls,
+             &TlsFiles::policy, &TlsPolicy::crl),
+      Define("tls-allowed-hosts", kNameList,
+             "Accept only client certificates for one of these hosts", &Config::tls,
+             &TlsFiles::policy, &TlsPolicy::allowed_hosts),
+      Define("tls-min-version", Choice<kTlsVersions>("VERSION"),
+             "Minimum for clients: TLS1.2 or TLS1.3", &Config::tls, &TlsFiles::policy,
+             &TlsPolicy::version_min),
+      Define("tls-max-version", Choice<kTlsVersions>("VERSION"),
+             "Maximum for clients: TLS1.2 or TLS1.3", &Config::tls, &TlsFiles::policy,
+             &TlsPolicy::version_max),
+      Define("tls-ciphers", kNameList, "TLS 1.2 cipher suites for clients, by IANA name",
+             &Config::tls, &TlsFiles::policy, &TlsPolicy::ciphers),
+      Define("tls-ca", kFile,
+             "CA for verifying other nodes' client ports; defaults to the peer and client CAs",
+             &Config::server_authority),
+      Define("peer-tls-certificate", kFile,
+             "Certificate chain presented to peers; enables mutual TLS", &Config::peer_tls,
+             &TlsFiles::certificate),
+      Define("peer-tls-key", kFile, "Private key for --peer-tls-certificate", &Config::peer_tls,
+             &TlsFiles::key),
+      Define("peer-tls-ca", kFile, "CA for verifying peer certificates", &Config::peer_tls,
+             &TlsFiles::authority),
+      Define("peer-tls-crl", kFile, "Revocation list for peer certificates", &Config::peer_tls,
+             &TlsFiles::policy, &TlsPolicy::crl),
+      Define("peer-tls-allowed-names", kNameList,
+             "Accept only peer certificates with one of these common names", &Config::peer_tls,
+             &TlsFiles::policy, &TlsPolicy::allowed_names),
+      Define("peer-tls-allowed-hosts", kNameList,
+             "Accept only peer certificates for one of these hosts", &Config::peer_tls,
+             &TlsFiles::policy, &TlsPolicy::allowed_hosts),
+      Define("peer-tls-unverified", kSwitch,
+             "Encrypt peer traffic without a CA; anyone can then act as a member",
+             &Config::peer_tls, &TlsFiles::policy, &TlsPolicy::trusts_any_issuer),
+      Define("peer-listen-plaintext", kSwitch,
+             "Use the peer certificate only to dial members that require TLS",
+             &Config::peer_listen_plaintext),
+      Define("reflection", kSwitch, "Enable gRPC server reflection", &Config::reflection),
+
+      EngineOption("memory_budget_bytes"),
+      EngineOption("memtable_bytes"),
+      Define("durability", Choice<kDurabilities>("MODE"),
+             "What acknowledged writes survive: disk (power loss) or process (server crashes, but "
+             "not a cluster-wide power loss)",
+             &Config::durability),
+      EngineOption("compression"),
+      EngineOption("auto_compaction"),
+      EngineOption("level0_tables_max"),
+      EngineOption("background_threads"),
+      Define("log-segment", kBytes, "Maximum size of a Raft log segment",
+             &Config::log_segment_bytes),
+      Define("log-kept", kBytes,
+             "Raft log retained for offline members; up to four times as much for slow ones",
+             &Config::log_kept_bytes),
+      Define("tick", kDuration, "Heartbeat interval", &Config::tick),
+      Define("election-ticks", kCount, "Election timeout, in heartbeat intervals",
+             &Config::election_ticks),
+      Define("workers", kCount,
+             "Threads for requests that read from disk; 0 means two per CPU, at least four, or 64 "
+             "with "
+             "--archive-local-limit",
+             &Config::workers),
+
+      Define("archive", kStoreUrl,
+             "Archive every write to s3://BUCKET/PREFIX or a directory; members can share it",
+             &Config::archive, &ArchiveConfig::url),
+      Define("archive-retention", kPeriod, "How far back a restore can go, such as 36h or 30d",
+             &Config::archive, &ArchiveConfig::retention),
+      Define("archive-interval", kDuration, "Maximum delay before a write's upload starts",
+             &Config::archive, &ArchiveConfig::interval),
+      Define("archive-backlog", kBytes,
+             "Disk space for writes that await their upload; beyond it, the history gets a gap",
+             &Config::archive, &ArchiveConfig::backlog_bytes),
+      Define("archive-local-limit", kBytes,
+             "Disk space for tables, beyond which cold ones are only in the archive; 0 keeps all",
+             &Config::archive, &ArchiveConfig::local_bytes),
+
+      Define("value-max", kBytes, "Maximum value size, up to 64MiB", &Config::limits,
+             &Limits::value_bytes_max),
+      Define("batch-max", kBytes, "Maximum size of a write batch, and of the values of a MultiGet",
+             &Config::limits, &Limits::batch_bytes_max),
+      Define("batch-operations-max", kCount, "Maximum operations per batch, and keys per MultiGet",
+             &Config::limits, &Limits::batch_operations_max),
+      Define("etcd-request-max", kBytes,
+             "Maximum etcd request size; lowered to fit a quarter of --memory, and to 64MiB",
+             &Config::limits, &Limits::etcd_request_bytes_max),
+      Define("etcd-operations-max", kCount, "Maximum operations per etcd transaction",
+             &Config::limits, &Limits::etcd_operations_max),
+      Define("page-max", kBytes, "Maximum scan page size", &Config::limits,
+             &Limits::page_bytes_max),
+      Define("metadata-max", kBytes, "Maximum gRPC metadata size per request", &Config::limits,
+             &Limits::metadata_bytes_max),
+      Define("request-memory", kBytes,
+             "Memory budget for in-flight requests; raised to fit four maximum-size requests",
+             &Config::limits, &Limits::request_memory_bytes),
+      Define("connections-max", kCount, "Maximum client connections", &Config::limits,
+             &Limits::connections_max),
+      Define("connections-per-client-max", kCount,
+             "Maximum connections per client address; 0 means 90% of --connections-max",
+             &Config::limits, &Limits::connections_per_client_max),
+      Define("streams-max", kCount, "Maximum concurrent requests per connection", &Config::limits,
+             &Limits::streams_max),
+      Define("etcd-streams-max", kCount,
+             "Maximum concurrent etcd requests per connection; 0 means no limit",
+             &Config::etcd_streams_max),
+      Define("scans-max", kCount, "Maximum open scans", &Config::limits, &Limits::scans_max),
+      Define("scan-idle", kDuration, "Idle timeout between the pages of a scan", &Config::limits,
+             &Limits::scan_idle_max),
+  };
+  static const std::vector<Setting> all = WithOtherEngineOptions(placed);
+  return all;
+}
+
+}  // namespace firn::server
