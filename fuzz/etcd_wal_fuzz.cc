@@ -13,17 +13,17 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string bytes(reinterpret_cast<const char*>(data), size);
   const std::string path = "/wal/0000000000000000-0000000000000000.wal";
-  firn::server::EtcdMembers members;
+  firn::cluster::EtcdMembers members;
   members.Apply(bytes);  // Without a checksum in the way.
   firn::MemoryFileSystem files;
   FIRN_CHECK(files.CreateDirectory("/wal") && files.CreateAppendable(path));
   files.SetContent(path, bytes);
-  const auto wal = firn::server::ReadEtcdWal(files, "/wal", 0);
+  const auto wal = firn::cluster::ReadEtcdWal(files, "/wal", 0);
   if (!wal) {
     return 0;
   }
   std::uint64_t index = 0;
-  for (const firn::server::EtcdWrite& write : wal->writes) {
+  for (const firn::cluster::EtcdWrite& write : wal->writes) {
     FIRN_CHECK(write.index > index && write.index <= wal->last);
     index = write.index;
     members.Apply(write.member_change);

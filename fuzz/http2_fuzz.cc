@@ -14,9 +14,9 @@
 
 namespace {
 
-using firn::server::TestSession;
+using firn::rpc::TestSession;
 
-void Intervene(TestSession& server, unsigned char event) {
+void Intervene(rpc::TestSession& server, unsigned char event) {
   switch (event % 8) {
     case 0: return server.AnswerHeld();
     case 1: return server.Advance(std::chrono::seconds(event));
@@ -28,8 +28,8 @@ void Intervene(TestSession& server, unsigned char event) {
 }
 
 // The size of the body chooses between a response, a stream that ends, and a dropped one.
-void Echo(const firn::server::HttpRequest& request,
-          const std::shared_ptr<firn::server::ResponseWriter>& writer) {
+void Echo(const firn::rpc::HttpRequest& request,
+          const std::shared_ptr<firn::rpc::ResponseWriter>& writer) {
   if (request.body.size() % 3 == 0) {
     return writer->Send({.body = request.body});
   }
@@ -44,13 +44,13 @@ void Echo(const firn::server::HttpRequest& request,
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   static const google::protobuf::LogSilencer silencer;
   std::string_view input(reinterpret_cast<const char*>(data), size);
-  firn::server::RequestBudget budget{100'000};
-  firn::server::SessionOptions options{
+  firn::rpc::RequestBudget budget{100'000};
+  firn::rpc::SessionOptions options{
       .message_bytes_max = 60'000, .metadata_bytes_max = 500, .streams_max = 8};
-  options.http = firn::server::MakeHttpCallFactory({Echo, 20'000, budget});
+  options.http = firn::rpc::MakeHttpCallFactory({Echo, 20'000, budget});
   firn::server::StandardServices services(options.methods, {}, true);
   {
-    TestSession server(budget, options);
+    rpc::TestSession server(budget, options);
     server.session().Receive("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
     for (;;) {
       const std::string_view piece = input.substr(0, input.find("\xfe\xfe"));

@@ -24,10 +24,10 @@
 
 namespace {
 
-using firn::server::HttpRequest;
-using State = firn::server::RequestParser::State;
+using firn::rpc::HttpRequest;
+using State = firn::rpc::RequestParser::State;
 
-constexpr firn::server::HttpLimits kLimits{
+constexpr firn::rpc::HttpLimits kLimits{
     .header_bytes_max = 1'000, .headers_max = 8, .body_bytes_max = 500};
 
 struct Parsed {
@@ -38,7 +38,7 @@ struct Parsed {
   friend bool operator==(const Parsed&, const Parsed&) = default;
 };
 
-std::string WriteOut(const HttpRequest& request) {
+std::string WriteOut(const rpc::HttpRequest& request) {
   std::string text = request.method + " " + request.path +
                      (request.query.empty() ? "" : "?" + request.query) + " HTTP/1.1\r\n";
   for (const auto& [name, value] : request.headers) {
@@ -51,7 +51,7 @@ std::string WriteOut(const HttpRequest& request) {
 }
 
 Parsed Parse(std::string_view bytes, std::size_t piece) {
-  firn::server::RequestParser parser(kLimits);
+  firn::rpc::RequestParser parser(kLimits);
   Parsed parsed;
   bool keeps_alive = true;
   bool was_continued = false;
@@ -71,7 +71,7 @@ Parsed Parse(std::string_view bytes, std::size_t piece) {
       keeps_alive = parser.keeps_alive();
       was_continued = false;
       from_request = bytes;
-      const HttpRequest request = parser.TakeRequest();
+      const rpc::HttpRequest request = parser.TakeRequest();
       FIRN_CHECK(request.body.size() <= kLimits.body_bytes_max, request.body.size());
       parsed.requests.push_back(WriteOut(request));
       parsed.answers.emplace_back(request.method == "HEAD" ? "200 HEAD" : "200");
@@ -83,9 +83,9 @@ Parsed Parse(std::string_view bytes, std::size_t piece) {
 // Whether the request at the start of `bytes` has too many header lines, and would be refused as
 // malformed even if any number were allowed.
 bool IsTooLargeAndMalformed(std::string_view bytes) {
-  firn::server::HttpLimits any_number = kLimits;
+  firn::rpc::HttpLimits any_number = kLimits;
   any_number.headers_max = SIZE_MAX;
-  firn::server::RequestParser parser(any_number);
+  firn::rpc::RequestParser parser(any_number);
   const std::string_view head = bytes.substr(0, parser.Feed(bytes));
   const auto lines = static_cast<std::size_t>(std::ranges::count(head, '\n'));
   return lines > kLimits.headers_max && parser.state() == State::kRefused &&
@@ -111,8 +111,7 @@ class Server {
                static_cast<ssize_t>(bytes.size()));
     ::shutdown(ends[0], SHUT_WR);
     FIRN_CHECK(::fcntl(ends[1], F_SETFL, O_NONBLOCK) == 0);
-    server_->Serve(
-        std::make_shared<firn::server::AcceptedSocket>(firn::posix::Descriptor(ends[1])));
+    server_->Serve(std::make_shared<firn::net::AcceptedSocket>(firn::posix::Descriptor(ends[1])));
     std::string answers;
     std::array<char, 4096> buffer{};
     const auto receive = [&] { return ::recv(ends[0], buffer.data(), buffer.size(), 0); };
@@ -126,14 +125,15 @@ class Server {
  private:
   const std::shared_ptr<firn::Scheduler> scheduler_ = firn::MakeThreadScheduler();
   const firn::ManualClock clock_;
-  const std::unique_ptr<firn::server::EventLoop> loop_ =
-      firn::server::EventLoop::Start("firn-fuzz", *scheduler_, clock_).value();
-  const std::unique_ptr<firn::server::HttpServer> server_ =
-      firn::server::HttpServer::Start(
+  const std::unique_ptr<firn::net::EventLoop> loop_ =
+      firn::net::EventLoop::Start("firn-fuzz", *scheduler_, clock_).value();
+  const std::unique_ptr<firn::rpc::HttpServer> server_ =
+      firn::rpc::HttpServer::Start(
           {.loop = *loop_,
            .clock = clock_,
            .handle =
-               [](const HttpRequest&, const std::shared_ptr<firn::server::ResponseWriter>& writer) {
+               [](const rpc::HttpRequest&,
+                  const std::shared_ptr<firn::rpc::ResponseWriter>& writer) {
                  writer->Send({.body = "HTTP/1.1 999 of the body\r\n\r\n"});
                },
            .limits = kLimits})

@@ -96,7 +96,7 @@ class Store {
 // Checks that the message is printable and the metadata fits gRPC's limits.
 void CheckRefusal(const RpcError& refusal) {
   constexpr std::size_t kTextBytesMax = 512;
-  FIRN_CHECK(refusal.code != RpcCode::kOk);
+  FIRN_CHECK(refusal.code != rpc::RpcCode::kOk);
   FIRN_CHECK(!refusal.text.empty() && refusal.text.size() <= kTextBytesMax);
   FIRN_CHECK(refusal.text.back() != '.');
   for (const char c : refusal.text) {

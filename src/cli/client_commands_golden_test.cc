@@ -91,13 +91,13 @@ client::Attempt ParseFailure(std::istringstream& words) {
   words >> reason >> leader;
   std::getline(words >> std::ws, text);
   if (reason == "LOST") {
-    client::Attempt attempt = client::FailsWith(client::RpcCode::kUnavailable);
+    client::Attempt attempt = client::FailsWith(rpc::RpcCode::kUnavailable);
     attempt.text = text;
     return attempt;
   }
   v1::ErrorDetail::Reason parsed = v1::ErrorDetail::REASON_UNSPECIFIED;
   if (!v1::ErrorDetail::Reason_Parse(reason, &parsed)) {
-    client::Attempt attempt = client::FailsWith(client::RpcCode::kInvalidArgument);
+    client::Attempt attempt = client::FailsWith(rpc::RpcCode::kInvalidArgument);
     attempt.text = text;
     return attempt;
   }

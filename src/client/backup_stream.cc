@@ -63,10 +63,10 @@ void BackupStream::Read(const OutgoingRequest& outgoing, std::function<void(Atte
     stream_ = retry_loop_->transport().Open(outgoing);
   }
   stream_->Read(outgoing.timeout, [this, done = std::move(done)](Attempt attempt) {
-    if (attempt.code == RpcCode::kUnimplemented) {
+    if (attempt.code == rpc::RpcCode::kUnimplemented) {
       attempt.text = "this node's version does not support backups; upgrade it";
     }
-    if (attempt.code != RpcCode::kOk) {
+    if (attempt.code != rpc::RpcCode::kOk) {
       stream_.reset();
       attempt = has_begun_ ? OnStreamError(std::move(attempt)) : std::move(attempt);
     } else {
@@ -82,7 +82,7 @@ Attempt BackupStream::OnStreamError(Attempt attempt) {
   if (!retry_loop_->is_closing()) {
     failure_ = Failure{Diagnose(attempt).kind,
                        endpoint_ + ": the backup was interrupted: " + attempt.text};
-    attempt.code = RpcCode::kDataLoss;  // Never retried.
+    attempt.code = rpc::RpcCode::kDataLoss;  // Never retried.
     attempt.detail.Clear();
   }
   return attempt;

@@ -62,8 +62,8 @@ TEST_F(BackupStreamTest, ReturnsChunksWithALongTimeoutOnceStarted) {
 }
 
 TEST_F(BackupStreamTest, RetriesUntilANodeStartsTheBackup) {
-  Script({FailsBecause(v1::ErrorDetail::NO_LEADER), FailsWith(RpcCode::kDeadlineExceeded), Part(""),
-          Part("x"), EndOfStream()});
+  Script({FailsBecause(v1::ErrorDetail::NO_LEADER), FailsWith(rpc::RpcCode::kDeadlineExceeded),
+          Part(""), Part("x"), EndOfStream()});
   BackupStream backup = client_->Backup();
   EXPECT_EQ(Drain(backup), "x |");
   EXPECT_EQ(transport_->sent.size(), 3U);
@@ -71,7 +71,7 @@ TEST_F(BackupStreamTest, RetriesUntilANodeStartsTheBackup) {
 
 TEST_F(BackupStreamTest, DoesNotRestartABrokenStream) {
   for (const Attempt& failure :
-       {FailsWith(RpcCode::kUnavailable), FailsBecause(v1::ErrorDetail::DRAINING)}) {
+       {FailsWith(rpc::RpcCode::kUnavailable), FailsBecause(v1::ErrorDetail::DRAINING)}) {
     Script({Part(""), Part("x"), failure, Part("y")});
     BackupStream backup = client_->Backup({.endpoint = "b:2"});
     const std::string end = "| unavailable: b:2: the backup was interrupted: as scripted";
@@ -79,7 +79,7 @@ TEST_F(BackupStreamTest, DoesNotRestartABrokenStream) {
     EXPECT_EQ(Drain(backup), end);
     EXPECT_EQ(backup.endpoint(), "b:2");
   }
-  Script({Part(""), FailsWith(RpcCode::kDataLoss)});
+  Script({Part(""), FailsWith(rpc::RpcCode::kDataLoss)});
   BackupStream damaged = client_->Backup();
   EXPECT_EQ(damaged.Next().error().kind, FailureKind::kServer);
 }
@@ -93,7 +93,7 @@ TEST_F(BackupStreamTest, FailsAfterTheClientIsClosed) {
 }
 
 TEST_F(BackupStreamTest, SuggestsUpgradingAnOlderNode) {
-  Script({FailsWith(RpcCode::kUnimplemented)});
+  Script({FailsWith(rpc::RpcCode::kUnimplemented)});
   BackupStream backup = client_->Backup();
   EXPECT_EQ(backup.Next().error().context,
             "a:1: this node's version does not support backups; upgrade it");

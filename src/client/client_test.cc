@@ -212,21 +212,21 @@ TEST(ClientOverGrpc, ReportsAnUnsentRequestAsNotApplied) {
 }
 
 TEST(ClientOverGrpc, ExplainsGrpcErrorMessages) {
-  const auto text = [](RpcCode code, const std::string& words) {
+  const auto text = [](rpc::RpcCode code, const std::string& words) {
     return AttemptOf({code, words}).text;
   };
-  EXPECT_EQ(text(RpcCode::kDeadlineExceeded, "Deadline Exceeded"),
+  EXPECT_EQ(text(rpc::RpcCode::kDeadlineExceeded, "Deadline Exceeded"),
             "timed out waiting for a response");
   const std::string unconnected = "failed to connect to all addresses; last error: ";
-  EXPECT_EQ(text(RpcCode::kUnavailable, unconnected + "Socket closed"),
+  EXPECT_EQ(text(rpc::RpcCode::kUnavailable, unconnected + "Socket closed"),
             unconnected + "Socket closed; the node may require TLS or a client certificate");
-  EXPECT_EQ(text(RpcCode::kUnavailable, unconnected + "wrong version number"),
+  EXPECT_EQ(text(rpc::RpcCode::kUnavailable, unconnected + "wrong version number"),
             unconnected + "wrong version number; the node does not use TLS");
 }
 
 TEST(ClientOverGrpc, ACallThatGetsNoAnswerMayHaveBeenSent) {
-  EXPECT_TRUE(AttemptOf({RpcCode::kDeadlineExceeded, "Deadline Exceeded"}).was_sent);
-  EXPECT_TRUE(AttemptOf({RpcCode::kUnavailable, "Socket closed"}).was_sent);
+  EXPECT_TRUE(AttemptOf({rpc::RpcCode::kDeadlineExceeded, "Deadline Exceeded"}).was_sent);
+  EXPECT_TRUE(AttemptOf({rpc::RpcCode::kUnavailable, "Socket closed"}).was_sent);
 }
 
 TEST(ClientOverGrpc, SendOnceReturnsTheTrailersAndDoesNotRetry) {
@@ -237,8 +237,8 @@ TEST(ClientOverGrpc, SendOnceReturnsTheTrailersAndDoesNotRetry) {
                                  .endpoint = node.address(),
                                  .timeout = std::chrono::minutes(1)};
   v1::OpenSessionResponse response;
-  const RpcStatus failed = SendOnce({}, outgoing, response);
-  EXPECT_EQ(failed.code, RpcCode::kUnavailable);
+  const rpc::RpcStatus failed = SendOnce({}, outgoing, response);
+  EXPECT_EQ(failed.code, rpc::RpcCode::kUnavailable);
   EXPECT_EQ(failed.message, "as scripted");
   EXPECT_EQ(TrailerOf(failed, "proof-bin"), proof);
   EXPECT_TRUE(SendOnce({}, outgoing, response).ok());
@@ -273,7 +273,7 @@ TEST(ClientOverGrpc, DistinguishesAPartialResponseFromNoResponse) {
         {.path = path, .endpoint = node.address(), .request = request, .timeout = timeout},
         [&landed](Attempt attempt) { landed.set_value(std::move(attempt)); });
     const Attempt attempt = landed.get_future().get();
-    EXPECT_EQ(attempt.code, RpcCode::kDeadlineExceeded) << attempt.text;
+    EXPECT_EQ(attempt.code, rpc::RpcCode::kDeadlineExceeded) << attempt.text;
     return attempt.has_begun;
   };
   v1::GetRequest get;

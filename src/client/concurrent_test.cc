@@ -101,7 +101,7 @@ class LossyNode final : public Transport, public Alarms {
     const std::pair id(request.request_id().session(), request.request_id().sequence());
     v1::PutResponse response;
     response.set_revision(results_.emplace(id, results_.size() + 1).first->second);
-    return ++answers_ % 3 == 0 ? FailsWith(RpcCode::kUnavailable) : Answer(response);
+    return ++answers_ % 3 == 0 ? FailsWith(rpc::RpcCode::kUnavailable) : Answer(response);
   }
 
   Workers& workers_;

@@ -63,10 +63,11 @@ void AnnotateTakeover(void*) {}
 
 using std::chrono::milliseconds;
 
-RpcStatus StatusOfCall(const grpc::Status& status, const grpc::ClientContext& context) {
+rpc::RpcStatus StatusOfCall(const grpc::Status& status, const grpc::ClientContext& context) {
   // A code that gRPC does not define must not wrap around to one that it does.
   const unsigned code = std::min(static_cast<unsigned>(status.error_code()), 255U);
-  RpcStatus converted{.code = static_cast<RpcCode>(code), .message = status.error_message()};
+  rpc::RpcStatus converted{.code = static_cast<rpc::RpcCode>(code),
+                           .message = status.error_message()};
   if (!status.ok()) {
     for (const auto& [name, value] : context.GetServerTrailingMetadata()) {
       converted.trailers.emplace_back(std::string(name.data(), name.size()),
@@ -91,7 +92,7 @@ std::uint64_t NumberOf(std::string_view text) {
   return number;
 }
 
-v1::ErrorDetail DetailOf(const RpcStatus& status) {
+v1::ErrorDetail DetailOf(const rpc::RpcStatus& status) {
   v1::ErrorDetail detail;
   v1::ErrorDetail::Reason reason = v1::ErrorDetail::REASON_UNSPECIFIED;
   if (v1::ErrorDetail::Reason_Parse(std::string(TrailerOf(status, "firn-reason")), &reason)) {
@@ -105,18 +106,18 @@ v1::ErrorDetail DetailOf(const RpcStatus& status) {
 
 // Only gRPC's message proves that a call never had a connection. Its peer() does not: that
 // may stay unresolved until the node answers.
-bool WasSent(const RpcStatus& status) {
-  return status.code != RpcCode::kUnavailable ||
+bool WasSent(const rpc::RpcStatus& status) {
+  return status.code != rpc::RpcCode::kUnavailable ||
          !HasCause(status.message, WireCause::kNeverConnected);
 }
 
 // Translates gRPC's error messages into actionable ones.
-void Explain(const RpcStatus& status, Attempt& attempt) {
+void Explain(const rpc::RpcStatus& status, Attempt& attempt) {
   const auto has = [&status](WireCause cause) { return HasCause(status.message, cause); };
-  if (attempt.code == RpcCode::kResourceExhausted && has(WireCause::kMessageTooLarge)) {
+  if (attempt.code == rpc::RpcCode::kResourceExhausted && has(WireCause::kMessageTooLarge)) {
     attempt.detail.set_reason(v1::ErrorDetail::REFUSED);  // The node never received it.
     attempt.text = "the request exceeds the node's size limit: " + attempt.text;
-  } else if (attempt.code == RpcCode::kDeadlineExceeded && has(WireCause::kDeadlinePassed)) {
+  } else if (attempt.code == rpc::RpcCode::kDeadlineExceeded && has(WireCause::kDeadlinePassed)) {
     attempt.text = "timed out waiting for a response";
   } else if (!attempt.was_sent && has(WireCause::kConnectionClosed)) {
     attempt.text += "; the node may require TLS or a client certificate";
@@ -134,7 +135,7 @@ gpr_timespec DeadlineAfter(std::chrono::milliseconds delay) {
 Attempt ReadResponse(const grpc::ByteBuffer& buffer) {
   std::vector<grpc::Slice> slices;
   if (!buffer.Dump(&slices).ok()) {
-    return {.code = RpcCode::kInternal, .text = "cannot read the response"};
+    return {.code = rpc::RpcCode::kInternal, .text = "cannot read the response"};
   }
   Attempt attempt;
   attempt.response.reserve(buffer.Length());
@@ -270,7 +271,7 @@ class StreamReactor final : public BidiReactor, public std::enable_shared_from_t
     tracked.reset();  // The callback may destroy the transport.
     end.is_end = status.ok();
     if (timed_out && !status.ok()) {
-      end = {.code = RpcCode::kDeadlineExceeded, .text = "timed out reading from the stream"};
+      end = {.code = rpc::RpcCode::kDeadlineExceeded, .text = "timed out reading from the stream"};
     }
     bool is_awaited = false;
     {
@@ -526,8 +527,8 @@ std::shared_ptr<Transport> MakeGrpcTransport(const ClientOptions& options) {
 
 std::shared_ptr<Alarms> MakeGrpcAlarms() { return std::make_shared<GrpcAlarms>(); }
 
-RpcStatus SendOnce(const TlsOptions& tls, const OutgoingRequest& outgoing,
-                   google::protobuf::MessageLite& response) {
+rpc::RpcStatus SendOnce(const TlsOptions& tls, const OutgoingRequest& outgoing,
+                        google::protobuf::MessageLite& response) {
   grpc::GenericStub stub(
       grpc::CreateCustomChannel(outgoing.endpoint, CredentialsFor(tls), DirectChannelArguments()));
   grpc::CompletionQueue queue;
@@ -550,13 +551,13 @@ RpcStatus SendOnce(const TlsOptions& tls, const OutgoingRequest& outgoing,
     return StatusOfCall(status, context);
   }
   const Attempt read = ReadResponse(received);
-  if (read.code != RpcCode::kOk || !response.ParseFromString(read.response)) {
-    return {.code = RpcCode::kInternal, .message = "malformed response"};
+  if (read.code != rpc::RpcCode::kOk || !response.ParseFromString(read.response)) {
+    return {.code = rpc::RpcCode::kInternal, .message = "malformed response"};
   }
   return {};
 }
 
-std::string_view TrailerOf(const RpcStatus& status, std::string_view name) {
+std::string_view TrailerOf(const rpc::RpcStatus& status, std::string_view name) {
   for (const auto& [each, value] : status.trailers) {
     if (each == name) {
       return value;
@@ -565,7 +566,7 @@ std::string_view TrailerOf(const RpcStatus& status, std::string_view name) {
   return {};
 }
 
-Attempt AttemptOf(const RpcStatus& status) {
+Attempt AttemptOf(const rpc::RpcStatus& status) {
   Attempt attempt{.code = status.code};
   if (!status.ok()) {
     attempt.text = status.message;
@@ -579,12 +580,12 @@ Attempt AttemptOf(const RpcStatus& status) {
 void CaptureGrpcLog() {
 #if GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR < 65
   gpr_set_log_function([](gpr_log_func_args* line) {
-    server::Log(line->severity == GPR_LOG_SEVERITY_ERROR ? server::LogLevel::kWarning
-                                                         : server::LogLevel::kInfo,
-                "grpc", {{"what", line->message}});
+    net::Log(
+        line->severity == GPR_LOG_SEVERITY_ERROR ? net::LogLevel::kWarning : net::LogLevel::kInfo,
+        "grpc", {{"what", line->message}});
   });
 #else
-  server::CaptureLibraryLog();  // Later releases log through Abseil.
+  rpc::CaptureLibraryLog();  // Later releases log through Abseil.
 #endif
 }
 

@@ -19,14 +19,14 @@ std::shared_ptr<Alarms> MakeGrpcAlarms();
 
 // Makes one blocking call on a channel of its own. A channel that was opened while the node was
 // down would wait out gRPC's backoff, and the host name may resolve differently by now.
-RpcStatus SendOnce(const TlsOptions& tls, const OutgoingRequest& outgoing,
-                   google::protobuf::MessageLite& response);
+rpc::RpcStatus SendOnce(const TlsOptions& tls, const OutgoingRequest& outgoing,
+                        google::protobuf::MessageLite& response);
 
 // Returns "" if there is no such trailer.
-std::string_view TrailerOf(const RpcStatus& status, std::string_view name);
+std::string_view TrailerOf(const rpc::RpcStatus& status, std::string_view name);
 
 // Converts a finished call's status and trailers.
-Attempt AttemptOf(const RpcStatus& status);
+Attempt AttemptOf(const rpc::RpcStatus& status);
 
 // Sends gRPC's own messages to the server log, for the rest of the process.
 void CaptureGrpcLog();

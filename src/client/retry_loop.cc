@@ -134,7 +134,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
       endpoint_ = attempt.endpoint;
     }
     RecordAttempt(attempt);
-    if (attempt.code == RpcCode::kOk) {
+    if (attempt.code == rpc::RpcCode::kOk) {
       if (spec_.options.endpoint.empty()) {
         const MutexLock lock(retry_loop_.mutex_);
         retry_loop_.endpoints_.OnSuccess(endpoint_);
@@ -169,7 +169,7 @@ class RetryLoop::Call : public std::enable_shared_from_this<Call> {
 
   // Records the attempt's timeout and reachability information.
   void RecordAttempt(const Attempt& attempt) {
-    const bool timed_out = attempt.code == RpcCode::kDeadlineExceeded;
+    const bool timed_out = attempt.code == rpc::RpcCode::kDeadlineExceeded;
     timeouts_ += timed_out && !may_forward_ ? 1 : 0;
     answer_is_slow_ = timed_out && attempt.has_begun;
     const MutexLock lock(retry_loop_.mutex_);

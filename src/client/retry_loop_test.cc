@@ -94,7 +94,8 @@ TEST_F(CallerTest, BacksOffInARedirectLoop) {
 
 TEST_F(CallerTest, RotatesEndpointsWhileThereIsNoLeader) {
   Script({FailsBecause(Detail::NO_LEADER), FailsBecause(Detail::NO_LEADER),
-          FailsWith(RpcCode::kUnavailable), FailsBecause(Detail::DRAINING), Answer(Found("v"))});
+          FailsWith(rpc::RpcCode::kUnavailable), FailsBecause(Detail::DRAINING),
+          Answer(Found("v"))});
   EXPECT_EQ(client().Get("k").value(), "v");
   EXPECT_EQ(Asked(), (Nodes{"a:1", "b:2", "c:3", "a:1", "b:2"}));
   ASSERT_EQ(alarms_->delays.size(), 4U);
@@ -105,7 +106,7 @@ TEST_F(CallerTest, RotatesEndpointsWhileThereIsNoLeader) {
 
 TEST_F(CallerTest, FailsOverWhenTheLeaderDies) {
   Script({FailsBecause(Detail::NOT_LEADER, "x:9"), Answer(Found("1")),
-          FailsWith(RpcCode::kUnavailable), Answer(Found("2"))});
+          FailsWith(rpc::RpcCode::kUnavailable), Answer(Found("2"))});
   EXPECT_EQ(client().Get("k").value(), "1");
   EXPECT_EQ(client().Get("k").value(), "2");
   EXPECT_EQ(Asked(), (Nodes{"a:1", "x:9", "x:9", "a:1"}));
@@ -128,7 +129,7 @@ TEST_F(CallerTest, TimeoutDoesNotHideTheOverloadReason) {
   full.text = "the disk is full";
   Script({Answer(Session(7)), full});
   for (int i = 0; i < 1000; ++i) {
-    transport_->script.push_back(FailsWith(RpcCode::kDeadlineExceeded));
+    transport_->script.push_back(FailsWith(rpc::RpcCode::kDeadlineExceeded));
   }
   const Reply<std::uint64_t> reply = client().Put("k", "v");
   ASSERT_FALSE(reply);
@@ -147,7 +148,7 @@ TEST_F(CallerTest, CapsAnAttemptByItsTimeoutAndTheDeadline) {
 
 TEST_F(CallerTest, ExtendsTheTimeoutForALargeRequest) {
   options_.timeout = milliseconds(60'000);
-  Script({Answer(Session(7)), FailsWith(RpcCode::kDeadlineExceeded), Answer(Written(5))});
+  Script({Answer(Session(7)), FailsWith(rpc::RpcCode::kDeadlineExceeded), Answer(Written(5))});
   EXPECT_EQ(client().Put("k", std::string(std::size_t{15} << 20, 'v')).value(), 5U);
   EXPECT_GT(transport_->sent[1].timeout, milliseconds(17'000));
   EXPECT_GT(transport_->sent[2].timeout, milliseconds(34'000));  // Doubled for a slow link.
@@ -155,7 +156,7 @@ TEST_F(CallerTest, ExtendsTheTimeoutForALargeRequest) {
 
 TEST_F(CallerTest, UsesTheFullDeadlineAfterAPartialResponse) {
   options_.timeout = milliseconds(60'000);
-  Attempt late = FailsWith(RpcCode::kDeadlineExceeded);
+  Attempt late = FailsWith(rpc::RpcCode::kDeadlineExceeded);
   Script({late, late, Answer(Found("v"))});
   transport_->script[1].has_begun = true;
   EXPECT_EQ(client().Get("k").value(), "v");
@@ -186,7 +187,7 @@ TEST_F(CallerTest, HugeRetryHintDoesNotOutlastTheCall) {
 
 TEST_F(CallerTest, RetriesAWriteWithTheSameId) {
   Script({Answer(Session(7)), FailsBecause(Detail::OUTCOME_UNKNOWN),
-          FailsWith(RpcCode::kDeadlineExceeded), FailsBecause(Detail::NODE_STOPPED),
+          FailsWith(rpc::RpcCode::kDeadlineExceeded), FailsBecause(Detail::NODE_STOPPED),
           Answer(Written(5)), Answer(Written(6))});
   EXPECT_EQ(client().Put("k", "v").value(), 5U);
   EXPECT_EQ(client().Put("k", "w").value(), 6U);
@@ -207,7 +208,7 @@ TEST_F(CallerTest, DoesNotRetryAnAmbiguousWriteWithoutId) {
 }
 
 TEST_F(CallerTest, DoesNotRetryAnAmbiguousMembershipChange) {
-  Script({FailsBecause(Detail::NO_LEADER), FailsWith(RpcCode::kUnavailable)});
+  Script({FailsBecause(Detail::NO_LEADER), FailsWith(rpc::RpcCode::kUnavailable)});
   v1::RemoveMemberRequest request;
   request.set_node_id(3);
   EXPECT_EQ(client().Call(request).error().kind, FailureKind::kUnknownOutcome);
@@ -226,13 +227,14 @@ TEST_F(CallerTest, RetriesAnUnsentMembershipChange) {
 
 // Nodes may differ in what they allow.
 TEST_F(CallerTest, AmbiguousWriteStaysUnknownAfterALaterRejection) {
-  for (const RpcCode code : {RpcCode::kInvalidArgument, RpcCode::kPermissionDenied}) {
+  for (const rpc::RpcCode code :
+       {rpc::RpcCode::kInvalidArgument, rpc::RpcCode::kPermissionDenied}) {
     client_.reset();
-    Script({Answer(Session(7)), FailsWith(RpcCode::kUnavailable), FailsWith(code)});
+    Script({Answer(Session(7)), FailsWith(rpc::RpcCode::kUnavailable), FailsWith(code)});
     EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
   }
   client_.reset();
-  Script({Answer(Session(7)), FailsWith(RpcCode::kUnavailable),
+  Script({Answer(Session(7)), FailsWith(rpc::RpcCode::kUnavailable),
           FailsBecause(Detail::NOT_LEADER, "x:9")});
   v1::PutRequest request;
   EXPECT_EQ(client().Call(request, {.endpoint = "a:1"}).error().kind, FailureKind::kUnknownOutcome);
@@ -260,7 +262,7 @@ TEST_F(CallerTest, KeepsRetryingWhileAnyNodeIsReachable) {
 }
 
 TEST_F(CallerTest, AmbiguousWriteTimesOutWithUnknownOutcome) {
-  Script({Answer(Session(7)), FailsWith(RpcCode::kUnavailable)});
+  Script({Answer(Session(7)), FailsWith(rpc::RpcCode::kUnavailable)});
   for (int i = 0; i < 1000; ++i) {
     transport_->script.push_back(FailsBecause(Detail::NO_LEADER));
   }
@@ -276,7 +278,7 @@ TEST_F(CallerTest, RenewsAnExpiredSessionIfNothingWasApplied) {
 }
 
 TEST_F(CallerTest, NeverRetriesAnAmbiguousWriteInANewSession) {
-  Script({Answer(Session(7)), FailsWith(RpcCode::kUnavailable),
+  Script({Answer(Session(7)), FailsWith(rpc::RpcCode::kUnavailable),
           FailsBecause(Detail::SESSION_EXPIRED)});
   EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
   Script({Answer(Session(8)), Answer(Written(5))});
@@ -298,21 +300,21 @@ TEST_F(CallerTest, ReportsAForgottenResultAsUnknownOutcome) {
 }
 
 TEST_F(CallerTest, RetriesUntilASessionOpens) {
-  Script({FailsBecause(Detail::NO_LEADER), FailsWith(RpcCode::kUnavailable), Answer(Session(7)),
-          Answer(Written(5))});
+  Script({FailsBecause(Detail::NO_LEADER), FailsWith(rpc::RpcCode::kUnavailable),
+          Answer(Session(7)), Answer(Written(5))});
   EXPECT_EQ(client().Put("k", "v").value(), 5U);
   EXPECT_EQ(Asked(), (Nodes{"a:1", "b:2", "c:3", "c:3"}));
 }
 
 TEST_F(CallerTest, ANodeWithoutSessionsIsReported) {
-  Script({FailsWith(RpcCode::kUnimplemented)});
+  Script({FailsWith(rpc::RpcCode::kUnimplemented)});
   EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kInvalid);
 }
 
 TEST_F(CallerTest, DoesNotRetryPermanentErrors) {
-  for (const auto& [code, kind] : {std::pair(RpcCode::kInvalidArgument, FailureKind::kInvalid),
-                                   std::pair(RpcCode::kUnauthenticated, FailureKind::kRefused),
-                                   std::pair(RpcCode::kDataLoss, FailureKind::kServer)}) {
+  for (const auto& [code, kind] : {std::pair(rpc::RpcCode::kInvalidArgument, FailureKind::kInvalid),
+                                   std::pair(rpc::RpcCode::kUnauthenticated, FailureKind::kRefused),
+                                   std::pair(rpc::RpcCode::kDataLoss, FailureKind::kServer)}) {
     Script({FailsWith(code)});
     EXPECT_EQ(client().Get("k").error().kind, kind);
   }
@@ -322,7 +324,7 @@ TEST_F(CallerTest, DoesNotRetryPermanentErrors) {
 }
 
 TEST_F(CallerTest, FailsOnAMalformedResponse) {
-  Script({{.code = RpcCode::kOk, .response = "\xff\xff"}});
+  Script({{.code = rpc::RpcCode::kOk, .response = "\xff\xff"}});
   EXPECT_EQ(client().Get("k").error().kind, FailureKind::kServer);
 }
 
@@ -349,7 +351,7 @@ TEST_F(CallerTest, PinnedWriteOpensItsSessionOnTheSameNode) {
 
 TEST_F(CallerTest, AllowsForwardingOnlyAfterDirectAttemptsFail) {
   for (int i = 0; i < 4; ++i) {
-    transport_->script.push_back(FailsWith(RpcCode::kUnavailable));
+    transport_->script.push_back(FailsWith(rpc::RpcCode::kUnavailable));
   }
   transport_->script.push_back(Answer(Found("v")));
   EXPECT_EQ(client().Get("k").value(), "v");
@@ -365,7 +367,7 @@ TEST_F(CallerTest, UsesAShortTimeoutForForwardedAttempts) {
   Script({Answer(Session(7))});
   for (int i = 0; i < 7; ++i) {
     transport_->script.push_back(
-        FailsWith(i % 4 == 3 ? RpcCode::kDeadlineExceeded : RpcCode::kUnavailable));
+        FailsWith(i % 4 == 3 ? rpc::RpcCode::kDeadlineExceeded : rpc::RpcCode::kUnavailable));
   }
   transport_->script.push_back(Answer(Written(5)));
   EXPECT_EQ(client().Put("k", "v").value(), 5U);

@@ -8,28 +8,29 @@ namespace {
 // Handles a status without a reason from the node. Errors from gRPC itself, such as a broken
 // connection or memory exhaustion, do not reveal what the node did. Only errors that blame the
 // request or the client guarantee that nothing was applied.
-Diagnosis DiagnoseBareStatus(RpcCode code) {
+Diagnosis DiagnoseBareStatus(rpc::RpcCode code) {
   switch (code) {
-    case RpcCode::kUnavailable:
-    case RpcCode::kDeadlineExceeded:
-    case RpcCode::kCancelled:
-    case RpcCode::kInternal:  // Includes stream resets.
-    case RpcCode::kUnknown:
+    case rpc::RpcCode::kUnavailable:
+    case rpc::RpcCode::kDeadlineExceeded:
+    case rpc::RpcCode::kCancelled:
+    case rpc::RpcCode::kInternal:  // Includes stream resets.
+    case rpc::RpcCode::kUnknown:
       return {
           .remedy = Remedy::kTryNextNode, .maybe_applied = true, .kind = FailureKind::kUnavailable};
-    case RpcCode::kInvalidArgument:
-    case RpcCode::kOutOfRange:
-    case RpcCode::kUnimplemented: return {.kind = FailureKind::kInvalid};
-    case RpcCode::kResourceExhausted:
+    case rpc::RpcCode::kInvalidArgument:
+    case rpc::RpcCode::kOutOfRange:
+    case rpc::RpcCode::kUnimplemented: return {.kind = FailureKind::kInvalid};
+    case rpc::RpcCode::kResourceExhausted:
       return {.remedy = Remedy::kRetrySameNode,
               .maybe_applied = true,
               .kind = FailureKind::kUnavailable};
-    case RpcCode::kPermissionDenied:
-    case RpcCode::kUnauthenticated: return {.kind = FailureKind::kRefused};
-    case RpcCode::kFailedPrecondition:
-    case RpcCode::kNotFound:
-    case RpcCode::kAlreadyExists: return {.maybe_applied = true, .kind = FailureKind::kRefused};
-    case RpcCode::kAborted: return {.kind = FailureKind::kScanExpired};
+    case rpc::RpcCode::kPermissionDenied:
+    case rpc::RpcCode::kUnauthenticated: return {.kind = FailureKind::kRefused};
+    case rpc::RpcCode::kFailedPrecondition:
+    case rpc::RpcCode::kNotFound:
+    case rpc::RpcCode::kAlreadyExists:
+      return {.maybe_applied = true, .kind = FailureKind::kRefused};
+    case rpc::RpcCode::kAborted: return {.kind = FailureKind::kScanExpired};
     default: return {.maybe_applied = true, .kind = FailureKind::kServer};
   }
 }

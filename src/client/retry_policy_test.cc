@@ -26,15 +26,15 @@ TEST(Diagnosis, OnlyExplicitRejectionsCountAsNotApplied) {
 
 // When a node runs low on memory, gRPC may abort any call, even one that has committed.
 TEST(Diagnosis, BareStatusCountsAsNotAppliedOnlyForRequestErrors) {
-  for (int code = 1; code <= static_cast<int>(RpcCode::kUnauthenticated); ++code) {
-    const auto status = static_cast<RpcCode>(code);
+  for (int code = 1; code <= static_cast<int>(rpc::RpcCode::kUnauthenticated); ++code) {
+    const auto status = static_cast<rpc::RpcCode>(code);
     const bool is_fault_of_request =
-        status == RpcCode::kInvalidArgument || status == RpcCode::kOutOfRange ||
-        status == RpcCode::kUnimplemented || status == RpcCode::kPermissionDenied ||
-        status == RpcCode::kUnauthenticated || status == RpcCode::kAborted;
+        status == rpc::RpcCode::kInvalidArgument || status == rpc::RpcCode::kOutOfRange ||
+        status == rpc::RpcCode::kUnimplemented || status == rpc::RpcCode::kPermissionDenied ||
+        status == rpc::RpcCode::kUnauthenticated || status == rpc::RpcCode::kAborted;
     EXPECT_EQ(Diagnose(FailsWith(status)).maybe_applied, !is_fault_of_request) << code;
   }
-  EXPECT_EQ(Diagnose(FailsWith(RpcCode::kResourceExhausted)).remedy, Remedy::kRetrySameNode);
+  EXPECT_EQ(Diagnose(FailsWith(rpc::RpcCode::kResourceExhausted)).remedy, Remedy::kRetrySameNode);
 }
 
 TEST(Diagnosis, UnsentRequestWasNotApplied) {
@@ -49,7 +49,7 @@ TEST(Diagnosis, RedirectsOnlyIfALeaderIsNamed) {
 
 TEST(Diagnosis, UnknownReasonsFallBackToTheStatusCode) {
   Attempt attempt = FailsBecause(static_cast<Detail::Reason>(99));
-  attempt.code = RpcCode::kInvalidArgument;
+  attempt.code = rpc::RpcCode::kInvalidArgument;
   EXPECT_EQ(Diagnose(attempt), (Diagnosis{.kind = FailureKind::kInvalid}));
 }
 

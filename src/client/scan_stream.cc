@@ -17,7 +17,7 @@ namespace firn::client {
 namespace {
 
 Attempt Broken(const std::string& why) {
-  return {.code = RpcCode::kAborted,
+  return {.code = rpc::RpcCode::kAborted,
           .text = "the scan was interrupted: " + why + "; restart the scan"};
 }
 
@@ -61,7 +61,7 @@ void ScanStream::Read(const OutgoingRequest& outgoing, std::function<void(Attemp
     stream_ = retry_loop_->transport().Open(std::move(opening));
   }
   stream_->Read(outgoing.timeout, [this, done = std::move(done)](Attempt attempt) {
-    if (attempt.code != RpcCode::kOk) {
+    if (attempt.code != rpc::RpcCode::kOk) {
       stream_.reset();
       attempt = OnStreamError(std::move(attempt));
     } else {

@@ -75,7 +75,7 @@ TEST_F(ScanStreamTest, EmptyScanEndsImmediately) {
 }
 
 TEST_F(ScanStreamTest, RetriesUntilTheFirstPageArrives) {
-  Script({FailsBecause(Detail::NO_LEADER), FailsWith(RpcCode::kUnavailable), Page({"a"}),
+  Script({FailsBecause(Detail::NO_LEADER), FailsWith(rpc::RpcCode::kUnavailable), Page({"a"}),
           EndOfStream()});
   ScanStream stream = Open();
   EXPECT_EQ(Drain(stream), "a |");
@@ -85,7 +85,7 @@ TEST_F(ScanStreamTest, RetriesUntilTheFirstPageArrives) {
 }
 
 TEST_F(ScanStreamTest, ReportsScanExpiredWhenTheStreamBreaks) {
-  Script({Page({"a", "b"}), FailsWith(RpcCode::kUnavailable)});
+  Script({Page({"a", "b"}), FailsWith(rpc::RpcCode::kUnavailable)});
   ScanStream stream = Open();
   const std::string end =
       "| scan expired: a:1: the scan was interrupted: as scripted; restart the scan";
@@ -97,7 +97,7 @@ TEST_F(ScanStreamTest, ReportsScanExpiredWhenTheStreamBreaks) {
 TEST_F(ScanStreamTest, ResumesAfterTheLastEntryIfAllowed) {
   scan_.set_start("a");
   scan_.set_end("x");
-  Script({Page({"a", "b"}), FailsWith(RpcCode::kUnavailable), FailsBecause(Detail::DRAINING),
+  Script({Page({"a", "b"}), FailsWith(rpc::RpcCode::kUnavailable), FailsBecause(Detail::DRAINING),
           Page({"c"}), EndOfStream()});
   ScanStream stream = Open({.may_change_state = true});
   EXPECT_EQ(Drain(stream), "a b c |");
@@ -110,7 +110,7 @@ TEST_F(ScanStreamTest, ResumesAfterTheLastEntryIfAllowed) {
 
 TEST_F(ScanStreamTest, ResumesAReverseScan) {
   scan_.set_reverse(true);
-  Script({Page({"d", "c"}), FailsWith(RpcCode::kCancelled), Page({"b"}), EndOfStream()});
+  Script({Page({"d", "c"}), FailsWith(rpc::RpcCode::kCancelled), Page({"b"}), EndOfStream()});
   ScanStream stream = Open({.may_change_state = true});
   EXPECT_EQ(Drain(stream), "d c b |");
   EXPECT_EQ(Sent(1).start(), "");
@@ -118,10 +118,10 @@ TEST_F(ScanStreamTest, ResumesAReverseScan) {
 }
 
 TEST_F(ScanStreamTest, ReportsPermanentErrorsUnchanged) {
-  Script({FailsWith(RpcCode::kInvalidArgument)});
+  Script({FailsWith(rpc::RpcCode::kInvalidArgument)});
   ScanStream refused = Open();
   EXPECT_EQ(refused.Next().error().kind, FailureKind::kInvalid);
-  Script({Page({"a"}), FailsWith(RpcCode::kDataLoss)});
+  Script({Page({"a"}), FailsWith(rpc::RpcCode::kDataLoss)});
   ScanStream damaged = Open({.may_change_state = true});
   EXPECT_EQ(Drain(damaged), "a | server failure: a:1: as scripted");
 }
@@ -133,7 +133,7 @@ TEST_F(ScanStreamTest, FailsOnAMalformedPage) {
 }
 
 TEST_F(ScanStreamTest, GivesUpWhenNoNodeAnswersInTime) {
-  std::vector<Attempt> script(200, FailsWith(RpcCode::kUnavailable));
+  std::vector<Attempt> script(200, FailsWith(rpc::RpcCode::kUnavailable));
   Script(script);
   ScanStream stream = Open({.timeout = milliseconds(1'000)});
   EXPECT_EQ(stream.Next().error().kind, FailureKind::kUnavailable);
@@ -155,7 +155,7 @@ TEST_F(ScanStreamTest, OnlyRetryableReadsUseTheAttemptTimeout) {
 }
 
 TEST_F(ScanStreamTest, UsesOnlyThePinnedEndpoint) {
-  Script({FailsWith(RpcCode::kUnavailable), Page({"a"}), EndOfStream()});
+  Script({FailsWith(rpc::RpcCode::kUnavailable), Page({"a"}), EndOfStream()});
   ScanStream stream = Open({.endpoint = "b:2"});
   EXPECT_EQ(Drain(stream), "a |");
   EXPECT_EQ(transport_->sent[0].endpoint, "b:2");

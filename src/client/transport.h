@@ -17,12 +17,9 @@
 
 namespace firn::client {
 
-using server::RpcCode;
-using server::RpcStatus;
-
 // The result of sending a request to a node once.
 struct Attempt {
-  RpcCode code = RpcCode::kOk;
+  rpc::RpcCode code = rpc::RpcCode::kOk;
   std::string text{};        // Error message.
   v1::ErrorDetail detail{};  // Set if the node gave a reason for the failure.
   std::string response{};    // Set on success.

@@ -16,23 +16,23 @@
 namespace firn::client {
 
 inline Attempt Answer(const google::protobuf::MessageLite& response) {
-  return {.code = RpcCode::kOk, .response = response.SerializeAsString()};
+  return {.code = rpc::RpcCode::kOk, .response = response.SerializeAsString()};
 }
 
 inline Attempt FailsBecause(v1::ErrorDetail::Reason reason, const std::string& leader = "",
                             std::uint64_t retry_after_ms = 0) {
-  Attempt attempt{.code = RpcCode::kUnavailable, .text = "as scripted"};
+  Attempt attempt{.code = rpc::RpcCode::kUnavailable, .text = "as scripted"};
   attempt.detail.set_reason(reason);
   attempt.detail.set_leader_address(leader);
   attempt.detail.set_retry_after_ms(retry_after_ms);
   return attempt;
 }
 
-inline Attempt FailsWith(RpcCode code) { return {.code = code, .text = "as scripted"}; }
+inline Attempt FailsWith(rpc::RpcCode code) { return {.code = code, .text = "as scripted"}; }
 
 // An attempt that was never sent because the node was unreachable.
 inline Attempt Unreachable() {
-  Attempt attempt = FailsWith(RpcCode::kUnavailable);
+  Attempt attempt = FailsWith(rpc::RpcCode::kUnavailable);
   attempt.was_sent = false;
   return attempt;
 }
@@ -77,7 +77,7 @@ class ScriptedTransport final : public Transport {
   }
   void CancelAll() override {
     for (auto& done : std::exchange(waiting, {})) {
-      done(FailsWith(RpcCode::kCancelled));
+      done(FailsWith(rpc::RpcCode::kCancelled));
     }
   }
 

@@ -9,7 +9,7 @@
 #include "cluster/name_value_lines.h"
 #include "env/posix_file_system.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -40,4 +40,4 @@ Result<void> WriteAddressesFile(const std::string& directory, const ServerAddres
   return stored && *stored == text ? Result<void>() : ReplaceFile(path, text);
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -9,10 +9,10 @@
 #include "cluster/server_addresses.h"
 #include "firn/result.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 // Reads ADDRESSES, or failing that, the addresses in JOIN. Missing entries are empty.
 Result<ServerAddresses> FormerAddresses(const std::string& directory);
 Result<void> WriteAddressesFile(const std::string& directory, const ServerAddresses& addresses);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

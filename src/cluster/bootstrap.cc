@@ -24,7 +24,7 @@
 #include "replica/types/identity.h"
 #include "replica/types/member_addresses.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -177,7 +177,7 @@ Error Bootstrapper::RejectUntilStopped(const std::string& caller) {
            ? "restart with --join and a member's client address"
            : "remove the member, add it again and restart with --initial-cluster-state existing") +
       (etcd_ == nullptr ? "" : " and without etcd's outdated files");
-  Log(LogLevel::kError, "refusing to create a new cluster", {{"why", why}});
+  net::Log(net::LogLevel::kError, "refusing to create a new cluster", {{"why", why}});
   if (const Result<void> opened = StartPreJoinService(why); !opened) {
     return opened.error();
   }
@@ -190,7 +190,7 @@ Error Bootstrapper::RejectUntilStopped(const std::string& caller) {
 Result<BootstrapResult> Bootstrapper::Discover(const std::string& join_list) {
   list_ = SplitAddresses(join_list);
   FIRN_TRY_ASSIGN(const auto others, ClusterClient::Make(setup_.local, list_));
-  Log(LogLevel::kInfo, "joining a cluster", {{"through", join_list}});
+  net::Log(net::LogLevel::kInfo, "joining a cluster", {{"through", join_list}});
   if (list_.size() > 1) {  // Other listed nodes may probe this one first.
     FIRN_TRY(StartPreJoinService("contacting " + join_list));
   }
@@ -212,12 +212,13 @@ Result<BootstrapResult> Bootstrapper::Discover(const std::string& join_list) {
         FIRN_TRY(DeleteJoinFile(config_.data));
         return founded;
       }
-      Log(LogLevel::kError, "refusing to create a new cluster",
+      net::Log(
+          net::LogLevel::kError, "refusing to create a new cluster",
           {{"why", caller + " considers this node a member: its disk is lost or not mounted"}});
     }
     if (has_timed_out && !std::exchange(has_warned, true)) {
-      Log(LogLevel::kWarning, "no cluster member found yet: check --join",
-          {{"met", Describe(probes)}});
+      net::Log(net::LogLevel::kWarning, "no cluster member found yet: check --join",
+               {{"met", Describe(probes)}});
     }
     FIRN_TRY(StartPreJoinService("waiting for a cluster member at " + join_list));
     if (!others.Pause()) {
@@ -290,7 +291,7 @@ Result<BootstrapResult> Bootstrapper::RunWithPeerUrls(const std::optional<JoinAt
     attempt_.defers_to = earlier->defers_to;
   }
   FIRN_TRY(WriteJoinFile(config_.data, attempt_));
-  Log(LogLevel::kInfo, "joining a cluster", {{"through", attempt_.join_list}});
+  net::Log(net::LogLevel::kInfo, "joining a cluster", {{"through", attempt_.join_list}});
   return DiscoverPeers();
 }
 
@@ -323,7 +324,7 @@ Result<BootstrapResult> Bootstrapper::DiscoverPeers() {
     if (now - warned_at >= (why == warned ? std::chrono::minutes(1) : kDiscoveryTimeout)) {
       warned_at = now;
       warned = why;
-      Log(LogLevel::kWarning, "not in a cluster yet", {{"why", why}});
+      net::Log(net::LogLevel::kWarning, "not in a cluster yet", {{"why", why}});
     }
   }
   return Error{ErrorCode::kClosed, "stopped before joining " + attempt_.join_list};
@@ -414,4 +415,4 @@ Result<BootstrapResult> Bootstrap(const BootstrapOptions& setup) {
   return result;
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

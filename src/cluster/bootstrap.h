@@ -20,7 +20,7 @@
 #include "replica/node/node_directory.h"
 #include "replica/types/identity.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 struct BootstrapResult {
   Identity identity;
@@ -52,4 +52,4 @@ struct BootstrapOptions {
 // the cluster rejects the node, or an error from CreateNode.
 Result<BootstrapResult> Bootstrap(const BootstrapOptions& setup);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

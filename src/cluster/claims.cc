@@ -11,7 +11,7 @@
 #include "net/log.h"
 #include "replica/node/node_directory.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -52,13 +52,14 @@ void RecordClaim(const ClusterSettings& config, const std::string& by,
   }
   const std::string rejoin =
       config.acts_as_etcd ? " and add the member again" : " and start it with --join";
-  Log(LogLevel::kError, "rejecting all requests",
+  net::Log(
+      net::LogLevel::kError, "rejecting all requests",
       {{"why", by + " considers this node a member: if this node lost its disk, stop it, empty " +
                    FolderToDiscard(data) + rejoin +
                    "; otherwise remove it from that cluster and restart it"}});
   if (const Result<void> noted = ReplaceFile(JoinPath(data, kClaimFileName), by); !noted) {
-    Log(LogLevel::kWarning, "cannot persist the claim for the next startup",
-        {{"why", noted.error().context}});
+    net::Log(net::LogLevel::kWarning, "cannot persist the claim for the next startup",
+             {{"why", noted.error().context}});
   }
 }
 
@@ -77,4 +78,4 @@ Result<void> RecheckClaim(const LocalNode& node, PeerTransportConfig peer_config
   return {};
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -14,7 +14,7 @@
 #include "firn/result.h"
 #include "peer/peer_transport.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 // How long a node listens for former peers. The short time covers two connect intervals and a
 // handshake; the long one also covers older releases, which redial once a second.
@@ -35,4 +35,4 @@ void RecordClaim(const ClusterSettings& config, const std::string& by,
 Result<void> RecheckClaim(const LocalNode& node, PeerTransportConfig peer_config,
                           const ClaimHandler& on_claim);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

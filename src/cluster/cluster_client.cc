@@ -14,7 +14,7 @@
 #include "net/log.h"
 #include "rpc/rpc_status.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -23,9 +23,9 @@ constexpr std::chrono::milliseconds kProbeTimeout{1'000};
 constexpr std::chrono::milliseconds kRetry{200};
 
 // Whether the code may mean a failed connection or a timeout rather than a server's reply.
-bool IsUnreachable(RpcCode code) {
-  return code == RpcCode::kUnavailable || code == RpcCode::kDeadlineExceeded ||
-         code == RpcCode::kCancelled;
+bool IsUnreachable(rpc::RpcCode code) {
+  return code == rpc::RpcCode::kUnavailable || code == rpc::RpcCode::kDeadlineExceeded ||
+         code == rpc::RpcCode::kCancelled;
 }
 
 // Returns the CA files for other servers' client ports. If there are none, the system's apply.
@@ -88,7 +88,7 @@ bool ClusterClient::Pause() const {
 
 Result<v1::GetStatusResponse> ClusterClient::Probe(const std::string& endpoint) const {
   v1::GetStatusResponse response;
-  const RpcStatus status =
+  const rpc::RpcStatus status =
       client::SendOnce(tls_,
                        {.path = client::MethodOf<v1::GetStatusRequest>::kInfo.path,
                         .endpoint = endpoint,
@@ -117,8 +117,8 @@ auto ClusterClient::Retry(bool retry_refusals, const Attempt& attempt) const
       return Error{ErrorCode::kInvalidArgument, error.context};
     }
     if (std::exchange(reported, error.context) != error.context) {  // Do not log repeats.
-      Log(retry_refusals ? LogLevel::kInfo : LogLevel::kWarning, "retrying membership change",
-          {{"answer", error.context}});
+      net::Log(retry_refusals ? net::LogLevel::kInfo : net::LogLevel::kWarning,
+               "retrying membership change", {{"answer", error.context}});
     }
     if (!Pause()) {
       return Error{ErrorCode::kClosed,
@@ -168,7 +168,7 @@ Result<v1::AddMemberResponse> ClusterClient::SendWithToken(
   std::string problem;
   for (const std::string& endpoint : endpoints_) {
     v1::AddMemberResponse response;
-    const RpcStatus status =
+    const rpc::RpcStatus status =
         client::SendOnce(tls_,
                          {.path = client::MethodOf<v1::AddMemberRequest>::kInfo.path,
                           .endpoint = endpoint,
@@ -224,4 +224,4 @@ Result<void> ClusterClient::RemoveMember(NodeId node) const {
   return {};
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -16,7 +16,7 @@
 #include "firn/v1/cluster.pb.h"
 #include "raft/types.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 class ClusterClient {
  public:
@@ -63,4 +63,4 @@ class ClusterClient {
   std::unique_ptr<client::Client> client_;  // For calls to the leader.
 };
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -8,7 +8,7 @@
 
 #include "net/tls/tls_settings.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 struct EtcdDirectory;
 
@@ -25,8 +25,8 @@ struct ClusterSettings {
   bool is_new_cluster = true;  // --initial-cluster-state
   std::string discovery_srv;
   std::string discovery_srv_name;
-  TlsFiles tls;
-  TlsFiles peer_tls;
+  net::TlsFiles tls;
+  net::TlsFiles peer_tls;
   bool peer_port_has_tls = false;  // The advertised peer address requires TLS.
   std::string server_authority;
   bool serves_etcd = false;                             // The etcd API is enabled.
@@ -37,4 +37,4 @@ struct ClusterSettings {
   std::string peer_advertise_spelling;
 };
 
-}  // namespace firn::server
+}  // namespace firn::cluster

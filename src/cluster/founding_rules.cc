@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <vector>
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -38,4 +38,4 @@ BootstrapDecision Decide(const std::vector<ProbeResult>& probes, const std::stri
   return all_wait || has_timed_out ? BootstrapDecision::kCreate : BootstrapDecision::kWait;
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

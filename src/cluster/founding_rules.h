@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace firn::server {
+namespace firn::cluster {
 
 struct ProbeResult {
   enum class Kind {
@@ -38,4 +38,4 @@ enum class BootstrapDecision {
 BootstrapDecision Decide(const std::vector<ProbeResult>& probes, const std::string& directory,
                          bool has_timed_out);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

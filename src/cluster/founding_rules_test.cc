@@ -5,7 +5,7 @@
 
 #include "replica/types/member_addresses.h"
 
-namespace firn::server::founding_rules_test {
+namespace firn::cluster::founding_rules_test {
 namespace {
 
 using Kind = ProbeResult::Kind;
@@ -71,4 +71,4 @@ TEST(FoundingRules, SplitsCommaSeparatedList) {
 
 }  // namespace
 
-}  // namespace firn::server::founding_rules_test
+}  // namespace firn::cluster::founding_rules_test

@@ -8,7 +8,7 @@
 #include "base/printable.h"
 #include "replica/types/member_addresses.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 Result<std::vector<Member>> ParseInitialCluster(const std::string& text) {
   std::vector<Member> members;
@@ -54,4 +54,4 @@ bool MayFound(const std::string& name, const Deferrals& waiting, std::size_t clu
   return 2 * supporters.size() > cluster_size;
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -12,7 +12,7 @@
 #include "firn/result.h"
 #include "replica/types/requests.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 // Parses "a=URL,a=URL,b=URL" into unstarted voters, ordered by name. kInvalidArgument.
 Result<std::vector<Member>> ParseInitialCluster(const std::string& text);
@@ -21,4 +21,4 @@ Result<std::vector<Member>> ParseInitialCluster(const std::string& text);
 using Deferrals = std::map<std::string, std::string>;
 bool MayFound(const std::string& name, const Deferrals& waiting, std::size_t cluster_size);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

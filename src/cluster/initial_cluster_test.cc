@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::server::initial_cluster_test {
+namespace firn::cluster::initial_cluster_test {
 namespace {
 
 TEST(InitialCluster, OrdersMembersByNameAndRejectsBadEntries) {
@@ -29,4 +29,4 @@ TEST(InitialCluster, OnlyTheNodeThatAMajorityDefersToMayFound) {
 
 }  // namespace
 
-}  // namespace firn::server::initial_cluster_test
+}  // namespace firn::cluster::initial_cluster_test

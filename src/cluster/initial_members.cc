@@ -11,7 +11,7 @@
 #include "replica/types/identity.h"
 #include "replica/types/member_addresses.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -205,4 +205,4 @@ Result<NodeId> InitialMembers::PlaceAmong(const std::map<NodeId, Member>& member
   return place->first;
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

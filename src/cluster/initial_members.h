@@ -17,7 +17,7 @@
 #include "firn/result.h"
 #include "replica/types/member.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 class InitialMembers {
  public:
@@ -76,4 +76,4 @@ class InitialMembers {
   std::uint64_t settings_hash_ = 0;  // 0 unless this node may found a cluster without data.
 };
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -16,7 +16,7 @@
 #include "db/engine.h"
 #include "net/log.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -54,7 +54,7 @@ Result<void> FinishJoining(LocalNode node, PeerTransport& transport,
     return {};
   }
   FIRN_TRY_ASSIGN(const auto initial, ParseInitialCluster(attempt->join_list));
-  Log(LogLevel::kInfo, "catching up with the other members");
+  net::Log(net::LogLevel::kInfo, "catching up with the other members");
   // A takeover creates a cluster, whatever state etcd's member was first started with.
   const bool is_existing = !config.is_new_cluster && !ReadOrigin(config.data);
   node.is_stopping = std::move(is_stopping);
@@ -96,4 +96,4 @@ void AwaitPublication(const LocalNode& node) {
   }
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -9,7 +9,7 @@
 #include "cluster/local_node.h"
 #include "firn/result.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 // Blocks until a node that has taken an announced place has caught up and has the vote it was
 // announced with, and in a new cluster until a majority has. Returns at once for any other node.
@@ -19,4 +19,4 @@ Result<void> FinishJoining(LocalNode node, PeerTransport& transport,
 // Waits briefly for a new member's name and client URLs to appear in etcd's member list.
 void AwaitPublication(const LocalNode& node);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -10,7 +10,7 @@
 #include "replica/node/node_directory.h"
 #include "replica/types/identity.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 Result<std::optional<JoinAttempt>> ReadJoinFile(const std::string& directory) {
   const std::string path = JoinPath(directory, kJoinFileName);
@@ -56,4 +56,4 @@ Result<void> DeleteJoinFile(const std::string& directory) {
   return deleted;
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

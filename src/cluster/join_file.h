@@ -11,7 +11,7 @@
 
 #include "firn/result.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 struct JoinAttempt {
   std::uint64_t directory = 0;
@@ -32,4 +32,4 @@ Result<std::optional<JoinAttempt>> ReadJoinFile(const std::string& directory);
 Result<void> WriteJoinFile(const std::string& directory, const JoinAttempt& attempt);
 Result<void> DeleteJoinFile(const std::string& directory);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

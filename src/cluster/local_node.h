@@ -12,7 +12,7 @@
 #include "peer/peer_transport.h"
 #include "replica/replica.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 // How often a waiting node checks whether it is stopping.
 inline constexpr std::chrono::milliseconds kStopPollInterval{10};
@@ -33,4 +33,4 @@ struct LocalNode {
   }
 };
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -14,7 +14,7 @@
 #include "net/log.h"
 #include "replica/types/member_addresses.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -36,8 +36,8 @@ MembershipReconciler::MembershipReconciler(LocalNode node, PeerTransport& transp
   lane_.Submit([this] {
     const Result<void> ran = Run();
     if (!ran && ran.error().code != ErrorCode::kClosed) {  // The next startup finishes the work.
-      Log(LogLevel::kError, "cannot update this node's membership: restart it to retry",
-          {{"why", ran.error().context}});
+      net::Log(net::LogLevel::kError, "cannot update this node's membership: restart it to retry",
+               {{"why", ran.error().context}});
     }
   });
 }
@@ -106,8 +106,8 @@ Result<void> MembershipReconciler::PublishAddresses() {
                               .peer_address = advertised_.peer,
                               .client_address = advertised_.client},
                              replica_.identity().cluster));
-  Log(LogLevel::kInfo, "member addresses updated",
-      {{"clients", advertised_.client}, {"peers", advertised_.peer}});
+  net::Log(net::LogLevel::kInfo, "member addresses updated",
+           {{"clients", advertised_.client}, {"peers", advertised_.peer}});
   return {};
 }
 
@@ -122,12 +122,12 @@ Result<void> MembershipReconciler::RequestPromotion() {
                   ClusterClient::Make(node_, SplitAddresses(attempt->join_list)));
   Result<void> promoted = cluster.PromoteMember(replica_.identity().node, true);
   if (promoted) {
-    Log(LogLevel::kInfo, "promoted to voter");
+    net::Log(net::LogLevel::kInfo, "promoted to voter");
   } else if (promoted.error().code == ErrorCode::kClosed) {
     return promoted;
   } else {
-    Log(LogLevel::kError, "promotion failed: this node remains a learner",
-        {{"through", attempt->join_list}, {"why", promoted.error().context}});
+    net::Log(net::LogLevel::kError, "promotion failed: this node remains a learner",
+             {{"through", attempt->join_list}, {"why", promoted.error().context}});
   }
   return DeleteJoinFile(node_.config.data);
 }
@@ -137,10 +137,10 @@ void MembershipReconciler::WarnAboutOtherClusters(const ClusterClient& prober) {
   for (const std::string& address : join_list_) {
     const auto other = prober.Probe(address);
     if (other && other->cluster_id() != 0 && other->cluster_id() != replica_.identity().cluster) {
-      Log(LogLevel::kWarning, "--join lists a node in another cluster",
-          {{"address", address},
-           {"advice",
-            "to join it, stop this node, empty " + node_.config.data + " and start it again"}});
+      net::Log(net::LogLevel::kWarning, "--join lists a node in another cluster",
+               {{"address", address},
+                {"advice", "to join it, stop this node, empty " + node_.config.data +
+                               " and start it again"}});
     }
   }
 }
@@ -159,10 +159,10 @@ void MembershipReconciler::AwaitRemoval(const ClusterClient& prober) {
     leaderless = may_be_removed ? leaderless + 1 : 0;
     if (is_unlisted || (leaderless >= kLeaderlessRounds && PeerConfirmsRemoval())) {
       on_removed_();
-      Log(LogLevel::kError, "this node was removed from its cluster",
-          {{"advice", "delete " + FolderToDiscard(node_.config.data) +
-                          (node_.uses_peer_urls() ? " and add the member again to rejoin"
-                                                  : " and restart with --join to rejoin")}});
+      net::Log(net::LogLevel::kError, "this node was removed from its cluster",
+               {{"advice", "delete " + FolderToDiscard(node_.config.data) +
+                               (node_.uses_peer_urls() ? " and add the member again to rejoin"
+                                                       : " and restart with --join to rejoin")}});
       return;
     }
     leaderless %= kLeaderlessRounds;
@@ -184,4 +184,4 @@ bool MembershipReconciler::PeerConfirmsRemoval() const {
   });
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

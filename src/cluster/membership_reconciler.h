@@ -15,7 +15,7 @@
 #include "firn/result.h"
 #include "peer/peer_transport.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 class MembershipReconciler {
  public:
@@ -43,4 +43,4 @@ class MembershipReconciler {
   OwnedLane lane_{node_.scheduler, {.name = "firn-join"}};
 };
 
-}  // namespace firn::server
+}  // namespace firn::cluster

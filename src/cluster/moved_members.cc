@@ -15,7 +15,7 @@
 #include "net/log.h"
 #include "replica/types/member_addresses.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -38,18 +38,18 @@ bool LeadsToSelf(const LocalNode& node, const std::string& address) {
 // `before` is empty at the first start after a takeover, a recovery or an upgrade.
 bool HasMoved(const LocalNode& node, const Member& registered, const std::string& advertised,
               const std::string& before) {
-  if (IsAtAnyOf(registered, UrlOfAddress(advertised, false))) {
+  if (IsAtAnyOf(registered, net::UrlOfAddress(advertised, false))) {
     return false;
   }
-  if (IsLocal(advertised) != IsLocal(registered.peer_address)) {
-    return !IsLocal(advertised);  // etcd's default for a missing flag, also in a restore.
+  if (net::IsLocal(advertised) != net::IsLocal(registered.peer_address)) {
+    return !net::IsLocal(advertised);  // etcd's default for a missing flag, also in a restore.
   }
   return !before.empty() ||
          (!LeadsToSelf(node, registered.peer_address) && LeadsToSelf(node, advertised));
 }
 
 std::string UrlsAt(const ClusterSettings& config, const std::string& advertised) {
-  const std::string url = UrlOfAddress(advertised, config.peer_port_has_tls);
+  const std::string url = net::UrlOfAddress(advertised, config.peer_port_has_tls);
   const std::vector<Member> listed = ListedMembers(config);
   const auto own = std::ranges::find(listed, config.name, &Member::name);
   return own != listed.end() && IsAtAnyOf(*own, url) ? own->peer_urls : url;
@@ -62,13 +62,13 @@ Result<bool> UpdateOwnUrls(const LocalNode& node, const std::string& urls) {
   for (int refusals = 0; !node.is_stopping(); node.scheduler.Pause(kUrlRetryInterval)) {
     const MembershipReply reply = ChangeAtLeader(node, request);
     if (reply.status == CommandStatus::kDone) {
-      Log(LogLevel::kInfo, "member addresses updated", {{"peers", urls}});
+      net::Log(net::LogLevel::kInfo, "member addresses updated", {{"peers", urls}});
       return true;
     }
     if (reply.status == CommandStatus::kRefused &&
         (++refusals == kUrlRefusalsMax || reply.error == MembershipError::kNotFound)) {
-      Log(LogLevel::kWarning, "the member list keeps this member's old peer URL",
-          {{"why", reply.reason}, {"advice", "run `etcdctl member update` with " + urls}});
+      net::Log(net::LogLevel::kWarning, "the member list keeps this member's old peer URL",
+               {{"why", reply.reason}, {"advice", "run `etcdctl member update` with " + urls}});
       return false;
     }
   }
@@ -168,4 +168,4 @@ void PublishIfSoleVoter(LocalNode node, const AdvertisedAddresses& advertised,
   static_cast<void>(PublishOverPeerPort(node, advertised));  // The reconciler retries and reports.
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -11,7 +11,7 @@
 #include "cluster/server_addresses.h"
 #include "firn/result.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 // Tells the transport which members respond at addresses of --initial-cluster that the member list
 // does not have for them. Returns false while there are such addresses and no member is in reach.
@@ -26,4 +26,4 @@ Result<void> PublishOverPeerPort(const LocalNode& node, const AdvertisedAddresse
 void PublishIfSoleVoter(LocalNode node, const AdvertisedAddresses& advertised,
                         const std::function<bool()>& is_stopping);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-namespace firn::server {
+namespace firn::cluster {
 
 // Skips lines without a value.
 inline std::map<std::string, std::string> ParseNameValueLines(std::string_view text) {
@@ -24,4 +24,4 @@ inline std::map<std::string, std::string> ParseNameValueLines(std::string_view t
   return values;
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -15,7 +15,7 @@
 #include "cluster/member/status_queries.h"
 #include "replica/types/member_addresses.h"
 
-namespace firn::server {
+namespace firn::cluster {
 namespace {
 
 using ChangeKind = MembershipRequest::Kind;
@@ -99,7 +99,7 @@ std::string CurrentAddress(const PeerTransport& peers, const MemberStatus& membe
   return connected.empty() ? member.member.peer_address : connected;
 }
 
-Result<PeerReply> AskAt(const std::string& address, const TlsFiles& tls,
+Result<PeerReply> AskAt(const std::string& address, const net::TlsFiles& tls,
                         const PeerRequest& request) {
   FIRN_TRY_ASSIGN(const std::string reply,
                   CallPeer(address, tls, EncodeRequest(request),
@@ -114,7 +114,7 @@ Result<PeerReply> AskMember(const LocalNode& node, const MemberStatus& member,
   if (reach.address.empty()) {
     return AskPeer(node.config, member.member.peer_address, request);
   }
-  return AskAt(reach.address, reach.has_tls ? node.config.peer_tls : TlsFiles(), request);
+  return AskAt(reach.address, reach.has_tls ? node.config.peer_tls : net::TlsFiles(), request);
 }
 
 Result<void> CheckResponder(const LocalNode& node, const MemberStatus& member,
@@ -267,7 +267,7 @@ Result<PeerReply> AskPeer(const ClusterSettings& config, const std::string& addr
   std::string failures;
   for (const std::string& address : SplitAddresses(addresses)) {
     Result<PeerReply> reply =
-        AskAt(address, config.peer_port_has_tls ? config.peer_tls : TlsFiles(), request);
+        AskAt(address, config.peer_port_has_tls ? config.peer_tls : net::TlsFiles(), request);
     if (reply) {
       return reply;
     }
@@ -365,4 +365,4 @@ MembershipReply ChangeAtLeader(LocalNode node, const MembershipRequest& request)
   }
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -17,7 +17,7 @@
 #include "peer/peer_transport.h"
 #include "replica/replica.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 struct PeerRequest {
   Identity caller{};                          // A starting node names the place that it wants.
@@ -69,4 +69,4 @@ Result<PeerReply> SurveyMember(const LocalNode& node, const MemberStatus& member
 // a few seconds. Unless the change removes this node, it is then usually visible in Status.
 MembershipReply ChangeAtLeader(LocalNode node, const MembershipRequest& request);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -3,14 +3,14 @@
 
 #include "net/endpoint.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 std::string WithFormerPort(const std::string& address, const std::string& bound) {
-  return WithDefaultPort(address, PortOf(bound));
+  return net::WithDefaultPort(address, net::PortOf(bound));
 }
 
 std::string AdvertisedOr(const std::string& advertised, const std::string& bound) {
   return advertised.empty() ? bound : WithFormerPort(advertised, bound);
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

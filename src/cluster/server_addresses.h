@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace firn::server {
+namespace firn::cluster {
 
 struct ServerAddresses {
   std::string client;
@@ -24,4 +24,4 @@ struct AdvertisedAddresses {
   std::string peer;
 };
 
-}  // namespace firn::server
+}  // namespace firn::cluster

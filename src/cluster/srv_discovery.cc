@@ -10,13 +10,13 @@
 #include "net/service_records.h"
 #include "net/socket_address.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
 bool ResolveToSameSocket(const std::string& one, const std::string& other) {
-  const Result<std::vector<SocketAddress>> first = Resolve(one);
-  const Result<std::vector<SocketAddress>> second = first ? Resolve(other) : first;
+  const Result<std::vector<net::SocketAddress>> first = net::Resolve(one);
+  const Result<std::vector<net::SocketAddress>> second = first ? net::Resolve(other) : first;
   return second && std::ranges::find_first_of(*first, *second) != first->end();
 }
 
@@ -40,15 +40,15 @@ Result<ClusterSettings> DiscoverInitialCluster(ClusterSettings config,
       (config.discovery_srv_name.empty() ? "" : "-" + config.discovery_srv_name) + "._tcp." +
       config.discovery_srv;
   const std::string& setting = config.discovery_srv_spelling;
-  const Result<std::vector<NetworkAddress>> targets = LookUpService(service);
+  const Result<std::vector<net::NetworkAddress>> targets = net::LookUpService(service);
   if (!targets) {
     return Error{ErrorCode::kInvalidArgument, setting + ": " + targets.error().context +
                                                   "; check the records with `" + "dig SRV " +
                                                   service + "`"};
   }
   std::set<std::string> records;
-  for (const NetworkAddress& target : *targets) {
-    records.insert(Format(target));
+  for (const net::NetworkAddress& target : *targets) {
+    records.insert(net::Format(target));
   }
   std::string listed;
   for (const std::string& record : records) {
@@ -62,8 +62,9 @@ Result<ClusterSettings> DiscoverInitialCluster(ClusterSettings config,
                  setting + ": " + service + " lists " + listed + ", but not " + advertised +
                      ": add a record for it, or correct " + config.peer_advertise_spelling};
   }
-  Log(LogLevel::kInfo, "found members in DNS", {{"service", service}, {"members", listed}});
+  net::Log(net::LogLevel::kInfo, "found members in DNS",
+           {{"service", service}, {"members", listed}});
   return config;
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

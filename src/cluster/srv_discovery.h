@@ -8,7 +8,7 @@
 #include "cluster/cluster_settings.h"
 #include "firn/result.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 // Returns the configuration to bootstrap with. Its `initial_cluster` names each member by its
 // address, so that all members arrive at the same list, and its `name` is that of the record that
@@ -16,4 +16,4 @@ namespace firn::server {
 Result<ClusterSettings> DiscoverInitialCluster(ClusterSettings config,
                                                const std::string& advertised);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -5,8 +5,8 @@
 
 #include <cstdint>
 
-namespace firn::server {
+namespace firn::cluster {
 
 enum class StartKind : std::uint8_t { kRestarted, kFounded, kJoined };
 
-}  // namespace firn::server
+}  // namespace firn::cluster

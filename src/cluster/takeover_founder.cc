@@ -11,7 +11,7 @@
 #include "net/log.h"
 #include "replica/node/node_directory.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -41,8 +41,8 @@ Result<void> BuildDraft(const BootstrapOptions& setup, const NodeSetup& draft,
 Result<void> CreateNodeFromEtcd(const BootstrapOptions& setup, const Identity& identity,
                                 const ReplicaState& initial) {
   const EtcdDirectory& etcd = *setup.local.config.etcd_directory;
-  Log(LogLevel::kInfo, "copying etcd's data",
-      {{"from", etcd.database}, {"revision", std::to_string(etcd.position.revision)}});
+  net::Log(net::LogLevel::kInfo, "copying etcd's data",
+           {{"from", etcd.database}, {"revision", std::to_string(etcd.position.revision)}});
   setup.on_wait("copying etcd's data");
   NodeSetup draft = setup.node;
   draft.directory = DraftOf(setup.node.directory);
@@ -55,4 +55,4 @@ Result<void> CreateNodeFromEtcd(const BootstrapOptions& setup, const Identity& i
   return RenameTree(draft.directory, setup.node.directory);
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

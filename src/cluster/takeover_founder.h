@@ -9,11 +9,11 @@
 #include "replica/state/replica_state.h"
 #include "replica/types/identity.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 // Like CreateNode, with the data of ClusterSettings::etcd_directory. The node is built beside its
 // directory and renamed into place, so a crash leaves either a whole node or none.
 Result<void> CreateNodeFromEtcd(const BootstrapOptions& setup, const Identity& identity,
                                 const ReplicaState& initial);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -13,7 +13,7 @@
 #include "net/connection_limiter.h"
 #include "net/socket_address.h"
 
-namespace firn::server {
+namespace firn::net {
 
 // Which of a listener's lists an address is in. kOnly means that there is no second list.
 enum class AddressList : std::uint8_t { kOnly, kFirst, kSecond };
@@ -60,4 +60,4 @@ class AcceptedSocket {
 // Takes over a connection. Dropping the socket closes it.
 using SocketHandler = std::function<void(std::shared_ptr<AcceptedSocket>)>;
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -9,7 +9,7 @@
 #include "base/list_items.h"
 #include "net/endpoint.h"
 
-namespace firn::server {
+namespace firn::net {
 
 namespace {
 
@@ -68,4 +68,4 @@ Result<void> BoundEndpoints::Listen() {
   return {};
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

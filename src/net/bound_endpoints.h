@@ -11,7 +11,7 @@
 #include "firn/result.h"
 #include "net/bound_socket.h"
 
-namespace firn::server {
+namespace firn::net {
 
 struct BoundEndpoints {
   // An address may be listed with both kinds of scheme. If it has no scheme, both are false.
@@ -31,4 +31,4 @@ struct BoundEndpoints {
   std::string address;  // Of the first TCP endpoint, or else of the first Unix socket.
 };
 
-}  // namespace firn::server
+}  // namespace firn::net

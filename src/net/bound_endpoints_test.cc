@@ -10,7 +10,7 @@
 #include "env/testing/temporary_directory.h"
 #include "net/endpoint.h"
 
-namespace firn::server::bound_endpoints_test {
+namespace firn::net::bound_endpoints_test {
 namespace {
 
 class BoundEndpointsTest : public testing::Test {
@@ -53,4 +53,4 @@ TEST_F(BoundEndpointsTest, RejectsAPathThatWouldBeTruncated) {
 }
 
 }  // namespace
-}  // namespace firn::server::bound_endpoints_test
+}  // namespace firn::net::bound_endpoints_test

@@ -11,7 +11,7 @@
 
 #include "base/check.h"
 
-namespace firn::server {
+namespace firn::net {
 
 namespace {
 
@@ -103,4 +103,4 @@ Result<void> BoundSocket::Listen() {
   return ::listen(descriptor_.get(), SOMAXCONN) == 0 ? Result<void>() : BindError(name_, errno);
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -13,7 +13,7 @@
 #include "firn/result.h"
 #include "net/socket_address.h"
 
-namespace firn::server {
+namespace firn::net {
 
 // Sets the permissions of the socket files that this process creates from now on. The default
 // admits only their owner.
@@ -45,4 +45,4 @@ class BoundSocket {
   ino_t file_ = 0;  // Identifies a Unix socket's file, which another socket may replace.
 };
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -15,7 +15,7 @@
 
 #include "base/check.h"
 
-namespace firn::server {
+namespace firn::net {
 
 namespace {
 
@@ -202,4 +202,4 @@ bool ClientListener::RefuseWithReserve(int listener) {
   return has_refused;
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

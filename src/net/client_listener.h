@@ -23,7 +23,7 @@
 #include "net/bound_endpoints.h"
 #include "net/connection_limiter.h"
 
-namespace firn::server {
+namespace firn::net {
 
 // At a limit, the listener evicts the connections that have made no request in time.
 struct ConnectionLimits {
@@ -97,4 +97,4 @@ class ClientListener {
   std::optional<OwnedLane> lane_;
 };
 
-}  // namespace firn::server
+}  // namespace firn::net

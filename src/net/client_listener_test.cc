@@ -11,7 +11,7 @@
 #include "env/thread_scheduler.h"
 #include "net/socket_testing.h"
 
-namespace firn::server::client_listener_test {
+namespace firn::net::client_listener_test {
 namespace {
 
 TEST(ClientListener, EvictsConnectionsThatMadeNoRequestInTime) {
@@ -39,4 +39,4 @@ TEST(ClientListener, EvictsConnectionsThatMadeNoRequestInTime) {
 }
 
 }  // namespace
-}  // namespace firn::server::client_listener_test
+}  // namespace firn::net::client_listener_test

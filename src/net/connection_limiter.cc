@@ -3,7 +3,7 @@
 
 #include "net/socket_address.h"
 
-namespace firn::server {
+namespace firn::net {
 
 std::unique_ptr<ConnectionLimiter::Slot> ConnectionLimiter::Admit(Newcomer newcomer) {
   std::string network = NetworkOf(newcomer.address);
@@ -146,4 +146,4 @@ void ConnectionLimiter::Slot::MarkIdle() {
   limiter_->Enqueue(*entry_);
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -24,7 +24,7 @@
 #include "base/mutex.h"
 #include "net/descriptor_budget.h"
 
-namespace firn::server {
+namespace firn::net {
 
 // Must be owned by a shared_ptr, because slots may outlive the limiter's owner.
 class ConnectionLimiter : public std::enable_shared_from_this<ConnectionLimiter> {
@@ -121,4 +121,4 @@ class ConnectionLimiter::Slot {
   const std::unique_ptr<Entry> entry_;
 };
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-namespace firn::server::connection_limiter_test {
+namespace firn::net::connection_limiter_test {
 namespace {
 
 using Ids = std::vector<int>;
@@ -135,4 +135,4 @@ TEST(ConnectionLimiter, AnEvictedConnectionKeepsItsDescriptorUntilItCloses) {
 }
 
 }  // namespace
-}  // namespace firn::server::connection_limiter_test
+}  // namespace firn::net::connection_limiter_test

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-namespace firn::server {
+namespace firn::net {
 
 bool DescriptorPool::TryAcquire() {
   std::size_t free = free_;
@@ -34,4 +34,4 @@ PortDescriptors DescriptorBudget::ForPortWithSpares() const {
   return descriptors;
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

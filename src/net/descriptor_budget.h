@@ -9,7 +9,7 @@
 #include <cstddef>
 #include <memory>
 
-namespace firn::server {
+namespace firn::net {
 
 class DescriptorPool {
  public:
@@ -53,4 +53,4 @@ class DescriptorBudget {
   std::shared_ptr<DescriptorPool> common_;
 };
 
-}  // namespace firn::server
+}  // namespace firn::net

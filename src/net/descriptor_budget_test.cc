@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::server::descriptor_budget_test {
+namespace firn::net::descriptor_budget_test {
 namespace {
 
 std::size_t Drain(DescriptorPool& pool) {
@@ -38,4 +38,4 @@ TEST(DescriptorBudget, HasTheDocumentedSizes) {
 }
 
 }  // namespace
-}  // namespace firn::server::descriptor_budget_test
+}  // namespace firn::net::descriptor_budget_test

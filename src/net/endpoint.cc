@@ -6,7 +6,7 @@
 
 #include "base/list_items.h"
 
-namespace firn::server {
+namespace firn::net {
 
 namespace {
 
@@ -77,4 +77,4 @@ std::string WithDefaultPort(std::string_view endpoint, std::uint16_t port) {
              : std::string(endpoint);
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

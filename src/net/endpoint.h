@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-namespace firn::server {
+namespace firn::net {
 
 struct Endpoint {
   enum class Security : std::uint8_t { kUnspecified, kPlaintext, kTls };
@@ -41,4 +41,4 @@ std::uint16_t PortOf(std::string_view endpoint);
 // Replaces port 0, which asks for a free port.
 std::string WithDefaultPort(std::string_view endpoint, std::uint16_t port);
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -5,7 +5,7 @@
 
 #include <tuple>
 
-namespace firn::server::endpoint_test {
+namespace firn::net::endpoint_test {
 namespace {
 
 TEST(Endpoint, SeparatesTheScheme) {
@@ -33,4 +33,4 @@ TEST(Endpoint, AUnixSocketHasNoPort) {
 }
 
 }  // namespace
-}  // namespace firn::server::endpoint_test
+}  // namespace firn::net::endpoint_test

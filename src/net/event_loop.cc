@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <csignal>
 
-namespace firn::server {
+namespace firn::net {
 namespace {
 
 constexpr std::size_t kEventsMax = 256;  // Per round.
@@ -217,4 +217,4 @@ void EventLoop::FlushTouched() {
   touched_.clear();
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -26,7 +26,7 @@
 #include "env/posix_descriptor.h"
 #include "firn/result.h"
 
-namespace firn::server {
+namespace firn::net {
 
 // A loop's task queue. It may outlive the loop; tasks posted after that are dropped.
 class LoopMailbox {
@@ -129,4 +129,4 @@ class EventLoop {
   std::optional<OwnedLane> lane_;  // Its only task is Run.
 };
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -9,7 +9,7 @@
 
 #include "base/printable.h"
 
-namespace firn::server {
+namespace firn::net {
 namespace {
 
 constexpr std::size_t kValueMax = 1'024;
@@ -68,4 +68,4 @@ void Log(LogLevel level, std::string_view event, std::initializer_list<LogField>
   logger.log(LevelOf(level), spdlog::string_view_t(line.data(), line.size()));
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <utility>
 
-namespace firn::server {
+namespace firn::net {
 
 enum class LogLevel : std::uint8_t { kInfo, kWarning, kError };
 
@@ -26,4 +26,4 @@ void Log(LogLevel level, std::string_view event, std::initializer_list<LogField>
 // "event name=value other=\"two words\""
 std::string FormatEvent(std::string_view event, std::initializer_list<LogField> fields);
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -5,7 +5,7 @@
 
 #include "env/thread_scheduler.h"
 
-namespace firn::server {
+namespace firn::net {
 namespace {
 
 constexpr std::size_t kConcurrentLookupsMax = 128;  // Far more than a cluster has members.
@@ -51,4 +51,4 @@ void NameResolver::Run(const std::string& host) {
   }
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

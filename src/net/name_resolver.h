@@ -17,7 +17,7 @@
 #include "firn/result.h"
 #include "net/socket_address.h"
 
-namespace firn::server {
+namespace firn::net {
 
 class NameResolver {
  public:
@@ -57,4 +57,4 @@ class NameResolver {
   OwnedLane lane_;  // Last: its tasks use the rest.
 };
 
-}  // namespace firn::server
+}  // namespace firn::net

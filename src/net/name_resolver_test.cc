@@ -7,7 +7,7 @@
 
 #include "net/name_resolver_testing.h"
 
-namespace firn::server::name_resolver_test {
+namespace firn::net::name_resolver_test {
 namespace {
 
 struct Query {
@@ -53,4 +53,4 @@ TEST(NameResolver, AsksAgainForALaterRequest) {
 }
 
 }  // namespace
-}  // namespace firn::server::name_resolver_test
+}  // namespace firn::net::name_resolver_test

@@ -10,13 +10,13 @@
 #include "env/thread_scheduler.h"
 #include "net/name_resolver.h"
 
-namespace firn {
+namespace firn::net {
 
 class TestResolver {
  public:
   ~TestResolver() { Release(); }
 
-  server::NameResolver& resolver() { return resolver_; }
+  NameResolver& resolver() { return resolver_; }
 
   // Lookups of this name block until Release.
   void Hang(const std::string& host) {
@@ -38,22 +38,22 @@ class TestResolver {
   }
 
  private:
-  server::NameResolver::Addresses LookUp(const std::string& host) {
+  NameResolver::Addresses LookUp(const std::string& host) {
     MutexLock lock(mutex_);
     ++lookups_[host];
     changed_.NotifyAll();
     while (hanging_.contains(host)) {
       changed_.Wait(mutex_);
     }
-    return server::LookUp("127.0.0.1", "0");
+    return LookUp("127.0.0.1", "0");
   }
 
   Mutex mutex_;
   ConditionVariable changed_;
   std::set<std::string> hanging_ FIRN_GUARDED_BY(mutex_);
   std::map<std::string, int> lookups_ FIRN_GUARDED_BY(mutex_);
-  server::NameResolver resolver_{MakeThreadScheduler(),
-                                 [this](const std::string& host) { return LookUp(host); }};
+  NameResolver resolver_{MakeThreadScheduler(),
+                         [this](const std::string& host) { return LookUp(host); }};
 };
 
-}  // namespace firn
+}  // namespace firn::net

@@ -5,7 +5,7 @@
 
 #include "base/printable.h"
 
-namespace firn {
+namespace firn::net {
 
 Result<NetworkAddress> ParseNetworkAddress(std::string_view text) {
   const auto refuse = [&](std::string_view why) {
@@ -41,4 +41,4 @@ std::string Format(const NetworkAddress& address) {
   return (is_ipv6 ? "[" + address.host + "]" : address.host) + ":" + std::to_string(address.port);
 }
 
-}  // namespace firn
+}  // namespace firn::net

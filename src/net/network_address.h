@@ -10,7 +10,7 @@
 
 #include "firn/result.h"
 
-namespace firn {
+namespace firn::net {
 
 struct NetworkAddress {
   std::string host;  // Without brackets.
@@ -23,4 +23,4 @@ struct NetworkAddress {
 Result<NetworkAddress> ParseNetworkAddress(std::string_view text);
 std::string Format(const NetworkAddress& address);
 
-}  // namespace firn
+}  // namespace firn::net

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::network_address_test {
+namespace firn::net::network_address_test {
 namespace {
 
 TEST(NetworkAddress, ParsesAndFormats) {
@@ -22,4 +22,4 @@ TEST(NetworkAddress, RejectsMalformedInput) {
 }
 
 }  // namespace
-}  // namespace firn::network_address_test
+}  // namespace firn::net::network_address_test

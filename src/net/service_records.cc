@@ -12,7 +12,7 @@
 
 #include "base/text/ascii.h"
 
-namespace firn::server {
+namespace firn::net {
 
 namespace {
 
@@ -68,4 +68,4 @@ Result<std::vector<NetworkAddress>> LookUpService(const std::string& name) {
   return targets;
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -9,10 +9,10 @@
 #include "firn/result.h"
 #include "net/network_address.h"
 
-namespace firn::server {
+namespace firn::net {
 
 // Returns at least one target of a name such as "_etcd-server._tcp.example.org", in lower case and
 // without the trailing dot. kNotFound if it has none, kIo if no name server answers properly.
 Result<std::vector<NetworkAddress>> LookUpService(const std::string& name);
 
-}  // namespace firn::server
+}  // namespace firn::net

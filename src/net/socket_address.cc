@@ -15,7 +15,7 @@
 #include "base/check.h"
 #include "net/endpoint.h"
 
-namespace firn::server {
+namespace firn::net {
 
 bool operator==(const SocketAddress& a, const SocketAddress& b) {
   return a.length == b.length && std::memcmp(&a.storage, &b.storage, a.length) == 0;
@@ -134,4 +134,4 @@ std::string NetworkOf(const std::string& address) {
   return text.data();
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

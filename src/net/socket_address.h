@@ -12,7 +12,7 @@
 
 #include "firn/result.h"
 
-namespace firn::server {
+namespace firn::net {
 
 struct SocketAddress {
   sockaddr_storage storage{};
@@ -41,4 +41,4 @@ std::string AddressOfPeer(int descriptor);
 // usually belongs to one customer.
 std::string NetworkOf(const std::string& address);
 
-}  // namespace firn::server
+}  // namespace firn::net

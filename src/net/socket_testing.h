@@ -21,7 +21,7 @@
 #include "net/network_address.h"
 #include "net/tls/tls_settings.h"
 
-namespace firn {
+namespace firn::net {
 
 // A blocking TCP socket on loopback.
 class RawSocket {
@@ -114,7 +114,7 @@ class RawSocket {
 class RawTls {
  public:
   // Sends no certificate if `tls` names none. `protocols` is an ALPN list in wire format.
-  RawTls(RawSocket socket, const server::TlsFiles& tls, const std::string& protocols = "")
+  RawTls(RawSocket socket, const TlsFiles& tls, const std::string& protocols = "")
       : socket_(std::move(socket)) {
     std::signal(SIGPIPE, SIG_IGN);  // OpenSSL may write to a closed connection.
     if (!tls.certificate.empty()) {
@@ -159,4 +159,4 @@ class RawTls {
   bool is_connected_ = false;
 };
 
-}  // namespace firn
+}  // namespace firn::net

@@ -15,7 +15,7 @@
 #include "net/tls/certificate_names.h"
 #include "net/tls/tls_context.h"
 
-namespace firn::server {
+namespace firn::net {
 
 namespace {
 
@@ -110,4 +110,4 @@ std::string StreamSocket::CertificateName() const {
   return certificate != nullptr && names_users ? CommonNameOf(*certificate) : "";
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -15,7 +15,7 @@
 #include "net/event_loop.h"
 #include "net/tls_acceptor.h"
 
-namespace firn::server {
+namespace firn::net {
 
 class StreamSocket {
  public:
@@ -70,4 +70,4 @@ class StreamSocket {
   bool needs_writing_to_read_ = false;
 };
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -11,7 +11,7 @@
 #include "base/check.h"
 #include "net/log.h"
 
-namespace firn::server {
+namespace firn::net {
 
 namespace {
 
@@ -99,4 +99,4 @@ void TlsAcceptor::LogFailure(const AcceptedSocket& socket, const std::string& wh
   }
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -21,7 +21,7 @@
 #include "net/accepted_socket.h"
 #include "net/tls_reloader.h"
 
-namespace firn::server {
+namespace firn::net {
 
 class TlsAcceptor {
  public:
@@ -65,4 +65,4 @@ class TlsAcceptor {
   OwnedLane lane_;  // Last: its tasks use the rest.
 };
 
-}  // namespace firn::server
+}  // namespace firn::net

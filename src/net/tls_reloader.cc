@@ -5,7 +5,7 @@
 #include "env/posix_file_system.h"
 #include "net/log.h"
 
-namespace firn::server {
+namespace firn::net {
 
 Result<std::unique_ptr<TlsReloader>> TlsReloader::Load(TlsSetup setup, ContextCheck check) {
   std::unique_ptr<TlsReloader> tls(new TlsReloader(std::move(setup), std::move(check)));
@@ -60,4 +60,4 @@ bool TlsReloader::PollFiles() {
   return contents_ != all;
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

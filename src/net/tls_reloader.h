@@ -14,7 +14,7 @@
 #include "firn/result.h"
 #include "net/tls/tls_context.h"
 
-namespace firn::server {
+namespace firn::net {
 
 class TlsReloader {
  public:
@@ -44,4 +44,4 @@ class TlsReloader {
   TlsContext context_ FIRN_GUARDED_BY(mutex_);
 };
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -2,7 +2,6 @@
 #include "peer/incoming_connection.h"
 
 #include <asio/post.hpp>
-
 #include <cstring>
 #include <utility>
 
@@ -22,11 +21,11 @@ std::string RemoteAddress(PeerSocket& socket) {
   if (error) {
     return "an unknown address";
   }
-  server::SocketAddress address;
+  net::SocketAddress address;
   std::memcpy(&address.storage, endpoint.data(), endpoint.size());
   return address.family() == AF_UNIX
              ? "a Unix socket"
-             : Format({server::AddressOfPeer(socket.native_handle()), address.port()});
+             : net::Format({net::AddressOfPeer(socket.native_handle()), address.port()});
 }
 
 }  // namespace

@@ -2,7 +2,6 @@
 #include "peer/peer_acceptor.h"
 
 #include <asio/post.hpp>
-
 #include <bit>
 #include <utility>
 #include <vector>
@@ -13,9 +12,8 @@
 namespace firn {
 namespace {
 
-std::shared_ptr<server::ConnectionLimiter> LimiterFor(std::size_t total) {
-  return std::make_shared<server::ConnectionLimiter>(
-      server::ConnectionLimiter::Policy{.total = total});
+std::shared_ptr<net::ConnectionLimiter> LimiterFor(std::size_t total) {
+  return std::make_shared<net::ConnectionLimiter>(net::ConnectionLimiter::Policy{.total = total});
 }
 
 std::function<void()> EvictionOf(std::shared_ptr<IncomingConnection> connection) {
@@ -37,12 +35,12 @@ Result<void> PeerAcceptor::Listen() {
     return Error{error.code == ErrorCode::kInvalidArgument ? error.code : ErrorCode::kIo,
                  error.context + ": choose another address for peers"};
   };
-  Result<server::BoundEndpoints> bound = server::BoundEndpoints::Bind(core_.config.listen);
+  Result<net::BoundEndpoints> bound = net::BoundEndpoints::Bind(core_.config.listen);
   if (const Result<void> listening = bound ? bound->Listen() : bound.error(); !listening) {
     return failure(listening.error());
   }
   address_ = bound->address;
-  for (server::BoundEndpoints::Socket& socket : bound->sockets) {
+  for (net::BoundEndpoints::Socket& socket : bound->sockets) {
     const bool has_tls =
         socket.has_tls_scheme || (!socket.has_plaintext_scheme && core_.listens_with_tls());
     Listener& listener = listeners_.emplace_back(Listener{std::move(socket.bound), has_tls,
@@ -194,7 +192,7 @@ std::optional<Refused> PeerAcceptor::CheckDuplicate(const Hello& hello, const He
 }
 
 void PeerAcceptor::ProtectIfMember(NodeId peer) {
-  server::ConnectionLimiter::Slot& slot = *open_.at(peer).slot;
+  net::ConnectionLimiter::Slot& slot = *open_.at(peer).slot;
   core_.members.contains(peer) ? slot.MarkBusy() : slot.MarkIdle();
 }
 

@@ -10,7 +10,6 @@
 #include <asio/basic_socket_acceptor.hpp>
 #include <asio/generic/stream_protocol.hpp>
 #include <asio/steady_timer.hpp>
-
 #include <functional>
 #include <list>
 #include <map>
@@ -58,10 +57,10 @@ class PeerAcceptor {
   using Connection = std::shared_ptr<IncomingConnection>;
   struct Admitted {
     Connection connection;
-    std::unique_ptr<server::ConnectionLimiter::Slot> slot;
+    std::unique_ptr<net::ConnectionLimiter::Slot> slot;
   };
   struct Listener {
-    std::optional<server::BoundSocket> socket;  // Owns the descriptor. Empty once it is closed.
+    std::optional<net::BoundSocket> socket;  // Owns the descriptor. Empty once it is closed.
     bool has_tls;
     asio::basic_socket_acceptor<asio::generic::stream_protocol> acceptor;
     asio::steady_timer timer;
@@ -84,8 +83,8 @@ class PeerAcceptor {
   std::list<Listener> listeners_;
   std::string address_;
   bool is_closed_ = false;
-  const std::shared_ptr<server::ConnectionLimiter> handshake_limiter_;  // All are idle.
-  const std::shared_ptr<server::ConnectionLimiter> open_limiter_;       // Members' data is busy.
+  const std::shared_ptr<net::ConnectionLimiter> handshake_limiter_;  // All are idle.
+  const std::shared_ptr<net::ConnectionLimiter> open_limiter_;       // Members' data is busy.
   std::list<Admitted> handshakes_;
   std::map<NodeId, Admitted> open_;  // Data connections.
   std::map<NodeId, Admitted> controls_;

@@ -56,7 +56,7 @@ class OutgoingCall final : public PeerStream {
 
 }  // namespace
 
-Result<std::string> CallPeer(const std::string& address, const server::TlsFiles& tls,
+Result<std::string> CallPeer(const std::string& address, const net::TlsFiles& tls,
                              const std::string& request, std::chrono::milliseconds timeout) {
   try {
     TransportCore core{PeerTransportConfig()};

@@ -24,7 +24,7 @@ struct PeerCall {
 };
 
 // Sends a request to the peer port at `address` and blocks for the reply. kIo if there is none.
-Result<std::string> CallPeer(const std::string& address, const server::TlsFiles& tls,
+Result<std::string> CallPeer(const std::string& address, const net::TlsFiles& tls,
                              const std::string& request, std::chrono::milliseconds timeout);
 
 }  // namespace firn

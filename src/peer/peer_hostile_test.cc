@@ -21,7 +21,7 @@ void Await(const std::function<bool()>& done) {
 }
 
 std::optional<HandshakeError> WhyRefused(TestNode& node, const Hello& hello) {
-  const RawSocket socket = RawSocket::Connect(node.transport().address());
+  const net::RawSocket socket = net::RawSocket::Connect(node.transport().address());
   EXPECT_TRUE(socket.Write(Encode(hello)));
   const std::optional<Answer> answer = ReadAnswer(socket);
   return answer && answer->refused ? std::optional(answer->refused->why) : std::nullopt;
@@ -70,7 +70,7 @@ TEST(PeerHandshake, RefusesAWipedNodeUnderItsOldId) {
 
 TEST(PeerHandshake, ClosesWhenTheMembershipLearnsOfAnotherDirectory) {
   TestNode one(1);
-  const RawSocket socket = ConnectAs(2, one);
+  const net::RawSocket socket = ConnectAs(2, one);
   one.transport().SetMembers(
       {{kTwo, {.directory = FormatId(7), .peer_address = {}, .client_address = {}}}});
   socket.AwaitEnd();
@@ -87,16 +87,16 @@ TEST(PeerHandshake, ReportsAVersionMismatch) {
   TestNode one(1);
   std::string hello = Encode(TestHello(2, 1));
   StoreLittle(hello.data() + 8, std::uint32_t{9});
-  const RawSocket socket = RawSocket::Connect(one.transport().address());
+  const net::RawSocket socket = net::RawSocket::Connect(one.transport().address());
   EXPECT_TRUE(socket.Write(hello));
   const Refused refused = ReadAnswer(socket)->refused.value();
   EXPECT_EQ(refused.why, HandshakeError::kVersion);
   EXPECT_EQ(refused.text, "it speaks version 1, the dialler 9");
 
-  const RawSocket listener = RawSocket::Listen();
+  const net::RawSocket listener = net::RawSocket::Listen();
   one.transport().SetMembers(
       {{kTwo, {.directory = {}, .peer_address = listener.address(), .client_address = {}}}});
-  const RawSocket accepted = listener.Accept();
+  const net::RawSocket accepted = listener.Accept();
   EXPECT_TRUE(accepted.Write(hello));
   one.AwaitLog("it speaks version 9, this node 1");
 }
@@ -110,7 +110,7 @@ TEST(PeerHandshake, ClosesOnGarbage) {
   std::uint64_t refused = 0;
   for (const std::string& words :
        {std::string("GET /metrics HTTP/1.1\r\n\r\n"), std::string(100, '\0'), damaged, huge}) {
-    const RawSocket socket = RawSocket::Connect(one.transport().address());
+    const net::RawSocket socket = net::RawSocket::Connect(one.transport().address());
     EXPECT_TRUE(socket.Write(words));
     EXPECT_EQ(ReadAnswer(socket), std::nullopt);
     EXPECT_EQ(one.statistics().Incoming(HandshakeError::kNotAPeer), ++refused);
@@ -122,7 +122,7 @@ TEST(PeerHandshake, ClosesOnATruncatedHello) {
   const std::string hello = Encode(TestHello(2, 1));
   for (const std::size_t length :
        {std::size_t{0}, std::size_t{1}, kPreambleBytes, kPreambleBytes + 1, hello.size() - 1}) {
-    const RawSocket socket = RawSocket::Connect(one.transport().address());
+    const net::RawSocket socket = net::RawSocket::Connect(one.transport().address());
     EXPECT_TRUE(socket.Write(hello.substr(0, length)));
     socket.EndWriting();
     EXPECT_EQ(ReadAnswer(socket), std::nullopt);
@@ -135,14 +135,14 @@ TEST(PeerHandshake, TimesOutOnSilence) {
   auto config = TestNode::Config(1);
   config.handshake_timeout = kMoment;
   TestNode one(config);
-  const RawSocket silent = RawSocket::Connect(one.transport().address());
+  const net::RawSocket silent = net::RawSocket::Connect(one.transport().address());
   silent.AwaitEnd();
-  const RawSocket half = RawSocket::Connect(one.transport().address());
+  const net::RawSocket half = net::RawSocket::Connect(one.transport().address());
   half.Write("FIRNPEER");
   half.AwaitEnd();
   EXPECT_GE(one.statistics().Incoming(HandshakeError::kTimeout), 1u);
 
-  const RawSocket listener = RawSocket::Listen();
+  const net::RawSocket listener = net::RawSocket::Listen();
   one.transport().SetMembers(
       {{kTwo, {.directory = {}, .peer_address = listener.address(), .client_address = {}}}});
   one.AwaitLog(listener.address() + ": no answer in 1 ms");
@@ -152,9 +152,9 @@ TEST(PeerHandshake, AdmitsPeersDuringAFloodOfIdleConnections) {
   auto config = TestNode::Config(1);
   config.handshakes_max = 4;
   TestNode one(config);
-  std::vector<RawSocket> flood;
+  std::vector<net::RawSocket> flood;
   for (int i = 0; i < 60; ++i) {
-    flood.push_back(RawSocket::Connect(one.transport().address()));
+    flood.push_back(net::RawSocket::Connect(one.transport().address()));
   }
   TestNode two(2);
   two.transport().SetMembers({{kOne, one.member()}});
@@ -169,10 +169,10 @@ TEST(PeerHandshake, PrefersMembersAtTheConnectionLimit) {
   config.connections_max = 2;
   TestNode one(config);
   one.transport().SetMembers({{kTwo, {}}});
-  const RawSocket non_member = ConnectAs(7, one);
-  const RawSocket another = ConnectAs(8, one);
+  const net::RawSocket non_member = ConnectAs(7, one);
+  const net::RawSocket another = ConnectAs(8, one);
   EXPECT_EQ(WhyRefused(one, TestHello(9, 1)), HandshakeError::kTooMany);
-  const RawSocket member = ConnectAs(2, one);
+  const net::RawSocket member = ConnectAs(2, one);
   non_member.AwaitEnd();
   EXPECT_EQ(one.statistics().Of(LossCause::kCrowdedOut), 1u);
   EXPECT_EQ(one.statistics().incoming_open, 2u);
@@ -183,18 +183,18 @@ TEST(PeerHandshake, EvictsByTheCurrentMembership) {
   config.connections_max = 2;
   TestNode one(config);
   one.transport().SetMembers({{NodeId{8}, {}}});
-  const RawSocket added = ConnectAs(7, one);
-  const RawSocket removed = ConnectAs(8, one);
+  const net::RawSocket added = ConnectAs(7, one);
+  const net::RawSocket removed = ConnectAs(8, one);
   one.transport().SetMembers({{kTwo, {}}, {NodeId{7}, {}}});
-  const RawSocket member = ConnectAs(2, one);
+  const net::RawSocket member = ConnectAs(2, one);
   removed.AwaitEnd();
   EXPECT_TRUE(one.transport().ReachOf(NodeId{7}).has_incoming);
 }
 
 TEST(PeerHandshake, ReconnectReplacesTheOldConnection) {
   TestNode one(1);
-  const RawSocket older = ConnectAs(2, one);
-  const RawSocket newer = ConnectAs(2, one);
+  const net::RawSocket older = ConnectAs(2, one);
+  const net::RawSocket newer = ConnectAs(2, one);
   older.AwaitEnd();
   EXPECT_TRUE(newer.Write(EncodeFrame(PeerMessageKind::kRaft, "still here")));
   EXPECT_EQ(one.Take().bytes, "still here");
@@ -207,13 +207,13 @@ TEST(PeerHandshake, ControlConnectionLivesOnlyBesideItsDataConnection) {
   Hello hello = TestHello(2, 1);
   hello.channel = PeerChannel::kControl;
   EXPECT_EQ(WhyRefused(one, hello), HandshakeError::kTooMany);
-  const RawSocket data = ConnectAs(2, one);
-  const RawSocket older = ConnectAs(2, one, PeerChannel::kControl);
-  const RawSocket control = ConnectAs(2, one, PeerChannel::kControl);
+  const net::RawSocket data = ConnectAs(2, one);
+  const net::RawSocket older = ConnectAs(2, one, PeerChannel::kControl);
+  const net::RawSocket control = ConnectAs(2, one, PeerChannel::kControl);
   older.AwaitEnd();
   hello.address = "copy:7201";
   EXPECT_EQ(WhyRefused(one, hello), HandshakeError::kTooMany);
-  for (const RawSocket* socket : {&data, &control}) {
+  for (const net::RawSocket* socket : {&data, &control}) {
     EXPECT_TRUE(socket->Write(EncodeFrame(PeerMessageKind::kRaft, "open")));
     EXPECT_EQ(one.Take(), (Received{kTwo, PeerMessageKind::kRaft, "open"}));
   }
@@ -227,9 +227,9 @@ TEST(PeerHandshake, ControlConnectionsNeverKeepAMemberOut) {
   config.connections_max = 2;
   TestNode one(config);
   one.transport().SetMembers({{kTwo, {}}, {kThree, {}}});
-  const RawSocket data = ConnectAs(2, one);
-  const RawSocket control = ConnectAs(2, one, PeerChannel::kControl);
-  const RawSocket member = ConnectAs(3, one);
+  const net::RawSocket data = ConnectAs(2, one);
+  const net::RawSocket control = ConnectAs(2, one, PeerChannel::kControl);
+  const net::RawSocket member = ConnectAs(3, one);
   control.AwaitEnd();
   Hello hello = TestHello(2, 1);
   hello.channel = PeerChannel::kControl;
@@ -253,7 +253,7 @@ TEST(PeerFrames, MalformedFrameClosesTheConnection) {
            {crafted(0, 99), "frame of kind 99, but this release supports kinds up to"},
            {damaged, "its checksum does not match"},
            {std::string(64, '\xff'), "frame of kind 255"}}) {
-    const RawSocket socket = ConnectAs(2, one);
+    const net::RawSocket socket = ConnectAs(2, one);
     EXPECT_TRUE(socket.Write(EncodeFrame(PeerMessageKind::kChecksum, "good") + bytes));
     EXPECT_EQ(one.Take().bytes, "good");
     socket.AwaitEnd();
@@ -265,7 +265,7 @@ TEST(PeerFrames, MalformedFrameClosesTheConnection) {
 
 TEST(PeerFrames, TruncatedFrameIsNotDelivered) {
   TestNode one(1);
-  const RawSocket socket = ConnectAs(2, one);
+  const net::RawSocket socket = ConnectAs(2, one);
   const std::string frame = EncodeFrame(PeerMessageKind::kRaft, "vote");
   EXPECT_TRUE(socket.Write(frame.substr(0, frame.size() - 1)));
   socket.EndWriting();
@@ -275,10 +275,10 @@ TEST(PeerFrames, TruncatedFrameIsNotDelivered) {
 
 TEST(PeerFrames, FrameFromTheAcceptorClosesTheConnection) {
   TestNode one(1);
-  const RawSocket listener = RawSocket::Listen();
+  const net::RawSocket listener = net::RawSocket::Listen();
   one.transport().SetMembers(
       {{kTwo, {.directory = {}, .peer_address = listener.address(), .client_address = {}}}});
-  const RawSocket socket = AcceptAs(2, listener);
+  const net::RawSocket socket = AcceptAs(2, listener);
   EXPECT_TRUE(socket.Write(EncodeHeartbeat()));
   one.AwaitLog("unexpected data after the handshake");
 }
@@ -287,10 +287,10 @@ TEST(PeerFrames, IdleConnectionSendsHeartbeats) {
   auto config = TestNode::Config(1);
   config.heartbeat = kMoment;
   TestNode one(config);
-  const RawSocket listener = RawSocket::Listen();
+  const net::RawSocket listener = net::RawSocket::Listen();
   one.transport().SetMembers(
       {{kTwo, {.directory = {}, .peer_address = listener.address(), .client_address = {}}}});
-  const RawSocket socket = AcceptAs(2, listener);
+  const net::RawSocket socket = AcceptAs(2, listener);
   EXPECT_EQ(socket.Read(2 * kFrameHeaderBytes), EncodeHeartbeat() + EncodeHeartbeat());
   EXPECT_EQ(one.statistics().frames_sent, 0u);
 }
@@ -300,7 +300,7 @@ TEST(PeerFrames, SilentConnectionTimesOut) {
   config.heartbeat = kMoment;
   config.silence_max = 2 * kMoment;
   TestNode one(config);
-  const RawSocket socket = ConnectAs(2, one);
+  const net::RawSocket socket = ConnectAs(2, one);
   socket.AwaitEnd();
   EXPECT_EQ(one.statistics().Of(LossCause::kSilent), 1u);
 }
@@ -315,11 +315,11 @@ TEST(PeerFrames, AreDroppedForAStalledPeer) {
   config.stall_max = 50 * kMoment;
   TestNode one(config);
   TestNode three(3);
-  const RawSocket listener = RawSocket::Listen();
+  const net::RawSocket listener = net::RawSocket::Listen();
   one.transport().SetMembers(
       {{kTwo, {.directory = {}, .peer_address = listener.address(), .client_address = {}}},
        {three.id(), three.member()}});
-  const RawSocket socket = AcceptAs(2, listener);
+  const net::RawSocket socket = AcceptAs(2, listener);
   const std::string megabyte(std::size_t{1} << 20, 'x');
   Await([&] {
     one.Send(kTwo, PeerMessageKind::kRaft, megabyte);

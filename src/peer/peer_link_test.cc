@@ -33,16 +33,16 @@ class PeerLinkTest : public testing::Test {
            .peer_address = "two" + address.substr(address.find(':')),
            .client_address = {}}}});
   }
-  RawSocket AcceptData() { return AcceptAs(2, *listener); }
-  RawSocket AcceptControl() {
-    RawSocket control = AcceptAs(2, *listener, PeerChannel::kControl);
+  net::RawSocket AcceptData() { return AcceptAs(2, *listener); }
+  net::RawSocket AcceptControl() {
+    net::RawSocket control = AcceptAs(2, *listener, PeerChannel::kControl);
     while (one->statistics().outgoing_control_open == 0) {
       std::this_thread::yield();
     }
     return control;
   }
-  RawSocket AcceptAsAnEarlierRelease() {
-    RawSocket data = AcceptData();
+  net::RawSocket AcceptAsAnEarlierRelease() {
+    net::RawSocket data = AcceptData();
     AcceptAs(2, *listener, PeerChannel::kControl, Refused{HandshakeError::kVersion, "features"})
         .AwaitEnd();
     return data;
@@ -52,32 +52,32 @@ class PeerLinkTest : public testing::Test {
     one->transport().Send(RaftMessage{.kind = kind, .to = kTwo, .bytes = bytes});
     return EncodeFrame(PeerMessageKind::kRaft, bytes);
   }
-  void ExpectCarries(const RawSocket& socket, RaftMessageKind kind) {
+  void ExpectCarries(const net::RawSocket& socket, RaftMessageKind kind) {
     const std::string frame = Send(kind, "kind " + std::to_string(static_cast<int>(kind)));
     EXPECT_EQ(socket.Read(frame.size()), frame);
   }
   // The peer's own connection gives the transport time for any dial that is due, and a reason.
   std::uint64_t DialsOnceThePeerConnects() {
-    const RawSocket incoming = ConnectAs(2, *one);
+    const net::RawSocket incoming = ConnectAs(2, *one);
     EXPECT_TRUE(incoming.Write(EncodeFrame(PeerMessageKind::kRaft, "up")));
     one->Take();
     return one->statistics().dials;
   }
 
-  TestResolver names;
+  net::TestResolver names;
   PeerTransportConfig config = TestNode::Config(1);
-  std::optional<RawSocket> listener = RawSocket::Listen();
+  std::optional<net::RawSocket> listener = net::RawSocket::Listen();
   std::optional<TestNode> one;
 };
 
 TEST_F(PeerLinkTest, RedialsAResetAtOnceWithoutTheNameServerOrAnAlarm) {
   Start();
   {
-    const RawSocket data = AcceptData();
+    const net::RawSocket data = AcceptData();
     ExpectCarries(data, kAppend);
     names.Hang("two");
   }
-  const RawSocket data = AcceptData();
+  const net::RawSocket data = AcceptData();
   one->AwaitLosses(kTwo, 1);
   ExpectCarries(data, kAppend);
   EXPECT_FALSE(one->was_unreachable(kTwo));
@@ -86,7 +86,7 @@ TEST_F(PeerLinkTest, RedialsAResetAtOnceWithoutTheNameServerOrAnAlarm) {
 TEST_F(PeerLinkTest, ReportsThePeerUnreachableWhenTheRedialIsRefused) {
   Start();
   {
-    const RawSocket data = AcceptAsAnEarlierRelease();
+    const net::RawSocket data = AcceptAsAnEarlierRelease();
     listener.reset();
   }
   one->AwaitUnreachable(kTwo);
@@ -120,8 +120,8 @@ TEST_F(PeerLinkTest, RedialsAtOnceAfterEveryConnectionThatLasted) {
 
 TEST_F(PeerLinkTest, ControlMessagesPassDataThatIsStuck) {
   Start();
-  const RawSocket data = AcceptData();
-  const RawSocket control = AcceptControl();
+  const net::RawSocket data = AcceptData();
+  const net::RawSocket control = AcceptControl();
   const std::string large(std::size_t{15} << 20, 'x');
   std::string stuck = Send(kAppend, large);
   stuck += Send(kAppend, "empty");
@@ -142,7 +142,7 @@ TEST_F(PeerLinkTest, ControlMessagesPassDataThatIsStuck) {
 
 TEST_F(PeerLinkTest, DataConnectionStandsInWhileTheControlConnectionIsRedialled) {
   Start();
-  const RawSocket data = AcceptData();
+  const net::RawSocket data = AcceptData();
   AcceptControl();
   while (one->statistics().dials < 3) {
     std::this_thread::yield();
@@ -155,13 +155,13 @@ TEST_F(PeerLinkTest, DataConnectionStandsInWhileTheControlConnectionIsRedialled)
 TEST_F(PeerLinkTest, EarlierReleaseGetsEverythingOnOneConnectionUntilItIsUpgraded) {
   Start();
   {
-    const RawSocket data = AcceptAsAnEarlierRelease();
+    const net::RawSocket data = AcceptAsAnEarlierRelease();
     one->AwaitLog("it runs an earlier release");
     ExpectCarries(data, kHeartbeat);
     ExpectCarries(data, kAppend);
     EXPECT_EQ(DialsOnceThePeerConnects(), 2u);
   }
-  const RawSocket data = AcceptData();
+  const net::RawSocket data = AcceptData();
   ExpectCarries(AcceptControl(), kHeartbeat);
 }
 

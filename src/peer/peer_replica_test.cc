@@ -29,8 +29,8 @@ class PeerReplicaTest : public testing::TestWithParam<bool> {
   // Transports come first, because creating a directory needs every node's address.
   PeerReplicaTest() {
     if (GetParam()) {
-      authority_ = MakeCertificateAuthority("cluster").value();
-      WritePem(directory_ / "ca", *authority_).value();
+      authority_ = net::MakeCertificateAuthority("cluster").value();
+      net::WritePem(directory_ / "ca", *authority_).value();
     }
     ReplicaState initial;
     initial.index = {1};
@@ -128,9 +128,10 @@ class PeerReplicaTest : public testing::TestWithParam<bool> {
     config.identity = node.identity;
     if (authority_) {
       const std::string stem = directory_ / ("node-" + std::to_string(node.identity.node.value));
-      const PemPair pair = IssueNodeCertificate(*authority_, node.identity.node, {}).value();
-      static_cast<void>(WritePem(stem, pair));  // Already exists after a restart.
-      config.tls = server::TlsFiles{
+      const net::PemPair pair =
+          net::IssueNodeCertificate(*authority_, node.identity.node, {}).value();
+      static_cast<void>(net::WritePem(stem, pair));  // Already exists after a restart.
+      config.tls = net::TlsFiles{
           .certificate = stem + ".pem", .key = stem + ".key", .authority = directory_ / "ca.pem"};
     }
     return PeerTransport::Listen(std::move(config)).value();
@@ -158,7 +159,7 @@ class PeerReplicaTest : public testing::TestWithParam<bool> {
   }
 
   TemporaryDirectory directory_;
-  std::optional<PemPair> authority_;
+  std::optional<net::PemPair> authority_;
   std::map<NodeId, Node> nodes_;
 };
 

@@ -43,7 +43,7 @@ struct LaneExecutor {
 
 PeerStream::PeerStream(TransportCore& core, PeerSocket socket, bool may_use_tls)
     : core_(core), socket_(std::move(socket)), timer_(core.io) {
-  if (const server::TlsContext native = core.tls->context(); native && may_use_tls) {
+  if (const net::TlsContext native = core.tls->context(); native && may_use_tls) {
     SSL_CTX_up_ref(native.get());  // Asio's context takes over one reference.
     asio::ssl::context context(native.get());
     tls_.emplace(socket_, context);  // The stream holds a reference of its own.
@@ -60,12 +60,12 @@ void PeerStream::SetTimer(std::chrono::milliseconds delay, std::function<void()>
 }
 
 void PeerStream::Connect(const std::string& address, std::function<void()> next) {
-  if (const auto path = server::UnixPathOf(address)) {
-    const Result<server::SocketAddress> named = server::UnixAddressOf(*path);
+  if (const auto path = net::UnixPathOf(address)) {
+    const Result<net::SocketAddress> named = net::UnixAddressOf(*path);
     return named ? Connect(PeerEndpoint(named->get(), named->length), next)
                  : Refuse(HandshakeError::kUnreachable, named.error().context);
   }
-  const Result<NetworkAddress> parsed = ParseNetworkAddress(address);
+  const Result<net::NetworkAddress> parsed = net::ParseNetworkAddress(address);
   if (!parsed) {
     return Refuse(HandshakeError::kUnreachable, parsed.error().context);
   }
@@ -76,13 +76,13 @@ void PeerStream::Connect(const std::string& address, std::function<void()> next)
   }
   // The resolver's thread must not keep the connection alive.
   const auto resolved = [weak = weak_from_this(), port = parsed->port,
-                         next = std::move(next)](const server::NameResolver::Addresses& found) {
+                         next = std::move(next)](const net::NameResolver::Addresses& found) {
     if (const auto self = weak.lock(); self && !self->is_closed_) {
       self->OnResolved(found, port, next);
     }
   };
   lookup_.emplace(*core_.config.resolver, parsed->host,
-                  [&io = core_.io, resolved](const server::NameResolver::Addresses& found) {
+                  [&io = core_.io, resolved](const net::NameResolver::Addresses& found) {
                     asio::post(io, std::bind_front(resolved, found));
                   });
 }
@@ -91,13 +91,13 @@ void PeerStream::Connect(const PeerEndpoint& endpoint, const std::function<void(
   AttemptConnect({endpoint}, next);
 }
 
-void PeerStream::OnResolved(const server::NameResolver::Addresses& addresses, std::uint16_t port,
+void PeerStream::OnResolved(const net::NameResolver::Addresses& addresses, std::uint16_t port,
                             const std::function<void()>& next) {
   if (!addresses) {
     return Refuse(HandshakeError::kUnreachable, "resolve: " + addresses.error().context);
   }
   Endpoints endpoints;
-  for (server::SocketAddress address : *addresses) {
+  for (net::SocketAddress address : *addresses) {
     address.SetPort(port);
     endpoints.emplace_back(address.get(), address.length);
   }

@@ -8,7 +8,6 @@
 #include <asio/generic/stream_protocol.hpp>
 #include <asio/ssl/stream.hpp>
 #include <asio/steady_timer.hpp>
-
 #include <functional>
 #include <memory>
 #include <optional>
@@ -90,7 +89,7 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
  private:
   using Endpoints = std::vector<PeerEndpoint>;
 
-  void OnResolved(const server::NameResolver::Addresses& addresses, std::uint16_t port,
+  void OnResolved(const net::NameResolver::Addresses& addresses, std::uint16_t port,
                   const std::function<void()>& next);
   void AttemptConnect(const Endpoints& endpoints, const std::function<void()>& next);
   void ShakeHands(asio::ssl::stream_base::handshake_type side,
@@ -106,7 +105,7 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   std::optional<asio::ssl::stream<PeerSocket&>> tls_;
   bool is_in_tls_handshake_ = false;  // Another thread may be using socket_ and tls_.
   asio::steady_timer timer_;
-  std::optional<server::NameResolver::Request> lookup_;
+  std::optional<net::NameResolver::Request> lookup_;
   std::vector<std::shared_ptr<PeerSocket>> attempts_;  // The first and the latest.
   asio::steady_timer attempt_timer_{core_.io};
   std::string handshake_output_;

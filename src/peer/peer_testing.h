@@ -159,7 +159,7 @@ inline Hello TestHello(std::uint64_t node, std::uint64_t to) {
 }
 
 // Returns nothing if the connection closes without an answer.
-inline std::optional<Answer> ReadAnswer(const RawSocket& socket) {
+inline std::optional<Answer> ReadAnswer(const net::RawSocket& socket) {
   const Result<Preamble> preamble = DecodePreamble(socket.Read(kPreambleBytes));
   if (!preamble) {
     return std::nullopt;
@@ -168,9 +168,9 @@ inline std::optional<Answer> ReadAnswer(const RawSocket& socket) {
 }
 
 // Connects to `node` and completes the handshake as node `from`.
-inline RawSocket ConnectAs(std::uint64_t from, TestNode& node,
-                           PeerChannel channel = PeerChannel::kData) {
-  RawSocket socket = RawSocket::Connect(node.transport().address());
+inline net::RawSocket ConnectAs(std::uint64_t from, TestNode& node,
+                                PeerChannel channel = PeerChannel::kData) {
+  net::RawSocket socket = net::RawSocket::Connect(node.transport().address());
   Hello hello = TestHello(from, node.id().value);
   hello.channel = channel;
   EXPECT_TRUE(socket.Write(Encode(hello)));
@@ -180,11 +180,11 @@ inline RawSocket ConnectAs(std::uint64_t from, TestNode& node,
 }
 
 // Accepts the next connection of this channel, and answers its hello as node `as`.
-inline RawSocket AcceptAs(std::uint64_t as, const RawSocket& listener,
-                          PeerChannel channel = PeerChannel::kData,
-                          const std::optional<Refused>& refused = std::nullopt) {
+inline net::RawSocket AcceptAs(std::uint64_t as, const net::RawSocket& listener,
+                               PeerChannel channel = PeerChannel::kData,
+                               const std::optional<Refused>& refused = std::nullopt) {
   for (;;) {
-    RawSocket socket = listener.Accept();
+    net::RawSocket socket = listener.Accept();
     const Result<Preamble> preamble = DecodePreamble(socket.Read(kPreambleBytes));
     if (!preamble) {
       continue;  // The dialler gave up on it.

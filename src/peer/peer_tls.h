@@ -20,8 +20,8 @@ bool NamesPeer(const x509_st& certificate, NodeId node, const std::string& addre
 
 // kIo names an unusable file and the cause. kInvalidArgument if the certificate does not name this
 // node at `advertised`, since every peer would reject it. Without an address, any name will do.
-Result<std::unique_ptr<server::TlsReloader>> LoadPeerTls(const server::TlsFiles& files,
-                                                         const Identity& self,
-                                                         const std::string& advertised);
+Result<std::unique_ptr<net::TlsReloader>> LoadPeerTls(const net::TlsFiles& files,
+                                                      const Identity& self,
+                                                      const std::string& advertised);
 
 }  // namespace firn

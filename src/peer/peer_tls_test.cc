@@ -17,29 +17,29 @@ namespace {
 
 class PeerTlsTest : public testing::Test {
  protected:
-  PeerTlsTest() : authority_(MakeCertificateAuthority("cluster").value()) {
-    WritePem(directory_ / "ca", authority_).value();
+  PeerTlsTest() : authority_(net::MakeCertificateAuthority("cluster").value()) {
+    net::WritePem(directory_ / "ca", authority_).value();
   }
 
   // Writes `pair` to files. Peers are verified against `ca`.
-  server::TlsFiles Files(const std::string& stem, const PemPair& pair,
-                         const std::string& ca = "ca") {
-    WritePem(directory_ / stem, pair).value();
+  net::TlsFiles Files(const std::string& stem, const net::PemPair& pair,
+                      const std::string& ca = "ca") {
+    net::WritePem(directory_ / stem, pair).value();
     return {.certificate = directory_ / (stem + ".pem"),
             .key = directory_ / (stem + ".key"),
             .authority = directory_ / (ca + ".pem")};
   }
-  PemPair Pair(std::uint64_t node, Validity validity = {}) {
-    return IssueNodeCertificate(authority_, {node}, {}, validity).value();
+  net::PemPair Pair(std::uint64_t node, net::Validity validity = {}) {
+    return net::IssueNodeCertificate(authority_, {node}, {}, validity).value();
   }
-  static PeerTransportConfig Config(std::uint64_t node, server::TlsFiles tls) {
+  static PeerTransportConfig Config(std::uint64_t node, net::TlsFiles tls) {
     PeerTransportConfig config = TestNode::Config(node);
     config.tls = std::move(tls);
     return config;
   }
 
   TemporaryDirectory directory_;
-  PemPair authority_;
+  net::PemPair authority_;
 };
 
 TEST_F(PeerTlsTest, NodesWithTheSameCaConnect) {
@@ -60,7 +60,7 @@ TEST_F(PeerTlsTest, NodesWithTheSameCaConnect) {
 }
 
 TEST_F(PeerTlsTest, AcceptsCertificatesWithoutANodeId) {
-  const auto pair = [&] { return IssueNodeCertificate(authority_, {}, {}).value(); };
+  const auto pair = [&] { return net::IssueNodeCertificate(authority_, {}, {}).value(); };
   TestNode two(Config(2, Files("a", pair())));
   TestNode one(Config(1, Files("b", pair())));
   Introduce({&one, &two});
@@ -71,12 +71,12 @@ TEST_F(PeerTlsTest, AcceptsCertificatesWithoutANodeId) {
 }
 
 TEST_F(PeerTlsTest, ReloadsCertificatesForNewConnections) {
-  const server::TlsFiles files = Files("node-1", Pair(1, {.hours = std::chrono::hours(0)}));
+  const net::TlsFiles files = Files("node-1", Pair(1, {.hours = std::chrono::hours(0)}));
   TestNode one(Config(1, files));
   TestNode two(Config(2, Files("node-2", Pair(2))));
   Introduce({&one, &two});
   two.AwaitLog("certificate has expired");
-  const PemPair renewed = Pair(1);
+  const net::PemPair renewed = Pair(1);
   std::ofstream(files.certificate) << renewed.certificate;
   std::ofstream(files.key) << renewed.key;
   EXPECT_TRUE(one.transport().ReadCertificates().has_value());
@@ -89,9 +89,10 @@ TEST_F(PeerTlsTest, ReloadsCertificatesForNewConnections) {
 
 TEST_F(PeerTlsTest, AnotherAuthorityIsRefusedOnBothSides) {
   TestNode one(Config(1, Files("node-1", Pair(1))));
-  const PemPair other = MakeCertificateAuthority("cluster").value();
-  WritePem(directory_ / "other", other).value();
-  TestNode two(Config(2, Files("node-2", IssueNodeCertificate(other, kTwo, {}).value(), "other")));
+  const net::PemPair other = net::MakeCertificateAuthority("cluster").value();
+  net::WritePem(directory_ / "other", other).value();
+  TestNode two(
+      Config(2, Files("node-2", net::IssueNodeCertificate(other, kTwo, {}).value(), "other")));
   Introduce({&one, &two});
   one.AwaitLog("TLS: certificate verify failed");
   two.AwaitLog("TLS: certificate verify failed");
@@ -101,8 +102,8 @@ TEST_F(PeerTlsTest, AnotherAuthorityIsRefusedOnBothSides) {
 // Node 2 trusts node 1 but not vice versa, so it learns the reason from a TLS alert.
 TEST_F(PeerTlsTest, ACertificateOfAnotherAuthorityIsRefused) {
   TestNode one(Config(1, Files("node-1", Pair(1))));
-  const PemPair other = MakeCertificateAuthority("other").value();
-  TestNode two(Config(2, Files("node-2", IssueNodeCertificate(other, kTwo, {}).value())));
+  const net::PemPair other = net::MakeCertificateAuthority("other").value();
+  TestNode two(Config(2, Files("node-2", net::IssueNodeCertificate(other, kTwo, {}).value())));
   two.transport().SetMembers({{kOne, one.member()}});
   one.AwaitLog("TLS: certificate verify failed");
   two.AwaitLog("alert unknown ca");
@@ -127,7 +128,7 @@ TEST_F(PeerTlsTest, DiallerRejectsAnotherNodesCertificate) {
 
 TEST_F(PeerTlsTest, AcceptorRejectsAnotherNodesCertificate) {
   TestNode one(Config(1, Files("node-1", Pair(1))));
-  RawTls three(RawSocket::Connect(one.transport().address()), Files("node-3", Pair(3)));
+  net::RawTls three(net::RawSocket::Connect(one.transport().address()), Files("node-3", Pair(3)));
   ASSERT_TRUE(three.is_connected());
   EXPECT_TRUE(three.Write(Encode(TestHello(2, 1))));
   const Preamble preamble = DecodePreamble(three.Read(kPreambleBytes)).value();
@@ -139,8 +140,8 @@ TEST_F(PeerTlsTest, AcceptorRejectsAnotherNodesCertificate) {
 
 TEST_F(PeerTlsTest, RejectsAClientCertificate) {
   TestNode one(Config(1, Files("node-1", Pair(1))));
-  RawTls client(RawSocket::Connect(one.transport().address()),
-                Files("client", IssueClientCertificate(authority_, "client").value()));
+  net::RawTls client(net::RawSocket::Connect(one.transport().address()),
+                     Files("client", net::IssueClientCertificate(authority_, "client").value()));
   client.Write(Encode(TestHello(2, 1)));
   const Preamble preamble = DecodePreamble(client.Read(kPreambleBytes)).value();
   EXPECT_EQ(DecodeAnswer(client.Read(preamble.body_bytes)).value().refused->why,
@@ -149,7 +150,7 @@ TEST_F(PeerTlsTest, RejectsAClientCertificate) {
 
 TEST_F(PeerTlsTest, RequiresACertificate) {
   TestNode one(Config(1, Files("node-1", Pair(1))));
-  RawTls nobody(RawSocket::Connect(one.transport().address()), {});
+  net::RawTls nobody(net::RawSocket::Connect(one.transport().address()), {});
   nobody.Write(Encode(TestHello(2, 1)));
   EXPECT_EQ(nobody.Read(1), "");
   one.AwaitLog("peer did not return a certificate");
@@ -201,10 +202,10 @@ TEST_F(PeerTlsTest, NeverFallsBackToPlaintextWithoutAnAuthenticatedRequest) {
   TestNode one(Config(1, Files("node-1", Pair(1))));
   Hello hello = TestHello(2, 1);
   hello.listens_in_plaintext = true;
-  RawTls three(RawSocket::Connect(one.transport().address()), Files("node-3", Pair(3)));
+  net::RawTls three(net::RawSocket::Connect(one.transport().address()), Files("node-3", Pair(3)));
   EXPECT_TRUE(three.Write(Encode(hello)));
   one.AwaitLog("(certificate, 1 so far)");
-  const RawSocket listener = RawSocket::Listen();
+  const net::RawSocket listener = net::RawSocket::Listen();
   one.transport().SetMembers(
       {{kTwo, {.directory = {}, .peer_address = listener.address(), .client_address = {}}}});
   for (int attempt = 0; attempt < 5; ++attempt) {
@@ -213,25 +214,25 @@ TEST_F(PeerTlsTest, NeverFallsBackToPlaintextWithoutAnAuthenticatedRequest) {
 }
 
 TEST_F(PeerTlsTest, ErrorsNameUnusableFiles) {
-  const server::TlsFiles good = Files("node-1", Pair(1));
+  const net::TlsFiles good = Files("node-1", Pair(1));
   const auto error = [&](const auto& change) {
-    server::TlsFiles tls = good;
+    net::TlsFiles tls = good;
     change(tls);
     return PeerTransport::Listen(Config(1, tls)).error();
   };
   const std::string missing = directory_ / "missing.pem";
-  for (std::string server::TlsFiles::* file :
-       {&server::TlsFiles::authority, &server::TlsFiles::certificate, &server::TlsFiles::key}) {
-    const Error came = error([&](server::TlsFiles& tls) { tls.*file = missing; });
+  for (std::string net::TlsFiles::* file :
+       {&net::TlsFiles::authority, &net::TlsFiles::certificate, &net::TlsFiles::key}) {
+    const Error came = error([&](net::TlsFiles& tls) { tls.*file = missing; });
     EXPECT_EQ(came.code, ErrorCode::kIo);
     EXPECT_NE(came.context.find(missing), std::string::npos) << came.context;
   }
   const std::string garbage = directory_ / "garbage.pem";
   std::ofstream(garbage) << "-----BEGIN CERTIFICATE-----\nno\n";
-  EXPECT_EQ(error([&](server::TlsFiles& tls) { tls.certificate = garbage; }).code, ErrorCode::kIo);
-  const server::TlsFiles other = Files("node-2", Pair(2));
-  EXPECT_EQ(error([&](server::TlsFiles& tls) { tls.key = other.key; }).code, ErrorCode::kIo);
-  const Error of_other = error([&](server::TlsFiles& tls) { tls = other; });
+  EXPECT_EQ(error([&](net::TlsFiles& tls) { tls.certificate = garbage; }).code, ErrorCode::kIo);
+  const net::TlsFiles other = Files("node-2", Pair(2));
+  EXPECT_EQ(error([&](net::TlsFiles& tls) { tls.key = other.key; }).code, ErrorCode::kIo);
+  const Error of_other = error([&](net::TlsFiles& tls) { tls = other; });
   EXPECT_EQ(of_other.code, ErrorCode::kInvalidArgument);
   EXPECT_NE(of_other.context.find("names neither the host of 127.0.0.1:"), std::string::npos);
 }

@@ -51,10 +51,10 @@ struct PeerTransportConfig {
   Identity identity;                   // Member::directory is FormatId(identity.directory).
   // Every node's certificate must name the host of its address and chain to the CA. Without TLS,
   // anyone who reaches the port is trusted.
-  server::TlsFiles tls;
+  net::TlsFiles tls;
   // The advertised address accepts no TLS, and only peers that require TLS are dialled with it.
   bool listens_in_plaintext = false;
-  server::NameResolver* resolver = &server::NameResolver::System();
+  net::NameResolver* resolver = &net::NameResolver::System();
   std::shared_ptr<Scheduler> scheduler = MakeThreadScheduler(1);  // Must have real threads.
 
   std::size_t frame_bytes_max = std::size_t{192} << 20;  // A batch may have 128 MiB.

@@ -97,7 +97,7 @@ TEST(PeerTransport, ReportsUnreachablePeers) {
   TestNode one(1);
   std::string nobody_there;
   {
-    const RawSocket listener = RawSocket::Listen();
+    const net::RawSocket listener = net::RawSocket::Listen();
     nobody_there = listener.address();
   }
   one.transport().SetMembers(
@@ -121,7 +121,7 @@ TEST(PeerTransport, ResolvesHostNames) {
 }
 
 TEST(PeerTransport, AHangingNameDelaysNeitherOtherPeersNorStop) {
-  TestResolver names;
+  net::TestResolver names;
   names.Hang("three");
   auto config = TestNode::Config(1);
   config.resolver = &names.resolver();

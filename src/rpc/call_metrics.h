@@ -13,7 +13,7 @@
 #include "base/striped_counters.h"
 #include "rpc/rpc_status.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 class CallMetrics {
  public:
@@ -61,4 +61,4 @@ class CallMetrics {
   Histogram latency_{kBuckets};
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -10,7 +10,7 @@
 #include <cerrno>
 #include <utility>
 
-namespace firn::server {
+namespace firn::rpc {
 
 namespace {
 
@@ -87,9 +87,9 @@ struct ConnectionMux::State {
 
 // A connection whose protocol is still unknown. Edge-triggered (EPOLLET), because peeked bytes stay
 // in the socket.
-class ConnectionMux::PendingConnection final : public EventLoop::Connection {
+class ConnectionMux::PendingConnection final : public net::EventLoop::Connection {
  public:
-  PendingConnection(std::shared_ptr<State> state, std::shared_ptr<AcceptedSocket> socket)
+  PendingConnection(std::shared_ptr<State> state, std::shared_ptr<net::AcceptedSocket> socket)
       : state_(std::move(state)), socket_(std::move(socket)) {}
 
   int descriptor() const override { return socket_ ? socket_->descriptor() : -1; }
@@ -101,7 +101,7 @@ class ConnectionMux::PendingConnection final : public EventLoop::Connection {
     const ssize_t size = posix::RetryOnEintr(
         [&] { return ::recv(descriptor(), begin.data(), begin.size(), MSG_PEEK); });
     const Setup& setup = state_->setup;
-    AddressOptions& allowed = socket_->options();
+    net::AddressOptions& allowed = socket_->options();
     if (size > 0 && allowed.tls && begin[0] == kTlsHandshakeRecord) {
       allowed.plaintext = false;
     }
@@ -113,7 +113,7 @@ class ConnectionMux::PendingConnection final : public EventLoop::Connection {
     const std::optional<ClientProtocol> protocol =
         ProtocolOf({begin.data(), static_cast<std::size_t>(size)}, has_tls);
     is_over_ = protocol.has_value();
-    if (const SocketHandler* take = protocol ? HandlerFor(*protocol) : nullptr) {
+    if (const net::SocketHandler* take = protocol ? HandlerFor(*protocol) : nullptr) {
       setup.loop.StopWatching(*this);
       (*take)(std::move(socket_));
     }
@@ -124,22 +124,22 @@ class ConnectionMux::PendingConnection final : public EventLoop::Connection {
  private:
   // Returns null if the address does not serve the protocol. Only HTTP/1.1 keeps a spare connection
   // to monitoring.
-  const SocketHandler* HandlerFor(ClientProtocol protocol) const {
+  const net::SocketHandler* HandlerFor(ClientProtocol protocol) const {
     const Setup& setup = state_->setup;
-    const AddressList list = socket_->options().list;
+    const net::AddressList list = socket_->options().list;
     if (protocol == ClientProtocol::kHttp || socket_->is_spare()) {
-      const bool is_served = protocol != ClientProtocol::kGrpc && list != AddressList::kFirst;
+      const bool is_served = protocol != ClientProtocol::kGrpc && list != net::AddressList::kFirst;
       return is_served ? &setup.take_http : nullptr;
     }
-    if (list == AddressList::kSecond) {
+    if (list == net::AddressList::kSecond) {
       return protocol == ClientProtocol::kGrpc ? &setup.take_http2 : &setup.take_http;
     }
-    const bool is_grpc = protocol == ClientProtocol::kGrpc || list == AddressList::kFirst;
+    const bool is_grpc = protocol == ClientProtocol::kGrpc || list == net::AddressList::kFirst;
     return is_grpc ? &setup.take_grpc : &setup.take_http2;
   }
 
   const std::shared_ptr<State> state_;
-  std::shared_ptr<AcceptedSocket> socket_;
+  std::shared_ptr<net::AcceptedSocket> socket_;
   bool is_over_ = false;
 };
 
@@ -150,12 +150,12 @@ ConnectionMux::~ConnectionMux() {
   state_->setup.loop.PostAndWait([this] { state_->is_ending = true; });
 }
 
-void ConnectionMux::Add(std::shared_ptr<AcceptedSocket> socket) {
+void ConnectionMux::Add(std::shared_ptr<net::AcceptedSocket> socket) {
   state_->setup.loop.Post([state = state_, socket = std::move(socket)] {
     if (state->is_ending) {
       return;
     }
-    EventLoop& loop = state->setup.loop;
+    net::EventLoop& loop = state->setup.loop;
     auto pending = std::make_unique<PendingConnection>(state, socket);
     PendingConnection& added = *pending;
     if (loop.Add(std::move(pending), EPOLLIN | EPOLLRDHUP | EPOLLET)) {
@@ -164,4 +164,4 @@ void ConnectionMux::Add(std::shared_ptr<AcceptedSocket> socket) {
   });
 }
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -14,7 +14,7 @@
 #include "net/accepted_socket.h"
 #include "net/event_loop.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 enum class ClientProtocol : std::uint8_t {
   kGrpc,    // HTTP/2 alone.
@@ -28,11 +28,11 @@ std::optional<ClientProtocol> ProtocolOf(std::string_view begin, bool has_tls);
 class ConnectionMux {
  public:
   struct Setup {
-    EventLoop& loop;  // Must outlive the mux.
+    net::EventLoop& loop;  // Must outlive the mux.
     bool has_tls = false;
-    SocketHandler take_grpc;  // All run on the loop.
-    SocketHandler take_http;
-    SocketHandler take_http2{};  // For a client that may send other requests than gRPC calls.
+    net::SocketHandler take_grpc;  // All run on the loop.
+    net::SocketHandler take_http;
+    net::SocketHandler take_http2{};  // For a client that may send other requests than gRPC calls.
     std::chrono::milliseconds patience{5'000};  // Timeout for detecting the protocol.
   };
   explicit ConnectionMux(Setup setup);
@@ -41,7 +41,7 @@ class ConnectionMux {
   ConnectionMux& operator=(const ConnectionMux&) = delete;
 
   // Thread-safe.
-  void Add(std::shared_ptr<AcceptedSocket> socket);
+  void Add(std::shared_ptr<net::AcceptedSocket> socket);
 
  private:
   class PendingConnection;
@@ -50,4 +50,4 @@ class ConnectionMux {
   const std::shared_ptr<State> state_;
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

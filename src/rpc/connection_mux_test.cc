@@ -10,7 +10,7 @@
 
 #include "env/thread_scheduler.h"
 
-namespace firn::server::connection_mux_test {
+namespace firn::rpc::connection_mux_test {
 namespace {
 
 using enum ClientProtocol;
@@ -60,7 +60,7 @@ class ConnectionMuxTest : public testing::Test {
   posix::Descriptor Connect() {
     std::array<int, 2> ends{};
     EXPECT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()), 0);
-    mux_.Add(std::make_shared<AcceptedSocket>(posix::Descriptor(ends[1])));
+    mux_.Add(std::make_shared<net::AcceptedSocket>(posix::Descriptor(ends[1])));
     loop_->PostAndWait([] {});
     return posix::Descriptor(ends[0]);
   }
@@ -74,8 +74,8 @@ class ConnectionMuxTest : public testing::Test {
   ManualClock clock_;
   std::promise<std::string> grpc_;
   std::promise<std::string> http_;
-  const std::unique_ptr<EventLoop> loop_ =
-      EventLoop::Start("firn-test", *scheduler_, clock_).value();
+  const std::unique_ptr<net::EventLoop> loop_ =
+      net::EventLoop::Start("firn-test", *scheduler_, clock_).value();
   ConnectionMux mux_{{.loop = *loop_,
                       .take_grpc = [this](const auto&) { grpc_.set_value("gRPC"); },
                       .take_http = [this](const auto&) { http_.set_value("HTTP"); }}};
@@ -104,4 +104,4 @@ TEST_F(ConnectionMuxTest, ClosesUnidentifiedConnectionsAfterTimeout) {
 }
 
 }  // namespace
-}  // namespace firn::server::connection_mux_test
+}  // namespace firn::rpc::connection_mux_test

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-namespace firn::server {
+namespace firn::rpc {
 namespace {
 
 using google::protobuf::Descriptor;
@@ -160,4 +160,4 @@ RpcStatus MalformedRequest(const Descriptor& type) {
   return {RpcCode::kInternal, "the request is not a valid " + std::string(type.full_name())};
 }
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -15,7 +15,7 @@ namespace google::protobuf {
 class Descriptor;
 }
 
-namespace firn::server {
+namespace firn::rpc {
 
 // The memory that parsing takes for one field, besides the contents of a string.
 inline constexpr std::size_t kParsedFieldBytes = 128;
@@ -48,4 +48,4 @@ FieldCount CountJsonFields(std::string_view json, const FieldLimits& limits);
 
 RpcStatus MalformedRequest(const google::protobuf::Descriptor& type);
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -8,7 +8,7 @@
 #include "base/random.h"
 #include "rpc/library_log.h"
 
-namespace firn::server::field_count_test {
+namespace firn::rpc::field_count_test {
 namespace {
 
 using namespace std::string_literals;
@@ -119,4 +119,4 @@ TEST(CountJsonFields, QuotesHideOnlyTheContentsOfStrings) {
 }
 
 }  // namespace
-}  // namespace firn::server::field_count_test
+}  // namespace firn::rpc::field_count_test

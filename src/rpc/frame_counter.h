@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-namespace firn::server {
+namespace firn::rpc {
 
 class FrameCounter {
  public:
@@ -37,4 +37,4 @@ class FrameCounter {
   std::size_t length_bytes_ = 0;
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -6,7 +6,7 @@
 #include <charconv>
 #include <utility>
 
-namespace firn::server {
+namespace firn::rpc {
 
 namespace {
 
@@ -58,4 +58,4 @@ bool HeaderValidator::AddRegularHeader(std::string_view name, std::string_view v
          name != "upgrade";
 }
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string_view>
 
-namespace firn::server {
+namespace firn::rpc {
 
 class HeaderValidator {
  public:
@@ -28,4 +28,4 @@ class HeaderValidator {
   std::optional<std::uint64_t> content_length_;
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -16,7 +16,7 @@ extern "C" [[gnu::weak]] void nghttp2_option_set_glitch_rate_limit(nghttp2_optio
                                                                    std::uint64_t burst,
                                                                    std::uint64_t rate);
 
-namespace firn::server {
+namespace firn::rpc {
 
 namespace {
 
@@ -135,7 +135,7 @@ struct Http2Session::Callbacks {
     if (head.type == NGHTTP2_SETTINGS) {
       self.has_settings_ = true;
     } else if (head.type == NGHTTP2_PING) {
-      if (self.final_goaway_at_ != EventLoop::kNever &&
+      if (self.final_goaway_at_ != net::EventLoop::kNever &&
           std::ranges::equal(frame->ping.opaque_data, kGoAwayPing)) {
         self.SubmitFinalGoAway();
       }
@@ -165,7 +165,8 @@ struct Http2Session::Callbacks {
       Self(session).last_reset_id_ = std::max(Self(session).last_reset_id_, head.stream_id);
       const std::uint32_t code = frame->rst_stream.error_code;
       Self(session).credit_ -= code == NGHTTP2_NO_ERROR || code == NGHTTP2_CANCEL ? 0 : 1;
-    } else if (head.type == NGHTTP2_GOAWAY && Self(session).final_goaway_at_ != EventLoop::kNever) {
+    } else if (head.type == NGHTTP2_GOAWAY &&
+               Self(session).final_goaway_at_ != net::EventLoop::kNever) {
       nghttp2_submit_ping(handle, 0, kGoAwayPing.data());  // Submitted earlier, it would overtake.
     } else if (EndsStream(head)) {
       Self(session).AddCredit(kCreditPerCall);
@@ -296,7 +297,7 @@ void Http2Session::Receive(std::string_view bytes) {
     return;
   }
   heard_at_ = now();
-  ping_deadline_ = EventLoop::kNever;
+  ping_deadline_ = net::EventLoop::kNever;
   const std::int64_t earned = (heard_at_ - credited_at_) / kCreditInterval;
   credited_at_ += earned * kCreditInterval;
   AddCredit(earned);
@@ -367,7 +368,7 @@ void Http2Session::AddHeader(std::string_view name, std::string_view value) {
 
 bool Http2Session::IsGrpcCall() const {
   return head_.is_grpc && std::string_view(head_.method) == "POST" &&
-         state_->list != AddressList::kSecond;
+         state_->list != net::AddressList::kSecond;
 }
 
 RpcStatus Http2Session::CheckHead() {
@@ -400,7 +401,7 @@ std::shared_ptr<ServerCall> Http2Session::NewCall(bool is_admitted) const {
     return (*head_.factory)();
   }
   if (is_admitted && options_.http && head_.factory == nullptr &&
-      state_->list != AddressList::kFirst) {
+      state_->list != net::AddressList::kFirst) {
     return options_.http({head_.method, authority_, head_.unknown_path});
   }
   return std::make_shared<ServerCall>(ServerCall::Shape::kUnary);
@@ -638,7 +639,7 @@ void Http2Session::CheckLiveness() {
   if (has_failed_) {
     return;
   }
-  if (now() >= heard_at_ + kKeepaliveTime && ping_deadline_ == EventLoop::kNever) {
+  if (now() >= heard_at_ + kKeepaliveTime && ping_deadline_ == net::EventLoop::kNever) {
     ping_deadline_ = now() + kKeepaliveTimeout;
     nghttp2_submit_ping(session_, 0, nullptr);
   }
@@ -668,7 +669,7 @@ void Http2Session::GoAway() {
 }
 
 void Http2Session::SubmitFinalGoAway() {
-  final_goaway_at_ = EventLoop::kNever;
+  final_goaway_at_ = net::EventLoop::kNever;
   nghttp2_submit_goaway(session_, 0, nghttp2_session_get_last_proc_stream_id(session_),
                         NGHTTP2_NO_ERROR, nullptr, 0);
 }
@@ -677,4 +678,4 @@ bool Http2Session::IsFinished() const {
   return nghttp2_session_want_read(session_) == 0 && nghttp2_session_want_write(session_) == 0;
 }
 
-}  // namespace firn::server
+}  // namespace firn::rpc

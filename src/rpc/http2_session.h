@@ -22,7 +22,7 @@
 
 struct nghttp2_session;
 
-namespace firn::server {
+namespace firn::rpc {
 
 // The pseudo-headers of a request that is not a gRPC call.
 struct HttpTarget {
@@ -109,7 +109,7 @@ class Http2Session {
     bool is_grpc = false;
     bool accepts_gzip = false;
     MessageEncoding encoding = MessageEncoding::kIdentity;
-    std::chrono::nanoseconds deadline = EventLoop::kNever;
+    std::chrono::nanoseconds deadline = net::EventLoop::kNever;
     MetadataList metadata{};
     std::size_t bytes = 0;
     HeaderValidator validator{};
@@ -163,8 +163,8 @@ class Http2Session {
   std::chrono::nanoseconds heard_at_;
   std::chrono::nanoseconds busy_at_;
   std::chrono::nanoseconds next_timer_;
-  std::chrono::nanoseconds ping_deadline_ = EventLoop::kNever;
-  std::chrono::nanoseconds final_goaway_at_ = EventLoop::kNever;
+  std::chrono::nanoseconds ping_deadline_ = net::EventLoop::kNever;
+  std::chrono::nanoseconds final_goaway_at_ = net::EventLoop::kNever;
   bool has_settings_ = false;
   bool has_seen_request_ = false;
   bool is_draining_ = false;
@@ -173,4 +173,4 @@ class Http2Session {
   bool has_failed_ = false;
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -10,7 +10,7 @@
 
 #include "rpc/http2_testing.h"
 
-namespace firn::server::http2_session_test {
+namespace firn::rpc::http2_session_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -467,4 +467,4 @@ TEST_F(Http2, LargeMetadataEndsTheCallAndAHeaderBombTheConnection) {
 }
 
 }  // namespace
-}  // namespace firn::server::http2_session_test
+}  // namespace firn::rpc::http2_session_test

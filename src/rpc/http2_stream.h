@@ -12,12 +12,12 @@
 
 #include "net/event_loop.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 struct Http2Stream {
   std::int32_t id = 0;
   std::size_t index = 0;  // In the session's list of calls.
-  std::chrono::nanoseconds deadline = EventLoop::kNever;
+  std::chrono::nanoseconds deadline = net::EventLoop::kNever;
   std::chrono::nanoseconds progress_at{0};
   std::size_t bytes_since_progress = 0;
 
@@ -34,4 +34,4 @@ struct Http2Stream {
   bool is_reset = false;
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

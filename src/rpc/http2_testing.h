@@ -14,7 +14,7 @@
 #include "base/check.h"
 #include "rpc/http2_session.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 class TestSession final : public Http2Session::Transport {
  public:
@@ -22,8 +22,9 @@ class TestSession final : public Http2Session::Transport {
 
   explicit TestSession(RequestBudget& budget, SessionOptions options = {})
       : options_(std::move(options)),
-        state_(new ConnectionState{.budget = ConnectionBudget(budget),
-                                   .mailbox = std::make_shared<LoopMailbox>(posix::Descriptor())}) {
+        state_(new ConnectionState{
+            .budget = ConnectionBudget(budget),
+            .mailbox = std::make_shared<net::LoopMailbox>(posix::Descriptor())}) {
     for (const char* path : {"/t/Echo", "/t/Chat", "/t/Hold", "/t/Large", "/t/Endless",
                              "/t/Guarded", "/t/Parse", "/t/Queue"}) {
       options_.methods[path] = [this, path] { return std::make_shared<Call>(*this, path); };
@@ -134,4 +135,4 @@ class TestSession final : public Http2Session::Transport {
   std::optional<Http2Session> session_;
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -7,11 +7,11 @@
 
 #include <google/protobuf/stubs/logging.h>
 
-namespace firn::server {
+namespace firn::rpc {
 
 void CaptureLibraryLog() { static const google::protobuf::LogSilencer silencer; }
 
-}  // namespace firn::server
+}  // namespace firn::rpc
 
 #else
 
@@ -25,7 +25,7 @@ void CaptureLibraryLog() { static const google::protobuf::LogSilencer silencer; 
 
 #include "net/log.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 namespace {
 
@@ -39,8 +39,9 @@ class AbseilSink final : public absl::LogSink {
 
   void Send(const absl::LogEntry& entry) override {
     if (entry.source_filename().find("google/protobuf/") == absl::string_view::npos) {
-      Log(entry.log_severity() >= absl::LogSeverity::kError ? LogLevel::kWarning : LogLevel::kInfo,
-          "grpc", {{"what", std::string(entry.text_message())}});
+      net::Log(entry.log_severity() >= absl::LogSeverity::kError ? net::LogLevel::kWarning
+                                                                 : net::LogLevel::kInfo,
+               "grpc", {{"what", std::string(entry.text_message())}});
     }
   }
 };
@@ -52,6 +53,6 @@ void CaptureLibraryLog() {
   [[maybe_unused]] static const AbseilSink* const sink = new AbseilSink;
 }
 
-}  // namespace firn::server
+}  // namespace firn::rpc
 
 #endif

@@ -3,11 +3,11 @@
 // What protobuf and Abseil would write to stderr.
 #pragma once
 
-namespace firn::server {
+namespace firn::rpc {
 
 // Drops protobuf's messages for the rest of the process: it logs each string that is not UTF-8, so
 // any client could flood the log. Where protobuf logs through Abseil, the other messages that
 // Abseil gets are gRPC's, and go to the server log. Thread-safe and idempotent.
 void CaptureLibraryLog();
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -8,7 +8,7 @@
 #include <atomic>
 #include <cstddef>
 
-namespace firn::server {
+namespace firn::rpc {
 
 // Shared by all ports of a node.
 struct RequestBudget {
@@ -62,4 +62,4 @@ class ConnectionBudget {
   std::atomic<std::size_t> backlog_{0};
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <utility>
 
-namespace firn::server {
+namespace firn::rpc {
 
 class Rope {
  public:
@@ -85,4 +85,4 @@ class Rope {
   std::size_t read_ = 0;  // Offset into the first piece, or into the tail if there is none.
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

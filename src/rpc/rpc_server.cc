@@ -12,12 +12,13 @@
 #include "net/stream_socket.h"
 #include "rpc/library_log.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 // Moves bytes between a socket and its session.
-class RpcServer::Connection final : public EventLoop::Connection, private Http2Session::Transport {
+class RpcServer::Connection final : public net::EventLoop::Connection,
+                                    private Http2Session::Transport {
  public:
-  Connection(RpcServer& server, Loop& loop, const std::shared_ptr<AcceptedSocket>& accepted)
+  Connection(RpcServer& server, Loop& loop, const std::shared_ptr<net::AcceptedSocket>& accepted)
       : loop_(loop),
         socket_(accepted, server.tls_.get(), *loop.events, *this),
         state_(server.NewConnectionState(loop)) {
@@ -136,7 +137,7 @@ class RpcServer::Connection final : public EventLoop::Connection, private Http2S
   }
 
   Loop& loop_;
-  StreamSocket socket_;
+  net::StreamSocket socket_;
   const std::shared_ptr<ConnectionState> state_;
   std::string unsent_;
   bool has_input_ = false;
@@ -148,13 +149,13 @@ Result<std::unique_ptr<RpcServer>> RpcServer::Start(Options options) {
   CaptureLibraryLog();
   std::unique_ptr<RpcServer> server(new RpcServer(std::move(options)));
   const Options& used = server->options_;
-  const TlsSetup tls{
+  const net::TlsSetup tls{
       .files = used.tls, .client_certificates = used.client_certificates, .protocol = "h2"};
   FIRN_TRY_ASSIGN(server->tls_,
-                  TlsAcceptor::Start({tls, used.loops, used.scheduler, used.clock, "grpc"}));
+                  net::TlsAcceptor::Start({tls, used.loops, used.scheduler, used.clock, "grpc"}));
   for (std::size_t i = 0; i < used.loops; ++i) {
     auto loop = std::make_unique<Loop>();
-    FIRN_TRY_ASSIGN(loop->events, EventLoop::Start("firn-calls", used.scheduler, used.clock));
+    FIRN_TRY_ASSIGN(loop->events, net::EventLoop::Start("firn-calls", used.scheduler, used.clock));
     server->loops_.push_back(std::move(loop));
   }
   return server;
@@ -162,7 +163,7 @@ Result<std::unique_ptr<RpcServer>> RpcServer::Start(Options options) {
 
 RpcServer::~RpcServer() { Shutdown(std::chrono::milliseconds(0)); }
 
-void RpcServer::Serve(std::shared_ptr<AcceptedSocket> socket) {
+void RpcServer::Serve(std::shared_ptr<net::AcceptedSocket> socket) {
   Loop& loop = *loops_[next_loop_++ % loops_.size()];
   loop.events->Post([this, &loop, socket = std::move(socket)] {
     if (!is_going_away_) {
@@ -235,4 +236,4 @@ void RpcServer::Shutdown(std::chrono::milliseconds grace) {
   }
 }
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -24,7 +24,7 @@
 #include "rpc/http2_session.h"
 #include "rpc/server_call.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 class RpcServer {
  public:
@@ -34,8 +34,8 @@ class RpcServer {
     RequestBudget& budget;  // Outlives the server.
     SessionOptions session{};
     std::size_t loops = 1;  // Also the number of threads for TLS handshakes.
-    TlsFiles tls{};
-    ClientCertificates client_certificates = ClientCertificates::kIgnored;
+    net::TlsFiles tls{};
+    net::ClientCertificates client_certificates = net::ClientCertificates::kIgnored;
   };
 
   // Fails with kInvalidArgument if a certificate cannot be used.
@@ -45,10 +45,10 @@ class RpcServer {
   RpcServer& operator=(const RpcServer&) = delete;
 
   // Takes over a connection from a ClientListener.
-  void Serve(std::shared_ptr<AcceptedSocket> socket);
+  void Serve(std::shared_ptr<net::AcceptedSocket> socket);
   std::size_t connection_count() const FIRN_EXCLUDES(mutex_);
   // For other protocols on the same port.
-  EventLoop& first_loop() const { return *loops_.front()->events; }
+  net::EventLoop& first_loop() const { return *loops_.front()->events; }
 
   // Calls Http2Session::BeginDrain on all connections.
   void BeginDrain();
@@ -63,7 +63,7 @@ class RpcServer {
   struct Loop {
     std::unordered_set<Connection*> connections;
     std::string output;  // Scratch space for the connection that is being flushed.
-    std::unique_ptr<EventLoop> events;
+    std::unique_ptr<net::EventLoop> events;
   };
 
   explicit RpcServer(Options options) : options_(std::move(options)) {}
@@ -71,7 +71,7 @@ class RpcServer {
   void ForEachConnection(const std::function<void(Connection&)>& visit);
 
   const Options options_;
-  std::unique_ptr<TlsAcceptor> tls_;  // Null without TLS.
+  std::unique_ptr<net::TlsAcceptor> tls_;  // Null without TLS.
   std::atomic<std::size_t> next_loop_{0};
   std::atomic<bool> is_going_away_{false};
   mutable Mutex mutex_;
@@ -81,4 +81,4 @@ class RpcServer {
   std::vector<std::unique_ptr<Loop>> loops_;
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

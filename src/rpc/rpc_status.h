@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-namespace firn::server {
+namespace firn::rpc {
 
 // The numbers go on the wire.
 enum class RpcCode : std::uint8_t {
@@ -42,4 +42,4 @@ struct RpcStatus {
   bool ok() const { return code == RpcCode::kOk; }
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

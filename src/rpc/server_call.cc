@@ -8,7 +8,7 @@
 
 #include "rpc/http2_session.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 RpcStatus AnonymousMessageTooLarge() {
   return {RpcCode::kResourceExhausted, "the request is larger than " +
@@ -362,4 +362,4 @@ void ServerCall::Close() {
   OnClose();
 }
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -31,7 +31,7 @@ class Message;
 class MessageLite;
 }  // namespace google::protobuf
 
-namespace firn::server {
+namespace firn::rpc {
 
 class Http2Session;
 class ServerCall;
@@ -53,11 +53,12 @@ using MethodMap = std::map<std::string, CallFactory, std::less<>>;
 // Shared by a connection's calls, which may keep it alive after the connection closes.
 struct ConnectionState {
   ConnectionBudget budget;
-  const std::shared_ptr<LoopMailbox> mailbox;
+  const std::shared_ptr<net::LoopMailbox> mailbox;
   // The client's identity. Only the transport sets it, before the first call.
   std::string address{};
-  std::string certificate_name{};         // The verified common name, or empty.
-  AddressList list = AddressList::kOnly;  // The first serves only gRPC, the second no gRPC.
+  std::string certificate_name{};  // The verified common name, or empty.
+  net::AddressList list =
+      net::AddressList::kOnly;  // The first serves only gRPC, the second no gRPC.
 };
 
 class ServerCall : public std::enable_shared_from_this<ServerCall> {
@@ -202,4 +203,4 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   std::optional<RpcStatus> status_;
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

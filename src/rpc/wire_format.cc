@@ -12,7 +12,7 @@
 #include "base/text/base64.h"
 #include "base/text/percent.h"
 
-namespace firn::server {
+namespace firn::rpc {
 namespace {
 
 // Clients refuse trailers above 8 KiB.
@@ -126,4 +126,4 @@ MetadataList EncodeTrailers(const RpcStatus& status) {
   return trailers;
 }
 
-}  // namespace firn::server
+}  // namespace firn::rpc

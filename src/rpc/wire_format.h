@@ -12,7 +12,7 @@
 
 #include "rpc/rpc_status.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 // Each message starts with a compression flag and a 32-bit big-endian length.
 inline constexpr std::size_t kMessagePrefixBytes = 5;
@@ -34,4 +34,4 @@ std::string DecodeMetadataValue(std::string_view name, std::string_view value);
 // Returns the headers that end a call.
 MetadataList EncodeTrailers(const RpcStatus& status);
 
-}  // namespace firn::server
+}  // namespace firn::rpc

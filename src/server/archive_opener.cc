@@ -35,10 +35,10 @@ bool IsInside(const std::string& inner, const std::string& outer) {
 }
 
 void LogArchiveNotice(const ArchiveNotice& notice) {
-  Log(notice.kind == ArchiveNotice::Kind::kStopped   ? LogLevel::kError
-      : notice.kind == ArchiveNotice::Kind::kResumed ? LogLevel::kInfo
-                                                     : LogLevel::kWarning,
-      "archive", {{"what", notice.text}});
+  net::Log(notice.kind == ArchiveNotice::Kind::kStopped   ? net::LogLevel::kError
+           : notice.kind == ArchiveNotice::Kind::kResumed ? net::LogLevel::kInfo
+                                                          : net::LogLevel::kWarning,
+           "archive", {{"what", notice.text}});
 }
 
 Result<std::shared_ptr<const MemberArchive>> OpenMemberArchive(const Config& config,
@@ -100,7 +100,8 @@ Result<void> AddArchive(const Config& config, const Identity& identity, NodeSetu
   }
   FIRN_TRY_ASSIGN(setup.archive,
                   OpenMemberArchive(config, folder, {.timeout = kArchiveRequestTimeout}));
-  Log(LogLevel::kInfo, "archiving", {{"url", config.archive.url}, {"folder", folder.name()}});
+  net::Log(net::LogLevel::kInfo, "archiving",
+           {{"url", config.archive.url}, {"folder", folder.name()}});
   return {};
 }
 

@@ -10,6 +10,7 @@
 #include "net/endpoint.h"
 #include "net/log.h"
 #include "replica/membership_rules.h"
+#include "replica/types/member_addresses.h"
 #include "server/process_limits.h"
 
 namespace firn::server {
@@ -42,26 +43,27 @@ std::string CompleteAddresses(const std::string& list, const std::string& bound,
   for (const std::string& address : ListItems(list)) {
     completed += completed.empty() ? "" : ",";
     completed +=
-        (ParseEndpoint(address).security == Endpoint::Security::kUnspecified ? scheme : "") +
-        WithFormerPort(address, bound);
+        (net::ParseEndpoint(address).security == net::Endpoint::Security::kUnspecified ? scheme
+                                                                                       : "") +
+        cluster::WithFormerPort(address, bound);
   }
   return completed;
 }
 
 // etcd's flags do not name this port, so a restart must not fail if another socket has taken it.
-Result<std::unique_ptr<ClientListener>> BindNativePort(const Config& config,
-                                                       const std::string& former) {
-  auto listener = ClientListener::Bind(WithFormerPort(config.listen, former));
+Result<std::unique_ptr<net::ClientListener>> BindNativePort(const Config& config,
+                                                            const std::string& former) {
+  auto listener = net::ClientListener::Bind(cluster::WithFormerPort(config.listen, former));
   return listener || !config.acts_as_etcd ? std::move(listener)
-                                          : ClientListener::Bind(config.listen);
+                                          : net::ClientListener::Bind(config.listen);
 }
 
-Result<std::unique_ptr<ClientListener>> BindEtcdPort(const Config& config,
-                                                     const std::string& former) {
+Result<std::unique_ptr<net::ClientListener>> BindEtcdPort(const Config& config,
+                                                          const std::string& former) {
   FIRN_TRY_ASSIGN(
       auto listener,
       ExplainBindError(config, "etcd-listen",
-                       ClientListener::Bind(CompleteAddresses(config.etcd_listen, former))));
+                       net::ClientListener::Bind(CompleteAddresses(config.etcd_listen, former))));
   if (!config.etcd_http_listen.empty()) {
     FIRN_TRY(ExplainBindError(config, "etcd-http-listen",
                               listener->BindSecondList(config.etcd_http_listen)));
@@ -71,15 +73,15 @@ Result<std::unique_ptr<ClientListener>> BindEtcdPort(const Config& config,
 
 }  // namespace
 
-DescriptorBudget DescriptorBudgetOf(const Config& config) {
+net::DescriptorBudget DescriptorBudgetOf(const Config& config) {
   const std::size_t ports = 1 + (config.etcd_listen.empty() ? 0 : 1) +
                             (config.http_listen.empty() ? 0 : 1) +
                             SplitAddresses(config.etcd_metrics_listen).size();
   return {DescriptorLimit(), ports};
 }
 
-Result<BoundPorts> BindPorts(const Config& config, const DescriptorBudget& descriptors) {
-  FIRN_TRY_ASSIGN(const ServerAddresses former, FormerAddresses(config.data));
+Result<BoundPorts> BindPorts(const Config& config, const net::DescriptorBudget& descriptors) {
+  FIRN_TRY_ASSIGN(const cluster::ServerAddresses former, cluster::FormerAddresses(config.data));
   BoundPorts ports;
   FIRN_TRY_ASSIGN(ports.client,
                   ExplainBindError(config, "listen", BindNativePort(config, former.client)));
@@ -94,24 +96,26 @@ Result<BoundPorts> BindPorts(const Config& config, const DescriptorBudget& descr
                   ExplainBindError(
                       config, "etcd-metrics-listen",
                       MetricsPorts::Bind(SplitAddresses(config.etcd_metrics_listen), descriptors)));
-  if (const std::string listen = WithFormerPort(config.http_listen, former.http); !listen.empty()) {
+  if (const std::string listen = cluster::WithFormerPort(config.http_listen, former.http);
+      !listen.empty()) {
     FIRN_TRY_ASSIGN(ports.http,
-                    ExplainBindError(config, "http-listen", ClientListener::Bind(listen)));
+                    ExplainBindError(config, "http-listen", net::ClientListener::Bind(listen)));
     ports.addresses.http = ports.http->address();
     ports.http->SetDescriptors(descriptors.ForPortWithSpares());
   }
   const std::string peer_listen = CompleteAddresses(config.peer_listen, former.peer);
   FIRN_TRY_ASSIGN(ports.peer,
-                  ExplainBindError(config, "peer-listen", BoundEndpoints::Bind(peer_listen)));
+                  ExplainBindError(config, "peer-listen", net::BoundEndpoints::Bind(peer_listen)));
   return ports;
 }
 
 // The default limit per address follows the total, which must therefore be within reach.
-Limits FitConnections(Limits limits, const DescriptorBudget& descriptors) {
+Limits FitConnections(Limits limits, const net::DescriptorBudget& descriptors) {
   if (const std::size_t capacity = descriptors.port_capacity();
       capacity < static_cast<std::size_t>(limits.connections_max)) {
     limits.connections_max = static_cast<int>(capacity);
-    Log(LogLevel::kWarning,
+    net::Log(
+        net::LogLevel::kWarning,
         "the open file limit restricts the connections of all ports together; raise it (ulimit -n)",
         {{"open_files", std::to_string(DescriptorLimit())},
          {"connections", std::to_string(capacity)}});
@@ -119,7 +123,7 @@ Limits FitConnections(Limits limits, const DescriptorBudget& descriptors) {
   return limits;
 }
 
-std::string EtcdUrlsOf(const Config& config, const ServerAddresses& bound) {
+std::string EtcdUrlsOf(const Config& config, const cluster::ServerAddresses& bound) {
   return CompleteAddresses(
       config.etcd_advertise.empty() ? config.etcd_listen : config.etcd_advertise, bound.etcd,
       config.tls.is_on() ? "https://" : "http://");

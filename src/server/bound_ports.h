@@ -18,21 +18,21 @@ namespace firn::server {
 
 // Bound, not started. A listener is null if its port is disabled.
 struct BoundPorts {
-  ServerAddresses addresses;
-  std::unique_ptr<ClientListener> client;
-  PortDescriptors client_descriptors;
-  std::unique_ptr<ClientListener> etcd;
+  cluster::ServerAddresses addresses;
+  std::unique_ptr<net::ClientListener> client;
+  net::PortDescriptors client_descriptors;
+  std::unique_ptr<net::ClientListener> etcd;
   std::unique_ptr<MetricsPorts> metrics;
-  std::unique_ptr<ClientListener> http;
-  BoundEndpoints peer;  // Only reserved: the transport binds it again.
+  std::unique_ptr<net::ClientListener> http;
+  net::BoundEndpoints peer;  // Only reserved: the transport binds it again.
 };
 
-DescriptorBudget DescriptorBudgetOf(const Config& config);
+net::DescriptorBudget DescriptorBudgetOf(const Config& config);
 // A port 0 becomes the port of the previous start. Errors name the setting to change.
-Result<BoundPorts> BindPorts(const Config& config, const DescriptorBudget& descriptors);
+Result<BoundPorts> BindPorts(const Config& config, const net::DescriptorBudget& descriptors);
 // Lowers the connection limit to what the descriptors allow, with a warning.
-Limits FitConnections(Limits limits, const DescriptorBudget& descriptors);
+Limits FitConnections(Limits limits, const net::DescriptorBudget& descriptors);
 // The comma-separated URLs that etcd clients are given.
-std::string EtcdUrlsOf(const Config& config, const ServerAddresses& bound);
+std::string EtcdUrlsOf(const Config& config, const cluster::ServerAddresses& bound);
 
 }  // namespace firn::server

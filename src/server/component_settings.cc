@@ -30,7 +30,9 @@ NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& sc
   setup.environment.scheduler = scheduler;
   setup.environment.seed = EntropySeed();
   setup.environment.scrub = ScrubOptions{.pause = kScrubPause};
-  setup.warn = [](const std::string& what) { Log(LogLevel::kWarning, "damage", {{"what", what}}); };
+  setup.warn = [](const std::string& what) {
+    net::Log(net::LogLevel::kWarning, "damage", {{"what", what}});
+  };
   setup.environment.extended = config.extended;
   setup.environment.holds_reserve = true;
   setup.log_reserve_files = kLogReserveFiles;
@@ -44,7 +46,7 @@ NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& sc
   return setup;
 }
 
-ClusterSettings ClusterSettingsOf(const Config& config) {
+cluster::ClusterSettings ClusterSettingsOf(const Config& config) {
   return {.data = config.data,
           .name = config.name,
           .peer_listen = config.peer_listen,
@@ -67,7 +69,7 @@ ClusterSettings ClusterSettingsOf(const Config& config) {
           .peer_advertise_spelling = config.NameOf("peer-advertise")};
 }
 
-PeerTransportConfig PeerConfigOf(const Config& config, const DescriptorBudget& descriptors) {
+PeerTransportConfig PeerConfigOf(const Config& config, const net::DescriptorBudget& descriptors) {
   PeerTransportConfig peer_config;
   peer_config.tls = config.peer_tls;
   peer_config.listens_in_plaintext = config.peer_listen_plaintext;
@@ -76,7 +78,8 @@ PeerTransportConfig PeerConfigOf(const Config& config, const DescriptorBudget& d
   peer_config.connections_max = std::min(peer_config.connections_max, 2 * fifth);
   peer_config.handshakes_max = std::min(peer_config.handshakes_max, fifth);
   peer_config.log = [](const std::string& line, bool is_refusal) {
-    Log(is_refusal ? LogLevel::kWarning : LogLevel::kInfo, "peers", {{"what", line}});
+    net::Log(is_refusal ? net::LogLevel::kWarning : net::LogLevel::kInfo, "peers",
+             {{"what", line}});
   };
   return peer_config;
 }

@@ -19,9 +19,9 @@
 namespace firn::server {
 
 NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& scheduler);
-ClusterSettings ClusterSettingsOf(const Config& config);
+cluster::ClusterSettings ClusterSettingsOf(const Config& config);
 // Leaves the identity, the addresses and the scheduler to the caller.
-PeerTransportConfig PeerConfigOf(const Config& config, const DescriptorBudget& descriptors);
+PeerTransportConfig PeerConfigOf(const Config& config, const net::DescriptorBudget& descriptors);
 // Loads the keys. Errors name the setting.
 Result<std::optional<JwtCodec>> JwtCodecOf(const Config& config);
 std::size_t WorkerThreadsOf(const Config& config);

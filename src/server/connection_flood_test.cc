@@ -23,12 +23,12 @@
 namespace firn::server::connection_flood_test {
 namespace {
 
-bool Reaches(const posix::Descriptor& socket, const SocketAddress& to) {
+bool Reaches(const posix::Descriptor& socket, const net::SocketAddress& to) {
   return ::connect(socket.get(), reinterpret_cast<const sockaddr*>(&to.storage), to.length) == 0;
 }
 
 posix::Descriptor ConnectTo(const std::string& address) {
-  const SocketAddress to = Resolve(address).value().front();
+  const net::SocketAddress to = net::Resolve(address).value().front();
   posix::Descriptor socket(::socket(to.family(), SOCK_STREAM | SOCK_CLOEXEC, 0));
   if (!socket.valid() || !Reaches(socket, to)) {
     return {};
@@ -114,13 +114,13 @@ class HandshakeLimitTest : public testing::Test {
   HandshakeLimitTest() {
     config_.limits.connections_max = 8;
     config_.limits.handshake_max = std::chrono::milliseconds(100);
-    port_ = ClientPort::Create({.listener = ClientListener::Bind("127.0.0.1:0").value(),
+    port_ = ClientPort::Create({.listener = net::ClientListener::Bind("127.0.0.1:0").value(),
                                 .server = RpcOptionsOf(config_, *scheduler_, clock_, budget_)})
                 .value();
     port_->Listen(config_.limits);
   }
 
-  RawSocket Connect() { return RawSocket::Connect(port_->listener().address()); }
+  net::RawSocket Connect() { return net::RawSocket::Connect(port_->listener().address()); }
   testing::AssertionResult IsServed() {
     using grpc::health::v1::Health;
     return Succeeds<Health>(&Health::Stub::Check, port_->listener().address());
@@ -129,7 +129,7 @@ class HandshakeLimitTest : public testing::Test {
   Config config_;
   const std::shared_ptr<Scheduler> scheduler_ = MakeThreadScheduler();
   ManualClock clock_;
-  RequestBudget budget_{std::size_t{16} << 20};
+  rpc::RequestBudget budget_{std::size_t{16} << 20};
   std::unique_ptr<ClientPort> port_;
 };
 
@@ -162,7 +162,7 @@ TEST_F(FloodTest, ClosesSilentConnection) {
 }
 
 TEST_F(HandshakeLimitTest, ServesOthersAfterClosingASilentConnection) {
-  const RawSocket silent = Connect();
+  const net::RawSocket silent = Connect();
   ASSERT_NE(silent.Read(1), "");
   clock_.Advance(config_.limits.handshake_max);
   silent.AwaitEnd();
@@ -180,7 +180,7 @@ TEST_F(FloodTest, TheServerSendsItsSettingsWithoutWaitingForTheClient) {
 TEST_F(HandshakeLimitTest, EvictsConnectionsThatNeverSendRequests) {
   const std::string greeting("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0", 33);
   const std::string acknowledgement("\0\0\0\4\1\0\0\0\0", 9);
-  std::vector<RawSocket> idle;
+  std::vector<net::RawSocket> idle;
   for (int i = 0; i < 8; ++i) {
     idle.push_back(Connect());
     ASSERT_TRUE(idle.back().Write(greeting));
@@ -192,7 +192,7 @@ TEST_F(HandshakeLimitTest, EvictsConnectionsThatNeverSendRequests) {
   }
   clock_.Advance(config_.limits.handshake_max);
   ASSERT_TRUE(IsServed());
-  for (const RawSocket& socket : idle) {
+  for (const net::RawSocket& socket : idle) {
     socket.AwaitEnd();
   }
 }
@@ -210,7 +210,7 @@ TEST_F(FloodTest, GarbageClosesOnlyItsOwnConnection) {
 
 TEST_F(FloodTest, RecoversWithinOneSecondOfDescriptorExhaustion) {
   Start();
-  const SocketAddress to = Resolve(server_->addresses().client).value().front();
+  const net::SocketAddress to = net::Resolve(server_->addresses().client).value().front();
   const FewDescriptors few(32);
   std::vector<posix::Descriptor> flood = FewDescriptors::TakeAll(to.family());
   for (const posix::Descriptor& socket : flood) {
@@ -230,9 +230,9 @@ TEST_F(FloodTest, RecoversWithinOneSecondOfDescriptorExhaustion) {
 }
 
 TEST(ClientListener, BindErrorNamesAddress) {
-  EXPECT_EQ(ClientListener::Bind("nonsense").error().code, ErrorCode::kInvalidArgument);
-  const auto taken = ClientListener::Bind("127.0.0.1:0").value();
-  const auto again = ClientListener::Bind(taken->address());
+  EXPECT_EQ(net::ClientListener::Bind("nonsense").error().code, ErrorCode::kInvalidArgument);
+  const auto taken = net::ClientListener::Bind("127.0.0.1:0").value();
+  const auto again = net::ClientListener::Bind(taken->address());
   ASSERT_FALSE(again.has_value());
   EXPECT_NE(again.error().context.find(taken->address()), std::string::npos);
 }

@@ -49,27 +49,29 @@ ClusterObserver::Setup NodeReporter::ObserverSetup() const {
 }
 
 Result<MemberSummary> NodeReporter::AskForSummary(const MemberStatus& member) const {
-  FIRN_TRY_ASSIGN(const PeerReply reply, SurveyMember(sources_->member, member));
+  FIRN_TRY_ASSIGN(const cluster::PeerReply reply, cluster::SurveyMember(sources_->member, member));
   if (reply.summary.empty()) {
     return MemberSummary{.applied = reply.applied.value};
   }
   return DecodeMemberSummary(reply.summary);
 }
 
-Result<void> NodeReporter::StartPages(std::unique_ptr<ClientListener> listener) {
+Result<void> NodeReporter::StartPages(std::unique_ptr<net::ClientListener> listener) {
   // Probes and anonymous browsers have no certificate.
-  const bool asks_for_certificate = config_.client_certificates != ClientCertificates::kIgnored;
+  const bool asks_for_certificate =
+      config_.client_certificates != net::ClientCertificates::kIgnored;
   FIRN_TRY_ASSIGN(
-      pages_, NodePages::Start(
-                  {.listener = std::move(listener),
-                   .scheduler = scheduler_,
-                   .clock = clock_,
-                   .report = [this] { return Report(); },
-                   .cluster = [this] { return observer_.Report(); },
-                   .keys = KeysPageHandler(),
-                   .tls = HasTlsEndpoint(config_.http_listen) ? config_.tls : TlsFiles(),
-                   .client_certificates = asks_for_certificate ? ClientCertificates::kOptional
-                                                               : ClientCertificates::kIgnored}));
+      pages_,
+      NodePages::Start(
+          {.listener = std::move(listener),
+           .scheduler = scheduler_,
+           .clock = clock_,
+           .report = [this] { return Report(); },
+           .cluster = [this] { return observer_.Report(); },
+           .keys = KeysPageHandler(),
+           .tls = net::HasTlsEndpoint(config_.http_listen) ? config_.tls : net::TlsFiles(),
+           .client_certificates = asks_for_certificate ? net::ClientCertificates::kOptional
+                                                       : net::ClientCertificates::kIgnored}));
   return {};
 }
 
@@ -99,7 +101,7 @@ Result<Access> NodeReporter::IdentifyViewer(const Credentials& caller) const {
   return runtime().access.Identify(caller);
 }
 
-std::function<HttpResponse(const HttpRequest&)> NodeReporter::KeysPageHandler() const {
+std::function<rpc::HttpResponse(const rpc::HttpRequest&)> NodeReporter::KeysPageHandler() const {
   const auto measure = [this](const SpaceQuery& query) {
     return MeasureSpace(*runtime().replica.engine(), query);
   };
@@ -142,10 +144,10 @@ NodeReport NodeReporter::ReportWithoutTables() const {
             .startup_status = std::move(why)};
   }
   const std::shared_ptr<Engine> engine = runtime().replica.engine();
-  const ClientListener::Statistics connections = sources_->clients.GetStatistics();
+  const net::ClientListener::Statistics connections = sources_->clients.GetStatistics();
   const Measured times = Measure(measured_.timings, engine->GetStatistics());
   ReplicaStatus replica = runtime().replica.Status();
-  replica.needs_space = IsDiskFull(replica);
+  replica.needs_space = cluster::IsDiskFull(replica);
   std::vector<std::string> causes =
       DiagnoseLatency(measured_.latency_window.Since(times), LatencyWindow::kLength, replica);
   if (posix::LacksDescriptors()) {

@@ -31,13 +31,13 @@ class NodeReporter {
   ~NodeReporter();
 
   // Fails like NodePages::Start.
-  Result<void> StartPages(std::unique_ptr<ClientListener> listener);
+  Result<void> StartPages(std::unique_ptr<net::ClientListener> listener);
 
   // The parts of a running node. They must outlive the reporter.
   struct Sources {
     const ApiRuntime& runtime;
-    LocalNode member;
-    const ClientListener& clients;
+    cluster::LocalNode member;
+    const net::ClientListener& clients;
     std::shared_ptr<const MemberArchive> archive;  // May be null.
     std::string page_url;
   };
@@ -54,7 +54,7 @@ class NodeReporter {
   const ApiRuntime& runtime() const { return sources_->runtime; }
   ClusterObserver::Setup ObserverSetup() const;
   Result<MemberSummary> AskForSummary(const MemberStatus& member) const;
-  std::function<HttpResponse(const HttpRequest&)> KeysPageHandler() const;
+  std::function<rpc::HttpResponse(const rpc::HttpRequest&)> KeysPageHandler() const;
   Result<Access> IdentifyViewer(const Credentials& caller) const;
   NodeReport ReportWithoutTables() const;
   ActivitySample ActivityTotals() const;

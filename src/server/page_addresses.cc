@@ -11,24 +11,24 @@ std::string HostPart(const std::string& address) { return address.substr(0, addr
 }  // namespace
 
 std::string PageUrl(const Config& config, const std::string& bound, const std::string& client) {
-  if (bound.empty() || (IsLocal(bound) && !IsLocal(client))) {
+  if (bound.empty() || (net::IsLocal(bound) && !net::IsLocal(client))) {
     return "";
   }
-  const bool shares_host = IsWildcard(bound) || HostPart(bound) == HostPart(config.listen);
-  return (HasTlsEndpoint(config.http_listen) ? "https://" : "http://") +
-         HostPart(shares_host ? client : bound) + ":" + std::to_string(PortOf(bound)) + "/";
+  const bool shares_host = net::IsWildcard(bound) || HostPart(bound) == HostPart(config.listen);
+  return (net::HasTlsEndpoint(config.http_listen) ? "https://" : "http://") +
+         HostPart(shares_host ? client : bound) + ":" + std::to_string(net::PortOf(bound)) + "/";
 }
 
 PortProtection PortProtectionOf(const Config& config) {
-  const Endpoint page = ParseEndpoint(config.http_listen);
+  const net::Endpoint page = net::ParseEndpoint(config.http_listen);
   const bool has_tls = config.tls.is_on();
   return {
       .requires_certificate =
-          has_tls && config.client_certificates == ClientCertificates::kRequired,
+          has_tls && config.client_certificates == net::ClientCertificates::kRequired,
       .lacks_tls = has_tls && !page.is_tls(),
       .is_more_exposed =
-          IsLocal(config.listen) ||
-          (!IsWildcard(config.listen) && HostPart(config.listen) != HostPart(page.address)),
+          net::IsLocal(config.listen) ||
+          (!net::IsWildcard(config.listen) && HostPart(config.listen) != HostPart(page.address)),
       .host_names = {HostPart(page.address), HostPart(config.listen), HostPart(config.advertise)}};
 }
 

@@ -16,24 +16,25 @@ namespace firn::server {
 namespace {
 
 // Ignores its request. The method map owns the reply and outlives all calls.
-class FixedReply final : public ServerCall {
+class FixedReply final : public rpc::ServerCall {
  public:
-  FixedReply(const RpcStatus& outcome, const v1::GetStatusResponse& response)
-      : ServerCall(Shape::kUnary), outcome_(outcome), response_(response) {}
+  FixedReply(const rpc::RpcStatus& outcome, const v1::GetStatusResponse& response)
+      : rpc::ServerCall(Shape::kUnary), outcome_(outcome), response_(response) {}
 
  private:
   void OnMessage(std::string_view) override { Respond(outcome_, response_); }
   void OnLargeMessage() override { OnMessage({}); }
 
-  const RpcStatus& outcome_;
+  const rpc::RpcStatus& outcome_;
   const v1::GetStatusResponse& response_;
 };
 
 }  // namespace
 
-Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config, RpcServer::Options server,
-                                                 std::unique_ptr<ClientListener> listener,
-                                                 const WaitingNode& node) {
+Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config,
+                                                 rpc::RpcServer::Options server,
+                                                 std::unique_ptr<net::ClientListener> listener,
+                                                 const cluster::WaitingNode& node) {
   v1::GetStatusResponse status;
   status.set_directory_id(FormatId(node.directory));
   status.set_peer_address(node.peer_address);
@@ -42,7 +43,7 @@ Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config, RpcServer
   }
   status.set_version(FIRN_VERSION);
   status.set_failure("not in a cluster yet: " + node.why);
-  const auto reply = [&status](const RpcStatus& outcome) {
+  const auto reply = [&status](const rpc::RpcStatus& outcome) {
     return [outcome, status] { return std::make_shared<FixedReply>(outcome, status); };
   };
   server.session.methods = {{kGetStatusPath, reply({})},

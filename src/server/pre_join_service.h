@@ -16,8 +16,9 @@
 namespace firn::server {
 
 // Serves on a bound listener until the port is destroyed.
-Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config, RpcServer::Options server,
-                                                 std::unique_ptr<ClientListener> listener,
-                                                 const WaitingNode& node);
+Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config,
+                                                 rpc::RpcServer::Options server,
+                                                 std::unique_ptr<net::ClientListener> listener,
+                                                 const cluster::WaitingNode& node);
 
 }  // namespace firn::server

@@ -8,8 +8,8 @@
 
 namespace firn::server {
 
-RpcServer::Options RpcOptionsOf(const Config& config, Scheduler& scheduler, const Clock& clock,
-                                RequestBudget& budget) {
+rpc::RpcServer::Options RpcOptionsOf(const Config& config, Scheduler& scheduler, const Clock& clock,
+                                     rpc::RequestBudget& budget) {
   // When a loop saturates a CPU, its calls cause about as much work in the rest of the node.
   constexpr std::size_t kProcessorsPerLoop = 4;
   return {.scheduler = scheduler,

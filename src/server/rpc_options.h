@@ -10,7 +10,7 @@ namespace firn::server {
 
 // Options for a client port, before or after joining, without methods. The last three arguments
 // outlive the server.
-RpcServer::Options RpcOptionsOf(const Config& config, Scheduler& scheduler, const Clock& clock,
-                                RequestBudget& budget);
+rpc::RpcServer::Options RpcOptionsOf(const Config& config, Scheduler& scheduler, const Clock& clock,
+                                     rpc::RequestBudget& budget);
 
 }  // namespace firn::server

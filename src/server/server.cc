@@ -75,45 +75,49 @@ class RunningServer final : public Server {
   Result<void> Open();
 
   const Identity& identity() const override { return bootstrap_.identity; }
-  StartKind start_kind() const override { return bootstrap_.start_kind; }
-  const ServerAddresses& addresses() const override { return addresses_; }
+  cluster::StartKind start_kind() const override { return bootstrap_.start_kind; }
+  const cluster::ServerAddresses& addresses() const override { return addresses_; }
   Result<void> ReadCertificates() override;
   Result<void> Drain() override;
 
  private:
   Result<void> StartMember(BoundPorts& ports);
   Result<void> BootstrapNode(const NodeSetup& setup, const std::string& peer_address,
-                             std::unique_ptr<ClientListener>& listener);
+                             std::unique_ptr<net::ClientListener>& listener);
   Result<std::unique_ptr<Replica>> StartOnceReadable(const ReplicaSetup& setup);
   Result<void> StartReplica(const NodeSetup& setup, const std::string& peer_address);
   void CreateRuntime(const std::optional<JwtCodec>& jwt);
-  Result<void> StartFirn(std::unique_ptr<ClientListener> listener);
+  Result<void> StartFirn(std::unique_ptr<net::ClientListener> listener);
   void StartMonitors();
-  Result<void> StartEtcd(std::unique_ptr<ClientListener> listener);
+  Result<void> StartEtcd(std::unique_ptr<net::ClientListener> listener);
   PeerTransportConfig PeerConfigFor(const std::string& peer_address) const;
-  RpcServer::Options RpcOptions() { return RpcOptionsOf(config_, *scheduler_, clock_, budget_); }
-  LocalNode AsMember() const;
+  rpc::RpcServer::Options RpcOptions() {
+    return RpcOptionsOf(config_, *scheduler_, clock_, budget_);
+  }
+  cluster::LocalNode AsMember() const;
   void OnClaim(const std::string& by);
   void OnRemoved();
   void StepDown();
   void AwaitCalls();
 
   const Config config_;
-  const ClusterSettings cluster_ = ClusterSettingsOf(config_);
+  const cluster::ClusterSettings cluster_ = ClusterSettingsOf(config_);
   const Events events_;
   const std::shared_ptr<Scheduler> scheduler_ =
       MakeThreadScheduler(config_.engine.background_threads);
   const Clock& clock_;
-  const DescriptorBudget descriptors_ = DescriptorBudgetOf(config_);
-  BootstrapResult bootstrap_;
+  const net::DescriptorBudget descriptors_ = DescriptorBudgetOf(config_);
+  cluster::BootstrapResult bootstrap_;
   std::shared_ptr<const MemberArchive> archive_;  // May be null.
-  ServerAddresses addresses_;
-  AdvertisedAddresses advertised_;
+  cluster::ServerAddresses addresses_;
+  cluster::AdvertisedAddresses advertised_;
   bool keeps_peer_address_ = false;  // See Config.
   Mutex etcd_shutdown_mutex_;        // Serializes shutdown of the etcd API.
   Availability availability_;
-  const ClaimHandler on_claim_ = [this](const std::string& by) { return availability_.Claim(by); };
-  RequestBudget budget_{config_.limits.RequestBudgetBytes()};
+  const cluster::ClaimHandler on_claim_ = [this](const std::string& by) {
+    return availability_.Claim(by);
+  };
+  rpc::RequestBudget budget_{config_.limits.RequestBudgetBytes()};
   NodeMeasurements measured_{.clock = clock_};
 
   // Startup fills these in as it proceeds. The replica's last callbacks use the first three.
@@ -127,7 +131,7 @@ class RunningServer final : public Server {
   std::unique_ptr<NodeReporter> reporter_;
   std::unique_ptr<EtcdApi> etcd_;
   std::unique_ptr<MetricsPorts> metrics_ports_;
-  std::unique_ptr<MembershipReconciler> reconciler_;
+  std::unique_ptr<cluster::MembershipReconciler> reconciler_;
   std::unique_ptr<HealthMonitor> health_;
   std::unique_ptr<Sweeper> sweeper_;
 };
@@ -160,8 +164,8 @@ RunningServer::~RunningServer() {
 
 Result<void> RunningServer::Open() {
   // Check before founding a cluster, which would persist after the mistake is corrected.
-  FIRN_TRY(CheckTlsFiles(config_.tls));
-  FIRN_TRY(CheckTlsFiles(config_.peer_tls));
+  FIRN_TRY(net::CheckTlsFiles(config_.tls));
+  FIRN_TRY(net::CheckTlsFiles(config_.peer_tls));
   FIRN_TRY(CheckArchiveUrl(config_));
   FIRN_TRY_ASSIGN(const std::optional<JwtCodec> jwt, JwtCodecOf(config_));
   FIRN_TRY_ASSIGN(BoundPorts ports, BindPorts(config_, descriptors_));
@@ -176,45 +180,45 @@ Result<void> RunningServer::Open() {
   FIRN_TRY(StartFirn(std::move(ports.client)));
   StartMonitors();
   availability_.SetStartupStatus("catching up with the other members");
-  FIRN_TRY(FinishJoining(AsMember(), *transport_, events_.is_stopping));
+  FIRN_TRY(cluster::FinishJoining(AsMember(), *transport_, events_.is_stopping));
   availability_.SetStartupStatus("publishing this member's addresses");
-  PublishIfSoleVoter(AsMember(), advertised_, events_.is_stopping);
+  cluster::PublishIfSoleVoter(AsMember(), advertised_, events_.is_stopping);
   FIRN_TRY(StartEtcd(std::move(ports.etcd)));
-  if (start_kind() != StartKind::kRestarted) {
-    AwaitPublication(AsMember());
+  if (start_kind() != cluster::StartKind::kRestarted) {
+    cluster::AwaitPublication(AsMember());
   }
   availability_.SetStartupStatus("");
   reporter_->observer().Tick();
-  FIRN_TRY(WriteAddressesFile(config_.data, addresses_));
+  FIRN_TRY(cluster::WriteAddressesFile(config_.data, addresses_));
   if (config_.learner) {  // Without JOIN, the reconciler does not request promotion.
-    FIRN_TRY(DeleteJoinFile(config_.data));
+    FIRN_TRY(cluster::DeleteJoinFile(config_.data));
   }
-  reconciler_ = std::make_unique<MembershipReconciler>(AsMember(), *transport_, advertised_,
-                                                       [this] { OnRemoved(); });
+  reconciler_ = std::make_unique<cluster::MembershipReconciler>(
+      AsMember(), *transport_, advertised_, [this] { OnRemoved(); });
   return {};
 }
 
 Result<void> RunningServer::StartMember(BoundPorts& ports) {
   const NodeSetup setup = NodeSetupOf(config_, scheduler_);
-  const BoundEndpoints reserved = std::move(ports.peer);
-  advertised_ = {.client = AdvertisedOr(config_.advertise, addresses_.client),
-                 .peer = AdvertisedOr(config_.peer_advertise, reserved.address)};
+  const net::BoundEndpoints reserved = std::move(ports.peer);
+  advertised_ = {.client = cluster::AdvertisedOr(config_.advertise, addresses_.client),
+                 .peer = cluster::AdvertisedOr(config_.peer_advertise, reserved.address)};
   FIRN_TRY(BootstrapNode(setup, reserved.list, ports.client));
   if (!ports.client) {
-    FIRN_TRY_ASSIGN(ports.client, ClientListener::Bind(addresses_.client));
+    FIRN_TRY_ASSIGN(ports.client, net::ClientListener::Bind(addresses_.client));
     ports.client->SetDescriptors(ports.client_descriptors);
   }
-  FIRN_TRY(RecheckClaim({cluster_, *scheduler_, events_.is_stopping}, PeerConfigFor(reserved.list),
-                        on_claim_));
+  FIRN_TRY(cluster::RecheckClaim({cluster_, *scheduler_, events_.is_stopping},
+                                 PeerConfigFor(reserved.list), on_claim_));
   return StartReplica(setup, reserved.list);
 }
 
 // Status pages are served meanwhile, and so are RPCs if the node has to wait, which consumes
 // `listener`. Only a new member needs the name server.
 Result<void> RunningServer::BootstrapNode(const NodeSetup& setup, const std::string& peer_address,
-                                          std::unique_ptr<ClientListener>& listener) {
-  ClusterSettings config = cluster_;
-  if (const EtcdDirectory* etcd = config.etcd_directory.get()) {
+                                          std::unique_ptr<net::ClientListener>& listener) {
+  cluster::ClusterSettings config = cluster_;
+  if (const cluster::EtcdDirectory* etcd = config.etcd_directory.get()) {
     if (const auto self = etcd->members.find(etcd->self);
         config_.keeps_peer_address && self != etcd->members.end()) {
       advertised_.peer = self->second.peer_address;
@@ -222,35 +226,36 @@ Result<void> RunningServer::BootstrapNode(const NodeSetup& setup, const std::str
   } else if (!config.discovery_srv.empty()) {
     if (const auto known = IdentifyNode(setup);
         !known && known.error().code == ErrorCode::kNotFound) {
-      FIRN_TRY_ASSIGN(config, DiscoverInitialCluster(cluster_, advertised_.peer));
+      FIRN_TRY_ASSIGN(config, cluster::DiscoverInitialCluster(cluster_, advertised_.peer));
     }
   }
   std::unique_ptr<ClientPort> pre_join_port;
-  const auto serve_probes = [&](const WaitingNode& node) -> Result<void> {
+  const auto serve_probes = [&](const cluster::WaitingNode& node) -> Result<void> {
     FIRN_TRY_ASSIGN(pre_join_port, ServePreJoin(config_, RpcOptions(), std::move(listener), node));
     return {};
   };
-  const LocalNode local{config, *scheduler_, events_.is_stopping};
-  FIRN_TRY_ASSIGN(
-      bootstrap_,
-      Bootstrap({.local = local,
-                 .node = setup,
-                 .advertised = advertised_,
-                 .peer_config = PeerConfigFor(peer_address),
-                 .serve_probes = serve_probes,
-                 .on_wait = [this](const auto& why) { availability_.SetStartupStatus(why); }}));
-  keeps_peer_address_ = config_.keeps_peer_address && start_kind() == StartKind::kRestarted;
+  const cluster::LocalNode local{config, *scheduler_, events_.is_stopping};
+  FIRN_TRY_ASSIGN(bootstrap_, cluster::Bootstrap({.local = local,
+                                                  .node = setup,
+                                                  .advertised = advertised_,
+                                                  .peer_config = PeerConfigFor(peer_address),
+                                                  .serve_probes = serve_probes,
+                                                  .on_wait = [this](const auto& why) {
+                                                    availability_.SetStartupStatus(why);
+                                                  }}));
+  keeps_peer_address_ =
+      config_.keeps_peer_address && start_kind() == cluster::StartKind::kRestarted;
   return {};
 }
 
-LocalNode RunningServer::AsMember() const {
+cluster::LocalNode RunningServer::AsMember() const {
   return {cluster_,       *scheduler_,       [this] { return availability_.is_stopping(); },
           replica_.get(), &runtime_->proofs, transport_.get()};
 }
 
 // Client ports reload their certificates for each connection, so those are only checked here.
 Result<void> RunningServer::ReadCertificates() {
-  if (const Result<void> fit = CheckTlsFiles(config_.tls); !fit) {
+  if (const Result<void> fit = net::CheckTlsFiles(config_.tls); !fit) {
     return Error{fit.error().code,
                  fit.error().context + "; clients still get the previous certificate"};
   }
@@ -276,7 +281,8 @@ Result<std::unique_ptr<Replica>> RunningServer::StartOnceReadable(const ReplicaS
       return replica;
     }
     if (!has_logged) {
-      Log(LogLevel::kWarning, "waiting for the archive", {{"why", replica.error().context}});
+      net::Log(net::LogLevel::kWarning, "waiting for the archive",
+               {{"why", replica.error().context}});
     }
     availability_.SetStartupStatus("waiting for the archive: " + replica.error().context);
     scheduler_->Pause(kRetryDelay);
@@ -299,10 +305,10 @@ Result<void> RunningServer::StartReplica(const NodeSetup& setup, const std::stri
   archive_ = replica.node.archive;
   FIRN_TRY_ASSIGN(replica_, StartOnceReadable(replica));
   if (!replica_->notice().empty()) {
-    Log(LogLevel::kWarning, "log recovery", {{"what", replica_->notice()}});
+    net::Log(net::LogLevel::kWarning, "log recovery", {{"what", replica_->notice()}});
   }
   const ReplicaStatus status = replica_->Status();
-  if (const MemberStatus* self = FindMember(status, identity().node);
+  if (const MemberStatus* self = cluster::FindMember(status, identity().node);
       keeps_peer_address_ && self != nullptr && !self->member.peer_address.empty()) {
     advertised_.peer = self->member.peer_address;
   }
@@ -313,8 +319,8 @@ Result<void> RunningServer::StartReplica(const NodeSetup& setup, const std::stri
        .lost = [this](NodeId peer) { replica_->MessagesLost(peer); },
        .claimed = [this](const std::string& by) { OnClaim(by); },
        .call = std::bind_front(
-           AnswerPeerCall, std::ref(*replica_), std::cref(*transport_),
-           PeerReplyExtras{bootstrap_.origin, reporter_->observer().SummarySource()})});
+           cluster::AnswerPeerCall, std::ref(*replica_), std::cref(*transport_),
+           cluster::PeerReplyExtras{bootstrap_.origin, reporter_->observer().SummarySource()})});
   return {};
 }
 
@@ -327,7 +333,9 @@ void RunningServer::CreateRuntime(const std::optional<JwtCodec>& jwt) {
                         .availability = availability_,
                         .measured = measured_,
                         .directory = config_.data};
-  const auto probe = [this](const MemberStatus& member) { return ProbeLevel(AsMember(), member); };
+  const auto probe = [this](const MemberStatus& member) {
+    return cluster::ProbeLevel(AsMember(), member);
+  };
   runtime_ = std::make_unique<ApiRuntime>(
       node, ApiRuntime::Options{.worker_threads = WorkerThreadsOf(config_),
                                 .peer_tls = config_.peer_tls,
@@ -336,7 +344,7 @@ void RunningServer::CreateRuntime(const std::optional<JwtCodec>& jwt) {
                                 .probe_level = probe});
 }
 
-Result<void> RunningServer::StartFirn(std::unique_ptr<ClientListener> listener) {
+Result<void> RunningServer::StartFirn(std::unique_ptr<net::ClientListener> listener) {
   const NodeFacts facts{
       .version = FIRN_VERSION,
       .durability = DurabilityName(config_),
@@ -345,7 +353,7 @@ Result<void> RunningServer::StartFirn(std::unique_ptr<ClientListener> listener) 
       .etcd_urls = ListItems(addresses_.etcd.empty() ? "" : EtcdUrlsOf(config_, addresses_)),
       .archive = archive_};
   firn_services_ = std::make_unique<FirnServices>(*runtime_, facts);
-  RpcServer::Options options = RpcOptions();
+  rpc::RpcServer::Options options = RpcOptions();
   firn_services_->table().AddTo(options.session.methods);
   FIRN_TRY_ASSIGN(port_, ClientPort::Create({.listener = std::move(listener),
                                              .server = std::move(options),
@@ -368,19 +376,19 @@ void RunningServer::StartMonitors() {
                                        /*reloads_certificates=*/config_.acts_as_etcd);
 }
 
-Result<void> RunningServer::StartEtcd(std::unique_ptr<ClientListener> listener) {
+Result<void> RunningServer::StartEtcd(std::unique_ptr<net::ClientListener> listener) {
   if (!listener) {
     return {};
   }
   listener->SetDescriptors(descriptors_.ForPortWithSpares());
-  const RpcServer::Options options = RpcOptions();
+  const rpc::RpcServer::Options options = RpcOptions();
   hub_ = NewWatchHub(*replica_, scheduler_, config_.etcd_progress);
   etcd_services_ = std::make_unique<EtcdServices>(
-      *runtime_,
-      EtcdServices::Setup{.hub = *hub_,
-                          .password_threads = options.loops,
-                          .seed = EntropySeed(),
-                          .change_at_leader = std::bind_front(ChangeAtLeader, AsMember())});
+      *runtime_, EtcdServices::Setup{
+                     .hub = *hub_,
+                     .password_threads = options.loops,
+                     .seed = EntropySeed(),
+                     .change_at_leader = std::bind_front(cluster::ChangeAtLeader, AsMember())});
   const auto render_metrics = [this] {
     return RenderMetrics(reporter_->Report()) + etcd_services_->RenderMetrics();
   };
@@ -406,7 +414,7 @@ Result<void> RunningServer::StartEtcd(std::unique_ptr<ClientListener> listener) 
 // A multi-node cluster ignores claims.
 void RunningServer::OnClaim(const std::string& by) {
   if (replica_->Status().members.size() == 1) {
-    RecordClaim(cluster_, by, on_claim_);
+    cluster::RecordClaim(cluster_, by, on_claim_);
   }
 }
 
@@ -427,7 +435,7 @@ void RunningServer::StepDown() {
   const bool has_successor = std::ranges::any_of(status.members, [&](const MemberStatus& member) {
     return member.id != self && !member.is_learner && member.is_active;
   });
-  if (status.raft.role != RaftRole::kLeader || !IsVoter(status, self) || !has_successor) {
+  if (status.raft.role != RaftRole::kLeader || !cluster::IsVoter(status, self) || !has_successor) {
     return;
   }
   const bool has_moved = runtime_->status_watch.WaitFor(
@@ -436,8 +444,8 @@ void RunningServer::StepDown() {
         return now.raft.leader != self && now.raft.leader.value != 0;
       },
       kStepDownTimeout);
-  Log(has_moved ? LogLevel::kInfo : LogLevel::kWarning,
-      has_moved ? "leadership transferred" : "leadership transfer timed out");
+  net::Log(has_moved ? net::LogLevel::kInfo : net::LogLevel::kWarning,
+           has_moved ? "leadership transferred" : "leadership transfer timed out");
 }
 
 // Waits for calls, not for connections, which idle clients keep open. A requested compaction may
@@ -448,8 +456,8 @@ void RunningServer::AwaitCalls() {
     scheduler_->Pause(kPollInterval);
   }
   if (measured_.counts.in_flight() > 0) {
-    Log(LogLevel::kWarning, "drain timed out: in-flight calls are cut short",
-        {{"under_way", std::to_string(measured_.counts.in_flight())}});
+    net::Log(net::LogLevel::kWarning, "drain timed out: in-flight calls are cut short",
+             {{"under_way", std::to_string(measured_.counts.in_flight())}});
     replica_->GiveUpWaiting();
     static_cast<void>(replica_->engine()->Flush());
     static_cast<void>(replica_->engine()->Close());

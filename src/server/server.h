@@ -40,8 +40,8 @@ class Server {
   Server& operator=(const Server&) = delete;
 
   virtual const Identity& identity() const = 0;
-  virtual StartKind start_kind() const = 0;
-  virtual const ServerAddresses& addresses() const = 0;
+  virtual cluster::StartKind start_kind() const = 0;
+  virtual const cluster::ServerAddresses& addresses() const = 0;
 
   // Reloads the certificates that new peer connections present and verify against. Client ports
   // reload theirs automatically. Fails like Start, in which case nothing changes.

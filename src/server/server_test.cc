@@ -54,7 +54,7 @@ class WholeServerTest : public ServerTest {
 
 TEST_F(WholeServerTest, NewDirectoryFoundsSingleNodeCluster) {
   Start();
-  EXPECT_EQ(server_->start_kind(), StartKind::kFounded);
+  EXPECT_EQ(server_->start_kind(), cluster::StartKind::kFounded);
   Put("k", "v");
   const v1::GetStatusResponse status = Status();
   EXPECT_EQ(status.node_id(), 1U);
@@ -70,10 +70,10 @@ TEST_F(WholeServerTest, TreatsFileSystemRootAsEmptyDirectory) {
   std::filesystem::create_directories(std::filesystem::path(config_.data) / "lost+found");
   std::ofstream(config_.data + "/.keep") << "";
   Start();
-  EXPECT_EQ(server_->start_kind(), StartKind::kFounded);
+  EXPECT_EQ(server_->start_kind(), cluster::StartKind::kFounded);
   server_.reset();
   Start();
-  EXPECT_EQ(server_->start_kind(), StartKind::kRestarted);
+  EXPECT_EQ(server_->start_kind(), cluster::StartKind::kRestarted);
   server_.reset();
   EXPECT_TRUE(std::filesystem::exists(config_.data + "/lost+found"));
 }
@@ -82,10 +82,10 @@ TEST_F(WholeServerTest, RestartKeepsIdentityAndPorts) {
   Start();
   Put("k", "v");
   const Identity identity = server_->identity();
-  const ServerAddresses addresses = server_->addresses();
+  const cluster::ServerAddresses addresses = server_->addresses();
   server_.reset();
   Start();
-  EXPECT_EQ(server_->start_kind(), StartKind::kRestarted);
+  EXPECT_EQ(server_->start_kind(), cluster::StartKind::kRestarted);
   EXPECT_EQ(server_->identity(), identity);
   EXPECT_EQ(server_->addresses().client, addresses.client);
   EXPECT_EQ(server_->addresses().peer, addresses.peer);
@@ -115,7 +115,7 @@ TEST_F(WholeServerTest, JoinedNodesBecomeVotersServeReadsAndForwardWrites) {
   Put("k", "v");
   const std::unique_ptr<Server> second = Join("second");
   const std::unique_ptr<Server> third = Join("third");
-  EXPECT_EQ(second->start_kind(), StartKind::kJoined);
+  EXPECT_EQ(second->start_kind(), cluster::StartKind::kJoined);
   EXPECT_EQ(second->identity().cluster, server_->identity().cluster);
   EXPECT_NE(second->identity().node, third->identity().node);
   AwaitVoters(3);
@@ -176,17 +176,17 @@ TEST_F(WholeServerTest, LearnerIsNotPromoted) {
   const v1::Member* member = FindIn(status, learner->identity().node);
   ASSERT_NE(member, nullptr);
   EXPECT_TRUE(member->is_learner());
-  EXPECT_FALSE(ReadJoinFile(directory_ / "learner").value().has_value());
+  EXPECT_FALSE(cluster::ReadJoinFile(directory_ / "learner").value().has_value());
 }
 
 TEST_F(WholeServerTest, InterruptedJoinResumesAsSameNode) {
   Start();
   Put("k", "v");
-  const JoinAttempt attempt{.directory = 0x1234,
-                            .join_list = server_->addresses().client,
-                            .client_address = "127.0.0.1:0",
-                            .peer_address = "127.0.0.1:0"};
-  ASSERT_TRUE(WriteJoinFile(directory_ / "second", attempt).has_value());
+  const cluster::JoinAttempt attempt{.directory = 0x1234,
+                                     .join_list = server_->addresses().client,
+                                     .client_address = "127.0.0.1:0",
+                                     .peer_address = "127.0.0.1:0"};
+  ASSERT_TRUE(cluster::WriteJoinFile(directory_ / "second", attempt).has_value());
   const std::unique_ptr<Server> second = Join("second", true);
   EXPECT_EQ(second->identity().directory, attempt.directory);
 }

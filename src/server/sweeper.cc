@@ -37,7 +37,8 @@ void Sweeper::Sweep() {
 
 void Sweeper::ReloadCertificates() {
   if (const Result<void> read = runtime_.peers.ReadCertificates(); !read) {
-    Log(LogLevel::kWarning, "failed to reload certificates", {{"why", read.error().context}});
+    net::Log(net::LogLevel::kWarning, "failed to reload certificates",
+             {{"why", read.error().context}});
   }
 }
 

@@ -26,13 +26,13 @@ bool Exists(const std::string& path) {
 }
 
 // Reuses an existing CA, so that the certificates it has signed stay valid.
-Result<PemPair> LoadOrCreateCa(const std::string& directory) {
+Result<net::PemPair> LoadOrCreateCa(const std::string& directory) {
   const std::string stem = directory + "/ca";
   if (!Exists(stem + ".pem") && !Exists(stem + ".key")) {
-    return MakeCertificateAuthority("firn development authority");
+    return net::MakeCertificateAuthority("firn development authority");
   }
   const std::shared_ptr<FileSystem> files = PosixFileSystem();
-  PemPair authority;
+  net::PemPair authority;
   FIRN_TRY_ASSIGN(authority.certificate, ReadWholeFile(*files, stem + ".pem"));
   FIRN_TRY_ASSIGN(authority.key, ReadWholeFile(*files, stem + ".key"));
   return authority;
@@ -42,20 +42,21 @@ Result<PemPair> LoadOrCreateCa(const std::string& directory) {
 Result<std::string> IssueMissing(const std::string& directory, std::uint64_t nodes,
                                  const std::vector<std::string>& hosts) {
   FIRN_TRY(RejectOtherProducts(directory));
-  FIRN_TRY_ASSIGN(const PemPair authority, LoadOrCreateCa(directory));
+  FIRN_TRY_ASSIGN(const net::PemPair authority, LoadOrCreateCa(directory));
   // Issue all certificates before writing any, because a partial set is useless.
-  std::vector<std::pair<std::string, PemPair>> issued;
+  std::vector<std::pair<std::string, net::PemPair>> issued;
   if (!Exists(directory + "/ca.pem")) {
     issued.emplace_back("ca", authority);
   }
   if (!Exists(directory + "/client.pem")) {
-    FIRN_TRY_ASSIGN(PemPair pair, IssueClientCertificate(authority, "firn client"));
+    FIRN_TRY_ASSIGN(net::PemPair pair, net::IssueClientCertificate(authority, "firn client"));
     issued.emplace_back("client", std::move(pair));
   }
   for (std::uint64_t id = 1; id <= nodes; ++id) {
     const std::string name = "node-" + std::to_string(id);
     if (!Exists(JoinPath(directory, name + ".pem"))) {
-      FIRN_TRY_ASSIGN(PemPair pair, IssueNodeCertificate(authority, kAnyNode, hosts));
+      FIRN_TRY_ASSIGN(net::PemPair pair,
+                      net::IssueNodeCertificate(authority, net::kAnyNode, hosts));
       issued.emplace_back(name, std::move(pair));
     }
   }
@@ -69,7 +70,7 @@ Result<std::string> IssueMissing(const std::string& directory, std::uint64_t nod
   }
   std::string names;
   for (const auto& [name, pair] : issued) {
-    FIRN_TRY(WritePem(JoinPath(directory, name), pair));
+    FIRN_TRY(net::WritePem(JoinPath(directory, name), pair));
     names += (names.empty() ? "" : ", ") + name;
   }
   return names;

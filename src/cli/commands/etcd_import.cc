@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::uint64_t kRevisionBumpMax = std::uint64_t{1} << 52;
 
-server::ImportTarget ClusterAt(EtcdConnection& connection) {
+cluster::ImportTarget ClusterAt(EtcdConnection& connection) {
   const auto propose = [&connection](const etcd::Command& command) -> Result<void> {
     v1::ImportRequest request;
     request.set_command(etcd::Encode(command));
@@ -48,9 +48,9 @@ void AddEtcdImportCommand(const Command& parent) {
       "clients have seen writes after the snapshot",
       0, InRange(std::uint64_t{0}, kRevisionBumpMax).Unlisted());
   RunLoggedIn(command, std::chrono::minutes(10), [&](EtcdConnection& connection) -> Result<int> {
-    FIRN_TRY_ASSIGN(const auto snapshot, server::BoltFile::Open(path));
+    FIRN_TRY_ASSIGN(const auto snapshot, cluster::BoltFile::Open(path));
     FIRN_TRY_ASSIGN(const auto imported,
-                    server::ImportSnapshot(snapshot, ClusterAt(connection), revision_bump));
+                    cluster::ImportSnapshot(snapshot, ClusterAt(connection), revision_bump));
     std::printf("%s: %llu changes up to revision %llu\n", path.c_str(),
                 static_cast<unsigned long long>(imported.changes),
                 static_cast<unsigned long long>(imported.revision));

@@ -35,7 +35,7 @@ int ServeAsEtcd(const std::vector<std::string>& arguments) {
     return kOk;
   }
   for (const auto& [name, why] : invocation->ignored) {
-    server::Log(server::LogLevel::kWarning, "ignoring", {{"what", name}, {"why", why}});
+    net::Log(net::LogLevel::kWarning, "ignoring", {{"what", name}, {"why", why}});
   }
   const server::ConfigSources& sources = invocation->sources;
   Result<server::LoadedConfig> loaded = server::LoadConfig(sources);
@@ -47,7 +47,7 @@ int ServeAsEtcd(const std::vector<std::string>& arguments) {
   }
   loaded->config.acts_as_etcd = true;
   loaded->config.keeps_peer_address = invocation->keeps_peer_address;
-  server::SetLogLevel(loaded->config.log_level);
+  net::SetLogLevel(loaded->config.log_level);
   const auto lock = PrepareEtcdDataDirectory(invocation->data, loaded->config);
   if (!lock) {
     return Fail("etcd serve", lock.error());

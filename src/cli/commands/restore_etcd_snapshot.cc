@@ -16,29 +16,29 @@ namespace firn::cli {
 
 namespace {
 
-std::string DescribeImport(const server::ImportSummary& summary) {
+std::string DescribeImport(const cluster::ImportSummary& summary) {
   return std::to_string(summary.changes) + " changes of etcd's keys up to revision " +
          std::to_string(summary.revision);
 }
 
-Result<void> CheckEtcdSnapshot(const RestoreRequest& request, const server::BoltFile& snapshot) {
+Result<void> CheckEtcdSnapshot(const RestoreRequest& request, const cluster::BoltFile& snapshot) {
   const auto discard = [&](const etcd::Command&) {
     return request.signals.HasReason() ? Error{ErrorCode::kClosed, "interrupted"} : Result<void>();
   };
-  FIRN_TRY_ASSIGN(const auto summary, server::ImportSnapshot(snapshot, {discard, ""}, 0));
+  FIRN_TRY_ASSIGN(const auto summary, cluster::ImportSnapshot(snapshot, {discard, ""}, 0));
   std::printf("%s: %s, %s\n", request.source.c_str(), snapshot.has_checksum ? "whole" : "readable",
               DescribeImport(summary).c_str());
   return {};
 }
 
-Result<server::ImportSummary> CreateStoreFrom(const server::BoltFile& snapshot,
-                                              const NodeSetup& setup,
-                                              const server::StopSignals& signals) {
+Result<cluster::ImportSummary> CreateStoreFrom(const cluster::BoltFile& snapshot,
+                                               const NodeSetup& setup,
+                                               const server::StopSignals& signals) {
   ReplicaState initial;
   initial.term = Term{1};
   FIRN_TRY_ASSIGN(const auto store, CreateStore(setup, initial));
   FIRN_TRY_ASSIGN(const auto summary,
-                  server::LoadSnapshot(snapshot, *store, [&] { return signals.HasReason(); }));
+                  cluster::LoadSnapshot(snapshot, *store, [&] { return signals.HasReason(); }));
   FIRN_TRY(store->engine().Flush());
   FIRN_TRY(store->engine().Close());
   return summary;
@@ -47,7 +47,7 @@ Result<server::ImportSummary> CreateStoreFrom(const server::BoltFile& snapshot,
 }  // namespace
 
 Result<void> RestoreEtcdSnapshot(const RestoreRequest& request) {
-  FIRN_TRY_ASSIGN(const auto snapshot, server::BoltFile::Open(request.source));
+  FIRN_TRY_ASSIGN(const auto snapshot, cluster::BoltFile::Open(request.source));
   if (!snapshot.has_checksum) {
     std::fprintf(stderr,
                  "%s has no checksum. A copy of etcd's database lacks the writes that are only in "

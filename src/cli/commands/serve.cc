@@ -13,7 +13,6 @@
 #include <csignal>
 #include <cstdio>
 #include <memory>
-#include <nlohmann/json.hpp>
 #include <optional>
 
 #include "base/check.h"
@@ -43,9 +42,6 @@ namespace firn::cli {
 
 namespace {
 
-using server::Log;
-using server::LogLevel;
-
 // Time allowed for shutdown on top of the drain timeout.
 constexpr std::chrono::milliseconds kStopGrace{20'000};
 // Descriptors for tables, logs and peers.
@@ -68,11 +64,11 @@ class FatalError {
   std::optional<Error> error_ FIRN_GUARDED_BY(mutex_);
 };
 
-const char* Describe(server::StartKind start_kind) {
+const char* Describe(cluster::StartKind start_kind) {
   switch (start_kind) {
-    case server::StartKind::kRestarted: return "is back";
-    case server::StartKind::kFounded: return "is the first of a new cluster";
-    case server::StartKind::kJoined: return "has joined its cluster";
+    case cluster::StartKind::kRestarted: return "is back";
+    case cluster::StartKind::kFounded: return "is the first of a new cluster";
+    case cluster::StartKind::kJoined: return "has joined its cluster";
   }
   return "";
 }
@@ -87,7 +83,7 @@ std::string ClientTlsFlags(const server::Config& config) {
     authority = authority.empty() ? other : authority;
   }
   std::string options = authority.empty() ? " --tls" : " --tls-ca " + authority;
-  if (config.client_certificates == server::ClientCertificates::kRequired) {
+  if (config.client_certificates == net::ClientCertificates::kRequired) {
     options += " --tls-cert CLIENT.pem --tls-key CLIENT.key";
   }
   return options;
@@ -107,7 +103,7 @@ std::string NodeTlsFlags(const server::Config& config) {
 }
 
 void PrintBanner(const server::Server& node, const server::Config& config) {
-  const server::ServerAddresses& addresses = node.addresses();
+  const cluster::ServerAddresses& addresses = node.addresses();
   const std::string cluster = FormatId(node.identity().cluster);
   std::printf("node %llu %s, cluster %s, data in %s\n",
               static_cast<unsigned long long>(node.identity().node.value),
@@ -126,7 +122,7 @@ void PrintBanner(const server::Server& node, const server::Config& config) {
     std::fflush(stdout);
     return;
   }
-  const std::string endpoint = server::AdvertisedOr(config.advertise, addresses.client);
+  const std::string endpoint = cluster::AdvertisedOr(config.advertise, addresses.client);
   const std::string client = endpoint + ClientTlsFlags(config);
   std::printf(
       "Try it from another terminal:\n"
@@ -145,7 +141,7 @@ Result<void> WriteReadyFile(const server::Server& node, const std::string& path,
   if (path.empty()) {
     return {};
   }
-  const server::ServerAddresses& addresses = node.addresses();
+  const cluster::ServerAddresses& addresses = node.addresses();
   const JsonObject ready{{"client", addresses.client},
                          {"cluster", FormatId(node.identity().cluster)},
                          {"etcd", addresses.etcd},
@@ -160,11 +156,12 @@ Result<void> WriteReadyFile(const server::Server& node, const std::string& path,
 void RestrictDataDirectory(const std::string& directory) {
   const Result<std::size_t> changed = RestrictToOwner(directory);
   if (!changed) {
-    Log(LogLevel::kWarning, "other users may be able to read the data",
-        {{"data", directory}, {"why", changed.error().context}});
+    net::Log(net::LogLevel::kWarning, "other users may be able to read the data",
+             {{"data", directory}, {"why", changed.error().context}});
   } else if (*changed > 0) {
-    Log(LogLevel::kInfo, "the data directory was open to other users; restricted its permissions",
-        {{"data", directory}, {"changed", std::to_string(*changed)}});
+    net::Log(net::LogLevel::kInfo,
+             "the data directory was open to other users; restricted its permissions",
+             {{"data", directory}, {"changed", std::to_string(*changed)}});
   }
 }
 
@@ -173,23 +170,24 @@ void LimitConnections(server::Config& config) {
   const auto wanted = static_cast<std::size_t>(config.limits.connections_max);
   if (wanted + kOwnDescriptors > descriptors) {
     config.limits.connections_max = static_cast<int>(std::max<std::size_t>(descriptors / 2, 1));
-    Log(LogLevel::kWarning, "lowered the connection limit; raise the open file limit (ulimit -n)",
-        {{"open_files", std::to_string(descriptors)},
-         {"connections_max", std::to_string(config.limits.connections_max)}});
+    net::Log(net::LogLevel::kWarning,
+             "lowered the connection limit; raise the open file limit (ulimit -n)",
+             {{"open_files", std::to_string(descriptors)},
+              {"connections_max", std::to_string(config.limits.connections_max)}});
   }
 }
 
 void Notify(std::string_view state) {
   if (const Result<void> sent = server::NotifyServiceManager(state); !sent) {
-    Log(LogLevel::kWarning, "failed to notify the service manager",
-        {{"why", sent.error().context}});
+    net::Log(net::LogLevel::kWarning, "failed to notify the service manager",
+             {{"why", sent.error().context}});
   }
 }
 
 // Exits the process if it is still running after `limit`.
 void ForceExitAfter(const std::shared_ptr<Scheduler>& scheduler, std::chrono::milliseconds limit) {
   scheduler->Every(limit, [] {
-    Log(LogLevel::kError, "shutdown timed out; forcing exit");
+    net::Log(net::LogLevel::kError, "shutdown timed out; forcing exit");
     ::_exit(kFailed);
   });
 }
@@ -204,15 +202,16 @@ void Reload(server::Server& node, const server::ConfigSources& sources) {
   const Result<server::LoadedConfig> loaded = server::LoadConfig(sources);
   const Result<void> read = node.ReadCertificates();
   if (loaded) {
-    server::SetLogLevel(loaded->config.log_level);
+    net::SetLogLevel(loaded->config.log_level);
   } else {
-    Log(LogLevel::kError, "failed to reload settings; keeping the current ones",
-        {{"why", loaded.error().context}});
+    net::Log(net::LogLevel::kError, "failed to reload settings; keeping the current ones",
+             {{"why", loaded.error().context}});
   }
   if (!read) {
-    Log(LogLevel::kError, "failed to reload certificates", {{"why", read.error().context}});
+    net::Log(net::LogLevel::kError, "failed to reload certificates",
+             {{"why", read.error().context}});
   } else if (loaded) {
-    Log(LogLevel::kInfo, "reloaded certificates and log level");
+    net::Log(net::LogLevel::kInfo, "reloaded certificates and log level");
   }
 }
 
@@ -230,9 +229,10 @@ int AwaitShutdown(server::StopSignals& signals, server::Server& node,
 
 // Tools that start etcd wait for these texts.
 void AnnounceEtcdReady() {
-  Log(LogLevel::kInfo, "published local member to cluster through raft");
-  Log(LogLevel::kInfo, "enabled capabilities for version", {{"etcd", server::kEtcdVersion}});
-  Log(LogLevel::kInfo, "ready to serve client requests");
+  net::Log(net::LogLevel::kInfo, "published local member to cluster through raft");
+  net::Log(net::LogLevel::kInfo, "enabled capabilities for version",
+           {{"etcd", server::kEtcdVersion}});
+  net::Log(net::LogLevel::kInfo, "ready to serve client requests");
   Notify("READY=1");
 }
 
@@ -240,14 +240,14 @@ void AnnounceEtcdReady() {
 
 Result<int> Serve(const server::LoadedConfig& loaded, const server::ConfigSources& sources) {
   server::Config config = loaded.config;
-  server::SetLogLevel(config.log_level);
+  net::SetLogLevel(config.log_level);
   for (const std::string& warning : loaded.warnings) {
-    Log(LogLevel::kWarning, "settings", {{"what", warning}});
+    net::Log(net::LogLevel::kWarning, "settings", {{"what", warning}});
   }
   constexpr mode_t kReadable = 0644;
   const mode_t umask = KeepNewFilesPrivate();
   const mode_t ready_file_mode = kReadable & ~umask;
-  server::SetSocketFileMode(ACCESSPERMS & ~umask);
+  net::SetSocketFileMode(ACCESSPERMS & ~umask);
   RestrictDataDirectory(config.data);
   FIRN_TRY_ASSIGN(server::StopSignals signals,
                   server::StopSignals::Install(server::StopSignals::Hangup::kReloads));
@@ -262,7 +262,7 @@ Result<int> Serve(const server::LoadedConfig& loaded, const server::ConfigSource
   if (config.acts_as_etcd) {
     events.on_etcd_ready = AnnounceEtcdReady;
     events.on_removed = [&] {
-      Log(LogLevel::kWarning, "the member has been permanently removed from the cluster");
+      net::Log(net::LogLevel::kWarning, "the member has been permanently removed from the cluster");
       signals.Raise();
     };
   }
@@ -275,12 +275,12 @@ Result<int> Serve(const server::LoadedConfig& loaded, const server::ConfigSource
   if (!config.acts_as_etcd) {
     PrintBanner(*node, config);
   }
-  Log(LogLevel::kInfo, "serving",
-      {{"node", std::to_string(node->identity().node.value)},
-       {"cluster", FormatId(node->identity().cluster)},
-       {"clients", node->addresses().client},
-       {"peers", node->addresses().peer},
-       {"data", config.data}});
+  net::Log(net::LogLevel::kInfo, "serving",
+           {{"node", std::to_string(node->identity().node.value)},
+            {"cluster", FormatId(node->identity().cluster)},
+            {"clients", node->addresses().client},
+            {"peers", node->addresses().peer},
+            {"data", config.data}});
   if (!config.acts_as_etcd) {
     Notify("READY=1");
   }
@@ -288,16 +288,17 @@ Result<int> Serve(const server::LoadedConfig& loaded, const server::ConfigSource
   const std::shared_ptr<Scheduler> watchdog = MakeThreadScheduler();
   if (const std::optional<Error> error = failure.Get()) {
     ForceExitAfter(watchdog, kStopGrace);
-    Log(LogLevel::kError, "fatal error; shutting down", {{"why", error->Describe()}});
+    net::Log(net::LogLevel::kError, "fatal error; shutting down", {{"why", error->Describe()}});
     node.reset();
     return *error;
   }
-  Log(LogLevel::kInfo, "stopping", {{"within", std::to_string(config.drain.count()) + "ms"}});
+  net::Log(net::LogLevel::kInfo, "stopping",
+           {{"within", std::to_string(config.drain.count()) + "ms"}});
   ForceExitAfter(watchdog, config.drain + kStopGrace);
   Notify("STOPPING=1");
   FIRN_TRY(node->Drain());
   node.reset();
-  Log(LogLevel::kInfo, "stopped");
+  net::Log(net::LogLevel::kInfo, "stopped");
   return signal;
 }
 

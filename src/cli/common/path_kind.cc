@@ -12,6 +12,7 @@
 #include "cli/common/paths.h"
 #include "db/directory/directory.h"
 #include "db/directory/directory_format.h"
+#include "db/version/manifest.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
 #include "replica/backup/backup_format.h"

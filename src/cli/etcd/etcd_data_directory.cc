@@ -39,11 +39,11 @@ Result<void> RemoveNodeAmongOtherFiles(const std::string& directory) {
   FIRN_TRY_ASSIGN(const auto names, PosixFileSystem()->List(directory));
   for (const std::string& name : names) {
     if (IsStoreOrLog(name) || name == kRecoveredFileName || name == kJoinFileName ||
-        name == server::kNodeKeyFileName || name.starts_with(kUnsyncedMarkPrefix)) {
-      FIRN_TRY(server::RemoveTree(JoinPath(directory, name)));
+        name == cluster::kNodeKeyFileName || name.starts_with(kUnsyncedMarkPrefix)) {
+      FIRN_TRY(cluster::RemoveTree(JoinPath(directory, name)));
     }
   }
-  return server::RemoveTree(JoinPath(directory, kIdentityFileName));
+  return cluster::RemoveTree(JoinPath(directory, kIdentityFileName));
 }
 
 class DataDirectory {
@@ -63,10 +63,10 @@ class DataDirectory {
   const EtcdDataFlags& flags_;
   server::Config& config_;
   const std::string top_ = config_.data;
-  const std::string member_ = server::MemberFolderIn(top_);
-  const std::string node_ = server::NodeDirectoryIn(member_);
+  const std::string member_ = cluster::MemberFolderIn(top_);
+  const std::string node_ = cluster::NodeDirectoryIn(member_);
   const std::string replacement_ = node_ + ".new";
-  const std::string database_ = server::EtcdDatabaseIn(member_);
+  const std::string database_ = cluster::EtcdDatabaseIn(member_);
   const std::string forced_ = JoinPath(node_, kForcedFileName);
   posix::Descriptor lock_;
 };
@@ -77,7 +77,7 @@ Result<posix::Descriptor> DataDirectory::Prepare() {
   if (PathExists(member_)) {
     FIRN_TRY(Lock());
     FIRN_TRY(FinishReplacement());
-    FIRN_TRY(server::RemoveTree(server::DraftOf(node_)));
+    FIRN_TRY(cluster::RemoveTree(cluster::DraftOf(node_)));
   }
   FIRN_TRY_ASSIGN(const PathKind kind, RecognizePath(top_));
   const bool is_on_top = kind == kNode || kind == kUnfinishedNode;
@@ -91,7 +91,7 @@ Result<posix::Descriptor> DataDirectory::Prepare() {
   if (identity || identity.error().code != ErrorCode::kNotFound ||
       PathExists(JoinPath(config_.data, kRecoveredFileName))) {
     FIRN_TRY(CheckEtcdHasNotRun());
-    FIRN_TRY(flags_.forces_new_cluster ? ForceNewCluster() : server::RemoveTree(forced_));
+    FIRN_TRY(flags_.forces_new_cluster ? ForceNewCluster() : cluster::RemoveTree(forced_));
   } else {
     FIRN_TRY(is_on_top ? CheckEtcdHasNotRun() : PrepareNewNode());
   }
@@ -120,8 +120,8 @@ Result<void> DataDirectory::FinishReplacement() {
     return {};
   }
   FIRN_TRY_ASSIGN(const PathKind kind, RecognizePath(top_));
-  FIRN_TRY(kind == PathKind::kNode ? RemoveNodeAmongOtherFiles(top_) : server::RemoveTree(node_));
-  return server::RenameTree(replacement_, node_);
+  FIRN_TRY(kind == PathKind::kNode ? RemoveNodeAmongOtherFiles(top_) : cluster::RemoveTree(node_));
+  return cluster::RenameTree(replacement_, node_);
 }
 
 Result<void> DataDirectory::PrepareNewNode() {
@@ -131,17 +131,17 @@ Result<void> DataDirectory::PrepareNewNode() {
       return Error{ErrorCode::kConflict,
                    member_ + " holds etcd's data: move it away, or start without --firn-join"};
     }
-    FIRN_TRY_ASSIGN(auto etcd, server::EtcdDirectory::Inspect(
+    FIRN_TRY_ASSIGN(auto etcd, cluster::EtcdDirectory::Inspect(
                                    {member_, flags_.wal_directory, flags_.forces_new_cluster}));
-    config_.etcd_directory = std::make_shared<server::EtcdDirectory>(std::move(etcd));
+    config_.etcd_directory = std::make_shared<cluster::EtcdDirectory>(std::move(etcd));
   }
   FIRN_TRY(Lock());
   if (!PathExists(node_)) {
     FIRN_TRY(PosixFileSystem()->CreateDirectory(node_));
   }
   for (const std::string_view name : {kOriginFileName, kForcedFileName}) {
-    FIRN_TRY(server::RemoveTree(JoinPath(node_, name)));
-    FIRN_TRY(server::RemoveTree(JoinPath(node_, name) + ".new"));
+    FIRN_TRY(cluster::RemoveTree(JoinPath(node_, name)));
+    FIRN_TRY(cluster::RemoveTree(JoinPath(node_, name) + ".new"));
   }
   return flags_.forces_new_cluster ? ReplaceFile(forced_, "") : Result<void>();
 }
@@ -150,12 +150,12 @@ Result<void> DataDirectory::CheckEtcdHasNotRun() const {
   if (!PathExists(database_)) {
     return {};
   }
-  const Result<server::BoltFile> file = server::BoltFile::Open(database_);
+  const Result<cluster::BoltFile> file = cluster::BoltFile::Open(database_);
   const Result<std::string> fingerprint = file ? file->Fingerprint() : file.error();
   if (!fingerprint && fingerprint.error().code != ErrorCode::kCorruption) {
     return fingerprint.error();
   }
-  const std::optional<server::Origin> origin = server::ReadOrigin(config_.data);
+  const std::optional<cluster::Origin> origin = cluster::ReadOrigin(config_.data);
   if (origin && fingerprint && origin->fingerprint == *fingerprint) {
     return {};
   }
@@ -173,28 +173,28 @@ Result<void> DataDirectory::CheckEtcdHasNotRun() const {
 // A flag that stays in the unit file must not drop the members that were added since.
 Result<void> DataDirectory::ForceNewCluster() {
   if (PathExists(forced_)) {
-    server::Log(server::LogLevel::kWarning, "ignoring",
-                {{"what", "--force-new-cluster"},
-                 {"why", "the previous start had it too; to force again, start once without it"}});
+    net::Log(net::LogLevel::kWarning, "ignoring",
+             {{"what", "--force-new-cluster"},
+              {"why", "the previous start had it too; to force again, start once without it"}});
     return {};
   }
   FIRN_TRY(Lock());
-  NodeSetup draft = NewNodeSetup(server::DraftOf(node_));
+  NodeSetup draft = NewNodeSetup(cluster::DraftOf(node_));
   draft.engine = config_.engine;
   draft.environment.extended = config_.extended;
   FIRN_TRY_ASSIGN(auto recovery, Recovery::Begin(draft, config_.data));
-  server::Log(server::LogLevel::kWarning, "forcing a new cluster of this member alone",
-              {{"term", std::to_string(recovery->last().term.value)},
-               {"index", std::to_string(recovery->last().index.value)},
-               {"lost", "writes that never reached this member" +
-                            (recovery->damage().empty() ? "" : "; " + recovery->damage())}});
+  net::Log(net::LogLevel::kWarning, "forcing a new cluster of this member alone",
+           {{"term", std::to_string(recovery->last().term.value)},
+            {"index", std::to_string(recovery->last().index.value)},
+            {"lost", "writes that never reached this member" +
+                         (recovery->damage().empty() ? "" : "; " + recovery->damage())}});
   FIRN_TRY(recovery->Finish());
   recovery.reset();
-  if (const std::optional<server::Origin> origin = server::ReadOrigin(config_.data)) {
-    FIRN_TRY(server::WriteOrigin(draft.directory, *origin));
+  if (const std::optional<cluster::Origin> origin = cluster::ReadOrigin(config_.data)) {
+    FIRN_TRY(cluster::WriteOrigin(draft.directory, *origin));
   }
   FIRN_TRY(ReplaceFile(JoinPath(draft.directory, kForcedFileName), ""));
-  FIRN_TRY(server::RenameTree(draft.directory, replacement_));
+  FIRN_TRY(cluster::RenameTree(draft.directory, replacement_));
   config_.data = node_;
   return FinishReplacement();
 }
@@ -212,7 +212,7 @@ Result<posix::Descriptor> PrepareEtcdDataDirectory(const EtcdDataFlags& flags,
 }
 
 std::string NodeOfDataDirectory(const std::string& directory) {
-  const std::string node = server::NodeDirectoryIn(server::MemberFolderIn(directory));
+  const std::string node = cluster::NodeDirectoryIn(cluster::MemberFolderIn(directory));
   return PathExists(node) ? node : directory;
 }
 

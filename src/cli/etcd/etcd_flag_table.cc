@@ -71,7 +71,7 @@ Result<std::string> AsListenUrls(const std::string& text) {
 Result<std::string> AsFirstAddress(const std::string& text) {
   FIRN_TRY(AsUrls(text));
   const std::vector<std::string> urls = ListItems(text);
-  return urls.empty() ? "" : server::ParseEndpoint(urls.front()).address;
+  return urls.empty() ? "" : net::ParseEndpoint(urls.front()).address;
 }
 
 }  // namespace

@@ -185,7 +185,7 @@ class FlagTranslator {
       }
     }
     if (!Has("initial-advertise-peer-urls")) {
-      const bool has_tls = server::HasTlsEndpoint(Get("listen-peer-urls"));
+      const bool has_tls = net::HasTlsEndpoint(Get("listen-peer-urls"));
       const std::string fallback = has_tls ? "https://localhost:2380" : "http://localhost:2380";
       flags_["initial-advertise-peer-urls"] = listed.empty() ? fallback : listed;
       result_.keeps_peer_address = listed.empty();
@@ -203,9 +203,10 @@ class FlagTranslator {
   }
 
   Result<void> GenerateCertificate(const std::string& prefix) {
-    constexpr Validity kTenYears{std::chrono::hours(24 * 3650)};
-    FIRN_TRY_ASSIGN(const PemPair authority, MakeCertificateAuthority("firn auto-tls"));
-    FIRN_TRY_ASSIGN(const PemPair pair, IssueNodeCertificate(authority, kAnyNode, {}, kTenYears));
+    constexpr net::Validity kTenYears{std::chrono::hours(24 * 3650)};
+    FIRN_TRY_ASSIGN(const net::PemPair authority, net::MakeCertificateAuthority("firn auto-tls"));
+    FIRN_TRY_ASSIGN(const net::PemPair pair,
+                    net::IssueNodeCertificate(authority, net::kAnyNode, {}, kTenYears));
     for (const auto& [flag, pem] :
          {std::pair{"cert-file", pair.certificate}, {"key-file", pair.key}}) {
       const int file = result_.certificates.emplace_back(::memfd_create(flag, MFD_CLOEXEC)).get();
@@ -219,14 +220,14 @@ class FlagTranslator {
 
   bool HasUsablePeerCertificate() const {
     return Has("peer-cert-file") && Has("peer-key-file") && Has("peer-trusted-ca-file") &&
-           server::CheckTlsFiles(
+           net::CheckTlsFiles(
                {Get("peer-cert-file"), Get("peer-key-file"), Get("peer-trusted-ca-file")});
   }
 
   // `prefix` is "" or "peer-". The URLs decide whether TLS is on.
   Result<void> ResolveTls(const std::string& prefix, const std::string& urls) {
     const std::string open = "{" + prefix;
-    const bool has_https = server::HasTlsEndpoint(urls);
+    const bool has_https = net::HasTlsEndpoint(urls);
     if (IsOn(prefix + "client-cert-auth") && (!has_https || !Has(prefix + "trusted-ca-file"))) {
       return Refuse(open + "client-cert-auth} needs an https URL to listen on and " + open +
                     "trusted-ca-file}");
@@ -270,16 +271,15 @@ class FlagTranslator {
       }
     }
     const std::string urls = Get("listen-peer-urls");
-    const bool is_advertised_tls =
-        server::ParseEndpoint(Get("initial-advertise-peer-urls")).is_tls();
+    const bool is_advertised_tls = net::ParseEndpoint(Get("initial-advertise-peer-urls")).is_tls();
     const auto is_like_advertised = [is_advertised_tls](const std::string& url) {
-      return server::ParseEndpoint(url).is_tls() == is_advertised_tls;
+      return net::ParseEndpoint(url).is_tls() == is_advertised_tls;
     };
     if (std::ranges::none_of(ListItems(urls), is_like_advertised)) {
       return Refuse("{listen-peer-urls} and {initial-advertise-peer-urls} need the same scheme");
     }
     FIRN_TRY(ResolveTls("peer-", urls));
-    if (server::HasTlsEndpoint(urls) && IsOn("peer-auto-tls") == Has("peer-trusted-ca-file")) {
+    if (net::HasTlsEndpoint(urls) && IsOn("peer-auto-tls") == Has("peer-trusted-ca-file")) {
       return Refuse(
           "an https peer URL needs either {peer-cert-file} with {peer-trusted-ca-file}, or "
           "{peer-auto-tls} alone");

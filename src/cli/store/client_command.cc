@@ -168,7 +168,7 @@ Result<void> ConnectionFlags::LoadTlsFiles(std::FILE* in) {
     }
   }
   if (!tls.certificate.empty() && !tls.key.empty() &&
-      !KeyMatchesCertificate({.certificate = tls.certificate, .key = tls.key})) {
+      !net::KeyMatchesCertificate({.certificate = tls.certificate, .key = tls.key})) {
     return Error{ErrorCode::kInvalidArgument, mismatch};
   }
   return {};

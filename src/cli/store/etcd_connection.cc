@@ -18,7 +18,6 @@ namespace firn::cli {
 
 namespace {
 
-using client::RpcCode;
 using client::WireCause;
 
 // What to do about an error of etcd's API, or "".
@@ -46,15 +45,15 @@ v1::ErrorDetail::Reason ReasonOfEtcdError(const client::Attempt& attempt) {
   using Detail = v1::ErrorDetail;
   const auto has = [&](WireCause cause) { return HasCause(attempt.text, cause); };
   switch (attempt.code) {
-    case RpcCode::kFailedPrecondition:
-    case RpcCode::kNotFound: return Detail::REFUSED;
-    case RpcCode::kResourceExhausted:
+    case rpc::RpcCode::kFailedPrecondition:
+    case rpc::RpcCode::kNotFound: return Detail::REFUSED;
+    case rpc::RpcCode::kResourceExhausted:
       return has(WireCause::kTooManyRequests) ? Detail::OVERLOADED : Detail::REFUSED;
-    case RpcCode::kOutOfRange:
+    case rpc::RpcCode::kOutOfRange:
       return has(WireCause::kCompacted) ? Detail::SCAN_EXPIRED : Detail::REASON_UNSPECIFIED;
-    case RpcCode::kUnavailable:
+    case rpc::RpcCode::kUnavailable:
       return has(WireCause::kNoLeader) ? Detail::NO_LEADER : Detail::REASON_UNSPECIFIED;
-    case RpcCode::kUnknown:  // etcd's code for errors that it has no table entry for.
+    case rpc::RpcCode::kUnknown:  // etcd's code for errors that it has no table entry for.
       return has(WireCause::kAuthError) ? Detail::REFUSED : Detail::REASON_UNSPECIFIED;
     default:
       return has(WireCause::kNoUser) || has(WireCause::kOutdatedToken) ||
@@ -65,7 +64,7 @@ v1::ErrorDetail::Reason ReasonOfEtcdError(const client::Attempt& attempt) {
 }
 
 client::Attempt TranslateEtcdError(client::Attempt attempt, bool has_certificate) {
-  if (attempt.code == RpcCode::kOk || attempt.detail.reason() != 0) {
+  if (attempt.code == rpc::RpcCode::kOk || attempt.detail.reason() != 0) {
     return attempt;
   }
   attempt.detail.set_reason(ReasonOfEtcdError(attempt));
@@ -208,7 +207,7 @@ Reply<Done> EtcdConnection::ReadStream(const char* path, const Message& request,
                  [read](client::Attempt attempt) { read->set_value(std::move(attempt)); });
     const client::Attempt attempt =
         TranslateEtcdError(next.get(), !options_.tls.certificate.empty());
-    if (attempt.code != RpcCode::kOk) {
+    if (attempt.code != rpc::RpcCode::kOk) {
       return client::Failure{client::Diagnose(attempt).kind, endpoint + ": " + attempt.text};
     }
     if (attempt.is_end) {

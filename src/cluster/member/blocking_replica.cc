@@ -5,7 +5,7 @@
 #include <memory>
 #include <optional>
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -72,4 +72,4 @@ CommandReply BlockingReplica::Write(std::string_view operations, Condition condi
   return reply;
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

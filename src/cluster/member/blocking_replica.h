@@ -10,7 +10,7 @@
 #include "env/scheduler.h"
 #include "replica/replica.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 // Each step returns kUnknown on timeout or shutdown. Worker threads only.
 struct BlockingReplica {
@@ -26,4 +26,4 @@ struct BlockingReplica {
   std::function<bool()> is_stopping = [] { return false; };
 };
 
-}  // namespace firn::server
+}  // namespace firn::cluster

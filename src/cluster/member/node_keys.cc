@@ -20,7 +20,7 @@
 #include "net/tls/openssl.h"
 #include "wal/operations.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -30,23 +30,21 @@ constexpr std::size_t kPublicKeyBytes = 32;
 constexpr mode_t kPrivateMode = 0600;
 constexpr std::chrono::seconds kPublishMax{5};
 
-using openssl::Key;
-using openssl::OpenSslFailed;
-
 Result<std::string> PublicKeyOf(const EVP_PKEY& key) {
   std::array<unsigned char, kPublicKeyBytes> bytes{};
   std::size_t length = bytes.size();
   if (EVP_PKEY_get_raw_public_key(&key, bytes.data(), &length) != 1 || length != bytes.size()) {
-    return OpenSslFailed("read a public key");
+    return net::openssl::OpenSslFailed("read a public key");
   }
   return std::string(bytes.begin(), bytes.end());
 }
 
-Result<Key> FromPem(const std::string& path, const std::string& pem) {
-  const openssl::Bio text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+Result<net::openssl::Key> FromPem(const std::string& path, const std::string& pem) {
+  const net::openssl::Bio text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
   constexpr auto kNoPassword = [](char*, int, int, void*) { return -1; };
-  Key key(text == nullptr ? nullptr
-                          : PEM_read_bio_PrivateKey(text.get(), nullptr, kNoPassword, nullptr));
+  net::openssl::Key key(text == nullptr
+                            ? nullptr
+                            : PEM_read_bio_PrivateKey(text.get(), nullptr, kNoPassword, nullptr));
   ERR_clear_error();
   if (key == nullptr || EVP_PKEY_get_id(key.get()) != EVP_PKEY_ED25519) {
     return Error{ErrorCode::kCorruption,
@@ -57,22 +55,22 @@ Result<Key> FromPem(const std::string& path, const std::string& pem) {
   return key;
 }
 
-Result<Key> ReadOrMakeKey(const std::string& path) {
+Result<net::openssl::Key> ReadOrMakeKey(const std::string& path) {
   const Result<std::string> text = ReadWholeFile(*PosixFileSystem(), path);
   if (text) {
-    Result<Key> stored = FromPem(path, *text);
+    Result<net::openssl::Key> stored = FromPem(path, *text);
     if (stored) {
       return stored;
     }
-    Log(LogLevel::kWarning, "damage", {{"what", stored.error().context}});
+    net::Log(net::LogLevel::kWarning, "damage", {{"what", stored.error().context}});
   } else if (text.error().code != ErrorCode::kNotFound) {
     return text.error();
   }
-  Key key(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"));
+  net::openssl::Key key(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"));
   if (key == nullptr) {
-    return OpenSslFailed("generate the node key");
+    return net::openssl::OpenSslFailed("generate the node key");
   }
-  FIRN_TRY_ASSIGN(const std::string pem, openssl::PrivateKeyToPem(*key));
+  FIRN_TRY_ASSIGN(const std::string pem, net::openssl::PrivateKeyToPem(*key));
   FIRN_TRY(ReplaceFile(path, pem, kPrivateMode));
   return key;
 }
@@ -129,7 +127,7 @@ Result<void> PublishRow(Replica& replica, Scheduler& scheduler, const std::strin
 }  // namespace
 
 struct NodeKeys::OwnKey {
-  Key key;
+  net::openssl::Key key;
 };
 
 struct NodeKeys::Peers {
@@ -142,9 +140,9 @@ struct NodeKeys::Peers {
     if (found == public_keys.end()) {
       return false;
     }
-    const Key key(EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr,
-                                              openssl::Bytes(found->second), found->second.size()));
-    return key != nullptr && openssl::Verify(*key, message, signature);
+    const net::openssl::Key key(EVP_PKEY_new_raw_public_key(
+        EVP_PKEY_ED25519, nullptr, net::openssl::Bytes(found->second), found->second.size()));
+    return key != nullptr && net::openssl::Verify(*key, message, signature);
   }
 };
 
@@ -172,7 +170,7 @@ std::string NodeKeys::Message(NodeId node, std::string_view context, std::string
 
 Result<std::string> NodeKeys::Sign(std::string_view context, std::string_view bytes) {
   FIRN_TRY_ASSIGN(const std::shared_ptr<const OwnKey> own, GetOwnKey());
-  return openssl::Sign(*own->key, Message(cluster_.identity.node, context, bytes));
+  return net::openssl::Sign(*own->key, Message(cluster_.identity.node, context, bytes));
 }
 
 // One caller prepares the key, without the mutex; others wait for it.
@@ -198,7 +196,7 @@ Result<std::shared_ptr<const NodeKeys::OwnKey>> NodeKeys::GetOwnKey() {
 }
 
 Result<std::shared_ptr<const NodeKeys::OwnKey>> NodeKeys::PrepareOwnKey() const {
-  FIRN_TRY_ASSIGN(Key key, ReadOrMakeKey(path_));
+  FIRN_TRY_ASSIGN(net::openssl::Key key, ReadOrMakeKey(path_));
   FIRN_TRY_ASSIGN(const std::string public_key, PublicKeyOf(*key));
   const std::string name = RowOf(cluster_.identity.node);
   const std::string row = EncodeRow(FormatId(cluster_.identity.directory), public_key);
@@ -269,4 +267,4 @@ Result<std::shared_ptr<const NodeKeys::Peers>> NodeKeys::RefreshPeers() {
   return peers_;
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

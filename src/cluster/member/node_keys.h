@@ -28,7 +28,7 @@
 #include "replica/replica.h"
 #include "replica/types/identity.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 inline constexpr std::string_view kNodeKeyFileName = "NODE-KEY";
 
@@ -89,4 +89,4 @@ class NodeKeys {
   std::shared_ptr<const Peers> peers_ FIRN_GUARDED_BY(peers_mutex_);
 };
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -11,7 +11,7 @@
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 
-namespace firn::server::node_keys_test {
+namespace firn::cluster::node_keys_test {
 namespace {
 
 // Fakes the replicated store with a map.
@@ -154,4 +154,4 @@ TEST_F(NodeKeysTest, ReplacesAMissingOrCorruptKeyFile) {
 }
 
 }  // namespace
-}  // namespace firn::server::node_keys_test
+}  // namespace firn::cluster::node_keys_test

@@ -14,7 +14,7 @@
 #include "net/tls/certified_signature.h"
 #include "net/tls/openssl.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -85,31 +85,32 @@ Result<void> CheckTime(std::uint64_t signed_at, const Clock& clock) {
 }  // namespace
 
 bool NodeProof::IsSignedBy(NodeId member, const std::string& address) const {
-  return certificate_ == nullptr ? member == member_ : NamesNode(*certificate_, member, address);
+  return certificate_ == nullptr ? member == member_
+                                 : net::NamesNode(*certificate_, member, address);
 }
 
 bool NodeProof::HasCertificateFor(const std::string& address) const {
-  return certificate_ != nullptr && IsNodeCertificate(*certificate_, address);
+  return certificate_ != nullptr && net::IsNodeCertificate(*certificate_, address);
 }
 
 std::string NodeProof::name() const {
   return certificate_ == nullptr ? "node " + std::to_string(member_.value) : "a node's certificate";
 }
 
-Result<std::string> ProveWithCertificate(const TlsFiles& peer_tls, std::uint64_t cluster,
+Result<std::string> ProveWithCertificate(const net::TlsFiles& peer_tls, std::uint64_t cluster,
                                          const Message& request, const Clock& clock) {
   if (!peer_tls.is_on()) {
     return std::string();
   }
-  PemPair signer;
+  net::PemPair signer;
   FIRN_TRY_ASSIGN(signer.certificate, ReadWholeFile(*PosixFileSystem(), peer_tls.certificate));
   FIRN_TRY_ASSIGN(signer.key, ReadWholeFile(*PosixFileSystem(), peer_tls.key));
   const Statement statement{.signer = Signer::kCertificate,
                             .purpose = ProofFor::kItself,
                             .signed_at = static_cast<std::uint64_t>(clock.UnixNow().count())};
   FIRN_TRY_ASSIGN(
-      const CertifiedSignature made,
-      SignWithCertificate(signer, WithCluster(cluster, SignedBytes(statement, request))));
+      const net::CertifiedSignature made,
+      net::SignWithCertificate(signer, WithCluster(cluster, SignedBytes(statement, request))));
   std::string proof = Encode(statement);
   PutString(proof, made.signature);
   for (const std::string& certificate : made.chain) {
@@ -150,16 +151,17 @@ Result<std::shared_ptr<const NodeProof>> NodeProofs::Check(const Message& reques
         "this cluster does not accept peer certificates: join with a root token "
         "(--join-token-file)");
   }
-  CertifiedSignature made{.chain = {}, .signature = signature};
+  net::CertifiedSignature made{.chain = {}, .signature = signature};
   while (in.ok() && !in.done()) {
     made.chain.emplace_back(in.String());
   }
   FIRN_TRY_ASSIGN(const std::string authorities,
                   ReadWholeFile(*PosixFileSystem(), peer_tls_.authority));
-  FIRN_TRY_ASSIGN(std::shared_ptr<const x509_st> signer,
-                  CheckSignature(authorities, made, WithCluster(identity_.cluster, signed_bytes),
-                                 peer_tls_.policy));
+  FIRN_TRY_ASSIGN(
+      std::shared_ptr<const x509_st> signer,
+      net::CheckSignature(authorities, made, WithCluster(identity_.cluster, signed_bytes),
+                          peer_tls_.policy));
   return std::make_shared<const NodeProof>(std::move(signer));
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -23,7 +23,7 @@ namespace google::protobuf {
 class Message;
 }  // namespace google::protobuf
 
-namespace firn::server {
+namespace firn::cluster {
 
 // Metadata key for a node proof, in requests and responses.
 inline constexpr const char* kNodeProofMetadata = "firn-node-proof-bin";
@@ -56,14 +56,14 @@ class NodeProof {
 };
 
 // Signs for a node that is not in a cluster yet. Returns "" if it has no peer certificate.
-Result<std::string> ProveWithCertificate(const TlsFiles& peer_tls, std::uint64_t cluster,
+Result<std::string> ProveWithCertificate(const net::TlsFiles& peer_tls, std::uint64_t cluster,
                                          const google::protobuf::Message& request,
                                          const Clock& clock);
 
 class NodeProofs {
  public:
   // Accepts the node certificates that the peer port accepts, and none if `peer_tls` has no CA.
-  NodeProofs(NodeKeys& keys, const Identity& self, TlsFiles peer_tls, const Clock& clock)
+  NodeProofs(NodeKeys& keys, const Identity& self, net::TlsFiles peer_tls, const Clock& clock)
       : keys_(keys), identity_(self), peer_tls_(std::move(peer_tls)), clock_(clock) {}
 
   // Blocks and fails like NodeKeys::Sign.
@@ -78,8 +78,8 @@ class NodeProofs {
  private:
   NodeKeys& keys_;
   const Identity identity_;
-  const TlsFiles peer_tls_;
+  const net::TlsFiles peer_tls_;
   const Clock& clock_;
 };
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -11,7 +11,7 @@
 #include "firn/v1/cluster.pb.h"
 #include "net/tls/certificate_authority.h"
 
-namespace firn::server::node_proof_test {
+namespace firn::cluster::node_proof_test {
 namespace {
 
 // A single-node cluster whose store is a map.
@@ -29,18 +29,18 @@ class NodeProofTest : public testing::Test {
     std::ofstream(directory_ / name) << text;
     return directory_ / name;
   }
-  TlsFiles CertificateOf(NodeId node) const {
-    const PemPair pair = IssueNodeCertificate(authority_, node, {}).value();
+  net::TlsFiles CertificateOf(NodeId node) const {
+    const net::PemPair pair = net::IssueNodeCertificate(authority_, node, {}).value();
     return {.certificate = Write("node.pem", pair.certificate),
             .key = Write("node.key", pair.key),
             .authority = Write("ca.pem", authority_.certificate)};
   }
-  NodeProofs Proofs(const std::string& peer_authority, const TlsPolicy& policy = {}) {
+  NodeProofs Proofs(const std::string& peer_authority, const net::TlsPolicy& policy = {}) {
     return {keys_, identity_, {.authority = peer_authority, .policy = policy}, clock_};
   }
 
   const Identity identity_{.cluster = 7, .node = {1}, .directory = 0x11};
-  const PemPair authority_ = MakeCertificateAuthority("test").value();
+  const net::PemPair authority_ = net::MakeCertificateAuthority("test").value();
   const TemporaryDirectory directory_;
   ManualClock clock_;
   std::vector<MemberStatus> members_;
@@ -99,7 +99,7 @@ TEST_F(NodeProofTest, RejectsTamperedProofAndRemovedSigner) {
 }
 
 TEST_F(NodeProofTest, NewcomerProofIsBoundToOneCluster) {
-  const TlsFiles tls = CertificateOf({2});
+  const net::TlsFiles tls = CertificateOf({2});
   const std::string proof = ProveWithCertificate(tls, identity_.cluster, addition_, clock_).value();
   const auto checked = Proofs(tls.authority).Check(addition_, proof).value();
   EXPECT_TRUE(checked->HasCertificateFor("db2:7201"));
@@ -113,15 +113,16 @@ TEST_F(NodeProofTest, NewcomerProofIsBoundToOneCluster) {
 }
 
 TEST_F(NodeProofTest, NewcomerMustMeetThePolicyOfThePeerPort) {
-  const TlsFiles tls = CertificateOf({2});
+  const net::TlsFiles tls = CertificateOf({2});
   const std::string proof = ProveWithCertificate(tls, identity_.cluster, addition_, clock_).value();
   EXPECT_TRUE(Proofs(tls.authority, {.allowed_hosts = "localhost"}).Check(addition_, proof));
   EXPECT_FALSE(Proofs(tls.authority, {.allowed_hosts = "db3"}).Check(addition_, proof));
   EXPECT_FALSE(Proofs(tls.authority, {.allowed_names = "other"}).Check(addition_, proof));
   EXPECT_FALSE(Proofs(tls.authority, {.crl = Write("crl", "damaged")}).Check(addition_, proof));
-  const std::string foreign = Write("other.pem", MakeCertificateAuthority("other")->certificate);
+  const std::string foreign =
+      Write("other.pem", net::MakeCertificateAuthority("other")->certificate);
   EXPECT_FALSE(Proofs(foreign, {.trusts_any_issuer = true}).Check(addition_, proof));
 }
 
 }  // namespace
-}  // namespace firn::server::node_proof_test
+}  // namespace firn::cluster::node_proof_test

@@ -6,7 +6,7 @@
 
 #include "env/descriptor_table.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 const MemberStatus* FindMember(const ReplicaStatus& status, NodeId id) {
   const auto found = std::ranges::find(status.members, id, &MemberStatus::id);
@@ -27,4 +27,4 @@ bool IsDiskFull(const ReplicaStatus& status) {
   return status.needs_space && !posix::LacksDescriptors();
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -5,7 +5,7 @@
 
 #include "replica/replica.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 const MemberStatus* FindMember(const ReplicaStatus& status, NodeId id);
 bool IsVoter(const ReplicaStatus& status, NodeId id);
@@ -13,4 +13,4 @@ bool IsLearner(const ReplicaStatus& status, NodeId id);
 // The replica also reports `needs_space` when it has run out of descriptors.
 bool IsDiskFull(const ReplicaStatus& status);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

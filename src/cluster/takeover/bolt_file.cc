@@ -16,7 +16,7 @@
 #include "env/posix_file_system.h"
 #include "replica/types/identity.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -115,4 +115,4 @@ Result<std::string> BoltFile::Fingerprint() const {
   return FormatId(sum);
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

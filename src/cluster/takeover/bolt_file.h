@@ -13,7 +13,7 @@
 #include "etcd/bolt_reader.h"
 #include "firn/result.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 struct BoltFile {
   // Verifies the SHA-256 sum that ends a snapshot. kBusy if etcd is running on the file;
@@ -36,4 +36,4 @@ struct BoltFile {
 // Decodes the first eight bytes.
 std::uint64_t FromBigEndian(std::string_view bytes);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -14,7 +14,7 @@
 #include "env/posix_file_system.h"
 #include "etcd/rpc.pb.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -182,4 +182,4 @@ Result<ImportSummary> EtcdDirectory::Load(StateMachine& store,
   return LoadSnapshot(file, store, is_stopping);
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -16,7 +16,7 @@
 #include "replica/state/state_machine.h"
 #include "replica/types/member.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 // What to do if the logs may have committed writes that no database has.
 inline constexpr const char* kApplyLogAdvice =
@@ -46,4 +46,4 @@ struct EtcdDirectory {
   bool drops_members = false;
 };
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -16,7 +16,7 @@
 #include "json/json_view.h"
 #include "replica/types/member_addresses.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -121,4 +121,4 @@ NodeId InitialMemberId(const Member& member, const std::string& token) {
   return {FromBigEndian(sum)};
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -14,7 +14,7 @@
 #include "raft/types.h"
 #include "replica/types/member.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 struct EtcdMembers {
   // Returns the members at an index that the database has applied, `applied` or earlier.
@@ -32,4 +32,4 @@ struct EtcdMembers {
 // The ID that etcd and `etcdutl snapshot restore` give to a member of an initial cluster.
 NodeId InitialMemberId(const Member& member, const std::string& token);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -14,7 +14,7 @@
 #include "base/text/hex.h"
 #include "etcd/wal.pb.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -213,4 +213,4 @@ Result<EtcdWal> ReadEtcdWal(FileSystem& files, const std::string& directory, std
   return std::move(reader.wal());
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -15,7 +15,7 @@
 #include "env/file_system.h"
 #include "firn/result.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 // An entry that may change the data or the members.
 struct EtcdWrite {
@@ -51,4 +51,4 @@ struct EtcdFileName {
 Result<std::vector<EtcdFileName>> ListEtcdFiles(FileSystem& files, const std::string& directory,
                                                 const std::string& suffix);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -15,7 +15,7 @@
 #include "etcd/wal.pb.h"
 #include "replica/types/identity.h"
 
-namespace firn::server::etcd_wal_test {
+namespace firn::cluster::etcd_wal_test {
 namespace {
 
 using etcd_wal::Record;
@@ -131,4 +131,4 @@ TEST_F(EtcdWalTest, DamageNeverHidesAWrite) {
 }
 
 }  // namespace
-}  // namespace firn::server::etcd_wal_test
+}  // namespace firn::cluster::etcd_wal_test

@@ -11,7 +11,7 @@
 #include "env/posix_file_system.h"
 #include "replica/node/node_directory.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 std::string MemberFolderIn(const std::string& data_directory) {
   return JoinPath(data_directory, "member");
@@ -68,4 +68,4 @@ Result<void> WriteOrigin(const std::string& node_directory, const Origin& origin
                          std::to_string(founder.revision) + "\n");
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

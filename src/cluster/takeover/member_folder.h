@@ -15,7 +15,7 @@
 #include "cluster/takeover/takeover_rules.h"
 #include "firn/result.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 std::string MemberFolderIn(const std::string& data_directory);
 std::string NodeDirectoryIn(const std::string& member_folder);
@@ -37,4 +37,4 @@ struct Origin {
 std::optional<Origin> ReadOrigin(const std::string& node_directory);
 Result<void> WriteOrigin(const std::string& node_directory, const Origin& origin);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

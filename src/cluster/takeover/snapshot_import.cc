@@ -14,7 +14,7 @@
 #include "etcd/rows.h"
 #include "replica/node/node_directory.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 namespace {
 
@@ -218,4 +218,4 @@ Result<ImportSummary> LoadSnapshot(const BoltFile& snapshot, StateMachine& store
   return ImportSnapshot(snapshot, {apply, "compact past it with etcd"}, 0);
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

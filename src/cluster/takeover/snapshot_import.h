@@ -13,7 +13,7 @@
 #include "firn/result.h"
 #include "replica/state/state_machine.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 struct ImportSummary {
   std::uint64_t changes = 0;
@@ -34,4 +34,4 @@ Result<ImportSummary> ImportSnapshot(const BoltFile& snapshot, const ImportTarge
 Result<ImportSummary> LoadSnapshot(const BoltFile& snapshot, StateMachine& store,
                                    const std::function<bool()>& is_stopping);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

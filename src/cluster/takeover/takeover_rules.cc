@@ -5,7 +5,7 @@
 
 #include "replica/types/identity.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 std::string FoundingName(NodeId member, const EtcdPosition& position) {
   return FormatId(~position.applied) + "-" + FormatId(member.value);
@@ -41,4 +41,4 @@ std::string WhyNotJoin(const EtcdPosition& own, const EtcdPosition& origin) {
   return why;
 }
 
-}  // namespace firn::server
+}  // namespace firn::cluster

@@ -13,7 +13,7 @@
 
 #include "raft/types.h"
 
-namespace firn::server {
+namespace firn::cluster {
 
 // How far the files of one etcd member go.
 struct EtcdPosition {
@@ -38,4 +38,4 @@ std::string WhyNotFoundWith(const EtcdPosition& own, const EtcdPosition& other);
 // Says why this member cannot join a cluster that was founded at `origin`, or returns "".
 std::string WhyNotJoin(const EtcdPosition& own, const EtcdPosition& origin);
 
-}  // namespace firn::server
+}  // namespace firn::cluster

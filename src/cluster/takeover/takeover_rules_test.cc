@@ -8,7 +8,7 @@
 
 #include "base/random.h"
 
-namespace firn::server::takeover_rules_test {
+namespace firn::cluster::takeover_rules_test {
 namespace {
 
 // A Raft cluster that stopped at any moment.
@@ -74,4 +74,4 @@ TEST(TakeoverRules, KeepOtherDataOut) {
 }
 
 }  // namespace
-}  // namespace firn::server::takeover_rules_test
+}  // namespace firn::cluster::takeover_rules_test

@@ -18,7 +18,7 @@
 #include "net/tls/certificate_names.h"
 #include "net/tls/openssl.h"
 
-namespace firn {
+namespace firn::net {
 
 namespace {
 
@@ -195,4 +195,4 @@ Result<PemPair> IssueClientCertificate(const PemPair& authority, const std::stri
                &signer);
 }
 
-}  // namespace firn
+}  // namespace firn::net

@@ -14,7 +14,7 @@
 #include "firn/result.h"
 #include "net/tls/pem_pair.h"
 
-namespace firn {
+namespace firn::net {
 
 // A certificate's lifetime. Its start is backdated an hour to allow for clock skew.
 struct Validity {
@@ -31,4 +31,4 @@ Result<PemPair> IssueNodeCertificate(const PemPair& authority, NodeId node,
 Result<PemPair> IssueClientCertificate(const PemPair& authority, const std::string& name,
                                        Validity validity = {});
 
-}  // namespace firn
+}  // namespace firn::net

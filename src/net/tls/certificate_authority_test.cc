@@ -9,7 +9,7 @@
 
 #include "net/tls/certificates_testing.h"
 
-namespace firn::certificate_authority_test {
+namespace firn::net::certificate_authority_test {
 namespace {
 
 // "ok", or why OpenSSL does not trust it.
@@ -75,4 +75,4 @@ TEST(Certificates, NeedAnAuthorityWithItsKey) {
 
 }  // namespace
 
-}  // namespace firn::certificate_authority_test
+}  // namespace firn::net::certificate_authority_test

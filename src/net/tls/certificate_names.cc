@@ -10,7 +10,7 @@
 #include "base/text/ascii.h"
 #include "net/tls/openssl.h"
 
-namespace firn {
+namespace firn::net {
 
 namespace {
 
@@ -100,4 +100,4 @@ std::string CommonNameOf(const x509_st& certificate) {
   return name.find('\0') == std::string::npos ? name : std::string();
 }
 
-}  // namespace firn
+}  // namespace firn::net

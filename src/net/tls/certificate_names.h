@@ -13,7 +13,7 @@
 
 struct x509_st;  // OpenSSL's X509.
 
-namespace firn {
+namespace firn::net {
 
 // A certificate for this ID can act as any node.
 inline constexpr NodeId kAnyNode{UINT64_MAX};
@@ -33,4 +33,4 @@ bool NamesHost(const x509_st& certificate, const std::string& address);
 // Empty if there is none, or if it has an embedded NUL, which could impersonate another name.
 std::string CommonNameOf(const x509_st& certificate);
 
-}  // namespace firn
+}  // namespace firn::net

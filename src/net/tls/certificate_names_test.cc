@@ -6,7 +6,7 @@
 
 #include "net/tls/certificates_testing.h"
 
-namespace firn::certificate_names_test {
+namespace firn::net::certificate_names_test {
 namespace {
 
 TEST(Certificates, NameTheirNodeAndItsHosts) {
@@ -50,4 +50,4 @@ TEST(Certificates, MatchNoNodeWithoutAlternativeNames) {
 
 }  // namespace
 
-}  // namespace firn::certificate_names_test
+}  // namespace firn::net::certificate_names_test

@@ -12,7 +12,7 @@
 #include "net/tls/certificate_names.h"
 #include "net/tls/revocation_list.h"
 
-namespace firn::server {
+namespace firn::net {
 
 namespace {
 
@@ -111,4 +111,4 @@ Result<void> CheckRevocationList(const TlsPolicy& policy) {
   return {};
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -13,7 +13,7 @@
 struct x509_store_ctx_st;  // OpenSSL's X509_STORE_CTX.
 struct x509_store_st;      // OpenSSL's X509_STORE.
 
-namespace firn::server {
+namespace firn::net {
 
 enum class CertificateUse : std::uint8_t { kClient, kServer };
 
@@ -27,4 +27,4 @@ bool VerifyCertificate(x509_store_ctx_st& store, CertificateUse use, const TlsPo
 // Fails with kInvalidArgument if the policy names a revocation list that is unreadable.
 Result<void> CheckRevocationList(const TlsPolicy& policy);
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -11,7 +11,7 @@
 #include "net/tls/certificate_authority.h"
 #include "net/tls/openssl.h"
 
-namespace firn {
+namespace firn::net {
 
 inline const PemPair& TestAuthority() {
   static const PemPair authority = MakeCertificateAuthority("firn test authority").value();
@@ -23,4 +23,4 @@ inline openssl::Certificate ParseCertificate(const std::string& pem) {
   return openssl::Certificate(PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr));
 }
 
-}  // namespace firn
+}  // namespace firn::net

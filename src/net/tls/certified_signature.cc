@@ -15,7 +15,7 @@
 #include "net/tls/certificate_verifier.h"
 #include "net/tls/openssl.h"
 
-namespace firn {
+namespace firn::net {
 
 namespace {
 
@@ -81,7 +81,7 @@ Result<std::vector<Certificate>> FromDer(const std::vector<std::string>& chain) 
 }
 
 Result<void> CheckChain(const std::string& authorities, const std::vector<Certificate>& chain,
-                        server::TlsPolicy policy) {
+                        TlsPolicy policy) {
   policy.trusts_any_issuer = false;
   const Store trusted(X509_STORE_new());
   const StoreContext context(X509_STORE_CTX_new());
@@ -89,7 +89,7 @@ Result<void> CheckChain(const std::string& authorities, const std::vector<Certif
   if (trusted == nullptr || context == nullptr || others == nullptr) {
     return InvalidInput("out of memory while verifying a certificate");
   }
-  server::PrepareAuthorities(*trusted);
+  PrepareAuthorities(*trusted);
   for (const Certificate& authority : ReadCertificates(authorities)) {
     X509_STORE_add_cert(trusted.get(), authority.get());
   }
@@ -97,7 +97,7 @@ Result<void> CheckChain(const std::string& authorities, const std::vector<Certif
     sk_X509_push(others.get(), each.get());
   }
   if (X509_STORE_CTX_init(context.get(), trusted.get(), chain.front().get(), others.get()) != 1 ||
-      !server::VerifyCertificate(*context, server::CertificateUse::kClient, policy)) {
+      !VerifyCertificate(*context, CertificateUse::kClient, policy)) {
     const int why = X509_STORE_CTX_get_error(context.get());
     return InvalidInput(std::string("certificate verification failed: ") +
                         X509_verify_cert_error_string(why));
@@ -124,7 +124,7 @@ Result<CertifiedSignature> SignWithCertificate(const PemPair& signer, std::strin
 Result<std::shared_ptr<const x509_st>> CheckSignature(const std::string& authorities,
                                                       const CertifiedSignature& signed_message,
                                                       std::string_view message,
-                                                      const server::TlsPolicy& policy) {
+                                                      const TlsPolicy& policy) {
   FIRN_TRY_ASSIGN(std::vector<Certificate> chain, FromDer(signed_message.chain));
   FIRN_TRY(CheckChain(authorities, chain, policy));
   EVP_PKEY* const key = X509_get0_pubkey(chain.front().get());
@@ -134,4 +134,4 @@ Result<std::shared_ptr<const x509_st>> CheckSignature(const std::string& authori
   return std::shared_ptr<const x509_st>(chain.front().release(), X509_free);
 }
 
-}  // namespace firn
+}  // namespace firn::net

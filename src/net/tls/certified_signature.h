@@ -15,7 +15,7 @@
 
 struct x509_st;  // OpenSSL's X509.
 
-namespace firn {
+namespace firn::net {
 
 struct CertifiedSignature {
   std::vector<std::string> chain;  // DER, the signer's certificate first.
@@ -32,6 +32,6 @@ Result<CertifiedSignature> SignWithCertificate(const PemPair& signer, std::strin
 Result<std::shared_ptr<const x509_st>> CheckSignature(const std::string& authorities,
                                                       const CertifiedSignature& signed_message,
                                                       std::string_view message,
-                                                      const server::TlsPolicy& policy = {});
+                                                      const TlsPolicy& policy = {});
 
-}  // namespace firn
+}  // namespace firn::net

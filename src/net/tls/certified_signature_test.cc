@@ -6,7 +6,7 @@
 #include "net/tls/certificate_names.h"
 #include "net/tls/certificates_testing.h"
 
-namespace firn::certified_signature_test {
+namespace firn::net::certified_signature_test {
 namespace {
 
 TEST(CertifiedSignature, IdentifiesTheSigner) {
@@ -45,4 +45,4 @@ TEST(CertifiedSignature, GarbageIsRefused) {
 }
 
 }  // namespace
-}  // namespace firn::certified_signature_test
+}  // namespace firn::net::certified_signature_test

@@ -7,7 +7,7 @@
 
 #include <cstddef>
 
-namespace firn::openssl {
+namespace firn::net::openssl {
 
 namespace {
 
@@ -85,4 +85,4 @@ Result<Signer> FromPem(const PemPair& pair) {
   return signer;
 }
 
-}  // namespace firn::openssl
+}  // namespace firn::net::openssl

@@ -14,7 +14,7 @@
 #include "firn/result.h"
 #include "net/tls/pem_pair.h"
 
-namespace firn::openssl {
+namespace firn::net::openssl {
 
 template <auto Free>
 struct FreeWith {
@@ -51,4 +51,4 @@ struct Signer {
 // Fails with kInvalidArgument unless the key matches the certificate.
 Result<Signer> FromPem(const PemPair& pair);
 
-}  // namespace firn::openssl
+}  // namespace firn::net::openssl

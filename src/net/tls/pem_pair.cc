@@ -13,7 +13,7 @@
 #include "base/check.h"
 #include "net/tls/openssl.h"
 
-namespace firn {
+namespace firn::net {
 
 namespace {
 
@@ -56,4 +56,4 @@ Result<void> WritePem(const std::string& stem, const PemPair& pair) {
 
 bool KeyMatchesCertificate(const PemPair& pair) { return openssl::FromPem(pair).has_value(); }
 
-}  // namespace firn
+}  // namespace firn::net

@@ -7,7 +7,7 @@
 
 #include "firn/result.h"
 
-namespace firn {
+namespace firn::net {
 
 struct PemPair {
   std::string certificate;
@@ -21,4 +21,4 @@ bool KeyMatchesCertificate(const PemPair& pair);
 // nothing.
 Result<void> WritePem(const std::string& stem, const PemPair& pair);
 
-}  // namespace firn
+}  // namespace firn::net

@@ -10,7 +10,7 @@
 #include "env/testing/temporary_directory.h"
 #include "net/tls/certificates_testing.h"
 
-namespace firn::pem_pair_test {
+namespace firn::net::pem_pair_test {
 namespace {
 
 TEST(PemFiles, KeepKeysPrivateAndAreNeverOverwritten) {
@@ -36,4 +36,4 @@ TEST(PemFiles, LeaveNoKeyWithoutItsCertificate) {
 
 }  // namespace
 
-}  // namespace firn::pem_pair_test
+}  // namespace firn::net::pem_pair_test

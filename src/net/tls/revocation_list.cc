@@ -13,7 +13,7 @@
 #include "base/mutex.h"
 #include "env/posix_file_system.h"
 
-namespace firn::server {
+namespace firn::net {
 
 std::shared_ptr<const RevocationList> RevocationList::Read(const std::string& path) {
   // Never destroyed: OpenSSL may be cleaned up first.
@@ -55,4 +55,4 @@ bool RevocationList::Revokes(X509& certificate) const {
   });
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -10,7 +10,7 @@
 
 #include "net/tls/openssl.h"
 
-namespace firn::server {
+namespace firn::net {
 
 class RevocationList {
  public:
@@ -29,4 +29,4 @@ class RevocationList {
   std::vector<Crl> lists_;
 };
 
-}  // namespace firn::server
+}  // namespace firn::net

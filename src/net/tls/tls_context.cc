@@ -14,7 +14,7 @@
 #include "net/tls/openssl.h"
 #include "net/tls/pem_pair.h"
 
-namespace firn::server {
+namespace firn::net {
 namespace {
 
 // The slot in which a context owns a copy of its setup, which its callbacks read.
@@ -216,4 +216,4 @@ Result<void> CheckTlsFiles(const TlsFiles& tls) {
   return {};
 }
 
-}  // namespace firn::server
+}  // namespace firn::net

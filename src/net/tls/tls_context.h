@@ -13,7 +13,7 @@
 
 struct ssl_ctx_st;  // OpenSSL's SSL_CTX.
 
-namespace firn::server {
+namespace firn::net {
 
 using TlsContext = std::shared_ptr<ssl_ctx_st>;
 
@@ -41,4 +41,4 @@ const TlsPolicy& TlsPolicyOf(const ssl_ctx_st& context);
 // Checks that a node could start with the files. The error names the one that is unusable.
 Result<void> CheckTlsFiles(const TlsFiles& tls);
 
-}  // namespace firn::server
+}  // namespace firn::net

@@ -9,7 +9,7 @@
 #include "env/testing/temporary_directory.h"
 #include "net/tls/certificates_testing.h"
 
-namespace firn::server::tls_context_test {
+namespace firn::net::tls_context_test {
 namespace {
 
 class TlsContextTest : public testing::Test {
@@ -74,4 +74,4 @@ TEST_F(TlsContextTest, NeedsNoAuthorityToTrustAnyIssuer) {
 }
 
 }  // namespace
-}  // namespace firn::server::tls_context_test
+}  // namespace firn::net::tls_context_test

@@ -13,7 +13,7 @@
 #include "net/tls/openssl.h"
 #include "net/tls/tls_context.h"
 
-namespace firn::server {
+namespace firn::net {
 namespace {
 
 using Connection = std::unique_ptr<SSL, openssl::FreeWith<SSL_free>>;
@@ -56,10 +56,10 @@ bool Accepts(const std::string& folder, bool is_client, const std::string& host)
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::net
 
 int main() {
   for (std::string folder, role, host; std::cin >> folder >> role >> host;) {
-    std::cout << (firn::server::Accepts(folder, role == "client", host) ? "true\n" : "false\n");
+    std::cout << (Accepts(folder, role == "client", host) ? "true\n" : "false\n");
   }
 }

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string>
 
-namespace firn::server {
+namespace firn::net {
 
 enum class ClientCertificates : std::uint8_t {
   kIgnored,
@@ -38,4 +38,4 @@ struct TlsFiles {
   bool is_on() const { return !certificate.empty(); }
 };
 
-}  // namespace firn::server
+}  // namespace firn::net

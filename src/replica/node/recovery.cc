@@ -9,6 +9,7 @@
 #include "db/directory/directory.h"
 #include "db/directory/directory_lock.h"
 #include "db/engine.h"
+#include "db/version/superblock.h"
 #include "replica/log/log_loss.h"
 #include "replica/state/state_machine.h"
 

@@ -8,7 +8,7 @@
 
 #include "rpc/request_budget.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 class BodyCharge {
  public:
@@ -38,4 +38,4 @@ class BodyCharge {
   std::size_t bytes_ = 0;
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -6,7 +6,7 @@
 
 #include "base/text/ascii.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 namespace {
 
@@ -33,4 +33,4 @@ bool IsFromAnotherOrigin(const HttpRequest& request) {
          (!origin.empty() && !IsSameHost(origin, request.Header("host")));
 }
 
-}  // namespace firn::server
+}  // namespace firn::rpc

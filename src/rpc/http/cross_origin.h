@@ -6,9 +6,9 @@
 
 #include "rpc/http/http_message.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 // Checks the Origin and Sec-Fetch-Site headers. Non-browser clients send neither.
 bool IsFromAnotherOrigin(const HttpRequest& request);
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace firn::server::cross_origin_test {
+namespace firn::rpc::cross_origin_test {
 namespace {
 
 TEST(Origin, DetectsCrossOriginRequests) {
@@ -25,4 +25,4 @@ TEST(Origin, DetectsCrossOriginRequests) {
 
 }  // namespace
 
-}  // namespace firn::server::cross_origin_test
+}  // namespace firn::rpc::cross_origin_test

@@ -8,7 +8,7 @@
 #include "rpc/http/body_charge.h"
 #include "rpc/http/http_limits.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 namespace {
 
@@ -121,4 +121,4 @@ HttpCallFactory MakeHttpCallFactory(Http2RequestOptions options) {
   };
 }
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -13,7 +13,7 @@
 #include "rpc/http2_session.h"
 #include "rpc/request_budget.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 struct Http2RequestOptions {
   // See HttpServer::Setup. A connection's requests may overlap.
@@ -25,4 +25,4 @@ struct Http2RequestOptions {
 // For SessionOptions::http.
 HttpCallFactory MakeHttpCallFactory(Http2RequestOptions options);
 
-}  // namespace firn::server
+}  // namespace firn::rpc

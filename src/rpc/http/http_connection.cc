@@ -10,7 +10,7 @@
 #include "base/text/hex.h"
 #include "base/text/timestamp.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 namespace {
 
@@ -174,7 +174,7 @@ void HttpConnection::Handle() {
   request.certificate_name = socket_.CertificateName();
   request.address = socket_.address();
   phase_ = Phase::kResponding;
-  read_deadline_ = EventLoop::kNever;
+  read_deadline_ = net::EventLoop::kNever;
   has_sent_head_ = false;
   socket_.NoteRequest();
   slot_->MarkBusy();
@@ -279,7 +279,7 @@ void HttpConnection::Refuse(int status, const std::string& reason) {
 
 void HttpConnection::Close() {
   phase_ = Phase::kClosing;
-  read_deadline_ = EventLoop::kNever;
+  read_deadline_ = net::EventLoop::kNever;
   input_.clear();
   static_cast<void>(parser_.TakeRequest());
   charge_.reset();
@@ -330,8 +330,8 @@ void HttpConnection::WriteOutput() {
     }
   }
   if (output_.empty()) {
-    send_deadline_ = EventLoop::kNever;
-  } else if (send_deadline_ == EventLoop::kNever || sent_ >= limits_.send_bytes_min) {
+    send_deadline_ = net::EventLoop::kNever;
+  } else if (send_deadline_ == net::EventLoop::kNever || sent_ >= limits_.send_bytes_min) {
     send_deadline_ = loop_.now() + limits_.send_time;
     sent_ = 0;
   }
@@ -384,4 +384,4 @@ void HttpConnection::SetNext() {
   loop_.SetDeadline(*this, std::min(read_deadline_, send_deadline_));
 }
 
-}  // namespace firn::server
+}  // namespace firn::rpc

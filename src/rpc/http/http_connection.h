@@ -23,17 +23,17 @@
 #include "rpc/http/request_parser.h"
 #include "rpc/http/response_writer.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
-class HttpConnection final : public EventLoop::Connection {
+class HttpConnection final : public net::EventLoop::Connection {
  public:
   struct Client {
-    std::shared_ptr<AcceptedSocket> socket;
-    TlsAcceptor* tls;  // See StreamSocket.
+    std::shared_ptr<net::AcceptedSocket> socket;
+    net::TlsAcceptor* tls;  // See StreamSocket.
   };
   // `setup` outlives the connection, whose destructor calls `on_close`.
   HttpConnection(const HttpServer::Setup& setup, Client client,
-                 std::unique_ptr<ConnectionLimiter::Slot> slot, std::function<void()> on_close)
+                 std::unique_ptr<net::ConnectionLimiter::Slot> slot, std::function<void()> on_close)
       : setup_(setup),
         socket_(std::move(client.socket), client.tls, setup.loop, *this),
         slot_(std::move(slot)),
@@ -79,10 +79,10 @@ class HttpConnection final : public EventLoop::Connection {
   void SetNext();  // Updates the loop's event mask and deadline.
 
   const HttpServer::Setup& setup_;
-  EventLoop& loop_ = setup_.loop;
+  net::EventLoop& loop_ = setup_.loop;
   const HttpLimits& limits_ = setup_.limits;
-  StreamSocket socket_;
-  const std::unique_ptr<ConnectionLimiter::Slot> slot_;  // Busy during a response.
+  net::StreamSocket socket_;
+  const std::unique_ptr<net::ConnectionLimiter::Slot> slot_;  // Busy during a response.
   const std::function<void()> on_close_;
   const std::shared_ptr<HttpConnection*> self_ = std::make_shared<HttpConnection*>(this);
   Phase phase_ = Phase::kReading;
@@ -106,7 +106,7 @@ class HttpConnection final : public EventLoop::Connection {
   std::deque<std::string> output_;
   std::size_t sent_of_first_ = 0;
   std::size_t sent_ = 0;  // Since the deadline was set.
-  std::chrono::nanoseconds send_deadline_ = EventLoop::kNever;
+  std::chrono::nanoseconds send_deadline_ = net::EventLoop::kNever;
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -7,7 +7,7 @@
 #include <chrono>
 #include <cstddef>
 
-namespace firn::server {
+namespace firn::rpc {
 
 struct HttpLimits {
   std::size_t header_bytes_max = std::size_t{32} << 10;  // Request line and headers. Above: 431.
@@ -34,4 +34,4 @@ struct HttpLimits {
   std::chrono::milliseconds stop_time{2'000};  // Grace period for responses at shutdown.
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-namespace firn::server {
+namespace firn::rpc {
 
 class BodyCharge;
 
@@ -44,4 +44,4 @@ struct HttpResponse {
   std::string body{};
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

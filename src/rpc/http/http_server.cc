@@ -12,7 +12,7 @@
 #include "base/check.h"
 #include "rpc/http/http_connection.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 namespace {
 
@@ -32,20 +32,20 @@ void EnableKeepAlive(int socket) {
 }  // namespace
 
 Result<std::unique_ptr<HttpServer>> HttpServer::Start(Setup setup) {
-  const TlsSetup tls_setup{
+  const net::TlsSetup tls_setup{
       .files = setup.tls, .client_certificates = setup.client_certificates, .protocol = "http/1.1"};
-  FIRN_TRY_ASSIGN(auto tls, TlsAcceptor::Start({tls_setup, setup.tls_threads,
-                                                setup.loop.scheduler(), setup.clock, "http"}));
+  FIRN_TRY_ASSIGN(auto tls, net::TlsAcceptor::Start({tls_setup, setup.tls_threads,
+                                                     setup.loop.scheduler(), setup.clock, "http"}));
   return std::unique_ptr<HttpServer>(new HttpServer(std::move(setup), std::move(tls)));
 }
 
-HttpServer::HttpServer(Setup setup, std::unique_ptr<TlsAcceptor> tls)
+HttpServer::HttpServer(Setup setup, std::unique_ptr<net::TlsAcceptor> tls)
     : setup_(std::move(setup)),
       tls_(std::move(tls)),
-      limiter_(std::make_shared<ConnectionLimiter>(
-          ConnectionLimiter::Policy{.total = setup_.limits.connections_max,
-                                    .per_client = setup_.limits.connections_per_address_max,
-                                    .spares = setup_.limits.spare_connections})) {}
+      limiter_(std::make_shared<net::ConnectionLimiter>(
+          net::ConnectionLimiter::Policy{.total = setup_.limits.connections_max,
+                                         .per_client = setup_.limits.connections_per_address_max,
+                                         .spares = setup_.limits.spare_connections})) {}
 
 HttpServer::~HttpServer() {
   setup_.loop.PostAndWait([this] {
@@ -73,11 +73,11 @@ HttpServer::~HttpServer() {
   }
 }
 
-void HttpServer::Serve(std::shared_ptr<AcceptedSocket> socket) {
+void HttpServer::Serve(std::shared_ptr<net::AcceptedSocket> socket) {
   setup_.loop.Post([this, socket = std::move(socket)] { AddConnection(socket); });
 }
 
-void HttpServer::AddConnection(const std::shared_ptr<AcceptedSocket>& accepted) {
+void HttpServer::AddConnection(const std::shared_ptr<net::AcceptedSocket>& accepted) {
   if (is_stopping_) {
     return;
   }
@@ -106,4 +106,4 @@ void HttpServer::CountOpen() {
   changed_.NotifyAll();
 }
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -25,7 +25,7 @@
 #include "rpc/http/response_writer.h"
 #include "rpc/request_budget.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 class HttpConnection;
 
@@ -33,7 +33,7 @@ class HttpServer {
  public:
   struct Setup {
     // Both outlive the server.
-    EventLoop& loop;
+    net::EventLoop& loop;
     const Clock& clock;
     // Responds through `writer`, now or later. Runs on the loop thread and must not block. Each
     // connection's requests arrive one at a time.
@@ -41,8 +41,8 @@ class HttpServer {
     HttpLimits limits{};
     // Bodies above it get a 503. It outlives all requests. Null suits ports that take small bodies.
     RequestBudget* budget = nullptr;
-    TlsFiles tls{};
-    ClientCertificates client_certificates = ClientCertificates::kIgnored;
+    net::TlsFiles tls{};
+    net::ClientCertificates client_certificates = net::ClientCertificates::kIgnored;
     std::size_t tls_threads = 1;
   };
   // Returns kInvalidArgument if a certificate is unusable.
@@ -54,19 +54,19 @@ class HttpServer {
   HttpServer& operator=(const HttpServer&) = delete;
 
   // `socket` must be non-blocking. Thread-safe.
-  void Serve(std::shared_ptr<AcceptedSocket> socket);
+  void Serve(std::shared_ptr<net::AcceptedSocket> socket);
 
  private:
   using ConnectionId = std::uint64_t;
 
-  HttpServer(Setup setup, std::unique_ptr<TlsAcceptor> tls);
+  HttpServer(Setup setup, std::unique_ptr<net::TlsAcceptor> tls);
 
-  void AddConnection(const std::shared_ptr<AcceptedSocket>& accepted);
+  void AddConnection(const std::shared_ptr<net::AcceptedSocket>& accepted);
   void CountOpen() FIRN_EXCLUDES(mutex_);
 
   const Setup setup_;
-  const std::unique_ptr<TlsAcceptor> tls_;  // Null without TLS.
-  const std::shared_ptr<ConnectionLimiter> limiter_;
+  const std::unique_ptr<net::TlsAcceptor> tls_;  // Null without TLS.
+  const std::shared_ptr<net::ConnectionLimiter> limiter_;
 
   // Loop thread only.
   std::unordered_map<ConnectionId, HttpConnection*> connections_;
@@ -78,4 +78,4 @@ class HttpServer {
   std::size_t open_ FIRN_GUARDED_BY(mutex_) = 0;
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -8,7 +8,7 @@
 
 #include "rpc/http/http_testing.h"
 
-namespace firn::server::http_server_test {
+namespace firn::rpc::http_server_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -23,7 +23,7 @@ const std::string kHealth = "GET /health HTTP/1.1\r\nHost: x\r\n\r\n";
 
 TEST(HttpServer, AnswersPipelinedRequestsInOrder) {
   TestHttpServer server;
-  const RawSocket client = server.Connect();
+  const net::RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write(kLater + Post("/a", "1") + Post("/b", "2")));
   server.Take().writer->Send({.status = 404, .body = "first"});
   const TestAnswer first = ReadHttp(client);
@@ -35,7 +35,7 @@ TEST(HttpServer, AnswersPipelinedRequestsInOrder) {
 
 TEST(HttpServer, SendsContinueBeforeReadingBody) {
   TestHttpServer server;
-  const RawSocket client = server.Connect();
+  const net::RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write(
       "POST / HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n"));
   EXPECT_EQ(ReadHttp(client).status, 100);
@@ -45,7 +45,7 @@ TEST(HttpServer, SendsContinueBeforeReadingBody) {
 
 TEST(HttpServer, OmitsBodyForHeadRequest) {
   TestHttpServer server;
-  const RawSocket client = server.Connect();
+  const net::RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write("HEAD / HTTP/1.1\r\nHost: x\r\n\r\n" + kHealth));
   const std::size_t length = std::string("HEAD / [] by '' at 127.0.0.1").size();
   EXPECT_NE(ReadHttp(client, false).head.find("Content-Length: " + std::to_string(length)),
@@ -58,12 +58,12 @@ TEST(HttpServer, HonorsConnectionHeader) {
   for (const char* request : {"GET / HTTP/1.0\r\n\r\n",
                               "GET / HTTP/1.1\r\nHost: x\r\nConnection: "
                               "close\r\n\r\n"}) {
-    const RawSocket client = server.Connect();
+    const net::RawSocket client = server.Connect();
     ASSERT_TRUE(client.Write(request));
     EXPECT_NE(ReadHttp(client).head.find("Connection: close"), std::string::npos);
     client.AwaitEnd();
   }
-  const RawSocket client = server.Connect();
+  const net::RawSocket client = server.Connect();
   for (int i = 0; i < 2; ++i) {
     ASSERT_TRUE(client.Write("GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n"));
     EXPECT_NE(ReadHttp(client).head.find("Connection: keep-alive"), std::string::npos);
@@ -72,7 +72,7 @@ TEST(HttpServer, HonorsConnectionHeader) {
 
 TEST(HttpServer, ClosesConnectionAfterAmbiguousFraming) {
   TestHttpServer server;
-  const RawSocket client = server.Connect();
+  const net::RawSocket client = server.Connect();
   ASSERT_TRUE(
       client.Write("GET / HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n"
                    "Transfer-Encoding: chunked\r\n\r\n" +
@@ -83,7 +83,7 @@ TEST(HttpServer, ClosesConnectionAfterAmbiguousFraming) {
 
 TEST(HttpServer, StreamsWhileTheClientReads) {
   TestHttpServer server({.stream_bytes_max = 10});
-  const RawSocket client = server.Connect();
+  const net::RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write(kLater + kHealth));
   const std::shared_ptr<ResponseWriter> writer = server.Take().writer;
   writer->Begin({.body = "one"});
@@ -98,7 +98,7 @@ TEST(HttpServer, StreamsWhileTheClientReads) {
 
 TEST(HttpServer, StreamsResponseLargerThanBuffers) {
   TestHttpServer server;
-  const RawSocket client = server.Connect();
+  const net::RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write(kLater));
   const std::shared_ptr<ResponseWriter> writer = server.Take().writer;
   const std::string part(40'000, 'x');
@@ -125,7 +125,7 @@ TEST(HttpServer, StreamsResponseLargerThanBuffers) {
 
 TEST(HttpServer, StreamsToHttp10ClientsWithoutChunking) {
   TestHttpServer server;
-  const RawSocket client = server.Connect();
+  const net::RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write("POST /later HTTP/1.0\r\n\r\n"));
   const std::shared_ptr<ResponseWriter> writer = server.Take().writer;
   writer->Begin({.body = "one"});
@@ -138,7 +138,7 @@ TEST(HttpServer, StreamsToHttp10ClientsWithoutChunking) {
 TEST(HttpServer, CancelsStreamWhenClientDisconnects) {
   TestHttpServer server;
   Signal cancelled;
-  auto client = std::make_unique<RawSocket>(server.Connect());
+  auto client = std::make_unique<net::RawSocket>(server.Connect());
   ASSERT_TRUE(client->Write(kLater));
   const std::shared_ptr<ResponseWriter> writer = server.Take().writer;
   writer->Listen({.has_room_again = {}, .cancelled = [&] { cancelled.Set(); }});
@@ -149,7 +149,7 @@ TEST(HttpServer, CancelsStreamWhenClientDisconnects) {
 
 TEST(HttpServer, Returns500WhenWriterIsDropped) {
   TestHttpServer server;
-  const RawSocket client = server.Connect();
+  const net::RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write(kLater));
   server.Take();
   EXPECT_EQ(ReadHttp(client).status, 500);
@@ -158,7 +158,7 @@ TEST(HttpServer, Returns500WhenWriterIsDropped) {
 
 TEST(HttpServer, CancelsStreamOfStalledReader) {
   TestHttpServer server;
-  const RawSocket client = server.Connect();
+  const net::RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write(kLater));
   const std::shared_ptr<ResponseWriter> writer = server.Take().writer;
   Signal cancelled;
@@ -193,9 +193,9 @@ TEST(HttpServer, CancelsStreamOfStalledReader) {
 TEST(HttpServer, TimesOutSlowRequestsDespiteProgress) {
   const HttpLimits limits;
   TestHttpServer server(limits);
-  const RawSocket header = server.Connect();
-  const RawSocket body = server.Connect();
-  const RawSocket silent = server.Connect();
+  const net::RawSocket header = server.Connect();
+  const net::RawSocket body = server.Connect();
+  const net::RawSocket silent = server.Connect();
   ASSERT_TRUE(header.Write("GET / HTTP/1.1\r\n"));
   ASSERT_TRUE(body.Write("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 99\r\n\r\n"));
   for (milliseconds passed{0}; passed < limits.header_time; passed += milliseconds(1'000)) {
@@ -212,7 +212,7 @@ TEST(HttpServer, TimesOutSlowRequestsDespiteProgress) {
 TEST(HttpServer, ClosesIdleConnections) {
   const HttpLimits limits;
   TestHttpServer server(limits);
-  const RawSocket client = server.Connect();
+  const net::RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write(kHealth));
   EXPECT_EQ(ReadHttp(client).status, 200);
   server.Advance(limits.idle_time - milliseconds(1));
@@ -225,7 +225,7 @@ TEST(HttpServer, ClosesIdleConnections) {
 TEST(HttpServer, RejectsOversizedRequests) {
   TestHttpServer server({.header_bytes_max = 100, .body_bytes_max = 10});
   const auto status = [&](const std::string& request) {
-    const RawSocket client = server.Connect();
+    const net::RawSocket client = server.Connect();
     EXPECT_TRUE(client.Write(request));
     const int got = ReadHttp(client).status;
     client.AwaitEnd();
@@ -239,7 +239,7 @@ TEST(HttpServer, BodiesUseTheRequestBudgetUntilTheHandlerDropsThem) {
   TestHttpServer server;
   const std::string body(100'000, 'x');
   const auto status = [&](const std::string& sent) {
-    const RawSocket client = server.Connect();
+    const net::RawSocket client = server.Connect();
     EXPECT_TRUE(client.Write(Post("/", sent)));
     return ReadHttp(client).status;
   };
@@ -247,7 +247,7 @@ TEST(HttpServer, BodiesUseTheRequestBudgetUntilTheHandlerDropsThem) {
   server.budget.used = used_by_grpc;
   std::optional<TestHttpServer::Asked> queued;
   {
-    const RawSocket leaves = server.Connect();
+    const net::RawSocket leaves = server.Connect();
     ASSERT_TRUE(leaves.Write(Post("/later", body)));
     queued = server.Take();
   }
@@ -264,7 +264,7 @@ TEST(HttpServer, BodiesUseTheRequestBudgetUntilTheHandlerDropsThem) {
 
 TEST(HttpServer, IncompleteBodyUsesTheRequestBudgetUntilItTimesOut) {
   TestHttpServer server;
-  const RawSocket client = server.Connect();
+  const net::RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n123456789"));
   server.Advance(milliseconds(0));
   EXPECT_EQ(server.budget.used, 9U);
@@ -275,22 +275,22 @@ TEST(HttpServer, IncompleteBodyUsesTheRequestBudgetUntilItTimesOut) {
 
 TEST(HttpServer, ServesMonitoringAtConnectionLimit) {
   TestHttpServer server({.connections_max = 3, .spare_connections = 2});
-  std::vector<RawSocket> watches;
+  std::vector<net::RawSocket> watches;
   std::vector<TestHttpServer::Asked> asked;
   for (int i = 0; i < 3; ++i) {
     watches.push_back(server.Connect());
     ASSERT_TRUE(watches.back().Write(kLater));
     asked.push_back(server.Take());
   }
-  const RawSocket slow = server.Connect();
-  const RawSocket silent = server.Connect();
+  const net::RawSocket slow = server.Connect();
+  const net::RawSocket silent = server.Connect();
   ASSERT_TRUE(slow.Write("GET"));
   for (int i = 0; i < 3; ++i) {
-    const RawSocket monitor = server.Connect();
+    const net::RawSocket monitor = server.Connect();
     ASSERT_TRUE(monitor.Write(kHealth));
     EXPECT_EQ(ReadHttp(monitor).status, 200);
   }
-  const RawSocket client = server.Connect();
+  const net::RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write(kLater));
   EXPECT_EQ(ReadHttp(client).status, 503);
   asked[1].writer->Send({.body = "still there"});
@@ -299,9 +299,9 @@ TEST(HttpServer, ServesMonitoringAtConnectionLimit) {
 
 TEST(HttpServer, FinishesResponsesOnShutdown) {
   TestHttpServer server;
-  const RawSocket idle = server.Connect();
-  const RawSocket watch = server.Connect();
-  const RawSocket late = server.Connect();
+  const net::RawSocket idle = server.Connect();
+  const net::RawSocket watch = server.Connect();
+  const net::RawSocket late = server.Connect();
   ASSERT_TRUE(watch.Write(kLater));
   const std::shared_ptr<ResponseWriter> stream = server.Take().writer;
   stream->Begin({.body = "one"});
@@ -320,7 +320,7 @@ TEST(HttpServer, FinishesResponsesOnShutdown) {
 
 TEST(HttpServer, ShutdownAbandonsUnfinishedResponses) {
   TestHttpServer server({.stop_time = milliseconds(1)});
-  const RawSocket client = server.Connect();
+  const net::RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write(kLater));
   const TestHttpServer::Asked asked = server.Take();
   server.Stop();
@@ -329,4 +329,4 @@ TEST(HttpServer, ShutdownAbandonsUnfinishedResponses) {
 }
 
 }  // namespace
-}  // namespace firn::server::http_server_test
+}  // namespace firn::rpc::http_server_test

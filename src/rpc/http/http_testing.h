@@ -18,7 +18,7 @@
 #include "net/socket_testing.h"
 #include "rpc/http/http_server.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 struct TestAnswer {
   int status = 0;  // 0 if the connection closed instead.
@@ -27,7 +27,7 @@ struct TestAnswer {
 };
 
 // Reads the next response's headers and any Content-Length body. Pass false for HEAD requests.
-inline TestAnswer ReadHttp(const RawSocket& socket, bool has_body = true) {
+inline TestAnswer ReadHttp(const net::RawSocket& socket, bool has_body = true) {
   TestAnswer answer;
   while (!answer.head.ends_with("\r\n\r\n")) {
     const std::string byte = socket.Read(1);
@@ -45,7 +45,7 @@ inline TestAnswer ReadHttp(const RawSocket& socket, bool has_body = true) {
 }
 
 // Reads the next chunk. Returns "" for the last chunk or a closed connection.
-inline std::string ReadChunk(const RawSocket& socket) {
+inline std::string ReadChunk(const net::RawSocket& socket) {
   std::string size;
   while (!size.ends_with("\r\n")) {
     const std::string byte = socket.Read(1);
@@ -69,8 +69,9 @@ class TestHttpServer {
 
   RequestBudget budget{std::size_t{16} << 20};
 
-  explicit TestHttpServer(HttpLimits limits = {}, const TlsFiles& tls = {},
-                          ClientCertificates client_certificates = ClientCertificates::kIgnored) {
+  explicit TestHttpServer(
+      HttpLimits limits = {}, const net::TlsFiles& tls = {},
+      net::ClientCertificates client_certificates = net::ClientCertificates::kIgnored) {
     server_ =
         HttpServer::Start({.loop = *loop_,
                            .clock = clock_,
@@ -84,7 +85,7 @@ class TestHttpServer {
                            .client_certificates = client_certificates})
             .value();
     listener_->Start(*scheduler_, clock_, {.total = 10'000},
-                     [this](std::shared_ptr<AcceptedSocket> socket) {
+                     [this](std::shared_ptr<net::AcceptedSocket> socket) {
                        server_->Serve(std::move(socket));
                        MutexLock lock(mutex_);
                        ++taken_;
@@ -94,10 +95,10 @@ class TestHttpServer {
   ~TestHttpServer() { Stop(); }
 
   // Returns once the server has accepted the connection.
-  RawSocket Connect() {
+  net::RawSocket Connect() {
     MutexLock lock(mutex_);
     const std::size_t before = taken_;
-    RawSocket socket = RawSocket::Connect(listener_->address());
+    net::RawSocket socket = net::RawSocket::Connect(listener_->address());
     while (taken_ == before) {
       changed_.Wait(mutex_);
     }
@@ -145,8 +146,9 @@ class TestHttpServer {
   ConditionVariable changed_;
   std::deque<Asked> asked_ FIRN_GUARDED_BY(mutex_);
   std::size_t taken_ FIRN_GUARDED_BY(mutex_) = 0;  // Accepted connections.
-  std::unique_ptr<ClientListener> listener_ = ClientListener::Bind("127.0.0.1:0").value();
-  std::unique_ptr<EventLoop> loop_ = EventLoop::Start("firn-test", *scheduler_, clock_).value();
+  std::unique_ptr<net::ClientListener> listener_ = net::ClientListener::Bind("127.0.0.1:0").value();
+  std::unique_ptr<net::EventLoop> loop_ =
+      net::EventLoop::Start("firn-test", *scheduler_, clock_).value();
   std::unique_ptr<HttpServer> server_;
 };
 
@@ -171,4 +173,4 @@ class Signal {
   bool is_set_ FIRN_GUARDED_BY(mutex_) = false;
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -9,7 +9,7 @@
 #include "net/tls/certificates_testing.h"
 #include "rpc/http/http_testing.h"
 
-namespace firn::server::http_tls_test {
+namespace firn::rpc::http_tls_test {
 namespace {
 
 const std::string kRequest = "GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
@@ -17,15 +17,20 @@ const std::string kRequest = "GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n
 class HttpTlsTest : public testing::Test {
  protected:
   void SetUp() override {
-    WritePem(directory_ / "ca", TestAuthority()).value();
-    WritePem(directory_ / "node", IssueNodeCertificate(TestAuthority(), {}, {}).value()).value();
+    net::WritePem(directory_ / "ca", net::TestAuthority()).value();
+    net::WritePem(directory_ / "node",
+                  net::IssueNodeCertificate(net::TestAuthority(), {}, {}).value())
+        .value();
     for (const char* name : {"ann", "root"}) {
-      WritePem(directory_ / name, IssueClientCertificate(TestAuthority(), name).value()).value();
+      net::WritePem(directory_ / name,
+                    net::IssueClientCertificate(net::TestAuthority(), name).value())
+          .value();
     }
-    const PemPair other = MakeCertificateAuthority("other").value();
-    WritePem(directory_ / "stranger", IssueClientCertificate(other, "root").value()).value();
+    const net::PemPair other = net::MakeCertificateAuthority("other").value();
+    net::WritePem(directory_ / "stranger", net::IssueClientCertificate(other, "root").value())
+        .value();
   }
-  TlsFiles Files() const {
+  net::TlsFiles Files() const {
     return {.certificate = directory_ / "node.pem",
             .key = directory_ / "node.key",
             .authority = directory_ / "ca.pem"};
@@ -34,11 +39,11 @@ class HttpTlsTest : public testing::Test {
   // Returns the response body, or "" if TLS fails. `name` selects a client certificate.
   std::string Ask(TestHttpServer& server, const std::string& name = "",
                   const std::string& protocols = "") {
-    TlsFiles own;
+    net::TlsFiles own;
     if (!name.empty()) {
       own = {.certificate = directory_ / (name + ".pem"), .key = directory_ / (name + ".key")};
     }
-    RawTls client(server.Connect(), own, protocols);
+    net::RawTls client(server.Connect(), own, protocols);
     if (!client.is_connected() || !client.Write(kRequest)) {
       return "";
     }
@@ -52,17 +57,17 @@ class HttpTlsTest : public testing::Test {
 };
 
 TEST_F(HttpTlsTest, IdentifiesClientsByCertificate) {
-  TestHttpServer server({}, Files(), ClientCertificates::kOptional);
+  TestHttpServer server({}, Files(), net::ClientCertificates::kOptional);
   EXPECT_EQ(Ask(server, "ann"), "GET / [] by 'ann' at 127.0.0.1");
   EXPECT_EQ(Ask(server), "GET / [] by '' at 127.0.0.1");
   EXPECT_EQ(Ask(server, "stranger"), "");
 }
 
 TEST_F(HttpTlsTest, RequiresClientCertificateWhenConfigured) {
-  TestHttpServer strict({}, Files(), ClientCertificates::kRequired);
+  TestHttpServer strict({}, Files(), net::ClientCertificates::kRequired);
   EXPECT_EQ(Ask(strict, "root"), "GET / [] by 'root' at 127.0.0.1");
   EXPECT_EQ(Ask(strict), "");
-  TestHttpServer lenient({}, Files(), ClientCertificates::kIgnored);
+  TestHttpServer lenient({}, Files(), net::ClientCertificates::kIgnored);
   EXPECT_EQ(Ask(lenient, "stranger"), "GET / [] by '' at 127.0.0.1");
 }
 
@@ -80,10 +85,12 @@ TEST_F(HttpTlsTest, ReloadsReplacedCertificate) {
   EXPECT_NE(Ask(server), "") << "while it is replaced";
   EXPECT_EQ(serial_, first);
   std::filesystem::remove(directory_ / "node.key");
-  WritePem(directory_ / "node", IssueNodeCertificate(TestAuthority(), {}, {}).value()).value();
+  net::WritePem(directory_ / "node",
+                net::IssueNodeCertificate(net::TestAuthority(), {}, {}).value())
+      .value();
   EXPECT_NE(Ask(server), "");
   EXPECT_NE(serial_, first);
 }
 
 }  // namespace
-}  // namespace firn::server::http_tls_test
+}  // namespace firn::rpc::http_tls_test

@@ -12,7 +12,7 @@
 
 #include "base/text/ascii.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 namespace {
 
@@ -252,4 +252,4 @@ HttpRequest RequestParser::TakeRequest() {
   return request;
 }
 
-}  // namespace firn::server
+}  // namespace firn::rpc

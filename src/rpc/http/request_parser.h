@@ -14,7 +14,7 @@
 #include "rpc/http/http_limits.h"
 #include "rpc/http/http_message.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 class RequestParser {
  public:
@@ -83,4 +83,4 @@ class RequestParser {
   bool awaits_continue_ = false;
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace firn::server::request_parser_test {
+namespace firn::rpc::request_parser_test {
 namespace {
 
 using State = RequestParser::State;
@@ -131,4 +131,4 @@ TEST(RequestParser, SplitsTargetIntoPathAndQuery) {
 
 }  // namespace
 
-}  // namespace firn::server::request_parser_test
+}  // namespace firn::rpc::request_parser_test

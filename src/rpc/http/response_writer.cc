@@ -3,7 +3,7 @@
 
 #include <utility>
 
-namespace firn::server {
+namespace firn::rpc {
 
 std::shared_ptr<ResponseWriter> ResponseWriter::HandleOf(
     const std::shared_ptr<ResponseWriter>& writer) {
@@ -128,4 +128,4 @@ void ResponseWriter::Close() {
   std::swap(unsent, output_);
 }
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -16,7 +16,7 @@
 #include "base/mutex.h"
 #include "rpc/http/http_message.h"
 
-namespace firn::server {
+namespace firn::rpc {
 
 class ResponseWriter {
  public:
@@ -73,4 +73,4 @@ class ResponseWriter {
   bool is_closed_ FIRN_GUARDED_BY(mutex_) = false;
 };
 
-}  // namespace firn::server
+}  // namespace firn::rpc

@@ -6,7 +6,7 @@
 
 namespace firn::server {
 
-Access::Access(std::shared_ptr<const NodeProof> node)
+Access::Access(std::shared_ptr<const cluster::NodeProof> node)
     : denial_(node->is_for_administrator() ? Denial::kNone : Denial::kDenied),
       user_(node->name()),
       node_(std::move(node)) {}

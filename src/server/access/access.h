@@ -29,12 +29,12 @@ class Access {
   Access(std::shared_ptr<const etcd::AuthState> state, std::uint64_t revision, std::string user)
       : state_(std::move(state)), revision_(revision), user_(std::move(user)) {}
   // A node may only make the membership changes that its proof allows.
-  explicit Access(std::shared_ptr<const NodeProof> node);
+  explicit Access(std::shared_ptr<const cluster::NodeProof> node);
 
   std::uint64_t revision() const { return revision_; }
   const std::string& user() const { return user_; }
   // Null unless the caller is a node.
-  const NodeProof* node() const { return node_.get(); }
+  const cluster::NodeProof* node() const { return node_.get(); }
   Denial May(etcd::Permission::Kind kind, const etcd::KeyInterval& keys) const;
   Denial MayAdminister() const;
   // Returns kNone if the caller is authenticated.
@@ -48,7 +48,7 @@ class Access {
   std::shared_ptr<const etcd::AuthState> state_;  // If null, denial_ decides every check.
   std::uint64_t revision_ = 0;
   std::string user_;
-  std::shared_ptr<const NodeProof> node_;
+  std::shared_ptr<const cluster::NodeProof> node_;
 };
 
 }  // namespace firn::server

@@ -35,7 +35,8 @@ class AccessControl {
     std::chrono::milliseconds ttl;  // For other tokens; 0 means no expiry.
   };
   // The referenced objects must outlive this one.
-  AccessControl(const Replica& replica, NodeKeys& keys, ClusterLevel& level, TokenOptions tokens)
+  AccessControl(const Replica& replica, cluster::NodeKeys& keys, ClusterLevel& level,
+                TokenOptions tokens)
       : replica_(replica), keys_(keys), level_(level), tokens_(std::move(tokens)) {}
 
   // Cheap.
@@ -82,7 +83,7 @@ class AccessControl {
   Result<std::optional<TokenClaims>> Verify(const std::string& token, const Known& known) const;
 
   const Replica& replica_;
-  NodeKeys& keys_;
+  cluster::NodeKeys& keys_;
   ClusterLevel& level_;
   const TokenOptions tokens_;
   mutable Mutex mutex_;

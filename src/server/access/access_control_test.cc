@@ -192,7 +192,7 @@ TEST_F(UsersTest, IssuesLegacyTokensInMixedVersionCluster) {
   const std::string etcd_listen = std::exchange(config_.etcd_listen, "");
   Start();
   Put("warm", "up");
-  const auto silent = ClientListener::Bind("127.0.0.1:0").value();  // Never reports its level.
+  const auto silent = net::ClientListener::Bind("127.0.0.1:0").value();  // Never reports its level.
   v1::AddMemberRequest request;
   request.set_directory_id("0123456789abcdef");
   request.set_peer_address(silent->address());
@@ -208,7 +208,8 @@ TEST_F(UsersTest, IssuesLegacyTokensInMixedVersionCluster) {
   const std::string token = LogIn("root", "root");
   EXPECT_FALSE(DecodeUserToken(token)) << token;
   EXPECT_TRUE(IsRoots(*server_, token));
-  EXPECT_FALSE(std::filesystem::exists(config_.data + "/" + std::string(kNodeKeyFileName)));
+  EXPECT_FALSE(
+      std::filesystem::exists(config_.data + "/" + std::string(cluster::kNodeKeyFileName)));
 }
 
 TEST_F(UsersTest, RejectsPasswordsThatWouldBeTruncated) {

@@ -108,18 +108,18 @@ std::optional<Verdict> AccessGuard::TryToDecide(const Question& question, bool m
   if (query.needs_store() && !may_wait) {
     return std::nullopt;
   }
-  return Verdict{.status = RpcStatus{}, .access = *std::move(access)};
+  return Verdict{.status = rpc::RpcStatus{}, .access = *std::move(access)};
 }
 
 Verdict AccessGuard::DecideByProof(const Question& question) const {
-  const Result<std::shared_ptr<const NodeProof>> proof =
+  const Result<std::shared_ptr<const cluster::NodeProof>> proof =
       setup_.proofs.Check(question.request, question.credentials.node_proof);
   if (proof) {
-    return {.status = RpcStatus{}, .access = Access(*proof)};
+    return {.status = rpc::RpcStatus{}, .access = Access(*proof)};
   }
   setup_.log.NoteRefusal(question.method.name, "", question.credentials.address,
                          refusal_reason::kInvalidProof);
-  return VerdictOf({.code = RpcCode::kUnauthenticated, .text = proof.error().context});
+  return VerdictOf({.code = rpc::RpcCode::kUnauthenticated, .text = proof.error().context});
 }
 
 Verdict AccessGuard::DecideNow(const Question& question) const {
@@ -128,7 +128,7 @@ Verdict AccessGuard::DecideNow(const Question& question) const {
 
 // A known caller waits for no quorum. An unknown one may be a user whom this node has yet to apply.
 void AccessGuard::AdmitLargeMessage(Sender sender,
-                                    std::function<void(const RpcStatus&)> then) const {
+                                    std::function<void(const rpc::RpcStatus&)> then) const {
   if (!is_on() ||
       (setup_.control.CanIdentifyWithoutBlocking(sender.credentials) && IsKnown(sender))) {
     return then({});
@@ -147,14 +147,14 @@ bool AccessGuard::IsKnown(const Sender& sender) const {
   return access && access->IsKnown() == Access::Denial::kNone;
 }
 
-RpcStatus AccessGuard::CheckIdentity(const Sender& sender) const {
+rpc::RpcStatus AccessGuard::CheckIdentity(const Sender& sender) const {
   const Result<Access> access = setup_.control.Identify(sender.credentials, sender.is_admitted);
   if (!access) {
     return StatusOf(RpcErrorOf(access.error()));
   }
   const Access::Denial denial = access->IsKnown();
   return denial == Access::Denial::kNone
-             ? RpcStatus{}
+             ? rpc::RpcStatus{}
              : Refuse(sender.method, sender.credentials, *access, denial).status;
 }
 

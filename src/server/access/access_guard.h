@@ -30,9 +30,9 @@ struct GuardedMethod {
 };
 
 struct Verdict {
-  RpcStatus status{};     // Not OK if the call is rejected.
-  Access access{};        // The permissions that authorized it.
-  bool is_fresh = false;  // The store has every write acknowledged before the call.
+  rpc::RpcStatus status{};  // Not OK if the call is rejected.
+  Access access{};          // The permissions that authorized it.
+  bool is_fresh = false;    // The store has every write acknowledged before the call.
 };
 
 class AccessGuard {
@@ -41,15 +41,15 @@ class AccessGuard {
   struct Setup {
     Replica& replica;
     const AccessControl& control;
-    const NodeProofs& proofs;
+    const cluster::NodeProofs& proofs;
     OwnedLane& workers;
     const ClusterLevel& level;
     AccessLog& log;
   };
   // What differs between the APIs, each of which has a guard of its own.
   struct Dialect {
-    RpcStatus (*status_of_denial)(const GuardedMethod&, const Access&, Access::Denial);
-    RpcStatus (*status_of_failed_read)(CommandStatus, const Replica&);
+    rpc::RpcStatus (*status_of_denial)(const GuardedMethod&, const Access&, Access::Denial);
+    rpc::RpcStatus (*status_of_failed_read)(CommandStatus, const Replica&);
     // Whether members on older releases also check the auth revision when they apply a command.
     bool is_checked_by_every_release;
   };
@@ -85,7 +85,7 @@ class AccessGuard {
   };
   // Decides whether a message above kAnonymousMessageBytesMax may be expanded, which takes a known
   // caller. The parsed request must still be authorized. Calls `then` at once or on a worker.
-  void AdmitLargeMessage(Sender sender, std::function<void(const RpcStatus&)> then) const;
+  void AdmitLargeMessage(Sender sender, std::function<void(const rpc::RpcStatus&)> then) const;
 
  private:
   struct Pending;
@@ -96,7 +96,7 @@ class AccessGuard {
   // Authenticates a node that requests a membership change.
   Verdict DecideByProof(const Question& question) const;
   bool IsKnown(const Sender& sender) const;
-  RpcStatus CheckIdentity(const Sender& sender) const;
+  rpc::RpcStatus CheckIdentity(const Sender& sender) const;
   Verdict Refuse(const GuardedMethod& method, const Credentials& credentials, const Access& access,
                  Access::Denial denial) const;
 

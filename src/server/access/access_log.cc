@@ -11,11 +11,11 @@ namespace {
 constexpr std::chrono::seconds kWindow{1};
 constexpr std::size_t kTextMax = 64;
 // Indexed by AccessLog::Kind.
-constexpr std::pair<LogLevel, std::string_view> kAccessEvents[] = {
-    {LogLevel::kWarning, "access refused"},
-    {LogLevel::kWarning, "login failed"},
-    {LogLevel::kInfo, "login"},
-    {LogLevel::kInfo, "users changed"}};
+constexpr std::pair<net::LogLevel, std::string_view> kAccessEvents[] = {
+    {net::LogLevel::kWarning, "access refused"},
+    {net::LogLevel::kWarning, "login failed"},
+    {net::LogLevel::kInfo, "login"},
+    {net::LogLevel::kInfo, "users changed"}};
 
 // Only truncates; the logger does the escaping.
 std::string Truncate(const std::string& text) {
@@ -75,13 +75,13 @@ void AccessLog::EndWindow(Kind kind) {
   }
   if (lines > kLinesPerSecond) {
     const auto& [level, event] = kAccessEvents[kind];
-    sink_(level, FormatEvent(std::string(event) + ", lines suppressed",
-                             {{"count", std::to_string(lines - kLinesPerSecond)}}));
+    sink_(level, net::FormatEvent(std::string(event) + ", lines suppressed",
+                                  {{"count", std::to_string(lines - kLinesPerSecond)}}));
   }
 }
 
 // The sink may block, so it is called without the mutex.
-void AccessLog::Write(Kind kind, std::initializer_list<LogField> fields) {
+void AccessLog::Write(Kind kind, std::initializer_list<net::LogField> fields) {
   EndWindow(kind);
   {
     MutexLock lock(mutex_);
@@ -94,7 +94,7 @@ void AccessLog::Write(Kind kind, std::initializer_list<LogField> fields) {
     }
   }
   const auto& [level, event] = kAccessEvents[kind];
-  sink_(level, FormatEvent(event, fields));
+  sink_(level, net::FormatEvent(event, fields));
 }
 
 AccessCounters AccessLog::counters() const {

@@ -40,12 +40,13 @@ struct AccessCounters {
 class AccessLog {
  public:
   // Receives lines formatted by FormatEvent.
-  using Sink = std::function<void(LogLevel level, const std::string& line)>;
+  using Sink = std::function<void(net::LogLevel level, const std::string& line)>;
   // Rate limit per kind of line. Excess lines are counted and summarized in one line.
   static constexpr std::uint64_t kLinesPerSecond = 20;
 
   explicit AccessLog(const Clock& clock)
-      : AccessLog(clock, [](LogLevel level, const std::string& line) { Log(level, line); }) {}
+      : AccessLog(clock,
+                  [](net::LogLevel level, const std::string& line) { net::Log(level, line); }) {}
   AccessLog(const Clock& clock, Sink sink);
 
   // `user` is empty for an unauthenticated caller.
@@ -70,7 +71,7 @@ class AccessLog {
     std::uint64_t lines = 0;  // Written or suppressed.
   };
 
-  void Write(Kind kind, std::initializer_list<LogField> fields) FIRN_EXCLUDES(mutex_);
+  void Write(Kind kind, std::initializer_list<net::LogField> fields) FIRN_EXCLUDES(mutex_);
   void EndWindow(Kind kind) FIRN_EXCLUDES(mutex_);
 
   const Clock& clock_;

@@ -13,7 +13,8 @@ class AccessLogTest : public testing::Test {
  protected:
   ManualClock clock_;
   std::vector<std::string> lines_;
-  AccessLog log_{clock_, [this](LogLevel, const std::string& line) { lines_.push_back(line); }};
+  AccessLog log_{clock_,
+                 [this](net::LogLevel, const std::string& line) { lines_.push_back(line); }};
 };
 
 TEST_F(AccessLogTest, LogsUserAddressMethodAndReason) {

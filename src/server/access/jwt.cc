@@ -38,10 +38,10 @@ unsigned char* MutableBytes(std::string& text) {
 std::string DecodePart(std::string_view part) { return text::ParseBase64Url(part).value_or(""); }
 
 // A JWT holds an ECDSA signature as two integers of `width` bytes; OpenSSL uses DER.
-using EcdsaSignature = std::unique_ptr<ECDSA_SIG, openssl::FreeWith<ECDSA_SIG_free>>;
+using EcdsaSignature = std::unique_ptr<ECDSA_SIG, net::openssl::FreeWith<ECDSA_SIG_free>>;
 
 std::string EcdsaFromDer(std::string_view der, int width) {
-  const unsigned char* in = openssl::Bytes(der);
+  const unsigned char* in = net::openssl::Bytes(der);
   const EcdsaSignature parsed(d2i_ECDSA_SIG(nullptr, &in, std::ssize(der)));
   FIRN_CHECK(parsed != nullptr);
   std::string raw(2 * static_cast<std::size_t>(width), '\0');
@@ -54,8 +54,8 @@ std::string EcdsaFromDer(std::string_view der, int width) {
 std::string EcdsaToDer(std::string_view raw, int width) {
   const EcdsaSignature parsed(ECDSA_SIG_new());
   if (parsed == nullptr || raw.size() != 2 * static_cast<std::size_t>(width) ||
-      ECDSA_SIG_set0(parsed.get(), BN_bin2bn(openssl::Bytes(raw), width, nullptr),
-                     BN_bin2bn(openssl::Bytes(raw) + width, width, nullptr)) != 1) {
+      ECDSA_SIG_set0(parsed.get(), BN_bin2bn(net::openssl::Bytes(raw), width, nullptr),
+                     BN_bin2bn(net::openssl::Bytes(raw) + width, width, nullptr)) != 1) {
     return {};
   }
   std::string der(static_cast<std::size_t>(i2d_ECDSA_SIG(parsed.get(), nullptr)), '\0');
@@ -116,37 +116,39 @@ Result<std::chrono::milliseconds> ParseJwtTtl(const std::string& text) {
 }
 
 // A public key may also be given as a certificate.
-openssl::Key ParseJwtKey(const SignMethod& method, const std::string& bytes, bool is_private) {
+net::openssl::Key ParseJwtKey(const SignMethod& method, const std::string& bytes, bool is_private) {
   if (method.key_type == EVP_PKEY_HMAC) {
-    return openssl::Key(is_private && !bytes.empty()
-                            ? EVP_PKEY_new_raw_private_key(EVP_PKEY_HMAC, nullptr,
-                                                           openssl::Bytes(bytes), bytes.size())
-                            : nullptr);
+    return net::openssl::Key(is_private && !bytes.empty()
+                                 ? EVP_PKEY_new_raw_private_key(EVP_PKEY_HMAC, nullptr,
+                                                                net::openssl::Bytes(bytes),
+                                                                bytes.size())
+                                 : nullptr);
   }
   const auto open = [&bytes] {
-    return openssl::Bio(BIO_new_mem_buf(bytes.data(), static_cast<int>(bytes.size())));
+    return net::openssl::Bio(BIO_new_mem_buf(bytes.data(), static_cast<int>(bytes.size())));
   };
   pem_password_cb* const no_prompt = [](char*, int, int, void*) { return -1; };
   if (is_private) {
-    return openssl::Key(PEM_read_bio_PrivateKey(open().get(), nullptr, no_prompt, nullptr));
+    return net::openssl::Key(PEM_read_bio_PrivateKey(open().get(), nullptr, no_prompt, nullptr));
   }
-  const openssl::Certificate certificate(
+  const net::openssl::Certificate certificate(
       PEM_read_bio_X509(open().get(), nullptr, no_prompt, nullptr));
-  return openssl::Key(certificate ? X509_get_pubkey(certificate.get())
-                                  : PEM_read_bio_PUBKEY(open().get(), nullptr, no_prompt, nullptr));
+  return net::openssl::Key(certificate
+                               ? X509_get_pubkey(certificate.get())
+                               : PEM_read_bio_PUBKEY(open().get(), nullptr, no_prompt, nullptr));
 }
 
 // Returns null if there is no path.
-Result<openssl::Key> LoadJwtKey(const SignMethod& method, const std::string& path,
-                                bool is_private) {
+Result<net::openssl::Key> LoadJwtKey(const SignMethod& method, const std::string& path,
+                                     bool is_private) {
   if (path.empty()) {
-    return openssl::Key();
+    return net::openssl::Key();
   }
   const Result<std::string> bytes = ReadWholeFile(*PosixFileSystem(), path);
   if (!bytes) {
     return BadTokenSetting("cannot read a key: " + bytes.error().Describe());
   }
-  openssl::Key key = ParseJwtKey(method, *bytes, is_private);
+  net::openssl::Key key = ParseJwtKey(method, *bytes, is_private);
   ERR_clear_error();
   if (key == nullptr ||
       (method.key_type != EVP_PKEY_HMAC && EVP_PKEY_get_base_id(key.get()) != method.key_type) ||
@@ -162,7 +164,7 @@ Result<openssl::Key> LoadJwtKey(const SignMethod& method, const std::string& pat
 
 class JwtCodec::Signer {
  public:
-  Signer(const SignMethod& method, openssl::Key key, bool is_private)
+  Signer(const SignMethod& method, net::openssl::Key key, bool is_private)
       : method_(method), key_(std::move(key)), is_private_(is_private) {}
 
   std::string_view algorithm() const { return method_.name; }
@@ -171,12 +173,13 @@ class JwtCodec::Signer {
     if (!is_private_) {
       return Error{ErrorCode::kUnsupported, "auth: token signing attempted with verify-only key"};
     }
-    const openssl::DigestContext context = Begin(EVP_DigestSignInit_ex, RSA_PSS_SALTLEN_DIGEST);
+    const net::openssl::DigestContext context =
+        Begin(EVP_DigestSignInit_ex, RSA_PSS_SALTLEN_DIGEST);
     auto size = static_cast<std::size_t>(std::max(EVP_PKEY_get_size(key_.get()), EVP_MAX_MD_SIZE));
     std::string signature(size, '\0');
     if (context == nullptr || EVP_DigestSign(context.get(), MutableBytes(signature), &size,
-                                             openssl::Bytes(text), text.size()) != 1) {
-      return openssl::OpenSslFailed("sign a token");
+                                             net::openssl::Bytes(text), text.size()) != 1) {
+      return net::openssl::OpenSslFailed("sign a token");
     }
     signature.resize(size);
     return curve_bytes() != 0 ? EcdsaFromDer(signature, curve_bytes()) : signature;
@@ -191,11 +194,12 @@ class JwtCodec::Signer {
     if (curve_bytes() != 0) {
       signature = EcdsaToDer(signature, curve_bytes());
     }
-    const openssl::DigestContext context = Begin(EVP_DigestVerifyInit_ex, RSA_PSS_SALTLEN_AUTO);
+    const net::openssl::DigestContext context =
+        Begin(EVP_DigestVerifyInit_ex, RSA_PSS_SALTLEN_AUTO);
     const bool is_valid =
         context != nullptr &&
-        EVP_DigestVerify(context.get(), openssl::Bytes(signature), signature.size(),
-                         openssl::Bytes(text), text.size()) == 1;
+        EVP_DigestVerify(context.get(), net::openssl::Bytes(signature), signature.size(),
+                         net::openssl::Bytes(text), text.size()) == 1;
     ERR_clear_error();
     return is_valid;
   }
@@ -204,8 +208,9 @@ class JwtCodec::Signer {
   int curve_bytes() const { return (method_.curve_bits + 7) / 8; }
 
   // Returns null on failure.
-  openssl::DigestContext Begin(decltype(&EVP_DigestSignInit_ex) initialize, int salt_length) const {
-    openssl::DigestContext context(EVP_MD_CTX_new());
+  net::openssl::DigestContext Begin(decltype(&EVP_DigestSignInit_ex) initialize,
+                                    int salt_length) const {
+    net::openssl::DigestContext context(EVP_MD_CTX_new());
     EVP_PKEY_CTX* options = nullptr;
     if (context == nullptr || initialize(context.get(), &options, method_.digest, nullptr, nullptr,
                                          key_.get(), nullptr) != 1) {
@@ -220,7 +225,7 @@ class JwtCodec::Signer {
   }
 
   const SignMethod method_;
-  const openssl::Key key_;
+  const net::openssl::Key key_;
   const bool is_private_;
 };
 
@@ -241,8 +246,8 @@ Result<std::optional<JwtCodec>> JwtCodec::FromSetting(std::string_view setting) 
   }
   JwtCodec codec;
   FIRN_TRY_ASSIGN(codec.ttl_, ParseJwtTtl(options["ttl"].empty() ? "5m" : options["ttl"]));
-  FIRN_TRY_ASSIGN(openssl::Key private_key, LoadJwtKey(*method, options["priv-key"], true));
-  FIRN_TRY_ASSIGN(openssl::Key public_key, LoadJwtKey(*method, options["pub-key"], false));
+  FIRN_TRY_ASSIGN(net::openssl::Key private_key, LoadJwtKey(*method, options["priv-key"], true));
+  FIRN_TRY_ASSIGN(net::openssl::Key public_key, LoadJwtKey(*method, options["pub-key"], false));
   if (!private_key && !public_key) {
     return BadTokenSetting("no key: set priv-key to issue tokens, or pub-key to only verify them");
   }

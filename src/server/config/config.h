@@ -20,11 +20,13 @@
 #include "server/config/etcd_retention.h"
 #include "server/config/limits.h"
 
+namespace firn::cluster {
+struct EtcdDirectory;
+}  // namespace firn::cluster
+
 namespace firn::server {
 
 enum class ClusterState : std::uint8_t { kNew, kExisting };
-
-struct EtcdDirectory;
 
 // How the user writes each setting, if not by its name: "--data-dir", "ETCD_DATA_DIR".
 using Spellings = std::map<std::string, std::string, std::less<>>;
@@ -69,9 +71,9 @@ struct Config {
   std::string discovery_srv;  // A domain whose SRV records replace initial_cluster.
   std::string discovery_srv_name;
   bool insecure = false;
-  TlsFiles tls;
-  ClientCertificates client_certificates = ClientCertificates::kIgnored;
-  TlsFiles peer_tls;
+  net::TlsFiles tls;
+  net::ClientCertificates client_certificates = net::ClientCertificates::kIgnored;
+  net::TlsFiles peer_tls;
   bool peer_listen_plaintext = false;
   std::string server_authority;  // CA of other servers' client ports. Default: see `tls-ca`.
   std::chrono::milliseconds drain{10'000};
@@ -80,7 +82,7 @@ struct Config {
   std::size_t workers = 0;  // Threads; 0 means two per CPU, at least four.
   bool reflection = true;
   std::string ready_file;
-  LogLevel log_level = LogLevel::kInfo;
+  net::LogLevel log_level = net::LogLevel::kInfo;
   Durability durability = Durability::kDisk;
   Options engine;
   ExtendedOptions extended;
@@ -90,7 +92,8 @@ struct Config {
   Limits limits;
   // Set by `firn etcd serve`: the process reports readiness, reloads and exits as etcd does.
   bool acts_as_etcd = false;
-  std::shared_ptr<const EtcdDirectory> etcd_directory;  // Set if the node takes etcd's data over.
+  std::shared_ptr<const cluster::EtcdDirectory>
+      etcd_directory;  // Set if the node takes etcd's data over.
   // After a restart, the member's recorded address replaces peer_advertise, which is only a
   // default.
   bool keeps_peer_address = false;

@@ -21,7 +21,7 @@ namespace {
 
 constexpr std::size_t kPageMin = std::size_t{1} << 10;
 
-Result<void> CheckTls(const TlsFiles& tls, const std::string& prefix) {
+Result<void> CheckTls(const net::TlsFiles& tls, const std::string& prefix) {
   if (tls.is_on() == tls.key.empty()) {
     return InvalidConfig("{" + prefix + "-certificate} and {" + prefix +
                          "-key} must be set together");
@@ -32,7 +32,7 @@ Result<void> CheckTls(const TlsFiles& tls, const std::string& prefix) {
 // A wildcard address cannot be advertised.
 Result<void> CheckAdvertisedAddress(const std::string& prefix, const std::string& address,
                                     const std::string& advertised) {
-  if (advertised.empty() && IsWildcard(ParseEndpoint(address).address)) {
+  if (advertised.empty() && net::IsWildcard(net::ParseEndpoint(address).address)) {
     return InvalidConfig("{" + prefix + "listen} " + address + " is a wildcard address: set {" +
                          prefix + "advertise} to the address that others should connect to");
   }
@@ -46,7 +46,8 @@ Result<void> CheckEtcdAddresses(const Config& config) {
   if (config.etcd_listen.empty() && !config.etcd_http_listen.empty()) {
     return InvalidConfig("{etcd-http-listen} needs {etcd-listen}");
   }
-  if (!config.tls.is_on() && HasTlsEndpoint(config.etcd_listen + "," + config.etcd_http_listen)) {
+  if (!config.tls.is_on() &&
+      net::HasTlsEndpoint(config.etcd_listen + "," + config.etcd_http_listen)) {
     return InvalidConfig("an https address for the etcd API needs {tls-certificate} and {tls-key}");
   }
   return {};
@@ -57,11 +58,11 @@ Result<void> CheckPeerAddresses(const Config& config) {
   for (const std::string& address : addresses) {
     FIRN_TRY(CheckAdvertisedAddress("peer-", address, config.peer_advertise));
   }
-  if (!config.peer_tls.is_on() && HasTlsEndpoint(config.peer_listen)) {
+  if (!config.peer_tls.is_on() && net::HasTlsEndpoint(config.peer_listen)) {
     return InvalidConfig("an https address in {peer-listen} needs {peer-tls-certificate}");
   }
   if (config.peer_port_has_tls() &&
-      std::ranges::all_of(addresses, &Endpoint::is_plaintext, ParseEndpoint)) {
+      std::ranges::all_of(addresses, &net::Endpoint::is_plaintext, net::ParseEndpoint)) {
     return InvalidConfig(
         "no address in {peer-listen} uses TLS: change a scheme, or set {peer-listen-plaintext}");
   }
@@ -75,15 +76,16 @@ Result<void> CheckPeerAddresses(const Config& config) {
 
 // Rejects restrictions that would have no effect.
 Result<void> CheckTlsPolicies(const Config& config) {
-  const auto restricts = [](const TlsPolicy& policy) {
+  const auto restricts = [](const net::TlsPolicy& policy) {
     return !(policy.crl + policy.allowed_names + policy.allowed_hosts).empty();
   };
-  if (restricts(config.tls.policy) && config.client_certificates == ClientCertificates::kIgnored) {
+  if (restricts(config.tls.policy) &&
+      config.client_certificates == net::ClientCertificates::kIgnored) {
     return InvalidConfig(
         std::string(config.tls.policy.crl.empty() ? "{tls-allowed-hosts}" : "{tls-crl}") +
         " needs {tls-client-certificates}");
   }
-  const TlsFiles& peer = config.peer_tls;
+  const net::TlsFiles& peer = config.peer_tls;
   if (peer.is_on() && peer.authority.empty() && !peer.policy.trusts_any_issuer) {
     return InvalidConfig("{peer-tls-ca} is missing: it is required to verify peer certificates");
   }
@@ -192,7 +194,7 @@ Result<void> CheckSettings(const Config& config) {
   FIRN_TRY(CheckTls(config.tls, "tls"));
   FIRN_TRY(CheckTls(config.peer_tls, "peer-tls"));
   FIRN_TRY(CheckTlsPolicies(config));
-  if (config.client_certificates != ClientCertificates::kIgnored &&
+  if (config.client_certificates != net::ClientCertificates::kIgnored &&
       (!config.tls.is_on() || config.tls.authority.empty())) {
     return InvalidConfig(
         "{tls-client-certificates} needs {tls-certificate}, {tls-key} and {tls-client-ca}");

@@ -24,8 +24,8 @@ struct Listener {
 // Returns the first address of the listener that other machines can reach without TLS, or "".
 std::string ExposedAddress(const Listener& listener) {
   for (const std::string& address : ListItems(listener.address)) {
-    const Endpoint endpoint = ParseEndpoint(address);
-    if ((!listener.has_tls || endpoint.is_plaintext()) && !IsLocal(endpoint.address)) {
+    const net::Endpoint endpoint = net::ParseEndpoint(address);
+    if ((!listener.has_tls || endpoint.is_plaintext()) && !net::IsLocal(endpoint.address)) {
       return address;
     }
   }
@@ -35,7 +35,7 @@ std::string ExposedAddress(const Listener& listener) {
 Result<void> CheckMetricsUrls(const Config& config, std::vector<std::string>& warnings) {
   for (const std::string& url : SplitAddresses(config.etcd_metrics_listen)) {
     const std::string setting = config.NameOf("etcd-metrics-listen") + " " + url;
-    const Endpoint endpoint = ParseEndpoint(url);
+    const net::Endpoint endpoint = net::ParseEndpoint(url);
     if (config.etcd_listen.empty()) {
       return InvalidConfig(setting +
                            SpellSettings(config, " requires the etcd API: set {etcd-listen}"));
@@ -45,7 +45,7 @@ Result<void> CheckMetricsUrls(const Config& config, std::vector<std::string>& wa
           setting +
           SpellSettings(config, " requires TLS: set {tls-certificate} and {tls-key}, or use http"));
     }
-    if (!endpoint.is_tls() && !IsLocal(endpoint.address)) {
+    if (!endpoint.is_tls() && !net::IsLocal(endpoint.address)) {
       warnings.push_back(setting + " exposes metrics to other machines without authentication");
     }
   }
@@ -56,7 +56,7 @@ Result<void> CheckMetricsUrls(const Config& config, std::vector<std::string>& wa
 
 Result<void> CheckExposure(const Config& config, std::vector<std::string>& warnings) {
   FIRN_TRY(CheckMetricsUrls(config, warnings));
-  if (HasTlsEndpoint(config.http_listen) && !config.tls.is_on()) {
+  if (net::HasTlsEndpoint(config.http_listen) && !config.tls.is_on()) {
     return InvalidConfig(SpellSettings(
         config, "an https address in {http-listen} needs {tls-certificate} and {tls-key}"));
   }

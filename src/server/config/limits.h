@@ -50,11 +50,11 @@ struct Limits {
     constexpr std::size_t kBatchOperationFields = 4;
     constexpr std::size_t kTxnOperationFields = 32;  // A comparison, and one in each branch.
     const std::size_t fields =
-        std::min(kRequestFieldsMax,
+        std::min(rpc::kRequestFieldsMax,
                  std::max(kBatchOperationFields * (batch_operations_max + 1),
                           kTxnOperationFields * static_cast<std::size_t>(etcd_operations_max)));
     return std::max({request_memory_bytes, 4 * MessageBytesMax(), 4 * etcd_request_bytes_max,
-                     4 * fields * kParsedFieldBytes});
+                     4 * fields * rpc::kParsedFieldBytes});
   }
 };
 

@@ -73,20 +73,21 @@ Result<void> CheckAddress(std::string_view text) {
 }
 
 Result<void> CheckEndpoint(std::string_view text) {
-  const std::string address = ParseEndpoint(text).address;
-  if (const auto path = UnixPathOf(address)) {
-    const Result<SocketAddress> named = UnixAddressOf(*path);
+  const std::string address = net::ParseEndpoint(text).address;
+  if (const auto path = net::UnixPathOf(address)) {
+    const Result<net::SocketAddress> named = net::UnixAddressOf(*path);
     return named ? Result<void>() : named.error();
   }
   return CheckAddress(address);
 }
 
 Result<void> CheckUrl(std::string_view text) {
-  const Endpoint endpoint = ParseEndpoint(text);
-  if (UnixPathOf(endpoint.address)) {
+  const net::Endpoint endpoint = net::ParseEndpoint(text);
+  if (net::UnixPathOf(endpoint.address)) {
     return CheckEndpoint(text);
   }
-  if (endpoint.security == Endpoint::Security::kUnspecified || !CheckAddress(endpoint.address)) {
+  if (endpoint.security == net::Endpoint::Security::kUnspecified ||
+      !CheckAddress(endpoint.address)) {
     return InvalidInput(text,
                         "a URL: use http://host:port or https://host:port, or unix(s)://path");
   }

@@ -41,7 +41,7 @@ Result<std::string> ParsePageAddress(std::string_view text) {
 }
 
 Result<std::string> ParsePeerAddress(std::string_view text) {
-  if (!UnixPathOf(text)) {
+  if (!net::UnixPathOf(text)) {
     return ParseOptionalAddress(text);
   }
   FIRN_TRY(CheckEndpoint(text));
@@ -140,14 +140,16 @@ constexpr ValueType<std::uint64_t> kCount{
     "N", [](std::string_view text) { return ParseCount(text, kSettingCountMax); },
     [](std::uint64_t count) { return std::to_string(count); }};
 
-constexpr std::pair<std::string_view, ClientCertificates> kClientCertificates[] = {
-    {"ignored", ClientCertificates::kIgnored},
-    {"optional", ClientCertificates::kOptional},
-    {"required", ClientCertificates::kRequired}};
-constexpr std::pair<std::string_view, TlsVersion> kTlsVersions[] = {{"TLS1.2", TlsVersion::k12},
-                                                                    {"TLS1.3", TlsVersion::k13}};
-constexpr std::pair<std::string_view, LogLevel> kLogLevels[] = {
-    {"info", LogLevel::kInfo}, {"warning", LogLevel::kWarning}, {"error", LogLevel::kError}};
+constexpr std::pair<std::string_view, net::ClientCertificates> kClientCertificates[] = {
+    {"ignored", net::ClientCertificates::kIgnored},
+    {"optional", net::ClientCertificates::kOptional},
+    {"required", net::ClientCertificates::kRequired}};
+constexpr std::pair<std::string_view, net::TlsVersion> kTlsVersions[] = {
+    {"TLS1.2", net::TlsVersion::k12}, {"TLS1.3", net::TlsVersion::k13}};
+constexpr std::pair<std::string_view, net::LogLevel> kLogLevels[] = {
+    {"info", net::LogLevel::kInfo},
+    {"warning", net::LogLevel::kWarning},
+    {"error", net::LogLevel::kError}};
 constexpr std::pair<std::string_view, ClusterState> kClusterStates[] = {
     {"new", ClusterState::kNew}, {"existing", ClusterState::kExisting}};
 constexpr std::pair<std::string_view, Durability> kDurabilities[] = {
@@ -279,50 +281,51 @@ std::span<const Setting> Settings() {
 
       Define("insecure", kSwitch, "Allow non-loopback addresses without TLS", &Config::insecure),
       Define("tls-certificate", kFile, "Certificate chain presented to clients; enables TLS",
-             &Config::tls, &TlsFiles::certificate),
-      Define("tls-key", kFile, "Private key for --tls-certificate", &Config::tls, &TlsFiles::key),
+             &Config::tls, &net::TlsFiles::certificate),
+      Define("tls-key", kFile, "Private key for --tls-certificate", &Config::tls,
+             &net::TlsFiles::key),
       Define("tls-client-ca", kFile, "CA for verifying client certificates", &Config::tls,
-             &TlsFiles::authority),
+             &net::TlsFiles::authority),
       Define("tls-client-certificates", Choice<kClientCertificates>("MODE"),
              "Client certificate policy: ignored, optional or required",
              &Config::client_certificates),
       Define("tls-certificate-users", kSwitch,
              "Authenticate a client as the user in its certificate's common name", &Config::tls,
-             &TlsFiles::policy, &TlsPolicy::names_users),
+             &net::TlsFiles::policy, &net::TlsPolicy::names_users),
       Define("tls-crl", kFile, "Revocation list for client certificates", &Config::tls,
-             &TlsFiles::policy, &TlsPolicy::crl),
+             &net::TlsFiles::policy, &net::TlsPolicy::crl),
       Define("tls-allowed-hosts", kNameList,
              "Accept only client certificates for one of these hosts", &Config::tls,
-             &TlsFiles::policy, &TlsPolicy::allowed_hosts),
+             &net::TlsFiles::policy, &net::TlsPolicy::allowed_hosts),
       Define("tls-min-version", Choice<kTlsVersions>("VERSION"),
-             "Minimum for clients: TLS1.2 or TLS1.3", &Config::tls, &TlsFiles::policy,
-             &TlsPolicy::version_min),
+             "Minimum for clients: TLS1.2 or TLS1.3", &Config::tls, &net::TlsFiles::policy,
+             &net::TlsPolicy::version_min),
       Define("tls-max-version", Choice<kTlsVersions>("VERSION"),
-             "Maximum for clients: TLS1.2 or TLS1.3", &Config::tls, &TlsFiles::policy,
-             &TlsPolicy::version_max),
+             "Maximum for clients: TLS1.2 or TLS1.3", &Config::tls, &net::TlsFiles::policy,
+             &net::TlsPolicy::version_max),
       Define("tls-ciphers", kNameList, "TLS 1.2 cipher suites for clients, by IANA name",
-             &Config::tls, &TlsFiles::policy, &TlsPolicy::ciphers),
+             &Config::tls, &net::TlsFiles::policy, &net::TlsPolicy::ciphers),
       Define("tls-ca", kFile,
              "CA for verifying other nodes' client ports; defaults to the peer and client CAs",
              &Config::server_authority),
       Define("peer-tls-certificate", kFile,
              "Certificate chain presented to peers; enables mutual TLS", &Config::peer_tls,
-             &TlsFiles::certificate),
+             &net::TlsFiles::certificate),
       Define("peer-tls-key", kFile, "Private key for --peer-tls-certificate", &Config::peer_tls,
-             &TlsFiles::key),
+             &net::TlsFiles::key),
       Define("peer-tls-ca", kFile, "CA for verifying peer certificates", &Config::peer_tls,
-             &TlsFiles::authority),
+             &net::TlsFiles::authority),
       Define("peer-tls-crl", kFile, "Revocation list for peer certificates", &Config::peer_tls,
-             &TlsFiles::policy, &TlsPolicy::crl),
+             &net::TlsFiles::policy, &net::TlsPolicy::crl),
       Define("peer-tls-allowed-names", kNameList,
              "Accept only peer certificates with one of these common names", &Config::peer_tls,
-             &TlsFiles::policy, &TlsPolicy::allowed_names),
+             &net::TlsFiles::policy, &net::TlsPolicy::allowed_names),
       Define("peer-tls-allowed-hosts", kNameList,
              "Accept only peer certificates for one of these hosts", &Config::peer_tls,
-             &TlsFiles::policy, &TlsPolicy::allowed_hosts),
+             &net::TlsFiles::policy, &net::TlsPolicy::allowed_hosts),
       Define("peer-tls-unverified", kSwitch,
              "Encrypt peer traffic without a CA; anyone can then act as a member",
-             &Config::peer_tls, &TlsFiles::policy, &TlsPolicy::trusts_any_issuer),
+             &Config::peer_tls, &net::TlsFiles::policy, &net::TlsPolicy::trusts_any_issuer),
       Define("peer-listen-plaintext", kSwitch,
              "Use the peer certificate only to dial members that require TLS",
              &Config::peer_listen_plaintext),

@@ -92,9 +92,9 @@ template <typename Response>
 void ChangePassword(EtcdAuthService& service, CallContext& call, const etcd::ChangeAuth& change,
                     Response& response) {
   if (const std::string_view why = ValidatePassword(change.text); !why.empty()) {
-    return call.End({RpcCode::kInvalidArgument, "etcdserver: " + std::string(why)});
+    return call.End({rpc::RpcCode::kInvalidArgument, "etcdserver: " + std::string(why)});
   }
-  RunWhenFresh(service, call, [&service, &call, change, &response](const RpcStatus& status) {
+  RunWhenFresh(service, call, [&service, &call, change, &response](const rpc::RpcStatus& status) {
     const auto state = service.access.State();
     if (!status.ok() || !state) {
       return call.End(status.ok() ? EtcdStatusOf(state.error()) : status);
@@ -129,14 +129,14 @@ void LogIn(EtcdAuthService& service, CallContext& call,
   const Result<std::string> token = service.access.IssueToken(**state, request.name());
   if (!token) {
     const bool is_verify_only = token.error().code == ErrorCode::kUnsupported;
-    return call.End(is_verify_only ? RpcStatus{RpcCode::kUnknown, token.error().context}
+    return call.End(is_verify_only ? rpc::RpcStatus{rpc::RpcCode::kUnknown, token.error().context}
                                    : EtcdStatusOf(token.error()));
   }
   service.throttle.NoteSuccess(request.name(), address);
   service.access_log.NoteLogin(request.name(), address, true);
   service.node.FillHeader(*response.mutable_header());
   response.set_token(*token);
-  call.End(RpcStatus{});
+  call.End(rpc::RpcStatus{});
 }
 
 // Also runs on a password thread, so that the first failures of a burst throttle the rest.
@@ -149,7 +149,7 @@ void LogInWhenDue(EtcdAuthService& service, CallContext& call,
   if (!delay) {
     service.access_log.NoteRefusal(call.method().row.name(), request.name(), address,
                                    refusal_reason::kTooManyFailedLogins);
-    return call.End({RpcCode::kResourceExhausted,
+    return call.End({rpc::RpcCode::kResourceExhausted,
                      "etcdserver: too many requests: logins from this address are throttled "
                      "after repeated failures; try again later"});
   }
@@ -157,7 +157,7 @@ void LogInWhenDue(EtcdAuthService& service, CallContext& call,
     return LogIn(service, call, request, response);
   }
   service.passwords.RunAfter(
-      *delay, [&service, &call, &request, &response](const RpcStatus& status) {
+      *delay, [&service, &call, &request, &response](const rpc::RpcStatus& status) {
         status.ok() ? LogIn(service, call, request, response) : call.End(status);
       });
 }
@@ -165,7 +165,7 @@ void LogInWhenDue(EtcdAuthService& service, CallContext& call,
 // Responds from a linearizable read of users and roles.
 template <typename Response>
 void ReadAuthAndEnd(EtcdAuthService& service, CallContext& call, Response& response,
-                    const std::function<RpcStatus(const etcd::AuthState&)>& build) {
+                    const std::function<rpc::RpcStatus(const etcd::AuthState&)>& build) {
   service.node.ReadAndEnd(call, *response.mutable_header(), [&service, build] {
     const auto state = service.access.State();
     return state ? build(**state) : EtcdStatusOf(state.error());
@@ -202,14 +202,14 @@ void AnswerAuthStatus(EtcdAuthService& service, CallContext& call,
     service.node.FillHeader(*response.mutable_header(), state.revision);
     response.set_enabled(state.auth_enabled);
     response.set_authrevision(state.auth_revision);
-    call.End(RpcStatus{});
+    call.End(rpc::RpcStatus{});
   });
 }
 
 void AnswerAuthenticate(EtcdAuthService& service, CallContext& call,
                         const etcdserverpb::AuthenticateRequest& request,
                         etcdserverpb::AuthenticateResponse& response) {
-  RunWhenFresh(service, call, [&service, &call, &request, &response](const RpcStatus& status) {
+  RunWhenFresh(service, call, [&service, &call, &request, &response](const rpc::RpcStatus& status) {
     if (status.ok()) {
       return service.access.is_on() ? LogInWhenDue(service, call, request, response)
                                     : call.End(kErrAuthNotEnabled);
@@ -252,7 +252,7 @@ void AnswerUserGet(EtcdAuthService& service, CallContext& call,
       return StatusOf(etcd::TxnError::kUserNotFound);
     }
     response.mutable_roles()->Assign(user->second.roles.begin(), user->second.roles.end());
-    return RpcStatus{};
+    return rpc::RpcStatus{};
   });
 }
 
@@ -263,7 +263,7 @@ void AnswerUserList(EtcdAuthService& service, CallContext& call,
     for (const auto& [name, user] : state.users) {
       response.add_users(name);
     }
-    return RpcStatus{};
+    return rpc::RpcStatus{};
   });
 }
 
@@ -307,12 +307,12 @@ void AnswerRoleGet(EtcdAuthService& service, CallContext& call,
     if (request.role() == etcd::kRootName) {  // Root's permissions are implicit.
       FillPermission({etcd::Permission::Kind::kBoth, "", std::string(etcd::kOpenEnd)},
                      *response.add_perm());
-      return RpcStatus{};
+      return rpc::RpcStatus{};
     }
     for (const etcd::Permission& permission : role->second.permissions) {
       FillPermission(permission, *response.add_perm());
     }
-    return RpcStatus{};
+    return rpc::RpcStatus{};
   });
 }
 
@@ -323,7 +323,7 @@ void AnswerRoleList(EtcdAuthService& service, CallContext& call,
     for (const auto& [name, role] : state.roles) {
       response.add_roles(name);
     }
-    return RpcStatus{};
+    return rpc::RpcStatus{};
   });
 }
 

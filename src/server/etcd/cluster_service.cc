@@ -19,11 +19,11 @@ namespace {
 
 constexpr std::chrono::seconds kMembershipTimeout{2};
 
-constexpr ConstStatus kErrBadPeerUrls{RpcCode::kInvalidArgument,
+constexpr ConstStatus kErrBadPeerUrls{rpc::RpcCode::kInvalidArgument,
                                       "etcdserver: given member URLs are invalid"};
-constexpr ConstStatus kErrPeerUrlsExist{RpcCode::kFailedPrecondition,
+constexpr ConstStatus kErrPeerUrlsExist{rpc::RpcCode::kFailedPrecondition,
                                         "etcdserver: Peer URLs already exists"};
-constexpr ConstStatus kErrTooManyLearners{RpcCode::kFailedPrecondition,
+constexpr ConstStatus kErrTooManyLearners{rpc::RpcCode::kFailedPrecondition,
                                           "etcdserver: too many learner members in cluster"};
 
 // An announced voter is listed as one, although it only votes once it has caught up.
@@ -41,7 +41,7 @@ Result<void> FillMember(EtcdClusterService& service, const MemberStatus& status,
     proto.add_peerurls(url);
   }
   if (member.peer_urls.empty()) {
-    proto.add_peerurls(UrlOfAddress(member.peer_address, service.peers.has_tls()));
+    proto.add_peerurls(net::UrlOfAddress(member.peer_address, service.peers.has_tls()));
   }
   FIRN_TRY_ASSIGN(const TracedRead row,
                   service.replica.engine()->Get(etcd::MemberRowName(status.id.value), {}));
@@ -56,8 +56,8 @@ Result<void> FillMember(EtcdClusterService& service, const MemberStatus& status,
 }
 
 template <typename Response>
-RpcStatus List(EtcdClusterService& service, const std::vector<MemberStatus>& members,
-               Response& response) {
+rpc::RpcStatus List(EtcdClusterService& service, const std::vector<MemberStatus>& members,
+                    Response& response) {
   service.node.FillHeader(*response.mutable_header());
   response.mutable_header()->clear_revision();
   for (const MemberStatus& member : members) {
@@ -68,7 +68,7 @@ RpcStatus List(EtcdClusterService& service, const std::vector<MemberStatus>& mem
   return {};
 }
 
-RpcStatus ErrorOf(const MembershipReply& reply) {
+rpc::RpcStatus ErrorOf(const MembershipReply& reply) {
   using enum MembershipError;
   if (reply.status != CommandStatus::kRefused) {
     return EtcdStatusOf(reply.status);
@@ -83,13 +83,13 @@ RpcStatus ErrorOf(const MembershipReply& reply) {
     case kUnhealthy: return kErrUnhealthy;
     case kOther: break;
   }
-  return {RpcCode::kFailedPrecondition, "etcdserver: " + reply.reason};
+  return {rpc::RpcCode::kFailedPrecondition, "etcdserver: " + reply.reason};
 }
 
 // Blocks. This node may lag behind the change, and never applies its own removal.
 template <typename Response>
-RpcStatus ChangeAndList(EtcdClusterService& service, const MembershipRequest& request,
-                        Response& response) {
+rpc::RpcStatus ChangeAndList(EtcdClusterService& service, const MembershipRequest& request,
+                             Response& response) {
   if (!request.member.peer_urls.empty()) {
     service.level.Raise();  // If that fails, the change is refused.
   }
@@ -119,7 +119,7 @@ void Change(EtcdClusterService& service, CallContext& call, const MembershipRequ
             Response& response) {
   service.node.AwaitLinearizable(call, [&service, &call, request, &response] {
     const ReplicaStatus status = service.replica.Status();
-    const MemberStatus* member = FindMember(status, request.node);
+    const MemberStatus* member = cluster::FindMember(status, request.node);
     if (member == nullptr && request.kind != MembershipRequest::Kind::kAnnounce) {
       return call.End(kErrMemberNotFound);
     }
@@ -156,7 +156,7 @@ void AnswerMemberList(EtcdClusterService& service, CallContext& call,
     });
   };
   const auto is_member = [self = service.node.id()](const ReplicaStatus& status) {
-    return FindMember(status, self) != nullptr;
+    return cluster::FindMember(status, self) != nullptr;
   };
   if (request.linearizable()) {
     service.node.AwaitLinearizable(call, end);

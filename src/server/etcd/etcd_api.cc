@@ -61,7 +61,7 @@ void EtcdApi::DeleteStaleSnapshots() const {
 }
 
 Result<void> EtcdApi::Listen() {
-  RpcServer::Options server = setup_.server;
+  rpc::RpcServer::Options server = setup_.server;
   server.session = SessionOptionsFor(setup_.node.limits, {});
   setup_.services.table().AddTo(server.session.methods);
   server.session.message_bytes_max = setup_.node.limits.etcd_request_bytes_max + kFramingBytes;
@@ -73,38 +73,39 @@ Result<void> EtcdApi::Listen() {
   server.session.enforces_deadlines = false;
   server.session.overloaded = kErrTooManyRequests;
   server.session.admit = [this] {
-    return has_caught_up_ ? RpcStatus{} : RpcStatus{RpcCode::kUnavailable, kNotCaughtUp};
+    return has_caught_up_ ? rpc::RpcStatus{}
+                          : rpc::RpcStatus{rpc::RpcCode::kUnavailable, kNotCaughtUp};
   };
   const auto handle = std::bind_front(&EtcdApi::HandleHttp, this);
   const std::size_t body_bytes_max = JsonBytesMax(setup_.node.limits.etcd_request_bytes_max);
-  server.session.http = MakeHttpCallFactory({handle, body_bytes_max, setup_.server.budget});
+  server.session.http = rpc::MakeHttpCallFactory({handle, body_bytes_max, setup_.server.budget});
   FIRN_TRY_ASSIGN(port_, ClientPort::Create({.listener = std::move(setup_.listener),
                                              .server = std::move(server),
                                              .health_of = {}}));
-  EventLoop& loop = port_->server().first_loop();
+  net::EventLoop& loop = port_->server().first_loop();
   FIRN_TRY_ASSIGN(http_,
-                  HttpServer::Start({.loop = loop,
-                                     .clock = setup_.server.clock,
-                                     .handle = handle,
-                                     .limits = {.body_bytes_max = body_bytes_max},
-                                     .budget = &setup_.server.budget,
-                                     .tls = setup_.server.tls,
-                                     .client_certificates = setup_.server.client_certificates,
-                                     .tls_threads = setup_.server.loops}));
-  mux_ = std::make_unique<ConnectionMux>(
-      ConnectionMux::Setup{.loop = loop,
-                           .has_tls = setup_.server.tls.is_on(),
-                           .take_grpc = std::bind_front(&EtcdApi::ServeGrpc, this),
-                           .take_http = std::bind_front(&HttpServer::Serve, http_.get()),
-                           .take_http2 = std::bind_front(&EtcdApi::ServeHttp2, this)});
+                  rpc::HttpServer::Start({.loop = loop,
+                                          .clock = setup_.server.clock,
+                                          .handle = handle,
+                                          .limits = {.body_bytes_max = body_bytes_max},
+                                          .budget = &setup_.server.budget,
+                                          .tls = setup_.server.tls,
+                                          .client_certificates = setup_.server.client_certificates,
+                                          .tls_threads = setup_.server.loops}));
+  mux_ = std::make_unique<rpc::ConnectionMux>(
+      rpc::ConnectionMux::Setup{.loop = loop,
+                                .has_tls = setup_.server.tls.is_on(),
+                                .take_grpc = std::bind_front(&EtcdApi::ServeGrpc, this),
+                                .take_http = std::bind_front(&rpc::HttpServer::Serve, http_.get()),
+                                .take_http2 = std::bind_front(&EtcdApi::ServeHttp2, this)});
   Limits limits = setup_.node.limits;
   limits.connections_max = kConnectionsMax + kHttpReserve;
-  port_->Listen(limits, std::bind_front(&ConnectionMux::Add, mux_.get()));
+  port_->Listen(limits, std::bind_front(&rpc::ConnectionMux::Add, mux_.get()));
   return {};
 }
 
 // A held connection gets no handshake, so a client with several endpoints uses the other members.
-void EtcdApi::ServeGrpc(std::shared_ptr<AcceptedSocket> socket) {
+void EtcdApi::ServeGrpc(std::shared_ptr<net::AcceptedSocket> socket) {
   gate_.Enter([&server = port_->server(), socket = std::move(socket)](bool is_admitted) {
     if (is_admitted && server.connection_count() < kConnectionsMax) {
       server.Serve(socket);
@@ -113,13 +114,13 @@ void EtcdApi::ServeGrpc(std::shared_ptr<AcceptedSocket> socket) {
 }
 
 // The gate must not hold a health probe, so `admit` refuses this connection's gRPC calls instead.
-void EtcdApi::ServeHttp2(std::shared_ptr<AcceptedSocket> socket) {
-  RpcServer& server = port_->server();
+void EtcdApi::ServeHttp2(std::shared_ptr<net::AcceptedSocket> socket) {
+  rpc::RpcServer& server = port_->server();
   server.connection_count() < kConnectionsMax ? server.Serve(std::move(socket))
                                               : http_->Serve(std::move(socket));
 }
 
-void EtcdApi::HandleHttp(HttpRequest request, std::shared_ptr<ResponseWriter> writer) {
+void EtcdApi::HandleHttp(rpc::HttpRequest request, std::shared_ptr<rpc::ResponseWriter> writer) {
   if (request.method == "OPTIONS") {  // HAProxy's default check. It allows no other origin.
     writer->Send({.type = "text/plain"});
   } else if (!request.path.starts_with("/v3")) {

@@ -30,12 +30,12 @@ class EtcdApi {
     const ServedNode& node;
     EtcdServices& services;
     etcd::WatchHub& hub;
-    std::unique_ptr<ClientListener> listener;  // Bound, not started.
-    std::string name;                          // The node name reported to clients.
-    std::string client_url;                    // Comma-separated.
+    std::unique_ptr<net::ClientListener> listener;  // Bound, not started.
+    std::string name;                               // The node name reported to clients.
+    std::string client_url;                         // Comma-separated.
     bool serves_json = true;
-    std::uint32_t streams_max = 0;  // Per connection; 0 means no limit.
-    RpcServer::Options server;      // Its session options are ignored.
+    std::uint32_t streams_max = 0;   // Per connection; 0 means no limit.
+    rpc::RpcServer::Options server;  // Its session options are ignored.
     EtcdRetention retention{};
     std::function<std::string()> render_metrics;  // For Prometheus.
   };
@@ -60,9 +60,9 @@ class EtcdApi {
   explicit EtcdApi(Setup setup);
   void DeleteStaleSnapshots() const;
   Result<void> Listen();
-  void ServeGrpc(std::shared_ptr<AcceptedSocket> socket);
-  void ServeHttp2(std::shared_ptr<AcceptedSocket> socket);
-  void HandleHttp(HttpRequest request, std::shared_ptr<ResponseWriter> writer);
+  void ServeGrpc(std::shared_ptr<net::AcceptedSocket> socket);
+  void ServeHttp2(std::shared_ptr<net::AcceptedSocket> socket);
+  void HandleHttp(rpc::HttpRequest request, std::shared_ptr<rpc::ResponseWriter> writer);
   void Publish();
   void CompactWhenDue();
 
@@ -73,8 +73,8 @@ class EtcdApi {
   EtcdMonitor monitor_;
   JsonGateway gateway_;
   std::unique_ptr<ClientPort> port_;
-  std::unique_ptr<HttpServer> http_;
-  std::unique_ptr<ConnectionMux> mux_;
+  std::unique_ptr<rpc::HttpServer> http_;
+  std::unique_ptr<rpc::ConnectionMux> mux_;
   // Whether this node has published its client URL.
   std::atomic<bool> is_published_{false};
   std::atomic<bool> is_publishing_{false};

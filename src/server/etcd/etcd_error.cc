@@ -8,27 +8,29 @@
 
 namespace firn::server {
 
-RpcStatus StatusOf(etcd::TxnError error) {
+rpc::RpcStatus StatusOf(etcd::TxnError error) {
   using enum etcd::TxnError;
   const auto failed = [](const char* text) {
-    return RpcStatus{RpcCode::kFailedPrecondition, text};
+    return rpc::RpcStatus{rpc::RpcCode::kFailedPrecondition, text};
   };
   switch (error) {
-    case kNone: return RpcStatus{};
-    case kKeyNotFound: return {RpcCode::kInvalidArgument, "etcdserver: key not found"};
-    case kLeaseNotFound: return {RpcCode::kNotFound, "etcdserver: requested lease not found"};
-    case kLeaseExists: return {RpcCode::kFailedPrecondition, "etcdserver: lease already exists"};
+    case kNone: return rpc::RpcStatus{};
+    case kKeyNotFound: return {rpc::RpcCode::kInvalidArgument, "etcdserver: key not found"};
+    case kLeaseNotFound: return {rpc::RpcCode::kNotFound, "etcdserver: requested lease not found"};
+    case kLeaseExists:
+      return {rpc::RpcCode::kFailedPrecondition, "etcdserver: lease already exists"};
     case kCompacted:
-      return {RpcCode::kOutOfRange, "etcdserver: mvcc: required revision has been compacted"};
+      return {rpc::RpcCode::kOutOfRange, "etcdserver: mvcc: required revision has been compacted"};
     case kFutureRevision:
-      return {RpcCode::kOutOfRange, "etcdserver: mvcc: required revision is a future revision"};
+      return {rpc::RpcCode::kOutOfRange,
+              "etcdserver: mvcc: required revision is a future revision"};
     case kTooManyKeys:
-      return {RpcCode::kInvalidArgument,
+      return {rpc::RpcCode::kInvalidArgument,
               "etcdserver: too many keys to delete at once: split the range into smaller ones"};
     case kAuthChanged:
-      return {RpcCode::kInvalidArgument, "etcdserver: revision of auth store is old"};
+      return {rpc::RpcCode::kInvalidArgument, "etcdserver: revision of auth store is old"};
     case kInvalidAuthChange:
-      return {RpcCode::kInvalidArgument, "etcdserver: invalid auth management"};
+      return {rpc::RpcCode::kInvalidArgument, "etcdserver: invalid auth management"};
     case kUserExists: return failed("etcdserver: user name already exists");
     case kUserNotFound: return failed("etcdserver: user name not found");
     case kRoleExists: return failed("etcdserver: role name already exists");
@@ -38,8 +40,8 @@ RpcStatus StatusOf(etcd::TxnError error) {
     case kRevisionExists:
       return failed("the cluster already has these revisions: import into an empty one");
     case kNoSpace: return kErrNoSpace;
-    case kCorrupt: return {RpcCode::kDataLoss, "etcdserver: corrupt cluster"};
-    case kAlarmNotActive: return RpcStatus{};  // Disarming is idempotent.
+    case kCorrupt: return {rpc::RpcCode::kDataLoss, "etcdserver: corrupt cluster"};
+    case kAlarmNotActive: return rpc::RpcStatus{};  // Disarming is idempotent.
     case kTooManyAlarms: return failed("etcdserver: too many active alarms: disarm some first");
     case kNoRootUser: return failed("etcdserver: root user does not exist");
     case kNoRootRole: return failed("etcdserver: root user does not have root role");
@@ -47,12 +49,12 @@ RpcStatus StatusOf(etcd::TxnError error) {
   return kErrUnhealthy;
 }
 
-RpcStatus StatusOf(Access::Denial denial) {
+rpc::RpcStatus StatusOf(Access::Denial denial) {
   switch (denial) {
-    case Access::Denial::kNone: return RpcStatus{};
+    case Access::Denial::kNone: return rpc::RpcStatus{};
     case Access::Denial::kNobody: return kErrEmptyUser;
     case Access::Denial::kBadToken:
-      return {RpcCode::kUnauthenticated, "etcdserver: invalid auth token"};
+      return {rpc::RpcCode::kUnauthenticated, "etcdserver: invalid auth token"};
     case Access::Denial::kOldRevision: return StatusOf(etcd::TxnError::kAuthChanged);
     case Access::Denial::kDenied: return kErrDenied;
   }
@@ -60,9 +62,9 @@ RpcStatus StatusOf(Access::Denial denial) {
 }
 
 // "request timed out" means that a write's outcome is unknown.
-RpcStatus EtcdStatusOf(CommandStatus status) {
+rpc::RpcStatus EtcdStatusOf(CommandStatus status) {
   switch (status) {
-    case CommandStatus::kDone: return RpcStatus{};
+    case CommandStatus::kDone: return rpc::RpcStatus{};
     case CommandStatus::kNotLeader: return kErrNoLeader;
     case CommandStatus::kOverloaded: return kErrTooManyRequests;
     case CommandStatus::kUnknown: return kErrTimeout;
@@ -70,22 +72,22 @@ RpcStatus EtcdStatusOf(CommandStatus status) {
     case CommandStatus::kRefused: return kErrRequestTooLarge;
     case CommandStatus::kFull:
       return posix::LacksDescriptors()
-                 ? RpcStatus{RpcCode::kResourceExhausted,
-                             std::string("etcdserver: ") + kDescriptorShortage}
+                 ? rpc::RpcStatus{rpc::RpcCode::kResourceExhausted,
+                                  std::string("etcdserver: ") + kDescriptorShortage}
                  : kErrNoSpace;
     case CommandStatus::kTooStale: return kErrTimeout;
   }
   return kErrUnhealthy;
 }
 
-RpcStatus EtcdStatusOf(const Error& error) {
-  const RpcCode code =
-      error.code == ErrorCode::kCorruption ? RpcCode::kDataLoss : RpcCode::kUnavailable;
+rpc::RpcStatus EtcdStatusOf(const Error& error) {
+  const rpc::RpcCode code =
+      error.code == ErrorCode::kCorruption ? rpc::RpcCode::kDataLoss : rpc::RpcCode::kUnavailable;
   return {code, "etcdserver: " + error.Describe()};
 }
 
-RpcStatus NotImplemented(const char* what) {
-  return {RpcCode::kUnimplemented, std::string("etcdserver: firn does not support ") + what};
+rpc::RpcStatus NotImplemented(const char* what) {
+  return {rpc::RpcCode::kUnimplemented, std::string("etcdserver: firn does not support ") + what};
 }
 
 }  // namespace firn::server

@@ -14,76 +14,81 @@ namespace firn::server {
 
 // A compile-time RpcStatus. Errors that the store reports are etcd::TxnError instead.
 struct ConstStatus {
-  RpcCode code;
+  rpc::RpcCode code;
   const char* message;
 
-  operator RpcStatus() const { return {code, message}; }
+  operator rpc::RpcStatus() const { return {code, message}; }
 };
 
-inline constexpr ConstStatus kErrEmptyKey{RpcCode::kInvalidArgument,
+inline constexpr ConstStatus kErrEmptyKey{rpc::RpcCode::kInvalidArgument,
                                           "etcdserver: key is not provided"};
-inline constexpr ConstStatus kErrValueProvided{RpcCode::kInvalidArgument,
+inline constexpr ConstStatus kErrValueProvided{rpc::RpcCode::kInvalidArgument,
                                                "etcdserver: value is provided"};
-inline constexpr ConstStatus kErrLeaseProvided{RpcCode::kInvalidArgument,
+inline constexpr ConstStatus kErrLeaseProvided{rpc::RpcCode::kInvalidArgument,
                                                "etcdserver: lease is provided"};
 inline constexpr ConstStatus kErrTooManyOperations{
-    RpcCode::kInvalidArgument, "etcdserver: too many operations in txn request"};
-inline constexpr ConstStatus kErrDuplicateKey{RpcCode::kInvalidArgument,
+    rpc::RpcCode::kInvalidArgument, "etcdserver: too many operations in txn request"};
+inline constexpr ConstStatus kErrDuplicateKey{rpc::RpcCode::kInvalidArgument,
                                               "etcdserver: duplicate key given in txn request"};
-inline constexpr ConstStatus kErrInvalidSort{RpcCode::kInvalidArgument,
+inline constexpr ConstStatus kErrInvalidSort{rpc::RpcCode::kInvalidArgument,
                                              "etcdserver: invalid sort option"};
-inline constexpr ConstStatus kErrInvalidCompare{RpcCode::kInvalidArgument,
+inline constexpr ConstStatus kErrInvalidCompare{rpc::RpcCode::kInvalidArgument,
                                                 "etcdserver: invalid comparison in txn request"};
-inline constexpr ConstStatus kErrRequestTooLarge{RpcCode::kInvalidArgument,
+inline constexpr ConstStatus kErrRequestTooLarge{rpc::RpcCode::kInvalidArgument,
                                                  "etcdserver: request is too large"};
 inline constexpr ConstStatus kErrNotOneRequest{
-    RpcCode::kInvalidArgument, "etcdserver: this method takes exactly one request per call"};
-inline constexpr ConstStatus kErrLeaseTtlTooLarge{RpcCode::kOutOfRange,
+    rpc::RpcCode::kInvalidArgument, "etcdserver: this method takes exactly one request per call"};
+inline constexpr ConstStatus kErrLeaseTtlTooLarge{rpc::RpcCode::kOutOfRange,
                                                   "etcdserver: too large lease TTL"};
-inline constexpr ConstStatus kErrTooManyRequests{RpcCode::kResourceExhausted,
+inline constexpr ConstStatus kErrTooManyRequests{rpc::RpcCode::kResourceExhausted,
                                                  "etcdserver: too many requests"};
-inline constexpr ConstStatus kErrNoSpace{RpcCode::kResourceExhausted,
+inline constexpr ConstStatus kErrNoSpace{rpc::RpcCode::kResourceExhausted,
                                          "etcdserver: mvcc: database space exceeded"};
-inline constexpr ConstStatus kErrNoLeader{RpcCode::kUnavailable, "etcdserver: no leader"};
-inline constexpr ConstStatus kErrTimeout{RpcCode::kUnavailable, "etcdserver: request timed out"};
-inline constexpr ConstStatus kErrStopped{RpcCode::kUnavailable, "etcdserver: server stopped"};
-inline constexpr ConstStatus kErrNotLeader{RpcCode::kFailedPrecondition, "etcdserver: not leader"};
-inline constexpr ConstStatus kErrBadTransferee{RpcCode::kFailedPrecondition,
+inline constexpr ConstStatus kErrNoLeader{rpc::RpcCode::kUnavailable, "etcdserver: no leader"};
+inline constexpr ConstStatus kErrTimeout{rpc::RpcCode::kUnavailable,
+                                         "etcdserver: request timed out"};
+inline constexpr ConstStatus kErrStopped{rpc::RpcCode::kUnavailable, "etcdserver: server stopped"};
+inline constexpr ConstStatus kErrNotLeader{rpc::RpcCode::kFailedPrecondition,
+                                           "etcdserver: not leader"};
+inline constexpr ConstStatus kErrBadTransferee{rpc::RpcCode::kFailedPrecondition,
                                                "etcdserver: bad leader transferee"};
-inline constexpr ConstStatus kErrMemberNotFound{RpcCode::kNotFound, "etcdserver: member not found"};
-inline constexpr ConstStatus kErrMemberNotLearner{RpcCode::kFailedPrecondition,
+inline constexpr ConstStatus kErrMemberNotFound{rpc::RpcCode::kNotFound,
+                                                "etcdserver: member not found"};
+inline constexpr ConstStatus kErrMemberNotLearner{rpc::RpcCode::kFailedPrecondition,
                                                   "etcdserver: can only promote a learner member"};
 inline constexpr ConstStatus kErrTooFewMembers{
-    RpcCode::kFailedPrecondition,
+    rpc::RpcCode::kFailedPrecondition,
     "etcdserver: re-configuration failed due to not enough started members"};
 inline constexpr ConstStatus kErrLearnerNotReady{
-    RpcCode::kFailedPrecondition,
+    rpc::RpcCode::kFailedPrecondition,
     "etcdserver: can only promote a learner member which is in sync with leader"};
-inline constexpr ConstStatus kErrUnhealthy{RpcCode::kUnavailable, "etcdserver: unhealthy cluster"};
-inline constexpr ConstStatus kErrEmptyUser{RpcCode::kInvalidArgument,
+inline constexpr ConstStatus kErrUnhealthy{rpc::RpcCode::kUnavailable,
+                                           "etcdserver: unhealthy cluster"};
+inline constexpr ConstStatus kErrEmptyUser{rpc::RpcCode::kInvalidArgument,
                                            "etcdserver: user name is empty"};
-inline constexpr ConstStatus kErrEmptyRole{RpcCode::kInvalidArgument,
+inline constexpr ConstStatus kErrEmptyRole{rpc::RpcCode::kInvalidArgument,
                                            "etcdserver: role name is empty"};
-inline constexpr ConstStatus kErrDenied{RpcCode::kPermissionDenied,
+inline constexpr ConstStatus kErrDenied{rpc::RpcCode::kPermissionDenied,
                                         "etcdserver: permission denied"};
 inline constexpr ConstStatus kErrAuthFailed{
-    RpcCode::kInvalidArgument, "etcdserver: authentication failed, invalid user ID or password"};
+    rpc::RpcCode::kInvalidArgument,
+    "etcdserver: authentication failed, invalid user ID or password"};
 inline constexpr ConstStatus kErrNoPasswordUser{
-    RpcCode::kUnknown, "auth: authentication failed, password was given for no password user"};
-inline constexpr ConstStatus kErrAuthNotEnabled{RpcCode::kFailedPrecondition,
+    rpc::RpcCode::kUnknown, "auth: authentication failed, password was given for no password user"};
+inline constexpr ConstStatus kErrAuthNotEnabled{rpc::RpcCode::kFailedPrecondition,
                                                 "etcdserver: authentication is not enabled"};
-inline constexpr ConstStatus kErrNoPermissionGiven{RpcCode::kInvalidArgument,
+inline constexpr ConstStatus kErrNoPermissionGiven{rpc::RpcCode::kInvalidArgument,
                                                    "etcdserver: permission not given"};
 
 // Maps kNone to OK.
-RpcStatus StatusOf(etcd::TxnError error);
+rpc::RpcStatus StatusOf(etcd::TxnError error);
 // Maps kNone to OK.
-RpcStatus StatusOf(Access::Denial denial);
+rpc::RpcStatus StatusOf(Access::Denial denial);
 // Maps kDone to OK.
-RpcStatus EtcdStatusOf(CommandStatus status);
+rpc::RpcStatus EtcdStatusOf(CommandStatus status);
 // For disk and engine errors.
-RpcStatus EtcdStatusOf(const Error& error);
+rpc::RpcStatus EtcdStatusOf(const Error& error);
 // For etcd features that Firn lacks. `what` should suggest an alternative.
-RpcStatus NotImplemented(const char* what);
+rpc::RpcStatus NotImplemented(const char* what);
 
 }  // namespace firn::server

@@ -40,7 +40,7 @@ void WriteServerMetrics(MetricsText& out, const EtcdMetricsSources& from,
   out.Gauge("etcd_server_is_leader", "1 if this member is the leader.")
       .Add(status.raft.role == RaftRole::kLeader);
   out.Gauge("etcd_server_is_learner", "1 if this member is a learner.")
-      .Add(IsLearner(status, from.node.id()));
+      .Add(cluster::IsLearner(status, from.node.id()));
   out.Counter("etcd_server_leader_changes_seen_total", "Terms in which a leader was seen.")
       .Add(measured.Sum(kLeaderChanges));
   out.Gauge("etcd_server_proposals_committed_total", "Last entry known to be committed.")
@@ -85,7 +85,7 @@ void WriteStoreMetrics(MetricsText& out, const EtcdMetricsSources& from) {
   out.Gauge("etcd_debugging_auth_revision", "Revision of users and roles.")
       .Add(now.state.auth_revision);
 
-  const auto calls = [&from](std::string_view path) -> const CallMetrics& {
+  const auto calls = [&from](std::string_view path) -> const rpc::CallMetrics& {
     const auto& methods = from.methods.methods();
     const auto found =
         std::ranges::find(methods, path, [](const BoundMethod& each) { return each.row.path; });
@@ -93,7 +93,7 @@ void WriteStoreMetrics(MetricsText& out, const EtcdMetricsSources& from) {
     return *found->metrics;
   };
   const auto served = [&calls](std::string_view path) {
-    return calls(path).EndedWith(RpcCode::kOk);
+    return calls(path).EndedWith(rpc::RpcCode::kOk);
   };
   out.Counter("etcd_mvcc_put_total", "Puts applied.").Add(measured.Sum(kPuts));
   out.Counter("etcd_mvcc_delete_total", "Deletes applied.").Add(measured.Sum(kDeletes));
@@ -108,11 +108,11 @@ void WriteStoreMetrics(MetricsText& out, const EtcdMetricsSources& from) {
   out.Counter("etcd_debugging_server_lease_expired_total", "Leases expired.")
       .Add(measured.Sum(kLeasesExpired));
   out.Counter("etcd_debugging_lease_renewed_total", "Lease renewals served.")
-      .Add(calls("/etcdserverpb.Lease/LeaseKeepAlive").Sum(CallMetrics::Counter::kSent));
-  const CallMetrics& watches = calls("/etcdserverpb.Watch/Watch");
+      .Add(calls("/etcdserverpb.Lease/LeaseKeepAlive").Sum(rpc::CallMetrics::Counter::kSent));
+  const rpc::CallMetrics& watches = calls("/etcdserverpb.Watch/Watch");
   const std::uint64_t ended = watches.latency().count();
   out.Gauge("etcd_debugging_mvcc_watch_stream_total", "Open watch streams.")
-      .Add(std::max(watches.Sum(CallMetrics::Counter::kStarted), ended) - ended);
+      .Add(std::max(watches.Sum(rpc::CallMetrics::Counter::kStarted), ended) - ended);
   out.Gauge("etcd_debugging_mvcc_watcher_total", "Active watches.").Add(from.hub.watcher_count());
 }
 
@@ -162,8 +162,8 @@ std::string GrpcLabelsOf(const Method& method) {
 
 // Lists every series from the start, so that the first failure shows up as an increase.
 void WriteGrpcMetrics(MetricsText& out, const MethodTable& methods) {
-  using enum CallMetrics::Counter;
-  constexpr std::array<const char*, CallMetrics::kCodeCount> kCodes = {
+  using enum rpc::CallMetrics::Counter;
+  constexpr std::array<const char*, rpc::CallMetrics::kCodeCount> kCodes = {
       "OK",       "Canceled",       "Unknown",          "InvalidArgument",   "DeadlineExceeded",
       "NotFound", "AlreadyExists",  "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
       "Aborted",  "OutOfRange",     "Unimplemented",    "Internal",          "Unavailable",
@@ -174,13 +174,13 @@ void WriteGrpcMetrics(MetricsText& out, const MethodTable& methods) {
   for (const BoundMethod& method : methods.methods()) {
     const std::string labels = GrpcLabelsOf(method.row);
     for (std::size_t code = 0; code < kCodes.size(); ++code) {
-      out.Add(method.metrics->EndedWith(static_cast<RpcCode>(code)),
+      out.Add(method.metrics->EndedWith(static_cast<rpc::RpcCode>(code)),
               MetricLabel("grpc_code", kCodes[code]) + "," + labels);
     }
     received += method.metrics->Sum(kReceivedBytes);
     sent += method.metrics->Sum(kSentBytes);
   }
-  const auto add_each = [&](CallMetrics::Counter counter) {
+  const auto add_each = [&](rpc::CallMetrics::Counter counter) {
     for (const BoundMethod& method : methods.methods()) {
       out.Add(method.metrics->Sum(counter), GrpcLabelsOf(method.row));
     }

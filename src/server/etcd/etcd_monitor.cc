@@ -17,12 +17,12 @@ namespace firn::server {
 
 namespace {
 
-HttpResponse PlainResponse(int status, std::string body) {
+rpc::HttpResponse PlainResponse(int status, std::string body) {
   return {.status = status, .type = "text/plain; charset=utf-8", .body = std::move(body)};
 }
 
 // `parameter` is "name=value", or "name" for any value.
-bool HasQueryParameter(const HttpRequest& request, const std::string& parameter) {
+bool HasQueryParameter(const rpc::HttpRequest& request, const std::string& parameter) {
   std::istringstream query(request.query);
   for (std::string each; std::getline(query, each, '&');) {
     if (each == parameter || each.starts_with(parameter + "=")) {
@@ -50,8 +50,8 @@ void ProbeQuorum(const EtcdMonitor::Setup& setup,
   }
 }
 
-void ServeHealth(const EtcdMonitor::Setup& setup, const HttpRequest& request,
-                 const std::shared_ptr<ResponseWriter>& writer) {
+void ServeHealth(const EtcdMonitor::Setup& setup, const rpc::HttpRequest& request,
+                 const std::shared_ptr<rpc::ResponseWriter>& writer) {
   const auto send = [writer](const std::string& reason) {
     const JsonObject body = {{"health", reason.empty() ? "true" : "false"}, {"reason", reason}};
     writer->Send({.status = reason.empty() ? 200 : 503, .body = body.Text()});
@@ -80,13 +80,14 @@ HealthChecks RunLocalChecks(const EtcdMonitor::Setup& setup, bool is_readiness) 
     const bool is_corrupt = std::ranges::any_of(
         NamedAlarms(setup.node), [](const auto& alarm) { return alarm.first == "CORRUPT"; });
     checks["data_corruption"] = is_corrupt ? "alarm activated: CORRUPT" : "";
-    checks["non_learner"] = IsLearner(status, setup.node.id()) ? "not supported for learner" : "";
+    checks["non_learner"] =
+        cluster::IsLearner(status, setup.node.id()) ? "not supported for learner" : "";
     checks.try_emplace(kQuorumCheck);  // The caller runs it if it is selected.
   }
   return checks;
 }
 
-HttpResponse FormatChecks(const HealthChecks& checks, bool is_verbose) {
+rpc::HttpResponse FormatChecks(const HealthChecks& checks, bool is_verbose) {
   std::string lines;
   bool is_healthy = true;
   for (const auto& [name, reason] : checks) {
@@ -99,8 +100,8 @@ HttpResponse FormatChecks(const HealthChecks& checks, bool is_verbose) {
 }
 
 // Serves /livez, /readyz and their single checks. Returns false for any other path.
-bool ServeChecks(const EtcdMonitor::Setup& setup, const HttpRequest& request,
-                 const std::shared_ptr<ResponseWriter>& writer) {
+bool ServeChecks(const EtcdMonitor::Setup& setup, const rpc::HttpRequest& request,
+                 const std::shared_ptr<rpc::ResponseWriter>& writer) {
   const bool is_readiness = request.path.starts_with("/readyz");
   const std::string root = is_readiness ? "/readyz" : "/livez";
   HealthChecks checks = RunLocalChecks(setup, is_readiness);
@@ -125,21 +126,22 @@ bool ServeChecks(const EtcdMonitor::Setup& setup, const HttpRequest& request,
 
 }  // namespace
 
-void EtcdMonitor::Handle(HttpRequest request, const std::shared_ptr<ResponseWriter>& writer) {
+void EtcdMonitor::Handle(rpc::HttpRequest request,
+                         const std::shared_ptr<rpc::ResponseWriter>& writer) {
   // A client that hangs up leaves its request in the queue.
   constexpr std::size_t kQueuedMax = 1'024;
   OwnedLane& lane = request.path == "/metrics" ? scrapes_ : probes_;
-  HttpRequest line{.method = std::move(request.method),
-                   .path = std::move(request.path),
-                   .query = std::move(request.query)};
+  rpc::HttpRequest line{.method = std::move(request.method),
+                        .path = std::move(request.path),
+                        .query = std::move(request.query)};
   if (!lane.TrySubmit(kQueuedMax,
                       [this, line = std::move(line), writer] { Respond(line, writer); })) {
     writer->Send(PlainResponse(429, "too many monitoring requests are queued: retry later\n"));
   }
 }
 
-void EtcdMonitor::Respond(const HttpRequest& request,
-                          const std::shared_ptr<ResponseWriter>& writer) const {
+void EtcdMonitor::Respond(const rpc::HttpRequest& request,
+                          const std::shared_ptr<rpc::ResponseWriter>& writer) const {
   constexpr std::array<std::string_view, 5> kRoots = {"/metrics", "/version", "/health", "/livez",
                                                       "/readyz"};
   const std::string& path = request.path;

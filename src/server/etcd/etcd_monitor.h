@@ -31,10 +31,11 @@ class EtcdMonitor {
   explicit EtcdMonitor(Setup setup) : setup_(std::move(setup)) {}
 
   // Thread-safe. Does not block.
-  void Handle(HttpRequest request, const std::shared_ptr<ResponseWriter>& writer);
+  void Handle(rpc::HttpRequest request, const std::shared_ptr<rpc::ResponseWriter>& writer);
 
  private:
-  void Respond(const HttpRequest& request, const std::shared_ptr<ResponseWriter>& writer) const;
+  void Respond(const rpc::HttpRequest& request,
+               const std::shared_ptr<rpc::ResponseWriter>& writer) const;
 
   const Setup setup_;
   // Separate lanes, so that neither calls nor scrapes can starve the probes.

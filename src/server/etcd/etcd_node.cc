@@ -81,7 +81,8 @@ class Submission : public std::enable_shared_from_this<Submission> {
 // Fails a write that exceeds the quota, once its client can see the alarm.
 void EtcdNode::RaiseNoSpace(TaskRunner& runner, std::uint64_t auth_revision,
                             std::function<void(const EtcdOutcome&)> then) {
-  Log(LogLevel::kWarning, "etcd quota exceeded: raising the NOSPACE alarm",
+  net::Log(
+      net::LogLevel::kWarning, "etcd quota exceeded: raising the NOSPACE alarm",
       {{"quota", std::to_string(setup_.limits.etcd_quota_bytes)},
        {"advice", "compact and defragment, or raise the quota, then run `etcdctl alarm disarm`"}});
   const etcd::Alarm alarm{.member = id().value, .type = etcd::Alarm::Type::kNoSpace};
@@ -113,7 +114,7 @@ void EtcdNode::Submit(TaskRunner& runner, const etcd::Command& command, std::uin
   }
   if (const std::size_t longest = etcd::LongestStoredKey(command);
       longest > etcd::kEtcdKeyBytesMax) {
-    return then({.status = {RpcCode::kInvalidArgument,
+    return then({.status = {rpc::RpcCode::kInvalidArgument,
                             "etcdserver: a key or name of " + std::to_string(longest) +
                                 " bytes is too long: use at most " +
                                 std::to_string(etcd::kEtcdKeyBytesMax)}});
@@ -163,7 +164,7 @@ void EtcdNode::AwaitLinearizable(CallContext& call, std::function<void()> then) 
 }
 
 void EtcdNode::ReadAndEnd(CallContext& call, etcdserverpb::ResponseHeader& header,
-                          std::function<RpcStatus()> read) const {
+                          std::function<rpc::RpcStatus()> read) const {
   AwaitLinearizable(call, [this, &call, &header, read = std::move(read)] {
     setup_.workers.Submit([this, &call, &header, read] {
       FillHeader(header);
@@ -197,7 +198,7 @@ void EtcdNode::AskLease(const etcd::AskLease& question,
 std::vector<etcd::Alarm> EtcdNode::ActiveAlarms() const {
   std::vector<etcd::Alarm> alarms = setup_.replica.etcd().state.alarms;
   const etcd::Alarm full_disk{.member = id().value, .type = etcd::Alarm::Type::kNoSpace};
-  if (IsDiskFull(setup_.replica.Status()) && std::ranges::count(alarms, full_disk) == 0) {
+  if (cluster::IsDiskFull(setup_.replica.Status()) && std::ranges::count(alarms, full_disk) == 0) {
     alarms.push_back(full_disk);
   }
   return alarms;

@@ -27,7 +27,7 @@
 namespace firn::server {
 
 struct EtcdOutcome {
-  RpcStatus status;          // Covers both replication failures and `result.error`.
+  rpc::RpcStatus status;     // Covers both replication failures and `result.error`.
   etcd::TxnResult result{};  // Set if this node has applied the command.
 };
 
@@ -71,7 +71,7 @@ class EtcdNode {
   void AwaitLinearizable(CallContext& call, std::function<void()> then) const;
   // As above, then runs `read` on a worker and ends the call with its status.
   void ReadAndEnd(CallContext& call, etcdserverpb::ResponseHeader& header,
-                  std::function<RpcStatus()> read) const;
+                  std::function<rpc::RpcStatus()> read) const;
 
   // Calls `then` on the call's thread after a linearizable read, or without one if there is no
   // quorum.

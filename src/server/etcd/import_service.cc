@@ -21,12 +21,13 @@ void AnswerImport(EtcdImportService& service, CallContext& call, const v1::Impor
                   v1::ImportResponse& response) {
   const Result<etcd::Request> decoded = etcd::DecodeRequest(request.command());
   if (!decoded || !IsImportCommand(decoded->command)) {
-    return call.End({RpcCode::kInvalidArgument, "invalid import command: use `firn etcd import`"});
+    return call.End(
+        {rpc::RpcCode::kInvalidArgument, "invalid import command: use `firn etcd import`"});
   }
   service.node.Submit(call, decoded->command, [&call, &response](const EtcdOutcome& outcome) {
     if (outcome.result.error != etcd::TxnError::kNone) {
       response.set_refusal(outcome.status.message);
-      return call.End(RpcStatus{});
+      return call.End(rpc::RpcStatus{});
     }
     call.End(outcome.status);
   });

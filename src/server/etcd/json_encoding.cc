@@ -10,22 +10,22 @@
 
 namespace firn::server {
 
-int HttpStatusOf(RpcCode code) {
+int HttpStatusOf(rpc::RpcCode code) {
   switch (code) {
-    case RpcCode::kOk: return 200;
-    case RpcCode::kInvalidArgument:
-    case RpcCode::kFailedPrecondition:
-    case RpcCode::kOutOfRange: return 400;
-    case RpcCode::kUnauthenticated: return 401;
-    case RpcCode::kPermissionDenied: return 403;
-    case RpcCode::kNotFound: return 404;
-    case RpcCode::kCancelled: return 499;
-    case RpcCode::kAlreadyExists:
-    case RpcCode::kAborted: return 409;
-    case RpcCode::kResourceExhausted: return 429;
-    case RpcCode::kUnimplemented: return 501;
-    case RpcCode::kUnavailable: return 503;
-    case RpcCode::kDeadlineExceeded: return 504;
+    case rpc::RpcCode::kOk: return 200;
+    case rpc::RpcCode::kInvalidArgument:
+    case rpc::RpcCode::kFailedPrecondition:
+    case rpc::RpcCode::kOutOfRange: return 400;
+    case rpc::RpcCode::kUnauthenticated: return 401;
+    case rpc::RpcCode::kPermissionDenied: return 403;
+    case rpc::RpcCode::kNotFound: return 404;
+    case rpc::RpcCode::kCancelled: return 499;
+    case rpc::RpcCode::kAlreadyExists:
+    case rpc::RpcCode::kAborted: return 409;
+    case rpc::RpcCode::kResourceExhausted: return 429;
+    case rpc::RpcCode::kUnimplemented: return 501;
+    case rpc::RpcCode::kUnavailable: return 503;
+    case rpc::RpcCode::kDeadlineExceeded: return 504;
     default: return 500;
   }
 }
@@ -38,19 +38,20 @@ std::string ToJson(const google::protobuf::Message& message) {
   return json;
 }
 
-RpcStatus FromJson(std::string_view json, google::protobuf::Message& message) {
+rpc::RpcStatus FromJson(std::string_view json, google::protobuf::Message& message) {
   if (text::Trim(json).empty()) {
-    return RpcStatus{};
+    return rpc::RpcStatus{};
   }
   google::protobuf::util::JsonParseOptions options;
   options.ignore_unknown_fields = true;  // As etcd does: a client may be newer.
   const auto parsed =
       google::protobuf::util::JsonStringToMessage({json.data(), json.size()}, &message, options);
-  return parsed.ok() ? RpcStatus{}
-                     : RpcStatus{RpcCode::kInvalidArgument, std::string(parsed.message())};
+  return parsed.ok()
+             ? rpc::RpcStatus{}
+             : rpc::RpcStatus{rpc::RpcCode::kInvalidArgument, std::string(parsed.message())};
 }
 
-HttpResponse JsonFailure(const RpcStatus& status) {
+rpc::HttpResponse JsonFailure(const rpc::RpcStatus& status) {
   return {.status = HttpStatusOf(status.code),
           .body = JsonObject{{"error", status.message},
                              {"message", status.message},
@@ -58,7 +59,7 @@ HttpResponse JsonFailure(const RpcStatus& status) {
                       .Text()};
 }
 
-std::string StreamFailure(const RpcStatus& status) {
+std::string StreamFailure(const rpc::RpcStatus& status) {
   const JsonObject error = {{"code", static_cast<int>(status.code)},
                             {"message", status.message},
                             {"grpc_code", static_cast<int>(status.code)},

@@ -40,8 +40,8 @@ const BoundMethod* FindByPath(const MethodTable& methods, std::string_view path)
 template <typename Interface>
 class JsonGateway::Call : public Interface {
  public:
-  Call(JsonGateway& gateway, const BoundMethod& method, HttpRequest request,
-       std::shared_ptr<ResponseWriter> writer)
+  Call(JsonGateway& gateway, const BoundMethod& method, rpc::HttpRequest request,
+       std::shared_ptr<rpc::ResponseWriter> writer)
       : Interface(method),
         gateway_(gateway),
         http_(std::move(request)),
@@ -73,37 +73,37 @@ class JsonGateway::Call : public Interface {
  protected:
   // Checks the caller of a large body, counts the fields and charges them to the budget. Calls
   // `then` on a thread of the gateway, with OK if the body may be parsed. `then` must own the call.
-  void AdmitBody(const std::function<void(const RpcStatus&)>& then) {
-    if (http_.body.size() <= kAnonymousMessageBytesMax) {
+  void AdmitBody(const std::function<void(const rpc::RpcStatus&)>& then) {
+    if (http_.body.size() <= rpc::kAnonymousMessageBytesMax) {
       return then(ChargeFields());
     }
     this->method().AdmitLargeMessage(
-        GetCredentials(), false, [this, then](const RpcStatus& status) {
+        GetCredentials(), false, [this, then](const rpc::RpcStatus& status) {
           gateway_.lane_.Submit(
               [this, then, status] { then(status.ok() ? ChargeFields() : status); });
         });
   }
 
   JsonGateway& gateway_;
-  const HttpRequest http_;
-  const std::shared_ptr<ResponseWriter> writer_;
-  CallMetrics& metrics_ = *this->method().metrics;
+  const rpc::HttpRequest http_;
+  const std::shared_ptr<rpc::ResponseWriter> writer_;
+  rpc::CallMetrics& metrics_ = *this->method().metrics;
   const std::chrono::nanoseconds started_at_ = this->method().counts->Now();
 
  private:
-  RpcStatus ChargeFields() {
+  rpc::RpcStatus ChargeFields() {
     if (http_.charge == nullptr) {
       return {};
     }
-    const FieldCount count = CountJsonFields(
+    const rpc::FieldCount count = rpc::CountJsonFields(
         http_.body,
         {.list = this->method().list_limit, .budget_bytes = http_.charge->budget_bytes()});
     if (!count.status.ok()) {
       return count.status;
     }
     const std::size_t decoded = http_.body.size() / 4 * 3;  // From base64.
-    return http_.charge->Resize(http_.body.size() + decoded + count.fields * kParsedFieldBytes)
-               ? RpcStatus{}
+    return http_.charge->Resize(http_.body.size() + decoded + count.fields * rpc::kParsedFieldBytes)
+               ? rpc::RpcStatus{}
                : kErrTooManyRequests;
   }
 };
@@ -117,24 +117,25 @@ class JsonGateway::Unary final : public Call<CallContext>,
   void Begin() { AdmitBody(std::bind_front(&Unary::Answer, shared_from_this())); }
 
   void Post(std::function<void()> task) override { gateway_.lane_.Submit(std::move(task)); }
-  void End(const RpcStatus& status) override {
+  void End(const rpc::RpcStatus& status) override {
     RecordEnd(status, method().counts->Now() - started_at_);
     gateway_.lane_.Submit([self = std::exchange(until_end_, nullptr), status] {
       if (status.ok()) {
         self->metrics_.NoteSent(self->exchange_->response().ByteSizeLong());
       }
       self->metrics_.NoteEnded(status.code, self->started_at_);
-      self->writer_->Send(status.ok() ? HttpResponse{.body = ToJson(self->exchange_->response())}
-                                      : JsonFailure(status));
+      self->writer_->Send(status.ok()
+                              ? rpc::HttpResponse{.body = ToJson(self->exchange_->response())}
+                              : JsonFailure(status));
     });
   }
 
  private:
   Exchange& exchange() override { return *exchange_; }
 
-  void Answer(const RpcStatus& admission) {
-    if (const RpcStatus parsed =
-            admission.ok() ? FromJson(http_.body, exchange_->request()) : RpcStatus{};
+  void Answer(const rpc::RpcStatus& admission) {
+    if (const rpc::RpcStatus parsed =
+            admission.ok() ? FromJson(http_.body, exchange_->request()) : rpc::RpcStatus{};
         !parsed.ok()) {
       return writer_->Send(JsonFailure(parsed));
     }
@@ -161,8 +162,8 @@ class JsonGateway::Stream final : public Call<IncomingCall>,
   void Begin() { AdmitBody(std::bind_front(&Stream::Open, shared_from_this())); }
 
  private:
-  void Open(const RpcStatus& admission) {
-    if (const RpcStatus parsed = admission.ok() ? ParseRequests() : admission; !parsed.ok()) {
+  void Open(const rpc::RpcStatus& admission) {
+    if (const rpc::RpcStatus parsed = admission.ok() ? ParseRequests() : admission; !parsed.ok()) {
       return writer_->Send(JsonFailure(parsed));
     }
     metrics_.NoteStarted();
@@ -174,14 +175,14 @@ class JsonGateway::Stream final : public Call<IncomingCall>,
     Run();
   }
 
-  RpcStatus ParseRequests() {
+  rpc::RpcStatus ParseRequests() {
     for (std::string_view rest = http_.body; !rest.empty();) {
       const std::string_view object = TakeObject(rest);
       if (object.find('{') == std::string_view::npos) {
         continue;  // Trailing text after the last object.
       }
       requests_.emplace_back(method().row.handler.request().New());
-      if (RpcStatus parsed = FromJson(object, *requests_.back()); !parsed.ok()) {
+      if (rpc::RpcStatus parsed = FromJson(object, *requests_.back()); !parsed.ok()) {
         return parsed;
       }
     }
@@ -198,7 +199,7 @@ class JsonGateway::Stream final : public Call<IncomingCall>,
     while (!requests_.empty() && !queue.is_full && outbox_->HasRoom()) {
       const std::size_t bytes = requests_.front()->ByteSizeLong();
       metrics_.NoteReceived(bytes);
-      stream_->Receive(std::move(requests_.front()), bytes + kParsedFieldBytes);
+      stream_->Receive(std::move(requests_.front()), bytes + rpc::kParsedFieldBytes);
       requests_.pop_front();
       if (requests_.empty()) {
         stream_->ReceiveEnd();
@@ -268,13 +269,13 @@ class JsonGateway::Stream final : public Call<IncomingCall>,
   void SendOne(std::string json) {
     if (method().row.handler.type == RpcType::kUnary) {
       writer_->Send({.body = std::move(json)});
-      return Leave(RpcCode::kOk);
+      return Leave(rpc::RpcCode::kOk);
     }
-    BeginResponse(RpcCode::kOk);
+    BeginResponse(rpc::RpcCode::kOk);
     writer_->Write("{\"result\":" + json + "}\n");
   }
 
-  void End(const RpcStatus& status) {
+  void End(const rpc::RpcStatus& status) {
     if (method().row.handler.type == RpcType::kUnary) {
       writer_->Send(JsonFailure(status));
     } else {
@@ -282,17 +283,17 @@ class JsonGateway::Stream final : public Call<IncomingCall>,
       writer_->Write(status.ok() ? "" : StreamFailure(status));
       writer_->End();
     }
-    Leave(is_cancelled_ ? RpcCode::kCancelled : status.code);
+    Leave(is_cancelled_ ? rpc::RpcCode::kCancelled : status.code);
   }
 
   // The first message or error decides the HTTP status.
-  void BeginResponse(RpcCode code) {
+  void BeginResponse(rpc::RpcCode code) {
     if (!std::exchange(has_begun_, true)) {
       writer_->Begin({.status = HttpStatusOf(code)});
     }
   }
 
-  void Leave(RpcCode code) {
+  void Leave(rpc::RpcCode code) {
     metrics_.NoteEnded(code, started_at_);
     has_ended_ = true;
     if (stream_ != nullptr) {
@@ -324,24 +325,24 @@ JsonGateway::~JsonGateway() {
   }
 }
 
-void JsonGateway::Handle(HttpRequest request, std::shared_ptr<ResponseWriter> writer) {
+void JsonGateway::Handle(rpc::HttpRequest request, std::shared_ptr<rpc::ResponseWriter> writer) {
   const BoundMethod* method = FindByPath(methods_, request.path);
   if (method == nullptr) {
-    return writer->Send(JsonFailure({RpcCode::kNotFound, "Not Found"}));
+    return writer->Send(JsonFailure({rpc::RpcCode::kNotFound, "Not Found"}));
   }
   if (request.method != "POST" && request.method != "PUT" && request.method != "DELETE") {
-    return writer->Send(JsonFailure({RpcCode::kUnimplemented, "Method Not Allowed"}));
+    return writer->Send(JsonFailure({rpc::RpcCode::kUnimplemented, "Method Not Allowed"}));
   }
-  if (IsFromAnotherOrigin(request)) {
+  if (rpc::IsFromAnotherOrigin(request)) {
     return writer->Send(
-        JsonFailure({RpcCode::kPermissionDenied,
+        JsonFailure({rpc::RpcCode::kPermissionDenied,
                      "permission denied: the request comes from a web page on another origin; "
                      "serve the page from this address or use a non-browser client"}));
   }
   gate_.Enter([this, method, request = std::move(request),
                writer = std::move(writer)](bool is_admitted) mutable {
     if (!is_admitted) {
-      return writer->Send(JsonFailure({RpcCode::kUnavailable, kNotCaughtUp}));
+      return writer->Send(JsonFailure({rpc::RpcCode::kUnavailable, kNotCaughtUp}));
     }
     if (method->row.handler.new_stream != nullptr) {
       lane_.Submit(std::bind_front(

@@ -27,7 +27,7 @@ class JsonGateway {
   ~JsonGateway();
 
   // Does not block: other threads do the work.
-  void Handle(HttpRequest request, std::shared_ptr<ResponseWriter> writer);
+  void Handle(rpc::HttpRequest request, std::shared_ptr<rpc::ResponseWriter> writer);
 
  private:
   template <typename Interface>

@@ -91,7 +91,7 @@ bool IsWriteOrSerializable(const google::protobuf::Message& request) {
   return !IsReadOnly(txn) || IsSerializable(txn);
 }
 
-ListLimit TxnListLimit(const Limits& limits) {
+rpc::ListLimit TxnListLimit(const Limits& limits) {
   return {.length_max = static_cast<std::size_t>(limits.etcd_operations_max),
           .refusal = kErrTooManyOperations};
 }
@@ -138,14 +138,14 @@ template <typename Response>
 void BuildAndEnd(EtcdKvService& service, CallContext& call, KvCall kind, Response& response,
                  std::function<Result<void>(ReadTier)> build) {
   if (call.IsAbandoned()) {
-    return call.End({RpcCode::kCancelled});
+    return call.End({rpc::RpcCode::kCancelled});
   }
   const auto end = [&call, &response, kind](const Result<void>& built) {
     if (kind == KvCall::kRead && call.NeedsRestart()) {
       response.Clear();
       return call.Post([&call] { call.Restart(); });
     }
-    call.End(built ? RpcStatus{} : StatusOfRead(built.error()));
+    call.End(built ? rpc::RpcStatus{} : StatusOfRead(built.error()));
   };
   const Result<void> built = build(ReadTier::kMemory);
   if (built || built.error().code != ErrorCode::kBusy) {
@@ -194,7 +194,7 @@ void ReadTxn(EtcdKvService& service, CallContext& call, const etcdserverpb::TxnR
       return call.End(EtcdStatusOf(built.error()));
     }
     service.node.FillHeader(*response.mutable_header(), state.revision);
-    call.End(RpcStatus{});
+    call.End(rpc::RpcStatus{});
   });
 }
 
@@ -240,7 +240,7 @@ void Write(EtcdKvService& service, CallContext& call, const Request& request, Re
 template <typename Request, typename Response>
 void AnswerWrite(EtcdKvService& service, CallContext& call, const Request& request,
                  Response& response) {
-  if (const RpcStatus status = ValidateRequest(request); !status.ok()) {
+  if (const rpc::RpcStatus status = ValidateRequest(request); !status.ok()) {
     return call.End(status);
   }
   etcd::Txn txn;
@@ -250,7 +250,7 @@ void AnswerWrite(EtcdKvService& service, CallContext& call, const Request& reque
 
 void AnswerRange(EtcdKvService& service, CallContext& call,
                  const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse& response) {
-  if (const RpcStatus status = ValidateRequest(request); !status.ok()) {
+  if (const rpc::RpcStatus status = ValidateRequest(request); !status.ok()) {
     return call.End(status);
   }
   AwaitReadable(service, call, request.serializable(), [&service, &call, &request, &response] {
@@ -269,7 +269,7 @@ void AnswerRange(EtcdKvService& service, CallContext& call,
 void AnswerTxn(EtcdKvService& service, CallContext& call, const etcdserverpb::TxnRequest& request,
                etcdserverpb::TxnResponse& response) {
   const int operations_max = service.limits.etcd_operations_max;
-  if (const RpcStatus status = ValidateRequest(request, operations_max); !status.ok()) {
+  if (const rpc::RpcStatus status = ValidateRequest(request, operations_max); !status.ok()) {
     return call.End(status);
   }
   if (IsReadOnly(request)) {

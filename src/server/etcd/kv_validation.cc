@@ -20,9 +20,9 @@ namespace {
 using etcdserverpb::RequestOp;
 using etcdserverpb::TxnRequest;
 
-RpcStatus ValidateTxn(const TxnRequest& request, int operations_max);
+rpc::RpcStatus ValidateTxn(const TxnRequest& request, int operations_max);
 
-RpcStatus ValidateOperation(const RequestOp& operation, int operations_max) {
+rpc::RpcStatus ValidateOperation(const RequestOp& operation, int operations_max) {
   switch (operation.request_case()) {
     case RequestOp::kRequestRange: return ValidateRequest(operation.request_range());
     case RequestOp::kRequestPut: return ValidateRequest(operation.request_put());
@@ -33,7 +33,7 @@ RpcStatus ValidateOperation(const RequestOp& operation, int operations_max) {
   return StatusOf(etcd::TxnError::kKeyNotFound);
 }
 
-RpcStatus ValidateTxn(const TxnRequest& request, int operations_max) {
+rpc::RpcStatus ValidateTxn(const TxnRequest& request, int operations_max) {
   const int count =
       std::max({request.compare_size(), request.success_size(), request.failure_size()});
   if (count > operations_max) {
@@ -50,12 +50,13 @@ RpcStatus ValidateTxn(const TxnRequest& request, int operations_max) {
   }
   for (const auto* operations : {&request.success(), &request.failure()}) {
     for (const RequestOp& operation : *operations) {
-      if (RpcStatus status = ValidateOperation(operation, operations_max - count); !status.ok()) {
+      if (rpc::RpcStatus status = ValidateOperation(operation, operations_max - count);
+          !status.ok()) {
         return status;
       }
     }
   }
-  return RpcStatus{};
+  return rpc::RpcStatus{};
 }
 
 // Deleted keys, as disjoint ranges. As in etcd, unbounded ranges are ignored, so a transaction may
@@ -142,7 +143,7 @@ bool Collect(const Operations& operations, WrittenKeys& written) {
 
 }  // namespace
 
-RpcStatus ValidateRequest(const etcdserverpb::RangeRequest& request) {
+rpc::RpcStatus ValidateRequest(const etcdserverpb::RangeRequest& request) {
   if (request.key().empty()) {
     return kErrEmptyKey;
   }
@@ -150,10 +151,10 @@ RpcStatus ValidateRequest(const etcdserverpb::RangeRequest& request) {
       !etcdserverpb::RangeRequest::SortTarget_IsValid(request.sort_target())) {
     return kErrInvalidSort;
   }
-  return RpcStatus{};
+  return rpc::RpcStatus{};
 }
 
-RpcStatus ValidateRequest(const etcdserverpb::PutRequest& request) {
+rpc::RpcStatus ValidateRequest(const etcdserverpb::PutRequest& request) {
   if (request.key().empty()) {
     return kErrEmptyKey;
   }
@@ -163,21 +164,21 @@ RpcStatus ValidateRequest(const etcdserverpb::PutRequest& request) {
   if (request.ignore_lease() && request.lease() != 0) {
     return kErrLeaseProvided;
   }
-  return RpcStatus{};
+  return rpc::RpcStatus{};
 }
 
-RpcStatus ValidateRequest(const etcdserverpb::DeleteRangeRequest& request) {
-  return request.key().empty() ? kErrEmptyKey : RpcStatus{};
+rpc::RpcStatus ValidateRequest(const etcdserverpb::DeleteRangeRequest& request) {
+  return request.key().empty() ? kErrEmptyKey : rpc::RpcStatus{};
 }
 
-RpcStatus ValidateRequest(const etcdserverpb::TxnRequest& request, int operations_max) {
-  if (RpcStatus status = ValidateTxn(request, operations_max); !status.ok()) {
+rpc::RpcStatus ValidateRequest(const etcdserverpb::TxnRequest& request, int operations_max) {
+  if (rpc::RpcStatus status = ValidateTxn(request, operations_max); !status.ok()) {
     return status;
   }
   WrittenKeys success;
   WrittenKeys failure;
   return Collect(request.success(), success) && Collect(request.failure(), failure)
-             ? RpcStatus{}
+             ? rpc::RpcStatus{}
              : kErrDuplicateKey;
 }
 

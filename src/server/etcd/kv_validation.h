@@ -9,10 +9,10 @@
 
 namespace firn::server {
 
-RpcStatus ValidateRequest(const etcdserverpb::RangeRequest& request);
-RpcStatus ValidateRequest(const etcdserverpb::PutRequest& request);
-RpcStatus ValidateRequest(const etcdserverpb::DeleteRangeRequest& request);
+rpc::RpcStatus ValidateRequest(const etcdserverpb::RangeRequest& request);
+rpc::RpcStatus ValidateRequest(const etcdserverpb::PutRequest& request);
+rpc::RpcStatus ValidateRequest(const etcdserverpb::DeleteRangeRequest& request);
 // Also rejects a transaction that would write a key twice.
-RpcStatus ValidateRequest(const etcdserverpb::TxnRequest& request, int operations_max);
+rpc::RpcStatus ValidateRequest(const etcdserverpb::TxnRequest& request, int operations_max);
 
 }  // namespace firn::server

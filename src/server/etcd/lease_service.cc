@@ -119,7 +119,7 @@ class KeepAliveHandler final
   // Counts pending responses, plus one until the client half-closes. Ends the stream at zero.
   void Count(int more) {
     if (open_.fetch_add(more) + more == 0) {
-      outbox_->End(RpcStatus{});
+      outbox_->End(rpc::RpcStatus{});
     }
   }
 
@@ -180,7 +180,7 @@ void AnswerLeaseTimeToLive(EtcdLeaseService& service, CallContext& call,
         return call.End(EtcdStatusOf(read.error()));
       }
     }
-    call.End(RpcStatus{});
+    call.End(rpc::RpcStatus{});
   };
   // The keys are read locally, so this node must be up to date.
   service.replica.Read([&service, &call, lease, end](CommandStatus status) {
@@ -197,21 +197,22 @@ void AnswerLeaseTimeToLive(EtcdLeaseService& service, CallContext& call,
 void AnswerLeaseLeases(EtcdLeaseService& service, CallContext& call,
                        const etcdserverpb::LeaseLeasesRequest&,
                        etcdserverpb::LeaseLeasesResponse& response) {
-  service.node.ReadAndEnd(call, *response.mutable_header(), [&service, &response]() -> RpcStatus {
-    std::vector<std::pair<std::uint64_t, std::uint64_t>> leases;  // Sorted into grant order.
-    const auto rows = OpenRows(*service.replica.engine(), etcd::LeaseRows());
-    for (; rows->valid(); rows->Next()) {
-      leases.emplace_back(rows->sequence(), etcd::LeaseOfRow(rows->name()));
-    }
-    if (const Result<void> read = rows->status(); !read) {
-      return EtcdStatusOf(read.error());
-    }
-    std::ranges::sort(leases);
-    for (const auto& [sequence, lease] : leases) {
-      response.add_leases()->set_id(static_cast<std::int64_t>(lease));
-    }
-    return RpcStatus{};
-  });
+  service.node.ReadAndEnd(
+      call, *response.mutable_header(), [&service, &response]() -> rpc::RpcStatus {
+        std::vector<std::pair<std::uint64_t, std::uint64_t>> leases;  // Sorted into grant order.
+        const auto rows = OpenRows(*service.replica.engine(), etcd::LeaseRows());
+        for (; rows->valid(); rows->Next()) {
+          leases.emplace_back(rows->sequence(), etcd::LeaseOfRow(rows->name()));
+        }
+        if (const Result<void> read = rows->status(); !read) {
+          return EtcdStatusOf(read.error());
+        }
+        std::ranges::sort(leases);
+        for (const auto& [sequence, lease] : leases) {
+          response.add_leases()->set_id(static_cast<std::int64_t>(lease));
+        }
+        return rpc::RpcStatus{};
+      });
 }
 
 }  // namespace

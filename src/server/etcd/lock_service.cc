@@ -53,13 +53,13 @@ class AcquireHandler final : public TypedStream<EtcdLockService, Request, Respon
 
   void Receive(const Request& request, const Verdict& verdict) override {
     if (waiter_ != nullptr) {
-      return this->outbox_->End(RpcStatus{});
+      return this->outbox_->End(rpc::RpcStatus{});
     }
     waiter_ = std::make_shared<LockWaiter>(
         this->service_, verdict.access.revision(), request.name(), request.lease(),
         ValueOf(request),
         [&service = this->service_, outbox = this->outbox_, request](
-            const RpcStatus& status, const LockWaiter::WaiterKey& entry) {
+            const rpc::RpcStatus& status, const LockWaiter::WaiterKey& entry) {
           if (status.ok()) {
             Response response;
             service.node.FillHeader(*response.mutable_header());
@@ -107,7 +107,8 @@ class LeaderObserver final : public TypedStream<EtcdLockService, v3electionpb::L
 
   void Receive(const v3electionpb::LeaderRequest& request, const Verdict& verdict) override {
     if (watcher_ != nullptr) {
-      return outbox_->End({RpcCode::kInvalidArgument, "Observe accepts only one request per call"});
+      return outbox_->End(
+          {rpc::RpcCode::kInvalidArgument, "Observe accepts only one request per call"});
     }
     request_ = request;
     prefix_ = request_.name() + "/";
@@ -131,7 +132,7 @@ class LeaderObserver final : public TypedStream<EtcdLockService, v3electionpb::L
  private:
   void CheckOwner() {
     service_.workers.Submit([self = shared_from_this()] {
-      const RpcStatus permitted = self->stream_.Check(self->request_, self->is_admitted_);
+      const rpc::RpcStatus permitted = self->stream_.Check(self->request_, self->is_admitted_);
       if (!permitted.ok()) {
         return self->outbox_->End(permitted);
       }
@@ -166,7 +167,7 @@ void ChangeAsLeader(EtcdLockService& service, CallContext& call,
                     const v3electionpb::LeaderKey& leader, const etcd::Operation& change,
                     Response& response) {
   if (leader.key().empty()) {
-    return call.End({RpcCode::kUnknown, "\"leader\" field must be provided"});
+    return call.End({rpc::RpcCode::kUnknown, "\"leader\" field must be provided"});
   }
   etcd::Txn txn;
   txn.compares.push_back({.keys = {.key = leader.key()},
@@ -176,7 +177,7 @@ void ChangeAsLeader(EtcdLockService& service, CallContext& call,
   txn.success.push_back(change);
   service.node.Submit(call, txn, [&service, &call, &response](const EtcdOutcome& outcome) {
     if (outcome.status.ok() && !outcome.result.successes.at(0)) {
-      return call.End({RpcCode::kUnknown, "election: not leader"});
+      return call.End({rpc::RpcCode::kUnknown, "election: not leader"});
     }
     service.node.FillHeader(*response.mutable_header(), outcome.result.revision);
     call.End(outcome.status);
@@ -203,18 +204,18 @@ void AnswerLeader(EtcdLockService& service, CallContext& call,
                   const v3electionpb::LeaderRequest& request,
                   v3electionpb::LeaderResponse& response) {
   service.node.ReadAndEnd(
-      call, *response.mutable_header(), [&service, &request, &response]() -> RpcStatus {
+      call, *response.mutable_header(), [&service, &request, &response]() -> rpc::RpcStatus {
         const auto leader = FindInQueue(service.replica.etcd(),
                                         {request.name() + "/", request.name() + "0"}, 0, true);
         if (!leader) {
           return EtcdStatusOf(leader.error());
         }
         if (!*leader) {
-          return {RpcCode::kUnknown, "election: no leader"};
+          return {rpc::RpcCode::kUnknown, "election: no leader"};
         }
         service.node.FillHeader(*response.mutable_header());  // Must not be older than the key.
         *response.mutable_kv() = **leader;
-        return RpcStatus{};
+        return rpc::RpcStatus{};
       });
 }
 

@@ -118,10 +118,10 @@ void LockWaiter::CheckOwner() {
     return End(EtcdStatusOf(mine ? before.error() : mine.error()));
   }
   if (!*mine || (*mine)->create_revision() != static_cast<std::int64_t>(entry_.revision)) {
-    return End({RpcCode::kUnknown, "mutex: session is expired"});
+    return End({rpc::RpcCode::kUnknown, "mutex: session is expired"});
   }
   if (!*before) {
-    return End(RpcStatus{});
+    return End(rpc::RpcStatus{});
   }
   WaitDelete((*before)->key(), now.state.revision);
 }
@@ -154,7 +154,7 @@ bool LockWaiter::IsWaiting() const {
   return then_ != nullptr;
 }
 
-void LockWaiter::End(const RpcStatus& status) {
+void LockWaiter::End(const rpc::RpcStatus& status) {
   Then then;
   {
     MutexLock lock(mutex_);

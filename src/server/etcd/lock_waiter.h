@@ -30,7 +30,7 @@ class LockWaiter final : public etcd::WatchReceiver,
     std::int64_t lease = 0;
   };
   // Called once, on a worker, when the waiter reaches the front or fails. Not called after Leave.
-  using Then = std::function<void(const RpcStatus&, const WaiterKey&)>;
+  using Then = std::function<void(const rpc::RpcStatus&, const WaiterKey&)>;
 
   // If `lease` is 0, grants a one-minute lease and renews it while waiting. The caller was
   // authorized at `auth_revision`.
@@ -49,7 +49,7 @@ class LockWaiter final : public etcd::WatchReceiver,
   void CheckOwner() FIRN_EXCLUDES(mutex_);
 
   void WaitDelete(const std::string& key, std::uint64_t revision) FIRN_EXCLUDES(mutex_);
-  void End(const RpcStatus& status) FIRN_EXCLUDES(mutex_);
+  void End(const rpc::RpcStatus& status) FIRN_EXCLUDES(mutex_);
   void KeepAlive();
   bool IsWaiting() const FIRN_EXCLUDES(mutex_);
 

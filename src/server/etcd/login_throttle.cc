@@ -33,7 +33,7 @@ std::uint64_t LoginThrottle::KeyOf(std::string_view text) const {
 
 LoginThrottle::Keys LoginThrottle::KeysOf(const std::string& user,
                                           const std::string& address) const {
-  const std::string network = NetworkOf(address);
+  const std::string network = net::NetworkOf(address);
   return {
       .user = KeyOf(user), .address = KeyOf(network), .login = Mix64(KeyOf(network), KeyOf(user))};
 }

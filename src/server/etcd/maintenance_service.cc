@@ -71,7 +71,8 @@ void HashAndEnd(EtcdMaintenanceService& service, CallContext& call, std::int64_t
     const EtcdNow now = service.replica.etcd();
     const std::uint64_t chosen =
         revision <= 0 ? now.state.revision : static_cast<std::uint64_t>(revision);
-    if (const RpcStatus status = StatusOf(etcd::CheckRevision(chosen, now.state)); !status.ok()) {
+    if (const rpc::RpcStatus status = StatusOf(etcd::CheckRevision(chosen, now.state));
+        !status.ok()) {
       return call.End(status);
     }
     const Result<std::uint32_t> hash = HashAt(now, chosen);
@@ -83,7 +84,7 @@ void HashAndEnd(EtcdMaintenanceService& service, CallContext& call, std::int64_t
     service.node.FillHeader(*response.mutable_header(), now.state.revision);
     response.set_hash(*hash);
     fill(now.state);
-    call.End(RpcStatus{});
+    call.End(rpc::RpcStatus{});
   });
 }
 
@@ -103,18 +104,18 @@ void AnswerStatus(EtcdMaintenanceService& service, CallContext& call,
     response.set_raftindex(status.raft.hard.commit.value);
     response.set_raftterm(status.raft.hard.term.value);
     response.set_raftappliedindex(status.applied.value);
-    const MemberStatus* self = FindMember(status, service.node.id());
+    const MemberStatus* self = cluster::FindMember(status, service.node.id());
     response.set_islearner(self == nullptr || self->is_learner);
     if (status.raft.leader.value == 0) {
       response.add_errors("etcdserver: no leader");
     }
     if (status.needs_space) {
-      response.add_errors(IsDiskFull(status) ? "the disk is full" : kDescriptorShortage);
+      response.add_errors(cluster::IsDiskFull(status) ? "the disk is full" : kDescriptorShortage);
     }
     for (const etcd::Alarm& alarm : service.node.ActiveAlarms()) {
       response.add_errors("memberID:" + std::to_string(alarm.member) + " alarm:" + alarm.name());
     }
-    call.End(RpcStatus{});
+    call.End(rpc::RpcStatus{});
   });
 }
 
@@ -133,14 +134,14 @@ void ListAlarms(EtcdMaintenanceService& service, CallContext& call, etcdserverpb
       }
     }
     service.node.FillHeader(*response.mutable_header());
-    call.End(RpcStatus{});
+    call.End(rpc::RpcStatus{});
   });
 }
 
 void SubmitAlarm(EtcdMaintenanceService& service, CallContext& call, const etcd::SetAlarm& change,
                  etcdserverpb::AlarmResponse& response) {
   if (!service.level.is_raised()) {
-    return call.End({RpcCode::kFailedPrecondition,
+    return call.End({rpc::RpcCode::kFailedPrecondition,
                      "etcdserver: not capable: alarms need every member's support; upgrade all "
                      "members, and start or remove those that are down"});
   }
@@ -148,10 +149,10 @@ void SubmitAlarm(EtcdMaintenanceService& service, CallContext& call, const etcd:
       call, change, [&service, &call, change, &response](const EtcdOutcome& outcome) {
         if (outcome.status.ok() && outcome.result.error == etcd::TxnError::kNone) {
           AddAlarm(change.alarm, response);
-          Log(LogLevel::kWarning, change.is_active ? "alarm raised" : "alarm disarmed",
-              {{"alarm", change.alarm.name()},
-               {"member", std::to_string(change.alarm.member)},
-               {"user", call.access().user()}});
+          net::Log(net::LogLevel::kWarning, change.is_active ? "alarm raised" : "alarm disarmed",
+                   {{"alarm", change.alarm.name()},
+                    {"member", std::to_string(change.alarm.member)},
+                    {"user", call.access().user()}});
         }
         service.node.FillHeader(*response.mutable_header());
         call.End(outcome.status);
@@ -163,14 +164,14 @@ void AnswerAlarm(EtcdMaintenanceService& service, CallContext& call,
   using etcdserverpb::AlarmRequest;
   if (!AlarmRequest::AlarmAction_IsValid(request.action()) ||
       !etcdserverpb::AlarmType_IsValid(request.alarm())) {
-    return call.End({RpcCode::kInvalidArgument, "etcdserver: unknown alarm type or action"});
+    return call.End({rpc::RpcCode::kInvalidArgument, "etcdserver: unknown alarm type or action"});
   }
   if (request.action() == AlarmRequest::GET) {
     return ListAlarms(service, call, request.alarm(), response);
   }
   if (request.alarm() == etcdserverpb::NONE) {
     service.node.FillHeader(*response.mutable_header());
-    return call.End(RpcStatus{});
+    return call.End(rpc::RpcStatus{});
   }
   const etcd::SetAlarm change{.alarm = {.member = request.memberid(),
                                         .type = static_cast<etcd::Alarm::Type>(request.alarm())},
@@ -193,7 +194,7 @@ void AnswerDefragment(EtcdMaintenanceService& service, CallContext& call,
   service.workers.Submit([&service, &call, &response] {
     const Result<void> done = Defragment(*service.replica.engine());
     service.node.FillHeader(*response.mutable_header());
-    call.End(done ? RpcStatus{} : EtcdStatusOf(done.error()));
+    call.End(done ? rpc::RpcStatus{} : EtcdStatusOf(done.error()));
   });
 }
 
@@ -219,7 +220,7 @@ void AnswerMoveLeader(EtcdMaintenanceService& service, CallContext& call,
                       etcdserverpb::MoveLeaderResponse& response) {
   const ReplicaStatus status = service.replica.Status();
   const NodeId to{request.targetid()};
-  const MemberStatus* transferee = FindMember(status, to);
+  const MemberStatus* transferee = cluster::FindMember(status, to);
   if (status.raft.role != RaftRole::kLeader) {
     return call.End(kErrNotLeader);
   }
@@ -233,7 +234,7 @@ void AnswerMoveLeader(EtcdMaintenanceService& service, CallContext& call,
            [&service, &call, &response](bool holds, const ReplicaStatus&) {
              call.Post([&service, &call, &response, holds] {
                service.node.FillHeader(*response.mutable_header());
-               call.End(holds ? RpcStatus{} : kErrTimeout);
+               call.End(holds ? rpc::RpcStatus{} : kErrTimeout);
              });
            }});
   service.replica.TransferLeadership(to);
@@ -253,14 +254,15 @@ void AnswerDowngrade(EtcdMaintenanceService& service, CallContext& call,
     const std::string version = kEtcdClusterVersion;
     service.node.FillHeader(*response.mutable_header());
     response.set_version(version.substr(0, version.rfind('.')));
-    return call.End(RpcStatus{});
+    return call.End(rpc::RpcStatus{});
   }
   if (!IsVersion(request.version())) {
     return call.End(
-        {RpcCode::kInvalidArgument, "etcdserver: wrong downgrade target version format"});
+        {rpc::RpcCode::kInvalidArgument, "etcdserver: wrong downgrade target version format"});
   }
   if (!(request.version() + ".").starts_with("3.6.")) {  // etcd goes back one minor version.
-    return call.End({RpcCode::kInvalidArgument, "etcdserver: invalid downgrade target version"});
+    return call.End(
+        {rpc::RpcCode::kInvalidArgument, "etcdserver: invalid downgrade target version"});
   }
   call.End(NotImplemented("downgrade: `firn etcd export` writes a file that etcd can restore"));
 }

@@ -11,38 +11,38 @@
 namespace firn::server {
 
 Result<std::unique_ptr<MetricsPorts>> MetricsPorts::Bind(const std::vector<std::string>& urls,
-                                                         const DescriptorBudget& descriptors) {
+                                                         const net::DescriptorBudget& descriptors) {
   auto bound = std::make_unique<MetricsPorts>();
   for (const std::string& url : urls) {
-    FIRN_TRY_ASSIGN(auto listener, ClientListener::Bind(url));
+    FIRN_TRY_ASSIGN(auto listener, net::ClientListener::Bind(url));
     listener->SetDescriptors(descriptors.ForPortWithSpares());
-    bound->ports_.push_back({.url = WithDefaultPort(url, PortOf(listener->address())),
+    bound->ports_.push_back({.url = net::WithDefaultPort(url, net::PortOf(listener->address())),
                              .listener = std::move(listener)});
   }
   return bound;
 }
 
-Result<void> MetricsPorts::Start(EtcdMonitor& monitor, const RpcServer::Options& client_port) {
+Result<void> MetricsPorts::Start(EtcdMonitor& monitor, const rpc::RpcServer::Options& client_port) {
   if (ports_.empty()) {
     return {};
   }
   FIRN_TRY_ASSIGN(loop_,
-                  EventLoop::Start("firn-monitor", client_port.scheduler, client_port.clock));
+                  net::EventLoop::Start("firn-monitor", client_port.scheduler, client_port.clock));
   for (Port& port : ports_) {
-    HttpServer::Setup setup{.loop = *loop_,
-                            .clock = client_port.clock,
-                            .handle = std::bind_front(&EtcdMonitor::Handle, &monitor),
-                            .limits = kPageLimits};
-    if (ParseEndpoint(port.url).is_tls()) {
+    rpc::HttpServer::Setup setup{.loop = *loop_,
+                                 .clock = client_port.clock,
+                                 .handle = std::bind_front(&EtcdMonitor::Handle, &monitor),
+                                 .limits = kPageLimits};
+    if (net::ParseEndpoint(port.url).is_tls()) {
       setup.tls = client_port.tls;
       setup.client_certificates = client_port.client_certificates;
     }
-    FIRN_TRY_ASSIGN(port.server, HttpServer::Start(std::move(setup)));
+    FIRN_TRY_ASSIGN(port.server, rpc::HttpServer::Start(std::move(setup)));
     const std::size_t limit = 2 * kPageLimits.connections_max;  // The server evicts before this.
     port.listener->Start(client_port.scheduler, client_port.clock,
                          {.total = limit, .per_client = limit},
-                         std::bind_front(&HttpServer::Serve, port.server.get()));
-    Log(LogLevel::kInfo, "serving etcd metrics", {{"url", port.url}});
+                         std::bind_front(&rpc::HttpServer::Serve, port.server.get()));
+    net::Log(net::LogLevel::kInfo, "serving etcd metrics", {{"url", port.url}});
   }
   return {};
 }

@@ -20,18 +20,18 @@ class MetricsPorts {
  public:
   // Each URL has a scheme. Fails like ClientListener::Bind.
   static Result<std::unique_ptr<MetricsPorts>> Bind(const std::vector<std::string>& urls,
-                                                    const DescriptorBudget& descriptors);
+                                                    const net::DescriptorBudget& descriptors);
   // The https ports use the client port's certificates. Fails like HttpServer::Start.
-  Result<void> Start(EtcdMonitor& monitor, const RpcServer::Options& client_port);
+  Result<void> Start(EtcdMonitor& monitor, const rpc::RpcServer::Options& client_port);
 
  private:
   struct Port {
     std::string url;  // With the actual port.
-    std::unique_ptr<HttpServer> server{};
-    std::unique_ptr<ClientListener> listener;  // Last, so that it stops first.
+    std::unique_ptr<rpc::HttpServer> server{};
+    std::unique_ptr<net::ClientListener> listener;  // Last, so that it stops first.
   };
 
-  std::unique_ptr<EventLoop> loop_;
+  std::unique_ptr<net::EventLoop> loop_;
   std::vector<Port> ports_;
 };
 

@@ -29,7 +29,7 @@ void OpenStreams::Add(const std::shared_ptr<Outbox>& stream, bool needs_leader) 
   streams_.push_back({.outbox = stream, .needs_leader = needs_leader});
 }
 
-void OpenStreams::EndAll(const RpcStatus& status) {
+void OpenStreams::EndAll(const rpc::RpcStatus& status) {
   std::vector<Stream> streams;
   {
     MutexLock lock(mutex_);

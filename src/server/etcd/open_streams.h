@@ -21,7 +21,7 @@ class OpenStreams {
   explicit OpenStreams(const Clock& clock) : clock_(clock) {}
 
   void Add(const std::shared_ptr<Outbox>& stream, bool needs_leader) FIRN_EXCLUDES(mutex_);
-  void EndAll(const RpcStatus& status) FIRN_EXCLUDES(mutex_);
+  void EndAll(const rpc::RpcStatus& status) FIRN_EXCLUDES(mutex_);
   // False until the first leader is known. Until then, new streams may wait for one.
   bool has_had_leader() const FIRN_EXCLUDES(mutex_) {
     MutexLock lock(mutex_);

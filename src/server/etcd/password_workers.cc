@@ -12,8 +12,8 @@ namespace firn::server {
 
 namespace {
 
-RpcStatus TooManyPasswords() {
-  return {RpcCode::kResourceExhausted,
+rpc::RpcStatus TooManyPasswords() {
+  return {rpc::RpcCode::kResourceExhausted,
           "etcdserver: too many requests: other passwords are being checked; try again later"};
 }
 
@@ -26,14 +26,14 @@ PasswordWorkers::PasswordWorkers(Scheduler& scheduler, const Clock& clock, std::
 
 void PasswordWorkers::Run(Task task) {
   const auto shared = std::make_shared<const Task>(std::move(task));
-  const auto run = [this, shared] { (*shared)(is_stopping_ ? kErrStopped : RpcStatus{}); };
+  const auto run = [this, shared] { (*shared)(is_stopping_ ? kErrStopped : rpc::RpcStatus{}); };
   if (!lane_.TrySubmit(kQueuedMax, run)) {
     (*shared)(TooManyPasswords());
   }
 }
 
 void PasswordWorkers::RunAfter(std::chrono::nanoseconds delay, Task task) {
-  RpcStatus refusal = TooManyPasswords();
+  rpc::RpcStatus refusal = TooManyPasswords();
   {
     MutexLock lock(mutex_);
     if (is_stopping_) {

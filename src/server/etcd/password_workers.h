@@ -21,7 +21,7 @@ class PasswordWorkers {
  public:
   // Called with OK on a password thread, or with an error if the queue is full or the server is
   // stopping. After an error the task must not hash anything.
-  using Task = std::function<void(const RpcStatus& status)>;
+  using Task = std::function<void(const rpc::RpcStatus& status)>;
   static constexpr std::size_t kQueuedMax = 500;
   static constexpr std::size_t kDelayedMax = 1'000;
 

@@ -19,7 +19,7 @@ class PasswordWorkTest : public testing::Test {
   // Keeps the only thread busy until `go_on_`.
   void Occupy() {
     std::promise<void> begun;
-    work_.Run([&](const RpcStatus&) {
+    work_.Run([&](const rpc::RpcStatus&) {
       begun.set_value();
       go_on_.get_future().wait();
     });
@@ -36,18 +36,18 @@ TEST_F(PasswordWorkTest, RejectsTasksImmediatelyWhenQueueIsFull) {
   Occupy();
   std::atomic<std::size_t> done = 0;
   for (std::size_t i = 0; i < PasswordWorkers::kQueuedMax; ++i) {
-    work_.Run([&done](const RpcStatus& status) { done += status.ok() ? 1 : 0; });
+    work_.Run([&done](const rpc::RpcStatus& status) { done += status.ok() ? 1 : 0; });
   }
-  RpcCode code = RpcCode::kOk;
-  work_.Run([&code](const RpcStatus& status) { code = status.code; });
-  EXPECT_EQ(code, RpcCode::kResourceExhausted);
+  rpc::RpcCode code = rpc::RpcCode::kOk;
+  work_.Run([&code](const rpc::RpcStatus& status) { code = status.code; });
+  EXPECT_EQ(code, rpc::RpcCode::kResourceExhausted);
   go_on_.set_value();
   std::promise<void> last;
   // The queue has room again, at the latest when its tasks are done.
   while (done < PasswordWorkers::kQueuedMax) {
     std::this_thread::yield();
   }
-  work_.Run([&last](const RpcStatus& status) {
+  work_.Run([&last](const rpc::RpcStatus& status) {
     EXPECT_TRUE(status.ok());
     last.set_value();
   });
@@ -55,30 +55,31 @@ TEST_F(PasswordWorkTest, RejectsTasksImmediatelyWhenQueueIsFull) {
 }
 
 TEST_F(PasswordWorkTest, ADelayedTaskRunsWhenItIsDue) {
-  std::promise<RpcCode> ran;
-  std::future<RpcCode> code = ran.get_future();
+  std::promise<rpc::RpcCode> ran;
+  std::future<rpc::RpcCode> code = ran.get_future();
   work_.RunAfter(std::chrono::seconds(2),
-                 [&ran](const RpcStatus& status) { ran.set_value(status.code); });
+                 [&ran](const rpc::RpcStatus& status) { ran.set_value(status.code); });
   clock_.Advance(std::chrono::seconds(1));
   work_.Poll();
   EXPECT_EQ(code.wait_for(std::chrono::seconds(0)), std::future_status::timeout);
   clock_.Advance(std::chrono::seconds(1));
   work_.Poll();
-  EXPECT_EQ(code.get(), RpcCode::kOk);
+  EXPECT_EQ(code.get(), rpc::RpcCode::kOk);
 }
 
 TEST_F(PasswordWorkTest, StopRejectsWaitingTasks) {
-  std::vector<RpcCode> codes;
-  const auto note = [&codes](const RpcStatus& status) { codes.push_back(status.code); };
+  std::vector<rpc::RpcCode> codes;
+  const auto note = [&codes](const rpc::RpcStatus& status) { codes.push_back(status.code); };
   work_.RunAfter(std::chrono::seconds(2), note);
   Occupy();
-  std::promise<RpcCode> queued;
-  work_.Run([&queued](const RpcStatus& status) { queued.set_value(status.code); });
+  std::promise<rpc::RpcCode> queued;
+  work_.Run([&queued](const rpc::RpcStatus& status) { queued.set_value(status.code); });
   work_.Stop();
   work_.RunAfter(std::chrono::seconds(2), note);
-  EXPECT_EQ(codes, (std::vector<RpcCode>{RpcCode::kUnavailable, RpcCode::kUnavailable}));
+  EXPECT_EQ(codes,
+            (std::vector<rpc::RpcCode>{rpc::RpcCode::kUnavailable, rpc::RpcCode::kUnavailable}));
   go_on_.set_value();
-  EXPECT_EQ(queued.get_future().get(), RpcCode::kUnavailable);
+  EXPECT_EQ(queued.get_future().get(), rpc::RpcCode::kUnavailable);
 }
 
 }  // namespace

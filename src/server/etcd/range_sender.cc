@@ -22,18 +22,18 @@
 namespace firn::server {
 namespace {
 
-RpcStatus CheckStreamed(const etcdserverpb::RangeRequest& request) {
-  if (RpcStatus status = ValidateRequest(request); !status.ok()) {
+rpc::RpcStatus CheckStreamed(const etcdserverpb::RangeRequest& request) {
+  if (rpc::RpcStatus status = ValidateRequest(request); !status.ok()) {
     return status;
   }
   const etcd::RangeOptions options = OptionsOf(request);
   if (!options.created.is_open() || !options.modified.is_open()) {
-    return {RpcCode::kUnimplemented, "RangeStream does not support revision filters"};
+    return {rpc::RpcCode::kUnimplemented, "RangeStream does not support revision filters"};
   }
   if (!options.is_plain() && options.order != etcd::RangeOptions::Order::kNone) {
-    return {RpcCode::kUnimplemented, "RangeStream does not support custom sort orders"};
+    return {rpc::RpcCode::kUnimplemented, "RangeStream does not support custom sort orders"};
   }
-  return RpcStatus{};
+  return rpc::RpcStatus{};
 }
 
 }  // namespace
@@ -51,7 +51,7 @@ void RangeSender::Receive(const etcdserverpb::RangeRequest& request, const Verdi
   request_ = request;
   service_.node.FillHeader(header_);
   permitted_at_ = verdict.access.revision();
-  if (const RpcStatus status = CheckStreamed(request_); !status.ok()) {
+  if (const rpc::RpcStatus status = CheckStreamed(request_); !status.ok()) {
     return outbox_->End(status);
   }
   if (request_.serializable()) {
@@ -74,7 +74,7 @@ void RangeSender::ScheduleChunk() {
     return;
   }
   service_.workers.Submit([self = shared_from_this()] {
-    if (const std::optional<RpcStatus> end = self->SendChunk()) {
+    if (const std::optional<rpc::RpcStatus> end = self->SendChunk()) {
       self->outbox_->End(*end);
     } else if (self->outbox_->HasRoom()) {
       self->ScheduleChunk();
@@ -83,14 +83,14 @@ void RangeSender::ScheduleChunk() {
 }
 
 // Returns a status if the stream is over.
-std::optional<RpcStatus> RangeSender::SendChunk() {
+std::optional<rpc::RpcStatus> RangeSender::SendChunk() {
   const EtcdNow now = service_.replica.etcd();
   if (sent_ == 0) {
     header_.set_revision(static_cast<std::int64_t>(now.state.revision));
     header_.set_raft_term(now.term.value);
   }
   const std::int64_t revision = request_.revision() > 0 ? request_.revision() : header_.revision();
-  if (RpcStatus status = CheckReadable(now, revision); !status.ok()) {
+  if (rpc::RpcStatus status = CheckReadable(now, revision); !status.ok()) {
     return status;
   }
   etcdserverpb::RangeStreamResponse response;
@@ -107,13 +107,13 @@ std::optional<RpcStatus> RangeSender::SendChunk() {
     chunk.set_count(sent_ + read->count);
     chunk.set_more(read->has_more);
     outbox_->Put(Encode(response));
-    return RpcStatus{};
+    return rpc::RpcStatus{};
   }
   if (!slot_) {
     slot_ = service_.streams.Add([outbox = outbox_] { outbox->End(kErrTimeout); });
   }
   if (!slot_) {
-    return RpcStatus(kErrTooManyRequests);
+    return rpc::RpcStatus(kErrTooManyRequests);
   }
   service_.streams.Touch(*slot_);
   sent_ += read->count;
@@ -122,11 +122,11 @@ std::optional<RpcStatus> RangeSender::SendChunk() {
   return std::nullopt;
 }
 
-RpcStatus RangeSender::CheckReadable(const EtcdNow& now, std::int64_t revision) {
+rpc::RpcStatus RangeSender::CheckReadable(const EtcdNow& now, std::int64_t revision) {
   if (!service_.availability.is_open()) {
     return kErrStopped;
   }
-  if (RpcStatus status = stream_.Recheck(request_, permitted_at_); !status.ok()) {
+  if (rpc::RpcStatus status = stream_.Recheck(request_, permitted_at_); !status.ok()) {
     return status;
   }
   return StatusOf(etcd::CheckRevision(static_cast<std::uint64_t>(revision), now.state));

@@ -33,8 +33,8 @@ class RangeSender final : public TypedStream<EtcdKvService, etcdserverpb::RangeR
   static constexpr std::size_t kRangeChunkBytes = std::size_t{256} << 10;
 
   void ScheduleChunk();
-  std::optional<RpcStatus> SendChunk();
-  RpcStatus CheckReadable(const EtcdNow& now, std::int64_t revision);
+  std::optional<rpc::RpcStatus> SendChunk();
+  rpc::RpcStatus CheckReadable(const EtcdNow& now, std::int64_t revision);
   Result<etcd::RangeSummary> ReadChunk(const EtcdNow& now, std::int64_t revision,
                                        etcdserverpb::RangeResponse& chunk) const;
 

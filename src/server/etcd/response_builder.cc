@@ -24,7 +24,7 @@ Error Compacted() { return {ErrorCode::kNotFound, "etcd row: the revision has be
 
 }  // namespace
 
-RpcStatus StatusOfRead(const Error& error) {
+rpc::RpcStatus StatusOfRead(const Error& error) {
   return error.code == ErrorCode::kNotFound ? StatusOf(etcd::TxnError::kCompacted)
                                             : EtcdStatusOf(error);
 }

@@ -60,6 +60,6 @@ Result<std::unique_ptr<HistoricalReader>> ReaderAt(const EtcdNow& now, std::uint
 Result<std::uint64_t> SequenceOfRevision(const EtcdNow& now, std::int64_t revision, ReadTier tier);
 
 // The status for an error of these reads.
-RpcStatus StatusOfRead(const Error& error);
+rpc::RpcStatus StatusOfRead(const Error& error);
 
 }  // namespace firn::server

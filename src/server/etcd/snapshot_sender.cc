@@ -25,7 +25,8 @@ SnapshotSender::~SnapshotSender() {
 
 void SnapshotSender::Receive(const etcdserverpb::SnapshotRequest&, const Verdict&) {
   if (slot_) {
-    return outbox_->End({RpcCode::kInvalidArgument, "Snapshot accepts only one request per call"});
+    return outbox_->End(
+        {rpc::RpcCode::kInvalidArgument, "Snapshot accepts only one request per call"});
   }
   slot_ = service_.streams.Add([&copying = service_.copying, weak = weak_from_this()] {
     copying.Submit([weak] {
@@ -54,7 +55,7 @@ void SnapshotSender::ScheduleStep() {
     if (self->has_left_) {
       return;
     }
-    if (const std::optional<RpcStatus> end = self->Step()) {
+    if (const std::optional<rpc::RpcStatus> end = self->Step()) {
       self->has_left_ = true;
       self->export_.reset();
       self->outbox_->End(*end);
@@ -72,7 +73,7 @@ Result<void> SnapshotSender::BeginExport() {
 }
 
 // Returns a status if the stream is over.
-std::optional<RpcStatus> SnapshotSender::Step() {
+std::optional<rpc::RpcStatus> SnapshotSender::Step() {
   if (const Result<void> begun = export_ ? Result<void>() : BeginExport(); !begun) {
     return EtcdStatusOf(begun.error());
   }
@@ -80,7 +81,7 @@ std::optional<RpcStatus> SnapshotSender::Step() {
     std::string sum(static_cast<std::size_t>(EVP_MD_size(EVP_sha256())), '\0');
     EVP_DigestFinal_ex(sum_.get(), reinterpret_cast<unsigned char*>(sum.data()), nullptr);
     Send(sum, 0);
-    return RpcStatus{};
+    return rpc::RpcStatus{};
   }
   if (unsent_.empty()) {
     Result<std::string> next = export_->Next();

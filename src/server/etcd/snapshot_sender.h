@@ -35,7 +35,7 @@ class SnapshotSender final
 
  private:
   void ScheduleStep();
-  std::optional<RpcStatus> Step();
+  std::optional<rpc::RpcStatus> Step();
   Result<void> BeginExport();
   void Send(std::string_view blob, std::uint64_t remaining_bytes);
   void Cancel();

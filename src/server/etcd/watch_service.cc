@@ -117,19 +117,19 @@ std::shared_ptr<const etcdserverpb::WatchRequest> KeptPartOf(const WatchCreateRe
 }
 
 // Builds a response from a header and shared, pre-encoded events.
-Rope EncodeEvents(const WatchResponse& head, std::span<const etcd::SharedEvent> events) {
-  Rope message;
+rpc::Rope EncodeEvents(const WatchResponse& head, std::span<const etcd::SharedEvent> events) {
+  rpc::Rope message;
   std::string bytes = head.SerializeAsString();
   for (const etcd::SharedEvent& event : events) {
     PutFieldHead(bytes, WatchResponse::kEventsFieldNumber, event->size());
     if (event->size() < kSharedBytesMin) {
       bytes += *event;
     } else {
-      message.Append(Rope(std::exchange(bytes, {})));
+      message.Append(rpc::Rope(std::exchange(bytes, {})));
       message.AppendShared(event);
     }
   }
-  message.Append(Rope(std::move(bytes)));
+  message.Append(rpc::Rope(std::move(bytes)));
   return message;
 }
 
@@ -142,7 +142,7 @@ class WatchStream final
 
   void Receive(const etcdserverpb::WatchRequest& request, const Verdict& verdict) override;
   bool IsBusy() const override { return progress_requests_ >= kProgressRequestsMax; }
-  bool ReceiveRefused(const RpcStatus& status) override;
+  bool ReceiveRefused(const rpc::RpcStatus& status) override;
   void Leave() override FIRN_EXCLUDES(mutex_);
   void HasRoomAgain() override { service_.hub.NoteRoom(); }
 
@@ -185,13 +185,13 @@ void WatchStream::Receive(const etcdserverpb::WatchRequest& request, const Verdi
 }
 
 // Formats a status as Go does. The Go client matches this text to decide whether to log in again.
-std::string FormatAsGoError(const RpcStatus& status) {
+std::string FormatAsGoError(const rpc::RpcStatus& status) {
   const auto code = [&status] {
     switch (status.code) {
-      case RpcCode::kUnauthenticated: return "Unauthenticated";
-      case RpcCode::kPermissionDenied: return "PermissionDenied";
-      case RpcCode::kInvalidArgument: return "InvalidArgument";
-      case RpcCode::kFailedPrecondition: return "FailedPrecondition";
+      case rpc::RpcCode::kUnauthenticated: return "Unauthenticated";
+      case rpc::RpcCode::kPermissionDenied: return "PermissionDenied";
+      case rpc::RpcCode::kInvalidArgument: return "InvalidArgument";
+      case rpc::RpcCode::kFailedPrecondition: return "FailedPrecondition";
       default: return "Unknown";
     }
   };
@@ -199,7 +199,7 @@ std::string FormatAsGoError(const RpcStatus& status) {
 }
 
 // Rejects one watch and keeps the stream open.
-bool WatchStream::ReceiveRefused(const RpcStatus& status) {
+bool WatchStream::ReceiveRefused(const rpc::RpcStatus& status) {
   Refuse(FormatAsGoError(status));
   return true;
 }
@@ -383,8 +383,8 @@ std::unique_ptr<etcd::WatchHub> NewWatchHub(const Replica& replica,
       .progress_interval = progress_interval,
       .on_error =
           [](const Error& error) {
-            Log(LogLevel::kError, "failed to read events for a watch",
-                {{"what", error.Describe()}});
+            net::Log(net::LogLevel::kError, "failed to read events for a watch",
+                     {{"what", error.Describe()}});
           }});
 }
 

@@ -25,7 +25,7 @@ constexpr std::chrono::seconds kTransferMax{5};
 constexpr std::uint64_t kRetryMs = 1'000;
 
 v1::Role RoleOf(const ReplicaStatus& status, NodeId self) {
-  const MemberStatus* member = FindMember(status, self);
+  const MemberStatus* member = cluster::FindMember(status, self);
   if (member != nullptr && member->is_learner) {
     return v1::ROLE_LEARNER;
   }
@@ -63,7 +63,7 @@ void DescribeAddition(const Replica& replica, NodeId added, const v1::AddMemberR
   for (const MemberStatus& member : status.members) {
     DescribeMember(member, status, *response.add_members());
   }
-  if (FindMember(status, added) == nullptr) {
+  if (cluster::FindMember(status, added) == nullptr) {
     v1::Member& member = *response.add_members();
     member.set_node_id(added.value);
     member.set_is_learner(true);
@@ -104,7 +104,7 @@ struct MemberChange {
   const v1::AddMemberRequest* join = nullptr;  // Set for AddMember.
 };
 
-RpcStatus NotLeaderStatus(const Replica& replica) {
+rpc::RpcStatus NotLeaderStatus(const Replica& replica) {
   return StatusOfFailure(CommandStatus::kNotLeader, RequestKind::kMembership, replica);
 }
 
@@ -112,10 +112,10 @@ RpcStatus NotLeaderStatus(const Replica& replica) {
 void RedirectWithProof(const MemberChange& change) {
   change.service.workers.Submit([change] {
     const Result<std::string> proof =
-        change.service.proofs.Prove(*change.join, ProofFor::kAdministrator);
-    RpcStatus status = NotLeaderStatus(change.service.replica);
+        change.service.proofs.Prove(*change.join, cluster::ProofFor::kAdministrator);
+    rpc::RpcStatus status = NotLeaderStatus(change.service.replica);
     if (proof) {
-      status.trailers.emplace_back(kNodeProofMetadata, *proof);
+      status.trailers.emplace_back(cluster::kNodeProofMetadata, *proof);
     }
     change.call.End(status);
   });
@@ -156,8 +156,8 @@ void ProposeChange(const MemberChange& change, const MembershipRequest& request)
 
 // First removes the member that had the newcomer's address and lost its disk.
 void ReplaceLostMember(const MemberChange& change, NodeId lost, const MembershipRequest& newcomer) {
-  Log(LogLevel::kWarning, "replacing a member that lost its disk",
-      {{"member", std::to_string(lost.value)}, {"peers", newcomer.member.peer_address}});
+  net::Log(net::LogLevel::kWarning, "replacing a member that lost its disk",
+           {{"member", std::to_string(lost.value)}, {"peers", newcomer.member.peer_address}});
   const auto then = [change, newcomer](const MembershipReply& reply) {
     change.call.Post([change, newcomer, reply] {
       if (reply.status == CommandStatus::kDone) {
@@ -201,7 +201,7 @@ void BeginChange(const MemberChange& change, const MembershipOrError& validated)
   const auto& request = std::get<MembershipRequest>(validated);
   const ReplicaStatus status = service.replica.Status();
   const bool is_leader = status.raft.role == RaftRole::kLeader;
-  if (const NodeProof* proof = call.access().node();
+  if (const cluster::NodeProof* proof = call.access().node();
       proof != nullptr && !proof->is_for_administrator()) {
     if (!is_leader) {  // A follower's member list may be stale.
       return call.End(NotLeaderStatus(service.replica));
@@ -272,7 +272,7 @@ void AnswerTransferLeadership(ClusterService& service, CallContext& call,
   }
   const auto complete = [&call, &response](NodeId leader) {
     if (leader.value == 0) {
-      return call.End({RpcCode::kUnavailable,
+      return call.End({rpc::RpcCode::kUnavailable,
                        "leadership transfer timed out after " +
                            std::to_string(kTransferMax.count()) +
                            " s; check that the members are active and caught up, then retry"});
@@ -307,7 +307,7 @@ void DescribeNode(const ClusterService& service, v1::GetStatusResponse& response
   response.set_role(RoleOf(status, identity.node));
   response.set_term(status.raft.hard.term.value);
   response.set_leader_id(status.raft.leader.value);
-  if (const MemberStatus* leader = FindMember(status, status.raft.leader)) {
+  if (const MemberStatus* leader = cluster::FindMember(status, status.raft.leader)) {
     response.set_leader_address(leader->member.client_address);
   }
   response.set_commit_index(status.raft.hard.commit.value);

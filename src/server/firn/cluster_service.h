@@ -45,7 +45,7 @@ struct ClusterService {
   OwnedLane& workers;
   StatusWatch& status_watch;
   ClusterLevel& level;
-  const NodeProofs& proofs;
+  const cluster::NodeProofs& proofs;
   const PeerTransport& peers;
   const Clock& clock;
   const NodeFacts facts;

@@ -14,37 +14,38 @@ namespace {
 RpcError DenialOf(const GuardedMethod& method, const std::string& user, Access::Denial denial) {
   if (denial == Access::Denial::kNobody &&
       method.name == std::string_view(kAddMemberPath).substr(1)) {
-    return {.code = RpcCode::kUnauthenticated,
+    return {.code = rpc::RpcCode::kUnauthenticated,
             .text =
                 "users are enabled: join with a peer certificate (--peer-tls-certificate) or a "
                 "root token (--join-token-file)"};
   }
   if (denial == Access::Denial::kNobody && !user.empty()) {
-    return {.code = RpcCode::kUnauthenticated,
+    return {.code = rpc::RpcCode::kUnauthenticated,
             .text = "users are enabled, and the client certificate's common name \"" +
                     Printable(user) +
                     "\" is not a user: add it with `firn user add`, or pass a token as `--token`"};
   }
   if (denial == Access::Denial::kNobody) {
-    return {.code = RpcCode::kUnauthenticated,
+    return {.code = rpc::RpcCode::kUnauthenticated,
             .text =
                 "users are enabled: get a token with `firn etcd token` and pass it as `--token` or "
                 "metadata `token`, or use a client certificate"};
   }
   if (denial == Access::Denial::kBadToken || denial == Access::Denial::kOldRevision) {
-    return {.code = RpcCode::kUnauthenticated,
+    return {.code = rpc::RpcCode::kUnauthenticated,
             .text = "the token is not valid: get a new one with `firn etcd token`"};
   }
-  return {.code = RpcCode::kPermissionDenied,
+  return {.code = rpc::RpcCode::kPermissionDenied,
           .text = "permission denied: " + std::string(method.name) + " needs " +
                   std::string(method.rule.needs) + ", which user \"" + user + "\" does not have"};
 }
 
-RpcStatus StatusOfDenial(const GuardedMethod& method, const Access& access, Access::Denial denial) {
+rpc::RpcStatus StatusOfDenial(const GuardedMethod& method, const Access& access,
+                              Access::Denial denial) {
   return StatusOf(DenialOf(method, access.user(), denial));
 }
 
-RpcStatus StatusOfFailedRead(CommandStatus status, const Replica& replica) {
+rpc::RpcStatus StatusOfFailedRead(CommandStatus status, const Replica& replica) {
   return StatusOfFailure(status, RequestKind::kRead, replica);
 }
 

@@ -87,7 +87,7 @@ bool IsStale(const google::protobuf::Message& request) {
   return static_cast<const Request&>(request).consistency().has_stale();
 }
 
-ListLimit BatchListLimit(const Limits& limits) {
+rpc::ListLimit BatchListLimit(const Limits& limits) {
   const std::size_t operations_max = limits.batch_operations_max;
   return {.length_max = operations_max,
           .refusal =
@@ -95,7 +95,7 @@ ListLimit BatchListLimit(const Limits& limits) {
                                       std::to_string(operations_max) + " operations; split it"))};
 }
 
-ListLimit MultiGetListLimit(const Limits& limits) {
+rpc::ListLimit MultiGetListLimit(const Limits& limits) {
   return {.length_max = limits.batch_operations_max, .refusal = StatusOf(TooManyKeys(limits))};
 }
 
@@ -114,7 +114,7 @@ struct PendingWrite final : CommandWaiter {
       return call->Restart();
     }
     const std::optional<RpcError> error = Answer(reply.outcome, *response);
-    call->End(error ? StatusOf(*error) : RpcStatus{});
+    call->End(error ? StatusOf(*error) : rpc::RpcStatus{});
   }
 
   const Replica* replica = nullptr;
@@ -272,7 +272,7 @@ void AnswerSnapshotRead(KvService& service, CallContext& call, const Request& re
       return call.Post([&call] { call.Restart(); });
     }
     const std::optional<RpcError> error = ReadAt(state, request, service.limits, response);
-    call.End(error ? StatusOf(*error) : RpcStatus{});
+    call.End(error ? StatusOf(*error) : rpc::RpcStatus{});
   };
   AwaitFreshness(service.replica, call.is_fresh(), request.consistency(),
                  [&service, &call, read](CommandStatus status) {
@@ -397,7 +397,7 @@ class ScanSender final : public WatchedStream<KvService, v1::ScanRequest, v1::Sc
 
   void HasRoomAgain() override {
     service_.workers.Submit([self = shared_from_this()] {
-      const RpcStatus permitted = self->stream_.Recheck(self->request_, self->permitted_at_);
+      const rpc::RpcStatus permitted = self->stream_.Recheck(self->request_, self->permitted_at_);
       permitted.ok() ? self->SendPage() : self->outbox_->End(permitted);
     });
   }
@@ -411,7 +411,8 @@ class ScanSender final : public WatchedStream<KvService, v1::ScanRequest, v1::Sc
     }
     // The snapshot must be of the auth revision that permitted the scan.
     do {
-      if (const RpcStatus permitted = stream_.Recheck(request_, permitted_at_); !permitted.ok()) {
+      if (const rpc::RpcStatus permitted = stream_.Recheck(request_, permitted_at_);
+          !permitted.ok()) {
         return outbox_->End(permitted);
       }
       state_ = PinNow(service_.replica);

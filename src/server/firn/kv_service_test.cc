@@ -143,7 +143,7 @@ TEST_F(KvServiceTest, DeleteRangeIsRefusedUntilEveryMemberSupportsIt) {
   Put("k", "v");
   v1::AddMemberRequest request;
   request.set_directory_id("0123456789abcdef");
-  const auto silent = ClientListener::Bind("127.0.0.1:0").value();  // Never reports its level.
+  const auto silent = net::ClientListener::Bind("127.0.0.1:0").value();  // Never reports its level.
   request.set_peer_address(silent->address());
   request.set_client_address(silent->address());
   v1::AddMemberResponse response;

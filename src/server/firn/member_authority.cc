@@ -12,10 +12,10 @@ namespace firn::server {
 namespace {
 
 RpcError Denied(const std::string& why) {
-  return {.code = RpcCode::kPermissionDenied, .text = "permission denied: " + why};
+  return {.code = rpc::RpcCode::kPermissionDenied, .text = "permission denied: " + why};
 }
 
-std::optional<RpcError> CheckAddition(const Member& newcomer, const NodeProof& proof,
+std::optional<RpcError> CheckAddition(const Member& newcomer, const cluster::NodeProof& proof,
                                       const std::vector<MemberStatus>& members) {
   const auto known = std::ranges::find(
       members, newcomer.directory, [](const MemberStatus& each) { return each.member.directory; });
@@ -44,7 +44,8 @@ std::optional<RpcError> CheckAddition(const Member& newcomer, const NodeProof& p
 
 }  // namespace
 
-std::optional<RpcError> CheckAuthority(const MembershipRequest& request, const NodeProof& proof,
+std::optional<RpcError> CheckAuthority(const MembershipRequest& request,
+                                       const cluster::NodeProof& proof,
                                        const std::vector<MemberStatus>& members) {
   switch (request.kind) {
     case MembershipRequest::Kind::kAdd: return CheckAddition(request.member, proof, members);

@@ -14,7 +14,8 @@
 namespace firn::server {
 
 // Returns nullopt if the change is allowed. `members` is the leader's view.
-std::optional<RpcError> CheckAuthority(const MembershipRequest& request, const NodeProof& proof,
+std::optional<RpcError> CheckAuthority(const MembershipRequest& request,
+                                       const cluster::NodeProof& proof,
                                        const std::vector<MemberStatus>& members);
 
 }  // namespace firn::server

@@ -24,13 +24,15 @@ class MemberAuthorityTest : public testing::Test {
   }
 
   // Returns a proof backed by a certificate for the given hosts or node.
-  static NodeProof Certified(NodeId node, const std::vector<std::string>& hosts) {
-    const PemPair authority = MakeCertificateAuthority("test").value();
-    const PemPair pair = IssueNodeCertificate(authority, node, hosts).value();
-    return NodeProof(
-        CheckSignature(authority.certificate, SignWithCertificate(pair, "").value(), "").value());
+  static cluster::NodeProof Certified(NodeId node, const std::vector<std::string>& hosts) {
+    const net::PemPair authority = net::MakeCertificateAuthority("test").value();
+    const net::PemPair pair = net::IssueNodeCertificate(authority, node, hosts).value();
+    return cluster::NodeProof(
+        net::CheckSignature(authority.certificate, net::SignWithCertificate(pair, "").value(), "")
+            .value());
   }
-  bool MayAdd(const NodeProof& proof, const std::string& directory, const std::string& host) const {
+  bool MayAdd(const cluster::NodeProof& proof, const std::string& directory,
+              const std::string& host) const {
     return !CheckAuthority({.kind = Kind::kAdd,
                             .node = {},
                             .member = {.directory = directory,
@@ -38,7 +40,7 @@ class MemberAuthorityTest : public testing::Test {
                                        .client_address = host + ":7101"}},
                            proof, members_);
   }
-  bool May(Kind kind, NodeId node, const NodeProof& proof, NodeId replaces = {}) const {
+  bool May(Kind kind, NodeId node, const cluster::NodeProof& proof, NodeId replaces = {}) const {
     return !CheckAuthority({.kind = kind, .node = node, .member = {}, .replaces = replaces}, proof,
                            members_);
   }
@@ -53,7 +55,7 @@ class MemberAuthorityTest : public testing::Test {
 };
 
 TEST_F(MemberAuthorityTest, MemberMayMoveOnlyItself) {
-  const NodeProof second({2}, ProofFor::kItself);
+  const cluster::NodeProof second({2}, cluster::ProofFor::kItself);
   EXPECT_TRUE(MayAdd(second, kSecond, "db9"));
   EXPECT_FALSE(MayAdd(second, kFirst, "db9"));
   EXPECT_TRUE(MayAdd(second, kFirst, "db1")) << "nothing changes";
@@ -62,7 +64,7 @@ TEST_F(MemberAuthorityTest, MemberMayMoveOnlyItself) {
 }
 
 TEST_F(MemberAuthorityTest, MemberMayPromoteOnlyItselfAndCannotRemove) {
-  const NodeProof second({2}, ProofFor::kItself);
+  const cluster::NodeProof second({2}, cluster::ProofFor::kItself);
   EXPECT_TRUE(May(Kind::kPromote, {2}, second));
   EXPECT_FALSE(May(Kind::kPromote, {1}, second));
   EXPECT_FALSE(May(Kind::kPromote, {2}, second, {1}));
@@ -71,11 +73,11 @@ TEST_F(MemberAuthorityTest, MemberMayPromoteOnlyItselfAndCannotRemove) {
 }
 
 TEST_F(MemberAuthorityTest, CertificateAuthorizesOnlyNamedNode) {
-  const NodeProof third = Certified({3}, {});
+  const cluster::NodeProof third = Certified({3}, {});
   EXPECT_TRUE(MayAdd(third, kNew, "db3"));
   EXPECT_FALSE(MayAdd(third, kNew, "db2")) << "there is somebody";
   EXPECT_FALSE(MayAdd(third, kSecond, "db3")) << "it is another's directory";
-  const NodeProof second = Certified({2}, {});
+  const cluster::NodeProof second = Certified({2}, {});
   EXPECT_TRUE(MayAdd(second, kNew, "db2")) << "its disk was lost";
   EXPECT_TRUE(MayAdd(second, kSecond, "db9"));
   EXPECT_FALSE(May(Kind::kRemove, {1}, second));

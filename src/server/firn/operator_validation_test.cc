@@ -32,7 +32,7 @@ TEST(OperatorDemand, RejectsInvalidAddress) {
     request.set_peer_address(address);
     const auto validated = Validate(request, {});
     ASSERT_TRUE(std::holds_alternative<RpcError>(validated)) << address;
-    EXPECT_EQ(std::get<RpcError>(validated).code, RpcCode::kInvalidArgument);
+    EXPECT_EQ(std::get<RpcError>(validated).code, rpc::RpcCode::kInvalidArgument);
   }
 }
 

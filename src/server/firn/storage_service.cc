@@ -55,7 +55,8 @@ class BackupSender final
 
   // Sends an empty response to acknowledge the call, because the first part may wait for a flush.
   void Accept(CommandStatus status) {
-    if (const RpcStatus permitted = stream_.Recheck(request_, permitted_at_); !permitted.ok()) {
+    if (const rpc::RpcStatus permitted = stream_.Recheck(request_, permitted_at_);
+        !permitted.ok()) {
       return outbox_->End(permitted);
     }
     if (status != CommandStatus::kDone) {
@@ -65,7 +66,8 @@ class BackupSender final
   }
 
   void SendPart() {
-    if (const RpcStatus permitted = stream_.Recheck(request_, permitted_at_); !permitted.ok()) {
+    if (const rpc::RpcStatus permitted = stream_.Recheck(request_, permitted_at_);
+        !permitted.ok()) {
       return outbox_->End(permitted);
     }
     if (source_ == nullptr) {
@@ -93,7 +95,8 @@ class BackupSender final
 };
 
 // Ends the call with the status of `task`, unless the node is closed or the queue is full.
-void RunMaintenance(StorageService& service, CallContext& call, std::function<RpcStatus()> task) {
+void RunMaintenance(StorageService& service, CallContext& call,
+                    std::function<rpc::RpcStatus()> task) {
   constexpr std::uint64_t kQueueRetryMs = 1'000;
   if (!service.availability.is_open()) {
     return call.End(StatusOf(service.availability.WhyClosed()));
@@ -116,7 +119,7 @@ void AnswerFlushMemTable(StorageService& service, CallContext& call,
       response.set_entries(flushed->table.entries);
       response.set_size_bytes(flushed->table.size_bytes);
     }
-    return RpcStatus{};
+    return rpc::RpcStatus{};
   });
 }
 
@@ -139,7 +142,7 @@ void AnswerTriggerCompaction(StorageService& service, CallContext& call,
     response.set_tables_written(compacted->tables_written + compacted->tables_moved);
     response.set_bytes_read(compacted->bytes_read);
     response.set_bytes_written(compacted->bytes_written);
-    return RpcStatus{};
+    return rpc::RpcStatus{};
   });
 }
 

@@ -143,7 +143,7 @@ TEST(Answers, FailedConditionIsErrorExceptForCompareAndSet) {
   EXPECT_EQ(compared.revision(), 12U);
   v1::PutResponse put;
   ASSERT_TRUE(Answer(failed, put).has_value());  // Reused a CompareAndSet's request id.
-  EXPECT_EQ(Answer(failed, put)->code, RpcCode::kInvalidArgument);
+  EXPECT_EQ(Answer(failed, put)->code, rpc::RpcCode::kInvalidArgument);
   EXPECT_FALSE(Answer({.code = Outcome::Code::kApplied, .revision = 13}, put).has_value());
   EXPECT_EQ(put.revision(), 13U);
 }

@@ -22,13 +22,14 @@ void LogNewFeatures(std::uint64_t level_before, std::uint64_t level) {
     return level_before < needed && needed <= level;
   };
   if (is_new(kLevelOfAuthors)) {
-    Log(LogLevel::kInfo, "every member supports writes that carry their users, and large deletes");
+    net::Log(net::LogLevel::kInfo,
+             "every member supports writes that carry their users, and large deletes");
   }
   if (is_new(kLevelOfBlobFiles)) {
-    Log(LogLevel::kInfo, "every member supports blob files for large values");
+    net::Log(net::LogLevel::kInfo, "every member supports blob files for large values");
   }
   if (is_new(kLevelOfRangeDeletes)) {
-    Log(LogLevel::kInfo, "every member supports DeleteRange");
+    net::Log(net::LogLevel::kInfo, "every member supports DeleteRange");
   }
 }
 
@@ -37,9 +38,9 @@ void LogObstacle(std::uint64_t level, const ClusterLevel::Obstacle& obstacle) {
       level < kLevelOfAuthors ? "writes do not record their user, and large deletes are rejected"
       : level < kLevelOfBlobFiles ? "large values are not stored in blob files"
                                   : "DeleteRange is refused";
-  Log(LogLevel::kInfo, "cannot raise the cluster level: " + consequence,
-      {{"why", obstacle.member.empty() ? "timed out waiting for a leader" : obstacle.member},
-       {"advice", "upgrade every member, and start or remove those that are down"}});
+  net::Log(net::LogLevel::kInfo, "cannot raise the cluster level: " + consequence,
+           {{"why", obstacle.member.empty() ? "timed out waiting for a leader" : obstacle.member},
+            {"advice", "upgrade every member, and start or remove those that are down"}});
 }
 
 }  // namespace
@@ -88,8 +89,8 @@ void ClusterLevel::MaybeRaiseInBackground() {
 }
 
 std::optional<ClusterLevel::Obstacle> ClusterLevel::TryToRaise(std::uint64_t wanted) {
-  const BlockingReplica replica{setup_.replica, setup_.scheduler, kReplyTimeout,
-                                setup_.is_stopping};
+  const cluster::BlockingReplica replica{setup_.replica, setup_.scheduler, kReplyTimeout,
+                                         setup_.is_stopping};
   if (replica.CatchUp() != CommandStatus::kDone) {
     return Obstacle{};
   }

@@ -88,8 +88,8 @@ class ClusterLevelTest : public testing::Test {
   void FlushLargeValue() {
     std::string put;
     EncodePut(put, "document", std::string(10'000, 'v'));
-    const BlockingReplica replica{*replica_, *scheduler_, std::chrono::seconds(60),
-                                  [] { return false; }};
+    const cluster::BlockingReplica replica{*replica_, *scheduler_, std::chrono::seconds(60),
+                                           [] { return false; }};
     ASSERT_EQ(replica.Write(put).status, CommandStatus::kDone);
     replica_->engine()->Flush().value();
   }

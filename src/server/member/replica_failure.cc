@@ -13,14 +13,14 @@ LeaderHint LeaderOf(const Replica& replica) {
   if (leader == replica.identity().node) {
     return {};  // This node became leader after rejecting the call, so a hint is useless.
   }
-  const MemberStatus* member = FindMember(status, leader);
+  const MemberStatus* member = cluster::FindMember(status, leader);
   return {.node = leader, .address = member == nullptr ? "" : member->member.client_address};
 }
 
 }  // namespace
 
-RpcStatus StatusOfFailure(CommandStatus status, RequestKind kind, const Replica& replica,
-                          std::string_view reason) {
+rpc::RpcStatus StatusOfFailure(CommandStatus status, RequestKind kind, const Replica& replica,
+                               std::string_view reason) {
   return StatusOf(RpcErrorOf(status, kind, LeaderOf(replica), reason));
 }
 

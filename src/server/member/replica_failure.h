@@ -11,7 +11,7 @@
 namespace firn::server {
 
 // The firn.v1 status of a request that the replica failed, with the leader as a hint.
-RpcStatus StatusOfFailure(CommandStatus status, RequestKind kind, const Replica& replica,
-                          std::string_view reason = {});
+rpc::RpcStatus StatusOfFailure(CommandStatus status, RequestKind kind, const Replica& replica,
+                               std::string_view reason = {});
 
 }  // namespace firn::server

@@ -29,12 +29,12 @@ constexpr std::array<std::string_view, 17> kStatusNames = {
 RpcError NotLeader(const LeaderHint& leader) {
   if (leader.node.value == 0) {
     return {
-        .code = RpcCode::kUnavailable,
+        .code = rpc::RpcCode::kUnavailable,
         .reason = Reason::NO_LEADER,
         .text = "no leader is known; the request had no effect, retry shortly or try another node",
         .retry_after_ms = kElectionRetryMs};
   }
-  return {.code = RpcCode::kFailedPrecondition,
+  return {.code = rpc::RpcCode::kFailedPrecondition,
           .reason = Reason::NOT_LEADER,
           .text = "this node is not the leader; the request had no effect, send it to node " +
                   std::to_string(leader.node.value) + " at " + leader.address,
@@ -45,7 +45,7 @@ RpcError NotLeader(const LeaderHint& leader) {
 // Reads have no side effects, so they are always safe to retry.
 RpcError Unknown(RequestKind kind, const LeaderHint& leader) {
   if (kind == RequestKind::kRead) {
-    return {.code = RpcCode::kUnavailable,
+    return {.code = rpc::RpcCode::kUnavailable,
             .reason = Reason::NO_LEADER,
             .text = "no leader confirmed the read in time; retry",
             .leader = leader.node,
@@ -53,7 +53,7 @@ RpcError Unknown(RequestKind kind, const LeaderHint& leader) {
             .retry_after_ms = kElectionRetryMs};
   }
   return {
-      .code = RpcCode::kUnknown,
+      .code = rpc::RpcCode::kUnknown,
       .reason = Reason::OUTCOME_UNKNOWN,
       .text = kind == RequestKind::kWrite
                   ? "the leader changed or its reply was lost; the write may have been applied, "
@@ -64,27 +64,27 @@ RpcError Unknown(RequestKind kind, const LeaderHint& leader) {
 }
 
 // The gRPC code for an engine error, and what the client should do.
-std::pair<RpcCode, const char*> CodeAndAdvice(ErrorCode code) {
+std::pair<rpc::RpcCode, const char*> CodeAndAdvice(ErrorCode code) {
   switch (code) {
-    case ErrorCode::kInvalidArgument: return {RpcCode::kInvalidArgument, "change the request"};
-    case ErrorCode::kNotFound: return {RpcCode::kNotFound, "check the name"};
-    case ErrorCode::kAlreadyExists: return {RpcCode::kAlreadyExists, "choose another name"};
-    case ErrorCode::kBusy: return {RpcCode::kUnavailable, "retry shortly"};
+    case ErrorCode::kInvalidArgument: return {rpc::RpcCode::kInvalidArgument, "change the request"};
+    case ErrorCode::kNotFound: return {rpc::RpcCode::kNotFound, "check the name"};
+    case ErrorCode::kAlreadyExists: return {rpc::RpcCode::kAlreadyExists, "choose another name"};
+    case ErrorCode::kBusy: return {rpc::RpcCode::kUnavailable, "retry shortly"};
     case ErrorCode::kCorruption:
-      return {RpcCode::kDataLoss, "try another node, and replace this one's data"};
+      return {rpc::RpcCode::kDataLoss, "try another node, and replace this one's data"};
     case ErrorCode::kIo:
-      return {RpcCode::kInternal, "try another node, and check this one's system log"};
+      return {rpc::RpcCode::kInternal, "try another node, and check this one's system log"};
     case ErrorCode::kNoSpace:
-      return {RpcCode::kResourceExhausted, "free space on the node's disk, then retry"};
+      return {rpc::RpcCode::kResourceExhausted, "free space on the node's disk, then retry"};
     case ErrorCode::kReadOnly:
-      return {RpcCode::kInternal, "try another node, and restart this one"};
+      return {rpc::RpcCode::kInternal, "try another node, and restart this one"};
     case ErrorCode::kUnsupported:
-      return {RpcCode::kUnimplemented, "try a node that runs a newer version"};
-    case ErrorCode::kClosed: return {RpcCode::kUnavailable, "try another node"};
-    case ErrorCode::kConflict: return {RpcCode::kAborted, "retry"};
-    case ErrorCode::kUnavailable: return {RpcCode::kUnavailable, "retry, or try another node"};
+      return {rpc::RpcCode::kUnimplemented, "try a node that runs a newer version"};
+    case ErrorCode::kClosed: return {rpc::RpcCode::kUnavailable, "try another node"};
+    case ErrorCode::kConflict: return {rpc::RpcCode::kAborted, "retry"};
+    case ErrorCode::kUnavailable: return {rpc::RpcCode::kUnavailable, "retry, or try another node"};
   }
-  return {RpcCode::kInternal, "try another node"};
+  return {rpc::RpcCode::kInternal, "try another node"};
 }
 
 }  // namespace
@@ -97,7 +97,7 @@ RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& le
       return Overloaded("too many requests are waiting for the disk or for a quorum",
                         kOverloadRetryMs);
     case CommandStatus::kStopped:
-      return {.code = RpcCode::kUnavailable,
+      return {.code = rpc::RpcCode::kUnavailable,
               .reason = Reason::NODE_STOPPED,
               .text = kind == RequestKind::kRead
                           ? "the node has stopped; try another node"
@@ -105,14 +105,14 @@ RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& le
                             "another node with the same request id"};
     case CommandStatus::kTooStale:
       return {
-          .code = RpcCode::kUnavailable,
+          .code = rpc::RpcCode::kUnavailable,
           .reason = Reason::TOO_STALE,
           .text =
               "this node cannot meet the staleness bound; try another node, or allow older data",
           .leader = leader.node,
           .leader_address = leader.address};
     case CommandStatus::kRefused:
-      return {.code = RpcCode::kFailedPrecondition,
+      return {.code = rpc::RpcCode::kFailedPrecondition,
               .reason = Reason::REFUSED,
               .text = std::string(reason)};
     case CommandStatus::kFull:
@@ -130,20 +130,20 @@ std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {
     case Outcome::Code::kApplied:
     case Outcome::Code::kConditionFailed: return std::nullopt;
     case Outcome::Code::kUnknownSession:
-      return RpcError{.code = RpcCode::kFailedPrecondition,
+      return RpcError{.code = rpc::RpcCode::kFailedPrecondition,
                       .reason = Reason::SESSION_EXPIRED,
                       .text =
                           "the session is closed, expired or unknown; open a new one, and check "
                           "whether the write was applied before retrying"};
     case Outcome::Code::kForgotten:
-      return RpcError{.code = RpcCode::kFailedPrecondition,
+      return RpcError{.code = rpc::RpcCode::kFailedPrecondition,
                       .reason = Reason::RESULT_FORGOTTEN,
                       .text =
                           "the session no longer has this request's result; check whether it was "
                           "applied before retrying with a new sequence"};
     case Outcome::Code::kAuthChanged:
       return RpcError{
-          .code = RpcCode::kUnavailable,
+          .code = rpc::RpcCode::kUnavailable,
           .text = "users or roles changed concurrently; the request had no effect, retry"};
   }
   return std::nullopt;
@@ -159,11 +159,11 @@ RpcError RpcErrorOf(const Error& error) {
 }
 
 RpcError InvalidRequest(std::string text) {
-  return {.code = RpcCode::kInvalidArgument, .text = std::move(text)};
+  return {.code = rpc::RpcCode::kInvalidArgument, .text = std::move(text)};
 }
 
 RpcError Overloaded(std::string text, std::uint64_t retry_after_ms) {
-  return {.code = RpcCode::kResourceExhausted,
+  return {.code = rpc::RpcCode::kResourceExhausted,
           .reason = Reason::OVERLOADED,
           .text = std::move(text) + "; the request had no effect, retry after " +
                   std::to_string(retry_after_ms) + " ms",
@@ -171,26 +171,26 @@ RpcError Overloaded(std::string text, std::uint64_t retry_after_ms) {
 }
 
 RpcError ScanExpired(std::string text) {
-  return {.code = RpcCode::kAborted,
+  return {.code = rpc::RpcCode::kAborted,
           .reason = Reason::SCAN_EXPIRED,
           .text = std::move(text) + "; restart the scan"};
 }
 
 RpcError Draining() {
-  return {.code = RpcCode::kUnavailable,
+  return {.code = rpc::RpcCode::kUnavailable,
           .reason = Reason::DRAINING,
           .text = "the node is shutting down; the request had no effect, try another node"};
 }
 
 RpcError Claimed(const std::string& by) {
-  return {.code = RpcCode::kUnavailable,
+  return {.code = rpc::RpcCode::kUnavailable,
           .reason = Reason::DRAINING,
           .text = by + " claims this node as a member of its cluster, so this node " +
                   "probably has the wrong data; the request had no effect, try another node"};
 }
 
 RpcError NotJoinedYet(const std::string& why) {
-  return {.code = RpcCode::kUnavailable,
+  return {.code = rpc::RpcCode::kUnavailable,
           .reason = Reason::NO_LEADER,
           .text = "this node has not joined a cluster yet: " + why +
                   "; the request had no effect, try another node",
@@ -198,7 +198,8 @@ RpcError NotJoinedYet(const std::string& why) {
 }
 
 RpcError Cancelled() {
-  return {.code = RpcCode::kCancelled, .text = "the client disconnected or its deadline expired"};
+  return {.code = rpc::RpcCode::kCancelled,
+          .text = "the client disconnected or its deadline expired"};
 }
 
 namespace {
@@ -223,13 +224,13 @@ std::string DetailsOf(const RpcError& error) {
 
 }  // namespace
 
-std::string_view Name(RpcCode code) {
+std::string_view Name(rpc::RpcCode code) {
   const auto status = static_cast<std::size_t>(code);
   return status < kStatusNames.size() ? kStatusNames[status] : kStatusNames[2];
 }
 
-RpcStatus StatusOf(const RpcError& error) {
-  MetadataList metadata;
+rpc::RpcStatus StatusOf(const RpcError& error) {
+  rpc::MetadataList metadata;
   if (error.reason != Reason::REASON_UNSPECIFIED) {
     metadata.emplace_back("grpc-status-details-bin", DetailsOf(error));
     metadata.emplace_back("firn-reason", v1::ErrorDetail::Reason_Name(error.reason));

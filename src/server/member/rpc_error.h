@@ -20,7 +20,7 @@
 namespace firn::server {
 
 struct RpcError {
-  RpcCode code = RpcCode::kInternal;
+  rpc::RpcCode code = rpc::RpcCode::kInternal;
   v1::ErrorDetail::Reason reason = v1::ErrorDetail::REASON_UNSPECIFIED;
   std::string text{};  // Lower case, no final period; ends with the next step.
   NodeId leader{};     // 0 if unknown.
@@ -55,9 +55,9 @@ RpcError NotJoinedYet(const std::string& why);
 RpcError Cancelled();
 
 // "UNAVAILABLE"
-std::string_view Name(RpcCode code);
+std::string_view Name(rpc::RpcCode code);
 
 // The reason goes into the status details, and into plain trailers for clients that skip those.
-RpcStatus StatusOf(const RpcError& error);
+rpc::RpcStatus StatusOf(const RpcError& error);
 
 }  // namespace firn::server

@@ -13,7 +13,7 @@ namespace firn::server::rpc_error_test {
 namespace {
 
 std::string Describe(const RpcError& refusal) {
-  const RpcStatus status = StatusOf(refusal);
+  const rpc::RpcStatus status = StatusOf(refusal);
   std::string text(Name(status.code));
   text += "\n  " + status.message;
   for (const auto& [name, value] : status.trailers) {
@@ -92,7 +92,7 @@ TEST(Refusals, CarryReasonInStatusDetails) {
   std::string packed;
   ASSERT_EQ(in.ReadTag(), 1U << 3);
   ASSERT_TRUE(in.ReadVarint32(&code));
-  EXPECT_EQ(code, static_cast<std::uint32_t>(RpcCode::kFailedPrecondition));
+  EXPECT_EQ(code, static_cast<std::uint32_t>(rpc::RpcCode::kFailedPrecondition));
   ASSERT_EQ(in.ReadTag(), 2U << 3 | 2);
   ASSERT_TRUE(in.ReadVarint32(&length) && in.ReadString(&message, static_cast<int>(length)));
   EXPECT_EQ(message, refusal.text);

@@ -11,7 +11,7 @@ ApiRuntime::ApiRuntime(const ServedNode& node, const Options& options)
       workers(scheduler, {.name = "firn-worker", .threads = options.worker_threads}),
       streams(clock, {.count_max = limits.scans_max, .idle_max = limits.scan_idle_max}),
       status_watch(replica, clock),
-      keys(NodeKeys::ClusterOf(replica, scheduler), directory, clock),
+      keys(cluster::NodeKeys::ClusterOf(replica, scheduler), directory, clock),
       proofs(keys, replica.identity(), options.peer_tls, clock),
       level({.replica = replica,
              .scheduler = scheduler,

@@ -42,7 +42,7 @@ struct ServedNode {
 struct ApiRuntime : ServedNode {
   struct Options {
     std::size_t worker_threads;
-    TlsFiles peer_tls;
+    net::TlsFiles peer_tls;
     AccessControl::TokenOptions tokens;
     bool serves_etcd;
     // Returns the cluster level that another member supports.
@@ -63,8 +63,8 @@ struct ApiRuntime : ServedNode {
 
   StreamWatch streams;  // Streaming scans.
   StatusWatch status_watch;
-  NodeKeys keys;
-  NodeProofs proofs;
+  cluster::NodeKeys keys;
+  cluster::NodeProofs proofs;
   ClusterLevel level;
   AccessControl access;
 };

@@ -26,10 +26,10 @@ struct BoundMethod {
   Method row;
   void* service;  // Of the type that the row's handler names.
   GuardedMethod guarded{row.name(), row.rule};
-  const AccessGuard* guard = nullptr;  // Null if the method is open to everybody.
-  CallCounts* counts = nullptr;        // Null for health checks and reflection, as is `metrics`.
-  CallMetrics* metrics = nullptr;      // Shared by gRPC and JSON calls.
-  ListLimit list_limit{};
+  const AccessGuard* guard = nullptr;   // Null if the method is open to everybody.
+  CallCounts* counts = nullptr;         // Null for health checks and reflection, as is `metrics`.
+  rpc::CallMetrics* metrics = nullptr;  // Shared by gRPC and JSON calls.
+  rpc::ListLimit list_limit{};
   StreamFilter stream_filter{};  // Optional.
 
   bool needs_check() const { return guard != nullptr && guard->is_on(); }
@@ -38,9 +38,9 @@ struct BoundMethod {
 
   // See AccessGuard::AdmitLargeMessage. A method that needs no login takes no large message.
   void AdmitLargeMessage(const Credentials& credentials, bool is_admitted,
-                         const std::function<void(const RpcStatus&)>& then) const {
+                         const std::function<void(const rpc::RpcStatus&)>& then) const {
     if (guard == nullptr) {
-      return then(AnonymousMessageTooLarge());
+      return then(rpc::AnonymousMessageTooLarge());
     }
     guard->AdmitLargeMessage(
         {.method = guarded, .credentials = credentials, .is_admitted = is_admitted}, then);

@@ -27,7 +27,7 @@ void CallContext::Authorize(bool has_changed) {
 }
 
 // Locks and manual compactions block by design, so their time is no load.
-void CallContext::NoteLoad(const RpcStatus& status, std::chrono::nanoseconds latency) {
+void CallContext::NoteLoad(const rpc::RpcStatus& status, std::chrono::nanoseconds latency) {
   const bool is_timed = method().row.group != RequestGroup::kOther;
   const LoadAmount amount{
       .requests = 1,

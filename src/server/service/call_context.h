@@ -32,7 +32,7 @@ class Exchange {
 class CallContext : public IncomingCall, public TaskRunner {
  public:
   // Sends the response if `status` is OK. Any thread.
-  virtual void End(const RpcStatus& status) = 0;
+  virtual void End(const rpc::RpcStatus& status) = 0;
   // Whether the client is known to be gone, so building a response would be wasted work.
   virtual bool IsAbandoned() const { return false; }
   // Runs a task that builds the response on a worker. The call may delay the task while the client
@@ -58,7 +58,7 @@ class CallContext : public IncomingCall, public TaskRunner {
   // Runs the handler if the parsed request is authorized, and otherwise ends the call (I-S5).
   void Start() { Authorize(false); }
   // Call from End, for a method that is counted.
-  void RecordEnd(const RpcStatus& status, std::chrono::nanoseconds latency) {
+  void RecordEnd(const rpc::RpcStatus& status, std::chrono::nanoseconds latency) {
     CallCounts& counts = *method().counts;
     counts.RecordLatency(method().row.group, latency);
     if (counts.load().is_active()) [[unlikely]] {
@@ -67,7 +67,7 @@ class CallContext : public IncomingCall, public TaskRunner {
   }
 
  private:
-  void NoteLoad(const RpcStatus& status, std::chrono::nanoseconds latency);
+  void NoteLoad(const rpc::RpcStatus& status, std::chrono::nanoseconds latency);
   void Authorize(bool has_changed);
 
   Access access_;

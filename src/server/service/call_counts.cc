@@ -23,14 +23,15 @@ std::string_view NameOf(RequestGroup group) {
 }
 
 // False for the caller's own mistakes, such as a bad argument or a missing permission.
-bool IsServerError(RpcCode code) {
-  return code == RpcCode::kDeadlineExceeded || code == RpcCode::kResourceExhausted ||
-         code == RpcCode::kInternal || code == RpcCode::kUnavailable || code == RpcCode::kDataLoss;
+bool IsServerError(rpc::RpcCode code) {
+  return code == rpc::RpcCode::kDeadlineExceeded || code == rpc::RpcCode::kResourceExhausted ||
+         code == rpc::RpcCode::kInternal || code == rpc::RpcCode::kUnavailable ||
+         code == rpc::RpcCode::kDataLoss;
 }
 
 }  // namespace
 
-CallMetrics& CallCounts::Add(const Method& method) {
+rpc::CallMetrics& CallCounts::Add(const Method& method) {
   const MutexLock lock(mutex_);
   return methods_.emplace_back(method, clock_).metrics;
 }
@@ -65,8 +66,8 @@ std::vector<OperationTotals> CallCounts::ByGroup() const {
   const MutexLock lock(mutex_);
   for (const MethodCounts& method : methods_) {
     OperationTotals& totals = groups[static_cast<std::size_t>(method.group)];
-    for (std::uint8_t number = 0; number < CallMetrics::kCodeCount; ++number) {
-      const auto code = static_cast<RpcCode>(number);
+    for (std::uint8_t number = 0; number < rpc::CallMetrics::kCodeCount; ++number) {
+      const auto code = static_cast<rpc::RpcCode>(number);
       const std::uint64_t count = method.metrics.EndedWith(code);
       totals.count += count;
       totals.errors += IsServerError(code) ? count : 0;
@@ -79,8 +80,8 @@ std::map<std::pair<std::string, std::string>, std::uint64_t> CallCounts::All() c
   std::map<std::pair<std::string, std::string>, std::uint64_t> all;
   const MutexLock lock(mutex_);
   for (const MethodCounts& method : methods_) {
-    for (std::uint8_t number = 0; number < CallMetrics::kCodeCount; ++number) {
-      const auto code = static_cast<RpcCode>(number);
+    for (std::uint8_t number = 0; number < rpc::CallMetrics::kCodeCount; ++number) {
+      const auto code = static_cast<rpc::RpcCode>(number);
       if (const std::uint64_t count = method.metrics.EndedWith(code); count > 0) {
         all[{std::string(method.name), std::string(Name(code))}] = count;
       }

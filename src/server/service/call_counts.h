@@ -34,7 +34,7 @@ class CallCounts {
   CallCounts(const Clock& clock, NodeTimings& timings) : clock_(clock), timings_(timings) {}
 
   // Returns the counters of a method that is about to be served.
-  CallMetrics& Add(const Method& method) FIRN_EXCLUDES(mutex_);
+  rpc::CallMetrics& Add(const Method& method) FIRN_EXCLUDES(mutex_);
 
   std::chrono::nanoseconds Now() const { return clock_.Now(); }
   // Records a unary call's latency. Failed calls are included, so that timeouts show in the p99.
@@ -67,7 +67,7 @@ class CallCounts {
     MethodCounts(const Method& method, const Clock& clock)
         : metrics(clock), name(method.name()), group(method.group) {}
 
-    CallMetrics metrics;
+    rpc::CallMetrics metrics;
     const std::string_view name;
     const RequestGroup group;
   };

@@ -9,7 +9,7 @@
 
 namespace firn::server {
 
-SessionOptions SessionOptionsFor(const Limits& limits, MethodMap methods) {
+rpc::SessionOptions SessionOptionsFor(const Limits& limits, rpc::MethodMap methods) {
   constexpr std::uint64_t kBudgetRetryMs = 50;
   return {.methods = std::move(methods),
           .message_bytes_max = limits.MessageBytesMax(),
@@ -28,16 +28,16 @@ ClientPort::ClientPort(Setup& setup)
 
 Result<std::unique_ptr<ClientPort>> ClientPort::Create(Setup setup) {
   std::unique_ptr<ClientPort> port(new ClientPort(setup));
-  FIRN_TRY_ASSIGN(port->server_, RpcServer::Start(std::move(setup.server)));
+  FIRN_TRY_ASSIGN(port->server_, rpc::RpcServer::Start(std::move(setup.server)));
   return port;
 }
 
-void ClientPort::Listen(const Limits& limits, SocketHandler take) {
+void ClientPort::Listen(const Limits& limits, net::SocketHandler take) {
   listener_->Start(scheduler_, clock_,
                    {.total = static_cast<std::size_t>(limits.connections_max),
                     .per_client = static_cast<std::size_t>(limits.connections_per_client_max),
                     .first_request_timeout = limits.handshake_max},
-                   take ? std::move(take) : std::bind_front(&RpcServer::Serve, server_.get()));
+                   take ? std::move(take) : std::bind_front(&rpc::RpcServer::Serve, server_.get()));
 }
 
 }  // namespace firn::server

@@ -17,13 +17,13 @@
 namespace firn::server {
 
 // The transport's settings for firn.v1.
-SessionOptions SessionOptionsFor(const Limits& limits, MethodMap methods);
+rpc::SessionOptions SessionOptionsFor(const Limits& limits, rpc::MethodMap methods);
 
 class ClientPort {
  public:
   struct Setup {
-    std::unique_ptr<ClientListener> listener;  // Bound, not started.
-    RpcServer::Options server;
+    std::unique_ptr<net::ClientListener> listener;  // Bound, not started.
+    rpc::RpcServer::Options server;
     // The services that the health service knows, besides the server as a whole.
     std::set<std::string> health_of = {"firn.v1.KVService", "firn.v1.StorageService",
                                        "firn.v1.ClusterService"};
@@ -33,11 +33,11 @@ class ClientPort {
   static Result<std::unique_ptr<ClientPort>> Create(Setup setup);
 
   // Starts accepting. Connections go to `take` if there is one, and otherwise to the server.
-  void Listen(const Limits& limits, SocketHandler take = nullptr);
+  void Listen(const Limits& limits, net::SocketHandler take = nullptr);
 
   HealthService& health() { return standard_.health(); }
-  RpcServer& server() { return *server_; }
-  ClientListener& listener() { return *listener_; }
+  rpc::RpcServer& server() { return *server_; }
+  net::ClientListener& listener() { return *listener_; }
 
  private:
   explicit ClientPort(Setup& setup);
@@ -45,8 +45,8 @@ class ClientPort {
   Scheduler& scheduler_;
   const Clock& clock_;
   StandardServices standard_;
-  std::unique_ptr<RpcServer> server_;
-  const std::unique_ptr<ClientListener> listener_;  // Last, so that it stops first.
+  std::unique_ptr<rpc::RpcServer> server_;
+  const std::unique_ptr<net::ClientListener> listener_;  // Last, so that it stops first.
 };
 
 }  // namespace firn::server

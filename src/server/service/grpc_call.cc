@@ -10,20 +10,20 @@
 namespace firn::server {
 namespace {
 
-Credentials CredentialsOf(const ServerCall& call) {
+Credentials CredentialsOf(const rpc::ServerCall& call) {
   const auto metadata = [&call](std::string_view name) {
     return std::string(call.FindMetadata(name));
   };
   return {.token = TokenFrom(metadata("token"), metadata("authorization")),
           .certificate_name = call.connection().certificate_name,
           .address = call.connection().address,
-          .node_proof = metadata(kNodeProofMetadata)};
+          .node_proof = metadata(cluster::kNodeProofMetadata)};
 }
 
 // Identifies the caller, then calls `accept` on the loop or ends the call.
-void AdmitLargeMessage(ServerCall& call, const BoundMethod& method, bool is_admitted,
+void AdmitLargeMessage(rpc::ServerCall& call, const BoundMethod& method, bool is_admitted,
                        const std::function<void()>& accept) {
-  const auto then = [self = call.shared_from_this(), accept](const RpcStatus& status) {
+  const auto then = [self = call.shared_from_this(), accept](const rpc::RpcStatus& status) {
     const auto resume = [self, accept, status] { status.ok() ? accept() : self->Finish(status); };
     self->connection().mailbox->IsLoopThread() ? resume() : self->PostToLoop(resume);
   };
@@ -33,7 +33,7 @@ void AdmitLargeMessage(ServerCall& call, const BoundMethod& method, bool is_admi
 }  // namespace
 
 GrpcUnaryCall::GrpcUnaryCall(const BoundMethod& method)
-    : ServerCall(Shape::kUnary), CallContext(method) {}
+    : rpc::ServerCall(Shape::kUnary), CallContext(method) {}
 
 GrpcUnaryCall::~GrpcUnaryCall() {
   if (begun_) {
@@ -76,7 +76,7 @@ void GrpcUnaryCall::PostRead(OwnedLane& workers, std::function<void()> task) {
   });
 }
 
-void GrpcUnaryCall::End(const RpcStatus& status) {
+void GrpcUnaryCall::End(const rpc::RpcStatus& status) {
   if (begun_) {
     CallCounts& counts = *method().counts;
     const std::chrono::nanoseconds latency = counts.Now() - *begun_;
@@ -86,11 +86,12 @@ void GrpcUnaryCall::End(const RpcStatus& status) {
     }
   }
   std::exchange(self_, nullptr)
-      ->Respond(IsAbandoned() ? RpcStatus{RpcCode::kCancelled} : status, exchange().response());
+      ->Respond(IsAbandoned() ? rpc::RpcStatus{rpc::RpcCode::kCancelled} : status,
+                exchange().response());
 }
 
 GrpcStreamCall::GrpcStreamCall(const BoundMethod& method, Shape shape)
-    : ServerCall(shape), IncomingCall(method), is_duplex_(shape == Shape::kBidirectional) {}
+    : rpc::ServerCall(shape), IncomingCall(method), is_duplex_(shape == Shape::kBidirectional) {}
 
 GrpcStreamCall::~GrpcStreamCall() {
   if (is_in_flight_) {
@@ -114,7 +115,7 @@ void GrpcStreamCall::Open() {
   }
   stream_ = GuardedStream::Open(*this, outbox_, is_duplex_ ? nullptr : shared_from_this());
   const auto wake = [this] { PostToLoop([this, self = shared_from_this()] { OnWritable(); }); };
-  const auto abort = [this](const RpcStatus& status) {
+  const auto abort = [this](const rpc::RpcStatus& status) {
     PostToLoop([self = shared_from_this(), status] { self->Abort(status); });
   };
   outbox_->Open(

@@ -20,7 +20,7 @@ namespace firn::server {
 
 // Keeps itself alive from its request until End. One thread owns it at a time, starting with the
 // loop, and must not touch it after ending it (I-S1).
-class GrpcUnaryCall : public ServerCall, public CallContext {
+class GrpcUnaryCall : public rpc::ServerCall, public CallContext {
  public:
   explicit GrpcUnaryCall(const BoundMethod& method);
   ~GrpcUnaryCall() override;
@@ -30,20 +30,20 @@ class GrpcUnaryCall : public ServerCall, public CallContext {
   void Post(std::function<void()> task) final;
   bool IsAbandoned() const final { return is_abandoned_.load(std::memory_order_relaxed); }
   void PostRead(OwnedLane& workers, std::function<void()> task) final;
-  void End(const RpcStatus& status) final;
+  void End(const rpc::RpcStatus& status) final;
 
  private:
   void OnLargeMessage() final;
   void OnMessage(std::string_view bytes) final;
   void OnClose() final { is_abandoned_.store(true, std::memory_order_relaxed); }
 
-  std::shared_ptr<ServerCall> self_;
+  std::shared_ptr<rpc::ServerCall> self_;
   std::optional<std::chrono::nanoseconds> begun_;  // Set if the call counts as in flight.
   std::atomic<bool> is_abandoned_{false};
 };
 
 // Passes requests to a GuardedStream, and sends what its handler puts into the Outbox.
-class GrpcStreamCall final : public ServerCall, private IncomingCall {
+class GrpcStreamCall final : public rpc::ServerCall, private IncomingCall {
  public:
   // With kServerStreaming, the stream opens when its only request has arrived.
   GrpcStreamCall(const BoundMethod& method, Shape shape);

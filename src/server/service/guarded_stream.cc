@@ -15,7 +15,7 @@ constexpr int kChecksPerTask = 32;
 
 std::shared_ptr<GuardedStream> GuardedStream::Open(const IncomingCall& call,
                                                    const std::shared_ptr<Outbox>& outbox,
-                                                   std::shared_ptr<const ServerCall> owner) {
+                                                   std::shared_ptr<const rpc::ServerCall> owner) {
   const BoundMethod& method = call.method();
   if (method.stream_filter && !method.stream_filter(call, outbox)) {
     return nullptr;

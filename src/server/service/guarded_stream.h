@@ -26,9 +26,9 @@ class GuardedStream final : public TaskRunner, public std::enable_shared_from_th
  public:
   // Creates the method's handler. Returns null if the stream's filter has ended the outbox instead.
   // `owner` is StreamContext::call.
-  static std::shared_ptr<GuardedStream> Open(const IncomingCall& call,
-                                             const std::shared_ptr<Outbox>& outbox,
-                                             std::shared_ptr<const ServerCall> owner = nullptr);
+  static std::shared_ptr<GuardedStream> Open(
+      const IncomingCall& call, const std::shared_ptr<Outbox>& outbox,
+      std::shared_ptr<const rpc::ServerCall> owner = nullptr);
   explicit GuardedStream(StreamContext stream)
       : stream_(std::move(stream)), handler_(stream_.method.row.handler.new_stream(stream_)) {}
 

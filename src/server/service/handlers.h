@@ -48,7 +48,7 @@ inline constexpr std::size_t kExchangeSizeStep = 64;
 template <std::size_t Bytes>
 class SizedGrpcCall final : public GrpcUnaryCall {
  public:
-  static std::shared_ptr<ServerCall> Make(const BoundMethod& bound) {
+  static std::shared_ptr<rpc::ServerCall> Make(const BoundMethod& bound) {
     return std::make_shared<SizedGrpcCall>(bound);
   }
 
@@ -78,13 +78,13 @@ constexpr MethodHandler Unary(void (*)(Service&, CallContext&, const Request&, R
           .new_exchange = [] { return std::unique_ptr<Exchange>(new Arguments); }};
 }
 
-template <typename Handler, ServerCall::Shape Shape>
+template <typename Handler, rpc::ServerCall::Shape Shape>
 constexpr MethodHandler Stream(RpcType type) {
   return {.service = &typeid(typename Handler::ServiceType),
           .type = type,
           .request = Prototype<typename Handler::RequestType>,
           .response = Prototype<typename Handler::ResponseType>,
-          .new_grpc_call = [](const BoundMethod& method) -> std::shared_ptr<ServerCall> {
+          .new_grpc_call = [](const BoundMethod& method) -> std::shared_ptr<rpc::ServerCall> {
             return std::make_shared<GrpcStreamCall>(method, Shape);
           },
           .new_stream = [](const StreamContext& stream) -> std::shared_ptr<StreamHandler> {
@@ -106,14 +106,14 @@ constexpr MethodHandler Unary() {
 // because shutdown waits for it.
 template <typename Handler>
 constexpr MethodHandler ServerStream() {
-  return erased::Stream<Handler, ServerCall::Shape::kServerStreaming>(RpcType::kServerStream);
+  return erased::Stream<Handler, rpc::ServerCall::Shape::kServerStreaming>(RpcType::kServerStream);
 }
 
 // The transport delivers any number of requests. If `type` allows only one, the handler enforces
 // that.
 template <typename Handler>
 constexpr MethodHandler DuplexStream(RpcType type = RpcType::kBidiStream) {
-  return erased::Stream<Handler, ServerCall::Shape::kBidirectional>(type);
+  return erased::Stream<Handler, rpc::ServerCall::Shape::kBidirectional>(type);
 }
 
 }  // namespace firn::server

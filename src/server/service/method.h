@@ -48,7 +48,7 @@ struct MethodHandler {
   // These return the default instances.
   const google::protobuf::Message& (*request)();
   const google::protobuf::Message& (*response)();
-  std::shared_ptr<ServerCall> (*new_grpc_call)(const BoundMethod& method);
+  std::shared_ptr<rpc::ServerCall> (*new_grpc_call)(const BoundMethod& method);
   // For a unary handler: constructs the exchange inside its gRPC call.
   Exchange* (*construct_exchange)(void* at) = nullptr;
   // Exactly one of these is set.
@@ -63,7 +63,7 @@ struct Method {
   std::array<std::string_view, 2> json_paths{};  // Below /v3. Unused ones are empty.
   RequestGroup group = RequestGroup::kOther;
   // Bounds the repeated fields of a request before it is parsed. Optional.
-  ListLimit (*list_limit)(const Limits& limits) = nullptr;
+  rpc::ListLimit (*list_limit)(const Limits& limits) = nullptr;
 
   // "etcdserverpb.KV/Range"
   std::string_view name() const { return path.substr(1); }

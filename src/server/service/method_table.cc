@@ -27,9 +27,9 @@ void MethodTable::Bind(const Method& row, void* service) {
   }
 }
 
-void MethodTable::AddTo(MethodMap& port) const {
+void MethodTable::AddTo(rpc::MethodMap& port) const {
   for (const BoundMethod& method : methods_) {
-    CallFactory factory = [&method] { return method.row.handler.new_grpc_call(method); };
+    rpc::CallFactory factory = [&method] { return method.row.handler.new_grpc_call(method); };
     factory.metrics = method.metrics;
     factory.list_limit = method.list_limit;
     port[std::string(method.row.path)] = std::move(factory);

@@ -49,7 +49,7 @@ class MethodTable {
 
   const std::deque<BoundMethod>& methods() const { return methods_; }
   // Adds the methods to those of a gRPC port.
-  void AddTo(MethodMap& port) const;
+  void AddTo(rpc::MethodMap& port) const;
   // Takes a path such as "/kv/range". Returns null if it is unknown.
   const BoundMethod* FindJson(std::string_view path) const;
 

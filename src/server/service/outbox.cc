@@ -35,26 +35,26 @@ void Outbox::WakeSender() {
   Wake();
 }
 
-void Outbox::Put(Rope message, Framing framing) {
+void Outbox::Put(rpc::Rope message, Framing framing) {
   meter_.NoteResponse(message.size());
   MutexLock lock(mutex_);
   Append(std::move(message), framing);
 }
 
-void Outbox::PutFor(std::string_view key, Rope message) {
+void Outbox::PutFor(std::string_view key, rpc::Rope message) {
   meter_.NoteResponse(message.size(), key);
   MutexLock lock(mutex_);
   Append(std::move(message), Framing::kNone);
 }
 
-void Outbox::PutAndPause(Rope message, Framing framing) {
+void Outbox::PutAndPause(rpc::Rope message, Framing framing) {
   meter_.NoteResponse(message.size());
   MutexLock lock(mutex_);
   is_paused_ = true;
   Append(std::move(message), framing);
 }
 
-void Outbox::Append(Rope message, Framing framing) {
+void Outbox::Append(rpc::Rope message, Framing framing) {
   if (end_) {
     return;
   }
@@ -63,7 +63,7 @@ void Outbox::Append(Rope message, Framing framing) {
   Wake();
 }
 
-void Outbox::End(RpcStatus status) {
+void Outbox::End(rpc::RpcStatus status) {
   MutexLock lock(mutex_);
   if (!end_) {
     end_ = std::move(status);
@@ -71,7 +71,7 @@ void Outbox::End(RpcStatus status) {
   }
 }
 
-void Outbox::Abort(const RpcStatus& status) {
+void Outbox::Abort(const rpc::RpcStatus& status) {
   MutexLock lock(mutex_);
   messages_.clear();
   bytes_ = 0;

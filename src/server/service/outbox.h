@@ -21,8 +21,8 @@
 
 namespace firn::server {
 
-inline Rope Encode(const google::protobuf::MessageLite& message) {
-  return Rope(message.SerializeAsString());
+inline rpc::Rope Encode(const google::protobuf::MessageLite& message) {
+  return rpc::Rope(message.SerializeAsString());
 }
 
 class Outbox {
@@ -33,7 +33,7 @@ class Outbox {
     // Called when space frees up after HasRoom returned false, or after PutAndPause.
     std::function<void()> has_room_again;
     // Drops what the sender has yet to write. Optional. Called under the mutex.
-    std::function<void(const RpcStatus&)> abort{};
+    std::function<void(const rpc::RpcStatus&)> abort{};
   };
 
   // The sender calls this before Take.
@@ -45,16 +45,16 @@ class Outbox {
   // with ServerCall::Frame.
   enum class Framing : std::uint8_t { kNone, kFramed };
 
-  void Put(Rope message, Framing framing = Framing::kNone) FIRN_EXCLUDES(mutex_);
+  void Put(rpc::Rope message, Framing framing = Framing::kNone) FIRN_EXCLUDES(mutex_);
   // Like Put, for a stream that serves several requests at once. The load counts for this key.
-  void PutFor(std::string_view key, Rope message) FIRN_EXCLUDES(mutex_);
+  void PutFor(std::string_view key, rpc::Rope message) FIRN_EXCLUDES(mutex_);
   // For a producer that holds one message at a time: `has_room_again` is called once the sender has
   // taken this message and asks for the next.
-  void PutAndPause(Rope message, Framing framing = Framing::kNone) FIRN_EXCLUDES(mutex_);
+  void PutAndPause(rpc::Rope message, Framing framing = Framing::kNone) FIRN_EXCLUDES(mutex_);
   // Ends the stream after the queued messages. The first status wins.
-  void End(RpcStatus status) FIRN_EXCLUDES(mutex_);
+  void End(rpc::RpcStatus status) FIRN_EXCLUDES(mutex_);
   // Ends the stream now, even if the client is not reading.
-  void Abort(const RpcStatus& status) FIRN_EXCLUDES(mutex_);
+  void Abort(const rpc::RpcStatus& status) FIRN_EXCLUDES(mutex_);
   // Sets the queued bytes at which there is no room. Room returns at half of that.
   void SetCapacity(std::size_t bytes) FIRN_EXCLUDES(mutex_);
   bool HasRoom() const FIRN_EXCLUDES(mutex_);
@@ -63,9 +63,9 @@ class Outbox {
 
   // The next message or the final status. If neither is set, wait for `wake`.
   struct Next {
-    std::optional<Rope> message{};
+    std::optional<rpc::Rope> message{};
     Framing framing = Framing::kNone;
-    std::optional<RpcStatus> end{};
+    std::optional<rpc::RpcStatus> end{};
   };
   Next Take() FIRN_EXCLUDES(mutex_);
 
@@ -73,16 +73,16 @@ class Outbox {
   StreamMeter& meter() { return meter_; }
 
  private:
-  void Append(Rope message, Framing framing) FIRN_REQUIRES(mutex_);
+  void Append(rpc::Rope message, Framing framing) FIRN_REQUIRES(mutex_);
   void Wake() FIRN_REQUIRES(mutex_);
 
   StreamMeter meter_;
   mutable Mutex mutex_;
   Callbacks callbacks_ FIRN_GUARDED_BY(mutex_);
-  std::deque<std::pair<Rope, Framing>> messages_ FIRN_GUARDED_BY(mutex_);
+  std::deque<std::pair<rpc::Rope, Framing>> messages_ FIRN_GUARDED_BY(mutex_);
   std::size_t bytes_ FIRN_GUARDED_BY(mutex_) = 0;
   std::size_t capacity_ FIRN_GUARDED_BY(mutex_) = std::size_t{1} << 20;
-  std::optional<RpcStatus> end_ FIRN_GUARDED_BY(mutex_);
+  std::optional<rpc::RpcStatus> end_ FIRN_GUARDED_BY(mutex_);
   bool is_open_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_woken_ FIRN_GUARDED_BY(mutex_) = false;  // Cleared when Take returns nothing.
   bool is_paused_ FIRN_GUARDED_BY(mutex_) = false;

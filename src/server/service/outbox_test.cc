@@ -10,7 +10,7 @@ TEST(Outbox, ResumesAPausedProducerOnceTheSenderAsksForMore) {
   Outbox outbox;
   int resumed = 0;
   outbox.Open({.wake = [] {}, .has_room_again = [&resumed] { ++resumed; }});
-  outbox.PutAndPause(Rope(std::string("page")));
+  outbox.PutAndPause(rpc::Rope(std::string("page")));
   EXPECT_TRUE(outbox.Take().message);
   EXPECT_EQ(resumed, 0);
   EXPECT_FALSE(outbox.Take().message);
@@ -25,7 +25,7 @@ TEST(Outbox, ResumesAProducerAtHalfOfItsCapacity) {
   outbox.SetCapacity(4);
   for (int i = 0; i < 4; ++i) {
     EXPECT_TRUE(outbox.HasRoom());
-    outbox.Put(Rope(std::string("x")));
+    outbox.Put(rpc::Rope(std::string("x")));
   }
   EXPECT_FALSE(outbox.HasRoom());
   for (int i = 0; i < 3; ++i) {
@@ -37,14 +37,14 @@ TEST(Outbox, ResumesAProducerAtHalfOfItsCapacity) {
 
 TEST(Outbox, AbortReachesASenderThatTakesNothing) {
   Outbox outbox;
-  RpcCode aborted = RpcCode::kOk;
+  rpc::RpcCode aborted = rpc::RpcCode::kOk;
   outbox.Open({.wake = [] {},
                .has_room_again = [] {},
-               .abort = [&aborted](const RpcStatus& status) { aborted = status.code; }});
-  outbox.Put(Rope(std::string("page")));
-  outbox.Abort({RpcCode::kCancelled});
-  EXPECT_EQ(aborted, RpcCode::kCancelled);
-  EXPECT_EQ(outbox.Take().end.value().code, RpcCode::kCancelled);
+               .abort = [&aborted](const rpc::RpcStatus& status) { aborted = status.code; }});
+  outbox.Put(rpc::Rope(std::string("page")));
+  outbox.Abort({rpc::RpcCode::kCancelled});
+  EXPECT_EQ(aborted, rpc::RpcCode::kCancelled);
+  EXPECT_EQ(outbox.Take().end.value().code, rpc::RpcCode::kCancelled);
 }
 
 }  // namespace

@@ -29,7 +29,7 @@ class ReflectionStream final
     *response.mutable_original_request() = request;
     response.set_valid_host(request.host());
     if (!Answer(request, response)) {
-      response.mutable_error_response()->set_error_code(static_cast<int>(RpcCode::kNotFound));
+      response.mutable_error_response()->set_error_code(static_cast<int>(rpc::RpcCode::kNotFound));
       response.mutable_error_response()->set_error_message("no such file, symbol or extension");
     }
     is_sending_ = true;
@@ -81,7 +81,7 @@ class ReflectionStream final
 
 }  // namespace
 
-ReflectionService::ReflectionService(const MethodMap& methods) {
+ReflectionService::ReflectionService(const rpc::MethodMap& methods) {
   for (const auto& [path, factory] : methods) {
     if (!path.empty()) {
       services_.insert(path.substr(1, path.rfind('/') - 1));

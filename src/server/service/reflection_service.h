@@ -17,7 +17,7 @@ class ReflectionService {
   static std::span<const Method> Methods();
 
   // Describes itself and the services that are in `methods`.
-  explicit ReflectionService(const MethodMap& methods);
+  explicit ReflectionService(const rpc::MethodMap& methods);
 
   const std::set<std::string>& services() const { return services_; }
 

@@ -18,7 +18,7 @@ namespace firn::server {
 class StandardServices {
  public:
   // Adds health and, if asked, reflection to `port`. `health_of` is as for HealthService.
-  StandardServices(MethodMap& port, std::set<std::string> health_of, bool has_reflection)
+  StandardServices(rpc::MethodMap& port, std::set<std::string> health_of, bool has_reflection)
       : health_(std::move(health_of)) {
     table_.Add(HealthService::Methods(), health_);
     table_.AddTo(port);

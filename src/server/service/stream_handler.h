@@ -23,10 +23,10 @@ struct StreamContext {
   Credentials credentials;
   std::shared_ptr<Outbox> outbox;
   // Set for a ServerStream. It also makes the port wait for the handler to be destroyed (I-S2).
-  std::shared_ptr<const ServerCall> call;
+  std::shared_ptr<const rpc::ServerCall> call;
 
   // Authorizes a request again, against the local auth state. May block on disk I/O.
-  RpcStatus Check(const google::protobuf::Message& request, bool is_admitted) const {
+  rpc::RpcStatus Check(const google::protobuf::Message& request, bool is_admitted) const {
     if (!method.needs_check()) {
       return {};
     }
@@ -39,9 +39,11 @@ struct StreamContext {
   }
   // Like Check, but only if users or roles have changed since the auth revision `permitted_at`,
   // which advances if the request is still permitted. Call before each read.
-  RpcStatus Recheck(const google::protobuf::Message& request, std::uint64_t& permitted_at) const {
+  rpc::RpcStatus Recheck(const google::protobuf::Message& request,
+                         std::uint64_t& permitted_at) const {
     const std::uint64_t revision = method.auth_revision();
-    RpcStatus status = revision == permitted_at ? RpcStatus{} : Check(request, permitted_at != 0);
+    rpc::RpcStatus status =
+        revision == permitted_at ? rpc::RpcStatus{} : Check(request, permitted_at != 0);
     if (status.ok()) {
       permitted_at = revision;
     }
@@ -57,7 +59,7 @@ class StreamHandler {
   // A busy handler gets no more requests. Once it is ready again, it must wake the outbox's sender.
   virtual bool IsBusy() const { return false; }
   // Return false to end the stream with this status.
-  virtual bool ReceiveRefused(const RpcStatus&) { return false; }
+  virtual bool ReceiveRefused(const rpc::RpcStatus&) { return false; }
   // The client has half-closed.
   virtual void ReceiveEnd() {}
   // The client has disconnected. This is the last call.

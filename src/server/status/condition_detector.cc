@@ -96,7 +96,7 @@ std::vector<NodeCondition> ConditionDetector::ConditionsIn(const ReplicaStatus& 
 }
 
 ConditionChanges ConditionDetector::NoteStatus(const ReplicaStatus& status) {
-  if (IsDiskFull(status)) {
+  if (cluster::IsDiskFull(status)) {
     disk_full_at_ = clock_.Now();
   }
   ConditionChanges changes;

@@ -9,18 +9,18 @@ namespace firn::server {
 void ConditionLog::Write(const ConditionChanges& changes) const {
   for (const auto& [step, condition] : changes) {
     const bool has_ended = step == ConditionChange::Step::kEnded;
-    const LogLevel level = has_ended ? LogLevel::kInfo : LogLevel::kWarning;
+    const net::LogLevel level = has_ended ? net::LogLevel::kInfo : net::LogLevel::kWarning;
     if (condition.kind == NodeCondition::Kind::kDiskFull) {
-      has_ended ? Log(level, "the disk has space again")
-                : Log(level, "the disk is full: writes resume once space is freed",
-                      {{"data", directory}});
+      has_ended ? net::Log(level, "the disk has space again")
+                : net::Log(level, "the disk is full: writes resume once space is freed",
+                           {{"data", directory}});
     } else if (condition.kind == NodeCondition::Kind::kOutOfDescriptors) {
-      Log(level, has_ended ? "file descriptors are available again" : kDescriptorShortage,
-          {{"open_files", std::to_string(descriptor_limit())}});
+      net::Log(level, has_ended ? "file descriptors are available again" : kDescriptorShortage,
+               {{"open_files", std::to_string(descriptor_limit())}});
     } else if (condition.kind == NodeCondition::Kind::kRepair) {
-      has_ended
-          ? Log(level, "repair finished")
-          : Log(level, "repair needed", {{"what", condition.cause}, {"advice", condition.advice}});
+      has_ended ? net::Log(level, "repair finished")
+                : net::Log(level, "repair needed",
+                           {{"what", condition.cause}, {"advice", condition.advice}});
     }
   }
 }

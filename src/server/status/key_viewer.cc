@@ -9,7 +9,7 @@ namespace firn::server {
 namespace {
 
 // A proxy on this machine may serve anybody.
-bool IsFromThisMachine(const HttpRequest& request) {
+bool IsFromThisMachine(const rpc::HttpRequest& request) {
   const std::string& address = request.address;
   return (address.starts_with("127.") || address == "::1" || address.starts_with("::ffff:127.")) &&
          request.Header("forwarded").empty() && request.Header("x-forwarded-for").empty();
@@ -26,7 +26,7 @@ bool NamesThisNode(std::string_view authority, const PortProtection& port) {
          is_host("localhost") || std::ranges::any_of(port.host_names, is_host);
 }
 
-KeyViewer ViewerWithoutUsers(const HttpRequest& request, const Access& access,
+KeyViewer ViewerWithoutUsers(const rpc::HttpRequest& request, const Access& access,
                              const PortProtection& port) {
   const bool has_certificate = !request.certificate_name.empty();
   if (!has_certificate && port.is_more_exposed && !IsFromThisMachine(request)) {
@@ -44,7 +44,8 @@ KeyViewer ViewerWithoutUsers(const HttpRequest& request, const Access& access,
 
 }  // namespace
 
-KeyViewer ViewerOf(const HttpRequest& request, const Access& access, const PortProtection& port) {
+KeyViewer ViewerOf(const rpc::HttpRequest& request, const Access& access,
+                   const PortProtection& port) {
   if (port.requires_certificate && request.certificate_name.empty()) {
     return {.obstacle = port.lacks_tls
                             ? "clients need a certificate: set `http-listen` to an https URL"

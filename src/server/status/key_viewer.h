@@ -33,6 +33,7 @@ struct KeyViewer {
 };
 
 // `access` is what the request's credentials allow.
-KeyViewer ViewerOf(const HttpRequest& request, const Access& access, const PortProtection& port);
+KeyViewer ViewerOf(const rpc::HttpRequest& request, const Access& access,
+                   const PortProtection& port);
 
 }  // namespace firn::server

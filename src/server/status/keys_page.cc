@@ -98,7 +98,7 @@ const KeysPage::Measurement& KeysPage::MeasurementFor(const KeyViewer& viewer) {
   return measurement;
 }
 
-KeyViewer KeysPage::Identify(const HttpRequest& request) const {
+KeyViewer KeysPage::Identify(const rpc::HttpRequest& request) const {
   const Result<Access> access =
       setup_.identify({.token = TokenFrom("", std::string(request.Header("authorization"))),
                        .certificate_name = request.certificate_name,
@@ -107,7 +107,7 @@ KeyViewer KeysPage::Identify(const HttpRequest& request) const {
                 : KeyViewer{.obstacle = "permissions are unknown: " + access.error().context};
 }
 
-HttpResponse KeysPage::Respond(const HttpRequest& request) {
+rpc::HttpResponse KeysPage::Respond(const rpc::HttpRequest& request) {
   if (!setup_.is_open()) {
     return {.status = 503, .body = PageText({{"error", "the node is starting"}})};
   }

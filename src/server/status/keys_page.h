@@ -38,7 +38,7 @@ class KeysPage {
   };
   explicit KeysPage(Setup setup) : setup_(std::move(setup)) {}
 
-  HttpResponse Respond(const HttpRequest& request);
+  rpc::HttpResponse Respond(const rpc::HttpRequest& request);
 
   static constexpr std::chrono::seconds kLevelsLifetime{1};
   static constexpr std::chrono::seconds kSpaceLifetimeMin{5};
@@ -55,7 +55,7 @@ class KeysPage {
   };
 
   const Measurement& MeasurementFor(const KeyViewer& viewer);
-  KeyViewer Identify(const HttpRequest& request) const;
+  KeyViewer Identify(const rpc::HttpRequest& request) const;
 
   const Setup setup_;
   std::vector<LevelInfo> levels_;

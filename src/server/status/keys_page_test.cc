@@ -16,7 +16,8 @@ Access AccessOfAnn() {
   return {std::make_shared<const etcd::AuthState>(state), 1, "ann"};
 }
 
-HttpRequest RequestFrom(const std::string& address, const std::string& host = "10.0.0.1:7301") {
+rpc::HttpRequest RequestFrom(const std::string& address,
+                             const std::string& host = "10.0.0.1:7301") {
   return {.headers = {{"host", host}}, .address = address};
 }
 
@@ -77,7 +78,8 @@ TEST_F(KeysPageTest, MeasuresALargeStoreLessOften) {
   EXPECT_EQ(measurements_, 4);
 }
 
-bool SeesKeys(const HttpRequest& request, const PortProtection& port, const Access& access = {}) {
+bool SeesKeys(const rpc::HttpRequest& request, const PortProtection& port,
+              const Access& access = {}) {
   const KeyViewer viewer = ViewerOf(request, access, port);
   const bool sees = viewer.MayRead({.key = "a/1"});
   EXPECT_EQ(viewer.obstacle.empty(), sees);
@@ -87,7 +89,7 @@ bool SeesKeys(const HttpRequest& request, const PortProtection& port, const Acce
 TEST(KeyViewer, WithoutUsersMustBeAbleToReachTheClientPort) {
   EXPECT_TRUE(SeesKeys(RequestFrom("10.0.0.9"), {}));
   EXPECT_FALSE(SeesKeys(RequestFrom("10.0.0.9"), {.is_more_exposed = true}));
-  HttpRequest local = RequestFrom("::1", "[::1]:7301");
+  rpc::HttpRequest local = RequestFrom("::1", "[::1]:7301");
   EXPECT_TRUE(SeesKeys(local, {.is_more_exposed = true}));
   local.headers.emplace_back("x-forwarded-for", "10.0.0.9");
   EXPECT_FALSE(SeesKeys(local, {.is_more_exposed = true}));
@@ -101,7 +103,7 @@ TEST(KeyViewer, WithoutUsersMustNameTheNode) {
 }
 
 TEST(KeyViewer, NeedsACertificateIfClientsDo) {
-  HttpRequest request = RequestFrom("127.0.0.1");
+  rpc::HttpRequest request = RequestFrom("127.0.0.1");
   EXPECT_FALSE(SeesKeys(request, {.requires_certificate = true}));
   EXPECT_FALSE(SeesKeys(request, {.requires_certificate = true}, AccessOfAnn()));
   request.certificate_name = "ann";

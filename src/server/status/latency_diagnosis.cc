@@ -46,7 +46,7 @@ std::vector<std::string> DiagnoseLatency(const Measured& recent, std::chrono::na
   const std::uint64_t sync = recent.log_writes.Quantile(0.5);
   const std::uint64_t write = recent.writes.Quantile(0.5);
   std::vector<std::string> causes;
-  if (IsDiskFull(replica)) {
+  if (cluster::IsDiskFull(replica)) {
     causes.emplace_back(
         "this node's disk is full: it lags until space is freed, then resumes automatically; after "
         "a long outage it needs free space equal to its data size");

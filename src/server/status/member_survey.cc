@@ -15,7 +15,7 @@ void MemberSurvey::Poll(const NodeReport& report) {
   {
     const MutexLock lock(mutex_);
     std::erase_if(entries_, [&report](const auto& entry) {
-      return FindMember(report.replica, entry.first) == nullptr;
+      return cluster::FindMember(report.replica, entry.first) == nullptr;
     });
     for (const MemberStatus& member : report.replica.members) {
       if (member.id == report.identity.node) {

@@ -23,16 +23,16 @@ constexpr const char* kIndex =
     "/api/v1/cluster all members and recent events as JSON\n"
     "/api/v1/keys    space by prefix and key ranges as JSON\n";
 
-HttpResponse HealthPage(const std::string& problem) {
+rpc::HttpResponse HealthPage(const std::string& problem) {
   return {.status = problem.empty() ? 200 : 503,
           .type = kText,
           .body = (problem.empty() ? "ok" : problem) + "\n"};
 }
 
-HttpResponse FilePage(std::string_view name) {
+rpc::HttpResponse FilePage(std::string_view name) {
   const std::optional<PageFile> file = FindPageFile(name);
-  return file ? HttpResponse{.type = std::string(file->type), .body = std::string(file->text)}
-              : HttpResponse{.status = 404, .type = kText, .body = kIndex};
+  return file ? rpc::HttpResponse{.type = std::string(file->type), .body = std::string(file->text)}
+              : rpc::HttpResponse{.status = 404, .type = kText, .body = kIndex};
 }
 
 }  // namespace
@@ -47,10 +47,10 @@ const std::string& NodePages::LiveFigures() {
   return live_figures_;
 }
 
-HttpResponse NodePages::Render(const HttpRequest& request) {
+rpc::HttpResponse NodePages::Render(const rpc::HttpRequest& request) {
   if (request.path == "/") {
     return request.Header("accept").find("text/html") == std::string_view::npos
-               ? HttpResponse{.type = kText, .body = kIndex}
+               ? rpc::HttpResponse{.type = kText, .body = kIndex}
                : FilePage("live.html");
   }
   if (request.path == "/metrics") {
@@ -73,10 +73,11 @@ HttpResponse NodePages::Render(const HttpRequest& request) {
   constexpr std::string_view kFolder = "/page/";  // What only the live page uses.
   const std::string name =
       request.path.starts_with(kFolder) ? request.path.substr(kFolder.size()) : "";
-  return name == "figures.json" ? HttpResponse{.body = LiveFigures()} : FilePage(name);
+  return name == "figures.json" ? rpc::HttpResponse{.body = LiveFigures()} : FilePage(name);
 }
 
-void NodePages::Handle(const HttpRequest& request, const std::shared_ptr<ResponseWriter>& writer) {
+void NodePages::Handle(const rpc::HttpRequest& request,
+                       const std::shared_ptr<rpc::ResponseWriter>& writer) {
   if (request.method != "GET" && request.method != "HEAD") {
     writer->Send({.status = 405, .type = kText, .body = "method not allowed: use GET or HEAD\n"});
   } else if (request.path == "/api/v1/keys") {
@@ -93,18 +94,18 @@ Result<std::unique_ptr<NodePages>> NodePages::Start(Setup setup) {
   Scheduler& scheduler = setup.scheduler;
   const Clock& clock = setup.clock;
   std::unique_ptr<NodePages> pages(new NodePages(std::move(setup)));
-  FIRN_TRY_ASSIGN(pages->loop_, EventLoop::Start("firn-pages", scheduler, clock));
-  FIRN_TRY_ASSIGN(pages->server_,
-                  HttpServer::Start({.loop = *pages->loop_,
-                                     .clock = clock,
-                                     .handle = std::bind_front(&NodePages::Handle, pages.get()),
-                                     .limits = kPageLimits,
-                                     .tls = pages->setup_.tls,
-                                     .client_certificates = pages->setup_.client_certificates}));
+  FIRN_TRY_ASSIGN(pages->loop_, net::EventLoop::Start("firn-pages", scheduler, clock));
+  FIRN_TRY_ASSIGN(pages->server_, rpc::HttpServer::Start(
+                                      {.loop = *pages->loop_,
+                                       .clock = clock,
+                                       .handle = std::bind_front(&NodePages::Handle, pages.get()),
+                                       .limits = kPageLimits,
+                                       .tls = pages->setup_.tls,
+                                       .client_certificates = pages->setup_.client_certificates}));
   // Exceeds the server's limit, because the server evicts where the listener would reject.
   const std::size_t limit = 2 * kPageLimits.connections_max;
   pages->setup_.listener->Start(scheduler, clock, {.total = limit, .per_client = limit},
-                                std::bind_front(&HttpServer::Serve, pages->server_.get()));
+                                std::bind_front(&rpc::HttpServer::Serve, pages->server_.get()));
   return pages;
 }
 

@@ -20,7 +20,7 @@
 namespace firn::server {
 
 // Page requests need no body.
-inline constexpr HttpLimits kPageLimits{
+inline constexpr rpc::HttpLimits kPageLimits{
     .header_bytes_max = std::size_t{8} << 10,
     .body_bytes_max = std::size_t{4} << 10,
     .idle_time = std::chrono::milliseconds(60'000),
@@ -31,16 +31,16 @@ inline constexpr HttpLimits kPageLimits{
 class NodePages {
  public:
   struct Setup {
-    std::unique_ptr<ClientListener> listener;  // Bound but not started.
+    std::unique_ptr<net::ClientListener> listener;  // Bound but not started.
     Scheduler& scheduler;
     const Clock& clock;
     // These are called on a dedicated thread.
     std::function<NodeReport()> report;
     std::function<ClusterReport()> cluster;
     // This is called on another, so that its reads delay no probe.
-    std::function<HttpResponse(const HttpRequest&)> keys;
-    TlsFiles tls{};
-    ClientCertificates client_certificates = ClientCertificates::kIgnored;
+    std::function<rpc::HttpResponse(const rpc::HttpRequest&)> keys;
+    net::TlsFiles tls{};
+    net::ClientCertificates client_certificates = net::ClientCertificates::kIgnored;
   };
   // Returns once serving, or kIo if out of file descriptors.
   static Result<std::unique_ptr<NodePages>> Start(Setup setup);
@@ -56,18 +56,18 @@ class NodePages {
  private:
   explicit NodePages(Setup setup) : setup_(std::move(setup)) {}
 
-  void Handle(const HttpRequest& request, const std::shared_ptr<ResponseWriter>& writer);
-  HttpResponse Render(const HttpRequest& request);
+  void Handle(const rpc::HttpRequest& request, const std::shared_ptr<rpc::ResponseWriter>& writer);
+  rpc::HttpResponse Render(const rpc::HttpRequest& request);
   const std::string& LiveFigures();
 
   const Setup setup_;
   std::string live_figures_;  // Only the renderer uses these two.
   std::chrono::nanoseconds live_expires_at_{0};
-  std::unique_ptr<EventLoop> loop_;
+  std::unique_ptr<net::EventLoop> loop_;
   // A report takes engine locks, so it stays off the loop.
   OwnedLane renderer_{setup_.scheduler, {.name = "firn-render"}};
   OwnedLane key_reader_{setup_.scheduler, {.name = "firn-keys", .starts_on_demand = true}};
-  std::unique_ptr<HttpServer> server_;  // Destroyed first, because it submits to the lanes.
+  std::unique_ptr<rpc::HttpServer> server_;  // Destroyed first, because it submits to the lanes.
 };
 
 }  // namespace firn::server

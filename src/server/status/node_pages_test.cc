@@ -33,7 +33,7 @@ void BreakListenerAt(const std::string& address) {
 bool IsListening(const std::string& address) {
   sockaddr_in to{};
   to.sin_family = AF_INET;
-  to.sin_port = htons(ParseNetworkAddress(address).value().port);
+  to.sin_port = htons(net::ParseNetworkAddress(address).value().port);
   to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   const bool is_taken = ::connect(socket, reinterpret_cast<const sockaddr*>(&to), sizeof to) == 0;
@@ -43,7 +43,7 @@ bool IsListening(const std::string& address) {
 
 // Returns the full response, including headers.
 std::string Ask(const NodePages& pages, const std::string& request) {
-  const RawSocket socket = RawSocket::Connect(pages.address());
+  const net::RawSocket socket = net::RawSocket::Connect(pages.address());
   EXPECT_TRUE(socket.Write(request));
   std::string answer;
   for (std::string byte = socket.Read(1); !byte.empty(); byte = socket.Read(1)) {
@@ -76,7 +76,7 @@ class NodePagesTest : public testing::Test {
   std::binary_semaphore keys_begun_{0};
   std::binary_semaphore keys_read_{0};
   std::unique_ptr<NodePages> pages_ =
-      NodePages::Start({.listener = ClientListener::Bind("127.0.0.1:0").value(),
+      NodePages::Start({.listener = net::ClientListener::Bind("127.0.0.1:0").value(),
                         .scheduler = *scheduler_,
                         .clock = clock_,
                         .report = [this] { return Report(); },
@@ -86,10 +86,10 @@ class NodePagesTest : public testing::Test {
                               return ClusterReport{.node = Report()};
                             },
                         .keys =
-                            [this](const HttpRequest&) {
+                            [this](const rpc::HttpRequest&) {
                               keys_begun_.release();
                               keys_read_.acquire();
-                              return HttpResponse{.body = "keys"};
+                              return rpc::HttpResponse{.body = "keys"};
                             }})
           .value();
 };
@@ -161,9 +161,9 @@ TEST_F(NodePagesTest, KeepsServingAfterMalformedRequests) {
 
 // Half the connections send a partial request; the rest send nothing.
 TEST_F(NodePagesTest, ServesMonitoringDespiteStalledConnections) {
-  std::vector<RawSocket> crowd;
+  std::vector<net::RawSocket> crowd;
   for (std::size_t i = 0; i < kPageLimits.connections_max; ++i) {
-    crowd.push_back(RawSocket::Connect(pages_->address()));
+    crowd.push_back(net::RawSocket::Connect(pages_->address()));
     EXPECT_TRUE(crowd.back().Write(i % 2 == 0 ? "GET /metrics HTTP/1.1\r\nA: " : ""));
   }
   EXPECT_TRUE(Get(*pages_, "/livez").starts_with("HTTP/1.1 200"));
