@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/child_process_testing.h"
+#include "base/wait_testing.h"
 
 namespace firn::epoch_test {
 namespace {
@@ -72,13 +73,9 @@ TEST(Epoch, ForkedChildDoesNotWaitForParentReaders) {
   std::thread reader([&] {
     EpochGuard guard;
     reads = true;
-    while (!stop) {
-      std::this_thread::yield();
-    }
+    WaitUntil([&] { return stop; });
   });
-  while (!reads) {
-    std::this_thread::yield();
-  }
+  WaitUntil([&] { return reads; });
   int ended = 0;
   RetireInEpoch(1, [&] { ++ended; });  // Protected by the reader; the child must ignore it.
   EXPECT_EQ(RunInChild([&] {

@@ -9,6 +9,8 @@
 #include <thread>
 #include <vector>
 
+#include "base/wait_testing.h"
+
 namespace firn::striped_counter_test {
 namespace {
 
@@ -43,9 +45,7 @@ TEST(StripedCounters, LoseNoCountsWithMoreThreadsThanStripes) {
     threads.emplace_back([&] {
       counters.Add(Event::kOne);
       started.fetch_add(1);
-      while (started.load() < kThreads) {
-        std::this_thread::yield();
-      }
+      WaitUntil([&] { return started.load() >= kThreads; });
       for (int i = 0; i < 100; ++i) {
         counters.Add(Event::kOne);
       }

@@ -19,6 +19,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/wait_testing.h"
 #include "env/testing/faulty_file_system.h"
 #include "env/testing/memory_file_system.h"
 #include "env/testing/stepped_scheduler.h"
@@ -196,9 +197,7 @@ TEST(ThreadScheduler, StalledTenantsDoNotStopTheShortTasksOfAnother) {
   healthy->Submit(kSync, [&] { synced.Happen(); });
   EXPECT_TRUE(synced.WaitIn(*healthy, std::chrono::minutes(1)));
   disks_recover.count_down();
-  while (thread_count() > threads_before + 3) {  // The replacements end.
-    std::this_thread::yield();
-  }
+  WaitUntil([&] { return thread_count() <= threads_before + 3; });  // The replacements end.
 }
 
 TEST(ThreadScheduler, WaitsEndOnEventOrTimeout) {

@@ -6,6 +6,7 @@
 
 #include "base/coding.h"
 #include "base/crc.h"
+#include "base/wait_testing.h"
 #include "peer/frame.h"
 #include "peer/peer_testing.h"
 
@@ -13,12 +14,6 @@ namespace firn::peer_hostile_test {
 namespace {
 
 constexpr std::chrono::milliseconds kMoment{1};
-
-void Await(const std::function<bool()>& done) {
-  while (!done()) {
-    std::this_thread::yield();
-  }
-}
 
 std::optional<HandshakeError> WhyRefused(TestNode& node, const Hello& hello) {
   const net::RawSocket socket = net::RawSocket::Connect(node.transport().address());
@@ -127,7 +122,7 @@ TEST(PeerHandshake, ClosesOnATruncatedHello) {
     socket.EndWriting();
     EXPECT_EQ(ReadAnswer(socket), std::nullopt);
   }
-  Await([&] { return one.statistics().Incoming(HandshakeError::kUnreachable) == 5; });
+  WaitUntil([&] { return one.statistics().Incoming(HandshakeError::kUnreachable) == 5; });
   EXPECT_EQ(one.statistics().incoming_handshakes, 0u);
 }
 
@@ -321,7 +316,7 @@ TEST(PeerFrames, AreDroppedForAStalledPeer) {
        {three.id(), three.member()}});
   const net::RawSocket socket = AcceptAs(2, listener);
   const std::string megabyte(std::size_t{1} << 20, 'x');
-  Await([&] {
+  WaitUntil([&] {
     one.Send(kTwo, PeerMessageKind::kRaft, megabyte);
     one.Send(kTwo, PeerMessageKind::kChunk, megabyte);
     return one.statistics().Of(DropCause::kUrgentFull) > 0 &&

@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include <optional>
-#include <thread>
 
+#include "base/wait_testing.h"
 #include "net/name_resolver_testing.h"
 #include "peer/frame.h"
 #include "peer/peer_testing.h"
@@ -36,9 +36,7 @@ class PeerLinkTest : public testing::Test {
   net::RawSocket AcceptData() { return AcceptAs(2, *listener); }
   net::RawSocket AcceptControl() {
     net::RawSocket control = AcceptAs(2, *listener, PeerChannel::kControl);
-    while (one->statistics().outgoing_control_open == 0) {
-      std::this_thread::yield();
-    }
+    WaitUntil([&] { return one->statistics().outgoing_control_open != 0; });
     return control;
   }
   net::RawSocket AcceptAsAnEarlierRelease() {
@@ -144,9 +142,7 @@ TEST_F(PeerLinkTest, DataConnectionStandsInWhileTheControlConnectionIsRedialled)
   Start();
   const net::RawSocket data = AcceptData();
   AcceptControl();
-  while (one->statistics().dials < 3) {
-    std::this_thread::yield();
-  }
+  WaitUntil([&] { return one->statistics().dials >= 3; });
   ExpectCarries(data, kHeartbeat);
   ExpectCarries(AcceptControl(), kHeartbeat);
   EXPECT_FALSE(one->was_unreachable(kTwo));

@@ -8,6 +8,7 @@
 #include <memory>
 #include <thread>
 
+#include "base/wait_testing.h"
 #include "net/name_resolver_testing.h"
 #include "peer/peer_testing.h"
 
@@ -86,10 +87,10 @@ TEST(PeerTransport, ReconnectsToARestartedPeer) {
   two->Send(kOne, PeerMessageKind::kRaft, "I am back");
   EXPECT_EQ(one.Take().bytes, "I am back");
   // Messages queued while the peer is down are dropped, as Raft expects.
-  while (!two->has_received()) {
+  WaitUntil([&] {
     one.Send(kTwo, PeerMessageKind::kRaft, "after");
-    std::this_thread::yield();
-  }
+    return two->has_received();
+  });
   EXPECT_EQ(two->Take().bytes, "after");
 }
 
@@ -190,10 +191,10 @@ TEST(PeerTransport, FollowsAMemberToItsNewAddress) {
   TestNode after(2);
   one.transport().SetMembers({{kTwo, after.member()}});
   // The first messages may still go to the old address.
-  while (!after.has_received()) {
+  WaitUntil([&] {
     one.Send(kTwo, PeerMessageKind::kRaft, "there");
-    std::this_thread::yield();
-  }
+    return after.has_received();
+  });
   EXPECT_EQ(after.Take().bytes, "there");
   EXPECT_EQ(one.statistics().Of(LossCause::kNotNeeded), 1u);
 }

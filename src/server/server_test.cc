@@ -7,6 +7,7 @@
 #include <fstream>
 #include <future>
 
+#include "base/wait_testing.h"
 #include "cluster/bootstrap.h"
 #include "cluster/join_file.h"
 #include "server/server_testing.h"
@@ -33,7 +34,7 @@ class WholeServerTest : public ServerTest {
     return Server::Start(config, {.on_failure = {}, .is_stopping = {}}).value();
   }
   void AwaitVoters(int count) {
-    Await([&] {
+    WaitUntil([&] {
       int voters = 0;
       const v1::GetStatusResponse status = Status();
       for (const v1::Member& member : status.members()) {
@@ -124,7 +125,7 @@ TEST_F(WholeServerTest, JoinedNodesBecomeVotersServeReadsAndForwardWrites) {
   v1::GetRequest get;
   get.set_key("k");
   v1::GetResponse got;
-  Await([&] {
+  WaitUntil([&] {
     grpc::ClientContext context;
     return follower->Get(&context, get, &got).ok();
   });
@@ -160,7 +161,7 @@ TEST_F(WholeServerTest, ClusterKeepsServingAfterLeaderDrains) {
   put.set_key("after");
   put.set_value("drain");
   v1::PutResponse done;
-  Await([&] {
+  WaitUntil([&] {
     grpc::ClientContext context;
     const grpc::Status status = other->Put(&context, put, &done);
     EXPECT_NE(ReasonOf(context), status.ok() ? "x" : "") << status.error_message();

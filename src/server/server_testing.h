@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 
+#include "base/wait_testing.h"
 #include "env/testing/temporary_directory.h"
 #include "env/thread_scheduler.h"
 #include "firn/v1/cluster.grpc.pb.h"
@@ -58,7 +59,7 @@ class ServerTest : public testing::Test {
     request.set_key(key);
     request.set_value(value);
     v1::PutResponse response;
-    Await([&] {
+    WaitUntil([&] {
       grpc::ClientContext context;
       const grpc::Status status = kv_->Put(&context, request, &response);
       EXPECT_TRUE(status.ok() || ReasonOf(context) == "NO_LEADER") << status.error_message();
@@ -74,14 +75,6 @@ class ServerTest : public testing::Test {
     const grpc::Status status = kv_->Get(&context, request, &response);
     EXPECT_TRUE(status.ok()) << status.error_message();
     return response;
-  }
-
-  // Polls until the condition holds, sleeping in between to leave CPU time for the servers.
-  template <typename Condition>
-  void Await(const Condition& holds) {
-    while (!holds()) {
-      scheduler_->Pause(std::chrono::milliseconds(2));
-    }
   }
 
   static std::string ReasonOf(const grpc::ClientContext& context) {

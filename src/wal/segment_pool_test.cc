@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "base/page.h"
+#include "base/wait_testing.h"
 #include "env/posix_file_system.h"
 #include "env/testing/faulty_file_system.h"
 #include "env/testing/temporary_directory.h"
@@ -89,17 +90,13 @@ TEST(PreparedSegments, AreNotReleasedWhileOneIsBeingPrepared) {
   std::atomic<bool> was_released{false};
   faulty.SetHook([&](const Operation& operation) {
     if (operation.kind == OperationKind::kAllocate && !is_preparing.exchange(true)) {
-      while (!may_go_on) {
-        std::this_thread::yield();
-      }
+      WaitUntil([&] { return may_go_on; });
     }
     was_released = was_released || operation.kind == OperationKind::kDelete ||
                    operation.kind == OperationKind::kRename;
   });
   std::thread preparer([&] { log->Prepare(); });
-  while (!is_preparing) {
-    std::this_thread::yield();
-  }
+  WaitUntil([&] { return is_preparing; });
   log->StartSegment().value();
   std::thread releaser([&] { log->Release(log->current_segment()).value(); });
   for (int i = 0; i < 10'000; ++i) {

@@ -19,6 +19,7 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "base/sanitizers.h"
+#include "base/wait_testing.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 
@@ -304,9 +305,7 @@ TEST(Concurrent, CloseRejectsWritersAndKeepsAcknowledgedWrites) {
         }
       });
     }
-    while (acknowledged[0].load() < 200 || acknowledged[1].load() < 200) {
-      std::this_thread::yield();
-    }
+    WaitUntil([&] { return acknowledged[0].load() >= 200 && acknowledged[1].load() >= 200; });
     EXPECT_TRUE(database->Close().has_value());
     for (std::thread& writer : writers) {
       writer.join();

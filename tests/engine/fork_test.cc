@@ -20,7 +20,7 @@
 
 #include "base/child_process_testing.h"
 #include "base/epoch.h"
-
+#include "base/wait_testing.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 #include "firn/resources.h"
@@ -78,9 +78,7 @@ class BusyDatabase {
   // Waits for `count` more writes, so that the next fork sees a different state.
   void AwaitWrites(int count) const {
     const int before = written_[0];
-    while (written_[0] < before + count) {
-      std::this_thread::yield();
-    }
+    WaitUntil([&] { return written_[0] >= before + count; });
   }
 
   // Forks children while the database is busy. Returns whether all succeed.

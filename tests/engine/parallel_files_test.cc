@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "base/wait_testing.h"
 #include "db/backup.h"
 #include "engine/engine_testing.h"
 #include "env/testing/temporary_directory.h"
@@ -159,12 +160,8 @@ TEST_F(ParallelFiles, VerifyNamesTheFirstDamagedTableThoughALaterOneFailsSooner)
   Corrupt(paths[1]);
   Corrupt(paths[2]);
   const Database database = Open();
-  const auto deadline = waiter_->clock().Now() + kPatience;
   files_->SetHook([&](const Operation& operation) {
-    while (operation.path == paths[1] && !engine_->damage()) {
-      ASSERT_LT(waiter_->clock().Now(), deadline);
-      std::this_thread::yield();
-    }
+    WaitUntil([&] { return operation.path != paths[1] || engine_->damage(); });
   });
   const Error error = database.Verify().error();
   files_->SetHook({});

@@ -10,6 +10,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/wait_testing.h"
 #include "engine/engine_testing.h"
 
 namespace firn::visibility_test {
@@ -89,22 +90,16 @@ TEST_P(Visibility, AWriteQueuedBehindASyncIsVisibleToItsWriter) {
   std::atomic<bool> may_end{false};
   AtTheNextSync([&] {
     is_syncing = true;
-    while (!may_end) {
-      std::this_thread::yield();
-    }
+    WaitUntil([&] { return may_end; });
   });
   std::thread to_disk([this] { engine_.Put("k", "new", kToDisk).value(); });
-  while (!is_syncing) {
-    std::this_thread::yield();
-  }
+  WaitUntil([&] { return is_syncing; });
   const std::uint64_t writes = engine_.engine().GetStatistics().writes;
   std::thread behind([this] {
     engine_.Put("k", "newest").value();
     EXPECT_EQ(See(), "newest");
   });
-  while (engine_.engine().GetStatistics().writes == writes) {
-    std::this_thread::yield();
-  }
+  WaitUntil([&] { return engine_.engine().GetStatistics().writes != writes; });
   EXPECT_EQ(See(), "old");
   may_end = true;
   to_disk.join();

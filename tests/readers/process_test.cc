@@ -15,6 +15,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/wait_testing.h"
 #include "db/follow/directory_source.h"
 #include "engine/engine_testing.h"
 #include "engine/run_testing.h"
@@ -232,9 +233,7 @@ TEST(ReaderOnThreads, SleepsWhileTheWriterIsIdle) {
   Reader reader = Reader::Open(directory.path(), options).value();
   for (std::uint64_t number = 1; number <= 3; ++number) {
     WriteNext(database, number);
-    while (reader.GetStatus().lag.count() > 0) {
-      std::this_thread::yield();
-    }
+    WaitUntil([&] { return reader.GetStatus().lag.count() <= 0; });
     EXPECT_EQ(CheckPrefix(reader.database(), number), number);
   }
 }

@@ -9,6 +9,7 @@
 
 #include <filesystem>
 
+#include "base/wait_testing.h"
 #include "etcd/rpc.pb.h"
 #include "net/client_listener.h"
 #include "server/access/user_token.h"
@@ -122,7 +123,7 @@ TEST_F(UsersTest, TokenIsValidOnEveryMemberUntilPasswordChanges) {
   const std::string first = LogIn("root", "root");
   const std::string second = LogIn(*other, "root", "root");
   for (const std::string& token : {first, second}) {
-    Await([&] { return IsRoots(*server_, token) && IsRoots(*other, token); });
+    WaitUntil([&] { return IsRoots(*server_, token) && IsRoots(*other, token); });
   }
   EXPECT_FALSE(IsRoots(*server_, ""));
   EXPECT_FALSE(IsRoots(*server_, LogIn("ann", "ann")));
@@ -130,7 +131,7 @@ TEST_F(UsersTest, TokenIsValidOnEveryMemberUntilPasswordChanges) {
                IsRoots(*server_, first.substr(0, first.size() - 1) + "1"));
 
   EXPECT_EQ(ChangePassword("root", "new", first), StatusCode::OK);
-  Await([&] { return !IsRoots(*server_, second) && !IsRoots(*other, first); });
+  WaitUntil([&] { return !IsRoots(*server_, second) && !IsRoots(*other, first); });
   EXPECT_TRUE(IsRoots(*server_, LogIn("root", "new")));
 }
 
@@ -139,7 +140,7 @@ TEST_F(UsersTest, TokensSurviveRestartButNotReenablingAuth) {
   const std::string token = LogIn("root", "root");
   server_.reset();
   Start();
-  Await([&] { return IsRoots(*server_, token); });
+  WaitUntil([&] { return IsRoots(*server_, token); });
   Call<AuthDisableResponse>(*server_, "Auth/AuthDisable", AuthDisableRequest(), token);
   ASSERT_TRUE(status_.ok()) << status_.error_message();
   Enable();
@@ -154,14 +155,14 @@ TEST_F(UsersTest, RemovingNodeInvalidatesItsTokens) {
   EnableUsers();
   const std::string token = LogIn(*other, "root", "root");
   const std::string own = LogIn("root", "root");
-  Await([&] { return IsRoots(*server_, token); });
+  WaitUntil([&] { return IsRoots(*server_, token); });
   MemberRemoveRequest request;
   request.set_id(other->identity().node.value);
-  Await([&] {
+  WaitUntil([&] {
     Call<MemberRemoveResponse>(*server_, "Cluster/MemberRemove", request, own);
     return status_.ok() || status_.error_code() == StatusCode::NOT_FOUND;
   });
-  Await([&] { return !IsRoots(*server_, token); });
+  WaitUntil([&] { return !IsRoots(*server_, token); });
   EXPECT_TRUE(IsRoots(*server_, own));
 }
 

@@ -6,9 +6,9 @@
 
 #include <atomic>
 #include <future>
-#include <thread>
 #include <vector>
 
+#include "base/wait_testing.h"
 #include "env/thread_scheduler.h"
 
 namespace firn::server::password_workers_test {
@@ -44,9 +44,7 @@ TEST_F(PasswordWorkTest, RejectsTasksImmediatelyWhenQueueIsFull) {
   go_on_.set_value();
   std::promise<void> last;
   // The queue has room again, at the latest when its tasks are done.
-  while (done < PasswordWorkers::kQueuedMax) {
-    std::this_thread::yield();
-  }
+  WaitUntil([&] { return done >= PasswordWorkers::kQueuedMax; });
   work_.Run([&last](const rpc::RpcStatus& status) {
     EXPECT_TRUE(status.ok());
     last.set_value();

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/random.h"
+#include "base/wait_testing.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
 #include "replica/backup/backup_reader.h"
@@ -64,7 +65,7 @@ TEST_F(BackupCallTest, RestoresAllAcknowledgedWritesIntoNewCluster) {
   EXPECT_EQ(response.part(), "") << "it is known at once that the node is at work";
   const std::string backup = ReadOn(*stream);
   EXPECT_TRUE(stream->Finish().ok());
-  Await([this] { return Checkpoints() == 0; });
+  WaitUntil([this] { return Checkpoints() == 0; });
   const Identity former = server_->identity();
   server_.reset();
 
@@ -104,7 +105,7 @@ TEST_F(BackupCallTest, CancelledBackupLeavesNoCheckpoint) {
     context.TryCancel();
     EXPECT_EQ(stream->Finish().error_code(), StatusCode::CANCELLED);
   }
-  Await([this] { return Checkpoints() == 0; });
+  WaitUntil([this] { return Checkpoints() == 0; });
   EXPECT_EQ(RefusalReason(), "");
 }
 
@@ -117,7 +118,7 @@ TEST_F(BackupCallTest, AbortsBackupWhenReaderStalls) {
   v1::BackupResponse response;
   ASSERT_TRUE(stream->Read(&response) && stream->Read(&response));
   EXPECT_EQ(Checkpoints(), 1u);
-  Await([this] {
+  WaitUntil([this] {
     // Each part that still fits into the buffers renews the limit.
     manual_clock_.Advance(config_.limits.backup_idle_max);
     return Checkpoints() == 0;

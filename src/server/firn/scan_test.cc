@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <map>
 
+#include "base/wait_testing.h"
 #include "server/server_testing.h"
 
 namespace firn::server::scan_test {
@@ -65,7 +66,7 @@ class ScanServiceTest : public ServerTest {
 
   void AwaitRoom() {
     std::string reason;
-    Await([&] {
+    WaitUntil([&] {
       reason = ReadStream();
       return reason != "OVERLOADED";
     });

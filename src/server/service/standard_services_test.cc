@@ -3,6 +3,7 @@
 // Tests the standard gRPC health and reflection services.
 #include <grpcpp/generic/generic_stub.h>
 
+#include "base/wait_testing.h"
 #include "grpc/health/v1/health.grpc.pb.h"
 #include "rpc/server_call.h"
 #include "server/server_testing.h"
@@ -25,7 +26,7 @@ class HealthTest : public ServerTest {
     return request;
   }
   void AwaitServing() {
-    Await([&] {
+    WaitUntil([&] {
       grpc::ClientContext context;
       Status response;
       EXPECT_TRUE(health_->Check(&context, Of(""), &response).ok());

@@ -7,6 +7,7 @@
 #include <semaphore>
 #include <thread>
 
+#include "base/wait_testing.h"
 #include "env/thread_scheduler.h"
 #include "net/network_address.h"
 #include "net/socket_testing.h"
@@ -171,9 +172,7 @@ TEST_F(NodePagesTest, ServesMonitoringDespiteStalledConnections) {
 
 TEST_F(NodePagesTest, RecoversFromListenerFailure) {
   BreakListenerAt(pages_->address());
-  while (!IsListening(pages_->address())) {
-    std::this_thread::yield();
-  }
+  WaitUntil([&] { return IsListening(pages_->address()); });
   EXPECT_TRUE(Get(*pages_, "/livez").starts_with("HTTP/1.1 200"));
 }
 
