@@ -174,7 +174,7 @@ void EtcdApi::Poll(bool serves) {
   setup_.services.open_streams().NoteLeader(status.raft.leader != NodeId{} && !status.is_stale);
   CompactWhenDue();
   setup_.services.kv().SplitKeyCounts();
-  if (serves && !is_published_ && !is_publishing_.exchange(true)) {
+  if (serves && !is_published() && !publication_->is_pending.exchange(true)) {
     Publish();
   }
 }
@@ -198,9 +198,9 @@ void EtcdApi::Publish() {
       etcd::Introduce{.node = setup_.node.replica.identity().node.value,
                       .member = {.name = setup_.name, .client_url = setup_.client_url}}));
   setup_.node.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
-                             [this, command](const CommandReply& reply) {
-                               is_published_ = reply.status == CommandStatus::kDone;
-                               is_publishing_ = false;
+                             [publication = publication_, command](const CommandReply& reply) {
+                               publication->is_done = reply.status == CommandStatus::kDone;
+                               publication->is_pending = false;
                              });
 }
 

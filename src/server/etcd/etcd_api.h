@@ -48,7 +48,7 @@ class EtcdApi {
   // Call periodically. `serves` is whether the node is ready for requests.
   void Poll(bool serves);
   // Whether the cluster has committed this member's name and URLs since it started.
-  bool is_published() const { return is_published_; }
+  bool is_published() const { return publication_->is_done; }
 
   // Stops accepting connections and rejects waiting clients. Shutdown ends the open streams.
   void StopAccepting();
@@ -76,8 +76,12 @@ class EtcdApi {
   std::unique_ptr<rpc::HttpServer> http_;
   std::unique_ptr<rpc::ConnectionMux> mux_;
   // Whether this node has published its client URL.
-  std::atomic<bool> is_published_{false};
-  std::atomic<bool> is_publishing_{false};
+  // Shared with the replica, which may reply after this object is destroyed.
+  struct Publication {
+    std::atomic<bool> is_done{false};
+    std::atomic<bool> is_pending{false};
+  };
+  const std::shared_ptr<Publication> publication_ = std::make_shared<Publication>();
 };
 
 }  // namespace firn::server
