@@ -14,9 +14,7 @@
 
 namespace {
 
-using firn::rpc::TestSession;
-
-void Intervene(rpc::TestSession& server, unsigned char event) {
+void Intervene(firn::rpc::TestSession& server, unsigned char event) {
   switch (event % 8) {
     case 0: return server.AnswerHeld();
     case 1: return server.Advance(std::chrono::seconds(event));
@@ -50,7 +48,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   options.http = firn::rpc::MakeHttpCallFactory({Echo, 20'000, budget});
   firn::server::StandardServices services(options.methods, {}, true);
   {
-    rpc::TestSession server(budget, options);
+    firn::rpc::TestSession server(budget, options);
     server.session().Receive("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
     for (;;) {
       const std::string_view piece = input.substr(0, input.find("\xfe\xfe"));

@@ -24,7 +24,6 @@
 
 namespace {
 
-using firn::rpc::HttpRequest;
 using State = firn::rpc::RequestParser::State;
 
 constexpr firn::rpc::HttpLimits kLimits{
@@ -38,7 +37,7 @@ struct Parsed {
   friend bool operator==(const Parsed&, const Parsed&) = default;
 };
 
-std::string WriteOut(const rpc::HttpRequest& request) {
+std::string WriteOut(const firn::rpc::HttpRequest& request) {
   std::string text = request.method + " " + request.path +
                      (request.query.empty() ? "" : "?" + request.query) + " HTTP/1.1\r\n";
   for (const auto& [name, value] : request.headers) {
@@ -71,7 +70,7 @@ Parsed Parse(std::string_view bytes, std::size_t piece) {
       keeps_alive = parser.keeps_alive();
       was_continued = false;
       from_request = bytes;
-      const rpc::HttpRequest request = parser.TakeRequest();
+      const firn::rpc::HttpRequest request = parser.TakeRequest();
       FIRN_CHECK(request.body.size() <= kLimits.body_bytes_max, request.body.size());
       parsed.requests.push_back(WriteOut(request));
       parsed.answers.emplace_back(request.method == "HEAD" ? "200 HEAD" : "200");
@@ -132,7 +131,7 @@ class Server {
           {.loop = *loop_,
            .clock = clock_,
            .handle =
-               [](const rpc::HttpRequest&,
+               [](const firn::rpc::HttpRequest&,
                   const std::shared_ptr<firn::rpc::ResponseWriter>& writer) {
                  writer->Send({.body = "HTTP/1.1 999 of the body\r\n\r\n"});
                },

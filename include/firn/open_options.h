@@ -50,8 +50,7 @@ class OpenOptions {
   // Replaces all merge operators.
   OpenOptions& SetMergeOperators(const MergeOperators& merge_operators);
 
-  // Makes Open archive the database continuously (firn/archive.h). The other ways to open ignore
-  // it.
+  // Makes Open archive the database continuously (firn/archive.h). Readers and restores ignore it.
   OpenOptions& SetArchive(const ArchiveOptions& archive);
   // As above, but keeps the other ArchiveOptions. Null turns the archive off.
   OpenOptions& SetArchiveStore(const std::shared_ptr<ObjectStore>& store);

@@ -73,9 +73,9 @@ TEST(Epoch, ForkedChildDoesNotWaitForParentReaders) {
   std::thread reader([&] {
     EpochGuard guard;
     reads = true;
-    WaitUntil([&] { return stop; });
+    WaitUntil([&] { return stop.load(); });
   });
-  WaitUntil([&] { return reads; });
+  WaitUntil([&] { return reads.load(); });
   int ended = 0;
   RetireInEpoch(1, [&] { ++ended; });  // Protected by the reader; the child must ignore it.
   EXPECT_EQ(RunInChild([&] {

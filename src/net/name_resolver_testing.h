@@ -45,7 +45,7 @@ class TestResolver {
     while (hanging_.contains(host)) {
       changed_.Wait(mutex_);
     }
-    return LookUp("127.0.0.1", "0");
+    return net::LookUp("127.0.0.1", "0");
   }
 
   Mutex mutex_;

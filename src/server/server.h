@@ -11,7 +11,6 @@
 #include "cluster/server_addresses.h"
 #include "cluster/start_kind.h"
 #include "firn/result.h"
-#include "replica/archive/member_archive.h"
 #include "replica/types/identity.h"
 #include "server/config/config.h"
 

@@ -90,13 +90,13 @@ TEST(PreparedSegments, AreNotReleasedWhileOneIsBeingPrepared) {
   std::atomic<bool> was_released{false};
   faulty.SetHook([&](const Operation& operation) {
     if (operation.kind == OperationKind::kAllocate && !is_preparing.exchange(true)) {
-      WaitUntil([&] { return may_go_on; });
+      WaitUntil([&] { return may_go_on.load(); });
     }
     was_released = was_released || operation.kind == OperationKind::kDelete ||
                    operation.kind == OperationKind::kRename;
   });
   std::thread preparer([&] { log->Prepare(); });
-  WaitUntil([&] { return is_preparing; });
+  WaitUntil([&] { return is_preparing.load(); });
   log->StartSegment().value();
   std::thread releaser([&] { log->Release(log->current_segment()).value(); });
   for (int i = 0; i < 10'000; ++i) {

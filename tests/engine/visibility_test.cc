@@ -90,10 +90,10 @@ TEST_P(Visibility, AWriteQueuedBehindASyncIsVisibleToItsWriter) {
   std::atomic<bool> may_end{false};
   AtTheNextSync([&] {
     is_syncing = true;
-    WaitUntil([&] { return may_end; });
+    WaitUntil([&] { return may_end.load(); });
   });
   std::thread to_disk([this] { engine_.Put("k", "new", kToDisk).value(); });
-  WaitUntil([&] { return is_syncing; });
+  WaitUntil([&] { return is_syncing.load(); });
   const std::uint64_t writes = engine_.engine().GetStatistics().writes;
   std::thread behind([this] {
     engine_.Put("k", "newest").value();

@@ -60,6 +60,6 @@ bool Accepts(const std::string& folder, bool is_client, const std::string& host)
 
 int main() {
   for (std::string folder, role, host; std::cin >> folder >> role >> host;) {
-    std::cout << (Accepts(folder, role == "client", host) ? "true\n" : "false\n");
+    std::cout << (firn::net::Accepts(folder, role == "client", host) ? "true\n" : "false\n");
   }
 }

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "db/compaction/history_accountant.h"
 #include "db/engine_core.h"
 #include "replica/state/historical_reader.h"
 #include "replica/state/pod_store_testing.h"

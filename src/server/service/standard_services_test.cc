@@ -139,7 +139,7 @@ grpc::StatusCode CodeOfCall(const std::shared_ptr<grpc::Channel>& channel,
 }
 
 TEST_F(HealthTest, HealthAndReflectionTakeOnlySmallMessages) {
-  grpc::Slice large(std::string(kAnonymousMessageBytesMax + 1, 'x'));
+  grpc::Slice large(std::string(rpc::kAnonymousMessageBytesMax + 1, 'x'));
   for (const char* path : {"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch",
                            "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"}) {
     for (const auto compression : {GRPC_COMPRESS_NONE, GRPC_COMPRESS_GZIP}) {
