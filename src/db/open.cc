@@ -474,7 +474,7 @@ std::vector<Lane> LanesFor(const Options& options) {
   std::vector lanes = {kFlushLane,   kSyncLane,    kCompactionLane,
                        kOverdueLane, kPrepareLane, kHousekeepingLane};
   if (options.wal && options.sync_interval.count() > 0) {
-    lanes.push_back(kLogSyncLane);
+    lanes.push_back(kWalSyncLane);
   }
   return lanes;
 }

@@ -67,9 +67,9 @@ TEST_F(Housekeeping, DeletesDeadTablesDespiteALongSyncInterval) {
 
 TEST_F(Housekeeping, DeletesDeadTablesWhileASyncHangs) {
   Open(100ms);
-  test_.scheduler().HoldLane(kLogSyncLane, true);
+  test_.scheduler().HoldLane(kWalSyncLane, true);
   ExpectDeadTablesToGo();
-  test_.scheduler().HoldLane(kLogSyncLane, false);
+  test_.scheduler().HoldLane(kWalSyncLane, false);
 }
 
 TEST_F(Housekeeping, NeitherHastensNorDelaysTheSync) {

@@ -19,7 +19,7 @@ inline constexpr Lane kPrepareLane{"firn-prepare"};
 // Syncs flushed tables and publishes them.
 inline constexpr Lane kSyncLane{"firn-sync"};
 // Syncs the log every sync_interval. Nothing else runs here, because that delay is a promise.
-inline constexpr Lane kLogSyncLane{"firn-wal-sync"};
+inline constexpr Lane kWalSyncLane{"firn-wal-sync"};
 // The periodic work of the Housekeeper.
 inline constexpr Lane kHousekeepingLane{"firn-upkeep"};
 // Rereads stored files in short steps.

@@ -152,7 +152,7 @@ class WritePath {
   std::atomic<std::uint64_t> appended_{0};  // Total records appended.
   std::atomic<std::uint64_t> synced_{0};    // appended_ at the start of the last successful sync.
 
-  PeriodicTask syncer_{setup_.scheduler(), kLogSyncLane, [this] { SyncInBackground(); }};
+  PeriodicTask syncer_{setup_.scheduler(), kWalSyncLane, [this] { SyncInBackground(); }};
 };
 
 }  // namespace firn
