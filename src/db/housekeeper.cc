@@ -62,6 +62,7 @@ void Housekeeper::Tick() {
     may_shrink_log_ = ShrinkLog().has_value();  // On a full disk, try once.
   }
   UpdateReserve();
+  uses_.reserve.RefillLog();
   FlushDeletes();
   state_.tree.DeleteRemoved();
 }

@@ -128,9 +128,9 @@ void PrimaryEngine::StartBackgroundWork() {
   events_.Report({.kind = Event::Kind::kOpened, .text = state_.setup.directory});
   reserve_.AdoptFiles();
   reserve_.Update(ContentsOf(*state_.view()), SpaceReserve::Files::kGrow);
+  housekeeper_.Start();  // Jobs size their buffers by the share of the memory that this assigns.
   flusher_.Schedule();
   compactor_.Schedule();
-  housekeeper_.Start();
   writes_.StartPeriodicSync();
 }
 

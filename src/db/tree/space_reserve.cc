@@ -91,8 +91,11 @@ void SpaceReserve::Update(const StoreContents& store, Files files) {
   if (setup_.environment.holds_reserve && files != Files::kKeep && !is_in_use) {
     Resize(std::min(available, is_nearly_full_ ? reserve : needs.flush), files != Files::kGrow);
   }
-  // The store comes first: a compaction may be about to use the free space.
-  if (has_log_files_ && !is_store_low_ && files != Files::kFinal) {
+}
+
+// The store comes first: a compaction may be about to use the free space.
+void SpaceReserve::RefillLog() {
+  if (has_log_files_ && !is_store_low_) {
     log_files_->Refill();
   }
 }

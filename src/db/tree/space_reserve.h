@@ -9,7 +9,7 @@
 // reserve.
 //
 // An external log has files in its own directory, because it outlives a store that is replaced. The
-// log spends them with ReserveFiles::Retry. The reserve of the current store refills them, and
+// log spends them with ReserveFiles::Retry. The reserve of an open store refills them, and
 // allows only deletes until it has. Thread-safe.
 #pragma once
 
@@ -59,6 +59,8 @@ class SpaceReserve {
   };
   // Decides whether puts are refused, and adjusts the files. Blocks on disk I/O.
   void Update(const StoreContents& store, Files files);
+  // Recreates the files that the external log has spent, if there is space. Blocks on disk I/O.
+  void RefillLog();
 
   // Counts a write, and returns whether the writer should call Update. On a nearly full disk a fast
   // writer would otherwise use up the reserve between two ticks.
