@@ -145,9 +145,11 @@ bool SteppedScheduler::FireNextTimer(nanoseconds limit) {
   MoveTo(next->second.due);
   next->second.due += next->second.interval;
   const std::function<void()> task = next->second.task;
-  const TimerScope scope;
   timer_running_ = true;
-  task();
+  {
+    const TimerScope scope;
+    task();
+  }
   timer_running_ = false;
   for (LaneState* lane : std::exchange(woken_by_timer_, {})) {
     if (lane->can_run()) {
