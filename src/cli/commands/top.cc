@@ -9,6 +9,7 @@
 #include <future>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -280,7 +281,11 @@ JsonObject LoadJson(const ClientContext& context, const std::vector<WatchedMembe
   }
   JsonObject json{{"estimated", true}, {"members", watched}};
   json.Add("total", WithRates({}, load.total()));
+  std::set<std::string> written;
   for (const std::string& dimension : view.dimensions) {
+    if (!written.insert(dimension).second) {
+      continue;
+    }
     LoadRates other;
     JsonArray rows;
     for (const LoadRow& row : load.RowsBy(dimension, other)) {
