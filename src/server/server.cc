@@ -5,6 +5,7 @@
 #include "server/server.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <optional>
 #include <string>
@@ -43,6 +44,7 @@
 #include "server/etcd/etcd_services.h"
 #include "server/firn/firn_services.h"
 #include "server/health_monitor.h"
+#include "server/member/lanes.h"
 #include "server/node_reporter.h"
 #include "server/page_addresses.h"
 #include "server/pre_join_service.h"
@@ -168,6 +170,7 @@ Result<void> RunningServer::Open() {
   FIRN_TRY(net::CheckTlsFiles(config_.peer_tls));
   FIRN_TRY(CheckArchiveUrl(config_));
   FIRN_TRY_ASSIGN(const std::optional<JwtCodec> jwt, JwtCodecOf(config_));
+  FIRN_TRY(scheduler_->Start(std::array{kStatusLane, kSampleLane, kSweepLane}));
   FIRN_TRY_ASSIGN(BoundPorts ports, BindPorts(config_, descriptors_));
   addresses_ = ports.addresses;
   metrics_ports_ = std::move(ports.metrics);
