@@ -27,7 +27,9 @@ class Resources {
   // Options::memory_budget_bytes is ignored.
   static std::shared_ptr<Resources> Make(std::size_t memory_budget_bytes);
   // As above, with a limit on the threads of all the databases together. It replaces their own
-  // Options::background_threads and has the same range, which Database::Open checks.
+  // Options::background_threads and has the same range, which Database::Open checks. A thread that
+  // a slow disk holds in a sync is replaced until it returns, so that the other databases still
+  // sync.
   static std::shared_ptr<Resources> Make(std::size_t memory_budget_bytes,
                                          unsigned background_threads);
   ~Resources();

@@ -120,7 +120,7 @@ void WritePath::Start(std::unique_ptr<Log> log, SequenceNumber last_sequence,
 
 void WritePath::StartPeriodicSync() {
   if (log_ != nullptr && setup_.options.sync_interval.count() > 0) {
-    syncer_.Start(setup_.options.sync_interval);
+    syncer_.Start(setup_.options.sync_interval, [this] { return HasUnsyncedWrites(); });
   }
 }
 
