@@ -77,7 +77,7 @@ class Compactor {
   // or kClosed.
   Result<CompactionResult> Run(const Planner& plan);
 
-  // See Engine::NoteHistoryTrimmed.
+  // See EngineForReplica::NoteHistoryTrimmed.
   void NoteHistoryTrimmed(Retention retention);
   // Reads no file.
   StoreSize store_size() const;

@@ -35,7 +35,7 @@ class HistoryAccountant {
                     const WriteCounters& counters)
       : setup_(setup), tree_(tree), snapshots_(snapshots), counters_(counters) {}
 
-  // See Engine::NoteHistoryTrimmed.
+  // See EngineForReplica::NoteHistoryTrimmed.
   void NoteTrimmed(Retention retention);
   bool has_trimmed() const;
   // Whether Update has work even if the tree and its readers are unchanged.
