@@ -61,6 +61,13 @@ GUARDED_HEADERS = [
 # Of the program, one source includes gRPC's library or stubs, so that no header passes them on.
 GRPC_LIBRARY = re.compile(r"^grpc(?!.*\.pb\.h$)|\.grpc\.pb\.h$")
 GRPC_TRANSPORT = "src/client/grpc_transport.cc"
+# What lies behind the fronts of the engine and the replica. No product code outside the folder
+# reaches these headers, so an edit to one recompiles nothing above it.
+BEHIND_FRONTS = {
+    "src/db/": ("engine_core.h", "compaction/compactor.h", "follow/follower.h", "repair/scrubber.h",
+                "tree/tree.h", "write/flusher.h", "write/write_path.h"),
+    "src/replica/": ("driver.h", "node/driver_context.h"),
+}
 TEST_CODE = re.compile(r"(^fuzz/|tests?/|_test|testing).*\.(cc|h|py|js)$|CMakeLists\.txt$")
 FOR_TESTS = re.compile(r"((env|stores)/testing/|golden/|_testing\.h$|^gtest/)")
 # Time, randomness and threads go through interfaces, so that tests can control them.
@@ -145,6 +152,8 @@ class Tree:
         self.parts = read_parts(self)
         # For each folder of src, the folders that it includes, with the first line that does.
         self.includes: dict[str, dict[str, tuple[str, int]]] = {}
+        # For each file of src but tests, the files that include it, with their lines.
+        self.includers: dict[str, list[tuple[str, int]]] = {}
         self.invariants = self.matches("docs/invariants.md", r"\*\*(I-[A-Z]\d+)\b")
         self.built = {posixpath.normpath(posixpath.join(posixpath.dirname(path), name))
                       for path in self.paths if path.endswith("CMakeLists.txt")
@@ -174,9 +183,11 @@ def check_uses(tree: Tree, path: str, number: int, name: str) -> None:
 
 
 def check_order(tree: Tree, path: str, number: int, name: str) -> None:
-    """Checks one include of a file in src against LAYERS, and notes it for check_circles."""
+    """Checks one include of a file in src against LAYERS, and notes it for later checks."""
     if not (tree.root / "src" / name).is_file():
         return
+    if not is_test(path):
+        tree.includers.setdefault("src/" + name, []).append((path, number))
     layer, used = path.split("/")[1], name.split("/")[0]
     if layer not in LAYERS:
         tree.report(path, number, "order",
@@ -195,6 +206,20 @@ def check_circles(tree: Tree) -> None:
         for target, (path, number) in used.items():
             if folder in reach.get(target, ()):
                 tree.report(path, number, "circle", f"{folder} and {target} use each other")
+
+
+def check_fronts(tree: Tree) -> None:
+    for folder, names in BEHIND_FRONTS.items():
+        hidden = {folder + name: name for name in names}  # With the name that each one reaches.
+        pending = list(hidden)
+        while pending:
+            header = pending.pop()
+            for path, number in tree.includers.get(header, ()):
+                if not path.startswith(folder):
+                    tree.report(path, number, "front", f"only {folder} may reach {hidden[header]}")
+                elif path not in hidden:
+                    hidden[path] = hidden[header]
+                    pending.append(path)
 
 
 def check_include(tree: Tree, path: str, number: int, kind: str, name: str) -> None:
@@ -325,6 +350,7 @@ def check(root: str) -> list[tuple[str, int, str, str]]:
         if path.endswith(".md"):
             check_document(tree, path)
     check_circles(tree)
+    check_fronts(tree)
     return sorted(tree.findings)
 
 
