@@ -71,7 +71,9 @@ OpenOptions OpenOptionsOf(const Napi::Object& given) {
   for (const OptionRow& row : OptionTable()) {
     const OptionField field = row.field(options.values());
     const Napi::Value value = given.Get(CamelCase(row.name));
-    if (!value.IsUndefined() && !Assign(field, value)) {
+    // Programs for 0.3.0, which ignores most of these names, may pass null.
+    const bool is_unset = value.IsUndefined() || (value.IsNull() && row.scope == OptionScope::kAll);
+    if (!is_unset && !Assign(field, value)) {
       throw InvalidValue(row, field, value);
     }
   }

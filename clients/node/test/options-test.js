@@ -38,6 +38,7 @@ test('each option takes values of its type', async function (t) {
     for (const text of type === 'enum' ? allowed : [initial]) {
       t.is(await open(scope, { [name]: text === '-' ? undefined : (VALUE_OF[type] ?? Number)(text) }), '', name)
     }
+    if (scope === 'all') t.is(await open(scope, { [name]: null }), '', name)
     t.match(await open(scope, { [name]: {} }), LENIENT.includes(name) ? /^$/ : RegExp(`^The option '${name}' must be`))
     if (type !== 'enum' && allowed.length > 0) { // The message shows what the engine has received.
       const excess = Number(allowed[1]) + 1000

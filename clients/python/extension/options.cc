@@ -19,10 +19,12 @@ std::chrono::milliseconds CastDuration(const py::handle& value) {
   const double seconds = py::hasattr(value, "total_seconds")
                              ? Call(value.attr("total_seconds")).cast<double>()
                              : value.cast<double>();
-  const double count = std::ceil(seconds * 1000);
-  if (!(std::abs(count) < 9e18)) {
+  constexpr double kCountMax = 9e18;
+  if (!(std::abs(seconds) < kCountMax)) {
     throw py::value_error("the duration in seconds is out of range");
   }
+  // A huge number of seconds means "for ever", and so does the largest number of milliseconds.
+  const double count = std::clamp(std::ceil(seconds * 1000), -kCountMax, kCountMax);
   return std::chrono::milliseconds(static_cast<std::int64_t>(count));
 }
 
