@@ -5,7 +5,7 @@
 // tables for which the local disk has no room.
 //
 //   firn::OpenOptions options;  // From firn/open_options.h.
-//   options.SetArchive({.store = firn::OpenObjectStore("s3://bucket/app").value()});
+//   options.SetArchiveStore(firn::OpenObjectStore("s3://bucket/app").value());
 //   firn::Result<firn::Database> database = options.Open("/var/lib/app");
 //
 // Other machines can follow the archive (firn/archive_reader.h).

@@ -3,7 +3,7 @@
 // Everything that a database is opened with, and every way to open one:
 //
 //   firn::OpenOptions options({.memory_budget_bytes = 1 << 30});
-//   options.SetMergeOperator("tags", {.merge = Join}).SetArchive({.store = store});
+//   options.SetMergeOperator("tags", {.merge = Join}).SetArchiveStore(store);
 //   firn::Result<firn::Database> database = options.Open("/var/lib/app");
 //   firn::Result<firn::Reader> reader = options.OpenReader("/var/lib/app");
 //
@@ -51,6 +51,7 @@ class OpenOptions {
   OpenOptions& SetMergeOperators(const MergeOperators& merge_operators);
 
   // Makes Open archive the database continuously (firn/archive.h). Readers and restores ignore it.
+  // Replaces all options of the archive, including those that were set by name.
   OpenOptions& SetArchive(const ArchiveOptions& archive);
   // As above, but keeps the other ArchiveOptions. Null turns the archive off.
   OpenOptions& SetArchiveStore(const std::shared_ptr<ObjectStore>& store);

@@ -37,7 +37,7 @@ struct PeerReply {
   std::string defers_to{};
   // Set by a node that takes etcd's data over: its own files while it waits, then the founder's.
   std::optional<EtcdPosition> origin{};
-  std::string summary{};  // An encoded MemberSummary. Empty from 0.3.0 and earlier releases.
+  std::string summary{};  // An encoded MemberSummary. Empty up to commit d329edb4.
 };
 std::string Encode(const PeerReply& reply);
 
