@@ -17,6 +17,6 @@ if(FIRN_TESTS)
   SOURCES frame_test.cc handshake_test.cc peer_hostile_test.cc peer_link_test.cc peer_move_test.cc
     peer_protocol_test.cc peer_queues_test.cc peer_replica_test.cc peer_tls_test.cc
     peer_transport_test.cc send_queue_test.cc
-    LINKS firn_peer
+    LINKS firn_peer firn_replica
     CONCURRENT *)
 endif()
