@@ -224,6 +224,10 @@ void Raft::Send(const RaftMessage& message) {
 
 // For a message whose write has finished.
 void Raft::Deliver(const RaftMessage& message) {
+  const bool counts_own_entry =
+      message.to == id() && message.kind == kAppendReply && message.term == term() && is_leader();
+  FIRN_INVARIANT("I-R1", !counts_own_entry || message.index <= log_.DurableIndex(), message.index,
+                 log_.DurableIndex());
   message.to == id() ? Step(message) : host_.Send(MessageWriter(message, buffer_).Finish());
 }
 
@@ -724,8 +728,6 @@ void Raft::OnAppendAccepted(PeerProgress& peer, LogIndex index) {
   if (!is_news || index > log_.LastIndex()) {
     return;
   }
-  FIRN_INVARIANT("I-R1", peer.id != id() || index <= log_.DurableIndex(), index,
-                 log_.DurableIndex());
   peer.match = index;
   peer.next = std::max(peer.next, index.Next());
   peer.awaits_reply = false;
