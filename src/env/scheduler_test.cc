@@ -359,7 +359,7 @@ TEST(SteppedSchedulerDeathTest, AbortsIfATimerWaitsOrUsesAFile) {
     TimerId timer = scheduler.Every(hours(1), task);
     EXPECT_DEATH(scheduler.Advance(hours(1)), "a timer task must not");
     scheduler.Cancel(timer);
-    timer = scheduler.Every(hours(1), [&] { scheduler.Submit(kFirstLane, task); });
+    timer = scheduler.Every(hours(1), [&] { scheduler.Submit({"short"}, task); });
     scheduler.Advance(hours(1));
     EXPECT_EQ(scheduler.pending(), 0u);
     scheduler.Cancel(timer);
