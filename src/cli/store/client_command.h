@@ -33,7 +33,7 @@ struct Streams {
 struct ClientEnvironment {
   Streams streams{};
   std::function<Result<std::unique_ptr<client::Client>>(client::ClientOptions)> connect =
-      [](client::ClientOptions options) { return client::Client::Make(std::move(options)); };
+      [](const client::ClientOptions& options) { return client::Client::Make(options); };
 };
 
 // An exit code, or an error to report. FIRN_TRY propagates both kinds of error.

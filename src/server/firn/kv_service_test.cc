@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/client.h"
 #include "net/client_listener.h"
+#include "replica/types/command.h"
 #include "server/server_testing.h"
 
 namespace firn::server::kv_service_test {
