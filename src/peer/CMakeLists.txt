@@ -14,9 +14,9 @@ target_compile_definitions(firn_peer PUBLIC
   ASIO_DISABLE_STD_ALIGNED_ALLOC ASIO_DISABLE_FENCED_BLOCK)
 if(FIRN_TESTS)
   firn_test(peer_test
-  SOURCES frame_test.cc handshake_test.cc peer_hostile_test.cc peer_link_test.cc peer_move_test.cc
-    peer_protocol_test.cc peer_queues_test.cc peer_replica_test.cc peer_tls_test.cc
-    peer_transport_test.cc send_queue_test.cc
+    SOURCES frame_test.cc handshake_test.cc peer_hostile_test.cc peer_link_test.cc
+      peer_move_test.cc peer_protocol_test.cc peer_queues_test.cc peer_replica_test.cc
+      peer_tls_test.cc peer_transport_test.cc send_queue_test.cc
     LINKS firn_peer firn_replica
     CONCURRENT *)
 endif()

@@ -7,15 +7,15 @@ firn_part(replica
     replica_types wal etcd env raft base)
 if(FIRN_TESTS)
   firn_test(replica_test SHARDS 3
-  SOURCES adaptive_batcher_test.cc bad_link_test.cc consistency_checker_test.cc driver_etcd_test.cc
-    driver_health_test.cc driver_leadership_test.cc driver_log_test.cc driver_test.cc
-    forwarder_test.cc full_disk_test.cc membership_change_test.cc membership_rules_test.cc
-    proposals_test.cc range_delete_test.cc read_index_queue_test.cc repair_test.cc replica_test.cc
-    state_snapshot_test.cc backup/restoration_test.cc log/raft_log_test.cc log/vote_file_test.cc
-    node/recovery_test.cc state/author_test.cc state/count_cost_test.cc state/group_reader_test.cc
-    state/historical_reader_test.cc state/read_retry_test.cc state/replica_state_test.cc
-    state/state_machine_etcd_test.cc state/state_machine_test.cc state/store_size_test.cc
-    types/identity_test.cc
+    SOURCES adaptive_batcher_test.cc bad_link_test.cc consistency_checker_test.cc
+      driver_etcd_test.cc driver_health_test.cc driver_leadership_test.cc driver_log_test.cc
+      driver_test.cc forwarder_test.cc full_disk_test.cc membership_change_test.cc
+      membership_rules_test.cc proposals_test.cc range_delete_test.cc read_index_queue_test.cc
+      repair_test.cc replica_test.cc state_snapshot_test.cc backup/restoration_test.cc
+      log/raft_log_test.cc log/vote_file_test.cc node/recovery_test.cc state/author_test.cc
+      state/count_cost_test.cc state/group_reader_test.cc state/historical_reader_test.cc
+      state/read_retry_test.cc state/replica_state_test.cc state/state_machine_etcd_test.cc
+      state/state_machine_test.cc state/store_size_test.cc types/identity_test.cc
     LINKS firn_replica
     SLOW DriverStorm.* EtcdDriverTest.DeletesALargeRange*
     CONCURRENT ProcessDurabilityTest.* ReplicaTest.*)

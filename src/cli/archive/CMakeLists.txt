@@ -7,6 +7,6 @@ firn_part(archive_commands
     etcd env base)
 if(FIRN_TESTS)
   firn_test(archive_commands_test
-  SOURCES archive_location_test.cc time_text_test.cc
+    SOURCES archive_location_test.cc time_text_test.cc
     LINKS firn_archive_commands)
 endif()

@@ -7,8 +7,8 @@ firn_part(node
   LINKS nlohmann_json::nlohmann_json)
 if(FIRN_TESTS)
   firn_test(node_test
-  SOURCES data_directory_test.cc handlers_test.cc json_message_test.cc line_splitter_test.cc
-    node_golden_test.cc node_test.cc plain_log_test.cc reply_test.cc stdio_loop_test.cc
+    SOURCES data_directory_test.cc handlers_test.cc json_message_test.cc line_splitter_test.cc
+      node_golden_test.cc node_test.cc plain_log_test.cc reply_test.cc stdio_loop_test.cc
     LINKS firn_node
     SLOW JsonMessage.Survives*)
 endif()

@@ -10,6 +10,6 @@ firn_part(transfer
 target_link_libraries(firn_transfer PRIVATE PkgConfig::simdjson PkgConfig::zstd ZLIB::ZLIB)
 if(FIRN_TESTS)
   firn_test(transfer_test
-  SOURCES directory_load_test.cc dump_writer_test.cc external_sorter_test.cc file_reader_test.cc
+    SOURCES directory_load_test.cc dump_writer_test.cc external_sorter_test.cc file_reader_test.cc
     LINKS firn_transfer PkgConfig::zstd ZLIB::ZLIB)
 endif()

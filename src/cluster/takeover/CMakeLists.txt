@@ -8,5 +8,5 @@ firn_part(takeover
   LINKS firn_etcd_messages OpenSSL::Crypto)
 if(FIRN_TESTS)
   firn_test(takeover_test
-  SOURCES etcd_wal_test.cc takeover_rules_test.cc LINKS firn_takeover)
+    SOURCES etcd_wal_test.cc takeover_rules_test.cc LINKS firn_takeover)
 endif()

@@ -4,6 +4,6 @@ firn_part(backup
   USES replica_snapshot replica_node replica_state db replica_types version stores env base)
 if(FIRN_TESTS)
   firn_test(backup_test
-  SOURCES backup_test.cc stored_backup_test.cc
+    SOURCES backup_test.cc stored_backup_test.cc
     LINKS firn_backup firn_stores_testing)
 endif()

@@ -12,8 +12,8 @@ firn_part(etcd_api
   LINKS firn_etcd_messages crypt)
 if(FIRN_TESTS)
   firn_test(etcd_api_test
-  SOURCES auto_compaction_test.cc catch_up_gate_test.cc login_throttle_test.cc
-    password_workers_test.cc passwords_test.cc snapshot_export_test.cc
+    SOURCES auto_compaction_test.cc catch_up_gate_test.cc login_throttle_test.cc
+      password_workers_test.cc passwords_test.cc snapshot_export_test.cc
     LINKS firn_etcd_api
     CONCURRENT *)
 endif()

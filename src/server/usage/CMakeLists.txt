@@ -6,7 +6,7 @@ firn_part(usage
   USES db db_write db_read db_tree replica_types version sstable etcd memtable format base)
 if(FIRN_TESTS)
   firn_test(usage_test
-  SOURCES load_sampler_test.cc prefix_tree_test.cc space_usage_test.cc
+    SOURCES load_sampler_test.cc prefix_tree_test.cc space_usage_test.cc
     LINKS firn_usage
     SLOW *AfterAMillionLightOnes
     CONCURRENT *Concurrent*)
