@@ -9,8 +9,11 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
+#include <new>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -53,6 +56,17 @@ struct Error {
 namespace internal {
 // Prints the error and aborts: reading the value of a failed result is a bug in the caller.
 [[noreturn]] void AbortOnBadResultAccess(const Error& error);
+// Throws std::bad_variant_access: the caller has read the error of a successful result.
+[[noreturn]] void ThrowOnBadErrorAccess();
+
+// Errors are rare, so their code is not repeated at each call that can fail.
+[[gnu::noinline, gnu::visibility("hidden")]] inline void MoveError(Error& from,
+                                                                   Error* to) noexcept {
+  ::new (static_cast<void*>(to)) Error(std::move(from));
+}
+[[gnu::noinline, gnu::visibility("hidden")]] inline void DestroyError(Error& error) noexcept {
+  error.~Error();
+}
 }  // namespace internal
 
 // Either a T or an Error. Not thread-safe; as cheap to move as what it holds.
@@ -61,10 +75,45 @@ class [[nodiscard]] Result {
  public:
   using value_type = T;
 
-  Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}
-  Result(Error error) : state_(std::in_place_index<1>, std::move(error)) {}
+  Result(T value) : value_(std::move(value)), state_(kValue) {}
+  Result(const Error& error) : error_(error), state_(kError) {}
+  Result(Error&& error) noexcept : state_(kError) { internal::MoveError(error, &error_); }
 
-  bool has_value() const noexcept { return state_.index() == 0; }
+  Result(const Result& other)
+    requires std::is_copy_constructible_v<T>
+      : state_(other.state_) {
+    if (state_ == kValue) {
+      ::new (static_cast<void*>(std::addressof(value_))) T(other.value_);
+    } else if (state_ == kError) {
+      ::new (static_cast<void*>(&error_)) Error(other.error_);
+    }
+  }
+  Result(Result&& other) noexcept(std::is_nothrow_move_constructible_v<T>) { MoveFrom(other); }
+
+  Result& operator=(const Result& other)
+    requires std::is_copy_constructible_v<T> && std::is_copy_assignable_v<T>
+  {
+    if (this != &other) {
+      *this = Result(other);
+    }
+    return *this;
+  }
+  Result& operator=(Result&& other) noexcept(std::is_nothrow_move_constructible_v<T> &&
+                                             std::is_nothrow_move_assignable_v<T>)
+    requires std::is_move_assignable_v<T>
+  {
+    if (has_value() && other.has_value()) {
+      value_ = std::move(other.value_);
+    } else if (this != &other) {
+      Destroy();
+      state_ = kNeither;
+      MoveFrom(other);
+    }
+    return *this;
+  }
+  ~Result() { Destroy(); }
+
+  bool has_value() const noexcept { return state_ == kValue; }
   explicit operator bool() const noexcept { return has_value(); }
 
   // Returns the value, or aborts with the error message.
@@ -79,8 +128,13 @@ class [[nodiscard]] Result {
   const T* operator->() const { return &const_cast<Result*>(this)->Checked(); }
 
   // Requires !has_value().
-  const Error& error() const& { return std::get<1>(state_); }
-  Error&& error() && { return std::get<1>(std::move(state_)); }
+  const Error& error() const& {
+    if (state_ != kError) {
+      internal::ThrowOnBadErrorAccess();
+    }
+    return error_;
+  }
+  Error&& error() && { return const_cast<Error&&>(error()); }
 
   template <typename U>
   T value_or(U&& fallback) && {
@@ -88,14 +142,38 @@ class [[nodiscard]] Result {
   }
 
  private:
+  // kNeither remains if moving a T throws during an assignment.
+  enum State : std::uint8_t { kValue = 0, kError = 1, kNeither = 255 };
+
   T& Checked() {
-    if (T* value = std::get_if<0>(&state_)) [[likely]] {
-      return *value;
+    if (!has_value()) [[unlikely]] {
+      internal::AbortOnBadResultAccess(error());
     }
-    internal::AbortOnBadResultAccess(std::get<1>(state_));
+    return value_;
+  }
+  void MoveFrom(Result& other) {
+    if (other.state_ == kValue) [[likely]] {
+      ::new (static_cast<void*>(std::addressof(value_))) T(std::move(other.value_));
+    } else if (other.state_ == kError) {
+      internal::MoveError(other.error_, &error_);
+    }
+    state_ = other.state_;
+  }
+  void Destroy() noexcept {
+    if (state_ == kValue) [[likely]] {
+      value_.~T();
+    } else if (state_ == kError) {
+      internal::DestroyError(error_);
+    }
   }
 
-  std::variant<T, Error> state_;
+  // Released programs expect the layout of std::variant<T, Error>. That type itself is slow to
+  // compile.
+  union {
+    std::remove_cv_t<T> value_;
+    Error error_;
+  };
+  State state_;
 };
 
 // Success, or an Error.
@@ -104,24 +182,21 @@ class [[nodiscard]] Result<void> {
  public:
   using value_type = void;
 
-  Result() = default;
-  Result(Error error) : state_(std::in_place_index<1>, std::move(error)) {}
+  Result() noexcept = default;
+  Result(const Error& error) : state_(error) {}
+  Result(Error&& error) noexcept : state_(std::move(error)) {}
 
-  bool has_value() const noexcept { return state_.index() == 0; }
+  bool has_value() const noexcept { return state_.has_value(); }
   explicit operator bool() const noexcept { return has_value(); }
 
   // Aborts with the error message if the result is an error.
-  void value() const {
-    if (!has_value()) {
-      internal::AbortOnBadResultAccess(std::get<1>(state_));
-    }
-  }
+  void value() const { state_.value(); }
 
-  const Error& error() const& { return std::get<1>(state_); }
-  Error&& error() && { return std::get<1>(std::move(state_)); }
+  const Error& error() const& { return state_.error(); }
+  Error&& error() && { return std::move(state_).error(); }
 
  private:
-  std::variant<std::monostate, Error> state_;
+  Result<std::monostate> state_{std::monostate{}};
 };
 
 }  // namespace firn

@@ -3,6 +3,7 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <variant>
 
 #include "base/check.h"
 #include "base/descriptor_shortage.h"
@@ -38,6 +39,8 @@ void AbortOnBadResultAccess(const Error& error) {
   std::fprintf(stderr, "firn: value of a failed result was read: %s\n", error.Describe().c_str());
   std::abort();
 }
+
+void ThrowOnBadErrorAccess() { throw std::bad_variant_access(); }
 
 void CheckFailed(const char* file, int line, const char* condition, const std::string& values) {
   std::fprintf(stderr, "%s:%d: check failed: %s%s\n", file, line, condition, values.c_str());
