@@ -12,7 +12,6 @@
 
 #include "base/wait_testing.h"
 #include "env/testing/temporary_directory.h"
-#include "env/thread_scheduler.h"
 #include "firn/v1/cluster.grpc.pb.h"
 #include "firn/v1/kv.grpc.pb.h"
 #include "firn/v1/storage.grpc.pb.h"
@@ -83,7 +82,6 @@ class ServerTest : public testing::Test {
     return found == trailers.end() ? "" : std::string(found->second.data(), found->second.size());
   }
 
-  const std::shared_ptr<Scheduler> scheduler_ = MakeThreadScheduler();
   TemporaryDirectory directory_;
   ManualClock manual_clock_;  // For Start.
   Config config_;
