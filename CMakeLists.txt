@@ -44,6 +44,7 @@ else()
 endif()
 
 include(cmake/LinkTime.cmake)
+include(cmake/Levels.cmake)
 include(cmake/Targets.cmake)
 
 if(FIRN_TESTS)
@@ -81,9 +82,6 @@ if(FIRN_SERVER)
   # Generated code has the warnings of its generators.
   set_target_properties(firn_messages firn_proto firn_etcd_messages
     PROPERTIES COMPILE_WARNING_AS_ERROR OFF)
-  if(FIRN_OPTIMIZE_BY_PART)
-    include(cmake/Program.cmake)
-  endif()
 endif()
 if(FIRN_BENCH)
   add_subdirectory(bench)

@@ -3,6 +3,9 @@
 # whichever competing engines are installed.
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
+if(FIRN_TESTS AND FIRN_OPTIMIZE_BY_PART)  # See firn_cold_code.
+  add_compile_definitions(FIRN_BENCH_FOR_TESTS)
+endif()
 
 add_library(firn_bench_parts STATIC
   backpressure_families.cc blob_family.cc closed_loop.cc cold_read_family.cc
@@ -64,7 +67,7 @@ endif()
 
 if(FIRN_TESTS)
   foreach(target bench_parts bench bench_reader bench_load)  # Their tests assert no speed.
-    firn_test_code(firn_${target})
+    firn_cold_code(firn_${target})
   endforeach()
   add_test(NAME smoke.bench.reader COMMAND sh -c
     [[folder=$(mktemp -d) && trap 'rm -r "$folder"' EXIT && "$0" "$folder/db" 1000 0.05]]

@@ -35,7 +35,7 @@ void Require(bool condition, const std::string& message) {
 }
 
 inline int RunMain(const char* name, int (*body)(const Strings&), int argc, char** argv) {
-#ifndef __OPTIMIZE__
+#if !defined(__OPTIMIZE__) || defined(FIRN_BENCH_FOR_TESTS)
   std::fprintf(stderr, "%s: this unoptimised build is for tests; measure with ./dev bench\n", name);
 #endif
   try {

@@ -39,18 +39,11 @@ function(firn_instrument_foreign)
   endforeach()
 endfunction()
 
-set(FIRN_DB_PARTS version db_directory db_tree db_read compaction db_write db_repair db_follow db)
-
-# Tests spend their time in these parts. A build for tests optimises nothing else, which compiles
-# 2.5 times faster under sanitizers.
-set(FIRN_HOT_PARTS base env env_testing format wal memtable sstable ${FIRN_DB_PARTS} raft)
-
 # Third-party headers dominate the compile time of small files, so they are precompiled per kind of
 # target. Release builds skip this for parts, so that a compiler cache can share their objects.
 set(FIRN_HEADERS_part <algorithm> <array> <atomic> <chrono> <condition_variable> <cstdint> <deque>
   <filesystem> <functional> <map> <memory> <mutex> <optional> <set> <span> <string> <string_view>
   <thread> <unordered_map> <unordered_set> <utility> <variant> <vector>)
-set(FIRN_HEADERS_hot_part ${FIRN_HEADERS_part})
 set(FIRN_HEADERS_test ${FIRN_HEADERS_part} <gtest/gtest.h>)
 set(FIRN_HEADERS_rpc ${FIRN_HEADERS_part}
   <firn/v1/cluster.pb.h> <firn/v1/kv.pb.h> <firn/v1/storage.pb.h>)
@@ -65,6 +58,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # In a unity build, GCC treats the included sources as headers.
   target_compile_options(firn_build_flags INTERFACE -Wno-subobject-linkage)
 endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND FIRN_OPTIMIZE_BY_PART)
+  # Most units then need no garbage collection, which takes a tenth of GCC's time. In KiB.
+  add_compile_options(--param=ggc-min-heapsize=786432)
+endif()
 
 add_library(firn_precompiled_flags INTERFACE)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
@@ -73,37 +70,29 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
     -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread)
 endif()
 
-# firn_precompile(TARGET KIND): gives TARGET the precompiled headers for KIND: part, hot_part,
-# test or rpc.
+# firn_precompile(TARGET KIND [LEVEL]): gives TARGET the precompiled headers for KIND: part, test or
+# rpc. GCC 12 crashes on headers that were precompiled at another level.
 function(firn_precompile target kind)
-  set(owner firn_precompiled_${kind})
+  set(owner firn_precompiled_${kind}${ARGN})
   if(NOT TARGET ${owner})
     set(source ${PROJECT_SOURCE_DIR})
     cmake_path(APPEND source cmake precompiled.cc)
     if(kind STREQUAL test)  # Executables are compiled with different flags than libraries.
       add_executable(${owner} EXCLUDE_FROM_ALL ${source})
       target_link_libraries(${owner} PRIVATE GTest::gtest)
-      firn_test_code(${owner})
+      firn_cold_code(${owner})
     else()
       add_library(${owner} OBJECT EXCLUDE_FROM_ALL ${source})
     endif()
     if(kind STREQUAL rpc)
       target_link_libraries(${owner} PRIVATE firn_messages)
-    elseif(kind STREQUAL hot_part)
-      target_compile_options(${owner} PRIVATE -O1)
     endif()
+    target_compile_options(${owner} PRIVATE ${ARGN})
     target_link_libraries(${owner} PRIVATE firn_build_flags)
     target_precompile_headers(${owner} PRIVATE ${FIRN_HEADERS_${kind}})
   endif()
   target_precompile_headers(${target} REUSE_FROM ${owner})
   target_link_libraries(${target} PRIVATE firn_precompiled_flags)
-endfunction()
-
-# firn_link_first(PART): the linker keeps the first copy of each inline function. So the objects of
-# an optimised part precede those of a program with the property FIRN_UNOPTIMIZED.
-function(firn_link_first part)
-  set(objects "$<FILTER:$<TARGET_OBJECTS:firn_${part}>,INCLUDE,[.]o$>")
-  target_link_options(firn_${part} INTERFACE "$<$<BOOL:$<TARGET_PROPERTY:FIRN_UNOPTIMIZED>>:${objects}>")
 endfunction()
 
 # firn_part(NAME SOURCES… [USES PARTS…] [LINKS LIBRARIES…] [PRECOMPILED rpc]): builds one folder
@@ -116,19 +105,23 @@ function(firn_part name)
   target_include_directories(firn_${name} PUBLIC
     ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)
   target_link_libraries(firn_${name} PRIVATE firn_build_flags PUBLIC ${PART_LINKS})
-  if(FIRN_OPTIMIZE_HOT_PARTS AND name IN_LIST FIRN_HOT_PARTS)
-    target_compile_options(firn_${name} PRIVATE -O1)
-    firn_precompile(firn_${name} hot_part)
-    firn_link_first(${name})
-  elseif(PART_PRECOMPILED)
-    firn_precompile(firn_${name} ${PART_PRECOMPILED})
-  elseif(FIRN_TESTS OR FIRN_FUZZ OR FIRN_OPTIMIZE_BY_PART)
-    firn_precompile(firn_${name} part)
+  firn_level_of(${name} level)
+  target_compile_options(firn_${name} PRIVATE ${level})
+  if(level MATCHES "[12]")
+    firn_link_first(${name} ${level})
+  endif()
+  if(PART_PRECOMPILED)
+    firn_precompile(firn_${name} ${PART_PRECOMPILED} ${level})
+  elseif(FIRN_TESTS OR FIRN_FUZZ OR level)
+    firn_precompile(firn_${name} part ${level})
   endif()
   foreach(used IN LISTS PART_USES)
     target_link_libraries(firn_${name} PUBLIC firn_${used})
   endforeach()
-  file(GLOB headers CONFIGURE_DEPENDS *.h)
+  list(TRANSFORM PART_SOURCES REPLACE "[^/]+$" "*.h" OUTPUT_VARIABLE patterns)
+  list(REMOVE_DUPLICATES patterns)
+  list(FILTER patterns EXCLUDE REGEX "^/")  # Those of other projects.
+  file(GLOB headers CONFIGURE_DEPENDS ${patterns})
   list(FILTER headers EXCLUDE REGEX "_testing\\.h$")  # Tests compile these.
   target_sources(firn_${name} PUBLIC FILE_SET HEADERS
     BASE_DIRS ${PROJECT_SOURCE_DIR}/src FILES ${headers})

@@ -41,12 +41,8 @@ if(FIRN_SANITIZE MATCHES address)
   set(FIRN_HOST_ENVIRONMENT LD_PRELOAD=${FIRN_SANITIZER_RUNTIME} ASAN_OPTIONS=detect_leaks=0)
 endif()
 
-# firn_test_code(TARGET): for code that takes longer to optimise than it runs.
-function(firn_test_code target)
-  if(FIRN_OPTIMIZE_BY_PART)
-    target_compile_options(${target} PRIVATE -O0)
-  endif()
-endfunction()
+# LLVM's linker takes a fraction of the time of GNU's, and there are dozens of test programs.
+find_path(FIRN_LLD_FOLDER ld.lld PATHS /usr/lib/llvm-19/bin NO_DEFAULT_PATH)
 
 # firn_test(NAME SOURCES … LINKS … [SHARDS N] [SLOW | EXTENDED | TIMED | CONCURRENT PATTERN…]…): the
 # GoogleTest program of a folder. Its cases are quick and run in N processes, except for those that
@@ -58,8 +54,11 @@ function(firn_test name)
   target_link_libraries(${name} PRIVATE
     firn_build_flags ${TEST_LINKS} firn_env_testing firn_golden GTest::gtest_main)
   firn_precompile(${name} test)
-  firn_test_code(${name})
+  firn_cold_code(${name})
   set_target_properties(${name} PROPERTIES FIRN_UNOPTIMIZED ON)
+  if(FIRN_OPTIMIZE_BY_PART AND FIRN_LLD_FOLDER)
+    target_link_options(${name} PRIVATE -B${FIRN_LLD_FOLDER} -fuse-ld=lld)
+  endif()
   string(JOIN ":" not_quick ${TEST_EXTENDED} ${TEST_TIMED})
 
   if(FIRN_SANITIZE STREQUAL thread)

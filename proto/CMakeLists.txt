@@ -74,6 +74,7 @@ target_link_libraries(firn_grpc INTERFACE gRPC::grpc++)
 # The stubs are for tests and the cluster benchmark. The program makes generic calls.
 add_library(firn_proto STATIC EXCLUDE_FROM_ALL ${PROTO_SERVICES})
 target_link_libraries(firn_proto PUBLIC firn_messages gRPC::grpc++)
+firn_cold_code(firn_proto)
 firn_instrument_foreign(firn_messages firn_etcd_messages firn_proto)
 target_precompile_headers(firn_messages PRIVATE <google/protobuf/extension_set.h>
   <google/protobuf/generated_message_reflection.h> <google/protobuf/wire_format.h>)

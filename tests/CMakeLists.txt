@@ -10,7 +10,7 @@ set(FIRN_CONSUMER_ENVIRONMENT FIRN_BUILD=${PROJECT_BINARY_DIR} CXX=${CMAKE_CXX_C
 add_library(firn_golden STATIC golden/golden.cc)
 target_include_directories(firn_golden PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(firn_golden PRIVATE FIRN_SOURCE_ROOT="${PROJECT_SOURCE_DIR}")
-firn_test_code(firn_golden)
+firn_cold_code(firn_golden)
 target_link_libraries(firn_golden PRIVATE firn_build_flags PUBLIC GTest::gtest)
 
 add_subdirectory(compat)

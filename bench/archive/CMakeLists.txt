@@ -6,5 +6,5 @@ set_target_properties(firn_bench_archive PROPERTIES
 target_include_directories(firn_bench_archive PRIVATE .. ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(firn_bench_archive PRIVATE firn_build_flags firn::s3)
 if(FIRN_TESTS)
-  firn_test_code(firn_bench_archive)
+  firn_cold_code(firn_bench_archive)
 endif()

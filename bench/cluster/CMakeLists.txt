@@ -3,6 +3,9 @@
 # nodes run as separate processes.
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
+if(FIRN_TESTS AND FIRN_OPTIMIZE_BY_PART)  # See firn_cold_code.
+  add_compile_definitions(FIRN_BENCH_FOR_TESTS)
+endif()
 
 add_library(firn_bench_cluster_options STATIC options.cc)
 target_include_directories(firn_bench_cluster_options PUBLIC ..)
@@ -17,7 +20,7 @@ target_link_libraries(firn_bench_cluster_program PRIVATE firn_build_flags
   nlohmann_json::nlohmann_json)
 
 if(FIRN_TESTS)
-  firn_test_code(firn_bench_cluster_options)
-  firn_test_code(firn_bench_cluster_program)
+  firn_cold_code(firn_bench_cluster_options)
+  firn_cold_code(firn_bench_cluster_program)
   firn_test(bench_cluster_test SOURCES options_test.cc LINKS firn_bench_cluster_options)
 endif()

@@ -4,6 +4,12 @@ add_executable(firn_cli main.cc)
 set_target_properties(firn_cli PROPERTIES
   OUTPUT_NAME firn RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 target_link_libraries(firn_cli PRIVATE firn_build_flags firn_commands)
+if(FIRN_OPTIMIZE_BY_PART)  # The best copy of each inline function comes first.
+  get_property(objects GLOBAL PROPERTY FIRN_FULLY_OPTIMIZED_OBJECTS)
+  target_link_options(firn_cli PRIVATE ${objects})
+  set_target_properties(firn_cli PROPERTIES FIRN_UNOPTIMIZED ON)
+endif()
+firn_cold_code(firn_cli)
 if(NOT FIRN_SANITIZE)
   # RPCs allocate and free in batches that overflow glibc's thread cache, which costs a fifth of a
   # get's time. The library leaves the choice of allocator to the application.

@@ -2,7 +2,7 @@
 # Access control tests: authorization, file modes, passwords, logs, limits and joining.
 add_executable(access_rules_json access_rules_json.cc)
 target_link_libraries(access_rules_json PRIVATE firn_build_flags firn_firn_api firn_etcd_api)
-firn_test_code(access_rules_json)
+firn_cold_code(access_rules_json)
 
 set(ACCESS_ENVIRONMENT
   FIRN_ACCESS_RULES=$<TARGET_FILE:access_rules_json> FIRN_GO_FOLDER=${PROJECT_BINARY_DIR}/go)

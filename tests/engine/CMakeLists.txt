@@ -34,7 +34,7 @@ endif()
 add_executable(kill_child kill_child.cc)
 target_include_directories(kill_child PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(kill_child PRIVATE firn_build_flags firn_db GTest::gtest)
-firn_test_code(kill_child)
+firn_cold_code(kill_child)
 add_dependencies(database_test kill_child)
 
 add_subdirectory(archive)

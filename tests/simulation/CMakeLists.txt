@@ -8,6 +8,7 @@ firn_test(simulation_test SHARDS 2
 # Runs the same checker on histories recorded against real servers.
 find_package(nlohmann_json REQUIRED)
 add_executable(history_check history_check.cc)
+firn_cold_code(history_check)
 target_link_libraries(history_check
   PRIVATE firn_build_flags firn_history nlohmann_json::nlohmann_json)
 

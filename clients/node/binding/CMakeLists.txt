@@ -18,7 +18,7 @@ if(FIRN_SANITIZE)
   target_compile_options(firn_node_module PRIVATE -fsanitize=address)
 endif()
 if(FIRN_TESTS)
-  firn_test_code(firn_node_module)
+  firn_cold_code(firn_node_module)
   # Tests get a copy of the package, so that their module never replaces the one that users pack.
   file(GLOB files CONFIGURE_DEPENDS RELATIVE ${package} ../*.js ../package.json ../test/*.js)
   foreach(file IN LISTS files)

@@ -4,4 +4,4 @@ find_package(OpenSSL REQUIRED)
 firn_part(cluster_member
   SOURCES blocking_replica.cc node_keys.cc node_proof.cc status_queries.cc
   USES replica db replica_types net wal tls env base
-  LINKS firn_messages OpenSSL::Crypto)
+  LINKS firn_messages OpenSSL::Crypto PRECOMPILED rpc)

@@ -9,7 +9,7 @@ firn_part(etcd_api
     response_builder.cc snapshot_export.cc snapshot_plan.cc snapshot_sender.cc watch_service.cc
   USES service status access member cluster_member replica server_config replica_state db peer
     db_read replica_types http rpc net etcd env base json
-  LINKS firn_etcd_messages crypt)
+  LINKS firn_etcd_messages crypt PRECOMPILED rpc)
 if(FIRN_TESTS)
   firn_test(etcd_api_test
     SOURCES auto_compaction_test.cc catch_up_gate_test.cc login_throttle_test.cc

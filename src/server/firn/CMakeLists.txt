@@ -7,4 +7,4 @@ firn_part(firn_api
     storage_service.cc write_validation.cc
   USES service status access member cluster_member replica backup server_config usage
     member_archive db peer replica_types version net wal etcd env base
-  LINKS firn_messages OpenSSL::Crypto)
+  LINKS firn_messages OpenSSL::Crypto PRECOMPILED rpc)

@@ -3,4 +3,4 @@
 firn_part(member
   SOURCES cluster_level.cc replica_failure.cc rpc_error.cc status_watch.cc
   USES cluster_member replica db replica_types rpc net env base
-  LINKS firn_messages)
+  LINKS firn_messages PRECOMPILED rpc)
