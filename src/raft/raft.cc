@@ -23,6 +23,10 @@ constexpr std::string_view kVoteLostContext = "VoteIsLost";
 constexpr LogIndex kGrantedInDoubtHint{1};
 constexpr LogIndex kDamagedHint{2};
 
+// Election timeouts for which a write that a power loss has torn counts as possible damage. If the
+// other voters return meanwhile, the election is safe even against a disk that has zeroed a sector.
+constexpr std::uint64_t kTornWriteTimeout = 4;
+
 // Beyond these limits requests are dropped, and their senders retry.
 constexpr std::size_t kHeldMessagesMax = 1'024;
 constexpr std::size_t kPendingReadsMax = 1'024;
@@ -110,6 +114,14 @@ Raft::Raft(const RaftConfig& config, const RecoveredState& recovered, RaftStorag
       log_(storage),
       applied_(recovered.applied),
       loss_(recovered.loss) {
+  // The leader hears of it like any loss, so it refills the log even if the write had finished.
+  if (const std::optional<InterruptedWrite>& write = recovered.interrupted) {
+    FIRN_INVARIANT("I-R32", !loss_, loss_.bound.index);
+    loss_ = {PossibleLoss::Kind::kTail, write->bound};
+    doubt_expiry_ = write->cause == InterruptedWrite::Cause::kCrash
+                        ? 0
+                        : kTornWriteTimeout * config_.election_ticks;
+  }
   if (loss_) {
     doubt_id_ = 1 + random_.Below(INT64_MAX);
   }
@@ -245,16 +257,16 @@ void Raft::SendAfterWrite(const RaftMessage& message) {
 bool Raft::HasWrite() const {
   const LogWrite& write = log_.open_write();
   return write.snapshot || !write.entries.empty() || !write.messages.empty() ||
-         term() != written_term_ || loss_.kind != written_loss_;
+         term() != written_term_ || LossToStore().kind != written_loss_;
 }
 
 LogWrite& Raft::BeginWrite() {
   FIRN_INVARIANT("I-R38", commit() <= log_.LastIndex(), commit(), log_.LastIndex());
   LogWrite& write = log_.BeginWrite();
   write.hard = state_.hard;
-  write.loss = loss_;
+  write.loss = LossToStore();
   written_term_ = term();
-  written_loss_ = loss_.kind;
+  written_loss_ = write.loss.kind;
   return write;
 }
 
@@ -420,7 +432,10 @@ Ballot Raft::Judge(LogPosition candidate) const {
   if (loss_.IsRepairedAt(candidate)) {
     return Ballot::kGranted;
   }
-  return loss_.kind == PossibleLoss::Kind::kTail ? Ballot::kGrantedInDoubt : Ballot::kDamaged;
+  if (loss_.kind != PossibleLoss::Kind::kTail) {
+    return Ballot::kDamaged;
+  }
+  return is_in_doubt() ? Ballot::kGrantedInDoubt : Ballot::kGranted;
 }
 
 // Learners answer too: they may not know of their promotion yet.

@@ -73,6 +73,7 @@ struct RecoveredState {
   LogIndex applied{};
   Membership membership{};  // As of `applied`.
   PossibleLoss loss{};
+  std::optional<InterruptedWrite> interrupted{};  // Only without a loss.
 };
 
 enum class ProposalStatus : std::uint8_t {
@@ -156,6 +157,8 @@ class Raft {
   // The log lacks entries that this node has acknowledged. Its owner must stop it (I-R24).
   bool has_log_regressed() const { return has_log_regressed_; }
   const PossibleLoss& loss() const { return loss_; }
+  // Whether the loss limits this node's votes.
+  bool is_in_doubt() const { return loss_ && (!doubt_expiry_ || ticks_ < *doubt_expiry_); }
 
  private:
   struct PendingRead {
@@ -209,6 +212,7 @@ class Raft {
   void OnHeartbeatReply(PeerProgress& peer, const RaftMessage& reply);
   bool AdvanceCommit();
 
+  PossibleLoss LossToStore() const { return doubt_expiry_ ? PossibleLoss() : loss_; }
   void OnHeartbeatInDoubt(const RaftMessage& message);
   void EndDoubtWhenRefilled();
   void OnDoubtReported(PeerProgress& peer, const RaftMessage& reply);
@@ -241,6 +245,7 @@ class Raft {
   PossibleLoss loss_;
   PossibleLoss::Kind written_loss_ = loss_.kind;  // As of the last BeginWrite.
   std::uint64_t doubt_id_ = 0;
+  std::optional<std::uint64_t> doubt_expiry_;  // A tick, if the loss is an InterruptedWrite.
 
   std::uint64_t ticks_ = 0;
   std::uint64_t elapsed_ = 0;  // Since the leader's last message, or its last quorum check.

@@ -58,7 +58,7 @@ struct RaftState {
 struct PossibleLoss {
   enum class Kind : std::uint8_t {
     kNone = 0,
-    kTail = 1,  // The last write is unreadable: torn by a crash, or damaged since.
+    kTail = 1,  // The last write is unreadable, and may have been acknowledged.
     kLog = 2,   // Synced entries are gone.
     kVote = 3,  // The term and the vote are gone too.
   };
@@ -76,6 +76,18 @@ struct PossibleLoss {
   bool IsRepairedAt(LogPosition last) const { return kind != Kind::kVote && last >= bound; }
 
   friend bool operator==(const PossibleLoss&, const PossibleLoss&) = default;
+};
+
+// A last write that is unreadable in the way of one that never finished, and that was therefore
+// never acknowledged. Unlike a PossibleLoss, it is not stored, and does not block elections.
+struct InterruptedWrite {
+  enum class Cause : std::uint8_t {
+    kCrash,      // Of the process. The log would show that the write had finished.
+    kPowerLoss,  // The evidence of a sync may be lost too.
+  };
+
+  Cause cause = Cause::kCrash;
+  LogPosition bound{};  // As in PossibleLoss.
 };
 
 // The members of a cluster. Each list is sorted.

@@ -9,7 +9,8 @@ if(FIRN_TESTS)
   firn_test(replica_test SHARDS 3
     SOURCES adaptive_batcher_test.cc bad_link_test.cc consistency_checker_test.cc
       driver_etcd_test.cc driver_health_test.cc driver_leadership_test.cc driver_log_test.cc
-      driver_test.cc forwarder_test.cc full_disk_test.cc membership_change_test.cc
+      driver_test.cc forwarder_test.cc full_disk_test.cc interrupted_write_test.cc
+      membership_change_test.cc
       membership_rules_test.cc proposals_test.cc range_delete_test.cc read_index_queue_test.cc
       repair_test.cc replica_test.cc state_snapshot_test.cc backup/restoration_test.cc
       log/raft_log_test.cc log/vote_file_test.cc node/recovery_test.cc state/author_test.cc

@@ -89,9 +89,9 @@ Result<void> Driver::StartRaft() {
                         .seed = config_.seed ^ (ticks_ << 32),
                         .election_ticks = config_.election_ticks,
                         .message_bytes_max = config_.group_bytes_max};
-  FIRN_TRY_ASSIGN(
-      raft_, Raft::Start(raft, {hard, state.index, state.membership, durable_vote_.loss}, storage_,
-                         *this));
+  const RecoveredState recovered{hard, state.index, state.membership, durable_vote_.loss,
+                                 node_.interrupted};
+  FIRN_TRY_ASSIGN(raft_, Raft::Start(raft, recovered, storage_, *this));
   if (state.membership.IsSoleVoter(config_.id)) {
     raft_->ScheduleElection(1);
   }

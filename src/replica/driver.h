@@ -131,7 +131,7 @@ class Driver final : private RaftHost {
   const StoreRepairs& store_repairs() const { return store_repairs_; }
   const std::optional<Error>& log_damage() const { return scrubber_.damage(); }
   // Why the node is in doubt about its log or its vote (I-R32), or null.
-  const std::string* doubt() const { return raft_->loss() ? &node_.loss_reason : nullptr; }
+  const std::string* doubt() const { return raft_->is_in_doubt() ? &node_.loss_reason : nullptr; }
   // Whether the node knows of committed entries and has applied none for a long time, whatever the
   // cause: its disk, its store, or its connection to the leader.
   bool is_stale() const;

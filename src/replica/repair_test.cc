@@ -178,7 +178,9 @@ TEST_F(RepairTest, TheClusterStartsAfterAPowerLossTearsEveryLog) {
   client.Put(a_, "torn", std::string(9'000, 'x'));
   ASSERT_TRUE(cluster_.StepUntil([&] { return !a_.is_up() && !b_.is_up() && !c_.is_up(); }));
   for (TestReplica* node : {&a_, &b_, &c_}) {
-    node->SetDisk(node->disk().CloneAfterPowerLoss(random_, 95));
+    const std::string path = FilesOf(*node, ".wal").back();
+    std::string content = ContentOf(*node, path);
+    node->disk().SetContent(path, content.replace(8'192, 512, 512, '\0'));
     node->Start();
     ASSERT_EQ(node->driver().raft().loss().kind, PossibleLoss::Kind::kTail);
   }

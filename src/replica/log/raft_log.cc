@@ -101,12 +101,14 @@ Result<void> RaftLog::ReadFiles() {
   return {};
 }
 
+// A log that syncs each write gains nothing from a mapping, whose stores can tear within a sector.
 Result<void> RaftLog::CreateWriter() {
+  const WalAppend way = setup_.durability == Durability::kDisk ? WalAppend::kWrite : setup_.way;
   FIRN_TRY_ASSIGN(log_, Log::Create({.files = setup_.files,
                                      .directory = setup_.directory,
                                      .content = LogContent::kRaftEntries,
                                      .segment_bytes = setup_.segment_bytes,
-                                     .way = setup_.way,
+                                     .way = way,
                                      .first_segment = replayed_.largest_segment.Next(),
                                      .predecessor = replayed_.end,
                                      .synced_position = replayed_.synced_position,

@@ -61,6 +61,9 @@ class RaftLog {
   const std::optional<Error>& damage() const { return damage_; }
   // Where the readable records ended.
   const LogMark& replayed_end() const { return replayed_end_; }
+  LogPlace first_rejected() const {
+    return {replayed_.end.segment, replayed_.end.offset, replayed_.end.running_crc};
+  }
 
   // An empty log for a node without a store. It leaves the files alone until BeginSegment, and
   // takes no entries before that.

@@ -6,6 +6,9 @@
 // commit, so it starts in doubt (I-R20).
 //
 // It is removed once everything is synced: by a clean stop, or a start at disk durability.
+//
+// At any durability, BOOT-<boot id> beside the log names the boot in which the log was last opened.
+// Within that boot, the marker of every finished sync is still in the log.
 #pragma once
 
 #include <string>
@@ -24,5 +27,12 @@ Result<std::vector<std::string>> ReadUnsyncedMarks(FileSystem& files, const std:
 // Marks this boot, unless `boot_id` is empty, and unmarks all others. Durable once it returns.
 Result<void> MarkUnsynced(FileSystem& files, const std::string& directory,
                           const std::string& boot_id);
+
+// False if that is unknown.
+Result<bool> IsLogOfThisBoot(FileSystem& files, const std::string& log_directory,
+                             const std::string& boot_id);
+// Call once the log has dropped its torn tail. Does without the mark on a full disk.
+Result<void> MarkBootOfLog(FileSystem& files, const std::string& log_directory,
+                           const std::string& boot_id);
 
 }  // namespace firn

@@ -9,6 +9,7 @@
 #include "env/volatile_file_system.h"
 #include "replica/archive/member_archive.h"
 #include "replica/log/log_loss.h"
+#include "replica/log/tail_shape.h"
 #include "replica/log/unsynced_marker.h"
 #include "replica/node/node_directory.h"
 
@@ -75,6 +76,7 @@ class NodeOpener {
   // The log is known to have ended at `last` or before.
   Result<void> InspectLog(const ReplicaState& flushed, LogIndex last);
   Result<void> CheckUnsyncedMarks();
+  Result<void> ExcuseInterruptedWrite();
   Result<void> StartLog();
   void AddLoss(const PossibleLoss& loss, const std::string& reason);
 
@@ -96,6 +98,7 @@ Result<void> NodeOpener::Open() {
   FIRN_TRY(parts_.store_damage ? StartBlank()
                                : InspectLog(parts_.machine->state(), PossibleLoss::kAnyIndex));
   FIRN_TRY(CheckUnsyncedMarks());
+  FIRN_TRY(ExcuseInterruptedWrite());
   FIRN_TRY(parts_.store_damage ? parts_.vote_file->Write(record_) : StartLog());
   FIRN_TRY_ASSIGN(const bool was_damaged, RestoreIdentity(setup_, parts_.identity));
   if (was_damaged) {
@@ -105,12 +108,14 @@ Result<void> NodeOpener::Open() {
   parts_.log_reserve->Refill();
   parts_.machine->engine().for_replica().AttachLogReserve(parts_.log_reserve);
   FIRN_TRY(MarkDurability(setup_));  // Opening the log synced any writes from before a crash.
+  FIRN_TRY(MarkBootOfLog(files_, LogPath(setup_), parts_.store_damage ? "" : setup_.boot_id));
   FIRN_TRY(RemoveLeftovers(setup_, parts_.store_damage ? 0 : record_.store));
   MemberArchive::Begin(parts_.machine->engine());
   return {};
 }
 
 Result<void> NodeOpener::ReopenLog() {
+  parts_.interrupted.reset();
   record_ = parts_.vote_file->record();
   // The last trim must be flushed too. If all segments are lost, the new log would otherwise begin
   // below the segment that a later flush declares as the first.
@@ -219,6 +224,24 @@ Result<void> NodeOpener::CheckUnsyncedMarks() {
     AddLoss({LossKind::kLog, {term, PossibleLoss::kAnyIndex}}, LogPath(setup_) + ": " + text);
   } else {
     parts_.notice = text + ": its most recent writes may be lost";
+  }
+  return {};
+}
+
+// Only if the tail is all that is wrong. At process durability a write needs no sync to be
+// acknowledged, so an unwritten sector does not show that it was interrupted.
+Result<void> NodeOpener::ExcuseInterruptedWrite() {
+  if (record_.loss.kind != LossKind::kTail || parts_.vote_file->record().loss) {
+    return {};
+  }
+  const std::string path = LogPath(setup_);
+  FIRN_TRY_ASSIGN(const TailShape shape, ReadTailShape(files_, path, parts_.log->first_rejected()));
+  FIRN_TRY_ASSIGN(const bool is_same_boot, IsLogOfThisBoot(files_, path, setup_.boot_id));
+  FIRN_TRY_ASSIGN(const auto unsynced, ReadUnsyncedMarks(files_, setup_.directory));
+  const bool is_crash = shape.is_cut_short && is_same_boot;
+  if (is_crash || (shape.lacks_sector && unsynced.empty())) {
+    using enum InterruptedWrite::Cause;
+    parts_.interrupted = {is_crash ? kCrash : kPowerLoss, std::exchange(record_.loss, {}).bound};
   }
   return {};
 }

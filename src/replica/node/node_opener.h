@@ -4,6 +4,7 @@
 //   IDENTITY  is restored from its copy in VOTE.
 //   VOTE      is replaced. The node votes again once all other voters have confirmed the term.
 //   the log   ends where the damage begins. The node is in doubt until a leader has refilled it.
+//             An interrupted write is no damage, and is dropped.
 //   the store is left as it is, with the log. The node starts blank, and gets a snapshot.
 //
 // The doubt is durable before anything is dropped. A node without other voters cannot be

@@ -29,7 +29,9 @@ struct NodeParts {
   std::string notice;  // A startup warning for the operator; usually empty.
   // Why the store did not open. `machine` and `log` are then blank, and only in memory.
   std::optional<Error> store_damage;
-  std::string loss_reason;  // For the possible loss in the vote record. Names the file.
+  std::optional<InterruptedWrite> interrupted;  // The log's last write before this start.
+  std::string
+      loss_reason;  // For that, or for the possible loss in the vote record. Names the file.
 };
 
 // Syncs the log and records its end in VOTE. Not concurrently with other writes to either.
