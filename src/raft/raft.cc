@@ -352,7 +352,7 @@ void Raft::Tick() {
   }
   if (is_leader()) {
     TickLeader();
-  } else if (elapsed_ >= election_due_) {
+  } else if (elapsed_ >= election_due_ + (campaigns_last_ ? 2 * config_.election_ticks : 0)) {
     Campaign();
   }
 }

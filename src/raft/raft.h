@@ -131,6 +131,10 @@ class Raft {
   void StepDown() { ChangeRole(RaftRole::kFollower, term()); }
   // While its disk is stalled a node neither leads nor campaigns, unless it is the only voter.
   void ReportDisk(bool is_stalled);
+  // A node that would be a poor leader campaigns only after every other one has timed out.
+  void SetCampaignsLast(bool is_last) {
+    campaigns_last_ = is_last && !membership_.IsSoleVoter(id());
+  }
   // Sends the entries that the peers have room for. See RaftStorage::Prepare.
   void ResumeReplication();
   void ReportUnreachable(NodeId peer_id);
@@ -241,6 +245,7 @@ class Raft {
   std::vector<PeerProgress> peers_;
   std::string buffer_;  // The message being sent.
   bool is_disk_stalled_ = false;
+  bool campaigns_last_ = false;
   bool has_log_regressed_ = false;
   PossibleLoss loss_;
   PossibleLoss::Kind written_loss_ = loss_.kind;  // As of the last BeginWrite.

@@ -12,7 +12,8 @@ if(FIRN_TESTS)
       driver_test.cc forwarder_test.cc full_disk_test.cc interrupted_write_test.cc
       membership_change_test.cc
       membership_rules_test.cc proposals_test.cc range_delete_test.cc read_index_queue_test.cc
-      repair_test.cc replica_test.cc state_snapshot_test.cc backup/restoration_test.cc
+      repair_test.cc replica_test.cc state_snapshot_test.cc unfit_member_test.cc
+      backup/restoration_test.cc
       log/raft_log_test.cc log/vote_file_test.cc node/recovery_test.cc state/author_test.cc
       state/count_cost_test.cc state/group_reader_test.cc state/historical_reader_test.cc
       state/read_retry_test.cc state/replica_state_test.cc state/state_machine_etcd_test.cc

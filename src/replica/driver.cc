@@ -36,6 +36,8 @@ constexpr std::uint64_t kSyncTicks = 2;
 // Election timeouts for which a node may apply nothing before it counts as stale: longer than a
 // flush takes on a busy disk.
 constexpr std::uint64_t kApplyStallTimeout = 8;
+// Election timeouts after which it already leaves elections to the others.
+constexpr std::uint64_t kCandidateStallTimeout = 2;
 // Election timeouts between an unfit leader's attempts to hand over. Each one pauses writes.
 constexpr std::uint64_t kHandOverInterval = 6;
 
@@ -146,6 +148,8 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
 // The election timer waits for this node's vote, or a slow disk would lose every election. A
 // candidate then waits as long again, because the disks of the voters may be as slow as its own.
 void Driver::TickRaft() {
+  raft_->SetCampaignsLast(store_damage_ || log_damage() || disk_.IsFull() ||
+                          apply_stall_ticks_ >= kCandidateStallTimeout * config_.election_ticks);
   if (state_.hard.vote != NodeId{} &&
       (state_.hard.term != durable_vote_.term || state_.hard.vote != durable_vote_.vote)) {
     ++vote_ticks_;
@@ -337,7 +341,7 @@ void Driver::NoteState() {
   if (begins) {
     inherited_change_ = raft_->LastChangeUpTo(raft_->log().LastIndex());
     leases_.BeginToLead();
-    lags_.Reset();
+    lags_.Reset(raft_->log().LastIndex());
     NoteProgress();
   }
 }
@@ -892,14 +896,19 @@ void Driver::HandOverIfUnfit() {
     next_hand_over_ = std::min(next_hand_over_, ticks_ + config_.election_ticks);
     return;
   }
-  lags_.Tick({.last = raft_->log().LastIndex(), .commit = raft_->commit(), .applied = applied()},
+  lags_.Tick({.last = raft_->log().LastIndex(),
+              .commit = raft_->commit(),
+              .applied = applied(),
+              .stall_ticks = apply_stall_ticks_},
              raft_->peers());
   const bool is_damaged = store_damage_ || log_damage();
   if ((!is_damaged && !lags_.is_leader_behind()) || ticks_ < next_hand_over_) {
     return;
   }
   raft_->TransferLeadership(PickSuccessor([&](NodeId peer) {
-    return is_damaged || (lags_.IsFarAheadOfLeader(peer) && !repair_.IsDamaged(peer));
+    return is_damaged ||
+           (lags_.IsFarAheadOfLeader(*std::ranges::find(progress_, peer, &PeerProgress::id)) &&
+            !repair_.IsDamaged(peer));
   }));
   if (raft_->transferee() != NodeId{}) {
     next_hand_over_ = ticks_ + kHandOverInterval * config_.election_ticks;

@@ -24,7 +24,9 @@ constexpr std::size_t kSamplesMax = 1'200;
 
 }  // namespace
 
-void MemberLags::Reset() {
+void MemberLags::Reset(LogIndex term_start) {
+  ticks_ = 0;
+  term_start_ = term_start;
   samples_.clear();
   peaks_.clear();
   leader_lag_ = 0;
@@ -42,7 +44,7 @@ void MemberLags::Tick(const Leader& leader, std::span<const PeerProgress> member
   for (const PeerProgress& member : members) {
     const std::uint64_t write_lag = AgeOfEntryAfter(member.match);
     if (member.id == self_) {
-      const std::uint64_t apply_lag = AgeOfEntryAfter(leader.applied);
+      const std::uint64_t apply_lag = std::max(AgeOfEntryAfter(leader.applied), leader.stall_ticks);
       leader_lag_ = std::max(write_lag, apply_lag);
       is_leader_behind_ = write_lag >= kWriteLagMax * election_ticks_ ||
                           apply_lag >= kApplyLagMax * election_ticks_;
@@ -66,8 +68,12 @@ double MemberLags::PeakOf(NodeId member) const {
   return peak == peaks_.end() ? 0 : peak->second;
 }
 
-bool MemberLags::IsFarAheadOfLeader(NodeId member) const {
-  return kLeadOfSuccessor * PeakOf(member) <= static_cast<double>(leader_lag_);
+// All lags are small at the start of a term, even that of a member that is stuck. Earlier releases
+// do not report what they have applied.
+bool MemberLags::IsFarAheadOfLeader(const PeerProgress& member) const {
+  const bool applies =
+      member.applied != LogIndex{} ? member.applied >= term_start_ : ticks_ >= election_ticks_;
+  return applies && kLeadOfSuccessor * PeakOf(member.id) <= static_cast<double>(leader_lag_);
 }
 
 bool MemberLags::KeepsUp(NodeId member) const {

@@ -26,16 +26,18 @@ class MemberLags {
     LogIndex last;
     LogIndex commit;
     LogIndex applied;
+    std::uint64_t stall_ticks = 0;  // How long it has applied nothing, also before its election.
   };
   // Call at each tick of a leader. `members` includes it.
   void Tick(const Leader& leader, std::span<const PeerProgress> members);
-  // Call when this node begins to lead.
-  void Reset();
+  // Call when this node begins to lead, with the first entry of its term.
+  void Reset(LogIndex term_start);
 
   // Whether the leader is so far behind that a better member should take over.
   bool is_leader_behind() const { return is_leader_behind_; }
-  // Whether the member's recent lags are all a small part of the leader's current one.
-  bool IsFarAheadOfLeader(NodeId member) const;
+  // Whether the member applies entries, and its recent lags are all a small part of the leader's
+  // current one.
+  bool IsFarAheadOfLeader(const PeerProgress& member) const;
   // Whether the member has recently kept up well enough to lead.
   bool KeepsUp(NodeId member) const;
 
@@ -50,7 +52,8 @@ class MemberLags {
 
   const NodeId self_;
   const std::uint64_t election_ticks_;
-  std::uint64_t ticks_ = 0;
+  std::uint64_t ticks_ = 0;  // In this term.
+  LogIndex term_start_;
   std::deque<Sample> samples_;      // The end of the log at each tick at which it had grown.
   std::map<NodeId, double> peaks_;  // The highest recent lag of each member.
   std::uint64_t leader_lag_ = 0;
