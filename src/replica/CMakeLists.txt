@@ -2,6 +2,7 @@
 firn_part(replica
   SOURCES applier.cc consistency_checker.cc disk_health.cc driver.cc forwarder.cc lease_keeper.cc
     log_read_ahead.cc log_scrubber.cc log_trimmer.cc member_lags.cc membership_rules.cc
+    hand_over.cc node_repair.cc
     proposals.cc read_index_queue.cc replica.cc row_prefetcher.cc store_replacer.cc
   USES backup replica_snapshot replica_node replica_state member_archive db db_read replica_log
     replica_types wal etcd env raft base)
@@ -9,8 +10,8 @@ if(FIRN_TESTS)
   firn_test(replica_test SHARDS 3
     SOURCES adaptive_batcher_test.cc bad_link_test.cc consistency_checker_test.cc
       driver_etcd_test.cc driver_health_test.cc driver_leadership_test.cc driver_log_test.cc
-      driver_test.cc forwarder_test.cc full_disk_test.cc interrupted_write_test.cc
-      membership_change_test.cc
+      driver_test.cc forwarder_test.cc full_disk_test.cc hand_over_test.cc
+      interrupted_write_test.cc membership_change_test.cc
       membership_rules_test.cc proposals_test.cc range_delete_test.cc read_index_queue_test.cc
       repair_test.cc replica_test.cc state_snapshot_test.cc unfit_member_test.cc
       backup/restoration_test.cc

@@ -2,13 +2,12 @@
 #include "replica/driver.h"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
 #include "base/check.h"
 #include "env/descriptor_table.h"
 #include "replica/membership_rules.h"
-#include "replica/node/node_opener.h"
+#include "replica/snapshot/store_repair.h"
 #include "replica/types/lanes.h"
 #include "wal/operations.h"
 
@@ -111,12 +110,13 @@ Driver::~Driver() {
 
 Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   ++ticks_;
-  FIRN_TRY(engine()->for_replica().CheckWritable());
+  FIRN_TRY(repair_.Tick(*raft_));
   TickRaft();
-  FIRN_TRY(WatchDisk());
-  WatchStore();
-  WatchLog();
-  HandOverIfUnfit();
+  FIRN_TRY_ASSIGN(const DiskHealth::Verdict disk,
+                  disk_.Tick({.is_leader = is_leader(), .is_writing = write_.is_in_flight()}));
+  raft_->ReportDisk(disk.is_stalled);
+  WatchApplying();
+  HandOverIfUnfit(disk.should_hand_over);
   NoteState();
   proposals_.Tick(elapsed_ms);
   leases_.AdvanceClock();
@@ -129,10 +129,6 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   }
   if (ticks_ % kProgressTicks == 0) {
     NoteProgress();
-    // A member can win an election while its removal is in the log, and then commit that removal.
-    if (!raft_->membership().HasVoter(config_.id)) {
-      TransferLeadership({});
-    }
   }
   if (change_ && ++change_->ticks > kChangeTimeout * config_.election_ticks) {
     FinishChange(CommandStatus::kUnknown);
@@ -148,7 +144,7 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
 // The election timer waits for this node's vote, or a slow disk would lose every election. A
 // candidate then waits as long again, because the disks of the voters may be as slow as its own.
 void Driver::TickRaft() {
-  raft_->SetCampaignsLast(store_damage_ || log_damage() || disk_.IsFull() ||
+  raft_->SetCampaignsLast(!repair_.is_intact() || disk_.IsFull() ||
                           apply_stall_ticks_ >= kCandidateStallTimeout * config_.election_ticks);
   if (state_.hard.vote != NodeId{} &&
       (state_.hard.term != durable_vote_.term || state_.hard.vote != durable_vote_.vote)) {
@@ -172,13 +168,15 @@ void Driver::Receive(NodeId from, PeerMessageKind kind, std::string_view bytes) 
       return;
     case PeerMessageKind::kForwardReply: forwarder_.ReceiveReply(bytes); return;
     case PeerMessageKind::kFetch:
-      if (const Result<FetchRequest> request = DecodeFetchRequest(bytes)) {
-        ReceiveFetch(from, *request);
+      if (const Result<FetchRequest> request = DecodeFetchRequest(bytes);
+          request && !repair_.ReceiveRequest(from, *request, *raft_, newest_change_)) {
+        source_.Receive(from, *request);
       }
       return;
     case PeerMessageKind::kChunk:
-      if (const Result<Chunk> chunk = DecodeChunk(bytes)) {
-        ReceiveChunk(from, *chunk);
+      if (const Result<Chunk> chunk = DecodeChunk(bytes);
+          chunk && !repair_.ReceiveOffer(from, *chunk, durable_vote_.term)) {
+        replacer_.Receive(from, *chunk);
       }
       return;
     case PeerMessageKind::kInstalled:
@@ -204,8 +202,8 @@ void Driver::ReceiveRaft(NodeId from, std::string_view bytes) {
   }
   last_heard_[from] = ticks_;
   if (message->kind == RaftMessageKind::kAppend &&
-      (log_damage() || log().BytesOf(applied().Next(), raft_->AppliableIndex()) >
-                           config_.apply_backlog_bytes_max)) {
+      (!repair_.MayAppend() || log().BytesOf(applied().Next(), raft_->AppliableIndex()) >
+                                   config_.apply_backlog_bytes_max)) {
     return;
   }
   if (message->kind == RaftMessageKind::kSnapshot) {
@@ -241,7 +239,7 @@ void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
   if (route != Route::kForwarded && applier_.cluster_level() < kLevelOfAuthors) {
     command.author = {};
   }
-  if (is_store_broken_) {
+  if (repair_.is_store_broken()) {
     return waiter.OnReply({.status = CommandStatus::kNotLeader});
   }
   const bool is_etcd = command.kind == Command::Kind::kEtcd;
@@ -354,25 +352,26 @@ void Driver::FinishChange(CommandStatus status) {
 
 void Driver::TransferLeadership(NodeId to) {
   if (is_leader()) {
-    raft_->TransferLeadership(to != NodeId{} ? to : PickSuccessor([](NodeId) { return true; }));
+    raft_->TransferLeadership(to != NodeId{} ? to : PickSuccessor(DescribeLeader()));
   }
 }
 
-NodeId Driver::PickSuccessor(const std::function<bool(NodeId)>& is_eligible) {
-  NoteProgress();
-  NodeId successor;
-  std::tuple<bool, bool, LogIndex> best;
-  for (const PeerProgress& peer : progress_) {
-    const bool is_intact = !repair_.IsDamaged(peer.id);
-    const std::tuple fitness(is_intact, lags_.KeepsUp(peer.id), peer.match);
-    if (!peer.is_learner && peer.recently_active && peer.id != config_.id && peer.doubt.id == 0 &&
-        (is_intact || !store_damage_) && is_eligible(peer.id) &&
-        (successor == NodeId{} || fitness > best)) {
-      successor = peer.id;
-      best = fitness;
+LeaderStatus Driver::DescribeLeader() const {
+  LeaderStatus status{.is_removed = !raft_->membership().HasVoter(config_.id),
+                      .is_store_damaged = store_damage().has_value(),
+                      .is_log_damaged = log_damage().has_value(),
+                      .is_behind = lags_.is_leader_behind(),
+                      .has_tried_recently = ticks_ < next_hand_over_};
+  for (const PeerProgress& peer : raft_->peers()) {
+    if (!peer.is_learner && peer.id != config_.id && IsActive(peer.id) && peer.doubt.id == 0) {
+      status.candidates.push_back({.id = peer.id,
+                                   .match = peer.match,
+                                   .is_store_damaged = repair_.IsDamaged(peer.id),
+                                   .keeps_up = lags_.KeepsUp(peer.id),
+                                   .is_far_ahead = lags_.IsFarAheadOfLeader(peer)});
     }
   }
-  return successor;
+  return status;
 }
 
 // The snapshot message may have been lost, so Raft must resend it. A peer that is already fetching
@@ -458,7 +457,7 @@ Result<void> Driver::Turn() {
     raft_->ReadIndex(*context);
   }
   FIRN_TRY(ApplyCommitted());
-  if (is_leader() && !disk_.IsFull() && !is_store_broken_) {
+  if (is_leader() && !disk_.IsFull() && !repair_.is_store_broken()) {
     leases_.RevokeExpired();
   }
   ProposeGroup();
@@ -474,7 +473,7 @@ void Driver::ProposeGroup() {
   // that the others need, and could not campaign itself. Nor does it append to a damaged log.
   const std::vector<NodeId>& voters = raft_->membership().voters;
   if (applied() < inherited_change_ || !std::ranges::binary_search(voters, config_.id) ||
-      log_damage()) {
+      !repair_.MayAppend()) {
     return;
   }
   const bool is_waiting = writing_ != nullptr && raft_->commit() < raft_->log().LastIndex();
@@ -621,7 +620,7 @@ bool Driver::IsAppliable(LogIndex index) const {
 
 bool Driver::MayApply() const {
   return !applier_.is_busy() && IsAppliable(applied().Next()) &&
-         engine()->for_replica().HasRoom() && !is_store_broken_ && !is_next_entry_unreadable_ &&
+         engine()->for_replica().HasRoom() && repair_.may_apply() &&
          replacer_.undecided() == nullptr && !replacer_.is_about_to_switch(applied()) &&
          (is_leader() || !IsThrottled());
 }
@@ -635,7 +634,7 @@ Result<void> Driver::ApplyCommitted() {
     } else if (const Result<LogEntry> change = log().Read(applied().Next())) {
       FIRN_TRY(ApplyChange(*change));
     } else {
-      FIRN_TRY(OnEntryUnreadable(change.error()));
+      FIRN_TRY(repair_.OnEntryUnreadable(change.error()));
     }
   }
   CountStall();
@@ -665,9 +664,13 @@ Result<void> Driver::FinishBatch(const Applier::Batch& batch) {
   }
   NoteState();
   if (batch.store_error) {
-    return OnApplyFailed(raft_->applied().Next(), *batch.store_error);
+    if (applied() > raft_->applied()) {
+      return *batch.store_error;
+    }
+    FIRN_TRY(repair_.OnStoreFailed(*batch.store_error, *raft_));
+    proposals_.AbortPending();
   }
-  return batch.log_error ? OnEntryUnreadable(*batch.log_error) : Result<void>();
+  return batch.log_error ? repair_.OnEntryUnreadable(*batch.log_error) : Result<void>();
 }
 
 void Driver::FinishGroup(const Applier::AppliedEntry& group) {
@@ -699,32 +702,6 @@ void Driver::NoteApplied(const LogEntry& entry) {
     checker_.NoteApplied(machine());
   }
   raft_->OnApplied(entry.view());
-}
-
-Result<void> Driver::OnEntryUnreadable(const Error& error) {
-  if (error.code != ErrorCode::kCorruption && error.code != ErrorCode::kNotFound) {
-    return error;
-  }
-  scrubber_.SetDamage(Error{ErrorCode::kCorruption, LogPath(context_.node) + ": " + error.context});
-  is_next_entry_unreadable_ = true;
-  return {};
-}
-
-// An entry cannot be skipped, so one that needs a damaged table waits for another member's store.
-Result<void> Driver::OnApplyFailed(LogIndex index, const Error& error) {
-  store_damage_ = engine()->damage();
-  if (!store_damage_ || applied() >= index) {
-    return error;
-  }
-  if (raft_->peers().size() < 2) {
-    return Error{ErrorCode::kCorruption,
-                 store_damage_->context +
-                     "; this node has no other member to repair it from: restore a backup, or "
-                     "salvage the store with `firn repair`"};
-  }
-  is_store_broken_ = true;
-  proposals_.AbortPending();
-  return {};
 }
 
 // The engine cannot see this wait, because the driver never blocks in it.
@@ -763,7 +740,7 @@ Result<void> Driver::ApplyChange(const LogEntry& entry) {
 }
 
 std::optional<StateSnapshot> Driver::Snapshot() {
-  if (store_damage_) {
+  if (store_damage()) {
     return std::nullopt;
   }
   // The peer must be able to continue from the log, so the snapshot covers unreadable entries too.
@@ -772,114 +749,58 @@ std::optional<StateSnapshot> Driver::Snapshot() {
   return source_.Get(engine(), std::max({trimmed, unreadable, newest_change_}));
 }
 
-// A store that Raft does not need can still replace a damaged one.
 void Driver::StepFetched(const CheckpointFetcher::Fetched& fetched) {
   const RaftMessage message = DecodeRaftMessage(fetched.message).value();
   StoreRepair::IsOffer(message) ? raft_->Restore(SnapshotOf(message)) : raft_->Step(message);
   NoteState();
-  if (is_installing()) {
-    return;
+  if (!is_installing()) {
+    repair_.OnSpareStore(*raft_);
   }
-  const ReplicaState& state = fetched.machine->state();
-  const bool is_replacement = store_damage_ && state.index <= raft_->commit() &&
-                              raft_->log().Contains({state.term, state.index});
-  is_replacement ? replacer_.CatchUp() : replacer_.Drop();
 }
 
 void Driver::SwitchStore() {
-  if (const std::optional<Error> damage = std::exchange(store_damage_, std::nullopt)) {
-    store_repairs_ = {.count = store_repairs_.count + 1, .last_damage = damage->context};
-  }
-  is_store_broken_ = false;
+  repair_.OnStoreReplaced();
   replacer_.Switch();
   applier_.Refresh();
   newest_change_ = std::max(newest_change_, applied());
 }
 
 Result<void> Driver::MaintainLog() {
-  FIRN_TRY(ReopenDamagedLog());
-  if (node_.store_damage) {  // The log is blank, and only in memory.
+  if (repair_.IsLogReopenDue(*raft_) && writing_ == nullptr && !raft_->HasWrite() &&
+      !trimmer_.is_busy() && !sync_.is_in_flight()) {
+    FIRN_TRY(ReopenLog());
+  }
+  if (repair_.is_blank()) {
     return {};
   }
   FIRN_TRY_ASSIGN(const ReplicaState flushed, machine().Flushed());
   FIRN_INVARIANT("I-R4", flushed.index <= applied(), flushed.index, applied());
-  FIRN_TRY(scrubber_.Tick(flushed.min_log_segment));
+  FIRN_TRY(repair_.ScrubLog(flushed.min_log_segment));
   // A node that loses its log must still know from its store that it is not alone.
   if (flushed.index < newest_change_ && flushed.membership.IsSoleVoter(config_.id) &&
       has_other_voters()) {
     FIRN_TRY(engine()->for_replica().FlushSoon());
   }
-  // A replacement store may need the entries since it was offered.
-  const bool awaits_store = replacer_.is_catching_up() || (store_damage_ && is_fetching());
-  return trimmer_.Tick(flushed, {.peers = progress_,
-                                 .pinned = source_.pinned(),
-                                 .needs_all_entries = is_installing() || awaits_store,
-                                 .needs_all_segments = scrubber_.is_busy(),
-                                 .needs_space = disk_.IsLowOnSpace() && !is_store_broken_});
+  return trimmer_.Tick(flushed,
+                       {.peers = progress_,
+                        .pinned = source_.pinned(),
+                        .needs_all_entries = is_installing() || repair_.NeedsAllEntries(),
+                        .needs_all_segments = scrubber_.is_busy(),
+                        .needs_space = disk_.IsLowOnSpace() && !repair_.is_store_broken()});
 }
 
-void Driver::ReceiveFetch(NodeId from, const FetchRequest& request) {
-  const std::optional<LogIndex> index_min = repair_.Receive(from, request);
-  if (!index_min) {
-    return source_.Receive(from, request);
-  }
-  if (store_damage_ || applied() < *index_min) {
-    return;
-  }
-  if (const auto snapshot = source_.Get(engine(), std::max(*index_min, newest_change_))) {
-    source_.NoteSent(from);
-    repair_.Offer(from, state_.hard.term, *snapshot);
-  }
+Result<void> Driver::ReopenLog() {
+  raft_->StepDown();
+  NoteState();
+  FIRN_TRY(repair_.ReopenLog());
+  return StartRaft();
 }
 
-// With state from a later term, the node would acknowledge entries of a deposed leader.
-void Driver::ReceiveChunk(NodeId from, const Chunk& chunk) {
-  const std::optional<RaftMessage> offer = repair_.OfferIn(from, chunk);
-  if (!offer) {
-    replacer_.Receive(from, chunk);
-  } else if (store_damage_ && !is_fetching() && offer->term <= durable_vote_.term) {
-    replacer_.Fetch(from, offer->term, chunk.bytes, SnapshotOf(*offer));
-  }
-}
-
-void Driver::WatchStore() {
-  repair_.Tick();
+void Driver::WatchApplying() {
   const bool has_applied = std::exchange(applied_at_tick_, applied()) != applied();
   apply_stall_ticks_ =
       has_applied || applied() >= raft_->known_commit() ? 0 : apply_stall_ticks_ + 1;
   leases_.SetPaused(apply_stall_ticks_ > 0);
-  if (!is_store_broken_) {
-    store_damage_ = engine()->damage();
-  }
-  if (store_damage_ && !is_fetching()) {
-    repair_.Ask(raft_->membership(), Previous(log().FirstIndex()));
-  }
-}
-
-void Driver::WatchLog() {
-  if (std::exchange(unreadable_seen_, storage_.last_unreadable()) < storage_.last_unreadable()) {
-    scrubber_.Hurry();
-  }
-  log_damage_ticks_ = log_damage() ? log_damage_ticks_ + 1 : 0;
-}
-
-// A damaged log is reopened as at a start, once it is idle and the leadership is handed over.
-Result<void> Driver::ReopenDamagedLog() {
-  const bool may_hand_over =
-      is_leader() && has_other_voters() && log_damage_ticks_ < 2 * config_.election_ticks;
-  if (!log_damage() || may_hand_over || writing_ != nullptr || raft_->HasWrite() ||
-      replacer_.has_fetched() || scrubber_.is_busy() || trimmer_.is_busy() || storage_.is_busy() ||
-      sync_.is_in_flight() || !engine()->for_replica().HasRoom()) {
-    return {};
-  }
-  context_.node.warn(log_damage()->context + "; reopening the log");
-  raft_->StepDown();
-  NoteState();
-  FIRN_TRY(ReopenLog(context_.node, node_));
-  scrubber_.SetDamage(std::nullopt);
-  is_next_entry_unreadable_ = false;
-  storage_.Reset();
-  return StartRaft();
 }
 
 bool Driver::is_stale() const {
@@ -887,11 +808,11 @@ bool Driver::is_stale() const {
 }
 
 bool Driver::is_apply_stuck() const {
-  return is_store_broken_ || (is_stale() && !disk_.IsFull() && !is_fetching());
+  return repair_.is_store_broken() || (is_stale() && !disk_.IsFull() && !is_fetching());
 }
 
 // It does not step down: the other members may be no better off.
-void Driver::HandOverIfUnfit() {
+void Driver::HandOverIfUnfit(bool lacks_space) {
   if (!is_leader()) {
     next_hand_over_ = std::min(next_hand_over_, ticks_ + config_.election_ticks);
     return;
@@ -901,16 +822,10 @@ void Driver::HandOverIfUnfit() {
               .applied = applied(),
               .stall_ticks = apply_stall_ticks_},
              raft_->peers());
-  const bool is_damaged = store_damage_ || log_damage();
-  if ((!is_damaged && !lags_.is_leader_behind()) || ticks_ < next_hand_over_) {
-    return;
-  }
-  raft_->TransferLeadership(PickSuccessor([&](NodeId peer) {
-    return is_damaged ||
-           (lags_.IsFarAheadOfLeader(*std::ranges::find(progress_, peer, &PeerProgress::id)) &&
-            !repair_.IsDamaged(peer));
-  }));
-  if (raft_->transferee() != NodeId{}) {
+  LeaderStatus status = DescribeLeader();
+  status.lacks_space = lacks_space;
+  if (const NodeId successor = DecideHandOver(status); successor != NodeId{}) {
+    raft_->TransferLeadership(successor);
     next_hand_over_ = ticks_ + kHandOverInterval * config_.election_ticks;
   }
 }
@@ -930,17 +845,6 @@ Result<void> Driver::SyncLogPeriodically() {
       }
       return result;
     });
-  }
-  return {};
-}
-
-Result<void> Driver::WatchDisk() {
-  const DiskHealth::Activity activity{.is_leader = is_leader(),
-                                      .is_writing = write_.is_in_flight()};
-  FIRN_TRY_ASSIGN(const DiskHealth::Verdict verdict, disk_.Tick(activity));
-  raft_->ReportDisk(verdict.is_stalled);
-  if (verdict.should_hand_over) {
-    TransferLeadership({});
   }
   return {};
 }

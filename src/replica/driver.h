@@ -9,8 +9,8 @@
 //   apply  One batch of committed entries at a time runs on the apply lane, while the memtables
 //          have room. Whatever else changes the state machine happens between two batches.
 //
-// Leases, log trimming, store replacement and the health of the disk each have a class of their
-// own. Only the driver calls Raft.
+// Leases, log trimming, store replacement, repair and the health of the disk each have a class of
+// their own. Only the driver changes Raft's state.
 //
 // A command is answered once its entry is applied here, a read once its read index is.
 //
@@ -36,6 +36,7 @@
 #include "replica/consistency_checker.h"
 #include "replica/disk_health.h"
 #include "replica/forwarder.h"
+#include "replica/hand_over.h"
 #include "replica/lease_keeper.h"
 #include "replica/log_read_ahead.h"
 #include "replica/log_scrubber.h"
@@ -44,6 +45,7 @@
 #include "replica/node/driver_context.h"
 #include "replica/node/lane_task.h"
 #include "replica/node/node_parts.h"
+#include "replica/node_repair.h"
 #include "replica/proposals.h"
 #include "replica/range_delete_throttle.h"
 #include "replica/read_index_queue.h"
@@ -51,7 +53,6 @@
 #include "replica/snapshot/checkpoint_fetcher.h"
 #include "replica/snapshot/checkpoint_source.h"
 #include "replica/snapshot/checkpoint_transfer.h"
-#include "replica/snapshot/store_repair.h"
 #include "replica/store_replacer.h"
 #include "replica/types/lanes.h"
 #include "replica/types/replica_status.h"
@@ -127,9 +128,9 @@ class Driver final : private RaftHost {
     return disk_.IsFull() || disk_.IsLowOnSpace() || replacer_.lacks_space();
   }
   // Damage that awaits repair, if any: it names the file.
-  const std::optional<Error>& store_damage() const { return store_damage_; }
-  const StoreRepairs& store_repairs() const { return store_repairs_; }
-  const std::optional<Error>& log_damage() const { return scrubber_.damage(); }
+  const std::optional<Error>& store_damage() const { return repair_.store_damage(); }
+  const StoreRepairs& store_repairs() const { return repair_.store_repairs(); }
+  const std::optional<Error>& log_damage() const { return repair_.log_damage(); }
   // Why the node is in doubt about its log or its vote (I-R32), or null.
   const std::string* doubt() const { return raft_->is_in_doubt() ? &node_.loss_reason : nullptr; }
   // Whether the node knows of committed entries and has applied none for a long time, whatever the
@@ -175,9 +176,9 @@ class Driver final : private RaftHost {
   bool IsActive(NodeId peer) const;
 
   void TickRaft();
-  void HandOverIfUnfit();
-  // The best of the voters that `is_eligible`, or 0.
-  NodeId PickSuccessor(const std::function<bool(NodeId)>& is_eligible);
+  void WatchApplying();
+  void HandOverIfUnfit(bool lacks_space);
+  LeaderStatus DescribeLeader() const;
 
   // After each call that may change Raft's role or term.
   void NoteState();
@@ -199,8 +200,6 @@ class Driver final : private RaftHost {
   Result<void> FinishBatch(const Applier::Batch& batch);
   void FinishGroup(const Applier::AppliedEntry& group);
   void NoteApplied(const LogEntry& entry);
-  Result<void> OnEntryUnreadable(const Error& error);
-  Result<void> OnApplyFailed(LogIndex index, const Error& error);
   void CountStall();
   Result<void> ApplyChange(const LogEntry& entry);
 
@@ -208,17 +207,11 @@ class Driver final : private RaftHost {
   void StepFetched(const CheckpointFetcher::Fetched& fetched);
   void SwitchStore();
 
-  // Damage (docs/internals/repair.md).
-  void ReceiveFetch(NodeId from, const FetchRequest& request);
-  void ReceiveChunk(NodeId from, const Chunk& chunk);
-  void WatchStore();
-  void WatchLog();
-  Result<void> ReopenDamagedLog();
   bool has_other_voters() const { return !raft_->membership().IsSoleVoter(config_.id); }
 
   // Scrubs and trims the log, and reopens a damaged one. Runs between batches, once a tick.
   Result<void> MaintainLog();
-  Result<void> WatchDisk();
+  Result<void> ReopenLog();
   // Syncs the log periodically at process durability.
   Result<void> SyncLogPeriodically();
   void NoteProgress();
@@ -246,12 +239,6 @@ class Driver final : private RaftHost {
   LogIndex inherited_change_;  // The last one in the log when this node became the leader.
   std::optional<PendingChange> change_;
 
-  std::optional<Error> store_damage_ = node_.store_damage;
-  StoreRepairs store_repairs_;
-  bool is_store_broken_ = store_damage_.has_value();  // It cannot apply the next entry.
-  bool is_next_entry_unreadable_ = false;             // Until the log is reopened.
-  std::uint64_t log_damage_ticks_ = 0;                // Since the log was found damaged.
-  LogIndex unreadable_seen_;                          // The last unreadable entry at the last tick.
   LogIndex applied_at_tick_;
   std::uint64_t apply_stall_ticks_ = 0;  // Since committed entries were last applied.
   std::uint64_t next_hand_over_ = 0;     // A tick.
@@ -267,9 +254,9 @@ class Driver final : private RaftHost {
   LeaseKeeper leases_{{clock_, state_, node_.machine, applier_, proposals_, reads_}};
   ConsistencyChecker checker_{context_};
   CheckpointSource source_{context_};
-  StoreRepair repair_{context_};
   LogScrubber scrubber_{context_, node_};
   StoreReplacer replacer_{context_, node_, scrubber_};
+  NodeRepair repair_{{context_, node_, scrubber_, storage_, replacer_, source_}};
   MemberLags lags_{config_.id, config_.election_ticks};
   DiskHealth disk_{context_, node_};
   LogTrimmer trimmer_{context_, node_};

@@ -1,18 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/log_scrubber.h"
 
-#include <utility>
-
 #include "base/check.h"
 #include "replica/log/log_loss.h"
 #include "wal/segment_reader.h"
 
 namespace firn {
 
-Result<void> LogScrubber::Tick(WalNumber min_live) {
-  if (std::optional<std::optional<Error>> found = rereading_.Take(); found && *found) {
-    damage_ = *std::move(found);
-  }
+Result<void> LogScrubber::Tick(WalNumber min_live, bool may_begin_round) {
   if (const std::optional<Result<LogMark>> end = checking_.Take()) {
     if (!*end && end->error().code != ErrorCode::kNoSpace) {
       return end->error();
@@ -22,7 +17,7 @@ Result<void> LogScrubber::Tick(WalNumber min_live) {
       rereading_.Start([this, min_live, mark = **end] { return Reread(min_live, mark); });
     }
   }
-  if (!is_busy() && !damage_ && ticks_to_round_-- == 0) {
+  if (!is_busy() && may_begin_round && ticks_to_round_-- == 0) {
     ticks_to_round_ = context_.config.scrub_round_ticks;
     checking_.Start([this] { return CheckSmallFiles(); });
   }

@@ -23,14 +23,13 @@ class LogScrubber {
 
   // Segments from `min_live` on must not be released while the scrubber is busy. Fails only if a
   // write does, which is fatal.
-  Result<void> Tick(WalNumber min_live);
+  Result<void> Tick(WalNumber min_live, bool may_begin_round);
+  // What a finished reread has found, once. Call before Tick.
+  std::optional<Error> TakeDamage() { return rereading_.Take().value_or(std::nullopt); }
   // Rereads the log in the next round, which starts at once.
   void Hurry() { rounds_to_reread_ = ticks_to_round_ = 0; }
-  // A reader found the log damaged, or it has been reopened.
-  void SetDamage(std::optional<Error> damage) { damage_ = std::move(damage); }
 
   bool is_busy() const { return checking_.is_in_flight() || rereading_.is_in_flight(); }
-  const std::optional<Error>& damage() const { return damage_; }
 
  private:
   // These run on the lanes.
@@ -41,7 +40,6 @@ class LogScrubber {
   const NodeParts& node_;
   std::uint64_t ticks_to_round_ = context_.config.scrub_round_ticks;
   std::uint64_t rounds_to_reread_ = context_.config.scrub_rounds_per_reread;
-  std::optional<Error> damage_;
   LaneTask<Result<LogMark>> checking_{context_, kRaftLogLane};
   LaneTask<std::optional<Error>> rereading_{context_, kWholeStoreLane};
 };

@@ -110,7 +110,6 @@ void StoreReplacer::Switch() {
   retired_.push_back({std::exchange(store_, fetched_->store), node_.machine->shared_engine()});
   retired_.back().successor = fetched_->machine->shared_engine();
   is_catching_up_ = false;
-  node_.store_damage.reset();
   node_.machine = std::move(fetched_->machine);
   node_.machine->engine().for_replica().AttachLogReserve(node_.log_reserve);
   context_.host.OnStoreChanged(*node_.machine);

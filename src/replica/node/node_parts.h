@@ -28,6 +28,7 @@ struct NodeParts {
   std::unique_ptr<RaftLog> log;
   std::string notice;  // A startup warning for the operator; usually empty.
   // Why the store did not open. `machine` and `log` are then blank, and only in memory.
+  // NodeRepair takes it over.
   std::optional<Error> store_damage;
   std::optional<InterruptedWrite> interrupted;  // The log's last write before this start.
   std::string

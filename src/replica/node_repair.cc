@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/node_repair.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "db/engine.h"
+#include "replica/node/node_opener.h"
+
+namespace firn {
+namespace {
+
+// Election timeouts for which a leader tries to hand over before it reopens its log.
+constexpr std::uint64_t kReopenTimeout = 2;
+
+}  // namespace
+
+NodeRepair::NodeRepair(const Setup& setup) : setup_(setup) {
+  if (setup.node.store_damage) {
+    Degrade(store_, RepairState::kBlank, *std::exchange(setup.node.store_damage, std::nullopt));
+  }
+}
+
+void NodeRepair::Degrade(Part& part, RepairState state, const Error& damage) const {
+  if (state >= part.state) {
+    part = {state, damage, part.state == RepairState::kIntact ? ticks_ : part.damaged_at};
+  }
+}
+
+Result<void> NodeRepair::Tick(const Raft& raft) {
+  ++ticks_;
+  offers_.Tick();
+  FIRN_TRY(engine().for_replica().CheckWritable());
+  if (const std::optional<Error> damage = engine().damage()) {
+    Degrade(store_, RepairState::kDamaged, *damage);
+  } else if (store_.state == RepairState::kDamaged) {
+    store_ = {};
+  }
+  if (store_.damage && !setup_.replacer.is_fetching()) {
+    offers_.Ask(raft.membership(), Previous(setup_.node.log->FirstIndex()));
+  }
+  if (const LogIndex last = setup_.reader.last_unreadable();
+      std::exchange(unreadable_seen_, last) < last) {
+    setup_.scrubber.Hurry();
+  }
+  return {};
+}
+
+// An entry cannot be skipped, so one that needs a damaged file waits for another member's store.
+Result<void> NodeRepair::OnStoreFailed(const Error& error, const Raft& raft) {
+  const std::optional<Error> damage = engine().damage();
+  if (!damage) {
+    return error;
+  }
+  Degrade(store_, RepairState::kBroken, *damage);
+  if (raft.peers().size() < 2) {
+    return Error{ErrorCode::kCorruption,
+                 damage->context +
+                     "; this node has no other member to repair it from: restore a backup, or "
+                     "salvage the store with `firn repair`"};
+  }
+  return {};
+}
+
+Result<void> NodeRepair::OnEntryUnreadable(const Error& error) {
+  if (error.code != ErrorCode::kCorruption && error.code != ErrorCode::kNotFound) {
+    return error;
+  }
+  Degrade(log_, RepairState::kBroken,
+          {ErrorCode::kCorruption, LogPath(setup_.context.node) + ": " + error.context});
+  return {};
+}
+
+void NodeRepair::OnSpareStore(const Raft& raft) {
+  const ReplicaState& state = setup_.replacer.undecided()->machine->state();
+  const bool is_replacement = store_.damage && state.index <= raft.commit() &&
+                              raft.log().Contains({state.term, state.index});
+  is_replacement ? setup_.replacer.CatchUp() : setup_.replacer.Drop();
+}
+
+void NodeRepair::OnStoreReplaced() {
+  if (const Part old = std::exchange(store_, {}); old.damage) {
+    store_repairs_ = {.count = store_repairs_.count + 1, .last_damage = old.damage->context};
+  }
+}
+
+bool NodeRepair::ReceiveRequest(NodeId from, const FetchRequest& request, const Raft& raft,
+                                LogIndex newest_change) {
+  const std::optional<LogIndex> index_min = offers_.Receive(from, request);
+  if (index_min && !store_.damage && raft.applied() >= *index_min) {
+    if (const auto snapshot = setup_.source.Get(setup_.node.machine->shared_engine(),
+                                                std::max(*index_min, newest_change))) {
+      setup_.source.NoteSent(from);
+      offers_.Offer(from, raft.term(), *snapshot);
+    }
+  }
+  return index_min.has_value();
+}
+
+// With state from a later term, the node would acknowledge entries of a deposed leader.
+bool NodeRepair::ReceiveOffer(NodeId from, const Chunk& chunk, Term durable_term) {
+  const std::optional<RaftMessage> offer = offers_.OfferIn(from, chunk);
+  if (offer && store_.damage && !setup_.replacer.is_fetching() && offer->term <= durable_term) {
+    setup_.replacer.Fetch(from, offer->term, chunk.bytes, SnapshotOf(*offer));
+  }
+  return offer.has_value();
+}
+
+Result<void> NodeRepair::ScrubLog(WalNumber min_live) {
+  if (const std::optional<Error> damage = setup_.scrubber.TakeDamage()) {
+    Degrade(log_, RepairState::kDamaged, *damage);
+  }
+  return setup_.scrubber.Tick(min_live, log_.state == RepairState::kIntact);
+}
+
+bool NodeRepair::IsLogReopenDue(const Raft& raft) const {
+  const bool may_hand_over =
+      raft.is_leader() && !raft.membership().IsSoleVoter(raft.id()) &&
+      ticks_ - log_.damaged_at < kReopenTimeout * setup_.context.config.election_ticks;
+  return log_.damage && !may_hand_over && !setup_.replacer.has_fetched() &&
+         !setup_.scrubber.is_busy() && !setup_.reader.is_busy() && engine().for_replica().HasRoom();
+}
+
+Result<void> NodeRepair::ReopenLog() {
+  setup_.context.node.warn(log_.damage->context + "; reopening the log");
+  FIRN_TRY(firn::ReopenLog(setup_.context.node, setup_.node));
+  setup_.reader.Reset();
+  log_ = {};
+  return {};
+}
+
+bool NodeRepair::MayAppend() const { return !log_.damage; }
+
+bool NodeRepair::NeedsAllEntries() const {
+  return setup_.replacer.is_catching_up() || (store_.damage && setup_.replacer.is_fetching());
+}
+
+}  // namespace firn
