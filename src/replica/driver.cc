@@ -69,6 +69,10 @@ bool ConsumesSpace(const Command& command) {
   return has_puts;
 }
 
+std::optional<etcd::AskLease> LeaseQuestionOf(const Command& command) {
+  return command.kind == Command::Kind::kEtcd ? etcd::AskLeaseOf(command.operations) : std::nullopt;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Driver>> Driver::Start(const DriverContext& context, NodeParts& node) {
@@ -239,29 +243,49 @@ void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
   if (route != Route::kForwarded && applier_.cluster_level() < kLevelOfAuthors) {
     command.author = {};
   }
-  if (repair_.is_store_broken()) {
-    return waiter.OnReply({.status = CommandStatus::kNotLeader});
-  }
-  const bool is_etcd = command.kind == Command::Kind::kEtcd;
-  const auto question = is_etcd && is_leader() ? etcd::AskLeaseOf(command.operations)
-                                               : std::optional<etcd::AskLease>();
   if (!FitsOneEntry(command).value_or(false)) {
     waiter.OnReply({.status = CommandStatus::kRefused});
-  } else if (question) {
+  } else if (is_leader()) {
+    SubmitAsLeader(command, route, waiter);
+  } else if (route == Route::kForwardable && state_.leader != NodeId{} && IsActive(state_.leader)) {
+    Forward(command, waiter);
+  } else {
+    waiter.OnReply({.status = CommandStatus::kNotLeader});
+  }
+}
+
+void Driver::SubmitAsLeader(const Command& command, Route route, CommandWaiter& waiter) {
+  if (is_unfit()) {
+    waiter.OnReply({.status = CommandStatus::kUnfit});
+  } else if (const std::optional<etcd::AskLease> question = LeaseQuestionOf(command)) {
     leases_.Answer(*question, waiter);
-  } else if (is_leader() && (disk_.IsFull() || (disk_.IsLowOnSpace() && ConsumesSpace(command)))) {
+  } else if (disk_.IsFull() || (disk_.IsLowOnSpace() && ConsumesSpace(command))) {
     const bool lacks_descriptors = route == Route::kForwarded && posix::LacksDescriptors();
     waiter.OnReply(
         {.status = lacks_descriptors ? CommandStatus::kOverloaded : CommandStatus::kFull});
-  } else if (is_leader() && !range_deletes_.Admit(command, *engine(), clock_)) {
+  } else if (!range_deletes_.Admit(command, *engine(), clock_)) {
     waiter.OnReply({.status = CommandStatus::kOverloaded});
-  } else if (is_leader()) {
-    proposals_.Add(command, waiter);
-  } else if (route == Route::kForwardable && state_.leader != NodeId{} && IsActive(state_.leader)) {
-    forwarder_.Send(command, state_.hard.term, state_.leader,
-                    is_etcd ? OnceAppliedHere(waiter) : waiter);
   } else {
-    waiter.OnReply({.status = CommandStatus::kNotLeader});
+    proposals_.Add(command, waiter);
+  }
+}
+
+// The response to an etcd write is read from this node's store. A blank node does not know whether
+// clients must log in.
+void Driver::Forward(const Command& command, CommandWaiter& waiter) {
+  const bool needs_store = command.kind == Command::Kind::kEtcd && !LeaseQuestionOf(command);
+  const auto send = [&](CommandWaiter& then) {
+    forwarder_.Send(command, state_.hard.term, state_.leader, then);
+  };
+  if (!is_unfit()) {
+    send(needs_store ? OnceAppliedHere(waiter) : waiter);
+  } else if (needs_store || repair_.is_blank()) {
+    waiter.OnReply({.status = CommandStatus::kUnfit});
+  } else {
+    send(NewWaiter([&waiter](const CommandReply& given) {
+      const bool needs_new_roles = given.outcome.code == Outcome::Code::kAuthChanged;
+      waiter.OnReply(needs_new_roles ? CommandReply{.status = CommandStatus::kUnfit} : given);
+    }));
   }
 }
 
@@ -464,6 +488,7 @@ Result<void> Driver::Turn() {
   BeginWrite();
   prefetcher_.Turn(engine());
   reads_.CompleteApplied(applied());
+  reads_.SetUnfit(is_unfit());
   return checker_.Turn(replica_state().membership);
 }
 
@@ -809,6 +834,10 @@ bool Driver::is_stale() const {
 
 bool Driver::is_apply_stuck() const {
   return repair_.is_store_broken() || (is_stale() && !disk_.IsFull() && !is_fetching());
+}
+
+bool Driver::is_unfit() const {
+  return state_.leader != NodeId{} && (repair_.is_store_broken() || (is_stale() && !is_leader()));
 }
 
 // It does not step down: the other members may be no better off.

@@ -139,6 +139,9 @@ class Driver final : private RaftHost {
   // Whether it is stale although it neither lacks space nor fetches a store, or is too damaged to
   // apply entries.
   bool is_apply_stuck() const;
+  // Whether it refuses all that needs its store, so that clients move to a member that can serve
+  // them. A leader that is only stale lets them wait: it hands over if there is such a member.
+  bool is_unfit() const;
 
  private:
   struct PendingChange {
@@ -166,6 +169,8 @@ class Driver final : private RaftHost {
 
   Result<void> StartRaft();
   void ReceiveRaft(NodeId from, std::string_view bytes);
+  void SubmitAsLeader(const Command& command, Route route, CommandWaiter& waiter);
+  void Forward(const Command& command, CommandWaiter& waiter);
   CommandWaiter& OnceAppliedHere(CommandWaiter& waiter);
   void ProposeGroup();
   void Throttle(std::uint64_t bytes);

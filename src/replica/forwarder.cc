@@ -201,8 +201,11 @@ bool Forwarder::WasAccepted(const ForwardId& id) const {
 }
 
 void Forwarder::SendReply(NodeId to, const ForwardId& id, const CommandReply& reply) {
-  recent_replies_.push_back(
-      {PeerMessageKind::kForwardReply, to, Encode(ForwardedReply{id, reply})});
+  ForwardedReply sent{id, reply};
+  if (reply.status == CommandStatus::kUnfit) {  // The sender retries with this leader's successor.
+    sent.reply.status = CommandStatus::kNotLeader;
+  }
+  recent_replies_.push_back({PeerMessageKind::kForwardReply, to, Encode(sent)});
   peers_.Send(recent_replies_.back());
   recent_reply_bytes_ += recent_replies_.back().bytes.size();
   for (; recent_reply_bytes_ > kRecentReplyBytesMax; recent_replies_.pop_front()) {

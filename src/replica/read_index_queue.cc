@@ -101,6 +101,13 @@ void ReadIndexQueue::FailAll(CommandStatus status) {
   }
 }
 
+void ReadIndexQueue::SetUnfit(bool is_unfit) {
+  is_unfit_ = is_unfit;
+  if (is_unfit) {
+    FailAll(CommandStatus::kUnfit);
+  }
+}
+
 void ReadIndexQueue::Tick() {
   const bool is_waited_for = !new_.empty() || round_ || !confirmed_.empty();
   stalled_ticks_ = is_waited_for ? stalled_ticks_ + 1 : 0;
@@ -113,7 +120,8 @@ void ReadIndexQueue::Tick() {
     ++round_->ticks;
   }
   for (auto next = awaited_.begin(); next != awaited_.end();) {
-    if (const auto awaited = next++; ++awaited->second.ticks >= kApplyTimeout * timeout_ticks_) {
+    if (const auto awaited = next++;
+        is_unfit_ || ++awaited->second.ticks >= kApplyTimeout * timeout_ticks_) {
       awaited_.extract(awaited).mapped().reply(CommandStatus::kUnknown);
     }
   }

@@ -33,7 +33,9 @@ class ReadIndexQueue {
   ReadIndexQueue(const ReadIndexQueue&) = delete;
   ReadIndexQueue& operator=(const ReadIndexQueue&) = delete;
 
-  void Add(ReadCallback reply) { new_.push_back(std::move(reply)); }
+  void Add(ReadCallback reply) {
+    is_unfit_ ? reply(CommandStatus::kUnfit) : new_.push_back(std::move(reply));
+  }
   // Replies immediately if a round is recent enough, otherwise after a new one.
   void AddStale(std::uint64_t age_ms_max, LogIndex applied, const ReadCallback& reply);
 
@@ -41,6 +43,10 @@ class ReadIndexQueue {
   void AwaitIndex(LogIndex index, ReadCallback reply) {
     awaited_.emplace(index, Awaited{std::move(reply)});
   }
+
+  // While the node is unfit, nothing waits for it to apply entries: reads get kUnfit, and
+  // AwaitIndex gets kUnknown at the next tick.
+  void SetUnfit(bool is_unfit);
 
   // See AdaptiveBatcher::Missing.
   std::size_t missing_from_batch() const { return round_ ? 0 : batcher_.Missing(new_.size(), 0); }
@@ -90,6 +96,7 @@ class ReadIndexQueue {
   };
   std::multimap<LogIndex, Awaited> awaited_;
   LogIndex applied_;
+  bool is_unfit_ = false;
   std::uint64_t stalled_ticks_ = 0;  // How long reads have waited without progress.
   std::deque<Known> known_;          // Ascending by index and time.
 };

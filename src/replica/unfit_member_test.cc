@@ -2,6 +2,7 @@
 // A member that cannot apply entries hurts no more than a dead one.
 #include <gtest/gtest.h>
 
+#include "replica/damage_testing.h"
 #include "replica/elected_cluster_testing.h"
 
 namespace firn::unfit_member_test {
@@ -53,6 +54,82 @@ TEST_F(StuckMembers, HandOverAtOnceAndNotToEachOther) {
   first_.Kill();
   EXPECT_TRUE(world_.StepUntil([&] { return world_.Leader() == &Follower(3); }, 40));
   EXPECT_EQ(Follower(3).driver().state().hard.term, term.Next().Next());
+}
+
+// A follower's table is damaged, and its repair hangs.
+class SlowRepair : public testing::Test {
+ protected:
+  SlowRepair() {
+    ExecuteEtcd(world_, leader_, etcd::Grant{.lease = 7, .seconds = 600});
+    world_.Steps(20);
+    victim_.machine().engine().Flush().value();
+    cluster_.Put("precious", "a value that must survive");
+    world_.Steps(20);
+    victim_.machine().engine().Flush().value();
+    for (const std::string& path : FilesOf(victim_, ".sst")) {
+      if (const std::size_t at = ContentOf(victim_, path).find("must survive");
+          at != std::string::npos) {
+        FlipBit(victim_, path, at);
+      }
+    }
+    victim_.scheduler().HoldLane(kWholeStoreLane, true);
+  }
+  ~SlowRepair() override { victim_.scheduler().HoldLane(kWholeStoreLane, false); }
+
+  void ExpectRepair() {
+    victim_.scheduler().HoldLane(kWholeStoreLane, false);
+    EXPECT_TRUE(world_.StepUntil([&] { return victim_.driver().store_repairs().count == 1; }));
+    cluster_.ExpectSame(victim_.id().value);
+  }
+  void Read() {
+    status_.reset();
+    victim_.driver().Read([this](CommandStatus status) { status_ = status; });
+  }
+  void ExpectForwardsOrRefusesAtOnce() {
+    const Outcome renewed =
+        Execute(world_, victim_,
+                {.kind = Command::Kind::kEtcd,
+                 .operations = etcd::Encode(etcd::AskLease{.lease = 7, .renews = true})});
+    EXPECT_TRUE(etcd::DecodeLeaseAnswer(renewed.details).value().exists);
+    std::string put;
+    EncodePut(put, "forwarded", "yes");
+    Execute(world_, victim_, {.operations = put});
+    EXPECT_EQ(ValueAt(leader_, "forwarded"), "yes");
+    Read();
+    EXPECT_EQ(std::exchange(status_, {}), CommandStatus::kUnfit);
+    victim_.Submit({.kind = Command::Kind::kEtcd,
+                    .operations = etcd::Encode(TxnWith({etcd::Put{.key = "key"}}))},
+                   true, [this](const CommandReply& reply) { status_ = reply.status; });
+    EXPECT_EQ(status_, CommandStatus::kUnfit);
+  }
+
+  std::optional<CommandStatus> status_;
+  ElectedCluster cluster_{3};
+  TestCluster& world_ = cluster_.world;
+  TestReplica& leader_ = cluster_.leader();
+  TestReplica& victim_ = world_.node(leader_.id().value % 3 + 1);
+};
+
+TEST_F(SlowRepair, ABrokenFollowerForwardsWhatNeedsNoStoreAndRefusesTheRest) {
+  std::string put;
+  EncodePut(put, "key", "value");
+  Execute(world_, leader_,
+          {.condition = {.kind = Condition::Kind::kAbsent, .key = "precious"}, .operations = put});
+  Read();
+  world_.Steps(10);
+  EXPECT_EQ(status_, CommandStatus::kUnfit) << "a read that was waiting";
+  ExpectForwardsOrRefusesAtOnce();
+  ExpectRepair();
+  Read();
+  world_.Steps(10);
+  EXPECT_EQ(status_, CommandStatus::kDone);
+}
+
+TEST_F(SlowRepair, AStaleFollowerForwardsWhatNeedsNoStoreAndRefusesTheRest) {
+  victim_.apply_idle = 100;
+  cluster_.Put("key", "value");
+  ASSERT_TRUE(world_.StepUntil([&] { return victim_.driver().is_stale(); }));
+  ExpectForwardsOrRefusesAtOnce();
 }
 
 }  // namespace

@@ -27,6 +27,7 @@ enum class CommandStatus : std::uint8_t {
   kTooStale = 5,    // A stale read's age limit could not be met.
   kRefused = 6,     // Certainly not applied: invalid request. The reason is given.
   kFull = 7,        // Certainly not applied: the leader's disk is full. Retry later.
+  kUnfit = 8,       // Certainly not applied: this node cannot apply entries. Never sent to another.
 };
 
 inline std::string_view Name(CommandStatus status) {
@@ -39,6 +40,7 @@ inline std::string_view Name(CommandStatus status) {
     case CommandStatus::kTooStale: return "too stale";
     case CommandStatus::kRefused: return "refused";
     case CommandStatus::kFull: return "disk full";
+    case CommandStatus::kUnfit: return "unfit";
   }
   return "?";
 }

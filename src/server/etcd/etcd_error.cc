@@ -76,6 +76,7 @@ rpc::RpcStatus EtcdStatusOf(CommandStatus status) {
                                   std::string("etcdserver: ") + kDescriptorShortage}
                  : kErrNoSpace;
     case CommandStatus::kTooStale: return kErrTimeout;
+    case CommandStatus::kUnfit: return kErrUnfit;
   }
   return kErrUnhealthy;
 }

@@ -48,6 +48,13 @@ inline constexpr ConstStatus kErrNoLeader{rpc::RpcCode::kUnavailable, "etcdserve
 inline constexpr ConstStatus kErrTimeout{rpc::RpcCode::kUnavailable,
                                          "etcdserver: request timed out"};
 inline constexpr ConstStatus kErrStopped{rpc::RpcCode::kUnavailable, "etcdserver: server stopped"};
+inline constexpr ConstStatus kErrUnfit{
+    rpc::RpcCode::kUnavailable,
+    "etcdserver: this member cannot apply writes to its store: try another one"};
+// etcd's Go client retries a write on its next endpoint only after this text, which tells it that
+// the write had no effect.
+inline constexpr ConstStatus kErrUnfitForWrite{rpc::RpcCode::kUnavailable,
+                                               "there is no connection available"};
 inline constexpr ConstStatus kErrNotLeader{rpc::RpcCode::kFailedPrecondition,
                                            "etcdserver: not leader"};
 inline constexpr ConstStatus kErrBadTransferee{rpc::RpcCode::kFailedPrecondition,

@@ -59,6 +59,9 @@ class Submission : public std::enable_shared_from_this<Submission> {
 
   void End(const CommandReply& reply) {
     node_.measurements.NoteProposalEnded(reply.status == CommandStatus::kDone);
+    if (reply.status == CommandStatus::kUnfit) {
+      return then_({.status = kErrUnfitForWrite});
+    }
     if (reply.status != CommandStatus::kDone) {
       return then_({.status = EtcdStatusOf(reply.status)});
     }

@@ -98,7 +98,8 @@ class KeepAliveHandler final
     if (failure == CommandStatus::kUnknown || failure == CommandStatus::kNotLeader) {
       renewal.retries_until = renewal.retries_until.value_or(now + kRetryTime);
     }
-    const bool may_retry = failure == CommandStatus::kOverloaded || now < renewal.retries_until;
+    const bool may_retry = failure == CommandStatus::kOverloaded ||
+                           (failure != CommandStatus::kUnfit && now < renewal.retries_until);
     if (!may_retry || has_left_ || !service_.availability.is_open()) {
       return Fail(failure);
     }

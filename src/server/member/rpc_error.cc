@@ -71,7 +71,9 @@ std::pair<rpc::RpcCode, const char*> CodeAndAdvice(ErrorCode code) {
     case ErrorCode::kAlreadyExists: return {rpc::RpcCode::kAlreadyExists, "choose another name"};
     case ErrorCode::kBusy: return {rpc::RpcCode::kUnavailable, "retry shortly"};
     case ErrorCode::kCorruption:
-      return {rpc::RpcCode::kDataLoss, "try another node, and replace this one's data"};
+      return {rpc::RpcCode::kDataLoss,
+              "try another node; a cluster repairs this one by itself, and a single node needs a "
+              "backup"};
     case ErrorCode::kIo:
       return {rpc::RpcCode::kInternal, "try another node, and check this one's system log"};
     case ErrorCode::kNoSpace:
@@ -111,6 +113,14 @@ RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& le
               "this node cannot meet the staleness bound; try another node, or allow older data",
           .leader = leader.node,
           .leader_address = leader.address};
+    case CommandStatus::kUnfit:
+      return {.code = rpc::RpcCode::kUnavailable,
+              .reason = Reason::TOO_STALE,
+              .text =
+                  "this node cannot apply writes to its store; the request had no effect, try "
+                  "another node",
+              .leader = leader.node,
+              .leader_address = leader.address};
     case CommandStatus::kRefused:
       return {.code = rpc::RpcCode::kFailedPrecondition,
               .reason = Reason::REFUSED,
