@@ -116,6 +116,9 @@ Error Engine::ScrubNeedsWriter() {
 }
 
 std::optional<Error> Engine::damage() const {
+  if (std::optional<Error> fatal = core_->state.background_error.damage()) {
+    return fatal;
+  }
   const Tree& tree = core_->state.tree;
   return tree.damage().empty() ? std::nullopt : tree.damage().First(*tree.version());
 }

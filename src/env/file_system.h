@@ -54,6 +54,7 @@ class AppendableFile {
   virtual Result<void> Sync() = 0;   // Content and size survive power loss.
   virtual Result<void> Close() = 0;  // Reports errors that only closing can show.
   // Frees the descriptor of a synced file until the next write, which may then fail with kNoSpace.
+  // It fails with kNotFound or kCorruption if the file has been deleted or changed meanwhile.
   virtual void ReleaseDescriptor() {}
 };
 

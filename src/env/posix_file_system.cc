@@ -119,7 +119,8 @@ class ReopenableDescriptor {
     }
     FIRN_TRY_ASSIGN(Descriptor reopened, OpenDescriptor("open", path, O_WRONLY));
     if (IdentityOf(reopened) != released_) {
-      return Error{ErrorCode::kIo, path + ": file was replaced while the database was open"};
+      return Error{ErrorCode::kCorruption,
+                   path + ": file was replaced or truncated while the database was open"};
     }
     descriptor_ = std::move(reopened);
     released_.reset();

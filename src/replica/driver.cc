@@ -481,7 +481,9 @@ Result<void> Driver::Turn() {
     raft_->ReadIndex(*context);
   }
   FIRN_TRY(ApplyCommitted());
-  if (is_leader() && !disk_.IsFull() && !repair_.is_store_broken()) {
+  if (repair_.is_store_broken()) {
+    proposals_.AbortPending();
+  } else if (is_leader() && !disk_.IsFull()) {
     leases_.RevokeExpired();
   }
   ProposeGroup();
@@ -689,11 +691,7 @@ Result<void> Driver::FinishBatch(const Applier::Batch& batch) {
   }
   NoteState();
   if (batch.store_error) {
-    if (applied() > raft_->applied()) {
-      return *batch.store_error;
-    }
-    FIRN_TRY(repair_.OnStoreFailed(*batch.store_error, *raft_));
-    proposals_.AbortPending();
+    return repair_.CheckStore(*batch.store_error, *raft_);
   }
   return batch.log_error ? repair_.OnEntryUnreadable(*batch.log_error) : Result<void>();
 }
@@ -801,6 +799,10 @@ Result<void> Driver::MaintainLog() {
   FIRN_TRY_ASSIGN(const ReplicaState flushed, machine().Flushed());
   FIRN_INVARIANT("I-R4", flushed.index <= applied(), flushed.index, applied());
   FIRN_TRY(repair_.ScrubLog(flushed.min_log_segment));
+  return repair_.CheckStore(TrimLog(flushed), *raft_);
+}
+
+Result<void> Driver::TrimLog(const ReplicaState& flushed) {
   // A node that loses its log must still know from its store that it is not alone.
   if (flushed.index < newest_change_ && flushed.membership.IsSoleVoter(config_.id) &&
       has_other_voters()) {
@@ -817,8 +819,8 @@ Result<void> Driver::MaintainLog() {
 Result<void> Driver::ReopenLog() {
   raft_->StepDown();
   NoteState();
-  FIRN_TRY(repair_.ReopenLog());
-  return StartRaft();
+  FIRN_TRY_ASSIGN(const bool is_reopened, repair_.ReopenLog(*raft_));
+  return is_reopened ? StartRaft() : Result<void>();
 }
 
 void Driver::WatchApplying() {

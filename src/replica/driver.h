@@ -217,6 +217,7 @@ class Driver final : private RaftHost {
   // Scrubs and trims the log, and reopens a damaged one. Runs between batches, once a tick.
   Result<void> MaintainLog();
   Result<void> ReopenLog();
+  Result<void> TrimLog(const ReplicaState& flushed);  // Fails only if the store cannot flush.
   // Syncs the log periodically at process durability.
   Result<void> SyncLogPeriodically();
   void NoteProgress();

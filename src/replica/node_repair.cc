@@ -31,14 +31,15 @@ void NodeRepair::Degrade(Part& part, RepairState state, const Error& damage) con
 Result<void> NodeRepair::Tick(const Raft& raft) {
   ++ticks_;
   offers_.Tick();
-  FIRN_TRY(engine().for_replica().CheckWritable());
+  FIRN_TRY(CheckStore(engine().for_replica().CheckWritable(), raft));
   if (const std::optional<Error> damage = engine().damage()) {
     Degrade(store_, RepairState::kDamaged, *damage);
   } else if (store_.state == RepairState::kDamaged) {
     store_ = {};
   }
   if (store_.damage && !setup_.replacer.is_fetching()) {
-    offers_.Ask(raft.membership(), Previous(setup_.node.log->FirstIndex()));
+    offers_.Ask(raft.membership(),
+                log_.damage ? raft.applied() : Previous(setup_.node.log->FirstIndex()));
   }
   if (const LogIndex last = setup_.reader.last_unreadable();
       std::exchange(unreadable_seen_, last) < last) {
@@ -48,10 +49,10 @@ Result<void> NodeRepair::Tick(const Raft& raft) {
 }
 
 // An entry cannot be skipped, so one that needs a damaged file waits for another member's store.
-Result<void> NodeRepair::OnStoreFailed(const Error& error, const Raft& raft) {
-  const std::optional<Error> damage = engine().damage();
+Result<void> NodeRepair::CheckStore(const Result<void>& result, const Raft& raft) {
+  const std::optional<Error> damage = result ? std::nullopt : engine().damage();
   if (!damage) {
-    return error;
+    return result;
   }
   Degrade(store_, RepairState::kBroken, *damage);
   if (raft.peers().size() < 2) {
@@ -114,20 +115,30 @@ Result<void> NodeRepair::ScrubLog(WalNumber min_live) {
   return setup_.scrubber.Tick(min_live, log_.state == RepairState::kIntact);
 }
 
+// Reopening needs a flush, so a store that cannot be written is replaced first.
 bool NodeRepair::IsLogReopenDue(const Raft& raft) const {
   const bool may_hand_over =
       raft.is_leader() && !raft.membership().IsSoleVoter(raft.id()) &&
       ticks_ - log_.damaged_at < kReopenTimeout * setup_.context.config.election_ticks;
   return log_.damage && !may_hand_over && !setup_.replacer.has_fetched() &&
-         !setup_.scrubber.is_busy() && !setup_.reader.is_busy() && engine().for_replica().HasRoom();
+         !setup_.scrubber.is_busy() && !setup_.reader.is_busy() &&
+         engine().for_replica().HasRoom() && engine().for_replica().CheckWritable();
 }
 
-Result<void> NodeRepair::ReopenLog() {
+// The last trim must be flushed too. If all segments are lost, the new log would otherwise begin
+// below the segment that a later flush declares as the first.
+Result<bool> NodeRepair::ReopenLog(const Raft& raft) {
+  StateMachine& machine = *setup_.node.machine;
+  if (const Result<void> flushed = machine.FlushWithMinLogSegment(machine.state().min_log_segment);
+      !flushed) {
+    FIRN_TRY(CheckStore(flushed, raft));
+    return false;
+  }
   setup_.context.node.warn(log_.damage->context + "; reopening the log");
   FIRN_TRY(firn::ReopenLog(setup_.context.node, setup_.node));
   setup_.reader.Reset();
   log_ = {};
-  return {};
+  return true;
 }
 
 bool NodeRepair::MayAppend() const { return !log_.damage; }

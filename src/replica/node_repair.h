@@ -52,7 +52,8 @@ class NodeRepair {
 
   // Events. An error is one that no repair can fix, and stops the node.
   Result<void> Tick(const Raft& raft);
-  Result<void> OnStoreFailed(const Error& error, const Raft& raft);
+  // Takes the result of applying entries or of starting a flush.
+  Result<void> CheckStore(const Result<void>& result, const Raft& raft);
   Result<void> OnEntryUnreadable(const Error& error);
   // Raft does not need the store that has been fetched, but it may replace a damaged one.
   void OnSpareStore(const Raft& raft);
@@ -66,8 +67,8 @@ class NodeRepair {
   // Call once a tick. See LogScrubber::Tick.
   Result<void> ScrubLog(WalNumber min_live);
   bool IsLogReopenDue(const Raft& raft) const;
-  // Requires that nothing writes to the log or applies it. Raft must be restarted afterwards.
-  Result<void> ReopenLog();
+  // Requires that nothing writes to the log or applies it. If true, Raft must be restarted.
+  Result<bool> ReopenLog(const Raft& raft);
 
   bool is_intact() const { return !store_.damage && !log_.damage; }
   bool is_blank() const { return store_.state == RepairState::kBlank; }

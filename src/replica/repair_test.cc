@@ -217,6 +217,24 @@ TEST_F(RepairTest, AFollowerThatCannotApplyKeepsRunningAndReplacesItsStore) {
       Mentions(b_.driver().store_repairs().last_damage, table.substr(table.rfind('/') + 1)));
 }
 
+TEST_F(RepairTest, AStoreThatLosesItsManifestIsReplacedAndSkipsNoEntry) {
+  Put("key", "value");
+  cluster_.Steps(20);
+  b_.apply_idle = 100;
+  Put("precious", kPrecious);
+  cluster_.Steps(20);  // The entry is on the apply lane when the store fails.
+  const LogIndex applied = b_.driver().applied();
+  b_.files().Plant(
+      {.kind = OperationKind::kWrite, .name_part = "MANIFEST", .code = ErrorCode::kNotFound});
+  ASSERT_FALSE(b_.machine().engine().Flush());
+  b_.apply_idle = 0;
+  cluster_.Steps(5);
+  EXPECT_TRUE(b_.driver().is_apply_stuck());
+  EXPECT_EQ(b_.driver().applied(), applied);
+  ExpectHealed();
+  EXPECT_EQ(b_.driver().store_repairs().count, 1u);
+}
+
 TEST_F(RepairTest, ALeaderFindsItsDamageWhenAFollowerRejectsItsSnapshot) {
   a_.log_bytes_kept = b_.log_bytes_kept = 1 << 10;
   c_.Kill();

@@ -69,6 +69,23 @@ async def test_member_is_repaired_after_damage_to_each_of_its_files(grown, damag
             assert all(each.is_running for each in cluster.nodes), pattern
 
 
+async def test_running_member_is_repaired_when_a_flush_misses_its_files(grown):
+    async with grown(Cluster(), 3) as cluster:
+        await fill(cluster)
+        for number, (pattern, damage) in enumerate([
+                ("store-*/MANIFEST*", truncate), ("store-*/MANIFEST*", delete),
+                ("store-*/SUPER", truncate), ("store-*/SUPER", delete), ("store-*", delete)]):
+            node = cluster.nodes[number % 3]
+            repairs = node.log().count("repair finished")
+            damage(max((node.directory / "data").glob(pattern)))
+            assert try_run("flush", "--node", node.client_address).returncode != 0
+            await until_async(
+                lambda: not node.is_running or node.log().count("repair finished") > repairs,
+                "the repair", seconds=SECONDS_MAX)
+            assert node.is_running, node.log()
+            await until_async(lambda: has_all_keys(node), "all keys", seconds=SECONDS_MAX)
+
+
 async def test_scrub_finds_a_damaged_table_that_no_client_reads(grown):
     async with grown(Cluster(memtable="64KiB", auto_compaction="false"), 3) as cluster:
         await fill(cluster)

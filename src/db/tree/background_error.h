@@ -57,6 +57,17 @@ class BackgroundError {
     return Error{ErrorCode::kReadOnly, "writes are disabled: " + fatal_->Describe()};
   }
 
+  // The failure that has stopped writes, if its cause is a damaged or missing file.
+  std::optional<Error> damage() const {
+    if (!stopped()) {
+      return std::nullopt;
+    }
+    MutexLock lock(mutex_);
+    const bool is_damage =
+        fatal_->code == ErrorCode::kCorruption || fatal_->code == ErrorCode::kNotFound;
+    return is_damage ? std::optional(Error{ErrorCode::kCorruption, fatal_->context}) : std::nullopt;
+  }
+
   // The error, while background work is waiting for space.
   std::optional<Error> no_space() const {
     if (!has_no_space_.load(std::memory_order_acquire)) {

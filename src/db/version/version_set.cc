@@ -159,7 +159,7 @@ Result<void> VersionSet::Append(const VersionEdit& edit) {
 Result<void> VersionSet::Announce() {
   if (Result<void> written = WriteSuper();
       !written && written.error().code != ErrorCode::kNoSpace) {
-    return Error{ErrorCode::kIo, written.error().context};
+    return written;
   }
   if (manifest_->bytes() > std::max(roll_over_bytes_, 2 * manifest_->first_bytes())) {
     // Keep using the old manifest until there is space for a new one.

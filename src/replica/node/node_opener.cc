@@ -117,9 +117,6 @@ Result<void> NodeOpener::Open() {
 Result<void> NodeOpener::ReopenLog() {
   parts_.interrupted.reset();
   record_ = parts_.vote_file->record();
-  // The last trim must be flushed too. If all segments are lost, the new log would otherwise begin
-  // below the segment that a later flush declares as the first.
-  FIRN_TRY(parts_.machine->FlushWithMinLogSegment(parts_.machine->state().min_log_segment));
   FIRN_TRY_ASSIGN(const ReplicaState flushed, parts_.machine->Flushed());
   const LogIndex last = parts_.log->LastIndex();
   FIRN_TRY(InspectLog(flushed, last));

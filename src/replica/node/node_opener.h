@@ -20,7 +20,7 @@ namespace firn {
 // process has it open. kUnsupported for process durability without a boot id.
 Result<NodeParts> OpenNode(const NodeSetup& setup);
 
-// Replaces `parts.log`, in which the running node has found damage, by its readable part. Flushes
+// Replaces `parts.log`, in which the running node has found damage, by its readable part. Flush
 // first, so that only entries that are not applied can be lost. Nothing else may use the log or the
 // vote file meanwhile. Errors are fatal.
 Result<void> ReopenLog(const NodeSetup& setup, NodeParts& parts);

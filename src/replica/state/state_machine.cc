@@ -5,6 +5,7 @@
 #include "replica/state/state_machine.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "base/check.h"
 #include "base/hash.h"
@@ -113,8 +114,12 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry, const R
   }
   FIRN_CHECK(group.is_wide || group.count < std::uint64_t{1} << kOrdinalBits, group.count);
   state_.revision_floor = group.NextRevision();
+  const std::tuple position(state_.index, state_.term, state_.checksum);
   Advance(entry, applied);
-  FIRN_TRY(Commit(group));
+  if (const Result<void> committed = Commit(group); !committed) {  // No read may expect the entry.
+    std::tie(state_.index, state_.term, state_.checksum) = position;
+    return committed.error();
+  }
   if (group.trims_history) {
     engine_->for_replica().NoteHistoryTrimmed(RetentionOf(state_));
   }
