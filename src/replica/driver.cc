@@ -497,7 +497,7 @@ Result<void> Driver::Turn() {
 // While an uncommitted entry is being written, only a large group is worth another.
 void Driver::ProposeGroup() {
   // A leader appends nothing behind its own removal. With the longest log it would refuse the votes
-  // that the others need, and could not campaign itself. Nor does it append to a damaged log.
+  // that the others need, and could not campaign itself.
   const std::vector<NodeId>& voters = raft_->membership().voters;
   if (applied() < inherited_change_ || !std::ranges::binary_search(voters, config_.id) ||
       !repair_.MayAppend()) {

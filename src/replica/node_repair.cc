@@ -14,6 +14,11 @@ namespace {
 // Election timeouts for which a leader tries to hand over before it reopens its log.
 constexpr std::uint64_t kReopenTimeout = 2;
 
+// While a store is fetched, the log may grow by a multiple of log_bytes_kept, or by a fraction of
+// the store's size.
+constexpr std::uint64_t kKeptDuringRepair = 4;
+constexpr std::uint64_t kStoreToLogRatio = 4;
+
 }  // namespace
 
 NodeRepair::NodeRepair(const Setup& setup) : setup_(setup) {
@@ -38,6 +43,9 @@ Result<void> NodeRepair::Tick(const Raft& raft) {
     store_ = {};
   }
   if (store_.damage && !setup_.replacer.is_fetching()) {
+    log_bytes_max_ = setup_.node.log->bytes() +
+                     std::max(kKeptDuringRepair * setup_.context.config.log_bytes_kept,
+                              engine().for_replica().store_size().in_use / kStoreToLogRatio);
     offers_.Ask(raft.membership(),
                 log_.damage ? raft.applied() : Previous(setup_.node.log->FirstIndex()));
   }
@@ -141,7 +149,11 @@ Result<bool> NodeRepair::ReopenLog(const Raft& raft) {
   return true;
 }
 
-bool NodeRepair::MayAppend() const { return !log_.damage; }
+// A log that cannot be trimmed stops growing instead. Starting the fetch again might never end.
+bool NodeRepair::MayAppend() const {
+  return !log_.damage && (!NeedsAllEntries() || (setup_.node.log->bytes() <= log_bytes_max_ &&
+                                                 !engine().for_replica().is_low_on_space()));
+}
 
 bool NodeRepair::NeedsAllEntries() const {
   return setup_.replacer.is_catching_up() || (store_.damage && setup_.replacer.is_fetching());

@@ -132,5 +132,17 @@ TEST_F(SlowRepair, AStaleFollowerForwardsWhatNeedsNoStoreAndRefusesTheRest) {
   ExpectForwardsOrRefusesAtOnce();
 }
 
+TEST_F(SlowRepair, KeepsTheLogBounded) {
+  ASSERT_FALSE(victim_.machine().engine().Verify());
+  ASSERT_TRUE(world_.StepUntil([&] { return victim_.driver().is_fetching(); }));
+  const LogIndex before = victim_.durable_last();
+  for (int i = 0; i < 60; ++i) {
+    cluster_.Put("key", std::string(victim_.log_bytes_kept / 10, 'v'));
+  }
+  EXPECT_GE(victim_.durable_last().value, before.value + 35);
+  EXPECT_LE(victim_.durable_last().value, before.value + 45);
+  ExpectRepair();
+}
+
 }  // namespace
 }  // namespace firn::unfit_member_test
