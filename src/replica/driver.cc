@@ -225,10 +225,11 @@ void Driver::ReceiveRaft(NodeId from, std::string_view bytes) {
 
 void Driver::Send(const RaftMessage& message) {
   // A follower may not know yet that its leader has started, so only a leader skips a member.
+  // A leader may need a voter to commit the very entry that starts it.
   const std::map<NodeId, Member>& members = replica_state().members;
-  if (const auto to = members.find(message.to); is_leader() &&
-                                                message.kind != RaftMessageKind::kSnapshot &&
-                                                to != members.end() && to->second.is_unstarted()) {
+  if (const auto to = members.find(message.to);
+      is_leader() && message.kind != RaftMessageKind::kSnapshot && to != members.end() &&
+      to->second.is_unstarted() && !IsActive(message.to)) {
     return;
   }
   if (message.kind == RaftMessageKind::kSnapshot) {
@@ -377,6 +378,8 @@ void Driver::FinishChange(CommandStatus status) {
 void Driver::TransferLeadership(NodeId to) {
   if (is_leader()) {
     raft_->TransferLeadership(to != NodeId{} ? to : PickSuccessor(DescribeLeader()));
+  } else if (to == config_.id && state_.leader == NodeId{} && state_.role != RaftRole::kCandidate) {
+    raft_->ScheduleElection(1);
   }
 }
 

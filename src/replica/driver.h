@@ -87,7 +87,8 @@ class Driver final : private RaftHost {
   // One change at a time. Replies once it is applied.
   void ChangeMembership(const MembershipRequest& request,
                         std::function<void(const MembershipReply&)> reply);
-  void TransferLeadership(NodeId to);  // 0 picks the most up-to-date voter.
+  // 0 picks the most up-to-date voter. A node without a leader that names itself campaigns.
+  void TransferLeadership(NodeId to);
   // Fails pending commands. Those already in the log get kUnknown.
   void GiveUpWaiting() { proposals_.AbortPending(); }
   // Recent messages to the peer may have been lost, but it may well be up.
