@@ -21,6 +21,8 @@ enum class CommandTag : std::uint8_t {
   kChangeAuth = 6,
   kImport = 7,
   kSetAlarm = 8,
+  kRenew = 9,
+  kAgeLeases = 10,
 };
 
 // Value of the `has_expired` byte that means: set, and followed by `expired_at`.
@@ -105,6 +107,29 @@ TxnError CheckAlarms(const Command& command, const StoreState& state) {
                                                                          : TxnError::kNone;
 }
 
+std::string LeaseAgesRowName() { return std::string(kRowPrefix) + 'I'; }
+
+std::string EncodeLeaseAges(const std::vector<LeaseAge>& ages) {
+  std::string row;
+  for (const LeaseAge& age : ages) {
+    PutVarint(row, age.sequence);
+    PutVarint(row, age.idle_ms);
+  }
+  return row;
+}
+
+Result<std::vector<LeaseAge>> DecodeLeaseAges(std::string_view row) {
+  std::vector<LeaseAge> ages;
+  Decoder in(row);
+  while (in.ok() && !in.done()) {
+    ages.push_back({.sequence = in.Varint(), .idle_ms = in.Varint()});
+  }
+  if (!in.ok() || !std::ranges::is_sorted(ages, {}, &LeaseAge::sequence)) {
+    return Error{ErrorCode::kCorruption, "etcd lease ages: truncated or out of order"};
+  }
+  return ages;
+}
+
 struct CommandEncoder {
   std::string& out;
 
@@ -137,6 +162,14 @@ struct CommandEncoder {
     Begin(CommandTag::kAskLease);
     out.push_back(question.renews ? '\1' : '\0');
     PutVarint(out, question.lease);
+  }
+  void operator()(const Renew& renew) const {
+    Begin(CommandTag::kRenew);
+    PutVarint(out, renew.lease);
+  }
+  void operator()(const AgeLeases& aging) const {
+    Begin(CommandTag::kAgeLeases);
+    PutString(out, EncodeLeaseAges(aging.ages));
   }
   void operator()(const ChangeAuth& change) const {
     Begin(CommandTag::kChangeAuth);
@@ -185,6 +218,11 @@ Result<Command> TakeCommand(Decoder& in) {
       question.lease = in.Varint();
       return Command(question);
     }
+    case CommandTag::kRenew: return Command(Renew{.lease = in.Varint()});
+    case CommandTag::kAgeLeases: {
+      FIRN_TRY_ASSIGN(std::vector<LeaseAge> ages, DecodeLeaseAges(in.String()));
+      return Command(AgeLeases{std::move(ages)});
+    }
     case CommandTag::kChangeAuth: {
       FIRN_TRY_ASSIGN(const ChangeAuth change, DecodeChangeAuth(in));
       return Command(change);
@@ -222,6 +260,11 @@ struct Runner {
     return End(store.Compact(compact.revision));
   }
   Result<TxnResult> operator()(const AskLease&) const { return End(TxnError::kNone); }
+  Result<TxnResult> operator()(const Renew& renew) { return End(store.Renew(renew.lease)); }
+  Result<TxnResult> operator()(const AgeLeases& aging) const {
+    place.rows.Put(LeaseAgesRowName(), EncodeLeaseAges(aging.ages));
+    return End(TxnError::kNone);
+  }
   Result<TxnResult> operator()(const ChangeAuth& change) const {
     return End(etcd::Run(change, place.rows, place.state));
   }
@@ -335,6 +378,11 @@ Result<std::vector<Alarm>> ReadAlarms(const RowReader& rows) {
   return alarms;
 }
 
+Result<std::vector<LeaseAge>> ReadLeaseAges(const RowReader& rows) {
+  FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> row, rows.Get(LeaseAgesRowName()));
+  return DecodeLeaseAges(row ? std::string_view(row->value) : std::string_view());
+}
+
 bool MayDeleteMany(std::string_view command) {
   const auto tag = command.empty() ? CommandTag::kAskLease : static_cast<CommandTag>(command[0]);
   return tag == CommandTag::kRevoke || tag == CommandTag::kImport ||
@@ -370,12 +418,14 @@ Result<LeaseAnswer> DecodeLeaseAnswer(std::string_view bytes) {
                               : BadCommand("malformed lease response");
 }
 
-// Lease expiry and Introduce come from nodes, not clients, and skip the auth check.
+// Commands that come from nodes, not clients, skip the auth check.
 Result<TxnResult> Run(const Request& request, const Place& place) {
   Runner runner{.store = Store(place.rows, place.state), .place = place};
   const auto* revoke = std::get_if<Revoke>(&request.command);
   const bool is_internal = (revoke != nullptr && revoke->has_expired) ||
-                           std::holds_alternative<Introduce>(request.command);
+                           std::holds_alternative<Introduce>(request.command) ||
+                           std::holds_alternative<Renew>(request.command) ||
+                           std::holds_alternative<AgeLeases>(request.command);
   if (place.state.auth_enabled && !is_internal &&
       request.auth_revision != place.state.auth_revision) {
     return runner.End(TxnError::kAuthChanged);

@@ -49,6 +49,26 @@ struct AskLease {
 
   friend bool operator==(const AskLease&, const AskLease&) = default;
 };
+// Rewrites the lease's row, so that no earlier AgeLeases covers it. Needs cluster level 4.
+struct Renew {
+  std::uint64_t lease = 0;
+
+  friend bool operator==(const Renew&, const Renew&) = default;
+};
+// Leaders have served for this long without renewing any lease whose row is at most this new.
+struct LeaseAge {
+  std::uint64_t sequence = 0;
+  std::uint64_t idle_ms = 0;
+
+  friend bool operator==(const LeaseAge&, const LeaseAge&) = default;
+};
+// Replaces the stored ages. Needs cluster level 4.
+struct AgeLeases {
+  std::vector<LeaseAge> ages;  // Ascending by sequence.
+
+  friend bool operator==(const AgeLeases&, const AgeLeases&) = default;
+};
+Result<std::vector<LeaseAge>> ReadLeaseAges(const RowReader& rows);
 // Publishes a node's own name and client URL.
 struct Introduce {
   std::uint64_t node = 0;
@@ -65,8 +85,8 @@ struct SetAlarm {
 };
 Result<std::vector<Alarm>> ReadAlarms(const RowReader& rows);
 
-using Command =
-    std::variant<Txn, Grant, Revoke, Compact, AskLease, Introduce, ChangeAuth, Import, SetAlarm>;
+using Command = std::variant<Txn, Grant, Revoke, Compact, AskLease, Introduce, ChangeAuth, Import,
+                             SetAlarm, Renew, AgeLeases>;
 
 // A command and the auth revision at which it was authorized, or 0 if it was not checked.
 struct Request {

@@ -295,6 +295,16 @@ Result<TxnError> Store::Grant(std::uint64_t lease, std::uint64_t seconds) {
   return TxnError::kNone;
 }
 
+Result<TxnError> Store::Renew(std::uint64_t lease) {
+  const std::string name = LeaseRowName(lease);
+  FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> present, rows_.Get(name));
+  if (!present) {
+    return TxnError::kLeaseNotFound;
+  }
+  rows_.Put(name, present->value);
+  return TxnError::kNone;
+}
+
 Result<TxnError> Store::Revoke(std::uint64_t lease, std::uint64_t as_of) {
   const std::string name = LeaseRowName(lease);
   FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> present, rows_.Get(name));

@@ -136,6 +136,8 @@ class Store {
   Result<TxnResult> Run(const Txn& txn);
   // Refuses with kLeaseExists.
   Result<TxnError> Grant(std::uint64_t lease, std::uint64_t seconds);
+  // Gives the lease's row a new sequence. Refuses with kLeaseNotFound.
+  Result<TxnError> Renew(std::uint64_t lease);
   // Deletes the lease and its keys in one revision. On kTooManyKeys the lease remains and the
   // caller retries in a later entry; some keys are deleted only if no entry could hold them all.
   // Returns kLeaseNotFound if the lease is missing or was granted after sequence `as_of` (0: now).

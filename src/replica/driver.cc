@@ -363,7 +363,7 @@ void Driver::NoteState() {
   }
   if (begins) {
     inherited_change_ = raft_->LastChangeUpTo(raft_->log().LastIndex());
-    leases_.BeginToLead();
+    leases_.BeginToLead(raft_->log().LastIndex());
     lags_.Reset(raft_->log().LastIndex());
     NoteProgress();
   }
@@ -486,14 +486,14 @@ Result<void> Driver::Turn() {
   FIRN_TRY(ApplyCommitted());
   if (repair_.is_store_broken()) {
     proposals_.AbortPending();
-  } else if (is_leader() && !disk_.IsFull()) {
-    leases_.RevokeExpired();
+  } else if (is_leader()) {
+    leases_.Turn(disk_.IsFull());
   }
+  reads_.CompleteApplied(applied());  // A renewal may become a proposal here.
+  reads_.SetUnfit(is_unfit());
   ProposeGroup();
   BeginWrite();
   prefetcher_.Turn(engine());
-  reads_.CompleteApplied(applied());
-  reads_.SetUnfit(is_unfit());
   return checker_.Turn(replica_state().membership);
 }
 

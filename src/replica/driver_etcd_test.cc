@@ -172,5 +172,92 @@ TEST_F(EtcdDriverTest, AnExpiryDoesNotEndANewLeaseWithTheSameId) {
   EXPECT_EQ(LeaseCount(), 1u);
 }
 
+class LeaseAcrossLeaders : public EtcdDriverTest {
+ protected:
+  void GrantAt(std::uint64_t level) {
+    Execute(cluster_, leader(), {.operations = EncodeClusterLevel(level)});
+    Apply(etcd::Grant{.lease = kLease, .seconds = 4});
+  }
+  void HandOver() {
+    TestReplica& next = follower();
+    leader().driver().TransferLeadership(next.id());
+    ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.Leader() == &next; }));
+  }
+  etcd::LeaseAnswer Ask(bool renews) {
+    const std::string question = etcd::Encode(etcd::AskLease{.lease = kLease, .renews = renews});
+    const Outcome outcome =
+        Execute(cluster_, leader(), {.kind = Command::Kind::kEtcd, .operations = question});
+    return etcd::DecodeLeaseAnswer(outcome.details).value();
+  }
+  // Returns how many terms of half a second the lease lasts, up to 20.
+  int CountTerms(const std::function<void()>& change_leader) {
+    int terms = 0;
+    for (; terms < 20 && LeaseCount() > 0; ++terms) {
+      change_leader();
+      cluster_.Steps(50);
+    }
+    return terms;
+  }
+};
+
+TEST_F(LeaseAcrossLeaders, EndsThoughEveryTermIsShort) {
+  GrantAt(kLevelOfLeaseAges);
+  const int terms = CountTerms([this] { HandOver(); });
+  EXPECT_TRUE(terms >= 8 && terms <= 12) << terms;
+}
+
+TEST_F(LeaseAcrossLeaders, EndsThoughAllMembersKeepRestartingAndOutagesDoNotCount) {
+  GrantAt(kLevelOfLeaseAges);
+  const int terms = CountTerms([this] {
+    for (std::uint64_t id = 1; id <= 2; ++id) {
+      cluster_.node(id).machine().engine().Flush().value();
+      cluster_.node(id).Kill();
+      cluster_.Steps(id == 2 ? 200 : 0);
+      cluster_.node(id).Start();
+    }
+    leader();
+  });
+  EXPECT_TRUE(terms >= 8 && terms <= 14) << terms;
+}
+
+TEST_F(LeaseAcrossLeaders, GetsItsFullTimeAfterARenewalWhichIsLoggedOnce) {
+  GrantAt(kLevelOfLeaseAges);
+  HandOver();
+  cluster_.Steps(300);
+  ASSERT_TRUE(Ask(true).exists);
+  cluster_.Steps(10);
+  const LogIndex logged = state().index;
+  cluster_.Steps(300);
+  ASSERT_TRUE(Ask(true).exists);
+  EXPECT_EQ(state().index, logged);
+  HandOver();
+  cluster_.Steps(390);
+  EXPECT_EQ(LeaseCount(), 1u);
+}
+
+TEST_F(LeaseAcrossLeaders, IsNotRevokedByALeaderThatHasYetToApplyItsRenewal) {
+  GrantAt(kLevelOfLeaseAges);
+  HandOver();
+  cluster_.Steps(370);
+  follower().apply_idle = 100;
+  ASSERT_TRUE(Ask(true).exists);
+  HandOver();
+  cluster_.Steps(150);
+  leader().apply_idle = 0;
+  EXPECT_GE(Ask(false).remaining_seconds, 3u);
+}
+
+TEST_F(LeaseAcrossLeaders, NeedsNoNewCommandInATermThatBeganDuringAnUpgrade) {
+  GrantAt(kLevelOfLeaseAges - 1);
+  HandOver();
+  cluster_.Steps(20);
+  const LogIndex before = state().index;
+  cluster_.Steps(200);
+  ASSERT_TRUE(Ask(true).exists);
+  Execute(cluster_, leader(), {.operations = EncodeClusterLevel(kLevelOfLeaseAges)});
+  cluster_.Steps(100);
+  EXPECT_EQ(state().index, before.Next());
+}
+
 }  // namespace
 }  // namespace firn::driver_etcd_test

@@ -15,11 +15,22 @@ namespace {
 // Expired leases per log entry: few enough to apply in a millisecond or two.
 constexpr std::size_t kRevokedAtOnce = 100;
 
+CommandReply ReplyWith(const etcd::LeaseAnswer& answer) {
+  CommandReply reply{.status = CommandStatus::kDone};
+  reply.outcome.details = etcd::Encode(answer);
+  return reply;
+}
+
 }  // namespace
 
-void LeaseKeeper::BeginToLead() {
-  AdvanceClock();
-  lessor().BeginToLead();
+// An entry that is not applied yet may be a renewal.
+bool LeaseKeeper::TakeOver() {
+  if (awaited_ && setup_.applier.state().index >= *awaited_) {
+    awaited_.reset();
+    AdvanceClock();
+    lessor().BeginToLead(setup_.applier.cluster_level() >= kLevelOfLeaseAges);
+  }
+  return !awaited_;
 }
 
 // A longer step means that the process was paused, and clients could not renew.
@@ -46,15 +57,39 @@ void LeaseKeeper::Answer(const etcd::AskLease& question, CommandWaiter& waiter) 
     if (status != CommandStatus::kDone) {
       return waiter.OnReply({.status = status});
     }
-    if (setup_.raft.role != RaftRole::kLeader || setup_.raft.hard.term != term) {
+    if (setup_.raft.role != RaftRole::kLeader || setup_.raft.hard.term != term || !TakeOver()) {
       return waiter.OnReply({.status = CommandStatus::kUnknown});
     }
     AdvanceClock();
-    Outcome outcome;
-    outcome.details = etcd::Encode(lessor().Answer(question));
-    waiter.OnReply({.status = status, .outcome = outcome});
+    const etcd::LeaseAnswer found = lessor().Answer(question);
+    if (question.renews && found.exists && lessor().IsInherited(question.lease)) {
+      return LogRenewal(question.lease, waiter);
+    }
+    waiter.OnReply(ReplyWith(found));
   };
   setup_.reads.Add(answer);
+}
+
+void LeaseKeeper::LogRenewal(std::uint64_t lease, CommandWaiter& waiter) {
+  if (is_disk_full_) {
+    return waiter.OnReply({.status = CommandStatus::kFull});
+  }
+  Propose(etcd::Renew{lease}, [this, lease, &waiter](const CommandReply& reply) {
+    waiter.OnReply(reply.status == CommandStatus::kDone
+                       ? ReplyWith(lessor().Answer({.lease = lease, .renews = true}))
+                       : reply);
+  });
+}
+
+void LeaseKeeper::Turn(bool is_disk_full) {
+  is_disk_full_ = is_disk_full;
+  if (!TakeOver() || is_disk_full) {
+    return;
+  }
+  RevokeExpired();
+  if (const std::optional<etcd::AgeLeases> aging = lessor().TakeAgesIfDue()) {
+    Propose(*aging, [](const CommandReply&) {});
+  }
 }
 
 // The next batch is proposed when the last one is applied, so a writer never queues behind more
@@ -66,13 +101,17 @@ void LeaseKeeper::RevokeExpired() {
   const bool is_wide = setup_.applier.allows_wide_groups();
   for (const std::uint64_t lease : lessor().TakeExpired(is_wide ? kRevokedAtOnce : 1)) {
     const std::uint64_t sequence = is_wide ? FirstRevisionAfter(setup_.applier.state()) - 1 : 0;
-    const auto command = std::make_shared<const std::string>(
-        etcd::Encode(etcd::Revoke{.lease = lease, .has_expired = true, .expired_at = sequence}));
     ++revocations_in_flight_;
-    setup_.proposals.Add(
-        {.kind = Command::Kind::kEtcd, .operations = *command},
-        NewWaiter([this, command](const CommandReply&) { --revocations_in_flight_; }));
+    Propose(etcd::Revoke{.lease = lease, .has_expired = true, .expired_at = sequence},
+            [this](const CommandReply&) { --revocations_in_flight_; });
   }
+}
+
+void LeaseKeeper::Propose(const etcd::Command& command, CommandCallback then) {
+  const auto bytes = std::make_shared<const std::string>(etcd::Encode(command));
+  setup_.proposals.Add(
+      {.kind = Command::Kind::kEtcd, .operations = *bytes},
+      NewWaiter([bytes, then = std::move(then)](const CommandReply& reply) { then(reply); }));
 }
 
 }  // namespace firn

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The leader's duties for etcd's leases: it counts their time, answers renewals, and proposes the
-// revocation of those that expire. The deadlines are in the state machine's etcd::Lessor.
+// The leader's duties for etcd's leases: it counts their time, answers renewals, and proposes their
+// ages and revocations. The deadlines are in the state machine's etcd::Lessor.
 //
 // Runs on the driver's thread.
 #pragma once
@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <span>
 
 #include "base/clock.h"
@@ -37,8 +38,8 @@ class LeaseKeeper {
   LeaseKeeper(const LeaseKeeper&) = delete;
   LeaseKeeper& operator=(const LeaseKeeper&) = delete;
 
-  // Gives every lease its full time, because renewals went to the previous leader.
-  void BeginToLead();
+  // The leases' time starts once all entries before `term_start` are applied.
+  void BeginToLead(LogIndex term_start) { awaited_ = Previous(term_start); }
   // Counts the time since the last call. Call at each tick.
   void AdvanceClock();
   // Call for each applied entry, before its commands are answered.
@@ -48,15 +49,22 @@ class LeaseKeeper {
 
   // Renews a lease or reports its time. kUnknown if this node loses the leadership first.
   void Answer(const etcd::AskLease& question, CommandWaiter& waiter);
-  // Only for a leader that can log and apply the revocations.
-  void RevokeExpired();
+  // Only for a leader that can apply entries.
+  void Turn(bool is_disk_full);
 
  private:
+  // Returns whether the lessor has this term's deadlines.
+  bool TakeOver();
+  void LogRenewal(std::uint64_t lease, CommandWaiter& waiter);
+  void RevokeExpired();
+  void Propose(const etcd::Command& command, CommandCallback then);
   etcd::Lessor& lessor() const { return setup_.machine->lessor(); }
 
   const Setup setup_;
   std::chrono::nanoseconds counted_to_ = setup_.clock.Now();
+  std::optional<LogIndex> awaited_;  // Until TakeOver succeeds.
   bool is_paused_ = false;
+  bool is_disk_full_ = false;
   std::size_t revocations_in_flight_ = 0;
 };
 

@@ -50,6 +50,7 @@ struct RowNames {
     }
   }
   void operator()(const etcd::Revoke& revoke) { Add(etcd::LeaseRowName(revoke.lease)); }
+  void operator()(const etcd::Renew& renew) { Add(etcd::LeaseRowName(renew.lease)); }
   void operator()(const auto&) const {}
 
   std::vector<std::string> names;

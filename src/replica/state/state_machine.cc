@@ -62,6 +62,8 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
   }
   FIRN_TRY_ASSIGN(state.etcd.alarms,
                   etcd::ReadAlarms(HistoricalReader(engine, engine->TakeSnapshot())));
+  FIRN_TRY_ASSIGN(std::vector<etcd::LeaseAge> ages,
+                  etcd::ReadLeaseAges(HistoricalReader(engine, engine->TakeSnapshot())));
   FIRN_TRY_ASSIGN(SessionTable sessions, SessionTable::Load(*engine));
   FIRN_TRY_ASSIGN(const TracedRead level, engine->Get(kClusterLevelKey, {}));
   std::unique_ptr<StateMachine> machine(
@@ -70,9 +72,10 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
   const auto rows = OpenRows(machine->engine(), etcd::LeaseRows());
   for (; rows->valid(); rows->Next()) {
     FIRN_TRY_ASSIGN(const std::uint64_t seconds, etcd::DecodeLeaseRow(rows->value()));
-    machine->lessor_.Grant(etcd::LeaseOfRow(rows->name()), seconds);
+    machine->lessor_.Grant(etcd::LeaseOfRow(rows->name()), seconds, rows->sequence());
   }
   FIRN_TRY(rows->status());
+  machine->lessor_.SetAges(std::move(ages));
   machine->engine().for_replica().NoteHistoryTrimmed(RetentionOf(machine->state()));
   return machine;
 }
@@ -215,15 +218,8 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
   if (timings_ != nullptr) {
     timings_->etcd.NoteCommand(request.command, result);
   }
-  const auto* revoke = std::get_if<etcd::Revoke>(&request.command);
-  const auto* grant = std::get_if<etcd::Grant>(&request.command);
-  using enum etcd::LeaseChange::Kind;
-  if (grant != nullptr && result.error == etcd::TxnError::kNone) {
-    group.lease_changes.push_back({kGrant, grant->lease, grant->seconds});
-  } else if (revoke != nullptr && result.error == etcd::TxnError::kNone) {
-    group.lease_changes.push_back({kRevoke, revoke->lease});
-  } else if (revoke != nullptr && result.error == etcd::TxnError::kTooManyKeys) {
-    group.lease_changes.push_back({kPartialRevoke, revoke->lease});
+  if (auto change = etcd::LeaseChangeOf(request.command, result.error, group.LastRevision())) {
+    group.lease_changes.push_back(*std::move(change));
   }
   if (before == etcd::StoreState{.alarms = before.alarms}) {
     engine_->for_replica().SetRetention(RetentionOf(state_));

@@ -97,7 +97,7 @@ struct GroupHeader {
 // The cluster level is the feature level that all members support. It is stored in a row (0 if
 // absent), written once every member reports support. From then on the log may use that level's
 // features (docs/format/replica-state.md, "Cluster level").
-inline constexpr std::uint64_t kClusterLevel = 3;  // The highest that this release supports.
+inline constexpr std::uint64_t kClusterLevel = 4;  // The highest that this release supports.
 inline constexpr std::uint64_t kLevelOfAuthors = 1;
 inline constexpr std::uint64_t kLevelOfWideGroups = 1;
 inline constexpr std::uint64_t kLevelOfJointChanges = 1;
@@ -105,6 +105,7 @@ inline constexpr std::uint64_t kLevelOfPings = 1;
 inline constexpr std::uint64_t kLevelOfPeerUrls = 1;
 inline constexpr std::uint64_t kLevelOfBlobFiles = ClusterLevelOf(FormatLevel::kBlobFiles);
 inline constexpr std::uint64_t kLevelOfRangeDeletes = 3;
+inline constexpr std::uint64_t kLevelOfLeaseAges = 4;
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"
     "l";

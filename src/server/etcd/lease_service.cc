@@ -200,7 +200,7 @@ void AnswerLeaseLeases(EtcdLeaseService& service, CallContext& call,
                        etcdserverpb::LeaseLeasesResponse& response) {
   service.node.ReadAndEnd(
       call, *response.mutable_header(), [&service, &response]() -> rpc::RpcStatus {
-        std::vector<std::pair<std::uint64_t, std::uint64_t>> leases;  // Sorted into grant order.
+        std::vector<std::pair<std::uint64_t, std::uint64_t>> leases;  // Sorted by their rows' age.
         const auto rows = OpenRows(*service.replica.engine(), etcd::LeaseRows());
         for (; rows->valid(); rows->Next()) {
           leases.emplace_back(rows->sequence(), etcd::LeaseOfRow(rows->name()));

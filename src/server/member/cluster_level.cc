@@ -31,13 +31,17 @@ void LogNewFeatures(std::uint64_t level_before, std::uint64_t level) {
   if (is_new(kLevelOfRangeDeletes)) {
     net::Log(net::LogLevel::kInfo, "every member supports DeleteRange");
   }
+  if (is_new(kLevelOfLeaseAges)) {
+    net::Log(net::LogLevel::kInfo, "every member supports leases that age across leaders");
+  }
 }
 
 void LogObstacle(std::uint64_t level, const ClusterLevel::Obstacle& obstacle) {
   const std::string consequence =
       level < kLevelOfAuthors ? "writes do not record their user, and large deletes are rejected"
-      : level < kLevelOfBlobFiles ? "large values are not stored in blob files"
-                                  : "DeleteRange is refused";
+      : level < kLevelOfBlobFiles    ? "large values are not stored in blob files"
+      : level < kLevelOfRangeDeletes ? "DeleteRange is refused"
+                                     : "each new leader restarts all leases";
   net::Log(net::LogLevel::kInfo, "cannot raise the cluster level: " + consequence,
            {{"why", obstacle.member.empty() ? "timed out waiting for a leader" : obstacle.member},
             {"advice", "upgrade every member, and start or remove those that are down"}});
