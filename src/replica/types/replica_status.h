@@ -49,6 +49,7 @@ struct ReplicaStatus {
   std::string doubt;         // The node may have lost entries or its vote, and awaits a leader.
   bool is_stale = false;     // See Driver.
   bool is_apply_stuck = false;
+  bool is_unfit = false;
   StoreRepairs store_repairs{};
 };
 
