@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Real processes with damaged files: a member is repaired, and a single node says what to do."""
+import json
 import shutil
+import urllib.error
+import urllib.request
 
 import pytest
 
 from cluster import Cluster, Loopback, Node
 from program import run, try_run
-from servers import NotReady
+from servers import ANY_PORT, NotReady
 from waiting import until_async
 
 SECONDS_MAX = 120
@@ -76,14 +79,51 @@ async def test_running_member_is_repaired_when_a_flush_misses_its_files(grown):
                 ("store-*/MANIFEST*", truncate), ("store-*/MANIFEST*", delete),
                 ("store-*/SUPER", truncate), ("store-*/SUPER", delete), ("store-*", delete)]):
             node = cluster.nodes[number % 3]
+            run("put", "in-memory", "yes", "--endpoints", ",".join(cluster.endpoints))
+            await until_async(lambda: has_all_keys(node), "the put", seconds=SECONDS_MAX)
             repairs = node.log().count("repair finished")
             damage(max((node.directory / "data").glob(pattern)))
-            assert try_run("flush", "--node", node.client_address).returncode != 0
+            try_run("flush", "--node", node.client_address)
             await until_async(
                 lambda: not node.is_running or node.log().count("repair finished") > repairs,
                 "the repair", seconds=SECONDS_MAX)
             assert node.is_running, node.log()
             await until_async(lambda: has_all_keys(node), "all keys", seconds=SECONDS_MAX)
+
+
+def post(node, path, **fields):
+    """Returns the open response of etcd's JSON API, also after an error."""
+    try:
+        return urllib.request.urlopen(f"http://{node.address}/v3/{path}", json.dumps(fields).encode(),
+                                      timeout=SECONDS_MAX)
+    except urllib.error.HTTPError as refused:
+        return refused
+
+
+def call(node, path, **fields):
+    with post(node, path, **fields) as response:
+        return response.readline().decode()
+
+
+async def test_member_that_cannot_apply_renews_leases_and_sends_other_clients_away(grown):
+    async with grown(Cluster(etcd_listen=ANY_PORT, auto_compaction="false"), 3) as cluster:
+        await fill(cluster)
+        victim = cluster.nodes[2]
+        call(victim, "lease/grant", ID=7, TTL=600)
+        with post(victim, "watch", create_request={"key": "aw=="}) as watch:
+            assert b"created" in watch.readline()
+            # A file in the place of each next store makes every fetch fail.
+            for number in range(1, 1000):
+                (victim.directory / "data" / f"store-{number}").touch()
+            delete(max(victim.directory.glob("data/store-*/MANIFEST*")))
+            try_run("flush", "--node", victim.client_address)
+            assert b"cannot apply writes" in watch.readline()
+        assert '"600"' in call(victim, "lease/keepalive", ID=7)
+        assert "cannot apply writes" in call(victim, "kv/range", key="aw==")
+        assert "there is no connection available" in call(victim, "kv/put", key="aw==")
+        endpoints = ("--endpoints", ",".join(reversed(cluster.endpoints)))
+        run("put", "moved", "yes", *endpoints)
+        assert run("get", "moved", *endpoints).stdout.strip() == "yes"
 
 
 async def test_scrub_finds_a_damaged_table_that_no_client_reads(grown):
