@@ -172,6 +172,9 @@ void EtcdApi::Poll(bool serves) {
   setup_.services.passwords().Poll();
   // The watchers of a stale member would hear nothing, just as without a leader.
   setup_.services.open_streams().NoteLeader(status.raft.leader != NodeId{} && !status.is_stale);
+  if (status.is_unfit) {
+    setup_.services.open_streams().EndWaiting(kErrUnfit);
+  }
   CompactWhenDue();
   setup_.services.kv().SplitKeyCounts();
   if (serves && !is_published() && !publication_->is_pending.exchange(true)) {

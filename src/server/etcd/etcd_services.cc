@@ -100,7 +100,10 @@ bool EtcdServices::AdmitStream(const IncomingCall& call, const std::shared_ptr<O
     outbox->End(kErrNoLeader);
     return false;
   }
-  open_streams_.Add(outbox, needs_leader);
+  const std::string_view path = call.method().row.path;
+  const bool awaits_writes = path.starts_with("/etcdserverpb.Watch/") ||
+                             path.starts_with("/v3lockpb.") || path.starts_with("/v3electionpb.");
+  open_streams_.Add(outbox, needs_leader, awaits_writes);
   return true;
 }
 

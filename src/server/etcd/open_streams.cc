@@ -20,13 +20,15 @@ constexpr std::size_t kSweptMin = 64;
 }  // namespace
 
 // Sweeps out finished streams whenever the list has doubled.
-void OpenStreams::Add(const std::shared_ptr<Outbox>& stream, bool needs_leader) {
+void OpenStreams::Add(const std::shared_ptr<Outbox>& stream, bool needs_leader,
+                      bool awaits_writes) {
   MutexLock lock(mutex_);
   if (streams_.size() >= std::max(kSweptMin, 2 * swept_)) {
     std::erase_if(streams_, [](const Stream& each) { return each.outbox.expired(); });
     swept_ = streams_.size();
   }
-  streams_.push_back({.outbox = stream, .needs_leader = needs_leader});
+  streams_.push_back(
+      {.outbox = stream, .needs_leader = needs_leader, .awaits_writes = awaits_writes});
 }
 
 void OpenStreams::EndAll(const rpc::RpcStatus& status) {
@@ -43,7 +45,6 @@ void OpenStreams::EndAll(const rpc::RpcStatus& status) {
 }
 
 void OpenStreams::NoteLeader(bool has_leader) {
-  std::vector<std::weak_ptr<Outbox>> ended;
   {
     MutexLock lock(mutex_);
     if (has_leader) {
@@ -55,16 +56,24 @@ void OpenStreams::NoteLeader(bool has_leader) {
     if (clock_.Now() - *leaderless_since_ < kLeaderlessTimeout) {
       return;
     }
-    std::erase_if(streams_, [&ended](const Stream& stream) {
-      if (stream.needs_leader) {
+  }
+  EndWhere(&Stream::needs_leader, kErrNoLeader);
+}
+
+void OpenStreams::EndWhere(bool Stream::* flag, const rpc::RpcStatus& status) {
+  std::vector<std::weak_ptr<Outbox>> ended;
+  {
+    MutexLock lock(mutex_);
+    std::erase_if(streams_, [&ended, flag](const Stream& stream) {
+      if (stream.*flag) {
         ended.push_back(stream.outbox);
       }
-      return stream.needs_leader;
+      return stream.*flag;
     });
   }
   for (const std::weak_ptr<Outbox>& stream : ended) {
     if (const std::shared_ptr<Outbox> outbox = stream.lock()) {
-      outbox->End(kErrNoLeader);
+      outbox->End(status);
     }
   }
 }

@@ -20,7 +20,12 @@ class OpenStreams {
  public:
   explicit OpenStreams(const Clock& clock) : clock_(clock) {}
 
-  void Add(const std::shared_ptr<Outbox>& stream, bool needs_leader) FIRN_EXCLUDES(mutex_);
+  void Add(const std::shared_ptr<Outbox>& stream, bool needs_leader, bool awaits_writes)
+      FIRN_EXCLUDES(mutex_);
+  // Ends the streams that wait for this member to apply writes, such as watches.
+  void EndWaiting(const rpc::RpcStatus& status) FIRN_EXCLUDES(mutex_) {
+    EndWhere(&Stream::awaits_writes, status);
+  }
   void EndAll(const rpc::RpcStatus& status) FIRN_EXCLUDES(mutex_);
   // False until the first leader is known. Until then, new streams may wait for one.
   bool has_had_leader() const FIRN_EXCLUDES(mutex_) {
@@ -34,7 +39,10 @@ class OpenStreams {
   struct Stream {
     std::weak_ptr<Outbox> outbox;
     bool needs_leader = false;
+    bool awaits_writes = false;
   };
+
+  void EndWhere(bool Stream::* flag, const rpc::RpcStatus& status) FIRN_EXCLUDES(mutex_);
 
   const Clock& clock_;
   mutable Mutex mutex_;
