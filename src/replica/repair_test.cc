@@ -178,7 +178,9 @@ TEST_F(RepairTest, TheClusterStartsAfterAPowerLossTearsEveryLog) {
   client.Put(a_, "torn", std::string(9'000, 'x'));
   ASSERT_TRUE(cluster_.StepUntil([&] { return !a_.is_up() && !b_.is_up() && !c_.is_up(); }));
   for (TestReplica* node : {&a_, &b_, &c_}) {
-    node->SetDisk(node->disk().CloneAfterPowerLoss(random_, 95));
+    const std::string path = FilesOf(*node, ".wal").back();
+    std::string content = ContentOf(*node, path);
+    node->disk().SetContent(path, content.replace(8'192, 512, 512, '\0'));
     node->Start();
     ASSERT_EQ(node->driver().raft().loss().kind, PossibleLoss::Kind::kTail);
   }
@@ -213,6 +215,24 @@ TEST_F(RepairTest, AFollowerThatCannotApplyKeepsRunningAndReplacesItsStore) {
   EXPECT_EQ(b_.driver().store_repairs().count, 1u);
   EXPECT_TRUE(
       Mentions(b_.driver().store_repairs().last_damage, table.substr(table.rfind('/') + 1)));
+}
+
+TEST_F(RepairTest, AStoreThatLosesItsManifestIsReplacedAndSkipsNoEntry) {
+  Put("key", "value");
+  cluster_.Steps(20);
+  b_.apply_idle = 100;
+  Put("precious", kPrecious);
+  cluster_.Steps(20);  // The entry is on the apply lane when the store fails.
+  const LogIndex applied = b_.driver().applied();
+  b_.files().Plant(
+      {.kind = OperationKind::kWrite, .name_part = "MANIFEST", .code = ErrorCode::kNotFound});
+  ASSERT_FALSE(b_.machine().engine().Flush());
+  b_.apply_idle = 0;
+  cluster_.Steps(5);
+  EXPECT_TRUE(b_.driver().is_apply_stuck());
+  EXPECT_EQ(b_.driver().applied(), applied);
+  ExpectHealed();
+  EXPECT_EQ(b_.driver().store_repairs().count, 1u);
 }
 
 TEST_F(RepairTest, ALeaderFindsItsDamageWhenAFollowerRejectsItsSnapshot) {

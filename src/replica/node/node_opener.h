@@ -4,6 +4,7 @@
 //   IDENTITY  is restored from its copy in VOTE.
 //   VOTE      is replaced. The node votes again once all other voters have confirmed the term.
 //   the log   ends where the damage begins. The node is in doubt until a leader has refilled it.
+//             An interrupted write is no damage, and is dropped.
 //   the store is left as it is, with the log. The node starts blank, and gets a snapshot.
 //
 // The doubt is durable before anything is dropped. A node without other voters cannot be
@@ -19,7 +20,7 @@ namespace firn {
 // process has it open. kUnsupported for process durability without a boot id.
 Result<NodeParts> OpenNode(const NodeSetup& setup);
 
-// Replaces `parts.log`, in which the running node has found damage, by its readable part. Flushes
+// Replaces `parts.log`, in which the running node has found damage, by its readable part. Flush
 // first, so that only entries that are not applied can be lost. Nothing else may use the log or the
 // vote file meanwhile. Errors are fatal.
 Result<void> ReopenLog(const NodeSetup& setup, NodeParts& parts);
