@@ -229,6 +229,10 @@ Answer CheckHello(const Hello& hello, const Identity& self, const std::string& k
 }
 
 std::optional<Refused> Check(const Answer& answer, const Hello& hello) {
+  if (answer.refused && answer.refused->why == HandshakeError::kOtherCluster &&
+      answer.cluster == 0) {
+    return Refused{HandshakeError::kUnreachable, "it is not in a cluster yet"};
+  }
   if (answer.refused) {
     return answer.refused;
   }

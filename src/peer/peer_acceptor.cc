@@ -262,7 +262,10 @@ void PeerAcceptor::Close() {
 // Anyone can trigger refusals, so log only the 1st, 2nd, 4th, ... of each kind.
 void PeerAcceptor::Report(HandshakeError why, const std::string& text) {
   const std::uint64_t count = core_.stats.Snapshot().Incoming(why);
-  if (std::has_single_bit(count) && !is_closed_) {
+  // A founder dials the nodes that wait for it.
+  const bool is_expected =
+      why == HandshakeError::kOtherCluster && core_.config.identity.cluster == 0;
+  if (std::has_single_bit(count) && !is_closed_ && !is_expected) {
     core_.Log("connection from " + text + " (" + std::string(Name(why)) + ", " +
                   std::to_string(count) + " so far)",
               NeedsOperator(why));

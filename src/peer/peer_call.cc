@@ -13,13 +13,15 @@ namespace firn {
 
 namespace {
 
+constexpr std::chrono::milliseconds kCancelCheckInterval{50};
+
 class OutgoingCall final : public PeerStream {
  public:
   OutgoingCall(TransportCore& core, std::string address)
       : PeerStream(core, PeerSocket(core.io), true), address_(std::move(address)) {}
 
-  Result<std::string> Run(const std::string& request, std::chrono::milliseconds timeout) {
-    SetTimer(timeout, [this] { Refuse(HandshakeError::kTimeout, "no reply in time"); });
+  Result<std::string> Run(const std::string& request, CallLimit limit) {
+    SetTimer(limit.timeout, [this] { Refuse(HandshakeError::kTimeout, "no reply in time"); });
     Connect(address_, [this, &request] {
       if (!CertificateNames({}, address_)) {
         return Refuse(HandshakeError::kCertificate, "its certificate does not name that host");
@@ -27,7 +29,12 @@ class OutgoingCall final : public PeerStream {
       WriteHandshake(EncodeCall(request),
                      HandshakeStep("send request", [this](std::size_t) { ReadReply(); }));
     });
-    core_.io.run();
+    while (!core_.io.stopped()) {
+      if (limit.is_cancelled != nullptr && *limit.is_cancelled && !is_closed_) {
+        Refuse(HandshakeError::kUnreachable, "this node is stopping");
+      }
+      core_.io.run_for(kCancelCheckInterval);
+    }
     return reply_;
   }
 
@@ -57,11 +64,11 @@ class OutgoingCall final : public PeerStream {
 }  // namespace
 
 Result<std::string> CallPeer(const std::string& address, const net::TlsFiles& tls,
-                             const std::string& request, std::chrono::milliseconds timeout) {
+                             const std::string& request, CallLimit limit) {
   try {
     TransportCore core{PeerTransportConfig()};
     FIRN_TRY_ASSIGN(core.tls, LoadPeerTls(tls, {}, ""));
-    return std::make_shared<OutgoingCall>(core, address)->Run(request, timeout);
+    return std::make_shared<OutgoingCall>(core, address)->Run(request, limit);
   } catch (const std::exception& error) {  // Asio throws if it cannot get a file descriptor.
     return Error{ErrorCode::kIo, address + ": " + error.what()};
   }

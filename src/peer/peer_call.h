@@ -3,6 +3,7 @@
 // A single request to a peer port, for nodes that are not yet members (docs/protocol/peer.md).
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <string>
@@ -23,8 +24,13 @@ struct PeerCall {
   std::function<void(const std::string&)> reply;
 };
 
+struct CallLimit {
+  std::chrono::milliseconds timeout;
+  const std::atomic<bool>* is_cancelled = nullptr;  // Ends the call early once it is set.
+};
+
 // Sends a request to the peer port at `address` and blocks for the reply. kIo if there is none.
 Result<std::string> CallPeer(const std::string& address, const net::TlsFiles& tls,
-                             const std::string& request, std::chrono::milliseconds timeout);
+                             const std::string& request, CallLimit limit);
 
 }  // namespace firn

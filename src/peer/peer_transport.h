@@ -29,20 +29,10 @@
 #include "peer/peer_statistics.h"
 #include "raft/types.h"
 #include "replica/types/identity.h"
+#include "replica/types/member_reach.h"
 #include "replica/types/peer_message.h"
 
 namespace firn {
-
-// Whether and where the transport can reach a peer.
-struct PeerReach {
-  // The peer has a verified, open connection to this node.
-  bool has_incoming = false;
-  std::string advertised;  // The address in its hello.
-  std::string address;     // The address of the open outgoing connection, if any.
-  bool has_tls = false;    // That connection uses TLS.
-
-  bool is_connected() const { return has_incoming || !address.empty(); }
-};
 
 struct PeerTransportConfig {
   std::string listen = "127.0.0.1:0";  // A list for BoundEndpoints. A URL's scheme decides on TLS.

@@ -298,11 +298,14 @@ TEST(PeerTransport, AnswersCallsAndDropsMalformedOnes) {
                       return call.request != "malformed";
                     }});
   const auto ask = [&](const std::string& request) {
-    return CallPeer(transport->address(), {}, request, std::chrono::minutes(1));
+    return CallPeer(transport->address(), {}, request, {std::chrono::minutes(1)});
   };
   EXPECT_FALSE(ask("malformed"));
   EXPECT_FALSE(ask(std::string(std::size_t{1} << 20, 'x')));
-  EXPECT_FALSE(CallPeer(transport->address(), {}, "ignore", std::chrono::milliseconds(1)));
+  EXPECT_FALSE(CallPeer(transport->address(), {}, "ignore", {std::chrono::milliseconds(1)}));
+  const std::atomic<bool> is_cancelled = true;
+  EXPECT_FALSE(
+      CallPeer(transport->address(), {}, "ignore", {std::chrono::hours(1), &is_cancelled}));
   EXPECT_EQ(ask("hello").value(), "hello!");
 }
 
