@@ -23,6 +23,7 @@
 #include "cluster/takeover/bolt_file.h"
 #include "cluster/takeover/etcd_directory.h"
 #include "cluster/takeover/member_folder.h"
+#include "cluster/takeover/origin_file.h"
 #include "env/posix_file_system.h"
 #include "net/log.h"
 #include "replica/log/unsynced_marker.h"
@@ -58,6 +59,7 @@ class DataDirectory {
   Result<void> FinishReplacement();
   Result<void> PrepareNewNode();
   Result<void> CheckEtcdHasNotRun() const;
+  void RepairOrigin(cluster::Origin origin) const;
   Result<void> ForceNewCluster();
 
   const EtcdDataFlags& flags_;
@@ -139,7 +141,7 @@ Result<void> DataDirectory::PrepareNewNode() {
   if (!PathExists(node_)) {
     FIRN_TRY(PosixFileSystem()->CreateDirectory(node_));
   }
-  for (const std::string_view name : {kOriginFileName, kForcedFileName}) {
+  for (const std::string_view name : {kOriginFileName, kOriginCopyFileName, kForcedFileName}) {
     FIRN_TRY(cluster::RemoveTree(JoinPath(node_, name)));
     FIRN_TRY(cluster::RemoveTree(JoinPath(node_, name) + ".new"));
   }
@@ -155,19 +157,45 @@ Result<void> DataDirectory::CheckEtcdHasNotRun() const {
   if (!fingerprint && fingerprint.error().code != ErrorCode::kCorruption) {
     return fingerprint.error();
   }
-  const std::optional<cluster::Origin> origin = cluster::ReadOrigin(config_.data);
-  if (origin && fingerprint && origin->fingerprint == *fingerprint) {
+  const std::string discard = "move " + member_ + "/snap and " + member_ + "/wal away";
+  const Result<cluster::Origin> origin = cluster::ReadOrigin(*PosixFileSystem(), config_.data);
+  if (origin && !fingerprint) {  // Neither etcd nor a takeover could use this database.
+    net::Log(net::LogLevel::kWarning, "etcd's former database is damaged",
+             {{"why", fingerprint.error().context},
+              {"advice", "Firn does not need it: check the disk, and " + discard}});
     return {};
   }
+  if (origin && origin->fingerprint == *fingerprint) {
+    RepairOrigin(*origin);
+    return {};
+  }
+  const std::string path = JoinPath(config_.data, kOriginFileName);
+  std::string what;
+  if (origin) {
+    what = database_ + " has changed since Firn started here: etcd has run, a snapshot was " +
+           "restored, or that file" + (origin->has_checksum ? "" : " or " + path) + " is damaged";
+  } else {
+    what = (origin.error().code == ErrorCode::kNotFound ? path + " is missing"
+                                                        : origin.error().context) +
+           ", so Firn cannot tell whether " + database_ +
+           " has changed since Firn started here, as it does if etcd has run or a snapshot was "
+           "restored";
+  }
   const std::string own = config_.data == top_ ? "all but `member` in " + top_ : node_;
-  return Error{
-      ErrorCode::kConflict,
-      database_ +
-          " has changed since Firn started here: etcd has run, or a snapshot was "
-          "restored, and each copy may have writes that the other lacks. To keep etcd's data, "
-          "move " +
-          own + " away on every member. To keep Firn's, move " + member_ + "/snap and " + member_ +
-          "/wal away"};
+  return Error{ErrorCode::kConflict,
+               what + ". To keep Firn's data, " + discard +
+                   " on this member. To keep etcd's instead, and lose every write that Firn has "
+                   "taken, move " +
+                   own + " away on every member"};
+}
+
+// A failure, as on a full disk, leaves it to the next start.
+void DataDirectory::RepairOrigin(cluster::Origin origin) const {
+  const bool had_checksum = std::exchange(origin.has_checksum, true);
+  if (cluster::WriteOrigin(config_.data, origin).value_or(false) && had_checksum) {
+    net::Log(net::LogLevel::kWarning, "repaired a damaged or missing file: check the disk",
+             {{"what", JoinPath(config_.data, kOriginFileName) + " or its copy"}});
+  }
 }
 
 // A flag that stays in the unit file must not drop the members that were added since.
@@ -190,7 +218,7 @@ Result<void> DataDirectory::ForceNewCluster() {
                          (recovery->damage().empty() ? "" : "; " + recovery->damage())}});
   FIRN_TRY(recovery->Finish());
   recovery.reset();
-  if (const std::optional<cluster::Origin> origin = cluster::ReadOrigin(config_.data)) {
+  if (const auto origin = cluster::ReadOrigin(*PosixFileSystem(), config_.data)) {
     FIRN_TRY(cluster::WriteOrigin(draft.directory, *origin));
   }
   FIRN_TRY(ReplaceFile(JoinPath(draft.directory, kForcedFileName), ""));

@@ -4,12 +4,10 @@
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
-#include <sstream>
 #include <system_error>
 
+#include "env/file_system.h"
 #include "env/posix_descriptor.h"
-#include "env/posix_file_system.h"
-#include "replica/node/node_directory.h"
 
 namespace firn::cluster {
 
@@ -47,25 +45,6 @@ Result<void> RenameTree(const std::string& from, const std::string& to) {
     return posix::SystemError("rename to", to, errno);
   }
   return posix::SyncDirectoryAt(posix::ParentOf(to));
-}
-
-std::optional<Origin> ReadOrigin(const std::string& node_directory) {
-  const auto text = ReadWholeFile(*PosixFileSystem(), JoinPath(node_directory, kOriginFileName));
-  std::istringstream words(text ? *text : "");
-  Origin origin;
-  EtcdPosition& founder = origin.founder;
-  std::string name;
-  words >> name >> origin.fingerprint >> name >> std::hex >> founder.cluster >> std::dec >> name >>
-      founder.applied >> name >> founder.revision;
-  return words ? std::optional(origin) : std::nullopt;
-}
-
-Result<void> WriteOrigin(const std::string& node_directory, const Origin& origin) {
-  const EtcdPosition& founder = origin.founder;
-  return ReplaceFile(JoinPath(node_directory, kOriginFileName),
-                     "database " + origin.fingerprint + "\ncluster " + FormatId(founder.cluster) +
-                         "\napplied " + std::to_string(founder.applied) + "\nrevision " +
-                         std::to_string(founder.revision) + "\n");
 }
 
 }  // namespace firn::cluster

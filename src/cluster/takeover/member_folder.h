@@ -9,10 +9,8 @@
 //   member/firn.new           a complete node that replaces the current one
 #pragma once
 
-#include <optional>
 #include <string>
 
-#include "cluster/takeover/takeover_rules.h"
 #include "firn/result.h"
 
 namespace firn::cluster {
@@ -27,14 +25,5 @@ std::string FolderToDiscard(const std::string& node_directory);
 // These are durable once they return. A missing tree counts as removed.
 Result<void> RemoveTree(const std::string& path);
 Result<void> RenameTree(const std::string& from, const std::string& to);
-
-// The file ORIGIN of a node that has taken etcd's data over (docs/format/raft-log.md).
-struct Origin {
-  std::string fingerprint;  // Of etcd's database in this member's folder.
-  EtcdPosition founder;     // The data that the cluster began with.
-};
-// Returns nullopt if the file is missing or unreadable.
-std::optional<Origin> ReadOrigin(const std::string& node_directory);
-Result<void> WriteOrigin(const std::string& node_directory, const Origin& origin);
 
 }  // namespace firn::cluster

@@ -57,8 +57,8 @@ std::optional<std::uint64_t> StoreNumber(std::string_view name) {
 }
 
 bool IsKeptByCreateNode(std::string_view name) {
-  return name == kJoinFileName || name == kOriginFileName || name == kForcedFileName ||
-         IsIgnoredEntry(name);
+  return name == kJoinFileName || name == kOriginFileName || name == kOriginCopyFileName ||
+         name == kForcedFileName || IsIgnoredEntry(name);
 }
 
 bool IsStoreOrCheckpoint(std::string_view name) {
@@ -258,11 +258,14 @@ Result<void> ApplyOffline(StateMachine& machine, const etcd::Command& command) {
   if (result.error == etcd::TxnError::kNone) {
     return {};
   }
-  return Error{ErrorCode::kConflict, result.error == etcd::TxnError::kTooManyKeys
-                                         ? "a revision is too large to copy"
-                                         : "etcd's data is inconsistent (refusal " +
-                                               std::to_string(static_cast<int>(result.error)) +
-                                               ")"};
+  if (result.error == etcd::TxnError::kTooManyKeys) {
+    return Error{ErrorCode::kConflict, "a revision is too large to copy"};
+  }
+  return Error{
+      ErrorCode::kCorruption,
+      result.error == etcd::TxnError::kRevisionExists
+          ? "etcd's data is damaged: a revision is repeated or out of order"
+          : "etcd's data is damaged: its keys, leases, users or roles contradict each other"};
 }
 
 // A store that never served etcd's API stays at revision 1, so that it still accepts an import.

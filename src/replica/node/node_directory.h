@@ -34,12 +34,13 @@ inline constexpr std::string_view kCheckpointPrefix = "checkpoint-";
 // These may exist before the node is created, and are left untouched.
 inline constexpr std::string_view kJoinFileName = "JOIN";
 inline constexpr std::string_view kOriginFileName = "ORIGIN";
+inline constexpr std::string_view kOriginCopyFileName = "ORIGIN.copy";
 inline constexpr std::string_view kForcedFileName = "FORCED";
 // Marks a directory whose data was deliberately taken from another cluster (recovery.h).
 inline constexpr std::string_view kRecoveredFileName = "RECOVERED";
 inline constexpr std::uint64_t kFirstStore = 1;
 
-// Creates the directory of a new node: either a cluster's first, as its only member, or a joining
+// Creates the directory of a new node: either a cluster's founder, with its members, or a joining
 // one, with no membership and index 0. Removes leftovers of an interrupted attempt. kAlreadyExists
 // if the directory holds a node or unrelated files; kIo, kNoSpace.
 //
@@ -49,8 +50,8 @@ using FillStore = std::function<Result<void>(StateMachine&)>;
 Result<void> CreateNode(const NodeSetup& setup, const Identity& identity,
                         const ReplicaState& initial, const FillStore& fill = nullptr);
 
-// Applies a command as the next entry of a store that no replica is using. kConflict if the store
-// refuses it.
+// Applies a command as the next entry of a store that no replica is using. kConflict if it is too
+// large, and kCorruption if it contradicts the store.
 Result<void> ApplyOffline(StateMachine& machine, const etcd::Command& command);
 // Skips the etcd revisions that a lost cluster may have issued, and marks the history as compacted.
 Result<void> BumpEtcdRevision(StateMachine& machine, const Clock& clock);
