@@ -4,9 +4,8 @@
 #include <optional>
 #include <string_view>
 
-#include "base/check.h"
-#include "cluster/join_file.h"
-#include "cluster/name_value_lines.h"
+#include "cluster/membership/join_file.h"
+#include "cluster/membership/name_value_lines.h"
 #include "env/posix_file_system.h"
 
 namespace firn::cluster {
@@ -22,8 +21,9 @@ Result<ServerAddresses> FormerAddresses(const std::string& directory) {
   auto values = ParseNameValueLines(text ? *text : "");
   ServerAddresses former{values["client"], values["peer"], values["http"], values["etcd"]};
   if (former.client.empty()) {
-    FIRN_TRY_ASSIGN(const std::optional<JoinAttempt> attempt, ReadJoinFile(directory));
-    if (attempt) {
+    // MembershipRunner::Open reports a damaged file, if the node needs it.
+    if (const auto attempt =
+            ReadJoinFile(*PosixFileSystem(), directory).value_or(std::optional<JoinAttempt>())) {
       former.client = attempt->client_address;
       former.peer = attempt->peer_address;
     }

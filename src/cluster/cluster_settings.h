@@ -35,6 +35,12 @@ struct ClusterSettings {
   // How the user writes these two settings, for messages.
   std::string discovery_srv_spelling;
   std::string peer_advertise_spelling;
+  bool learner = false;
+
+  // Whether the node reaches the others through their peer ports alone.
+  bool uses_peer_urls() const {
+    return !(initial_cluster.empty() && discovery_srv.empty()) && join.empty();
+  }
 };
 
 }  // namespace firn::cluster

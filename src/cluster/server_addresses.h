@@ -19,9 +19,4 @@ std::string WithFormerPort(const std::string& address, const std::string& bound)
 // Returns `advertised` if set, otherwise `bound`.
 std::string AdvertisedOr(const std::string& advertised, const std::string& bound);
 
-struct AdvertisedAddresses {
-  std::string client;
-  std::string peer;
-};
-
 }  // namespace firn::cluster

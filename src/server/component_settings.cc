@@ -66,7 +66,8 @@ cluster::ClusterSettings ClusterSettingsOf(const Config& config) {
           .acts_as_etcd = config.acts_as_etcd,
           .etcd_directory = config.etcd_directory,
           .discovery_srv_spelling = config.NameOf("discovery-srv"),
-          .peer_advertise_spelling = config.NameOf("peer-advertise")};
+          .peer_advertise_spelling = config.NameOf("peer-advertise"),
+          .learner = config.learner};
 }
 
 PeerTransportConfig PeerConfigOf(const Config& config, const net::DescriptorBudget& descriptors) {

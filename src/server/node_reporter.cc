@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "base/descriptor_shortage.h"
 #include "cluster/member/status_queries.h"
-#include "cluster/peer_calls.h"
 #include "db/engine.h"
 #include "env/descriptor_table.h"
 #include "net/endpoint.h"
@@ -49,7 +48,8 @@ ClusterObserver::Setup NodeReporter::ObserverSetup() const {
 }
 
 Result<MemberSummary> NodeReporter::AskForSummary(const MemberStatus& member) const {
-  FIRN_TRY_ASSIGN(const cluster::PeerReply reply, cluster::SurveyMember(sources_->member, member));
+  FIRN_TRY_ASSIGN(const cluster::PeerReply reply,
+                  sources_->membership.Probe(member, /*needs_summary=*/true));
   if (reply.summary.empty()) {
     return MemberSummary{.applied = reply.applied.value};
   }

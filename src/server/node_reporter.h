@@ -11,7 +11,7 @@
 #include <optional>
 #include <string>
 
-#include "cluster/local_node.h"
+#include "cluster/node_membership.h"
 #include "env/periodic_task.h"
 #include "firn/result.h"
 #include "net/client_listener.h"
@@ -36,7 +36,7 @@ class NodeReporter {
   // The parts of a running node. They must outlive the reporter.
   struct Sources {
     const ApiRuntime& runtime;
-    cluster::LocalNode member;
+    cluster::NodeMembership& membership;
     const net::ClientListener& clients;
     std::shared_ptr<const MemberArchive> archive;  // May be null.
     std::string page_url;

@@ -6,7 +6,6 @@
 
 #include "base/check.h"
 #include "firn/v1/cluster.pb.h"
-#include "replica/types/identity.h"
 #include "server/firn/cluster_service.h"
 #include "server/member/rpc_error.h"
 #include "server/service/client_port.h"
@@ -34,11 +33,11 @@ class FixedReply final : public rpc::ServerCall {
 Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config,
                                                  rpc::RpcServer::Options server,
                                                  std::unique_ptr<net::ClientListener> listener,
-                                                 const cluster::WaitingNode& node) {
+                                                 const WaitingNode& node) {
   v1::GetStatusResponse status;
-  status.set_directory_id(FormatId(node.directory));
-  status.set_peer_address(node.peer_address);
-  for (const std::string& address : node.awaited_addresses) {
+  status.set_directory_id(node.reply.members.at(node.reply.node).directory);
+  status.set_peer_address(node.reply.peer_address);
+  for (const std::string& address : node.reply.awaited_addresses) {
     status.add_awaited_addresses(address);
   }
   status.set_version(FIRN_VERSION);

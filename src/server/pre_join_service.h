@@ -5,8 +5,9 @@
 #pragma once
 
 #include <memory>
+#include <string>
 
-#include "cluster/bootstrap.h"
+#include "cluster/membership/calls.h"
 #include "firn/result.h"
 #include "net/client_listener.h"
 #include "rpc/rpc_server.h"
@@ -15,10 +16,15 @@
 
 namespace firn::server {
 
+struct WaitingNode {
+  cluster::PeerReply reply;
+  std::string why;  // What the node is waiting for.
+};
+
 // Serves on a bound listener until the port is destroyed.
 Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config,
                                                  rpc::RpcServer::Options server,
                                                  std::unique_ptr<net::ClientListener> listener,
-                                                 const cluster::WaitingNode& node);
+                                                 const WaitingNode& node);
 
 }  // namespace firn::server

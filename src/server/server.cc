@@ -16,15 +16,9 @@
 #include "base/mutex.h"
 #include "base/random.h"
 #include "cluster/addresses_file.h"
-#include "cluster/bootstrap.h"
-#include "cluster/claims.h"
-#include "cluster/join_completion.h"
-#include "cluster/join_file.h"
 #include "cluster/member/status_queries.h"
-#include "cluster/membership_reconciler.h"
-#include "cluster/moved_members.h"
-#include "cluster/peer_calls.h"
-#include "cluster/srv_discovery.h"
+#include "cluster/node_membership.h"
+#include "cluster/peer_port.h"
 #include "cluster/takeover/etcd_directory.h"
 #include "db/engine.h"
 #include "env/thread_scheduler.h"
@@ -61,6 +55,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds kStepDownTimeout{2'000};
+constexpr milliseconds kMemberRowTimeout{3'000};
 constexpr milliseconds kPollInterval{5};
 // Grace period for clients to read the last responses and notice the shutdown.
 constexpr milliseconds kShutdownGrace{250};
@@ -96,8 +91,8 @@ class RunningServer final : public Server {
   rpc::RpcServer::Options RpcOptions() {
     return RpcOptionsOf(config_, *scheduler_, clock_, budget_);
   }
-  cluster::LocalNode AsMember() const;
-  void OnClaim(const std::string& by);
+  void AwaitMemberRow();
+  void OnProgress(const cluster::Progress& progress);
   void OnRemoved();
   void StepDown();
   void AwaitCalls();
@@ -109,16 +104,13 @@ class RunningServer final : public Server {
       MakeThreadScheduler(config_.engine.background_threads);
   const Clock& clock_;
   const net::DescriptorBudget descriptors_ = DescriptorBudgetOf(config_);
-  cluster::BootstrapResult bootstrap_;
+  cluster::Progress bootstrap_;
   std::shared_ptr<const MemberArchive> archive_;  // May be null.
   cluster::ServerAddresses addresses_;
   cluster::AdvertisedAddresses advertised_;
   bool keeps_peer_address_ = false;  // See Config.
   Mutex etcd_shutdown_mutex_;        // Serializes shutdown of the etcd API.
   Availability availability_;
-  const cluster::ClaimHandler on_claim_ = [this](const std::string& by) {
-    return availability_.Claim(by);
-  };
   rpc::RequestBudget budget_{config_.limits.RequestBudgetBytes()};
   NodeMeasurements measured_{.clock = clock_};
 
@@ -127,13 +119,13 @@ class RunningServer final : public Server {
   std::unique_ptr<EtcdServices> etcd_services_;  // Null unless enabled, as are hub_ and etcd_.
   std::unique_ptr<PeerTransport> transport_;
   std::unique_ptr<Replica> replica_;
+  std::unique_ptr<cluster::NodeMembership> membership_;
   std::unique_ptr<etcd::WatchHub> hub_;
   std::unique_ptr<FirnServices> firn_services_;
   std::unique_ptr<ClientPort> port_;
   std::unique_ptr<NodeReporter> reporter_;
   std::unique_ptr<EtcdApi> etcd_;
   std::unique_ptr<MetricsPorts> metrics_ports_;
-  std::unique_ptr<cluster::MembershipReconciler> reconciler_;
   std::unique_ptr<HealthMonitor> health_;
   std::unique_ptr<Sweeper> sweeper_;
 };
@@ -141,9 +133,11 @@ class RunningServer final : public Server {
 RunningServer::~RunningServer() {
   availability_.NoteStopping();
   availability_.Drain();
+  if (membership_) {
+    membership_->Stop();
+  }
   sweeper_.reset();
   health_.reset();
-  reconciler_.reset();
   // Each port waits for its calls. The etcd ports use the reporter, which uses port_.
   metrics_ports_.reset();
   etcd_.reset();
@@ -182,22 +176,15 @@ Result<void> RunningServer::Open() {
   CreateRuntime(jwt);
   FIRN_TRY(StartFirn(std::move(ports.client)));
   StartMonitors();
-  availability_.SetStartupStatus("catching up with the other members");
-  FIRN_TRY(cluster::FinishJoining(AsMember(), *transport_, events_.is_stopping));
-  availability_.SetStartupStatus("publishing this member's addresses");
-  cluster::PublishIfSoleVoter(AsMember(), advertised_, events_.is_stopping);
+  FIRN_TRY(membership_->Start(runtime_->proofs));
   FIRN_TRY(StartEtcd(std::move(ports.etcd)));
-  if (start_kind() != cluster::StartKind::kRestarted) {
-    cluster::AwaitPublication(AsMember());
+  if (start_kind() != cluster::StartKind::kRestarted && cluster_.uses_peer_urls() && etcd_) {
+    AwaitMemberRow();
   }
   availability_.SetStartupStatus("");
   reporter_->observer().Tick();
   FIRN_TRY(cluster::WriteAddressesFile(config_.data, addresses_));
-  if (config_.learner) {  // Without JOIN, the reconciler does not request promotion.
-    FIRN_TRY(cluster::DeleteJoinFile(config_.data));
-  }
-  reconciler_ = std::make_unique<cluster::MembershipReconciler>(
-      AsMember(), *transport_, advertised_, [this] { OnRemoved(); });
+  membership_->WhenRemoved([this] { OnRemoved(); });
   return {};
 }
 
@@ -211,49 +198,38 @@ Result<void> RunningServer::StartMember(BoundPorts& ports) {
     FIRN_TRY_ASSIGN(ports.client, net::ClientListener::Bind(addresses_.client));
     ports.client->SetDescriptors(ports.client_descriptors);
   }
-  FIRN_TRY(cluster::RecheckClaim({cluster_, *scheduler_, events_.is_stopping},
-                                 PeerConfigFor(reserved.list), on_claim_));
   return StartReplica(setup, reserved.list);
 }
 
 // Status pages are served meanwhile, and so are RPCs if the node has to wait, which consumes
-// `listener`. Only a new member needs the name server.
+// `listener`.
 Result<void> RunningServer::BootstrapNode(const NodeSetup& setup, const std::string& peer_address,
                                           std::unique_ptr<net::ClientListener>& listener) {
-  cluster::ClusterSettings config = cluster_;
-  if (const cluster::EtcdDirectory* etcd = config.etcd_directory.get()) {
+  if (const cluster::EtcdDirectory* etcd = cluster_.etcd_directory.get()) {
     if (const auto self = etcd->members.find(etcd->self);
         config_.keeps_peer_address && self != etcd->members.end()) {
       advertised_.peer = self->second.peer_address;
     }
-  } else if (!config.discovery_srv.empty()) {
-    if (const auto known = IdentifyNode(setup);
-        !known && known.error().code == ErrorCode::kNotFound) {
-      FIRN_TRY_ASSIGN(config, cluster::DiscoverInitialCluster(cluster_, advertised_.peer));
-    }
   }
   std::unique_ptr<ClientPort> pre_join_port;
-  const auto serve_probes = [&](const cluster::WaitingNode& node) -> Result<void> {
-    FIRN_TRY_ASSIGN(pre_join_port, ServePreJoin(config_, RpcOptions(), std::move(listener), node));
+  const auto serve_probes = [&](const cluster::PeerReply& reply,
+                                const std::string& why) -> Result<void> {
+    FIRN_TRY_ASSIGN(pre_join_port,
+                    ServePreJoin(config_, RpcOptions(), std::move(listener), {reply, why}));
     return {};
   };
-  const cluster::LocalNode local{config, *scheduler_, events_.is_stopping};
-  FIRN_TRY_ASSIGN(bootstrap_, cluster::Bootstrap({.local = local,
-                                                  .node = setup,
-                                                  .advertised = advertised_,
-                                                  .peer_config = PeerConfigFor(peer_address),
-                                                  .serve_probes = serve_probes,
-                                                  .on_wait = [this](const auto& why) {
-                                                    availability_.SetStartupStatus(why);
-                                                  }}));
+  membership_ = std::make_unique<cluster::NodeMembership>(cluster::NodeMembership::Setup{
+      .config = cluster_,
+      .node = setup,
+      .advertised = advertised_,
+      .peer_config = PeerConfigFor(peer_address),
+      .is_stopping = events_.is_stopping,
+      .on_progress = [this](const cluster::Progress& progress) { OnProgress(progress); },
+      .serve_probes = serve_probes});
+  FIRN_TRY_ASSIGN(bootstrap_, membership_->Bootstrap());
   keeps_peer_address_ =
       config_.keeps_peer_address && start_kind() == cluster::StartKind::kRestarted;
   return {};
-}
-
-cluster::LocalNode RunningServer::AsMember() const {
-  return {cluster_,       *scheduler_,       [this] { return availability_.is_stopping(); },
-          replica_.get(), &runtime_->proofs, transport_.get()};
 }
 
 // Client ports reload their certificates for each connection, so those are only checked here.
@@ -315,15 +291,15 @@ Result<void> RunningServer::StartReplica(const NodeSetup& setup, const std::stri
       keeps_peer_address_ && self != nullptr && !self->member.peer_address.empty()) {
     advertised_.peer = self->member.peer_address;
   }
+  membership_->Attach(*replica_, *transport_, advertised_.peer);
   transport_->Start(
       {.receive = [this](NodeId from, PeerMessageKind kind,
                          std::string bytes) { replica_->Receive(from, kind, std::move(bytes)); },
        .unreachable = [this](NodeId peer) { replica_->PeerUnreachable(peer); },
        .lost = [this](NodeId peer) { replica_->MessagesLost(peer); },
-       .claimed = [this](const std::string& by) { OnClaim(by); },
-       .call = std::bind_front(
-           cluster::AnswerPeerCall, std::ref(*replica_), std::cref(*transport_),
-           cluster::PeerReplyExtras{bootstrap_.origin, reporter_->observer().SummarySource()})});
+       .claimed = [this](const std::string& by) { membership_->runner().NoteClaim(by); },
+       .call = std::bind_front(cluster::AnswerPeerCall, std::ref(membership_->runner()),
+                               reporter_->observer().SummarySource())});
   return {};
 }
 
@@ -336,8 +312,10 @@ void RunningServer::CreateRuntime(const std::optional<JwtCodec>& jwt) {
                         .availability = availability_,
                         .measured = measured_,
                         .directory = config_.data};
-  const auto probe = [this](const MemberStatus& member) {
-    return cluster::ProbeLevel(AsMember(), member);
+  const auto probe = [this](const MemberStatus& member) -> Result<std::uint64_t> {
+    FIRN_TRY_ASSIGN(const cluster::PeerReply view,
+                    membership_->Probe(member, /*needs_summary=*/false));
+    return view.supported_level;
   };
   runtime_ = std::make_unique<ApiRuntime>(
       node, ApiRuntime::Options{.worker_threads = WorkerThreadsOf(config_),
@@ -355,7 +333,7 @@ Result<void> RunningServer::StartFirn(std::unique_ptr<net::ClientListener> liste
       .started = reporter_->started(),
       .etcd_urls = ListItems(addresses_.etcd.empty() ? "" : EtcdUrlsOf(config_, addresses_)),
       .archive = archive_};
-  firn_services_ = std::make_unique<FirnServices>(*runtime_, facts);
+  firn_services_ = std::make_unique<FirnServices>(*runtime_, membership_->runner(), facts);
   rpc::RpcServer::Options options = RpcOptions();
   firn_services_->table().AddTo(options.session.methods);
   FIRN_TRY_ASSIGN(port_, ClientPort::Create({.listener = std::move(listener),
@@ -367,7 +345,7 @@ Result<void> RunningServer::StartFirn(std::unique_ptr<net::ClientListener> liste
 
 void RunningServer::StartMonitors() {
   reporter_->Attach({.runtime = *runtime_,
-                     .member = AsMember(),
+                     .membership = *membership_,
                      .clients = port_->listener(),
                      .archive = archive_,
                      .page_url = PageUrl(config_, addresses_.http, advertised_.client)});
@@ -387,11 +365,12 @@ Result<void> RunningServer::StartEtcd(std::unique_ptr<net::ClientListener> liste
   const rpc::RpcServer::Options options = RpcOptions();
   hub_ = NewWatchHub(*replica_, scheduler_, config_.etcd_progress);
   etcd_services_ = std::make_unique<EtcdServices>(
-      *runtime_, EtcdServices::Setup{
-                     .hub = *hub_,
-                     .password_threads = options.loops,
-                     .seed = EntropySeed(),
-                     .change_at_leader = std::bind_front(cluster::ChangeAtLeader, AsMember())});
+      *runtime_,
+      EtcdServices::Setup{.hub = *hub_,
+                          .password_threads = options.loops,
+                          .seed = EntropySeed(),
+                          .change_at_leader = std::bind_front(
+                              &cluster::NodeMembership::ChangeAtLeader, membership_.get())});
   const auto render_metrics = [this] {
     return RenderMetrics(reporter_->Report()) + etcd_services_->RenderMetrics();
   };
@@ -414,10 +393,23 @@ Result<void> RunningServer::StartEtcd(std::unique_ptr<net::ClientListener> liste
   return {};
 }
 
-// A multi-node cluster ignores claims.
-void RunningServer::OnClaim(const std::string& by) {
-  if (replica_->Status().members.size() == 1) {
-    cluster::RecordClaim(cluster_, by, on_claim_);
+// The etcd API writes a new member's name and client URLs, which its member list shows.
+void RunningServer::AwaitMemberRow() {
+  const std::string name = etcd::MemberRowName(identity().node.value);
+  for (milliseconds waited{0}; waited < kMemberRowTimeout; waited += kPollInterval) {
+    if (const auto row = replica_->engine()->Get(name, {}); !row || row->value) {
+      return;
+    }
+    scheduler_->Pause(kPollInterval);
+  }
+}
+
+void RunningServer::OnProgress(const cluster::Progress& progress) {
+  if (!progress.claimed_by.empty()) {
+    availability_.Claim(progress.claimed_by);
+  }
+  if (progress.phase < cluster::Phase::kServing) {
+    availability_.SetStartupStatus(progress.why.empty() ? "the node is starting" : progress.why);
   }
 }
 
@@ -477,6 +469,7 @@ Result<void> RunningServer::Drain() {
   }
   StepDown();
   availability_.Drain();
+  membership_->Stop();
   firn_services_->DropPins();
   if (etcd_) {
     const MutexLock lock(etcd_shutdown_mutex_);

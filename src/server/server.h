@@ -8,8 +8,8 @@
 #include <memory>
 
 #include "base/clock.h"
+#include "cluster/membership/start_kind.h"
 #include "cluster/server_addresses.h"
-#include "cluster/start_kind.h"
 #include "firn/result.h"
 #include "replica/types/identity.h"
 #include "server/config/config.h"

@@ -8,8 +8,8 @@
 #include <future>
 
 #include "base/wait_testing.h"
-#include "cluster/bootstrap.h"
-#include "cluster/join_file.h"
+#include "cluster/membership/join_file.h"
+#include "env/posix_file_system.h"
 #include "server/server_testing.h"
 
 namespace firn::server::server_test {
@@ -177,7 +177,8 @@ TEST_F(WholeServerTest, LearnerIsNotPromoted) {
   const v1::Member* member = FindIn(status, learner->identity().node);
   ASSERT_NE(member, nullptr);
   EXPECT_TRUE(member->is_learner());
-  EXPECT_FALSE(cluster::ReadJoinFile(directory_ / "learner").value().has_value());
+  EXPECT_FALSE(
+      cluster::ReadJoinFile(*PosixFileSystem(), directory_ / "learner").value().has_value());
 }
 
 TEST_F(WholeServerTest, InterruptedJoinResumesAsSameNode) {
@@ -187,9 +188,20 @@ TEST_F(WholeServerTest, InterruptedJoinResumesAsSameNode) {
                                      .join_list = server_->addresses().client,
                                      .client_address = "127.0.0.1:0",
                                      .peer_address = "127.0.0.1:0"};
-  ASSERT_TRUE(cluster::WriteJoinFile(directory_ / "second", attempt).has_value());
+  ASSERT_TRUE(PosixFileSystem()->CreateDirectory(directory_ / "second").has_value());
+  ASSERT_TRUE(ReplaceFile(directory_ / "second/JOIN", Encode(attempt)).has_value());
   const std::unique_ptr<Server> second = Join("second", true);
   EXPECT_EQ(second->identity().directory, attempt.directory);
+}
+
+TEST_F(WholeServerTest, MemberWithDamagedJoinFileFinishesJoining) {
+  Start();
+  Put("k", "v");
+  const Identity before = Join("second", true)->identity();
+  ASSERT_TRUE(ReplaceFile(directory_ / "second/JOIN", "direc").has_value());
+  const std::unique_ptr<Server> second = Join("second");
+  EXPECT_EQ(second->identity(), before);
+  AwaitVoters(2);
 }
 
 TEST_F(WholeServerTest, StopAbortsPendingJoin) {

@@ -75,6 +75,17 @@ async def test_removed_node_reports_it_and_disconnects_etcd_clients(grown):
                           "the port closes", removed)
 
 
+async def test_learner_that_was_down_learns_of_its_removal(grown):
+    async with grown(Cluster(), 1) as cluster:
+        learner = await cluster.add(learner="true")
+        learner.stop()
+        async with cluster.client(timeout=SECONDS_MAX) as client:
+            await client.RemoveMember(node_id=int(learner.addresses["node"]))
+        learner.start(join=cluster.nodes[0].client_address)
+        await learner.ready()
+        await until_async(lambda: "was removed" in readiness(learner), "the removal", learner)
+
+
 async def test_container_without_a_volume_can_restart_repeatedly(grown):
     async with grown(Cluster(), 3) as cluster:
         first, second, third = cluster.nodes

@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import pathlib
+import socket
 import subprocess
 import urllib.request
 
@@ -13,7 +14,7 @@ import grpc
 import pytest
 
 import firn
-from cluster import Cluster
+from cluster import Cluster, Loopback, Node
 from firn.v1 import kv_pb2, kv_pb2_grpc
 from program import PROGRAM
 from waiting import LONG_SECONDS_MAX, SECONDS_MAX, until_async
@@ -231,3 +232,38 @@ async def test_commands_carry_their_users_once_all_nodes_are_replaced(grown):
         root, ann = await asyncio.to_thread(log_in, leader)
         assert await is_owned(leader, ann, root)
         await all_agree(cluster)
+
+
+@pytest.mark.parametrize("release", ["0.2.0", "0.3.0"])
+@pytest.mark.parametrize("has_peer_urls", [False, True])
+@pytest.mark.parametrize("released", ["a", "b", "c"])
+async def test_releases_form_a_cluster_together(tmp_path, release, has_peer_urls, released):
+    """The node a founds the cluster with b, and c comes late. One of them runs the release."""
+    old = await asyncio.to_thread(build, release)
+    with contextlib.ExitStack() as stack:
+        nodes = {name: Node(tmp_path / name, {}, Loopback(), old if name == released else PROGRAM)
+                 for name in "abc"}
+        for node in nodes.values():
+            stack.callback(node.kill)
+            held = stack.enter_context(socket.socket())
+            held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            held.bind(("127.0.0.1", 0))
+            node.addresses["peer"] = "127.0.0.1:%d" % held.getsockname()[1]
+        listed = ",".join(f"{name}=http://{node.addresses['peer']}" for name, node in nodes.items())
+        for names in ("ab", "c") if has_peer_urls else "abc":
+            for name in names:
+                if has_peer_urls:
+                    nodes[name].settings = {"name": name, "initial-cluster": listed}
+                nodes[name].start("" if has_peer_urls or name == "a" else nodes["a"].client_address)
+            for name in names:
+                await nodes[name].ready()
+        async with firn.Client([node.client_address for node in nodes.values()],
+                               timeout=SECONDS_MAX) as client:
+            async def all_vote():
+                members = (await client.GetStatus()).members
+                return [member.is_learner for member in members] == [False] * 3
+
+            await until_async(all_vote, "three voters", *nodes.values())
+            await client.Put(key=b"k", value=b"v")
+            nodes["a"].kill()
+            assert (await client.Get(key=b"k")).value == b"v"

@@ -178,6 +178,68 @@ def test_a_cluster_keeps_its_members_whatever_the_flags_list(site: Site,
     assert [url for url, one in a.members().items() if one.get("isLearner")] == [learner.url]
 
 
+@pytest.mark.parametrize("source", ["nothing", "etcd", "snapshot"])
+def test_voters_count_before_they_have_started(site: Site, source: str) -> None:
+    a, b, c, d, _ = hosts = site.cluster("abcde")
+    if source != "nothing":
+        start_etcd([a, b, c])
+        a.put("k")
+        assert b.keys() == c.keys()
+        snapshot = save(a)
+        stop([a, b, c])
+        for host in hosts if source == "snapshot" else ():
+            host.restore(snapshot)
+    start_firn([a, b, c])
+    assert [one.get("isLearner") for one in a.members().values()] == [None] * 5
+    c.stop()
+    assert a.try_ctl("--command-timeout=2s", "put", "minority", "v").returncode != 0
+    start_firn([c, d])
+    a.kill()
+    until(lambda: d.try_ctl("put", "k", "v").returncode == 0, "a quorum with d", b, c, d)
+
+
+def test_damage_after_a_takeover_is_repaired_or_named(site: Site) -> None:
+    [host] = site.cluster("a")
+    host.etcd().ready().put("before")
+    host.stop()
+    host.firn().ready().put("since")
+    keys = host.keys()
+    host.stop()
+    origin, copy = (host.data / "member/firn" / name for name in ("ORIGIN", "ORIGIN.copy"))
+    intact = origin.read_text()
+
+    def write_as_released() -> None:
+        origin.write_text(intact[:intact.index("checksum")])
+        copy.unlink()
+
+    for change in (origin.unlink, lambda: origin.write_text(intact.replace("base ", "base 0")),
+                   write_as_released, lambda: os.truncate(host.data / "member/snap/db", 100)):
+        change()
+        assert host.firn().ready().keys() == keys
+        host.stop()
+        assert origin.read_text() == copy.read_text() == intact
+    for file in (origin, copy):
+        file.write_text("")
+    assert "ORIGIN is damaged" in host.refusal()
+    for folder in ("snap", "wal"):
+        shutil.rmtree(host.data / "member" / folder)
+    assert host.firn().ready().keys() == keys
+
+
+def test_a_member_with_a_damaged_database_gets_the_data_of_the_others(site: Site) -> None:
+    a, b, c = hosts = site.cluster("abc")
+    start_etcd(hosts)
+    a.put("k")
+    [keys] = {str(host.keys()) for host in hosts}
+    stop(hosts)
+    os.truncate(a.data / "member/snap/db", 8192)
+    assert "snap/db" in a.refusal()
+    assert not (a.data / "member/firn").exists()
+    start_firn([b, c])
+    shutil.rmtree(a.data / "member")
+    assert str(a.firn("--initial-cluster-state=existing").ready().keys()) == keys
+
+
 def test_a_member_that_was_stopped_first_does_not_decide(site: Site,
                                                          tmp_path: pathlib.Path) -> None:
     site.authority = tmp_path
@@ -209,7 +271,7 @@ def test_waits_until_some_database_has_what_the_logs_may_have_committed(site: Si
     for host, content in behind.items():
         (host.data / "member/snap/db").write_bytes(content)
         host.firn()
-    until(lambda: "which no database has" in a.log() + b.log(), "the reason", a, b)
+    until(lambda: all("which no database has" in host.log() for host in behind), "the reason", a, b)
     c.firn()
     assert {str(host.ready().keys()) for host in hosts} == {keys}
 

@@ -8,10 +8,9 @@
 
 #include "cluster/member/node_proof.h"
 #include "cluster/member/status_queries.h"
+#include "cluster/membership/membership_runner.h"
 #include "firn/v1/cluster.pb.h"
-#include "net/log.h"
 #include "replica/archive/member_archive.h"
-#include "server/firn/address_conflict.h"
 #include "server/firn/member_authority.h"
 #include "server/firn/operator_validation.h"
 #include "server/member/replica_failure.h"
@@ -73,13 +72,6 @@ void DescribeAddition(const Replica& replica, NodeId added, const v1::AddMemberR
   }
 }
 
-// Whether the request asks the leader to remove itself while other voters exist.
-bool RemovesLeader(const MembershipRequest& request, const ReplicaStatus& status, NodeId self) {
-  const auto voters = std::ranges::count(status.members, false, &MemberStatus::is_learner);
-  return request.kind == MembershipRequest::Kind::kRemove && request.node == self &&
-         status.raft.role == RaftRole::kLeader && voters > 1;
-}
-
 // Transfers leadership to `to`, or to any voter if it is 0. Passes `done` the new leader, or 0 on
 // timeout.
 void TransferLeadership(ClusterService& service, NodeId to,
@@ -128,6 +120,9 @@ void CompleteChange(const MemberChange& change, const MembershipReply& reply) {
   if (reply.status == CommandStatus::kNotLeader && is_join_with_token) {
     return RedirectWithProof(change);
   }
+  if (reply.status == CommandStatus::kOverloaded && reply.error == MembershipError::kUrlsInUse) {
+    return change.call.End(StatusOf(Overloaded(reply.reason, kRetryMs)));
+  }
   if (reply.status != CommandStatus::kDone) {
     return change.call.End(StatusOfFailure(reply.status, RequestKind::kMembership,
                                            change.service.replica, reply.reason));
@@ -136,57 +131,10 @@ void CompleteChange(const MemberChange& change, const MembershipReply& reply) {
   change.call.End({});
 }
 
-// The departing leader transfers leadership, then redirects the client.
-void StepDown(const MemberChange& change) {
-  TransferLeadership(change.service, {}, [change](NodeId) {
-    change.call.Post([change] { change.call.End(NotLeaderStatus(change.service.replica)); });
-  });
-}
-
 void ProposeChange(const MemberChange& change, const MembershipRequest& request) {
-  const bool replaces_self = request.replaces == change.service.replica.identity().node;
-  change.service.replica.ChangeMembership(
-      request, [change, replaces_self](const MembershipReply& reply) {
-        change.call.Post([change, replaces_self, reply] {
-          const bool steps_down = reply.status == CommandStatus::kNotLeader && replaces_self;
-          steps_down ? StepDown(change) : CompleteChange(change, reply);
-        });
-      });
-}
-
-// First removes the member that had the newcomer's address and lost its disk.
-void ReplaceLostMember(const MemberChange& change, NodeId lost, const MembershipRequest& newcomer) {
-  net::Log(net::LogLevel::kWarning, "replacing a member that lost its disk",
-           {{"member", std::to_string(lost.value)}, {"peers", newcomer.member.peer_address}});
-  const auto then = [change, newcomer](const MembershipReply& reply) {
-    change.call.Post([change, newcomer, reply] {
-      if (reply.status == CommandStatus::kDone) {
-        ProposeChange(change, newcomer);
-      } else if (reply.status == CommandStatus::kRefused) {  // Removal may succeed later.
-        change.call.End(StatusOf(Overloaded(reply.reason, kRetryMs)));
-      } else {
-        CompleteChange(change, reply);
-      }
-    });
-  };
-  change.service.replica.ChangeMembership(
-      {.kind = MembershipRequest::Kind::kRemove, .node = lost, .member = {}}, then);
-}
-
-void AddAtLeader(const MemberChange& change, const MembershipRequest& request,
-                 const ReplicaStatus& status) {
-  const ClusterService& service = change.service;
-  const PeerReach own{
-      .has_incoming = true, .advertised = service.facts.peer_address, .address = {}};
-  const auto reach_of = [&](NodeId id) {
-    return id == service.replica.identity().node ? own : service.peers.ReachOf(id);
-  };
-  const AddressConflict conflict = FindAddressConflict(request.member, status.members, reach_of);
-  if (conflict.refusal) {
-    return change.call.End(StatusOf(*conflict.refusal));
-  }
-  conflict.lost != NodeId{} ? ReplaceLostMember(change, conflict.lost, request)
-                            : ProposeChange(change, request);
+  change.service.membership.Change(request, [change](const MembershipReply& reply) {
+    change.call.Post([change, reply] { CompleteChange(change, reply); });
+  });
 }
 
 void BeginChange(const MemberChange& change, const MembershipOrError& validated) {
@@ -210,15 +158,11 @@ void BeginChange(const MemberChange& change, const MembershipOrError& validated)
       return call.End(StatusOf(*refusal));
     }
   }
-  if (RemovesLeader(request, status, service.replica.identity().node)) {
-    StepDown(change);
-  } else if (is_leader && request.replaces != NodeId{}) {
+  if (is_leader && request.replaces != NodeId{}) {
     service.workers.Submit([change, request] {
       change.service.level.Raise();  // If that fails, the replica refuses the joint change.
       ProposeChange(change, request);
     });
-  } else if (is_leader && request.kind == MembershipRequest::Kind::kAdd) {
-    AddAtLeader(change, request, status);
   } else {
     ProposeChange(change, request);
   }

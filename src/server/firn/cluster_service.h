@@ -12,7 +12,6 @@
 #include "base/clock.h"
 #include "cluster/member/node_proof.h"
 #include "env/owned_lane.h"
-#include "peer/peer_transport.h"
 #include "replica/archive/member_archive.h"
 #include "replica/replica.h"
 #include "server/config/limits.h"
@@ -20,6 +19,10 @@
 #include "server/member/cluster_level.h"
 #include "server/member/status_watch.h"
 #include "server/service/method.h"
+
+namespace firn::cluster {
+class MembershipRunner;
+}  // namespace firn::cluster
 
 namespace firn::server {
 
@@ -46,7 +49,7 @@ struct ClusterService {
   StatusWatch& status_watch;
   ClusterLevel& level;
   const cluster::NodeProofs& proofs;
-  const PeerTransport& peers;
+  cluster::MembershipRunner& membership;
   const Clock& clock;
   const NodeFacts facts;
 };

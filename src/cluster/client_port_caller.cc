@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cluster/client_port_caller.h"
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "client/client.h"
+#include "client/failure.h"
+#include "client/grpc_transport.h"
+#include "client/metadata.h"
+#include "client/retry_policy.h"
+#include "cluster/member/node_proof.h"
+#include "env/posix_file_system.h"
+#include "firn/v1/cluster.pb.h"
+#include "replica/replica.h"
+#include "replica/types/member_addresses.h"
+#include "rpc/rpc_status.h"
+
+namespace firn::cluster {
+
+namespace {
+
+constexpr std::chrono::milliseconds kAttemptMax{5'000};
+constexpr std::chrono::milliseconds kProbeTimeout{1'000};
+
+// Whether the code may mean a failed connection or a timeout rather than a server's reply.
+bool IsUnreachable(rpc::RpcCode code) {
+  return code == rpc::RpcCode::kUnavailable || code == rpc::RpcCode::kDeadlineExceeded ||
+         code == rpc::RpcCode::kCancelled;
+}
+
+// Returns the CA files for other servers' client ports. If there are none, the system's apply.
+std::vector<std::string> AuthoritiesOfServers(const ClusterSettings& config) {
+  if (!config.server_authority.empty()) {
+    return {config.server_authority};
+  }
+  std::vector<std::string> files{config.peer_tls.authority, config.tls.authority};
+  std::erase(files, "");
+  return files;
+}
+
+Result<std::string> JoinTokenOf(const ClusterSettings& config) {
+  if (config.peer_tls.is_on()) {
+    return std::string();
+  }
+  std::string saved = config.join_token;
+  if (!config.join_token_file.empty()) {
+    FIRN_TRY_ASSIGN(saved, ReadWholeFile(*PosixFileSystem(), config.join_token_file));
+  }
+  Result<std::string> token = client::ReadToken(saved);
+  if (!token) {
+    const std::string source =
+        config.join_token_file.empty() ? "join-token" : config.join_token_file;
+    return Error{token.error().code, source + ": " + token.error().context};
+  }
+  return token;
+}
+
+Result<client::TlsOptions> TlsOptionsOf(const ClusterSettings& config) {
+  client::CaptureGrpcLog();
+  client::TlsOptions tls;
+  if (config.tls.is_on()) {
+    const auto files = PosixFileSystem();
+    tls.is_on = true;
+    FIRN_TRY_ASSIGN(tls.certificate, ReadWholeFile(*files, config.tls.certificate));
+    FIRN_TRY_ASSIGN(tls.key, ReadWholeFile(*files, config.tls.key));
+    for (const std::string& file : AuthoritiesOfServers(config)) {
+      FIRN_TRY_ASSIGN(const std::string authority, ReadWholeFile(*files, file));
+      tls.authorities += authority + "\n";
+    }
+  }
+  return tls;
+}
+
+template <typename Response>
+PeerReply ViewIn(const Response& response) {
+  PeerReply view{.cluster = response.cluster_id(), .node = {response.node_id()}};
+  for (const v1::Member& each : response.members()) {
+    view.members[{each.node_id()}] = {each.directory_id(), each.peer_address(),
+                                      each.client_address()};
+  }
+  return view;
+}
+
+// Older releases report no directory id and no peer address.
+Result<PeerReply> ProbeClientPort(const client::TlsOptions& tls, const std::string& endpoint) {
+  v1::GetStatusResponse response;
+  const rpc::RpcStatus status =
+      client::SendOnce(tls,
+                       {.path = client::MethodOf<v1::GetStatusRequest>::kInfo.path,
+                        .endpoint = endpoint,
+                        .timeout = kProbeTimeout,
+                        .may_forward = true},
+                       response);
+  if (!status.ok()) {
+    return Error{IsUnreachable(status.code) ? ErrorCode::kIo : ErrorCode::kInvalidArgument,
+                 endpoint + ": " + status.message};
+  }
+  PeerReply view = ViewIn(response);
+  view.supported_level = response.supported_level();
+  view.leader = {response.leader_id()};
+  view.applied = {response.applied_index()};
+  view.peer_address = response.peer_address();
+  view.awaited_addresses.assign(response.awaited_addresses().begin(),
+                                response.awaited_addresses().end());
+  if (view.cluster == 0) {
+    view.members[view.node] = {response.directory_id(), view.peer_address, endpoint};
+  }
+  return view;
+}
+
+// The client port does not classify its refusals, so this names the usual cause.
+MembershipError UsualErrorOf(MembershipRequest::Kind kind) {
+  return kind == MembershipRequest::Kind::kRemove    ? MembershipError::kLastVoter
+         : kind == MembershipRequest::Kind::kPromote ? MembershipError::kNotCaughtUp
+                                                     : MembershipError::kUrlsInUse;
+}
+
+}  // namespace
+
+// Its steps fail like a Call, or with kBusy if the cluster refuses the change.
+struct ClientPortCaller::Attempt {
+  Result<PeerReply> Change() const;
+  Result<v1::AddMemberResponse> Add(const MembershipRequest& change) const;
+  template <typename Request>
+  Result<client::ResponseTo<Request>> SendAsMember(const Request& request) const;
+  template <typename Request>
+  Result<client::ResponseTo<Request>> Send(const Request& request,
+                                           const Result<std::string>& proof) const;
+  Result<v1::AddMemberResponse> SendWithToken(const v1::AddMemberRequest& request,
+                                              const std::string& token) const;
+
+  const ClientPortCaller& caller;
+  const Call& call;
+  const client::TlsOptions& tls;
+  client::Client& to_leader;
+};
+
+// A member that was down may not know yet that auth is enabled, so it signs after a refusal.
+template <typename Request>
+Result<client::ResponseTo<Request>> ClientPortCaller::Attempt::SendAsMember(
+    const Request& request) const {
+  if (!caller.replica_->is_auth_enabled()) {
+    auto response = Send(request, std::string());
+    if (response || response.error().code != ErrorCode::kBusy) {
+      return response;
+    }
+  }
+  return Send(request,
+              caller.proofs_->Prove(request, call.is_for_administrator ? ProofFor::kAdministrator
+                                                                       : ProofFor::kItself));
+}
+
+template <typename Request>
+Result<client::ResponseTo<Request>> ClientPortCaller::Attempt::Send(
+    const Request& request, const Result<std::string>& proof) const {
+  if (!proof) {
+    return Error{ErrorCode::kIo, proof.error().context};
+  }
+  client::CallOptions options;
+  if (!proof->empty()) {
+    options.metadata.emplace_back(kNodeProofMetadata, *proof);
+  }
+  client::Reply<client::ResponseTo<Request>> reply = to_leader.Call(request, options);
+  if (reply) {
+    return *std::move(reply);
+  }
+  const client::Failure& failure = reply.error();
+  switch (failure.kind) {
+    case client::FailureKind::kInvalid: return Error{ErrorCode::kInvalidArgument, failure.context};
+    case client::FailureKind::kRefused: return Error{ErrorCode::kBusy, failure.context};
+    default: return Error{ErrorCode::kIo, failure.context};
+  }
+}
+
+// A follower replies with a proof that root made the request. The leader accepts that proof from
+// any caller, so the token is never sent beyond the call's addresses.
+Result<v1::AddMemberResponse> ClientPortCaller::Attempt::SendWithToken(
+    const v1::AddMemberRequest& request, const std::string& token) const {
+  std::string problem;
+  for (const std::string& endpoint : call.addresses) {
+    v1::AddMemberResponse response;
+    const rpc::RpcStatus status =
+        client::SendOnce(tls,
+                         {.path = client::MethodOf<v1::AddMemberRequest>::kInfo.path,
+                          .endpoint = endpoint,
+                          .request = request.SerializeAsString(),
+                          .timeout = kAttemptMax,
+                          .may_forward = true,
+                          .metadata = {{"token", token}}},
+                         response);
+    if (status.ok()) {
+      return response;
+    }
+    if (const auto proof = client::TrailerOf(status, kNodeProofMetadata); !proof.empty()) {
+      return Send(request, std::string(proof));
+    }
+    const client::Attempt attempt = client::AttemptOf(status);
+    problem = endpoint + ": " + attempt.text;
+    if (client::Diagnose(attempt).remedy == client::Remedy::kGiveUp) {
+      return Error{ErrorCode::kInvalidArgument, problem};
+    }
+  }
+  return Error{ErrorCode::kIo, problem};
+}
+
+Result<v1::AddMemberResponse> ClientPortCaller::Attempt::Add(
+    const MembershipRequest& change) const {
+  v1::AddMemberRequest request;
+  request.set_node_id(change.node.value);
+  request.set_peer_address(change.member.peer_address);
+  request.set_client_address(change.member.client_address);
+  request.set_directory_id(change.member.directory);
+  if (caller.replica_ != nullptr) {
+    return SendAsMember(request);
+  }
+  FIRN_TRY_ASSIGN(const std::string token, JoinTokenOf(caller.config_));
+  if (!token.empty()) {
+    return SendWithToken(request, token);
+  }
+  return Send(request, ProveWithCertificate(caller.config_.peer_tls, call.request.caller.cluster,
+                                            request, caller.clock_));
+}
+
+Result<PeerReply> ClientPortCaller::Attempt::Change() const {
+  const MembershipRequest& change = *call.request.change;
+  PeerReply reply{.node = change.node};
+  if (change.kind == MembershipRequest::Kind::kAdd) {
+    FIRN_TRY_ASSIGN(const v1::AddMemberResponse added, Add(change));
+    reply = ViewIn(added);
+  } else if (change.kind == MembershipRequest::Kind::kPromote) {
+    v1::PromoteMemberRequest request;
+    request.set_node_id(change.node.value);
+    FIRN_TRY(SendAsMember(request));
+  } else {
+    FIRN_CHECK(change.kind == MembershipRequest::Kind::kRemove);
+    v1::RemoveMemberRequest request;
+    request.set_node_id(change.node.value);
+    FIRN_TRY(SendAsMember(request));
+  }
+  reply.change = {CommandStatus::kDone, reply.node};
+  return reply;
+}
+
+Result<void> ClientPortCaller::CheckSettings() const {
+  if (!config_.join.empty()) {
+    FIRN_TRY(JoinTokenOf(config_));
+    FIRN_TRY_ASSIGN(const client::TlsOptions tls, TlsOptionsOf(config_));
+    FIRN_TRY(client::Client::Make({.endpoints = SplitAddresses(config_.join), .tls = tls}));
+  }
+  return {};
+}
+
+void ClientPortCaller::Attach(const Replica& replica, const NodeProofs& proofs) {
+  replica_ = &replica;
+  proofs_ = &proofs;
+}
+
+Result<PeerReply> ClientPortCaller::Send(const Call& call) {
+  if (call.addresses.empty()) {
+    return Error{ErrorCode::kIo, "the member has no client address"};
+  }
+  FIRN_TRY_ASSIGN(const client::TlsOptions tls, TlsOptionsOf(config_));
+  const std::optional<MembershipRequest>& change = call.request.change;
+  if (!change) {
+    return ProbeClientPort(tls, call.addresses.front());
+  }
+  FIRN_TRY_ASSIGN(
+      const std::unique_ptr<client::Client> to_leader,
+      client::Client::Make({.endpoints = call.addresses, .timeout = kAttemptMax, .tls = tls}));
+  {
+    const MutexLock lock(mutex_);
+    if (is_cancelled_) {
+      return Error{ErrorCode::kIo, "the node is stopping"};
+    }
+    clients_.insert(to_leader.get());
+  }
+  Result<PeerReply> reply = Attempt{*this, call, tls, *to_leader}.Change();
+  if (!reply && reply.error().code == ErrorCode::kBusy) {
+    reply = PeerReply{.change = {CommandStatus::kRefused, change->node, reply.error().context,
+                                 UsualErrorOf(change->kind)}};
+  }
+  const MutexLock lock(mutex_);
+  clients_.erase(to_leader.get());
+  return reply;
+}
+
+void ClientPortCaller::Cancel() {
+  const MutexLock lock(mutex_);
+  is_cancelled_ = true;
+  for (client::Client* each : clients_) {
+    each->Close();
+  }
+}
+
+}  // namespace firn::cluster

@@ -1,0 +1,361 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cluster/membership/bootstrapper.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/hash.h"
+#include "cluster/membership/founding_rules.h"
+#include "cluster/membership/founding_state.h"
+#include "cluster/takeover/origin_file.h"
+#include "net/endpoint.h"
+#include "replica/node/node_directory.h"
+
+namespace firn::cluster {
+
+namespace {
+
+constexpr NodeId kFirstNode{1};
+// How long the first listed node waits for unreachable nodes before founding without them.
+constexpr std::chrono::seconds kDiscoveryTimeout{5};
+constexpr std::chrono::milliseconds kPeerProbeInterval{50};
+// These bits of an initial cluster's id come from its token. The others are random.
+constexpr std::uint64_t kTokenBits = 0xFFFF;
+
+// "a:7101 is unreachable, b:7101 is also waiting"
+std::string Describe(const std::vector<ProbeResult>& probes) {
+  std::string text;
+  for (const ProbeResult& other : probes) {
+    const char* what = other.kind == ProbeResult::Kind::kUnreachable ? " is unreachable"
+                       : other.kind == ProbeResult::Kind::kSelf      ? " is this node"
+                                                                     : " is also waiting";
+    text += (text.empty() ? "" : ", ") + other.address + what;
+    text += other.error.empty() ? "" : " (" + other.error + ")";
+  }
+  return text;
+}
+
+ProbeResult Classify(const std::string& address, const Result<PeerReply>& reply,
+                     const std::string& own_directory) {
+  using enum ProbeResult::Kind;
+  if (!reply) {
+    return {.address = address,
+            .kind = reply.error().code == ErrorCode::kIo ? kUnreachable : kMember,
+            .error = reply.error().context};
+  }
+  if (reply->cluster != 0) {
+    return {.address = address, .kind = kMember, .cluster = reply->cluster};
+  }
+  const std::string directory =
+      reply->members.empty() ? "" : reply->members.begin()->second.directory;
+  return {.address = address,
+          .kind = directory == own_directory ? kSelf : kWaiting,
+          .directory = directory,
+          .awaited_addresses = reply->awaited_addresses};
+}
+
+}  // namespace
+
+void Bootstrapper::Start() {
+  started_at_ = context_.seen.now;
+  if (const Result<void> read = ReadSettings(); !read) {
+    return context_.Fail(read.error());
+  }
+  if (is_alone()) {
+    context_.stored.join.reset();
+    return Probe();
+  }
+  SaveAttempt([this] {
+    context_.Log(net::LogLevel::kInfo, "joining a cluster", {{"through", attempt_.join_list}});
+    context_.Enter(Phase::kDiscovering, "contacting " + attempt_.join_list);
+    if (join_list_.size() == 1) {  // No other node waits for this one.
+      return Probe();
+    }
+    // Opening the peer port also checks the certificate, before this node takes a place with it.
+    context_.Require(initial_ ? PeerPort() : ClientPort(), [this] { Probe(); });
+  });
+}
+
+Result<void> Bootstrapper::ReadSettings() {
+  const std::optional<JoinAttempt>& earlier = context_.stored.join;
+  attempt_ = {.directory = earlier ? earlier->directory : settings_.new_directory,
+              .join_list = settings_.join.empty() && earlier ? earlier->join_list : settings_.join,
+              .client_address = settings_.advertised.client,
+              .peer_address = settings_.advertised.peer};
+  if (!settings_.uses_peer_urls) {
+    join_list_ = context_.JoinList();
+    if (!join_list_.empty() || attempt_.join_list.empty()) {
+      return {};
+    }
+    return Error{ErrorCode::kInvalidArgument,
+                 settings_.join.empty()
+                     ? settings_.data +
+                           " has begun to join a cluster: restart with --initial-cluster " +
+                           attempt_.join_list
+                     : "--join lists no address: add the client address of a member"};
+  }
+  FIRN_TRY_ASSIGN(initial_, InitialMembers::Of(settings_));
+  attempt_.join_list = initial_->list();
+  if (is_alone() && earlier && !settings_.etcd) {
+    return Error{ErrorCode::kInvalidArgument,
+                 settings_.data + " has begun to join " + earlier->join_list +
+                     ": restore those settings, or empty it to create a new cluster"};
+  }
+  if (earlier && earlier->join_list == attempt_.join_list) {
+    attempt_.defers_to = earlier->defers_to;
+  }
+  return {};
+}
+
+bool Bootstrapper::is_alone() const {
+  return initial_ ? initial_->size() == 1 : join_list_.empty();
+}
+
+// No other node may learn of the directory id or of a deferral before it is durable.
+void Bootstrapper::SaveAttempt(const NextStep& next) {
+  context_.stored.join = attempt_;
+  context_.Require(action::StoreFile{kJoinFileName, Encode(attempt_)}, next);
+}
+
+action::OpenPort Bootstrapper::PeerPort() const {
+  action::OpenPort port{Port::kPeer, {0, kFirstNode, attempt_.directory}};
+  if (initial_ && !is_alone()) {
+    port.reply = initial_->WaitingReply(attempt_);
+    port.identity.node = port.reply->node;
+  }
+  return port;
+}
+
+action::OpenPort Bootstrapper::ClientPort() const {
+  return {Port::kClient,
+          {0, {}, attempt_.directory},
+          PeerReply{.members = {{NodeId{}, attempt_.member()}},
+                    .peer_address = attempt_.peer_address,
+                    .awaited_addresses = join_list_}};
+}
+
+void Bootstrapper::Probe() {
+  if (is_alone()) {
+    return Found(initial_ ? initial_->ById() : std::map<NodeId, Member>());
+  }
+  std::vector<Call> calls = initial_ ? initial_->Probes() : std::vector<Call>();
+  for (const std::string& address : join_list_) {
+    if (address != attempt_.client_address) {
+      calls.push_back({Port::kClient, {address}});
+    }
+  }
+  replies_.clear();
+  const auto note = [this](std::size_t probe, const Result<PeerReply>& reply) {
+    replies_.push_back(reply);
+    return !initial_ || !initial_->IsDecisive(probe, reply, attempt_);
+  };
+  context_.CallInTurn(
+      {std::move(calls), note, [this] { initial_ ? AssessInitialMembers() : AssessJoinList(); }});
+}
+
+void Bootstrapper::ProbeLater(const std::string& why) {
+  has_listened_ = false;
+  context_.Enter(Phase::kDiscovering, why);
+  if (initial_) {
+    context_.WarnOfWait("not in a cluster yet", {"why", why});
+    return context_.After(kPeerProbeInterval, [this] { Probe(); });
+  }
+  context_.Require(ClientPort(), [this] { context_.After(kRetryInterval, [this] { Probe(); }); });
+}
+
+void Bootstrapper::AssessJoinList() {
+  const std::string directory = FormatId(attempt_.directory);
+  std::vector<ProbeResult> probes;
+  probes.reserve(join_list_.size());
+  auto reply = replies_.begin();
+  for (const std::string& address : join_list_) {
+    probes.push_back(address == attempt_.client_address
+                         ? ProbeResult{address, ProbeResult::Kind::kSelf}
+                         : Classify(address, *reply++, directory));
+  }
+  const BootstrapDecision decision =
+      Decide(probes, directory, context_.seen.now >= started_at_ + kDiscoveryTimeout);
+  if (decision == BootstrapDecision::kJoin) {
+    has_seen_cluster_ = true;
+    const auto member =
+        std::ranges::find_if(probes, [](const ProbeResult& other) { return other.cluster != 0; });
+    const Identity caller{member == probes.end() ? 0 : member->cluster, {}, attempt_.directory};
+    const MembershipRequest add{MembershipRequest::Kind::kAdd, {}, attempt_.member()};
+    return AskForAdmission({Port::kClient, join_list_, {}, {caller, add}});
+  }
+  if (decision == BootstrapDecision::kCreate && !has_seen_cluster_) {
+    return Found({});
+  }
+  context_.WarnOfWait("no cluster member found yet: check --join", {"met", Describe(probes)});
+  ProbeLater("waiting for a cluster member at " + attempt_.join_list);
+}
+
+void Bootstrapper::AssessInitialMembers() {
+  const InitialMembers::Survey survey = initial_->Assess(replies_, attempt_);
+  if (survey.cluster) {
+    if (!std::exchange(has_seen_cluster_, true)) {
+      context_.Emit(action::ClosePeerPort{});
+    }
+    TakePlace(*survey.cluster, survey.addresses);
+  } else if (!has_seen_cluster_ && survey.may_found) {
+    Found(survey.members);
+  } else if (!has_seen_cluster_ && !survey.defers_to.empty()) {
+    attempt_.defers_to = survey.defers_to;
+    SaveAttempt([this, why = survey.why] {
+      context_.Require(PeerPort(), [this, why] { ProbeLater(why); });
+    });
+  } else {
+    ProbeLater(survey.why);
+  }
+}
+
+void Bootstrapper::Found(std::map<NodeId, Member> members) {
+  // After a restore, members of the lost cluster may still run.
+  const bool is_restored = settings_.etcd && settings_.etcd->is_restored;
+  if (!has_listened_ && settings_.has_fixed_peer_port && !is_restored) {
+    return Listen();
+  }
+  const std::uint64_t fixed = initial_ ? kTokenBits : 0;
+  const Identity identity{.cluster = (settings_.new_cluster & ~fixed) |
+                                     (Hash64(settings_.initial_cluster_token) & fixed),
+                          .node = initial_ ? initial_->own_id() : kFirstNode,
+                          .directory = attempt_.directory};
+  Member& self = members[identity.node];
+  self.directory = FormatId(identity.directory);
+  self.client_address = attempt_.client_address;
+  self.peer_address =
+      self.peer_address.empty()
+          ? attempt_.peer_address
+          : net::WithDefaultPort(self.peer_address, net::PortOf(attempt_.peer_address));
+  if (!HasStartedMajority(identity.node, members)) {
+    context_.Log(net::LogLevel::kWarning, "the other members begin as learners",
+                 {{"why", "too many of them run an earlier release"},
+                  {"advice", "start them all: each counts toward the quorum once it has joined"}});
+  }
+  Create({identity, FoundingState(identity.node, members), settings_.etcd.has_value()},
+         StartKind::kFounded);
+}
+
+// Members redial each other constantly. The probes are repeated afterwards, so that the first entry
+// also has the nodes that have started meanwhile.
+void Bootstrapper::Listen() {
+  context_.Enter(Phase::kListening, "listening for members of an existing cluster");
+  context_.Require(PeerPort(), [this] {
+    context_.After(join_list_.empty() ? kShortListen : kLongListen, [this] {
+      has_listened_ = true;
+      former_peer_.empty() ? Probe() : RefuseToFound();
+    });
+  });
+}
+
+void Bootstrapper::OnClaim(const std::string& by) {
+  if (context_.progress.phase == Phase::kListening && former_peer_.empty()) {
+    former_peer_ = by;
+  }
+}
+
+void Bootstrapper::RefuseToFound() {
+  has_seen_cluster_ = true;
+  context_.Emit(action::ClosePeerPort{});
+  std::string why = former_peer_ + " considers this node a member";
+  if (join_list_.empty()) {
+    why += ", but " + settings_.data +
+           " is empty: mount the disk and restart, or if the data is lost, ";
+    why += initial_
+               ? "remove the member, add it again and restart with --initial-cluster-state existing"
+               : "restart with --join and a member's client address";
+    why += settings_.etcd ? " and without etcd's outdated files" : "";
+    context_.Enter(Phase::kRefusing, why);
+    context_.Require(ClientPort(), [] {});
+  } else {
+    why += ": its disk is lost or not mounted";
+    ProbeLater(why);
+  }
+  context_.Log(net::LogLevel::kError, "refusing to create a new cluster", {{"why", why}});
+}
+
+void Bootstrapper::TakePlace(const PeerReply& seen, const std::vector<std::string>& addresses) {
+  if (!settings_.etcd && settings_.is_new_cluster &&
+      ((seen.cluster ^ Hash64(settings_.initial_cluster_token)) & kTokenBits) != 0) {
+    return context_.Fail(
+        {ErrorCode::kInvalidArgument, "cluster ID mismatch: " + addresses.front() +
+                                          " belongs to a cluster with another token; check "
+                                          "--initial-cluster-token and --initial-cluster-state"});
+  }
+  origin_ = seen.origin;
+  // A member lists only what is committed, so this needs no leader. The first one needs this vote.
+  if (initial_->IsAdmitted(seen, attempt_)) {
+    return Join(*initial_->PlaceAmong(seen.members), seen);
+  }
+  if (seen.leader == seen.node || !seen.members.contains(seen.leader)) {
+    return AskForPlace(seen, addresses);
+  }
+  const Call probe{Port::kPeer, PeerAddressesOf(seen.members.at(seen.leader))};
+  context_.Await<Result<PeerReply>>(probe, [this, probe, seen](const Result<PeerReply>& view) {
+    if (!view || view->cluster != seen.cluster) {
+      return ProbeLater("waiting for the cluster's leader: " +
+                        (view ? "another cluster answers at its address" : view.error().context));
+    }
+    AskForPlace(*view, probe.addresses);
+  });
+}
+
+void Bootstrapper::AskForPlace(const PeerReply& view, const std::vector<std::string>& addresses) {
+  if (view.leader != view.node) {
+    return ProbeLater(
+        "the cluster has no leader to admit this node: start the members that have run before");
+  }
+  const Result<NodeId> place = initial_->PlaceAmong(view.members);
+  if (!place) {
+    return ProbeLater(place.error().context);
+  }
+  const MembershipRequest start{MembershipRequest::Kind::kStart, *place, attempt_.member()};
+  AskForAdmission(
+      {Port::kPeer, addresses, {}, {{view.cluster, *place, attempt_.directory}, start}});
+}
+
+void Bootstrapper::AskForAdmission(const Call& call) {
+  context_.Enter(Phase::kDiscovering, "waiting for the leader to admit this node");
+  context_.Await<Result<PeerReply>>(call, [this](const Result<PeerReply>& reply) {
+    if (reply && reply->change.status == CommandStatus::kDone) {
+      return Join(reply->change.node, *reply);
+    }
+    if (reply ? reply->change.status == CommandStatus::kRefused
+              : reply.error().code != ErrorCode::kIo) {
+      return context_.Fail(reply ? Error{ErrorCode::kInvalidArgument, reply->change.reason}
+                                 : reply.error());
+    }
+    context_.LogRetry(net::LogLevel::kWarning, reply ? "" : reply.error().context);
+    ProbeLater("the leader has not admitted this node yet");
+  });
+}
+
+// The state precedes the first entry and has no voters. So the node votes, but cannot campaign
+// before a leader has sent it the data.
+void Bootstrapper::Join(NodeId place, const PeerReply& view) {
+  action::Create node{{view.cluster, place, attempt_.directory}, {}};
+  node.initial.members = view.members;
+  if (!settings_.etcd) {
+    return Create(node, StartKind::kJoined);
+  }
+  const std::string origin = Encode(Origin{settings_.etcd->fingerprint, *origin_});
+  context_.Require(action::StoreFile{kOriginFileName, origin}, [this, node, origin] {
+    context_.Require(action::StoreFile{kOriginCopyFileName, origin},
+                     [this, node] { Create(node, StartKind::kJoined); });
+  });
+}
+
+void Bootstrapper::Create(const action::Create& node, StartKind kind) {
+  context_.Enter(Phase::kCreating,
+                 node.converts_etcd ? "copying etcd's data" : "creating the data directory");
+  context_.Require(node, [this, identity = node.identity, kind] {
+    context_.stored.is_recovered = settings_.etcd && kind == StartKind::kFounded;
+    context_.stored.has_origin = settings_.etcd.has_value();
+    context_.progress.identity = identity;
+    context_.progress.start_kind = kind;
+    context_.Enter(Phase::kOpening);
+  });
+}
+
+}  // namespace firn::cluster

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The phases before a node has an identity: it founds a cluster or joins one. To tell a new cluster
+// from a lost disk, it probes the listed nodes and listens for former peers
+// (docs/decisions/0027-cluster-bootstrap.md).
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/membership/initial_members.h"
+#include "cluster/membership/machine_context.h"
+
+namespace firn::cluster {
+
+// How long a node listens for former peers. The short time covers two connect intervals and a
+// handshake; the long one also covers older releases, which redial once a second.
+inline constexpr std::chrono::milliseconds kShortListen{150};
+inline constexpr std::chrono::milliseconds kLongListen{1'500};
+
+class Bootstrapper {
+ public:
+  explicit Bootstrapper(MachineContext& context) : context_(context) {}
+
+  // Leads to Phase::kOpening, kRefusing or kFailed.
+  void Start();
+  void OnClaim(const std::string& by);
+
+ private:
+  Result<void> ReadSettings();
+  bool is_alone() const;
+  void SaveAttempt(const NextStep& next);
+  action::OpenPort PeerPort() const;
+  action::OpenPort ClientPort() const;
+
+  void Probe();
+  void ProbeLater(const std::string& why);
+  void AssessJoinList();
+  void AssessInitialMembers();
+
+  void Found(std::map<NodeId, Member> members);
+  void Listen();
+  void RefuseToFound();
+
+  void TakePlace(const PeerReply& seen, const std::vector<std::string>& addresses);
+  void AskForPlace(const PeerReply& view, const std::vector<std::string>& addresses);
+  void AskForAdmission(const Call& call);
+  void Join(NodeId place, const PeerReply& view);
+  void Create(const action::Create& node, StartKind kind);
+
+  MachineContext& context_;
+  const MembershipSettings& settings_ = context_.settings;
+  JoinAttempt attempt_;
+  std::vector<std::string> join_list_;
+  std::optional<InitialMembers> initial_;   // Set instead of the join list.
+  std::vector<Result<PeerReply>> replies_;  // To the current round of probes.
+  std::chrono::nanoseconds started_at_{0};
+  bool has_seen_cluster_ = false;  // It then never founds one, or helps to.
+  bool has_listened_ = false;      // Right before the current round.
+  std::string former_peer_;
+  std::optional<EtcdPosition> origin_;  // A leader that joined without etcd's files reports none.
+};
+
+}  // namespace firn::cluster

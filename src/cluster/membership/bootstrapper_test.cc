@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <set>
+
+#include "base/random.h"
+#include "cluster/membership/initial_cluster.h"
+#include "cluster/membership/machine_testing.h"
+
+namespace firn::cluster::bootstrapper_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Five nodes, a to e, among which no leader is ever elected.
+class FoundingTest : public testing::Test {
+ protected:
+  // Replaces any node of that name by one with an empty disk.
+  ScriptedNode& Prepare(char letter) {
+    nodes_.erase(letter);
+    ScriptedNode& node = nodes_[letter];
+    const std::string name(1, letter);
+    node.settings = {
+        .name = name,
+        .initial_cluster = "a=http://a:1,b=http://b:1,c=http://c:1,d=http://d:1,e=http://e:1",
+        .uses_peer_urls = true,
+        .advertised = {name + ":2", name + ":1"},
+        .new_cluster = ++last_id_ << 16,
+        .new_directory = ++last_id_};
+    node.answer = [this](const Call& call) { return Answer(call); };
+    return node;
+  }
+  void Start(std::string_view letters) {
+    for (const char letter : letters) {
+      Prepare(letter).Start();
+    }
+  }
+  // The member e is a learner.
+  void TakeOver(char letter, std::uint64_t applied, std::uint64_t last_write) {
+    ScriptedNode& node = Prepare(letter);
+    EtcdMember etcd{.self = IdOf(letter), .position = {7, applied, last_write, applied}};
+    const auto listed = ParseInitialCluster(node.settings.initial_cluster);
+    for (Member member : *listed) {
+      member.wants_vote = member.name != "e";
+      etcd.members[IdOf(member.name.front())] = member;
+    }
+    node.settings.etcd = etcd;
+    node.Start();
+  }
+  static NodeId IdOf(char letter) { return {static_cast<std::uint64_t>(letter - 'a' + 1)}; }
+
+  Result<PeerReply> Answer(const Call& call) {
+    const char letter = call.addresses.front().front();
+    const Error silence{ErrorCode::kIo, "no answer"};
+    if (!nodes_.contains(letter) || random_.Below(100) < loss_percent_) {
+      return silence;
+    }
+    ScriptedNode& node = nodes_[letter];
+    if (const auto& made = node.created) {
+      PeerReply view{.cluster = made->identity.cluster, .node = made->identity.node};
+      if (node.progress.start_kind == StartKind::kFounded) {
+        view.members = made->initial.members;
+      }
+      if (node.settings.etcd) {
+        view.origin = node.settings.etcd->position;
+      }
+      return view;
+    }
+    std::optional<PeerReply> reply = node.ports[call.port];
+    if (reply && released_.contains(letter)) {
+      reply->members.clear();
+    }
+    return reply ? Result<PeerReply>(*reply) : silence;
+  }
+  void Run(int rounds = 12) {
+    for (int round = 0; round < rounds; ++round) {
+      for (auto& [letter, node] : nodes_) {
+        node.Run(50ms);
+      }
+    }
+  }
+  std::string Those(StartKind kind) const {
+    std::string letters;
+    for (const auto& [letter, node] : nodes_) {
+      letters.append(node.progress.start_kind == kind ? 1 : 0, letter);
+    }
+    return letters;
+  }
+  bool Says(char letter, const char* text) {
+    return nodes_[letter].progress.why.find(text) != std::string::npos;
+  }
+
+  std::map<char, ScriptedNode> nodes_;
+  std::set<char> released_;
+  std::uint64_t last_id_ = 0;
+  std::uint64_t loss_percent_ = 0;
+  Random random_{1};
+};
+
+TEST_F(FoundingTest, FirstEntryHasEveryVoterAndTheDirectoriesOfAMajority) {
+  Start("bd");
+  Run();
+  EXPECT_EQ(Those(StartKind::kFounded), "");
+  Start("e");
+  Run();
+  ASSERT_EQ(Those(StartKind::kFounded), "b");
+  EXPECT_EQ(Those(StartKind::kJoined), "de");
+  const ReplicaState& first = nodes_['b'].created->initial;
+  EXPECT_EQ(first.membership.voters.size(), 5U);
+  EXPECT_TRUE(first.members.at({1}).is_unstarted());
+  EXPECT_EQ(first.members.at({4}).directory, FormatId(nodes_['d'].progress.identity.directory));
+}
+
+TEST_F(FoundingTest, OnlyTheFounderCanCampaign) {
+  Start("abc");
+  Run();
+  EXPECT_EQ(nodes_['b'].created.value().initial.membership, Membership());
+  EXPECT_LT(nodes_['b'].created->initial.index, nodes_['a'].created->initial.index);
+}
+
+TEST_F(FoundingTest, WipedAndLateNodesGetNoVoteWithoutALeader) {
+  Start("abc");
+  Run();
+  Start("cde");
+  Run();
+  EXPECT_TRUE(Says('c', "no leader to admit"));
+  nodes_.erase('a');
+  nodes_.erase('b');
+  Run();
+  EXPECT_EQ(Those(StartKind::kFounded) + Those(StartKind::kJoined), "");
+}
+
+TEST_F(FoundingTest, LostCallsAndAnyOrderYieldOneFounder) {
+  for (int trial = 0; trial < 30; ++trial) {
+    nodes_.clear();
+    loss_percent_ = 40;
+    while (nodes_.size() < 5) {
+      if (const auto letter = static_cast<char>('a' + random_.Below(5)); !nodes_.contains(letter)) {
+        Prepare(letter).Start();
+      }
+      Run(1);
+    }
+    loss_percent_ = 0;
+    Run();
+    ASSERT_EQ(Those(StartKind::kFounded).size(), 1U) << trial;
+    ASSERT_GE(Those(StartKind::kJoined).size(), 2U) << trial;
+  }
+}
+
+TEST_F(FoundingTest, NobodyWaitsForANodeThatLeftBeforeThereWasAMajority) {
+  Start("ab");
+  Run();
+  nodes_.erase('a');
+  Start("cd");
+  Run();
+  EXPECT_EQ(Those(StartKind::kFounded), "b");
+}
+
+TEST_F(FoundingTest, NobodyReplacesAChosenFounderThatMayHaveCreatedTheCluster) {
+  Start("abcd");
+  Run(2);
+  nodes_.erase('a');
+  Run();
+  EXPECT_EQ(Those(StartKind::kFounded), "");
+  EXPECT_TRUE(Says('b', "does not respond: start it"));
+  Start("a");
+  Run();
+  EXPECT_EQ(Those(StartKind::kJoined), "bcd");
+}
+
+TEST_F(FoundingTest, DeferralCountsOnlyOnceItIsDurable) {
+  Start("c");
+  Run();
+  nodes_['c'].storing = Error{ErrorCode::kNoSpace, "full"};
+  Start("ab");
+  Run();
+  EXPECT_EQ(nodes_['c'].progress.phase, Phase::kFailed);
+  EXPECT_EQ(Those(StartKind::kFounded), "");
+}
+
+TEST_F(FoundingTest, FounderVotesAloneOnlyIfItNeedsMembersOfAnEarlierRelease) {
+  released_ = {'c'};
+  for (const auto& [letters, voters] : {std::pair("abc", 1U), std::pair("abcd", 5U)}) {
+    Start(letters);
+    Run();
+    EXPECT_EQ(nodes_['a'].created.value().initial.membership.voters.size(), voters);
+  }
+}
+
+TEST_F(FoundingTest, NodeThatAFormerPeerDialsFoundsNothing) {
+  ScriptedNode& node = Prepare('a');
+  node.settings.uses_peer_urls = false;
+  node.Start();
+  Run(1);
+  node.Deliver(event::Claimed{"node 2"});
+  Run();
+  EXPECT_EQ(node.progress.phase, Phase::kRefusing);
+}
+
+TEST_F(FoundingTest, TakeoverExplainsItsWaitEverywhereAndKeepsEtcdsVoters) {
+  for (const char letter : {'a', 'b', 'c', 'e'}) {
+    TakeOver(letter, 10, 11);
+  }
+  Run();
+  for (const auto& [letter, node] : nodes_) {
+    EXPECT_TRUE(node.progress.why.starts_with("the logs may have committed writes")) << letter;
+  }
+  TakeOver('d', 11, 11);
+  Run();
+  ASSERT_EQ(Those(StartKind::kFounded), "d");
+  EXPECT_EQ(Those(StartKind::kJoined), "abce");
+  EXPECT_EQ(nodes_['d'].created->initial.membership,
+            (Membership{.voters = {{1}, {2}, {3}, {4}}, .learners = {{5}}}));
+}
+
+TEST_F(FoundingTest, JoinRetriesALostRequestAndEndsAtARefusal) {
+  for (const CommandStatus verdict : {CommandStatus::kDone, CommandStatus::kRefused}) {
+    ScriptedNode& node = Prepare('b');
+    node.settings.uses_peer_urls = false;
+    node.settings.join = "a:2";
+    node.answer = [verdict, requests = 0](const Call& call) mutable -> Result<PeerReply> {
+      if (call.request.change && ++requests == 1) {
+        return Error{ErrorCode::kIo, "lost"};
+      }
+      return PeerReply{.cluster = 9, .change = {verdict, {2}}};
+    };
+    node.Start();
+    Run();
+    EXPECT_EQ(node.progress.phase,
+              verdict == CommandStatus::kDone ? Phase::kOpening : Phase::kFailed);
+  }
+}
+
+}  // namespace
+}  // namespace firn::cluster::bootstrapper_test

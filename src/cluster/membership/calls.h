@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What nodes ask each other about membership, on either port (docs/protocol/peer.md, "Calls").
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/takeover/takeover_rules.h"
+#include "replica/types/identity.h"
+#include "replica/types/replica_status.h"
+#include "replica/types/requests.h"
+
+namespace firn::cluster {
+
+enum class Port : std::uint8_t { kPeer, kClient };
+
+struct PeerRequest {
+  Identity caller{};                          // A starting node names the place that it wants.
+  std::optional<MembershipRequest> change{};  // Without one, the request is a probe.
+};
+
+struct PeerReply {
+  std::uint64_t cluster = 0;  // 0 while the node waits for a cluster.
+  NodeId node{};
+  std::uint64_t supported_level = kClusterLevel;
+  NodeId leader{};
+  LogIndex applied{};
+  // A waiting node lists only itself. Up to 0.3.0 it lists nothing on the peer port.
+  std::map<NodeId, Member> members{};
+  MembershipReply change{};
+  // Set by a waiting node: a hash of its initial cluster and token, and see initial_cluster.h.
+  std::uint64_t settings_hash = 0;
+  std::string defers_to{};
+  // Set by a node that takes etcd's data over: its own files while it waits, then the founder's.
+  std::optional<EtcdPosition> origin{};
+  std::string summary{};  // An encoded MemberSummary. Empty up to commit d329edb4.
+  // Only the client port carries these: the advertised address, and a waiting node's --join list.
+  std::string peer_address{};
+  std::vector<std::string> awaited_addresses{};
+};
+
+// One attempt, which ends within seconds. It fails with kIo if no node answers. Any other error
+// means that a retry would fail too.
+struct Call {
+  Port port = Port::kPeer;
+  // Tried in turn. A change on the client port also follows redirects to the leader.
+  std::vector<std::string> addresses{};
+  NodeId member{};  // If the peer port is connected to this member, it calls that address instead.
+  PeerRequest request{};
+  bool is_for_administrator = false;  // This member has checked that one asked for the change.
+};
+
+// The addresses of all of a member's peer URLs.
+std::vector<std::string> PeerAddressesOf(const Member& member);
+// Probes a member on the port that both nodes are set up to use.
+Call ProbeOf(const MemberStatus& member, bool uses_peer_urls);
+
+}  // namespace firn::cluster

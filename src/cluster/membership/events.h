@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The input of the membership machine.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "cluster/membership/calls.h"
+#include "firn/result.h"
+#include "replica/types/member_reach.h"
+#include "replica/types/replica_status.h"
+
+namespace firn::cluster {
+
+// Accompanies every event. Only the time is set until the replica has started.
+struct Observation {
+  std::chrono::nanoseconds now{0};
+  ReplicaStatus status{};
+  std::uint64_t cluster_level = 0;
+  std::map<NodeId, PeerReach> reach{};
+};
+
+using ActionOutcome = std::variant<CommandStatus, MembershipReply, Result<void>, Result<PeerReply>>;
+
+// The node behind a call on the peer port.
+struct PeerCaller {
+  Identity identity;
+  // Whether its certificate names that member. Unset if this node did not know the member.
+  std::optional<bool> is_certified;
+};
+
+namespace event {
+
+// The machine's deadline has passed.
+struct Timeout {};
+
+struct Completed {
+  std::uint64_t action = 0;
+  ActionOutcome outcome;
+};
+
+struct ReplicaStarted {
+  std::string peer_address;  // As advertised. It may come from the replica's member list.
+};
+
+// A member of another cluster has dialled this node as one of its own.
+struct Claimed {
+  std::string by;
+};
+
+// Asks a member for a change. It gets exactly one action::Reply.
+struct Requested {
+  std::uint64_t id = 0;
+  MembershipRequest change{};
+  std::optional<PeerCaller> caller{};  // Unset if a client port has authorized the request.
+  bool may_forward = false;            // Otherwise only the leader accepts it.
+};
+
+}  // namespace event
+
+using MembershipEvent = std::variant<event::Timeout, event::Completed, event::ReplicaStarted,
+                                     event::Claimed, event::Requested>;
+
+}  // namespace firn::cluster

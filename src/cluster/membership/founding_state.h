@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The state with which a cluster begins. It has every voter, and the directories of a majority of
+// them, because a later directory takes its place through the log, which needs a quorum.
+#pragma once
+
+#include <map>
+
+#include "raft/types.h"
+#include "replica/state/replica_state.h"
+#include "replica/types/member.h"
+
+namespace firn::cluster {
+
+// Every cluster's log starts in this term, as if an earlier entry had created the membership.
+inline constexpr Term kFoundingTerm{1};
+
+// Whether a majority of the voters has a directory. Releases up to 0.3.0 do not tell theirs while
+// they wait, and join only a cluster that has a leader.
+bool HasStartedMajority(NodeId founder, const std::map<NodeId, Member>& members);
+
+// Without such a majority the founder is the only voter, and the others request their promotion.
+ReplicaState FoundingState(NodeId founder, const std::map<NodeId, Member>& members);
+
+}  // namespace firn::cluster

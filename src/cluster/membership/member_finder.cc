@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cluster/membership/member_finder.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "cluster/membership/initial_cluster.h"
+#include "replica/types/member_addresses.h"
+
+namespace firn::cluster {
+
+namespace {
+
+// --initial-cluster is often outdated, and then lists addresses at which no node ever responds.
+constexpr int kQuickSearchRounds = 25;
+constexpr std::chrono::milliseconds kSlowSearchInterval{1'000};
+
+}  // namespace
+
+std::vector<Call> ProbesOfListedNodes(const MachineContext& context) {
+  const MembershipSettings& settings = context.settings;
+  std::vector<Call> probes;
+  for (const std::string& address : context.JoinList()) {
+    if (address != settings.advertised.client) {
+      probes.push_back({Port::kClient, {address}});
+    }
+  }
+  const std::string initial = settings.uses_peer_urls ? settings.initial_cluster : "";
+  for (const Member& listed : ParseInitialCluster(initial).value_or(std::vector<Member>())) {
+    const auto is_there = [&listed](const MemberStatus& each) {
+      return each.member.name == listed.name && IsAtAnyOf(each.member, listed.peer_urls);
+    };
+    if (listed.name != settings.name &&
+        std::ranges::none_of(context.seen.status.members, is_there)) {
+      probes.push_back({Port::kPeer, {listed.peer_address}});
+    }
+  }
+  return probes;
+}
+
+void MemberFinder::Search() {
+  const std::vector<Call> probes = ProbesOfListedNodes(context_);
+  if (probes.empty() || context_.has_ended() || (rounds_ > 0 && context_.knows_leader())) {
+    return;
+  }
+  const auto note = [this, probes](std::size_t probe, const Result<PeerReply>& reply) {
+    if (reply && reply->cluster != 0) {
+      NoteReply(probes[probe], *reply);
+    }
+    return true;
+  };
+  const auto repeat = [this] {
+    rounds_ = std::min(rounds_ + 1, kQuickSearchRounds);
+    context_.After(rounds_ < kQuickSearchRounds ? kRetryInterval : kSlowSearchInterval,
+                   [this] { Search(); });
+  };
+  context_.CallInTurn({probes, note, repeat});
+}
+
+// A node with data stays in its cluster regardless of --join.
+void MemberFinder::NoteReply(const Call& probe, const PeerReply& reply) {
+  const std::string& address = probe.addresses.front();
+  if (reply.cluster == context_.self().cluster) {
+    const std::string& peer_address = probe.port == Port::kPeer ? address : reply.peer_address;
+    if (reply.node != context_.self().node && !peer_address.empty()) {
+      context_.Emit(action::Suggest{reply.node, peer_address});
+    }
+  } else if (probe.port == Port::kClient && in_other_clusters_.insert(address).second) {
+    context_.Log(net::LogLevel::kWarning, "--join lists a node in another cluster",
+                 {{"address", address},
+                  {"advice", "to join it, stop this node, empty " + context_.settings.data +
+                                 " and start it again"}});
+  }
+}
+
+}  // namespace firn::cluster

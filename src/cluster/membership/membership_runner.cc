@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cluster/membership/membership_runner.h"
+
+#include <utility>
+#include <variant>
+
+#include "base/check.h"
+#include "cluster/member/status_queries.h"
+#include "cluster/takeover/origin_file.h"
+#include "env/scheduler.h"
+#include "replica/node/node_directory.h"
+#include "replica/replica.h"
+
+namespace firn::cluster {
+
+namespace {
+
+// A caller on the peer port may disconnect while its request waits.
+constexpr std::size_t kRequestsMax = 256;
+
+Result<StoredMembership> ReadStoredMembership(const MembershipSettings& settings,
+                                              const NodeSetup& node) {
+  FileSystem& files = *node.environment.files;
+  const auto read = [&](std::string_view name) {
+    return ReadWholeFile(files, JoinPath(node.directory, name));
+  };
+  StoredMembership stored{.advertised = read(kAdvertisedFileName).value_or(std::string()),
+                          .is_claimed = read(kClaimFileName).has_value(),
+                          .is_recovered = read(kRecoveredFileName).has_value(),
+                          .has_origin = ReadOrigin(files, node.directory).has_value()};
+  if (const Result<Identity> identity = IdentifyNode(node)) {
+    stored.identity = *identity;
+  } else if (identity.error().code != ErrorCode::kNotFound) {
+    return identity.error();
+  }
+  const Result<std::optional<JoinAttempt>> join = ReadJoinFile(files, node.directory);
+  const std::string& list = settings.uses_peer_urls ? settings.initial_cluster : settings.join;
+  if (!join && (!stored.identity || join.error().code != ErrorCode::kCorruption)) {
+    return join.error();
+  }
+  if (join) {
+    stored.join = *join;
+  } else if (!list.empty()) {  // A member needs nothing of the file that its settings lack.
+    stored.join = {stored.identity->directory, list, settings.advertised.client,
+                   settings.advertised.peer};
+  }
+  return stored;
+}
+
+}  // namespace
+
+struct MembershipRunner::Performer {
+  auto Completion() const {
+    return [to = &runner, action = id](ActionOutcome outcome) {
+      to->Post(event::Completed{action, std::move(outcome)});
+    };
+  }
+
+  void operator()(const Call& call) const { host.Send(call, Completion()); }
+  void operator()(const Progress& progress) const { host.OnProgress(progress); }
+  void operator()(const action::OpenPort& port) const { Completion()(host.OpenPort(port)); }
+  void operator()(const action::ClosePeerPort&) const { host.ClosePeerPort(); }
+  void operator()(const action::StoreFile& file) const { Completion()(runner.Store(file)); }
+  void operator()(const action::Create& node) const {
+    Completion()(node.converts_etcd ? host.ConvertEtcd(node.identity, node.initial)
+                                    : CreateNode(runner.node_, node.identity, node.initial));
+  }
+  void operator()(const action::ReadBarrier&) const { runner.replica_->Read(Completion()); }
+  void operator()(const action::Propose& proposal) const {
+    runner.replica_->ChangeMembership(proposal.request, Completion());
+  }
+  void operator()(const action::Campaign&) const {
+    runner.replica_->TransferLeadership(runner.replica_->identity().node);
+  }
+  void operator()(const action::Suggest& found) const { host.Suggest(found.member, found.address); }
+  void operator()(const action::Log& log) const { host.Log(log.level, log.line); }
+  void operator()(const action::Reply& reply) const {
+    ChangeCallback done;
+    {
+      const MutexLock lock(runner.mutex_);
+      done = std::move(runner.requests_.extract(reply.request).mapped());
+    }
+    done(reply.reply);
+  }
+
+  MembershipRunner& runner;
+  MembershipHost& host;
+  std::uint64_t id;
+};
+
+Result<std::unique_ptr<MembershipRunner>> MembershipRunner::Open(MembershipSettings settings,
+                                                                 NodeSetup node,
+                                                                 MembershipHost& host) {
+  FIRN_TRY_ASSIGN(StoredMembership stored, ReadStoredMembership(settings, node));
+  return std::unique_ptr<MembershipRunner>(
+      new MembershipRunner(std::move(settings), std::move(stored), std::move(node), host));
+}
+
+MembershipRunner::MembershipRunner(MembershipSettings settings, StoredMembership stored,
+                                   NodeSetup node, MembershipHost& host)
+    : node_(std::move(node)), host_(host), machine_(std::move(settings), std::move(stored)) {}
+
+std::chrono::nanoseconds MembershipRunner::Turn() {
+  if (machine_.deadline() <= node_.environment.scheduler->clock().Now()) {
+    const MutexLock lock(mutex_);
+    events_.emplace_back(event::Timeout{});
+  }
+  while (const std::optional<MembershipEvent> next = NextEvent()) {
+    for (const Action& each : machine_.Step(*next, Observe())) {
+      std::visit(Performer{*this, host_, each.id}, each.what);
+    }
+  }
+  return machine_.deadline();
+}
+
+std::optional<MembershipEvent> MembershipRunner::NextEvent() {
+  const MutexLock lock(mutex_);
+  if (events_.empty()) {
+    return std::nullopt;
+  }
+  std::optional<MembershipEvent> next = std::move(events_.front());
+  events_.pop_front();
+  return next;
+}
+
+Observation MembershipRunner::Observe() const {
+  Observation seen{.now = node_.environment.scheduler->clock().Now()};
+  if (replica_ != nullptr) {
+    seen.status = replica_->Status();
+    seen.cluster_level = replica_->cluster_level();
+    for (const MemberStatus& member : seen.status.members) {
+      seen.reach[member.id] = host_.ReachOf(member.id);
+    }
+  }
+  return seen;
+}
+
+Result<void> MembershipRunner::Store(const action::StoreFile& file) {
+  FileSystem& files = *node_.environment.files;
+  const std::string path = JoinPath(node_.directory, file.name);
+  if (!file.content) {
+    Result<void> deleted = files.Delete(path);
+    if (!deleted && deleted.error().code != ErrorCode::kNotFound) {
+      return deleted;
+    }
+    return files.SyncDirectory(node_.directory);
+  }
+  Result<void> made = files.CreateDirectory(node_.directory);
+  if (!made && made.error().code != ErrorCode::kAlreadyExists) {
+    return made;
+  }
+  return host_.ReplaceFile(path, *file.content);
+}
+
+void MembershipRunner::Stop() {
+  std::map<std::uint64_t, ChangeCallback> pending;
+  {
+    const MutexLock lock(mutex_);
+    is_stopped_ = true;
+    std::swap(pending, requests_);
+  }
+  for (const auto& [id, done] : pending) {
+    done({CommandStatus::kUnknown});
+  }
+}
+
+void MembershipRunner::Post(MembershipEvent event) {
+  {
+    const MutexLock lock(mutex_);
+    if (is_stopped_) {
+      return;
+    }
+    events_.push_back(std::move(event));
+  }
+  host_.Wake();
+}
+
+void MembershipRunner::Request(event::Requested request, ChangeCallback done) {
+  MembershipReply refusal{CommandStatus::kNotLeader};
+  {
+    const MutexLock lock(mutex_);
+    if (requests_.size() >= kRequestsMax) {
+      refusal = {CommandStatus::kOverloaded, {}, "too many membership changes are waiting"};
+    } else if (!is_stopped_) {
+      request.id = ++last_request_;
+      requests_[request.id] = std::exchange(done, nullptr);
+    }
+  }
+  done ? done(refusal) : Post(std::move(request));
+}
+
+void MembershipRunner::NoteClaim(const std::string& by) { Post(event::Claimed{by}); }
+
+void MembershipRunner::Attach(Replica& replica, const std::string& peer_address) {
+  replica_ = &replica;
+  peer_address_ = peer_address;
+  if (const Result<Origin> origin = ReadOrigin(*node_.environment.files, node_.directory)) {
+    origin_ = origin->founder;
+  }
+  Post(event::ReplicaStarted{peer_address});
+}
+
+PeerReply MembershipRunner::View() const {
+  const ReplicaStatus status = replica_->Status();
+  PeerReply view{.cluster = replica_->identity().cluster,
+                 .node = replica_->identity().node,
+                 .leader = status.raft.leader,
+                 .applied = status.applied,
+                 .change = {CommandStatus::kNotLeader},
+                 .origin = origin_,
+                 .peer_address = peer_address_};
+  for (const MemberStatus& member : status.members) {
+    view.members[member.id] = member.member;
+  }
+  return view;
+}
+
+void MembershipRunner::Answer(const PeerRequest& request, const CertificateCheck& is_from,
+                              const std::function<void(PeerReply)>& done) {
+  if (!request.change) {
+    return done(View());
+  }
+  PeerCaller caller{request.caller, std::nullopt};
+  const ReplicaStatus status = replica_->Status();
+  if (const MemberStatus* known = FindMember(status, request.caller.node)) {
+    // After an update of its URL, a member stays at the old one until it restarts.
+    const std::string connected = host_.ReachOf(known->id).address;
+    caller.is_certified =
+        is_from(known->id, connected.empty() ? known->member.peer_address : connected);
+  }
+  Request({.change = *request.change, .caller = caller},
+          [this, done](const MembershipReply& outcome) {
+            PeerReply reply = View();
+            reply.change = outcome;
+            done(std::move(reply));
+          });
+}
+
+void MembershipRunner::Change(const MembershipRequest& change, ChangeCallback done) {
+  Request({.change = change}, std::move(done));
+}
+
+void MembershipRunner::ChangeAtLeader(const MembershipRequest& change, ChangeCallback done) {
+  Request({.change = change, .may_forward = true}, std::move(done));
+}
+
+}  // namespace firn::cluster
