@@ -111,6 +111,7 @@ def test_grows_and_shrinks_through_any_member(site: Site, tmp_path: pathlib.Path
         "clientURLs": [f"{site.scheme}://{b.address}"]}
     a.ctl("member", "promote", "2", "-w", "simple")  # etcdctl 3.4 cannot print it as JSON.
     assert b.add(c) == {"ID": 3, "peerURLs": [c.url]}
+    assert b.members()[c.url]["isLearner"]  # It does not count yet.
     assert c.start([a, b, c], "existing").ready().id() == "3"
     remover = a if guards == "none" else c
     assert [each["name"] for each in remover.ctl("member", "remove", "1")["members"]] == ["b", "c"]

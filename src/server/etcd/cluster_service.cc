@@ -26,17 +26,12 @@ constexpr ConstStatus kErrPeerUrlsExist{rpc::RpcCode::kFailedPrecondition,
 constexpr ConstStatus kErrTooManyLearners{rpc::RpcCode::kFailedPrecondition,
                                           "etcdserver: too many learner members in cluster"};
 
-// An announced voter is listed as one, although it only votes once it has caught up.
-bool IsListedAsLearner(const MemberStatus& member) {
-  return member.is_learner && !member.member.wants_vote;
-}
-
 Result<void> FillMember(EtcdClusterService& service, const MemberStatus& status,
                         etcdserverpb::Member& proto) {
   const Member& member = status.member;
   proto.set_id(status.id.value);
   proto.set_name(member.name);
-  proto.set_islearner(IsListedAsLearner(status));
+  proto.set_islearner(status.is_learner);
   for (const std::string& url : SplitAddresses(member.peer_urls)) {
     proto.add_peerurls(url);
   }
@@ -110,6 +105,8 @@ rpc::RpcStatus ChangeAndList(EtcdClusterService& service, const MembershipReques
         !filled) {
       return EtcdStatusOf(filled.error());
     }
+    // This confirms the request. The list shows a voter only once it counts toward the quorum.
+    response.mutable_member()->set_islearner(!request.member.wants_vote);
   }
   return List(service, members, response);
 }
@@ -123,7 +120,7 @@ void Change(EtcdClusterService& service, CallContext& call, const MembershipRequ
     if (member == nullptr && request.kind != MembershipRequest::Kind::kAnnounce) {
       return call.End(kErrMemberNotFound);
     }
-    if (request.kind == MembershipRequest::Kind::kPromote && !IsListedAsLearner(*member)) {
+    if (request.kind == MembershipRequest::Kind::kPromote && !member->is_learner) {
       return call.End(kErrMemberNotLearner);
     }
     service.workers.Submit([&service, &call, request, &response] {
