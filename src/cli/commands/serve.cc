@@ -24,7 +24,7 @@
 #include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/private_files.h"
-#include "cluster/bootstrap.h"
+#include "cluster/membership/start_kind.h"
 #include "env/posix_file_system.h"
 #include "env/scheduler.h"
 #include "env/thread_scheduler.h"

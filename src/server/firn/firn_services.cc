@@ -51,7 +51,8 @@ rpc::RpcStatus StatusOfFailedRead(CommandStatus status, const Replica& replica) 
 
 }  // namespace
 
-FirnServices::FirnServices(ApiRuntime& runtime, const NodeFacts& facts)
+FirnServices::FirnServices(ApiRuntime& runtime, cluster::MembershipRunner& membership,
+                           const NodeFacts& facts)
     : guard_(runtime.GuardSetup(), {.status_of_denial = StatusOfDenial,
                                     .status_of_failed_read = StatusOfFailedRead,
                                     .is_checked_by_every_release = false}),
@@ -84,7 +85,7 @@ FirnServices::FirnServices(ApiRuntime& runtime, const NodeFacts& facts)
                .status_watch = runtime.status_watch,
                .level = runtime.level,
                .proofs = runtime.proofs,
-               .peers = runtime.peers,
+               .membership = membership,
                .clock = runtime.clock,
                .facts = facts},
       table_({.guard = guard_, .counts = runtime.measured.counts, .limits = runtime.limits}) {

@@ -24,7 +24,7 @@ class FirnServices {
   }
 
   // `runtime` must outlive the services.
-  FirnServices(ApiRuntime& runtime, const NodeFacts& facts);
+  FirnServices(ApiRuntime& runtime, cluster::MembershipRunner& membership, const NodeFacts& facts);
   ~FirnServices();
 
   const MethodTable& table() const { return table_; }
