@@ -253,10 +253,17 @@ void FaultyFileSystem::SetQuota(std::optional<std::uint64_t> bytes) {
 }
 void FaultyFileSystem::LeaveFree(const std::string& directory, std::uint64_t bytes) {
   SetQuota(std::nullopt);
-  for (const std::string& name : base_->List(directory).value()) {
-    const std::string path = JoinPath(directory, name);
-    injector_->Refund(path);
-    injector_->Charge(path, base_->OpenReadable(path).value()->Size().value()).value();
+  for (std::vector<std::string> paths{directory}; !paths.empty();) {
+    const std::string path = std::move(paths.back());
+    paths.pop_back();
+    if (const auto file = base_->OpenReadable(path); file && path != directory) {
+      injector_->Refund(path);
+      injector_->Charge(path, (*file)->Size().value()).value();
+      continue;
+    }
+    for (const std::string& name : base_->List(path).value_or(std::vector<std::string>())) {
+      paths.push_back(JoinPath(path, name));
+    }
   }
   MutexLock lock(injector_->mutex);
   injector_->quota = injector_->used + bytes;

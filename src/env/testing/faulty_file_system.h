@@ -74,7 +74,7 @@ class FaultyFileSystem final : public FileSystem {
   // return kNoSpace until it is raised or removed. FreeBytes reports the remainder.
   void SetQuota(std::optional<std::uint64_t> bytes);
   // Sets the quota to the bytes in use plus `bytes`, like another program that takes the rest.
-  // Files in `directory` that this object did not write count from now on.
+  // Files below `directory` that this object did not write count from now on.
   void LeaveFree(const std::string& directory, std::uint64_t bytes);
   // Limits the number of open files. Further opens return kNoSpace.
   void SetOpenLimit(std::optional<std::size_t> files);

@@ -24,6 +24,7 @@ namespace {
 
 constexpr std::size_t kAppendBufferBytes = 64 << 10;
 constexpr std::size_t kWordBytes = 8;
+constexpr std::size_t kSectorBytes = 512;
 
 // Tests create and destroy thousands of these disks. Returning memory to the system and faulting it
 // back in took 90% of a crash test's time.
@@ -118,6 +119,26 @@ class MemoryFile final : public VolatileFile {
     return MemoryAt(0).subspan(offset, length);
   }
   void EndLending() { lent_bytes_ = 0; }
+  // The buffer that an unmapped log has lent, or an empty one.
+  void SetPendingWrite(std::uint64_t offset, std::string_view bytes) {
+    pending_offset_ = offset;
+    pending_ = bytes;
+  }
+  // Gives `copy` the first sectors of a system call, or one range of the stores to lent memory.
+  void InterruptWrite(MemoryFile& copy, Random& random) const {
+    if (!pending_.empty()) {
+      const std::uint64_t cut =
+          (pending_offset_ + random.Below(pending_.size())) / kSectorBytes * kSectorBytes;
+      copy.Write(pending_offset_, pending_.substr(0, cut - std::min(cut, pending_offset_)));
+    }
+    if (lent_bytes_ == 0) {
+      return;
+    }
+    const std::uint64_t end = random.Below(lent_bytes_);
+    const std::uint64_t begin = random.OneIn(2) ? 0 : random.Below(end + 1);
+    copy.Write(lent_offset_, std::string(begin, '\0'));
+    copy.Write(lent_offset_ + end, std::string(lent_bytes_ - end, '\0'));
+  }
 
   std::shared_ptr<MemoryFile> CopyAfterKill(std::shared_ptr<Mutex> mutex) {
     auto copy = CopyDisk(std::move(mutex));
@@ -132,10 +153,11 @@ class MemoryFile final : public VolatileFile {
   // Each dirty page or word survives with probability `percent`, and so does the allocation of a
   // segment that was never synced. Surviving pages extend the file. The copy is fully synced.
   std::shared_ptr<MemoryFile> CopyAfterPowerLoss(std::shared_ptr<Mutex> mutex, Random& random,
-                                                 unsigned percent) {
+                                                 unsigned percent, Tear tear) {
     auto copy = CopyDisk(std::move(mutex));
     std::uint64_t size = preallocated_ && random.Below(100) < percent ? size_ : disk_size_;
-    const std::size_t unit = mapped_ ? kWordBytes : kPageBytes;
+    const bool is_by_sector = preallocated_ && tear == Tear::kSectors;
+    const std::size_t unit = mapped_ ? kWordBytes : is_by_sector ? kSectorBytes : kPageBytes;
     for (const std::uint64_t page : dirty_) {
       const Page cached = CachedPage(page);
       Page& stored = copy->disk_[page];
@@ -193,6 +215,8 @@ class MemoryFile final : public VolatileFile {
   std::string buffer_;  // Appends that have not reached the page cache.
   std::uint64_t lent_offset_ = 0;
   std::uint64_t lent_bytes_ = 0;
+  std::uint64_t pending_offset_ = 0;
+  std::string_view pending_;
   std::map<std::uint64_t, Page> disk_;  // Pages ever synced.
   std::uint64_t disk_size_ = 0;
   std::set<std::uint64_t> written_;  // Pages that are not holes.
@@ -224,15 +248,20 @@ class MemoryLog final : public LogFile {
  public:
   explicit MemoryLog(std::shared_ptr<MemoryFile> file)
       : file_(std::move(file)), capacity_(file_->size()) {}
+  ~MemoryLog() override {
+    MutexLock lock(file_->mutex());
+    file_->SetPendingWrite(0, {});
+  }
 
   Result<std::span<char>> Lend(std::uint64_t offset, std::size_t length) override {
     TimerScope::CheckOutside();
+    MutexLock lock(file_->mutex());
     if (file_->mapped()) {
-      MutexLock lock(file_->mutex());
       return file_->Lend(offset, length);
     }
     buffer_.assign(length, '\0');
     buffer_offset_ = offset;
+    file_->SetPendingWrite(offset, buffer_);
     return std::span(buffer_.data(), length);
   }
   Result<void> Commit(std::uint64_t offset, std::size_t length) override {
@@ -241,6 +270,7 @@ class MemoryLog final : public LogFile {
       file_->EndLending();
     } else {
       file_->Write(offset, {buffer_.data() + (offset - buffer_offset_), length});
+      file_->SetPendingWrite(0, {});
     }
     return {};
   }
@@ -307,8 +337,18 @@ std::shared_ptr<MemoryFileSystem> MemoryFileSystem::CloneAfterKill() const {
   return clone;
 }
 
+std::shared_ptr<MemoryFileSystem> MemoryFileSystem::CloneAfterKillInWrite(Random& random) const {
+  auto clone = CloneAfterKill();
+  MutexLock lock(*mutex_);
+  MutexLock clone_lock(*clone->mutex_);
+  for (const auto& [path, file] : files_) {
+    MemoryFile::Of(file).InterruptWrite(MemoryFile::Of(clone->files_.at(path)), random);
+  }
+  return clone;
+}
+
 std::shared_ptr<MemoryFileSystem> MemoryFileSystem::CloneAfterPowerLoss(
-    Random& random, std::optional<unsigned> survival_percent) const {
+    Random& random, std::optional<unsigned> survival_percent, Tear tear) const {
   const unsigned percent =
       survival_percent ? *survival_percent : static_cast<unsigned>(random.Below(101));
   auto clone = std::make_shared<MemoryFileSystem>();
@@ -334,7 +374,7 @@ std::shared_ptr<MemoryFileSystem> MemoryFileSystem::CloneAfterPowerLoss(
     for (const auto& [path, file] : survivors) {
       FilePointer& copy = copies[file];
       if (copy == nullptr) {
-        copy = MemoryFile::Of(file).CopyAfterPowerLoss(clone->mutex_, random, percent);
+        copy = MemoryFile::Of(file).CopyAfterPowerLoss(clone->mutex_, random, percent, tear);
       }
       clone->files_[path] = clone->journals_[directory].synced[path] = copy;
     }

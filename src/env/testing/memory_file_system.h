@@ -22,16 +22,22 @@
 
 namespace firn {
 
+// The unit in which a power loss tears a log that is written with system calls.
+enum class Tear : std::uint8_t { kPages, kSectors };
+
 class MemoryFileSystem final : public VolatileFileSystem {
  public:
   MemoryFileSystem();  // Holds the directories "/" and ".".
 
   // Returns the state after kill -9. Unsynced data remains unsynced in the clone.
   std::shared_ptr<MemoryFileSystem> CloneAfterKill() const;
-  // Returns the state after a power loss. Each unsynced page (word, for a mapped log) and directory
-  // change survives with probability `survival_percent`, which is random by default.
+  // Likewise, but a log that is between Lend and Commit has a random part of that write.
+  std::shared_ptr<MemoryFileSystem> CloneAfterKillInWrite(Random& random) const;
+  // Returns the state after a power loss. Each unsynced page (word, for a mapped log) and
+  // directory change survives with probability `survival_percent`, which is random by default.
   std::shared_ptr<MemoryFileSystem> CloneAfterPowerLoss(
-      Random& random, std::optional<unsigned> survival_percent = std::nullopt) const;
+      Random& random, std::optional<unsigned> survival_percent = std::nullopt,
+      Tear tear = Tear::kPages) const;
 
   // What FreeBytes reports. Not enforced: FaultyFileSystem has quotas.
   void SetFreeBytes(std::uint64_t bytes);

@@ -63,8 +63,14 @@ std::size_t SteppedScheduler::pending() const {
   return count;
 }
 
+void SteppedScheduler::ReleaseLanes() {
+  for (auto& [name, lane] : lanes_) {
+    lane.is_held = false;
+  }
+}
+
 void SteppedScheduler::Submit(Lane lane, std::function<void()> task) {
-  LaneState& state = lanes_[lane.name];
+  LaneState& state = StateOf(lane);
   state.running_max = lane.order == Lane::Order::kSerial ? 1 : threads_;
   if (timer_running_ && lane.work == Lane::Work::kShort && state.tasks.empty()) {
     woken_by_timer_.push_back(&state);
@@ -105,8 +111,7 @@ std::unique_ptr<LaneQueue> SteppedScheduler::OpenLane(const LaneOptions& options
 
 bool SteppedScheduler::OfferWork(Lane::Work work, std::function<bool()> step) {
   constexpr Lane kHelpLane{"help", Lane::Work::kLong, Lane::Order::kSideBySide};
-  if (threads_ == 1 || lanes_[kHelpLane.name].tasks.size() + 1 >= threads_ ||
-      random_.Below(8) == 0) {
+  if (threads_ == 1 || StateOf(kHelpLane).tasks.size() + 1 >= threads_ || random_.Below(8) == 0) {
     return false;
   }
   Submit(kHelpLane, [this, work, step = std::move(step)] {
@@ -132,7 +137,9 @@ TimerId SteppedScheduler::Every(nanoseconds interval, std::function<void()> task
 void SteppedScheduler::Cancel(TimerId timer) { timers_.erase(timer); }
 
 void SteppedScheduler::MoveTo(nanoseconds time) {
-  clock_.right.Advance(std::max(time - clock_.Now(), nanoseconds(0)));
+  const nanoseconds duration = std::max(time - clock_.Now(), nanoseconds(0));
+  clock_.right.Advance(duration);
+  waited_ += waits_ > 0 ? duration : nanoseconds(0);
 }
 
 bool SteppedScheduler::FireNextTimer(nanoseconds limit) {
@@ -168,8 +175,10 @@ void SteppedScheduler::Advance(nanoseconds duration) {
 
 void SteppedScheduler::Pause(nanoseconds duration) {
   TimerScope::CheckOutside();
+  ++waits_;
   RunOne();
   Advance(duration);
+  --waits_;
 }
 
 void SteppedScheduler::Wait(Mutex& mutex, ConditionVariable& condition,
@@ -182,16 +191,18 @@ bool SteppedScheduler::WaitFor(Mutex& mutex, ConditionVariable&, nanoseconds lim
                                const std::function<bool()>& done) {
   TimerScope::CheckOutside();
   const nanoseconds deadline = clock_.Now() + limit;
-  while (!done()) {
+  ++waits_;
+  bool is_done = done();
+  for (bool progress = true; progress && !is_done; is_done = done()) {
     mutex.Unlock();
-    const bool progress = RunOne() || FireNextTimer(deadline);
+    progress = RunOne() || FireNextTimer(deadline);
     mutex.Lock();
     if (!progress) {
       MoveTo(deadline);
-      return done();
     }
   }
-  return true;
+  --waits_;
+  return is_done;
 }
 
 }  // namespace firn

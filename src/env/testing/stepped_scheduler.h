@@ -17,6 +17,7 @@
 #include <map>
 #include <memory>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/random.h"
@@ -40,11 +41,14 @@ class SteppedScheduler final : public Scheduler {
   // Sets how far the wall clock is ahead of the right time.
   void SetWallClockError(std::chrono::milliseconds error) { clock_.error = error; }
   // While a lane is held its tasks wait, as behind one that hangs.
-  void HoldLane(Lane lane, bool is_held) { lanes_[lane.name].is_held = is_held; }
+  void HoldLane(Lane lane, bool is_held) { StateOf(lane).is_held = is_held; }
+  void ReleaseLanes();
   // The most tasks of the lane that have been under way at once.
-  unsigned MostAtOnce(Lane lane) { return lanes_[lane.name].most_running; }
+  unsigned MostAtOnce(Lane lane) { return StateOf(lane).most_running; }
   // The steps of offered work that found something to do.
   std::uint64_t steps_helped() const { return steps_helped_; }
+  // The virtual time that has passed inside waits and pauses.
+  std::chrono::nanoseconds waited() const { return waited_; }
 
   void Submit(Lane lane, std::function<void()> task) override;
   std::unique_ptr<LaneQueue> OpenLane(const LaneOptions& options) override;
@@ -86,6 +90,7 @@ class SteppedScheduler final : public Scheduler {
     std::function<void()> task;
   };
 
+  LaneState& StateOf(Lane lane) { return lanes_[{lane.name, lane.order}]; }
   static void RunFirstOf(LaneState& lane);
   // Fires the next timer, moving the time to it; false when none is due by `limit`.
   bool FireNextTimer(std::chrono::nanoseconds limit);
@@ -94,8 +99,11 @@ class SteppedScheduler final : public Scheduler {
   Random random_;
   const unsigned threads_;
   std::uint64_t steps_helped_ = 0;
+  unsigned waits_ = 0;  // Under way.
+  std::chrono::nanoseconds waited_{0};
   SkewedClock clock_;
-  std::map<std::string_view, LaneState> lanes_;  // By name.
+  // Parts that have a scheduler each in a program may share this one, and the name of a lane.
+  std::map<std::pair<std::string_view, Lane::Order>, LaneState> lanes_;
   std::list<LaneState> owned_lanes_;
   std::map<TimerId, Timer> timers_;
   std::vector<LaneState*> woken_by_timer_;
