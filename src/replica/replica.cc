@@ -56,6 +56,14 @@ std::vector<MemberStatus> DescribeMembers(const ReplicaState& state,
 }  // namespace
 
 Result<std::unique_ptr<Replica>> Replica::Start(ReplicaSetup setup) {
+  FIRN_TRY_ASSIGN(std::unique_ptr<Replica> replica, Open(std::move(setup)));
+  replica->has_task_ = true;
+  replica->setup_->node.environment.scheduler->Submit(kReplicaLane,
+                                                      [self = replica.get()] { self->Run(); });
+  return replica;
+}
+
+Result<std::unique_ptr<Replica>> Replica::Open(ReplicaSetup setup) {
   const std::uint64_t quarter = setup.node.engine.memory_budget_bytes / 4;
   setup.driver.waiting_bytes_max = std::max(setup.driver.waiting_bytes_max, quarter);
   FIRN_TRY_ASSIGN(NodeParts parts, OpenNode(setup.node));
@@ -70,11 +78,10 @@ Result<std::unique_ptr<Replica>> Replica::Start(ReplicaSetup setup) {
   FIRN_TRY_ASSIGN(replica->driver_,
                   Driver::Start({own.driver, own.node, *own.peers, *replica}, *replica->parts_));
   replica->Publish(std::nullopt);
-  {
-    const MutexLock lock(replica->mutex_);
-    replica->has_ended_ = false;  // Only now is there a task for the destructor to wait for.
-  }
-  own.node.environment.scheduler->Submit(kReplicaLane, [self = replica.get()] { self->Run(); });
+  const nanoseconds now = own.node.environment.scheduler->clock().Now();
+  replica->reported_until_ = now;
+  // A single node elects itself at its first tick.
+  replica->tick_due_ = HasOneMember(replica->driver_->replica_state()) ? now : now + own.tick;
   return replica;
 }
 
@@ -89,6 +96,12 @@ const Identity& Replica::identity() const { return parts_->identity; }
 const std::string& Replica::notice() const { return parts_->notice; }
 
 void Replica::Stop() {
+  if (!has_task_) {
+    if (driver_ != nullptr) {
+      Finish();
+    }
+    return;
+  }
   MutexLock lock(mutex_);
   stopping_ = true;
   changed_.NotifyAll();
@@ -209,7 +222,9 @@ void Replica::CheckCatchUp() {
   driver_->Read([this](CommandStatus status) {
     catch_up_ = status == CommandStatus::kDone ? CatchUp::kDone : CatchUp::kBehind;
   });
-  Wake();
+  if (catch_up_ == CatchUp::kConfirming) {  // A refusal comes at once.
+    Wake();
+  }
 }
 
 void Replica::RetryLater(std::function<void()> retry) {
@@ -358,7 +373,26 @@ void Replica::Publish(std::optional<Error> failure) {
 }
 
 void Replica::Run() {
-  Result<void> ran = RunUntilStopped();
+  while (last_turn_ && Await()) {
+    last_turn_ = Turn();
+  }
+  Finish();
+}
+
+Result<bool> Replica::Poll() {
+  FIRN_TRY(last_turn_);
+  if (const MutexLock lock(mutex_); !woken_ && TimeUntilDeadline() > nanoseconds(0)) {
+    return false;
+  }
+  last_turn_ = Turn();
+  FIRN_TRY(last_turn_);
+  MutexLock lock(mutex_);
+  PrepareToSleep();
+  return true;
+}
+
+void Replica::Finish() {
+  Result<void> ran = last_turn_;
   Publish(ran ? std::nullopt : std::optional(ran.error()));
   {
     MutexLock lock(mutex_);
@@ -379,50 +413,51 @@ void Replica::Run() {
   changed_.NotifyAll();
 }
 
-Result<void> Replica::RunUntilStopped() {
+Result<void> Replica::Turn() {
   const Clock& clock = setup_->node.environment.scheduler->clock();
-  nanoseconds reported_until = clock.Now();  // Time reported to the driver.
-  // A single node elects itself at its first tick.
-  nanoseconds tick_due =
-      HasOneMember(driver_->replica_state()) ? reported_until : reported_until + setup_->tick;
-  nanoseconds batch_deadline = nanoseconds::max();
-  while (Await(std::min(tick_due, batch_deadline))) {
-    const NodeId leader_before = driver_->state().leader;
-    Dispatch();
-    const nanoseconds now = clock.Now();
-    const bool is_tick = now >= tick_due;
-    if (is_tick) {
-      const auto elapsed = std::chrono::floor<std::chrono::milliseconds>(now - reported_until);
-      reported_until += elapsed;
-      FIRN_TRY(driver_->Tick(static_cast<std::uint64_t>(elapsed.count())));
-      are_members_stale_ = true;
-      tick_due = std::max(tick_due + setup_->tick, now);
-    }
-    if (batch_deadline <= clock.Now()) {
-      driver_->StopBatching();
-    }
-    FIRN_TRY(driver_->Turn());
-    CheckCatchUp();
-    Publish(std::nullopt);
-    const NodeId leader = driver_->state().leader;
-    if (is_tick || (leader != leader_before && leader != NodeId{})) {
-      RunRetries();
-    }
-    if (!driver_->missing().any()) {
-      batch_deadline = nanoseconds::max();
-    } else if (batch_deadline == nanoseconds::max()) {
-      batch_deadline = clock.Now() + kBatchDelayMax;
-    }
+  const NodeId leader_before = driver_->state().leader;
+  Dispatch();
+  const nanoseconds now = clock.Now();
+  const bool is_tick = now >= tick_due_;
+  if (is_tick) {
+    const auto elapsed = std::chrono::floor<std::chrono::milliseconds>(now - reported_until_);
+    reported_until_ += elapsed;
+    FIRN_TRY(driver_->Tick(static_cast<std::uint64_t>(elapsed.count())));
+    are_members_stale_ = true;
+    tick_due_ = std::max(tick_due_ + setup_->tick, now);
+  }
+  if (batch_deadline_ <= clock.Now()) {
+    driver_->StopBatching();
+  }
+  FIRN_TRY(driver_->Turn());
+  CheckCatchUp();
+  Publish(std::nullopt);
+  const NodeId leader = driver_->state().leader;
+  if (is_tick || (leader != leader_before && leader != NodeId{})) {
+    RunRetries();
+  }
+  if (!driver_->missing().any()) {
+    batch_deadline_ = nanoseconds::max();
+  } else if (batch_deadline_ == nanoseconds::max()) {
+    batch_deadline_ = clock.Now() + kBatchDelayMax;
   }
   return {};
 }
 
-bool Replica::Await(nanoseconds due) {
+void Replica::PrepareToSleep() {
+  missing_ = inputs_.empty() ? driver_->missing() : MissingRequests();
+}
+
+nanoseconds Replica::TimeUntilDeadline() const {
+  const nanoseconds now = setup_->node.environment.scheduler->clock().Now();
+  return std::max(std::min(tick_due_, batch_deadline_) - now, nanoseconds(0));
+}
+
+bool Replica::Await() {
   Scheduler& scheduler = *setup_->node.environment.scheduler;
   MutexLock lock(mutex_);
-  missing_ = inputs_.empty() ? driver_->missing() : MissingRequests();
-  const nanoseconds limit = std::max(due - scheduler.clock().Now(), nanoseconds(0));
-  scheduler.WaitFor(mutex_, changed_, limit,
+  PrepareToSleep();
+  scheduler.WaitFor(mutex_, changed_, TimeUntilDeadline(),
                     [this]() FIRN_REQUIRES(mutex_) { return stopping_ || woken_; });
   return !stopping_;
 }

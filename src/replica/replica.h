@@ -52,6 +52,9 @@ class Replica final : private DriverHost {
  public:
   // Opens and starts the node. No other replica may use its scheduler. Fails like OpenNode.
   static Result<std::unique_ptr<Replica>> Start(ReplicaSetup setup);
+  // Like Start, but the caller takes the place of the node's task: it calls Poll, and Stop on the
+  // same thread. One thread can thus run a whole cluster.
+  static Result<std::unique_ptr<Replica>> Open(ReplicaSetup setup);
   ~Replica() override;
   Replica(const Replica&) = delete;
   Replica& operator=(const Replica&) = delete;
@@ -103,6 +106,15 @@ class Replica final : private DriverHost {
   // Backs up the applied state. See BackupSource::Begin. Damage that it finds gets repaired.
   Result<std::unique_ptr<BackupSource>> BeginBackup() const FIRN_EXCLUDES(mutex_);
 
+  // Only for the caller of Open, until it calls Stop.
+
+  // Runs a turn if the task would wake up now, and returns whether it did. Errors are fatal.
+  Result<bool> Poll();
+  // Call Wake after giving it an input.
+  Driver& driver() { return *driver_; }
+  void Wake() override FIRN_EXCLUDES(mutex_);
+  const NodeParts& parts() const { return *parts_; }
+
  private:
   struct QueuedCommand {
     Command command;
@@ -120,7 +132,6 @@ class Replica final : private DriverHost {
   Replica(ReplicaSetup setup, NodeParts parts);
 
   // DriverHost.
-  void Wake() override FIRN_EXCLUDES(mutex_);
   void OnStoreChanged(const StateMachine& machine) override FIRN_EXCLUDES(mutex_);
   void OnMembersChanged(const ReplicaState& state) override FIRN_EXCLUDES(mutex_);
 
@@ -129,9 +140,14 @@ class Replica final : private DriverHost {
   // Hands the queued inputs to the driver.
   void Dispatch() FIRN_EXCLUDES(mutex_);
   void Run();
-  Result<void> RunUntilStopped() FIRN_EXCLUDES(mutex_);
-  // Waits for input, the deadline or shutdown. Returns false on shutdown.
-  bool Await(std::chrono::nanoseconds due) FIRN_EXCLUDES(mutex_);
+  // Tells Enqueue which requests may wait for their batch.
+  void PrepareToSleep() FIRN_REQUIRES(mutex_);
+  std::chrono::nanoseconds TimeUntilDeadline() const;
+  // Waits for input, a deadline or shutdown. Returns false on shutdown.
+  bool Await() FIRN_EXCLUDES(mutex_);
+  Result<void> Turn() FIRN_EXCLUDES(mutex_);
+  // Answers all requests, and closes the node unless it has failed.
+  void Finish() FIRN_EXCLUDES(mutex_);
   void RunRetries() FIRN_EXCLUDES(mutex_);
   void CheckCatchUp();
   void ReadWhileCatchingUp(const ReadCallback& reply);
@@ -139,9 +155,14 @@ class Replica final : private DriverHost {
 
   const std::unique_ptr<const ReplicaSetup> setup_;
   const std::unique_ptr<NodeParts> parts_;
+  bool has_task_ = false;
   // Used only by the task.
   std::unique_ptr<Driver> driver_;
   std::vector<Input> dispatching_;
+  Result<void> last_turn_;
+  std::chrono::nanoseconds reported_until_{0};  // Time reported to the driver.
+  std::chrono::nanoseconds tick_due_{0};
+  std::chrono::nanoseconds batch_deadline_ = std::chrono::nanoseconds::max();
   bool are_members_stale_ = true;
   enum class CatchUp : std::uint8_t { kBehind, kConfirming, kDone };
   CatchUp catch_up_ = CatchUp::kBehind;
@@ -155,8 +176,8 @@ class Replica final : private DriverHost {
   bool woken_ FIRN_GUARDED_BY(mutex_) = false;
   MissingRequests missing_ FIRN_GUARDED_BY(mutex_);  // Requests to collect before a wakeup.
   bool stopping_ FIRN_GUARDED_BY(mutex_) = false;
-  bool stopped_ FIRN_GUARDED_BY(mutex_) = false;   // Inputs are refused.
-  bool has_ended_ FIRN_GUARDED_BY(mutex_) = true;  // The task has exited.
+  bool stopped_ FIRN_GUARDED_BY(mutex_) = false;    // Inputs are refused.
+  bool has_ended_ FIRN_GUARDED_BY(mutex_) = false;  // The task has exited.
   std::vector<Input> inputs_ FIRN_GUARDED_BY(mutex_);
   std::vector<Task> retries_ FIRN_GUARDED_BY(mutex_);
   std::size_t received_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // Peer messages in inputs_.

@@ -22,4 +22,11 @@ struct ReplicaSetup {
   std::function<void(const Error&)> on_failure;
 };
 
+// Makes the store and the log keep space for a full disk, as a server's do. Each of the log's files
+// is good for one start, or for about 10,000 deletes.
+inline void EnableReserves(NodeSetup& node) {
+  node.environment.holds_reserve = true;
+  node.log_reserve_files = 4;
+}
+
 }  // namespace firn
