@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A single-threaded test cluster: the nodes of replica_testing.h on a simulated network. A seed
-// determines all latencies and losses.
+// determines all latencies and losses. Nodes and links are addressed by TestReplica::host.
 #pragma once
 
 #include <algorithm>
@@ -16,8 +16,8 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "engine/engine_testing.h"
-#include "raft/safety_monitor.h"
 #include "replica/replica_testing.h"
+#include "replica/safety_testing.h"
 #include "replica/state/replica_state.h"
 #include "replica/types/member.h"
 #include "replica/types/peer_message.h"
@@ -46,6 +46,13 @@ struct ClusterSetup {
   bool scrubs_often = false;  // Every two seconds.
 };
 
+inline void ScrubOften(ReplicaSetup& setup) {
+  setup.node.environment.scrub =
+      ScrubOptions{.bytes_per_second = 1 << 30, .pause = std::chrono::seconds(2)};
+  setup.driver.scrub_round_ticks = 20;
+  setup.driver.scrub_rounds_per_reread = 1;
+}
+
 class TestCluster {
  public:
   TestCluster(std::uint64_t count, std::uint64_t seed)
@@ -63,10 +70,34 @@ class TestCluster {
       Add(id, membership);
     }
   }
+  // Nodes send messages as they stop.
+  ~TestCluster() {
+    for (TestReplica* host : hosts_) {
+      host->on_stop = nullptr;
+      host->Stop();
+    }
+  }
+  TestCluster(const TestCluster&) = delete;
+  TestCluster& operator=(const TestCluster&) = delete;
+
   // A node that is not a member yet.
   TestReplica& AddNode(std::uint64_t id) {
     Add({id}, {});
     return node(id);
+  }
+  // A machine with an empty disk.
+  TestReplica& AddHost(NodeId host) {
+    senders_[host] = std::make_unique<Sender>(*this, host);
+    const TestReplica::Setup setup{
+        .host = host,
+        .seed = random_.Next(),
+        .log_bytes_kept = setup_.log_bytes_kept,
+        .on_start = [this](TestReplica& node) { Report(node, safety_.CheckStart(node)); }};
+    TestReplica& added = *(nodes_[host] = std::make_unique<TestReplica>(setup, *senders_[host]));
+    added.configure = setup_.scrubs_often ? &ScrubOften : nullptr;
+    added.PassTime(kStep * now_);
+    hosts_.push_back(&added);
+    return added;
   }
 
   FaultRates fault_rates;
@@ -75,8 +106,22 @@ class TestCluster {
   // What a node can send in a step, to all peers together. Data queues for it in order, and control
   // messages overtake the queue.
   std::uint64_t link_bytes_per_step = kWideLink;
+  int tasks_per_step = 4;  // On each node.
 
   TestReplica& node(std::uint64_t id) { return *nodes_.at({id}); }
+  const std::vector<TestReplica*>& hosts() const { return hosts_; }
+  // The machine on which the member last ran, or null.
+  TestReplica* Find(NodeId member) const {
+    for (TestReplica* host : hosts_) {
+      if (host->id() == member) {
+        return host;
+      }
+    }
+    return nullptr;
+  }
+  bool IsConnected(NodeId from, NodeId to) const {
+    return !IsIsolated(from) && !IsIsolated(to) && !cut.contains({from, to});
+  }
   std::size_t size() const { return nodes_.size(); }
   std::uint64_t now() const { return now_; }  // In steps.
   Random& random() { return random_; }
@@ -90,21 +135,27 @@ class TestCluster {
     uplinks_.clear();
     for (auto& [id, node] : nodes_) {
       for (auto peer = nodes_.begin(); peer != nodes_.end() && node->is_up(); ++peer) {
-        if (peer->first != id) {
-          node->driver().MessagesLost(peer->first);
+        if (peer->first != id && peer->second->id() != NodeId{}) {
+          node->replica().MessagesLost(peer->second->id());
         }
       }
     }
   }
 
+  // Loses the messages that have not arrived yet, as if they had still been in the host's queues.
+  void DropMessagesFrom(NodeId host) {
+    std::erase_if(wire_, [host](const auto& entry) { return entry.second.from == host; });
+    uplinks_.erase(host);
+  }
+
   // The leader of the newest term among the nodes that are up, or null.
   TestReplica* Leader() {
     TestReplica* leader = nullptr;
-    for (auto& [id, node] : nodes_) {
-      if (node->is_up() && node->driver().is_leader() &&
+    for (TestReplica* node : hosts_) {
+      if (node->is_up() && node->inspect().is_leader() &&
           (leader == nullptr ||
-           node->driver().state().hard.term > leader->driver().state().hard.term)) {
-        leader = node.get();
+           node->inspect().state().hard.term > leader->inspect().state().hard.term)) {
+        leader = node;
       }
     }
     return leader;
@@ -113,24 +164,15 @@ class TestCluster {
   // A step is 10 ms: disks work, messages arrive, every fifth step ticks.
   void Step() {
     ++now_;
-    for (auto& [id, node] : nodes_) {
-      if (!node->is_up()) {
-        continue;
+    for (TestReplica* node : hosts_) {
+      node->PassTime(kStep);
+      if (node->can_run()) {
+        RunTasks(*node);
+        Turn(*node);
       }
-      node->scheduler().Advance(kStep);
-      if (node->is_paused) {
-        continue;
+      if (!node->is_running()) {
+        node->Stop();  // It may have crashed inside a write.
       }
-      RunTasks(*node);
-      if ((now_ + id.value) % 5 == 0) {
-        const Result<void> ticked = node->driver().Tick(kTickMs);
-        if (!ticked && on_error) {
-          on_error(*node, ticked.error());
-          continue;
-        }
-        ticked.value();
-      }
-      Turn(*node);
     }
     Transmit();
     Deliver();
@@ -154,17 +196,25 @@ class TestCluster {
   // Handles a node's fatal error. If null, the test fails.
   std::function<void(TestReplica&, const Error&)> on_error;
 
+  // Runs the replica until it sleeps.
   void Turn(TestReplica& node) {
-    const Result<void> turned = node.driver().Turn();
-    if (!turned && on_error) {
-      on_error(node, turned.error());
-      return;
+    constexpr int kTurnsMax = 100;
+    for (int turns = 0; node.is_up() && node.can_run(); ++turns) {
+      const Result<bool> turned = node.Poll();
+      if (!node.is_up()) {
+        return;
+      }
+      if (!turned && on_error) {
+        return on_error(node, turned.error());
+      }
+      if (!turned.value()) {
+        return;
+      }
+      Report(node, safety_.CheckTurn(node));
+      if (turns == kTurnsMax) {
+        return Report(node, "never sleeps");
+      }
     }
-    turned.value();
-    if (const std::string property = monitor_.Check(node.driver().raft()); !property.empty()) {
-      setup_.violation("node " + std::to_string(node.id().value) + " violates " + property);
-    }
-    CheckAgreement(node);
   }
 
  private:
@@ -172,23 +222,31 @@ class TestCluster {
    public:
     Sender(TestCluster& cluster, NodeId from) : cluster_(cluster), from_(from) {}
     void Send(const RaftMessage& message) override {
-      cluster_.nodes_.at(from_)->NotePromise(message);
-      cluster_.Enqueue({from_, {PeerMessageKind::kRaft, message.to, std::string(message.bytes)}},
-                       ClassOf(message.kind));
+      if (node().is_running()) {
+        cluster_.safety_.NoteSent(node(), message);
+        cluster_.Enqueue(
+            {from_, node().id(), {PeerMessageKind::kRaft, message.to, std::string(message.bytes)}},
+            ClassOf(message.kind));
+      }
     }
     void Send(const PeerMessage& message) override {
-      cluster_.Enqueue({from_, message}, ClassOf(message.kind));
+      if (node().is_running()) {
+        cluster_.Enqueue({from_, node().id(), message}, ClassOf(message.kind));
+      }
     }
     void SetMembers(const std::map<NodeId, Member>& members) override {
       (void)members;  // The simulated network reaches every node.
     }
 
    private:
+    TestReplica& node() { return cluster_.node(from_.value); }
+
     TestCluster& cluster_;
     NodeId from_;
   };
   struct Letter {
-    NodeId from;
+    NodeId from;    // A host.
+    NodeId sender;  // Its member.
     PeerMessage message;
   };
   struct Uplink {
@@ -197,26 +255,28 @@ class TestCluster {
   };
 
   void Add(NodeId id, const Membership& membership) {
-    senders_[id] = std::make_unique<Sender>(*this, id);
-    nodes_[id] =
-        std::make_unique<TestReplica>(TestReplica::Setup{.id = id,
-                                                         .membership = membership,
-                                                         .seed = random_.Next(),
-                                                         .log_bytes_kept = setup_.log_bytes_kept,
-                                                         .violation = setup_.violation,
-                                                         .scrubs_often = setup_.scrubs_often},
-                                      *senders_[id]);
+    TestReplica& added = AddHost(id);
+    added.Create(membership);
+    added.Start();
+    added.PassTime(kStep * (id.value % 5));  // Nodes tick in different steps.
+  }
+  void Report(const TestReplica& node, const std::string& violation) const {
+    if (!violation.empty()) {
+      setup_.violation(NodeLabel(node.id()) + " " + violation);
+    }
   }
   // The lanes stay held until the next step, also while a test waits for something else.
   void RunTasks(TestReplica& node) {
     SteppedScheduler& scheduler = node.scheduler();
     scheduler.HoldLane(kApplyLane, node.apply_idle > 0 && random_.Below(100) < node.apply_idle);
-    const auto write_age = node.driver().write_overdue_ticks() * kTickMs;
+    const auto write_age = node.is_up() ? node.inspect().write_overdue_ticks() * kTickMs : 0;
     scheduler.HoldLane(kRaftLogLane, write_age < node.sync_ms);
-    for (int task = 0; task < 4 && !node.disk_is_stuck &&
+    for (int task = 0; task < tasks_per_step && node.can_run() && !node.disk_is_stuck &&
                        random_.Below(100) >= std::max(fault_rates.disk_idle, node.disk_idle);
          ++task) {
-      scheduler.RunOne();
+      if (!scheduler.RunOne()) {
+        break;
+      }
     }
   }
   bool IsIsolated(NodeId id) const { return std::ranges::find(isolated, id) != isolated.end(); }
@@ -227,7 +287,7 @@ class TestCluster {
     if (is_data && link_bytes_per_step != kWideLink) {
       uplinks_[letter.from].queue.push_back(std::move(letter));
     } else {
-      Post(letter.from, letter.message);
+      Post(letter);
     }
   }
 
@@ -241,37 +301,37 @@ class TestCluster {
         }
         room -= rest;
         link.sent = 0;
-        Post(from, link.queue.front().message);
+        Post(link.queue.front());
       }
     }
   }
 
-  void Post(NodeId from, const PeerMessage& message) {
+  void Post(const Letter& letter) {
     if (random_.Below(100) < fault_rates.loss) {
       return;
     }
-    wire_.emplace(now_ + 1 + random_.Below(fault_rates.delay_max), Letter{from, message});
+    wire_.emplace(now_ + 1 + random_.Below(fault_rates.delay_max), letter);
     if (random_.Below(100) < fault_rates.duplication) {
-      wire_.emplace(now_ + 1 + random_.Below(4 * fault_rates.delay_max), Letter{from, message});
+      wire_.emplace(now_ + 1 + random_.Below(4 * fault_rates.delay_max), letter);
     }
   }
 
   void Deliver() {
     while (!wire_.empty() && wire_.begin()->first <= now_) {
-      const Letter letter = std::move(wire_.extract(wire_.begin()).mapped());
-      const auto to = nodes_.find(letter.message.to);
-      if (to == nodes_.end() || !to->second->is_up() || IsIsolated(letter.from) ||
-          IsIsolated(letter.message.to) || cut.contains({letter.from, letter.message.to})) {
+      Letter letter = std::move(wire_.extract(wire_.begin()).mapped());
+      TestReplica* to = Find(letter.message.to);
+      if (to == nullptr || !to->is_up() || !IsConnected(letter.from, to->host())) {
         NoteUnreachable(letter);
         continue;
       }
-      if (to->second->is_paused) {
-        wire_.emplace(now_ + 1, letter);
-        continue;
-      }
       chunks_ += letter.message.kind == PeerMessageKind::kChunk ? 1 : 0;
-      to->second->driver().Receive(letter.from, letter.message.kind, letter.message.bytes);
-      Turn(*to->second);
+      to->replica().Receive(letter.sender, letter.message.kind, std::move(letter.message.bytes));
+      if (random_.OneIn(2)) {  // Otherwise it shares a turn with the next ones.
+        Turn(*to);
+      }
+    }
+    for (TestReplica* node : hosts_) {
+      Turn(*node);
     }
   }
 
@@ -279,17 +339,7 @@ class TestCluster {
   void NoteUnreachable(const Letter& letter) {
     const auto from = nodes_.find(letter.from);
     if (from != nodes_.end() && from->second->is_up() && random_.OneIn(8)) {
-      from->second->driver().PeerUnreachable(letter.message.to);
-    }
-  }
-
-  // Nodes that applied the same index must have the same checksum.
-  void CheckAgreement(TestReplica& node) {
-    const ReplicaState& state = node.machine().state();
-    const std::uint64_t known = checksums_.emplace(state.index, state.checksum).first->second;
-    if (known != state.checksum) {
-      setup_.violation("node " + std::to_string(node.id().value) + " has another history up to " +
-                       std::to_string(state.index.value));
+      from->second->replica().PeerUnreachable(letter.message.to);
     }
   }
 
@@ -298,12 +348,12 @@ class TestCluster {
   std::map<NodeId, std::unique_ptr<Sender>> senders_;
   std::map<NodeId, Uplink> uplinks_;
   std::multimap<std::uint64_t, Letter> wire_;
-  SafetyMonitor monitor_;
-  std::map<LogIndex, std::uint64_t> checksums_;
+  ClusterSafety safety_;
   std::uint64_t now_ = 0;
   std::uint64_t chunks_ = 0;
   std::uint64_t data_bytes_ = 0;
-  std::map<NodeId, std::unique_ptr<TestReplica>> nodes_;  // Last: their destructors send messages.
+  std::map<NodeId, std::unique_ptr<TestReplica>> nodes_;
+  std::vector<TestReplica*> hosts_;
 };
 
 }  // namespace firn

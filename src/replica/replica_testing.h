@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A node of a test cluster (cluster_testing.h): the real engine, log, vote file, Raft and driver on
-// a simulated disk.
+// A machine of a test cluster (cluster_testing.h): a simulated disk and scheduler with their
+// faults, on which the real Replica runs.
 #pragma once
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,156 +15,207 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "engine/engine_testing.h"
-#include "raft/safety_monitor.h"
+#include "env/testing/simulated_disk.h"
 #include "replica/driver.h"
 #include "replica/node/node_opener.h"
+#include "replica/replica.h"
+#include "replica/replica_setup.h"
 #include "wal/segment_reader.h"
 
 namespace firn {
 
 inline constexpr std::uint64_t kApplyBacklogBytes = 100 << 10;
-// A node whose disk survives restarts.
-class TestReplica : private DriverHost {
+inline constexpr const char* kNodeDirectory = "/node";
+
+class TestReplica {
  public:
   struct Setup {
-    NodeId id;
-    Membership membership;  // Empty for a node that joins.
+    NodeId host;
     std::uint64_t seed = 0;
     std::uint64_t log_bytes_kept = 100 << 10;
-    std::function<void(const std::string&)> violation;
-    bool scrubs_often = false;
+    std::function<void(TestReplica&)> on_start;  // Called when the replica has opened.
   };
 
-  TestReplica(Setup setup, PeerSender& peers)
-      : log_bytes_kept(setup.log_bytes_kept),
-        setup_(std::move(setup)),
-        peers_(peers),
-        memory_(std::make_shared<MemoryFileSystem>()) {
-    const std::uint64_t start = setup_.membership.voters.empty() ? 0 : 1;
+  // The disk is empty, and no process runs.
+  TestReplica(const Setup& setup, PeerSender& peers)
+      : log_bytes_kept(setup.log_bytes_kept), setup_(setup), peers_(peers), random_(setup.seed) {}
+  ~TestReplica() {
+    on_stop = nullptr;
+    disk_.on_crash = nullptr;
+    Stop();
+  }
+  TestReplica(const TestReplica&) = delete;
+  TestReplica& operator=(const TestReplica&) = delete;
+
+  // These take effect at the next start.
+  std::uint64_t log_bytes_kept;
+  Durability durability = Durability::kDisk;
+  std::size_t log_reserve_files = 0;
+  std::function<void(ReplicaSetup&)> configure;  // May be null.
+
+  // TestCluster applies these faults.
+  bool disk_is_stuck = false;
+  bool is_paused = false;   // The clock advances, but the node does not run and inputs queue up.
+  unsigned disk_idle = 0;   // Overrides FaultRates::disk_idle if higher.
+  unsigned sync_ms = 0;     // How long a write of the log takes, rounded to ticks.
+  unsigned apply_idle = 0;  // Chance that applying waits for a read in a step, in percent.
+
+  bool may_be_damaged = false;  // Set by a test that has damaged its files: reads may fail.
+  std::vector<std::string> warnings;
+  std::function<void()> on_stop;  // Called before the replica stops. May be null.
+
+  static Member MemberOf(NodeId host) {
+    const std::string name = "node" + std::to_string(host.value);
+    return {.directory = name, .peer_address = name + ":1", .client_address = name + ":2"};
+  }
+  // Creates a node whose id is host(). `membership` is empty for one that joins.
+  void Create(const Membership& membership) {
+    const std::uint64_t start = membership.voters.empty() ? 0 : 1;
     ReplicaState initial;
     initial.index = {start};
     initial.term = {start};
-    initial.membership = setup_.membership;
-    for (const NodeId id : setup_.membership.voters) {
+    initial.membership = membership;
+    for (const NodeId id : membership.voters) {
       initial.members[id] = MemberOf(id);
       initial.largest_node = std::max(initial.largest_node, id);
     }
-    BeginLife();
-    CreateNode(NodeSetupNow(), {.cluster = 1, .node = setup_.id, .directory = setup_.seed}, initial)
-        .value();
-    Start();
-  }
-
-  ~TestReplica() override {
-    on_stop = nullptr;
+    StartProcess();
+    CreateNode(setup(), {.cluster = 1, .node = host(), .directory = setup_.seed}, initial).value();
     Stop();
   }
 
-  bool is_up() const { return driver_ != nullptr; }
-  Driver& driver() { return *driver_; }
-  void Submit(const Command& command, bool may_forward, CommandCallback reply) {
-    driver_->Submit(command, may_forward ? Driver::Route::kForwardable : Driver::Route::kLocal,
-                    NewWaiter(std::move(reply)));
+  void Start() { TryStart().value(); }
+  Result<void> TryStart() {
+    StartProcess();
+    return OpenReplica();
   }
-  StateMachine& machine() { return *parts_->machine; }
-  static Member MemberOf(NodeId id) {
-    const std::string name = "node" + std::to_string(id.value);
-    return {.directory = name, .peer_address = name + ":1", .client_address = name + ":2"};
+  // The two halves of a start.
+  void StartProcess() {
+    Stop();
+    disk_.Mount();
+    scheduler_ = std::make_shared<SteppedScheduler>(random_.Next());
+    scheduler_->Advance(time_);
+    blocked_ = {};
+    replica_setup_ = NewSetup();
   }
-  SteppedScheduler& scheduler() { return *scheduler_; }
-  std::uint64_t log_bytes_kept;               // Takes effect at the next start.
-  Durability durability = Durability::kDisk;  // Likewise.
-  std::size_t log_reserve_files = 0;          // Likewise.
-  bool disk_is_stuck = false;
-  bool may_be_damaged = false;  // Set by a test that has damaged its files: reads may fail.
-  std::vector<std::string> warnings;
-  // The clock advances, but the node does not run and messages queue up. Calling its driver
-  // simulates a request that arrives just as it resumes.
-  bool is_paused = false;
-  unsigned disk_idle = 0;         // Overrides FaultRates::disk_idle if higher.
-  unsigned sync_ms = 0;           // How long a write of the log takes, rounded to ticks.
-  unsigned apply_idle = 0;        // Chance that applying waits for a read in a step, in percent.
-  std::function<void()> on_stop;  // Called before any stop or crash. May be null.
-  std::vector<std::string> Listing() { return memory_->List(kNodeDirectory).value(); }
-  MemoryFileSystem& disk() { return *memory_; }  // Also while it is down.
-  std::size_t segment_count() { return wal::ListSegments(*memory_, "/node/raft").value().size(); }
-  FaultyFileSystem& files() { return *files_; }
-  NodeId id() const { return setup_.id; }
-
-  // Records a term promised to peers. The node must never restart in an older one.
-  void NotePromise(const RaftMessage& message) {
-    if (message.kind == RaftMessageKind::kVote || message.kind == RaftMessageKind::kVoteReply ||
-        (message.kind == RaftMessageKind::kAppendReply && !message.is_rejection)) {
-      promised_ = std::max(promised_, message.term);
+  Result<void> OpenReplica() {
+    if (configure) {
+      configure(replica_setup_);
     }
-    if (!message.is_rejection &&
-        (message.kind == RaftMessageKind::kVoteReply ||
-         (message.kind == RaftMessageKind::kAppendReply && message.index != LogIndex{}))) {
-      supported_ = std::max(supported_, message.term);
-    }
+    FIRN_TRY_ASSIGN(replica_, Replica::Open(replica_setup_));
+    identity_ = replica_->identity();
+    engine_ = &machine().engine();
+    setup_.on_start(*this);
+    return {};
   }
-
-  // Loses a random part of the unsynced data.
-  void LosePower(Random& random) { StopAs(memory_->CloneAfterPowerLoss(random)); }
-  void Kill() { StopAs(memory_->CloneAfterKill()); }
-  // Restarts from an earlier copy of the disk.
-  void SetBack(const std::shared_ptr<MemoryFileSystem>& earlier) {
-    StopAs(earlier);
-    promised_ = supported_ = {};
-    Start();
-  }
-  void SetDisk(std::shared_ptr<MemoryFileSystem> disk) {
-    memory_ = std::move(disk);
-  }  // While down.
-  const NodeSetup& setup() const { return node_setup_; }
+  // Ends the process, which is a clean shutdown unless it has crashed or failed.
   void Stop() {
+    if (scheduler_ == nullptr) {
+      return;
+    }
+    durable_last();
     if (on_stop) {
       on_stop();
     }
-    if (scheduler_ != nullptr) {  // The driver waits for its tasks.
-      scheduler_->HoldLane(kApplyLane, false);
-      scheduler_->HoldLane(kRaftLogLane, false);
-    }
-    driver_.reset();
-    parts_.reset();
+    scheduler_->ReleaseLanes();  // The replica waits for its tasks.
+    replica_.reset();
+    scheduler_->RunUntilIdle();
+    replica_setup_.node.archive.reset();
     scheduler_.reset();
   }
-  void Start() { TryStart().value(); }
-  Result<void> TryStart() {
-    BeginLife();
-    node_setup_ = NodeSetupNow();
-    FIRN_TRY_ASSIGN(parts_, OpenNode(node_setup_));
-    const VoteRecord record = parts_->vote_file->record();
-    if (record.loss.kind == PossibleLoss::Kind::kVote) {
-      promised_ = supported_;  // Its own candidacy may have left no trace, and binds no other node.
-    } else if (record.term < promised_) {
-      setup_.violation("node " + std::to_string(setup_.id.value) + " has forgotten its term");
+  void Crash(CrashKind kind, Random& random) {
+    durable_last();
+    disk_.Crash(kind, random);
+    Stop();
+  }
+  void Kill() { Crash(CrashKind::kKill, random_); }
+  // Loses a random part of the unsynced data.
+  void LosePower(Random& random) { Crash(CrashKind::kPowerLoss, random); }
+  // Restarts from an earlier copy of the disk.
+  void SetBack(const std::shared_ptr<MemoryFileSystem>& earlier) {
+    Kill();
+    SetDisk(earlier);
+    Start();
+  }
+  // Only while it is down.
+  void SetDisk(std::shared_ptr<MemoryFileSystem> disk) {
+    disk_.Replace(std::move(disk));
+    ++disks_;
+  }
+
+  // A task that waits moves the process's clock ahead. The whole process is then blocked until the
+  // cluster's time has caught up.
+  void PassTime(std::chrono::nanoseconds duration) {
+    time_ += duration;
+    if (is_running()) {
+      const auto spent = std::min(duration, scheduler_->waited() - blocked_);
+      blocked_ += spent;
+      scheduler_->Advance(duration - spent);
     }
-    DriverConfig config;
-    config.id = parts_->identity.node;
-    config.seed = setup_.seed * 31 + boots_;
-    config.log_bytes_kept = log_bytes_kept;
-    config.apply_backlog_bytes_max = kApplyBacklogBytes;
-    config.history_checksum_interval = 16;
-    config.row_checksum_interval = 64;
-    if (setup_.scrubs_often) {
-      config.scrub_round_ticks = 20;
-      config.scrub_rounds_per_reread = 1;
+  }
+  bool can_run() const { return is_running() && !is_paused && blocked_ == scheduler_->waited(); }
+  // See Replica::Poll.
+  Result<bool> Poll() {
+    if (std::exchange(has_direct_input_, false)) {
+      replica_->Wake();
     }
-    config.boot = (setup_.id.value << 48) + (boots_ << 32);
-    engine_ = &machine().engine();
-    FIRN_TRY_ASSIGN(driver_, Driver::Start({config, node_setup_, peers_, *this}, *parts_));
-    return {};
+    Result<bool> turned = replica_->Poll();
+    installs_ += std::exchange(engine_, &machine().engine()) != &machine().engine() ? 1 : 0;
+    durable_last();
+    return turned;
+  }
+
+  bool is_running() const { return scheduler_ != nullptr && !disk_.has_crashed(); }
+  bool is_up() const { return is_running() && replica_ != nullptr; }
+  NodeId host() const { return setup_.host; }  // The number of the machine.
+  // As of the last time the node was up.
+  const Identity& identity() const { return identity_; }
+  NodeId id() const { return identity_.node; }
+  LogIndex durable_last() {
+    durable_last_ = is_up() ? inspect().durable_last() : durable_last_;
+    return durable_last_;
+  }
+  std::uint64_t installs() const { return installs_; }  // Of snapshots, across restarts.
+  std::uint64_t disks() const { return disks_; }        // Counts SetDisk.
+
+  Replica& replica() { return *replica_; }
+  const Driver& inspect() const { return replica_->driver(); }
+  StateMachine& machine() { return *replica_->parts().machine; }
+  // These two bypass the replica's queue, so that a test of the driver sees the effect at once.
+  Driver& driver() {
+    has_direct_input_ = true;
+    return replica_->driver();
+  }
+  void Submit(const Command& command, bool may_forward, CommandCallback reply) {
+    driver().Submit(command, may_forward ? Driver::Route::kForwardable : Driver::Route::kLocal,
+                    NewWaiter(std::move(reply)));
+  }
+
+  const NodeSetup& setup() const { return replica_setup_.node; }
+  SteppedScheduler& scheduler() { return *scheduler_; }
+  FaultyFileSystem& files() { return *disk_.files(); }
+  SimulatedDisk& device() { return disk_; }
+  MemoryFileSystem& disk() { return disk_.content(); }  // Also while it is down.
+  std::vector<std::string> Listing() { return disk().List(kNodeDirectory).value(); }
+  std::size_t segment_count() { return wal::ListSegments(disk(), "/node/raft").value().size(); }
+
+  // Whether the injected faults explain a failed read of the store.
+  bool Explains(const Error& error) const {
+    return may_be_damaged || (setup().archive != nullptr && error.code == ErrorCode::kUnavailable);
   }
   // Whether the node runs, knows of no damage, and would find none in its files after a kill.
-  bool IsIntact() {
-    if (!is_up() || driver_->store_damage() || driver_->log_damage() || driver_->doubt() ||
-        driver_->is_fetching()) {
+  // `copy_archive` must give the copy of a node with an archive one of its own.
+  bool IsIntact(const std::function<void(NodeSetup&)>& copy_archive = nullptr) {
+    if (!is_up() || inspect().store_damage() || inspect().log_damage() || inspect().doubt() ||
+        inspect().is_fetching()) {
       return false;
     }
-    NodeSetup copy = node_setup_;
-    copy.environment.files = memory_->CloneAfterKill();
+    NodeSetup copy = setup();
+    copy.environment.files = disk().CloneAfterKill();
     copy.environment.scheduler = std::make_shared<SteppedScheduler>(1);
+    if (copy.archive != nullptr) {
+      copy_archive(copy);
+    }
     bool has_warned = false;
     copy.warn = [&has_warned](const std::string&) { has_warned = true; };
     const Result<NodeParts> parts = OpenNode(copy);
@@ -171,64 +223,44 @@ class TestReplica : private DriverHost {
            parts->vote_file->record().loss.kind < PossibleLoss::Kind::kLog &&
            parts->machine->engine().Verify();
   }
-  // Snapshots installed, across restarts.
-  std::uint64_t installs() const { return installs_; }
-  // The last durable log index, as of the last time the node was up.
-  LogIndex durable_last() {
-    durable_last_ = is_up() ? driver_->durable_last() : durable_last_;
-    return durable_last_;
-  }
 
  private:
-  void Wake() override {}
-  void OnMembersChanged(const ReplicaState&) override {}
-  void OnStoreChanged(const StateMachine& changed) override {
-    installs_ += std::exchange(engine_, &changed.engine()) != &changed.engine() ? 1 : 0;
+  // The sizes are small, so that a few writes fill memtables and segments.
+  ReplicaSetup NewSetup() {
+    return {.node = {.environment = {.files = disk_.files(),
+                                     .scheduler = scheduler_,
+                                     .seed = random_.Next()},
+                     .directory = kNodeDirectory,
+                     .engine = SmallOptions(),
+                     .durability = durability,
+                     .boot_id = disk_.boot_id(),
+                     .log_segment_bytes = 64 << 10,
+                     .log_cache_bytes = 16 << 10,
+                     .log_reserve_files = log_reserve_files,
+                     .warn = [this](const std::string& text) { warnings.push_back(text); }},
+            .peers = &peers_,
+            .driver = {.log_bytes_kept = log_bytes_kept,
+                       .apply_backlog_bytes_max = kApplyBacklogBytes,
+                       .history_checksum_interval = 16,
+                       .row_checksum_interval = 64},
+            .on_failure = {}};
   }
 
-  void StopAs(std::shared_ptr<MemoryFileSystem> after) {
-    durable_last();
-    Stop();
-    memory_ = std::move(after);
-  }
-  void BeginLife() {
-    ++boots_;
-    files_ = std::make_shared<FaultyFileSystem>(memory_);
-    scheduler_ = std::make_shared<SteppedScheduler>(setup_.seed + boots_);
-  }
-  NodeSetup NodeSetupNow() {
-    constexpr ScrubOptions kFastScrub{.bytes_per_second = 1 << 30,
-                                      .pause = std::chrono::seconds(2)};
-    return {
-        .environment = {.files = files_,
-                        .scheduler = scheduler_,
-                        .seed = setup_.seed,
-                        .scrub = setup_.scrubs_often ? std::optional(kFastScrub) : std::nullopt},
-        .directory = kNodeDirectory,
-        .engine = SmallOptions(),
-        .durability = durability,
-        .boot_id = "boot",
-        .log_segment_bytes = 64 << 10,
-        .log_cache_bytes = 16 << 10,
-        .log_reserve_files = log_reserve_files,
-        .warn = [this](const std::string& text) { warnings.push_back(text); }};
-  }
-
-  static constexpr const char* kNodeDirectory = "/node";
   const Setup setup_;
   PeerSender& peers_;
-  std::uint64_t boots_ = 0;
-  Term promised_;
-  Term supported_;  // The last term in which it voted for another node, or took its entries.
+  Random random_;
+  SimulatedDisk disk_;
+  std::uint64_t disks_ = 0;
+  std::chrono::nanoseconds time_{0};
+  std::chrono::nanoseconds blocked_{0};  // The part of the scheduler's waits that has passed.
+  Identity identity_;
+  LogIndex durable_last_;
   std::uint64_t installs_ = 0;
   const Engine* engine_ = nullptr;
-  LogIndex durable_last_;
-  std::shared_ptr<MemoryFileSystem> memory_;
-  std::shared_ptr<FaultyFileSystem> files_;
+  bool has_direct_input_ = false;
   std::shared_ptr<SteppedScheduler> scheduler_;
-  NodeSetup node_setup_;
-  std::optional<NodeParts> parts_;
-  std::unique_ptr<Driver> driver_;
+  ReplicaSetup replica_setup_;
+  std::unique_ptr<Replica> replica_;
 };
 
 }  // namespace firn

@@ -11,7 +11,9 @@ add_executable(history_check history_check.cc)
 target_link_libraries(history_check
   PRIVATE firn_build_flags firn_history nlohmann_json::nlohmann_json)
 
-add_library(firn_simulation STATIC client.cc damage_injector.cc etcd_clients.cc etcd_watchers.cc
-  simulation.cc delivered_events.cc users.cc)
+add_library(firn_simulation STATIC administrator.cc archives.cc client.cc damage_injector.cc
+  delivered_events.cc etcd_clients.cc etcd_watchers.cc liveness.cc machines.cc quorum_monitor.cc
+  random_faults.cc scenarios.cc simulation.cc users.cc workload.cc world.cc)
 target_link_libraries(firn_simulation
-  PRIVATE firn_build_flags PUBLIC firn_history firn_replica firn_env_testing GTest::gtest)
+  PRIVATE firn_build_flags
+  PUBLIC firn_history firn_replica firn_env_testing firn_stores_testing GTest::gtest)

@@ -226,8 +226,8 @@ void SimulatedClient::SendCommand(TestReplica& node, const TaskPtr& task) {
   task->command.condition.key = task->condition_key;
   task->command.condition.value = task->condition_value;
   task->command.author = AuthorAt(node, user_);
-  node.Submit(task->command, !random_.OneIn(5),
-              [this, task](const CommandReply& reply) { TakeReply(task, reply); });
+  node.replica().Submit(task->command, !random_.OneIn(5),
+                        [this, task](const CommandReply& reply) { TakeReply(task, reply); });
 }
 
 void SimulatedClient::TakeReply(const TaskPtr& task, const CommandReply& reply) {
@@ -319,9 +319,9 @@ void SimulatedClient::Record(const Task& task) {
 void SimulatedClient::SendRead(TestReplica& node, const TaskPtr& task) {
   const auto reply = [this, &node, task](CommandStatus status) { TakeRead(node, task, status); };
   if (task->stale_steps > 0) {
-    node.driver().ReadStale(task->stale_steps * 10, reply);
+    node.replica().ReadStale(task->stale_steps * 10, reply);
   } else {
-    node.driver().Read(reply);
+    node.replica().Read(reply);
   }
 }
 
@@ -339,8 +339,8 @@ void SimulatedClient::TakeRead(TestReplica& node, const TaskPtr& task, CommandSt
     Scan(node, task->operation.start);
     return;
   }
-  const Result<TracedRead> got = node.machine().engine().Get(KeyName(task->key), {});
-  if (!got && node.may_be_damaged) {
+  const Result<TracedRead> got = node.replica().engine()->Get(KeyName(task->key), {});
+  if (!got && node.Explains(got.error())) {
     return;
   }
   const TracedRead& read = got.value();
@@ -355,7 +355,7 @@ void SimulatedClient::TakeRead(TestReplica& node, const TaskPtr& task, CommandSt
 
 // Reads one snapshot in two steps, with flushes and compactions in between.
 void SimulatedClient::Scan(TestReplica& node, std::uint64_t start) {
-  const std::shared_ptr<Engine> engine = node.machine().shared_engine();
+  const std::shared_ptr<Engine> engine = node.replica().engine();
   const Snapshot snapshot = engine->TakeSnapshot();
   ReadOptions options;
   options.snapshot = &snapshot;
@@ -363,7 +363,7 @@ void SimulatedClient::Scan(TestReplica& node, std::uint64_t start) {
   const auto read = [&](const std::string& key) {
     const Result<TracedRead> got = engine->Get(key, options);
     has_failed = has_failed || !got;
-    return got || !node.may_be_damaged ? got.value() : TracedRead();
+    return got || !node.Explains(got.error()) ? got.value() : TracedRead();
   };
   const TracedRead ledger = read("bank/ledger");
   std::vector<int> funds;

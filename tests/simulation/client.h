@@ -26,7 +26,7 @@ inline constexpr int kFunds = 100;  // Each account's initial balance.
 struct Observations {
   std::map<int, std::vector<Operation>> histories;  // By key.
   int values = 0;                                   // Counter for unique values.
-  std::vector<std::string> violations;
+  std::function<void(const std::string&)> violation;
   std::uint64_t acknowledged = 0;
   std::uint64_t reads = 0;
   std::uint64_t scans = 0;
@@ -91,7 +91,7 @@ class SimulatedClient {
   void Finish(const TaskPtr& task, const CommandReply& reply);
   void GiveUp(const TaskPtr& task);
   void Record(const Task& task);
-  void Violation(const std::string& text) { seen_.violations.push_back(text); }
+  void Violation(const std::string& text) { seen_.violation(text); }
 
   TestCluster& cluster_;
   Observations& seen_;

@@ -9,11 +9,11 @@
 namespace firn::simulation {
 
 void DamageInjector::Strike(TestReplica& node, std::size_t victims_max) {
-  if (!victims_.contains(node.id()) && victims_.size() >= victims_max &&
+  if (!victims_.contains(node.host()) && victims_.size() >= victims_max &&
       CountVictims() >= victims_max) {
     return;
   }
-  Victim& victim = victims_[node.id()];
+  Victim& victim = victims_[node.host()];
   for (std::uint64_t files = random_.OneIn(3) ? 2 + random_.Below(2) : 1; files > 0; --files) {
     DamageFile(node, victim);
   }
@@ -58,7 +58,8 @@ void DamageInjector::DamageFile(TestReplica& node, Victim& victim) {
 std::size_t DamageInjector::CountVictims() {
   std::erase_if(victims_, [this](const auto& victim) {
     TestReplica& node = cluster_.node(victim.first.value);
-    node.may_be_damaged = !node.IsIntact();
+    node.may_be_damaged =
+        !node.IsIntact([&](NodeSetup& copy) { archives_.AttachCopy(node, copy); });
     if (!node.may_be_damaged) {
       description_ +=
           "\n  " + NodeLabel(node.id()) + " is intact in step " + std::to_string(cluster_.now());

@@ -10,18 +10,20 @@
 #include "base/random.h"
 #include "replica/cluster_testing.h"
 #include "replica/replica_testing.h"
+#include "simulation/archives.h"
 
 namespace firn::simulation {
 
 class DamageInjector {
  public:
-  DamageInjector(TestCluster& cluster, std::uint64_t seed) : cluster_(cluster), random_(seed) {}
+  DamageInjector(TestCluster& cluster, Archives& archives, std::uint64_t seed)
+      : cluster_(cluster), archives_(archives), random_(seed) {}
 
   // Damages up to three files of `node`, unless that would exceed `victims_max` damaged nodes.
   void Strike(TestReplica& node, std::size_t victims_max);
   // Forgets the nodes that have healed, and returns how many are left.
   std::size_t CountVictims();
-  void Forget(NodeId removed) { victims_.erase(removed); }
+  void Forget(NodeId host) { victims_.erase(host); }
 
   // How many files were damaged, by kind and way: ".wal truncated".
   const std::map<std::string, std::uint64_t>& counts() const { return counts_; }
@@ -37,8 +39,9 @@ class DamageInjector {
   void DamageFile(TestReplica& node, Victim& victim);
 
   TestCluster& cluster_;
+  Archives& archives_;
   Random random_;
-  std::map<NodeId, Victim> victims_;
+  std::map<NodeId, Victim> victims_;  // By host.
   std::map<std::string, std::uint64_t> counts_;
   std::string description_;
 };

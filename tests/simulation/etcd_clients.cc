@@ -257,11 +257,11 @@ bool EtcdClients::Send(const etcd::Command& command, Take take) {
   const auto bytes = std::make_shared<const std::string>(
       etcd::Encode(command, node.machine().state().etcd.auth_revision));
   auto was_answered = std::make_shared<bool>(false);
-  node.Submit({.kind = firn::Command::Kind::kEtcd, .operations = *bytes}, true,
-              [bytes, was_answered, take = std::move(take)](const CommandReply& reply) {
-                *was_answered = true;
-                take(reply);
-              });
+  node.replica().Submit({.kind = firn::Command::Kind::kEtcd, .operations = *bytes}, true,
+                        [bytes, was_answered, take = std::move(take)](const CommandReply& reply) {
+                          *was_answered = true;
+                          take(reply);
+                        });
   return !*was_answered;
 }
 

@@ -35,8 +35,8 @@ class EtcdClients {
   std::string Unrest(TestReplica& leader) const;
   // Call once nothing is pending.
   void CheckHistory() const { delivered_.Check(); }
-  // Call before destroying the cluster.
-  void End() { watchers_.End(); }
+  // Call before a node stops.
+  void Disconnect(const TestReplica& node) { watchers_.EndHub(node.host()); }
 
  private:
   class Writer;

@@ -77,7 +77,8 @@ class EtcdWatchers::Watcher final : public etcd::WatchReceiver {
   // Whether its node is outside the current membership.
   bool IsCutOff() const {
     TestReplica* leader = owner_.cluster_.Leader();
-    return leader != nullptr && !leader->machine().state().members.contains(node_);
+    return leader != nullptr &&
+           !leader->machine().state().members.contains(owner_.cluster_.node(node_.value).id());
   }
   void Violation(const std::string& text) {
     owner_.setup_.violation("a watcher at revision " + std::to_string(next_) + " " + text);
@@ -107,7 +108,7 @@ class EtcdWatchers::Watcher final : public etcd::WatchReceiver {
       }
       revisions[event.revision].push_back(event);
     }
-    const LogIndex applied = owner_.cluster_.node(node_.value).driver().applied();
+    const LogIndex applied = owner_.cluster_.node(node_.value).inspect().applied();
     for (const auto& [revision, of_revision] : revisions) {
       if (revision != next_) {
         Violation((revision < next_ ? "received a duplicate of " : "skipped ahead to ") +
@@ -154,44 +155,40 @@ EtcdWatchers::EtcdWatchers(TestCluster& cluster, DeliveredEvents& delivered,
   }
 }
 
-EtcdWatchers::~EtcdWatchers() { End(); }
-
-void EtcdWatchers::End() {
-  while (!hubs_.empty()) {
-    EndHub(hubs_.begin()->first);
-  }
-}
+EtcdWatchers::~EtcdWatchers() = default;
 
 void EtcdWatchers::BeginHub(TestReplica& node) {
-  node.on_stop = [this, id = node.id()] { EndHub(id); };
-  NodeHub& at = hubs_[node.id()];
+  NodeHub& at = hubs_[node.host()];
   at.scheduler = std::make_shared<SteppedScheduler>(random_.Next());
   at.hub = std::make_unique<etcd::WatchHub>(etcd::WatchHub::Setup{
       .scheduler = at.scheduler,
       .store =
           [&node, &scheduler = *at.scheduler] {
+            EtcdNow now = node.replica().etcd();
             return etcd::WatchedStore{
-                .history = std::make_shared<EtcdHistory>(node.machine().shared_engine(), scheduler),
-                .state = node.machine().state().etcd};
+                .history = std::make_shared<EtcdHistory>(std::move(now.engine), scheduler),
+                .state = now.state};
           },
       .encode = &DeliveredEvents::Encode,
       .progress_interval = kProgressInterval,
       .on_error =
           [this, &node](const Error& error) {
-            if (!node.may_be_damaged) {
+            if (!node.Explains(error)) {
               setup_.violation(NodeLabel(node.id()) + " cannot read events: " + error.Describe());
             }
           }});
+  node.replica().SetWatchHub(at.hub.get());
 }
 
-void EtcdWatchers::EndHub(NodeId node) {
-  const auto found = hubs_.find(node);
+void EtcdWatchers::EndHub(NodeId host) {
+  const auto found = hubs_.find(host);
   if (found == hubs_.end()) {
     return;
   }
   for (const std::shared_ptr<Watcher>& watcher : watchers_) {
-    watcher->LeaveIfAt(node);
+    watcher->LeaveIfAt(host);
   }
+  cluster_.node(host.value).replica().SetWatchHub(nullptr);
   found->second.hub.reset();
   hubs_.erase(found);
 }
@@ -202,14 +199,10 @@ void EtcdWatchers::Step(bool is_ending) {
     if (!node.is_up()) {
       continue;
     }
-    if (!hubs_.contains(node.id())) {
+    if (!hubs_.contains(node.host())) {
       BeginHub(node);
     }
-    NodeHub& at = hubs_.at(node.id());
-    const std::uint64_t revision = node.machine().state().etcd.revision;
-    if (std::exchange(at.revision, revision) != revision) {
-      at.hub->NoteRevision();
-    }
+    NodeHub& at = hubs_.at(node.host());
     at.scheduler->Advance(kStep);
     for (std::uint64_t tasks = is_ending ? 8 : random_.Below(4); tasks > 0; --tasks) {
       at.scheduler->RunOne();

@@ -39,8 +39,8 @@ class EtcdWatchers {
   void Step(bool is_ending);
   // Whether every watcher has reached `revision`.
   bool HaveHeard(std::uint64_t revision) const;
-  // Detaches from the cluster.
-  void End();
+  // Call before a node stops.
+  void EndHub(NodeId host);
 
  private:
   class Watcher;
@@ -48,17 +48,15 @@ class EtcdWatchers {
   struct NodeHub {
     std::shared_ptr<SteppedScheduler> scheduler;  // Dedicated to the watches.
     std::unique_ptr<etcd::WatchHub> hub;
-    std::uint64_t revision = 0;
   };
 
   void BeginHub(TestReplica& node);
-  void EndHub(NodeId node);
 
   TestCluster& cluster_;
   DeliveredEvents& delivered_;
   const EtcdWatchersSetup setup_;
   Random random_;
-  std::map<NodeId, NodeHub> hubs_;
+  std::map<NodeId, NodeHub> hubs_;  // By host.
   std::vector<std::shared_ptr<Watcher>> watchers_;
 };
 

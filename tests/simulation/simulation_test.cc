@@ -7,6 +7,8 @@
 
 #include <cstdlib>
 #include <iostream>
+#include <map>
+#include <string>
 
 #include "engine/run_testing.h"
 
@@ -29,7 +31,7 @@ Seeds SeedsOr(const Seeds& usual) {
 }
 
 void RunSeeds(const Seeds& seeds) {
-  SimulationReport sum;
+  std::map<std::string, std::uint64_t> sums;
   for (std::uint64_t seed = seeds.first; seed <= seeds.last; ++seed) {
     const SimulationReport report = Simulate({.seed = seed, .steps = 2'000});
     for (const std::string& violation : report.violations) {
@@ -37,31 +39,21 @@ void RunSeeds(const Seeds& seeds) {
                     << "\nreproduce: FIRN_SIMULATION_SEEDS=" << seed
                     << " simulation_test --gtest_filter=Simulation.*First*";
     }
-    sum.acknowledged += report.acknowledged;
-    sum.reads += report.reads;
-    sum.scans += report.scans;
-    sum.crashes += report.crashes;
-    sum.joint_phases += report.joint_phases;
-    sum.installs += report.installs;
-    sum.membership_changes += report.membership_changes;
-    for (const auto& [kind, count] : report.damaged_files) {
-      sum.damaged_files[kind] += count;
-    }
-    if (testing::Test::HasFailure()) {
-      return;
+    for (const auto& [event, count] : report.counts) {
+      sums[event] += count;
     }
   }
-  std::cout << "seeds " << seeds.first << " to " << seeds.last << ": " << sum.acknowledged
-            << " writes acknowledged, " << sum.reads << " reads, " << sum.scans << " scans, "
-            << sum.crashes << " crashes, " << sum.installs << " snapshots installed, "
-            << sum.membership_changes << " membership changes, " << sum.joint_phases
-            << " joint phases\n";
-  for (const auto& [kind, count] : sum.damaged_files) {
-    std::cout << "  " << kind << ": " << count << "\n";
+  std::cout << "seeds " << seeds.first << " to " << seeds.last << "\n";
+  for (const auto& [event, sum] : sums) {
+    std::cout << "  " << event << ": " << sum << "\n";
   }
-  EXPECT_TRUE(seeds.first == seeds.last || !sum.damaged_files.empty());
-  EXPECT_GE(sum.joint_phases, (seeds.last - seeds.first + 1) / 3);
-  EXPECT_GT(sum.acknowledged, 50 * (seeds.last - seeds.first + 1));
+  const std::uint64_t runs = seeds.last - seeds.first + 1;
+  EXPECT_GT(sums["acknowledged writes"], 50 * runs);
+  EXPECT_GE(sums["joint phases"], runs / 3);
+  for (const char* event : {"damaged files", "crashes inside writes", "liveness trials"}) {
+    EXPECT_GE(sums[event], runs / 2) << event;
+  }
+  EXPECT_GE(sums["cold reads"], runs / 5);
 }
 
 // The seeds are split across two tests to use two cores.
@@ -74,10 +66,10 @@ TEST(Simulation, InvariantsHoldForTheSecondHalfOfTheSeeds) {
 }
 
 TEST(Simulation, IsDeterministicForASeed) {
-  const SimulationReport one = Simulate({.seed = 7});
-  const SimulationReport two = Simulate({.seed = 7});
+  const SimulationReport one = Simulate({.seed = 5});
+  const SimulationReport two = Simulate({.seed = 5});
   EXPECT_EQ(one.trace, two.trace);
-  EXPECT_EQ(one.acknowledged, two.acknowledged);
+  EXPECT_EQ(one.counts, two.counts);
   EXPECT_NE(one.trace, Simulate({.seed = 8}).trace);
 }
 

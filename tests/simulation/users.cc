@@ -31,13 +31,13 @@ constexpr std::array kPreparation = {
 };
 
 bool MayWrite(TestReplica& node) {
-  if (!node.machine().state().etcd.auth_enabled) {
+  if (!node.replica().is_auth_enabled()) {
     return true;
   }
-  const std::shared_ptr<Engine> engine = node.machine().shared_engine();
+  const std::shared_ptr<Engine> engine = node.replica().engine();
   const Result<etcd::AuthState> read =
       etcd::ReadAuth(HistoricalReader(engine, engine->TakeSnapshot()));
-  if (!read && node.may_be_damaged) {
+  if (!read && node.Explains(read.error())) {
     return false;
   }
   const etcd::AuthState& state = read.value();
@@ -49,7 +49,7 @@ bool MayWrite(TestReplica& node) {
 }  // namespace
 
 Author AuthorAt(TestReplica& node, std::string_view user) {
-  const etcd::StoreState& state = node.machine().state().etcd;
+  const etcd::StoreState state = node.replica().etcd().state;
   return state.auth_enabled ? Author{.user = user, .auth_revision = state.auth_revision} : Author();
 }
 
@@ -89,10 +89,11 @@ void Users::Administer() {
 void Users::RaiseLevel(TestReplica& node) {
   const auto operations = std::make_shared<const std::string>(EncodeClusterLevel(kClusterLevel));
   is_changing_ = true;
-  node.Submit({.operations = *operations}, true, [this, operations](const CommandReply& reply) {
-    is_changing_ = false;
-    is_raised_ = reply.status == CommandStatus::kDone;
-  });
+  node.replica().Submit({.operations = *operations}, true,
+                        [this, operations](const CommandReply& reply) {
+                          is_changing_ = false;
+                          is_raised_ = reply.status == CommandStatus::kDone;
+                        });
 }
 
 void Users::Change(TestReplica& node, const etcd::ChangeAuth& change) {
@@ -100,15 +101,15 @@ void Users::Change(TestReplica& node, const etcd::ChangeAuth& change) {
   const auto command = std::make_shared<const std::string>(
       etcd::Encode(change, node.machine().state().etcd.auth_revision));
   is_changing_ = true;
-  node.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
-              [this, command, change](const CommandReply& reply) {
-                is_changing_ = false;
-                if (reply.status == CommandStatus::kDone &&
-                    etcd::DecodeResult(reply.outcome.details).value().error !=
-                        etcd::TxnError::kAuthChanged) {
-                  NoteChanged(change);
-                }
-              });
+  node.replica().Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
+                        [this, command, change](const CommandReply& reply) {
+                          is_changing_ = false;
+                          if (reply.status == CommandStatus::kDone &&
+                              etcd::DecodeResult(reply.outcome.details).value().error !=
+                                  etcd::TxnError::kAuthChanged) {
+                            NoteChanged(change);
+                          }
+                        });
 }
 
 // Any other rejection means that an earlier attempt succeeded.
@@ -127,16 +128,16 @@ void Users::Write() {
   EncodePut(*operations, kKey, std::to_string(++values_));
   const std::size_t revocation = revocation_;
   is_writing_ = true;
-  node->Submit({.operations = *operations, .author = AuthorAt(*node, kUser)}, true,
-               [=, this](const CommandReply& reply) {
-                 static_cast<void>(operations);
-                 is_writing_ = false;
-                 const bool is_applied = reply.status == CommandStatus::kDone &&
-                                         reply.outcome.code == Outcome::Code::kApplied;
-                 if (is_applied && revocation != 0 && revocation == revocation_) {
-                   violation_("a user wrote after his role had been revoked");
-                 }
-               });
+  node->replica().Submit({.operations = *operations, .author = AuthorAt(*node, kUser)}, true,
+                         [=, this](const CommandReply& reply) {
+                           static_cast<void>(operations);
+                           is_writing_ = false;
+                           const bool is_applied = reply.status == CommandStatus::kDone &&
+                                                   reply.outcome.code == Outcome::Code::kApplied;
+                           if (is_applied && revocation != 0 && revocation == revocation_) {
+                             violation_("a user wrote after his role had been revoked");
+                           }
+                         });
 }
 
 }  // namespace firn::simulation

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+// The members' archives, in an object store that fails, loses answers and applies requests late.
+// The local limit is so low that most tables are cold.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "archive/stores/testing/faulty_object_store.h"
+#include "base/random.h"
+#include "replica/replica_testing.h"
+
+namespace firn::simulation {
+
+class Archives {
+ public:
+  explicit Archives(std::uint64_t seed) : random_(seed) {}
+
+  // Gives a starting node its archive.
+  void Attach(const TestReplica& node, NodeSetup& setup);
+  // Gives a copy of the node's directory a copy of its archive, without faults.
+  void AttachCopy(const TestReplica& node, NodeSetup& copy);
+  // Whatever a crashed process goes on to send has no effect.
+  void Disconnect(const TestReplica& node);
+
+  // Faults last until the next call, or until the node crashes.
+  void ChangeFaults(const TestReplica& node);
+  void ClearFaults(const TestReplica& node);
+
+  // Waits for the node's uploads, restores its archive, and compares all rows. Returns what is
+  // wrong, or an empty text.
+  std::string CheckRestore(TestReplica& node);
+  // Downloads of blocks of cold tables.
+  std::uint64_t cold_reads() const { return cold_reads_; }
+
+ private:
+  // Members share no object, so each has a store of its own, which a crash can cut off.
+  struct Bucket {
+    std::shared_ptr<FaultyObjectStore> store;
+    bool refuses_changes = false;
+  };
+
+  Bucket& BucketOf(const TestReplica& node);
+  void AttachStore(std::shared_ptr<ObjectStore> store, NodeSetup& setup) const;
+
+  Random random_;
+  const std::uint64_t local_bytes_max_ = std::uint64_t{4 << 10} << random_.Below(3);
+  std::map<NodeId, Bucket> buckets_;  // By host.
+  std::uint64_t cold_reads_ = 0;
+};
+
+}  // namespace firn::simulation

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "simulation/machines.h"
+
+#include <utility>
+
+namespace firn::simulation {
+namespace {
+
+std::string DescribeDriver(const Driver& driver) {
+  const RaftState& state = driver.state();
+  std::string text = std::string(Name(state.role)) + ", term " +
+                     std::to_string(state.hard.term.value) + ", leader " +
+                     std::to_string(state.leader.value) + ", applied " +
+                     std::to_string(driver.applied().value) + ", log from " +
+                     std::to_string(driver.raft().log().FirstIndex().value) + " to " +
+                     std::to_string(driver.durable_last().value) + ", voters";
+  for (const NodeId voter : driver.raft().membership().voters) {
+    text += " " + std::to_string(voter.value);
+  }
+  text += driver.raft().membership().is_joint() ? " (joint)" : "";
+  text += driver.needs_space() ? ", needs space" : "";
+  text += driver.is_stale() ? ", stale" : "";
+  text += driver.is_fetching() ? ", fetching" : "";
+  text += driver.doubt() != nullptr ? ", in doubt: " + *driver.doubt() : "";
+  text += driver.store_damage() ? ", " + driver.store_damage()->context : "";
+  for (const PeerProgress& peer : driver.progress()) {
+    text += "\n    peer " + std::to_string(peer.id.value) + ": match " +
+            std::to_string(peer.match.value) + ", next " + std::to_string(peer.next.value) +
+            ", snapshot " + std::to_string(peer.pending_snapshot.value);
+  }
+  return text;
+}
+
+std::string DescribeFaults(const TestCluster& cluster, const TestReplica& node) {
+  std::string text = node.is_paused ? ", paused" : "";
+  text += node.disk_is_stuck ? ", stuck disk" : node.disk_idle > 0 ? ", slow disk" : "";
+  text += node.sync_ms > 0 ? ", slow syncs" : "";
+  text += node.apply_idle > 0 ? ", slow applies" : "";
+  for (const TestReplica* to : cluster.hosts()) {
+    if (to != &node && !cluster.IsConnected(node.host(), to->host())) {
+      text += ", no link to " + std::to_string(to->host().value);
+    }
+  }
+  return text;
+}
+
+}  // namespace
+
+Machines::Machines(TestCluster& cluster, Archives& archives, MachinesSetup setup)
+    : cluster_(cluster), archives_(archives), setup_(std::move(setup)) {
+  cluster_.on_error = [this](TestReplica& node, const Error& error) { OnError(node, error); };
+}
+
+TestReplica& Machines::Add(const Membership& membership) {
+  TestReplica& node = cluster_.AddHost({cluster_.size() + 1});
+  states_[node.host()] = {};
+  node.Create(membership);
+  node.configure = [this, &node](ReplicaSetup& setup) { Configure(node, setup); };
+  node.on_stop = [this, &node] { setup_.on_stop(node); };
+  node.device().on_crash = [this, &node] { OnCrash(node); };
+  Start(node);
+  return node;
+}
+
+void Machines::Configure(const TestReplica& node, ReplicaSetup& setup) {
+  EnableReserves(setup.node);
+  setup.driver.timings = &timings_;
+  if (setup_.scrubs_often) {
+    ScrubOften(setup);
+  }
+  if (setup_.has_archives) {
+    archives_.Attach(node, setup.node);
+  }
+}
+
+void Machines::Start(TestReplica& node, const std::optional<PlannedCrash>& crash) {
+  if (node.is_running() || IsRetired(node)) {
+    return;
+  }
+  node.StartProcess();
+  const std::optional<std::uint64_t> free_bytes = states_.at(node.host()).free_bytes;
+  if (free_bytes) {
+    FillDisk(node, *free_bytes);
+  }
+  if (crash) {
+    node.device().PlanCrash(*crash);
+  }
+  if (const Result<void> opened = node.OpenReplica(); !opened) {
+    const ErrorCode code = opened.error().code;
+    if (!(code == ErrorCode::kNoSpace && free_bytes) &&
+        !(code == ErrorCode::kUnavailable && setup_.has_archives)) {
+      setup_.violation(NodeLabel(node.id()) + " does not start: " + opened.error().Describe());
+    }
+    node.Stop();
+  }
+}
+
+void Machines::StartAll() {
+  for (TestReplica* node : cluster_.hosts()) {
+    Start(*node);
+  }
+}
+
+void Machines::Retire(TestReplica& node) {
+  states_.at(node.host()).is_retired = true;
+  node.Stop();
+}
+
+void Machines::OnCrash(const TestReplica& node) {
+  ++crashes_;
+  archives_.Disconnect(node);
+  if (random_.OneIn(2)) {
+    cluster_.DropMessagesFrom(node.host());
+  }
+}
+
+// An injected disk failure ends the node. It is restarted later.
+void Machines::OnError(TestReplica& node, const Error& error) {
+  if (error.code == ErrorCode::kCorruption) {
+    setup_.violation(NodeLabel(node.id()) + " stopped: " + error.Describe());
+  }
+  random_.OneIn(2) ? node.Stop() : Crash(node, CrashKind::kPowerLoss);
+}
+
+void Machines::FillDisk(TestReplica& node, std::uint64_t free_bytes) {
+  states_.at(node.host()).free_bytes = free_bytes;
+  if (node.is_running()) {
+    node.files().LeaveFree(kNodeDirectory, free_bytes);
+  }
+}
+
+void Machines::RepairDisk(TestReplica& node) {
+  states_.at(node.host()).free_bytes.reset();
+  if (node.is_running()) {
+    node.files().ClearFaults();
+    node.files().SetQuota(std::nullopt);
+    node.files().SetHook(nullptr);
+  }
+}
+
+void Machines::Heal(TestReplica& node) {
+  node.disk_idle = 0;
+  node.disk_is_stuck = false;
+  node.is_paused = false;
+  node.sync_ms = 0;
+  node.apply_idle = 0;
+  RepairDisk(node);
+  archives_.ClearFaults(node);
+}
+
+std::string Machines::Describe() const {
+  std::string text;
+  for (const TestReplica* node : cluster_.hosts()) {
+    text += "\n  " + NodeLabel(node->id()) + " (host " + std::to_string(node->host().value) +
+            DescribeFaults(cluster_, *node) + "): ";
+    text += node->is_up() ? DescribeDriver(node->inspect()) : IsRetired(*node) ? "removed" : "down";
+  }
+  return text;
+}
+
+}  // namespace firn::simulation

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+// The machines of the simulated cluster. Starts their nodes with a server's settings, crashes
+// them, and knows which faults outlive a process.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "base/random.h"
+#include "replica/cluster_testing.h"
+#include "replica/replica_testing.h"
+#include "replica/types/timings.h"
+#include "simulation/archives.h"
+
+namespace firn::simulation {
+
+struct MachinesSetup {
+  std::uint64_t seed = 0;
+  bool has_archives = false;
+  bool scrubs_often = false;
+  std::function<void(const std::string&)> violation;
+  std::function<void(TestReplica&)> on_stop;
+};
+
+class Machines {
+ public:
+  Machines(TestCluster& cluster, Archives& archives, MachinesSetup setup);
+
+  // `membership` is empty for a node that joins.
+  TestReplica& Add(const Membership& membership);
+  // Does nothing if the node runs or is retired.
+  void Start(TestReplica& node, const std::optional<PlannedCrash>& crash = std::nullopt);
+  void StartAll();
+  // Stops a removed member for good.
+  void Retire(TestReplica& node);
+  void Crash(TestReplica& node, CrashKind kind) { node.Crash(kind, random_); }
+
+  // Another program takes all but `free_bytes`, and again at each start.
+  void FillDisk(TestReplica& node, std::uint64_t free_bytes);
+  // Ends a full disk, planted errors and a planned crash.
+  void RepairDisk(TestReplica& node);
+  // Ends all of the machine's faults. Damaged files stay.
+  void Heal(TestReplica& node);
+
+  bool IsRetired(const TestReplica& node) const { return states_.at(node.host()).is_retired; }
+  std::uint64_t crashes() const { return crashes_; }
+  // A line for each node.
+  std::string Describe() const;
+
+ private:
+  struct State {
+    bool is_retired = false;
+    std::optional<std::uint64_t> free_bytes;
+  };
+
+  void Configure(const TestReplica& node, ReplicaSetup& setup);
+  void OnCrash(const TestReplica& node);
+  void OnError(TestReplica& node, const Error& error);
+
+  TestCluster& cluster_;
+  Archives& archives_;
+  const MachinesSetup setup_;
+  Random random_{setup_.seed};
+  std::map<NodeId, State> states_;  // By host.
+  ReplicaTimings timings_;
+  std::uint64_t crashes_ = 0;
+};
+
+}  // namespace firn::simulation

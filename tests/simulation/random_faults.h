@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+// Strikes the simulated cluster with all kinds of faults at once. The seed decides how often.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "simulation/world.h"
+
+namespace firn::simulation {
+
+class RandomFaults {
+ public:
+  RandomFaults(World& world, bool has_bad_links) : world_(world), has_bad_links_(has_bad_links) {}
+
+  // Call before each step of the world. At most `victims_max` nodes have damaged files.
+  void Step(std::size_t victims_max);
+
+ private:
+  void ChangeMachines();
+  void ChangeNetwork();
+  CrashKind DrawCrashKind();
+  PlannedCrash DrawCrashInWrite();
+  void Crash();
+  void SpoilDisk(TestReplica& node);
+  void DamageFiles(TestReplica& node, std::size_t victims_max);
+
+  World& world_;
+  TestCluster& cluster_ = world_.cluster;
+  Random& random_ = world_.random;
+  const bool has_bad_links_;
+  const std::uint64_t calmness_ = 1 + random_.Below(6);  // Higher means fewer faults.
+  std::uint64_t steps_ = 0;
+};
+
+}  // namespace firn::simulation

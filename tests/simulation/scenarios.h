@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+// One fault at a time, with a promise that would not hold among other faults. Each scenario leaves
+// the cluster at rest, and all but the first need it at rest.
+#pragma once
+
+#include "simulation/world.h"
+
+namespace firn::simulation {
+
+// Ends all faults. A node with a slow disk is isolated, and catches up under load.
+void CatchUpSlowMember(World& world);
+// Resets and narrow links cost no election, and do not stop the writes.
+void EndureBadLinks(World& world);
+// Nor do syncs that are slow on all members.
+void EndureSlowSyncs(World& world);
+// The members that can apply take over from a leader that cannot.
+void EndureHangingLeader(World& world);
+// A follower that knows that it cannot apply does not delay a failover.
+void FailOverBesideStuckMember(World& world);
+// With all disks full, the members restart and commit a delete.
+void EndureFullDisks(World& world);
+// Without faults no write waits for a tick, even if its batch stays incomplete.
+void CheckWakeUps(World& world);
+
+}  // namespace firn::simulation

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+// All clients of the simulated cluster, and the final check of what they have seen.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "simulation/client.h"
+#include "simulation/etcd_clients.h"
+#include "simulation/users.h"
+
+namespace firn::simulation {
+
+struct WorkloadSetup {
+  std::uint64_t seed = 0;
+  bool has_users = false;
+  std::function<void(const std::string&)> violation;
+  // A client has seen the effect of an entry. `how` is a participle: "acknowledged".
+  std::function<void(LogIndex, const std::string& how)> on_revealed;
+};
+
+class Workload {
+ public:
+  // All nodes must stop before it is destroyed.
+  Workload(TestCluster& cluster, const WorkloadSetup& setup);
+
+  // With `is_ending`, starts no new work.
+  void Step(bool is_ending);
+  // Call before a node stops.
+  void Disconnect(const TestReplica& node) { etcd_clients_.Disconnect(node); }
+  // Describes what is still pending; empty if nothing is.
+  std::string Unrest(TestReplica& leader) const;
+  // Call once nothing is pending, and all members have applied the same entries.
+  void CheckHistories(const std::vector<TestReplica*>& members);
+
+  const Observations& seen() const { return seen_; }
+
+ private:
+  Observations seen_;
+  std::vector<std::unique_ptr<SimulatedClient>> clients_;
+  EtcdClients etcd_clients_;
+  std::unique_ptr<Users> users_;  // May be null.
+};
+
+}  // namespace firn::simulation

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "simulation/world.h"
+
+#include <algorithm>
+#include <functional>
+
+namespace firn::simulation {
+
+World::World(const SimulationSetup& setup)
+    : random(setup.seed),
+      cluster({.nodes = 0,
+               .seed = random.Next(),
+               .log_bytes_kept = 1 << 10,
+               .violation = std::bind_front(&World::Violation, this)}),
+      archives(random.Next()),
+      machines(cluster, archives,
+               {.seed = random.Next(),
+                .has_archives = setup.seed % 5 == 0,
+                .scrubs_often = setup.damages_files,
+                .violation = std::bind_front(&World::Violation, this),
+                .on_stop = [this](TestReplica& node) { workload.Disconnect(node); }}),
+      damage(cluster, archives, random.Next()),
+      quorums(cluster, std::bind_front(&World::Violation, this)),
+      workload(cluster, {.seed = random.Next(),
+                         .has_users = setup.seed % 4 == 0,
+                         .violation = std::bind_front(&World::Violation, this),
+                         .on_revealed = std::bind_front(&QuorumMonitor::CheckDurable, &quorums)}) {}
+
+// Nodes reply to clients as they stop.
+World::~World() {
+  for (TestReplica* node : cluster.hosts()) {
+    node->Stop();
+  }
+}
+
+void World::Violation(const std::string& text) {
+  report.violations.push_back(text + "\n  in step " + std::to_string(cluster.now()) +
+                              machines.Describe() + damage.description());
+}
+
+void World::Step(bool is_ending) {
+  // Otherwise flushes would be too rare for any log to be trimmed.
+  if (TestReplica& node = AnyNode(); random.OneIn(15) && node.is_up()) {
+    static_cast<void>(node.machine().engine().for_replica().FlushSoon());
+  }
+  workload.Step(is_ending);
+  cluster.Step();
+  quorums.Step();
+}
+
+void World::Heal() {
+  cluster.fault_rates = {};
+  cluster.link_bytes_per_step = kWideLink;
+  cluster.isolated.clear();
+  cluster.cut.clear();
+  for (TestReplica* node : cluster.hosts()) {
+    machines.Heal(*node);
+  }
+}
+
+void World::ComeToRest() {
+  constexpr int kStepsMax = 3'000;
+  for (int step = 0; !has_failed(); ++step) {
+    const std::string unrest = Unrest();
+    if (unrest.empty()) {
+      return;
+    }
+    if (step == kStepsMax) {
+      return Violation("the cluster does not come to rest: " + unrest);
+    }
+    machines.StartAll();
+    Step(true);
+  }
+}
+
+std::string World::Unrest() {
+  TestReplica* leader = cluster.Leader();
+  if (leader == nullptr) {
+    return "nobody leads";
+  }
+  if (quorums.membership().is_joint()) {
+    return "the membership is joint";
+  }
+  const std::vector<TestReplica*> members = Members();
+  for (const TestReplica* node : members) {
+    if (!node->is_up() || !node->can_run() || node->inspect().state().leader != leader->id() ||
+        node->inspect().applied() != leader->inspect().raft().log().LastIndex()) {
+      return "a member is behind";
+    }
+    if (node->inspect().needs_space()) {
+      return "a member lacks space on a disk that has enough";
+    }
+  }
+  if (std::string unrest = workload.Unrest(*leader); !unrest.empty()) {
+    return unrest;
+  }
+  if (cluster.now() % 50 == 0) {
+    damage.CountVictims();
+  }
+  return std::ranges::any_of(members, &TestReplica::may_be_damaged) ? "a member is damaged" : "";
+}
+
+std::vector<TestReplica*> World::Members() const {
+  std::vector<TestReplica*> members;
+  for (const NodeId id : quorums.membership().AllMembers()) {
+    if (TestReplica* node = cluster.Find(id)) {
+      members.push_back(node);
+    }
+  }
+  return members;
+}
+
+}  // namespace firn::simulation
