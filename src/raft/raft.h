@@ -73,6 +73,7 @@ struct RecoveredState {
   LogIndex applied{};
   Membership membership{};  // As of `applied`.
   PossibleLoss loss{};
+  std::optional<InterruptedWrite> interrupted{};  // Only without a loss.
 };
 
 enum class ProposalStatus : std::uint8_t {
@@ -130,6 +131,10 @@ class Raft {
   void StepDown() { ChangeRole(RaftRole::kFollower, term()); }
   // While its disk is stalled a node neither leads nor campaigns, unless it is the only voter.
   void ReportDisk(bool is_stalled);
+  // A node that would be a poor leader campaigns only after every other one has timed out.
+  void SetCampaignsLast(bool is_last) {
+    campaigns_last_ = is_last && !membership_.IsSoleVoter(id());
+  }
   // Sends the entries that the peers have room for. See RaftStorage::Prepare.
   void ResumeReplication();
   void ReportUnreachable(NodeId peer_id);
@@ -156,6 +161,8 @@ class Raft {
   // The log lacks entries that this node has acknowledged. Its owner must stop it (I-R24).
   bool has_log_regressed() const { return has_log_regressed_; }
   const PossibleLoss& loss() const { return loss_; }
+  // Whether the loss limits this node's votes.
+  bool is_in_doubt() const { return loss_ && (!doubt_expiry_ || ticks_ < *doubt_expiry_); }
 
  private:
   struct PendingRead {
@@ -209,6 +216,7 @@ class Raft {
   void OnHeartbeatReply(PeerProgress& peer, const RaftMessage& reply);
   bool AdvanceCommit();
 
+  PossibleLoss LossToStore() const { return doubt_expiry_ ? PossibleLoss() : loss_; }
   void OnHeartbeatInDoubt(const RaftMessage& message);
   void EndDoubtWhenRefilled();
   void OnDoubtReported(PeerProgress& peer, const RaftMessage& reply);
@@ -237,10 +245,12 @@ class Raft {
   std::vector<PeerProgress> peers_;
   std::string buffer_;  // The message being sent.
   bool is_disk_stalled_ = false;
+  bool campaigns_last_ = false;
   bool has_log_regressed_ = false;
   PossibleLoss loss_;
   PossibleLoss::Kind written_loss_ = loss_.kind;  // As of the last BeginWrite.
   std::uint64_t doubt_id_ = 0;
+  std::optional<std::uint64_t> doubt_expiry_;  // A tick, if the loss is an InterruptedWrite.
 
   std::uint64_t ticks_ = 0;
   std::uint64_t elapsed_ = 0;  // Since the leader's last message, or its last quorum check.

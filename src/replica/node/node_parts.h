@@ -28,8 +28,11 @@ struct NodeParts {
   std::unique_ptr<RaftLog> log;
   std::string notice;  // A startup warning for the operator; usually empty.
   // Why the store did not open. `machine` and `log` are then blank, and only in memory.
+  // NodeRepair takes it over.
   std::optional<Error> store_damage;
-  std::string loss_reason;  // For the possible loss in the vote record. Names the file.
+  std::optional<InterruptedWrite> interrupted;  // The log's last write before this start.
+  std::string
+      loss_reason;  // For that, or for the possible loss in the vote record. Names the file.
 };
 
 // Syncs the log and records its end in VOTE. Not concurrently with other writes to either.

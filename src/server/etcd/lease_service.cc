@@ -98,7 +98,8 @@ class KeepAliveHandler final
     if (failure == CommandStatus::kUnknown || failure == CommandStatus::kNotLeader) {
       renewal.retries_until = renewal.retries_until.value_or(now + kRetryTime);
     }
-    const bool may_retry = failure == CommandStatus::kOverloaded || now < renewal.retries_until;
+    const bool may_retry = failure == CommandStatus::kOverloaded ||
+                           (failure != CommandStatus::kUnfit && now < renewal.retries_until);
     if (!may_retry || has_left_ || !service_.availability.is_open()) {
       return Fail(failure);
     }
@@ -199,7 +200,7 @@ void AnswerLeaseLeases(EtcdLeaseService& service, CallContext& call,
                        etcdserverpb::LeaseLeasesResponse& response) {
   service.node.ReadAndEnd(
       call, *response.mutable_header(), [&service, &response]() -> rpc::RpcStatus {
-        std::vector<std::pair<std::uint64_t, std::uint64_t>> leases;  // Sorted into grant order.
+        std::vector<std::pair<std::uint64_t, std::uint64_t>> leases;  // Sorted by their rows' age.
         const auto rows = OpenRows(*service.replica.engine(), etcd::LeaseRows());
         for (; rows->valid(); rows->Next()) {
           leases.emplace_back(rows->sequence(), etcd::LeaseOfRow(rows->name()));
