@@ -357,6 +357,7 @@ void Replica::Publish(std::optional<Error> failure) {
   status_.checksum = state.checksum;
   status_.is_stale = driver_->is_stale();
   status_.is_apply_stuck = driver_->is_apply_stuck();
+  status_.is_unfit = driver_->is_unfit();
   const std::optional<Error>& damage = driver_->store_damage();
   status_.store_damage = damage ? std::string_view(damage->context) : "";
   status_.store_repairs = driver_->store_repairs();
