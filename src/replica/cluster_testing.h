@@ -106,6 +106,8 @@ class TestCluster {
   // What a node can send in a step, to all peers together. Data queues for it in order, and control
   // messages overtake the queue.
   std::uint64_t link_bytes_per_step = kWideLink;
+  // Whether one of the two nodes knows where to dial the other. If null, they all do.
+  std::function<bool(const TestReplica&, const TestReplica&)> are_linked;
   int tasks_per_step = 4;  // On each node.
 
   TestReplica& node(std::uint64_t id) { return *nodes_.at({id}); }
@@ -119,6 +121,8 @@ class TestCluster {
     }
     return nullptr;
   }
+  // What the host's replica has last told its transport.
+  const std::map<NodeId, Member>& PeersOf(NodeId host) const { return senders_.at(host)->peers; }
   bool IsConnected(NodeId from, NodeId to) const {
     return !IsIsolated(from) && !IsIsolated(to) && !cut.contains({from, to});
   }
@@ -234,9 +238,9 @@ class TestCluster {
         cluster_.Enqueue({from_, node().id(), message}, ClassOf(message.kind));
       }
     }
-    void SetMembers(const std::map<NodeId, Member>& members) override {
-      (void)members;  // The simulated network reaches every node.
-    }
+    void SetMembers(const std::map<NodeId, Member>& members) override { peers = members; }
+
+    std::map<NodeId, Member> peers;
 
    private:
     TestReplica& node() { return cluster_.node(from_.value); }
@@ -320,7 +324,8 @@ class TestCluster {
     while (!wire_.empty() && wire_.begin()->first <= now_) {
       Letter letter = std::move(wire_.extract(wire_.begin()).mapped());
       TestReplica* to = Find(letter.message.to);
-      if (to == nullptr || !to->is_up() || !IsConnected(letter.from, to->host())) {
+      if (to == nullptr || !to->is_up() || !IsConnected(letter.from, to->host()) ||
+          (are_linked && !are_linked(node(letter.from.value), *to))) {
         NoteUnreachable(letter);
         continue;
       }

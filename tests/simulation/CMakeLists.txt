@@ -3,7 +3,7 @@ add_library(firn_history STATIC history.cc)
 target_include_directories(firn_history PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(firn_history PRIVATE firn_build_flags)
 firn_test(simulation_test SHARDS 2
-  SOURCES history_test.cc simulation_test.cc
+  SOURCES history_test.cc simulated_disk_test.cc simulation_test.cc
   LINKS firn_history firn_simulation)
 # Runs the same checker on histories recorded against real servers.
 find_package(nlohmann_json REQUIRED)
@@ -11,9 +11,10 @@ add_executable(history_check history_check.cc)
 target_link_libraries(history_check
   PRIVATE firn_build_flags firn_history nlohmann_json::nlohmann_json)
 
-add_library(firn_simulation STATIC administrator.cc archives.cc client.cc damage_injector.cc
-  delivered_events.cc etcd_clients.cc etcd_watchers.cc liveness.cc machines.cc quorum_monitor.cc
-  random_faults.cc scenarios.cc simulation.cc users.cc workload.cc world.cc)
+add_library(firn_simulation STATIC administrator.cc archives.cc call_network.cc client.cc
+  damage_injector.cc delivered_events.cc deployment.cc etcd_clients.cc etcd_watchers.cc liveness.cc
+  machines.cc quorum_monitor.cc random_faults.cc scenarios.cc server_process.cc simulation.cc
+  users.cc workload.cc world.cc)
 target_link_libraries(firn_simulation
   PRIVATE firn_build_flags
-  PUBLIC firn_history firn_replica firn_env_testing firn_stores_testing GTest::gtest)
+  PUBLIC firn_history firn_membership firn_replica firn_env_testing firn_stores_testing GTest::gtest)

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-// Forms the simulated cluster, and changes its members one at a time.
+// Forms the simulated cluster and changes its members as an operator does: starts machines with
+// flags, and sends requests to any member. It repeats a request until the change has happened.
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
-#include <vector>
+#include <optional>
+#include <string>
 
+#include "simulation/random_faults.h"
 #include "simulation/world.h"
 
 namespace firn::simulation {
@@ -14,34 +18,59 @@ class Administrator {
  public:
   explicit Administrator(World& world) : world_(world) {}
 
-  void FoundCluster();
-  // A replacement needs a raised cluster level and a learner that has caught up, which faults
-  // rarely allow. So it begins without them, and they strike while both majorities decide.
+  // Starts at least a majority of the founders, at times among faults. They must then serve without
+  // the others, which start with the following phase.
+  void FoundCluster(RandomFaults& faults);
+  // Faults rarely allow these. So they begin after Settle, and faults strike halfway through.
   void EnterJointMembership();
+  void LoseDisk();
+  void MoveMember();
   // Call before each step of the world.
   void Step();
+  // Ends all faults. Every node must then finish joining, moving or leaving.
+  void Settle();
 
-  // How many nodes are a minority, whatever becomes of the changes under way.
-  std::size_t MinoritySize() const;
+  // How many nodes may have damaged files: a minority, whatever becomes of the changes under way.
+  // None during a move, because a member that loses its store cannot publish its address.
+  std::size_t VictimsMax() const;
 
  private:
   // Replies may outlive this object.
-  struct Requests {
-    bool is_waiting = false;
-    bool may_be_removing = false;  // A removal was requested, and no change has finished since.
-    std::vector<NodeId> removed;   // Their nodes still run.
+  struct Request {
+    bool is_answered = false;
+    bool is_done = false;
   };
 
-  void AdvanceReplacement(TestReplica& leader);
-  void ChangeMembers(TestReplica& leader);
-  void AddLearner(TestReplica& leader);
-  void Ask(TestReplica& leader, const MembershipRequest& request);
-  NodeId AnyVoter();
+  // Steps without faults until `pending` returns an empty text.
+  void Await(const std::function<std::string()>& pending);
+  std::string Unsettled() const;
+  std::string Unsettled(const TestReplica& node, const ReplicaState& state) const;
+  bool IsListedAtItsAddress(const TestReplica& node, const ReplicaState& state) const;
+  bool HaveFoundersJoined() const;
+
+  void BeginChange(TestReplica& leader);
+  void AddNewcomer(bool stays_learner, bool reuses_address);
+  void BeginRemoval(TestReplica& node);
+  void Continue();
+  void ContinueRemoval(TestReplica& leader);
+  void ContinueJoining(TestReplica& leader);
+  void RaiseLevel(TestReplica& leader);
+  void Ask(TestReplica& leader, const MembershipRequest& change);
+  TestReplica& AnyMember();
   const Membership& membership() const { return world_.quorums.membership(); }
 
   World& world_;
+  Machines& machines_ = world_.machines;
+  Deployment& deployment_ = machines_.deployment();
   Random& random_ = world_.random;
-  const std::shared_ptr<Requests> requests_ = std::make_shared<Requests>();
+  bool needs_level_ = deployment_.uses_peer_urls();
+  TestReplica* newcomer_ = nullptr;  // Until it votes.
+  TestReplica* moved_ = nullptr;     // Until a leader lists its address.
+  TestReplica* leaving_ = nullptr;
+  std::optional<LogIndex> removal_recorded_at_;
+  bool needs_promotion_ = false;      // The newcomer does not ask for its vote.
+  bool is_replacement_ = false;       // The newcomer and leaving_ change places in one step.
+  std::shared_ptr<Request> request_;  // The last one, if any.
 };
 
 }  // namespace firn::simulation

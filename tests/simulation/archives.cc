@@ -7,6 +7,7 @@
 #include "archive/archived_engine.h"
 #include "archive/archived_file.h"
 #include "archive/restore.h"
+#include "env/timer_scope.h"
 #include "replica/archive/folder_store.h"
 #include "replica/archive/member_archive.h"
 #include "replica/node/node_directory.h"
@@ -80,6 +81,7 @@ void Archives::AttachStore(std::shared_ptr<ObjectStore> store, NodeSetup& setup)
 void Archives::Attach(const TestReplica& node, NodeSetup& setup) {
   Bucket& bucket = BucketOf(node);
   bucket.store->SetHook([this, &bucket](StoreRequest request, std::string_view name) {
+    TimerScope::CheckOutside();
     if (request != StoreRequest::kGet) {
       return bucket.refuses_changes ? StoreFault::kFail : StoreFault::kNone;
     }

@@ -46,7 +46,7 @@ class Archives {
   void AttachStore(std::shared_ptr<ObjectStore> store, NodeSetup& setup) const;
 
   Random random_;
-  const std::uint64_t local_bytes_max_ = std::uint64_t{4 << 10} << random_.Below(3);
+  const std::uint64_t local_bytes_max_ = std::uint64_t{8 << 10} << random_.Below(3);
   std::map<NodeId, Bucket> buckets_;  // By host.
   std::uint64_t cold_reads_ = 0;
 };

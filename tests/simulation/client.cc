@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/coding.h"
 #include "simulation/users.h"
 #include "wal/operations.h"
 
@@ -14,11 +15,18 @@ constexpr std::uint64_t kPatience = 80;  // Steps.
 constexpr int kAttemptsMax = 12;
 
 std::string KeyName(int key) { return "key" + std::to_string(key); }
-// Large enough that a few values exceed a node's log retention.
-std::string ValueText(int value) { return std::to_string(value) + std::string(300, ' '); }
 std::string AccountName(int account) { return "bank/" + std::to_string(account); }
 
 }  // namespace
+
+// Does not compress.
+std::string SimulatedClient::ValueText(int value) const {
+  std::string text = std::to_string(value) + " ";
+  for (auto state = static_cast<std::uint64_t>(value); text.size() < seen_.value_bytes;) {
+    PutLittle(text, SplitMix64(state));
+  }
+  return text;
+}
 
 SimulatedClient::TaskPtr SimulatedClient::NewTask(Task::Kind kind) {
   auto task = std::make_shared<Task>();
@@ -340,8 +348,8 @@ void SimulatedClient::TakeRead(TestReplica& node, const TaskPtr& task, CommandSt
     return;
   }
   const Result<TracedRead> got = node.replica().engine()->Get(KeyName(task->key), {});
-  if (!got && node.Explains(got.error())) {
-    return;
+  if (!got) {
+    return NoteFailedRead(node, got.error());
   }
   const TracedRead& read = got.value();
   task->operation.value = read.value ? std::stoi(*read.value) : kAbsent;
@@ -353,6 +361,12 @@ void SimulatedClient::TakeRead(TestReplica& node, const TaskPtr& task, CommandSt
   Record(*task);
 }
 
+void SimulatedClient::NoteFailedRead(const TestReplica& node, const Error& error) {
+  if (!node.Explains(error)) {
+    Violation(NodeLabel(node.id()) + " cannot read: " + error.Describe());
+  }
+}
+
 // Reads one snapshot in two steps, with flushes and compactions in between.
 void SimulatedClient::Scan(TestReplica& node, std::uint64_t start) {
   const std::shared_ptr<Engine> engine = node.replica().engine();
@@ -362,8 +376,11 @@ void SimulatedClient::Scan(TestReplica& node, std::uint64_t start) {
   bool has_failed = false;
   const auto read = [&](const std::string& key) {
     const Result<TracedRead> got = engine->Get(key, options);
-    has_failed = has_failed || !got;
-    return got || !node.Explains(got.error()) ? got.value() : TracedRead();
+    if (!got) {
+      has_failed = true;
+      NoteFailedRead(node, got.error());
+    }
+    return got ? *got : TracedRead();
   };
   const TracedRead ledger = read("bank/ledger");
   std::vector<int> funds;

@@ -26,6 +26,7 @@ inline constexpr int kFunds = 100;  // Each account's initial balance.
 struct Observations {
   std::map<int, std::vector<Operation>> histories;  // By key.
   int values = 0;                                   // Counter for unique values.
+  std::size_t value_bytes = 0;
   std::function<void(const std::string&)> violation;
   std::uint64_t acknowledged = 0;
   std::uint64_t reads = 0;
@@ -74,6 +75,7 @@ class SimulatedClient {
   };
   using TaskPtr = std::shared_ptr<Task>;
 
+  std::string ValueText(int value) const;
   TaskPtr NewTask(Task::Kind kind);
   void Begin();
   void BeginWrite();
@@ -87,6 +89,7 @@ class SimulatedClient {
   void SendRead(TestReplica& node, const TaskPtr& task);
   void TakeReply(const TaskPtr& task, const CommandReply& reply);
   void TakeRead(TestReplica& node, const TaskPtr& task, CommandStatus status);
+  void NoteFailedRead(const TestReplica& node, const Error& error);
   void Scan(TestReplica& node, std::uint64_t start);
   void Finish(const TaskPtr& task, const CommandReply& reply);
   void GiveUp(const TaskPtr& task);

@@ -4,9 +4,21 @@
 #include <algorithm>
 #include <array>
 
+#include "archive/chunk_cache.h"
+#include "archive/cold_file.h"
 #include "replica/damage_testing.h"
 
 namespace firn::simulation {
+namespace {
+
+// A spare segment, and the local copies of cold tables. Damage to them affects only the running
+// process, so TestReplica::IsIntact would miss it.
+bool IsRebuiltAtStart(const std::string& path, bool is_blank) {
+  return (is_blank && path.ends_with(".wal")) || path.find(kCacheFilePrefix) != std::string::npos ||
+         path.find(kTailFilePrefix) != std::string::npos;
+}
+
+}  // namespace
 
 void DamageInjector::Strike(TestReplica& node, std::size_t victims_max) {
   if (!victims_.contains(node.host()) && victims_.size() >= victims_max &&
@@ -17,6 +29,27 @@ void DamageInjector::Strike(TestReplica& node, std::size_t victims_max) {
   for (std::uint64_t files = random_.OneIn(3) ? 2 + random_.Below(2) : 1; files > 0; --files) {
     DamageFile(node, victim);
   }
+}
+
+void DamageInjector::StrikeLog(TestReplica& node) {
+  victims_.try_emplace(node.host());
+  for (const std::string& path : FilesOf(node, ".wal")) {
+    TruncateFile(node, path, (ContentOf(node, path).find_last_not_of('\0') + 1) / 2);
+  }
+  description_ +=
+      "\n  " + NodeLabel(node.id()) + ": the log is cut in step " + std::to_string(cluster_.now());
+}
+
+void DamageInjector::StrikeTables(TestReplica& node) {
+  victims_[node.host()].has_damaged_table = true;
+  for (const std::string& path : FilesOf(node, "/store-")) {
+    if (path.ends_with(".sst") && !IsRebuiltAtStart(path, false) &&
+        !ContentOf(node, path).empty()) {
+      FlipBit(node, path, 0);
+    }
+  }
+  description_ += "\n  " + NodeLabel(node.id()) + ": all tables are damaged in step " +
+                  std::to_string(cluster_.now());
 }
 
 void DamageInjector::DamageFile(TestReplica& node, Victim& victim) {
@@ -34,9 +67,13 @@ void DamageInjector::DamageFile(TestReplica& node, Victim& victim) {
   if (path.ends_with("VOTE") || path.ends_with("IDENTITY")) {
     victim.spared = path.ends_with("VOTE") ? "IDENTITY" : "VOTE";
   }
+  victim.has_damaged_table |= path.ends_with(".sst") || path.ends_with(".blob");
   // Most of a segment or a slot is zeros, and the end of what is written matters most.
   const std::string content = ContentOf(node, path);
   const std::uint64_t used = content.find_last_not_of('\0') + 1;
+  if (node.is_up() && IsRebuiltAtStart(path, used == 0)) {
+    return;
+  }
   const std::uint64_t span = random_.OneIn(2) ? std::min<std::uint64_t>(used, 200) : used;
   const std::uint64_t offset = used == 0 ? 0 : used - 1 - random_.Below(span);
   std::string way = "deleted";
@@ -58,6 +95,9 @@ void DamageInjector::DamageFile(TestReplica& node, Victim& victim) {
 std::size_t DamageInjector::CountVictims() {
   std::erase_if(victims_, [this](const auto& victim) {
     TestReplica& node = cluster_.node(victim.first.value);
+    if (victim.second.has_damaged_table && node.is_up() && node.scheduler().pending() > 0) {
+      return false;
+    }
     node.may_be_damaged =
         !node.IsIntact([&](NodeSetup& copy) { archives_.AttachCopy(node, copy); });
     if (!node.may_be_damaged) {

@@ -21,6 +21,10 @@ class DamageInjector {
 
   // Damages up to three files of `node`, unless that would exceed `victims_max` damaged nodes.
   void Strike(TestReplica& node, std::size_t victims_max);
+  // These cut each segment of the log in half, and flip a bit in each local table. No other node
+  // may be damaged.
+  void StrikeLog(TestReplica& node);
+  void StrikeTables(TestReplica& node);
   // Forgets the nodes that have healed, and returns how many are left.
   std::size_t CountVictims();
   void Forget(NodeId host) { victims_.erase(host); }
@@ -34,6 +38,8 @@ class DamageInjector {
   struct Victim {
     // IDENTITY and VOTE hold the only two copies of the identity. Losing both is losing the disk.
     std::string spared;
+    // No check sees a table that a flush has written, and has yet to install.
+    bool has_damaged_table = false;
   };
 
   void DamageFile(TestReplica& node, Victim& victim);

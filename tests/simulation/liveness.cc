@@ -22,7 +22,7 @@ class LivenessTrial {
       return;
     }
     HealMajority();
-    if (AwaitCommit("") && world_.random.OneIn(2)) {
+    if (AwaitCommit("")) {
       const bool is_kill = world_.random.OneIn(2);
       CrashInWrites(is_kill ? CrashKind::kKill : CrashKind::kPowerLoss);
       AwaitCommit(is_kill ? " after a kill inside a write" : " after a power loss inside a write");
@@ -69,19 +69,29 @@ class LivenessTrial {
     }
   }
 
+  // Makes every entry span several sectors.
+  void WriteInEachStep(int steps) {
+    for (; steps > 0; --steps) {
+      if (TestReplica* leader = world_.cluster.Leader()) {
+        WriteProbe().Send(*leader);
+      }
+      world_.Step();
+    }
+  }
+
+  // A kill tears a record in its write, and a power loss in the sync that follows.
   void CrashInWrites(CrashKind kind) {
-    constexpr int kSteps = 20;
     Random& random = world_.random;
+    WriteInEachStep(5);
     for (TestReplica* node : majority_) {
       if (node->is_up() && (node->inspect().is_leader() || random.OneIn(2))) {
-        node->device().PlanCrash(
-            {.kind = kind, .name_part = ".wal", .nth = 1 + random.Below(4), .seed = random.Next()});
+        node->device().PlanCrash({.kind = kind,
+                                  .name_part = ".wal",
+                                  .nth = kind == CrashKind::kKill ? 1u : 2u,
+                                  .seed = random.Next()});
       }
     }
-    WriteProbe probe;
-    for (int step = 0; step < kSteps; ++step) {
-      probe.Step(world_, majority_, false);
-    }
+    WriteInEachStep(10);
     for (TestReplica* node : majority_) {
       world_.machines.RepairDisk(*node);
     }

@@ -51,14 +51,15 @@ Machines::Machines(TestCluster& cluster, Archives& archives, MachinesSetup setup
   cluster_.on_error = [this](TestReplica& node, const Error& error) { OnError(node, error); };
 }
 
-TestReplica& Machines::Add(const Membership& membership) {
+TestReplica& Machines::Add() {
   TestReplica& node = cluster_.AddHost({cluster_.size() + 1});
   states_[node.host()] = {};
-  node.Create(membership);
   node.configure = [this, &node](ReplicaSetup& setup) { Configure(node, setup); };
-  node.on_stop = [this, &node] { setup_.on_stop(node); };
+  node.on_stop = [this, &node] {
+    ProcessOf(node).Stop();
+    setup_.on_stop(node);
+  };
   node.device().on_crash = [this, &node] { OnCrash(node); };
-  Start(node);
   return node;
 }
 
@@ -85,13 +86,59 @@ void Machines::Start(TestReplica& node, const std::optional<PlannedCrash>& crash
   if (crash) {
     node.device().PlanCrash(*crash);
   }
-  if (const Result<void> opened = node.OpenReplica(); !opened) {
-    const ErrorCode code = opened.error().code;
-    if (!(code == ErrorCode::kNoSpace && free_bytes) &&
-        !(code == ErrorCode::kUnavailable && setup_.has_archives)) {
-      setup_.violation(NodeLabel(node.id()) + " does not start: " + opened.error().Describe());
+  states_.at(node.host()).process =
+      std::make_unique<ServerProcess>(node, network_, deployment_.SettingsOf(node));
+  Run(node);
+}
+
+void Machines::Step() {
+  network_.Step();
+  for (TestReplica* node : cluster_.hosts()) {
+    if (node->can_run()) {
+      Run(*node);
+    }
+  }
+}
+
+void Machines::Run(TestReplica& node) {
+  const State& state = states_.at(node.host());
+  const bool was_up = node.is_up();
+  if (const Result<void> ran = state.process->Run(); !ran) {
+    if (node.is_running() && !IsExpectedExit(node, ran.error())) {
+      setup_.violation(NodeLabel(node.id()) + " does not start: " + ran.error().Describe());
     }
     node.Stop();
+  } else if (state.process->progress().phase == cluster::Phase::kRemoved &&
+             !state.may_be_rejected) {
+    setup_.violation(NodeLabel(node.id()) + " takes itself for removed");
+  } else if (!was_up && node.is_up()) {
+    CheckIdentity(node);
+  }
+}
+
+// Errors are planted only once the replica runs.
+bool Machines::IsExpectedExit(const TestReplica& node, const Error& error) const {
+  const State& state = states_.at(node.host());
+  switch (error.code) {
+    case ErrorCode::kIo: return node.is_up();
+    case ErrorCode::kNoSpace: return state.free_bytes.has_value();
+    case ErrorCode::kUnavailable: return setup_.has_archives;
+    case ErrorCode::kInvalidArgument: return state.may_be_rejected;
+    default: return false;
+  }
+}
+
+void Machines::CheckIdentity(const TestReplica& node) const {
+  for (const TestReplica* other : cluster_.hosts()) {
+    if (other == &node || other->id() == NodeId{}) {
+      continue;
+    }
+    if (other->identity().cluster != node.identity().cluster) {
+      return setup_.violation("two clusters are founded");
+    }
+    if (other->id() == node.id()) {
+      return setup_.violation("two directories run as " + NodeLabel(node.id()));
+    }
   }
 }
 
@@ -103,6 +150,7 @@ void Machines::StartAll() {
 
 void Machines::Retire(TestReplica& node) {
   states_.at(node.host()).is_retired = true;
+  deployment_.Remove(node.host());
   node.Stop();
 }
 
@@ -154,6 +202,10 @@ std::string Machines::Describe() const {
     text += "\n  " + NodeLabel(node->id()) + " (host " + std::to_string(node->host().value) +
             DescribeFaults(cluster_, *node) + "): ";
     text += node->is_up() ? DescribeDriver(node->inspect()) : IsRetired(*node) ? "removed" : "down";
+    const ServerProcess* process = states_.at(node->host()).process.get();
+    if (process != nullptr && process->progress().phase != cluster::Phase::kServing) {
+      text += "\n    " + process->progress().why + "; last logged: " + process->last_log_line();
+    }
   }
   return text;
 }

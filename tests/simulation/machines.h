@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -14,6 +15,9 @@
 #include "replica/replica_testing.h"
 #include "replica/types/timings.h"
 #include "simulation/archives.h"
+#include "simulation/call_network.h"
+#include "simulation/deployment.h"
+#include "simulation/server_process.h"
 
 namespace firn::simulation {
 
@@ -29,13 +33,17 @@ class Machines {
  public:
   Machines(TestCluster& cluster, Archives& archives, MachinesSetup setup);
 
-  // `membership` is empty for a node that joins.
-  TestReplica& Add(const Membership& membership);
+  // The next host of deployment(), with an empty disk. It is down.
+  TestReplica& Add();
+  // Delivers calls, and runs the membership machines.
+  void Step();
   // Does nothing if the node runs or is retired.
   void Start(TestReplica& node, const std::optional<PlannedCrash>& crash = std::nullopt);
   void StartAll();
   // Stops a removed member for good.
   void Retire(TestReplica& node);
+  // From now on the node may be refused, or find that it was removed.
+  void AllowRejection(const TestReplica& node) { states_.at(node.host()).may_be_rejected = true; }
   void Crash(TestReplica& node, CrashKind kind) { node.Crash(kind, random_); }
 
   // Another program takes all but `free_bytes`, and again at each start.
@@ -45,6 +53,11 @@ class Machines {
   // Ends all of the machine's faults. Damaged files stay.
   void Heal(TestReplica& node);
 
+  Deployment& deployment() { return deployment_; }
+  // The current or the last one. The node must have started before.
+  ServerProcess& ProcessOf(const TestReplica& node) const {
+    return *states_.at(node.host()).process;
+  }
   bool IsRetired(const TestReplica& node) const { return states_.at(node.host()).is_retired; }
   std::uint64_t crashes() const { return crashes_; }
   // A line for each node.
@@ -52,11 +65,16 @@ class Machines {
 
  private:
   struct State {
+    std::unique_ptr<ServerProcess> process;
     bool is_retired = false;
+    bool may_be_rejected = false;
     std::optional<std::uint64_t> free_bytes;
   };
 
   void Configure(const TestReplica& node, ReplicaSetup& setup);
+  void Run(TestReplica& node);
+  bool IsExpectedExit(const TestReplica& node, const Error& error) const;
+  void CheckIdentity(const TestReplica& node) const;
   void OnCrash(const TestReplica& node);
   void OnError(TestReplica& node, const Error& error);
 
@@ -64,6 +82,8 @@ class Machines {
   Archives& archives_;
   const MachinesSetup setup_;
   Random random_{setup_.seed};
+  Deployment deployment_{random_.Next()};
+  CallNetwork network_{cluster_, random_.Next()};
   std::map<NodeId, State> states_;  // By host.
   ReplicaTimings timings_;
   std::uint64_t crashes_ = 0;

@@ -48,9 +48,12 @@ void QuorumMonitor::CheckList(TestReplica& node) const {
   std::erase_if(voters, [&](NodeId id) { return !counted.HasVoter(id); });
   std::vector<NodeId> listed;
   for (const MemberStatus& member : node.replica().Status().members) {
-    if (!member.is_learner || member.member.wants_vote) {
+    if (!member.is_learner) {
       listed.push_back(member.id);
     }
+  }
+  if (!listed.empty() && listed.size() < founding_voters) {
+    violation_(NodeLabel(node.id()) + " counts fewer voters than the cluster was founded with");
   }
   if (listed != voters) {
     violation_(NodeLabel(node.id()) + " lists other voters than it counts: " +

@@ -3,6 +3,7 @@
 // sees is on the disks of a majority of them.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -18,6 +19,9 @@ class QuorumMonitor {
  public:
   QuorumMonitor(TestCluster& cluster, std::function<void(const std::string&)> violation)
       : cluster_(cluster), violation_(std::move(violation)) {}
+
+  // The voters that the flags or etcd's files list, until one of them is asked to leave.
+  std::size_t founding_voters = 0;
 
   void Step();
   // `how` is a participle: "acknowledged".

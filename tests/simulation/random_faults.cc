@@ -34,6 +34,16 @@ void RandomFaults::Step(std::size_t victims_max) {
   }
 }
 
+void RandomFaults::StrikeFounders() {
+  Step(0);
+  if (random_.OneIn(100)) {
+    cluster_.isolated = {world_.AnyNode().host()};
+  }
+  if (TestReplica& node = world_.AnyNode(); node.is_running() && random_.OneIn(60)) {
+    node.device().PlanCrash(DrawCrashInWrite());
+  }
+}
+
 void RandomFaults::ChangeMachines() {
   for (TestReplica* node : cluster_.hosts()) {
     node->disk_idle = random_.OneIn(4) ? 97 : 0;

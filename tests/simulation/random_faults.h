@@ -15,6 +15,8 @@ class RandomFaults {
 
   // Call before each step of the world. At most `victims_max` nodes have damaged files.
   void Step(std::size_t victims_max);
+  // Like Step, with many more partitions and crashes inside writes, because founding is brief.
+  void StrikeFounders();
 
  private:
   void ChangeMachines();

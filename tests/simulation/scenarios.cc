@@ -164,6 +164,12 @@ void EndureFullDisks(World& world) {
   EndScenario(world);
 }
 
+void RepairTables(World& world) {
+  const std::vector<TestReplica*> members = world.Members();
+  world.damage.StrikeTables(*members[world.random.Below(members.size())]);
+  EndScenario(world);
+}
+
 // A step each to propose, send, write, acknowledge and apply. A write that follows a larger batch
 // first waits one more for others.
 void CheckWakeUps(World& world) {
@@ -192,6 +198,49 @@ void CheckWakeUps(World& world) {
     }
   }
   cluster.tasks_per_step = usual_tasks;
+  EndScenario(world);
+}
+
+void ResumeDeposedLeaders(World& world) {
+  for (int round = 0; round < 2; ++round) {
+    RunClients(world, 40);
+    if (TestReplica* leader = world.cluster.Leader()) {
+      world.cluster.isolated = {leader->host()};
+      leader->is_paused = true;
+      RunClients(world, 80 + static_cast<int>(world.random.Below(60)));
+      leader->is_paused = false;
+      RunClients(world, 100);
+      world.cluster.isolated.clear();
+    }
+  }
+  EndScenario(world);
+}
+
+void RepeatOldMessages(World& world) {
+  world.cluster.fault_rates = {.duplication = 100, .delay_max = 8};
+  world.Members().back()->apply_idle = 95;
+  RunClients(world, 500);
+  EndScenario(world);
+}
+
+void LoseAcknowledgedEntries(World& world) {
+  TestReplica& leader = *world.cluster.Leader();
+  std::vector<TestReplica*> followers = world.Members();
+  const std::size_t minority = (followers.size() - 1) / 2;
+  std::erase(followers, &leader);
+  for (std::size_t i = 0; i < minority; ++i) {
+    world.cluster.isolated.push_back(followers.back()->host());
+    followers.pop_back();
+  }
+  RunClients(world, 30);
+  world.machines.Crash(leader, CrashKind::kKill);
+  for (TestReplica* follower : followers) {
+    world.machines.Crash(*follower, CrashKind::kKill);
+  }
+  world.damage.StrikeLog(*followers.front());
+  world.machines.Start(*followers.front());
+  world.cluster.isolated.clear();
+  RunClients(world, 400);
   EndScenario(world);
 }
 

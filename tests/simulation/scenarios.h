@@ -19,7 +19,18 @@ void EndureHangingLeader(World& world);
 void FailOverBesideStuckMember(World& world);
 // With all disks full, the members restart and commit a delete.
 void EndureFullDisks(World& world);
+// An idle member finds its damaged tables, and has them repaired.
+void RepairTables(World& world);
 // Without faults no write waits for a tick, even if its batch stays incomplete.
 void CheckWakeUps(World& world);
+
+// These only provoke rare races, for the checks that always run.
+
+// A leader resumes from a pause, and cannot hear of its successor.
+void ResumeDeposedLeaders(World& world);
+// Every message arrives a second time, much later.
+void RepeatOldMessages(World& world);
+// A follower loses committed entries, and then meets only the members that never had them.
+void LoseAcknowledgedEntries(World& world);
 
 }  // namespace firn::simulation

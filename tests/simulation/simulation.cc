@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "simulation/simulation.h"
 
+#include <array>
+
 #include "base/hash.h"
 #include "simulation/administrator.h"
 #include "simulation/liveness.h"
@@ -13,41 +15,49 @@ namespace {
 
 using Phase = void (*)(World&);
 
-// What a third of the seeds does beside the random faults.
-struct Emphasis {
-  bool has_bad_links = false;
-  bool begins_joint = false;
-  std::vector<Phase> scenarios;
-};
+constexpr std::array<Phase, 9> kScenarios = {
+    EndureBadLinks,       EndureSlowSyncs,     FailOverBesideStuckMember,
+    EndureFullDisks,      EndureHangingLeader, CheckWakeUps,
+    ResumeDeposedLeaders, RepeatOldMessages,   LoseAcknowledgedEntries};
 
-Emphasis EmphasisOf(std::uint64_t seed) {
-  switch (seed % 3) {
-    case 0: return {.has_bad_links = true, .scenarios = {EndureBadLinks, EndureFullDisks}};
-    case 1: return {.scenarios = {EndureSlowSyncs, EndureHangingLeader}};
-    default: return {.begins_joint = true, .scenarios = {FailOverBesideStuckMember, CheckWakeUps}};
+// Decides what is under way when the faults begin.
+void BeginFirstChange(World& world, Administrator& administrator, bool is_joint) {
+  if (!is_joint && world.random.OneIn(4)) {
+    return;  // Founders still join.
+  }
+  administrator.Settle();
+  if (world.has_failed()) {
+    return;
+  }
+  if (is_joint) {
+    administrator.EnterJointMembership();
+  } else if (world.random.OneIn(4)) {
+    administrator.LoseDisk();
+  } else if (world.random.OneIn(3)) {
+    administrator.MoveMember();
   }
 }
 
-void RunRandomFaults(World& world, const SimulationSetup& setup, const Emphasis& emphasis) {
+void RunRandomFaults(World& world, const SimulationSetup& setup) {
   constexpr int kStepsPerTrial = 1'000;
   Administrator administrator(world);
-  RandomFaults faults(world, emphasis.has_bad_links);
-  administrator.FoundCluster();
-  if (emphasis.begins_joint) {
-    administrator.EnterJointMembership();
-  }
+  RandomFaults faults(world, /*has_bad_links=*/setup.seed % 3 == 0);
+  administrator.FoundCluster(faults);
+  BeginFirstChange(world, administrator, /*is_joint=*/setup.seed % 3 == 2);
   for (int step = 1; step <= setup.steps && !world.has_failed(); ++step) {
-    faults.Step(setup.damages_files ? administrator.MinoritySize() : 0);
+    faults.Step(setup.damages_files ? administrator.VictimsMax() : 0);
     administrator.Step();
     world.Step();
     if (step % kStepsPerTrial == 0) {
       CheckLiveness(world);
     }
   }
+  administrator.Settle();
 }
 
 void CheckData(World& world) {
   world.workload.CheckHistories(world.Members());
+  world.cluster.Steps(10);  // A store that was just installed begins to archive at the next tick.
   for (TestReplica* node : world.Members()) {
     if (node->setup().archive == nullptr) {
       continue;
@@ -84,17 +94,20 @@ SimulationReport ReportOf(World& world) {
 }  // namespace
 
 SimulationReport Simulate(const SimulationSetup& setup) {
-  const Emphasis emphasis = EmphasisOf(setup.seed);
   World world(setup);
   const auto run = [&world](Phase phase) {
     if (!world.has_failed()) {
       phase(world);
     }
   };
-  RunRandomFaults(world, setup, emphasis);
+  RunRandomFaults(world, setup);
   run(CatchUpSlowMember);
-  for (const Phase scenario : emphasis.scenarios) {
+  if (const Phase scenario = kScenarios[setup.seed % kScenarios.size()];
+      setup.damages_files || scenario != LoseAcknowledgedEntries) {
     run(scenario);
+  }
+  if (setup.damages_files && setup.seed % 7 == 0) {
+    run(RepairTables);
   }
   run(CheckData);
   return ReportOf(world);

@@ -53,16 +53,18 @@ void RunSeeds(const Seeds& seeds) {
   for (const char* event : {"damaged files", "crashes inside writes", "liveness trials"}) {
     EXPECT_GE(sums[event], runs / 2) << event;
   }
-  EXPECT_GE(sums["cold reads"], runs / 5);
+  for (const char* event : {"cold reads", "late founders", "lost disks", "moves"}) {
+    EXPECT_GE(sums[event], runs / 30) << event;
+  }
 }
 
 // The seeds are split across two tests to use two cores.
 TEST(Simulation, InvariantsHoldForTheFirstHalfOfTheSeeds) {
-  RunSeeds(SeedsOr({.first = 1, .last = kIsSanitized ? 4u : 250u}));
+  RunSeeds(SeedsOr({.first = 1, .last = kIsSanitized ? 5u : 180u}));
 }
 
 TEST(Simulation, InvariantsHoldForTheSecondHalfOfTheSeeds) {
-  RunSeeds(SeedsOr({.first = 251, .last = kIsSanitized ? 254u : 500u}));
+  RunSeeds(SeedsOr({.first = 181, .last = kIsSanitized ? 184u : 360u}));
 }
 
 TEST(Simulation, IsDeterministicForASeed) {

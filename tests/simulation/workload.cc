@@ -12,6 +12,7 @@ Workload::Workload(TestCluster& cluster, const WorkloadSetup& setup)
                                 reveal(applied, "delivered to a watcher");
                               }}) {
   constexpr int kClients = 8;
+  seen_.value_bytes = setup.value_bytes;
   seen_.violation = setup.violation;
   seen_.on_acknowledged = [reveal = setup.on_revealed](const Outcome& outcome) {
     reveal({outcome.revision >> kOrdinalBits}, "acknowledged");

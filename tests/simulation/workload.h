@@ -16,6 +16,7 @@ namespace firn::simulation {
 
 struct WorkloadSetup {
   std::uint64_t seed = 0;
+  std::size_t value_bytes = 0;
   bool has_users = false;
   std::function<void(const std::string&)> violation;
   // A client has seen the effect of an entry. `how` is a participle: "acknowledged".

@@ -5,6 +5,16 @@
 #include <functional>
 
 namespace firn::simulation {
+namespace {
+
+// A few of these exceed a node's log retention.
+constexpr std::size_t kValueBytes = 300;
+// A few of these exceed the tail of a table, which is never cold.
+constexpr std::size_t kColdValueBytes = 3'000;
+
+bool HasArchives(const SimulationSetup& setup) { return setup.seed % 5 == 0; }
+
+}  // namespace
 
 World::World(const SimulationSetup& setup)
     : random(setup.seed),
@@ -15,13 +25,14 @@ World::World(const SimulationSetup& setup)
       archives(random.Next()),
       machines(cluster, archives,
                {.seed = random.Next(),
-                .has_archives = setup.seed % 5 == 0,
+                .has_archives = HasArchives(setup),
                 .scrubs_often = setup.damages_files,
                 .violation = std::bind_front(&World::Violation, this),
                 .on_stop = [this](TestReplica& node) { workload.Disconnect(node); }}),
       damage(cluster, archives, random.Next()),
       quorums(cluster, std::bind_front(&World::Violation, this)),
       workload(cluster, {.seed = random.Next(),
+                         .value_bytes = HasArchives(setup) ? kColdValueBytes : kValueBytes,
                          .has_users = setup.seed % 4 == 0,
                          .violation = std::bind_front(&World::Violation, this),
                          .on_revealed = std::bind_front(&QuorumMonitor::CheckDurable, &quorums)}) {}
@@ -45,6 +56,7 @@ void World::Step(bool is_ending) {
   }
   workload.Step(is_ending);
   cluster.Step();
+  machines.Step();
   quorums.Step();
 }
 
@@ -94,7 +106,7 @@ std::string World::Unrest() {
   if (std::string unrest = workload.Unrest(*leader); !unrest.empty()) {
     return unrest;
   }
-  if (cluster.now() % 50 == 0) {
+  if (cluster.now() % 47 == 0) {  // Out of step with the nodes' timers.
     damage.CountVictims();
   }
   return std::ranges::any_of(members, &TestReplica::may_be_damaged) ? "a member is damaged" : "";

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "simulation/call_network.h"
+
+#include <optional>
+#include <utility>
+
+#include "simulation/server_process.h"
+
+namespace firn::simulation {
+namespace {
+
+constexpr std::uint64_t kDialSteps = 50;
+constexpr std::uint64_t kProbeSteps = 100;
+constexpr std::uint64_t kChangeSteps = 400;
+constexpr int kRedirectsMax = 2;
+
+}  // namespace
+
+// A node dials back whoever has dialled it. What a node has sent before it stopped still arrives.
+CallNetwork::CallNetwork(TestCluster& nodes, std::uint64_t seed) : cluster_(nodes), random_(seed) {
+  cluster_.are_linked = [this](const TestReplica& from, const TestReplica& to) {
+    return Dials(from, to) || Dials(to, from);
+  };
+}
+
+void CallNetwork::Add(ServerProcess& process) { processes_[process.node().host()] = &process; }
+
+// Every open exchange has an event for its timeout.
+void CallNetwork::Remove(const ServerProcess& process) {
+  processes_.erase(process.node().host());
+  for (auto& [step, event] : events_) {
+    if (event.exchange->from == process.node().host()) {
+      event.exchange->done = nullptr;
+    }
+  }
+}
+
+void CallNetwork::Send(const ServerProcess& from, cluster::Call call, Done done) {
+  if (!from.node().is_running()) {
+    return;
+  }
+  if (const std::string connected = ReachOf(from.node(), call.member).address; !connected.empty()) {
+    call.addresses = {connected};
+  }
+  const auto exchange =
+      std::make_shared<Exchange>(Exchange{from.node().host(), std::move(call), std::move(done)});
+  After(exchange->call.request.change ? kChangeSteps : kProbeSteps, exchange,
+        [exchange] { Complete(*exchange, Error{ErrorCode::kIo, "timed out"}); });
+  TryNextAddress(exchange);
+}
+
+void CallNetwork::Step() {
+  while (!events_.empty() && events_.begin()->first <= cluster_.now()) {
+    events_.extract(events_.begin()).mapped().run();
+  }
+}
+
+void CallNetwork::After(std::uint64_t steps, const ExchangePtr& exchange,
+                        std::function<void()> run) {
+  events_.emplace(cluster_.now() + steps, Event{exchange, std::move(run)});
+}
+
+std::uint64_t CallNetwork::DrawDelay() { return 1 + random_.Below(cluster_.fault_rates.delay_max); }
+
+// TCP hides most losses.
+bool CallNetwork::Passes(NodeId from, NodeId to) {
+  return from == to ||
+         (cluster_.IsConnected(from, to) && random_.Below(400) >= cluster_.fault_rates.loss);
+}
+
+void CallNetwork::TryNextAddress(const ExchangePtr& exchange) {
+  if (!exchange->done || exchange->attempts == exchange->call.addresses.size()) {
+    return Complete(*exchange, Error{ErrorCode::kIo, "no node answers"});
+  }
+  const std::string address = exchange->call.addresses[exchange->attempts++];
+  After(DrawDelay(), exchange, [this, exchange, address] { Arrive(exchange, address); });
+}
+
+void CallNetwork::Arrive(const ExchangePtr& exchange, const std::string& address) {
+  ServerProcess* target = ListenerAt(address);
+  if (target == nullptr) {
+    return TryNextAddress(exchange);
+  }
+  const TestReplica& node = target->node();
+  if (!node.can_run() || !Passes(exchange->from, node.host())) {
+    return After(kDialSteps, exchange, [this, exchange] { TryNextAddress(exchange); });
+  }
+  const cluster::Call& call = exchange->call;
+  if (call.port == cluster::Port::kClient && call.request.change) {
+    node.is_up() ? ChangeOnClientPort(exchange, *target) : TryNextAddress(exchange);
+  } else if (call.port == cluster::Port::kPeer && node.is_up()) {
+    target->runner().Answer(
+        call.request, [](NodeId, const std::string&) { return true; },
+        [this, exchange, &node](const cluster::PeerReply& reply) { Reply(exchange, node, reply); });
+  } else if (const std::optional<cluster::PeerReply> view = target->ViewAt(call.port)) {
+    Reply(exchange, node, *view);
+  } else {
+    TryNextAddress(exchange);
+  }
+}
+
+void CallNetwork::ChangeOnClientPort(const ExchangePtr& exchange, ServerProcess& target) {
+  const cluster::PeerReply view = target.runner().View();
+  if (view.leader == view.node) {
+    return target.runner().Change(*exchange->call.request.change,
+                                  [this, exchange, &target](const MembershipReply& outcome) {
+                                    cluster::PeerReply reply = target.runner().View();
+                                    reply.change = outcome;
+                                    Reply(exchange, target.node(), reply);
+                                  });
+  }
+  if (!view.members.contains(view.leader) || exchange->redirects++ >= kRedirectsMax) {
+    return TryNextAddress(exchange);
+  }
+  const std::string address = view.members.at(view.leader).client_address;
+  After(DrawDelay(), exchange, [this, exchange, address] { Arrive(exchange, address); });
+}
+
+void CallNetwork::Reply(const ExchangePtr& exchange, const TestReplica& target,
+                        const cluster::PeerReply& reply) {
+  if (target.is_running() && Passes(target.host(), exchange->from)) {
+    After(DrawDelay(), exchange, [exchange, reply] { Complete(*exchange, reply); });
+  }
+}
+
+void CallNetwork::Complete(Exchange& exchange, Result<cluster::PeerReply> outcome) {
+  if (exchange.done) {
+    std::exchange(exchange.done, nullptr)(std::move(outcome));
+  }
+}
+
+ServerProcess* CallNetwork::ListenerAt(const std::string& address) const {
+  for (const auto& [host, process] : processes_) {
+    if (process->node().is_running() &&
+        (process->addresses().peer == address || process->addresses().client == address)) {
+      return process;
+    }
+  }
+  return nullptr;
+}
+
+// Machines checks that all nodes are of one cluster, and that no two have the same id. So the
+// handshake would refuse none.
+bool CallNetwork::Dials(const TestReplica& from, const TestReplica& to) const {
+  const std::map<NodeId, Member>& peers = cluster_.PeersOf(from.host());
+  const auto peer = peers.find(to.id());
+  const auto listener = processes_.find(to.host());
+  if (peer == peers.end() || peer->second.is_unstarted() || listener == processes_.end()) {
+    return false;
+  }
+  const std::string& address = listener->second->addresses().peer;
+  return peer->second.peer_address == address ||
+         (from.is_up() && processes_.at(from.host())->SuggestionFor(to.id()) == address);
+}
+
+PeerReach CallNetwork::ReachOf(const TestReplica& from, NodeId member) const {
+  const TestReplica* to = cluster_.Find(member);
+  if (to == nullptr || to == &from || !from.is_up() || !to->is_up() ||
+      !cluster_.are_linked(from, *to)) {
+    return {};
+  }
+  const std::string& address = processes_.at(to->host())->addresses().peer;
+  const bool has_incoming = cluster_.IsConnected(to->host(), from.host());
+  return {.has_incoming = has_incoming,
+          .advertised = has_incoming ? address : "",
+          .address = cluster_.IsConnected(from.host(), to->host()) ? address : ""};
+}
+
+}  // namespace firn::simulation
