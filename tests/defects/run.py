@@ -13,6 +13,7 @@ import pathlib
 import shutil
 import subprocess
 import sys
+import tempfile
 from collections.abc import Generator
 
 from defects import RECORD_INVARIANTS, ROOT, Defect, StaleDefect, plant, read_defects
@@ -52,17 +53,20 @@ def run_seeds(check: str, seeds: range, planted: str) -> Generator[tuple[int, st
     with the next seed."""
     seed = seeds.start
     while seed < seeds.stop:
-        with subprocess.Popen([PROGRAM, check, str(seed), str(seeds.stop - 1)], text=True,
-                              errors="replace", env={**os.environ, "FIRN_DEFECT": planted},
-                              stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as process:
+        with tempfile.TemporaryFile("w+", errors="replace") as errors, subprocess.Popen(
+                [PROGRAM, check, str(seed), str(seeds.stop - 1)], text=True, errors="replace",
+                env={**os.environ, "FIRN_DEFECT": planted}, stdout=subprocess.PIPE,
+                stderr=errors) as process:
             try:
                 for line in process.stdout or ():
                     yield seed, line.rstrip("\n").partition("\t")[2]
                     seed += 1
             finally:
                 process.kill()
+            errors.seek(0)
+            last_words = " ".join(errors.read().split())
         if seed < seeds.stop:
-            yield seed, "the program aborted"
+            yield seed, f"the program aborted: {last_words}"
             seed += 1
 
 
