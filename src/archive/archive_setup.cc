@@ -20,7 +20,7 @@ Result<void> CompleteSetup(ArchiveSetup& setup) {
   if (options.interval < std::chrono::milliseconds(10) || options.interval > hours(1)) {
     return invalid("interval must be between 10 ms and 1 hour");
   }
-  if (options.local_bytes_max > 0 && options.local_bytes_max < (1 << 20)) {
+  if (options.local_bytes_max > 0 && options.local_bytes_max < setup.pace.local_bytes_min) {
     return invalid("local_bytes_max must be 0, or at least 1 MiB");
   }
   if (options.close_timeout.count() < 0 || options.close_timeout > hours(24)) {

@@ -27,6 +27,8 @@ struct ArchivePace {
   std::chrono::milliseconds collection_interval{3'600'000};
   // The backlog that stays in memory, before it goes to the disk.
   std::uint64_t backlog_memory_bytes = std::uint64_t{16} << 20;
+  // The lowest valid ArchiveOptions::local_bytes_max.
+  std::uint64_t local_bytes_min = std::uint64_t{1} << 20;
 };
 
 struct ArchiveSetup {

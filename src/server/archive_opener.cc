@@ -63,13 +63,15 @@ Result<std::shared_ptr<const MemberArchive>> OpenMemberArchive(const Config& con
   const ArchiveConfig& archive = config.archive;
   return std::make_shared<const MemberArchive>(
       url, folder,
-      ArchiveOptions{.store = store,
-                     .retention = std::chrono::ceil<std::chrono::seconds>(archive.retention),
-                     .interval = archive.interval,
-                     .local_bytes_max = archive.local_bytes,
-                     .backlog_bytes_max = archive.backlog_bytes,
-                     .close_timeout = kArchiveCloseTimeout},
-      open_store, LogArchiveNotice);
+      ArchiveSetup{
+          .options = {.store = store,
+                      .retention = std::chrono::ceil<std::chrono::seconds>(archive.retention),
+                      .interval = archive.interval,
+                      .local_bytes_max = archive.local_bytes,
+                      .backlog_bytes_max = archive.backlog_bytes,
+                      .close_timeout = kArchiveCloseTimeout},
+          .open_store = open_store,
+          .notify = LogArchiveNotice});
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "env/posix_file_system.h"
 #include "env/usable_cpus.h"
 #include "net/log.h"
+#include "replica/replica_setup.h"
 
 namespace firn::server {
 
@@ -16,8 +17,6 @@ namespace {
 
 // Between passes. The default rate bounds the cost, and a large store takes much longer than this.
 constexpr std::chrono::seconds kScrubPause{30};
-// Each is good for one start on a full disk, or for about 10,000 deletes.
-constexpr std::size_t kLogReserveFiles = 4;
 constexpr std::size_t kWorkersMin = 4;
 // A read of a cold table holds its thread for a round trip to the object store.
 constexpr std::size_t kWorkersMinWithColdTables = 64;
@@ -34,8 +33,7 @@ NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& sc
     net::Log(net::LogLevel::kWarning, "damage", {{"what", what}});
   };
   setup.environment.extended = config.extended;
-  setup.environment.holds_reserve = true;
-  setup.log_reserve_files = kLogReserveFiles;
+  EnableReserves(setup);
   setup.directory = config.data;
   setup.engine = config.engine;
   setup.durability = config.durability;

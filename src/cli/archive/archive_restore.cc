@@ -27,7 +27,8 @@ Result<RestoredNode> RestoreNode(const FoundMoment& moment, NodeSetup to, Restor
   if (tables == RestoredTables::kCold) {
     FIRN_TRY_ASSIGN(const auto shared, OpenObjectStore(archive.url));
     to.archive = std::make_shared<MemberArchive>(
-        archive.url, folder, ArchiveOptions{.store = shared, .local_bytes_max = kColdCacheBytes});
+        archive.url, folder,
+        ArchiveSetup{.options = {.store = shared, .local_bytes_max = kColdCacheBytes}});
   }
   FIRN_TRY_ASSIGN(const auto node, UnfinishedNode::Begin(to, folder.cluster));
   FIRN_TRY_ASSIGN(StatePoint point, RestoreFromArchive(StoreEnvironment(to), ReadingSetup(moment),

@@ -25,29 +25,21 @@ std::string MemberFolder::name() const {
   return text::HexNumber(cluster, 16) + "-" + std::to_string(node);
 }
 
-MemberArchive::MemberArchive(std::string url, const MemberFolder& folder, ArchiveOptions options,
-                             StoreOpener open_store,
-                             std::function<void(const ArchiveNotice&)> notify)
-    : url_(std::move(url)),
-      name_(folder.name()),
-      options_(std::move(options)),
-      open_store_(std::move(open_store)),
-      notify_(std::move(notify)) {
-  options_.store = OpenFolder(options_.store, name_);
+MemberArchive::MemberArchive(std::string url, const MemberFolder& folder, ArchiveSetup setup)
+    : url_(std::move(url)), name_(folder.name()), setup_(std::move(setup)) {
+  setup_.options.store = OpenFolder(setup_.options.store, name_);
+  setup_.database_id = Hash64(name_);
+  setup_.is_deferred = true;
 }
 
 Result<void> MemberArchive::Check() const {
-  return CheckArchiveStore(options_.store, Hash64(name_));
+  return CheckArchiveStore(setup_.options.store, *setup_.database_id);
 }
 
 Result<std::shared_ptr<Engine>> MemberArchive::OpenEngine(Environment environment,
                                                           const std::string& directory,
                                                           const Options& options) const {
-  ArchiveSetup setup{.options = options_, .database_id = Hash64(name_)};
-  setup.open_store = open_store_;
-  setup.notify = notify_;
-  setup.is_deferred = true;
-  return OpenArchivedEngine(std::move(environment), directory, options, std::move(setup));
+  return OpenArchivedEngine(std::move(environment), directory, options, setup_);
 }
 
 void MemberArchive::Begin(const Engine& engine) { BeginArchiving(engine); }

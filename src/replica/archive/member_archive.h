@@ -6,13 +6,12 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "archive/archive_notice.h"
+#include "archive/archive_setup.h"
 #include "firn/archive.h"
 #include "firn/options.h"
 #include "replica/archive/member_archive_status.h"
@@ -34,12 +33,8 @@ struct MemberFolder {
 
 class MemberArchive {
  public:
-  using StoreOpener = std::function<Result<std::shared_ptr<ObjectStore>>(const std::string& url)>;
-
-  // `options.store` is the one at `url`. With `open_store`, a store whose cold tables are in
-  // another archive reads them there, and copies them to this one in the background.
-  MemberArchive(std::string url, const MemberFolder& folder, ArchiveOptions options,
-                StoreOpener open_store = {}, std::function<void(const ArchiveNotice&)> notify = {});
+  // `setup.options.store` is the one at `url`. This class sets `database_id` and `is_deferred`.
+  MemberArchive(std::string url, const MemberFolder& folder, ArchiveSetup setup);
 
   // See CheckArchiveStore.
   Result<void> Check() const;
@@ -54,9 +49,7 @@ class MemberArchive {
  private:
   const std::string url_;
   const std::string name_;
-  ArchiveOptions options_;
-  const StoreOpener open_store_;
-  const std::function<void(const ArchiveNotice&)> notify_;
+  ArchiveSetup setup_;
 };
 
 }  // namespace firn
