@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/coding.h"
 #include "simulation/users.h"
 #include "wal/operations.h"
 
@@ -14,11 +15,18 @@ constexpr std::uint64_t kPatience = 80;  // Steps.
 constexpr int kAttemptsMax = 12;
 
 std::string KeyName(int key) { return "key" + std::to_string(key); }
-// Large enough that a few values exceed a node's log retention.
-std::string ValueText(int value) { return std::to_string(value) + std::string(300, ' '); }
 std::string AccountName(int account) { return "bank/" + std::to_string(account); }
 
 }  // namespace
+
+// Does not compress.
+std::string SimulatedClient::ValueText(int value) const {
+  std::string text = std::to_string(value) + " ";
+  for (auto state = static_cast<std::uint64_t>(value); text.size() < seen_.value_bytes;) {
+    PutLittle(text, SplitMix64(state));
+  }
+  return text;
+}
 
 SimulatedClient::TaskPtr SimulatedClient::NewTask(Task::Kind kind) {
   auto task = std::make_shared<Task>();
@@ -226,8 +234,8 @@ void SimulatedClient::SendCommand(TestReplica& node, const TaskPtr& task) {
   task->command.condition.key = task->condition_key;
   task->command.condition.value = task->condition_value;
   task->command.author = AuthorAt(node, user_);
-  node.Submit(task->command, !random_.OneIn(5),
-              [this, task](const CommandReply& reply) { TakeReply(task, reply); });
+  node.replica().Submit(task->command, !random_.OneIn(5),
+                        [this, task](const CommandReply& reply) { TakeReply(task, reply); });
 }
 
 void SimulatedClient::TakeReply(const TaskPtr& task, const CommandReply& reply) {
@@ -319,9 +327,9 @@ void SimulatedClient::Record(const Task& task) {
 void SimulatedClient::SendRead(TestReplica& node, const TaskPtr& task) {
   const auto reply = [this, &node, task](CommandStatus status) { TakeRead(node, task, status); };
   if (task->stale_steps > 0) {
-    node.driver().ReadStale(task->stale_steps * 10, reply);
+    node.replica().ReadStale(task->stale_steps * 10, reply);
   } else {
-    node.driver().Read(reply);
+    node.replica().Read(reply);
   }
 }
 
@@ -339,9 +347,9 @@ void SimulatedClient::TakeRead(TestReplica& node, const TaskPtr& task, CommandSt
     Scan(node, task->operation.start);
     return;
   }
-  const Result<TracedRead> got = node.machine().engine().Get(KeyName(task->key), {});
-  if (!got && node.may_be_damaged) {
-    return;
+  const Result<TracedRead> got = node.replica().engine()->Get(KeyName(task->key), {});
+  if (!got) {
+    return NoteFailedRead(node, got.error());
   }
   const TracedRead& read = got.value();
   task->operation.value = read.value ? std::stoi(*read.value) : kAbsent;
@@ -353,17 +361,26 @@ void SimulatedClient::TakeRead(TestReplica& node, const TaskPtr& task, CommandSt
   Record(*task);
 }
 
+void SimulatedClient::NoteFailedRead(const TestReplica& node, const Error& error) {
+  if (!node.Explains(error)) {
+    Violation(NodeLabel(node.id()) + " cannot read: " + error.Describe());
+  }
+}
+
 // Reads one snapshot in two steps, with flushes and compactions in between.
 void SimulatedClient::Scan(TestReplica& node, std::uint64_t start) {
-  const std::shared_ptr<Engine> engine = node.machine().shared_engine();
+  const std::shared_ptr<Engine> engine = node.replica().engine();
   const Snapshot snapshot = engine->TakeSnapshot();
   ReadOptions options;
   options.snapshot = &snapshot;
   bool has_failed = false;
   const auto read = [&](const std::string& key) {
     const Result<TracedRead> got = engine->Get(key, options);
-    has_failed = has_failed || !got;
-    return got || !node.may_be_damaged ? got.value() : TracedRead();
+    if (!got) {
+      has_failed = true;
+      NoteFailedRead(node, got.error());
+    }
+    return got ? *got : TracedRead();
   };
   const TracedRead ledger = read("bank/ledger");
   std::vector<int> funds;
