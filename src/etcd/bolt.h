@@ -9,6 +9,9 @@
 //   meta     := magic version page_size flags:u32 root:bucket freelist:u64 pages:u64 txid:u64
 //   sum:u64
 //
+// The keys and values of a page follow its elements in order, without gaps. A branch has the first
+// key of each child.
+//
 // Pages 0 and 1 are meta pages; the valid one with the higher txid wins. Integers use native byte
 // order, assumed to be little-endian.
 #pragma once
@@ -30,6 +33,7 @@ inline constexpr std::uint16_t kLeafPage = 0x02;
 inline constexpr std::uint16_t kMetaPage = 0x04;
 inline constexpr std::uint16_t kFreelistPage = 0x10;
 inline constexpr std::uint32_t kBucketElement = 0x01;
+inline constexpr std::uint64_t kNoFreelist = UINT64_MAX;
 
 inline constexpr std::uint32_t kMagic = 0xED0CDAED;
 inline constexpr std::uint32_t kVersion = 2;

@@ -158,5 +158,45 @@ TEST(BoltFile, RejectsPageReferencedTwice) {
   EXPECT_EQ(read.error().code, ErrorCode::kCorruption);
 }
 
+TEST(BoltFile, NoFlippedBitInAHeaderOrElementLosesAKey) {
+  const std::string value(1'500, 'v');
+  const std::string file =
+      Write({{"some", {{"a", value}, {"b", value}, {"c", value}, {"d", value}}}});
+  for (std::size_t page = 3; page <= 5; ++page) {
+    for (std::size_t bit = 0; bit < 8 * (bolt::kPageHeadBytes + 2 * bolt::kElementBytes); ++bit) {
+      std::string damaged = file;
+      char& byte = damaged[page * bolt::kPageBytes + bit / 8];
+      byte = static_cast<char>(byte ^ (1 << bit % 8));
+      const Result<Pairs> read = ReadBucket(damaged, "some");
+      // Nothing repeats the sizes of a leaf's last key and value.
+      const bool is_last_size = page < 5 && bit / 8 >= 40;
+      EXPECT_TRUE(!read || (is_last_size && read->size() == 4)) << page << " " << bit;
+    }
+  }
+}
+
+TEST(BoltFile, RejectsKeysThatAreOutOfPlace) {
+  const std::string value(1'500, 'v');
+  const std::string file = Write({{"some", {{"k1", value}, {"k3", value}, {"k5", value}}}});
+  for (const auto& [from, to] : {std::pair{"k3", "k1"}, {"k3", "k6"}, {"k5", "k6"}}) {
+    EXPECT_FALSE(ReadBucket(std::string(file).replace(file.find(from), 2, to), "some")) << to;
+  }
+}
+
+TEST(BoltFile, FindsTheSecondMetaOfAnyPageSize) {
+  const Pairs pairs{{"a", "1"}};
+  const std::string small = Write({{"some", pairs}});
+  for (const std::uint32_t page_bytes : {4'096U, 16'384U, 65'536U}) {
+    std::string file(page_bytes, '\0');
+    for (std::size_t at = bolt::kPageBytes; at < small.size(); at += bolt::kPageBytes) {
+      file.append(small, at, bolt::kPageBytes).append(page_bytes - bolt::kPageBytes, '\0');
+    }
+    const std::size_t meta = page_bytes + bolt::kPageHeadBytes;
+    Overwrite(file, meta + 8, page_bytes);
+    Overwrite(file, meta + 56, bolt::MetaSum(file.substr(meta, 56)));
+    EXPECT_EQ(ReadBucket(file, "some").value(), pairs);
+  }
+}
+
 }  // namespace
 }  // namespace firn::etcd::bolt_round_trip_test
