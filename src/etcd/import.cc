@@ -2,6 +2,7 @@
 
 #include "etcd/import.h"
 
+#include <set>
 #include <utility>
 
 #include "base/check.h"
@@ -50,6 +51,22 @@ Result<void> Write(const ImportedKey& key, std::uint64_t revision, RowStore& row
     rows.CountKey(key.key, +1);
   }
   return {};
+}
+
+// Only a put that the same revision undoes keeps its sequence, at which a watch reads it.
+Result<std::vector<Change>> WriteKeys(const Import::Revision& revision, RowStore& rows) {
+  std::vector<Change> changes;
+  for (const ImportedKey& key : revision.keys) {
+    FIRN_TRY(Write(key, revision.number, rows));
+    changes.push_back({.is_delete = key.is_delete, .key = key.key, .sequence = rows.sequence()});
+  }
+  std::set<std::string_view> changed_later;
+  for (auto change = changes.rbegin(); change != changes.rend(); ++change) {
+    if (changed_later.insert(change->key).second || change->is_delete) {
+      change->sequence = 0;
+    }
+  }
+  return changes;
 }
 
 void EndRevision(std::uint64_t revision, const std::vector<Change>& changes, RowStore& rows,
@@ -124,11 +141,7 @@ Result<TxnError> Run(const Import& import, RowStore& rows, StoreState& state) {
     room -= needed;
   }
   for (const Import::Revision& revision : import.revisions) {
-    std::vector<Change> changes;
-    for (const ImportedKey& key : revision.keys) {
-      FIRN_TRY(Write(key, revision.number, rows));
-      changes.push_back({.is_delete = key.is_delete, .key = key.key});
-    }
+    FIRN_TRY_ASSIGN(const std::vector<Change> changes, WriteKeys(revision, rows));
     EndRevision(revision.number, changes, rows, state);
   }
   if (import.compacted != 0) {
