@@ -38,8 +38,7 @@ Result<void> VerifySnapshotSum(const ReadableFile& file, std::uint64_t content_b
   EVP_DigestFinal_ex(sum.get(), reinterpret_cast<unsigned char*>(computed.data()), nullptr);
   FIRN_TRY(file.Read(content_bytes, stored));
   if (computed != stored) {
-    return Error{ErrorCode::kCorruption,
-                 "corrupt etcd snapshot: its SHA-256 sum does not match; take another snapshot"};
+    return Error{ErrorCode::kCorruption, "its SHA-256 sum does not match"};
   }
   return {};
 }
@@ -67,8 +66,7 @@ Result<BoltFile> BoltFile::Open(const std::string& path) {
   if (has_checksum) {
     FIRN_TRY(VerifySnapshotSum(*file, size - SHA256_DIGEST_LENGTH));
   } else if (size % kSectorBytes != 0) {
-    return Error{ErrorCode::kCorruption,
-                 "corrupt etcd snapshot: the file is truncated; take another snapshot"};
+    return Error{ErrorCode::kCorruption, "the file is truncated"};
   }
   return BoltFile{std::move(lock), std::move(reader), has_checksum};
 }

@@ -17,7 +17,7 @@ namespace firn::cluster {
 
 struct BoltFile {
   // Verifies the SHA-256 sum that ends a snapshot. kBusy if etcd is running on the file;
-  // kCorruption.
+  // kCorruption, without advice.
   static Result<BoltFile> Open(const std::string& path);
 
   // Returns the value of a key in a small bucket, or nullopt.

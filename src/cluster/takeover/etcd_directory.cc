@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "cluster/takeover/bolt_file.h"
 #include "cluster/takeover/etcd_members.h"
+#include "cluster/takeover/etcd_records.h"
 #include "cluster/takeover/etcd_wal.h"
 #include "cluster/takeover/member_folder.h"
 #include "env/posix_file_system.h"
@@ -26,6 +27,13 @@ Error CannotTakeOver(const EtcdDirectory::Source& source, const std::string& why
 std::string DatabaseAloneAdvice(const EtcdDirectory::Source& source) {
   return "to take the database alone, run `firn restore " + EtcdDatabaseIn(source.member_folder) +
          " --data NEW`, and set --data-dir to NEW";
+}
+
+std::string DescribeDamage(const std::string& database, const Error& error) {
+  return database + " is not a whole database: " + error.context +
+         "; start Firn on the other members, and once they serve, move this member's folder "
+         "`member` away and start it with --initial-cluster-state existing and an "
+         "--initial-cluster that lists all members; without other members, restore a snapshot";
 }
 
 // Moves `applied` over the committed entries that the database already reflects. etcd 3.4 does not
@@ -108,8 +116,10 @@ Result<EtcdDirectory> ReadDirectory(const EtcdDirectory::Source& source) {
   EtcdDirectory etcd{.database = EtcdDatabaseIn(source.member_folder),
                      .is_forced = source.is_forced};
   Result<BoltFile> opened = BoltFile::Open(etcd.database);
-  if (!opened && opened.error().code == ErrorCode::kCorruption) {
-    return CannotTakeOver(source, etcd.database + " is not a whole database: restore a snapshot");
+  if (const Result<void> checked = opened ? CheckEtcdRecords(*opened) : opened.error(); !checked) {
+    return checked.error().code == ErrorCode::kCorruption
+               ? CannotTakeOver(source, DescribeDamage(etcd.database, checked.error()))
+               : checked.error();
   }
   FIRN_TRY_ASSIGN(const BoltFile database, std::move(opened));
   FIRN_TRY_ASSIGN(etcd.fingerprint, database.Fingerprint());
@@ -179,7 +189,11 @@ Result<ImportSummary> EtcdDirectory::Load(StateMachine& store,
   if (now != fingerprint) {
     return Error{ErrorCode::kConflict, database + " has changed since this node started"};
   }
-  return LoadSnapshot(file, store, is_stopping);
+  Result<ImportSummary> summary = LoadSnapshot(file, store, is_stopping);
+  if (!summary && summary.error().code == ErrorCode::kCorruption) {
+    return Error{ErrorCode::kCorruption, database + ": " + summary.error().context};
+  }
+  return summary;
 }
 
 }  // namespace firn::cluster

@@ -29,8 +29,9 @@ struct EtcdDirectory {
     // As for --force-new-cluster: drops the other members, and entries not known to be committed.
     bool is_forced = false;
   };
-  // kBusy if etcd is running. kConflict, with what to do, if the files are unusable or if a member
-  // that has no peers to ask may lack a committed write.
+  // Reads the whole database, so that a damaged one is never chosen for the cluster. kBusy if etcd
+  // is running. kConflict, with what to do, if the files are unusable or if a member that has no
+  // peers to ask may lack a committed write.
   static Result<EtcdDirectory> Inspect(const Source& source);
 
   // Fills an empty store. kConflict if the database has changed since it was inspected.

@@ -20,6 +20,7 @@ namespace {
 
 constexpr std::size_t kFrameHeadBytes = 8;
 constexpr int kFrameSizeBits = 56;
+constexpr std::uint64_t kFrameIsPadded = std::uint64_t{1} << 63;
 constexpr std::size_t kNameDigits = 16;
 constexpr std::size_t kZeroScanBytes = std::size_t{1} << 20;
 constexpr const char* kMalformed = "is malformed";
@@ -103,7 +104,11 @@ Result<void> EtcdWalReader::ReadFile(FileSystem& files, const EtcdFileName& name
       return is_end && offset > 0 ? Result<void>() : damaged("is missing");
     }
     const std::uint64_t size = head & ((std::uint64_t{1} << kFrameSizeBits) - 1);
-    const std::uint64_t end = offset + kFrameHeadBytes + size + (head >> kFrameSizeBits & 7);
+    const std::uint64_t padding = head >> kFrameSizeBits & 7;
+    if (padding != 0 && (head & kFrameIsPadded) == 0) {
+      return damaged(kMalformed);
+    }
+    const std::uint64_t end = offset + kFrameHeadBytes + size + padding;
     if (end > file_bytes) {
       return damaged("is truncated");
     }
@@ -119,6 +124,9 @@ Result<void> EtcdWalReader::ReadFile(FileSystem& files, const EtcdFileName& name
 
 const char* EtcdWalReader::TakeRecord(const etcd_wal::Record& record) {
   using etcd_wal::Record;
+  if (!Record::GetReflection()->GetUnknownFields(record).empty()) {
+    return kMalformed;
+  }
   // Each file begins with the checksum of those before it.
   const std::uint32_t expected = record.type() == Record::CHECKSUM
                                      ? checksum_.value_or(record.checksum())
@@ -132,6 +140,9 @@ const char* EtcdWalReader::TakeRecord(const etcd_wal::Record& record) {
   }
   if (etcd_wal::Metadata metadata;
       record.type() == Record::METADATA && metadata.ParseFromString(record.data())) {
+    if (wal_.member != 0 && wal_.member != metadata.member()) {  // No checksum covers the type.
+      return "names another member";
+    }
     wal_.member = metadata.member();
     wal_.cluster = metadata.cluster();
   } else if (etcd_wal::HardState state;
@@ -209,6 +220,9 @@ Result<EtcdWal> ReadEtcdWal(FileSystem& files, const std::string& directory, std
   }
   if (reader.wal().member == 0) {
     return Error{ErrorCode::kCorruption, names[first].path + ": it names no member"};
+  }
+  if (reader.wal().commit > std::max(reader.wal().last, after)) {
+    return Error{ErrorCode::kCorruption, names.back().path + ": a committed entry is missing"};
   }
   return std::move(reader.wal());
 }

@@ -3,7 +3,7 @@
 // Reads the end of etcd's write-ahead log, to learn which writes it has. Its files are named
 // SEQUENCE-INDEX.wal, in hexadecimal, and hold the records of proto/etcd/wal.proto:
 //
-//   frame := size:u56 padding:u3 unused:u5 record:byte[size] byte[padding]
+//   frame := size:u56 padding:u3 unused:u4 is_padded:u1 record:byte[size] byte[padding]
 //
 // A frame of zeros ends a file. The files are untrusted.
 #pragma once

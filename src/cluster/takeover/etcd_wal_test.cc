@@ -113,6 +113,17 @@ TEST_F(EtcdWalTest, NeedsOnlyTheFilesAfterTheIndexAndAllOfThose) {
   EXPECT_EQ(WritesAfter(3), Indexes{0});
 }
 
+TEST_F(EtcdWalTest, RefusesACommitBeyondItsEntriesAndASecondMember) {
+  etcd_wal::HardState state;
+  state.set_commit(1);
+  Add(Record::HARD_STATE, state.SerializeAsString());
+  EXPECT_EQ(WritesAfter(0), Indexes{0});
+  AddEntry(1, kPut);
+  EXPECT_EQ(WritesAfter(0), Indexes{1});
+  Add(Record::METADATA, "\x08\x02");
+  EXPECT_EQ(WritesAfter(0), Indexes{0});
+}
+
 TEST_F(EtcdWalTest, DamageNeverHidesAWrite) {
   AddEntry(1, kNoOp);
   AddEntry(2, kPut);

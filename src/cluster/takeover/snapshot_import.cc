@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/random.h"
+#include "cluster/takeover/etcd_records.h"
 #include "etcd/auth.pb.h"
 #include "etcd/kv.pb.h"
 #include "etcd/lease.pb.h"
@@ -22,22 +23,14 @@ namespace {
 constexpr std::size_t kImportBatchBytes = std::size_t{512} << 10;
 constexpr std::size_t kImportBatchKeys = 2'000;
 
-Error Unreadable(const std::string& bucket) {
-  return {ErrorCode::kCorruption,
-          "etcd snapshot: malformed record in bucket " + bucket + "; take a new snapshot"};
-}
-
 class SnapshotImporter {
  public:
-  SnapshotImporter(const ImportTarget& target, const etcd::BoltReader& snapshot,
-                   std::uint64_t compacted)
+  SnapshotImporter(const ImportTarget& target, const BoltFile& snapshot, std::uint64_t compacted)
       : target_(target), snapshot_(snapshot), compacted_(compacted) {}
 
   Result<void> Run(std::uint64_t revision_bump) {
     FIRN_TRY(target_.apply(etcd::Import{.begins = true, .revisions = {}}));
-    FIRN_TRY(snapshot_.VisitBucket("key", [this](std::string_view key, std::string_view value) {
-      return AddChange(key, value);
-    }));
+    FIRN_TRY(VisitEtcdChanges(snapshot_, std::bind_front(&SnapshotImporter::AddChange, this)));
     FIRN_TRY(Flush(compacted_ >= last_revision_ ? compacted_ : 0));
     if (revision_bump != 0) {
       compacted_ = last_revision() + revision_bump;
@@ -64,11 +57,11 @@ class SnapshotImporter {
 
   template <typename Message>
   Result<void> ImportBucket(const std::string& bucket) {
-    return snapshot_.VisitBucket(bucket, [&](std::string_view, std::string_view value) {
+    return snapshot_.reader.VisitBucket(bucket, [&](std::string_view, std::string_view value) {
       Message message;
       return message.ParseFromArray(value.data(), static_cast<int>(value.size()))
                  ? ImportRecord(message)
-                 : Unreadable(bucket);
+                 : Error{ErrorCode::kCorruption, "malformed record in bucket " + bucket};
     });
   }
 
@@ -77,16 +70,7 @@ class SnapshotImporter {
                                      .seconds = static_cast<std::uint64_t>(lease.ttl())});
   }
 
-  Result<void> AddChange(std::string_view name, std::string_view value) {
-    if (value.empty()) {  // What --bump-revision writes. That revision is also marked as compacted.
-      return {};
-    }
-    Key key{.is_delete = name.ends_with('t') && name.size() > 17, .value = {}};
-    if (name.size() < 17 ||
-        !key.value.ParseFromArray(value.data(), static_cast<int>(value.size()))) {
-      return Unreadable("key");
-    }
-    const std::uint64_t revision = FromBigEndian(name);
+  Result<void> AddChange(std::uint64_t revision, bool is_delete, mvccpb::KeyValue& record) {
     if (revision != last_revision_) {
       const bool ends_compacted = compacted_ >= last_revision_ && compacted_ < revision;
       if (ends_compacted && compacted_ > 0) {
@@ -97,10 +81,10 @@ class SnapshotImporter {
       pending_.push_back({.number = revision, .keys = {}});
       last_revision_ = revision;
     }
-    bytes_ += value.size();
+    bytes_ += record.ByteSizeLong();
     ++keys_;
     ++key_count_;
-    pending_.back().keys.push_back(std::move(key));
+    pending_.back().keys.push_back({.is_delete = is_delete, .value = std::move(record)});
     return {};
   }
 
@@ -166,10 +150,11 @@ class SnapshotImporter {
     FIRN_TRY(ImportBucket<authpb::Role>("authRoles"));
     FIRN_TRY(ImportBucket<authpb::User>("authUsers"));
     bool is_enabled = false;
-    FIRN_TRY(snapshot_.VisitBucket("auth", [&](std::string_view key, std::string_view value) {
-      is_enabled = is_enabled || (key == "authEnabled" && value == "\1");
-      return Result<void>();
-    }));
+    FIRN_TRY(
+        snapshot_.reader.VisitBucket("auth", [&](std::string_view key, std::string_view value) {
+          is_enabled = is_enabled || (key == "authEnabled" && value == "\1");
+          return Result<void>();
+        }));
     if (!is_enabled) {
       return {};
     }
@@ -181,7 +166,7 @@ class SnapshotImporter {
   }
 
   const ImportTarget& target_;
-  const etcd::BoltReader& snapshot_;
+  const BoltFile& snapshot_;
   std::uint64_t compacted_;
   std::uint64_t last_revision_ = 1;  // An empty store is at revision 1.
   std::vector<Revision> pending_;
@@ -192,10 +177,22 @@ class SnapshotImporter {
 
 }  // namespace
 
+Result<BoltFile> OpenSnapshot(const std::string& path) {
+  Result<BoltFile> snapshot = BoltFile::Open(path);
+  const Result<void> checked = snapshot ? CheckEtcdRecords(*snapshot) : snapshot.error();
+  if (!checked && checked.error().code == ErrorCode::kCorruption) {
+    return Error{ErrorCode::kCorruption,
+                 path + ": corrupt etcd snapshot: " + checked.error().context +
+                     "; take another snapshot, or use another member's database"};
+  }
+  FIRN_TRY(checked);
+  return snapshot;
+}
+
 Result<ImportSummary> ImportSnapshot(const BoltFile& snapshot, const ImportTarget& target,
                                      std::uint64_t revision_bump) {
   FIRN_TRY_ASSIGN(const std::uint64_t compacted, snapshot.CompactedRevision());
-  SnapshotImporter importer(target, snapshot.reader, compacted);
+  SnapshotImporter importer(target, snapshot, compacted);
   FIRN_TRY(importer.Run(revision_bump));
   return ImportSummary{.changes = importer.key_count(), .revision = importer.last_revision()};
 }

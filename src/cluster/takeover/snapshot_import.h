@@ -25,6 +25,9 @@ struct ImportTarget {
   std::string advice_on_size;  // What to do about a revision that is too large for one command.
 };
 
+// Opens a snapshot or a copy of a database, and checks all of it. kCorruption, with advice.
+Result<BoltFile> OpenSnapshot(const std::string& path);
+
 // A `revision_bump` skips that many revisions, and marks the history as compacted.
 Result<ImportSummary> ImportSnapshot(const BoltFile& snapshot, const ImportTarget& target,
                                      std::uint64_t revision_bump);
