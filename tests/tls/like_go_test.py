@@ -14,6 +14,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 DIFFERENCES = {
     "address as a DNS name": True,
     "root without basic constraints": True,
+    "a broken constraint on directory names": False,
+    "110 namesakes of the root": False,
     "RSA key of 1024 bits": False,
     "leaf with its issuer's name and no key IDs": False,
 }

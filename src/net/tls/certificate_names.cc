@@ -87,7 +87,10 @@ bool NamesNode(const x509_st& certificate, NodeId node, const std::string& addre
 
 std::string CommonNameOf(const x509_st& certificate) {
   X509_NAME* subject = X509_get_subject_name(&certificate);
-  const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  int at = -1;
+  for (int next = 0; (next = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0;) {
+    at = next;
+  }
   unsigned char* text = nullptr;
   const int size = at < 0 ? -1
                           : ASN1_STRING_to_UTF8(

@@ -30,7 +30,8 @@ bool NamesNode(const x509_st& certificate, NodeId node, const std::string& addre
 // Whether a subject alternative name is the host in "host:port".
 bool NamesHost(const x509_st& certificate, const std::string& address);
 
-// Empty if there is none, or if it has an embedded NUL, which could impersonate another name.
+// The last one in the subject, as in Go. Empty if there is none, or if it has an embedded NUL,
+// which could impersonate another name.
 std::string CommonNameOf(const x509_st& certificate);
 
 }  // namespace firn::net

@@ -7,8 +7,10 @@
 
 #include <algorithm>
 #include <memory>
+#include <vector>
 
 #include "base/list_items.h"
+#include "net/tls/certificate_features.h"
 #include "net/tls/certificate_names.h"
 #include "net/tls/revocation_list.h"
 
@@ -16,10 +18,22 @@ namespace firn::net {
 
 namespace {
 
+constexpr int kSignatureChecksMax = 100;  // For finding one chain, as in Go.
+
+// Holds a reference to each certificate.
+struct ReleaseCertificates {
+  void operator()(STACK_OF(X509) * certificates) const {
+    sk_X509_pop_free(certificates, X509_free);
+  }
+};
+using CertificateStack = std::unique_ptr<STACK_OF(X509), ReleaseCertificates>;
+
 // OpenSSL goes by names and key IDs, and so picks the wrong one of two authorities that share a
-// name.
-int IsIssuedBy(X509_STORE_CTX*, X509* certificate, X509* issuer) {
-  if (X509_NAME_cmp(X509_get_issuer_name(certificate), X509_get_subject_name(issuer)) != 0) {
+// name. It also asks here for this node's own chain, which has no limit.
+int IsIssuedBy(X509_STORE_CTX* store, X509* certificate, X509* issuer) {
+  int* const checks_left = static_cast<int*>(X509_STORE_CTX_get_app_data(store));
+  if (X509_NAME_cmp(X509_get_issuer_name(certificate), X509_get_subject_name(issuer)) != 0 ||
+      (checks_left != nullptr && --*checks_left < 0)) {
     return 0;
   }
   ERR_set_mark();
@@ -28,35 +42,80 @@ int IsIssuedBy(X509_STORE_CTX*, X509* certificate, X509* issuer) {
   return is_signed ? 1 : 0;
 }
 
-bool IsLeafTrusted(X509_STORE_CTX& store) {
-  const X509* const leaf = X509_STORE_CTX_get0_cert(&store);
-  STACK_OF(X509)* const namesakes = X509_STORE_CTX_get1_certs(&store, X509_get_subject_name(leaf));
-  bool is_trusted = false;
-  for (int i = 0; i < sk_X509_num(namesakes); ++i) {
-    is_trusted = is_trusted || X509_cmp(leaf, sk_X509_value(namesakes, i)) == 0;
+template <typename Predicate>
+bool TrustsAnyNamed(X509_STORE_CTX& store, const X509_NAME* name, const Predicate& matches) {
+  const CertificateStack namesakes(X509_STORE_CTX_get1_certs(&store, name));
+  for (int i = 0; i < sk_X509_num(namesakes.get()); ++i) {
+    if (matches(sk_X509_value(namesakes.get(), i))) {
+      return true;
+    }
   }
-  sk_X509_pop_free(namesakes, X509_free);
-  return is_trusted;
+  return false;
+}
+
+// Returns the presented authorities that descend from a trusted one. The search runs downwards, so
+// that it never computes with a key that a stranger chose.
+CertificateStack FindIntermediates(X509_STORE_CTX& store) {
+  CertificateStack found(sk_X509_new_null());
+  const X509* const leaf = X509_STORE_CTX_get0_cert(&store);
+  const auto is_leaf = [leaf](const X509* other) { return X509_cmp(leaf, other) == 0; };
+  if (TrustsAnyNamed(store, X509_get_subject_name(leaf), is_leaf)) {
+    return found;  // Its issuers no longer matter.
+  }
+  const auto keep = [&found](X509* each) {
+    return X509_add_cert(found.get(), each, X509_ADD_FLAG_UP_REF) == 1;
+  };
+  const STACK_OF(X509)* const presented = X509_STORE_CTX_get0_untrusted(&store);
+  std::vector<X509*> others;
+  for (int i = 0; i < sk_X509_num(presented); ++i) {
+    if (X509* each = sk_X509_value(presented, i); each != leaf && X509_check_ca(each) != 0) {
+      others.push_back(each);
+    }
+  }
+  std::erase_if(others, [&](X509* each) {
+    const auto is_issuer = [&](X509* issuer) { return IsIssuedBy(&store, each, issuer) == 1; };
+    return TrustsAnyNamed(store, X509_get_issuer_name(each), is_issuer) && keep(each);
+  });
+  for (int i = 0; i < sk_X509_num(found.get()); ++i) {
+    std::erase_if(others, [&](X509* each) {
+      return IsIssuedBy(&store, each, sk_X509_value(found.get(), i)) == 1 && keep(each);
+    });
+  }
+  return found;
+}
+
+bool BuildChain(X509_STORE_CTX& store) {
+  X509_VERIFY_PARAM* const rules = X509_STORE_CTX_get0_param(&store);
+  X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_POLICY_CHECK);
+  X509_VERIFY_PARAM_add0_policy(rules, OBJ_nid2obj(NID_any_policy));
+  X509_VERIFY_PARAM_set_hostflags(rules, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
+  X509_VERIFY_PARAM_set_purpose(rules, X509_PURPOSE_ANY);
+  int checks_left = kSignatureChecksMax;
+  X509_STORE_CTX_set_app_data(&store, &checks_left);
+  const CertificateStack intermediates = FindIntermediates(store);
+  X509_STORE_CTX_set0_untrusted(&store, intermediates.get());
+  const bool is_valid = X509_verify_cert(&store) == 1;
+  X509_STORE_CTX_set0_untrusted(&store, nullptr);
+  X509_STORE_CTX_set_app_data(&store, nullptr);
+  return is_valid;
 }
 
 // Only extended key usages count, and those of the authorities too.
 bool VerifyChain(X509_STORE_CTX& store, CertificateUse use) {
-  X509_VERIFY_PARAM* const rules = X509_STORE_CTX_get0_param(&store);
-  X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN);
-  X509_VERIFY_PARAM_set_hostflags(rules, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
-  X509_VERIFY_PARAM_set_purpose(rules, X509_PURPOSE_ANY);
-  if (IsLeafTrusted(store)) {  // Its issuers no longer matter.
-    X509_STORE_CTX_set0_untrusted(&store, nullptr);
-  }
-  if (X509_verify_cert(&store) != 1) {
+  if (!BuildChain(store)) {
     return false;
   }
   const std::uint32_t wanted =
       XKU_ANYEKU | (use == CertificateUse::kClient ? XKU_SSL_CLIENT : XKU_SSL_SERVER);
   const STACK_OF(X509)* chain = X509_STORE_CTX_get0_chain(&store);
   for (int i = 0; i < sk_X509_num(chain); ++i) {
-    if ((X509_get_extended_key_usage(sk_X509_value(chain, i)) & wanted) == 0) {
-      X509_STORE_CTX_set_error(&store, X509_V_ERR_INVALID_PURPOSE);
+    X509& each = *sk_X509_value(chain, i);
+    const bool is_trusted = i >= X509_STORE_CTX_get_num_untrusted(&store);
+    const int verdict = (X509_get_extended_key_usage(&each) & wanted) == 0
+                            ? X509_V_ERR_INVALID_PURPOSE
+                            : CheckCertificateFeatures(each, is_trusted);
+    if (verdict != X509_V_OK) {
+      X509_STORE_CTX_set_error(&store, verdict);
       return false;
     }
   }

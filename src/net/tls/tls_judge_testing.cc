@@ -42,7 +42,8 @@ bool Accepts(const std::string& folder, bool is_client, const std::string& host)
   const Connection presenter(SSL_new(MakePresenter(folder).get()));
   BIO* near = nullptr;
   BIO* far = nullptr;
-  FIRN_CHECK(BIO_new_bio_pair(&near, 0, &far, 0) == 1);
+  constexpr std::size_t kFlightBytesMax = std::size_t{128} << 10;
+  FIRN_CHECK(BIO_new_bio_pair(&near, kFlightBytesMax, &far, kFlightBytesMax) == 1);
   SSL_set_bio(judge.get(), near, near);
   SSL_set_bio(presenter.get(), far, far);
   SSL_set_accept_state(is_client ? judge.get() : presenter.get());

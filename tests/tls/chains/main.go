@@ -35,6 +35,7 @@ const (
 type plan struct {
 	templates [4]x509.Certificate
 	leafKey   crypto.Signer
+	namesakes int // Presented authorities that share the name of the root, and precede the others.
 	trusted   []int
 	presented []int // After the leaf.
 	hasTwin   bool  // Another authority with the name of the first trusted one precedes it.
@@ -104,6 +105,10 @@ func (p *plan) issue() (trusted, presented []*x509.Certificate) {
 	for _, i := range append([]int{leaf}, p.presented...) {
 		presented = append(presented, chain[i])
 	}
+	for range p.namesakes {
+		key := newKey()
+		presented = slices.Insert(presented, 1, p.sign(p.templates[root], p.templates[root], key, key))
+	}
 	return trusted, presented
 }
 
@@ -150,7 +155,7 @@ func judge(folder string, traits []trait) {
 func main() {
 	judge("own", []trait{{"valid", func(*plan) {}}})
 	mixable := chainTraits()
-	for i, each := range slices.Concat(mixable, nameTraits(), differingTraits()) {
+	for i, each := range slices.Concat(mixable, nameTraits(), policyTraits(), differingTraits()) {
 		judge(fmt.Sprint("single", i), []trait{each})
 	}
 	source := random.New(random.NewSource(1))

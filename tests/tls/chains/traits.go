@@ -7,6 +7,7 @@ import (
 	"crypto/rsa"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/asn1"
 	"fmt"
 	"net"
 	"time"
@@ -24,6 +25,7 @@ func chainTraits() []trait {
 		{"a twin of the authority", func(p *plan) { p.hasTwin = true }},
 		{"a twin of the authority, no key IDs", func(p *plan) { p.hasTwin, p.hasKeyIDs = true, false }},
 		{"key encipherment alone", func(p *plan) { p.templates[leaf].KeyUsage = x509.KeyUsageKeyEncipherment }},
+		{"namesakes of the root", func(p *plan) { p.namesakes = 5 }},
 		{"no key usage", func(p *plan) { p.templates[leaf].KeyUsage = 0 }},
 		{"a leaf that is a CA", func(p *plan) { p.templates[leaf].IsCA = true }},
 		{"a host as common name", func(p *plan) { p.templates[leaf].Subject.CommonName = "b.y.org" }},
@@ -51,6 +53,7 @@ func chainTraits() []trait {
 
 func addCertificateTraits(add func(string, func(*x509.Certificate))) {
 	add("expired", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Hour) })
+	add("signed with SHA-1", func(c *x509.Certificate) { c.SignatureAlgorithm = x509.ECDSAWithSHA1 })
 	add("not yet valid", func(c *x509.Certificate) { c.NotBefore = time.Now().Add(time.Hour) })
 	for _, usages := range [][]x509.ExtKeyUsage{
 		{x509.ExtKeyUsageAny}, {x509.ExtKeyUsageClientAuth}, {x509.ExtKeyUsageServerAuth},
@@ -67,6 +70,40 @@ func addAuthorityTraits(add func(string, func(*x509.Certificate))) {
 	add("permits the host", func(c *x509.Certificate) { c.PermittedDNSDomains = []string{"x.svc"} })
 	add("permits another host", func(c *x509.Certificate) { c.PermittedDNSDomains = []string{"y.svc"} })
 	add("excludes the host", func(c *x509.Certificate) { c.ExcludedDNSDomains = []string{"x.svc"} })
+}
+
+// Each authority in turn requires a policy, which the certificates below the root may have.
+func policyTraits() []trait {
+	var traits []trait
+	for at := root; at < leaf; at++ {
+		for _, skipped := range []byte{0, 2} {
+			for _, policies := range [][]string{{"", "", ""}, {"1.2.3", "1.2.3", "1.2.3"},
+				{"1.2.3", "1.2.3", "1.2.4"}, {"2.5.29.32.0", "1.2.3", "1.2.3"}, {"1.2.3", "1.2.3", ""}} {
+				traits = append(traits, trait{fmt.Sprint(at, ": policy after ", skipped, policies), func(p *plan) {
+					p.templates[at].ExtraExtensions = []pkix.Extension{
+						{Id: []int{2, 5, 29, 36}, Critical: true, Value: []byte{0x30, 3, 0x80, 1, skipped}}}
+					for i, policy := range policies {
+						if policy != "" {
+							p.templates[upper+i].Policies = []x509.OID{must(x509.ParseOID(policy))}
+						}
+					}
+				}})
+			}
+		}
+	}
+	return append(traits, trait{"a critical constraint on directory names", permitOnly("leaf", true)},
+		trait{"a constraint on directory names", permitOnly("leaf", false)})
+}
+
+func permitOnly(commonName string, isCritical bool) func(*plan) {
+	value := must(asn1.Marshal(pkix.Name{CommonName: commonName}.ToRDNSequence()))
+	for _, tag := range []byte{0xa4, 0x30, 0xa0, 0x30} {
+		value = append([]byte{tag, byte(len(value))}, value...)
+	}
+	return func(p *plan) {
+		p.templates[issuer].ExtraExtensions = []pkix.Extension{
+			{Id: []int{2, 5, 29, 30}, Critical: isCritical, Value: value}}
+	}
 }
 
 // Every name of a certificate with every host.
@@ -97,6 +134,8 @@ func differingTraits() []trait {
 			p.host, p.templates[leaf].DNSNames = "10.0.0.1", []string{"10.0.0.1"}
 		}},
 		{"root without basic constraints", func(p *plan) { p.templates[root].BasicConstraintsValid = false }},
+		{"a broken constraint on directory names", permitOnly("other", false)},
+		{"110 namesakes of the root", func(p *plan) { p.namesakes = 110 }},
 		{"RSA key of 1024 bits", func(p *plan) { p.leafKey = must(rsa.GenerateKey(rand.Reader, 1024)) }},
 		{"leaf with its issuer's name and no key IDs", func(p *plan) {
 			p.templates[leaf].Subject, p.hasKeyIDs = p.templates[issuer].Subject, false
