@@ -62,6 +62,13 @@ Result<std::vector<NetworkAddress>> LookUpService(const std::string& name) {
   if (size >= 0 && !ReadTargets(response, targets)) {
     return Error{ErrorCode::kIo, "look up " + name + ": the name server's answer is malformed"};
   }
+  for (const NetworkAddress& target : targets) {  // dn_expand has escaped what is not printable.
+    if (target.host.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.") !=
+        std::string::npos) {
+      return Error{ErrorCode::kIo,
+                   "look up " + name + ": '" + target.host + "' is not a host name"};
+    }
+  }
   if (targets.empty()) {
     return Error{ErrorCode::kNotFound, name + " has no SRV records"};
   }

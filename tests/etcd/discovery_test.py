@@ -28,7 +28,7 @@ class NameServer:
     """mN.db.test is 127.0.1.N. Each answer lists a service's members in another order."""
 
     def __init__(self) -> None:
-        self.services: dict[str, list[int]] = {}
+        self.services: dict[str, list[int | str]] = {}
         self._socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self._socket.bind(("127.0.0.1", 53))
         threading.Thread(target=self._serve, daemon=True).start()
@@ -65,6 +65,9 @@ def member(n: int, scheme: str, *flags: str, waits: bool = False) -> FirnAsEtcd:
 
 def check_cluster(names: NameServer, service: str, scheme: str, *flags: str) -> None:
     with pytest.raises(NotReady, match=f"--discovery-srv: {service} has no SRV records"):
+        member(1, scheme, *flags, waits=True)
+    names.services[service] = [1, "2,x=m3"]
+    with pytest.raises(NotReady, match="'m2,x=m3.db.test' is not a host name"):
         member(1, scheme, *flags, waits=True)
     names.services[service] = [1, 2, 3]
     with pytest.raises(NotReady, match="but not m4.db.test:2380"):
