@@ -101,13 +101,15 @@ void StreamSocket::EndWriting() {
   ::shutdown(descriptor(), SHUT_WR);
 }
 
+bool StreamSocket::HasCertificate() const {
+  return tls() != nullptr && SSL_get_verify_result(tls()) == X509_V_OK &&
+         SSL_get0_peer_certificate(tls()) != nullptr;
+}
+
 std::string StreamSocket::CertificateName() const {
-  if (tls() == nullptr || SSL_get_verify_result(tls()) != X509_V_OK) {
-    return {};
-  }
-  const X509* certificate = SSL_get0_peer_certificate(tls());
-  const bool names_users = TlsPolicyOf(*SSL_get_SSL_CTX(tls())).names_users;
-  return certificate != nullptr && names_users ? CommonNameOf(*certificate) : "";
+  return HasCertificate() && TlsPolicyOf(*SSL_get_SSL_CTX(tls())).names_users
+             ? CommonNameOf(*SSL_get0_peer_certificate(tls()))
+             : "";
 }
 
 }  // namespace firn::net

@@ -46,7 +46,9 @@ class StreamSocket {
   // Half-closes the socket. Reading remains possible.
   void EndWriting();
 
-  // The common name in the client's verified certificate, or empty. Valid once Read returns data.
+  // Whether the client has presented a verified certificate. Valid once Read returns data.
+  bool HasCertificate() const;
+  // The user that it names, or empty.
   std::string CertificateName() const;
   // See AcceptedSocket.
   const std::string& address() const { return socket_->address(); }

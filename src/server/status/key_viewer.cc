@@ -28,13 +28,15 @@ bool NamesThisNode(std::string_view authority, const PortProtection& port) {
 
 KeyViewer ViewerWithoutUsers(const rpc::HttpRequest& request, const Access& access,
                              const PortProtection& port) {
-  const bool has_certificate = !request.certificate_name.empty();
-  if (!has_certificate && port.is_more_exposed && !IsFromThisMachine(request)) {
+  if (port.is_unix_socket) {
+    return {.obstacle = "clients connect only through a Unix socket: enable users"};
+  }
+  if (!request.has_certificate && port.is_more_exposed && !IsFromThisMachine(request)) {
     return {.obstacle =
                 "the client port does not listen on this address: open the page on the node's "
                 "machine, or enable users"};
   }
-  if (!has_certificate && !NamesThisNode(request.Header("host"), port)) {
+  if (!request.has_certificate && !NamesThisNode(request.Header("host"), port)) {
     return {.obstacle =
                 "the node does not know this host name: open the page by its IP address or its "
                 "advertised name, or enable users"};
@@ -46,7 +48,7 @@ KeyViewer ViewerWithoutUsers(const rpc::HttpRequest& request, const Access& acce
 
 KeyViewer ViewerOf(const rpc::HttpRequest& request, const Access& access,
                    const PortProtection& port) {
-  if (port.requires_certificate && request.certificate_name.empty()) {
+  if (port.requires_certificate && !request.has_certificate) {
     return {.obstacle = port.lacks_tls
                             ? "clients need a certificate: set `http-listen` to an https URL"
                             : "clients need a certificate: install one in this browser"};

@@ -19,6 +19,7 @@ struct PortProtection {
   bool requires_certificate = false;      // The client port does.
   bool lacks_tls = false;                 // Only the client port has TLS.
   bool is_more_exposed = false;           // The status port listens where the client port does not.
+  bool is_unix_socket = false;            // The client port is, so file permissions protect it.
   std::vector<std::string> host_names{};  // Those that the node knows as its own.
 };
 

@@ -91,6 +91,7 @@ TEST(KeyViewer, WithoutUsersMustBeAbleToReachTheClientPort) {
   EXPECT_FALSE(SeesKeys(RequestFrom("10.0.0.9"), {.is_more_exposed = true}));
   rpc::HttpRequest local = RequestFrom("::1", "[::1]:7301");
   EXPECT_TRUE(SeesKeys(local, {.is_more_exposed = true}));
+  EXPECT_FALSE(SeesKeys(local, {.is_unix_socket = true}));
   local.headers.emplace_back("x-forwarded-for", "10.0.0.9");
   EXPECT_FALSE(SeesKeys(local, {.is_more_exposed = true}));
 }
@@ -106,7 +107,7 @@ TEST(KeyViewer, NeedsACertificateIfClientsDo) {
   rpc::HttpRequest request = RequestFrom("127.0.0.1");
   EXPECT_FALSE(SeesKeys(request, {.requires_certificate = true}));
   EXPECT_FALSE(SeesKeys(request, {.requires_certificate = true}, AccessOfAnn()));
-  request.certificate_name = "ann";
+  request.has_certificate = true;
   EXPECT_TRUE(SeesKeys(request, {.requires_certificate = true}));
 }
 
