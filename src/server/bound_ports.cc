@@ -83,15 +83,16 @@ net::DescriptorBudget DescriptorBudgetOf(const Config& config) {
 Result<BoundPorts> BindPorts(const Config& config, const net::DescriptorBudget& descriptors) {
   FIRN_TRY_ASSIGN(const cluster::ServerAddresses former, cluster::FormerAddresses(config.data));
   BoundPorts ports;
+  // First, because the client port's address may be derived from it.
+  if (!config.etcd_listen.empty()) {
+    FIRN_TRY_ASSIGN(ports.etcd, BindEtcdPort(config, former.etcd));
+    ports.addresses.etcd = ports.etcd->address();
+  }
   FIRN_TRY_ASSIGN(ports.client,
                   ExplainBindError(config, "listen", BindNativePort(config, former.client)));
   ports.addresses.client = ports.client->address();
   ports.client_descriptors = descriptors.ForPort();
   ports.client->SetDescriptors(ports.client_descriptors);
-  if (!config.etcd_listen.empty()) {
-    FIRN_TRY_ASSIGN(ports.etcd, BindEtcdPort(config, former.etcd));
-    ports.addresses.etcd = ports.etcd->address();
-  }
   FIRN_TRY_ASSIGN(ports.metrics,
                   ExplainBindError(
                       config, "etcd-metrics-listen",

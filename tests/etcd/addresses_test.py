@@ -10,6 +10,7 @@ import pytest
 
 from flags_test import fetch, listening
 from pki import as_arguments, file_flags, issue
+from program import run
 from servers import Firn, FirnAsEtcd, NotReady, free_port
 from wire import Wire
 
@@ -56,6 +57,21 @@ def test_clients_and_probes_use_unix_sockets(tmp_path: Path, monkeypatch) -> Non
         assert "true" in curl(tmp_path / "metrics:1", "http://localhost/health")
         server.stop()
         assert not list(tmp_path.iterdir())
+
+
+def test_firns_commands_reach_members_that_have_only_sockets(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    with contextlib.ExitStack() as stack:
+        members = {name: stack.enter_context(FirnAsEtcd(
+            f"--name={name}", f"--listen-client-urls=unix://{name}:1",
+            f"--listen-peer-urls=unix://{name}:2", f"--initial-advertise-peer-urls=unix://{name}:2",
+            "--initial-cluster=a=unix://a:2,b=unix://b:2", waits=False)) for name in "ab"}
+        for member in members.values():
+            member.await_ready()
+        for name, member in members.items():
+            assert not listening(member) and " error " not in member.log()
+            for words in (["put", "k", "v"], ["status"], ["backup", f"{name}.backup"]):
+                run(*words, f"--endpoints=unix://{name}:1.firn")
 
 
 def test_only_a_stale_socket_file_is_replaced(tmp_path: Path, monkeypatch) -> None:

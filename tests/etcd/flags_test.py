@@ -120,6 +120,16 @@ def test_a_configuration_file_replaces_the_flags(tmp_path: Path) -> None:
         assert done.returncode == 2 and str(file) in done.stderr
 
 
+def test_a_configuration_file_may_be_empty(tmp_path: Path) -> None:
+    for text in ("", "# name: a\n", "---\n"):
+        (tmp_path / "etcd.yaml").write_text(text)
+        assert_settings(dry_run(f"--config-file {tmp_path}/etcd.yaml"), "name=default")
+
+
+def test_a_variable_may_hold_a_secret() -> None:
+    assert_settings(dry_run("", ETCD_FIRN_JOIN_TOKEN="t"), "join-token=(hidden)")
+
+
 def test_a_configuration_file_may_be_yaml_as_helm_and_ansible_print_it(tmp_path: Path) -> None:
     file = tmp_path / "etcd.yaml"
     file.write_text("""
@@ -132,9 +142,9 @@ def test_a_configuration_file_may_be_yaml_as_helm_and_ansible_print_it(tmp_path:
         listen-client-urls: https://127.0.0.1:1
         files: &files {cert-file: c, key-file: shared, trusted-ca-file: ca}
         client-transport-security: &self
+          <<: [*files, *self]
           key-file: own
-          trusted-ca-file:
-          <<: [*files, *self]""")
+          trusted-ca-file:""")
     done = dry_run(f"--config-file {file}")
     assert_settings(done, "etcd-quota=8GiB name=1e+3 durability=process etcd-gateway=false "
                     "tls-certificate=c tls-key=own tls-client-ca=")
@@ -148,6 +158,10 @@ def test_a_configuration_file_may_be_yaml_as_helm_and_ansible_print_it(tmp_path:
     "--auto-tls false": "'false' is not a valid flag",
     "--client-cert-auth": "needs an https URL",
     "--peer-cert-allowed-cn a": "need peer TLS",
+    "--listen-client-urls=": "--listen-client-urls is empty",
+    "--listen-client-urls unix://a:0 --firn-join a:1": "set --firn-listen to host:port",
+    "--firn-join-token t": "set ETCD_FIRN_JOIN_TOKEN instead",
+    "--firn-archive s3://b/p?endpoint=http://user:password@host": "without credentials",
     "--host-whitelist a": "is not supported",
     "--listen-client-urls a:0": "--listen-client-urls: 'a:0' is not a URL",
     "--listen-client-urls http://0.0.0.0:1": "set --advertise-client-urls",
@@ -168,6 +182,11 @@ def test_a_refusal_names_the_flag_variable_or_key_that_the_user_wrote(tmp_path: 
             ("", "--experimental-watch-progress-notify-interval x", {}, "--experimental-watch"),
             ("", "", {"ETCD_LOG_LEVEL": "loud"}, ": ETCD_LOG_LEVEL: 'loud' is not one of"),
             ("", "", {"ETCD_FIRN_MEMORY": "1MiB"}, ": ETCD_FIRN_MEMORY 1MiB: must be"),
+            ("", "", {"ETCD_client_cert_auth": "1"}, "etcd ignores ETCD_client_cert_auth"),
+            ("peer-transport-security: {CA-file: c}", "", {}, "security.CA-file: unknown key"),
+            ("client-cert-auth: true", "", {}, "move it to client-transport-security.client-cert-auth"),
+            ("Name: a\nname: b", "", {}, "Name and name are the same key"),
+            ("name: a\n\ndata-dir: \x01", "", {}, "line 3: "),
             ("initial-cluster-state: old", "", {}, ": initial-cluster-state: 'old' is not one of"),
             ("listen-client-urls: https://[::1]:1\nclient-transport-security: {cert-file: c}", "", {},
              "client-transport-security.cert-file and client-transport-security.key-file must")):
@@ -227,6 +246,12 @@ def test_only_client_cert_auth_maps_certificates_to_users(pki: Path, names_users
             assert post("user/grant", user=user, role="root") == 200
         assert post("enable") == 200
         assert (post("user/list") == 200) == names_users
+
+
+def test_the_page_sees_a_certificate_that_names_no_user(pki: Path) -> None:
+    with FirnAsEtcd(*tls_flags(pki), "--firn-http-listen=https://127.0.0.1:0") as server:
+        _, body = fetch(server.addresses["http"], "/api/v1/keys", tls=client(pki / "client"))
+        assert not json.loads(body)["viewer"]["obstacle"]
 
 
 def test_each_url_serves_only_its_own_protocols() -> None:

@@ -3,6 +3,7 @@
 
 #include <yaml.h>
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <cstdint>
@@ -11,8 +12,13 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/check.h"
+#include "base/list_items.h"
+#include "base/text/ascii.h"
 #include "cli/etcd/etcd_flag_table.h"
 #include "cli/etcd/go_flag_values.h"
 #include "env/posix_file_system.h"
@@ -34,6 +40,10 @@ std::string PlainText(const std::string& text) {
   return IsAmong(text, "~ null Null NULL") ? "" : text;
 }
 
+std::span<const int> ItemsOf(const yaml_node_t& list) {
+  return {list.data.sequence.items.start, list.data.sequence.items.top};
+}
+
 // Returns a scalar, or a list of scalars joined by commas.
 std::optional<std::string> YamlText(yaml_document_t& document, int index, bool may_be_list) {
   const yaml_node_t& node = *yaml_document_get_node(&document, index);
@@ -46,7 +56,7 @@ std::optional<std::string> YamlText(yaml_document_t& document, int index, bool m
     return std::nullopt;
   }
   std::string list;
-  for (const int item : std::span(node.data.sequence.items.start, node.data.sequence.items.top)) {
+  for (const int item : ItemsOf(node)) {
     const std::optional<std::string> text = YamlText(document, item, false);
     if (!text) {
       return std::nullopt;
@@ -59,63 +69,152 @@ std::optional<std::string> YamlText(yaml_document_t& document, int index, bool m
 // The node of each value by its key.
 using Mapping = std::map<std::string, int>;
 
-// Adds the keys that are still missing, and then those that "<<" merges in. `seen` ends cycles.
+// Adds the keys that are still missing. As in etcd, a later key wins, also one that "<<" merges
+// in, but in a list of merged mappings the earlier one does. `seen` ends cycles.
 Result<void> ReadMapping(yaml_document_t& document, int index, std::set<int>& seen, Mapping& keys) {
-  const yaml_node_t* const node = yaml_document_get_node(&document, index);
-  if (node == nullptr || node->type != YAML_MAPPING_NODE) {
+  const yaml_node_t& node = *yaml_document_get_node(&document, index);
+  if (node.type != YAML_MAPPING_NODE) {
     return BadFlag("expected a YAML mapping");
   }
   if (!seen.insert(index).second) {
     return {};
   }
-  Mapping own;
-  for (const auto& pair : std::span(node->data.mapping.pairs.start, node->data.mapping.pairs.top)) {
-    own[YamlText(document, pair.key, false).value_or("")] = pair.value;
-  }
-  const auto merge = own.extract("<<");
-  keys.merge(own);
-  if (!merge) {
-    return {};
-  }
-  const yaml_node_t& merged = *yaml_document_get_node(&document, merge.mapped());
-  if (merged.type != YAML_SEQUENCE_NODE) {
-    return ReadMapping(document, merge.mapped(), seen, keys);
-  }
-  for (const int item :
-       std::span(merged.data.sequence.items.start, merged.data.sequence.items.top)) {
-    FIRN_TRY(ReadMapping(document, item, seen, keys));
+  const std::span pairs(node.data.mapping.pairs.start, node.data.mapping.pairs.top);
+  for (auto pair = pairs.rbegin(); pair != pairs.rend(); ++pair) {
+    const std::string key = YamlText(document, pair->key, false).value_or("");
+    const yaml_node_t& value = *yaml_document_get_node(&document, pair->value);
+    if (key != "<<" || yaml_document_get_node(&document, pair->key)->data.scalar.style !=
+                           YAML_PLAIN_SCALAR_STYLE) {
+      keys.emplace(key, pair->value);
+    } else if (value.type != YAML_SEQUENCE_NODE) {
+      FIRN_TRY(ReadMapping(document, pair->value, seen, keys));
+    } else {
+      for (const int item : ItemsOf(value)) {
+        FIRN_TRY(ReadMapping(document, item, seen, keys));
+      }
+    }
   }
   return {};
 }
 
-// Appends the keys of `section`, which is empty at the top level, under the names of their flags.
-// The value of an unknown key may have any shape, and is dropped.
-Result<void> FlattenYaml(yaml_document_t& document, int index, const std::string& section,
-                         server::Assignments& flags) {
-  static const std::map<std::string, std::string> prefixes = {{"client-transport-security", ""},
-                                                              {"peer-transport-security", "peer-"},
-                                                              {"socket-options", "socket-"},
-                                                              {"discovery-config", "discovery-"}};
-  const std::string prefix = section.empty() ? "" : prefixes.at(section);
-  std::set<int> seen;
-  Mapping keys;
-  if (const Result<void> read = ReadMapping(document, index, seen, keys); !read) {
-    return BadFlag((section.empty() ? "" : section + ": ") + read.error().context);
-  }
-  for (const auto& [key, value] : keys) {
-    const char* const infix = prefix.empty() ? "client-cert-" : "cert-";
-    const std::string flag =
-        std::string(prefix).append(key.starts_with("allowed-") ? infix : "").append(key);
-    const std::optional<std::string> text = YamlText(document, value, true);
-    if (!text && section.empty() && prefixes.contains(key)) {
-      FIRN_TRY(FlattenYaml(document, value, key, flags));
-    } else if (text || !FindEtcdFlag(flag)) {
-      flags.emplace_back(flag, text.value_or(""));
-    } else {
-      return BadFlag(key + ": unexpected value");
+// Go matches keys by Unicode's case folding, in which the long s and the Kelvin sign are letters
+// of ASCII.
+std::string FoldCase(std::string key) {
+  for (const auto& [sign, letter] :
+       {std::pair<std::string_view, const char*>{"\u017f", "s"}, {"\u212a", "k"}}) {
+    for (std::size_t at = 0; (at = key.find(sign, at)) != std::string::npos;) {
+      key.replace(at, sign.size(), letter);
     }
   }
-  return {};
+  return text::LowerCase(key);
+}
+
+// Returns what the flags of a section begin with, or nullopt if the key names no section.
+std::optional<std::string> PrefixOfSection(const std::string& key) {
+  if (key == "client-transport-security") {
+    return "";
+  }
+  return IsAmong(key, "peer-transport-security socket-options discovery-config")
+             ? std::optional(key.substr(0, key.find('-') + 1))
+             : std::nullopt;
+}
+
+// Collects the keys of a document under the names of their flags.
+class YamlFlattener {
+ public:
+  explicit YamlFlattener(yaml_document_t& document) : document_(document) {}
+
+  // `section` is empty at the top level.
+  Result<void> ReadSection(int index, const std::string& section) {
+    std::set<int> seen;
+    Mapping keys;
+    if (const Result<void> read = ReadMapping(document_, index, seen, keys); !read) {
+      return BadFlag((section.empty() ? "" : section + ": ") + read.error().context);
+    }
+    for (const auto& [key, value] : keys) {
+      const std::string folded = FoldCase(key);
+      if (!section.empty() || !PrefixOfSection(folded)) {
+        FIRN_TRY(ReadKey(section, key, value));
+      } else if (YamlText(document_, value, false) != "") {
+        FIRN_TRY(ReadSection(value, folded));
+      }
+    }
+    return {};
+  }
+
+  server::Assignments TakeFlags() { return std::move(flags_); }
+
+ private:
+  // The value of an unknown key may have any shape, and is dropped.
+  Result<void> ReadKey(const std::string& section, const std::string& key, int value) {
+    const std::string written = section.empty() ? key : section + "." + key;
+    const std::string folded = FoldCase(key);
+    const std::string prefix = PrefixOfSection(section).value_or("");
+    const bool lists_names = folded.starts_with("allowed-");
+    const char* const infix = prefix.empty() ? "client-cert-" : "cert-";
+    const std::string flag = prefix + (lists_names ? infix : "") + folded;
+    const std::optional<std::string> text = YamlText(document_, value, true);
+    if (const std::string why = ObjectionTo(section, folded, flag); !why.empty()) {
+      return text == "" || text == "false" ? Result<void>() : BadFlag(written + ": " + why);
+    }
+    if (!FindEtcdFlag(flag)) {
+      flags_.emplace_back(flag, "");
+      return {};
+    }
+    if (!text) {
+      return BadFlag(written + ": unexpected value");
+    }
+    if (lists_names && !HasOnlyPlainNames(value)) {
+      return BadFlag(written + ": a name must not be blank or contain a comma");
+    }
+    if (const auto [other, is_new] = key_of_flag_.emplace(flag, written); !is_new) {
+      return BadFlag(other->second + " and " + written + " are the same key: remove one of them");
+    }
+    flags_.emplace_back(flag, *text);
+    return {};
+  }
+
+  // Returns why a key can be neither obeyed nor ignored safely, or "".
+  static std::string ObjectionTo(const std::string& section, const std::string& key,
+                                 const std::string& flag) {
+    if (section.ends_with("-transport-security")) {
+      const bool is_known = (FindEtcdFlag(flag) && (YamlKeyOf(flag) == section + "." + key ||
+                                                    flag.ends_with("-crl-file"))) ||
+                            key == "skip-client-san-verification";
+      return is_known ? ""
+                      : "unknown key, which may be meant to restrict access: correct or remove it";
+    }
+    if (FindEtcdFlag(flag) && !flag.starts_with(kNativeFlagPrefix) && YamlKeyOf(flag) != flag) {
+      return "etcd ignores this key here: remove it, or move it to " + YamlKeyOf(flag);
+    }
+    // etcd also fills the fields of its configuration that have no documented key.
+    return IsAmong(flag,
+                   "clienttlsinfo peertlsinfo hostwhitelist listenclienturls listenclienthttpurls "
+                   "listenpeerurls")
+               ? "this internal field of etcd is not supported: use the name of its flag as the key"
+               : "";
+  }
+
+  // Whether the items of a list survive being joined by commas.
+  bool HasOnlyPlainNames(int index) const {
+    const yaml_node_t& node = *yaml_document_get_node(&document_, index);
+    return node.type != YAML_SEQUENCE_NODE || std::ranges::all_of(ItemsOf(node), [this](int item) {
+             const std::string name = YamlText(document_, item, false).value_or("");
+             return ListItems(name) == std::vector{name};
+           });
+  }
+
+  yaml_document_t& document_;
+  std::map<std::string, std::string> key_of_flag_;
+  server::Assignments flags_;
+};
+
+// An error in the encoding has only an offset.
+std::size_t LineOfProblem(const yaml_parser_t& parser, std::string_view content) {
+  return 1 + (parser.error == YAML_READER_ERROR
+                  ? static_cast<std::size_t>(
+                        std::ranges::count(content.substr(0, parser.problem_offset), '\n'))
+                  : parser.problem_mark.line);
 }
 
 }  // namespace
@@ -142,17 +241,19 @@ Result<server::Assignments> ReadYamlFlags(const std::string& path) {
                                content.size());
   yaml_document_t document;
   if (yaml_parser_load(&parser, &document) != 1) {
-    return BadFlag(path + " line " + std::to_string(parser.problem_mark.line + 1) + ": " +
+    return BadFlag(path + " line " + std::to_string(LineOfProblem(parser, content)) + ": " +
                    (parser.problem != nullptr ? parser.problem : "out of memory"));
   }
-  server::Assignments flags;
   constexpr int kRoot = 1;
-  const Result<void> read = FlattenYaml(document, kRoot, "", flags);
+  const bool is_empty =
+      yaml_document_get_root_node(&document) == nullptr || YamlText(document, kRoot, false) == "";
+  YamlFlattener flattener(document);
+  const Result<void> read = is_empty ? Result<void>() : flattener.ReadSection(kRoot, "");
   yaml_document_delete(&document);
   if (!read) {
     return BadFlag(path + ": " + read.error().context);
   }
-  return flags;
+  return flattener.TakeFlags();
 }
 
 }  // namespace firn::cli

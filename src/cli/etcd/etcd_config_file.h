@@ -10,7 +10,8 @@
 
 namespace firn::cli {
 
-// Returns its values under the names of their flags.
+// Returns its values under the names of their flags. Keys match in any case. Refuses one that
+// concerns access, unless it means the same as for etcd.
 Result<server::Assignments> ReadYamlFlags(const std::string& path);
 
 // Returns the key that sets a flag, such as "peer-transport-security.cert-file".

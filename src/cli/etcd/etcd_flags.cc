@@ -7,20 +7,24 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <filesystem>
 #include <functional>
 #include <map>
 #include <optional>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 #include "base/check.h"
 #include "base/list_items.h"
+#include "base/text/ascii.h"
 #include "cli/etcd/etcd_config_file.h"
 #include "cli/etcd/etcd_flag_table.h"
 #include "cli/etcd/go_flag_values.h"
 #include "env/cgroup.h"
 #include "env/posix_file_system.h"
 #include "net/endpoint.h"
+#include "net/socket_address.h"
 #include "net/tls/certificate_authority.h"
 #include "net/tls/certificate_names.h"
 #include "net/tls/pem_pair.h"
@@ -31,6 +35,40 @@
 namespace firn::cli {
 
 namespace {
+
+// Where Firn's own API listens, which must be no easier to reach than etcd's. A socket beside
+// etcd's has the same permissions.
+std::string NativeAddressFor(const std::string& client_urls) {
+  std::string path;
+  for (const std::string& url : ListItems(client_urls)) {
+    const std::string address = net::ParseEndpoint(url).address;
+    const auto socket = net::UnixPathOf(address);
+    if (!socket) {
+      return "127.0.0.1:0";
+    }
+    if (path.empty()) {
+      path = std::string(*socket) + ".firn";
+    }
+  }
+  std::error_code error;
+  const std::string absolute = std::filesystem::absolute(path, error).string();
+  return "unix://" + (net::UnixAddressOf(absolute) ? absolute : path);
+}
+
+// etcd skips a variable or key that is not spelled as it expects. Obeying it could open what etcd
+// leaves closed, and skipping it could drop a restriction.
+Result<void> CheckSpelling(const KnownFlag& flag, const std::string& name,
+                           const std::string& written) {
+  const bool has_effect = flag.row != nullptr && flag.row->treatment != EtcdFlags::kIgnored;
+  if (has_effect && name != flag.name && flag.name != "watch-progress-notify-interval") {
+    return BadFlag("etcd ignores " + written + ": remove it, or its prefix \"experimental\"");
+  }
+  if (has_effect && written.starts_with("ETCD_") &&
+      (written != text::UpperCase(written) || written.find('-') != std::string::npos)) {
+    return BadFlag("etcd ignores " + written + ": remove it, or use capitals and underscores");
+  }
+  return {};
+}
 
 class FlagTranslator {
  public:
@@ -45,10 +83,11 @@ class FlagTranslator {
       result_.action = EtcdInvocation::Action::kDryRun;
     }
     FIRN_TRY(ReadEnvironment(environment));
-    for (const auto step : {&FlagTranslator::ReadFile, &FlagTranslator::ResolveMembers,
-                            &FlagTranslator::ResolveClientTls, &FlagTranslator::ResolvePeerTls,
-                            &FlagTranslator::ResolveTiming, &FlagTranslator::ResolveRetention,
-                            &FlagTranslator::ResolveDefaults, &FlagTranslator::ApplyTable}) {
+    for (const auto step :
+         {&FlagTranslator::ReadFile, &FlagTranslator::CheckLists, &FlagTranslator::ResolveMembers,
+          &FlagTranslator::ResolveClientTls, &FlagTranslator::ResolvePeerTls,
+          &FlagTranslator::ResolveTiming, &FlagTranslator::ResolveRetention,
+          &FlagTranslator::ResolveDefaults, &FlagTranslator::ApplyTable}) {
       FIRN_TRY((this->*step)());
     }
     SpellSettings();
@@ -141,6 +180,7 @@ class FlagTranslator {
           return BadFlag(variable + " conflicts with " + Spelling(flag->name) +
                          ": remove one of them");
         }
+        FIRN_TRY(CheckSpelling(*flag, server::SettingName(variable), variable));
         FIRN_TRY(Store(*flag, variable, text));
       }
     }
@@ -167,7 +207,20 @@ class FlagTranslator {
       if (const std::optional<KnownFlag> flag = FindEtcdFlag(key); !flag) {
         result_.ignored.emplace_back(key, "unrecognized key in " + path);
       } else if (!text.empty()) {
+        FIRN_TRY(CheckSpelling(*flag, key, key));
         FIRN_TRY(Store(*flag, YamlKeyOf(key), text));
+      }
+    }
+    return {};
+  }
+
+  // For etcd, an empty list of URLs is not the default port, and a blank name allows nobody.
+  Result<void> CheckLists() {
+    for (const auto& [name, written] : written_) {
+      const bool needs_items = IsAmong(name, "listen-client-urls listen-peer-urls") ||
+                               (Has(name) && name.find("-cert-allowed-") != std::string::npos);
+      if (needs_items && ListItems(Get(name)).empty()) {
+        return BadFlag(written + " is empty: give it a value, or remove it");
       }
     }
     return {};
@@ -329,7 +382,7 @@ class FlagTranslator {
     flags_.emplace("data-dir", Get("name") + ".etcd");
     flags_.emplace("listen-client-urls", "http://localhost:2379");
     result_.sources.defaults = {
-        {"listen", "127.0.0.1:0"},
+        {"listen", NativeAddressFor(Get("listen-client-urls"))},
         {"http-listen", ""},
         // etcd's stores are small, and share their machine with a control plane.
         {"memtable", "8MiB"},

@@ -134,6 +134,17 @@ Result<void> AssignEnvironment(LoadedConfig& loaded, const Assignments& environm
   return {};
 }
 
+// Under the name etcd, variables and the keys of a file also arrive as flags.
+Result<void> RefuseSecretArgument(const Config& config, const std::string& name) {
+  const Setting* const setting = Find(name);
+  if (setting == nullptr || !setting->is_secret || !config.NameOf(name, "--").starts_with("--")) {
+    return {};
+  }
+  return InvalidConfig(
+      config.NameOf(name, "flag --") + ": other local users can see command lines; set " +
+      (config.spellings.contains(name) ? "ETCD_" : "") + EnvironmentName(name) + " instead");
+}
+
 // Accepts top-level keys with string, integer or boolean values, and floats where they apply.
 Result<void> AssignFile(LoadedConfig& loaded, const std::string& path) {
   const auto error_at = [&path](const toml::source_region& source, const std::string& what) {
@@ -249,11 +260,7 @@ Result<LoadedConfig> LoadConfig(const ConfigSources& sources) {
   }
   FIRN_TRY(AssignEnvironment(loaded, sources.environment));
   for (const auto& [name, text] : sources.flags) {
-    if (const Setting* setting = Find(name); setting != nullptr && setting->is_secret) {
-      return InvalidConfig(loaded.config.NameOf(name, "flag --") +
-                           ": other local users can see command lines; set " +
-                           EnvironmentName(name) + " instead");
-    }
+    FIRN_TRY(RefuseSecretArgument(loaded.config, name));
     FIRN_TRY(Assign(loaded, name, text, loaded.config.NameOf(name, "flag --")));
   }
   if (sources.memory_limit) {

@@ -188,6 +188,12 @@ Result<void> CheckSettings(const Config& config) {
   if (config.listen.empty() || ListItems(config.peer_listen).empty()) {
     return InvalidConfig("{listen} and {peer-listen} must be set to host:port");
   }
+  // Only members that have peer URLs do without each other's client ports.
+  if (net::UnixPathOf(config.listen) &&
+      (!config.join.empty() || (config.initial_cluster + config.discovery_srv).empty())) {
+    return InvalidConfig(
+        "set {listen} to host:port: a Unix socket needs {initial-cluster}, and excludes {join}");
+  }
   FIRN_TRY(CheckAdvertisedAddress("", config.listen, config.advertise));
   FIRN_TRY(CheckPeerAddresses(config));
   FIRN_TRY(CheckEtcdAddresses(config));

@@ -40,7 +40,7 @@ Result<std::string> ParsePageAddress(std::string_view text) {
   return std::string(text);
 }
 
-Result<std::string> ParsePeerAddress(std::string_view text) {
+Result<std::string> ParseAddressOrSocket(std::string_view text) {
   if (!net::UnixPathOf(text)) {
     return ParseOptionalAddress(text);
   }
@@ -124,7 +124,7 @@ constexpr ValueType<std::string> kMemberList{"NAME=URL,…", ParseText, FormatTe
 constexpr ValueType<std::string> kSecret{"SECRET", ParseText, FormatText, true};
 constexpr ValueType<std::string> kAddress{"HOST:PORT", ParseOptionalAddress, FormatText};
 constexpr ValueType<std::string> kPageAddress{"HOST:PORT", ParsePageAddress, FormatText};
-constexpr ValueType<std::string> kPeerAddress{"HOST:PORT", ParsePeerAddress, FormatText};
+constexpr ValueType<std::string> kAddressOrSocket{"HOST:PORT", ParseAddressOrSocket, FormatText};
 constexpr ValueType<std::string> kDomain{"DOMAIN", ParseText, FormatText};
 constexpr ValueType<std::string> kAddressList{"HOST:PORT,…", ParseAddressList, FormatText};
 constexpr ValueType<std::string> kEndpoints{"HOST:PORT,…", ParseEndpoints, FormatText};
@@ -210,7 +210,8 @@ std::vector<Setting> WithOtherEngineOptions(std::span<const Setting> placed) {
 std::span<const Setting> Settings() {
   static const std::vector<Setting> placed = {
       Define("data", kDirectory, "Data directory; created if missing", &Config::data),
-      Define("listen", kAddress, "Address for clients; port 0 picks a free port", &Config::listen),
+      Define("listen", kAddressOrSocket, "Address for clients; port 0 picks a free port",
+             &Config::listen),
       Define("peer-listen", kEndpoints, "Addresses for other members", &Config::peer_listen),
       Define("http-listen", kPageAddress,
              "Address for metrics and status pages, with TLS if prefixed with https://; empty "
@@ -229,8 +230,8 @@ std::span<const Setting> Settings() {
              &Config::etcd_metrics_listen),
       Define("advertise", kAddress, "Client address to advertise; defaults to --listen",
              &Config::advertise),
-      Define("peer-advertise", kPeerAddress, "Peer address to advertise; defaults to --peer-listen",
-             &Config::peer_advertise),
+      Define("peer-advertise", kAddressOrSocket,
+             "Peer address to advertise; defaults to --peer-listen", &Config::peer_advertise),
       Define("etcd-advertise", kEndpoints,
              "etcd API addresses to advertise; defaults to --etcd-listen", &Config::etcd_advertise),
       Define("etcd-retention", kRetention,
