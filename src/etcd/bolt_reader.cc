@@ -153,7 +153,9 @@ Result<BoltReader::Page> BoltReader::ReadPage(std::uint64_t id, std::vector<bool
   }
   if (overflow > 0) {
     page.bytes.resize(meta_.page_bytes * (std::uint64_t{1} + overflow));
-    FIRN_TRY_ASSIGN(size, file_->Read(id * meta_.page_bytes, page.bytes));
+    const std::span<char> rest = std::span(page.bytes).subspan(meta_.page_bytes);
+    FIRN_TRY_ASSIGN(const std::size_t more, file_->Read((id + 1) * meta_.page_bytes, rest));
+    size += more;
   }
   if (size != page.bytes.size()) {
     return page.Damage("is truncated");
