@@ -32,6 +32,12 @@ Result<std::string> ReadEndpoint(std::string_view text, bool has_tls) {
     return Error{ErrorCode::kInvalidArgument, "endpoint '" + std::string(text) + "' " + what};
   };
   std::string_view address = text::Trim(text, " \t\r\n'\"");
+  for (const std::string_view scheme : {"unix://", "unix:"}) {
+    if (address.starts_with(scheme) && !IsPort(address.substr(address.find(':') + 1))) {
+      address.remove_prefix(scheme.size());
+      return std::string(address.starts_with('/') ? "unix://" : "unix:").append(address);
+    }
+  }
   if (const std::size_t scheme_end = address.find("://"); scheme_end != std::string_view::npos) {
     const std::string_view scheme = address.substr(0, scheme_end);
     if (scheme == "https" && !has_tls) {

@@ -11,8 +11,9 @@
 
 namespace firn::client {
 
-// Returns "host:port", with an IPv6 host in brackets. Fails with kInvalidArgument if the text is
-// malformed, or if its scheme requires TLS and `has_tls` is false.
+// Returns "host:port", with an IPv6 host in brackets, or a Unix socket as gRPC writes it. Fails
+// with kInvalidArgument if the text is malformed, or if its scheme requires TLS and `has_tls` is
+// false.
 Result<std::string> ReadEndpoint(std::string_view text, bool has_tls);
 
 }  // namespace firn::client

@@ -94,6 +94,7 @@ class RpcServer::Connection final : public net::EventLoop::Connection,
   void Receive(std::string_view bytes) {
     if (!std::exchange(has_input_, true)) {  // The TLS handshake is complete.
       state_->address = socket_.address();
+      state_->has_certificate = socket_.HasCertificate();
       state_->certificate_name = socket_.CertificateName();
     }
     if (session_) {

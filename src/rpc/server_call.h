@@ -57,6 +57,7 @@ struct ConnectionState {
   // The client's identity. Only the transport sets it, before the first call.
   std::string address{};
   std::string certificate_name{};  // The verified common name, or empty.
+  bool has_certificate = false;    // A verified one, even if it names no user.
   net::AddressList list =
       net::AddressList::kOnly;  // The first serves only gRPC, the second no gRPC.
 };

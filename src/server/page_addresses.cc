@@ -16,7 +16,8 @@ std::string PageUrl(const Config& config, const std::string& bound, const std::s
   }
   const bool shares_host = net::IsWildcard(bound) || HostPart(bound) == HostPart(config.listen);
   return (net::HasTlsEndpoint(config.http_listen) ? "https://" : "http://") +
-         HostPart(shares_host ? client : bound) + ":" + std::to_string(net::PortOf(bound)) + "/";
+         HostPart(shares_host && !net::UnixPathOf(client) ? client : bound) + ":" +
+         std::to_string(net::PortOf(bound)) + "/";
 }
 
 PortProtection PortProtectionOf(const Config& config) {
@@ -29,6 +30,7 @@ PortProtection PortProtectionOf(const Config& config) {
       .is_more_exposed =
           net::IsLocal(config.listen) ||
           (!net::IsWildcard(config.listen) && HostPart(config.listen) != HostPart(page.address)),
+      .is_unix_socket = net::UnixPathOf(config.listen).has_value(),
       .host_names = {HostPart(page.address), HostPart(config.listen), HostPart(config.advertise)}};
 }
 

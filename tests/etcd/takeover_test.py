@@ -90,7 +90,7 @@ def test_keeps_users_and_finds_a_separate_wal(site: Site) -> None:
 
 
 @pytest.mark.parametrize("mebibytes", [2, 20])
-def test_reads_etcds_database_once_and_then_a_few_pages(site: Site, mebibytes: int) -> None:
+def test_reads_etcds_database_twice_and_then_a_few_pages(site: Site, mebibytes: int) -> None:
     if not shutil.which("strace"):
         pytest.skip("strace is missing: apt-get install strace")
     [host] = site.cluster("a")
@@ -108,8 +108,8 @@ def test_reads_etcds_database_once_and_then_a_few_pages(site: Site, mebibytes: i
         host.firn().ready()
         return sum(map(int, re.findall(r"(?m)= (\d+)$", trace.read_text())))
 
-    # Two of these keys take two pages, of which the first is read twice.
-    assert mebibytes << 20 < bytes_read_by_a_start() < 4 * mebibytes << 20
+    # Two of these keys take two pages. One pass checks them, and one converts them.
+    assert mebibytes << 20 < bytes_read_by_a_start() < 4.2 * (mebibytes << 20)
     assert 0 < bytes_read_by_a_start() < 128 << 10
     assert host.call("KV/Range", key=b"\0", range_end=b"\0", count_only=True)["count"] == str(
         512 * mebibytes)

@@ -19,21 +19,6 @@ std::string AwsEndpoint(std::string_view service, std::string_view region) {
       .append(region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com");
 }
 
-// Returns the endpoint with its scheme in lower case and without a final slash.
-Result<std::string> CheckedEndpoint(std::string_view service, std::string endpoint) {
-  if (endpoint.empty()) {
-    return endpoint;
-  }
-  endpoint.erase(endpoint.find_last_not_of('/') + 1);
-  const std::string scheme = text::LowerCase(endpoint.substr(0, endpoint.find("://")));
-  const std::string rest = endpoint.substr(std::min(endpoint.size(), scheme.size() + 3));
-  if ((scheme != "http" && scheme != "https") || !IsWord(rest, "-_.:[]/") || rest[0] == '/') {
-    return BadSetting("invalid endpoint of " + std::string(service) +
-                      ": expected https://HOST[:PORT] or http://HOST[:PORT], without credentials");
-  }
-  return scheme + "://" + rest;
-}
-
 // A name with a dot does not match the wildcard in a server's certificate.
 bool IsHostLabel(const std::string& bucket) {
   return IsWord(bucket, "-") && text::LowerCase(bucket) == bucket && bucket.size() < 64;

@@ -29,6 +29,9 @@ Result<StringMap> ParseUrlParameters(std::string_view query) {
     if (!value || value->empty() || !parameters.emplace(name, *value).second) {
       return BadUrl("give the parameter " + name + " one value, and write % as %25");
     }
+    if (name == "endpoint") {
+      FIRN_TRY(CheckedEndpoint("S3", *value));
+    }
   }
   return parameters;
 }
@@ -65,6 +68,21 @@ Result<StoreUrl> ParseFileUrl(std::string_view rest) {
 }
 
 }  // namespace
+
+Result<std::string> CheckedEndpoint(std::string_view service, std::string endpoint) {
+  if (endpoint.empty()) {
+    return endpoint;
+  }
+  endpoint.erase(endpoint.find_last_not_of('/') + 1);
+  const std::string scheme = text::LowerCase(endpoint.substr(0, endpoint.find("://")));
+  const std::string rest = endpoint.substr(std::min(endpoint.size(), scheme.size() + 3));
+  if ((scheme != "http" && scheme != "https") || !IsWord(rest, "-_.:[]/") || rest[0] == '/') {
+    return Error{ErrorCode::kInvalidArgument,
+                 "invalid endpoint of " + std::string(service) +
+                     ": expected https://HOST[:PORT] or http://HOST[:PORT], without credentials"};
+  }
+  return scheme + "://" + rest;
+}
 
 std::string BucketUrl::Describe() const {
   std::string text = "s3://" + bucket + "/" + prefix;

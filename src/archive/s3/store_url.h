@@ -24,4 +24,7 @@ using StoreUrl = std::variant<BucketUrl, std::string>;  // The string is a direc
 
 Result<StoreUrl> ParseStoreUrl(std::string_view url);
 
+// Returns the endpoint with its scheme in lower case and without a final slash.
+Result<std::string> CheckedEndpoint(std::string_view service, std::string endpoint);
+
 }  // namespace firn::s3

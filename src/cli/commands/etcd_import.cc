@@ -48,7 +48,7 @@ void AddEtcdImportCommand(const Command& parent) {
       "clients have seen writes after the snapshot",
       0, InRange(std::uint64_t{0}, kRevisionBumpMax).Unlisted());
   RunLoggedIn(command, std::chrono::minutes(10), [&](EtcdConnection& connection) -> Result<int> {
-    FIRN_TRY_ASSIGN(const auto snapshot, cluster::BoltFile::Open(path));
+    FIRN_TRY_ASSIGN(const auto snapshot, cluster::OpenSnapshot(path));
     FIRN_TRY_ASSIGN(const auto imported,
                     cluster::ImportSnapshot(snapshot, ClusterAt(connection), revision_bump));
     std::printf("%s: %llu changes up to revision %llu\n", path.c_str(),

@@ -47,7 +47,7 @@ Result<cluster::ImportSummary> CreateStoreFrom(const cluster::BoltFile& snapshot
 }  // namespace
 
 Result<void> RestoreEtcdSnapshot(const RestoreRequest& request) {
-  FIRN_TRY_ASSIGN(const auto snapshot, cluster::BoltFile::Open(request.source));
+  FIRN_TRY_ASSIGN(const auto snapshot, cluster::OpenSnapshot(request.source));
   if (!snapshot.has_checksum) {
     std::fprintf(stderr,
                  "%s has no checksum. A copy of etcd's database lacks the writes that are only in "

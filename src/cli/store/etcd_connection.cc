@@ -86,7 +86,7 @@ bool IsLoopbackHost(const std::string& host) {
 std::string EtcdUrlOf(const v1::GetStatusResponse& status, const std::string& endpoint) {
   for (const std::string& url : status.etcd_urls()) {
     const Result<std::string> address = client::ReadEndpoint(url, true);
-    if (!address) {
+    if (!address || url.starts_with("unix:")) {
       continue;  // A Unix socket.
     }
     const std::string host = HostOf(*address);
@@ -102,9 +102,6 @@ Reply<std::unique_ptr<EtcdConnection>> EtcdConnection::Open(client::ClientOption
                                                             const std::string& endpoints) {
   options.endpoints = SplitEndpoints(endpoints);
   for (std::string& endpoint : options.endpoints) {
-    if (endpoint.starts_with("unix:")) {
-      continue;
-    }
     Result<std::string> address = client::ReadEndpoint(endpoint, options.tls.is_on);
     if (!address) {
       return InvalidRequest(address.error().context);

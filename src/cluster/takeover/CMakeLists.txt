@@ -2,8 +2,8 @@
 # etcd's snapshots and data directories as a source of data. Nothing here changes etcd's files.
 find_package(OpenSSL REQUIRED)
 firn_part(takeover
-  SOURCES bolt_file.cc etcd_directory.cc etcd_members.cc etcd_wal.cc member_folder.cc
-    snapshot_import.cc takeover_rules.cc
+  SOURCES bolt_file.cc etcd_directory.cc etcd_members.cc etcd_records.cc etcd_wal.cc
+    member_folder.cc snapshot_import.cc takeover_rules.cc
   USES replica_node replica_state replica_types etcd env raft base json
   LINKS firn_etcd_messages OpenSSL::Crypto)
 if(FIRN_TESTS)

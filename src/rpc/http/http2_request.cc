@@ -66,6 +66,7 @@ class Http2Request final : public ServerCall {
     }
     request_.headers.insert(request_.headers.end(), metadata().begin(), metadata().end());
     request_.certificate_name = connection().certificate_name;
+    request_.has_certificate = connection().has_certificate;
     request_.address = connection().address;
     const auto wake = [weak = std::weak_ptr(Self()), mailbox = connection().mailbox] {
       mailbox->Post([weak] {

@@ -171,6 +171,7 @@ void HttpConnection::Handle() {
   if (slot_->is_spare() && !IsForMonitors(request)) {
     return Refuse(503, "connection limit reached: try again, or use another node");
   }
+  request.has_certificate = socket_.HasCertificate();
   request.certificate_name = socket_.CertificateName();
   request.address = socket_.address();
   phase_ = Phase::kResponding;

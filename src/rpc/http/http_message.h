@@ -26,6 +26,7 @@ struct HttpRequest {
   // The client's identity. Only the transport sets these.
   std::string certificate_name{};  // Common name of the verified client certificate; empty: none.
   std::string address{};           // Client address, without the port.
+  bool has_certificate = false;    // A verified one, even if it names no user.
 
   // Returns the first value for the lower-case `name`, or "" if absent.
   std::string_view Header(std::string_view name) const {
