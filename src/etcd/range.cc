@@ -80,6 +80,10 @@ void Sort(std::vector<Candidate>& candidates, const RangeOptions& options) {
   });
 }
 
+Result<void> ReserveFor(const RangeOptions& options, std::string_view key, std::string_view value) {
+  return options.reserve ? options.reserve(key.size() + value.size()) : Result<void>();
+}
+
 Result<RangeSummary> ReadPlain(const RowReader& rows, const KeyInterval& keys,
                                const RangeOptions& options, const KeyVisitor& visit) {
   constexpr std::size_t kMetadataBytes = 32;  // Per key.
@@ -105,6 +109,7 @@ Result<RangeSummary> ReadPlain(const RowReader& rows, const KeyInterval& keys,
     if (row.has_value_row && !options.keys_only) {
       FIRN_TRY_ASSIGN(value, values.Of(KeyOfRow(name)));
     }
+    FIRN_TRY(ReserveFor(options, KeyOfRow(name), value));
     visit({KeyOfRow(name), row, value});
     room -= std::min(room, name.size() + value.size() + kMetadataBytes);
     return true;
@@ -132,6 +137,7 @@ Result<std::vector<Candidate>> Collect(const RowReader& rows, const KeyInterval&
     if (row.has_value_row && needs_values) {
       FIRN_TRY_ASSIGN(value, values.Of(KeyOfRow(name)));
     }
+    FIRN_TRY(ReserveFor(options, KeyOfRow(name), value));
     candidates.push_back(
         {.key = std::string(KeyOfRow(name)), .row = row, .value = std::string(value)});
     candidates.back().row.value = {};
@@ -167,6 +173,7 @@ Result<RangeSummary> ReadRange(const RowReader& rows, const KeyInterval& keys,
     }
     ValueRows values(rows, {.key = candidate.key});
     FIRN_TRY_ASSIGN(const std::string_view value, values.Of(candidate.key));
+    FIRN_TRY(ReserveFor(options, {}, value));
     visit({candidate.key, candidate.row, value});
   }
   return summary;

@@ -41,6 +41,9 @@ struct RangeOptions {
   Bounds modified{};
   // A plain read pauses after about this many bytes and sets `resume_key`. 0: never.
   std::size_t chunk_bytes = 0;
+  // If set, gets the size of each key and value before they are visited or kept for sorting. An
+  // error ends the read.
+  std::function<Result<void>(std::size_t bytes)> reserve{};
 
   // Whether keys can be returned in scan order, unfiltered.
   bool is_plain() const {

@@ -44,7 +44,7 @@ bool AllHaveRoom(const std::vector<WatcherPointer>& watchers) {
 }
 
 void DropPending(Watcher& watcher) {
-  watcher.pending.clear();
+  std::vector<SharedEvent>().swap(watcher.pending);
   watcher.pending_from = 0;
 }
 
@@ -169,9 +169,8 @@ void WatchHub::NotifyFeed(const WatchedStore& store, Watchers& behind) {
     }
     const std::chrono::nanoseconds now = Now();
     for (Watcher* watcher : reader.touched()) {
-      if (!watcher->needs_disk && watcher->receiver->HasRoom()) {
-        watcher->receiver->Take(watcher->Drain(store.state.revision, now));
-      } else {
+      if (watcher->needs_disk || !watcher->receiver->HasRoom() ||
+          !watcher->OfferPending(store.state.revision, now)) {
         watcher->next = watcher->pending_from;
         behind.push_back(LeaveFeed(*watcher, watcher->next));
       }
@@ -382,13 +381,13 @@ Result<std::uint64_t> WatchHub::Deliver(EventReader& reader, const Watchers& wat
     FIRN_TRY_ASSIGN(const std::uint64_t reached, reader.ReadBatch());
     const std::chrono::nanoseconds now = Now();
     for (const WatcherPointer& watcher : watchers) {
+      if (!watcher->needs_disk && !watcher->pending.empty()) {
+        watcher->needs_disk = !watcher->OfferPending(watcher->until, now);
+      }
       if (watcher->needs_disk) {
         watcher->next = std::max(watcher->next, watcher->pending_from);
         DropPending(*watcher);
         continue;
-      }
-      if (!watcher->pending.empty()) {
-        watcher->receiver->Take(watcher->Drain(watcher->until, now));
       }
       if (watcher->next <= reached) {
         watcher->next = std::min(reached, watcher->until) + 1;

@@ -48,11 +48,18 @@ class Listener final : public WatchReceiver {
     }
     heard += "\n";
   }
+  bool Offer(WatchNotification notification) override {
+    if (lacks_memory && lacks_memory()) {
+      return has_room = false;
+    }
+    return WatchReceiver::Offer(std::move(notification));
+  }
   bool HasRoom() const override { return has_room; }
   std::string Heard() { return std::exchange(heard, {}); }
 
   std::string heard;
   bool has_room = true;
+  std::function<bool()> lacks_memory;
   std::function<void(const WatchNotification&)> on_take;
 };
 
@@ -568,6 +575,24 @@ TEST_F(WatchHubTest, AFailedReadEndsOnlyTheWatchThatNeedsIt) {
   Settle();
   EXPECT_EQ(listener_->Heard(), "2: a=1@3\n1: failed\n");
   EXPECT_EQ(hub_.watcher_count(), 1);
+}
+
+TEST_F(WatchHubTest, ReadsRefusedEventsAgain) {
+  Watch(1, "a");
+  Settle();
+  listener_->lacks_memory = [offers = 0]() mutable { return ++offers <= 3; };
+  for (const char* value : {"1", "2", "3"}) {  // In the feed, from memory, and from disk.
+    Put("a", value);
+    if (*value == '3') {
+      Flush();
+    }
+    Settle();
+    EXPECT_EQ(listener_->Heard(), "");
+    listener_->has_room = true;
+    hub_.NoteRoom();
+  }
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "1: a=1@2 a=2@3 a=3@4\n");
 }
 
 // Several watchers of one stream, while anything may happen during a read.

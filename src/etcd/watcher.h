@@ -39,6 +39,12 @@ class WatchReceiver {
   virtual ~WatchReceiver() = default;
   // Must not block or drop the notification.
   virtual void Take(WatchNotification notification) = 0;
+  // Like Take, for events. If the receiver lacks the memory, it returns false and has no room for a
+  // while. The events are then read again.
+  virtual bool Offer(WatchNotification notification) {
+    Take(std::move(notification));
+    return true;
+  }
   // While false, the receiver's watchers fall behind. WatchHub::NoteRoom resumes them.
   virtual bool HasRoom() const = 0;
 };
@@ -74,6 +80,13 @@ struct Watcher : std::enable_shared_from_this<Watcher> {
     pending_from = 0;
     return {.watch = request.id, .revision = revision, .events = std::exchange(pending, {})};
   }
+  // Returns false if the receiver refuses the pending events. Only `pending_from` remains of them.
+  bool OfferPending(std::uint64_t revision, std::chrono::nanoseconds now) {
+    const std::uint64_t first = pending_from;
+    const bool is_taken = receiver->Offer(Drain(revision, now));
+    pending_from = is_taken ? 0 : first;
+    return is_taken;
+  }
 
   const std::shared_ptr<WatchReceiver> receiver;
   const WatchRequest request;
@@ -94,7 +107,7 @@ struct Watcher : std::enable_shared_from_this<Watcher> {
   std::shared_ptr<const RowReader> pin{};  // Pins the history while it is synced but behind.
   std::vector<SharedEvent> pending{};
   std::uint64_t pending_from = 0;  // The revision of the first pending event, or 0.
-  bool needs_disk = false;         // An event that was not in memory is missing from `pending`.
+  bool needs_disk = false;         // `pending` lacks an event that was refused, or not in memory.
   std::size_t slot = 0;            // Its position in a group of its WatcherIndex.
   std::chrono::nanoseconds notified_at{0};
 };

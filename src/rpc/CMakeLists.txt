@@ -4,13 +4,14 @@ find_package(ZLIB REQUIRED)
 pkg_check_modules(nghttp2 REQUIRED IMPORTED_TARGET libnghttp2)
 firn_part(rpc
   SOURCES connection_mux.cc field_count.cc header_validator.cc http2_session.cc library_log.cc
-    rpc_server.cc server_call.cc wire_format.cc
+    read_pace.cc response_account.cc response_queue.cc rpc_server.cc server_call.cc wire_format.cc
   USES net tls env base LINKS firn_messages PkgConfig::nghttp2 ZLIB::ZLIB)
 target_compile_definitions(firn_rpc PRIVATE ZLIB_CONST)
 target_link_libraries(firn_rpc PRIVATE $<TARGET_NAME_IF_EXISTS:absl::log_initialize>)
 if(FIRN_TESTS)
   firn_test(rpc_test
     SOURCES connection_mux_test.cc field_count_test.cc http2_session_test.cc
+      response_account_test.cc
     LINKS firn_rpc
     CONCURRENT *)
 endif()

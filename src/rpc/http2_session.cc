@@ -207,6 +207,8 @@ struct Http2Session::Callbacks {
     const bool had_room = call.HasRoom();
     const std::size_t count = call.ReadOutput({reinterpret_cast<char*>(out), size});
     self.NoteProgress(call, count);
+    self.pace_.NoteRead(count);
+    self.state_->is_reader.store(self.pace_.is_reader(), std::memory_order_relaxed);
     self.AddCredit(count >= kMessagePrefixBytes ? kCreditPerDataFrame : 0);
     if (!had_room && call.HasRoom()) {
       self.writable_.push_back(stream_id);
@@ -239,6 +241,7 @@ Http2Session::Http2Session(const SessionOptions& options, std::shared_ptr<Connec
     : options_(options),
       state_(std::move(state)),
       transport_(transport),
+      unsent_(std::make_shared<ResponseAccount>(state_->budget.total(), state_->mailbox)),
       credit_(kCreditMax),
       credited_at_(now()),
       opened_at_(now()),
@@ -484,6 +487,7 @@ void Http2Session::CloseCall(ServerCall& call) {
 void Http2Session::Schedule(ServerCall& call) {
   if (!std::exchange(call.http2().is_scheduled, true)) {
     scheduled_.push_back(call.http2().id);
+    SchedulePaceCheck();
     transport_.RequestFlush();
   }
 }
@@ -524,6 +528,13 @@ bool Http2Session::Produce(std::string& out, std::size_t bytes_max) {
   return false;
 }
 
+void Http2Session::NoteUnsent(std::size_t bytes) {
+  unsent_.Resize(bytes);
+  if (bytes > 0) {
+    SchedulePaceCheck();
+  }
+}
+
 void Http2Session::ResumeProducers() {
   for (std::size_t i = 0; i < writable_.size(); ++i) {  // A call may resume its input meanwhile.
     if (ServerCall* call = FindCall(writable_[i]); call != nullptr && call->is_open()) {
@@ -549,7 +560,8 @@ void Http2Session::Submit(ServerCall& call) {
   if (call.http2().is_reset) {
     // Clients report REFUSED_STREAM as kUnavailable and resume a watch elsewhere. They also retry
     // calls that have no response headers, so never send it for a unary call, which may be a write.
-    const bool is_resumable = is_draining_ && call.shape() != ServerCall::Shape::kUnary;
+    const bool is_resumable =
+        (is_draining_ || call.http2().is_evicted) && call.shape() != ServerCall::Shape::kUnary;
     ResetStream(call.http2().id, is_resumable ? NGHTTP2_REFUSED_STREAM : NGHTTP2_CANCEL);
   } else if (!call.http2().is_grpc) {
     SubmitHttp(call);
@@ -610,7 +622,43 @@ void Http2Session::OnTimer() {
   for (const std::shared_ptr<ServerCall>& call : calls_) {
     CheckCall(*call);
   }
+  if (now() >= pace_check_at_) {
+    CheckPace();
+  }
+  next_timer_ = std::min(next_timer_, pace_check_at_);
   CheckLiveness();
+}
+
+void Http2Session::SchedulePaceCheck() {
+  if (pace_check_at_ == net::EventLoop::kNever) {
+    pace_check_at_ = now() + ReadPace::kCheckInterval;
+    next_timer_ = std::min(next_timer_, pace_check_at_);
+  }
+}
+
+// While memory is short, evicts the responses that the client does not read. A stream with an open
+// window on a connection that keeps pace only waits for its turn.
+void Http2Session::CheckPace() {
+  pace_check_at_ = net::EventLoop::kNever;
+  if (unsent_.bytes() == 0 && std::ranges::none_of(calls_, &ServerCall::has_pending_output)) {
+    return pace_.NoteProgress();
+  }
+  SchedulePaceCheck();
+  const bool is_short = state_->budget.total().is_short();
+  const bool connection_lags = pace_.Check();
+  has_failed_ = has_failed_ || (is_short && connection_lags && unsent_.bytes() > 0);
+  for (const std::shared_ptr<ServerCall>& call : calls_) {
+    Http2Stream& stream = call->http2();
+    if (call->has_pending_output() && stream.pace.Check() && is_short &&
+        (connection_lags ||
+         nghttp2_session_get_stream_remote_window_size(session_, stream.id) <= 0)) {
+      stream.is_evicted = true;
+      pace_.ForgetReads();
+      state_->is_reader = false;
+      call->Abort({RpcCode::kUnavailable,
+                   "the response was not read while --request-memory was short: read faster"});
+    }
+  }
 }
 
 void Http2Session::CheckCall(ServerCall& call) {

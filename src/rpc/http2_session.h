@@ -18,6 +18,8 @@
 
 #include "rpc/frame_counter.h"
 #include "rpc/header_validator.h"
+#include "rpc/read_pace.h"
+#include "rpc/response_account.h"
 #include "rpc/server_call.h"
 
 struct nghttp2_session;
@@ -71,6 +73,8 @@ class Http2Session {
   void Receive(std::string_view bytes);
   // Appends output until `out` has about `bytes_max`. Returns whether there may be more.
   bool Produce(std::string& out, std::size_t bytes_max);
+  // How much of that output the socket has yet to take.
+  void NoteUnsent(std::size_t bytes);
 
   std::chrono::nanoseconds next_timer() const { return next_timer_; }
   void OnTimer();
@@ -136,6 +140,8 @@ class Http2Session {
   void AddCredit(std::int64_t frames);
   void Refund() { AddCredit(std::exchange(frame_cost_, 0)); }
   void CheckCall(ServerCall& call);
+  void SchedulePaceCheck();
+  void CheckPace();
   void CheckLiveness();
 
   const SessionOptions& options_;
@@ -151,6 +157,10 @@ class Http2Session {
   std::vector<std::int32_t> scheduled_;      // Streams with something to submit.
   std::vector<std::int32_t> writable_;       // Streams that have room again, for output or input.
   std::list<std::function<void()>> parked_;  // Tasks that wait for the backlog to shrink.
+
+  ResponseCharge unsent_;
+  ReadPace pace_;
+  std::chrono::nanoseconds pace_check_at_ = net::EventLoop::kNever;
 
   // How many more frames that do no useful work the client may send.
   std::int64_t credit_;

@@ -383,6 +383,41 @@ TEST_F(Http2, SlowReadersAndWritersLoseTheirCallsAfterAMinute) {
   EXPECT_LT(budget_.used, 3'000U);
 }
 
+TEST_F(Http2, AResponseCountsInFullUntilItsLastByteIsRead) {
+  client_.Grant(client_.Call("/t/Large"), 900'000);
+  EXPECT_GT(budget_.used, TestSession::kLargeBytes);
+}
+
+TEST_F(Http2, EvictsOnlyUnreadResponsesAndOnlyWhileMemoryIsShort) {
+  const std::size_t unary = client_.Call("/t/Large");
+  const std::size_t stalled = client_.Call("/t/Endless");
+  const std::size_t read = client_.Call("/t/Endless");
+  const std::size_t idle = client_.Open("/t/Chat");
+  const auto read_for_a_while = [&] {
+    for (int i = 0; i < 6; ++i) {
+      client_.Grant(read, 70'000);
+      client_.Wait(ReadPace::kCheckInterval);
+    }
+  };
+  read_for_a_while();
+  EXPECT_FALSE(client_.streams[unary].reset || client_.streams[stalled].reset);
+  budget_.used += budget_.response_limit();
+  read_for_a_while();
+  EXPECT_EQ(client_.streams[unary].reset, NGHTTP2_CANCEL);
+  EXPECT_EQ(client_.streams[stalled].reset, NGHTTP2_REFUSED_STREAM);
+  EXPECT_FALSE(client_.streams[read].reset || client_.streams[idle].reset || client_.IsOver());
+}
+
+TEST_F(Http2, AFullSocketEndsTheConnectionWhileMemoryIsShort) {
+  budget_.used += budget_.response_limit();
+  client_.server.session().NoteUnsent(100'000);
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_FALSE(client_.IsOver());
+    client_.Wait(5s);
+  }
+  EXPECT_TRUE(client_.IsOver());
+}
+
 TEST_F(Http2, StalledReaderDoesNotBlockShutdown) {
   client_.Call("/t/Endless");
   client_.Call("/t/Large");

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "net/event_loop.h"
+#include "rpc/read_pace.h"
 
 namespace firn::rpc {
 
@@ -20,6 +21,7 @@ struct Http2Stream {
   std::chrono::nanoseconds deadline = net::EventLoop::kNever;
   std::chrono::nanoseconds progress_at{0};
   std::size_t bytes_since_progress = 0;
+  ReadPace pace{};
 
   std::optional<std::uint64_t> content_length{};
   std::uint64_t received_bytes = 0;
@@ -32,6 +34,7 @@ struct Http2Stream {
   bool is_scheduled = false;
   bool has_sent_headers = false;
   bool is_reset = false;
+  bool is_evicted = false;
 };
 
 }  // namespace firn::rpc

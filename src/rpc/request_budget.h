@@ -1,19 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Accounts for the memory of calls in progress: their requests, their state and their unsent
-// responses. Above the budget new requests are refused; accepted ones always complete. Thread-safe.
+// responses. Above the budget new requests are refused. Large responses (response_account.h) and
+// open watches (standing_charge.h) stop short of it, which leaves room for requests. Thread-safe.
 #pragma once
 
 #include <algorithm>
 #include <atomic>
 #include <cstddef>
 
+#include "rpc/response_queue.h"
+
 namespace firn::rpc {
 
 // Shared by all ports of a node.
 struct RequestBudget {
+  // Large responses are admitted only while `used` stays below this.
+  std::size_t response_limit() const { return limit / 4 * 3; }
+  // Whether clients that do not read have to give up their responses.
+  bool is_short() const { return queue.has_waiters() || used > response_limit(); }
+
   const std::size_t limit;
   std::atomic<std::size_t> used{0};
+  std::atomic<std::size_t> responses{0};  // The part of `used` in response accounts.
+  std::atomic<std::size_t> standing{0};   // The part of `used` in standing charges.
+  std::atomic<bool> is_overdrawn{false};  // An account has the overdraft.
+  ResponseQueue queue{};
 };
 
 // One connection's share of the budget, or one JSON request's.
@@ -25,6 +37,7 @@ class ConnectionBudget {
 
   explicit ConnectionBudget(RequestBudget& total) : total_(total) {}
 
+  RequestBudget& total() const { return total_; }
   std::size_t total_limit() const { return total_.limit; }
   // How many more bytes fit. A connection gets at most half of the budget.
   std::size_t Room() const {

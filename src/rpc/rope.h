@@ -21,6 +21,8 @@ class Rope {
   explicit Rope(std::string bytes) : tail_(std::move(bytes)), size_(tail_.size()) {}
 
   std::size_t size() const { return size_; }
+  // Includes what has been read of the first piece, which is freed only as a whole.
+  std::size_t held_bytes() const { return size_ + read_; }
   bool empty() const { return size_ == 0; }
 
   void Append(std::string_view bytes) {

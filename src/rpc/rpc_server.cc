@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "net/stream_socket.h"
 #include "rpc/library_log.h"
+#include "rpc/read_pace.h"
 
 namespace firn::rpc {
 
@@ -22,6 +23,7 @@ class RpcServer::Connection final : public net::EventLoop::Connection,
       : loop_(loop),
         socket_(accepted, server.tls_.get(), *loop.events, *this),
         state_(server.NewConnectionState(loop)) {
+    LimitUnsentBytesInKernel(socket_.descriptor());
     state_->list = accepted->options().list;
     session_.emplace(server.options_.session, state_, static_cast<Transport&>(*this));
     loop_.connections.insert(this);
@@ -107,11 +109,14 @@ class RpcServer::Connection final : public net::EventLoop::Connection,
   // Returns whether more is waiting to be written.
   bool WriteOutput() {
     if (!unsent_.empty()) {
-      std::string(Write(unsent_)).swap(unsent_);
+      if (const std::string_view rest = Write(unsent_); rest.size() < unsent_.size()) {
+        std::string(rest).swap(unsent_);
+      }
     }
     loop_.output.clear();
     const bool has_more = session_->Produce(loop_.output, unsent_.empty() ? kWriteBytes : 0);
     unsent_.append(Write(loop_.output));
+    session_->NoteUnsent(unsent_.size());
     return has_more || !unsent_.empty();
   }
 

@@ -305,11 +305,11 @@ void ServerCall::AppendOutput(Rope bytes) {
   if (output_.empty()) {
     http2_.progress_at = session_->now();
   }
-  connection_->budget.Charge(bytes.size());
   if (shape_ == Shape::kUnary) {
     connection_->budget.AddBacklog(bytes.size());
   }
   output_.Append(std::move(bytes));
+  ChargeOutput();
   session_->Schedule(*this);
 }
 
@@ -338,6 +338,13 @@ void ServerCall::Abort(RpcStatus status) {
 
 std::size_t ServerCall::ReadOutput(std::span<char> out) {
   const std::size_t count = output_.Read(out);
+  http2_.pace.NoteRead(count);
+  if (output_.empty()) {
+    http2_.pace.NoteProgress();
+  }
+  if (http2_.pace.is_reader() && output_charge_.account() != nullptr) {
+    output_charge_.account()->NoteReader();
+  }
   ReleaseOutput(count);
   return count;
 }
@@ -350,9 +357,31 @@ void ServerCall::NotifyIfWritable() {
 
 void ServerCall::ReleaseOutput(std::size_t bytes) {
   if (bytes > 0) {
-    connection_->budget.Release(bytes);
+    ChargeOutput();
     connection_->budget.RemoveBacklog(shape_ == Shape::kUnary ? bytes : 0);
   }
+}
+
+void ServerCall::ChargeOutput() {
+  const std::size_t held = output_.held_bytes();
+  if (output_charge_.account() != nullptr) {
+    output_charge_.Resize(held);
+  } else if (held > output_bytes_) {
+    connection_->budget.Charge(held - std::exchange(output_bytes_, held));
+  } else {
+    connection_->budget.Release(std::exchange(output_bytes_, held) - held);
+  }
+}
+
+const std::shared_ptr<ResponseAccount>& ServerCall::OpenAccount() {
+  if (output_charge_.account() == nullptr) {
+    output_charge_ = ResponseCharge(
+        std::make_shared<ResponseAccount>(connection_->budget.total(), connection_->mailbox));
+    if (connection_->is_reader) {
+      output_charge_.account()->NoteReader();
+    }
+  }
+  return output_charge_.account();
 }
 
 void ServerCall::Close() {

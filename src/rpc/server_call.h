@@ -17,12 +17,14 @@
 #include <string>
 #include <string_view>
 
+#include <atomic>
 #include "net/accepted_socket.h"
 #include "net/event_loop.h"
 #include "rpc/call_metrics.h"
 #include "rpc/field_count.h"
 #include "rpc/http2_stream.h"
 #include "rpc/request_budget.h"
+#include "rpc/response_account.h"
 #include "rpc/rope.h"
 #include "rpc/wire_format.h"
 
@@ -58,7 +60,8 @@ struct ConnectionState {
   std::string address{};
   std::string certificate_name{};  // The verified common name, or empty.
   net::AddressList list =
-      net::AddressList::kOnly;  // The first serves only gRPC, the second no gRPC.
+      net::AddressList::kOnly;         // The first serves only gRPC, the second no gRPC.
+  std::atomic<bool> is_reader{false};  // See ReadPace.
 };
 
 class ServerCall : public std::enable_shared_from_this<ServerCall> {
@@ -135,6 +138,9 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   // Counts the fields, charges them to the budget, and only then parses. Returns the memory that
   // the request takes. Finishes the call and returns nullopt if it is invalid or above a limit.
   std::optional<std::size_t> Parse(std::string_view bytes, google::protobuf::Message& request);
+  // Opens the account on first use, which must precede all output. Without one the output counts
+  // against the connection, which suits short responses. For the thread that owns the call.
+  const std::shared_ptr<ResponseAccount>& OpenAccount();
   // Answers OnLargeMessage, for the rest of the call.
   void AcceptLargeMessages();
   // Charges a stream for the requests that wait in its service. Flow control stops the client while
@@ -177,6 +183,7 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   void AppendOutput(Rope bytes);
   void CountEnd(RpcCode code);
   void ReleaseOutput(std::size_t bytes);
+  void ChargeOutput();
 
   const Shape shape_;
   std::shared_ptr<ConnectionState> connection_;
@@ -200,6 +207,8 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   bool has_all_input_ = false;
 
   Rope output_;
+  ResponseCharge output_charge_;
+  std::size_t output_bytes_ = 0;  // Charged to the connection instead.
   std::optional<RpcStatus> status_;
 };
 

@@ -74,7 +74,7 @@ class Http2Request final : public ServerCall {
         }
       });
     };
-    writer_ = std::make_shared<ResponseWriter>(HttpLimits().stream_bytes_max, wake);
+    writer_ = std::make_shared<ResponseWriter>(OpenAccount(), HttpLimits().stream_bytes_max, wake);
     options_.handle(std::move(request_), ResponseWriter::HandleOf(writer_));
   }
 

@@ -63,6 +63,12 @@ std::function<void()> HttpConnection::Waker() const {
   };
 }
 
+std::shared_ptr<ResponseAccount> HttpConnection::NewAccount() const {
+  static RequestBudget unlimited{SIZE_MAX};
+  return std::make_shared<ResponseAccount>(setup_.budget != nullptr ? *setup_.budget : unlimited,
+                                           loop_.mailbox());
+}
+
 HttpConnection::~HttpConnection() {
   *self_ = nullptr;
   if (writer_) {
@@ -85,6 +91,11 @@ void HttpConnection::OnReady(std::uint32_t events) {
 
 void HttpConnection::OnDeadline() {
   const std::chrono::nanoseconds now = loop_.now();
+  if (now < std::min(read_deadline_, send_deadline_)) {
+    pace_check_at_ = net::EventLoop::kNever;
+    is_finished_ = is_finished_ || (pace_.Check() && output_charge_.account()->budget().is_short());
+    return;
+  }
   if (now >= read_deadline_ && now < send_deadline_ && phase_ == Phase::kReading &&
       parser_.has_begun()) {
     return Refuse(408, parser_.state() == RequestParser::State::kBody
@@ -179,7 +190,7 @@ void HttpConnection::Handle() {
   socket_.NoteRequest();
   slot_->MarkBusy();
   writer_ = std::make_shared<ResponseWriter>(
-      limits_.stream_bytes_max,
+      output_charge_.account(), limits_.stream_bytes_max,
       [mailbox = loop_.mailbox(), wake = Waker()] { mailbox->Post(wake); });
   setup_.handle(std::move(request), ResponseWriter::HandleOf(writer_));
   if (has_hung_up_) {
@@ -244,6 +255,7 @@ void HttpConnection::SendPart(std::string_view part) {
     return Send(std::string(part));
   }
   std::string chunk = text::HexNumber(part.size()) + "\r\n";
+  chunk.reserve(chunk.size() + part.size() + 2);
   chunk.append(part).append("\r\n");
   Send(std::move(chunk));
 }
@@ -308,6 +320,7 @@ void HttpConnection::Send(std::string bytes) {
   if (bytes.empty()) {
     return;
   }
+  output_charge_.Resize(output_charge_.bytes() + bytes.size());
   if (output_.empty() || output_.back().size() + bytes.size() > kOutputBytes) {
     output_.push_back(std::move(bytes));
   } else {
@@ -323,14 +336,20 @@ void HttpConnection::WriteOutput() {
       break;
     }
     sent_ += static_cast<std::size_t>(size);
+    pace_.NoteRead(static_cast<std::size_t>(size));
     sent_of_first_ += static_cast<std::size_t>(size);
     if (sent_of_first_ == output_.front().size()) {
       output_.pop_front();
-      sent_of_first_ = 0;
+      output_charge_.Resize(output_charge_.bytes() - std::exchange(sent_of_first_, 0));
     }
   }
+  if (pace_.is_reader()) {
+    output_charge_.account()->NoteReader();
+  }
+  pace_check_at_ = std::min(pace_check_at_, loop_.now() + ReadPace::kCheckInterval);
   if (output_.empty()) {
-    send_deadline_ = net::EventLoop::kNever;
+    pace_.NoteProgress();
+    send_deadline_ = pace_check_at_ = net::EventLoop::kNever;
   } else if (send_deadline_ == net::EventLoop::kNever || sent_ >= limits_.send_bytes_min) {
     send_deadline_ = loop_.now() + limits_.send_time;
     sent_ = 0;
@@ -381,7 +400,7 @@ void HttpConnection::SetNext() {
     events |= EPOLLOUT;
   }
   loop_.Watch(*this, events);
-  loop_.SetDeadline(*this, std::min(read_deadline_, send_deadline_));
+  loop_.SetDeadline(*this, std::min({read_deadline_, send_deadline_, pace_check_at_}));
 }
 
 }  // namespace firn::rpc

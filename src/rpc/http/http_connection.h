@@ -22,6 +22,8 @@
 #include "rpc/http/http_server.h"
 #include "rpc/http/request_parser.h"
 #include "rpc/http/response_writer.h"
+#include "rpc/read_pace.h"
+#include "rpc/response_account.h"
 
 namespace firn::rpc {
 
@@ -59,6 +61,7 @@ class HttpConnection final : public net::EventLoop::Connection {
 
   // Returns a task for the loop that flushes this connection, if it still exists by then.
   std::function<void()> Waker() const;
+  std::shared_ptr<ResponseAccount> NewAccount() const;
   bool MayRead() const;
   void Read();
   void Parse(std::string_view bytes);
@@ -104,6 +107,9 @@ class HttpConnection final : public net::EventLoop::Connection {
   bool is_chunked_ = false;
 
   std::deque<std::string> output_;
+  ResponseCharge output_charge_{NewAccount()};
+  ReadPace pace_;
+  std::chrono::nanoseconds pace_check_at_ = net::EventLoop::kNever;
   std::size_t sent_of_first_ = 0;
   std::size_t sent_ = 0;  // Since the deadline was set.
   std::chrono::nanoseconds send_deadline_ = net::EventLoop::kNever;

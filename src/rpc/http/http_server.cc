@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "rpc/http/http_connection.h"
+#include "rpc/read_pace.h"
 
 namespace firn::rpc {
 
@@ -89,6 +90,7 @@ void HttpServer::AddConnection(const std::shared_ptr<net::AcceptedSocket>& accep
     return;
   }
   EnableKeepAlive(accepted->descriptor());
+  LimitUnsentBytesInKernel(accepted->descriptor());
   const auto on_close = [this, id] {
     connections_.erase(id);
     CountOpen();

@@ -39,7 +39,8 @@ class HttpServer {
     // connection's requests arrive one at a time.
     std::function<void(HttpRequest request, std::shared_ptr<ResponseWriter> writer)> handle;
     HttpLimits limits{};
-    // Bodies above it get a 503. It outlives all requests. Null suits ports that take small bodies.
+    // Bodies above it get a 503, and responses count against it. It outlives all requests. Null
+    // suits ports with small bodies and few connections.
     RequestBudget* budget = nullptr;
     net::TlsFiles tls{};
     net::ClientCertificates client_certificates = net::ClientCertificates::kIgnored;

@@ -29,6 +29,7 @@ void ResponseWriter::Send(HttpResponse response) {
   {
     MutexLock lock(mutex_);
     if (!has_ended_ && !is_closed_) {
+      charge_.Resize(response.body.size());
       output_.response = std::move(response);
     }
   }
@@ -55,6 +56,7 @@ void ResponseWriter::Write(std::string part) {
       return;
     }
     output_.parts.empty() ? std::swap(output_.parts, part) : void(output_.parts += part);
+    charge_.Resize(output_.parts.size());
     wakes = Wakes();
   }
   if (wakes) {
@@ -96,6 +98,7 @@ ResponseWriter::Output ResponseWriter::Take() {
     MutexLock lock(mutex_);
     is_woken_ = false;
     std::swap(output, output_);
+    output.charge = charge_.Split(charge_.bytes());
     if (std::exchange(was_full_, false)) {
       has_room_again = events_.has_room_again;
     }
@@ -120,12 +123,14 @@ void ResponseWriter::Cancel() {
 
 void ResponseWriter::Close() {
   Cancel();
+  account_->Close();
   Events dropped;
   Output unsent;
   MutexLock lock(mutex_);
   is_closed_ = true;
   std::swap(dropped, events_);
   std::swap(unsent, output_);
+  charge_.Resize(0);
 }
 
 }  // namespace firn::rpc

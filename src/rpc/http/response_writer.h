@@ -15,6 +15,7 @@
 
 #include "base/mutex.h"
 #include "rpc/http/http_message.h"
+#include "rpc/response_account.h"
 
 namespace firn::rpc {
 
@@ -35,6 +36,8 @@ class ResponseWriter {
   void End() FIRN_EXCLUDES(mutex_);
   // Whether the caller should write more now. A part may exceed the remaining space.
   bool HasRoom() FIRN_EXCLUDES(mutex_);
+  // Counts the output. A handler reserves there before it builds a large response.
+  const std::shared_ptr<ResponseAccount>& account() const { return account_; }
 
   // The rest is for the connection, not for handlers.
 
@@ -45,27 +48,31 @@ class ResponseWriter {
     std::string parts{};
     bool has_ended = false;
     bool was_dropped = false;
+    ResponseCharge charge{};
   };
 
   // `wake` asks the connection to call Take, at most once between Takes.
-  ResponseWriter(std::size_t room, std::function<void()> wake)
-      : room_(room), wake_(std::move(wake)) {}
+  ResponseWriter(std::shared_ptr<ResponseAccount> account, std::size_t room,
+                 std::function<void()> wake)
+      : account_(std::move(account)), room_(room), wake_(std::move(wake)) {}
   // Returns the handler's reference. Dropping it finishes the writer.
   static std::shared_ptr<ResponseWriter> HandleOf(const std::shared_ptr<ResponseWriter>& writer);
   Output Take() FIRN_EXCLUDES(mutex_);
   void Cancel() FIRN_EXCLUDES(mutex_);
-  // Discards pending and future output.
+  // Discards pending and future output, and closes the account.
   void Close() FIRN_EXCLUDES(mutex_);
 
  private:
   void Finish(bool was_dropped) FIRN_EXCLUDES(mutex_);
   bool Wakes() FIRN_REQUIRES(mutex_) { return !is_closed_ && !std::exchange(is_woken_, true); }
 
+  const std::shared_ptr<ResponseAccount> account_;
   const std::size_t room_;
   const std::function<void()> wake_;
   Mutex mutex_;
   Events events_ FIRN_GUARDED_BY(mutex_);
   Output output_ FIRN_GUARDED_BY(mutex_);
+  ResponseCharge charge_ FIRN_GUARDED_BY(mutex_){account_};  // For output_.
   bool has_ended_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_woken_ FIRN_GUARDED_BY(mutex_) = false;
   bool was_full_ FIRN_GUARDED_BY(mutex_) = false;

@@ -35,6 +35,7 @@ std::string ToJson(const google::protobuf::Message& message) {
   options.preserve_proto_field_names = true;
   std::string json;
   static_cast<void>(google::protobuf::util::MessageToJsonString(message, &json, options));
+  json.shrink_to_fit();  // The budget counts only its size.
   return json;
 }
 

@@ -114,9 +114,14 @@ class JsonGateway::Unary final : public Call<CallContext>,
  public:
   using Call::Call;
 
-  void Begin() { AdmitBody(std::bind_front(&Unary::Answer, shared_from_this())); }
+  void Begin() {
+    // The message, its serialization, and base64 in a string that grows by doubling.
+    SetResponseCost({.free_bytes = 1'024, .copies = 5});
+    AdmitBody(std::bind_front(&Unary::Answer, shared_from_this()));
+  }
 
   void Post(std::function<void()> task) override { gateway_.lane_.Submit(std::move(task)); }
+  bool IsAbandoned() const override { return writer_->account()->is_closed(); }
   void End(const rpc::RpcStatus& status) override {
     RecordEnd(status, method().counts->Now() - started_at_);
     gateway_.lane_.Submit([self = std::exchange(until_end_, nullptr), status] {
@@ -127,11 +132,14 @@ class JsonGateway::Unary final : public Call<CallContext>,
       self->writer_->Send(status.ok()
                               ? rpc::HttpResponse{.body = ToJson(self->exchange_->response())}
                               : JsonFailure(status));
+      self->exchange_->DropResponse();
+      self->reservation().Resize(0);
     });
   }
 
  private:
   Exchange& exchange() override { return *exchange_; }
+  const std::shared_ptr<rpc::ResponseAccount>& account() override { return writer_->account(); }
 
   void Answer(const rpc::RpcStatus& admission) {
     if (const rpc::RpcStatus parsed =
@@ -272,7 +280,9 @@ class JsonGateway::Stream final : public Call<IncomingCall>,
       return Leave(rpc::RpcCode::kOk);
     }
     BeginResponse(rpc::RpcCode::kOk);
-    writer_->Write("{\"result\":" + json + "}\n");
+    std::string line = "{\"result\":";
+    line.reserve(line.size() + json.size() + 2);
+    writer_->Write(std::move(line.append(json).append("}\n")));
   }
 
   void End(const rpc::RpcStatus& status) {
@@ -309,7 +319,10 @@ class JsonGateway::Stream final : public Call<IncomingCall>,
     return ToJson(*message);
   }
 
-  const std::shared_ptr<Outbox> outbox_ = std::make_shared<Outbox>();
+  static constexpr std::size_t kJsonExpansion = 3;
+
+  const std::shared_ptr<Outbox> outbox_ =
+      std::make_shared<Outbox>(writer_->account(), kJsonExpansion);
   std::shared_ptr<GuardedStream> stream_;
   std::deque<std::unique_ptr<google::protobuf::Message>> requests_;  // Not yet delivered.
   bool has_begun_ = false;

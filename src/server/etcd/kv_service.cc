@@ -131,16 +131,27 @@ class ReadOnlyRows final : public etcd::RowStore {
 };
 
 enum class KvCall : std::uint8_t { kRead, kWrite };
+using BuildResponse = std::function<Result<void>(ReadTier)>;
 
 // Fills the response with `build`, trying memory first, and ends the call. A read restarts if users
-// or roles have changed, because it may have seen data written after that change.
+// or roles have changed, because it may have seen data written after that change. A write has been
+// applied, so if memory is short only `build` is repeated.
 template <typename Response>
 void BuildAndEnd(EtcdKvService& service, CallContext& call, KvCall kind, Response& response,
-                 std::function<Result<void>(ReadTier)> build) {
+                 BuildResponse build) {
   if (call.IsAbandoned()) {
     return call.End({rpc::RpcCode::kCancelled});
   }
-  const auto end = [&call, &response, kind](const Result<void>& built) {
+  const auto end = [&service, &call, &response, kind](const Result<void>& built,
+                                                      const BuildResponse& again) {
+    if (call.lacks_memory() && kind == KvCall::kRead) {
+      return call.RetryWithMemory();
+    }
+    if (call.lacks_memory()) {
+      return call.RetryWithMemory([&service, &call, &response, again] {
+        BuildAndEnd(service, call, KvCall::kWrite, response, again);
+      });
+    }
     if (kind == KvCall::kRead && call.NeedsRestart()) {
       response.Clear();
       return call.Post([&call] { call.Restart(); });
@@ -149,11 +160,11 @@ void BuildAndEnd(EtcdKvService& service, CallContext& call, KvCall kind, Respons
   };
   const Result<void> built = build(ReadTier::kMemory);
   if (built || built.error().code != ErrorCode::kBusy) {
-    return end(built);
+    return end(built, build);
   }
   call.PostRead(service.workers, [&response, end, build = std::move(build)] {
     response.Clear();
-    end(build(ReadTier::kDisk));
+    end(build(ReadTier::kDisk), build);
   });
 }
 
@@ -189,7 +200,11 @@ void ReadTxn(EtcdKvService& service, CallContext& call, const etcdserverpb::TxnR
       return call.End(StatusOf(result->error));
     }
     const Result<void> built =
-        ResponseBuilder(now, ReadTier::kDisk, service.counts, &*result).Build(request, response);
+        ResponseBuilder(now, {call, service.counts, ReadTier::kDisk, &*result})
+            .Build(request, response);
+    if (call.lacks_memory()) {
+      return call.RetryWithMemory();
+    }
     if (!built) {
       return call.End(EtcdStatusOf(built.error()));
     }
@@ -199,13 +214,13 @@ void ReadTxn(EtcdKvService& service, CallContext& call, const etcdserverpb::TxnR
 }
 
 // Retries a read of the current revision if it races with a compaction.
-Result<void> BuildRange(EtcdKvService& service, ReadTier tier,
+Result<void> BuildRange(EtcdKvService& service, const ResponseBuilder::Setup& setup,
                         const etcdserverpb::RangeRequest& request,
                         etcdserverpb::RangeResponse& response) {
   for (;;) {
     const EtcdNow now = service.replica.etcd();
     service.node.FillHeader(*response.mutable_header(), now.state.revision);
-    const Result<void> built = ResponseBuilder(now, tier, service.counts).Build(request, response);
+    const Result<void> built = ResponseBuilder(now, setup).Build(request, response);
     if (built || built.error().code != ErrorCode::kNotFound || request.revision() > 0) {
       return built;
     }
@@ -227,12 +242,13 @@ void Write(EtcdKvService& service, CallContext& call, const Request& request, Re
         if (!outcome.status.ok()) {
           return call.End(outcome.status);
         }
-        BuildAndEnd(service, call, KvCall::kWrite, response,
-                    [&service, &request, &response, pin, result = outcome.result](ReadTier tier) {
-                      service.node.FillHeader(*response.mutable_header(), result.revision);
-                      return ResponseBuilder(service.replica.etcd(), tier, service.counts, &result)
-                          .Build(request, response);
-                    });
+        BuildAndEnd(
+            service, call, KvCall::kWrite, response,
+            [&service, &call, &request, &response, pin, result = outcome.result](ReadTier tier) {
+              service.node.FillHeader(*response.mutable_header(), result.revision);
+              return ResponseBuilder(service.replica.etcd(), {call, service.counts, tier, &result})
+                  .Build(request, response);
+            });
       });
 }
 
@@ -260,8 +276,8 @@ void AnswerRange(EtcdKvService& service, CallContext& call,
       return call.End(StatusOf(error));
     }
     BuildAndEnd(service, call, KvCall::kRead, response,
-                [&service, &request, &response](ReadTier tier) {
-                  return BuildRange(service, tier, request, response);
+                [&service, &call, &request, &response](ReadTier tier) {
+                  return BuildRange(service, {call, service.counts, tier}, request, response);
                 });
   });
 }

@@ -5,11 +5,13 @@
 #include <memory>
 #include <string>
 
+#include <cstddef>
 #include "base/mutex.h"
 #include "etcd/election.pb.h"
 #include "etcd/lock.pb.h"
 #include "etcd/rpc.pb.h"
 #include "etcd/txn.h"
+#include "rpc/standing_charge.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/lock_waiter.h"
@@ -45,6 +47,11 @@ Denial AuthorizeUnlock(const AccessQuery& query, const v3lockpb::UnlockRequest& 
   return query.MayWrite({.key = request.key()});
 }
 
+// A waiter or an observer keeps a watch, and several copies of the name in its request.
+std::size_t KeptBytesOf(const google::protobuf::Message& request) {
+  return 1'024 + 6 * request.ByteSizeLong();
+}
+
 // Handles one request and responds when the caller reaches the front of the queue.
 template <typename Request, typename Response>
 class AcquireHandler final : public TypedStream<EtcdLockService, Request, Response> {
@@ -54,6 +61,9 @@ class AcquireHandler final : public TypedStream<EtcdLockService, Request, Respon
   void Receive(const Request& request, const Verdict& verdict) override {
     if (waiter_ != nullptr) {
       return this->outbox_->End(rpc::RpcStatus{});
+    }
+    if (!kept_.TryAdd(KeptBytesOf(request))) {
+      return this->outbox_->End(kErrTooManyRequests);
     }
     waiter_ = std::make_shared<LockWaiter>(
         this->service_, verdict.access.revision(), request.name(), request.lease(),
@@ -94,6 +104,7 @@ class AcquireHandler final : public TypedStream<EtcdLockService, Request, Respon
     leader.set_lease(entry.lease);
   }
 
+  rpc::StandingCharge kept_{this->outbox_->budget()};
   std::shared_ptr<LockWaiter> waiter_;
 };
 
@@ -109,6 +120,9 @@ class LeaderObserver final : public TypedStream<EtcdLockService, v3electionpb::L
     if (watcher_ != nullptr) {
       return outbox_->End(
           {rpc::RpcCode::kInvalidArgument, "Observe accepts only one request per call"});
+    }
+    if (!kept_.TryAdd(KeptBytesOf(request))) {
+      return outbox_->End(kErrTooManyRequests);
     }
     request_ = request;
     prefix_ = request_.name() + "/";
@@ -127,7 +141,10 @@ class LeaderObserver final : public TypedStream<EtcdLockService, v3electionpb::L
   }
   void Take(etcd::WatchNotification) override { CheckOwner(); }
   bool HasRoom() const override { return outbox_->HasRoom(); }
-  void HasRoomAgain() override { service_.hub.NoteRoom(); }
+  void HasRoomAgain() override {
+    service_.hub.NoteRoom();
+    CheckOwner();
+  }
 
  private:
   void CheckOwner() {
@@ -143,6 +160,10 @@ class LeaderObserver final : public TypedStream<EtcdLockService, v3electionpb::L
       }
       MutexLock lock(self->mutex_);
       if (!*leader || (*leader)->mod_revision() <= self->sent_revision_) {
+        return self->outbox_->Withdraw();
+      }
+      const auto admitted = self->outbox_->Admit((*leader)->ByteSizeLong());
+      if (!admitted) {
         return;
       }
       self->sent_revision_ = (*leader)->mod_revision();
@@ -153,6 +174,7 @@ class LeaderObserver final : public TypedStream<EtcdLockService, v3electionpb::L
     });
   }
 
+  rpc::StandingCharge kept_{outbox_->budget()};
   v3electionpb::LeaderRequest request_;
   bool is_admitted_ = false;
   std::string prefix_;

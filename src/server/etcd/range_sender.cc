@@ -48,6 +48,9 @@ void RangeSender::Receive(const etcdserverpb::RangeRequest& request, const Verdi
   if (std::exchange(has_request_, true)) {
     return outbox_->End(kErrNotOneRequest);
   }
+  if (!kept_.TryAdd(request.ByteSizeLong())) {
+    return outbox_->End(kErrTooManyRequests);
+  }
   request_ = request;
   service_.node.FillHeader(header_);
   permitted_at_ = verdict.access.revision();
@@ -73,17 +76,10 @@ void RangeSender::ScheduleChunk() {
   if (has_left_) {
     return;
   }
-  service_.workers.Submit([self = shared_from_this()] {
-    if (const std::optional<rpc::RpcStatus> end = self->SendChunk()) {
-      self->outbox_->End(*end);
-    } else if (self->outbox_->HasRoom()) {
-      self->ScheduleChunk();
-    }
-  });
+  service_.workers.Submit([self = shared_from_this()] { self->SendChunk(); });
 }
 
-// Returns a status if the stream is over.
-std::optional<rpc::RpcStatus> RangeSender::SendChunk() {
+void RangeSender::SendChunk() {
   const EtcdNow now = service_.replica.etcd();
   if (sent_ == 0) {
     header_.set_revision(static_cast<std::int64_t>(now.state.revision));
@@ -91,7 +87,7 @@ std::optional<rpc::RpcStatus> RangeSender::SendChunk() {
   }
   const std::int64_t revision = request_.revision() > 0 ? request_.revision() : header_.revision();
   if (rpc::RpcStatus status = CheckReadable(now, revision); !status.ok()) {
-    return status;
+    return outbox_->End(std::move(status));
   }
   etcdserverpb::RangeStreamResponse response;
   etcdserverpb::RangeResponse& chunk = *response.mutable_range_response();
@@ -100,26 +96,32 @@ std::optional<rpc::RpcStatus> RangeSender::SendChunk() {
     const bool raced_with_compaction =
         read.error().code == ErrorCode::kNotFound &&
         service_.replica.etcd().state.compacted != now.state.compacted;
-    return raced_with_compaction ? std::nullopt : std::optional(StatusOfRead(read.error()));
+    return raced_with_compaction ? ScheduleChunk() : outbox_->End(StatusOfRead(read.error()));
+  }
+  const std::optional<rpc::ResponseCharge> admitted = outbox_->Admit(response.ByteSizeLong());
+  if (!admitted) {
+    return;
   }
   if (read->resume_key.empty()) {
     *chunk.mutable_header() = header_;
     chunk.set_count(sent_ + read->count);
     chunk.set_more(read->has_more);
     outbox_->Put(Encode(response));
-    return rpc::RpcStatus{};
+    return outbox_->End({});
   }
   if (!slot_) {
     slot_ = service_.streams.Add([outbox = outbox_] { outbox->End(kErrTimeout); });
   }
   if (!slot_) {
-    return rpc::RpcStatus(kErrTooManyRequests);
+    return outbox_->End(kErrTooManyRequests);
   }
   service_.streams.Touch(*slot_);
   sent_ += read->count;
   request_.set_key(read->resume_key);
   outbox_->Put(Encode(response));
-  return std::nullopt;
+  if (outbox_->HasRoom()) {
+    ScheduleChunk();
+  }
 }
 
 rpc::RpcStatus RangeSender::CheckReadable(const EtcdNow& now, std::int64_t revision) {

@@ -13,6 +13,7 @@
 
 #include "etcd/range.h"
 #include "etcd/rpc.pb.h"
+#include "rpc/standing_charge.h"
 #include "server/etcd/kv_service.h"
 #include "server/service/stream_handler.h"
 
@@ -33,11 +34,12 @@ class RangeSender final : public TypedStream<EtcdKvService, etcdserverpb::RangeR
   static constexpr std::size_t kRangeChunkBytes = std::size_t{256} << 10;
 
   void ScheduleChunk();
-  std::optional<rpc::RpcStatus> SendChunk();
+  void SendChunk();
   rpc::RpcStatus CheckReadable(const EtcdNow& now, std::int64_t revision);
   Result<etcd::RangeSummary> ReadChunk(const EtcdNow& now, std::int64_t revision,
                                        etcdserverpb::RangeResponse& chunk) const;
 
+  rpc::StandingCharge kept_{outbox_->budget()};
   bool has_request_ = false;
   std::atomic<bool> has_left_{false};
   // Owned by the current chunk's task.

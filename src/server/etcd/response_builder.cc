@@ -45,6 +45,18 @@ Result<std::unique_ptr<HistoricalReader>> ResponseBuilder::RowsOf(std::uint64_t 
   return ReaderAt(now_, sequence, tier_);
 }
 
+etcd::RangeOptions ResponseBuilder::Reserving(etcd::RangeOptions options) {
+  options.reserve = [this](std::size_t bytes) -> Result<void> {
+    constexpr std::size_t kKeyValueBytes = 100;  // The mean of its object and its encoded numbers.
+    bytes_ += bytes + kKeyValueBytes;
+    if (!call_.Reserve(bytes_)) {
+      return Error{ErrorCode::kUnavailable, "etcd range: no memory for the response"};
+    }
+    return {};
+  };
+  return options;
+}
+
 Result<std::uint64_t> SequenceOfRevision(const EtcdNow& now, std::int64_t revision, ReadTier tier) {
   const auto number = static_cast<std::uint64_t>(revision);
   if (revision <= 0 || number == now.state.revision) {
@@ -69,7 +81,7 @@ Result<void> ResponseBuilder::BuildAt(const etcdserverpb::RangeRequest& request,
     return Error{ErrorCode::kBusy, "etcd range: more than one key"};
   }
   FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(sequence));
-  etcd::RangeOptions options = OptionsOf(request);
+  etcd::RangeOptions options = Reserving(OptionsOf(request));
   const etcd::KeyInterval keys{.key = request.key(), .end = request.range_end()};
   options.count = [&]() -> Result<std::int64_t> {
     const std::optional<std::int64_t> known =
@@ -105,7 +117,7 @@ Result<void> ResponseBuilder::Build(const etcdserverpb::PutRequest& request,
   }
   FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(result.sequence));
   FIRN_TRY(etcd::ReadRange(
-      *rows, {.key = request.key()}, {},
+      *rows, {.key = request.key()}, Reserving({}),
       [&response](const etcd::KeyValue& kv) { FillKey(kv, *response.mutable_prev_kv()); }));
   return {};
 }
@@ -122,7 +134,7 @@ Result<void> ResponseBuilder::Build(const etcdserverpb::DeleteRangeRequest& requ
   }
   FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(result.sequence));
   FIRN_TRY(etcd::ReadRange(
-      *rows, {.key = request.key(), .end = request.range_end()}, {},
+      *rows, {.key = request.key(), .end = request.range_end()}, Reserving({}),
       [&response](const etcd::KeyValue& kv) { FillKey(kv, *response.add_prev_kvs()); }));
   return {};
 }

@@ -9,6 +9,7 @@
 #include <memory>
 #include <utility>
 
+#include "etcd/range.h"
 #include "etcd/rpc.pb.h"
 #include "etcd/store.h"
 #include "firn/result.h"
@@ -16,6 +17,7 @@
 #include "replica/state/historical_reader.h"
 #include "rpc/rpc_status.h"
 #include "server/etcd/page_counts.h"
+#include "server/service/call_context.h"
 
 namespace firn::server {
 
@@ -23,11 +25,19 @@ enum class ReadTier : std::uint8_t { kMemory, kDisk };
 
 class ResponseBuilder {
  public:
-  // With kMemory, slow reads and disk reads fail with kBusy. `counts` and `result` must outlive
-  // this object. Only a range request has no result.
-  ResponseBuilder(EtcdNow now, ReadTier tier, PageCounts& counts,
-                  const etcd::TxnResult* result = nullptr)
-      : now_(std::move(now)), tier_(tier), counts_(counts), result_(result) {}
+  struct Setup {
+    CallContext& call;  // A read fails if this lacks the memory for its response.
+    PageCounts& counts;
+    ReadTier tier;                            // With kMemory, slow and disk reads fail with kBusy.
+    const etcd::TxnResult* result = nullptr;  // Only a range request has none.
+  };
+  // What `setup` refers to must outlive this object.
+  ResponseBuilder(EtcdNow now, const Setup& setup)
+      : now_(std::move(now)),
+        call_(setup.call),
+        tier_(setup.tier),
+        counts_(setup.counts),
+        result_(setup.result) {}
 
   // Reads at the current revision or an already validated one, and fills all but the header.
   // Returns kNotFound if the revision has since been compacted.
@@ -44,11 +54,15 @@ class ResponseBuilder {
   Result<void> BuildAt(const etcdserverpb::RangeRequest& request, std::uint64_t sequence,
                        etcdserverpb::RangeResponse& response);
   Result<std::unique_ptr<HistoricalReader>> RowsOf(std::uint64_t sequence) const;
+  // Makes the read reserve memory for what it returns.
+  etcd::RangeOptions Reserving(etcd::RangeOptions options);
 
   const EtcdNow now_;
+  CallContext& call_;
   const ReadTier tier_;
   PageCounts& counts_;
   const etcd::TxnResult* const result_;
+  std::size_t bytes_ = 0;
   std::size_t next_txn_ = 0;
   std::size_t next_operation_ = 0;
 };

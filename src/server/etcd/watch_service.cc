@@ -17,6 +17,7 @@
 #include "etcd/rpc.pb.h"
 #include "net/log.h"
 #include "replica/state/historical_reader.h"
+#include "rpc/standing_charge.h"
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/proto_conversion.h"
 #include "server/service/handlers.h"
@@ -116,6 +117,21 @@ std::shared_ptr<const etcdserverpb::WatchRequest> KeptPartOf(const WatchCreateRe
   return kept;
 }
 
+// The stream, the watcher and its index each have a copy of the keys.
+std::size_t KeptBytesOfWatch(const WatchCreateRequest& request) {
+  return 1'024 + 3 * (request.key().size() + request.range_end().size());
+}
+
+// Counts shared events in full, because the slowest stream ends up as their only owner.
+std::size_t BytesOfEvents(std::span<const etcd::SharedEvent> events) {
+  constexpr std::size_t kFieldHeadBytes = 4;
+  std::size_t bytes = 0;
+  for (const etcd::SharedEvent& event : events) {
+    bytes += kFieldHeadBytes + event->size();
+  }
+  return bytes;
+}
+
 // Builds a response from a header and shared, pre-encoded events.
 rpc::Rope EncodeEvents(const WatchResponse& head, std::span<const etcd::SharedEvent> events) {
   rpc::Rope message;
@@ -128,6 +144,9 @@ rpc::Rope EncodeEvents(const WatchResponse& head, std::span<const etcd::SharedEv
       message.Append(rpc::Rope(std::exchange(bytes, {})));
       message.AppendShared(event);
     }
+  }
+  if (bytes.size() >= kSharedBytesMin) {
+    bytes.shrink_to_fit();  // The budget counts only its size.
   }
   message.Append(rpc::Rope(std::move(bytes)));
   return message;
@@ -146,7 +165,8 @@ class WatchStream final
   void Leave() override FIRN_EXCLUDES(mutex_);
   void HasRoomAgain() override { service_.hub.NoteRoom(); }
 
-  void Take(etcd::WatchNotification notification) override FIRN_EXCLUDES(mutex_);
+  void Take(etcd::WatchNotification notification) override { Offer(std::move(notification)); }
+  bool Offer(etcd::WatchNotification notification) override FIRN_EXCLUDES(mutex_);
   bool HasRoom() const override { return outbox_->HasRoom(); }
 
  private:
@@ -162,6 +182,8 @@ class WatchStream final
                                         std::uint64_t auth_revision) FIRN_EXCLUDES(mutex_);
   void Refuse(const std::string& why);
   void Cancel(std::int64_t id, const std::string& why = {}) FIRN_REQUIRES(mutex_);
+  bool SendEvents(WatchResponse& head, const WatchCreateRequest& request,
+                  std::span<const etcd::SharedEvent> events) FIRN_REQUIRES(mutex_);
   void AskProgress() FIRN_EXCLUDES(mutex_);
 
   std::atomic<int> progress_requests_{0};  // In the hub.
@@ -169,6 +191,7 @@ class WatchStream final
   Mutex mutex_;
   std::int64_t next_id_ FIRN_GUARDED_BY(mutex_) = 0;
   std::map<std::int64_t, Watch> watches_ FIRN_GUARDED_BY(mutex_);
+  rpc::StandingCharge kept_ FIRN_GUARDED_BY(mutex_){outbox_->budget()};  // For watches_.
   std::uint64_t created_count_ FIRN_GUARDED_BY(mutex_) = 0;
   bool has_left_ FIRN_GUARDED_BY(mutex_) = false;
 };
@@ -214,7 +237,7 @@ void WatchStream::Refuse(const std::string& why) {
   outbox_->Put(Encode(response));
 }
 
-// The server picks the ID if the request's is 0. Returns nullopt for a duplicate ID.
+// The server picks the ID if the request's is 0. Returns nullopt if it has refused the watch.
 std::optional<std::int64_t> WatchStream::ReserveId(const etcdserverpb::WatchRequest& request,
                                                    std::uint64_t auth_revision) {
   MutexLock lock(mutex_);
@@ -226,11 +249,16 @@ std::optional<std::int64_t> WatchStream::ReserveId(const etcdserverpb::WatchRequ
     id = next_id_++;
   }
   ++created_count_;
-  const bool is_new = watches_
-                          .try_emplace(id, Watch{.request = KeptPartOf(request.create_request()),
-                                                 .permitted_at = auth_revision})
-                          .second;
-  return is_new ? std::optional(id) : std::nullopt;
+  if (watches_.contains(id)) {
+    Refuse("mvcc: duplicate watch ID provided on the WatchStream");
+    return std::nullopt;
+  }
+  if (!kept_.TryAdd(KeptBytesOfWatch(request.create_request()))) {
+    Refuse("etcdserver: no memory for another watch: cancel some, or raise --request-memory");
+    return std::nullopt;
+  }
+  watches_[id] = {.request = KeptPartOf(request.create_request()), .permitted_at = auth_revision};
+  return id;
 }
 
 void WatchStream::Create(const etcdserverpb::WatchRequest& message, std::uint64_t auth_revision) {
@@ -244,7 +272,7 @@ void WatchStream::Create(const etcdserverpb::WatchRequest& message, std::uint64_
   }
   const std::optional<std::int64_t> id = ReserveId(message, auth_revision);
   if (!id) {
-    return Refuse("mvcc: duplicate watch ID provided on the WatchStream");
+    return;
   }
   WatchResponse response;
   service_.node.FillHeader(*response.mutable_header(), revision);
@@ -270,6 +298,7 @@ void WatchStream::Cancel(std::int64_t id, const std::string& why) {
   if (watch.empty()) {
     return;
   }
+  kept_.Remove(KeptBytesOfWatch(watch.mapped().request->create_request()));
   if (watch.mapped().watcher != nullptr) {
     service_.hub.Remove(*watch.mapped().watcher);
   }
@@ -313,7 +342,7 @@ void WatchStream::Leave() {
 
 // The mutex prevents events after a watch's cancel response. Clients apply a progress response to
 // all their watches, so it is dropped if a watch was created after the request.
-void WatchStream::Take(etcd::WatchNotification notification) {
+bool WatchStream::Offer(etcd::WatchNotification notification) {
   WatchResponse head;
   service_.node.FillHeader(*head.mutable_header(), notification.revision);
   head.set_watch_id(notification.watch);
@@ -321,28 +350,36 @@ void WatchStream::Take(etcd::WatchNotification notification) {
   const auto watch = watches_.find(notification.watch);
   if (notification.watch == etcd::kAllWatches ? notification.question != created_count_
                                               : watch == watches_.end()) {
-    return;
+    return true;
   }
   if (notification.watch != etcd::kAllWatches &&
       !stream_.Recheck(*watch->second.request, watch->second.permitted_at).ok()) {
     // Cancel before unlocking, so that no later event or progress response can hide the gap.
-    return Cancel(notification.watch, FormatAsGoError(kErrDenied));
-  }
-  if (!notification.failure.empty()) {
-    return Cancel(notification.watch, "this member cannot read the events; watch on another one");
-  }
-  if (notification.compacted != 0) {
+    Cancel(notification.watch, FormatAsGoError(kErrDenied));
+  } else if (!notification.failure.empty()) {
+    Cancel(notification.watch, "this member cannot read the events; watch on another one");
+  } else if (notification.compacted != 0) {
     head.mutable_header()->clear_revision();  // Matches etcd.
     head.set_canceled(true);
     head.set_compact_revision(static_cast<std::int64_t>(notification.compacted));
+    kept_.Remove(KeptBytesOfWatch(watch->second.request->create_request()));
     watches_.erase(watch);
-    return outbox_->Put(Encode(head));
+    outbox_->Put(Encode(head));
+  } else if (notification.events.empty()) {
+    outbox_->Put(Encode(head));
+  } else {
+    return SendEvents(head, watch->second.request->create_request(), notification.events);
   }
-  if (notification.events.empty()) {
-    return outbox_->Put(Encode(head));
+  return true;
+}
+
+bool WatchStream::SendEvents(WatchResponse& head, const WatchCreateRequest& request,
+                             std::span<const etcd::SharedEvent> events) {
+  const std::optional<rpc::ResponseCharge> admitted = outbox_->Admit(BytesOfEvents(events));
+  if (!admitted) {
+    return false;
   }
-  const WatchCreateRequest& request = watch->second.request->create_request();
-  for (std::span<const etcd::SharedEvent> rest = notification.events; !rest.empty();) {
+  for (std::span<const etcd::SharedEvent> rest = events; !rest.empty();) {
     std::size_t count = request.fragment() ? 1 : rest.size();
     std::size_t bytes = rest.front()->size();
     while (count < rest.size() && bytes + rest[count]->size() < kFragmentBytesMax) {
@@ -352,6 +389,7 @@ void WatchStream::Take(etcd::WatchNotification notification) {
     outbox_->PutFor(request.key(), EncodeEvents(head, rest.first(count)));
     rest = rest.subspan(count);
   }
+  return true;
 }
 
 }  // namespace

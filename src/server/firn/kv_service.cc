@@ -17,6 +17,8 @@
 #include <utility>
 #include <variant>
 
+#include <cstddef>
+#include <functional>
 #include "etcd/rows.h"
 #include "firn/v1/kv.pb.h"
 #include "server/firn/request_range.h"
@@ -206,6 +208,9 @@ void RespondWithValue(const PendingGet& get, Result<TracedRead> read) {
     return get.call.Post([&call = get.call] { call.Restart(); });
   }
   if (read->value) {
+    if (!get.call.Reserve(read->value->size())) {
+      return get.call.RetryWithMemory();
+    }
     get.response.set_found(true);
     get.response.set_value(*std::move(read->value));
     get.response.set_revision(read->sequence.value);
@@ -271,7 +276,11 @@ void AnswerSnapshotRead(KvService& service, CallContext& call, const Request& re
     if (call.NeedsRestart()) {
       return call.Post([&call] { call.Restart(); });
     }
-    const std::optional<RpcError> error = ReadAt(state, request, service.limits, response);
+    const std::optional<RpcError> error = ReadAt(
+        state, request, {service.limits, std::bind_front(&CallContext::Reserve, &call)}, response);
+    if (call.lacks_memory()) {
+      return call.RetryWithMemory();
+    }
     call.End(error ? StatusOf(*error) : rpc::RpcStatus{});
   };
   AwaitFreshness(service.replica, call.is_fresh(), request.consistency(),
@@ -290,7 +299,7 @@ struct PendingScan {
   std::optional<PinnedState> state{};
 };
 
-void ReadPage(const PendingScan& scan) {
+void ReadPage(PendingScan& scan) {
   KvService& service = scan.service;
   Result<bool> has_more = false;
   if (!scan.plan.is_empty()) {
@@ -299,6 +308,10 @@ void ReadPage(const PendingScan& scan) {
   }
   if (!has_more) {
     return scan.call.End(StatusOf(RpcErrorOf(has_more.error())));
+  }
+  if (!scan.call.Reserve(scan.response.ByteSizeLong())) {
+    scan.state.reset();
+    return scan.call.RetryWithMemory();
   }
   if (*has_more) {
     const PageToken token{.node = service.replica.identity().node,
@@ -371,6 +384,7 @@ class ScanSender final : public WatchedStream<KvService, v1::ScanRequest, v1::Sc
 
  private:
   static constexpr std::uint64_t kScanRetryMs = 1'000;
+  static constexpr std::size_t kKeptValueBytesMax = std::size_t{64} << 10;
 
   void Receive(const v1::ScanRequest& request, const Verdict& verdict) override {
     if (!service_.availability.is_open()) {
@@ -417,18 +431,32 @@ class ScanSender final : public WatchedStream<KvService, v1::ScanRequest, v1::Sc
       }
       state_ = PinNow(service_.replica);
     } while (stream_.method.auth_revision() != permitted_at_);
-    iterator_.emplace(OpenScan(*state_, plan_));
     SendPage();
   }
 
+  // The iterator holds the next value, so it stays open only if that is small.
   void SendPage() {
-    page_.Clear();
-    const Result<bool> has_more =
-        FillPage(*iterator_, plan_, service_.limits.page_bytes_max, page_);
+    if (!iterator_) {
+      iterator_.emplace(OpenScan(*state_, plan_));
+    }
+    std::optional<Iterator> iterator = std::exchange(iterator_, std::nullopt);
+    v1::ScanResponse page;
+    const Result<bool> has_more = FillPage(*iterator, plan_, service_.limits.page_bytes_max, page);
     if (!has_more) {
       return Refuse(RpcErrorOf(has_more.error()));
     }
-    *has_more ? Send(page_) : SendLast(page_);
+    const std::optional<rpc::ResponseCharge> admitted = outbox_->Admit(page.ByteSizeLong());
+    if (!admitted) {
+      return;
+    }
+    if (!*has_more) {
+      return SendLast(page);
+    }
+    plan_.ContinueAfter(page.entries().rbegin()->key());
+    if (plan_.keys_only || iterator->value().size() <= kKeptValueBytesMax) {
+      iterator_ = std::move(iterator);
+    }
+    Send(page);
   }
 
   v1::ScanRequest request_;
@@ -436,7 +464,6 @@ class ScanSender final : public WatchedStream<KvService, v1::ScanRequest, v1::Sc
   ScanPlan plan_;
   std::optional<PinnedState> state_;
   std::optional<Iterator> iterator_;  // Reads state_.
-  v1::ScanResponse page_;
 };
 
 }  // namespace

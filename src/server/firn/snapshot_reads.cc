@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include <algorithm>
+#include <span>
 #include "db/engine.h"
 #include "server/firn/request_range.h"
 #include "server/firn/write_validation.h"
@@ -36,31 +38,47 @@ std::optional<RpcError> CheckRead(const v1::EstimateRequest& request, const Limi
 }
 
 std::optional<RpcError> ReadAt(const PinnedState& state, const v1::MultiGetRequest& request,
-                               const Limits& limits, v1::MultiGetResponse& response) {
+                               const ReadLimits& limits, v1::MultiGetResponse& response) {
+  constexpr std::size_t kUnreservedBytes = std::size_t{1} << 20;
+  constexpr std::size_t kResultBytes = 48;
+  const std::size_t bytes_max = limits.configured.batch_bytes_max;
   const std::vector<std::string_view> keys(request.keys().begin(), request.keys().end());
   const std::vector sequences(keys.size(), SequenceNumber{state.snapshot.sequence()});
-  auto values = state.engine->MultiGetAt(keys, sequences, limits.batch_bytes_max);
-  if (!values) {
-    return RpcErrorOf(values.error());
-  }
-  if (values->size() < keys.size()) {
-    return InvalidRequest("the values exceed the limit of " +
-                          std::to_string(limits.batch_bytes_max) + " bytes, and only the first " +
-                          std::to_string(values->size()) + " of " + std::to_string(keys.size()) +
-                          " fit; split the request");
-  }
-  for (std::optional<std::string>& value : *values) {
-    v1::MultiGetResponse::Result& result = *response.add_results();
-    if (value) {
-      result.set_found(true);
-      result.set_value(*std::move(value));
+  std::size_t bytes = 0;
+  std::size_t step = std::min(kUnreservedBytes, bytes_max);
+  for (std::size_t done = 0; done < keys.size();) {
+    auto values = state.engine->MultiGetAt(std::span(keys).subspan(done),
+                                           std::span(sequences).subspan(done), step);
+    if (!values) {
+      return RpcErrorOf(values.error());
     }
+    for (std::optional<std::string>& value : *values) {
+      v1::MultiGetResponse::Result& result = *response.add_results();
+      if (value) {
+        bytes += value->size();
+        result.set_found(true);
+        result.set_value(*std::move(value));
+      }
+      if (bytes > bytes_max && done > 0) {
+        return InvalidRequest("the values exceed the limit of " + std::to_string(bytes_max) +
+                              " bytes, and only the first " + std::to_string(done) + " of " +
+                              std::to_string(keys.size()) + " fit; split the request");
+      }
+      ++done;
+    }
+    // The values so far predict the rest.
+    const std::size_t rest =
+        std::min(bytes * (keys.size() - done) / done, bytes_max - std::min(bytes, bytes_max));
+    if (!limits.reserve(bytes + rest + keys.size() * kResultBytes)) {
+      break;
+    }
+    step = rest + kUnreservedBytes;
   }
   return std::nullopt;
 }
 
 std::optional<RpcError> ReadAt(const PinnedState& state, const v1::EstimateRequest& request,
-                               const Limits&, v1::EstimateResponse& response) {
+                               const ReadLimits&, v1::EstimateResponse& response) {
   const RequestRange range(request.start(), request.end());
   if (range.is_empty()) {
     return std::nullopt;

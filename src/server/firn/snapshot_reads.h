@@ -7,6 +7,8 @@
 
 #include <optional>
 
+#include <cstddef>
+#include <functional>
 #include "firn/v1/kv.pb.h"
 #include "server/config/limits.h"
 #include "server/firn/scan_pins.h"
@@ -20,10 +22,16 @@ RpcError TooManyKeys(const Limits& limits);
 std::optional<RpcError> CheckRead(const v1::MultiGetRequest& request, const Limits& limits);
 std::optional<RpcError> CheckRead(const v1::EstimateRequest& request, const Limits& limits);
 
+struct ReadLimits {
+  const Limits& configured;
+  // See CallContext::Reserve. If it fails, ReadAt returns with an incomplete response.
+  std::function<bool(std::size_t response_bytes)> reserve;
+};
+
 // Stops reading once the values exceed the size of a batch. A single key always fits.
 std::optional<RpcError> ReadAt(const PinnedState& state, const v1::MultiGetRequest& request,
-                               const Limits& limits, v1::MultiGetResponse& response);
+                               const ReadLimits& limits, v1::MultiGetResponse& response);
 std::optional<RpcError> ReadAt(const PinnedState& state, const v1::EstimateRequest& request,
-                               const Limits& limits, v1::EstimateResponse& response);
+                               const ReadLimits& limits, v1::EstimateResponse& response);
 
 }  // namespace firn::server

@@ -195,7 +195,7 @@ void AnswerGetLevels(StorageService& service, CallContext& call, const v1::GetLe
       described.set_size_bytes(file.size_bytes);
       described.set_garbage_bytes(file.garbage_bytes);
     }
-    call.End({});
+    call.EndRead({});
   });
 }
 
@@ -243,7 +243,7 @@ void AnswerGetStorageStats(StorageService& service, CallContext& call,
          DiagnoseLatency(recent, LatencyWindow::kLength, service.replica.Status())) {
       response.add_slow_because(cause);
     }
-    call.End({});
+    call.EndRead({});
   });
 }
 
@@ -294,7 +294,7 @@ void MeasureAndEnd(StorageService& service, CallContext& call, SpaceQuery query,
   for (const AreaSpace& area : *areas) {
     FillApiSpace(area, *response.add_apis());
   }
-  call.End({});
+  call.EndRead({});
 }
 
 void AnswerGetSpaceUsage(StorageService& service, CallContext& call,
@@ -336,7 +336,7 @@ void AnswerGetLoad(StorageService& service, CallContext& call, const v1::GetLoad
       sample.set_bytes_out(amount.bytes_out);
       sample.set_seconds(amount.seconds);
     }
-    call.End({});
+    call.EndRead({});
   });
 }
 

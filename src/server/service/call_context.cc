@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/service/call_context.h"
 
+#include <algorithm>
 #include "server/access/access_guard.h"
 #include "server/service/request_key.h"
 
@@ -24,6 +25,47 @@ void CallContext::Authorize(bool has_changed) {
                          .request = exchange().request(),
                          .has_changed = has_changed},
                         *this, then);
+}
+
+// Reserves a little more, so that a growing response seldom comes here.
+bool CallContext::ReserveMore(std::size_t response_bytes) {
+  if (reservation_.account() == nullptr) {
+    reservation_ = rpc::ResponseCharge(account());
+  }
+  const std::size_t wanted = response_bytes + response_bytes / 16;
+  const bool is_admitted = reservation_.TryGrowTo(copies_ * wanted);
+  (is_admitted ? reserved_bytes_ : refused_bytes_) = wanted;
+  return is_admitted;
+}
+
+void CallContext::RetryWithMemory(std::function<void()> task) {
+  exchange().DropResponse();
+  if (!task) {
+    task = [this] { Start(); };
+  }
+  BeginWait([this, task = std::move(task)] { AwaitMemory(task); });
+}
+
+// The final size may be unknown. Doubling bounds the work of all attempts.
+void CallContext::AwaitMemory(const std::function<void()>& task) {
+  awaited_bytes_ = std::max(std::exchange(refused_bytes_, 0), 2 * awaited_bytes_);
+  const auto then = [this, task](rpc::ResponseCharge granted) {
+    if (granted.account()->is_closed()) {
+      return End({rpc::RpcCode::kCancelled});
+    }
+    reservation_ = std::move(granted);
+    reserved_bytes_ = awaited_bytes_;
+    Post(task);
+  };
+  // Freed only once the call waits, so that it competes for this memory too.
+  const rpc::ResponseCharge earlier = std::exchange(reservation_, {});
+  if (!earlier.account()->Await(copies_ * awaited_bytes_, ticket_, then)) {
+    End({rpc::RpcCode::kCancelled});
+  }
+}
+
+void CallContext::EndRead(const rpc::RpcStatus& status) {
+  !status.ok() || Reserve(exchange().response().ByteSizeLong()) ? End(status) : RetryWithMemory();
 }
 
 // Locks and manual compactions block by design, so their time is no load.

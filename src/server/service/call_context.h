@@ -9,7 +9,11 @@
 #include <functional>
 #include <utility>
 
+#include <cstddef>
+#include <cstdint>
+#include <memory>
 #include "env/owned_lane.h"
+#include "rpc/response_account.h"
 #include "server/access/access.h"
 #include "server/access/task_runner.h"
 #include "server/service/incoming_call.h"
@@ -24,6 +28,8 @@ class Exchange {
   virtual ~Exchange() = default;
   virtual google::protobuf::Message& request() = 0;
   virtual const google::protobuf::Message& response() const = 0;
+  // Empties the response and frees its memory, which Clear would keep.
+  virtual void DropResponse() = 0;
   virtual void RunHandler(CallContext& call) = 0;
 };
 
@@ -41,6 +47,18 @@ class CallContext : public IncomingCall, public TaskRunner {
     workers.Submit(std::move(task));
   }
 
+  // Reserves memory for a response of this size in all. A handler whose response may be large calls
+  // this as the response grows. If it fails, the handler stops and calls RetryWithMemory.
+  bool Reserve(std::size_t response_bytes) {
+    return response_bytes <= reserved_bytes_ || ReserveMore(response_bytes);
+  }
+  bool lacks_memory() const { return refused_bytes_ > 0; }
+  // Drops the response, waits for memory, and posts `task`. Without a task it authorizes the caller
+  // and runs the handler again. Ends the call instead if the client leaves. Any thread.
+  void RetryWithMemory(std::function<void()> task = nullptr);
+  // Like End, for a handler that has not reserved its response and may run again.
+  void EndRead(const rpc::RpcStatus& status);
+
   // The caller's permissions; unrestricted if auth is disabled.
   const Access& access() const { return access_; }
   // Whether the store is known to have every write acknowledged before the call.
@@ -53,6 +71,21 @@ class CallContext : public IncomingCall, public TaskRunner {
 
  protected:
   using IncomingCall::IncomingCall;
+
+  // How a transport's responses use memory.
+  struct ResponseCost {
+    std::size_t free_bytes;  // Up to this size, a response needs no reservation.
+    std::size_t copies;      // The most memory while it is encoded, as a multiple of its size.
+  };
+  void SetResponseCost(ResponseCost cost) {
+    reserved_bytes_ = cost.free_bytes;
+    copies_ = cost.copies;
+  }
+  // The transport frees this once it has dropped the response and charged the encoded one.
+  rpc::ResponseCharge& reservation() { return reservation_; }
+  virtual const std::shared_ptr<rpc::ResponseAccount>& account() = 0;
+  // Runs `wait`, and ensures that the account is closed when the client leaves.
+  virtual void BeginWait(const std::function<void()>& wait) { wait(); }
 
   virtual Exchange& exchange() = 0;
   // Runs the handler if the parsed request is authorized, and otherwise ends the call (I-S5).
@@ -69,9 +102,19 @@ class CallContext : public IncomingCall, public TaskRunner {
  private:
   void NoteLoad(const rpc::RpcStatus& status, std::chrono::nanoseconds latency);
   void Authorize(bool has_changed);
+  bool ReserveMore(std::size_t response_bytes);
+  void AwaitMemory(const std::function<void()>& task);
 
   Access access_;
   bool is_fresh_ = false;
+
+  rpc::ResponseCharge reservation_;
+  std::size_t copies_ = 1;
+  std::uint64_t ticket_ = 0;
+  // These are sizes of the response.
+  std::size_t reserved_bytes_ = 0;
+  std::size_t refused_bytes_ = 0;
+  std::size_t awaited_bytes_ = 0;
 };
 
 }  // namespace firn::server

@@ -33,7 +33,10 @@ void AdmitLargeMessage(rpc::ServerCall& call, const BoundMethod& method, bool is
 }  // namespace
 
 GrpcUnaryCall::GrpcUnaryCall(const BoundMethod& method)
-    : rpc::ServerCall(Shape::kUnary), CallContext(method) {}
+    : rpc::ServerCall(Shape::kUnary), CallContext(method) {
+  // The backlog of the connection bounds short responses.
+  SetResponseCost({.free_bytes = rpc::ResponseAccount::kSmallBytes, .copies = 2});
+}
 
 GrpcUnaryCall::~GrpcUnaryCall() {
   if (begun_) {
@@ -60,15 +63,32 @@ void GrpcUnaryCall::OnMessage(std::string_view bytes) {
   RunWhenWritable([this] { is_open() ? Start() : End(StatusOf(Cancelled())); });
 }
 
+void GrpcUnaryCall::OnClose() {
+  is_abandoned_.store(true, std::memory_order_relaxed);
+  if (has_waited_) {
+    account()->Close();
+  }
+}
+
+void GrpcUnaryCall::BeginWait(const std::function<void()>& wait) {
+  PostToLoop([this, wait] {
+    has_waited_ = true;
+    IsAbandoned() ? End(StatusOf(Cancelled())) : wait();
+  });
+}
+
+// A call that has been granted memory must not keep it idle behind the backlog.
 void GrpcUnaryCall::Post(std::function<void()> task) {
-  PostToLoop([this, task = std::move(task)]() mutable { RunWhenWritable(std::move(task)); });
+  PostToLoop([this, task = std::move(task)]() mutable {
+    has_waited_ ? task() : RunWhenWritable(std::move(task));
+  });
 }
 
 void GrpcUnaryCall::PostRead(OwnedLane& workers, std::function<void()> task) {
   workers.Submit([this, &workers, task = std::move(task)] {
     if (IsAbandoned()) {
       End(StatusOf(Cancelled()));
-    } else if (connection().budget.IsBacklogged()) {
+    } else if (!has_waited_ && connection().budget.IsBacklogged()) {
       Post([this, &workers, task] { PostRead(workers, task); });
     } else {
       task();
@@ -85,9 +105,12 @@ void GrpcUnaryCall::End(const rpc::RpcStatus& status) {
       counts.RecordSuccess(method().row.group, latency);
     }
   }
-  std::exchange(self_, nullptr)
-      ->Respond(IsAbandoned() ? rpc::RpcStatus{rpc::RpcCode::kCancelled} : status,
-                exchange().response());
+  const std::shared_ptr<rpc::ServerCall> self = std::exchange(self_, nullptr);
+  Respond(IsAbandoned() ? rpc::RpcStatus{rpc::RpcCode::kCancelled} : status, exchange().response());
+  if (reservation().bytes() > 0) [[unlikely]] {
+    exchange().DropResponse();
+    PostToLoop([this, self] { reservation().Resize(0); });  // The output is charged by then.
+  }
 }
 
 GrpcStreamCall::GrpcStreamCall(const BoundMethod& method, Shape shape)
@@ -102,6 +125,7 @@ GrpcStreamCall::~GrpcStreamCall() {
 Credentials GrpcStreamCall::GetCredentials() const { return CredentialsOf(*this); }
 
 void GrpcStreamCall::OnStart() {
+  outbox_ = std::make_shared<Outbox>(OpenAccount());
   if (is_duplex_) {
     Open();
   }

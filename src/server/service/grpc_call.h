@@ -35,11 +35,14 @@ class GrpcUnaryCall : public rpc::ServerCall, public CallContext {
  private:
   void OnLargeMessage() final;
   void OnMessage(std::string_view bytes) final;
-  void OnClose() final { is_abandoned_.store(true, std::memory_order_relaxed); }
+  void OnClose() final;
+  const std::shared_ptr<rpc::ResponseAccount>& account() final { return OpenAccount(); }
+  void BeginWait(const std::function<void()>& wait) final;
 
   std::shared_ptr<rpc::ServerCall> self_;
   std::optional<std::chrono::nanoseconds> begun_;  // Set if the call counts as in flight.
   std::atomic<bool> is_abandoned_{false};
+  bool has_waited_ = false;  // For memory. Only the loop changes it, while it owns the call.
 };
 
 // Passes requests to a GuardedStream, and sends what its handler puts into the Outbox.
@@ -63,7 +66,7 @@ class GrpcStreamCall final : public rpc::ServerCall, private IncomingCall {
   void AdvanceQueue();
 
   const bool is_duplex_;
-  const std::shared_ptr<Outbox> outbox_ = std::make_shared<Outbox>();
+  std::shared_ptr<Outbox> outbox_;         // Set from OnStart on.
   std::shared_ptr<GuardedStream> stream_;  // Null unless the stream is open.
   bool is_in_flight_ = false;
 };

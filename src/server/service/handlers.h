@@ -30,6 +30,7 @@ class TypedExchange final : public Exchange {
  public:
   google::protobuf::Message& request() override { return request_; }
   const google::protobuf::Message& response() const override { return response_; }
+  void DropResponse() override { Response().Swap(&response_); }
   void RunHandler(CallContext& call) override {
     Function(*static_cast<Service*>(call.method().service), call, request_, response_,
              std::get<State>(state_)...);

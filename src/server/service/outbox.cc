@@ -20,8 +20,62 @@ void Outbox::Close() {
   MutexLock lock(mutex_);
   is_open_ = false;
   std::swap(dropped, callbacks_);
+  DropMessages();
+  end_ = rpc::RpcStatus{rpc::RpcCode::kCancelled};
+}
+
+void Outbox::DropMessages() {
+  EndWait();
   messages_.clear();
   bytes_ = 0;
+  charge_.Resize(0);
+}
+
+std::size_t Outbox::CostOf(std::size_t message_bytes) const {
+  constexpr std::size_t kQueueEntryBytes = 128;
+  return expansion_ * message_bytes + kQueueEntryBytes;
+}
+
+std::optional<rpc::ResponseCharge> Outbox::Admit(std::size_t bytes) {
+  MutexLock lock(mutex_);
+  if (awaits_memory_) {
+    return std::nullopt;
+  }
+  rpc::ResponseCharge admitted = granted_.Split(granted_.bytes());
+  if (end_ || admitted.TryGrowTo(CostOf(bytes))) {
+    ticket_ = 0;
+    return admitted;
+  }
+  awaits_memory_ = true;
+  account_->Await(CostOf(bytes), ticket_, [weak = weak_from_this()](rpc::ResponseCharge granted) {
+    if (const std::shared_ptr<Outbox> self = weak.lock()) {
+      self->NoteGrant(std::move(granted));
+    }
+  });
+  return std::nullopt;
+}
+
+void Outbox::NoteGrant(rpc::ResponseCharge granted) {
+  MutexLock lock(mutex_);
+  if (awaits_memory_) {
+    EndWait();
+    granted_ = std::move(granted);
+  }
+}
+
+void Outbox::Withdraw() {
+  MutexLock lock(mutex_);
+  EndWait();
+}
+
+// The producer tries again once the sender has taken all messages.
+void Outbox::EndWait() {
+  granted_.Resize(0);
+  if (std::exchange(awaits_memory_, false)) {
+    account_->CancelWait();
+    is_paused_ = true;
+    Wake();
+  }
 }
 
 void Outbox::Wake() {
@@ -58,7 +112,9 @@ void Outbox::Append(rpc::Rope message, Framing framing) {
   if (end_) {
     return;
   }
+  EndWait();
   bytes_ += message.size();
+  charge_.Resize(charge_.bytes() + CostOf(message.size()));
   messages_.emplace_back(std::move(message), framing);
   Wake();
 }
@@ -67,14 +123,14 @@ void Outbox::End(rpc::RpcStatus status) {
   MutexLock lock(mutex_);
   if (!end_) {
     end_ = std::move(status);
+    EndWait();
     Wake();
   }
 }
 
 void Outbox::Abort(const rpc::RpcStatus& status) {
   MutexLock lock(mutex_);
-  messages_.clear();
-  bytes_ = 0;
+  DropMessages();
   end_ = status;
   if (callbacks_.abort) {
     callbacks_.abort(status);
@@ -90,7 +146,7 @@ void Outbox::SetCapacity(std::size_t bytes) {
 bool Outbox::HasRoom() const {
   MutexLock lock(mutex_);
   was_full_ = was_full_ || bytes_ >= capacity_;
-  return bytes_ < capacity_;
+  return bytes_ < capacity_ && !awaits_memory_;
 }
 
 Outbox::Next Outbox::Take() {
@@ -100,6 +156,7 @@ Outbox::Next Outbox::Take() {
     MutexLock lock(mutex_);
     if (!messages_.empty()) {
       bytes_ -= messages_.front().first.size();
+      next.charge = charge_.Split(CostOf(messages_.front().first.size()));
       next.message = std::move(messages_.front().first);
       next.framing = messages_.front().second;
       messages_.pop_front();

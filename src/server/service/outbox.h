@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Queues a stream's outgoing messages. Producers never block, so they should check HasRoom first.
-// The sender is woken when messages arrive. Thread-safe.
+// Queues a stream's outgoing messages. Producers never block, so they should check HasRoom first,
+// and call Admit for a message that may be large. The sender is woken when messages arrive.
+// Thread-safe.
 #pragma once
 
 #include <google/protobuf/message_lite.h>
@@ -14,7 +15,9 @@
 #include <string_view>
 #include <utility>
 
+#include <memory>
 #include "base/mutex.h"
+#include "rpc/response_account.h"
 #include "rpc/rope.h"
 #include "rpc/rpc_status.h"
 #include "server/service/stream_meter.h"
@@ -25,12 +28,16 @@ inline rpc::Rope Encode(const google::protobuf::MessageLite& message) {
   return rpc::Rope(message.SerializeAsString());
 }
 
-class Outbox {
+class Outbox : public std::enable_shared_from_this<Outbox> {
  public:
+  // Messages count `expansion` times their size, for a sender that converts them.
+  explicit Outbox(std::shared_ptr<rpc::ResponseAccount> account, std::size_t expansion = 1)
+      : account_(std::move(account)), expansion_(expansion) {}
+
   struct Callbacks {
     // Wakes the sender. Called under the mutex, and not again until Take returns nothing.
     std::function<void()> wake;
-    // Called when space frees up after HasRoom returned false, or after PutAndPause.
+    // Called when space frees up after HasRoom or Admit has failed, or after PutAndPause.
     std::function<void()> has_room_again;
     // Drops what the sender has yet to write. Optional. Called under the mutex.
     std::function<void(const rpc::RpcStatus&)> abort{};
@@ -44,6 +51,14 @@ class Outbox {
   // The gRPC sender frames and compresses a message on its loop, unless the producer has done so
   // with ServerCall::Frame.
   enum class Framing : std::uint8_t { kNone, kFramed };
+
+  // Reserves memory for messages of this size. Keep the result until they are put. If it is empty,
+  // drop them, and build them again after `has_room_again`. Memory is then set aside until the next
+  // Admit, Put, End or Withdraw, so the producer must call one of these.
+  std::optional<rpc::ResponseCharge> Admit(std::size_t bytes) FIRN_EXCLUDES(mutex_);
+  // What Admit has refused is no longer to be sent.
+  void Withdraw() FIRN_EXCLUDES(mutex_);
+  rpc::RequestBudget& budget() const { return account_->budget(); }
 
   void Put(rpc::Rope message, Framing framing = Framing::kNone) FIRN_EXCLUDES(mutex_);
   // Like Put, for a stream that serves several requests at once. The load counts for this key.
@@ -66,6 +81,7 @@ class Outbox {
     std::optional<rpc::Rope> message{};
     Framing framing = Framing::kNone;
     std::optional<rpc::RpcStatus> end{};
+    rpc::ResponseCharge charge{};  // Covers the message until the sender has charged it.
   };
   Next Take() FIRN_EXCLUDES(mutex_);
 
@@ -75,12 +91,22 @@ class Outbox {
  private:
   void Append(rpc::Rope message, Framing framing) FIRN_REQUIRES(mutex_);
   void Wake() FIRN_REQUIRES(mutex_);
+  std::size_t CostOf(std::size_t message_bytes) const;
+  void NoteGrant(rpc::ResponseCharge granted) FIRN_EXCLUDES(mutex_);
+  void EndWait() FIRN_REQUIRES(mutex_);
+  void DropMessages() FIRN_REQUIRES(mutex_);
 
+  const std::shared_ptr<rpc::ResponseAccount> account_;
+  const std::size_t expansion_;
   StreamMeter meter_;
   mutable Mutex mutex_;
   Callbacks callbacks_ FIRN_GUARDED_BY(mutex_);
   std::deque<std::pair<rpc::Rope, Framing>> messages_ FIRN_GUARDED_BY(mutex_);
   std::size_t bytes_ FIRN_GUARDED_BY(mutex_) = 0;
+  rpc::ResponseCharge charge_ FIRN_GUARDED_BY(mutex_){account_};   // For messages_.
+  rpc::ResponseCharge granted_ FIRN_GUARDED_BY(mutex_){account_};  // For the next Admit.
+  std::uint64_t ticket_ FIRN_GUARDED_BY(mutex_) = 0;
+  bool awaits_memory_ FIRN_GUARDED_BY(mutex_) = false;
   std::size_t capacity_ FIRN_GUARDED_BY(mutex_) = std::size_t{1} << 20;
   std::optional<rpc::RpcStatus> end_ FIRN_GUARDED_BY(mutex_);
   bool is_open_ FIRN_GUARDED_BY(mutex_) = false;

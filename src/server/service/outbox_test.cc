@@ -6,8 +6,50 @@
 namespace firn::server::outbox_test {
 namespace {
 
-TEST(Outbox, ResumesAPausedProducerOnceTheSenderAsksForMore) {
-  Outbox outbox;
+class OutboxTest : public testing::Test {
+ protected:
+  std::shared_ptr<rpc::ResponseAccount> NewAccount() {
+    return std::make_shared<rpc::ResponseAccount>(budget, mailbox);
+  }
+
+  rpc::RequestBudget budget{1 << 20};
+  std::shared_ptr<net::LoopMailbox> mailbox =
+      std::make_shared<net::LoopMailbox>(posix::Descriptor());
+  std::shared_ptr<Outbox> owner = std::make_shared<Outbox>(NewAccount());
+  Outbox& outbox = *owner;
+};
+
+TEST_F(OutboxTest, CountsAMessageUntilTheSenderHasIt) {
+  outbox.Put(rpc::Rope(std::string(10'240, 'x')));
+  Outbox::Next next = outbox.Take();
+  EXPECT_EQ(budget.used, 10'240U);
+  next = {};
+  EXPECT_EQ(budget.used, 0U);
+}
+
+TEST_F(OutboxTest, SetsMemoryAsideForARefusedProducerUntilItActs) {
+  int resumed = 0;
+  outbox.Open({.wake = [] {}, .has_room_again = [&resumed] { ++resumed; }});
+  const std::function<void()> acts[] = {[this] { EXPECT_TRUE(outbox.Admit(budget.limit)); },
+                                        [this] { outbox.Put(rpc::Rope(std::string("x"))); },
+                                        [this] { outbox.Withdraw(); }, [this] { outbox.End({}); }};
+  for (const auto& act : acts) {
+    rpc::ResponseCharge other(NewAccount());
+    ASSERT_TRUE(other.TryGrowTo(budget.limit));
+    EXPECT_FALSE(outbox.Admit(budget.limit));
+    EXPECT_FALSE(outbox.HasRoom());
+    other.Resize(0);
+    mailbox->RunTasks();
+    outbox.Take();
+    EXPECT_EQ(std::exchange(resumed, 0), 1);
+    EXPECT_TRUE(budget.is_overdrawn);
+    act();
+    EXPECT_FALSE(budget.is_overdrawn);
+    outbox.Take();
+  }
+}
+
+TEST_F(OutboxTest, ResumesAPausedProducerOnceTheSenderAsksForMore) {
   int resumed = 0;
   outbox.Open({.wake = [] {}, .has_room_again = [&resumed] { ++resumed; }});
   outbox.PutAndPause(rpc::Rope(std::string("page")));
@@ -18,8 +60,7 @@ TEST(Outbox, ResumesAPausedProducerOnceTheSenderAsksForMore) {
   EXPECT_EQ(resumed, 1);
 }
 
-TEST(Outbox, ResumesAProducerAtHalfOfItsCapacity) {
-  Outbox outbox;
+TEST_F(OutboxTest, ResumesAProducerAtHalfOfItsCapacity) {
   int resumed = 0;
   outbox.Open({.wake = [] {}, .has_room_again = [&resumed] { ++resumed; }});
   outbox.SetCapacity(4);
@@ -35,8 +76,7 @@ TEST(Outbox, ResumesAProducerAtHalfOfItsCapacity) {
   EXPECT_EQ(resumed, 1);
 }
 
-TEST(Outbox, AbortReachesASenderThatTakesNothing) {
-  Outbox outbox;
+TEST_F(OutboxTest, AbortReachesASenderThatTakesNothing) {
   rpc::RpcCode aborted = rpc::RpcCode::kOk;
   outbox.Open({.wake = [] {},
                .has_room_again = [] {},

@@ -32,6 +32,11 @@ class ReflectionStream final
       response.mutable_error_response()->set_error_code(static_cast<int>(rpc::RpcCode::kNotFound));
       response.mutable_error_response()->set_error_message("no such file, symbol or extension");
     }
+    const auto admitted = outbox_->Admit(response.ByteSizeLong());
+    if (!admitted) {
+      return outbox_->End({rpc::RpcCode::kResourceExhausted,
+                           "unread responses have used up --request-memory: try again"});
+    }
     is_sending_ = true;
     outbox_->PutAndPause(Encode(response));
   }

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tells whether a client reads fast enough to keep its responses while memory is short. It counts
+// checks instead of time, so a pause of the node does not count against the client. Not
+// thread-safe.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+
+namespace firn::rpc {
+
+class ReadPace {
+ public:
+  static constexpr std::chrono::milliseconds kCheckInterval{500};
+
+  void NoteRead(std::size_t bytes) {
+    read_ += bytes;
+    if (read_ - read_at_progress_ >= kProgressBytes) {
+      NoteProgress();
+    }
+  }
+  // Call when the client has read everything.
+  void NoteProgress() {
+    read_at_progress_ = read_;
+    checks_ = 0;
+  }
+  // Call at each interval while output waits. Returns whether the client lags.
+  bool Check() {
+    checks_ = std::min(checks_ + 1, kChecksMax);
+    return checks_ == kChecksMax;
+  }
+  // Whether the client has taken more than the buffers on the way hold.
+  bool is_reader() const { return read_ >= kReaderBytes; }
+  void ForgetReads() { read_ = read_at_progress_ = 0; }
+
+ private:
+  static constexpr std::size_t kProgressBytes = std::size_t{128} << 10;
+  static constexpr int kChecksMax = 3;
+  static constexpr std::size_t kReaderBytes = std::size_t{1} << 20;
+
+  std::size_t read_ = 0;
+  std::size_t read_at_progress_ = 0;
+  int checks_ = 0;
+};
+
+// Otherwise the kernel keeps megabytes for each client that does not read, outside the budget but
+// within a container's memory limit. Does not limit the bytes in flight.
+void LimitUnsentBytesInKernel(int socket);
+
+}  // namespace firn::rpc

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "rpc/response_account.h"
+
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+
+#include "rpc/standing_charge.h"
+
+namespace firn::rpc::response_account_test {
+namespace {
+
+constexpr std::size_t kMiB = 1 << 20;
+
+class ResponseAccountTest : public testing::Test {
+ protected:
+  void TearDown() override {
+    charges_.clear();
+    EXPECT_EQ(budget_.used, 0U);
+    EXPECT_FALSE(budget_.is_overdrawn || budget_.is_short());
+  }
+
+  ResponseCharge& Of(char name) {
+    return charges_.try_emplace(name, std::make_shared<ResponseAccount>(budget_, mailbox_))
+        .first->second;
+  }
+  bool Await(char name, std::size_t bytes) {
+    std::uint64_t ticket = 0;
+    return Of(name).account()->Await(bytes, ticket, [this, name](ResponseCharge granted) {
+      Of(name) = std::move(granted);
+      resumed_ += name;
+    });
+  }
+  // Returns who resumes.
+  std::string Free(char name) {
+    Of(name).Resize(0);
+    mailbox_->RunTasks();
+    return std::exchange(resumed_, {});
+  }
+
+  RequestBudget budget_{40 * kMiB};
+  std::shared_ptr<net::LoopMailbox> mailbox_ =
+      std::make_shared<net::LoopMailbox>(posix::Descriptor());
+  std::map<char, ResponseCharge> charges_;
+  std::string resumed_;
+};
+
+TEST_F(ResponseAccountTest, LargeResponsesLeaveRoomForSmallerOnesAndForRequests) {
+  EXPECT_TRUE(Of('o').TryGrowTo(1'000 * kMiB));
+  EXPECT_TRUE(Of('a').TryGrowTo(10 * kMiB));
+  EXPECT_TRUE(Of('b').TryGrowTo(10 * kMiB));
+  EXPECT_FALSE(Of('c').TryGrowTo(10 * kMiB));
+  EXPECT_TRUE(Of('c').TryGrowTo(5 * kMiB));
+  EXPECT_EQ(ConnectionBudget(budget_).Room(), 15 * kMiB);
+}
+
+TEST_F(ResponseAccountTest, TheOverdraftCoversOneResponse) {
+  EXPECT_TRUE(Of('a').TryGrowTo(100 * kMiB));
+  EXPECT_TRUE(Of('a').TryGrowTo(200 * kMiB));
+  EXPECT_FALSE(ResponseCharge(Of('a').account()).TryGrowTo(kMiB));
+  Await('a', kMiB);
+  EXPECT_FALSE(budget_.is_short()) << "it waits only for its own client";
+  EXPECT_EQ(Free('a'), "a");
+}
+
+TEST_F(ResponseAccountTest, TheOverdraftAlternatesBetweenOldestAndNewest) {
+  ASSERT_TRUE(Of('o').TryGrowTo(100 * kMiB));
+  for (const char name : {'a', 'b', 'c'}) {
+    Await(name, 100 * kMiB);
+  }
+  EXPECT_TRUE(budget_.is_short());
+  EXPECT_EQ(Free('o'), "a");
+  EXPECT_EQ(Free('a'), "c");
+  EXPECT_EQ(Free('c'), "b");
+}
+
+TEST_F(ResponseAccountTest, FreeMemoryGoesToReadersAndThenToTheNewest) {
+  ASSERT_TRUE(Of('o').TryGrowTo(100 * kMiB) && Of('p').TryGrowTo(15 * kMiB));
+  Of('b').account()->NoteReader();
+  for (const char name : {'a', 'b', 'c'}) {
+    Await(name, 15 * kMiB);
+  }
+  Await('d', 100 * kMiB);
+  EXPECT_EQ(Free('p'), "b");
+  EXPECT_EQ(Free('b'), "c");
+  EXPECT_EQ(Free('c'), "a");
+}
+
+TEST_F(ResponseAccountTest, ClosingEndsAWaitOnceAndWithoutTheLoop) {
+  Await('a', 100 * kMiB);  // Granted, but not yet told.
+  Await('b', 100 * kMiB);
+  Of('a').account()->Close();
+  Of('b').account()->Close();
+  EXPECT_EQ(resumed_, "ab");
+  EXPECT_EQ(Free('a'), "ab");
+  EXPECT_FALSE(Await('b', kMiB));
+}
+
+TEST_F(ResponseAccountTest, OneStreamCannotTakeAllStandingMemory) {
+  StandingCharge greedy(budget_);
+  while (greedy.TryAdd(1'024)) {
+  }
+  EXPECT_LT(budget_.used, budget_.limit / 2);
+  EXPECT_TRUE(StandingCharge(budget_).TryAdd(kMiB));
+}
+
+}  // namespace
+}  // namespace firn::rpc::response_account_test
