@@ -38,6 +38,7 @@ using EncodeEvent = std::function<std::string(const Event&)>;
 struct WatchedStore {
   std::shared_ptr<const History> history;
   StoreState state;
+  const void* identity = nullptr;  // Changes when a snapshot replaces the store.
 };
 
 class EventReader {

@@ -356,7 +356,10 @@ void WatchHub::SyncWatchers(const WatchedStore& store, const Watchers& watchers,
   if (reached && *reached >= first) {
     return;
   }
-  if (!reached && source == EventReader::Source::kDisk && setup_.on_error) {
+  // A replaced store closes under its readers. Their next turn reads the new one.
+  const bool may_retry =
+      source == EventReader::Source::kMemory || setup_.store().identity != store.identity;
+  if (!reached && !may_retry && setup_.on_error) {
     setup_.on_error(reached.error());
   }
   for (const WatcherPointer& watcher : watchers) {
@@ -364,7 +367,7 @@ void WatchHub::SyncWatchers(const WatchedStore& store, const Watchers& watchers,
     if (FirstToRead(*watcher) > first) {
       continue;
     }
-    if (source == EventReader::Source::kMemory) {
+    if (may_retry) {
       watcher->needs_disk = true;
     } else if (reached) {
       EndWatch(*watcher, {.compacted = std::max(CompactedRevisionOf(store), first + 1)}, store);

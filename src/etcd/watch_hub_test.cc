@@ -205,9 +205,14 @@ class WatchHubTest : public testing::Test {
   Disk disk_;
   std::shared_ptr<MemoryHistory> history_ = std::make_shared<MemoryHistory>(rows_, state_, disk_);
   std::shared_ptr<Listener> listener_ = std::make_shared<Listener>();
+  const void* identity_ = nullptr;
   EncodeEvent encode_ = Describe;
   WatchHub hub_{{.scheduler = scheduler_,
-                 .store = [this] { return WatchedStore{.history = history_, .state = state_}; },
+                 .store =
+                     [this] {
+                       return WatchedStore{
+                           .history = history_, .state = state_, .identity = identity_};
+                     },
                  .encode = [this](const Event& event) { return encode_(event); }}};
 };
 
@@ -575,6 +580,22 @@ TEST_F(WatchHubTest, AFailedReadEndsOnlyTheWatchThatNeedsIt) {
   Settle();
   EXPECT_EQ(listener_->Heard(), "2: a=1@3\n1: failed\n");
   EXPECT_EQ(hub_.watcher_count(), 1);
+}
+
+TEST_F(WatchHubTest, ContinuesInTheStoreThatReplacesAClosedOne) {
+  Put("a", "0");
+  WatchPrevious(1, "a");
+  Settle();
+  Flush();
+  disk_.during_next_wait = [this] {
+    disk_.is_broken = true;
+    identity_ = this;
+    disk_.during_next_wait = [this] { disk_.is_broken = false; };
+  };
+  Put("a", "1");
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "1: a=1<0@3\n");
+  EXPECT_EQ(identity_, this);
 }
 
 TEST_F(WatchHubTest, ReadsRefusedEventsAgain) {

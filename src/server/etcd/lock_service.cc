@@ -139,7 +139,13 @@ class LeaderObserver final : public TypedStream<EtcdLockService, v3electionpb::L
       service_.hub.Remove(*watcher_);
     }
   }
-  void Take(etcd::WatchNotification) override { CheckOwner(); }
+  void Take(etcd::WatchNotification notification) override {
+    if (notification.compacted != 0 || !notification.failure.empty()) {  // The watch has ended.
+      return outbox_->End({rpc::RpcCode::kUnavailable,
+                           "this member cannot read the election's events; observe again"});
+    }
+    CheckOwner();
+  }
   bool HasRoom() const override { return outbox_->HasRoom(); }
   void HasRoomAgain() override {
     service_.hub.NoteRoom();

@@ -357,7 +357,9 @@ bool WatchStream::Offer(etcd::WatchNotification notification) {
     // Cancel before unlocking, so that no later event or progress response can hide the gap.
     Cancel(notification.watch, FormatAsGoError(kErrDenied));
   } else if (!notification.failure.empty()) {
-    Cancel(notification.watch, "this member cannot read the events; watch on another one");
+    // Clients give up a cancelled watch, but resume those of an unavailable stream.
+    outbox_->End(
+        {rpc::RpcCode::kUnavailable, "this member cannot read the events; watch on another one"});
   } else if (notification.compacted != 0) {
     head.mutable_header()->clear_revision();  // Matches etcd.
     head.set_canceled(true);
@@ -412,10 +414,11 @@ std::unique_ptr<etcd::WatchHub> NewWatchHub(const Replica& replica,
       .scheduler = std::move(scheduler),
       .store =
           [&replica, &helpers] {
-            EtcdNow now = replica.etcd();
+            const EtcdNow now = replica.etcd();
             return etcd::WatchedStore{
-                .history = std::make_shared<const EtcdHistory>(std::move(now.engine), helpers),
-                .state = now.state};
+                .history = std::make_shared<const EtcdHistory>(now.engine, helpers),
+                .state = now.state,
+                .identity = now.engine.get()};
           },
       .encode = EncodeWatchEvent,
       .progress_interval = progress_interval,
