@@ -3,7 +3,7 @@
 firn_part(etcd
   SOURCES auth.cc bolt_reader.cc bolt_writer.cc command.cc event_reader.cc import.cc key_counts.cc
     lessor.cc range.cc row_reader.cc rows.cc store.cc txn.cc watch_hub.cc watcher_index.cc
-    watcher_queue.cc
+    watcher_queue.cc permission_index.cc
   USES env base)
 if(FIRN_TESTS)
   firn_test(etcd_test

@@ -154,22 +154,6 @@ Result<TxnError> ChangeRole(const ChangeAuth& change, RowStore& rows, StoreState
   return CommitAuthChange(state);
 }
 
-// The end of a range, possibly unbounded.
-struct RangeEnd {
-  bool is_open = false;
-  std::string key;
-
-  friend auto operator<=>(const RangeEnd&, const RangeEnd&) = default;
-};
-
-RangeEnd EndOf(std::string_view key, std::string_view end) {
-  if (end == kOpenEnd) {
-    return {.is_open = true, .key = {}};
-  }
-  return {.is_open = false,
-          .key = end.empty() ? std::string(key).append(1, '\0') : std::string(end)};
-}
-
 }  // namespace
 
 bool User::HasRole(std::string_view role) const {
@@ -244,15 +228,16 @@ Result<AuthState> ReadAuth(const RowReader& rows) {
   return state;
 }
 
-// Sorts the permissions by key and checks that they cover the range without a gap.
 bool AuthState::Permits(const User& user, Permission::Kind kind, const KeyInterval& keys) const {
-  if (user.HasRole(kRootName)) {
-    return true;
+  if (const PermittedKeys* known = index.Find(user, kind)) [[likely]] {
+    return known->Contains(keys);
   }
+  static const Permission everything{.key = {}, .end = std::string(kOpenEnd)};
   std::vector<const Permission*> held;
   for (const std::string& name : user.roles) {
-    const auto role = roles.find(name);
-    if (role != roles.end()) {
+    if (name == kRootName) {
+      held.push_back(&everything);
+    } else if (const auto role = roles.find(name); role != roles.end()) {
       for (const Permission& permission : role->second.permissions) {
         if (permission.kind == kind || permission.kind == Permission::Kind::kBoth) {
           held.push_back(&permission);
@@ -260,20 +245,7 @@ bool AuthState::Permits(const User& user, Permission::Kind kind, const KeyInterv
       }
     }
   }
-  std::ranges::sort(held, {}, [](const Permission* permission) { return permission->key; });
-  RangeEnd reached{.is_open = false, .key = std::string(keys.key)};
-  const RangeEnd wanted = EndOf(keys.key, keys.end);
-  bool has_begun = false;  // Even an empty range needs permission for its start key.
-  for (const Permission* permission : held) {
-    if (reached.is_open || permission->key > reached.key) {
-      break;
-    }
-    if (RangeEnd end = EndOf(permission->key, permission->end); end > reached) {
-      reached = std::move(end);
-      has_begun = true;
-    }
-  }
-  return has_begun && reached >= wanted;
+  return index.Add(user, kind, PermittedKeys(std::move(held))).Contains(keys);
 }
 
 }  // namespace firn::etcd

@@ -18,21 +18,13 @@
 #include <string_view>
 #include <vector>
 
+#include "etcd/permission_index.h"
 #include "etcd/store.h"
 #include "firn/result.h"
 
 namespace firn::etcd {
 
 inline constexpr std::string_view kRootName = "root";  // Both the superuser and its role.
-
-struct Permission {
-  enum class Kind : std::uint8_t { kRead = 0, kWrite = 1, kBoth = 2 };
-  Kind kind = Kind::kRead;
-  std::string key;
-  std::string end;
-
-  friend bool operator==(const Permission&, const Permission&) = default;
-};
 
 struct User {
   std::string password_hash;  // Empty if the user authenticates by certificate.
@@ -76,13 +68,14 @@ Result<ChangeAuth> DecodeChangeAuth(Decoder& in);
 // Returns an Error only for storage failures.
 Result<TxnError> Run(const ChangeAuth& change, RowStore& rows, StoreState& state);
 
-// All users and roles at one auth revision.
+// All users and roles at one auth revision. They must not change after the first check.
 struct AuthState {
   std::map<std::string, User, std::less<>> users;
   std::map<std::string, Role, std::less<>> roles;
   std::string nonce;
+  mutable PermissionIndex index{};
 
-  // Whether the user's roles together grant `kind` for all of `keys`.
+  // Whether the user's roles together grant `kind` for all of `keys`. `user` is in `users`.
   bool Permits(const User& user, Permission::Kind kind, const KeyInterval& keys) const;
 };
 Result<AuthState> ReadAuth(const RowReader& rows);

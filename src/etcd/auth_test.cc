@@ -3,6 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
+#include "base/random.h"
 #include "etcd/command.h"
 #include "etcd/rows_testing.h"
 
@@ -54,6 +57,54 @@ TEST_F(AuthTest, CombinesRangesOfSeveralRoles) {
   EXPECT_TRUE(May("ann", kWrite, "x"));
   EXPECT_EQ(Change(Kind::kDeleteRole, "two"), TxnError::kNone);
   EXPECT_FALSE(May("ann", kWrite, "x"));
+}
+
+TEST(AuthState, PermitsARangeIfItPermitsEachKey) {
+  using namespace std::string_literals;
+  const std::vector<std::string> bounds = {"",       "\0"s, "\0\0"s, "a", "a\0"s,
+                                           "a\0\0"s, "aa",  "b",     "c"};
+  const auto has = [](const Permission& range, const std::string& key) {
+    return range.end.empty() ? key == range.key
+                             : key >= range.key && (range.end == kOpenEnd || key < range.end);
+  };
+  Random random(1);
+  const auto any_range = [&] {
+    return Permission{.key = bounds[random.Below(bounds.size())],
+                      .end = bounds[random.Below(bounds.size())]};
+  };
+  for (int round = 0; round < 500; ++round) {
+    AuthState state;
+    const User& user = state.users["ann"] = {.password_hash = "", .roles = {"r"}};
+    const auto& held =
+        state.roles["r"].permissions = {any_range(), any_range(), any_range(), any_range()};
+    for (int check = 0; check < 20; ++check) {
+      const Permission asked = any_range();
+      const auto is_missing = [&](const std::string& key) {
+        return (key == asked.key || has(asked, key)) &&
+               std::ranges::none_of(held, [&](const Permission& each) { return has(each, key); });
+      };
+      ASSERT_EQ(state.Permits(user, asked.kind, {.key = asked.key, .end = asked.end}),
+                std::ranges::none_of(bounds,
+                                     [&](const std::string& key) {
+                                       return is_missing(key) || is_missing(key + '\0');
+                                     }))
+          << round;
+    }
+  }
+}
+
+// With a linear check this would run for many minutes.
+TEST(AuthState, ChecksManyKeysAgainstManyRoles) {
+  AuthState state;
+  User& user = state.users["ann"];
+  for (int i = 0; i < 50'000; ++i) {
+    const std::string& name = user.roles.emplace_back(std::to_string(i));
+    state.roles[name].permissions = {{.key = name + "/", .end = name + "0"}};
+  }
+  for (const std::string& name : user.roles) {
+    ASSERT_TRUE(state.Permits(user, Permission::Kind::kRead, {.key = name + "/x"}));
+  }
+  EXPECT_FALSE(state.Permits(user, Permission::Kind::kWrite, {.key = "1/x"}));
 }
 
 TEST_F(AuthTest, RequiresRootWhileEnabled) {

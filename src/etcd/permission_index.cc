@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "etcd/permission_index.h"
+
+#include <algorithm>
+#include <iterator>
+#include <string_view>
+
+namespace firn::etcd {
+namespace {
+
+// A place between two keys. The one after "k" is the one before "k\0", and has only the first form.
+struct KeyBoundary {
+  static KeyBoundary Before(std::string_view key) {
+    const bool follows = key.ends_with('\0');
+    return {.key = key.substr(0, key.size() - (follows ? 1 : 0)), .is_after = follows};
+  }
+  template <typename Range>
+  static KeyBoundary EndOf(const Range& range) {
+    return range.end == kOpenEnd ? KeyBoundary{.is_after_all = true}
+           : range.end.empty()   ? KeyBoundary{.key = range.key, .is_after = true}
+                                 : Before(range.end);
+  }
+  friend auto operator<=>(const KeyBoundary&, const KeyBoundary&) = default;
+
+  bool is_after_all = false;
+  std::string_view key{};
+  bool is_after = false;
+};
+
+}  // namespace
+
+PermittedKeys::PermittedKeys(std::vector<const Permission*> permissions) {
+  std::ranges::sort(permissions, {}, &Permission::key);
+  for (const Permission* permission : permissions) {
+    if (ranges_.empty() ||
+        KeyBoundary::Before(permission->key) > KeyBoundary::EndOf(*ranges_.back().last)) {
+      ranges_.push_back({.first = permission, .last = permission});
+    } else if (KeyBoundary::EndOf(*permission) > KeyBoundary::EndOf(*ranges_.back().last)) {
+      ranges_.back().last = permission;
+    }
+  }
+}
+
+bool PermittedKeys::Contains(const KeyInterval& keys) const {
+  const auto after = std::ranges::upper_bound(ranges_, keys.key, {}, [](const Joined& range) {
+    return std::string_view(range.first->key);
+  });
+  if (after == ranges_.begin()) {
+    return false;
+  }
+  const KeyBoundary end = KeyBoundary::EndOf(*std::prev(after)->last);
+  return KeyBoundary::Before(keys.key) < end && KeyBoundary::EndOf(keys) <= end;
+}
+
+const PermittedKeys* PermissionIndex::Find(const User& user, Permission::Kind kind) {
+  MutexLock lock(mutex_);
+  const auto found = keys_.find({&user, kind});
+  return found == keys_.end() ? nullptr : &found->second;
+}
+
+const PermittedKeys& PermissionIndex::Add(const User& user, Permission::Kind kind,
+                                          PermittedKeys keys) {
+  MutexLock lock(mutex_);
+  return keys_.try_emplace({&user, kind}, std::move(keys)).first->second;
+}
+
+}  // namespace firn::etcd

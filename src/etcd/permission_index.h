@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Joins a user's permissions into disjoint ranges, so that a check is one binary search.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "etcd/rows.h"
+
+namespace firn::etcd {
+
+struct User;
+
+struct Permission {
+  enum class Kind : std::uint8_t { kRead = 0, kWrite = 1, kBoth = 2 };
+  Kind kind = Kind::kRead;
+  std::string key;
+  std::string end;
+
+  friend bool operator==(const Permission&, const Permission&) = default;
+};
+
+class PermittedKeys {
+ public:
+  // The permissions must outlive this object.
+  explicit PermittedKeys(std::vector<const Permission*> permissions);
+
+  // Even an empty range needs permission for its start key.
+  bool Contains(const KeyInterval& keys) const;
+
+ private:
+  // From the key of `first` to the end of `last`.
+  struct Joined {
+    const Permission* first;
+    const Permission* last;
+  };
+  std::vector<Joined> ranges_;
+};
+
+// Holds only the users who have been checked, because many may share one large role. Thread-safe.
+class PermissionIndex {
+ public:
+  PermissionIndex() = default;
+  // A copy is empty, because the entries point into the original's users and roles.
+  PermissionIndex(const PermissionIndex&) noexcept {}
+  PermissionIndex& operator=(const PermissionIndex&) = delete;
+
+  // The results live as long as the index. The first Add wins.
+  const PermittedKeys* Find(const User& user, Permission::Kind kind) FIRN_EXCLUDES(mutex_);
+  const PermittedKeys& Add(const User& user, Permission::Kind kind, PermittedKeys keys)
+      FIRN_EXCLUDES(mutex_);
+
+ private:
+  Mutex mutex_;
+  std::map<std::pair<const User*, Permission::Kind>, PermittedKeys> keys_ FIRN_GUARDED_BY(mutex_);
+};
+
+}  // namespace firn::etcd
