@@ -41,7 +41,7 @@ WatcherIndex::Watchers& WatcherIndex::GroupOf(const WatchRequest& request) {
   if (const auto prefix = PrefixOf(request)) {
     return by_prefix_[prefix->size()][std::string(*prefix)];
   }
-  return by_range_[{request.key, request.end}];
+  return by_range_.GroupOf(request.keys());
 }
 
 void WatcherIndex::Add(WatcherPointer watcher) {
@@ -72,7 +72,7 @@ void WatcherIndex::Remove(const Watcher& watcher) {
       by_prefix_.erase(same_length);
     }
   } else {
-    by_range_.erase({request.key, request.end});
+    by_range_.Erase(request.keys());
   }
 }
 
@@ -97,14 +97,7 @@ std::vector<Watcher*> WatcherIndex::Find(std::string_view key) const {
       AppendTo(found, prefix->second);
     }
   }
-  for (const auto& [range, watchers] : by_range_) {
-    if (range.first > key) {
-      break;
-    }
-    if (range.second == kOpenEnd || key < range.second) {
-      AppendTo(found, watchers);
-    }
-  }
+  by_range_.VisitContaining(key, [&found](const Watchers& group) { AppendTo(found, group); });
   return found;
 }
 
@@ -119,7 +112,7 @@ std::vector<Watcher*> WatcherIndex::All() const {
   for (const auto& [length, prefixes] : by_prefix_) {
     append(prefixes);
   }
-  append(by_range_);
+  by_range_.VisitAll([&all](const Watchers& group) { AppendTo(all, group); });
   return all;
 }
 

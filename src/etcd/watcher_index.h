@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Finds watchers by key. Single keys and prefixes, by far the most common, use hash tables, with
-// one lookup per watched prefix length. Other ranges are scanned linearly.
+// one lookup per watched prefix length. Other ranges are in a search tree.
 #pragma once
 
 #include <cstddef>
@@ -10,9 +10,9 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
-#include <utility>
 #include <vector>
 
+#include "etcd/watched_ranges.h"
 #include "etcd/watcher.h"
 
 namespace firn::etcd {
@@ -46,7 +46,7 @@ class WatcherIndex {
   std::size_t size_ = 0;
   ByText by_key_;
   std::map<std::size_t, ByText> by_prefix_;  // By prefix length.
-  std::map<std::pair<std::string, std::string>, Watchers> by_range_;
+  WatchedRanges by_range_;
 };
 
 }  // namespace firn::etcd
