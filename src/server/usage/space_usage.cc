@@ -108,6 +108,10 @@ void AddToItsArea(KeySample sample, bool is_node, Areas& areas) {
 }
 
 AreaSpace DescribeArea(Area area, AreaSamples& samples, const SpaceQuery& query) {
+  // Hidden keys must not steer the choice of prefixes, which would reveal their names.
+  std::erase_if(samples.named, [&query](const KeySample& sample) {
+    return query.may_read && !query.may_read(sample.key);
+  });
   std::ranges::sort(samples.named, {}, &KeySample::key);
   std::vector<WeightedKey> keys;
   keys.reserve(samples.named.size());
