@@ -14,6 +14,10 @@ TEST(JsonValue, WritesEachTypeInInsertionOrder) {
                            "\uFFFD\"}");
 }
 
+TEST(JsonValue, EscapesWhatATerminalMayObey) {
+  EXPECT_EQ(JsonValue("é\x7F\xC2\x9B[2J\xE2\x80\x8F.").Text(), R"("é\u007f\u009b[2J\u200f.")");
+}
+
 TEST(JsonValue, IndentsOnlyOutsideStrings) {
   JsonArray array;
   array.Append(JsonObject());

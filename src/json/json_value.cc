@@ -5,6 +5,8 @@
 #include <cstddef>
 #include <nlohmann/json.hpp>
 
+#include "base/text/invisible.h"
+
 namespace firn {
 
 JsonValue::JsonValue() : text_("null") {}
@@ -21,6 +23,7 @@ JsonValue::JsonValue(std::string_view text) {
     text_.append(1, '"').append(text).push_back('"');
   } else {
     text_ = nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    text::EscapeInvisibleInJson(text_);
   }
 }
 

@@ -9,6 +9,8 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/setting_flags.h"
 #include "cli/common/command_line.h"
+#include "cli/common/notation.h"
+#include "json/json_value.h"
 #include "server/config/config.h"
 #include "server/config/settings.h"
 
@@ -16,11 +18,11 @@ namespace firn::cli {
 
 namespace {
 
-// Formats a setting in config file syntax, with secrets redacted.
+// Formats a setting in config file syntax, with secrets redacted. TOML accepts JSON's strings.
 std::string FormatSetting(const server::Setting& setting, const server::Config& config) {
   const std::string value = setting.get(config);
-  return std::string(setting.name) + " = \"" +
-         (setting.is_secret && !value.empty() ? "(hidden)" : value) + "\"";
+  return std::string(setting.name) + " = " +
+         JsonValue(setting.is_secret && !value.empty() ? "(hidden)" : value).Text();
 }
 
 }  // namespace
@@ -31,7 +33,7 @@ int ShowConfig(const server::ConfigSources& sources) {
     return FailUsage("config show", loaded.error());
   }
   for (const std::string& warning : loaded->warnings) {
-    std::fprintf(stderr, "firn config show: %s\n", warning.c_str());
+    std::fprintf(stderr, "firn config show: %s\n", EscapeMessage(warning).c_str());
   }
   std::size_t width = 0;
   for (const server::Setting& setting : server::Settings()) {
@@ -40,7 +42,7 @@ int ShowConfig(const server::ConfigSources& sources) {
   for (const server::Setting& setting : server::Settings()) {
     std::printf("%-*s  # %s\n", static_cast<int>(width),
                 FormatSetting(setting, loaded->config).c_str(),
-                loaded->origins.find(setting.name)->second.c_str());
+                EscapeMessage(loaded->origins.find(setting.name)->second).c_str());
   }
   return kOk;
 }

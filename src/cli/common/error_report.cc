@@ -5,6 +5,7 @@
 
 #include "base/descriptor_shortage.h"
 #include "cli/common/exit_code.h"
+#include "cli/common/notation.h"
 
 namespace firn::cli {
 
@@ -71,8 +72,9 @@ std::string AdviceFor(const std::string& command, const Error& error) {
 }
 
 int Fail(const std::string& what, const Error& error) {
-  std::fprintf(stderr, "firn %s: %s\nfirn %s: %s\n", what.c_str(), error.Describe().c_str(),
-               what.c_str(), AdviceFor(what, error).c_str());
+  std::fprintf(stderr, "firn %s: %s\nfirn %s: %s\n", what.c_str(),
+               EscapeMessage(error.Describe()).c_str(), what.c_str(),
+               AdviceFor(what, error).c_str());
   return kFailed;
 }
 

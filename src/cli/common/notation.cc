@@ -5,26 +5,21 @@
 
 #include "base/text/base64.h"
 #include "base/text/hex.h"
+#include "base/text/invisible.h"
 #include "base/utf8.h"
 
 namespace firn::cli {
 namespace {
 
-// Excludes control, bidirectional formatting and invisible characters.
-bool IsVisible(char32_t point) {
-  return point >= 0x20 && !(point >= 0x7F && point < 0xA0) &&
-         !(point >= 0x200B && point <= 0x200F) && !(point >= 0x2028 && point <= 0x202E) &&
-         !(point >= 0x2060 && point <= 0x206F) && point != 0xAD && point != 0xFEFF;
-}
-
-std::string WriteEscaped(std::string_view bytes) {
+// A message keeps its line breaks and the escapes that it already has.
+std::string WriteEscaped(std::string_view bytes, bool is_message) {
   std::string text;
   for (std::size_t at = 0; at < bytes.size();) {
     const std::size_t start = at;
     const std::optional<char32_t> point = TakeCodePoint(bytes, at);
-    if (point && *point == U'\\') {
+    if (point == U'\\' && !is_message) {
       text += "\\\\";
-    } else if (point && IsVisible(*point)) {
+    } else if (point && (!text::IsInvisible(*point) || (is_message && *point == U'\n'))) {
       text += bytes.substr(start, at - start);
     } else {
       for (const char c : bytes.substr(start, at - start)) {
@@ -78,8 +73,10 @@ std::string Write(Notation notation, std::string_view bytes) {
     case Notation::kLiteral:
     case Notation::kEscaped: break;
   }
-  return WriteEscaped(bytes);
+  return WriteEscaped(bytes, false);
 }
+
+std::string EscapeMessage(std::string_view message) { return WriteEscaped(message, true); }
 
 Result<std::string> Read(Notation notation, std::string_view text) {
   switch (notation) {

@@ -116,7 +116,7 @@ int ClientContext::Report(const Outcome& outcome) const {
 }
 
 void ClientContext::Warn(const std::string& text) const {
-  std::fprintf(streams.err, "firn %s: %s\n", command.c_str(), text.c_str());
+  std::fprintf(streams.err, "firn %s: %s\n", command.c_str(), EscapeMessage(text).c_str());
 }
 
 void ClientContext::Print(const std::string& text) const {

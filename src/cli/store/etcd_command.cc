@@ -110,7 +110,7 @@ Result<std::string> ReadPassword(const std::string& prompt, std::FILE* in) {
     termios silent = before;
     silent.c_lflag &= ~static_cast<tcflag_t>(ECHO | ISIG);  // A signal would leave echo off.
     ::tcsetattr(descriptor, TCSAFLUSH, &silent);
-    std::fprintf(stderr, "%s: ", prompt.c_str());
+    std::fprintf(stderr, "%s: ", EscapeMessage(prompt).c_str());
   }
   Result<std::optional<std::string>> password = lines.Next();
   if (is_terminal) {
@@ -125,7 +125,7 @@ Result<std::string> ReadPassword(const std::string& prompt, std::FILE* in) {
 }
 
 int PrintAuthChange(const ClientContext& context, const std::string& text) {
-  return context.PrintResult({{"applied", true}}, text + "\n");
+  return context.PrintResult({{"applied", true}}, Write(Notation::kEscaped, text) + "\n");
 }
 
 int PrintNames(const ClientContext& context, const char* field,

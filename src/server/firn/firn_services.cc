@@ -37,7 +37,8 @@ RpcError DenialOf(const GuardedMethod& method, const std::string& user, Access::
   }
   return {.code = rpc::RpcCode::kPermissionDenied,
           .text = "permission denied: " + std::string(method.name) + " needs " +
-                  std::string(method.rule.needs) + ", which user \"" + user + "\" does not have"};
+                  std::string(method.rule.needs) + ", which user \"" + Printable(user) +
+                  "\" does not have"};
 }
 
 rpc::RpcStatus StatusOfDenial(const GuardedMethod& method, const Access& access,
