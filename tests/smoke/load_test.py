@@ -196,13 +196,27 @@ def check_report_and_resume(said, rows, flags):
     assert firn("dump", *flags) == "".join(rows)
 
 
-def test_a_refused_batch_is_named_and_the_load_resumes(node):
+def test_a_refused_batch_is_named_and_the_load_resumes():
     rows = numbered(300, 8).splitlines(keepends=True)
-    bad = [*rows[:200], lines_of({"key": "k000200", "value": "v" * 3_000_000}), *rows[201:]]
-    flags = (*node.flags, "--etcd")
-    said = firn("load", "-", *flags, given="".join(bad), exit_code=4)
-    assert 'not written: 100 keys, from "k000200" (line 201) on' in said
-    check_report_and_resume(said, rows, flags)
+    bad = [*rows[:200], *(lines_of({"key": f"k{i:06}", "value": "v" * 5000}) for i in range(200, 300))]
+    with Firn(tick="10ms", etcd_request_max="128KiB") as node:
+        flags = ("--endpoints", node.addresses["client"], "--etcd")
+        said = firn("load", "-", *flags, given="".join(bad), exit_code=2)
+        assert 'not written: 172 keys, from "k000128" (line 129) on' in said
+        check_report_and_resume(said, rows, flags)
+
+
+def test_a_row_above_a_limit_of_the_cluster_writes_nothing():
+    with Firn(tick="10ms", value_max="1MiB") as node:
+        own = ("--endpoints", node.addresses["client"])
+        etcd = (*own, "--etcd")
+        for flags, row, exit_code in ((own, {"value": "v" * 1_100_000}, 2),
+                                      (etcd, {"value": "v" * 3_000_000}, 4),
+                                      (etcd, {"key": "z" * 65_530}, 2),
+                                      (etcd, {"lease": "1", "lease_ttl": 10**10}, 2)):
+            given = numbered(300, 8) + lines_of({"key": "z", "value": "v", **row})
+            assert "line 301" in firn("load", "-", *flags, given=given, exit_code=exit_code)
+            assert firn("dump", *flags) == ""
 
 
 @pytest.mark.parametrize("fault", ["interrupt", "pause"])

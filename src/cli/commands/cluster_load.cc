@@ -2,6 +2,7 @@
 #include "cli/commands/cluster_load.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <set>
 #include <utility>
@@ -11,7 +12,60 @@
 
 namespace firn::cli {
 
+ClusterLoad::Row ClusterLoad::RowOf(const transfer::Record& record) {
+  return {.key = std::string(record.key),
+          .value = std::string(record.value),
+          .lease = record.lease,
+          .lease_ttl = record.lease_ttl,
+          .line = record.line};
+}
+
+std::string ClusterLoad::NameOf(const Row& row) {
+  return transfer::Quoted(row.key) + " (line " + std::to_string(row.line) + ")";
+}
+
+// firn.v1 limits the value, etcd's API the whole row, and both the key. Also counts skipped keys.
+Result<std::vector<ClusterLoad::Row>> ClusterLoad::FindLargestRows(const std::string& first_key,
+                                                                   const Progress& progress) {
+  constexpr std::size_t kUncheckedBytesMax = 1'024;
+  constexpr std::uint64_t kRowsPerProgress = 4'096;
+  const bool is_etcd = store_.kind() == StoreKind::kEtcd;
+  std::vector<Row> largest(2);
+  std::array sizes_max{kUncheckedBytesMax, kUncheckedBytesMax};
+  std::uint64_t seen = 0;
+  FIRN_TRY(staged_.ForEach([&](const transfer::Record& record) -> Result<void> {
+    const bool is_skipped = record.key < first_key;
+    skipped_ += is_skipped ? 1 : 0;
+    const std::array sizes{record.key.size(),
+                           record.value.size() + (is_etcd ? record.key.size() : 0)};
+    for (std::size_t i = 0; i < sizes.size() && !is_skipped; ++i) {
+      if (sizes[i] > sizes_max[i]) {
+        sizes_max[i] = sizes[i];
+        largest[i] = RowOf(record);
+      }
+    }
+    return ++seen % kRowsPerProgress == 0 ? progress(skipped_) : Result<void>();
+  }));
+  std::erase_if(largest, [](const Row& row) { return row.key.empty(); });
+  return largest;
+}
+
+// The leases do not exist yet, so the longest ID stands in for them.
+Reply<Done> ClusterLoad::CheckSizes(const std::vector<Row>& rows) {
+  for (const Row& row : rows) {
+    unchecked_ = NameOf(row);
+    FIRN_TRY(store_.CheckSize(
+        {.key = row.key, .value = row.value, .lease = row.lease == 0 ? 0 : INT64_MAX}));
+  }
+  unchecked_.clear();
+  return Done{};
+}
+
 Outcome ClusterLoad::Run(const std::string& first_key, const Progress& progress) {
+  {
+    FIRN_TRY_ASSIGN(const std::vector<Row> largest, FindLargestRows(first_key, progress));
+    FIRN_TRY(CheckSizes(largest));
+  }
   // Larger batches would hold up other clients, and need memory beyond --memory.
   constexpr std::size_t kBatchBytes = std::size_t{1} << 20;
   BatchLimits limits = store_.batch_limits();
@@ -27,7 +81,6 @@ Outcome ClusterLoad::Run(const std::string& first_key, const Progress& progress)
   };
   Result<void> loaded = staged_.ForEach([&](const transfer::Record& record) -> Result<void> {
     if (record.key < first_key) {
-      ++skipped_;
       return {};
     }
     const std::size_t bytes = record.key.size() + record.value.size() + kEntryOverheadBytes;
@@ -35,11 +88,7 @@ Outcome ClusterLoad::Run(const std::string& first_key, const Progress& progress)
         (batch_.size() == limits.entries || batch_bytes_ + bytes > limits.bytes)) {
       FIRN_TRY(write());
     }
-    batch_.push_back({.key = std::string(record.key),
-                      .value = std::string(record.value),
-                      .lease = record.lease,
-                      .lease_ttl = record.lease_ttl,
-                      .line = record.line});
+    batch_.push_back(RowOf(record));
     batch_bytes_ += bytes;
     return {};
   });
@@ -103,9 +152,6 @@ Reply<Done> ClusterLoad::WriteBatch() {
 std::string ClusterLoad::DescribeWritten() const {
   using transfer::Counted;
   using transfer::Quoted;
-  const auto name = [](const Row& row) {
-    return Quoted(row.key) + " (line " + std::to_string(row.line) + ")";
-  };
   std::string text = written_ == 0 ? "written: no keys\n"
                                    : "written: " + Counted(written_, "key") + ", up to " +
                                          Quoted(last_written_) + " in key order\n";
@@ -113,14 +159,14 @@ std::string ClusterLoad::DescribeWritten() const {
   if (is_in_doubt_) {
     left -= batch_.size();
     text += "unknown: all or none of the " + Counted(batch_.size(), "key") + " from " +
-            name(batch_.front()) + " to " + name(batch_.back()) + "\n";
+            NameOf(batch_.front()) + " to " + NameOf(batch_.back()) + "\n";
   }
   text += "not written: " + Counted(left, "key");
-  if (batch_.empty()) {  // The temporary files failed before the first key.
-    return text;
+  if (batch_.empty()) {  // The load failed before the first key.
+    return unchecked_.empty() ? text : text + ", because the check of " + unchecked_ + " failed";
   }
   if (left > 0) {
-    text += is_in_doubt_ ? " after those" : ", from " + name(batch_.front()) + " on";
+    text += is_in_doubt_ ? " after those" : ", from " + NameOf(batch_.front()) + " on";
   }
   return text + "\nto resume, repeat the load with --resume-from " +
          Write(Notation::kHex, batch_.front().key);

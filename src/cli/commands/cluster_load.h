@@ -24,7 +24,7 @@ class ClusterLoad {
 
   ClusterLoad(transfer::StagedLoad& staged, Store& store) : staged_(staged), store_(store) {}
 
-  // Skips the keys before `first_key`.
+  // Skips the keys before `first_key`. Writes nothing if a row is too large for the cluster.
   Outcome Run(const std::string& first_key, const Progress& progress);
 
   std::uint64_t written_keys() const { return written_; }
@@ -42,6 +42,10 @@ class ClusterLoad {
     std::uint64_t line;
   };
 
+  static Row RowOf(const transfer::Record& record);
+  static std::string NameOf(const Row& row);
+  Result<std::vector<Row>> FindLargestRows(const std::string& first_key, const Progress& progress);
+  Reply<Done> CheckSizes(const std::vector<Row>& rows);
   Reply<Done> WriteBatch();
   Reply<std::vector<StoreEntry>> EntriesOfBatch();
   // Returns whether it found any.
@@ -56,6 +60,7 @@ class ClusterLoad {
   std::uint64_t written_ = 0;
   std::uint64_t expired_ = 0;
   std::string last_written_;
+  std::string unchecked_;  // The row whose size check has failed.
   bool is_in_doubt_ = false;
 };
 

@@ -138,6 +138,15 @@ class EtcdStore final : public Store {
     return WriteOutcome{.revision = static_cast<std::uint64_t>(response.header().revision())};
   }
 
+  // Without a comparison, the failure branch never runs.
+  Reply<Done> CheckSize(const StoreEntry& entry) override {
+    etcdserverpb::TxnRequest txn;
+    FIRN_TRY(AddEtcdWrite(entry, txn));
+    txn.mutable_failure()->Swap(txn.mutable_success());
+    FIRN_TRY(SendOperations(txn));
+    return Done{};
+  }
+
   Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) override {
     etcdserverpb::TxnRequest txn;
     AddEtcdCondition(entry.key, condition, txn);

@@ -125,6 +125,16 @@ class FirnStore final : public Store {
     return WriteOutcome{.revision = response.revision(), .applied = response.applied()};
   }
 
+  // No key has that revision. A condition needs read access, so a caller who may only write cannot
+  // ask.
+  Reply<Done> CheckSize(const StoreEntry& entry) override {
+    const Reply<WriteOutcome> tried = WriteIf({.revision = INT64_MAX}, entry);
+    if (!tried && !tried.error().Has(client::WireCause::kPermissionDenied)) {
+      return tried.error();
+    }
+    return Done{};
+  }
+
   // The response has no count, so a look at the range first exposes a mistyped one. The caller may
   // be allowed only to write.
   Reply<WriteOutcome> DeleteRange(const KeySpan& keys) override {

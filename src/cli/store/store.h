@@ -115,6 +115,8 @@ class Store {
   // lease that this kind of store cannot keep is kInvalid.
   virtual Reply<WriteOutcome> Write(std::span<const StoreEntry> entries) = 0;
   virtual Reply<WriteOutcome> WriteIf(const KeyCondition& condition, const StoreEntry& entry) = 0;
+  // Fails if the server would refuse the put for its size. Changes no key.
+  virtual Reply<Done> CheckSize(const StoreEntry&) { return Done{}; }
   // Atomic, except in a firn.v1 cluster that is too old for it, which deletes batch by batch.
   virtual Reply<WriteOutcome> DeleteRange(const KeySpan& keys) = 0;
 

@@ -80,6 +80,12 @@ Result<void> StagedLoad::CheckLimits(const Record& record, bool is_in_keyspace) 
 }
 
 Result<void> StagedLoad::CheckExpiry(const Record& record) const {
+  constexpr std::int64_t kLeaseTtlMax = 9'000'000'000;  // In etcd too.
+  if (options_.target == LoadTarget::kEtcd && record.lease != 0 &&
+      record.lease_ttl > kLeaseTtlMax) {
+    return BadInput("the key " + Quoted(record.key) + " has a lease_ttl above the limit of " +
+                    std::to_string(kLeaseTtlMax) + " seconds");
+  }
   const char* lost = record.expires_at_ms != 0 && options_.target != LoadTarget::kDirectory
                          ? " expires, but only a directory keeps expiry times"
                      : record.lease != 0 && options_.target != LoadTarget::kEtcd
