@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <nlohmann/json.hpp>
 
-#include "base/text/invisible.h"
+#include "base/invisible.h"
 
 namespace firn {
 
@@ -23,7 +23,7 @@ JsonValue::JsonValue(std::string_view text) {
     text_.append(1, '"').append(text).push_back('"');
   } else {
     text_ = nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-    text::EscapeInvisibleInJson(text_);
+    EscapeInvisibleInJson(text_);
   }
 }
 

@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "cli/common/command_line.h"
+#include "cli/common/notation.h"
 #include "env/cgroup.h"
 #include "env/posix_file_system.h"
 #include "server/config/config.h"
@@ -43,7 +44,7 @@ server::ConfigSources SourcesOf(const Command& command) {
 
 int FailUsage(const std::string& what, const Error& error) {
   std::fprintf(stderr, "firn %s: %s\nfirn %s: see `firn %s --help` for all settings\n",
-               what.c_str(), error.context.c_str(), what.c_str(), what.c_str());
+               what.c_str(), EscapeMessage(error.context).c_str(), what.c_str(), what.c_str());
   return kUsage;
 }
 

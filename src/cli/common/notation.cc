@@ -3,9 +3,9 @@
 
 #include <optional>
 
+#include "base/invisible.h"
 #include "base/text/base64.h"
 #include "base/text/hex.h"
-#include "base/text/invisible.h"
 #include "base/utf8.h"
 
 namespace firn::cli {
@@ -19,7 +19,7 @@ std::string WriteEscaped(std::string_view bytes, bool is_message) {
     const std::optional<char32_t> point = TakeCodePoint(bytes, at);
     if (point == U'\\' && !is_message) {
       text += "\\\\";
-    } else if (point && (!text::IsInvisible(*point) || (is_message && *point == U'\n'))) {
+    } else if (point && (!IsInvisible(*point) || (is_message && *point == U'\n'))) {
       text += bytes.substr(start, at - start);
     } else {
       for (const char c : bytes.substr(start, at - start)) {

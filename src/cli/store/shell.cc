@@ -336,10 +336,11 @@ bool ShellSession::Execute(std::string_view line) {
   const Outcome outcome = RunShellLine(*this, line);
   std::fflush(stdout);
   if (const auto* error = std::get_if<Error>(&outcome)) {
-    std::fprintf(stderr, "%s\n", error->Describe().c_str());
+    std::fprintf(stderr, "%s\n", EscapeMessage(error->Describe()).c_str());
   } else if (const auto* failure = std::get_if<client::Failure>(&outcome)) {
     const bool is_local = store.kind() == StoreKind::kDirectory;
-    std::fprintf(stderr, "%s\n", (is_local ? failure->context : failure->Describe()).c_str());
+    std::fprintf(stderr, "%s\n",
+                 EscapeMessage(is_local ? failure->context : failure->Describe()).c_str());
   }
   const int* exit_code = std::get_if<int>(&outcome);
   return exit_code != nullptr && *exit_code == kOk;

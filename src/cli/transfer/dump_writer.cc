@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/invisible.h"
 #include "base/saved_text.h"
 #include "base/text/ascii.h"
 #include "base/text/base64.h"
-#include "base/text/invisible.h"
 #include "cli/transfer/json_text.h"
 #include "cli/transfer/spreadsheet_guard.h"
 #include "cli/transfer/text_input.h"
@@ -73,7 +73,7 @@ void DumpWriter::AppendField(std::string_view name, std::string_view bytes) {
   if (IsValidUtf8(bytes)) {
     const std::size_t begin = buffer_.size();
     AppendJsonString(buffer_ += "\":", bytes);
-    text::EscapeInvisibleInJson(buffer_, begin);
+    EscapeInvisibleInJson(buffer_, begin);
     buffer_ += ',';
   } else {
     text::AppendBase64(buffer_ += "_base64\":\"", bytes);

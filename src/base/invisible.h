@@ -11,7 +11,7 @@
 #include "base/text/hex.h"
 #include "base/utf8.h"
 
-namespace firn::text {
+namespace firn {
 
 // Controls, direction marks, and characters without a width.
 constexpr bool IsInvisible(char32_t point) {
@@ -33,12 +33,12 @@ inline void EscapeInvisibleInJson(std::string& json, std::size_t from = 0) {
     if (const std::optional<char32_t> point = TakeCodePoint(rest, at);
         point && IsInvisible(*point)) {
       json.append(rest, copied, start - copied) += "\\u";
-      AppendHexByte(json, static_cast<char>(*point >> 8));
-      AppendHexByte(json, static_cast<char>(*point));
+      text::AppendHexByte(json, static_cast<char>(*point >> 8));
+      text::AppendHexByte(json, static_cast<char>(*point));
       copied = at;
     }
   }
   json.append(rest, copied);
 }
 
-}  // namespace firn::text
+}  // namespace firn
