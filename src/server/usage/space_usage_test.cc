@@ -117,6 +117,19 @@ TEST_F(SpaceUsage, IsExactInAMemtable) {
   EXPECT_EQ(keys.other.bytes, 0U);
 }
 
+TEST_F(SpaceUsage, HiddenNamesDoNotChangeWhatIsListed) {
+  Fill("ann", 50, 90);
+  Fill("merger", 1'000, 90);
+  for (const char* separator : {"g", "z"}) {
+    const AreaSpace keys =
+        Measure({.separators = separator,
+                 .may_read = [](std::string_view prefix) { return prefix.starts_with("ann"); }})
+            .at(0);
+    EXPECT_EQ(Of(keys, "ann000000").keys, 50);
+    EXPECT_EQ(keys.other.keys, 1'000U);
+  }
+}
+
 // The true size of a prefix is what a store with only its keys takes.
 TEST_F(SpaceUsage, MatchesTheTrueSizesInSeveralLevels) {
   struct Kind {
