@@ -47,6 +47,8 @@ constexpr std::size_t kSharedBytesMin = std::size_t{4} << 10;
 constexpr int kProgressRequestsMax = 4;
 // Holds what one wait for the disk yields, so that the next read overlaps with sending it.
 constexpr std::size_t kOutboxBytesWithPrevious = std::size_t{4} << 20;
+// Clients retry an unreadable watch several times a second.
+constexpr std::chrono::seconds kErrorLogPeriod{10};
 
 // Begins a length-delimited field, whose content must follow.
 void PutFieldHead(std::string& out, int field, std::size_t bytes) {
@@ -423,9 +425,12 @@ std::unique_ptr<etcd::WatchHub> NewWatchHub(const Replica& replica,
       .encode = EncodeWatchEvent,
       .progress_interval = progress_interval,
       .on_error =
-          [](const Error& error) {
-            net::Log(net::LogLevel::kError, "failed to read events for a watch",
-                     {{"what", error.Describe()}});
+          [&helpers, logged = std::make_shared<std::atomic<std::int64_t>>(-1)](const Error& error) {
+            const std::int64_t period = helpers.clock().Now() / kErrorLogPeriod;
+            if (logged->exchange(period) != period) {
+              net::Log(net::LogLevel::kError, "failed to read events for a watch",
+                       {{"what", error.Describe()}});
+            }
           }});
 }
 
