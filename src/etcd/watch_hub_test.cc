@@ -49,7 +49,7 @@ class Listener final : public WatchReceiver {
     heard += "\n";
   }
   bool Offer(WatchNotification notification) override {
-    if (lacks_memory && lacks_memory()) {
+    if (refuses && refuses()) {
       return has_room = false;
     }
     return WatchReceiver::Offer(std::move(notification));
@@ -59,7 +59,7 @@ class Listener final : public WatchReceiver {
 
   std::string heard;
   bool has_room = true;
-  std::function<bool()> lacks_memory;
+  std::function<bool()> refuses;
   std::function<void(const WatchNotification&)> on_take;
 };
 
@@ -601,7 +601,7 @@ TEST_F(WatchHubTest, ContinuesInTheStoreThatReplacesAClosedOne) {
 TEST_F(WatchHubTest, ReadsRefusedEventsAgain) {
   Watch(1, "a");
   Settle();
-  listener_->lacks_memory = [offers = 0]() mutable { return ++offers <= 3; };
+  listener_->refuses = [offers = 0]() mutable { return ++offers <= 3; };
   for (const char* value : {"1", "2", "3"}) {  // In the feed, from memory, and from disk.
     Put("a", value);
     if (*value == '3') {

@@ -319,7 +319,7 @@ TEST_F(Http2, FlowControlStopsTheProducerOfAStream) {
   EXPECT_EQ(client_.Code(client_.Call("/t/Echo")), RpcCode::kOk);
   client_.Grant(stream, 1'000'000);
   EXPECT_EQ(client_.streams[stream].data.size(), 1'065'535U);
-  EXPECT_LT(budget_.used, 70'000U);
+  EXPECT_LT(budget_.used, 70'000U + 16'384U) << "and what has been read of the first piece";
 }
 
 TEST_F(Http2, StopsReadingAStreamWithUnreadResponses) {
@@ -339,7 +339,7 @@ TEST_F(Http2, UnreadResponsesDelayTheNextOnes) {
   for (int i = 0; i < 40; ++i) {
     calls.push_back(client_.Call("/t/Large"));
   }
-  EXPECT_LT(budget_.used, 18 * TestSession::kLargeBytes);
+  EXPECT_LT(budget_.used, 18 * (TestSession::kLargeBytes + 8'192)) << "each counts in full";
   for (const std::size_t stream : calls) {
     client_.Grant(stream, TestSession::kLargeBytes);
     EXPECT_EQ(client_.Code(stream), RpcCode::kOk);

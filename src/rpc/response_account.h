@@ -91,19 +91,18 @@ class ResponseAccount : public std::enable_shared_from_this<ResponseAccount> {
   void NoteReader() { has_reader_.store(true, std::memory_order_relaxed); }
   bool has_reader() const { return has_reader_.load(std::memory_order_relaxed); }
 
+  // These are for the queue, which calls them under its mutex.
+  bool GrantFreeMemory(std::size_t bytes) FIRN_EXCLUDES(mutex_);
+  bool GrantOverdraft(std::size_t bytes) FIRN_EXCLUDES(mutex_);
+  bool WouldFitAlone(std::size_t bytes) const;
+
  private:
   friend class ResponseCharge;
-  friend class ResponseQueue;
 
   // `own` is what the growing charge holds already.
   bool TryAdd(std::size_t bytes, std::size_t own) FIRN_EXCLUDES(mutex_);
   void Add(std::size_t bytes) FIRN_EXCLUDES(mutex_);
   void Remove(std::size_t bytes) FIRN_EXCLUDES(mutex_);
-
-  // The queue calls these under its mutex.
-  bool GrantFreeMemory(std::size_t bytes) FIRN_EXCLUDES(mutex_);
-  bool GrantOverdraft(std::size_t bytes) FIRN_EXCLUDES(mutex_);
-  bool WouldFitAlone(std::size_t bytes) const;
 
   bool Fits(std::size_t held) const FIRN_REQUIRES(mutex_);
   bool TakeOverdraft() FIRN_REQUIRES(mutex_);

@@ -13,10 +13,10 @@ function(firn_access_tests label)
   endforeach()
 endfunction()
 
-firn_access_tests(quick matrix session limit page)
+firn_access_tests(quick matrix session limit page escape)
 firn_access_tests(slow descriptor)
 firn_access_tests(processes manual)
-firn_access_tests(extended member anonymous secret token)
+firn_access_tests(extended member anonymous secret token stall)
 firn_access_tests(outside variant)
 firn_python_test(access.stream quick PYTEST stream_test.py -k "not cluster"
   ENVIRONMENT ${ACCESS_ENVIRONMENT})

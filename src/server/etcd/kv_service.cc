@@ -144,10 +144,10 @@ void BuildAndEnd(EtcdKvService& service, CallContext& call, KvCall kind, Respons
   }
   const auto end = [&service, &call, &response, kind](const Result<void>& built,
                                                       const BuildResponse& again) {
-    if (call.lacks_memory() && kind == KvCall::kRead) {
+    if (call.is_over_budget() && kind == KvCall::kRead) {
       return call.RetryWithMemory();
     }
-    if (call.lacks_memory()) {
+    if (call.is_over_budget()) {
       return call.RetryWithMemory([&service, &call, &response, again] {
         BuildAndEnd(service, call, KvCall::kWrite, response, again);
       });
@@ -202,7 +202,7 @@ void ReadTxn(EtcdKvService& service, CallContext& call, const etcdserverpb::TxnR
     const Result<void> built =
         ResponseBuilder(now, {call, service.counts, ReadTier::kDisk, &*result})
             .Build(request, response);
-    if (call.lacks_memory()) {
+    if (call.is_over_budget()) {
       return call.RetryWithMemory();
     }
     if (!built) {

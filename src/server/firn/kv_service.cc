@@ -278,7 +278,7 @@ void AnswerSnapshotRead(KvService& service, CallContext& call, const Request& re
     }
     const std::optional<RpcError> error = ReadAt(
         state, request, {service.limits, std::bind_front(&CallContext::Reserve, &call)}, response);
-    if (call.lacks_memory()) {
+    if (call.is_over_budget()) {
       return call.RetryWithMemory();
     }
     call.End(error ? StatusOf(*error) : rpc::RpcStatus{});

@@ -52,7 +52,7 @@ class CallContext : public IncomingCall, public TaskRunner {
   bool Reserve(std::size_t response_bytes) {
     return response_bytes <= reserved_bytes_ || ReserveMore(response_bytes);
   }
-  bool lacks_memory() const { return refused_bytes_ > 0; }
+  bool is_over_budget() const { return refused_bytes_ > 0; }
   // Drops the response, waits for memory, and posts `task`. Without a task it authorizes the caller
   // and runs the handler again. Ends the call instead if the client leaves. Any thread.
   void RetryWithMemory(std::function<void()> task = nullptr);
