@@ -64,21 +64,23 @@ def request_bytes(wire, path, fields):
 
 
 class CappedNode(Firn):
+    wrapper = ("env", "MALLOC_CONF=narenas:64")  # As with 16 CPUs.
+
     def __init__(self):
         _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
         self.clients = []
         super().__init__(memory=MEMORY, request_memory=REQUEST_MEMORY, value_max="4MiB",
                          batch_max="4MiB", connections_max=2 * CLIENTS, scans_max=2 * CLIENTS,
-                         durability="process", tick="10ms", drain="1s", workers=4)
+                         durability="process", tick="10ms", drain="1s", workers=32)
         self._mapped_at_start = self.memory("VmData")
         self.plan_for(PLANNED)
 
     def plan_for(self, resident):
-        """The cap is on address space, which the allocator keeps after it has returned the pages."""
+        """The cap is on address space, which each arena keeps after it has returned the pages."""
         self.planned = resident
         resource.prlimit(self.pid, resource.RLIMIT_DATA,
-                         (self._mapped_at_start + 2 * resident, resource.RLIM_INFINITY))
+                         (self._mapped_at_start + 4 * resident, resource.RLIM_INFINITY))
 
     def memory(self, field):
         status = pathlib.Path(f"/proc/{self.pid}/status").read_text()
@@ -186,8 +188,8 @@ def test_lists_larger_than_the_budget(node):
     node.stall("window", KV + "Range", RANGE)
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
         lists = pool.map(lambda _: len(node.call(KV + "Range", key=b"pod/", range_end=b"pod0").kvs),
-                         range(3))
-        assert list(lists) == [count] * 3
+                         range(8))
+        assert list(lists) == [count] * 8
 
 
 def test_open_watches_are_limited_until_they_end(node):

@@ -17,6 +17,7 @@
 #include "server/etcd/etcd_error.h"
 #include "server/etcd/json_encoding.h"
 #include "server/service/call_context.h"
+#include "server/service/freed_memory.h"
 #include "server/service/guarded_stream.h"
 #include "server/service/outbox.h"
 
@@ -133,6 +134,7 @@ class JsonGateway::Unary final : public Call<CallContext>,
                               ? rpc::HttpResponse{.body = ToJson(self->exchange_->response())}
                               : JsonFailure(status));
       self->exchange_->DropResponse();
+      ReturnFreedMemory(self->reservation());
       self->reservation().Resize(0);
     });
   }

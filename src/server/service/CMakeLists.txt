@@ -3,7 +3,7 @@
 firn_part(service
   SOURCES api_runtime.cc call_context.cc call_counts.cc client_port.cc grpc_call.cc
     guarded_stream.cc health_service.cc method_table.cc outbox.cc reflection_service.cc
-    request_key.cc stream_meter.cc stream_watch.cc
+    freed_memory.cc request_key.cc stream_meter.cc stream_watch.cc
   USES status access member cluster_member replica server_config usage peer replica_types rpc net
     env base
   LINKS firn_messages)

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include "server/access/access_guard.h"
+#include "server/service/freed_memory.h"
 #include "server/service/request_key.h"
 
 namespace firn::server {
@@ -40,6 +41,7 @@ bool CallContext::ReserveMore(std::size_t response_bytes) {
 
 void CallContext::RetryWithMemory(std::function<void()> task) {
   exchange().DropResponse();
+  ReturnFreedMemory(reservation_);
   if (!task) {
     task = [this] { Start(); };
   }

@@ -6,6 +6,7 @@
 
 #include "cluster/member/node_proof.h"
 #include "server/member/rpc_error.h"
+#include "server/service/freed_memory.h"
 
 namespace firn::server {
 namespace {
@@ -109,6 +110,7 @@ void GrpcUnaryCall::End(const rpc::RpcStatus& status) {
   Respond(IsAbandoned() ? rpc::RpcStatus{rpc::RpcCode::kCancelled} : status, exchange().response());
   if (reservation().bytes() > 0) [[unlikely]] {
     exchange().DropResponse();
+    ReturnFreedMemory(reservation());
     PostToLoop([this, self] { reservation().Resize(0); });  // The output is charged by then.
   }
 }
