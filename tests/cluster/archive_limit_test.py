@@ -68,11 +68,11 @@ def test_an_outage_fails_cold_reads_and_holds_back_writes_that_need_them(node, a
                 node.etcd("KV/Range", key=b"k001000")
             assert failure.value.code() == grpc.StatusCode.UNAVAILABLE
             assert str(archive) in failure.value.details()
-            with Wire(node.address) as wire:
+            with Wire(node.address) as wire, pytest.raises(grpc.RpcError) as failure:
                 watch = {"create_request": {"key": b"k001000", "start_revision": 2}}
-                end = next(each for each in wire.stream("Watch/Watch", iter([watch]))
-                           if not each.get("created"))
-            assert end["canceled"] and "compact_revision" not in end
+                for response in wire.stream("Watch/Watch", iter([watch])):
+                    assert response.get("created")
+            assert failure.value.code() == grpc.StatusCode.UNAVAILABLE
             node.put({"blind": "1"})
             swap = pool.submit(node.firn, "cas", COLD_KEY, "new", "--if-value", state[0][COLD_KEY],
                                "--timeout", SECONDS_MAX)

@@ -168,7 +168,7 @@ void EtcdNode::ReadAndEnd(CallContext& call, etcdserverpb::ResponseHeader& heade
   AwaitLinearizable(call, [this, &call, &header, read = std::move(read)] {
     setup_.workers.Submit([this, &call, &header, read] {
       FillHeader(header);
-      call.End(read());
+      call.EndRead(read());
     });
   });
 }

@@ -180,7 +180,7 @@ void AnswerLeaseTimeToLive(EtcdLeaseService& service, CallContext& call,
         return call.End(EtcdStatusOf(read.error()));
       }
     }
-    call.End(rpc::RpcStatus{});
+    call.EndRead(rpc::RpcStatus{});
   };
   // The keys are read locally, so this node must be up to date.
   service.replica.Read([&service, &call, lease, end](CommandStatus status) {
