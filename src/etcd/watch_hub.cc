@@ -44,7 +44,7 @@ bool AllHaveRoom(const std::vector<WatcherPointer>& watchers) {
 }
 
 void DropPending(Watcher& watcher) {
-  watcher.pending.clear();
+  std::vector<SharedEvent>().swap(watcher.pending);
   watcher.pending_from = 0;
 }
 
@@ -169,9 +169,8 @@ void WatchHub::NotifyFeed(const WatchedStore& store, Watchers& behind) {
     }
     const std::chrono::nanoseconds now = Now();
     for (Watcher* watcher : reader.touched()) {
-      if (!watcher->needs_disk && watcher->receiver->HasRoom()) {
-        watcher->receiver->Take(watcher->Drain(store.state.revision, now));
-      } else {
+      if (watcher->needs_disk || !watcher->receiver->HasRoom() ||
+          !watcher->OfferPending(store.state.revision, now)) {
         watcher->next = watcher->pending_from;
         behind.push_back(LeaveFeed(*watcher, watcher->next));
       }
@@ -357,7 +356,10 @@ void WatchHub::SyncWatchers(const WatchedStore& store, const Watchers& watchers,
   if (reached && *reached >= first) {
     return;
   }
-  if (!reached && source == EventReader::Source::kDisk && setup_.on_error) {
+  // A replaced store closes under its readers. Their next turn reads the new one.
+  const bool may_retry =
+      source == EventReader::Source::kMemory || setup_.store().identity != store.identity;
+  if (!reached && !may_retry && setup_.on_error) {
     setup_.on_error(reached.error());
   }
   for (const WatcherPointer& watcher : watchers) {
@@ -365,7 +367,7 @@ void WatchHub::SyncWatchers(const WatchedStore& store, const Watchers& watchers,
     if (FirstToRead(*watcher) > first) {
       continue;
     }
-    if (source == EventReader::Source::kMemory) {
+    if (may_retry) {
       watcher->needs_disk = true;
     } else if (reached) {
       EndWatch(*watcher, {.compacted = std::max(CompactedRevisionOf(store), first + 1)}, store);
@@ -382,13 +384,13 @@ Result<std::uint64_t> WatchHub::Deliver(EventReader& reader, const Watchers& wat
     FIRN_TRY_ASSIGN(const std::uint64_t reached, reader.ReadBatch());
     const std::chrono::nanoseconds now = Now();
     for (const WatcherPointer& watcher : watchers) {
+      if (!watcher->needs_disk && !watcher->pending.empty()) {
+        watcher->needs_disk = !watcher->OfferPending(watcher->until, now);
+      }
       if (watcher->needs_disk) {
         watcher->next = std::max(watcher->next, watcher->pending_from);
         DropPending(*watcher);
         continue;
-      }
-      if (!watcher->pending.empty()) {
-        watcher->receiver->Take(watcher->Drain(watcher->until, now));
       }
       if (watcher->next <= reached) {
         watcher->next = std::min(reached, watcher->until) + 1;

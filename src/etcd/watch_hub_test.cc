@@ -48,11 +48,18 @@ class Listener final : public WatchReceiver {
     }
     heard += "\n";
   }
+  bool Offer(WatchNotification notification) override {
+    if (refuses && refuses()) {
+      return has_room = false;
+    }
+    return WatchReceiver::Offer(std::move(notification));
+  }
   bool HasRoom() const override { return has_room; }
   std::string Heard() { return std::exchange(heard, {}); }
 
   std::string heard;
   bool has_room = true;
+  std::function<bool()> refuses;
   std::function<void(const WatchNotification&)> on_take;
 };
 
@@ -198,9 +205,14 @@ class WatchHubTest : public testing::Test {
   Disk disk_;
   std::shared_ptr<MemoryHistory> history_ = std::make_shared<MemoryHistory>(rows_, state_, disk_);
   std::shared_ptr<Listener> listener_ = std::make_shared<Listener>();
+  const void* identity_ = nullptr;
   EncodeEvent encode_ = Describe;
   WatchHub hub_{{.scheduler = scheduler_,
-                 .store = [this] { return WatchedStore{.history = history_, .state = state_}; },
+                 .store =
+                     [this] {
+                       return WatchedStore{
+                           .history = history_, .state = state_, .identity = identity_};
+                     },
                  .encode = [this](const Event& event) { return encode_(event); }}};
 };
 
@@ -568,6 +580,40 @@ TEST_F(WatchHubTest, AFailedReadEndsOnlyTheWatchThatNeedsIt) {
   Settle();
   EXPECT_EQ(listener_->Heard(), "2: a=1@3\n1: failed\n");
   EXPECT_EQ(hub_.watcher_count(), 1);
+}
+
+TEST_F(WatchHubTest, ContinuesInTheStoreThatReplacesAClosedOne) {
+  Put("a", "0");
+  WatchPrevious(1, "a");
+  Settle();
+  Flush();
+  disk_.during_next_wait = [this] {
+    disk_.is_broken = true;
+    identity_ = this;
+    disk_.during_next_wait = [this] { disk_.is_broken = false; };
+  };
+  Put("a", "1");
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "1: a=1<0@3\n");
+  EXPECT_EQ(identity_, this);
+}
+
+TEST_F(WatchHubTest, ReadsRefusedEventsAgain) {
+  Watch(1, "a");
+  Settle();
+  listener_->refuses = [offers = 0]() mutable { return ++offers <= 3; };
+  for (const char* value : {"1", "2", "3"}) {  // In the feed, from memory, and from disk.
+    Put("a", value);
+    if (*value == '3') {
+      Flush();
+    }
+    Settle();
+    EXPECT_EQ(listener_->Heard(), "");
+    listener_->has_room = true;
+    hub_.NoteRoom();
+  }
+  Settle();
+  EXPECT_EQ(listener_->Heard(), "1: a=1@2 a=2@3 a=3@4\n");
 }
 
 // Several watchers of one stream, while anything may happen during a read.

@@ -319,7 +319,7 @@ TEST_F(Http2, FlowControlStopsTheProducerOfAStream) {
   EXPECT_EQ(client_.Code(client_.Call("/t/Echo")), RpcCode::kOk);
   client_.Grant(stream, 1'000'000);
   EXPECT_EQ(client_.streams[stream].data.size(), 1'065'535U);
-  EXPECT_LT(budget_.used, 70'000U);
+  EXPECT_LT(budget_.used, 70'000U + 16'384U) << "and what has been read of the first piece";
 }
 
 TEST_F(Http2, StopsReadingAStreamWithUnreadResponses) {
@@ -339,7 +339,7 @@ TEST_F(Http2, UnreadResponsesDelayTheNextOnes) {
   for (int i = 0; i < 40; ++i) {
     calls.push_back(client_.Call("/t/Large"));
   }
-  EXPECT_LT(budget_.used, 18 * TestSession::kLargeBytes);
+  EXPECT_LT(budget_.used, 18 * (TestSession::kLargeBytes + 8'192)) << "each counts in full";
   for (const std::size_t stream : calls) {
     client_.Grant(stream, TestSession::kLargeBytes);
     EXPECT_EQ(client_.Code(stream), RpcCode::kOk);
@@ -381,6 +381,41 @@ TEST_F(Http2, SlowReadersAndWritersLoseTheirCallsAfterAMinute) {
   EXPECT_EQ(client_.Code(writer), RpcCode::kUnavailable);
   EXPECT_EQ(client_.Code(idle_stream), std::nullopt);
   EXPECT_LT(budget_.used, 3'000U);
+}
+
+TEST_F(Http2, AResponseCountsInFullUntilItsLastByteIsRead) {
+  client_.Grant(client_.Call("/t/Large"), 900'000);
+  EXPECT_GT(budget_.used, TestSession::kLargeBytes);
+}
+
+TEST_F(Http2, EvictsOnlyUnreadResponsesAndOnlyWhileMemoryIsShort) {
+  const std::size_t unary = client_.Call("/t/Large");
+  const std::size_t stalled = client_.Call("/t/Endless");
+  const std::size_t read = client_.Call("/t/Endless");
+  const std::size_t idle = client_.Open("/t/Chat");
+  const auto read_for_a_while = [&] {
+    for (int i = 0; i < 6; ++i) {
+      client_.Grant(read, 70'000);
+      client_.Wait(ReadPace::kCheckInterval);
+    }
+  };
+  read_for_a_while();
+  EXPECT_FALSE(client_.streams[unary].reset || client_.streams[stalled].reset);
+  budget_.used += budget_.response_limit();
+  read_for_a_while();
+  EXPECT_EQ(client_.streams[unary].reset, NGHTTP2_CANCEL);
+  EXPECT_EQ(client_.streams[stalled].reset, NGHTTP2_REFUSED_STREAM);
+  EXPECT_FALSE(client_.streams[read].reset || client_.streams[idle].reset || client_.IsOver());
+}
+
+TEST_F(Http2, AFullSocketEndsTheConnectionWhileMemoryIsShort) {
+  budget_.used += budget_.response_limit();
+  client_.server.session().NoteUnsent(100'000);
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_FALSE(client_.IsOver());
+    client_.Wait(5s);
+  }
+  EXPECT_TRUE(client_.IsOver());
 }
 
 TEST_F(Http2, StalledReaderDoesNotBlockShutdown) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/invisible.h"
 #include "base/saved_text.h"
 #include "base/text/ascii.h"
 #include "base/text/base64.h"
@@ -70,7 +71,9 @@ Result<void> DumpWriter::Finish() { return buffer_.empty() ? Result<void>() : ou
 void DumpWriter::AppendField(std::string_view name, std::string_view bytes) {
   (buffer_ += '"') += name;
   if (IsValidUtf8(bytes)) {
+    const std::size_t begin = buffer_.size();
     AppendJsonString(buffer_ += "\":", bytes);
+    EscapeInvisibleInJson(buffer_, begin);
     buffer_ += ',';
   } else {
     text::AppendBase64(buffer_ += "_base64\":\"", bytes);
