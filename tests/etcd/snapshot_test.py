@@ -122,9 +122,9 @@ def test_import_requires_an_empty_cluster(etcdctl, tmp_path):
             etcdctl("--endpoints", etcd.address, "snapshot", "save", tmp_path / "etcd.db")
             new.call("KV/Put", {"key": b"mine"})
             new.call("KV/Put", {"key": b"mine"})
-            with pytest.raises(subprocess.CalledProcessError) as refused:
-                firn("import", tmp_path / "etcd.db", "--endpoint", server.address)
-            assert "into an empty one" in refused.value.stderr
+            refused = run("etcd", "import", tmp_path / "etcd.db", "--endpoint", server.address,
+                          exit_code=1)
+            assert "into an empty one" in refused.stderr
             assert new.call("KV/Range", {**ALL, "count_only": True})["count"] == "1"
 
 
