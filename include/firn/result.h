@@ -75,20 +75,24 @@ class [[nodiscard]] Result {
  public:
   using value_type = T;
 
-  Result(T value) : value_(std::move(value)), state_(kValue) {}
-  Result(const Error& error) : error_(error), state_(kError) {}
-  Result(Error&& error) noexcept : state_(kError) { internal::MoveError(error, &error_); }
+  constexpr Result(T value) : held_value(std::move(value)), state_(kValue) {}
+  Result(const Error& error) : held_error(error), state_(kError) {}
+  Result(Error&& error) noexcept : state_(kError) { internal::MoveError(error, &held_error); }
 
   Result(const Result& other)
     requires std::is_copy_constructible_v<T>
       : state_(other.state_) {
     if (state_ == kValue) {
-      ::new (static_cast<void*>(std::addressof(value_))) T(other.value_);
+      ::new (static_cast<void*>(std::addressof(held_value))) T(other.held_value);
     } else if (state_ == kError) {
-      ::new (static_cast<void*>(&error_)) Error(other.error_);
+      ::new (static_cast<void*>(&held_error)) Error(other.held_error);
     }
   }
-  Result(Result&& other) noexcept(std::is_nothrow_move_constructible_v<T>) { MoveFrom(other); }
+  Result(Result&& other) noexcept(std::is_nothrow_move_constructible_v<T>)
+    requires std::is_move_constructible_v<T>
+  {
+    MoveFrom(other);
+  }
 
   Result& operator=(const Result& other)
     requires std::is_copy_constructible_v<T> && std::is_copy_assignable_v<T>
@@ -103,7 +107,7 @@ class [[nodiscard]] Result {
     requires std::is_move_assignable_v<T>
   {
     if (has_value() && other.has_value()) {
-      value_ = std::move(other.value_);
+      held_value = std::move(other.held_value);
     } else if (this != &other) {
       Destroy();
       state_ = kNeither;
@@ -111,7 +115,7 @@ class [[nodiscard]] Result {
     }
     return *this;
   }
-  ~Result() { Destroy(); }
+  constexpr ~Result() { Destroy(); }
 
   bool has_value() const noexcept { return state_ == kValue; }
   explicit operator bool() const noexcept { return has_value(); }
@@ -132,7 +136,7 @@ class [[nodiscard]] Result {
     if (state_ != kError) {
       internal::ThrowOnBadErrorAccess();
     }
-    return error_;
+    return held_error;
   }
   Error&& error() && { return const_cast<Error&&>(error()); }
 
@@ -149,29 +153,29 @@ class [[nodiscard]] Result {
     if (!has_value()) [[unlikely]] {
       internal::AbortOnBadResultAccess(error());
     }
-    return value_;
+    return held_value;
   }
   void MoveFrom(Result& other) {
     if (other.state_ == kValue) [[likely]] {
-      ::new (static_cast<void*>(std::addressof(value_))) T(std::move(other.value_));
+      ::new (static_cast<void*>(std::addressof(held_value))) T(std::move(other.held_value));
     } else if (other.state_ == kError) {
-      internal::MoveError(other.error_, &error_);
+      internal::MoveError(other.held_error, &held_error);
     }
     state_ = other.state_;
   }
-  void Destroy() noexcept {
+  constexpr void Destroy() noexcept {
     if (state_ == kValue) [[likely]] {
-      value_.~T();
+      held_value.~T();
     } else if (state_ == kError) {
-      internal::DestroyError(error_);
+      internal::DestroyError(held_error);
     }
   }
 
   // Released programs expect the layout of std::variant<T, Error>. That type itself is slow to
   // compile.
   union {
-    std::remove_cv_t<T> value_;
-    Error error_;
+    std::remove_cv_t<T> held_value;
+    Error held_error;
   };
   State state_;
 };

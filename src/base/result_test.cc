@@ -4,7 +4,9 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <functional>
 #include <memory>
+#include <mutex>
 #include <stdexcept>
 #include <string>
 #include <type_traits>
@@ -25,6 +27,8 @@ TEST(Result, CarriesEitherAValueOrAnError) {
 
 Error LongError() { return {ErrorCode::kIo, std::string(100, 'e')}; }
 
+[[maybe_unused]] constinit const Result<void> kSetBeforeAnyConstructorRuns;
+static_assert(!std::is_move_constructible_v<Result<std::mutex>>);
 static_assert(!std::is_copy_constructible_v<Result<std::unique_ptr<int>>>);
 static_assert(std::is_nothrow_move_constructible_v<Result<std::string>>);
 static_assert(std::is_nothrow_move_assignable_v<Result<void>>);
@@ -44,19 +48,15 @@ TEST(Result, IsAssignedFromEachStateToEachState) {
 
 TEST(Result, SurvivesAnAssignmentThatThrows) {
   struct Fragile {
-    explicit Fragile(const bool* flag) : throws(flag) {}
-    Fragile(const Fragile& other) : throws(other.throws) {
-      if (*throws) {
-        throw std::runtime_error("no copy");
-      }
-    }
-    Fragile& operator=(const Fragile&) = default;
-    const bool* throws;
+    explicit Fragile(const std::function<void()>* hook) : on_move(hook) {}
+    Fragile(Fragile&& other) noexcept(false) : on_move(other.on_move) { (*on_move)(); }
+    Fragile& operator=(Fragile&&) = default;
+    const std::function<void()>* on_move;
   };
-  bool throws = false;
-  Result<Fragile> from = Fragile(&throws);
+  std::function<void()> on_move = [] {};
+  Result<Fragile> from = Fragile(&on_move);
   Result<Fragile> to = LongError();
-  throws = true;
+  on_move = [] { throw std::runtime_error("cannot move"); };
   EXPECT_THROW(to = std::move(from), std::runtime_error);
   EXPECT_FALSE(to.has_value());
   to = LongError();
