@@ -7,6 +7,7 @@
 #include <ctime>
 #include <list>
 #include <map>
+#include <set>
 #include <string_view>
 #include <thread>
 #include <utility>
@@ -101,6 +102,7 @@ class ThreadPool final : public SharedThreads {
   std::map<std::string_view, ThreadGroup> groups_ FIRN_GUARDED_BY(mutex_);  // By name.
   bool stopping_ FIRN_GUARDED_BY(mutex_) = false;
   std::map<TimerId, Timer> timers_ FIRN_GUARDED_BY(mutex_);
+  std::set<std::pair<nanoseconds, TimerId>> timers_by_due_ FIRN_GUARDED_BY(mutex_);
   TimerId last_timer_ FIRN_GUARDED_BY(mutex_) = 0;
   TimerId running_timer_ FIRN_GUARDED_BY(mutex_) = 0;
   // When the timer thread next starts the threads that groups lack.
@@ -227,7 +229,9 @@ void ThreadPool::Help(Lane::Work work, const std::function<bool()>& step) {
 TimerId ThreadPool::Every(nanoseconds interval, std::function<void()> task) {
   MutexLock lock(mutex_);
   const TimerId id = ++last_timer_;
-  timers_[id] = {interval, clock_.Now() + interval, std::move(task)};
+  const nanoseconds due = clock_.Now() + interval;
+  timers_[id] = {interval, due, std::move(task)};
+  timers_by_due_.emplace(due, id);
   StartTimers().value();
   timers_changed_.NotifyAll();
   return id;
@@ -235,7 +239,9 @@ TimerId ThreadPool::Every(nanoseconds interval, std::function<void()> task) {
 
 void ThreadPool::Cancel(TimerId timer) {
   MutexLock lock(mutex_);
-  timers_.erase(timer);
+  if (const auto cancelled = timers_.extract(timer)) {
+    timers_by_due_.erase({cancelled.mapped().due, timer});
+  }
   while (running_timer_ == timer) {
     timers_changed_.Wait(mutex_);
   }
@@ -249,23 +255,23 @@ void ThreadPool::RunTimers() {
     if (shortage_due_ <= clock_.Now()) {
       AddMissingThreads();
     }
-    const auto next =
-        std::min_element(timers_.begin(), timers_.end(),
-                         [](const auto& a, const auto& b) { return a.second.due < b.second.due; });
     const nanoseconds now = clock_.Now();
-    const nanoseconds due = next == timers_.end() ? kNoTime : next->second.due;
+    const nanoseconds due = timers_by_due_.empty() ? kNoTime : timers_by_due_.begin()->first;
     if (due > now) {
       const nanoseconds until = std::min(due, shortage_due_);
       until == kNoTime ? timers_changed_.Wait(mutex_)
                        : timers_changed_.WaitFor(mutex_, until - now);
     } else {
-      Timer& timer = next->second;
+      auto next = timers_by_due_.extract(timers_by_due_.begin());
+      running_timer_ = next.value().second;
+      Timer& timer = timers_.at(running_timer_);
       timer.due += timer.interval;
       if (timer.due <= now) {
         timer.due = now + timer.interval;
       }
+      next.value().first = timer.due;
+      timers_by_due_.insert(std::move(next));
       const std::function<void()> task = timer.task;
-      running_timer_ = next->first;
       mutex_.Unlock();
       task();
       mutex_.Lock();
