@@ -12,14 +12,17 @@ namespace firn {
 namespace {
 
 // Completes a plan whose inputs are chosen. Damaged tables stay where they are.
-CompactionPlan CompletePlan(const Version& version, std::vector<CompactionInput> inputs,
-                            int target_level) {
+std::optional<CompactionPlan> CompletePlan(const Version& version,
+                                           std::vector<CompactionInput> inputs, int target_level) {
   CompactionPlan plan{.inputs = {}, .target_level = target_level};
   for (CompactionInput& input : inputs) {
     input.tables = WithoutDamaged(std::move(input.tables));
     if (!input.tables.empty()) {
       plan.inputs.push_back(std::move(input));
     }
+  }
+  if (plan.inputs.empty()) {
+    return std::nullopt;
   }
   const int level = plan.inputs.front().level;
   if (level < target_level) {
@@ -124,7 +127,8 @@ TableList MovableTables(const Version& version, int level) {
   return tables;
 }
 
-CompactionPlan PlanDown(const Version& version, int level, TableSpan tables, TableList left_out) {
+std::optional<CompactionPlan> PlanDown(const Version& version, int level, TableSpan tables,
+                                       TableList left_out) {
   const Obstacles obstacles(version, level);
   KeyRange moving;
   for (const auto& table : tables) {
@@ -135,22 +139,26 @@ CompactionPlan PlanDown(const Version& version, int level, TableSpan tables, Tab
   TableList below = moving.is_extended ? version.Overlapping(level + 1, moving) : TableList();
   const bool is_trivial_move = level > 0 && tables.size() == 1 && below.empty();
   std::erase_if(below, [&](const auto& table) { return std::ranges::count(left_out, table) > 0; });
-  CompactionPlan plan = CompletePlan(version,
-                                     {{.level = level, .tables = {tables.begin(), tables.end()}},
-                                      {.level = level + 1, .tables = std::move(below)}},
-                                     level + 1);
-  if (is_trivial_move) {
-    plan.kind = PlanKind::kTrivialMove;
+  std::optional<CompactionPlan> plan =
+      CompletePlan(version,
+                   {{.level = level, .tables = {tables.begin(), tables.end()}},
+                    {.level = level + 1, .tables = std::move(below)}},
+                   level + 1);
+  if (!plan || plan->inputs.front().level != level) {
+    return std::nullopt;
   }
-  plan.left_out = std::move(left_out);
+  if (is_trivial_move) {
+    plan->kind = PlanKind::kTrivialMove;
+  }
+  plan->left_out = std::move(left_out);
   return plan;
 }
 
-CompactionPlan PlanInPlace(const Version& version, int level, TableSpan tables) {
-  CompactionPlan plan =
+std::optional<CompactionPlan> PlanInPlace(const Version& version, int level, TableSpan tables) {
+  std::optional<CompactionPlan> plan =
       CompletePlan(version, {{.level = level, .tables = {tables.begin(), tables.end()}}}, level);
-  if (tables.size() > 1) {
-    plan.grandparents.clear();  // Cuts would undo the point of combining them.
+  if (plan && tables.size() > 1) {
+    plan->grandparents.clear();  // Cuts would undo the point of combining them.
   }
   return plan;
 }
@@ -162,9 +170,9 @@ std::optional<CompactionPlan> PlanLevel(const Version& version, int level, Table
   if (level == 0 ? LoadOfLevel0(version).tables == 0 : tables.empty()) {
     return std::nullopt;
   }
-  CompactionPlan plan = PlanDown(version, level, tables, std::move(left_out));
-  if (plan.kind == PlanKind::kTrivialMove) {
-    plan.kind = PlanKind::kRewrite;
+  std::optional<CompactionPlan> plan = PlanDown(version, level, tables, std::move(left_out));
+  if (plan && plan->kind == PlanKind::kTrivialMove) {
+    plan->kind = PlanKind::kRewrite;
   }
   return plan;
 }
@@ -174,7 +182,6 @@ std::optional<CompactionPlan> PlanRange(const Version& version,
   std::vector<CompactionInput> inputs;
   std::optional<KeyRange> hull = range;
   KeyRange all;
-  bool holds_intact_table = false;
   for (int level = 0; level < kLevelCount; ++level) {
     TableList tables = hull ? version.Overlapping(level, *hull) : version.tables(level);
     if (tables.empty()) {
@@ -188,18 +195,17 @@ std::optional<CompactionPlan> PlanRange(const Version& version,
         hull->Extend(table->meta());
       }
       all.Extend(table->meta());
-      holds_intact_table = holds_intact_table || !IsDamaged(*table);
     }
   }
-  if (!holds_intact_table) {
+  if (inputs.empty()) {
     return std::nullopt;
   }
   const int target_level = std::max(1, inputs.back().level);
-  CompactionPlan plan = CompletePlan(version, std::move(inputs), target_level);
+  std::optional<CompactionPlan> plan = CompletePlan(version, std::move(inputs), target_level);
   // Check the widened range: entries that a multi-level compaction holds above a damaged table
   // would end up above newer versions in the levels between.
-  if (MeetsDamage(version, target_level, all)) {
-    plan.kind = PlanKind::kInSteps;
+  if (plan && MeetsDamage(version, target_level, all)) {
+    plan->kind = PlanKind::kInSteps;
   }
   return plan;
 }
@@ -218,7 +224,7 @@ std::optional<CompactionPlan> PlanStep(const Version& version, int level, const 
 
 std::optional<CompactionPlan> PlanRewrite(const Version& version, int level, TableNumber number) {
   for (const auto& table : version.tables(level)) {
-    if (table->meta().name.number == number && !IsDamaged(*table)) {
+    if (table->meta().name.number == number) {
       return PlanInPlace(version, level, {&table, 1});
     }
   }
@@ -233,7 +239,7 @@ CompactionPlan OldestOf(const CompactionPlan& plan, const Version& version,
   for (; first > 0 && bytes + all[first - 1]->meta().bytes() <= bytes_max; --first) {
     bytes += all[first - 1]->meta().bytes();
   }
-  return PlanDown(version, 0, TableSpan(all).subspan(first), plan.left_out);
+  return PlanDown(version, 0, TableSpan(all).subspan(first), plan.left_out).value_or(plan);
 }
 
 }  // namespace firn

@@ -76,11 +76,14 @@ TableSpan OverlapIn(const Version& version, int level, const KeyRange& range);
 // The tables of a level that can move down, in its order.
 TableList MovableTables(const Version& version, int level);
 
+// A running job can find a table damaged at any time, also after a caller has chosen it. Each of
+// these functions returns nullopt if no intact input is left.
+
 // Plans to compact tables of `level` into the next, without the target tables in `left_out`.
-CompactionPlan PlanDown(const Version& version, int level, TableSpan tables,
-                        TableList left_out = {});
+std::optional<CompactionPlan> PlanDown(const Version& version, int level, TableSpan tables,
+                                       TableList left_out = {});
 // Plans to rewrite adjacent intact tables within their level. In level 0 they must be the newest.
-CompactionPlan PlanInPlace(const Version& version, int level, TableSpan tables);
+std::optional<CompactionPlan> PlanInPlace(const Version& version, int level, TableSpan tables);
 // Plans to compact a whole level into the next. Returns nullopt if nothing would change.
 std::optional<CompactionPlan> PlanLevel(const Version& version, int level, TableList left_out = {});
 // Plans to compact all tables that overlap `range` (default: all keys) into the deepest of their

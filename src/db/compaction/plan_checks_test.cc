@@ -20,8 +20,8 @@ class PlanChecksDeathTest : public testing::Test {
 
 TEST_F(PlanChecksDeathTest, OnlyTheOldestTablesOfLevel0MayMoveDown) {
   const TableSpan level0 = version_->tables(0);
-  AssertPassesNoOlderTable(PlanDown(*version_, 0, level0.last(1)), *version_);
-  EXPECT_DEATH(AssertPassesNoOlderTable(PlanDown(*version_, 0, level0.first(1)), *version_),
+  AssertPassesNoOlderTable(*PlanDown(*version_, 0, level0.last(1)), *version_);
+  EXPECT_DEATH(AssertPassesNoOlderTable(*PlanDown(*version_, 0, level0.first(1)), *version_),
                "I-V3");
 }
 
