@@ -8,6 +8,7 @@
 #include <list>
 #include <map>
 #include <set>
+#include <stdexcept>
 #include <string_view>
 #include <thread>
 #include <utility>
@@ -282,7 +283,8 @@ void ThreadPool::RunTimers() {
   mutex_.Unlock();
 }
 
-// A strand that has a group to itself.
+// A strand that has a group to itself. Only the server opens such lanes, in constructors. Without
+// threads it cannot run, so an exception takes the cause to main, which reports it and exits.
 class ThreadLaneQueue final : public LaneQueue {
  public:
   explicit ThreadLaneQueue(const LaneOptions& options)
@@ -290,7 +292,10 @@ class ThreadLaneQueue final : public LaneQueue {
                 .threads_max = options.threads,
                 .threads_kept = options.starts_on_demand ? 1 : options.threads},
                nullptr) {
-    group_.Start(options.starts_on_demand ? 0 : options.threads).value();
+    const Result<void> started = group_.Start(options.starts_on_demand ? 0 : options.threads);
+    if (!started) {
+      throw std::runtime_error(started.error().context);
+    }
   }
 
   bool Submit(std::size_t waiting_max, std::function<void()> task) override {

@@ -8,10 +8,12 @@
 #include <unistd.h>
 
 #include <functional>
+#include <stdexcept>
 #include <string>
 
 #include "base/child_process_testing.h"
 #include "env/testing/temporary_directory.h"
+#include "env/thread_scheduler.h"
 #include "firn/database.h"
 
 namespace firn::thread_limit_test {
@@ -58,6 +60,18 @@ TEST_F(WithoutThreads, OpenReportsTheCause) {
     return Expect(!database && database.error().code == ErrorCode::kIo &&
                       database.error().context.find("start a thread") != std::string::npos,
                   database ? "it opened" : database.error().Describe());
+  });
+}
+
+TEST_F(WithoutThreads, ALaneThatCannotStartDoesNotAbort) {
+  Run([] {
+    ForbidThreads();
+    try {
+      MakeThreadScheduler()->OpenLane({.name = "lane"});
+    } catch (const std::runtime_error& error) {
+      return std::string(error.what()).find("start a thread") != std::string::npos;
+    }
+    return false;
   });
 }
 
