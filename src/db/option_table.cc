@@ -208,7 +208,7 @@ std::optional<std::string> RangeProblem(const OptionRow& row, const OptionField&
     return check_count(*count, "");
   }
   if (const auto* duration = std::get_if<std::chrono::milliseconds>(&value)) {
-    return check_count(static_cast<std::uint64_t>(duration->count()), "");
+    return check(static_cast<double>(duration->count()), std::to_string(duration->count()));
   }
   if (const auto* text = std::get_if<std::string>(&value)) {
     return check_count(text->size(), " bytes long");  // The bytes may be a secret.

@@ -74,6 +74,7 @@ TEST(OptionTable, ARangeLimitsRealsSignedIntegersAndTheLengthOfStrings) {
   EXPECT_EQ(problem(2.5) + problem(-2) + problem(std::optional<std::string>()), "");
   EXPECT_EQ(problem(2.6), "is 2.6" + range);
   EXPECT_EQ(problem(-3), "is -3" + range);
+  EXPECT_EQ(problem(std::chrono::milliseconds(-5)), "is -5" + range);
   EXPECT_EQ(problem(std::string("secret")), "is 6 bytes long" + range);
 }
 
