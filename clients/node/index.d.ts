@@ -82,7 +82,7 @@ export interface DatabaseOptions<K, V>
 
 /** The manual's reference explains each option, in snake case. Durations are milliseconds. */
 export interface OpenOptions extends AbstractOpenOptions {
-  /** Defaults to true, which is 'lz4'. */
+  /** Defaults to true, which is 'lz4'. Any other string is ignored. */
   compression?: boolean | 'none' | 'lz4' | 'zstd' | undefined
   /** Total memory budget in bytes. Defaults to 256 MiB. */
   memoryBudgetBytes?: number | undefined
