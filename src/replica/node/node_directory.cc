@@ -285,6 +285,10 @@ Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity
   {
     FIRN_TRY_ASSIGN(const auto machine, OpenStore(setup, kFirstStore));
     const Clock& clock = setup.environment.scheduler->clock();
+    // The old cluster may have renewed any lease since this store last aged it (I-R30).
+    if (machine->cluster_level() >= kLevelOfLeaseAges && machine->lessor().size() > 0) {
+      FIRN_TRY(ApplyOffline(*machine, etcd::AgeLeases{}));
+    }
     FIRN_TRY(BumpEtcdRevision(*machine, clock));
     state = machine->state();
     // An index has too few bits for the whole clock; this part of it wraps every twelve days.
