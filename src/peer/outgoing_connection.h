@@ -21,7 +21,7 @@ struct PeerToDial {
   std::string directory;                       // Empty when not known.
   std::string address;                         // "host:port" or "unix://PATH"
   std::vector<std::string> other_addresses{};  // Of its further peer URLs.
-  bool is_member = false;                      // False for a non-member that has dialled this node.
+  bool is_member = false;                      // False if this node does not list it.
   bool has_tls = false;                        // PeerLink chooses it for each attempt.
 
   friend bool operator==(const PeerToDial&, const PeerToDial&) = default;

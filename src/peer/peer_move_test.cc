@@ -46,6 +46,19 @@ TEST(PeerMove, MovedMembersReconnectThroughASuggestedAddress) {
   EXPECT_EQ(two.Take().bytes, "found");
 }
 
+TEST(PeerMove, MovedMemberWithoutAMemberListDialsASuggestedAddress) {
+  TestNode one(1);
+  TestNode two(2);
+  Member former = two.member();
+  former.peer_address = one.transport().address();  // It refuses a hello for node 2.
+  one.transport().SetMembers({{kOne, one.member()}, {kTwo, former}});
+  two.transport().Suggest(kOne, one.transport().address());
+  while (!two.has_received()) {
+    one.Send(kTwo, PeerMessageKind::kRaft, "found");
+  }
+  EXPECT_EQ(two.Take().bytes, "found");
+}
+
 TEST(PeerMove, RejectsACopyOfAConnectedMember) {
   TestNode one(1);
   TestNode two(2);

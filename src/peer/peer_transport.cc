@@ -206,6 +206,7 @@ void PeerTransport::SetMembers(const std::map<NodeId, Member>& members) {
   if (!has_stopped_.load(std::memory_order_relaxed)) {
     asio::post(core_->io, [this, members] {
       core_->members = members;
+      suggested_.clear();
       if (const auto self = members.find(core_->config.identity.node);
           core_->config.advertises_membership && self != members.end() &&
           !self->second.peer_address.empty()) {
@@ -236,6 +237,10 @@ void PeerTransport::Suggest(NodeId member, const std::string& address) {
         link != links_.end()) {
       link->second->RedialNow();
     }
+    if (!core_->members.contains(member)) {
+      suggested_[member] = address;
+      ReconcileLinks();
+    }
   });
 }
 
@@ -249,6 +254,9 @@ void PeerTransport::OnPeer(NodeId peer) {
 
 void PeerTransport::ReconcileLinks() {
   std::map<NodeId, PeerToDial> wanted = acceptor_->UnknownPeers();
+  for (const auto& [id, address] : suggested_) {
+    wanted.try_emplace(id, PeerToDial{.id = id, .directory = {}, .address = address});
+  }
   for (const auto& [id, member] : core_->members) {
     if (IsPeer(id, member)) {
       std::vector<std::string> others = AddressesOfUrls(member.peer_urls);

@@ -120,7 +120,8 @@ class PeerTransport final : public PeerSender {
   // Reloads the TLS files for future connections. Fails like Listen, keeping the old certificates.
   Result<void> ReadCertificates();
 
-  // Sets a fallback address for a member. The handshake still verifies its identity.
+  // Sets a fallback address for a member. The handshake still verifies its identity. One that
+  // is not listed is dialled until the next SetMembers, so that it learns this node's address.
   void Suggest(NodeId member, const std::string& address);
 
   // Measures the round-trip time to each connected peer. Requires kLevelOfPings.
@@ -144,6 +145,7 @@ class PeerTransport final : public PeerSender {
   const std::unique_ptr<TransportCore> core_;
   const std::unique_ptr<PeerAcceptor> acceptor_;
   std::map<NodeId, std::shared_ptr<PeerLink>> links_;
+  std::map<NodeId, std::string> suggested_;  // Addresses of members that are not listed.
   std::atomic<bool> has_stopped_ = false;
   std::unique_ptr<OwnedLane> lane_;  // Runs `core_->io`. Null unless started.
 };

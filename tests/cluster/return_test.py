@@ -214,3 +214,23 @@ async def test_members_rejoin_at_new_addresses(grown):
         await write(cluster.endpoints, b"all moved")
         for node in cluster.nodes:
             await write([node.client_address], b"at each")
+
+
+async def test_member_returns_at_a_new_address_with_a_store_that_does_not_open(grown):
+    async with grown(Cluster(), 3) as cluster:
+        leader = await cluster.leader()
+        follower, moved = (node for node in cluster.nodes if node is not leader)
+        moved.stop()
+        move(moved)
+        manifests = list((moved.directory / "data").glob("store-*/MANIFEST*"))
+        assert manifests
+        for manifest in manifests:
+            manifest.write_bytes(b"x" * manifest.stat().st_size)
+        moved.start(join=follower.client_address)
+        await moved.ready()
+        async with firn.Client([leader.client_address], timeout=SECONDS_MAX) as client:
+            async def is_listed():
+                return any(member.client_address == moved.client_address
+                           for member in (await client.GetStatus()).members)
+
+            await until_async(is_listed, "the new address", moved)

@@ -142,15 +142,20 @@ ServerProcess* CallNetwork::ListenerAt(const std::string& address) const {
 // Machines checks that all nodes are of one cluster, and that no two have the same id. So the
 // handshake would refuse none.
 bool CallNetwork::Dials(const TestReplica& from, const TestReplica& to) const {
-  const std::map<NodeId, Member>& peers = cluster_.PeersOf(from.host());
-  const auto peer = peers.find(to.id());
   const auto listener = processes_.find(to.host());
-  if (peer == peers.end() || peer->second.is_unstarted() || listener == processes_.end()) {
+  if (listener == processes_.end()) {
     return false;
   }
   const std::string& address = listener->second->addresses().peer;
-  return peer->second.peer_address == address ||
-         (from.is_up() && processes_.at(from.host())->SuggestionFor(to.id()) == address);
+  const auto is_suggested = [&] {
+    return from.is_up() && processes_.at(from.host())->SuggestionFor(to.id()) == address;
+  };
+  const std::map<NodeId, Member>& peers = cluster_.PeersOf(from.host());
+  const auto peer = peers.find(to.id());
+  if (peer == peers.end() || peer->second.is_unstarted()) {  // Only a member is dialled back then.
+    return is_suggested() && cluster_.PeersOf(to.host()).contains(from.id());
+  }
+  return peer->second.peer_address == address || is_suggested();
 }
 
 PeerReach CallNetwork::ReachOf(const TestReplica& from, NodeId member) const {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "cluster/member/status_queries.h"
 #include "cluster/membership/initial_cluster.h"
 #include "replica/types/member_addresses.h"
 
@@ -39,10 +40,17 @@ std::vector<Call> ProbesOfListedNodes(const MachineContext& context) {
 }
 
 void MemberFinder::Search() {
-  const std::vector<Call> probes = ProbesOfListedNodes(context_);
-  if (probes.empty() || context_.has_ended() || (rounds_ > 0 && context_.knows_leader())) {
+  std::vector<Call> probes = ProbesOfListedNodes(context_);
+  const bool is_settled = context_.knows_leader() && context_.own() != nullptr;
+  if (probes.empty() || context_.has_ended() || (rounds_ > 0 && is_settled)) {
     return;
   }
+  for (const auto& [leader, call] : unlisted_leaders_) {
+    if (std::ranges::count(probes, call.addresses, &Call::addresses) == 0) {
+      probes.push_back(call);
+    }
+  }
+  unlisted_leaders_.clear();
   const auto note = [this, probes](std::size_t probe, const Result<PeerReply>& reply) {
     if (reply && reply->cluster != 0) {
       NoteReply(probes[probe], *reply);
@@ -61,15 +69,30 @@ void MemberFinder::Search() {
 void MemberFinder::NoteReply(const Call& probe, const PeerReply& reply) {
   const std::string& address = probe.addresses.front();
   if (reply.cluster == context_.self().cluster) {
-    const std::string& peer_address = probe.port == Port::kPeer ? address : reply.peer_address;
-    if (reply.node != context_.self().node && !peer_address.empty()) {
-      context_.Emit(action::Suggest{reply.node, peer_address});
-    }
+    NoteMember(probe, reply);
   } else if (probe.port == Port::kClient && in_other_clusters_.insert(address).second) {
     context_.Log(net::LogLevel::kWarning, "--join lists a node in another cluster",
                  {{"address", address},
                   {"advice", "to join it, stop this node, empty " + context_.settings.data +
                                  " and start it again"}});
+  }
+}
+
+// A node that this one does not list may have been removed, unless it leads.
+void MemberFinder::NoteMember(const Call& probe, const PeerReply& view) {
+  const ReplicaStatus& status = context_.seen.status;
+  const bool is_peer_port = probe.port == Port::kPeer;
+  const std::string& address = is_peer_port ? probe.addresses.front() : view.peer_address;
+  const bool is_needed = status.members.empty() || view.leader == view.node ||
+                         FindMember(status, view.node) != nullptr;
+  if (is_needed && view.node != context_.self().node && !address.empty()) {
+    context_.Emit(action::Suggest{view.node, address});
+  }
+  if (view.leader != view.node && view.members.contains(view.leader) &&
+      FindMember(status, view.leader) == nullptr) {
+    const Member& leader = view.members.at(view.leader);
+    unlisted_leaders_[view.leader] =
+        Call{probe.port, {is_peer_port ? leader.peer_address : leader.client_address}};
   }
 }
 

@@ -93,6 +93,23 @@ TEST_F(MemberTest, MovedMemberServesWithoutAQuorumAndFindsTheOthers) {
   EXPECT_EQ(node_.All<action::Suggest>().at(0).address, "other:1");
 }
 
+TEST_F(MemberTest, NodeWithoutDataFindsEachLeaderThroughAFollower) {
+  node_.settings.join = "n3:2";
+  status_.members.clear();
+  view_.members[{4}] = At(4, "n4");
+  node_.answer = [this](const Call& call) {
+    view_.node = {static_cast<std::uint64_t>(call.addresses.front().at(1) - '0')};
+    view_.peer_address = view_.members.at(view_.node).peer_address;
+    return view_;
+  };
+  Start();
+  for (const NodeId leader : {NodeId{2}, NodeId{4}}) {
+    view_.leader = leader;
+    node_.Run(1s);
+    EXPECT_EQ(node_.All<action::Suggest>().back().member, leader);
+  }
+}
+
 TEST_F(MemberTest, ChecksItsAddressesAgainOnceItHasCaughtUp) {
   status_.is_catching_up = true;
   Start();
