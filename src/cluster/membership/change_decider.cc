@@ -78,8 +78,10 @@ PeerReach ReachOf(MachineContext& context, NodeId member) {
 void AddAtAddress(MachineContext& context, const MembershipRequest& change, const OnChange& done) {
   const Member& newcomer = change.member;
   std::map<NodeId, Member> members;
+  bool is_move = false;
   for (const MemberStatus& each : context.seen.status.members) {
     members[each.id] = each.member;
+    is_move = is_move || each.member.directory == newcomer.directory;
     const PeerReach reach = ReachOf(context, each.id);
     if (each.member.directory == newcomer.directory && reach.has_incoming &&
         reach.advertised != newcomer.peer_address) {
@@ -92,7 +94,13 @@ void AddAtAddress(MachineContext& context, const MembershipRequest& change, cons
   if (occupant == NodeId{}) {
     return ProposeChange(context, change, done);
   }
-  if (ReachOf(context, occupant).is_connected()) {
+  // Restarted containers may get each other's addresses. That is no sign of a lost disk.
+  const PeerReach other = ReachOf(context, occupant);
+  if (is_move && other.address != newcomer.peer_address &&
+      !(other.has_incoming && other.advertised == newcomer.peer_address)) {
+    return ProposeChange(context, change, done);
+  }
+  if (other.is_connected()) {
     return done(Conflict(NodeLabel(occupant) + " is at " + newcomer.peer_address +
                          " and is still running: give the new node a different address"));
   }

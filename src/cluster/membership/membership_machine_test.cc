@@ -223,6 +223,17 @@ TEST_F(MemberTest, NewcomerReplacesOnlyAnUnreachableMemberAtItsAddress) {
   }
 }
 
+TEST_F(MemberTest, MemberMovesToTheFormerAddressOfAnotherWithoutRemovingIt) {
+  Lead();
+  for (const PeerReach& elsewhere : {PeerReach(), PeerReach{true, "n2:1", "n2:1"}}) {
+    node_.seen.reach[{3}] = elsewhere;
+    EXPECT_EQ(Add(At(2, "n3")).status, kDone);
+    EXPECT_EQ(node_.All<action::Propose>().size(), 1U);
+  }
+  node_.seen.reach[{3}] = {true, "n3:1", "n3:1"};
+  EXPECT_EQ(Add(At(2, "n3")).status, kOverloaded);
+}
+
 TEST_F(MemberTest, MemberMayMoveUnlessActiveAtOldAddress) {
   Lead();
   EXPECT_EQ(Add(At(2, "new")).status, kDone);
