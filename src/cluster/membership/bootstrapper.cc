@@ -211,6 +211,9 @@ void Bootstrapper::AssessInitialMembers() {
 }
 
 void Bootstrapper::Found(std::map<NodeId, Member> members) {
+  if (!former_peer_.empty()) {  // It has dialled during the last probes.
+    return RefuseToFound();
+  }
   // After a restore, members of the lost cluster may still run.
   const bool is_restored = settings_.etcd && settings_.etcd->is_restored;
   if (!has_listened_ && settings_.has_fixed_peer_port && !is_restored) {

@@ -198,6 +198,19 @@ TEST_F(FoundingTest, NodeThatAFormerPeerDialsFoundsNothing) {
   EXPECT_EQ(node.progress.phase, Phase::kRefusing);
 }
 
+TEST_F(FoundingTest, FormerPeerCountsUntilTheLastProbeHasEnded) {
+  Start("abc");
+  ScriptedNode& founder = nodes_['a'];
+  founder.answer = [this, &founder](const Call& call) {
+    if (founder.progress.phase == Phase::kListening) {
+      founder.Deliver(event::Claimed{"node 4"});
+    }
+    return Answer(call);
+  };
+  Run();
+  EXPECT_EQ(founder.progress.phase, Phase::kRefusing);
+}
+
 TEST_F(FoundingTest, TakeoverExplainsItsWaitEverywhereAndKeepsEtcdsVoters) {
   for (const char letter : {'a', 'b', 'c', 'e'}) {
     TakeOver(letter, 10, 11);
