@@ -138,15 +138,20 @@ Progress NodeMembership::CurrentProgress() {
   return progress_;
 }
 
-void NodeMembership::WhenRemoved(std::function<void()> on_removed) {
+void NodeMembership::WhenRemoved(std::function<void()> on_removed,
+                                 std::function<void()> on_released) {
   const MutexLock lock(mutex_);
   on_removed_ = std::move(on_removed);
+  on_released_ = std::move(on_released);
   ReportRemoval();
 }
 
 void NodeMembership::ReportRemoval() {
   if (progress_.phase == Phase::kRemoved && on_removed_) {
     turns_.Submit(std::exchange(on_removed_, nullptr));
+  }
+  if (progress_.is_released && on_released_) {
+    turns_.Submit(std::exchange(on_released_, nullptr));
   }
 }
 

@@ -44,8 +44,9 @@ class NodeMembership final : private MembershipHost {
   void Attach(Replica& replica, PeerTransport& transport, const std::string& peer_address);
   // Blocks until the node may report that it is ready.
   Result<void> Start(const NodeProofs& proofs) FIRN_EXCLUDES(mutex_);
-  // `on_removed` runs at most once, before Stop returns, and may block.
-  void WhenRemoved(std::function<void()> on_removed) FIRN_EXCLUDES(mutex_);
+  // Each runs at most once, before Stop returns, and may block. See Progress::is_released.
+  void WhenRemoved(std::function<void()> on_removed, std::function<void()> on_released)
+      FIRN_EXCLUDES(mutex_);
   // Ends all changes without waiting for another node. Probes are still answered.
   void Stop() FIRN_EXCLUDES(mutex_);
 
@@ -86,6 +87,7 @@ class NodeMembership final : private MembershipHost {
   bool is_woken_ FIRN_GUARDED_BY(mutex_) = false;
   Progress progress_ FIRN_GUARDED_BY(mutex_);
   std::function<void()> on_removed_ FIRN_GUARDED_BY(mutex_);
+  std::function<void()> on_released_ FIRN_GUARDED_BY(mutex_);
 
   std::unique_ptr<MembershipRunner> runner_;
   std::optional<WaitingPeerPort> waiting_port_;

@@ -184,7 +184,7 @@ Result<void> RunningServer::Open() {
   availability_.SetStartupStatus("");
   reporter_->observer().Tick();
   FIRN_TRY(cluster::WriteAddressesFile(config_.data, addresses_));
-  membership_->WhenRemoved([this] { OnRemoved(); });
+  membership_->WhenRemoved([this] { OnRemoved(); }, events_.on_removed);
   return {};
 }
 
@@ -421,7 +421,6 @@ void RunningServer::OnRemoved() {
     etcd_->StopAccepting();
     etcd_->Shutdown(kStreamShutdownGrace);
   }
-  events_.on_removed();
 }
 
 void RunningServer::StepDown() {

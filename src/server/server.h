@@ -25,7 +25,7 @@ class Server {
     std::function<bool()> is_stopping;
     // Each is called at most once, from any thread.
     std::function<void()> on_etcd_ready = [] {};  // The etcd API has committed its first write.
-    std::function<void()> on_removed = [] {};
+    std::function<void()> on_removed = [] {};     // The cluster no longer needs this node.
   };
 
   // Returns once the node is serving. Blocks for log recovery and, when joining, until the cluster

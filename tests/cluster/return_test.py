@@ -73,6 +73,8 @@ async def test_removed_node_reports_it_and_disconnects_etcd_clients(grown):
         await until_async(lambda: "was removed" in readiness(removed), "the removal", removed)
         await until_async(lambda: not is_listening(removed.addresses["etcd"]),
                           "the port closes", removed)
+        await until_async(lambda: "this node is no longer needed" in removed.log(),
+                          "the leader's confirmation", removed)
 
 
 async def test_learner_that_was_down_learns_of_its_removal(grown):

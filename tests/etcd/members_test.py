@@ -116,6 +116,7 @@ def test_grows_and_shrinks_through_any_member(site: Site, tmp_path: pathlib.Path
     remover = a if guards == "none" else c
     assert [each["name"] for each in remover.ctl("member", "remove", "1")["members"]] == ["b", "c"]
     a.await_log("was removed")
+    a.await_log("this node is no longer needed")
     assert c.ctl("get", "first")["count"] == 1
     b.takes_writes()
 

@@ -44,6 +44,13 @@ std::optional<MembershipReply> CheckCaller(const PeerCaller& caller,
           " at " + known->member.peer_address};
 }
 
+// A removed node may be switched off after this answer. The replica never accepts a start without a
+// directory, but it says "not a member" only once the change in progress is complete.
+void ConfirmAbsence(MachineContext& context, NodeId node, const OnChange& done) {
+  const MembershipRequest start{MembershipRequest::Kind::kStart, node, {}};
+  context.Await<MembershipReply>(action::Propose{start}, done);
+}
+
 // The reply then redirects the caller to the successor.
 void AwaitSuccessor(MachineContext& context, std::chrono::nanoseconds limit, const OnChange& done) {
   if (context.seen.now >= limit ||
@@ -131,7 +138,9 @@ void DecideChange(MachineContext& context, const MembershipRequest& change,
     }
     if (const auto refusal =
             caller ? CheckCaller(*caller, change, context.seen.status) : std::nullopt) {
-      return done(*refusal);
+      return refusal->error == MembershipError::kNotFound
+                 ? ConfirmAbsence(context, caller->identity.node, done)
+                 : done(*refusal);
     }
     // Only an administrator replaces members for a node that uses peer URLs.
     const bool takes_address =

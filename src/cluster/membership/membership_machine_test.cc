@@ -159,6 +159,22 @@ TEST_F(MemberTest, NodeWithoutDataBelievesItsRemovalOnlyFromTheLeader) {
   EXPECT_EQ(PhaseAfter(4s), Phase::kRemoved);
 }
 
+TEST_F(MemberTest, RemovedNodeStopsServingAtOnceAndIsReleasedOnlyByTheLeader) {
+  Start();
+  status_.members.erase(status_.members.begin());
+  view_.members.erase({1});
+  view_.change = {kOverloaded};
+  EXPECT_EQ(PhaseAfter(200ms), Phase::kRemoved);
+  node_.Run(5s);
+  EXPECT_FALSE(node_.progress.is_released);
+  view_.change = {kRefused, {}, "", MembershipError::kNotFound};
+  node_.Run(200ms);
+  EXPECT_TRUE(node_.progress.is_released);
+  node_.history.clear();
+  node_.Run(10s);
+  EXPECT_TRUE(node_.history.empty());
+}
+
 TEST_F(MemberTest, OnlyASingleNodeYieldsToAClaim) {
   Start();
   node_.Deliver(event::Claimed{"first"});
@@ -194,6 +210,11 @@ TEST_F(MemberTest, PeerNeedsItsCertificateAndDirectoryAndALeaderWithAQuorum) {
   EXPECT_EQ(Ask({1, removal_, PeerCaller{{9, {2}, 7}, true}}).status, kRefused);
   EXPECT_EQ(Ask({1, removal_, PeerCaller{{8, {2}, 2}, true}}).status, kNotLeader);
   const event::Requested by_stranger{1, removal_, PeerCaller{{9, {4}, 4}, std::nullopt}};
+  node_.proposal = {kOverloaded};  // Its removal is not complete.
+  EXPECT_EQ(Ask(by_stranger).status, kOverloaded);
+  const MembershipRequest proposed = node_.All<action::Propose>().at(0).request;
+  EXPECT_TRUE(proposed.kind == ChangeKind::kStart && proposed.member.directory.empty());
+  node_.proposal = {kRefused, {}, "", MembershipError::kNotFound};
   EXPECT_EQ(Ask(by_stranger).error, MembershipError::kNotFound);
   node_.read = kUnknown;
   EXPECT_EQ(Ask(by_stranger).status, kNotLeader);

@@ -35,6 +35,7 @@ struct Progress {
   StartKind start_kind = StartKind::kRestarted;
   std::string claimed_by{};        // A member of another cluster. The node must reject requests.
   std::optional<Error> failure{};  // Set in kFailed.
+  bool is_released = false;  // In kRemoved: no restart of the others will need this node's vote.
 };
 
 }  // namespace firn::cluster

@@ -25,14 +25,15 @@ void RemovalDetector::Start() {
 // Only a voter forgets a silent leader, when it campaigns.
 void RemovalDetector::Check() {
   const ReplicaStatus& status = context_.seen.status;
-  if (context_.has_ended() || (context_.own() == nullptr && !status.members.empty())) {
-    return Leave();
+  if (is_finished()) {
+    return;
   }
-  if (std::exchange(applied_, status.applied) != status.applied ||
-      (context_.knows_leader() && IsVoter(status, context_.self().node))) {
+  if (is_removed_ || (context_.own() == nullptr && !status.members.empty())) {
+    NoteRemoval();
+  } else if (std::exchange(applied_, status.applied) != status.applied ||
+             (context_.knows_leader() && IsVoter(status, context_.self().node))) {
     return Start();
-  }
-  if (context_.seen.now < quiet_since_ + kQuietMax) {
+  } else if (context_.seen.now < quiet_since_ + kQuietMax) {
     return context_.After(kRetryInterval, [this] { Check(); });
   }
   const auto note = [this](std::size_t, const Result<PeerReply>& view) {
@@ -65,45 +66,64 @@ std::vector<Call> RemovalDetector::Probes() const {
 // removal. A node without data cannot tell that from a member that has not applied its addition.
 bool RemovalDetector::NoteView(const PeerReply& view) {
   if (view.members.contains(context_.self().node)) {
-    return view.leader != view.node;
+    return is_removed_ || view.leader != view.node;
   }
   if (context_.own() != nullptr && view.applied >= context_.seen.status.applied) {
-    Leave();
-  } else if (context_.own() == nullptr && view.members.contains(view.leader)) {
-    AskLeader(view.members.at(view.leader));
+    NoteRemoval();
   }
-  return !context_.has_ended();
+  if ((is_removed_ || context_.own() == nullptr) && view.members.contains(view.leader)) {
+    AskLeader(view.leader, view.members.at(view.leader));
+  }
+  return !is_finished();
 }
 
 // A member that takes its own place again changes nothing.
-void RemovalDetector::AskLeader(const Member& leader) {
-  if (std::exchange(is_asking_leader_, true)) {
+void RemovalDetector::AskLeader(NodeId id, const Member& leader) {
+  if (!asked_leaders_.insert(id).second) {
     return;
   }
   const Identity& self = context_.self();
   const MembershipRequest start{
       MembershipRequest::Kind::kStart, self.node, {FormatId(self.directory), "", ""}};
-  context_.Await<Result<PeerReply>>(
-      Call{Port::kPeer, PeerAddressesOf(leader), {}, {self, start}}, [this](const auto& reply) {
-        is_asking_leader_ = false;
-        if (reply && reply->change.error == MembershipError::kNotFound) {
-          Leave();
-        }
-      });
+  const auto note = [this, id](const Result<PeerReply>& reply) {
+    asked_leaders_.erase(id);
+    if (reply && reply->change.error == MembershipError::kNotFound && !is_finished()) {
+      Release();
+    }
+  };
+  context_.Await<Result<PeerReply>>(Call{Port::kPeer, PeerAddressesOf(leader), id, {self, start}},
+                                    note);
 }
 
-void RemovalDetector::Leave() {
+// A node that has not finished joining has no clients to turn away.
+void RemovalDetector::NoteRemoval() {
+  is_removed_ = true;
+  if (context_.progress.phase != Phase::kCatchingUp && !context_.has_ended()) {
+    context_.Enter(Phase::kRemoved);
+    context_.Log(net::LogLevel::kError, "this node was removed from its cluster",
+                 {{"advice",
+                   "keep it running until the command that removed it has succeeded, or it logs "
+                   "that it is no longer needed"}});
+  }
+}
+
+void RemovalDetector::Release() {
   const std::string advice =
       "delete " + FolderToDiscard(context_.settings.data) +
       (context_.settings.uses_peer_urls ? " and add the member again" : " and restart with --join");
   if (context_.progress.phase == Phase::kCatchingUp) {
-    context_.Fail(
+    return context_.Fail(
         {ErrorCode::kInvalidArgument, "this member was removed from its cluster: " + advice});
-  } else if (!context_.has_ended()) {
-    context_.Enter(Phase::kRemoved);
-    context_.Log(net::LogLevel::kError, "this node was removed from its cluster",
-                 {{"advice", advice + " to rejoin"}});
   }
+  NoteRemoval();
+  context_.Log(net::LogLevel::kWarning, "this node is no longer needed",
+               {{"advice", advice + " to rejoin"}});
+  context_.progress.is_released = true;
+  context_.Emit(context_.progress);
+}
+
+bool RemovalDetector::is_finished() const {
+  return context_.progress.is_released || context_.progress.phase == Phase::kFailed;
 }
 
 }  // namespace firn::cluster
