@@ -66,7 +66,6 @@ void Administrator::LoseDisk() {
 
 void Administrator::MoveMember() {
   TestReplica& node = AnyMember();
-  moved_ = &node;
   node.Stop();
   deployment_.Move(node.host());
   ++world_.report.counts["moves"];
@@ -205,10 +204,6 @@ void Administrator::Continue() {
   if (leader == nullptr) {
     return;
   }
-  if (moved_ != nullptr &&
-      (machines_.IsRetired(*moved_) || IsListedAtItsAddress(*moved_, leader->machine().state()))) {
-    moved_ = nullptr;
-  }
   if (needs_level_ && leader->replica().cluster_level() < kClusterLevel) {
     RaiseLevel(*leader);
   } else if (leaving_ != nullptr && !is_replacement_) {
@@ -292,7 +287,7 @@ TestReplica& Administrator::AnyMember() {
 
 std::size_t Administrator::VictimsMax() const {
   const std::size_t voters = membership().voters.size();
-  if (voters < kVotersMin || moved_ != nullptr || !HaveFoundersJoined() ||
+  if (voters < kVotersMin || !HaveFoundersJoined() ||
       (leaving_ != nullptr && machines_.IsRetired(*leaving_))) {
     return 0;
   }

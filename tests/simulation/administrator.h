@@ -31,7 +31,6 @@ class Administrator {
   void Settle();
 
   // How many nodes may have damaged files: a minority, whatever becomes of the changes under way.
-  // None during a move, because a member that loses its store cannot publish its address.
   std::size_t VictimsMax() const;
 
  private:
@@ -65,7 +64,6 @@ class Administrator {
   Random& random_ = world_.random;
   bool needs_level_ = deployment_.uses_peer_urls();
   TestReplica* newcomer_ = nullptr;  // Until it votes.
-  TestReplica* moved_ = nullptr;     // Until a leader lists its address.
   TestReplica* leaving_ = nullptr;
   std::optional<LogIndex> removal_recorded_at_;
   bool needs_promotion_ = false;      // The newcomer does not ask for its vote.
