@@ -187,7 +187,6 @@ void Administrator::AddNewcomer(bool stays_learner, bool reuses_address) {
 
 void Administrator::BeginRemoval(TestReplica& node) {
   leaving_ = &node;
-  removal_recorded_at_.reset();
   request_ = nullptr;
   machines_.AllowRejection(node);
   world_.quorums.founding_voters = 0;
@@ -213,8 +212,7 @@ void Administrator::Continue() {
   }
 }
 
-// A machine is switched off once the request has succeeded, or once it has noticed by itself. Only
-// the reply promises that a restart needs its vote no more, so otherwise a few entries must follow.
+// A machine is switched off once the request has succeeded, or once it advises that itself.
 void Administrator::ContinueRemoval(TestReplica& leader) {
   const bool is_lost = machines_.IsRetired(*leaving_);
   if (membership().HasMember(leaving_->id())) {
@@ -225,14 +223,13 @@ void Administrator::ContinueRemoval(TestReplica& leader) {
     return;
   }
   const std::shared_ptr<Request> last = std::exchange(request_, nullptr);
-  const LogIndex end = leader.inspect().raft().log().LastIndex();
-  removal_recorded_at_ = removal_recorded_at_.value_or(end.Next().Next());
-  const bool has_noticed =
-      machines_.ProcessOf(*leaving_).progress().phase >= cluster::Phase::kRemoved &&
-      leader.inspect().applied() >= *removal_recorded_at_;
+  const cluster::Progress& progress = machines_.ProcessOf(*leaving_).progress();
+  const bool is_released =
+      progress.is_released ||
+      (progress.failure && progress.failure->code == ErrorCode::kInvalidArgument);
   if (is_lost) {
     leaving_ = nullptr;
-  } else if ((last != nullptr && last->is_done && random_.OneIn(2)) || has_noticed) {
+  } else if ((last != nullptr && last->is_done && random_.OneIn(2)) || is_released) {
     world_.damage.Forget(leaving_->host());
     machines_.Retire(*std::exchange(leaving_, nullptr));
   }

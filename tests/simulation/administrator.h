@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "simulation/random_faults.h"
@@ -65,7 +64,6 @@ class Administrator {
   bool needs_level_ = deployment_.uses_peer_urls();
   TestReplica* newcomer_ = nullptr;  // Until it votes.
   TestReplica* leaving_ = nullptr;
-  std::optional<LogIndex> removal_recorded_at_;
   bool needs_promotion_ = false;      // The newcomer does not ask for its vote.
   bool is_replacement_ = false;       // The newcomer and leaving_ change places in one step.
   std::shared_ptr<Request> request_;  // The last one, if any.
