@@ -757,7 +757,11 @@ Result<void> Driver::ApplyChange(const LogEntry& entry) {
   FIRN_TRY(raft_->ApplyChange(change));
   // The commit index reaches the disk only with a later entry. Without one, a restart would
   // need the vote of a member that the operator has already switched off.
-  if (change_ && replica_state().members.size() < members_before) {
+  if (is_leader() && raft_->membership().HasVoter(config_.id) &&
+      replica_state().members.size() < members_before) {
+    if (!change_) {  // An earlier leader proposed it, or its request has timed out.
+      change_ = PendingChange{{}, {}, [](const MembershipReply&) {}};
+    }
     raft_->Propose({});
     change_->index = raft_->log().LastIndex();
   }
