@@ -44,6 +44,13 @@ std::optional<MembershipReply> CheckCaller(const PeerCaller& caller,
           " at " + known->member.peer_address};
 }
 
+// A removed node may be switched off after this answer. The replica never accepts a start without a
+// directory, but it says "not a member" only once the change in progress is complete.
+void ConfirmAbsence(MachineContext& context, NodeId node, const OnChange& done) {
+  const MembershipRequest start{MembershipRequest::Kind::kStart, node, {}};
+  context.Await<MembershipReply>(action::Propose{start}, done);
+}
+
 // The reply then redirects the caller to the successor.
 void AwaitSuccessor(MachineContext& context, std::chrono::nanoseconds limit, const OnChange& done) {
   if (context.seen.now >= limit ||
@@ -78,8 +85,10 @@ PeerReach ReachOf(MachineContext& context, NodeId member) {
 void AddAtAddress(MachineContext& context, const MembershipRequest& change, const OnChange& done) {
   const Member& newcomer = change.member;
   std::map<NodeId, Member> members;
+  bool is_move = false;
   for (const MemberStatus& each : context.seen.status.members) {
     members[each.id] = each.member;
+    is_move = is_move || each.member.directory == newcomer.directory;
     const PeerReach reach = ReachOf(context, each.id);
     if (each.member.directory == newcomer.directory && reach.has_incoming &&
         reach.advertised != newcomer.peer_address) {
@@ -92,7 +101,13 @@ void AddAtAddress(MachineContext& context, const MembershipRequest& change, cons
   if (occupant == NodeId{}) {
     return ProposeChange(context, change, done);
   }
-  if (ReachOf(context, occupant).is_connected()) {
+  // Restarted containers may get each other's addresses. That is no sign of a lost disk.
+  const PeerReach other = ReachOf(context, occupant);
+  if (is_move && other.address != newcomer.peer_address &&
+      !(other.has_incoming && other.advertised == newcomer.peer_address)) {
+    return ProposeChange(context, change, done);
+  }
+  if (other.is_connected()) {
     return done(Conflict(NodeLabel(occupant) + " is at " + newcomer.peer_address +
                          " and is still running: give the new node a different address"));
   }
@@ -123,7 +138,9 @@ void DecideChange(MachineContext& context, const MembershipRequest& change,
     }
     if (const auto refusal =
             caller ? CheckCaller(*caller, change, context.seen.status) : std::nullopt) {
-      return done(*refusal);
+      return refusal->error == MembershipError::kNotFound
+                 ? ConfirmAbsence(context, caller->identity.node, done)
+                 : done(*refusal);
     }
     // Only an administrator replaces members for a node that uses peer URLs.
     const bool takes_address =

@@ -93,6 +93,23 @@ TEST_F(MemberTest, MovedMemberServesWithoutAQuorumAndFindsTheOthers) {
   EXPECT_EQ(node_.All<action::Suggest>().at(0).address, "other:1");
 }
 
+TEST_F(MemberTest, NodeWithoutDataFindsEachLeaderThroughAFollower) {
+  node_.settings.join = "n3:2";
+  status_.members.clear();
+  view_.members[{4}] = At(4, "n4");
+  node_.answer = [this](const Call& call) {
+    view_.node = {static_cast<std::uint64_t>(call.addresses.front().at(1) - '0')};
+    view_.peer_address = view_.members.at(view_.node).peer_address;
+    return view_;
+  };
+  Start();
+  for (const NodeId leader : {NodeId{2}, NodeId{4}}) {
+    view_.leader = leader;
+    node_.Run(1s);
+    EXPECT_EQ(node_.All<action::Suggest>().back().member, leader);
+  }
+}
+
 TEST_F(MemberTest, ChecksItsAddressesAgainOnceItHasCaughtUp) {
   status_.is_catching_up = true;
   Start();
@@ -142,6 +159,22 @@ TEST_F(MemberTest, NodeWithoutDataBelievesItsRemovalOnlyFromTheLeader) {
   EXPECT_EQ(PhaseAfter(4s), Phase::kRemoved);
 }
 
+TEST_F(MemberTest, RemovedNodeStopsServingAtOnceAndIsReleasedOnlyByTheLeader) {
+  Start();
+  status_.members.erase(status_.members.begin());
+  view_.members.erase({1});
+  view_.change = {kOverloaded};
+  EXPECT_EQ(PhaseAfter(200ms), Phase::kRemoved);
+  node_.Run(5s);
+  EXPECT_FALSE(node_.progress.is_released);
+  view_.change = {kRefused, {}, "", MembershipError::kNotFound};
+  node_.Run(200ms);
+  EXPECT_TRUE(node_.progress.is_released);
+  node_.history.clear();
+  node_.Run(10s);
+  EXPECT_TRUE(node_.history.empty());
+}
+
 TEST_F(MemberTest, OnlyASingleNodeYieldsToAClaim) {
   Start();
   node_.Deliver(event::Claimed{"first"});
@@ -177,6 +210,11 @@ TEST_F(MemberTest, PeerNeedsItsCertificateAndDirectoryAndALeaderWithAQuorum) {
   EXPECT_EQ(Ask({1, removal_, PeerCaller{{9, {2}, 7}, true}}).status, kRefused);
   EXPECT_EQ(Ask({1, removal_, PeerCaller{{8, {2}, 2}, true}}).status, kNotLeader);
   const event::Requested by_stranger{1, removal_, PeerCaller{{9, {4}, 4}, std::nullopt}};
+  node_.proposal = {kOverloaded};  // Its removal is not complete.
+  EXPECT_EQ(Ask(by_stranger).status, kOverloaded);
+  const MembershipRequest proposed = node_.All<action::Propose>().at(0).request;
+  EXPECT_TRUE(proposed.kind == ChangeKind::kStart && proposed.member.directory.empty());
+  node_.proposal = {kRefused, {}, "", MembershipError::kNotFound};
   EXPECT_EQ(Ask(by_stranger).error, MembershipError::kNotFound);
   node_.read = kUnknown;
   EXPECT_EQ(Ask(by_stranger).status, kNotLeader);
@@ -204,6 +242,17 @@ TEST_F(MemberTest, NewcomerReplacesOnlyAnUnreachableMemberAtItsAddress) {
     node_.seen.reach[{2}] = there;
     EXPECT_TRUE(Add(At(4, "n2")).reason.starts_with("node 2 is at n2:1 and is still running"));
   }
+}
+
+TEST_F(MemberTest, MemberMovesToTheFormerAddressOfAnotherWithoutRemovingIt) {
+  Lead();
+  for (const PeerReach& elsewhere : {PeerReach(), PeerReach{true, "n2:1", "n2:1"}}) {
+    node_.seen.reach[{3}] = elsewhere;
+    EXPECT_EQ(Add(At(2, "n3")).status, kDone);
+    EXPECT_EQ(node_.All<action::Propose>().size(), 1U);
+  }
+  node_.seen.reach[{3}] = {true, "n3:1", "n3:1"};
+  EXPECT_EQ(Add(At(2, "n3")).status, kOverloaded);
 }
 
 TEST_F(MemberTest, MemberMayMoveUnlessActiveAtOldAddress) {
