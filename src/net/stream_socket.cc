@@ -107,9 +107,11 @@ bool StreamSocket::HasCertificate() const {
 }
 
 std::string StreamSocket::CertificateName() const {
-  return HasCertificate() && TlsPolicyOf(*SSL_get_SSL_CTX(tls())).names_users
-             ? CommonNameOf(*SSL_get0_peer_certificate(tls()))
-             : "";
+  if (!HasCertificate()) {
+    return {};
+  }
+  const TlsPolicy& policy = TlsPolicyOf(*SSL_get_SSL_CTX(tls()));
+  return policy.names_users ? CommonNameOf(*SSL_get0_peer_certificate(tls()), policy.rules) : "";
 }
 
 }  // namespace firn::net

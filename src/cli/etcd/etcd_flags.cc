@@ -91,6 +91,7 @@ class FlagTranslator {
       FIRN_TRY((this->*step)());
     }
     SpellSettings();
+    result_.sources.certificate_rules = net::CertificateRules::kEtcd;
     result_.sources.memory_limit = CgroupMemoryLimit(*PosixFileSystem());
     return std::move(result_);
   }

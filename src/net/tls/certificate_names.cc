@@ -85,11 +85,14 @@ bool NamesNode(const x509_st& certificate, NodeId node, const std::string& addre
                         });
 }
 
-std::string CommonNameOf(const x509_st& certificate) {
+std::string CommonNameOf(const x509_st& certificate, CertificateRules rules) {
   X509_NAME* subject = X509_get_subject_name(&certificate);
   int at = -1;
   for (int next = 0; (next = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0;) {
     at = next;
+    if (rules == CertificateRules::kFirn) {
+      break;
+    }
   }
   unsigned char* text = nullptr;
   const int size = at < 0 ? -1

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "base/node_id.h"
+#include "net/tls/tls_settings.h"
 
 struct x509_st;  // OpenSSL's X509.
 
@@ -30,8 +31,7 @@ bool NamesNode(const x509_st& certificate, NodeId node, const std::string& addre
 // Whether a subject alternative name is the host in "host:port".
 bool NamesHost(const x509_st& certificate, const std::string& address);
 
-// The last one in the subject, as in Go. Empty if there is none, or if it has an embedded NUL,
-// which could impersonate another name.
-std::string CommonNameOf(const x509_st& certificate);
+// Empty if there is none, or if it has an embedded NUL, which could impersonate another name.
+std::string CommonNameOf(const x509_st& certificate, CertificateRules rules);
 
 }  // namespace firn::net

@@ -84,12 +84,15 @@ CertificateStack FindIntermediates(X509_STORE_CTX& store) {
   return found;
 }
 
-bool BuildChain(X509_STORE_CTX& store) {
-  X509_VERIFY_PARAM* const rules = X509_STORE_CTX_get0_param(&store);
-  X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_POLICY_CHECK);
-  X509_VERIFY_PARAM_add0_policy(rules, OBJ_nid2obj(NID_any_policy));
-  X509_VERIFY_PARAM_set_hostflags(rules, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
-  X509_VERIFY_PARAM_set_purpose(rules, X509_PURPOSE_ANY);
+bool BuildChain(X509_STORE_CTX& store, CertificateRules rules) {
+  X509_VERIFY_PARAM* const options = X509_STORE_CTX_get0_param(&store);
+  X509_VERIFY_PARAM_set_flags(options, X509_V_FLAG_PARTIAL_CHAIN);
+  X509_VERIFY_PARAM_set_hostflags(options, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
+  X509_VERIFY_PARAM_set_purpose(options, X509_PURPOSE_ANY);
+  if (rules == CertificateRules::kEtcd) {
+    X509_VERIFY_PARAM_set_flags(options, X509_V_FLAG_POLICY_CHECK);
+    X509_VERIFY_PARAM_add0_policy(options, OBJ_nid2obj(NID_any_policy));
+  }
   int checks_left = kSignatureChecksMax;
   X509_STORE_CTX_set_app_data(&store, &checks_left);
   const CertificateStack intermediates = FindIntermediates(store);
@@ -101,8 +104,8 @@ bool BuildChain(X509_STORE_CTX& store) {
 }
 
 // Only extended key usages count, and those of the authorities too.
-bool VerifyChain(X509_STORE_CTX& store, CertificateUse use) {
-  if (!BuildChain(store)) {
+bool VerifyChain(X509_STORE_CTX& store, CertificateUse use, CertificateRules rules) {
+  if (!BuildChain(store, rules)) {
     return false;
   }
   const std::uint32_t wanted =
@@ -111,9 +114,12 @@ bool VerifyChain(X509_STORE_CTX& store, CertificateUse use) {
   for (int i = 0; i < sk_X509_num(chain); ++i) {
     X509& each = *sk_X509_value(chain, i);
     const bool is_trusted = i >= X509_STORE_CTX_get_num_untrusted(&store);
-    const int verdict = (X509_get_extended_key_usage(&each) & wanted) == 0
-                            ? X509_V_ERR_INVALID_PURPOSE
-                            : CheckCertificateFeatures(each, is_trusted);
+    int verdict = X509_V_OK;
+    if ((X509_get_extended_key_usage(&each) & wanted) == 0) {
+      verdict = X509_V_ERR_INVALID_PURPOSE;
+    } else if (rules == CertificateRules::kEtcd) {
+      verdict = CheckCertificateFeatures(each, is_trusted);
+    }
     if (verdict != X509_V_OK) {
       X509_STORE_CTX_set_error(&store, verdict);
       return false;
@@ -139,7 +145,8 @@ int CheckRevocation(const X509_STORE_CTX& store, const std::string& path) {
 bool IsAllowed(const X509& certificate, const TlsPolicy& policy) {
   const auto has_host = [&](const std::string& host) { return NamesHost(certificate, host + ":"); };
   return (policy.allowed_names.empty() ||
-          std::ranges::count(ListItems(policy.allowed_names), CommonNameOf(certificate)) > 0) &&
+          std::ranges::count(ListItems(policy.allowed_names),
+                             CommonNameOf(certificate, policy.rules)) > 0) &&
          (policy.allowed_hosts.empty() ||
           std::ranges::any_of(ListItems(policy.allowed_hosts), has_host));
 }
@@ -151,7 +158,7 @@ void PrepareAuthorities(X509_STORE& authorities) {
 }
 
 bool VerifyCertificate(X509_STORE_CTX& store, CertificateUse use, const TlsPolicy& policy) {
-  if (!policy.trusts_any_issuer && !VerifyChain(store, use)) {
+  if (!policy.trusts_any_issuer && !VerifyChain(store, use, policy.rules)) {
     return false;
   }
   int verdict = policy.crl.empty() ? X509_V_OK : CheckRevocation(store, policy.crl);

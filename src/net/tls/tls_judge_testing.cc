@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Reads lines of "FOLDER client|server HOST", and prints for each whether Firn completes a
 // handshake with the owner of FOLDER/chain.pem in that role. It trusts FOLDER/ca.pem, and allows
-// only HOST.
+// only HOST. The rules are those under the name etcd.
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
@@ -31,11 +31,12 @@ TlsContext MakePresenter(const std::string& folder) {
 }
 
 bool Accepts(const std::string& folder, bool is_client, const std::string& host) {
+  const TlsPolicy policy{.allowed_hosts = host, .rules = CertificateRules::kEtcd};
   const TlsContext own = MakeTlsContext({.role = is_client ? TlsRole::kServer : TlsRole::kPeer,
                                          .files = {.certificate = folder + "/../own/chain.pem",
                                                    .key = folder + "/../own/key.pem",
                                                    .authority = folder + "/ca.pem",
-                                                   .policy = {.allowed_hosts = host}},
+                                                   .policy = policy},
                                          .client_certificates = ClientCertificates::kRequired})
                              .value();
   const Connection judge(SSL_new(own.get()));

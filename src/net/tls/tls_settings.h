@@ -16,6 +16,11 @@ enum class ClientCertificates : std::uint8_t {
 
 enum class TlsVersion : std::uint8_t { k12, k13 };
 
+enum class CertificateRules : std::uint8_t {
+  kFirn,  // The first common name counts.
+  kEtcd,  // The last one does. Also refuses broken policy constraints, and features that Go lacks.
+};
+
 // Restricts connections beyond what the CA does. Lists are comma-separated; empty allows all.
 struct TlsPolicy {
   TlsVersion version_min = TlsVersion::k12;
@@ -26,6 +31,7 @@ struct TlsPolicy {
   std::string allowed_hosts{};  // Subject alternative names.
   bool names_users = true;      // Whether a client's common name authenticates it as that user.
   bool trusts_any_issuer = false;  // Encrypts without authenticating the remote side.
+  CertificateRules rules = CertificateRules::kFirn;
 };
 
 // Paths to PEM files.

@@ -252,6 +252,8 @@ Result<LoadedConfig> LoadConfig(const ConfigSources& sources) {
     loaded.origins.emplace(setting.name, kDefaultOrigin);
   }
   loaded.config.spellings = sources.spellings;
+  loaded.config.tls.policy.rules = sources.certificate_rules;
+  loaded.config.peer_tls.policy.rules = sources.certificate_rules;
   for (const auto& [name, text] : sources.defaults) {
     FIRN_TRY(Assign(loaded, name, text, std::string(kDefaultOrigin)));
   }

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "firn/result.h"
+#include "net/tls/tls_settings.h"
 #include "server/config/config.h"
 
 namespace firn::server {
@@ -24,11 +25,12 @@ using Assignments = std::vector<std::pair<std::string, std::string>>;  // Name a
 
 // In order of precedence, highest first.
 struct ConfigSources {
-  Assignments flags{};                          // Keyed by setting name.
-  Assignments environment{};                    // The variables that begin with FIRN_.
-  std::string file{};                           // If empty, FIRN_CONFIG is used if set.
-  Assignments defaults{};                       // Replace those of Config.
-  Spellings spellings{};                        // If the flags were translated from etcd's.
+  Assignments flags{};        // Keyed by setting name.
+  Assignments environment{};  // The variables that begin with FIRN_.
+  std::string file{};         // If empty, FIRN_CONFIG is used if set.
+  Assignments defaults{};     // Replace those of Config.
+  Spellings spellings{};      // If the flags were translated from etcd's.
+  net::CertificateRules certificate_rules = net::CertificateRules::kFirn;
   std::optional<std::uint64_t> memory_limit{};  // Of the container. Defaults shrink to fit it.
 };
 
