@@ -14,6 +14,10 @@ namespace {
 
 constexpr std::uint64_t kRowsPerImportedKey = 4;
 
+// The bits of the first byte.
+constexpr unsigned kImportBegins = 1;
+constexpr unsigned kImportMarksUndonePuts = 2;
+
 Result<void> Write(const ImportedKey& key, std::uint64_t revision, RowStore& rows) {
   const std::string name = KeyRowName(key.key);
   FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> before, rows.Get(name));
@@ -54,7 +58,8 @@ Result<void> Write(const ImportedKey& key, std::uint64_t revision, RowStore& row
 }
 
 // Only a put that the same revision undoes keeps its sequence, at which a watch reads it.
-Result<std::vector<Change>> WriteKeys(const Import::Revision& revision, RowStore& rows) {
+Result<std::vector<Change>> WriteKeys(const Import::Revision& revision, bool marks_undone_puts,
+                                      RowStore& rows) {
   std::vector<Change> changes;
   for (const ImportedKey& key : revision.keys) {
     FIRN_TRY(Write(key, revision.number, rows));
@@ -62,7 +67,7 @@ Result<std::vector<Change>> WriteKeys(const Import::Revision& revision, RowStore
   }
   std::set<std::string_view> changed_later;
   for (auto change = changes.rbegin(); change != changes.rend(); ++change) {
-    if (changed_later.insert(change->key).second || change->is_delete) {
+    if (!marks_undone_puts || changed_later.insert(change->key).second || change->is_delete) {
       change->sequence = 0;
     }
   }
@@ -79,7 +84,8 @@ void EndRevision(std::uint64_t revision, const std::vector<Change>& changes, Row
 }  // namespace
 
 void Encode(std::string& out, const Import& import) {
-  out.push_back(import.begins ? '\1' : '\0');
+  out.push_back(static_cast<char>((import.begins ? kImportBegins : 0U) |
+                                  (import.marks_undone_puts ? kImportMarksUndonePuts : 0U)));
   PutVarint(out, import.compacted);
   PutVarint(out, import.revisions.size());
   for (const Import::Revision& revision : import.revisions) {
@@ -97,7 +103,10 @@ void Encode(std::string& out, const Import& import) {
 }
 
 Result<Import> DecodeImport(Decoder& in) {
-  Import import{.begins = in.Little<std::uint8_t>() != 0, .revisions = {}};
+  const unsigned flags = in.Little<std::uint8_t>();
+  Import import{.begins = (flags & kImportBegins) != 0,
+                .revisions = {},
+                .marks_undone_puts = (flags & kImportMarksUndonePuts) != 0};
   import.compacted = in.Varint();
   for (std::uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
     Import::Revision revision{.number = in.Varint(), .keys = {}};
@@ -141,7 +150,8 @@ Result<TxnError> Run(const Import& import, RowStore& rows, StoreState& state) {
     room -= needed;
   }
   for (const Import::Revision& revision : import.revisions) {
-    FIRN_TRY_ASSIGN(const std::vector<Change> changes, WriteKeys(revision, rows));
+    FIRN_TRY_ASSIGN(const std::vector<Change> changes,
+                    WriteKeys(revision, import.marks_undone_puts, rows));
     EndRevision(revision.number, changes, rows, state);
   }
   if (import.compacted != 0) {

@@ -37,6 +37,9 @@ struct Import {
   std::vector<Revision> revisions;
   // Compaction revision to set after applying `revisions`, or 0 for none.
   std::uint64_t compacted = 0;
+  // Lets a watch read a put that its own revision deletes. This changes the history row, which
+  // members compare, so in a log it needs cluster level 4.
+  bool marks_undone_puts = false;
 
   friend bool operator==(const Import&, const Import&) = default;
 };

@@ -97,7 +97,8 @@ class SnapshotImporter {
   }
 
   Result<void> Flush(std::uint64_t compacted) {
-    etcd::Import import{.revisions = {}, .compacted = compacted};
+    etcd::Import import{
+        .revisions = {}, .compacted = compacted, .marks_undone_puts = target_.is_offline};
     for (const Revision& revision : pending_) {
       import.revisions.push_back({.number = revision.number, .keys = {}});
       for (const Key& key : revision.keys) {
@@ -212,7 +213,9 @@ Result<ImportSummary> LoadSnapshot(const BoltFile& snapshot, StateMachine& store
     }
     return ApplyOffline(store, command);
   };
-  return ImportSnapshot(snapshot, {apply, "compact past it with etcd"}, 0);
+  return ImportSnapshot(
+      snapshot, {.apply = apply, .advice_on_size = "compact past it with etcd", .is_offline = true},
+      0);
 }
 
 }  // namespace firn::cluster

@@ -23,6 +23,7 @@ struct ImportSummary {
 struct ImportTarget {
   std::function<Result<void>(const etcd::Command&)> apply;
   std::string advice_on_size;  // What to do about a revision that is too large for one command.
+  bool is_offline = false;     // The commands enter no log, so no other release applies them.
 };
 
 // Opens a snapshot or a copy of a database, and checks all of it. kCorruption, with advice.
