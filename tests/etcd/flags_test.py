@@ -126,6 +126,26 @@ def test_a_configuration_file_may_be_empty(tmp_path: Path) -> None:
         assert_settings(dry_run(f"--config-file {tmp_path}/etcd.yaml"), "name=default")
 
 
+def test_obsolete_keys_are_ignored_only_beside_a_trusted_ca(tmp_path: Path) -> None:
+    def with_authority(file: str) -> subprocess.CompletedProcess:
+        (tmp_path / "etcd.yaml").write_text(f"""
+            listen-peer-urls: https://localhost:2380
+            peer-transport-security:
+              ca-file: old
+              cert-file: c
+              key-file: k
+              peer-client-cert-auth: true
+              trusted-ca-file: {file}""")
+        return dry_run(f"--config-file {tmp_path}/etcd.yaml")
+
+    done = with_authority("ca")
+    assert_settings(done, "peer-tls-ca=ca")
+    assert re.findall(r"ignoring what=peer-transport-security\.(\S+)", done.stderr) == [
+        "ca-file", "peer-client-cert-auth"]
+    done = with_authority("")
+    assert done.returncode == 2 and "ca-file: unknown key" in done.stderr
+
+
 def test_a_variable_may_hold_a_secret() -> None:
     assert_settings(dry_run("", ETCD_FIRN_JOIN_TOKEN="t"), "join-token=(hidden)")
 

@@ -238,6 +238,7 @@ SECTIONS = [
     ("  <<: [{{{ca}: {file}}}, {{{ca}: ''}}]", True),
     ("  <<: {{{ca}: {file}}}\n  <<: {{auto-tls: false}}", True),
     ("  {ca}: {file}\n{ca}: ''", True),
+    ("  {ca}: {file}\n  ca-file: {file}\n  peer-client-cert-auth: true", True),
     ("  {ca}: {file}\n  {hosts}: [localhost]", False),  # etcd 3.4 does not know the key.
     ("  {ca}: {file}\n  {hosts}: ['localhost,other']", False),
     ("  {ca}: {file}\n  {hosts}: ['']", False),

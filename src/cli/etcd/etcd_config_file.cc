@@ -131,9 +131,13 @@ class YamlFlattener {
     if (const Result<void> read = ReadMapping(document_, index, seen, keys); !read) {
       return BadFlag((section.empty() ? "" : section + ": ") + read.error().context);
     }
+    const bool has_authority = section.ends_with("-transport-security") && HasAuthority(keys);
     for (const auto& [key, value] : keys) {
       const std::string folded = FoldCase(key);
-      if (!section.empty() || !PrefixOfSection(folded)) {
+      // Many files have these keys. etcd ignores them, and the CA already demands certificates.
+      if (has_authority && IsAmong(folded, "ca-file peer-client-cert-auth")) {
+        flags_.emplace_back(std::string(section).append(".").append(key), "");
+      } else if (!section.empty() || !PrefixOfSection(folded)) {
         FIRN_TRY(ReadKey(section, key, value));
       } else if (YamlText(document_, value, false) != "") {
         FIRN_TRY(ReadSection(value, folded));
@@ -145,6 +149,13 @@ class YamlFlattener {
   server::Assignments TakeFlags() { return std::move(flags_); }
 
  private:
+  bool HasAuthority(const Mapping& keys) const {
+    return std::ranges::any_of(keys, [this](const Mapping::value_type& entry) {
+      return FoldCase(entry.first) == "trusted-ca-file" &&
+             !YamlText(document_, entry.second, false).value_or("").empty();
+    });
+  }
+
   // The value of an unknown key may have any shape, and is dropped.
   Result<void> ReadKey(const std::string& section, const std::string& key, int value) {
     const std::string written = section.empty() ? key : section + "." + key;
