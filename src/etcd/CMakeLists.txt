@@ -7,7 +7,7 @@ firn_part(etcd
   USES env base)
 if(FIRN_TESTS)
   firn_test(etcd_test
-    SOURCES auth_test.cc bolt_round_trip_test.cc key_counts_test.cc
+    SOURCES auth_test.cc bolt_round_trip_test.cc import_test.cc key_counts_test.cc
       lessor_test.cc range_test.cc store_test.cc
       txn_test.cc watch_hub_test.cc watcher_index_test.cc
     LINKS firn_etcd)
