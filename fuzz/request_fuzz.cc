@@ -205,7 +205,8 @@ void ReadSnapshot(const std::string& wire) {
   }
   static Store store;  // Read-only.
   Response response;
-  FIRN_CHECK(!ReadAt(store.Pin(), request, kLimits, response));
+  const firn::server::ReadLimits limits{kLimits, [](std::size_t) { return true; }};
+  FIRN_CHECK(!ReadAt(store.Pin(), request, limits, response));
   if constexpr (requires { response.results(); }) {
     FIRN_CHECK(response.results_size() == request.keys_size());
     for (int i = 0; i < request.keys_size(); ++i) {
