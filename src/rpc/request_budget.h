@@ -17,8 +17,10 @@ namespace firn::rpc {
 struct RequestBudget {
   // Large responses are admitted only while `used` stays below this.
   std::size_t response_limit() const { return limit / 4 * 3; }
-  // Whether clients that do not read have to give up their responses.
-  bool is_short() const { return queue.has_waiters() || used > response_limit(); }
+  // Whether all clients that do not read have to give up their responses.
+  bool is_full() const { return queue.is_blocked() || used > response_limit(); }
+  // Also true while calls wait only for the overdraft.
+  bool is_short() const { return queue.has_waiters() || is_full(); }
 
   const std::size_t limit;
   std::atomic<std::size_t> used{0};

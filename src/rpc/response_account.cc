@@ -47,6 +47,11 @@ bool ResponseAccount::WouldFitAlone(std::size_t bytes) const {
   return FitsBeside(budget_, bytes, used - std::min<std::size_t>(used, budget_.responses));
 }
 
+bool ResponseAccount::IsContended() {
+  MutexLock lock(mutex_);
+  return has_overdraft_ ? budget_.is_short() : budget_.is_full();
+}
+
 bool ResponseAccount::TakeOverdraft() {
   has_overdraft_ = has_overdraft_ || !budget_.is_overdrawn.exchange(true);
   return has_overdraft_;

@@ -87,6 +87,8 @@ class ResponseAccount : public std::enable_shared_from_this<ResponseAccount> {
   void Close();
   bool is_closed() const { return is_closed_; }
 
+  // Whether others need this account's memory, so that its client has to read or be evicted.
+  bool IsContended() FIRN_EXCLUDES(mutex_);
   // The client has shown that it reads large responses.
   void NoteReader() { has_reader_.store(true, std::memory_order_relaxed); }
   bool has_reader() const { return has_reader_.load(std::memory_order_relaxed); }

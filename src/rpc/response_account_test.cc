@@ -87,6 +87,26 @@ TEST_F(ResponseAccountTest, FreeMemoryGoesToReadersAndThenToTheNewest) {
   EXPECT_EQ(Free('c'), "a");
 }
 
+TEST_F(ResponseAccountTest, AWaitForTheOverdraftThreatensOnlyItsHolder) {
+  ASSERT_TRUE(Of('o').TryGrowTo(100 * kMiB) && Of('p').TryGrowTo(kMiB));
+  EXPECT_FALSE(Of('o').account()->IsContended());
+  Await('a', 100 * kMiB);
+  EXPECT_TRUE(Of('o').account()->IsContended());
+  EXPECT_FALSE(Of('p').account()->IsContended());
+  Await('b', 15 * kMiB);
+  EXPECT_TRUE(Of('p').account()->IsContended());
+  Of('b').account()->CancelWait();
+  EXPECT_FALSE(Of('p').account()->IsContended());
+}
+
+TEST_F(ResponseAccountTest, AWaitThatGetsTheOverdraftNoLongerHoldsUpOthers) {
+  ASSERT_TRUE(Of('o').TryGrowTo(100 * kMiB) && Of('p').TryGrowTo(15 * kMiB));
+  Of('a').account()->NoteReader();
+  Await('a', 15 * kMiB);
+  Await('b', kMiB);
+  EXPECT_EQ(Free('o'), "ab");
+}
+
 TEST_F(ResponseAccountTest, ClosingEndsAWaitOnceAndWithoutTheLoop) {
   Await('a', 100 * kMiB);  // Granted, but not yet told.
   Await('b', 100 * kMiB);

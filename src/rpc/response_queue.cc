@@ -49,23 +49,27 @@ void ResponseQueue::Dispatch() {
     return;
   }
   MutexLock lock(mutex_);
-  if (GrantNewestFirst(readers_)) {
-    GrantNewestFirst(everybody_);
-  }
-  GrantOverdraft();
+  bool has_stopped = false;
+  do {  // The overdraft may serve the wait that has held up the others.
+    has_stopped = !GrantNewestFirst(readers_) || !GrantNewestFirst(everybody_);
+  } while (GrantOverdraft() && has_stopped);
+  is_blocked_ = has_stopped;
 }
 
-void ResponseQueue::GrantOverdraft() {
+bool ResponseQueue::GrantOverdraft() {
   if (everybody_.empty()) {
-    return;
+    return false;
   }
   ResponseAccount* account =
       is_turn_of_oldest_ ? everybody_.begin()->second : everybody_.rbegin()->second;
-  if (Wait& wait = waits_.at(account); account->GrantOverdraft(wait.bytes)) {
-    wait.is_granted = true;
-    LeaveLines(wait);
-    is_turn_of_oldest_ = !is_turn_of_oldest_;
+  Wait& wait = waits_.at(account);
+  if (!account->GrantOverdraft(wait.bytes)) {
+    return false;
   }
+  wait.is_granted = true;
+  LeaveLines(wait);
+  is_turn_of_oldest_ = !is_turn_of_oldest_;
+  return true;
 }
 
 // Returns false at the first wait for which memory has to accumulate, or smaller ones would always

@@ -33,6 +33,8 @@ class ResponseQueue {
   };
 
   bool has_waiters() const { return has_waiters_; }
+  // Whether a wait needs memory that other responses hold, and not just the overdraft.
+  bool is_blocked() const { return has_waiters_ && is_blocked_; }
   std::uint64_t NewTicket() { return ++last_ticket_; }
 
   // Returns false if the account is closed. The wait gets its turn only after Enter.
@@ -45,11 +47,12 @@ class ResponseQueue {
  private:
   using Line = std::map<std::uint64_t, ResponseAccount*>;  // By ticket.
 
-  void GrantOverdraft() FIRN_REQUIRES(mutex_);
+  bool GrantOverdraft() FIRN_REQUIRES(mutex_);
   bool GrantNewestFirst(Line& line) FIRN_REQUIRES(mutex_);
   void LeaveLines(const Wait& wait) FIRN_REQUIRES(mutex_);
 
   std::atomic<bool> has_waiters_{false};
+  std::atomic<bool> is_blocked_{false};
   std::atomic<std::uint64_t> last_ticket_{0};
   Mutex mutex_;
   std::map<ResponseAccount*, Wait> waits_ FIRN_GUARDED_BY(mutex_);

@@ -362,6 +362,11 @@ void ServerCall::ReleaseOutput(std::size_t bytes) {
   }
 }
 
+bool ServerCall::IsOutputContended() const {
+  return output_charge_.account() != nullptr ? output_charge_.account()->IsContended()
+                                             : connection_->budget.total().is_full();
+}
+
 void ServerCall::ChargeOutput() {
   const std::size_t held = output_.held_bytes();
   if (output_charge_.account() != nullptr) {

@@ -133,6 +133,8 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   bool sends_gzip() const { return sends_gzip_; }
   bool has_pending_input() const { return !input_.empty(); }
   bool has_pending_output() const { return !output_.empty(); }
+  // See ResponseAccount::IsContended. Requires pending output, so that no worker opens the account.
+  bool IsOutputContended() const;
   const std::optional<RpcStatus>& final_status() const { return status_; }
 
  protected:

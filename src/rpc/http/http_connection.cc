@@ -93,7 +93,7 @@ void HttpConnection::OnDeadline() {
   const std::chrono::nanoseconds now = loop_.now();
   if (now < std::min(read_deadline_, send_deadline_)) {
     pace_check_at_ = net::EventLoop::kNever;
-    is_finished_ = is_finished_ || (pace_.Check() && output_charge_.account()->budget().is_short());
+    is_finished_ = is_finished_ || (pace_.Check() && output_charge_.account()->IsContended());
     return;
   }
   if (now >= read_deadline_ && now < send_deadline_ && phase_ == Phase::kReading &&
