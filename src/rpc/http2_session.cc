@@ -529,6 +529,7 @@ bool Http2Session::Produce(std::string& out, std::size_t bytes_max) {
 }
 
 void Http2Session::NoteUnsent(std::size_t bytes) {
+  pace_.NoteDrained(unsent_.bytes() - std::min(unsent_.bytes(), bytes));
   unsent_.Resize(bytes);
   if (bytes > 0) {
     SchedulePaceCheck();

@@ -418,6 +418,15 @@ TEST_F(Http2, AFullSocketEndsTheConnectionWhileMemoryIsShort) {
   EXPECT_TRUE(client_.IsOver());
 }
 
+TEST_F(Http2, AFullSocketThatDrainsAtTheMinimumRateStaysOpen) {
+  budget_.used += budget_.response_limit();
+  for (std::size_t kib = 256; kib > 0; kib -= 64) {
+    client_.server.session().NoteUnsent(kib << 10);
+    client_.Wait(ReadPace::kCheckInterval);
+    EXPECT_FALSE(client_.IsOver());
+  }
+}
+
 TEST_F(Http2, StalledReaderDoesNotBlockShutdown) {
   client_.Call("/t/Endless");
   client_.Call("/t/Large");

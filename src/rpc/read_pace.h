@@ -17,13 +17,18 @@ class ReadPace {
 
   void NoteRead(std::size_t bytes) {
     read_ += bytes;
-    if (read_ - read_at_progress_ >= kProgressBytes) {
+    NoteDrained(bytes);
+  }
+  // A full socket has taken bytes that NoteRead counted when they were queued for it.
+  void NoteDrained(std::size_t bytes) {
+    since_progress_ += bytes;
+    if (since_progress_ >= kProgressBytes) {
       NoteProgress();
     }
   }
   // Call when the client has read everything.
   void NoteProgress() {
-    read_at_progress_ = read_;
+    since_progress_ = 0;
     checks_ = 0;
   }
   // Call at each interval while output waits. Returns whether the client lags.
@@ -33,7 +38,7 @@ class ReadPace {
   }
   // Whether the client has taken more than the buffers on the way hold.
   bool is_reader() const { return read_ >= kReaderBytes; }
-  void ForgetReads() { read_ = read_at_progress_ = 0; }
+  void ForgetReads() { read_ = since_progress_ = 0; }
 
  private:
   static constexpr std::size_t kProgressBytes = std::size_t{128} << 10;
@@ -41,7 +46,7 @@ class ReadPace {
   static constexpr std::size_t kReaderBytes = std::size_t{1} << 20;
 
   std::size_t read_ = 0;
-  std::size_t read_at_progress_ = 0;
+  std::size_t since_progress_ = 0;
   int checks_ = 0;
 };
 
