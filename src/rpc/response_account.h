@@ -75,6 +75,7 @@ class ResponseAccount : public std::enable_shared_from_this<ResponseAccount> {
   ResponseAccount& operator=(const ResponseAccount&) = delete;
 
   RequestBudget& budget() const { return budget_; }
+  bool IsLoopThread() const { return mailbox_->IsLoopThread(); }
 
   // Waits until the account is empty and the budget admits `bytes`, and then calls `then` on the
   // loop. Replaces an earlier wait. `ticket` starts at 0, and keeps the place of a response that

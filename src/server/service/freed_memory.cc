@@ -20,7 +20,8 @@ void ReturnFreedMemory(const rpc::ResponseCharge& reservation) {
   }
   const rpc::RequestBudget& budget = reservation.account()->budget();
   if ((budget.is_short() || reservation.bytes() > budget.limit / 4) &&
-      kept_bytes.fetch_add(reservation.bytes()) + reservation.bytes() >= kKeptBytesMax) {
+      kept_bytes.fetch_add(reservation.bytes()) + reservation.bytes() >= kKeptBytesMax &&
+      !reservation.account()->IsLoopThread()) {
     kept_bytes = 0;
     mallctl(kPurgeAllArenas, nullptr, nullptr, nullptr, 0);
   }

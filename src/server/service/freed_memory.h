@@ -9,7 +9,8 @@
 namespace firn::server {
 
 // Call after dropping the response that `reservation` covers. Fresh pages are slower, so this acts
-// only while memory is short, or for a response that takes much of the budget. Thread-safe.
+// only while memory is short, or for a response that takes much of the budget. An event loop
+// must not block (I-S3), so it leaves the work to the next worker that calls. Thread-safe.
 void ReturnFreedMemory(const rpc::ResponseCharge& reservation);
 
 }  // namespace firn::server
