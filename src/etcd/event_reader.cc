@@ -16,6 +16,8 @@ namespace {
 constexpr std::size_t kBatchBytesMax = std::size_t{1} << 20;
 // A reader finds no further revision once it has this many changes.
 constexpr std::size_t kFoundChangesMax = 1'000;
+// Or this many pairs of a change and a watcher. Each takes about 24 bytes outside any budget.
+constexpr std::size_t kFoundPairsMax = 1'000'000;
 // Fills a device's queue. With pods it stays below kReadAheadBytesMax, beyond which reads are lost.
 constexpr std::size_t kReadAheadChangesMax = 128;
 constexpr std::size_t kRowsPerVersion = 2;
@@ -48,7 +50,7 @@ Result<std::optional<KeyValue>> DecodeKeyValue(
 Result<void> EventReader::FindChanges(std::uint64_t first, std::uint64_t last) {
   found_ = first - 1;
   FIRN_TRY(FindInMemory(last));
-  const bool continues = found_ < last && changes_.size() < kFoundChangesMax;
+  const bool continues = found_ < last && MayFindMore();
   return continues && source_ == Source::kDisk ? FindOnDisk(last) : Result<void>();
 }
 
@@ -113,7 +115,11 @@ Result<bool> EventReader::AddRevision(std::string_view row, std::uint64_t sequen
     AddChange(change, sequence);
   }
   sequence_ = sequence;
-  return changes_.size() < kFoundChangesMax;
+  return MayFindMore();
+}
+
+bool EventReader::MayFindMore() const {
+  return changes_.size() < kFoundChangesMax && found_pairs_ < kFoundPairsMax;
 }
 
 void EventReader::AddChange(const Change& change, std::uint64_t sequence) {
@@ -130,6 +136,7 @@ void EventReader::AddChange(const Change& change, std::uint64_t sequence) {
       sequence_ != std::uint64_t{0} && std::ranges::any_of(watchers, [&](const Watcher* each) {
         return GetsPrevious(*each, found_);
       });
+  found_pairs_ += watchers.size();
   changes_.push_back({.is_delete = change.is_delete,
                       .key = std::string(change.key),
                       .revision = found_,

@@ -97,6 +97,7 @@ class EventReader {
   Result<void> FindOnDisk(std::uint64_t last);
   // Takes the history row of the revision after `found_`. Returns whether to continue.
   Result<bool> AddRevision(std::string_view row, std::uint64_t sequence);
+  bool MayFindMore() const;
   void AddChange(const Change& change, std::uint64_t sequence);
 
   Result<void> ReadAhead();
@@ -117,6 +118,7 @@ class EventReader {
   std::deque<WatchedChange> changes_;                              // Found, but not yet queued.
   std::map<std::uint64_t, std::unique_ptr<RowReader>> in_memory_;  // By sequence.
   std::vector<Watcher*> touched_;
+  std::size_t found_pairs_ = 0;
   std::size_t bytes_ = 0;
 };
 

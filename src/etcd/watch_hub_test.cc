@@ -616,6 +616,24 @@ TEST_F(WatchHubTest, ReadsRefusedEventsAgain) {
   EXPECT_EQ(listener_->Heard(), "1: a=1@2 a=2@3 a=3@4\n");
 }
 
+TEST_F(WatchHubTest, ManyWatchersOfOneKeyGetShorterBatches) {
+  for (int id = 0; id < 2'000; ++id) {
+    Watch(id, "a");
+  }
+  Settle();
+  std::vector<std::size_t> batches;
+  listener_->on_take = [&batches](const WatchNotification& notification) {
+    if (notification.watch == 0) {
+      batches.push_back(notification.events.size());
+    }
+  };
+  for (int i = 0; i < 510; ++i) {
+    Put("a", "");
+  }
+  Settle();
+  EXPECT_EQ(batches, (std::vector<std::size_t>{500, 10}));
+}
+
 // Several watchers of one stream, while anything may happen during a read.
 class RandomWatchTest : public WatchHubTest, public testing::WithParamInterface<std::uint64_t> {
  protected:
