@@ -7,6 +7,7 @@
 // holds a reference until the stream closes. A handler that works asynchronously holds one too.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -17,7 +18,6 @@
 #include <string>
 #include <string_view>
 
-#include <atomic>
 #include "net/accepted_socket.h"
 #include "net/event_loop.h"
 #include "rpc/call_metrics.h"

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/etcd/lock_service.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
 
-#include <cstddef>
 #include "base/mutex.h"
 #include "etcd/election.pb.h"
 #include "etcd/lock.pb.h"

@@ -11,14 +11,14 @@
 // each call to a loop or a worker.
 #include "server/firn/kv_service.h"
 
+#include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 
-#include <cstddef>
-#include <functional>
 #include "etcd/rows.h"
 #include "firn/v1/kv.pb.h"
 #include "server/firn/request_range.h"

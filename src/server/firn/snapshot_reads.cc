@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/firn/snapshot_reads.h"
 
+#include <algorithm>
 #include <cstddef>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include <algorithm>
-#include <span>
 #include "db/engine.h"
 #include "server/firn/request_range.h"
 #include "server/firn/write_validation.h"

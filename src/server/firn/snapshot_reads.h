@@ -5,10 +5,10 @@
 // Thread-safe.
 #pragma once
 
-#include <optional>
-
 #include <cstddef>
 #include <functional>
+#include <optional>
+
 #include "firn/v1/kv.pb.h"
 #include "server/config/limits.h"
 #include "server/firn/scan_pins.h"

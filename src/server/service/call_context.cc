@@ -2,6 +2,7 @@
 #include "server/service/call_context.h"
 
 #include <algorithm>
+
 #include "server/access/access_guard.h"
 #include "server/service/freed_memory.h"
 #include "server/service/request_key.h"

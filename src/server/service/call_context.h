@@ -6,12 +6,12 @@
 #include <google/protobuf/message.h>
 
 #include <chrono>
-#include <functional>
-#include <utility>
-
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <utility>
+
 #include "env/owned_lane.h"
 #include "rpc/response_account.h"
 #include "server/access/access.h"

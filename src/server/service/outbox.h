@@ -11,11 +11,11 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string_view>
 #include <utility>
 
-#include <memory>
 #include "base/mutex.h"
 #include "rpc/response_account.h"
 #include "rpc/rope.h"
