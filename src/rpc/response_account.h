@@ -75,6 +75,7 @@ class ResponseAccount : public std::enable_shared_from_this<ResponseAccount> {
   ResponseAccount& operator=(const ResponseAccount&) = delete;
 
   RequestBudget& budget() const { return budget_; }
+  bool IsLoopThread() const { return mailbox_->IsLoopThread(); }
 
   // Waits until the account is empty and the budget admits `bytes`, and then calls `then` on the
   // loop. Replaces an earlier wait. `ticket` starts at 0, and keeps the place of a response that
@@ -87,6 +88,8 @@ class ResponseAccount : public std::enable_shared_from_this<ResponseAccount> {
   void Close();
   bool is_closed() const { return is_closed_; }
 
+  // Whether others need this account's memory, so that its client has to read or be evicted.
+  bool IsContended() FIRN_EXCLUDES(mutex_);
   // The client has shown that it reads large responses.
   void NoteReader() { has_reader_.store(true, std::memory_order_relaxed); }
   bool has_reader() const { return has_reader_.load(std::memory_order_relaxed); }

@@ -7,6 +7,7 @@
 // holds a reference until the stream closes. A handler that works asynchronously holds one too.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -17,7 +18,6 @@
 #include <string>
 #include <string_view>
 
-#include <atomic>
 #include "net/accepted_socket.h"
 #include "net/event_loop.h"
 #include "rpc/call_metrics.h"
@@ -133,6 +133,8 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   bool sends_gzip() const { return sends_gzip_; }
   bool has_pending_input() const { return !input_.empty(); }
   bool has_pending_output() const { return !output_.empty(); }
+  // See ResponseAccount::IsContended. Requires pending output, so that no worker opens the account.
+  bool IsOutputContended() const;
   const std::optional<RpcStatus>& final_status() const { return status_; }
 
  protected:
