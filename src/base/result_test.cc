@@ -4,9 +4,9 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <atomic>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <stdexcept>
 #include <string>
 #include <type_traits>
@@ -28,7 +28,7 @@ TEST(Result, CarriesEitherAValueOrAnError) {
 Error LongError() { return {ErrorCode::kIo, std::string(100, 'e')}; }
 
 [[maybe_unused]] constinit const Result<void> kSetBeforeAnyConstructorRuns;
-static_assert(!std::is_move_constructible_v<Result<std::mutex>>);
+static_assert(!std::is_move_constructible_v<Result<std::atomic<int>>>);
 static_assert(!std::is_copy_constructible_v<Result<std::unique_ptr<int>>>);
 static_assert(std::is_nothrow_move_constructible_v<Result<std::string>>);
 static_assert(std::is_nothrow_move_assignable_v<Result<void>>);

@@ -9,8 +9,7 @@ firn_part(compaction
 if(FIRN_TESTS)
   firn_test(compaction_test
     SOURCES endless_load_test.cc job_test.cc picker_test.cc plan_checks_test.cc plan_fitter_test.cc
-      plan_test.cc
-      version_filter_test.cc write_controller_test.cc
+      plan_test.cc version_filter_test.cc write_controller_test.cc
     LINKS firn_compaction
     SLOW EndlessLoad.*)
 endif()
