@@ -78,7 +78,7 @@ class Scheduler {
 
   // Runs `task` once, later. On a serial lane, that is after the tasks submitted before it.
   virtual void Submit(Lane lane, std::function<void()> task) = 0;
-  // For OwnedLane. Failure to start its threads is fatal.
+  // For OwnedLane. Throws std::runtime_error if it cannot start its threads.
   virtual std::unique_ptr<LaneQueue> OpenLane(const LaneOptions& options) = 0;
 
   // The number of threads that long work may keep busy.
