@@ -235,6 +235,24 @@ TEST_F(RepairTest, AStoreThatLosesItsManifestIsReplacedAndSkipsNoEntry) {
   EXPECT_EQ(b_.driver().store_repairs().count, 1u);
 }
 
+TEST_F(RepairTest, AStoreThatFailsRightBeforeAMembershipChangeIsReplaced) {
+  Put("precious", kPrecious);
+  cluster_.Steps(20);
+  const LogIndex applied = b_.driver().applied();
+  b_.disk_is_stuck = true;
+  a_.driver().ChangeMembership({MembershipRequest::Kind::kAdd, {}, TestReplica::MemberOf({9})},
+                               [](const MembershipReply&) {});
+  ASSERT_TRUE(cluster_.StepUntil([&] { return b_.driver().raft().commit() > applied; }));
+  b_.files().Plant(
+      {.kind = OperationKind::kWrite, .name_part = "MANIFEST", .code = ErrorCode::kNotFound});
+  ASSERT_FALSE(b_.machine().engine().Flush());
+  b_.scheduler().RunUntilIdle();
+  ASSERT_TRUE(b_.driver().Turn());  // No tick has noticed the failure.
+  EXPECT_EQ(b_.driver().applied(), applied.Next()) << "a change writes no file";
+  b_.disk_is_stuck = false;
+  ExpectHealed();
+}
+
 TEST_F(RepairTest, ALeaderFindsItsDamageWhenAFollowerRejectsItsSnapshot) {
   a_.log_bytes_kept = b_.log_bytes_kept = 1 << 10;
   c_.Kill();
