@@ -134,8 +134,8 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   if (ticks_ % kProgressTicks == 0) {
     NoteProgress();
   }
-  if (change_ && ++change_->ticks > kChangeTimeout * config_.election_ticks) {
-    FinishChange(CommandStatus::kUnknown);
+  if (change_ && change_->reply && ++change_->ticks > kChangeTimeout * config_.election_ticks) {
+    std::exchange(change_->reply, nullptr)({CommandStatus::kUnknown, change_->node});
   }
   if (std::exchange(retry_write_, false)) {
     StartWrite();
@@ -370,8 +370,17 @@ void Driver::NoteState() {
 }
 
 void Driver::FinishChange(CommandStatus status) {
-  if (const std::optional<PendingChange> change = std::exchange(change_, std::nullopt)) {
+  if (const std::optional<PendingChange> change = std::exchange(change_, std::nullopt);
+      change && change->reply) {
     change->reply({.status = status, .node = change->node});
+  }
+}
+
+// The commit index reaches the disk only with a later entry. Without one, a restart would need the
+// vote of a member that the operator has already switched off. Raft refuses it during a transfer.
+void Driver::RecordRemoval() {
+  if (change_ && !change_->index && raft_->Propose({}) == ProposalStatus::kAppended) {
+    change_->index = raft_->log().LastIndex();
   }
 }
 
@@ -491,6 +500,7 @@ Result<void> Driver::Turn() {
   }
   reads_.CompleteApplied(applied());  // A renewal may become a proposal here.
   reads_.SetUnfit(is_unfit());
+  RecordRemoval();
   ProposeGroup();
   BeginWrite();
   prefetcher_.Turn(engine());
@@ -720,7 +730,8 @@ void Driver::FinishGroup(const Applier::AppliedEntry& group) {
 
 void Driver::NoteApplied(const LogEntry& entry) {
   FIRN_INVARIANT("I-R1", entry.index <= raft_->commit(), entry.index, raft_->commit());
-  if (change_ && entry.index >= change_->index && !replica_state().membership.is_joint()) {
+  if (change_ && change_->index && entry.index >= *change_->index &&
+      !replica_state().membership.is_joint()) {
     FinishChange(CommandStatus::kDone);
   }
   proposals_.NoteApplied();
@@ -755,15 +766,12 @@ Result<void> Driver::ApplyChange(const LogEntry& entry) {
   context_.host.OnMembersChanged(replica_state());
   context_.peers.SetMembers(replica_state().members);
   FIRN_TRY(raft_->ApplyChange(change));
-  // The commit index reaches the disk only with a later entry. Without one, a restart would
-  // need the vote of a member that the operator has already switched off.
   if (is_leader() && raft_->membership().HasVoter(config_.id) &&
       replica_state().members.size() < members_before) {
-    if (!change_) {  // An earlier leader proposed it, or its request has timed out.
-      change_ = PendingChange{{}, {}, [](const MembershipReply&) {}};
+    if (!change_) {  // An earlier leader proposed it.
+      change_ = PendingChange();
     }
-    raft_->Propose({});
-    change_->index = raft_->log().LastIndex();
+    change_->index.reset();
   }
   NoteApplied(entry);
   return {};

@@ -147,8 +147,8 @@ class Driver final : private RaftHost {
  private:
   struct PendingChange {
     NodeId node;
-    LogIndex index;  // The reply waits for this entry.
-    std::function<void(const MembershipReply&)> reply;
+    std::optional<LogIndex> index;  // The reply waits for this entry. See RecordRemoval.
+    std::function<void(const MembershipReply&)> reply;  // Null if nobody waits.
     std::uint64_t ticks = 0;
   };
 
@@ -190,6 +190,7 @@ class Driver final : private RaftHost {
   void NoteState();
   // Replies to the pending membership change, if any.
   void FinishChange(CommandStatus status);
+  void RecordRemoval();
 
   void BeginWrite();
   // Asserts that the write undoes nothing that this node has promised or applied.
