@@ -80,6 +80,28 @@ TEST(ChangeMembership, RejectsInvalidChangesWithAReason) {
   EXPECT_EQ(cluster.Add(2).reason,
             "node 2 was used before, and ids are never reused: choose 3 or above");
   EXPECT_EQ(cluster.Add(0).node, NodeId{3});
+  MembershipRequest at_taken_address{MembershipRequest::Kind::kAdd, {}, {"other", "node0:1", ""}};
+  EXPECT_EQ(cluster.Change(at_taken_address).error, MembershipError::kUrlsInUse);
+  at_taken_address.node = {2};
+  EXPECT_TRUE(cluster.Change(at_taken_address).reason.starts_with("node 2 was used before"));
+}
+
+TEST(ChangeMembership, RecordsARemovalThatIsAppliedDuringAFailingTransfer) {
+  ElectedCluster cluster(5);
+  TestReplica& leader = cluster.leader();
+  const NodeId removed{leader.id().value % 5 + 1};
+  const NodeId successor{removed.value % 5 + 1};
+  cluster.world.isolated = {successor};
+  std::optional<CommandStatus> status;
+  leader.driver().ChangeMembership({MembershipRequest::Kind::kRemove, removed, {}},
+                                   [&](const MembershipReply& reply) { status = reply.status; });
+  const LogIndex removal = leader.driver().raft().log().LastIndex();
+  leader.driver().TransferLeadership(successor);
+  ASSERT_TRUE(cluster.world.StepUntil([&] { return status.has_value(); }));
+  EXPECT_EQ(status, CommandStatus::kDone);
+  leader.Kill();
+  leader.Start();
+  EXPECT_GE(leader.driver().raft().commit(), removal);
 }
 
 TEST(ChangeMembership, LeaderTransfersLeadershipBeforeItsRemoval) {

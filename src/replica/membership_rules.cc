@@ -74,19 +74,21 @@ CheckedChange CheckAdd(const MembershipRequest& request, const ClusterView& view
   if (request.member.directory.empty() || request.member.peer_address.empty()) {
     return Refuse(request.node, "a joining node needs a directory id and a peer address");
   }
-  if (const NodeId occupant = MemberAt(state.members, request.member); occupant != NodeId{}) {
-    return Refuse(occupant, NodeLabel(occupant) + " is the member at " +
-                                request.member.peer_address +
-                                ": remove it first, or join at another address");
-  }
-  if (const auto deferral = DeferNewcomer(request.node, view)) {
-    return *deferral;
-  }
   const NodeId next{state.largest_node.value + 1};
   if (request.node != NodeId{} && request.node < next) {
     return Refuse(request.node, NodeLabel(request.node) +
                                     " was used before, and ids are never reused: " + "choose " +
                                     std::to_string(next.value) + " or above");
+  }
+  // The last refusal, because the caller may answer it by removing the occupant.
+  if (const NodeId occupant = MemberAt(state.members, request.member); occupant != NodeId{}) {
+    return Refuse(occupant,
+                  NodeLabel(occupant) + " is the member at " + request.member.peer_address +
+                      ": remove it first, or join at another address",
+                  MembershipError::kUrlsInUse);
+  }
+  if (const auto deferral = DeferNewcomer(request.node, view)) {
+    return *deferral;
   }
   return MembershipChange{.steps = {{MembershipChange::Kind::kAddLearner,
                                      request.node == NodeId{} ? next : request.node}},

@@ -81,6 +81,20 @@ PeerReach ReachOf(MachineContext& context, NodeId member) {
                                        : context.seen.reach[member];
 }
 
+void ReplaceOccupant(MachineContext& context, NodeId occupant, const MembershipRequest& change,
+                     const OnChange& done) {
+  context.Log(net::LogLevel::kWarning, "replacing a member that lost its disk",
+              {{"member", std::to_string(occupant.value)}, {"peers", change.member.peer_address}});
+  const auto add = [&context, change, done](const MembershipReply& removal) {
+    if (removal.status == CommandStatus::kDone) {
+      return ProposeChange(context, change, done);
+    }
+    // A refused removal may succeed later.
+    done(removal.status == CommandStatus::kRefused ? Conflict(removal.reason) : removal);
+  };
+  ProposeChange(context, {MembershipRequest::Kind::kRemove, occupant, {}}, add);
+}
+
 // Two nodes must never be mistaken for one, or one for two.
 void AddAtAddress(MachineContext& context, const MembershipRequest& change, const OnChange& done) {
   const Member& newcomer = change.member;
@@ -111,16 +125,11 @@ void AddAtAddress(MachineContext& context, const MembershipRequest& change, cons
     return done(Conflict(NodeLabel(occupant) + " is at " + newcomer.peer_address +
                          " and is still running: give the new node a different address"));
   }
-  context.Log(net::LogLevel::kWarning, "replacing a member that lost its disk",
-              {{"member", std::to_string(occupant.value)}, {"peers", newcomer.peer_address}});
-  const auto add = [&context, change, done](const MembershipReply& removal) {
-    if (removal.status == CommandStatus::kDone) {
-      return ProposeChange(context, change, done);
-    }
-    // A refused removal may succeed later.
-    done(removal.status == CommandStatus::kRefused ? Conflict(removal.reason) : removal);
-  };
-  ProposeChange(context, {MembershipRequest::Kind::kRemove, occupant, {}}, add);
+  // No member makes way for a node that is refused anyway, such as one that was removed.
+  ProposeChange(context, change, [&context, change, occupant, done](const MembershipReply& reply) {
+    const bool is_in_the_way = reply.error == MembershipError::kUrlsInUse && reply.node == occupant;
+    is_in_the_way ? ReplaceOccupant(context, occupant, change, done) : done(reply);
+  });
 }
 
 }  // namespace

@@ -59,7 +59,7 @@ struct ScriptedNode {
       return read;
     }
     if (std::holds_alternative<action::Propose>(what)) {
-      return proposal;
+      return std::exchange(next_proposal, std::nullopt).value_or(proposal);
     }
     if (std::holds_alternative<action::StoreFile>(what)) {
       return storing;
@@ -85,6 +85,7 @@ struct ScriptedNode {
   };
   CommandStatus read = CommandStatus::kDone;
   MembershipReply proposal{CommandStatus::kDone};
+  std::optional<MembershipReply> next_proposal;  // Overrides `proposal` once.
   Result<void> storing;
 
   // What has happened.
