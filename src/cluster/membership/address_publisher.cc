@@ -2,6 +2,7 @@
 #include "cluster/membership/address_publisher.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 #include <vector>
 
@@ -16,27 +17,21 @@ namespace {
 
 // Another member may have to give up the address first.
 constexpr int kUrlRefusalsMax = 50;
+constexpr std::chrono::seconds kSelfProbeInterval{5};
 
 }  // namespace
 
-void AddressPublisher::Publish(NextStep next) {
-  next_ = std::move(next);
-  PublishPlainAddresses();
-}
-
-void AddressPublisher::Finish() { std::exchange(next_, nullptr)(); }
-
-void AddressPublisher::PublishPlainAddresses() {
+void AddressPublisher::Publish(const NextStep& next) {
   const MemberStatus* own = context_.own();
   if (own == nullptr || context_.has_ended()) {
-    return Finish();
+    return next();
   }
   const bool uses_urls = context_.settings.uses_peer_urls;
   const Member& listed = own->member;
   if (listed.is_unstarted() ||  // This node has not applied its admission yet.
       (listed.client_address == advertised_.client &&
        (listed.peer_address == advertised_.peer || (uses_urls && !listed.peer_urls.empty())))) {
-    return CheckPeerUrls();
+    return CheckPeerUrls(next);
   }
   // Any URL makes the leader keep those that the member has. With its id, a member that was
   // removed is not added again.
@@ -44,34 +39,34 @@ void AddressPublisher::PublishPlainAddresses() {
                                  own->id,
                                  {listed.directory, advertised_.peer, advertised_.client,
                                   uses_urls ? "http://" + advertised_.peer : ""}};
-  RetryChange(context_, change, Requester::kThisNode, [this](const MembershipReply& reply) {
+  RetryChange(context_, change, Requester::kThisNode, [this, next](const MembershipReply& reply) {
     if (reply.status == CommandStatus::kDone) {
       context_.Log(net::LogLevel::kInfo, "member addresses updated",
                    {{"clients", advertised_.client}, {"peers", advertised_.peer}});
-      return CheckPeerUrls();
+      return CheckPeerUrls(next);
     }
     if (reply.status != CommandStatus::kRefused) {
       context_.LogRetry(net::LogLevel::kWarning, reply.reason);
-      return context_.After(kRetryInterval, [this] { PublishPlainAddresses(); });
+      return context_.After(kRetryInterval, [this, next] { Publish(next); });
     }
     if (reply.error != MembershipError::kNotFound) {
       context_.Log(net::LogLevel::kError,
                    "cannot update this node's membership: restart it to retry",
                    {{"why", reply.reason}});
     }
-    Finish();
+    next();
   });
 }
 
-void AddressPublisher::CheckPeerUrls() {
+void AddressPublisher::CheckPeerUrls(const NextStep& next) {
   const std::string& before = context_.stored.advertised;
   if (!context_.settings.uses_peer_urls || context_.own() == nullptr ||
       before == advertised_.peer || std::exchange(has_checked_urls_, true)) {
-    return Finish();
+    return next();
   }
   const Member& listed = context_.own()->member;
-  const auto settle = [this](bool has_moved) {
-    has_moved ? PublishPeerUrls(0) : RecordAdvertised();
+  const auto settle = [this, next](bool has_moved) {
+    has_moved ? PublishPeerUrls(0, next) : RecordAdvertised(next);
   };
   if (IsAtAnyOf(listed, net::UrlOfAddress(advertised_.peer, false))) {
     // A restored member has only an address, which stands for one URL.
@@ -81,10 +76,28 @@ void AddressPublisher::CheckPeerUrls() {
   } else if (!before.empty()) {
     settle(true);
   } else {  // The first start after a takeover, a recovery or an upgrade.
-    LeadsToSelf(listed.peer_address, [this, settle](bool is_still_there) {
-      is_still_there ? settle(false) : LeadsToSelf(advertised_.peer, settle);
-    });
+    FindSelf(listed.peer_address, next);
   }
+}
+
+// If neither address answers, the node serves and goes on probing.
+void AddressPublisher::FindSelf(const std::string& listed, const NextStep& next) {
+  if (context_.own() == nullptr || context_.has_ended()) {
+    return next();
+  }
+  if (context_.own()->member.peer_address != listed) {  // An administrator has decided.
+    return RecordAdvertised(next);
+  }
+  const auto note = [this, listed, next](bool has_moved) {
+    if (has_moved) {
+      return PublishPeerUrls(0, next);
+    }
+    context_.After(kSelfProbeInterval, [this, listed] { FindSelf(listed, [] {}); });
+    next();
+  };
+  LeadsToSelf(listed, [this, note, next](bool is_still_there) {
+    is_still_there ? RecordAdvertised(next) : LeadsToSelf(advertised_.peer, note);
+  });
 }
 
 void AddressPublisher::LeadsToSelf(const std::string& address,
@@ -104,31 +117,31 @@ std::string AddressPublisher::OwnUrls() const {
   return own != listed.end() && IsAtAnyOf(*own, url) ? own->peer_urls : url;
 }
 
-void AddressPublisher::PublishPeerUrls(int refusals) {
+void AddressPublisher::PublishPeerUrls(int refusals, const NextStep& next) {
   const MembershipRequest change{
       MembershipRequest::Kind::kUpdate, context_.self().node, {"", "", "", OwnUrls()}};
-  const auto note = [this, refusals](const MembershipReply& reply) {
+  const auto note = [this, refusals, next](const MembershipReply& reply) {
     if (reply.status == CommandStatus::kDone) {
       context_.Log(net::LogLevel::kInfo, "member addresses updated", {{"peers", OwnUrls()}});
-      return RecordAdvertised();
+      return RecordAdvertised(next);
     }
     const int count = refusals + (reply.status == CommandStatus::kRefused ? 1 : 0);
     if (count < kUrlRefusalsMax && reply.error != MembershipError::kNotFound &&
         !context_.has_ended()) {
-      return context_.After(kRetryInterval, [this, count] { PublishPeerUrls(count); });
+      return context_.After(kRetryInterval, [this, count, next] { PublishPeerUrls(count, next); });
     }
     context_.Log(
         net::LogLevel::kWarning, "the member list keeps this member's old peer URL",
         {{"why", reply.reason}, {"advice", "run `etcdctl member update` with " + OwnUrls()}});
-    Finish();
+    next();
   };
   RetryChange(context_, change, Requester::kThisNode, note);
 }
 
 // On a full disk, the next start checks again.
-void AddressPublisher::RecordAdvertised() {
+void AddressPublisher::RecordAdvertised(const NextStep& next) {
   context_.Await<Result<void>>(action::StoreFile{kAdvertisedFileName, advertised_.peer},
-                               [this](const Result<void>&) { Finish(); });
+                               [next](const Result<void>&) { next(); });
 }
 
 }  // namespace firn::cluster

@@ -18,20 +18,18 @@ class AddressPublisher {
 
   // Runs `next` once the member list is right as far as this node knows it, or the leader has
   // refused for good. Calls must not overlap.
-  void Publish(NextStep next);
+  void Publish(const NextStep& next);
 
  private:
-  void PublishPlainAddresses();
-  void CheckPeerUrls();
+  void CheckPeerUrls(const NextStep& next);
+  void FindSelf(const std::string& listed, const NextStep& next);
   void LeadsToSelf(const std::string& address, const std::function<void(bool)>& next);
   std::string OwnUrls() const;
-  void PublishPeerUrls(int refusals);
-  void RecordAdvertised();
-  void Finish();
+  void PublishPeerUrls(int refusals, const NextStep& next);
+  void RecordAdvertised(const NextStep& next);
 
   MachineContext& context_;
   const AdvertisedAddresses& advertised_ = context_.settings.advertised;
-  NextStep next_;
   bool has_checked_urls_ = false;
 };
 

@@ -93,6 +93,24 @@ TEST_F(MemberTest, MovedMemberServesWithoutAQuorumAndFindsTheOthers) {
   EXPECT_EQ(node_.All<action::Suggest>().at(0).address, "other:1");
 }
 
+TEST_F(MemberTest, MemberWithoutARecordedAddressServesAndProbesUntilItFindsItself) {
+  node_.settings.uses_peer_urls = true;
+  node_.settings.advertised.peer = "new:1";
+  node_.seen.cluster_level = kLevelOfPeerUrls;
+  status_.members[0].member.peer_urls = "http://n1:1";
+  Start();
+  EXPECT_EQ(node_.progress.phase, Phase::kServing);
+  node_.Run(60s);
+  EXPECT_TRUE(changes_.empty() && node_.All<action::StoreFile>().empty());
+  node_.answer = [this, usual = node_.answer](const Call& call) {
+    view_.node = {call.addresses.front() == "new:1" ? 1U : 2U};
+    return usual(call);
+  };
+  node_.Run(10s);
+  EXPECT_EQ(changes_.at(0).request.change->member.peer_urls, "http://new:1");
+  EXPECT_EQ(node_.All<action::StoreFile>().size(), 1U);
+}
+
 TEST_F(MemberTest, NodeWithoutDataFindsEachLeaderThroughAFollower) {
   node_.settings.join = "n3:2";
   status_.members.clear();
@@ -235,13 +253,22 @@ TEST_F(MemberTest, NewcomerReplacesOnlyAnUnreachableMemberAtItsAddress) {
   Lead();
   EXPECT_EQ(Add(At(4, "n4")).status, kDone);
   EXPECT_EQ(node_.All<action::Propose>().size(), 1U);
+  node_.next_proposal = {kRefused, {2}, "", MembershipError::kUrlsInUse};
   EXPECT_EQ(Add(At(4, "n2")).status, kDone);
-  EXPECT_EQ(node_.All<action::Propose>().at(0).request.node, NodeId{2});
-  EXPECT_EQ(node_.All<action::Propose>().at(1).request.kind, ChangeKind::kAdd);
+  EXPECT_EQ(node_.All<action::Propose>().at(1).request.node, NodeId{2});
+  EXPECT_EQ(node_.All<action::Propose>().at(2).request.kind, ChangeKind::kAdd);
   for (const PeerReach& there : {PeerReach{true, "n2:1", ""}, PeerReach{false, "", "n2:1"}}) {
     node_.seen.reach[{2}] = there;
     EXPECT_TRUE(Add(At(4, "n2")).reason.starts_with("node 2 is at n2:1 and is still running"));
   }
+}
+
+TEST_F(MemberTest, RemovedNodeDoesNotReplaceTheMemberAtItsAddress) {
+  Lead();
+  node_.proposal = {kRefused, {4}, "node 4 was used before"};
+  EXPECT_EQ(Ask({1, {ChangeKind::kAdd, {4}, At(4, "n2")}}).status, kRefused);
+  ASSERT_EQ(node_.All<action::Propose>().size(), 1U);
+  EXPECT_EQ(node_.All<action::Propose>().at(0).request.kind, ChangeKind::kAdd);
 }
 
 TEST_F(MemberTest, MemberMovesToTheFormerAddressOfAnotherWithoutRemovingIt) {
