@@ -16,6 +16,12 @@ constexpr std::size_t kVotersMax = 5;
 
 }  // namespace
 
+void RaiseClusterLevel(TestReplica& leader, const std::function<void()>& on_reply) {
+  const auto raise = std::make_shared<const std::string>(EncodeClusterLevel(kClusterLevel));
+  leader.replica().Submit({.operations = *raise}, false,
+                          [raise, on_reply](const CommandReply&) { on_reply(); });
+}
+
 void Administrator::FoundCluster(RandomFaults& faults) {
   const std::uint64_t founders = deployment_.founders();
   world_.quorums.founding_voters = deployment_.uses_peer_urls() ? founders : 1;
@@ -204,7 +210,8 @@ void Administrator::Continue() {
     return;
   }
   if (needs_level_ && leader->replica().cluster_level() < kClusterLevel) {
-    RaiseLevel(*leader);
+    request_ = std::make_shared<Request>();
+    RaiseClusterLevel(*leader, [request = request_] { request->is_answered = true; });
   } else if (leaving_ != nullptr && !is_replacement_) {
     ContinueRemoval(*leader);
   } else if (newcomer_ != nullptr) {
@@ -253,14 +260,6 @@ void Administrator::ContinueJoining(TestReplica& leader) {
              std::ranges::none_of(leader.machine().state().members, is_its_place)) {
     Ask(leader, {.kind = MembershipRequest::Kind::kAnnounce, .node = {}, .member = member});
   }
-}
-
-void Administrator::RaiseLevel(TestReplica& leader) {
-  const auto raise = std::make_shared<const std::string>(EncodeClusterLevel(kClusterLevel));
-  request_ = std::make_shared<Request>();
-  leader.replica().Submit(
-      {.operations = *raise}, false,
-      [raise, request = request_](const CommandReply&) { request->is_answered = true; });
 }
 
 // Members do not forward a replacement.

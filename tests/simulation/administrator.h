@@ -13,6 +13,9 @@
 
 namespace firn::simulation {
 
+// One attempt, such as a server makes once all members run this release.
+void RaiseClusterLevel(TestReplica& leader, const std::function<void()>& on_reply);
+
 class Administrator {
  public:
   explicit Administrator(World& world) : world_(world) {}
@@ -52,7 +55,6 @@ class Administrator {
   void Continue();
   void ContinueRemoval(TestReplica& leader);
   void ContinueJoining(TestReplica& leader);
-  void RaiseLevel(TestReplica& leader);
   void Ask(TestReplica& leader, const MembershipRequest& change);
   TestReplica& AnyMember();
   const Membership& membership() const { return world_.quorums.membership(); }

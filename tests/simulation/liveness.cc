@@ -24,8 +24,11 @@ class LivenessTrial {
     HealMajority();
     if (AwaitCommit("")) {
       const bool is_kill = world_.random.OneIn(2);
-      CrashInWrites(is_kill ? CrashKind::kKill : CrashKind::kPowerLoss);
-      AwaitCommit(is_kill ? " after a kill inside a write" : " after a power loss inside a write");
+      const char* occasion =
+          is_kill ? " after a kill inside a write" : " after a power loss inside a write";
+      AwaitCommit(CrashInWrites(is_kill ? CrashKind::kKill : CrashKind::kPowerLoss)
+                      ? occasion
+                      : " a second time");
     }
   }
 
@@ -79,8 +82,9 @@ class LivenessTrial {
     }
   }
 
-  // A kill tears a record in its write, and a power loss in the sync that follows.
-  void CrashInWrites(CrashKind kind) {
+  // A kill tears a record in its write, and a power loss in the sync that follows. Returns whether
+  // a node has crashed.
+  bool CrashInWrites(CrashKind kind) {
     Random& random = world_.random;
     WriteInEachStep(5);
     for (TestReplica* node : majority_) {
@@ -95,6 +99,8 @@ class LivenessTrial {
     for (TestReplica* node : majority_) {
       world_.machines.RepairDisk(*node);
     }
+    return std::ranges::any_of(majority_,
+                               [](TestReplica* node) { return node->device().has_crashed(); });
   }
 
   // A membership change that was under way may end the majority, and with it the trial.
@@ -113,7 +119,7 @@ class LivenessTrial {
       }
       probe.Step(world_, majority_, false);
     }
-    ++world_.report.counts["liveness trials"];
+    ++world_.report.counts["liveness trials" + occasion];
     return true;
   }
 

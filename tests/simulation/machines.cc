@@ -79,6 +79,7 @@ void Machines::Start(TestReplica& node, const std::optional<PlannedCrash>& crash
     return;
   }
   node.StartProcess();
+  states_.at(node.host()).has_sync_fault = false;
   const std::optional<std::uint64_t> free_bytes = states_.at(node.host()).free_bytes;
   if (free_bytes) {
     FillDisk(node, *free_bytes);
@@ -101,7 +102,7 @@ void Machines::Step() {
 }
 
 void Machines::Run(TestReplica& node) {
-  const State& state = states_.at(node.host());
+  State& state = states_.at(node.host());
   const bool was_up = node.is_up();
   if (const Result<void> ran = state.process->Run(); !ran) {
     if (node.is_running() && !IsExpectedExit(node, ran.error())) {
@@ -113,14 +114,22 @@ void Machines::Run(TestReplica& node) {
     setup_.violation(NodeLabel(node.id()) + " takes itself for removed");
   } else if (!was_up && node.is_up()) {
     CheckIdentity(node);
+    CheckRecovery(node);
+  }
+  if (!node.is_up()) {
+    return;
+  }
+  if (node.may_be_damaged || node.replica().parts().vote_file->record().loss) {
+    state.intact_boot_id.clear();
+  } else {
+    state.intact_boot_id = node.setup().boot_id;
   }
 }
 
-// Errors are planted only once the replica runs.
 bool Machines::IsExpectedExit(const TestReplica& node, const Error& error) const {
   const State& state = states_.at(node.host());
   switch (error.code) {
-    case ErrorCode::kIo: return node.is_up();
+    case ErrorCode::kIo: return state.has_sync_fault;
     case ErrorCode::kNoSpace: return state.free_bytes.has_value();
     case ErrorCode::kUnavailable: return setup_.has_archives;
     case ErrorCode::kInvalidArgument: return state.may_be_rejected;
@@ -142,6 +151,18 @@ void Machines::CheckIdentity(const TestReplica& node) const {
   }
 }
 
+void Machines::CheckRecovery(TestReplica& node) {
+  if (const std::optional<InterruptedWrite>& write = node.replica().parts().interrupted) {
+    ++counts_[write->cause == InterruptedWrite::Cause::kCrash ? "log writes torn by a kill"
+                                                              : "log writes torn by a power loss"];
+  }
+  if (const std::string* doubt = node.inspect().doubt();
+      doubt != nullptr && !node.may_be_damaged &&
+      states_.at(node.host()).intact_boot_id == node.setup().boot_id) {
+    setup_.violation(NodeLabel(node.id()) + " is in doubt after a kill: " + *doubt);
+  }
+}
+
 void Machines::StartAll() {
   for (TestReplica* node : cluster_.hosts()) {
     Start(*node);
@@ -155,16 +176,16 @@ void Machines::Retire(TestReplica& node) {
 }
 
 void Machines::OnCrash(const TestReplica& node) {
-  ++crashes_;
+  ++counts_["crashes"];
   archives_.Disconnect(node);
   if (random_.OneIn(2)) {
     cluster_.DropMessagesFrom(node.host());
   }
 }
 
-// An injected disk failure ends the node. It is restarted later.
+// Only a failed sync may end a node. It is restarted later.
 void Machines::OnError(TestReplica& node, const Error& error) {
-  if (error.code == ErrorCode::kCorruption) {
+  if (error.code == ErrorCode::kCorruption || !states_.at(node.host()).has_sync_fault) {
     setup_.violation(NodeLabel(node.id()) + " stopped: " + error.Describe());
   }
   random_.OneIn(2) ? node.Stop() : Crash(node, CrashKind::kPowerLoss);
@@ -175,6 +196,11 @@ void Machines::FillDisk(TestReplica& node, std::uint64_t free_bytes) {
   if (node.is_running()) {
     node.files().LeaveFree(kNodeDirectory, free_bytes);
   }
+}
+
+void Machines::FailSync(TestReplica& node) {
+  states_.at(node.host()).has_sync_fault = true;
+  node.files().Plant({.kind = OperationKind::kSync});
 }
 
 void Machines::RepairDisk(TestReplica& node) {

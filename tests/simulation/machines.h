@@ -48,6 +48,8 @@ class Machines {
 
   // Another program takes all but `free_bytes`, and again at each start.
   void FillDisk(TestReplica& node, std::uint64_t free_bytes);
+  // The next sync fails, which may end the process.
+  void FailSync(TestReplica& node);
   // Ends a full disk, planted errors and a planned crash.
   void RepairDisk(TestReplica& node);
   // Ends all of the machine's faults. Damaged files stay.
@@ -59,7 +61,8 @@ class Machines {
     return *states_.at(node.host()).process;
   }
   bool IsRetired(const TestReplica& node) const { return states_.at(node.host()).is_retired; }
-  std::uint64_t crashes() const { return crashes_; }
+  // What happened how often: "crashes".
+  const std::map<std::string, std::uint64_t>& counts() const { return counts_; }
   // A line for each node.
   std::string Describe() const;
 
@@ -68,13 +71,17 @@ class Machines {
     std::unique_ptr<ServerProcess> process;
     bool is_retired = false;
     bool may_be_rejected = false;
+    bool has_sync_fault = false;  // Since the process started.
     std::optional<std::uint64_t> free_bytes;
+    // Set while the node's files are known to be complete, unless the machine has rebooted since.
+    std::string intact_boot_id;
   };
 
   void Configure(const TestReplica& node, ReplicaSetup& setup);
   void Run(TestReplica& node);
   bool IsExpectedExit(const TestReplica& node, const Error& error) const;
   void CheckIdentity(const TestReplica& node) const;
+  void CheckRecovery(TestReplica& node);
   void OnCrash(const TestReplica& node);
   void OnError(TestReplica& node, const Error& error);
 
@@ -86,7 +93,7 @@ class Machines {
   CallNetwork network_{cluster_, random_.Next()};
   std::map<NodeId, State> states_;  // By host.
   ReplicaTimings timings_;
-  std::uint64_t crashes_ = 0;
+  std::map<std::string, std::uint64_t> counts_;
 };
 
 }  // namespace firn::simulation

@@ -115,7 +115,7 @@ void RandomFaults::SpoilDisk(TestReplica& node) {
     return world_.machines.RepairDisk(node);
   }
   switch (random_.Below(5)) {
-    case 0: node.files().Plant({.kind = OperationKind::kSync}); break;
+    case 0: world_.machines.FailSync(node); break;
     case 1:
       node.files().Plant(
           {.kind = OperationKind::kAllocate, .for_ever = true, .code = ErrorCode::kNoSpace});

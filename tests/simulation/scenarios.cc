@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "simulation/administrator.h"
 #include "simulation/liveness.h"
 
 namespace firn::simulation {
@@ -167,6 +168,29 @@ void EndureFullDisks(World& world) {
 void RepairTables(World& world) {
   const std::vector<TestReplica*> members = world.Members();
   world.damage.StrikeTables(*members[world.random.Below(members.size())]);
+  EndScenario(world);
+}
+
+void EndLeasesWhileLeadersChange(World& world) {
+  constexpr int kTermSteps = 50;
+  constexpr int kBusyTerms = 6;
+  constexpr int kIdleTermsMax = 12;  // Three times the longest lease.
+  RaiseClusterLevel(*world.cluster.Leader(), [] {});
+  std::string unrest = "nobody leads";
+  for (int term = 0; term <= kBusyTerms || !unrest.empty(); ++term) {
+    if (term == kBusyTerms + kIdleTermsMax) {
+      return world.Violation("while leaders change, " + unrest);
+    }
+    for (int step = 0; step < kTermSteps; ++step) {
+      world.Step(term >= kBusyTerms);
+    }
+    if (TestReplica* leader = world.cluster.Leader()) {
+      unrest = world.workload.Unrest(*leader);
+      leader->replica().TransferLeadership({});
+      world.report.counts["hand-overs with idle leases"] += term > kBusyTerms ? 1 : 0;
+    }
+  }
+  world.cluster.Steps(kTermSteps);
   EndScenario(world);
 }
 

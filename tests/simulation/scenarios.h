@@ -21,6 +21,8 @@ void FailOverBesideStuckMember(World& world);
 void EndureFullDisks(World& world);
 // An idle member finds its damaged tables, and has them repaired.
 void RepairTables(World& world);
+// Idle leases end, and none early, although no term lasts as long as a lease.
+void EndLeasesWhileLeadersChange(World& world);
 // Without faults no write waits for a tick, even if its batch stays incomplete.
 void CheckWakeUps(World& world);
 

@@ -15,10 +15,16 @@ namespace {
 
 using Phase = void (*)(World&);
 
-constexpr std::array<Phase, 9> kScenarios = {
-    EndureBadLinks,       EndureSlowSyncs,     FailOverBesideStuckMember,
-    EndureFullDisks,      EndureHangingLeader, CheckWakeUps,
-    ResumeDeposedLeaders, RepeatOldMessages,   LoseAcknowledgedEntries};
+constexpr std::array<Phase, 10> kScenarios = {EndureBadLinks,
+                                              EndureSlowSyncs,
+                                              FailOverBesideStuckMember,
+                                              EndureFullDisks,
+                                              EndureHangingLeader,
+                                              CheckWakeUps,
+                                              ResumeDeposedLeaders,
+                                              RepeatOldMessages,
+                                              LoseAcknowledgedEntries,
+                                              EndLeasesWhileLeadersChange};
 
 // Decides what is under way when the faults begin.
 void BeginFirstChange(World& world, Administrator& administrator, bool is_joint) {
@@ -74,7 +80,7 @@ SimulationReport ReportOf(World& world) {
   report.counts["acknowledged writes"] = seen.acknowledged;
   report.counts["reads"] = seen.reads;
   report.counts["scans"] = seen.scans;
-  report.counts["crashes"] = world.machines.crashes();
+  report.counts.insert(world.machines.counts().begin(), world.machines.counts().end());
   report.counts["cold reads"] = world.archives.cold_reads();
   report.counts["membership changes"] = world.quorums.changes();
   report.counts["joint phases"] = world.quorums.joint_phases();
@@ -84,7 +90,7 @@ SimulationReport ReportOf(World& world) {
   }
   for (TestReplica* node : world.cluster.hosts()) {
     report.counts["installed snapshots"] += node->installs();
-    report.counts["crashes inside writes"] += node->device().interrupted_writes();
+    report.counts["crashes inside file operations"] += node->device().interrupted_writes();
     report.trace = Mix64(report.trace, node->durable_last().value);
   }
   report.trace = Mix64(report.trace, seen.acknowledged * 1'000'003 + seen.reads);
@@ -102,7 +108,8 @@ SimulationReport Simulate(const SimulationSetup& setup) {
   };
   RunRandomFaults(world, setup);
   run(CatchUpSlowMember);
-  if (const Phase scenario = kScenarios[setup.seed % kScenarios.size()];
+  // The hash pairs each scenario with all else that the seed selects.
+  if (const Phase scenario = kScenarios[Mix64(setup.seed, 1) % kScenarios.size()];
       setup.damages_files || scenario != LoseAcknowledgedEntries) {
     run(scenario);
   }

@@ -50,10 +50,18 @@ void RunSeeds(const Seeds& seeds) {
   const std::uint64_t runs = seeds.last - seeds.first + 1;
   EXPECT_GT(sums["acknowledged writes"], 50 * runs);
   EXPECT_GE(sums["joint phases"], runs / 3);
-  for (const char* event : {"damaged files", "crashes inside writes", "liveness trials"}) {
+  if (runs < 50) {
+    return;  // Too few for averages.
+  }
+  EXPECT_GE(sums["liveness trials"], runs * 3 / 2);
+  for (const char* event :
+       {"damaged files", "crashes inside file operations", "log writes torn by a kill",
+        "log writes torn by a power loss", "liveness trials after a kill inside a write",
+        "liveness trials after a power loss inside a write"}) {
     EXPECT_GE(sums[event], runs / 2) << event;
   }
-  for (const char* event : {"cold reads", "late founders", "lost disks", "moves"}) {
+  for (const char* event :
+       {"cold reads", "late founders", "lost disks", "moves", "hand-overs with idle leases"}) {
     EXPECT_GE(sums[event], runs / 30) << event;
   }
 }
