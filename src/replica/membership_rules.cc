@@ -206,9 +206,10 @@ CheckedChange CheckRemoval(const MembershipRequest& request, const ClusterView& 
   return MembershipChange{.steps = {{MembershipChange::Kind::kRemove, node}}};
 }
 
-// Checks a change that gives `node` the record `member` at new peer URLs.
+// Checks a change that gives `node` the record `member` at new peer URLs. If it already runs there,
+// a started member with the same URL has yet to publish its own move.
 CheckedChange CheckUrls(NodeId node, Member member, const std::string& urls,
-                        const ClusterView& view) {
+                        const ClusterView& view, bool runs_there = false) {
   const std::vector<std::string> addresses = AddressesOfUrls(urls);
   if (addresses.empty()) {
     return Refuse(node, "peer URLs must be http(s)://host:port or unix(s)://path",
@@ -218,7 +219,7 @@ CheckedChange CheckUrls(NodeId node, Member member, const std::string& urls,
     return Refuse(node, "a member may not support peer URLs: start or upgrade it");
   }
   for (const auto& [id, other] : view.state.members) {
-    if (id != node && IsAtAnyOf(other, urls)) {
+    if (id != node && IsAtAnyOf(other, urls) && (!runs_there || other.is_unstarted())) {
       return Refuse(id, NodeLabel(id) + " is the member at " + urls, MembershipError::kUrlsInUse);
     }
   }
@@ -244,12 +245,14 @@ CheckedChange CheckAnnouncement(const Member& announced, const ClusterView& view
   return CheckUrls({view.state.largest_node.value + 1}, member, announced.peer_urls, view);
 }
 
+// The leader adds the directory if it sees the member at its new URLs.
 CheckedChange CheckUpdate(const MembershipRequest& request, const ClusterView& view) {
   const auto known = view.state.members.find(request.node);
   if (known == view.state.members.end()) {
     return NotAMember(request.node);
   }
-  return CheckUrls(request.node, known->second, request.member.peer_urls, view);
+  return CheckUrls(request.node, known->second, request.member.peer_urls, view,
+                   !request.member.directory.empty());
 }
 
 // A second directory under the same id could vote twice in a term (I-R8).

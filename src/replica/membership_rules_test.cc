@@ -30,7 +30,11 @@ class MembershipRulesTest : public testing::Test {
   std::variant<MembershipChange, MembershipReply> Ask(MembershipRequest::Kind kind, NodeId node,
                                                       const Member& member = {}) {
     return CheckMembershipChange({.kind = kind, .node = node, .member = member},
-                                 {.state = state_, .self = {1}, .commit = {10}, .peers = peers_});
+                                 {.state = state_,
+                                  .self = {1},
+                                  .commit = {10},
+                                  .peers = peers_,
+                                  .cluster_level = kClusterLevel});
   }
   std::string ReasonAgainst(MembershipRequest::Kind kind, NodeId node, const Member& member = {}) {
     const auto checked = Ask(kind, node, member);
@@ -71,6 +75,13 @@ TEST_F(MembershipRulesTest, UpdatesAMovedMemberInPlace) {
               id == 3 ? MembershipChange::Kind::kAddVoter : MembershipChange::Kind::kAddLearner);
     EXPECT_EQ(DecodeMember(change.context).value(), moved);
   }
+}
+
+TEST_F(MembershipRulesTest, GivesTheUrlOfAnotherMemberOnlyToOneThatRunsThere) {
+  constexpr auto kUpdate = MembershipRequest::Kind::kUpdate;
+  EXPECT_EQ(ReasonAgainst(kUpdate, {2}, {"", "", "", "http://n3:1"}),
+            "node 3 is the member at http://n3:1");
+  EXPECT_EQ(ReasonAgainst(kUpdate, {2}, {"n2", "", "", "http://n3:1"}), "");
 }
 
 TEST_F(MembershipRulesTest, DefersANewNodeUntilARestoredLeaderHasAnAddress) {

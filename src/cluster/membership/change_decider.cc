@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cluster/membership/change_decider.h"
 
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "cluster/member/status_queries.h"
 #include "replica/types/member_addresses.h"
@@ -81,6 +83,10 @@ PeerReach ReachOf(MachineContext& context, NodeId member) {
                                        : context.seen.reach[member];
 }
 
+bool IsSeenAt(const PeerReach& reach, const std::string& address) {
+  return reach.address == address || (reach.has_incoming && reach.advertised == address);
+}
+
 void ReplaceOccupant(MachineContext& context, NodeId occupant, const MembershipRequest& change,
                      const OnChange& done) {
   context.Log(net::LogLevel::kWarning, "replacing a member that lost its disk",
@@ -117,8 +123,7 @@ void AddAtAddress(MachineContext& context, const MembershipRequest& change, cons
   }
   // Restarted containers may get each other's addresses. That is no sign of a lost disk.
   const PeerReach other = ReachOf(context, occupant);
-  if (is_move && other.address != newcomer.peer_address &&
-      !(other.has_incoming && other.advertised == newcomer.peer_address)) {
+  if (is_move && !IsSeenAt(other, newcomer.peer_address)) {
     return ProposeChange(context, change, done);
   }
   if (other.is_connected()) {
@@ -130,6 +135,20 @@ void AddAtAddress(MachineContext& context, const MembershipRequest& change, cons
     const bool is_in_the_way = reply.error == MembershipError::kUrlsInUse && reply.node == occupant;
     is_in_the_way ? ReplaceOccupant(context, occupant, change, done) : done(reply);
   });
+}
+
+// Two members that have swapped their URLs would each wait for the other to give one up.
+void UpdateUrls(MachineContext& context, MembershipRequest change, const OnChange& done) {
+  const std::vector<std::string> addresses = AddressesOfUrls(change.member.peer_urls);
+  const auto is_there = [&](const MemberStatus& each) {
+    const PeerReach reach = ReachOf(context, each.id);
+    return std::ranges::any_of(addresses, [&](const auto& at) { return IsSeenAt(reach, at); });
+  };
+  const MemberStatus* moved = FindMember(context.seen.status, change.node);
+  const bool is_alone_there = moved != nullptr && is_there(*moved) &&
+                              std::ranges::count_if(context.seen.status.members, is_there) == 1;
+  change.member.directory = is_alone_there ? moved->member.directory : "";
+  ProposeChange(context, change, done);
 }
 
 }  // namespace
@@ -150,6 +169,9 @@ void DecideChange(MachineContext& context, const MembershipRequest& change,
       return refusal->error == MembershipError::kNotFound
                  ? ConfirmAbsence(context, caller->identity.node, done)
                  : done(*refusal);
+    }
+    if (change.kind == MembershipRequest::Kind::kUpdate) {
+      return UpdateUrls(context, change, done);
     }
     // Only an administrator replaces members for a node that uses peer URLs.
     const bool takes_address =

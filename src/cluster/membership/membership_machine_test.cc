@@ -282,6 +282,19 @@ TEST_F(MemberTest, MemberMovesToTheFormerAddressOfAnotherWithoutRemovingIt) {
   EXPECT_EQ(Add(At(2, "n3")).status, kOverloaded);
 }
 
+TEST_F(MemberTest, LeaderVouchesForAMemberThatAloneRunsAtItsNewUrl) {
+  Lead();
+  const auto vouches = [this] {
+    Ask({1, {ChangeKind::kUpdate, {2}, {FormatId(2), "", "", "http://n3:1"}}});
+    return !node_.All<action::Propose>().at(0).request.member.directory.empty();
+  };
+  EXPECT_FALSE(vouches());
+  node_.seen.reach[{2}] = {true, "n3:1", ""};
+  EXPECT_TRUE(vouches());
+  node_.seen.reach[{3}] = {false, "", "n3:1"};
+  EXPECT_FALSE(vouches());
+}
+
 TEST_F(MemberTest, MemberMayMoveUnlessActiveAtOldAddress) {
   Lead();
   EXPECT_EQ(Add(At(2, "new")).status, kDone);
