@@ -307,7 +307,8 @@ void Bootstrapper::TakePlace(const PeerReply& seen, const std::vector<std::strin
 void Bootstrapper::AskForPlace(const PeerReply& view, const std::vector<std::string>& addresses) {
   if (view.leader != view.node) {
     return ProbeLater(
-        "the cluster has no leader to admit this node: start the members that have run before");
+        "the cluster has no leader to admit this node: start the members that have run before; " +
+        AdviceToStartOver(settings_));
   }
   const Result<NodeId> place = initial_->PlaceAmong(view.members);
   if (!place) {

@@ -40,6 +40,11 @@ struct InitialMembers::Waiting {
   bool has_seen_data = false;  // Any node that responded has etcd's data.
 };
 
+std::string AdviceToStartOver(const MembershipSettings& settings) {
+  return "if a member is lost and the cluster has never been ready, stop all members and delete " +
+         settings.data + " on each";
+}
+
 Result<InitialMembers> InitialMembers::Of(const MembershipSettings& config) {
   FIRN_TRY_ASSIGN(const std::vector<Member> listed, ParseInitialCluster(config.initial_cluster));
   InitialMembers members(config);
@@ -241,10 +246,8 @@ void InitialMembers::Decide(const Waiting& waiting, Survey& survey) const {
   });
   survey.why = "waiting for the chosen member to create the cluster";
   if (is_founder_silent) {
-    survey.why +=
-        ", but it does not respond: start it, or if it is lost and the cluster has never "
-        "been ready, stop the others and delete " +
-        config_->data + " on each";
+    survey.why += ", but it does not respond: start it, or wait while it copies its data; " +
+                  AdviceToStartOver(*config_);
   }
   if (!own().member.wants_vote) {
     return;

@@ -19,6 +19,9 @@
 
 namespace firn::cluster {
 
+// The remedy for a founding that cannot finish.
+std::string AdviceToStartOver(const MembershipSettings& settings);
+
 class InitialMembers {
  public:
   // `config` must outlive the result. kInvalidArgument.

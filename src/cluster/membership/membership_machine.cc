@@ -12,6 +12,7 @@
 #include "cluster/membership/change_decider.h"
 #include "cluster/membership/change_router.h"
 #include "cluster/membership/founding_state.h"
+#include "cluster/membership/initial_members.h"
 #include "cluster/membership/machine_context.h"
 #include "cluster/membership/member_finder.h"
 #include "cluster/membership/removal_detector.h"
@@ -171,7 +172,8 @@ void MembershipMachine::Parts::CatchUp() {
     context.WarnOfWait("the cluster has no leader",
                        {"advice",
                         "start the other members; a new cluster needs the one that created it, "
-                        "and a majority with the data directories that they had then"});
+                        "and a majority with the data directories that they had then; " +
+                            AdviceToStartOver(context.settings)});
   }
   context.After(kStatusInterval, [this] { CatchUp(); });
 }
