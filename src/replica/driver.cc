@@ -40,6 +40,9 @@ constexpr std::uint64_t kCandidateStallTimeout = 2;
 // Election timeouts between an unfit leader's attempts to hand over. Each one pauses writes.
 constexpr std::uint64_t kHandOverInterval = 6;
 
+// Election timeouts by which even a voter that campaigns last has given up on its leader.
+constexpr std::uint64_t kSilentLeaderTimeout = 4;
+
 // Half of an entry's revisions are reserved for session rows.
 Result<bool> FitsOneEntry(const Command& command) {
   if (command.kind == Command::Kind::kEtcd ||  // Its size is checked when it is applied.
@@ -158,6 +161,11 @@ void Driver::TickRaft() {
   } else {
     vote_ticks_ = 0;
     raft_->Tick();
+  }
+  // A campaign does this sooner. A voter that cannot campaign would never ask if it was removed.
+  if (state_.leader != NodeId{} && raft_->membership().HasVoter(config_.id) &&
+      !HasHeardFrom(state_.leader, kSilentLeaderTimeout)) {
+    raft_->ForgetLeader();
   }
 }
 
@@ -441,9 +449,10 @@ void Driver::SuspectLeader() {
   NoteState();
 }
 
-bool Driver::IsActive(NodeId peer) const {
+bool Driver::HasHeardFrom(NodeId peer, std::uint64_t election_timeouts) const {
   const auto heard = last_heard_.find(peer);
-  return heard != last_heard_.end() && ticks_ - heard->second <= config_.election_ticks;
+  return heard != last_heard_.end() &&
+         ticks_ - heard->second <= election_timeouts * config_.election_ticks;
 }
 
 // Raft clears recently_active at each quorum check, so use the driver's own record instead.

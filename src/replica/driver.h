@@ -177,9 +177,10 @@ class Driver final : private RaftHost {
   void Throttle(std::uint64_t bytes);
   bool IsThrottled() const { return throttled_until_ && clock_.Now() < *throttled_until_; }
   void SuspectLeader();
-  // Whether the peer sent a Raft message within the last election timeout and has not been reported
+  // Whether the peer sent a Raft message that recently and has not been reported
   // unreachable since.
-  bool IsActive(NodeId peer) const;
+  bool HasHeardFrom(NodeId peer, std::uint64_t election_timeouts) const;
+  bool IsActive(NodeId peer) const { return HasHeardFrom(peer, 1); }
 
   void TickRaft();
   void WatchApplying();
