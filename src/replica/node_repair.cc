@@ -13,6 +13,8 @@ namespace {
 
 // Election timeouts for which a leader tries to hand over before it reopens its log.
 constexpr std::uint64_t kReopenTimeout = 2;
+// Election timeouts between attempts on a full disk. Each one reads the whole log.
+constexpr std::uint64_t kReopenInterval = 10;
 
 // While a store is fetched, the log may grow by a multiple of log_bytes_kept, or by a fraction of
 // the store's size.
@@ -128,22 +130,31 @@ bool NodeRepair::IsLogReopenDue(const Raft& raft) const {
   const bool may_hand_over =
       raft.is_leader() && !raft.membership().IsSoleVoter(raft.id()) &&
       ticks_ - log_.damaged_at < kReopenTimeout * setup_.context.config.election_ticks;
-  return log_.damage && !may_hand_over && !setup_.replacer.has_fetched() &&
-         !setup_.scrubber.is_busy() && !setup_.reader.is_busy() &&
+  return log_.damage && ticks_ >= next_reopen_ && !may_hand_over &&
+         !setup_.replacer.has_fetched() && !setup_.scrubber.is_busy() && !setup_.reader.is_busy() &&
          engine().for_replica().HasRoom() && engine().for_replica().CheckWritable();
 }
 
 // The last trim must be flushed too. If all segments are lost, the new log would otherwise begin
 // below the segment that a later flush declares as the first.
 Result<bool> NodeRepair::ReopenLog(const Raft& raft) {
+  next_reopen_ = ticks_ + kReopenInterval * setup_.context.config.election_ticks;
   StateMachine& machine = *setup_.node.machine;
   if (const Result<void> flushed = machine.FlushWithMinLogSegment(machine.state().min_log_segment);
       !flushed) {
-    FIRN_TRY(CheckStore(flushed, raft));
+    if (flushed.error().code != ErrorCode::kNoSpace) {
+      FIRN_TRY(CheckStore(flushed, raft));
+    }
     return false;
   }
   setup_.context.node.warn(log_.damage->context + "; reopening the log");
-  FIRN_TRY(firn::ReopenLog(setup_.context.node, setup_.node));
+  FIRN_TRY_ASSIGN(const bool has_space, firn::ReopenLog(setup_.context.node, setup_.node));
+  if (!has_space) {
+    setup_.context.node.warn(LogPath(setup_.context.node) +
+                             ": cannot reopen the log on a full disk: free some space");
+    return false;
+  }
+  next_reopen_ = 0;
   setup_.reader.Reset();
   log_ = {};
   return true;

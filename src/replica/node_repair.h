@@ -102,6 +102,7 @@ class NodeRepair {
   StoreRepair offers_{setup_.context};
   StoreRepairs store_repairs_;
   std::uint64_t ticks_ = 0;
+  std::uint64_t next_reopen_ = 0;    // A tick.
   std::uint64_t log_bytes_max_ = 0;  // While NeedsAllEntries.
   LogIndex unreadable_seen_;         // The last unreadable entry at the last tick.
 };

@@ -333,6 +333,30 @@ TEST_F(RunningNodeDamage, ALogThatIsLostAfterAnUnflushedTrimBeginsBeyondIt) {
   ExpectHealed();
 }
 
+TEST_F(RunningNodeDamage, ALogOnAFullDiskIsReopenedOnceThereIsSpace) {
+  for (const OperationKind kind : {OperationKind::kAllocate, OperationKind::kCreate}) {
+    Put("precious", kPrecious);
+    cluster_.Steps(20);
+    b_.files().Plant({.kind = kind, .for_ever = true, .code = ErrorCode::kNoSpace});
+    DamagePrecious(b_, ".wal");
+    cluster_.Steps(600);
+    EXPECT_TRUE(b_.driver().log_damage());
+    b_.files().ClearFaults();
+    ExpectHealed();
+  }
+}
+
+TEST_F(RepairTest, AVoterThatCannotCampaignForgetsASilentLeader) {
+  c_.Kill();
+  b_.Kill();
+  DeleteFile(b_, "/node/raft/VOTE");
+  b_.Start();
+  ASSERT_TRUE(cluster_.StepUntil([&] { return b_.driver().state().leader == a_.id(); }));
+  cluster_.cut = {{a_.id(), b_.id()}};
+  cluster_.Steps(300);
+  EXPECT_EQ(b_.driver().state().leader, NodeId{});
+}
+
 class SingleNodeDamage : public RepairTest {
  protected:
   SingleNodeDamage() : RepairTest(1) {}

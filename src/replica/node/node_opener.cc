@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "env/volatile_file_system.h"
@@ -12,6 +13,7 @@
 #include "replica/log/tail_shape.h"
 #include "replica/log/unsynced_marker.h"
 #include "replica/node/node_directory.h"
+#include "wal/segment_reader.h"
 
 namespace firn {
 namespace {
@@ -67,7 +69,7 @@ class NodeOpener {
   NodeOpener(const NodeSetup& setup, NodeParts& parts) : setup_(setup), parts_(parts) {}
 
   Result<void> Open();
-  Result<void> ReopenLog();
+  Result<bool> ReopenLog();
 
  private:
   Result<void> ReadVote();
@@ -114,13 +116,29 @@ Result<void> NodeOpener::Open() {
   return {};
 }
 
-Result<void> NodeOpener::ReopenLog() {
+// Until a new segment exists, the files still show the damage to a later attempt or start.
+Result<bool> NodeOpener::ReopenLog() {
   parts_.interrupted.reset();
   record_ = parts_.vote_file->record();
   FIRN_TRY_ASSIGN(const ReplicaState flushed, parts_.machine->Flushed());
-  const LogIndex last = parts_.log->LastIndex();
-  FIRN_TRY(InspectLog(flushed, last));
-  return StartLog();
+  const auto list = [this] {
+    std::vector<WalNumber> segments =
+        wal::ListSegments(files_, LogPath(setup_)).value_or(std::vector<WalNumber>());
+    std::ranges::sort(segments);
+    return segments;
+  };
+  const std::vector<WalNumber> before = list();
+  std::unique_ptr<RaftLog> damaged = std::move(parts_.log);
+  Result<void> reopened = InspectLog(flushed, damaged->LastIndex());
+  reopened = reopened ? StartLog() : reopened;
+  if (reopened) {
+    return true;
+  }
+  parts_.log = std::move(damaged);
+  if (reopened.error().code == ErrorCode::kNoSpace && list() == before) {
+    return false;
+  }
+  return reopened.error();
 }
 
 Result<void> NodeOpener::ReadVote() {
@@ -268,7 +286,7 @@ Result<NodeParts> OpenNode(const NodeSetup& setup) {
   return parts;
 }
 
-Result<void> ReopenLog(const NodeSetup& setup, NodeParts& parts) {
+Result<bool> ReopenLog(const NodeSetup& setup, NodeParts& parts) {
   return NodeOpener(setup, parts).ReopenLog();
 }
 

@@ -22,7 +22,8 @@ Result<NodeParts> OpenNode(const NodeSetup& setup);
 
 // Replaces `parts.log`, in which the running node has found damage, by its readable part. Flush
 // first, so that only entries that are not applied can be lost. Nothing else may use the log or the
-// vote file meanwhile. Errors are fatal.
-Result<void> ReopenLog(const NodeSetup& setup, NodeParts& parts);
+// vote file meanwhile. Returns false, and keeps the damaged log, if there is no space for a new
+// segment. Errors are fatal.
+Result<bool> ReopenLog(const NodeSetup& setup, NodeParts& parts);
 
 }  // namespace firn
