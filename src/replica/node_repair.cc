@@ -65,7 +65,7 @@ Result<void> NodeRepair::CheckStore(const Result<void>& result, const Raft& raft
     return result;
   }
   Degrade(store_, RepairState::kBroken, *damage);
-  if (raft.peers().size() < 2) {
+  if (raft.peers().size() == 1) {  // A node that joins has none, and gets a snapshot.
     return Error{ErrorCode::kCorruption,
                  damage->context +
                      "; this node has no other member to repair it from: restore a backup, or "
