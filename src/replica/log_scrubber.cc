@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "replica/log/log_loss.h"
+#include "replica/log/unsynced_marker.h"
 #include "wal/segment_reader.h"
 
 namespace firn {
@@ -40,6 +41,11 @@ Result<LogMark> LogScrubber::CheckSmallFiles() const {
   FIRN_TRY_ASSIGN(const bool was_identity_damaged, RestoreIdentity(setup, node_.identity));
   if (was_identity_damaged) {
     warn(JoinPath(setup.directory, kIdentityFileName));
+  }
+  FIRN_TRY_ASSIGN(const bool is_marked,
+                  IsLogOfThisBoot(context_.files, LogPath(setup), setup.boot_id));
+  if (!is_marked) {  // It is lost, or the disk was full.
+    FIRN_TRY(MarkBootOfLog(context_.files, LogPath(setup), setup.boot_id));
   }
   FIRN_TRY(RecordLogEnd(node_));
   return node_.vote_file->record().log_end;

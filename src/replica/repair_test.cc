@@ -357,6 +357,29 @@ TEST_F(RepairTest, AVoterThatCannotCampaignForgetsASilentLeader) {
   EXPECT_EQ(b_.driver().state().leader, NodeId{});
 }
 
+TEST_F(RepairTest, TheBootMarkReturnsWithASnapshotAndWithTheScrub) {
+  FillTables();
+  b_.Kill();
+  DeleteFile(b_, FilesOf(b_, "MANIFEST").back());
+  b_.Start();
+  ASSERT_TRUE(cluster_.StepUntil([&] { return b_.installs() == 1; }));
+  DeleteFile(b_, FilesOf(b_, "BOOT-").at(0));
+  EXPECT_TRUE(cluster_.StepUntil([&] { return !FilesOf(b_, "BOOT-").empty(); }));
+}
+
+TEST_F(RepairTest, AJoiningNodeWithABrokenStoreWaitsForItsSnapshot) {
+  FillTables();
+  TestReplica& joining = cluster_.AddNode(4);
+  joining.files().Plant(
+      {.kind = OperationKind::kWrite, .name_part = "MANIFEST", .code = ErrorCode::kNotFound});
+  ASSERT_FALSE(joining.machine().FlushWithMinLogSegment({1}));
+  cluster_.Steps(20);
+  EXPECT_TRUE(joining.driver().is_apply_stuck());
+  a_.driver().ChangeMembership({MembershipRequest::Kind::kAdd, {4}, TestReplica::MemberOf({4})},
+                               [](const MembershipReply&) {});
+  ExpectHealed();
+}
+
 class SingleNodeDamage : public RepairTest {
  protected:
   SingleNodeDamage() : RepairTest(1) {}

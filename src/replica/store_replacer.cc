@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "replica/archive/member_archive.h"
+#include "replica/log/unsynced_marker.h"
 #include "replica/state/state_machine.h"
 
 namespace firn {
@@ -24,6 +25,8 @@ Result<LogPlace> StoreReplacer::WriteInstall(VoteRecord record,
   FIRN_TRY(fetched_->machine->FlushWithMinLogSegment(segment));
   record.store = fetched_->store;
   FIRN_TRY(node_.vote_file->Write(record));
+  // A node that started blank has no mark yet.
+  FIRN_TRY(MarkBootOfLog(context_.files, LogPath(context_.node), context_.node.boot_id));
   return node_.log->WriteStart({snapshot.index, snapshot.term});
 }
 
