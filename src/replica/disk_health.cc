@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/disk_health.h"
 
+#include <algorithm>
+#include <array>
 #include <string>
+#include <utility>
 
 namespace firn {
 namespace {
 
 // Election timeouts between attempts to hand over by a leader that is low on space. It still serves
-// deletes, and the disks of a cluster tend to fill together.
-constexpr std::uint64_t kLowSpaceHandOverInterval = 120;
+// deletes, and the disks of a cluster tend to fill together, so it waits longer each time that the
+// leadership returns.
+constexpr std::array<std::uint64_t, 4> kLowSpaceHandOverIntervals = {6, 6, 24, 120};
 // Election timeouts after which a write counts as hung, and no longer as slow.
 constexpr std::uint64_t kHungWriteTimeout = 10;
 
@@ -35,8 +39,16 @@ Result<DiskHealth::Verdict> DiskHealth::Tick(const Activity& activity) {
   const std::uint64_t timeout = context_.config.election_ticks;
   const bool should_hand_over =
       full_ticks_ == timeout || (low_ticks_ == timeout && ticks_ >= next_low_space_hand_over_);
+  const auto& intervals = kLowSpaceHandOverIntervals;
   if (should_hand_over) {
-    next_low_space_hand_over_ = ticks_ + kLowSpaceHandOverInterval * timeout;
+    is_handing_over_ = true;
+    next_low_space_hand_over_ = ticks_ + intervals.front() * timeout;
+  } else if (!activity.is_leader && std::exchange(is_handing_over_, false)) {
+    low_space_hand_overs_ =
+        std::min<std::uint64_t>(low_space_hand_overs_ + 1, intervals.size() - 1);
+    next_low_space_hand_over_ = ticks_ + intervals[low_space_hand_overs_] * timeout;
+  } else if (ticks_ > next_low_space_hand_over_ + intervals.back() * timeout) {
+    low_space_hand_overs_ = 0;
   }
   low_ticks_ %= timeout;
   return Verdict{

@@ -50,7 +50,9 @@ class DiskHealth {
   std::uint64_t full_ticks_ = 0;                // How long the disk has been full.
   std::uint64_t low_ticks_ = 0;                 // As a leader that is low on space; wraps.
   std::uint64_t next_low_space_hand_over_ = 0;  // A tick.
-  bool is_log_full_ = false;                    // The last write failed with kNoSpace.
+  std::uint64_t low_space_hand_overs_ = 0;      // Recent ones that have succeeded.
+  bool is_handing_over_ = false;
+  bool is_log_full_ = false;  // The last write failed with kNoSpace.
 };
 
 }  // namespace firn

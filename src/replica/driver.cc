@@ -213,6 +213,7 @@ void Driver::ReceiveRaft(NodeId from, std::string_view bytes) {
     return;
   }
   last_heard_[from] = ticks_;
+  predecessor_ = message->kind == RaftMessageKind::kTimeoutNow ? from : predecessor_;
   if (message->kind == RaftMessageKind::kAppend &&
       (!repair_.MayAppend() || log().BytesOf(applied().Next(), raft_->AppliableIndex()) >
                                    config_.apply_backlog_bytes_max)) {
@@ -405,7 +406,8 @@ LeaderStatus Driver::DescribeLeader() const {
                       .is_store_damaged = store_damage().has_value(),
                       .is_log_damaged = log_damage().has_value(),
                       .is_behind = lags_.is_leader_behind(),
-                      .has_tried_recently = ticks_ < next_hand_over_};
+                      .has_tried_recently = ticks_ < next_hand_over_,
+                      .predecessor = predecessor_};
   for (const PeerProgress& peer : raft_->peers()) {
     if (!peer.is_learner && peer.id != config_.id && IsActive(peer.id) && peer.doubt.id == 0) {
       status.candidates.push_back({.id = peer.id,

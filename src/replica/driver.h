@@ -251,6 +251,7 @@ class Driver final : private RaftHost {
   LogIndex applied_at_tick_;
   std::uint64_t apply_stall_ticks_ = 0;  // Since committed entries were last applied.
   std::uint64_t next_hand_over_ = 0;     // A tick.
+  NodeId predecessor_;                   // See LeaderStatus.
   bool is_maintenance_due_ = false;
 
   Applier applier_{context_, node_};

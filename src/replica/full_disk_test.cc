@@ -112,5 +112,33 @@ TEST_F(FullDisk, TheReserveServesTheLogBeforeAndAfterASnapshot) {
   }
 }
 
+TEST_F(FullDisk, ALeaderOnItsReserveRetriesAHandOverAndBacksOffWhenItLeadsAgain) {
+  full.Stop();
+  full.log_reserve_files = 2;
+  full.disk().SetFreeBytes(100 << 10);
+  full.Start();
+  const auto make_it_lead = [&] {
+    cluster.Steps(30);
+    cluster.Leader()->driver().TransferLeadership(full.id());
+    ASSERT_TRUE(cluster.StepUntil([&] { return full.inspect().is_leader(); }));
+  };
+  const auto hands_over_within = [&](int steps) {
+    return cluster.StepUntil([&] { return !full.inspect().is_leader(); }, steps);
+  };
+  make_it_lead();
+  ASSERT_TRUE(full.inspect().needs_space());
+  cluster.Steps(40);
+  cluster.fault_rates.loss = 100;  // During the first attempt.
+  cluster.Steps(15);
+  cluster.fault_rates.loss = 0;
+  EXPECT_FALSE(hands_over_within(100));
+  EXPECT_TRUE(hands_over_within(400));
+  make_it_lead();
+  EXPECT_TRUE(hands_over_within(400));
+  make_it_lead();
+  EXPECT_FALSE(hands_over_within(1'000));
+  EXPECT_TRUE(hands_over_within(400));
+}
+
 }  // namespace
 }  // namespace firn::full_disk_test

@@ -8,12 +8,13 @@ namespace {
 
 NodeId BestCandidate(const LeaderStatus& status, bool must_be_far_ahead) {
   NodeId successor;
-  std::tuple<bool, bool, LogIndex> best;
+  std::tuple<bool, bool, bool, LogIndex> best;
   for (const LeaderStatus::Candidate& candidate : status.candidates) {
     const bool is_intact = !candidate.is_store_damaged;
     const bool is_eligible = must_be_far_ahead ? is_intact && candidate.is_far_ahead
                                                : is_intact || !status.is_store_damaged;
-    const std::tuple fitness(is_intact, candidate.keeps_up, candidate.match);
+    const bool may_have_space = !status.lacks_space || candidate.id != status.predecessor;
+    const std::tuple fitness(is_intact, candidate.keeps_up, may_have_space, candidate.match);
     if (is_eligible && (successor == NodeId{} || fitness > best)) {
       successor = candidate.id;
       best = fitness;

@@ -25,6 +25,7 @@ struct LeaderStatus {
   bool is_log_damaged = false;
   bool is_behind = false;
   bool has_tried_recently = false;  // Each attempt pauses writes.
+  NodeId predecessor{};  // The last member that handed over to this one. It may lack space too.
   std::vector<Candidate> candidates{};
 };
 

@@ -25,6 +25,13 @@ TEST(HandOver, NeedsAMemberThatIsBetterOff) {
   EXPECT_EQ(DecideHandOver({.is_log_damaged = true, .candidates = {kDamaged}}), kDamaged.id);
 }
 
+TEST(HandOver, ForLackOfSpaceGoesBackOnlyAsALastResort) {
+  LeaderStatus status{.lacks_space = true, .predecessor = kHealthy.id, .candidates = {kHealthy}};
+  EXPECT_EQ(DecideHandOver(status), kHealthy.id);
+  status.candidates.push_back(kFarAhead);
+  EXPECT_EQ(DecideHandOver(status), kFarAhead.id);
+}
+
 TEST(HandOver, IsNotRepeatedAtOnceByALeaderThatCanStillServe) {
   LeaderStatus status{.is_store_damaged = true,
                       .is_behind = true,
