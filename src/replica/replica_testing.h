@@ -14,12 +14,16 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "db/version/superblock.h"
 #include "engine/engine_testing.h"
 #include "env/testing/simulated_disk.h"
 #include "replica/driver.h"
+#include "replica/log/unsynced_marker.h"
+#include "replica/node/node_directory.h"
 #include "replica/node/node_opener.h"
 #include "replica/replica.h"
 #include "replica/replica_setup.h"
+#include "replica/types/lanes.h"
 #include "wal/segment_reader.h"
 
 namespace firn {
@@ -207,7 +211,8 @@ class TestReplica {
   // `copy_archive` must give the copy of a node with an archive one of its own.
   bool IsIntact(const std::function<void(NodeSetup&)>& copy_archive = nullptr) {
     if (!is_up() || inspect().store_damage() || inspect().log_damage() || inspect().doubt() ||
-        inspect().is_fetching()) {
+        inspect().is_fetching() || !HasIntactSuperblock() ||
+        !IsLogOfThisBoot(disk(), LogPath(setup()), setup().boot_id).value_or(false)) {
       return false;
     }
     NodeSetup copy = setup();
@@ -225,6 +230,12 @@ class TestReplica {
   }
 
  private:
+  // A start goes by the other slot if one is damaged, but the scrub reports it.
+  bool HasIntactSuperblock() {
+    const std::string store = StorePath(setup(), replica_->parts().vote_file->record().store);
+    const Result<SuperSlot> slot = Superblock::Read(disk(), store);
+    return slot && Superblock::Verify(disk(), store, slot->durable);
+  }
   // The sizes are small, so that a few writes fill memtables and segments.
   ReplicaSetup NewSetup() {
     return {.node = {.environment = {.files = disk_.files(),

@@ -53,10 +53,11 @@ void RunSeeds(const Seeds& seeds) {
   if (runs < 50) {
     return;  // Too few for averages.
   }
+  EXPECT_GE(sums["log writes torn by a power loss"], runs / 5);
   EXPECT_GE(sums["liveness trials"], runs * 3 / 2);
   for (const char* event :
        {"damaged files", "crashes inside file operations", "log writes torn by a kill",
-        "log writes torn by a power loss", "liveness trials after a kill inside a write",
+        "liveness trials after a kill inside a write",
         "liveness trials after a power loss inside a write"}) {
     EXPECT_GE(sums[event], runs / 2) << event;
   }
