@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "simulation/archives.h"
 
+#include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <utility>
+#include <vector>
 
 #include "archive/archived_engine.h"
 #include "archive/archived_file.h"
 #include "archive/restore.h"
+#include "base/printable.h"
+#include "db/version/live_snapshots.h"
 #include "env/timer_scope.h"
 #include "replica/archive/folder_store.h"
 #include "replica/archive/member_archive.h"
@@ -22,17 +27,22 @@ MemberFolder FolderOf(const Identity& identity) {
   return {.cluster = identity.cluster, .node = identity.node.value};
 }
 
-Result<StoredRows> RowsOf(const Engine& engine) {
+// Without the compacted history, which each store drops in its own time.
+Result<StoredRows> RowsOf(StateMachine& machine) {
+  const Retention retention = RetentionOf(machine.state());
   StoredRows rows;
-  const auto cursor = OpenRows(engine, {.from = "", .to = std::string(16, '\xff')});
+  const auto cursor = OpenRows(machine.engine(), {.from = "", .to = std::string(16, '\xff')});
   for (; cursor->valid(); cursor->Next()) {
-    rows.emplace(cursor->name(), cursor->value());
+    if (!retention.Forgets(cursor->name())) {
+      rows.emplace(cursor->name(), cursor->value());
+    }
   }
   FIRN_TRY(cursor->status());
   return rows;
 }
 
-Result<bool> RestoresEqualRows(TestReplica& node, const FaultyObjectStore& store) {
+// Empty if all rows are equal.
+Result<std::string> DifferenceAfterRestore(TestReplica& node, const FaultyObjectStore& store) {
   const Engine& engine = node.machine().engine();
   node.scheduler().RunUntilIdle();
   FIRN_TRY(SyncArchiveOf(engine, std::chrono::seconds(30)));
@@ -48,9 +58,17 @@ Result<bool> RestoresEqualRows(TestReplica& node, const FaultyObjectStore& store
   FIRN_TRY(RestoreFromArchive(StoreEnvironment(copy), archive, StorePath(copy, kFirstStore), {},
                               RestoredTables::kDownloaded));
   FIRN_TRY_ASSIGN(const auto restored, OpenStore(copy, kFirstStore));
-  FIRN_TRY_ASSIGN(const StoredRows expected, RowsOf(engine));
-  FIRN_TRY_ASSIGN(const StoredRows found, RowsOf(restored->engine()));
-  return !found.empty() && found == expected;
+  FIRN_TRY_ASSIGN(const StoredRows expected, RowsOf(node.machine()));
+  FIRN_TRY_ASSIGN(const StoredRows found, RowsOf(*restored));
+  std::vector<std::pair<std::string, std::string>> differing;
+  std::ranges::set_symmetric_difference(expected, found, std::back_inserter(differing));
+  std::string text = found.empty() ? "\n  none at all" : "";
+  for (const auto& [name, value] : differing) {
+    const bool is_restored = found.contains(name) && found.at(name) == value;
+    text += (is_restored ? "\n  restored " : "\n  stored ") + Printable(name, 64) + " = " +
+            Printable(value, 32);
+  }
+  return text;
 }
 
 }  // namespace
@@ -115,11 +133,11 @@ void Archives::ClearFaults(const TestReplica& node) {
 }
 
 std::string Archives::CheckRestore(TestReplica& node) {
-  const Result<bool> is_equal = RestoresEqualRows(node, *BucketOf(node).store);
-  if (!is_equal) {
-    return "cannot be restored: " + is_equal.error().Describe();
+  const Result<std::string> difference = DifferenceAfterRestore(node, *BucketOf(node).store);
+  if (!difference) {
+    return "cannot be restored: " + difference.error().Describe();
   }
-  return *is_equal ? "" : "restores other rows than its store has";
+  return difference->empty() ? "" : "restores other rows than its store has:" + *difference;
 }
 
 }  // namespace firn::simulation
