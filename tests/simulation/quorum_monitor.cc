@@ -35,6 +35,9 @@ void QuorumMonitor::NoteMemberships() {
       }
       applied_ = state.index;
     }
+    if (cluster_.now() - changed_at_ < kSettlingSteps) {
+      settling_end_ = std::max({settling_end_, applied_, node->durable_last()});
+    }
   }
 }
 
@@ -68,7 +71,7 @@ void QuorumMonitor::CheckDurable(LogIndex index, const std::string& how) {
     TestReplica* node = cluster_.Find(voter);
     return node != nullptr && (node->may_be_damaged || node->durable_last() >= index);
   };
-  const int back = cluster_.now() - changed_at_ < kSettlingSteps ? 2 : 1;
+  const int back = index <= settling_end_ ? 2 : 1;
   const auto first = std::ranges::prev(history_.lower_bound(index), back, history_.begin());
   if (std::none_of(first, history_.end(),
                    [&](const auto& entry) { return HasQuorum(entry.second, has_entry); })) {

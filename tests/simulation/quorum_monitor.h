@@ -40,6 +40,7 @@ class QuorumMonitor {
 
   TestCluster& cluster_;
   const std::function<void(const std::string&)> violation_;
+  LogIndex settling_end_;         // The last entry that was written soon after a change.
   std::uint64_t changed_at_ = 0;  // A step.
   LogIndex applied_;              // The highest on any node.
   // By the last entry that is known to precede the change.
