@@ -98,6 +98,8 @@ class TestReplica {
     Stop();
     disk_.Mount();
     scheduler_ = std::make_shared<SteppedScheduler>(random_.Next());
+    scheduler_->KeepOutermost(kRaftLogLane);  // Both wait for flushes.
+    scheduler_->KeepOutermost(kWholeStoreLane);
     scheduler_->Advance(time_);
     blocked_ = {};
     replica_setup_ = NewSetup();

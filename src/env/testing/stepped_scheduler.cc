@@ -20,15 +20,20 @@ constexpr nanoseconds kDeadlockAfter = std::chrono::hours(1);
 
 SteppedScheduler::~SteppedScheduler() { RunUntilIdle(); }
 
+bool SteppedScheduler::CanRun(const LaneState& lane) const {
+  return !lane.tasks.empty() && !lane.is_held && lane.running < lane.running_max &&
+         (!lane.is_outermost || running_ == 0 || waits_ == 0);
+}
+
 bool SteppedScheduler::RunOne() {
   std::vector<LaneState*> runnable;
   for (auto& [name, lane] : lanes_) {
-    if (lane.can_run()) {
+    if (CanRun(lane)) {
       runnable.push_back(&lane);
     }
   }
   for (LaneState& lane : owned_lanes_) {
-    if (lane.can_run()) {
+    if (CanRun(lane)) {
       runnable.push_back(&lane);
     }
   }
@@ -43,7 +48,9 @@ void SteppedScheduler::RunFirstOf(LaneState& lane) {
   const std::function<void()> task = std::move(lane.tasks.front());
   lane.tasks.pop_front();
   lane.most_running = std::max(lane.most_running, ++lane.running);
+  ++running_;
   task();
+  --running_;
   --lane.running;
 }
 
@@ -159,7 +166,7 @@ bool SteppedScheduler::FireNextTimer(nanoseconds limit) {
   }
   timer_running_ = false;
   for (LaneState* lane : std::exchange(woken_by_timer_, {})) {
-    if (lane->can_run()) {
+    if (CanRun(*lane)) {
       RunFirstOf(*lane);
     }
   }

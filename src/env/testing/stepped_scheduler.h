@@ -43,6 +43,9 @@ class SteppedScheduler final : public Scheduler {
   // While a lane is held its tasks wait, as behind one that hangs.
   void HoldLane(Lane lane, bool is_held) { StateOf(lane).is_held = is_held; }
   void ReleaseLanes();
+  // The lane's tasks never start while another task waits. For tasks that may wait for that one,
+  // which cannot continue before they return.
+  void KeepOutermost(Lane lane) { StateOf(lane).is_outermost = true; }
   // The most tasks of the lane that have been under way at once.
   unsigned MostAtOnce(Lane lane) { return StateOf(lane).most_running; }
   // The steps of offered work that found something to do.
@@ -80,8 +83,7 @@ class SteppedScheduler final : public Scheduler {
     unsigned running_max = 1;
     unsigned most_running = 0;
     bool is_held = false;
-
-    bool can_run() const { return !is_held && running < running_max && !tasks.empty(); }
+    bool is_outermost = false;
   };
   class Queue;
   struct Timer {
@@ -91,7 +93,8 @@ class SteppedScheduler final : public Scheduler {
   };
 
   LaneState& StateOf(Lane lane) { return lanes_[{lane.name, lane.order}]; }
-  static void RunFirstOf(LaneState& lane);
+  bool CanRun(const LaneState& lane) const;
+  void RunFirstOf(LaneState& lane);
   // Fires the next timer, moving the time to it; false when none is due by `limit`.
   bool FireNextTimer(std::chrono::nanoseconds limit);
   void MoveTo(std::chrono::nanoseconds time);
@@ -99,6 +102,7 @@ class SteppedScheduler final : public Scheduler {
   Random random_;
   const unsigned threads_;
   std::uint64_t steps_helped_ = 0;
+  unsigned running_ = 0;
   unsigned waits_ = 0;  // Under way.
   std::chrono::nanoseconds waited_{0};
   SkewedClock clock_;
