@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/archived_file.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "archive/stores/objects.h"
 #include "base/check.h"
 #include "base/printable.h"
 #include "db/version/table_meta.h"
+#include "sstable/block_checker.h"
 #include "sstable/table.h"
 
 namespace firn {
@@ -43,6 +45,23 @@ Result<void> CheckTableFile(FileSystem& files, const std::string& path) {
   FIRN_TRY_ASSIGN(const auto table,
                   Table::Open(files, path, std::make_shared<BlockCache>(kCacheBytes)));
   FIRN_TRY(table->Verify());
+  return {};
+}
+
+Result<void> CheckTableChecksums(FileSystem& files, const std::string& path, std::uint64_t offset) {
+  constexpr std::uint64_t kPieceBytes = 256 << 10;
+  FIRN_TRY_ASSIGN(TableSections sections,
+                  ReadTableSections(files, path, std::make_shared<BlockCache>(kPieceBytes)));
+  FIRN_TRY_ASSIGN(const auto file, files.OpenReadable(path));
+  std::string piece;
+  for (BlockChecker blocks(std::move(sections), offset); blocks.remaining_bytes() > 0;) {
+    piece.resize(std::min(kPieceBytes, blocks.remaining_bytes()));
+    FIRN_TRY_ASSIGN(const std::size_t got, file->Read(blocks.offset(), piece));
+    if (got < piece.size()) {
+      return Error{ErrorCode::kCorruption, path + ": truncated"};
+    }
+    FIRN_TRY(blocks.Add(piece));
+  }
   return {};
 }
 

@@ -28,5 +28,7 @@ Result<std::vector<ArchivedFile>> TakeFiles(Decoder& in);
 
 // Reads a whole table or blob file, and checks every checksum.
 Result<void> CheckTableFile(FileSystem& files, const std::string& path);
+// Checks the checksums from `offset` to the end of such a file, without decoding its blocks.
+Result<void> CheckTableChecksums(FileSystem& files, const std::string& path, std::uint64_t offset);
 
 }  // namespace firn

@@ -40,6 +40,7 @@ Result<ArchivedFile> BaseUploader::UploadFile(const TableFile& table) {
       .tail_bytes = std::min<std::uint64_t>(
           table.meta().bytes(), std::max<std::uint64_t>(sections.tail.size(), kTableTailBytes))};
   const std::string path = JoinPath(uses_.files.directory(), name);
+  FIRN_TRY(CheckTableChecksums(uses_.files, path, 0));  // No scrub reads it once it is cold.
   FIRN_TRY_ASSIGN(const auto source, uses_.files.OpenReadable(path));
   const auto read = [&](std::uint64_t offset, std::span<char> out) -> Result<void> {
     FIRN_TRY(uses_.proceed());

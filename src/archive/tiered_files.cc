@@ -323,7 +323,8 @@ Result<void> TieredFiles::EvictTable(const ArchivedFile& file) {
     entry = known.entry;
   }
   const std::shared_ptr<const ColdFile> cold = MakeCold(file, setup_.store);
-  if (const auto local = entry->Open()) {
+  if (const auto local = entry->Open();
+      local && CheckTableChecksums(base(), entry->path(), file.bytes - file.tail_bytes)) {
     static_cast<void>(cold->CopyTailOf(*local->file));  // Or it is downloaded when needed.
   }
   entry->SetCold(cold);

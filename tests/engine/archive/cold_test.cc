@@ -35,6 +35,50 @@ const TestArchive& Loaded() {
   return *loaded;
 }
 
+class DamagedLocalTable : public ::testing::Test {
+ protected:
+  void WriteTable() {
+    machine_.database.Put("key", "value").value();
+    machine_.database.Flush().value();
+  }
+  void FlipFirstBit() {
+    for (const std::string& name : machine_.memory->List(kTestDirectory).value()) {
+      if (const std::string path = JoinPath(kTestDirectory, name); ParseTableName(name)) {
+        std::string content = ReadWholeFile(*machine_.memory, path).value();
+        content[0] ^= 1;
+        machine_.memory->SetContent(path, content);
+      }
+    }
+  }
+  void SetUp() override {
+    ASSERT_ARCHIVE_OK(machine_.OpenWithoutArchive());
+    WriteTable();
+    ASSERT_ARCHIVE_OK(machine_.Close());
+  }
+
+  TestArchive machine_;
+};
+
+TEST_F(DamagedLocalTable, IsNotReportedAsArchived) {
+  FlipFirstBit();
+  ASSERT_ARCHIVE_OK(machine_.Open());
+  const Result<void> synced = machine_.database.SyncArchive();
+  ASSERT_FALSE(synced);
+  EXPECT_TRUE(Mentions(synced.error(), ".sst")) << synced.error().Describe();
+}
+
+TEST_F(DamagedLocalTable, LeavesNoDamagedTailWhenItIsEvicted) {
+  ASSERT_ARCHIVE_OK(machine_.Open());
+  ASSERT_ARCHIVE_OK(machine_.database.SyncArchive());
+  ASSERT_ARCHIVE_OK(machine_.Close());
+  FlipFirstBit();
+  machine_.setup.options.local_bytes_max = machine_.setup.pace.local_bytes_min = 1;
+  ASSERT_ARCHIVE_OK(machine_.Open());
+  machine_.Run(2s);
+  ASSERT_GT(machine_.Status().cold_bytes, 0U);
+  EXPECT_EQ(machine_.database.Get("key").value(), "value");
+}
+
 class ColdArchive : public ::testing::Test {
  protected:
   // An empty machine.
