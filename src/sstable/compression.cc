@@ -58,7 +58,8 @@ Compressor::Compressor(Compression compression)
                                                 : Codec::kZstd),
       contexts_(std::make_unique<Contexts>()) {
   if (codec_ == Codec::kLz4) {
-    contexts_->lz4 = std::make_unique<char[]>(static_cast<std::size_t>(LZ4_sizeofState()));
+    contexts_->lz4 =
+        std::make_unique_for_overwrite<char[]>(static_cast<std::size_t>(LZ4_sizeofState()));
   } else if (codec_ == Codec::kZstd) {
     contexts_->zstd.reset(ZSTD_createCCtx());
   }
