@@ -2,14 +2,18 @@
 """Gives etcd and Firn the same generated flags, certificates, configuration files and damaged
 files. Firn must match etcd or refuse. FIRN_PARITY_SEED is the first seed, and FIRN_PARITY_SCALE
 multiplies their number. hosts.py says which etcd runs."""
+import base64
 import contextlib
 import datetime
 import itertools
+import json
 import os
 import pathlib
 import random
 import shutil
 import subprocess
+import urllib.error
+import urllib.request
 from collections.abc import Iterator
 from typing import Any
 
@@ -326,6 +330,42 @@ def test_a_healthy_database_is_taken_over_with_its_events(site: Site, seed: int)
     assert (host.firn().ready().keys(), events_from(host, first)) == before
     host.ctl("snapshot", "save", host.directory / "db")
     run("restore", host.directory / "db", "--check")
+
+
+def test_users_have_the_same_rights_after_a_takeover(site: Site) -> None:
+    rng, [host] = random.Random(FIRST_SEED), site.cluster("a")
+    users = [f"u{number}" for number in seeds(12)]
+
+    def post(path: str, token: str = "", **fields: object) -> Any:
+        """Returns None if the member refuses."""
+        body = json.dumps(fields, default=lambda value: base64.b64encode(value).decode()).encode()
+        request = urllib.request.Request(f"http://{host.address}/v3/{path}", body,
+                                         {"Authorization": token} if token else {})
+        with (contextlib.suppress(urllib.error.HTTPError),
+              urllib.request.urlopen(request, timeout=SECONDS_MAX) as answer):
+            return json.load(answer)
+        return None
+
+    def rights_of(user: str) -> set[tuple[str, bytes]] | None:
+        login = post("auth/authenticate", name=user, password="second")
+        return login and {(call, key) for call in ("range", "put") for key in (b" ", b"a", b"ax", b"b")
+                          if post(f"kv/{call}", login["token"], key=key)}
+
+    host.etcd("--bcrypt-cost=4").ready()
+    for number, user in enumerate([*users, "root"]):
+        assert post("auth/user/add", name=user, password="first", options={"no_password": number == 0})
+        post("auth/user/changepw", name=user, password="second")
+        assert post("auth/role/add", name=user) and post("auth/user/grant", user=user, role=user)
+        for _ in range(6):
+            post("auth/role/grant", name=user, perm={
+                "permType": rng.randrange(2), "key": rng.choice((b"", b"a", b"a", b"a", b"c")),
+                "range_end": rng.choice((b"", b"b", b"b", b"\0"))})
+    assert post("auth/enable")
+    before = [rights_of(user) for user in [*users, "root"]]
+    assert before[0] is None and before[-1]
+    host.stop()
+    host.firn().ready()
+    assert [rights_of(user) for user in [*users, "root"]] == before
 
 
 def copy_directory(source: Path, target: Path) -> None:

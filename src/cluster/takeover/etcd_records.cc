@@ -159,8 +159,10 @@ Result<void> VisitEtcdChanges(const BoltFile& database, const VisitEtcdChange& v
     }
     if (revision > compacted) {
       if (revision > last + 1 || ChangeNumberOf(key) != (revision == last ? last_change + 1 : 0)) {
-        return Error{ErrorCode::kCorruption, "changes are missing from revision " +
-                                                 std::to_string(std::min(revision, last + 1))};
+        return Error{ErrorCode::kCorruption,
+                     "changes are missing from revision " +
+                         std::to_string(std::min(revision, last + 1)) +
+                         " (if 'etcdctl migrate' left this gap, compact with etcd first)"};
       }
       last = revision;
       last_change = ChangeNumberOf(key);

@@ -2,6 +2,8 @@
 #include "cluster/takeover/snapshot_import.h"
 
 #include <algorithm>
+#include <map>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -22,6 +24,26 @@ namespace {
 // Batch size of one import command.
 constexpr std::size_t kImportBatchBytes = std::size_t{512} << 10;
 constexpr std::size_t kImportBatchKeys = 2'000;
+
+// etcd can list a range twice, and then grants both kinds. Its older releases also store
+// permissions without a key, which grant nothing.
+std::vector<authpb::Permission> EffectivePermissions(const authpb::Role& role) {
+  std::vector<authpb::Permission> permissions;
+  std::map<std::pair<std::string_view, std::string_view>, std::size_t> positions;
+  for (const authpb::Permission& stored : role.keypermission()) {
+    if (stored.key().empty()) {
+      continue;
+    }
+    const auto [at, is_new] =
+        positions.try_emplace({stored.key(), stored.range_end()}, permissions.size());
+    if (is_new) {
+      permissions.push_back(stored);
+    } else if (permissions[at->second].permtype() != stored.permtype()) {
+      permissions[at->second].set_permtype(authpb::Permission::READWRITE);
+    }
+  }
+  return permissions;
+}
 
 class SnapshotImporter {
  public:
@@ -125,7 +147,7 @@ class SnapshotImporter {
   Result<void> ImportRecord(const authpb::Role& role) {
     using Kind = etcd::ChangeAuth::Kind;
     FIRN_TRY(target_.apply(etcd::ChangeAuth{.kind = Kind::kAddRole, .name = role.name()}));
-    for (const authpb::Permission& permission : role.keypermission()) {
+    for (const authpb::Permission& permission : EffectivePermissions(role)) {
       FIRN_TRY(target_.apply(etcd::ChangeAuth{
           .kind = Kind::kGrantPermission,
           .name = role.name(),
@@ -137,8 +159,11 @@ class SnapshotImporter {
 
   Result<void> ImportRecord(const authpb::User& user) {
     using Kind = etcd::ChangeAuth::Kind;
-    FIRN_TRY(target_.apply(
-        etcd::ChangeAuth{.kind = Kind::kAddUser, .name = user.name(), .text = user.password()}));
+    // etcd 3.4 stores a password that is given to such a user later, but never accepts it.
+    const std::string_view hash =
+        user.options().no_password() ? std::string_view() : user.password();
+    FIRN_TRY(
+        target_.apply(etcd::ChangeAuth{.kind = Kind::kAddUser, .name = user.name(), .text = hash}));
     for (const std::string& role : user.roles()) {
       FIRN_TRY(target_.apply(
           etcd::ChangeAuth{.kind = Kind::kGrantRole, .name = user.name(), .text = role}));
