@@ -50,7 +50,13 @@ std::optional<std::string> YamlText(yaml_document_t& document, int index, bool m
   if (node.type == YAML_SCALAR_NODE) {
     const std::string text(reinterpret_cast<const char*>(node.data.scalar.value),
                            node.data.scalar.length);
-    return node.data.scalar.style == YAML_PLAIN_SCALAR_STYLE ? PlainText(text) : text;
+    if (node.data.scalar.style != YAML_PLAIN_SCALAR_STYLE || text.empty()) {
+      return text;
+    }
+    // "!!str null" is no null. libyaml gives every scalar that tag, so only the extent shows it.
+    const bool may_have_tag = node.end_mark.index - node.start_mark.index > text.size();
+    std::string plain = PlainText(text);
+    return plain.empty() && may_have_tag ? std::nullopt : std::optional(std::move(plain));
   }
   if (node.type != YAML_SEQUENCE_NODE || !may_be_list) {
     return std::nullopt;
@@ -146,9 +152,31 @@ class YamlFlattener {
     return {};
   }
 
-  server::Assignments TakeFlags() { return std::move(flags_); }
+  // A misplaced key is harmless if the right one says the same.
+  Result<server::Assignments> TakeFlags() {
+    for (const Misplaced& key : misplaced_) {
+      if (!IsSetTo(key.flag, key.text)) {
+        return BadFlag(key.objection);
+      }
+    }
+    return std::move(flags_);
+  }
 
  private:
+  struct Misplaced {
+    std::string flag;
+    std::optional<std::string> text;
+    std::string objection;
+  };
+
+  bool IsSetTo(const std::string& flag, const std::optional<std::string>& text) const {
+    return text && std::ranges::any_of(flags_, [&](const auto& set) {
+             return set.first == flag &&
+                    (set.second == *text ||
+                     (ParseBoolean(set.second) == true && ParseBoolean(*text) == true));
+           });
+  }
+
   bool HasAuthority(const Mapping& keys) const {
     return std::ranges::any_of(keys, [this](const Mapping::value_type& entry) {
       return FoldCase(entry.first) == "trusted-ca-file" &&
@@ -166,7 +194,10 @@ class YamlFlattener {
     const std::string flag = prefix + (lists_names ? infix : "") + folded;
     const std::optional<std::string> text = YamlText(document_, value, true);
     if (const std::string why = ObjectionTo(section, folded, flag); !why.empty()) {
-      return text == "" || text == "false" ? Result<void>() : BadFlag(written + ": " + why);
+      if (!text || (!text->empty() && ParseBoolean(*text) != false)) {
+        misplaced_.push_back({.flag = flag, .text = text, .objection = written + ": " + why});
+      }
+      return {};
     }
     if (!FindEtcdFlag(flag)) {
       flags_.emplace_back(flag, "");
@@ -178,7 +209,8 @@ class YamlFlattener {
     if (lists_names && !HasOnlyPlainNames(value)) {
       return BadFlag(written + ": a name must not be blank or contain a comma");
     }
-    if (const auto [other, is_new] = key_of_flag_.emplace(flag, written); !is_new) {
+    if (const auto [other, is_new] = key_of_flag_.emplace(flag, written);
+        !is_new && !IsSetTo(flag, text)) {
       return BadFlag(other->second + " and " + written + " are the same key: remove one of them");
     }
     flags_.emplace_back(flag, *text);
@@ -189,9 +221,11 @@ class YamlFlattener {
   static std::string ObjectionTo(const std::string& section, const std::string& key,
                                  const std::string& flag) {
     if (section.ends_with("-transport-security")) {
-      const bool is_known = (FindEtcdFlag(flag) && (YamlKeyOf(flag) == section + "." + key ||
-                                                    flag.ends_with("-crl-file"))) ||
-                            key == "skip-client-san-verification";
+      const bool is_known =
+          (FindEtcdFlag(flag) &&
+           (YamlKeyOf(flag) == section + "." + key || flag.ends_with("-crl-file"))) ||
+          IsAmong(key,
+                  "skip-client-san-verification cipher-suites tls-min-version tls-max-version");
       return is_known ? ""
                       : "unknown key, which may be meant to restrict access: correct or remove it";
     }
@@ -218,6 +252,7 @@ class YamlFlattener {
   yaml_document_t& document_;
   std::map<std::string, std::string> key_of_flag_;
   server::Assignments flags_;
+  std::vector<Misplaced> misplaced_;
 };
 
 // An error in the encoding has only an offset.
@@ -261,10 +296,11 @@ Result<server::Assignments> ReadYamlFlags(const std::string& path) {
   YamlFlattener flattener(document);
   const Result<void> read = is_empty ? Result<void>() : flattener.ReadSection(kRoot, "");
   yaml_document_delete(&document);
-  if (!read) {
-    return BadFlag(path + ": " + read.error().context);
+  Result<server::Assignments> flags = read ? flattener.TakeFlags() : read.error();
+  if (!flags) {
+    return BadFlag(path + ": " + flags.error().context);
   }
-  return flattener.TakeFlags();
+  return flags;
 }
 
 }  // namespace firn::cli

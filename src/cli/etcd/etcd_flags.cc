@@ -125,12 +125,12 @@ class FlagTranslator {
 
   Result<void> Store(const KnownFlag& flag, const std::string& written, const std::string& text) {
     written_[flag.name] = written;
-    if (flag.is_boolean) {  // In Go's or YAML's spelling.
-      const bool is_on = IsAmong(text, "1 t T true TRUE True y Y yes Yes YES on On ON");
-      if (!is_on && !IsAmong(text, "0 f F false FALSE False n N no No NO off Off OFF")) {
+    if (flag.is_boolean) {
+      const std::optional<bool> is_on = ParseBoolean(text);
+      if (!is_on) {
         return BadFlag(written + ": '" + text + "' is not true or false");
       }
-      flags_[flag.name] = is_on ? "true" : "false";
+      flags_[flag.name] = *is_on ? "true" : "false";
     } else if (text.empty()) {
       flags_.erase(flag.name);
     } else {

@@ -18,6 +18,14 @@ bool IsAmong(const std::string& word, std::string_view words) {
   return std::ranges::count(ListItems(words, ' '), word) > 0;
 }
 
+std::optional<bool> ParseBoolean(const std::string& text) {
+  if (IsAmong(text, "1 t T true TRUE True y Y yes Yes YES on On ON")) {
+    return true;
+  }
+  return IsAmong(text, "0 f F false FALSE False n N no No NO off Off OFF") ? std::optional(false)
+                                                                           : std::nullopt;
+}
+
 Result<std::int64_t> ParseGoInteger(const std::string& text) {
   std::string digits = text;
   std::erase(digits, '_');

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -15,6 +16,9 @@ Error BadFlag(const std::string& why);
 
 // `words` are separated by spaces.
 bool IsAmong(const std::string& word, std::string_view words);
+
+// Also accepts YAML's spellings.
+std::optional<bool> ParseBoolean(const std::string& text);
 
 // Accepts "0x10", "010" and "1_000".
 Result<std::int64_t> ParseGoInteger(const std::string& text);
