@@ -292,7 +292,8 @@ class ThreadLaneQueue final : public LaneQueue {
                 .threads_max = options.threads,
                 .threads_kept = options.starts_on_demand ? 1 : options.threads},
                nullptr) {
-    const Result<void> started = group_.Start(options.starts_on_demand ? 0 : options.threads);
+    // With one thread from the start, no task depends on getting another.
+    const Result<void> started = group_.Start(options.starts_on_demand ? 1 : options.threads);
     if (!started) {
       throw std::runtime_error(started.error().context);
     }

@@ -30,6 +30,7 @@
 #include "replica/node/node_directory.h"
 #include "replica/replica.h"
 #include "replica/replica_setup.h"
+#include "replica/types/lanes.h"
 #include "replica/types/member_addresses.h"
 #include "server/archive_opener.h"
 #include "server/bound_ports.h"
@@ -164,7 +165,11 @@ Result<void> RunningServer::Open() {
   FIRN_TRY(net::CheckTlsFiles(config_.peer_tls));
   FIRN_TRY(CheckArchiveUrl(config_));
   FIRN_TRY_ASSIGN(const std::optional<JwtCodec> jwt, JwtCodecOf(config_));
-  FIRN_TRY(scheduler_->Start(std::array{kStatusLane, kSampleLane, kSweepLane}));
+  // A running node must not depend on a new thread, which the system may refuse.
+  FIRN_TRY(scheduler_->Start(std::array{
+      kStatusLane, kSampleLane, kSweepLane, kReplicaLane, kApplyLane, kPrefetchLane, kHistoryLane,
+      kRaftLogLane, kLogFilesLane, kLogSyncLane, kWholeStoreLane, etcd::WatchHub::kFeedLane,
+      etcd::WatchHub::kFetchLane, etcd::WatchHub::kCatchUpLane}));
   FIRN_TRY_ASSIGN(BoundPorts ports, BindPorts(config_, descriptors_));
   addresses_ = ports.addresses;
   metrics_ports_ = std::move(ports.metrics);

@@ -2,12 +2,14 @@
 """Limits that operators raise, and those that a container sets."""
 import os
 import subprocess
+import urllib.request
 
 import grpc
 import pytest
 
 from program import PROGRAM
 from servers import FirnAsEtcd
+from waiting import SECONDS_MAX
 from wire import Wire
 
 
@@ -20,6 +22,25 @@ def test_limits_may_be_far_above_any_request() -> None:
         wire.call("KV/Put", {"key": b"k", "value": bytes(3 << 20)})
         with pytest.raises(grpc.RpcError, match="request is too large"):
             wire.call("KV/Put", {"key": b"k", "value": bytes(3584 << 10)})
+
+
+def test_a_node_that_gets_no_more_threads_serves() -> None:
+    if os.getuid() != 0:
+        pytest.skip("needs root to run as another user")
+
+    class Unprivileged(FirnAsEtcd):  # The limit does not apply to root.
+        wrapper = ("setpriv", "--reuid=65534", "--inh-caps=+dac_override",
+                   "--ambient-caps=+dac_override", "--pdeathsig=keep", "--")
+
+    with Unprivileged() as server, Wire(server.address) as wire:
+        subprocess.run([*server.wrapper, "prlimit", "--nproc=1", f"--pid={server.pid}"], check=True)
+        for path, body in (("metrics", None), ("v3/kv/put", b'{"key":"YQ=="}'),
+                           ("v3/auth/user/add", b'{"name":"ann","password":"secret"}'),
+                           ("v3/kv/compaction", b'{"revision":1,"physical":true}')):
+            urllib.request.urlopen(f"http://{server.address}/{path}", body, SECONDS_MAX).close()
+        watch = wire.stream("Watch/Watch", iter([{"create_request": {"key": b"a", "start_revision": 2}}]))
+        assert any("events" in response for response in watch)
+        assert server.stop() == 0, server.log()
 
 
 @pytest.mark.parametrize("command", ("config show", "etcd serve --dry-run"))
