@@ -215,8 +215,12 @@ std::optional<CompactionPlan> PlanStep(const Version& version, int level, const 
     return PlanLevel(version, 0);
   }
   for (const auto& table : MovableTables(version, level)) {
-    if (range.Overlaps(table->meta())) {
-      return PlanDown(version, level, {&table, 1});
+    if (!range.Overlaps(table->meta())) {
+      continue;
+    }
+    // There is no plan if the table has just turned out to be damaged.
+    if (std::optional<CompactionPlan> plan = PlanDown(version, level, {&table, 1})) {
+      return plan;
     }
   }
   return std::nullopt;
