@@ -260,7 +260,10 @@ struct Runner {
     return End(store.Compact(compact.revision));
   }
   Result<TxnResult> operator()(const AskLease&) const { return End(TxnError::kNone); }
-  Result<TxnResult> operator()(const Renew& renew) { return End(store.Renew(renew.lease)); }
+  Result<TxnResult> operator()(const Renew& renew) {
+    store.Renew(renew.lease);
+    return End(TxnError::kNone);
+  }
   Result<TxnResult> operator()(const AgeLeases& aging) const {
     place.rows.Put(LeaseAgesRowName(), EncodeLeaseAges(aging.ages));
     return End(TxnError::kNone);

@@ -49,13 +49,13 @@ struct AskLease {
 
   friend bool operator==(const AskLease&, const AskLease&) = default;
 };
-// Rewrites the lease's row, so that no earlier AgeLeases covers it. Needs cluster level 4.
+// Gives the lease a new sequence, which no earlier AgeLeases covers. Needs cluster level 4.
 struct Renew {
   std::uint64_t lease = 0;
 
   friend bool operator==(const Renew&, const Renew&) = default;
 };
-// Leaders have served for this long without renewing any lease whose row is at most this new.
+// Leaders have served for this long without renewing any lease with at most this sequence.
 struct LeaseAge {
   std::uint64_t sequence = 0;
   std::uint64_t idle_ms = 0;

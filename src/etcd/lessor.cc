@@ -55,11 +55,7 @@ void Lessor::NoteChanges(std::span<const LeaseChange> changes) {
   for (const LeaseChange& change : changes) {
     switch (change.kind) {
       case LeaseChange::Kind::kGrant: Grant(change.lease, change.seconds, change.sequence); break;
-      case LeaseChange::Kind::kRenew:
-        if (const auto found = leases_.find(change.lease); found != leases_.end()) {
-          Grant(change.lease, found->second.seconds, change.sequence);
-        }
-        break;
+      case LeaseChange::Kind::kRenew: NoteRenewal(change.lease, change.sequence); break;
       case LeaseChange::Kind::kAge: SetAges(change.ages); break;
       case LeaseChange::Kind::kRevoke: Revoke(change.lease); break;
       case LeaseChange::Kind::kPartialRevoke: NotePartialRevoke(change.lease); break;
@@ -71,6 +67,13 @@ void Lessor::Grant(std::uint64_t lease, std::uint64_t seconds, std::uint64_t seq
   Revoke(lease);
   const auto added = leases_.emplace(lease, Lease{.seconds = seconds, .sequence = sequence}).first;
   SetDue(*added, DeadlineIn(seconds));
+}
+
+void Lessor::NoteRenewal(std::uint64_t lease, std::uint64_t sequence) {
+  const auto found = leases_.find(lease);
+  if (found != leases_.end() && found->second.sequence < sequence) {
+    Grant(lease, found->second.seconds, sequence);
+  }
 }
 
 void Lessor::Revoke(std::uint64_t lease) {

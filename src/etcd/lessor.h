@@ -32,7 +32,7 @@ struct LeaseChange {
   Kind kind = Kind::kGrant;
   std::uint64_t lease = 0;
   std::uint64_t seconds = 0;     // For kGrant.
-  std::uint64_t sequence = 0;    // Of the lease's row, for kGrant and kRenew.
+  std::uint64_t sequence = 0;    // Of the row written, for kGrant and kRenew.
   std::vector<LeaseAge> ages{};  // For kAge.
 };
 // `sequence` is that of the last row that the command has written.
@@ -43,6 +43,8 @@ class Lessor {
  public:
   void NoteChanges(std::span<const LeaseChange> changes);
   void Grant(std::uint64_t lease, std::uint64_t seconds, std::uint64_t sequence = 0);
+  // Ignores a renewal that is not of the present lease with this ID.
+  void NoteRenewal(std::uint64_t lease, std::uint64_t sequence);
   void Revoke(std::uint64_t lease);
   void SetAges(std::vector<LeaseAge> ages) { ages_ = std::move(ages); }
 

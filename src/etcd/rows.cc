@@ -121,6 +121,7 @@ Result<std::uint64_t> DecodeLeaseRow(std::string_view bytes) {
 std::string KeyRowName(std::string_view key) { return NameOf('k', key); }
 std::string ValueRowName(std::string_view key) { return NameOf('v', key); }
 std::string HistoryRowName(std::uint64_t revision) { return NameOf('h', BigEndian(revision)); }
+std::string RenewalRowName(std::uint64_t lease) { return NameOf('R', BigEndian(lease)); }
 std::string LeaseRowName(std::uint64_t lease) { return NameOf('l', BigEndian(lease)); }
 std::string MemberRowName(std::uint64_t node) { return NameOf('m', BigEndian(node)); }
 std::string LeaseKeyRowName(std::uint64_t lease, std::string_view key) {
@@ -149,5 +150,6 @@ RowRange LeaseKeyRowsOf(std::uint64_t lease) {
 }
 
 RowRange LeaseRows() { return {.from = NameOf('l'), .to = NameOf('l' + 1)}; }
+RowRange RenewalRows() { return {.from = NameOf('R'), .to = NameOf('R' + 1)}; }
 
 }  // namespace firn::etcd

@@ -8,6 +8,7 @@
 //   'h' revision:u64be   -> what the revision has changed, in order
 //   'l' lease:u64be      -> its time to live
 //   'L' lease:u64be key  -> nothing
+//   'R' lease:u64be      -> nothing; its sequence is that of the last logged renewal
 //   'm' node:u64be       -> how clients reach the node
 //
 // A large value has its own row so that counting, comparing and deleting keys does not read it:
@@ -77,12 +78,13 @@ std::string KeyRowName(std::string_view key);
 std::string ValueRowName(std::string_view key);
 std::string HistoryRowName(std::uint64_t revision);
 std::string LeaseRowName(std::uint64_t lease);
+std::string RenewalRowName(std::uint64_t lease);
 std::string MemberRowName(std::uint64_t node);
 std::string LeaseKeyRowName(std::uint64_t lease, std::string_view key);
 // Extract the key from the name of a 'k' or 'L' row, respectively.
 std::string_view KeyOfRow(std::string_view name);
 std::string_view KeyOfLeaseRow(std::string_view name);
-// The lease in the name of an 'l' row.
+// The lease in the name of an 'l' or 'R' row.
 std::uint64_t LeaseOfRow(std::string_view name);
 // The revision in the name of an 'h' row.
 inline std::uint64_t RevisionOfRow(std::string_view name) { return LeaseOfRow(name); }
@@ -108,5 +110,6 @@ RowRange KeyRowsOf(const KeyInterval& keys);
 RowRange ValueRowsOf(const KeyInterval& keys);
 RowRange LeaseKeyRowsOf(std::uint64_t lease);
 RowRange LeaseRows();
+RowRange RenewalRows();
 
 }  // namespace firn::etcd

@@ -295,15 +295,7 @@ Result<TxnError> Store::Grant(std::uint64_t lease, std::uint64_t seconds) {
   return TxnError::kNone;
 }
 
-Result<TxnError> Store::Renew(std::uint64_t lease) {
-  const std::string name = LeaseRowName(lease);
-  FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> present, rows_.Get(name));
-  if (!present) {
-    return TxnError::kLeaseNotFound;
-  }
-  rows_.Put(name, present->value);
-  return TxnError::kNone;
-}
+void Store::Renew(std::uint64_t lease) { rows_.Put(RenewalRowName(lease), {}); }
 
 Result<TxnError> Store::Revoke(std::uint64_t lease, std::uint64_t as_of) {
   const std::string name = LeaseRowName(lease);
@@ -311,8 +303,15 @@ Result<TxnError> Store::Revoke(std::uint64_t lease, std::uint64_t as_of) {
   if (!present || (as_of != 0 && present->sequence > as_of)) {
     return TxnError::kLeaseNotFound;
   }
+  FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> renewal, rows_.Get(RenewalRowName(lease)));
+  if (renewal && as_of != 0 && renewal->sequence > as_of) {
+    return TxnError::kLeaseNotFound;
+  }
   const ByteBudget budget = rows_.byte_budget();
   Budget room{.rows = RoomForKeys(), .bytes = budget.per_command};
+  if (renewal && !room.Deduct({.rows = 1, .bytes = 0})) {
+    return TxnError::kTooManyKeys;
+  }
   std::vector<std::string> keys;
   bool has_more = false;
   FIRN_TRY(rows_.Scan(LeaseKeyRowsOf(lease), [&](std::string_view row, std::string_view) {
@@ -335,6 +334,9 @@ Result<TxnError> Store::Revoke(std::uint64_t lease, std::uint64_t as_of) {
   }
   if (!has_more) {
     rows_.Delete(name);
+    if (renewal) {
+      rows_.Delete(RenewalRowName(lease));
+    }
   }
   Finish();
   return has_more ? TxnError::kTooManyKeys : TxnError::kNone;

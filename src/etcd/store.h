@@ -136,11 +136,13 @@ class Store {
   Result<TxnResult> Run(const Txn& txn);
   // Refuses with kLeaseExists.
   Result<TxnError> Grant(std::uint64_t lease, std::uint64_t seconds);
-  // Gives the lease's row a new sequence. Refuses with kLeaseNotFound.
-  Result<TxnError> Renew(std::uint64_t lease);
+  // Reads nothing, because an old lease may be in a cold table, for which all later writes would
+  // wait. For a missing lease it leaves a row that has no effect.
+  void Renew(std::uint64_t lease);
   // Deletes the lease and its keys in one revision. On kTooManyKeys the lease remains and the
   // caller retries in a later entry; some keys are deleted only if no entry could hold them all.
-  // Returns kLeaseNotFound if the lease is missing or was granted after sequence `as_of` (0: now).
+  // Returns kLeaseNotFound if the lease is missing or was granted or renewed after sequence `as_of`
+  // (0: now).
   Result<TxnError> Revoke(std::uint64_t lease, std::uint64_t as_of = 0);
   // Releases the history before `revision`. Refuses with kCompacted or kFutureRevision.
   Result<TxnError> Compact(std::int64_t revision);

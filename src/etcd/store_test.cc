@@ -177,6 +177,17 @@ TEST_F(StoreTest, RevokeDeletesAttachedKeysInOneRevision) {
   EXPECT_EQ(state_.revision, 7u) << "it had no keys";
 }
 
+TEST_F(StoreTest, ARenewalCancelsAnEarlierExpiryButRevivesNoLease) {
+  store_.Grant(7, 30).value();
+  const std::uint64_t granted = rows_.sequence();
+  store_.Renew(7);
+  EXPECT_EQ(store_.Revoke(7, granted).value(), TxnError::kLeaseNotFound);
+  EXPECT_EQ(store_.Revoke(7, rows_.sequence()).value(), TxnError::kNone);
+  EXPECT_FALSE(rows_.Get(RenewalRowName(7)).value());
+  store_.Renew(7);
+  EXPECT_EQ(Run({Put{.key = "a", .value = "1", .lease = 7}}).error, TxnError::kLeaseNotFound);
+}
+
 TEST_F(StoreTest, LimitsKeysDeletedPerCommand) {
   store_.Grant(7, 30).value();
   for (int i = 0; i < 20; ++i) {

@@ -235,6 +235,22 @@ TEST_F(LeaseAcrossLeaders, GetsItsFullTimeAfterARenewalWhichIsLoggedOnce) {
   EXPECT_EQ(LeaseCount(), 1u);
 }
 
+TEST_F(LeaseAcrossLeaders, KeepsARenewalThatIsOnlyInTheTables) {
+  GrantAt(kLevelOfLeaseAges);
+  HandOver();
+  cluster_.Steps(300);
+  ASSERT_TRUE(Ask(true).exists);
+  cluster_.Steps(20);
+  TestReplica& next = follower();
+  next.machine().FlushSoon().value();
+  next.machine().engine().Flush().value();
+  next.Kill();
+  next.Start();
+  cluster_.Steps(20);
+  HandOver();
+  EXPECT_GE(Ask(false).remaining_seconds, 3u);
+}
+
 TEST_F(LeaseAcrossLeaders, IsNotRevokedByALeaderThatHasYetToApplyItsRenewal) {
   GrantAt(kLevelOfLeaseAges);
   HandOver();

@@ -49,8 +49,10 @@ struct RowNames {
       Add(etcd::KeyRowName(deletion.keys.key));
     }
   }
-  void operator()(const etcd::Revoke& revoke) { Add(etcd::LeaseRowName(revoke.lease)); }
-  void operator()(const etcd::Renew& renew) { Add(etcd::LeaseRowName(renew.lease)); }
+  void operator()(const etcd::Revoke& revoke) {
+    Add(etcd::LeaseRowName(revoke.lease));
+    Add(etcd::RenewalRowName(revoke.lease));
+  }
   void operator()(const auto&) const {}
 
   std::vector<std::string> names;

@@ -75,6 +75,11 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
     machine->lessor_.Grant(etcd::LeaseOfRow(rows->name()), seconds, rows->sequence());
   }
   FIRN_TRY(rows->status());
+  const auto renewals = OpenRows(machine->engine(), etcd::RenewalRows());
+  for (; renewals->valid(); renewals->Next()) {
+    machine->lessor_.NoteRenewal(etcd::LeaseOfRow(renewals->name()), renewals->sequence());
+  }
+  FIRN_TRY(renewals->status());
   machine->lessor_.SetAges(std::move(ages));
   machine->engine().for_replica().NoteHistoryTrimmed(RetentionOf(machine->state()));
   return machine;
