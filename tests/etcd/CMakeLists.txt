@@ -12,7 +12,7 @@ firn_etcd_tests(quick api twin gateway guarantees flags monitoring addresses lim
 firn_etcd_tests(processes takeover)
 firn_etcd_tests(slow endings)
 firn_etcd_tests(extended members disk_space snapshot settings alerts runbooks interrupted
-  discovery distributions)
+  discovery distributions stuck_disk)
 firn_etcd_tests(outside release kubeadm suites clients kubernetes patroni patroni_failover proxies
   kubernetes_pages kubernetes_storage)
 set_tests_properties(etcd.kubeadm etcd.kubernetes_pages PROPERTIES RESOURCE_LOCK kubernetes_download)

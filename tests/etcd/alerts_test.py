@@ -203,30 +203,6 @@ def test_a_learner_is_live_but_not_ready() -> None:
 
 # --- The disk.
 
-SLOW_SYNC = """
-    #include <stdio.h>
-    #include <string.h>
-    #include <sys/syscall.h>
-    #include <unistd.h>
-    int fdatasync(int fd) {
-      char link[64], path[4096] = "", suffix[64] = "";
-      snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-      if (readlink(SWITCH, suffix, 63) > 0 && readlink(link, path, 4095) > 0 &&
-          strstr(path, suffix)) usleep(1100000);
-      return syscall(SYS_fdatasync, fd);
-    }"""
-
-
-@pytest.fixture(name="slow_files")
-def _slow_files(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> pathlib.Path:
-    """Once this path is a symlink to a suffix, syncing a file with that suffix takes 1.1 s."""
-    switch, shim = tmp_path / "switch", tmp_path / "shim.so"
-    subprocess.run(["cc", "-shared", "-fPIC", f'-DSWITCH="{switch}"', "-xc", "-", "-o", shim],
-                   input=SLOW_SYNC, text=True, check=True)
-    monkeypatch.setenv("LD_PRELOAD", str(shim))
-    monkeypatch.setenv("ASAN_OPTIONS", "verify_asan_link_order=0", prepend=":")
-    return switch
-
 
 @pytest.mark.parametrize("durability", ["disk", "process"])
 def test_slow_log_syncs(slow_files: pathlib.Path, durability: str) -> None:

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/access/access_guard.h"
 
+#include <atomic>
+#include <chrono>
 #include <utility>
 
 #include "server/access/access_rule.h"
 #include "server/member/rpc_error.h"
+#include "server/member/status_watch.h"
 
 namespace firn::server {
 
@@ -55,14 +58,56 @@ void AccessGuard::Admit(Question question, TaskRunner& runner, Then then) const 
   const bool is_local =
       !question.has_changed &&
       (is_checked_in_log || (rule.may_be_stale != nullptr && rule.may_be_stale(question.request)) ||
-       (rule.freshness == AuthFreshness::kQuorumIfAny && setup_.replica.etcd().leader == NodeId{}));
+       (IsQuorumOptional(rule.freshness) && setup_.replica.etcd().leader == NodeId{}));
   const auto pending = std::make_shared<const Pending>(
       Pending{.question = std::move(question), .runner = runner, .then = std::move(then)});
   if (is_local) {
     return Decide(pending, false);
   }
-  setup_.replica.Read([this, pending, is_strict = rule.freshness != AuthFreshness::kQuorumIfAny](
-                          CommandStatus status) {
+  rule.freshness == AuthFreshness::kQuorumIfPrompt ? DecideAfterPromptRead(pending)
+                                                   : DecideAfterRead(pending);
+}
+
+// The read and the timeout race to continue. The loser must not touch the call, which may be gone.
+void AccessGuard::DecideAfterPromptRead(const std::shared_ptr<const Pending>& pending) const {
+  struct Race {
+    std::shared_ptr<const Pending> Win() {
+      return is_over.exchange(true) ? nullptr : std::move(prize);
+    }
+
+    std::shared_ptr<const Pending> prize;
+    std::atomic<bool> is_over{false};
+  };
+  const auto race = std::make_shared<Race>();
+  race->prize = pending;
+  setup_.replica.Read([this, race](CommandStatus status) {
+    if (const auto won = race->Win()) {
+      won->runner.Post([this, won, status] { Decide(won, status == CommandStatus::kDone); });
+    }
+  });
+  const auto give_up = [this, race](bool, const ReplicaStatus&) {
+    if (const auto won = race->Win()) {
+      won->runner.Post([this, won] { AdmitLocallyOrRead(won); });
+    }
+  };
+  setup_.status_watch.Await({.holds = [race](const ReplicaStatus&) { return race->is_over.load(); },
+                             .limit = std::chrono::seconds(1),
+                             .done = give_up});
+}
+
+// A refusal may come from a grant that this node has yet to apply.
+void AccessGuard::AdmitLocallyOrRead(const std::shared_ptr<const Pending>& pending) const {
+  const auto then = [this, pending](const Verdict& verdict) {
+    verdict.status.ok() ? pending->then(verdict) : DecideAfterRead(pending);
+  };
+  Decide(std::make_shared<const Pending>(
+             Pending{.question = pending->question, .runner = pending->runner, .then = then}),
+         false);
+}
+
+void AccessGuard::DecideAfterRead(const std::shared_ptr<const Pending>& pending) const {
+  const bool is_strict = !IsQuorumOptional(pending->question.method.rule.freshness);
+  setup_.replica.Read([this, pending, is_strict](CommandStatus status) {
     pending->runner.Post([this, pending, is_strict, status] {
       if (status != CommandStatus::kDone && is_strict) {
         return pending->then({.status = dialect_.status_of_failed_read(status, setup_.replica)});

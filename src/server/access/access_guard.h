@@ -24,6 +24,8 @@
 
 namespace firn::server {
 
+class StatusWatch;
+
 struct GuardedMethod {
   std::string_view name;  // "etcdserverpb.KV/Range"
   AccessRule rule;
@@ -44,6 +46,7 @@ class AccessGuard {
     const cluster::NodeProofs& proofs;
     OwnedLane& workers;
     const ClusterLevel& level;
+    StatusWatch& status_watch;
     AccessLog& log;
   };
   // What differs between the APIs, each of which has a guard of its own.
@@ -90,6 +93,9 @@ class AccessGuard {
  private:
   struct Pending;
 
+  void DecideAfterRead(const std::shared_ptr<const Pending>& pending) const;
+  void DecideAfterPromptRead(const std::shared_ptr<const Pending>& pending) const;
+  void AdmitLocallyOrRead(const std::shared_ptr<const Pending>& pending) const;
   void Decide(const std::shared_ptr<const Pending>& pending, bool is_fresh) const;
   // Returns nullopt if deciding could block and `may_wait` is false.
   std::optional<Verdict> TryToDecide(const Question& question, bool may_wait) const;

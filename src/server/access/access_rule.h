@@ -22,9 +22,16 @@ enum class AuthFreshness : std::uint8_t {
   // Like kQuorum while a leader is known, otherwise local. For calls that must work without a
   // quorum.
   kQuorumIfAny,
+  // Like kQuorumIfAny, but after a second the local state may admit the call. For renewals of
+  // leases, which must not wait for a member whose disk is stuck.
+  kQuorumIfPrompt,
   // Local. The command carries the auth revision into the log and is rejected if that has changed.
   kLog,
 };
+
+constexpr bool IsQuorumOptional(AuthFreshness freshness) {
+  return freshness == AuthFreshness::kQuorumIfAny || freshness == AuthFreshness::kQuorumIfPrompt;
+}
 
 // Has no default, so that a method without a rule does not compile. The functions below make rules.
 struct AccessRule {

@@ -233,7 +233,7 @@ std::span<const Method> EtcdLeaseService::Methods() {
        .group = RequestGroup::kEtcdLease},
       {.path = "/etcdserverpb.Lease/LeaseKeepAlive",
        .rule = ByRequest<AuthorizeLease<etcdserverpb::LeaseKeepAliveRequest>>(
-           "write access to the lease's keys", AuthFreshness::kQuorumIfAny),
+           "write access to the lease's keys", AuthFreshness::kQuorumIfPrompt),
        .handler = DuplexStream<KeepAliveHandler>(),
        .json_paths = {"/lease/keepalive"}},
       {.path = "/etcdserverpb.Lease/LeaseTimeToLive",

@@ -30,6 +30,7 @@ AccessGuard::Setup ApiRuntime::GuardSetup() {
           .proofs = proofs,
           .workers = workers,
           .level = level,
+          .status_watch = status_watch,
           .log = measured.access_log};
 }
 

@@ -64,7 +64,7 @@ bool GuardedStream::BeginBatch() {
 
 void GuardedStream::CheckBatch() {
   // Under this rule a failed read does not fail the check, and need not be repeated either.
-  const bool is_read_optional = stream_.method.row.rule.freshness == AuthFreshness::kQuorumIfAny;
+  const bool is_read_optional = IsQuorumOptional(stream_.method.row.rule.freshness);
   const auto then = [self = shared_from_this(), is_read_optional](const Verdict& verdict) {
     if (self->PassFirst(verdict, verdict.is_fresh || is_read_optional)) {
       self->ContinueBatch();
