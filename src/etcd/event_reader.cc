@@ -16,8 +16,13 @@ namespace {
 constexpr std::size_t kBatchBytesMax = std::size_t{1} << 20;
 // A reader finds no further revision once it has this many changes.
 constexpr std::size_t kFoundChangesMax = 1'000;
-// Or this many pairs of a change and a watcher. Each takes about 24 bytes outside any budget.
+// Or this many pairs of a change and a watcher. Each takes time, which a refusal wastes.
 constexpr std::size_t kFoundPairsMax = 1'000'000;
+// A watcher's last possible run also spans the events of others, and is filtered when it is listed.
+constexpr std::size_t kRunsMax = 32;
+// A revision is large from this many changes, or bytes of events.
+constexpr std::size_t kLargeChangesMin = 10'000;
+constexpr std::size_t kLargeBytesMin = std::size_t{8} << 20;
 // Fills a device's queue. With pods it stays below kReadAheadBytesMax, beyond which reads are lost.
 constexpr std::size_t kReadAheadChangesMax = 128;
 constexpr std::size_t kRowsPerVersion = 2;
@@ -26,6 +31,24 @@ constexpr std::uint64_t kLatestSequence = std::numeric_limits<std::uint64_t>::ma
 // A replay must not return a compacted value, even if the engine still has it.
 bool GetsPrevious(const Watcher& watcher, std::uint64_t revision) {
   return watcher.request.wants_previous && revision > watcher.compacted;
+}
+
+bool WantsChange(const Watcher& watcher, bool is_delete, std::uint64_t revision) {
+  return (is_delete ? watcher.request.wants_deletes : watcher.request.wants_puts) &&
+         revision >= watcher.next && revision <= watcher.until;
+}
+
+bool WatchesKey(const WatchRequest& request, std::string_view key) {
+  return request.keys().is_one_key()
+             ? key == request.key
+             : key >= request.key && (request.end == kOpenEnd || key < request.end);
+}
+
+void AddToRuns(std::vector<EventRun>& runs, std::uint32_t event) {
+  if (runs.empty() || (runs.back().end != event && runs.size() < kRunsMax)) {
+    runs.push_back({.begin = event});
+  }
+  runs.back().end = event + 1;
 }
 
 // Returns nullopt if the key does not exist. The result points into the arguments.
@@ -113,6 +136,9 @@ Result<bool> EventReader::AddRevision(std::string_view row, std::uint64_t sequen
   ++found_;
   for (const Change& change : changes) {
     AddChange(change, sequence);
+    if (changes_.size() >= kLargeChangesMin) {
+      AwaitTurn();
+    }
   }
   sequence_ = sequence;
   return MayFindMore();
@@ -123,24 +149,21 @@ bool EventReader::MayFindMore() const {
 }
 
 void EventReader::AddChange(const Change& change, std::uint64_t sequence) {
-  std::vector<Watcher*> watchers = watchers_.Find(change.key);
-  std::erase_if(watchers, [&](const Watcher* watcher) {
-    const WatchRequest& request = watcher->request;
-    const bool is_wanted = change.is_delete ? request.wants_deletes : request.wants_puts;
-    return !is_wanted || found_ < watcher->next || found_ > watcher->until || watcher->is_removed;
-  });
-  if (watchers.empty()) {
+  const std::vector<Watcher*> watchers = watchers_.Find(change.key);
+  const auto wants = [&](const Watcher* each) {
+    return WantsChange(*each, change.is_delete, found_) && !each->is_removed;
+  };
+  if (std::ranges::none_of(watchers, wants)) {
     return;
   }
   const bool needs_previous =
       sequence_ != std::uint64_t{0} && std::ranges::any_of(watchers, [&](const Watcher* each) {
-        return GetsPrevious(*each, found_);
+        return GetsPrevious(*each, found_) && wants(each);
       });
   found_pairs_ += watchers.size();
   changes_.push_back({.is_delete = change.is_delete,
                       .key = std::string(change.key),
                       .revision = found_,
-                      .watchers = std::move(watchers),
                       .current = {.sequence = change.sequence != 0 ? change.sequence : sequence,
                                   .missing = change.is_delete ? 0 : kRowsPerVersion},
                       .previous = {.sequence = sequence_.value_or(0),
@@ -149,6 +172,7 @@ void EventReader::AddChange(const Change& change, std::uint64_t sequence) {
 
 Result<std::uint64_t> EventReader::ReadBatch() {
   touched_.clear();
+  batch_.clear();
   const std::size_t bytes_before = bytes_;
   for (std::uint64_t revision = 0; !changes_.empty(); changes_.pop_front()) {
     WatchedChange& change = changes_.front();
@@ -157,12 +181,36 @@ Result<std::uint64_t> EventReader::ReadBatch() {
         (would_wait || bytes_ - bytes_before >= kBatchBytesMax)) {
       return change.revision - 1;
     }
+    if (bytes_ - bytes_before >= kLargeBytesMin) {
+      AwaitTurn();
+    }
     while (source_ == Source::kDisk && !IsLoaded(change)) {
       FIRN_TRY(ReadAhead());
     }
     FIRN_TRY(QueueEvent(change));
   }
   return found_;
+}
+
+std::vector<SharedEvent> EventReader::PendingEventsOf(const Watcher& watcher) const {
+  std::vector<SharedEvent> events;
+  const bool has_gaps = watcher.pending.size() == kRunsMax;
+  for (const EventRun& run : watcher.pending) {
+    for (std::size_t i = run.begin; i < run.end; ++i) {
+      const BatchEvent& event = batch_[i];
+      if (!has_gaps || (WantsChange(watcher, event.is_delete, event.revision) &&
+                        WatchesKey(watcher.request, event.key))) {
+        events.push_back(GetsPrevious(watcher, event.revision) ? event.with_previous : event.plain);
+      }
+    }
+  }
+  return events;
+}
+
+void EventReader::AwaitTurn() {
+  if (turn_ != nullptr && !turn_lock_) {
+    turn_lock_.emplace(*turn_);
+  }
 }
 
 // Asks for the value row without knowing that there is one, which saves a round trip to the disk.
@@ -220,8 +268,9 @@ bool EventReader::LoadFromMemory(std::string_view key, KeyVersion& version) {
 Result<void> EventReader::QueueEvent(WatchedChange& change) {
   std::optional<SharedEvent> plain;
   std::optional<SharedEvent> with_previous;
-  for (Watcher* watcher : change.watchers) {
-    if (watcher->needs_disk) {
+  for (Watcher* watcher : watchers_.Find(change.key)) {
+    if (watcher->needs_disk || !WantsChange(*watcher, change.is_delete, change.revision) ||
+        watcher->is_removed) {
       continue;
     }
     const bool gets_previous = GetsPrevious(*watcher, change.revision);
@@ -236,9 +285,14 @@ Result<void> EventReader::QueueEvent(WatchedChange& change) {
     if (*event == nullptr) {
       watcher->needs_disk = true;
     } else {
-      watcher->pending.push_back(*event);
+      AddToRuns(watcher->pending, static_cast<std::uint32_t>(batch_.size()));
     }
   }
+  batch_.push_back({.is_delete = change.is_delete,
+                    .key = std::move(change.key),
+                    .revision = change.revision,
+                    .plain = std::move(plain).value_or(nullptr),
+                    .with_previous = std::move(with_previous).value_or(nullptr)});
   return {};
 }
 

@@ -2,7 +2,8 @@
 //
 // Reconstructs events from rows: a history row lists the keys that a revision changed, and each key
 // is read as of that revision. Live and historical events share this path, so watches add no cost
-// to applying a write. Not thread-safe.
+// to applying a write. A batch holds each event once, and its watchers only note which runs of it
+// are theirs, so memory grows with the sum of events and watchers. Not thread-safe.
 #pragma once
 
 #include <array>
@@ -17,6 +18,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/mutex.h"
 #include "etcd/range.h"
 #include "etcd/row_reader.h"
 #include "etcd/rows.h"
@@ -55,16 +57,22 @@ class EventReader {
               Source source)
       : history_(*store.history), encode_(encode), watchers_(watchers), source_(source) {}
 
+  // A revision is read whole, however large. With this, the reader locks `turn` before it holds a
+  // large one, and until it is destroyed.
+  void TakeTurnsAt(Mutex& turn) { turn_ = &turn; }
+
   // Call first, and once. Finds the undelivered changes of revisions [first, last], which the store
   // must have reached. Stops early after many changes, at a compacted revision, or at one that the
   // source lacks.
   Result<void> FindChanges(std::uint64_t first, std::uint64_t last);
-  // Appends a batch of their events to the watchers, whole revisions only. Only its first revision
-  // waits for the disk. Returns the last revision read, which is `first - 1` if not even the first
-  // was found.
+  // Makes a batch of their events pending in the watchers, whole revisions only. Only its first
+  // revision waits for the disk. Returns the last revision read, which is `first - 1` if not even
+  // the first was found.
   Result<std::uint64_t> ReadBatch();
   // The watchers that the last batch has events for.
   const std::vector<Watcher*>& touched() const { return touched_; }
+  // Lists a watcher's pending events, which must be of the last batch.
+  std::vector<SharedEvent> PendingEventsOf(const Watcher& watcher) const;
   // Whether changes for another batch have been found.
   bool has_more() const { return !changes_.empty(); }
   // Whether rows of another batch have been read already.
@@ -85,9 +93,15 @@ class EventReader {
     bool is_delete = false;
     std::string key;
     std::uint64_t revision = 0;
-    std::vector<Watcher*> watchers;
     KeyVersion current{};
     KeyVersion previous{};
+  };
+  struct BatchEvent {
+    bool is_delete = false;
+    std::string key;
+    std::uint64_t revision = 0;
+    SharedEvent plain;  // Each is null if no watcher gets it.
+    SharedEvent with_previous;
   };
   static bool IsLoaded(const WatchedChange& change) {
     return change.current.missing == 0 && change.previous.missing == 0;
@@ -100,6 +114,7 @@ class EventReader {
   bool MayFindMore() const;
   void AddChange(const Change& change, std::uint64_t sequence);
 
+  void AwaitTurn();
   Result<void> ReadAhead();
   // Returns false if a row is not in memory.
   bool LoadFromMemory(std::string_view key, KeyVersion& version);
@@ -111,12 +126,15 @@ class EventReader {
   const EncodeEvent& encode_;
   const WatcherIndex& watchers_;
   const Source source_;
+  Mutex* turn_ = nullptr;
+  std::optional<MutexLock> turn_lock_;  // Outlives the changes and events.
   std::shared_ptr<const RowReader> pin_;
   std::uint64_t found_ = 0;  // The last revision whose changes were found.
   // The sequence of `found_`. It is 0 if that state is gone, and empty if its row is on disk.
   std::optional<std::uint64_t> sequence_ = 0;
   std::deque<WatchedChange> changes_;                              // Found, but not yet queued.
   std::map<std::uint64_t, std::unique_ptr<RowReader>> in_memory_;  // By sequence.
+  std::vector<BatchEvent> batch_;
   std::vector<Watcher*> touched_;
   std::size_t found_pairs_ = 0;
   std::size_t bytes_ = 0;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <iterator>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "base/check.h"
@@ -43,9 +44,31 @@ bool AllHaveRoom(const std::vector<WatcherPointer>& watchers) {
   });
 }
 
-void DropPending(Watcher& watcher) {
-  std::vector<SharedEvent>().swap(watcher.pending);
-  watcher.pending_from = 0;
+// Returns false if the receiver refuses the events, which then stay pending.
+bool OfferPending(const EventReader& reader, Watcher& watcher, std::uint64_t revision,
+                  std::chrono::nanoseconds now) {
+  watcher.notified_at = now;
+  const bool is_taken = watcher.receiver->Offer({.watch = watcher.request.id,
+                                                 .revision = revision,
+                                                 .events = reader.PendingEventsOf(watcher)});
+  if (is_taken) {
+    watcher.DropPending();
+  }
+  return is_taken;
+}
+
+// Lists no more events for a receiver that has refused some.
+void OfferBatch(const EventReader& reader, const std::vector<WatcherPointer>& watchers,
+                std::chrono::nanoseconds now) {
+  std::set<const WatchReceiver*> full;
+  for (const WatcherPointer& watcher : watchers) {
+    if (!watcher->needs_disk && !watcher->pending.empty() &&
+        (full.contains(watcher->receiver.get()) ||
+         !OfferPending(reader, *watcher, watcher->until, now))) {
+      full.insert(watcher->receiver.get());
+      watcher->needs_disk = true;
+    }
+  }
 }
 
 template <typename Item>
@@ -170,7 +193,7 @@ void WatchHub::NotifyFeed(const WatchedStore& store, Watchers& behind) {
     const std::chrono::nanoseconds now = Now();
     for (Watcher* watcher : reader.touched()) {
       if (watcher->needs_disk || !watcher->receiver->HasRoom() ||
-          !watcher->OfferPending(store.state.revision, now)) {
+          !OfferPending(reader, *watcher, store.state.revision, now)) {
         watcher->next = watcher->pending_from;
         behind.push_back(LeaveFeed(*watcher, watcher->next));
       }
@@ -183,7 +206,7 @@ void WatchHub::NotifyFeed(const WatchedStore& store, Watchers& behind) {
 WatcherPointer WatchHub::LeaveFeed(Watcher& watcher, std::uint64_t next) {
   WatcherPointer owner = watcher.shared_from_this();
   in_feed_.Remove(watcher);
-  DropPending(watcher);
+  watcher.DropPending();
   watcher.place = Watcher::Place::kBehind;
   watcher.next = std::max(watcher.next, next);
   watcher.pin = pin_;
@@ -295,7 +318,8 @@ void WatchHub::SendPeriodicProgress() {
   for (Watcher* watcher : in_feed_.All()) {
     if (watcher->request.wants_progress && watcher->next <= position_ + 1 &&
         now - watcher->notified_at >= setup_.progress_interval) {
-      watcher->receiver->Take(watcher->Drain(position_, now));
+      watcher->notified_at = now;
+      watcher->receiver->Take({.watch = watcher->request.id, .revision = position_});
     }
   }
 }
@@ -350,6 +374,9 @@ void WatchHub::SyncWatchers(const WatchedStore& store, const Watchers& watchers,
     index.Add(watcher);
   }
   EventReader reader(store, setup_.encode, index, source);
+  if (source == EventReader::Source::kDisk) {
+    reader.TakeTurnsAt(large_revision_turn_);
+  }
   const Result<void> found =
       reader.FindChanges(first, std::min(last, first + WatcherQueue::kBatchRevisionsMax - 1));
   const Result<std::uint64_t> reached = found ? Deliver(reader, watchers) : found.error();
@@ -363,7 +390,7 @@ void WatchHub::SyncWatchers(const WatchedStore& store, const Watchers& watchers,
     setup_.on_error(reached.error());
   }
   for (const WatcherPointer& watcher : watchers) {
-    DropPending(*watcher);
+    watcher->DropPending();
     if (FirstToRead(*watcher) > first) {
       continue;
     }
@@ -382,14 +409,11 @@ void WatchHub::SyncWatchers(const WatchedStore& store, const Watchers& watchers,
 Result<std::uint64_t> WatchHub::Deliver(EventReader& reader, const Watchers& watchers) {
   for (;;) {
     FIRN_TRY_ASSIGN(const std::uint64_t reached, reader.ReadBatch());
-    const std::chrono::nanoseconds now = Now();
+    OfferBatch(reader, watchers, Now());
     for (const WatcherPointer& watcher : watchers) {
-      if (!watcher->needs_disk && !watcher->pending.empty()) {
-        watcher->needs_disk = !watcher->OfferPending(watcher->until, now);
-      }
       if (watcher->needs_disk) {
         watcher->next = std::max(watcher->next, watcher->pending_from);
-        DropPending(*watcher);
+        watcher->DropPending();
         continue;
       }
       if (watcher->next <= reached) {

@@ -119,6 +119,8 @@ class WatchHub {
   std::vector<ProgressRequest> waiting_requests_;
   std::chrono::nanoseconds progress_checked_at_{0};
 
+  Mutex large_revision_turn_;  // For readers from disk. The feed never waits for it.
+
   Mutex mutex_;
   Watchers to_feed_ FIRN_GUARDED_BY(mutex_);
   std::vector<ProgressRequest> progress_requests_ FIRN_GUARDED_BY(mutex_);

@@ -634,6 +634,27 @@ TEST_F(WatchHubTest, ManyWatchersOfOneKeyGetShorterBatches) {
   EXPECT_EQ(batches, (std::vector<std::size_t>{500, 10}));
 }
 
+TEST_F(WatchHubTest, AWatcherKeepsLittleForEventsThatAlternateWithOthers) {
+  const WatcherPointer last = Watch(3, "c", kOpenEnd);
+  Watch({.id = 1, .key = "a", .start = 2, .wants_deletes = false});
+  Watch(2, "b", "c");
+  Watch({.id = 4, .key = "a", .start = 2, .wants_puts = false});
+  Settle();
+  std::string expected[] = {"1:", "2:", "3:"};
+  for (int round = 0; round < 100; ++round) {
+    for (const char* key : {"a", "b", "c"}) {
+      Put(key, "v");
+      expected[*key - 'a'] += std::string(" ") + key + "=v@" + std::to_string(state_.revision);
+    }
+    Delete("a");
+  }
+  listener_->on_take = [&last](const WatchNotification&) { EXPECT_LE(last->pending.size(), 32U); };
+  Settle();
+  const std::string heard = listener_->Heard();
+  EXPECT_EQ(heard.substr(0, heard.find("\n4:")),
+            expected[0] + "\n" + expected[1] + "\n" + expected[2]);
+}
+
 // Several watchers of one stream, while anything may happen during a read.
 class RandomWatchTest : public WatchHubTest, public testing::WithParamInterface<std::uint64_t> {
  protected:

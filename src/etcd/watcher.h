@@ -64,6 +64,12 @@ struct WatchRequest {
 
 inline constexpr std::uint64_t kNoRevisionLimit = std::numeric_limits<std::uint64_t>::max();
 
+// The events [begin, end) of an EventReader's batch.
+struct EventRun {
+  std::uint32_t begin = 0;
+  std::uint32_t end = 0;
+};
+
 struct Watcher : std::enable_shared_from_this<Watcher> {
   enum class Place : std::uint8_t {
     kFeed,    // At the feed's position.
@@ -74,18 +80,9 @@ struct Watcher : std::enable_shared_from_this<Watcher> {
   Watcher(std::shared_ptr<WatchReceiver> to, WatchRequest watch)
       : receiver(std::move(to)), request(std::move(watch)), next(request.start) {}
 
-  // Moves the pending events into a notification.
-  WatchNotification Drain(std::uint64_t revision, std::chrono::nanoseconds now) {
-    notified_at = now;
+  void DropPending() {
+    std::vector<EventRun>().swap(pending);
     pending_from = 0;
-    return {.watch = request.id, .revision = revision, .events = std::exchange(pending, {})};
-  }
-  // Returns false if the receiver refuses the pending events. Only `pending_from` remains of them.
-  bool OfferPending(std::uint64_t revision, std::chrono::nanoseconds now) {
-    const std::uint64_t first = pending_from;
-    const bool is_taken = receiver->Offer(Drain(revision, now));
-    pending_from = is_taken ? 0 : first;
-    return is_taken;
   }
 
   const std::shared_ptr<WatchReceiver> receiver;
@@ -105,7 +102,7 @@ struct Watcher : std::enable_shared_from_this<Watcher> {
   std::uint64_t until = kNoRevisionLimit;  // The last revision that its owner may deliver.
   std::uint64_t compacted = 0;             // The store's, when the watcher was last not synced.
   std::shared_ptr<const RowReader> pin{};  // Pins the history while it is synced but behind.
-  std::vector<SharedEvent> pending{};
+  std::vector<EventRun> pending{};
   std::uint64_t pending_from = 0;  // The revision of the first pending event, or 0.
   bool needs_disk = false;         // `pending` lacks an event that was refused, or not in memory.
   std::size_t slot = 0;            // Its position in a group of its WatcherIndex.
