@@ -40,7 +40,7 @@ bool IsHistoryInMemory(const WatchedStore& store, std::uint64_t revision) {
 
 bool AllHaveRoom(const std::vector<WatcherPointer>& watchers) {
   return std::ranges::all_of(watchers, [](const WatcherPointer& watcher) {
-    return !watcher->is_removed && watcher->receiver->HasRoom();
+    return !watcher->is_removed && watcher->HasRoom();
   });
 }
 
@@ -50,7 +50,8 @@ bool OfferPending(const EventReader& reader, Watcher& watcher, std::uint64_t rev
   watcher.notified_at = now;
   const bool is_taken = watcher.receiver->Offer({.watch = watcher.request.id,
                                                  .revision = revision,
-                                                 .events = reader.PendingEventsOf(watcher)});
+                                                 .events = reader.PendingEventsOf(watcher),
+                                                 .watcher = &watcher});
   if (is_taken) {
     watcher.DropPending();
   }
@@ -192,7 +193,7 @@ void WatchHub::NotifyFeed(const WatchedStore& store, Watchers& behind) {
     }
     const std::chrono::nanoseconds now = Now();
     for (Watcher* watcher : reader.touched()) {
-      if (watcher->needs_disk || !watcher->receiver->HasRoom() ||
+      if (watcher->needs_disk || !watcher->HasRoom() ||
           !OfferPending(reader, *watcher, store.state.revision, now)) {
         watcher->next = watcher->pending_from;
         behind.push_back(LeaveFeed(*watcher, watcher->next));
@@ -237,7 +238,7 @@ void WatchHub::Route(const WatchedStore& store, WatcherPointer watcher, Routes& 
   watcher->place = Watcher::Place::kBehind;
   watcher->until = std::min(position_, watcher->pause_at);
   const bool is_behind = FirstToRead(*watcher) <= watcher->until;
-  if (is_behind && !watcher->receiver->HasRoom()) {
+  if (is_behind && !watcher->HasRoom()) {
     watcher->is_synced = false;
     return blocked_.push_back(std::move(watcher));
   }
@@ -328,7 +329,7 @@ void WatchHub::ReadFromDisk(Watchers watchers) {
   const WatchedStore store = setup_.store();
   Watchers served;
   for (const WatcherPointer& watcher : watchers) {
-    if (!watcher->is_removed && watcher->receiver->HasRoom() && CheckCompaction(store, *watcher)) {
+    if (!watcher->is_removed && watcher->HasRoom() && CheckCompaction(store, *watcher)) {
       served.push_back(watcher);
     }
   }

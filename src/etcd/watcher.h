@@ -22,6 +22,8 @@ namespace firn::etcd {
 // Encoded once and shared by all recipients.
 using SharedEvent = std::shared_ptr<const std::string>;
 
+struct Watcher;
+
 // One notification for a watcher.
 struct WatchNotification {
   std::int64_t watch = 0;             // Watch ID, or kAllWatches.
@@ -30,6 +32,7 @@ struct WatchNotification {
   std::uint64_t compacted = 0;        // If nonzero, the watch ends: its events were compacted.
   std::uint64_t question = 0;         // The AskProgress call that this answers.
   std::string failure{};              // If not empty, the watch ends: its events are unreadable.
+  const Watcher* watcher = nullptr;   // Set with events. Valid during the call.
 };
 inline constexpr std::int64_t kAllWatches = -1;
 
@@ -47,6 +50,8 @@ class WatchReceiver {
   }
   // While false, the receiver's watchers fall behind. WatchHub::NoteRoom resumes them.
   virtual bool HasRoom() const = 0;
+  // A receiver may keep its room for the watch whose events it has refused.
+  virtual bool HasRoomFor(std::int64_t /*watch*/) const { return HasRoom(); }
 };
 
 struct WatchRequest {
@@ -80,6 +85,7 @@ struct Watcher : std::enable_shared_from_this<Watcher> {
   Watcher(std::shared_ptr<WatchReceiver> to, WatchRequest watch)
       : receiver(std::move(to)), request(std::move(watch)), next(request.start) {}
 
+  bool HasRoom() const { return receiver->HasRoomFor(request.id); }
   void DropPending() {
     std::vector<EventRun>().swap(pending);
     pending_from = 0;

@@ -170,6 +170,7 @@ class WatchStream final
   void Take(etcd::WatchNotification notification) override { Offer(std::move(notification)); }
   bool Offer(etcd::WatchNotification notification) override FIRN_EXCLUDES(mutex_);
   bool HasRoom() const override { return outbox_->HasRoom(); }
+  bool HasRoomFor(std::int64_t watch) const override { return outbox_->HasRoom(watch); }
 
  private:
   struct Watch {
@@ -301,6 +302,7 @@ void WatchStream::Cancel(std::int64_t id, const std::string& why) {
     return;
   }
   kept_.Remove(KeptBytesOfWatch(watch.mapped().request->create_request()));
+  outbox_->Withdraw(id);
   if (watch.mapped().watcher != nullptr) {
     service_.hub.Remove(*watch.mapped().watcher);
   }
@@ -349,6 +351,9 @@ bool WatchStream::Offer(etcd::WatchNotification notification) {
   service_.node.FillHeader(*head.mutable_header(), notification.revision);
   head.set_watch_id(notification.watch);
   MutexLock lock(mutex_);
+  if (notification.watcher != nullptr && notification.watcher->is_removed) {
+    return true;  // A new watch may have its ID.
+  }
   const auto watch = watches_.find(notification.watch);
   if (notification.watch == etcd::kAllWatches ? notification.question != created_count_
                                               : watch == watches_.end()) {
@@ -367,6 +372,7 @@ bool WatchStream::Offer(etcd::WatchNotification notification) {
     head.set_canceled(true);
     head.set_compact_revision(static_cast<std::int64_t>(notification.compacted));
     kept_.Remove(KeptBytesOfWatch(watch->second.request->create_request()));
+    outbox_->Withdraw(notification.watch);
     watches_.erase(watch);
     outbox_->Put(Encode(head));
   } else if (notification.events.empty()) {
@@ -379,7 +385,8 @@ bool WatchStream::Offer(etcd::WatchNotification notification) {
 
 bool WatchStream::SendEvents(WatchResponse& head, const WatchCreateRequest& request,
                              std::span<const etcd::SharedEvent> events) {
-  const std::optional<rpc::ResponseCharge> admitted = outbox_->Admit(BytesOfEvents(events));
+  const std::optional<rpc::ResponseCharge> admitted =
+      outbox_->Admit(BytesOfEvents(events), head.watch_id());
   if (!admitted) {
     return false;
   }

@@ -36,16 +36,29 @@ std::size_t Outbox::CostOf(std::size_t message_bytes) const {
   return expansion_ * message_bytes + kQueueEntryBytes;
 }
 
-std::optional<rpc::ResponseCharge> Outbox::Admit(std::size_t bytes) {
+bool Outbox::MayAdmit(Producer producer) const {
+  return !awaits_memory_ && (!producer || (refused_ ? refused_ == producer : !is_paused_));
+}
+
+// All producers resume together, so that the same one does not take the next turn at once.
+void Outbox::EndTurn() {
+  ticket_ = 0;
+  if (std::exchange(refused_, std::nullopt)) {
+    is_paused_ = true;
+  }
+}
+
+std::optional<rpc::ResponseCharge> Outbox::Admit(std::size_t bytes, Producer producer) {
   MutexLock lock(mutex_);
-  if (awaits_memory_) {
+  if (!MayAdmit(producer)) {
     return std::nullopt;
   }
   rpc::ResponseCharge admitted = granted_.Split(granted_.bytes());
   if (end_ || admitted.TryGrowTo(CostOf(bytes))) {
-    ticket_ = 0;
+    EndTurn();
     return admitted;
   }
+  refused_ = producer;
   awaits_memory_ = true;
   account_->Await(CostOf(bytes), ticket_, [weak = weak_from_this()](rpc::ResponseCharge granted) {
     if (const std::shared_ptr<Outbox> self = weak.lock()) {
@@ -63,9 +76,13 @@ void Outbox::NoteGrant(rpc::ResponseCharge granted) {
   }
 }
 
-void Outbox::Withdraw() {
+void Outbox::Withdraw(Producer producer) {
   MutexLock lock(mutex_);
-  EndWait();
+  if (refused_ == producer) {
+    EndWait();
+    EndTurn();
+    Wake();
+  }
 }
 
 // The producer tries again once the sender has taken all messages.
@@ -112,7 +129,6 @@ void Outbox::Append(rpc::Rope message, Framing framing) {
   if (end_) {
     return;
   }
-  EndWait();
   bytes_ += message.size();
   charge_.Resize(charge_.bytes() + CostOf(message.size()));
   messages_.emplace_back(std::move(message), framing);
@@ -143,10 +159,10 @@ void Outbox::SetCapacity(std::size_t bytes) {
   capacity_ = bytes;
 }
 
-bool Outbox::HasRoom() const {
+bool Outbox::HasRoom(Producer producer) const {
   MutexLock lock(mutex_);
   was_full_ = was_full_ || bytes_ >= capacity_;
-  return bytes_ < capacity_ && !awaits_memory_;
+  return bytes_ < capacity_ && MayAdmit(producer);
 }
 
 Outbox::Next Outbox::Take() {

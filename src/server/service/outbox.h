@@ -52,12 +52,17 @@ class Outbox : public std::enable_shared_from_this<Outbox> {
   // with ServerCall::Frame.
   enum class Framing : std::uint8_t { kNone, kFramed };
 
+  // Tells apart the producers that share a stream, such as watches. Once one is refused, the others
+  // have no room until it is served, or they would use up the memory that it has waited for.
+  using Producer = std::optional<std::int64_t>;
+
   // Reserves memory for messages of this size. Keep the result until they are put. If it is empty,
   // drop them, and build them again after `has_room_again`. Memory is then set aside until the next
-  // Admit, Put, End or Withdraw, so the producer must call one of these.
-  std::optional<rpc::ResponseCharge> Admit(std::size_t bytes) FIRN_EXCLUDES(mutex_);
+  // Admit, End or Withdraw, so the producer must call one of these.
+  std::optional<rpc::ResponseCharge> Admit(std::size_t bytes, Producer producer = {})
+      FIRN_EXCLUDES(mutex_);
   // What Admit has refused is no longer to be sent.
-  void Withdraw() FIRN_EXCLUDES(mutex_);
+  void Withdraw(Producer producer = {}) FIRN_EXCLUDES(mutex_);
   rpc::RequestBudget& budget() const { return account_->budget(); }
 
   void Put(rpc::Rope message, Framing framing = Framing::kNone) FIRN_EXCLUDES(mutex_);
@@ -72,7 +77,7 @@ class Outbox : public std::enable_shared_from_this<Outbox> {
   void Abort(const rpc::RpcStatus& status) FIRN_EXCLUDES(mutex_);
   // Sets the queued bytes at which there is no room. Room returns at half of that.
   void SetCapacity(std::size_t bytes) FIRN_EXCLUDES(mutex_);
-  bool HasRoom() const FIRN_EXCLUDES(mutex_);
+  bool HasRoom(Producer producer = {}) const FIRN_EXCLUDES(mutex_);
   // Wakes the sender without a message, so that it calls GuardedStream::Advance.
   void WakeSender() FIRN_EXCLUDES(mutex_);
 
@@ -93,6 +98,8 @@ class Outbox : public std::enable_shared_from_this<Outbox> {
   void Wake() FIRN_REQUIRES(mutex_);
   std::size_t CostOf(std::size_t message_bytes) const;
   void NoteGrant(rpc::ResponseCharge granted) FIRN_EXCLUDES(mutex_);
+  bool MayAdmit(Producer producer) const FIRN_REQUIRES(mutex_);
+  void EndTurn() FIRN_REQUIRES(mutex_);
   void EndWait() FIRN_REQUIRES(mutex_);
   void DropMessages() FIRN_REQUIRES(mutex_);
 
@@ -106,6 +113,7 @@ class Outbox : public std::enable_shared_from_this<Outbox> {
   rpc::ResponseCharge charge_ FIRN_GUARDED_BY(mutex_){account_};   // For messages_.
   rpc::ResponseCharge granted_ FIRN_GUARDED_BY(mutex_){account_};  // For the next Admit.
   std::uint64_t ticket_ FIRN_GUARDED_BY(mutex_) = 0;
+  Producer refused_ FIRN_GUARDED_BY(mutex_);
   bool awaits_memory_ FIRN_GUARDED_BY(mutex_) = false;
   std::size_t capacity_ FIRN_GUARDED_BY(mutex_) = std::size_t{1} << 20;
   std::optional<rpc::RpcStatus> end_ FIRN_GUARDED_BY(mutex_);

@@ -31,7 +31,6 @@ TEST_F(OutboxTest, SetsMemoryAsideForARefusedProducerUntilItActs) {
   int resumed = 0;
   outbox.Open({.wake = [] {}, .has_room_again = [&resumed] { ++resumed; }});
   const std::function<void()> acts[] = {[this] { EXPECT_TRUE(outbox.Admit(budget.limit)); },
-                                        [this] { outbox.Put(rpc::Rope(std::string("x"))); },
                                         [this] { outbox.Withdraw(); }, [this] { outbox.End({}); }};
   for (const auto& act : acts) {
     rpc::ResponseCharge other(NewAccount());
@@ -46,6 +45,36 @@ TEST_F(OutboxTest, SetsMemoryAsideForARefusedProducerUntilItActs) {
     act();
     EXPECT_FALSE(budget.is_overdrawn);
     outbox.Take();
+  }
+}
+
+TEST_F(OutboxTest, KeepsAWaitAndItsMemoryForTheProducerThatWasRefused) {
+  int resumed = 0;
+  outbox.Open({.wake = [] {}, .has_room_again = [&resumed] { ++resumed; }});
+  const auto interfere = [this] {
+    outbox.Put(rpc::Rope(std::string("progress")));
+    outbox.Withdraw(2);
+    while (outbox.Take().message) {
+    }
+    EXPECT_FALSE(outbox.HasRoom(2));
+    EXPECT_FALSE(outbox.Admit(1, 2));
+  };
+  const std::function<void()> acts[] = {[this] { EXPECT_TRUE(outbox.Admit(budget.limit, 1)); },
+                                        [this] { outbox.Withdraw(1); }};
+  for (const auto& act : acts) {
+    rpc::ResponseCharge other(NewAccount());
+    ASSERT_TRUE(other.TryGrowTo(budget.limit));
+    EXPECT_FALSE(outbox.Admit(budget.limit, 1));
+    interfere();
+    other.Resize(0);
+    mailbox->RunTasks();
+    interfere();
+    EXPECT_TRUE(budget.is_overdrawn && outbox.HasRoom(1));
+    act();
+    EXPECT_FALSE(budget.is_overdrawn || outbox.HasRoom(1));
+    outbox.Take();
+    EXPECT_EQ(std::exchange(resumed, 0), 2);
+    EXPECT_TRUE(outbox.HasRoom(1) && outbox.HasRoom(2));
   }
 }
 
