@@ -3,6 +3,7 @@
 // etcd's Maintenance service: status, alarms, hashes, snapshots and leadership.
 #pragma once
 
+#include <memory>
 #include <span>
 
 #include "env/owned_lane.h"
@@ -16,6 +17,8 @@
 
 namespace firn::server {
 
+class SnapshotExport;
+
 struct EtcdMaintenanceService {
   static std::span<const Method> Methods();
 
@@ -27,6 +30,8 @@ struct EtcdMaintenanceService {
   StatusWatch& status_watch;
   ClusterLevel& level;
   StreamWatch& streams;
+  // The one whose plan is outside the request budget. Owned by the copying thread.
+  std::weak_ptr<const SnapshotExport> uncounted_export{};
 };
 
 }  // namespace firn::server

@@ -94,9 +94,22 @@ Result<std::string> SnapshotExport::Next() {
   return std::exchange(output_, {});
 }
 
+// Includes the writer's list of pages, which can have one for each version.
+std::size_t SnapshotExport::plan_bytes() const {
+  constexpr std::size_t kBytesPerVersion = 100;
+  return plan_ ? plan_->versions().size() * kBytesPerVersion + plan_->key_bytes() : 0;
+}
+
+void SnapshotExport::DropPlan() {
+  FIRN_CHECK(stage_ == Stage::kPlan || stage_ == Stage::kLayout);
+  stage_ = Stage::kPlan;
+  pass_.reset();
+  plan_.reset();
+}
+
 Result<void> SnapshotExport::StepPlan() {
   if (!plan_) {
-    plan_.emplace(std::exchange(view_, nullptr), now_.state);
+    plan_.emplace(view_, now_.state);
   }
   FIRN_TRY_ASSIGN(const bool is_complete, plan_->Step());
   return is_complete ? BeginPass(Stage::kLayout, nullptr) : Result<void>();
@@ -220,6 +233,7 @@ Result<void> SnapshotExport::FinishPass() {
     stage_ = Stage::kDone;
     return header == header_ ? Result<void>() : ChangedDuringExport();
   }
+  view_.reset();
   header_ = header;
   file_bytes_ = writer.file_bytes();
   output_ = header.substr(etcd::BoltWriter::Preamble().size());

@@ -36,6 +36,12 @@ class SnapshotExport {
   Result<std::string> Next();
   bool is_done() const { return stage_ == Stage::kDone; }
 
+  // The memory that grows with the store. It grows only in calls of Next that return no bytes, and
+  // before the header.
+  std::size_t plan_bytes() const;
+  // Frees that memory, and plans the same file again. Call only right after it has grown.
+  void DropPlan();
+
   std::uint64_t revision() const { return now_.state.revision; }
   // Unset until the layout is known.
   std::optional<std::uint64_t> file_bytes() const { return file_bytes_; }
@@ -70,7 +76,7 @@ class SnapshotExport {
   const EtcdNow now_;
   const HistoricalReader latest_;            // For leases, users and roles.
   std::unique_ptr<HistoricalReader> first_;  // At the last compaction; null if empty.
-  std::shared_ptr<const View> view_;         // Until planning begins; null if empty.
+  std::shared_ptr<const View> view_;         // Until the layout is known; null if empty.
   std::optional<SnapshotPlan> plan_;
   Stage stage_ = Stage::kPreamble;
   std::unique_ptr<Pass> pass_;

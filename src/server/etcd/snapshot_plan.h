@@ -5,6 +5,7 @@
 // memory for each version, and holds each key once. Not thread-safe.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -36,6 +37,7 @@ class SnapshotPlan {
   // The revision of each delete among them, in order.
   const std::deque<std::uint64_t>& revisions_of_deletes() const { return revisions_of_deletes_; }
   std::string KeyOf(const PlannedVersion& version) const;
+  std::size_t key_bytes() const { return keys_.size(); }
 
  private:
   Result<void> AddVersion();

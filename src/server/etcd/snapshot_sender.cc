@@ -14,6 +14,8 @@ namespace firn::server {
 namespace {
 
 constexpr std::size_t kSnapshotChunkBytes = std::size_t{32} << 10;  // As in etcd.
+// A part of the export, which may end with a large value, and the page that the writer fills.
+constexpr std::size_t kSnapshotBufferBytes = std::size_t{6} << 20;
 
 }  // namespace
 
@@ -44,9 +46,16 @@ void SnapshotSender::ReceiveEnd() {
   }
 }
 
-void SnapshotSender::Cancel() {
+void SnapshotSender::Release() {
   has_left_ = true;
   export_.reset();
+  unsent_ = {};
+  std::string().swap(part_);
+  reserved_.reset();
+}
+
+void SnapshotSender::Cancel() {
+  Release();
   outbox_->Abort(kErrTimeout);
 }
 
@@ -56,8 +65,7 @@ void SnapshotSender::ScheduleStep() {
       return;
     }
     if (const std::optional<rpc::RpcStatus> end = self->Step()) {
-      self->has_left_ = true;
-      self->export_.reset();
+      self->Release();
       self->outbox_->End(*end);
     } else if (self->outbox_->HasRoom()) {
       self->ScheduleStep();
@@ -72,8 +80,26 @@ Result<void> SnapshotSender::BeginExport() {
   return {};
 }
 
+// A stream that waits holds no memory (I-S11). It asks for twice as much, so it plans only a few
+// times.
+void SnapshotSender::ReservePlan() {
+  if (service_.uncounted_export.expired()) {
+    service_.uncounted_export = export_;
+  }
+  if (service_.uncounted_export.lock() != export_ &&
+      !reserved_->TryGrowTo(kSnapshotBufferBytes + export_->plan_bytes())) {
+    expected_plan_bytes_ = 2 * export_->plan_bytes();
+    export_->DropPlan();
+    reserved_.reset();
+  }
+}
+
 // Returns a status if the stream is over.
 std::optional<rpc::RpcStatus> SnapshotSender::Step() {
+  if (!reserved_) {
+    reserved_ = outbox_->Admit(kSnapshotBufferBytes + expected_plan_bytes_);
+    return std::nullopt;
+  }
   if (const Result<void> begun = export_ ? Result<void>() : BeginExport(); !begun) {
     return EtcdStatusOf(begun.error());
   }
@@ -89,6 +115,7 @@ std::optional<rpc::RpcStatus> SnapshotSender::Step() {
       return EtcdStatusOf(next.error());
     }
     unsent_ = part_ = *std::move(next);
+    ReservePlan();
   }
   service_.streams.Touch(*slot_);
   if (const std::string_view chunk = unsent_.substr(0, kSnapshotChunkBytes); !chunk.empty()) {

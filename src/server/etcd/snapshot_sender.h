@@ -3,11 +3,16 @@
 // Serves Snapshot: sends a SnapshotExport and its SHA-256. One task on the copying thread does each
 // step, and only while the outbox has room. The export pins history, so a stream counts as an open
 // scan, and ends if its client stalls.
+//
+// A stream reserves its buffers and its plan in the request budget, and waits if they do not fit.
+// One plan at a time is exempt, or the snapshot of a large store would keep the overdraft from
+// lists.
 #pragma once
 
 #include <openssl/evp.h>
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -15,6 +20,7 @@
 #include <string_view>
 
 #include "etcd/rpc.pb.h"
+#include "rpc/response_account.h"
 #include "server/etcd/maintenance_service.h"
 #include "server/etcd/snapshot_export.h"
 #include "server/service/stream_handler.h"
@@ -38,12 +44,16 @@ class SnapshotSender final
   std::optional<rpc::RpcStatus> Step();
   Result<void> BeginExport();
   void Send(std::string_view blob, std::uint64_t remaining_bytes);
+  void ReservePlan();
+  void Release();
   void Cancel();
 
   std::atomic<bool> has_left_{false};
   std::optional<std::uint64_t> slot_;
   // Owned by the copying thread.
-  std::unique_ptr<SnapshotExport> export_;
+  std::optional<rpc::ResponseCharge> reserved_;
+  std::size_t expected_plan_bytes_ = 0;
+  std::shared_ptr<SnapshotExport> export_;
   std::uint64_t estimated_bytes_ = 0;
   std::string part_;
   std::string_view unsent_;  // The rest of `part_`.

@@ -62,13 +62,17 @@ class BackupSender final
     if (status != CommandStatus::kDone) {
       return outbox_->End(StatusOfFailure(status, RequestKind::kRead, service_.replica));
     }
-    Send(response_);
+    Send({});
   }
 
   void SendPart() {
     if (const rpc::RpcStatus permitted = stream_.Recheck(request_, permitted_at_);
         !permitted.ok()) {
       return outbox_->End(permitted);
+    }
+    const auto admitted = outbox_->Admit(kBackupPartBytesMax);
+    if (!admitted) {
+      return;
     }
     if (source_ == nullptr) {
       Result<std::unique_ptr<BackupSource>> source = service_.replica.BeginBackup();
@@ -84,14 +88,14 @@ class BackupSender final
     if (part->empty()) {
       return outbox_->End({});
     }
-    response_.set_part(*std::move(part));
-    Send(response_);
+    v1::BackupResponse response;
+    response.set_part(*std::move(part));
+    Send(response);
   }
 
   v1::BackupRequest request_;
   std::uint64_t permitted_at_ = 0;  // Auth revision of the last check.
   std::unique_ptr<BackupSource> source_;
-  v1::BackupResponse response_;
 };
 
 // Ends the call with the status of `task`, unless the node is closed or the queue is full.
