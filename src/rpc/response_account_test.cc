@@ -125,5 +125,10 @@ TEST_F(ResponseAccountTest, OneStreamCannotTakeAllStandingMemory) {
   EXPECT_TRUE(StandingCharge(budget_).TryAdd(kMiB));
 }
 
+TEST_F(ResponseAccountTest, APassingOverloadRefusesNoWatch) {
+  Of('a').Resize(budget_.limit);
+  EXPECT_TRUE(StandingCharge(budget_).TryAdd(kMiB));
+}
+
 }  // namespace
 }  // namespace firn::rpc::response_account_test

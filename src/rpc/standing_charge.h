@@ -19,11 +19,11 @@ class StandingCharge {
   StandingCharge& operator=(const StandingCharge&) = delete;
 
   // A stream must leave an eighth of its own size free, so that one client that leaks watches does
-  // not lock out the others.
+  // not lock out the others. Requests and responses do not count here: they pass, and make room,
+  // whereas a client gives up a refused watch for good.
   bool TryAdd(std::size_t bytes) {
     const std::size_t own = bytes_ + bytes;
-    if (budget_.standing + bytes + own / 8 > budget_.limit / 2 ||
-        (own > ConnectionBudget::kGuaranteedBytes && budget_.used + bytes > budget_.limit)) {
+    if (budget_.standing + bytes + own / 8 > budget_.limit / 2) {
       return false;
     }
     bytes_ = own;
