@@ -38,8 +38,23 @@ ResponseCharge ResponseCharge::Split(std::size_t bytes) {
   return part;
 }
 
-bool ResponseAccount::Fits(std::size_t held) const {
-  return FitsBeside(budget_, held, budget_.used - counted_);
+bool ResponseAccount::TryHold(std::size_t held) {
+  const std::size_t more = held - held % kCountedUnitBytes - counted_;  // May wrap around.
+  std::size_t used = budget_.used;
+  do {
+    if (!FitsBeside(budget_, held, used - counted_)) {
+      return false;
+    }
+  } while (more != 0 && !budget_.used.compare_exchange_weak(used, used + more));
+  held_ = held;
+  if (more != 0) {
+    counted_ += more;
+    budget_.responses += more;
+  }
+  if (std::exchange(has_overdraft_, false)) {
+    budget_.is_overdrawn = false;
+  }
+  return true;
 }
 
 bool ResponseAccount::WouldFitAlone(std::size_t bytes) const {
@@ -70,14 +85,14 @@ bool ResponseAccount::TryAdd(std::size_t bytes, std::size_t own) {
   bool has_freed = false;
   {
     MutexLock lock(mutex_);
-    if (has_overdraft_ || !Fits(held_ + bytes)) {
+    if (has_overdraft_ || !TryHold(held_ + bytes)) {
       const bool is_its_turn = has_overdraft_ || !budget_.queue.has_waiters();
       if (own != held_ || !is_its_turn || !TakeOverdraft()) {
         return false;
       }
       has_freed = counted_ > 0;
+      Hold(held_ + bytes);
     }
-    Hold(held_ + bytes);
   }
   if (has_freed) {
     budget_.queue.Dispatch();
@@ -97,11 +112,7 @@ void ResponseAccount::Remove(std::size_t bytes) {
     MutexLock lock(mutex_);
     const std::size_t left = held_ - bytes;
     const std::size_t counted_before = counted_;
-    if (has_overdraft_ && Fits(left)) {
-      has_overdraft_ = false;
-      budget_.is_overdrawn = false;
-      has_freed = true;
-    }
+    has_freed = has_overdraft_ && TryHold(left);
     Hold(left);
     has_freed = has_freed || counted_ < counted_before;
     enters = left == 0 && std::exchange(enters_when_empty_, false);
@@ -132,10 +143,10 @@ bool ResponseAccount::Await(std::size_t bytes, std::uint64_t& ticket,
 
 bool ResponseAccount::GrantFreeMemory(std::size_t bytes) {
   MutexLock lock(mutex_);
-  if (!Fits(held_ + bytes)) {
+  if (!TryHold(held_ + bytes)) {
     return false;
   }
-  Grant(bytes);
+  PostGrant();
   return true;
 }
 
@@ -144,13 +155,13 @@ bool ResponseAccount::GrantOverdraft(std::size_t bytes) {
   if (!TakeOverdraft()) {
     return false;
   }
-  Grant(bytes);
+  Hold(held_ + bytes);
+  PostGrant();
   return true;
 }
 
 // The wait stays in the queue, where Close finds it if the loop ends first.
-void ResponseAccount::Grant(std::size_t bytes) {
-  Hold(held_ + bytes);
+void ResponseAccount::PostGrant() {
   mailbox_->Post([weak = weak_from_this()] {
     if (const std::shared_ptr<ResponseAccount> self = weak.lock()) {
       self->EndWait(true);

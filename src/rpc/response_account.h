@@ -107,10 +107,11 @@ class ResponseAccount : public std::enable_shared_from_this<ResponseAccount> {
   void Add(std::size_t bytes) FIRN_EXCLUDES(mutex_);
   void Remove(std::size_t bytes) FIRN_EXCLUDES(mutex_);
 
-  bool Fits(std::size_t held) const FIRN_REQUIRES(mutex_);
+  // Holds `held` within the budget if it fits, and then returns the overdraft.
+  bool TryHold(std::size_t held) FIRN_REQUIRES(mutex_);
   bool TakeOverdraft() FIRN_REQUIRES(mutex_);
   void Hold(std::size_t held) FIRN_REQUIRES(mutex_);
-  void Grant(std::size_t bytes) FIRN_REQUIRES(mutex_);
+  void PostGrant() FIRN_REQUIRES(mutex_);
   void EndWait(bool only_if_granted);
 
   RequestBudget& budget_;

@@ -3,8 +3,12 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <future>
 #include <map>
 #include <string>
+#include <thread>
+#include <vector>
 
 #include "rpc/standing_charge.h"
 
@@ -115,6 +119,56 @@ TEST_F(ResponseAccountTest, ClosingEndsAWaitOnceAndWithoutTheLoop) {
   EXPECT_EQ(resumed_, "ab");
   EXPECT_EQ(Free('a'), "ab");
   EXPECT_FALSE(Await('b', kMiB));
+}
+
+// Each thread produces responses for one loop. No client reads, so only evictions and closed calls
+// free memory, and a lost wake-up hangs the test.
+TEST_F(ResponseAccountTest, ThreadsWaitCancelAndAreEvicted) {
+  std::vector<ResponseCharge> unread;  // Owned by the loop.
+  std::atomic<int> running = 4;
+  const auto produce = [&](std::size_t round) {
+    const auto account = std::make_shared<ResponseAccount>(budget_, mailbox_);
+    const auto charge = std::make_shared<ResponseCharge>(account);
+    const std::size_t bytes = (round % 7 == 0 ? 100 : 5 + round % 11) * kMiB;
+    if (!charge->TryGrowTo(bytes)) {
+      const auto granted = std::make_shared<std::promise<ResponseCharge>>();
+      std::future<ResponseCharge> grant = granted->get_future();
+      std::uint64_t ticket = 0;
+      account->Await(bytes, ticket,
+                     [granted](ResponseCharge given) { granted->set_value(std::move(given)); });
+      if (round % 5 == 0) {
+        return account->CancelWait();
+      }
+      if (round % 5 == 1) {
+        mailbox_->Post([account] { account->Close(); });
+      }
+      *charge = grant.get();
+    }
+    EXPECT_TRUE(charge->bytes() == bytes || account->is_closed());
+    EXPECT_LE(budget_.used, budget_.response_limit());
+    mailbox_->Post([&unread, charge] { unread.push_back(std::move(*charge)); });
+  };
+  std::vector<std::thread> threads(4);
+  for (std::thread& thread : threads) {
+    thread = std::thread([&] {
+      for (std::size_t round = 0; round < 100; ++round) {
+        produce(round);
+      }
+      --running;
+    });
+  }
+  std::size_t evicted = 0;
+  while (running > 0) {
+    mailbox_->RunTasks();
+    evicted += std::erase_if(
+        unread, [](const ResponseCharge& each) { return each.account()->IsContended(); });
+    std::this_thread::yield();
+  }
+  for (std::thread& thread : threads) {
+    thread.join();
+  }
+  mailbox_->RunTasks();
+  EXPECT_GT(evicted, 0U);
 }
 
 TEST_F(ResponseAccountTest, OneStreamCannotTakeAllStandingMemory) {
