@@ -647,13 +647,17 @@ void Http2Session::CheckPace() {
   SchedulePaceCheck();
   const bool is_full = state_->budget.total().is_full();
   const bool connection_lags = pace_.Check();
-  has_failed_ = has_failed_ || (is_full && connection_lags && unsent_.bytes() > 0);
+  if (is_full && connection_lags && unsent_.bytes() > 0) {
+    has_failed_ = true;
+    return NoteEviction(state_->budget.total(), state_->address, now());
+  }
   for (const std::shared_ptr<ServerCall>& call : calls_) {
     Http2Stream& stream = call->http2();
     if (call->has_pending_output() && stream.pace.Check() && call->IsOutputContended() &&
         (connection_lags ||
          nghttp2_session_get_stream_remote_window_size(session_, stream.id) <= 0)) {
       stream.is_evicted = true;
+      NoteEviction(state_->budget.total(), state_->address, now());
       pace_.ForgetReads();
       state_->is_reader = false;
       call->Abort({RpcCode::kUnavailable,

@@ -5,7 +5,22 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
+#include <cstdint>
+
+#include "net/log.h"
+#include "rpc/request_budget.h"
+
 namespace firn::rpc {
+
+void NoteEviction(RequestBudget& budget, const std::string& client, std::chrono::nanoseconds now) {
+  const std::uint64_t total = ++budget.evictions;
+  const std::int64_t period = now / std::chrono::seconds(10);
+  if (budget.eviction_log_period.exchange(period) < period) {
+    net::Log(net::LogLevel::kWarning,
+             "evicted an unread response: check the client, or raise --request-memory",
+             {{"client", client}, {"total", std::to_string(total)}});
+  }
+}
 
 // Fails for a Unix socket, whose buffer is small anyway.
 void LimitUnsentBytesInKernel(int socket) {

@@ -8,8 +8,11 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <string>
 
 namespace firn::rpc {
+
+struct RequestBudget;
 
 class ReadPace {
  public:
@@ -49,6 +52,9 @@ class ReadPace {
   std::size_t since_progress_ = 0;
   int checks_ = 0;
 };
+
+// Counts the eviction of a response or connection, and logs one every ten seconds. Thread-safe.
+void NoteEviction(RequestBudget& budget, const std::string& client, std::chrono::nanoseconds now);
 
 // Otherwise the kernel keeps megabytes for each client that does not read, outside the budget but
 // within a container's memory limit. Does not limit the bytes in flight.

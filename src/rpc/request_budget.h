@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 
 #include "rpc/response_queue.h"
 
@@ -27,6 +28,8 @@ struct RequestBudget {
   std::atomic<std::size_t> responses{0};  // The part of `used` in response accounts.
   std::atomic<std::size_t> standing{0};   // The part of `used` in standing charges.
   std::atomic<bool> is_overdrawn{false};  // An account has the overdraft.
+  std::atomic<std::uint64_t> evictions{0};
+  std::atomic<std::int64_t> eviction_log_period{-1};  // The last one with a log line.
   ResponseQueue queue{};
 };
 

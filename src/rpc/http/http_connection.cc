@@ -93,7 +93,10 @@ void HttpConnection::OnDeadline() {
   const std::chrono::nanoseconds now = loop_.now();
   if (now < std::min(read_deadline_, send_deadline_)) {
     pace_check_at_ = net::EventLoop::kNever;
-    is_finished_ = is_finished_ || (pace_.Check() && output_charge_.account()->IsContended());
+    if (pace_.Check() && output_charge_.account()->IsContended()) {
+      is_finished_ = true;
+      NoteEviction(output_charge_.account()->budget(), socket_.address(), now);
+    }
     return;
   }
   if (now >= read_deadline_ && now < send_deadline_ && phase_ == Phase::kReading &&
