@@ -76,7 +76,7 @@ EtcdServices::EtcdServices(ApiRuntime& runtime, const Setup& setup)
             .status_watch = runtime.status_watch,
             .hub = setup.hub,
             .ids = ids_},
-      import_{.node = node_},
+      import_{.node = node_, .replica = runtime.replica},
       table_({.guard = guard_,
               .counts = runtime.measured.counts,
               .limits = runtime.limits,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/etcd/import_service.h"
 
+#include <cstdint>
 #include <variant>
 
 #include "etcd/command.h"
@@ -9,6 +10,8 @@
 
 namespace firn::server {
 namespace {
+
+constexpr std::uint64_t kLevelOfUndonePuts = 4;
 
 // What `firn etcd import` sends.
 bool IsImportCommand(const etcd::Command& command) {
@@ -19,10 +22,14 @@ bool IsImportCommand(const etcd::Command& command) {
 
 void AnswerImport(EtcdImportService& service, CallContext& call, const v1::ImportRequest& request,
                   v1::ImportResponse& response) {
-  const Result<etcd::Request> decoded = etcd::DecodeRequest(request.command());
+  Result<etcd::Request> decoded = etcd::DecodeRequest(request.command());
   if (!decoded || !IsImportCommand(decoded->command)) {
     return call.End(
         {rpc::RpcCode::kInvalidArgument, "invalid import command: use `firn etcd import`"});
+  }
+  // The client has no say, because older members misread the flag.
+  if (auto* imported = std::get_if<etcd::Import>(&decoded->command)) {
+    imported->marks_undone_puts = service.replica.cluster_level() >= kLevelOfUndonePuts;
   }
   service.node.Submit(call, decoded->command, [&call, &response](const EtcdOutcome& outcome) {
     if (outcome.result.error != etcd::TxnError::kNone) {

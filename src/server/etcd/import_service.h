@@ -5,6 +5,7 @@
 
 #include <span>
 
+#include "replica/replica.h"
 #include "server/etcd/etcd_node.h"
 #include "server/service/method.h"
 
@@ -14,6 +15,7 @@ struct EtcdImportService {
   static std::span<const Method> Methods();
 
   EtcdNode& node;
+  const Replica& replica;
 };
 
 }  // namespace firn::server
