@@ -143,6 +143,26 @@ TEST(SnapshotExport, HoldsEveryRevisionWhileTheStoreChanges) {
   }
 }
 
+TEST(SnapshotExport, PlansTheSameFileAgainAfterACompaction) {
+  Random random(1);
+  PodStore store(ReplicaOptions());
+  for (int step = 0; step < 50; ++step) {
+    WriteAtRandom(store, random);
+  }
+  const std::string expected = ReadRest(*BeginExport(store));
+  const std::unique_ptr<SnapshotExport> source = BeginExport(store);
+  std::string file;
+  while (source->plan_bytes() == 0) {
+    file += source->Next().value();
+  }
+  source->DropPlan();
+  EXPECT_EQ(source->plan_bytes(), 0u);
+  store.PutPods(0, 1);
+  store.CompactHistory();
+  ASSERT_TRUE(store.engine().CompactRange({}));
+  EXPECT_TRUE(file + ReadRest(*source) == expected);
+}
+
 TEST(SnapshotExport, HoldsAllLeasesOfAStoreWithoutKeys) {
   PodStore store;
   std::vector<etcd::Command> grants;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "firn/v1/storage.pb.h"
+#include "replica/backup/backup_format.h"
 #include "replica/backup/backup_source.h"
 #include "server/access/prefix_access.h"
 #include "server/firn/operator_validation.h"
