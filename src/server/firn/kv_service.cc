@@ -384,7 +384,6 @@ class ScanSender final : public WatchedStream<KvService, v1::ScanRequest, v1::Sc
 
  private:
   static constexpr std::uint64_t kScanRetryMs = 1'000;
-  static constexpr std::size_t kKeptValueBytesMax = std::size_t{64} << 10;
 
   void Receive(const v1::ScanRequest& request, const Verdict& verdict) override {
     if (!service_.availability.is_open()) {
@@ -434,14 +433,11 @@ class ScanSender final : public WatchedStream<KvService, v1::ScanRequest, v1::Sc
     SendPage();
   }
 
-  // The iterator holds the next value, so it stays open only if that is small.
+  // Each page has its own iterator, which would otherwise pin memtables while the client stalls.
   void SendPage() {
-    if (!iterator_) {
-      iterator_.emplace(OpenScan(*state_, plan_));
-    }
-    std::optional<Iterator> iterator = std::exchange(iterator_, std::nullopt);
+    Iterator iterator = OpenScan(*state_, plan_);
     v1::ScanResponse page;
-    const Result<bool> has_more = FillPage(*iterator, plan_, service_.limits.page_bytes_max, page);
+    const Result<bool> has_more = FillPage(iterator, plan_, service_.limits.page_bytes_max, page);
     if (!has_more) {
       return Refuse(RpcErrorOf(has_more.error()));
     }
@@ -453,9 +449,6 @@ class ScanSender final : public WatchedStream<KvService, v1::ScanRequest, v1::Sc
       return SendLast(page);
     }
     plan_.ContinueAfter(page.entries().rbegin()->key());
-    if (plan_.keys_only || iterator->value().size() <= kKeptValueBytesMax) {
-      iterator_ = std::move(iterator);
-    }
     Send(page);
   }
 
@@ -463,7 +456,6 @@ class ScanSender final : public WatchedStream<KvService, v1::ScanRequest, v1::Sc
   std::uint64_t permitted_at_ = 0;  // Auth revision of the last check.
   ScanPlan plan_;
   std::optional<PinnedState> state_;
-  std::optional<Iterator> iterator_;  // Reads state_.
 };
 
 }  // namespace
