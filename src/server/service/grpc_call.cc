@@ -11,6 +11,9 @@
 namespace firn::server {
 namespace {
 
+// A call lives until its client has read the encoded response, which alone counts in the budget.
+constexpr int kKeptResponseBytesMax = 512;
+
 Credentials CredentialsOf(const rpc::ServerCall& call) {
   const auto metadata = [&call](std::string_view name) {
     return std::string(call.FindMetadata(name));
@@ -112,6 +115,8 @@ void GrpcUnaryCall::End(const rpc::RpcStatus& status) {
     exchange().DropResponse();
     ReturnFreedMemory(reservation());
     PostToLoop([this, self] { reservation().Resize(0); });  // The output is charged by then.
+  } else if (exchange().response().GetCachedSize() > kKeptResponseBytesMax) {
+    exchange().DropResponse();
   }
 }
 
