@@ -1,15 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """A thousand clients that stop reading leave a node within docs/server/sizing.md, and others are
-still served. The node's memory is capped, which sanitizers do not allow."""
+still served. Permission checks and refused handshakes stay cheap. The node's memory is capped,
+which sanitizers do not allow."""
 import base64
 import concurrent.futures
+import hashlib
 import json
 import pathlib
 import random
 import re
 import resource
 import socket
+import ssl
 import struct
+import subprocess
 import urllib.request
 
 import grpc
@@ -29,6 +33,8 @@ VALUE = random.Random(1).randbytes(700 * KIB)
 KEYS = [b"k/%d" % i for i in range(3)]
 RANGE = {"key": b"k/", "range_end": b"k0"}
 WATCH = "/etcdserverpb.Watch/Watch"
+SNAPSHOT = "/etcdserverpb.Maintenance/Snapshot"
+BACKUP = "/firn.v1.StorageService/Backup"
 SERVING = b"\x08\x01"
 LEASE = "/etcdserverpb.Lease/"
 
@@ -37,26 +43,28 @@ def frame(kind, flags, stream, payload):
     return struct.pack(">IBBI", len(payload), kind, flags, stream)[1:] + payload
 
 
-def http2(path, content_type, body, opens_window):
+def http2(path, content_type, body, opens_window, calls=1):
     headers = {":method": "POST", ":scheme": "http", ":path": path, ":authority": "h",
                "content-type": content_type}
     block = "".join(f"\0{chr(len(name))}{name}{chr(len(value))}{value}"
                     for name, value in headers.items())
     window = struct.pack(">I", 1 << 30 if opens_window else 65_535)
     return (b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0, b"\0\4" + window)
-            + frame(8, 0, 0, window) + frame(1, 4, 1, block.encode()) + frame(0, 1, 1, body))
+            + frame(8, 0, 0, window)
+            + b"".join(frame(1, 4, stream, block.encode()) + frame(0, 1, stream, body)
+                       for stream in range(1, 2 * calls, 2)))
 
 
 def as_json(fields):
     return json.dumps(fields, default=lambda data: base64.b64encode(data).decode()).encode()
 
 
-def request_bytes(wire, path, fields):
+def request_bytes(wire, path, fields, calls):
     """With "socket", the socket fills before the window of HTTP/2 does."""
     if wire in ("window", "socket"):
         message = fill(METHODS[path].request(), fields).SerializeToString()
         return http2(path, "application/grpc", struct.pack(">BI", 0, len(message)) + message,
-                     wire == "socket")
+                     wire == "socket", calls)
     route, body = "/v3" + METHODS[path].json_path, as_json(fields)
     if wire == "json2":
         return http2(route, "application/json", body, False)
@@ -66,13 +74,13 @@ def request_bytes(wire, path, fields):
 class CappedNode(Firn):
     wrapper = ("env", "MALLOC_CONF=narenas:64")  # As with 16 CPUs.
 
-    def __init__(self):
+    def __init__(self, **settings):
         _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
         self.clients = []
         super().__init__(memory=MEMORY, request_memory=REQUEST_MEMORY, value_max="4MiB",
                          batch_max="4MiB", connections_max=2 * CLIENTS, scans_max=2 * CLIENTS,
-                         durability="process", tick="10ms", drain="1s", workers=32)
+                         durability="process", tick="10ms", drain="1s", workers=32, **settings)
         self._mapped_at_start = self.memory("VmData")
         self.plan_for(PLANNED)
 
@@ -85,6 +93,9 @@ class CappedNode(Firn):
     def memory(self, field):
         status = pathlib.Path(f"/proc/{self.pid}/status").read_text()
         return int(re.search(field + r":\s*(\d+)", status)[1]) * KIB
+
+    def cpu_ticks(self):
+        return sum(map(int, pathlib.Path(f"/proc/{self.pid}/stat").read_text().split()[13:15]))
 
     def address_of(self, path):
         return self.addresses["etcd" if METHODS[path].is_etcds else "client"]
@@ -106,12 +117,20 @@ class CappedNode(Firn):
         with urllib.request.urlopen(f"http://{self.address}{route}", body, SECONDS_MAX) as response:
             return response.read()
 
-    def stall(self, wire, path, fields):
+    def stall(self, wire, path, fields, clients=CLIENTS, calls=1):
         host, port = self.address_of(path).split(":")
-        request = request_bytes(wire, path, fields)
-        for _ in range(CLIENTS):
+        request = request_bytes(wire, path, fields, calls)
+        for _ in range(clients):
             self.clients.append(socket.create_connection((host, int(port)), SECONDS_MAX))
             self.clients[-1].sendall(request)
+
+    def put_many(self, count):
+        keys = [b"w/%06d" % i for i in range(count)]
+        for first in range(0, count, 2500):
+            puts = [{"request_put": {"key": key}} for key in keys[first:first + 2500]]
+            self.call(KV + "Txn", success=[{"request_txn": {"success": puts[i:i + 50]}}
+                                           for i in range(0, len(puts), 50)])
+        return keys
 
     def check_serves(self):
         lease = self.call(LEASE + "LeaseGrant", TTL=600).ID
@@ -180,6 +199,53 @@ def test_a_watcher_gets_every_event_beside_stalled_ones(node):
     node.check_serves()
 
 
+def test_one_huge_revision_under_many_watches(node):
+    keys = node.put_many(100_000)
+    watched = {"key": b"w/", "range_end": b"w0"}
+    node.stall("window", WATCH, {"create_request": watched})
+    responses = node.stream(WATCH, *({"create_request": {**watched, "key": key}} for key in keys[:3]))
+    assert all(next(responses).created for _ in range(3))
+    until(lambda: b"watcher_total %d" % (CLIENTS + 3) in node.http("/metrics"), "the watches", node)
+    assert node.call(KV + "DeleteRange", **watched).deleted == len(keys)
+    heard = {response.watch_id: [event.kv.key for event in response.events]
+             for _, response in zip(range(3), responses)}
+    assert heard == {i: keys[i:] for i in range(3)}
+    node.check_serves()
+
+
+@pytest.mark.parametrize("wire, keys", [("window", 0), ("json", 0), ("window", 50_000)])
+def test_snapshots_that_are_not_read(wire, keys, node):
+    node.put_many(keys)
+    expected = b"".join(part.blob for part in node.stream(SNAPSHOT, {}))
+    assert hashlib.sha256(expected[:-32]).digest() == expected[-32:]
+    node.stall(wire, SNAPSHOT, {})
+    node.await_log("evicted an unread response")
+    assert b"".join(part.blob for part in node.stream(SNAPSHOT, {})) == expected
+    assert sum(len(each.part) for each in node.stream(BACKUP, {})) > 2 * len(KEYS) * len(VALUE)
+    node.check_serves()
+
+
+def test_scans_that_stall_while_memtables_fill(node):
+    for i in range(80):
+        node.call(OWN_KV + "Put", key=b"a/%d" % i, value=VALUE[:60_000])
+    for _ in range(60):
+        node.stall("window", OWN_KV + "ScanStream", {"limit": 2}, clients=1)
+        for _ in range(4):
+            node.call(OWN_KV + "Put", key=b"z", value=bytes(2 * MIB))
+
+
+def test_small_responses_are_held_once(node):
+    node.call(OWN_KV + "Put", key=b"small", value=VALUE[:16_000])
+    node.planned = node.memory("VmHWM") + REQUEST_MEMORY * 3 // 2
+    node.stall("window", OWN_KV + "Get", {"key": b"small"}, clients=100, calls=100)
+    node.await_log("evicted an unread response")
+
+
+def test_backups_that_are_not_read(node):
+    node.stall("window", BACKUP, {})
+    node.check_serves()
+
+
 def test_lists_larger_than_the_budget(node):
     count = REQUEST_MEMORY // len(VALUE) + 1
     node.plan_for(PLANNED + 2 * count * len(VALUE))
@@ -215,3 +281,39 @@ def test_a_user_with_many_ranges():
         keys = [b"tenants/%09d/x" % (i % 1000) for i in range(10_000)]
         with concurrent.futures.ThreadPoolExecutor(30) as pool:
             list(pool.map(lambda _: guarded.must(OWN_KV + "MultiGet", keys=keys), range(30)))
+        assert node.memory("VmHWM") <= node.planned
+
+
+def test_a_refused_handshake_costs_little_more_with_a_long_chain(tmp_path):
+    """Without a bound on signatures, 90 authorities of one name cost 30 times as much as 16."""
+    def issue(name, subject, signer=""):
+        subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-384 -nodes "
+                       f"-subj /CN={subject} -keyout {name}.key -out {name}.pem {signer}".split(),
+                       cwd=tmp_path, check=True, capture_output=True)
+        return (tmp_path / f"{name}.pem").read_text()
+
+    def be_refused(context):
+        host, port = node.address.split(":")
+        with socket.create_connection((host, int(port)), SECONDS_MAX) as plain:
+            with pytest.raises((ssl.SSLError, ConnectionError)):
+                context.wrap_socket(plain).recv(1)
+
+    def cost_of(length):
+        leaf = issue("leaf", "leaf", f"-CA {length - 1}.pem -CAkey {length - 1}.key")
+        (tmp_path / "leaf.pem").write_text(leaf + "".join(chain[:length]))
+        context = ssl.create_default_context(cafile=tmp_path / "node.pem")
+        context.check_hostname = False
+        context.load_cert_chain(tmp_path / "leaf.pem", tmp_path / "leaf.key")
+        before = node.cpu_ticks()
+        with concurrent.futures.ThreadPoolExecutor(10) as pool:
+            list(pool.map(be_refused, [context] * 10))
+        return node.cpu_ticks() - before
+
+    issue("node", "node")
+    chain = [issue(i, "issuer", f"-CA {i - 1}.pem -CAkey {i - 1}.key" if i else "") for i in range(90)]
+    with CappedNode(tls_certificate=tmp_path / "node.pem", tls_key=tmp_path / "node.key",
+                    tls_client_ca=tmp_path / "node.pem", tls_client_certificates="required") as node:
+        short, long = cost_of(16), cost_of(90)
+        print("ticks:", short, long)
+        assert long < 8 * short
+        assert node.memory("VmHWM") <= node.planned
