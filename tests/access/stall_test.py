@@ -199,6 +199,17 @@ def test_a_watcher_gets_every_event_beside_stalled_ones(node):
     node.check_serves()
 
 
+def test_the_watches_of_one_stream_take_turns(node):
+    node.stall("window", KV + "Range", RANGE, clients=200)
+    cancels = [{"cancel_request": {"watch_id": i}} for i in range(0, 40, 2)]
+    responses = node.stream(WATCH, *[REPLAY] * 40, *cancels)
+    heard = {i: [] for i in range(1, 40, 2)}
+    while any(len(keys) < len(KEYS) for keys in heard.values()):
+        response = next(responses)
+        heard.get(response.watch_id, []).extend(event.kv.key for event in response.events)
+    assert list(heard.values()) == [KEYS] * 20
+
+
 def test_one_huge_revision_under_many_watches(node):
     keys = node.put_many(100_000)
     watched = {"key": b"w/", "range_end": b"w0"}
