@@ -115,6 +115,19 @@ def test_stalled_download_ends_and_releases_its_history():
                 list(parts)
 
 
+def test_import_keeps_a_put_that_its_revision_deletes(etcdctl, tmp_path):
+    with Etcd() as etcd, Wire(etcd.address) as old, Firn() as server, Wire(server.address) as new:
+        old.call("KV/Txn", {"success": [{"request_put": {"key": b"k", "value": b"v"}},
+                                        {"request_delete_range": ALL}]})
+        etcdctl("--endpoints", etcd.address, "snapshot", "save", tmp_path / "etcd.db")
+        server.await_log("every member supports leases that age across leaders")
+        firn("import", tmp_path / "etcd.db", "--endpoint", server.address)
+        replay = {"create_request": {**ALL, "start_revision": 1}}
+        theirs, ours = (wire.stream("Watch/Watch", iter([replay])) for wire in (old, new))
+        assert next(theirs)["created"] and next(ours)["created"]
+        assert next(ours)["events"] == next(theirs)["events"]
+
+
 def test_import_requires_an_empty_cluster(etcdctl, tmp_path):
     with Etcd() as etcd, Firn() as server:
         with Wire(etcd.address) as old, Wire(server.address) as new:
