@@ -106,6 +106,7 @@ inline constexpr std::uint64_t kLevelOfPeerUrls = 1;
 inline constexpr std::uint64_t kLevelOfBlobFiles = ClusterLevelOf(FormatLevel::kBlobFiles);
 inline constexpr std::uint64_t kLevelOfRangeDeletes = 3;
 inline constexpr std::uint64_t kLevelOfLeaseAges = 4;
+inline constexpr std::uint64_t kLevelOfUndonePuts = 4;  // Imports may set `marks_undone_puts`.
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"
     "l";

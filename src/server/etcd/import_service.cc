@@ -11,8 +11,6 @@
 namespace firn::server {
 namespace {
 
-constexpr std::uint64_t kLevelOfUndonePuts = 4;
-
 // What `firn etcd import` sends.
 bool IsImportCommand(const etcd::Command& command) {
   return std::holds_alternative<etcd::Import>(command) ||
