@@ -252,6 +252,8 @@ Result<int> Serve(const server::LoadedConfig& loaded, const server::ConfigSource
   FIRN_TRY_ASSIGN(server::StopSignals signals,
                   server::StopSignals::Install(server::StopSignals::Hangup::kReloads));
   LimitConnections(config);
+  const std::shared_ptr<Scheduler> watchdog = MakeThreadScheduler();
+  FIRN_TRY(watchdog->Start({}));  // The system may refuse its thread later.
   FatalError failure;
   server::Server::Events events{.on_failure =
                                     [&](const Error& error) {
@@ -285,7 +287,6 @@ Result<int> Serve(const server::LoadedConfig& loaded, const server::ConfigSource
     Notify("READY=1");
   }
   const int signal = AwaitShutdown(signals, *node, sources);
-  const std::shared_ptr<Scheduler> watchdog = MakeThreadScheduler();
   if (const std::optional<Error> error = failure.Get()) {
     ForceExitAfter(watchdog, kStopGrace);
     net::Log(net::LogLevel::kError, "fatal error; shutting down", {{"why", error->Describe()}});
