@@ -18,7 +18,8 @@ import pytest
 
 from firn.v1 import kv_pb2
 from program import PROGRAM, clean_environment
-from servers import FirnWithStubs
+from servers import FirnAsEtcd, FirnWithStubs
+from wire import Wire
 
 FOLDER = pathlib.Path(__file__).parent
 # One line for each version of a format, and its archive beside this file.
@@ -136,6 +137,18 @@ class TestStored:
                 alarms = ask(server, "maintenance/alarm")["alarms"]
                 assert {alarm["alarm"] for alarm in alarms} == {"NOSPACE", "CORRUPT"}
                 assert ask(server, "kv/range", key="YQ==")["kvs"][0]["value"] == "Yg=="
+
+    def test_a_takeover_with_aged_leases_is_read(self, tmp_path):
+        with tarfile.open(FOLDER / "server-2015d47.tar.xz") as archive:
+            archive.extractall(tmp_path)
+        with FirnAsEtcd(f"--data-dir={tmp_path}") as server, Wire(server.address) as wire:
+            renewed, idle = (int(ask(server, "lease/timetolive", ID=lease)["TTL"]) for lease in (2, 1))
+            assert 0 < idle < renewed - 30
+            watch = {"create_request": {"key": b"undone", "start_revision": 2}}
+            put, _ = next(each["events"] for each in wire.stream("Watch/Watch", iter([watch]))
+                          if "events" in each)
+            assert base64.b64decode(put["kv"]["value"]) == b"v"
+            assert "ORIGIN" not in server.log()
 
     def test_users_log_in_and_their_sessions_are_theirs(self):
         with tempfile.TemporaryDirectory() as directory:
