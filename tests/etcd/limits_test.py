@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Limits that operators raise, and those that a container sets."""
 import os
+import signal
 import subprocess
 import urllib.request
 
@@ -40,7 +41,7 @@ def test_a_node_that_gets_no_more_threads_serves() -> None:
             urllib.request.urlopen(f"http://{server.address}/{path}", body, SECONDS_MAX).close()
         watch = wire.stream("Watch/Watch", iter([{"create_request": {"key": b"a", "start_revision": 2}}]))
         assert any("events" in response for response in watch)
-        assert server.stop() == 0, server.log()
+        assert server.stop() == -signal.SIGTERM, server.log()  # As with etcd.
 
 
 @pytest.mark.parametrize("command", ("config show", "etcd serve --dry-run"))
