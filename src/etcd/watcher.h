@@ -22,6 +22,8 @@ namespace firn::etcd {
 // Encoded once and shared by all recipients.
 using SharedEvent = std::shared_ptr<const std::string>;
 
+struct Watcher;
+
 // One notification for a watcher.
 struct WatchNotification {
   std::int64_t watch = 0;             // Watch ID, or kAllWatches.
@@ -30,6 +32,7 @@ struct WatchNotification {
   std::uint64_t compacted = 0;        // If nonzero, the watch ends: its events were compacted.
   std::uint64_t question = 0;         // The AskProgress call that this answers.
   std::string failure{};              // If not empty, the watch ends: its events are unreadable.
+  const Watcher* watcher = nullptr;   // Set with events. Valid during the call.
 };
 inline constexpr std::int64_t kAllWatches = -1;
 
@@ -47,6 +50,8 @@ class WatchReceiver {
   }
   // While false, the receiver's watchers fall behind. WatchHub::NoteRoom resumes them.
   virtual bool HasRoom() const = 0;
+  // A receiver may keep its room for the watch whose events it has refused.
+  virtual bool HasRoomFor(std::int64_t /*watch*/) const { return HasRoom(); }
 };
 
 struct WatchRequest {
@@ -64,6 +69,12 @@ struct WatchRequest {
 
 inline constexpr std::uint64_t kNoRevisionLimit = std::numeric_limits<std::uint64_t>::max();
 
+// The events [begin, end) of an EventReader's batch.
+struct EventRun {
+  std::uint32_t begin = 0;
+  std::uint32_t end = 0;
+};
+
 struct Watcher : std::enable_shared_from_this<Watcher> {
   enum class Place : std::uint8_t {
     kFeed,    // At the feed's position.
@@ -74,18 +85,10 @@ struct Watcher : std::enable_shared_from_this<Watcher> {
   Watcher(std::shared_ptr<WatchReceiver> to, WatchRequest watch)
       : receiver(std::move(to)), request(std::move(watch)), next(request.start) {}
 
-  // Moves the pending events into a notification.
-  WatchNotification Drain(std::uint64_t revision, std::chrono::nanoseconds now) {
-    notified_at = now;
+  bool HasRoom() const { return receiver->HasRoomFor(request.id); }
+  void DropPending() {
+    std::vector<EventRun>().swap(pending);
     pending_from = 0;
-    return {.watch = request.id, .revision = revision, .events = std::exchange(pending, {})};
-  }
-  // Returns false if the receiver refuses the pending events. Only `pending_from` remains of them.
-  bool OfferPending(std::uint64_t revision, std::chrono::nanoseconds now) {
-    const std::uint64_t first = pending_from;
-    const bool is_taken = receiver->Offer(Drain(revision, now));
-    pending_from = is_taken ? 0 : first;
-    return is_taken;
   }
 
   const std::shared_ptr<WatchReceiver> receiver;
@@ -105,7 +108,7 @@ struct Watcher : std::enable_shared_from_this<Watcher> {
   std::uint64_t until = kNoRevisionLimit;  // The last revision that its owner may deliver.
   std::uint64_t compacted = 0;             // The store's, when the watcher was last not synced.
   std::shared_ptr<const RowReader> pin{};  // Pins the history while it is synced but behind.
-  std::vector<SharedEvent> pending{};
+  std::vector<EventRun> pending{};
   std::uint64_t pending_from = 0;  // The revision of the first pending event, or 0.
   bool needs_disk = false;         // `pending` lacks an event that was refused, or not in memory.
   std::size_t slot = 0;            // Its position in a group of its WatcherIndex.
