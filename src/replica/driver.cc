@@ -386,8 +386,9 @@ void Driver::FinishChange(CommandStatus status) {
 }
 
 // The commit index reaches the disk only with a later entry. Without one, a restart would need the
-// vote of a member that the operator has already switched off. Raft refuses it during a transfer.
-void Driver::RecordRemoval() {
+// vote of a member that the operator has already switched off, or ignore that of a new voter. Raft
+// refuses it during a transfer.
+void Driver::RecordChange() {
   if (change_ && !change_->index && raft_->Propose({}) == ProposalStatus::kAppended) {
     change_->index = raft_->log().LastIndex();
   }
@@ -511,7 +512,7 @@ Result<void> Driver::Turn() {
   }
   reads_.CompleteApplied(applied());  // A renewal may become a proposal here.
   reads_.SetUnfit(is_unfit());
-  RecordRemoval();
+  RecordChange();
   ProposeGroup();
   BeginWrite();
   prefetcher_.Turn(engine());
@@ -771,6 +772,7 @@ void Driver::CountStall() {
 Result<void> Driver::ApplyChange(const LogEntry& entry) {
   FIRN_TRY_ASSIGN(const MembershipChange change, DecodeMembershipChange(entry.view()));
   const std::size_t members_before = replica_state().members.size();
+  const std::size_t voters_before = replica_state().membership.voters.size();
   FIRN_TRY(machine().ApplyChange(entry, change));
   applier_.Refresh();
   newest_change_ = entry.index;
@@ -778,7 +780,8 @@ Result<void> Driver::ApplyChange(const LogEntry& entry) {
   context_.peers.SetMembers(replica_state().members);
   FIRN_TRY(raft_->ApplyChange(change));
   if (is_leader() && raft_->membership().HasVoter(config_.id) &&
-      replica_state().members.size() < members_before) {
+      (replica_state().members.size() < members_before ||
+       replica_state().membership.voters.size() > voters_before)) {
     if (!change_) {  // An earlier leader proposed it.
       change_ = PendingChange();
     }

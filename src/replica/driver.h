@@ -147,7 +147,7 @@ class Driver final : private RaftHost {
  private:
   struct PendingChange {
     NodeId node;
-    std::optional<LogIndex> index;  // The reply waits for this entry. See RecordRemoval.
+    std::optional<LogIndex> index;  // The reply waits for this entry. See RecordChange.
     std::function<void(const MembershipReply&)> reply;  // Null if nobody waits.
     std::uint64_t ticks = 0;
   };
@@ -191,7 +191,7 @@ class Driver final : private RaftHost {
   void NoteState();
   // Replies to the pending membership change, if any.
   void FinishChange(CommandStatus status);
-  void RecordRemoval();
+  void RecordChange();
 
   void BeginWrite();
   // Asserts that the write undoes nothing that this node has promised or applied.

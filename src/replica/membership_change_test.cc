@@ -104,6 +104,22 @@ TEST(ChangeMembership, RecordsARemovalThatIsAppliedDuringAFailingTransfer) {
   EXPECT_GE(leader.driver().raft().commit(), removal);
 }
 
+TEST(ChangeMembership, AThirdVoterCountsAfterARestartOfAnIdleCluster) {
+  ElectedCluster cluster(2);
+  TestReplica& leader = cluster.leader();
+  TestReplica& third = cluster.world.AddNode(3);
+  cluster.Add(3);
+  ASSERT_TRUE(cluster.CatchesUp(3));
+  cluster.world.Steps(30);
+  ASSERT_EQ(cluster.Promote(3).status, CommandStatus::kDone);
+  for (TestReplica* node : cluster.world.hosts()) {
+    node->Kill();
+  }
+  leader.Start();
+  third.Start();
+  EXPECT_TRUE(cluster.world.StepUntil([&] { return cluster.world.Leader() != nullptr; }));
+}
+
 TEST(ChangeMembership, LeaderTransfersLeadershipBeforeItsRemoval) {
   ElectedCluster cluster(3);
   const NodeId leader = cluster.leader().id();
