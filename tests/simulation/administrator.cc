@@ -282,7 +282,7 @@ TestReplica& Administrator::AnyMember() {
 }
 
 std::size_t Administrator::VictimsMax() const {
-  const std::size_t voters = membership().voters.size();
+  const std::size_t voters = world_.quorums.VotersAfterRestart();
   if (voters < kVotersMin || !HaveFoundersJoined() ||
       (leaving_ != nullptr && machines_.IsRetired(*leaving_))) {
     return 0;

@@ -22,6 +22,10 @@ void QuorumMonitor::Step() {
   NoteMemberships();
   if (TestReplica& node = cluster_.node(1 + cluster_.now() % cluster_.size()); node.is_up()) {
     CheckList(node);
+    if (std::size_t& flushed = flushed_voters_[node.id()];
+        flushed != node.machine().state().membership.voters.size()) {
+      flushed = node.machine().Flushed().value().membership.voters.size();
+    }
   }
 }
 
@@ -89,6 +93,14 @@ bool QuorumMonitor::IsQuorum(const std::vector<TestReplica*>& nodes) const {
          std::ranges::all_of(nodes, [&](const TestReplica* node) {
            return !node->is_up() || HasQuorum(node->inspect().raft().membership(), is_among);
          });
+}
+
+std::size_t QuorumMonitor::VotersAfterRestart() const {
+  std::size_t voters = membership().voters.size();
+  for (const auto& [id, flushed] : flushed_voters_) {
+    voters = flushed > 0 && membership().HasVoter(id) ? std::min(voters, flushed) : voters;
+  }
+  return voters;
 }
 
 std::uint64_t QuorumMonitor::joint_phases() const {

@@ -32,6 +32,8 @@ class QuorumMonitor {
   // The newest that any node has applied.
   const Membership& membership() const { return history_.rbegin()->second; }
   std::uint64_t changes() const { return history_.size() - 1; }
+  // The fewest voters that a voter may count after a restart, which can forget a commit.
+  std::size_t VotersAfterRestart() const;
   std::uint64_t joint_phases() const;
 
  private:
@@ -40,6 +42,7 @@ class QuorumMonitor {
 
   TestCluster& cluster_;
   const std::function<void(const std::string&)> violation_;
+  std::map<NodeId, std::size_t> flushed_voters_;  // By member.
   LogIndex settling_end_;         // The last entry that was written soon after a change.
   std::uint64_t changed_at_ = 0;  // A step.
   LogIndex applied_;              // The highest on any node.
