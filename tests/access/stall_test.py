@@ -236,6 +236,19 @@ def test_snapshots_that_are_not_read(wire, keys, node):
     node.check_serves()
 
 
+def test_large_snapshots_take_turns_and_leave_the_overdraft_to_lists(node):
+    node.put_many(350_000)
+    for i in range(60):
+        node.call(KV + "Put", key=b"p/%d" % i, value=VALUE)
+    first = node.stream(SNAPSHOT, {})
+    head = next(first).blob + next(first).blob
+    second = node.stream(SNAPSHOT, {})
+    for _ in range(8):  # Meanwhile the second one plans.
+        assert node.call(KV + "Range", key=b"p/", range_end=b"p0").count == 60
+    expected = head + b"".join(part.blob for part in first)
+    assert hashlib.sha256(b"".join(part.blob for part in second)[:-32]).digest() == expected[-32:]
+
+
 def test_scans_that_stall_while_memtables_fill(node):
     for i in range(80):
         node.call(OWN_KV + "Put", key=b"a/%d" % i, value=VALUE[:60_000])

@@ -16,6 +16,8 @@ namespace {
 constexpr std::size_t kSnapshotChunkBytes = std::size_t{32} << 10;  // As in etcd.
 // A part of the export, which may end with a large value, and the page that the writer fills.
 constexpr std::size_t kSnapshotBufferBytes = std::size_t{6} << 20;
+// A plan above this share of the budget waits until it can be the exempt one.
+constexpr std::size_t kPlansPerBudget = 8;
 
 }  // namespace
 
@@ -67,10 +69,19 @@ void SnapshotSender::ScheduleStep() {
     if (const std::optional<rpc::RpcStatus> end = self->Step()) {
       self->Release();
       self->outbox_->End(*end);
+    } else if (self->awaits_exemption_) {
+      self->ScheduleStepLater();
     } else if (self->outbox_->HasRoom()) {
       self->ScheduleStep();
     }
   });
+}
+
+void SnapshotSender::ScheduleStepLater() {
+  const auto resume = [self = shared_from_this()](bool is_serving, const ReplicaStatus&) {
+    is_serving ? self->ScheduleStep() : self->outbox_->End(kErrTimeout);
+  };
+  service_.status_watch.Await({.holds = [](const ReplicaStatus&) { return true; }, .done = resume});
 }
 
 Result<void> SnapshotSender::BeginExport() {
@@ -80,14 +91,23 @@ Result<void> SnapshotSender::BeginExport() {
   return {};
 }
 
+bool SnapshotSender::TryToExemptPlan() {
+  if (service_.uncounted_export.expired()) {
+    service_.uncounted_export = export_;
+    awaits_exemption_ = false;
+    expected_plan_bytes_ = 0;
+  }
+  return service_.uncounted_export.lock() == export_;
+}
+
 // A stream that waits holds no memory (I-S11). It asks for twice as much, so it plans only a few
 // times.
 void SnapshotSender::ReservePlan() {
-  if (service_.uncounted_export.expired()) {
-    service_.uncounted_export = export_;
+  if (TryToExemptPlan()) {
+    return reserved_->Resize(kSnapshotBufferBytes);
   }
-  if (service_.uncounted_export.lock() != export_ &&
-      !reserved_->TryGrowTo(kSnapshotBufferBytes + export_->plan_bytes())) {
+  awaits_exemption_ = export_->plan_bytes() > outbox_->budget().limit / kPlansPerBudget;
+  if (awaits_exemption_ || !reserved_->TryGrowTo(kSnapshotBufferBytes + export_->plan_bytes())) {
     expected_plan_bytes_ = 2 * export_->plan_bytes();
     export_->DropPlan();
     reserved_.reset();
@@ -96,6 +116,9 @@ void SnapshotSender::ReservePlan() {
 
 // Returns a status if the stream is over.
 std::optional<rpc::RpcStatus> SnapshotSender::Step() {
+  if (awaits_exemption_ && !TryToExemptPlan()) {
+    return std::nullopt;
+  }
   if (!reserved_) {
     reserved_ = outbox_->Admit(kSnapshotBufferBytes + expected_plan_bytes_);
     return std::nullopt;

@@ -6,7 +6,7 @@
 //
 // A stream reserves its buffers and its plan in the request budget, and waits if they do not fit.
 // One plan at a time is exempt, or the snapshot of a large store would keep the overdraft from
-// lists.
+// lists. So large plans take turns.
 #pragma once
 
 #include <openssl/evp.h>
@@ -44,6 +44,8 @@ class SnapshotSender final
   std::optional<rpc::RpcStatus> Step();
   Result<void> BeginExport();
   void Send(std::string_view blob, std::uint64_t remaining_bytes);
+  void ScheduleStepLater();
+  bool TryToExemptPlan();
   void ReservePlan();
   void Release();
   void Cancel();
@@ -53,6 +55,7 @@ class SnapshotSender final
   // Owned by the copying thread.
   std::optional<rpc::ResponseCharge> reserved_;
   std::size_t expected_plan_bytes_ = 0;
+  bool awaits_exemption_ = false;
   std::shared_ptr<SnapshotExport> export_;
   std::uint64_t estimated_bytes_ = 0;
   std::string part_;
