@@ -27,6 +27,9 @@ Access::Denial Check(const AccessRule& rule, const AccessQuery& query,
   return query.access().MayAdminister();
 }
 
+// Clients renew the shortest lease, of two seconds, after one.
+constexpr std::chrono::milliseconds kPromptReadMax{500};
+
 std::string_view ReasonOf(Access::Denial denial) {
   switch (denial) {
     case Access::Denial::kNobody: return refusal_reason::kNoIdentity;
@@ -91,7 +94,7 @@ void AccessGuard::DecideAfterPromptRead(const std::shared_ptr<const Pending>& pe
     }
   };
   setup_.status_watch.Await({.holds = [race](const ReplicaStatus&) { return race->is_over.load(); },
-                             .limit = std::chrono::seconds(1),
+                             .limit = kPromptReadMax,
                              .done = give_up});
 }
 

@@ -22,7 +22,7 @@ enum class AuthFreshness : std::uint8_t {
   // Like kQuorum while a leader is known, otherwise local. For calls that must work without a
   // quorum.
   kQuorumIfAny,
-  // Like kQuorumIfAny, but after a second the local state may admit the call. For renewals of
+  // Like kQuorumIfAny, but after a moment the local state may admit the call. For renewals of
   // leases, which must not wait for a member whose disk is stuck.
   kQuorumIfPrompt,
   // Local. The command carries the auth revision into the log and is rejected if that has changed.
