@@ -147,7 +147,8 @@ def test_obsolete_keys_are_ignored_only_beside_a_trusted_ca(tmp_path: Path) -> N
 
 
 @pytest.mark.parametrize("line", ("peer-auto-tls: False", "peer-client-cert-auth: no",
-                                  "client-cert-auth: Yes", "cert-file: c", "tls-min-version: TLS1.3"))
+                                  "client-cert-auth: Yes", "cert-file: c", "wal-dir: &none null",
+                                  "client-crl-file: !!null null", "tls-min-version: TLS1.3"))
 def test_a_misplaced_key_that_changes_nothing_is_accepted(tmp_path: Path, line: str) -> None:
     (tmp_path / "etcd.yaml").write_text(f"""
         listen-client-urls: https://127.0.0.1:1
@@ -155,6 +156,16 @@ def test_a_misplaced_key_that_changes_nothing_is_accepted(tmp_path: Path, line: 
         client-transport-security: {{cert-file: c, key-file: k, trusted-ca-file: ca,
                                     client-cert-auth: true, tls-min-version: TLS1.3}}""")
     assert_settings(dry_run(f"--config-file {tmp_path}/etcd.yaml"), "tls-client-certificates=required")
+
+
+def test_a_misplaced_client_cert_auth_is_ignored_as_in_etcd(tmp_path: Path) -> None:
+    (tmp_path / "etcd.yaml").write_text("""
+        listen-client-urls: https://127.0.0.1:1
+        client-cert-auth: true
+        client-transport-security: {cert-file: c, key-file: k, trusted-ca-file: ca}""")
+    done = dry_run(f"--config-file {tmp_path}/etcd.yaml")
+    assert_settings(done, "tls-client-certificates=required tls-certificate-users=false")
+    assert "ignoring what=.client-cert-auth" in done.stderr
 
 
 def test_a_variable_may_hold_a_secret() -> None:
@@ -218,6 +229,7 @@ def test_a_refusal_names_the_flag_variable_or_key_that_the_user_wrote(tmp_path: 
             ("client-cert-auth: true", "", {}, "move it to client-transport-security.client-cert-auth"),
             ("cert-file: a\nclient-transport-security: {cert-file: b}", "", {}, "move it to"),
             ("client-transport-security: {trusted-ca-file: !!str null}", "", {}, "unexpected value"),
+            ("peer-transport-security: {tls-min-version: TLS1.3}", "", {}, "unknown key"),
             ("Name: a\nname: b", "", {}, "Name and name are the same key"),
             ("name: a\n\ndata-dir: \x01", "", {}, "line 3: "),
             ("initial-cluster-state: old", "", {}, ": initial-cluster-state: 'old' is not one of"),

@@ -50,13 +50,7 @@ std::optional<std::string> YamlText(yaml_document_t& document, int index, bool m
   if (node.type == YAML_SCALAR_NODE) {
     const std::string text(reinterpret_cast<const char*>(node.data.scalar.value),
                            node.data.scalar.length);
-    if (node.data.scalar.style != YAML_PLAIN_SCALAR_STYLE || text.empty()) {
-      return text;
-    }
-    // "!!str null" is no null. libyaml gives every scalar that tag, so only the extent shows it.
-    const bool may_have_tag = node.end_mark.index - node.start_mark.index > text.size();
-    std::string plain = PlainText(text);
-    return plain.empty() && may_have_tag ? std::nullopt : std::optional(std::move(plain));
+    return node.data.scalar.style == YAML_PLAIN_SCALAR_STYLE ? PlainText(text) : text;
   }
   if (node.type != YAML_SEQUENCE_NODE || !may_be_list) {
     return std::nullopt;
@@ -70,6 +64,14 @@ std::optional<std::string> YamlText(yaml_document_t& document, int index, bool m
     list += (list.empty() ? "" : ",") + *text;
   }
   return list;
+}
+
+// "!!str null" is no null. libyaml gives that tag to every scalar without one, so only the extent
+// of the node shows it, and an anchor looks the same.
+bool MayBeTaggedAsText(const yaml_node_t& node) {
+  return node.type == YAML_SCALAR_NODE && node.data.scalar.length > 0 &&
+         node.end_mark.index - node.start_mark.index > node.data.scalar.length &&
+         std::string_view(reinterpret_cast<const char*>(node.tag)) == YAML_STR_TAG;
 }
 
 // The node of each value by its key.
@@ -138,6 +140,9 @@ class YamlFlattener {
       return BadFlag((section.empty() ? "" : section + ": ") + read.error().context);
     }
     const bool has_authority = section.ends_with("-transport-security") && HasAuthority(keys);
+    if (has_authority) {
+      implied_.insert(PrefixOfSection(section).value_or("") + "client-cert-auth");
+    }
     for (const auto& [key, value] : keys) {
       const std::string folded = FoldCase(key);
       // Many files have these keys. etcd ignores them, and the CA already demands certificates.
@@ -152,12 +157,16 @@ class YamlFlattener {
     return {};
   }
 
-  // A misplaced key is harmless if the right one says the same.
+  // A misplaced key is harmless if the right one says the same, or a CA implies it.
   Result<server::Assignments> TakeFlags() {
     for (const Misplaced& key : misplaced_) {
-      if (!IsSetTo(key.flag, key.text)) {
+      if (IsSetTo(key.flag, key.text)) {
+        continue;
+      }
+      if (!implied_.contains(key.flag)) {
         return BadFlag(key.objection);
       }
+      flags_.emplace_back("." + key.flag, "");  // No flag has this name, so it gets a warning.
     }
     return std::move(flags_);
   }
@@ -203,7 +212,8 @@ class YamlFlattener {
       flags_.emplace_back(flag, "");
       return {};
     }
-    if (!text) {
+    if (!text || (text->empty() && flag.ends_with("-file") &&
+                  MayBeTaggedAsText(*yaml_document_get_node(&document_, value)))) {
       return BadFlag(written + ": unexpected value");
     }
     if (lists_names && !HasOnlyPlainNames(value)) {
@@ -221,11 +231,10 @@ class YamlFlattener {
   static std::string ObjectionTo(const std::string& section, const std::string& key,
                                  const std::string& flag) {
     if (section.ends_with("-transport-security")) {
-      const bool is_known =
-          (FindEtcdFlag(flag) &&
-           (YamlKeyOf(flag) == section + "." + key || flag.ends_with("-crl-file"))) ||
-          IsAmong(key,
-                  "skip-client-san-verification cipher-suites tls-min-version tls-max-version");
+      const bool is_known = (FindEtcdFlag(flag) && (YamlKeyOf(flag) == section + "." + key ||
+                                                    flag.ends_with("-crl-file"))) ||
+                            key == "skip-client-san-verification" ||
+                            IsAmong(flag, "cipher-suites tls-min-version tls-max-version");
       return is_known ? ""
                       : "unknown key, which may be meant to restrict access: correct or remove it";
     }
@@ -253,6 +262,7 @@ class YamlFlattener {
   std::map<std::string, std::string> key_of_flag_;
   server::Assignments flags_;
   std::vector<Misplaced> misplaced_;
+  std::set<std::string> implied_;
 };
 
 // An error in the encoding has only an offset.
