@@ -18,6 +18,17 @@ namespace {
 constexpr int kUploadHelpersMax = 3;
 // Opening a table reads at least this much.
 constexpr std::uint64_t kTableTailBytes = 8 << 10;
+constexpr std::chrono::minutes kDamageRecheckInterval{1};
+
+// No scrub reads a table once it is cold. The engine notes the damage that its own reader meets.
+Result<void> CheckBeforeUpload(FileSystem& files, const std::string& path, const TableFile& table) {
+  Result<void> checked = CheckTableChecksums(files, path, 0);
+  if (!checked && checked.error().code == ErrorCode::kCorruption && !table.damaged()) {
+    FIRN_TRY_ASSIGN(const auto opened, table.Open());
+    FIRN_TRY(opened->Verify());
+  }
+  return checked;
+}
 
 }  // namespace
 
@@ -40,7 +51,7 @@ Result<ArchivedFile> BaseUploader::UploadFile(const TableFile& table) {
       .tail_bytes = std::min<std::uint64_t>(
           table.meta().bytes(), std::max<std::uint64_t>(sections.tail.size(), kTableTailBytes))};
   const std::string path = JoinPath(uses_.files.directory(), name);
-  FIRN_TRY(CheckTableChecksums(uses_.files, path, 0));  // No scrub reads it once it is cold.
+  FIRN_TRY(CheckBeforeUpload(uses_.files, path, table));
   FIRN_TRY_ASSIGN(const auto source, uses_.files.OpenReadable(path));
   const auto read = [&](std::uint64_t offset, std::span<char> out) -> Result<void> {
     FIRN_TRY(uses_.proceed());
@@ -56,12 +67,17 @@ Result<void> BaseUploader::UploadTables(const CapturedTree& captured) {
   TableList missing = version.AllFiles();
   std::erase_if(missing,
                 [this](auto& it) { return uploaded_.contains(Describe(it->meta().name)); });
+  const std::chrono::nanoseconds now = uses_.setup.scheduler->clock().Now();
+  if (damage_ && now < damage_found_at_ + kDamageRecheckInterval &&
+      std::ranges::any_of(missing, &TableFile::damaged)) {
+    return *damage_;
+  }
   Mutex mutex;
   std::atomic<int> helpers = 0;
   const HelperGate gate{
       .try_enter = [&helpers] { return ++helpers <= kUploadHelpersMax || (--helpers, false); },
       .leave = [&helpers] { --helpers; }};
-  FIRN_TRY(ForEachInParallel(
+  const Result<void> uploaded = ForEachInParallel(
       *uses_.setup.scheduler, [] { return kTransferLane.work; }, missing.size(),
       [&](std::size_t index) -> Result<void> {
         FIRN_TRY_ASSIGN(const ArchivedFile file, UploadFile(*missing[index]));
@@ -69,7 +85,12 @@ Result<void> BaseUploader::UploadTables(const CapturedTree& captured) {
         uploaded_[file.name] = file;
         return {};
       },
-      gate));
+      gate);
+  if (!uploaded && uploaded.error().code == ErrorCode::kCorruption) {
+    damage_ = uploaded.error();
+    damage_found_at_ = now;
+  }
+  FIRN_TRY(uploaded);
 
   VersionEdit edit = version.Snapshot();
   edit.last_sequence = captured.tree.last_sequence;

@@ -71,6 +71,8 @@ class BaseUploader {
   std::map<std::string, ArchivedFile> uploaded_;  // By name.
   std::optional<Pending> pending_;
   std::optional<std::chrono::nanoseconds> collected_at_;
+  std::optional<Error> damage_;  // Of a local table, as of the last upload.
+  std::chrono::nanoseconds damage_found_at_{0};
   bool is_collection_due_ = false;
 };
 

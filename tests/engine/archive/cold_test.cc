@@ -65,6 +65,13 @@ TEST_F(DamagedLocalTable, IsNotReportedAsArchived) {
   const Result<void> synced = machine_.database.SyncArchive();
   ASSERT_FALSE(synced);
   EXPECT_TRUE(Mentions(synced.error(), ".sst")) << synced.error().Describe();
+  int opens = 0;
+  machine_.files->SetHook([&opens](const Operation& operation) {
+    opens += operation.kind == OperationKind::kOpen && operation.path.ends_with(".sst") ? 1 : 0;
+  });
+  machine_.Run(20s);
+  machine_.files->SetHook(nullptr);
+  EXPECT_LE(opens, 3) << "the engine knows of the damage, so retries do not read the table";
 }
 
 TEST_F(DamagedLocalTable, LeavesNoDamagedTailWhenItIsEvicted) {
