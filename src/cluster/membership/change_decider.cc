@@ -145,8 +145,12 @@ void UpdateUrls(MachineContext& context, MembershipRequest change, const OnChang
     return std::ranges::any_of(addresses, [&](const auto& at) { return IsSeenAt(reach, at); });
   };
   const MemberStatus* moved = FindMember(context.seen.status, change.node);
+  const auto may_be_there = [&](const MemberStatus& each) {
+    return is_there(each) || (IsAtAnyOf(each.member, change.member.peer_urls) &&
+                              !ReachOf(context, each.id).is_connected());
+  };
   const bool is_alone_there = moved != nullptr && is_there(*moved) &&
-                              std::ranges::count_if(context.seen.status.members, is_there) == 1;
+                              std::ranges::count_if(context.seen.status.members, may_be_there) == 1;
   change.member.directory = is_alone_there ? moved->member.directory : "";
   ProposeChange(context, change, done);
 }

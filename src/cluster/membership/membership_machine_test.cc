@@ -290,6 +290,8 @@ TEST_F(MemberTest, LeaderVouchesForAMemberThatAloneRunsAtItsNewUrl) {
   };
   EXPECT_FALSE(vouches());
   node_.seen.reach[{2}] = {true, "n3:1", ""};
+  EXPECT_FALSE(vouches()) << "node 3 may only be stopped";
+  node_.seen.reach[{3}] = {true, "n2:1", ""};
   EXPECT_TRUE(vouches());
   node_.seen.reach[{3}] = {false, "", "n3:1"};
   EXPECT_FALSE(vouches());
