@@ -124,6 +124,7 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   raft_->ReportDisk(disk.is_stalled);
   WatchApplying();
   HandOverIfUnfit(disk.should_hand_over);
+  StepDownWithoutSnapshot();
   NoteState();
   proposals_.Tick(elapsed_ms);
   leases_.AdvanceClock();
@@ -887,6 +888,23 @@ void Driver::HandOverIfUnfit(bool lacks_space) {
   if (const NodeId successor = DecideHandOver(status); successor != NodeId{}) {
     raft_->TransferLeadership(successor);
     next_hand_over_ = ticks_ + kHandOverInterval * config_.election_ticks;
+  }
+}
+
+// A leader whose quorum needs a snapshot that it cannot make can neither commit nor hand over. Its
+// heartbeats would keep those followers from electing a member that it does not reach.
+void Driver::StepDownWithoutSnapshot() {
+  const auto can_follow = [this](NodeId id) -> std::uint64_t {
+    const auto peer = std::ranges::find(raft_->peers(), id, &PeerProgress::id);
+    const bool is_served =
+        peer->next >= log().FirstIndex() || peer->state == ReplicationState::kSnapshot;
+    return id == config_.id || (IsActive(id) && is_served) ? 1 : 0;
+  };
+  const bool is_blocked = raft_->is_leader() && (store_damage() || disk_.IsLowOnSpace()) &&
+                          QuorumValue(raft_->membership(), can_follow) == 0;
+  snapshotless_ticks_ = is_blocked ? snapshotless_ticks_ + 1 : 0;
+  if (snapshotless_ticks_ >= kHandOverInterval * config_.election_ticks) {
+    raft_->StepDown();
   }
 }
 

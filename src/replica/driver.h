@@ -185,6 +185,7 @@ class Driver final : private RaftHost {
   void TickRaft();
   void WatchApplying();
   void HandOverIfUnfit(bool lacks_space);
+  void StepDownWithoutSnapshot();
   LeaderStatus DescribeLeader() const;
 
   // After each call that may change Raft's role or term.
@@ -249,9 +250,10 @@ class Driver final : private RaftHost {
   std::optional<PendingChange> change_;
 
   LogIndex applied_at_tick_;
-  std::uint64_t apply_stall_ticks_ = 0;  // Since committed entries were last applied.
-  std::uint64_t next_hand_over_ = 0;     // A tick.
-  NodeId predecessor_;                   // See LeaderStatus.
+  std::uint64_t apply_stall_ticks_ = 0;   // Since committed entries were last applied.
+  std::uint64_t next_hand_over_ = 0;      // A tick.
+  NodeId predecessor_;                    // See LeaderStatus.
+  std::uint64_t snapshotless_ticks_ = 0;  // See StepDownWithoutSnapshot.
   bool is_maintenance_due_ = false;
 
   Applier applier_{context_, node_};

@@ -271,6 +271,21 @@ TEST_F(RepairTest, ALeaderFindsItsDamageWhenAFollowerRejectsItsSnapshot) {
   EXPECT_TRUE(Mentions(c_.warnings.front(), ".sst")) << c_.warnings.front();
 }
 
+TEST_F(RepairTest, ADamagedLeaderStepsDownIfItsOnlyFollowerNeedsASnapshot) {
+  c_.Kill();
+  for (int i = 0; i < 20; ++i) {
+    Put("large", std::string(a_.log_bytes_kept / 10, 'v'));
+  }
+  FillTables();
+  cluster_.Steps(100);
+  ASSERT_GT(a_.inspect().raft().log().FirstIndex(), c_.durable_last().Next());
+  cluster_.cut = {{a_.id(), b_.id()}, {b_.id(), a_.id()}};
+  DamagePrecious(a_, ".sst");
+  ASSERT_FALSE(a_.machine().engine().Verify());
+  c_.Start();
+  EXPECT_TRUE(cluster_.StepUntil([&] { return cluster_.Leader() == &b_; }, 600));
+}
+
 TEST_F(RepairTest, ALeaderWhoseFlushesHangHandsOverAndRevokesNoLease) {
   ExecuteEtcd(cluster_, a_, etcd::Grant{.lease = 7, .seconds = 2});
   a_.scheduler().HoldLane(kFlushLane, true);
