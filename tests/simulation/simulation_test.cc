@@ -50,14 +50,16 @@ void RunSeeds(const Seeds& seeds) {
   const std::uint64_t runs = seeds.last - seeds.first + 1;
   EXPECT_GT(sums["acknowledged writes"], 50 * runs);
   EXPECT_GE(sums["joint phases"], runs / 3);
+  for (const char* event : {"damaged files", "crashes inside file operations", "liveness trials"}) {
+    EXPECT_GE(sums[event], runs / 2) << event;
+  }
   if (runs < 50) {
     return;  // Too few for averages.
   }
   EXPECT_GE(sums["log writes torn by a power loss"], runs / 5);
   EXPECT_GE(sums["liveness trials"], runs * 3 / 2);
   for (const char* event :
-       {"damaged files", "crashes inside file operations", "log writes torn by a kill",
-        "liveness trials after a kill inside a write",
+       {"log writes torn by a kill", "liveness trials after a kill inside a write",
         "liveness trials after a power loss inside a write"}) {
     EXPECT_GE(sums[event], runs / 2) << event;
   }
