@@ -23,7 +23,7 @@ constexpr std::chrono::minutes kDamageRecheckInterval{1};
 // No scrub reads a table once it is cold. The engine notes the damage that its own reader meets.
 Result<void> CheckBeforeUpload(FileSystem& files, const std::string& path, const TableFile& table) {
   Result<void> checked = CheckTableChecksums(files, path, 0);
-  if (!checked && checked.error().code == ErrorCode::kCorruption && !table.damaged()) {
+  if (!checked && checked.error().code == ErrorCode::kCorruption) {
     FIRN_TRY_ASSIGN(const auto opened, table.Open());
     FIRN_TRY(opened->Verify());
   }
@@ -68,29 +68,31 @@ Result<void> BaseUploader::UploadTables(const CapturedTree& captured) {
   std::erase_if(missing,
                 [this](auto& it) { return uploaded_.contains(Describe(it->meta().name)); });
   const std::chrono::nanoseconds now = uses_.setup.scheduler->clock().Now();
-  if (damage_ && now < damage_found_at_ + kDamageRecheckInterval &&
-      std::ranges::any_of(missing, &TableFile::damaged)) {
-    return *damage_;
+  const auto is_damaged = [this](const auto& it) {
+    return it->meta().name.number == damaged_->number;
+  };
+  if (damaged_ && now < damaged_->found_at + kDamageRecheckInterval &&
+      std::ranges::any_of(missing, is_damaged)) {
+    return damaged_->error;
   }
   Mutex mutex;
   std::atomic<int> helpers = 0;
   const HelperGate gate{
       .try_enter = [&helpers] { return ++helpers <= kUploadHelpersMax || (--helpers, false); },
       .leave = [&helpers] { --helpers; }};
-  const Result<void> uploaded = ForEachInParallel(
+  FIRN_TRY(ForEachInParallel(
       *uses_.setup.scheduler, [] { return kTransferLane.work; }, missing.size(),
       [&](std::size_t index) -> Result<void> {
-        FIRN_TRY_ASSIGN(const ArchivedFile file, UploadFile(*missing[index]));
+        Result<ArchivedFile> sent = UploadFile(*missing[index]);
         MutexLock lock(mutex);
+        if (!sent && sent.error().code == ErrorCode::kCorruption) {
+          damaged_ = {missing[index]->meta().name.number, sent.error(), now};
+        }
+        FIRN_TRY_ASSIGN(const ArchivedFile file, std::move(sent));
         uploaded_[file.name] = file;
         return {};
       },
-      gate);
-  if (!uploaded && uploaded.error().code == ErrorCode::kCorruption) {
-    damage_ = uploaded.error();
-    damage_found_at_ = now;
-  }
-  FIRN_TRY(uploaded);
+      gate));
 
   VersionEdit edit = version.Snapshot();
   edit.last_sequence = captured.tree.last_sequence;

@@ -54,6 +54,11 @@ class BaseUploader {
   const ArchiveManifest& manifest() const { return manifest_; }
 
  private:
+  struct DamagedTable {
+    TableNumber number;
+    Error error;
+    std::chrono::nanoseconds found_at;
+  };
   struct Pending {
     BacklogMark mark;
     ArchiveBase base;
@@ -71,8 +76,7 @@ class BaseUploader {
   std::map<std::string, ArchivedFile> uploaded_;  // By name.
   std::optional<Pending> pending_;
   std::optional<std::chrono::nanoseconds> collected_at_;
-  std::optional<Error> damage_;  // Of a local table, as of the last upload.
-  std::chrono::nanoseconds damage_found_at_{0};
+  std::optional<DamagedTable> damaged_;  // The last one found.
   bool is_collection_due_ = false;
 };
 

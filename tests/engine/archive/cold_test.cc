@@ -71,7 +71,8 @@ TEST_F(DamagedLocalTable, IsNotReportedAsArchived) {
   });
   machine_.Run(20s);
   machine_.files->SetHook(nullptr);
-  EXPECT_LE(opens, 3) << "the engine knows of the damage, so retries do not read the table";
+  EXPECT_EQ(opens, 0) << "retries do not read the table";
+  EXPECT_EQ(machine_.database.GetStatistics().damaged_tables, 1U);
 }
 
 TEST_F(DamagedLocalTable, LeavesNoDamagedTailWhenItIsEvicted) {
