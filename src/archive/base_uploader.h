@@ -54,6 +54,11 @@ class BaseUploader {
   const ArchiveManifest& manifest() const { return manifest_; }
 
  private:
+  struct DamagedTable {
+    TableNumber number;
+    Error error;
+    std::chrono::nanoseconds found_at;
+  };
   struct Pending {
     BacklogMark mark;
     ArchiveBase base;
@@ -71,6 +76,7 @@ class BaseUploader {
   std::map<std::string, ArchivedFile> uploaded_;  // By name.
   std::optional<Pending> pending_;
   std::optional<std::chrono::nanoseconds> collected_at_;
+  std::optional<DamagedTable> damaged_;  // The last one found.
   bool is_collection_due_ = false;
 };
 

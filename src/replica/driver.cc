@@ -124,6 +124,7 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   raft_->ReportDisk(disk.is_stalled);
   WatchApplying();
   HandOverIfUnfit(disk.should_hand_over);
+  StepDownWithoutSnapshot();
   NoteState();
   proposals_.Tick(elapsed_ms);
   leases_.AdvanceClock();
@@ -386,8 +387,9 @@ void Driver::FinishChange(CommandStatus status) {
 }
 
 // The commit index reaches the disk only with a later entry. Without one, a restart would need the
-// vote of a member that the operator has already switched off. Raft refuses it during a transfer.
-void Driver::RecordRemoval() {
+// vote of a member that the operator has already switched off, or ignore that of a new voter. Raft
+// refuses it during a transfer.
+void Driver::RecordChange() {
   if (change_ && !change_->index && raft_->Propose({}) == ProposalStatus::kAppended) {
     change_->index = raft_->log().LastIndex();
   }
@@ -511,7 +513,7 @@ Result<void> Driver::Turn() {
   }
   reads_.CompleteApplied(applied());  // A renewal may become a proposal here.
   reads_.SetUnfit(is_unfit());
-  RecordRemoval();
+  RecordChange();
   ProposeGroup();
   BeginWrite();
   prefetcher_.Turn(engine());
@@ -771,6 +773,7 @@ void Driver::CountStall() {
 Result<void> Driver::ApplyChange(const LogEntry& entry) {
   FIRN_TRY_ASSIGN(const MembershipChange change, DecodeMembershipChange(entry.view()));
   const std::size_t members_before = replica_state().members.size();
+  const std::size_t voters_before = replica_state().membership.voters.size();
   FIRN_TRY(machine().ApplyChange(entry, change));
   applier_.Refresh();
   newest_change_ = entry.index;
@@ -778,7 +781,8 @@ Result<void> Driver::ApplyChange(const LogEntry& entry) {
   context_.peers.SetMembers(replica_state().members);
   FIRN_TRY(raft_->ApplyChange(change));
   if (is_leader() && raft_->membership().HasVoter(config_.id) &&
-      replica_state().members.size() < members_before) {
+      (replica_state().members.size() < members_before ||
+       replica_state().membership.voters.size() > voters_before)) {
     if (!change_) {  // An earlier leader proposed it.
       change_ = PendingChange();
     }
@@ -884,6 +888,23 @@ void Driver::HandOverIfUnfit(bool lacks_space) {
   if (const NodeId successor = DecideHandOver(status); successor != NodeId{}) {
     raft_->TransferLeadership(successor);
     next_hand_over_ = ticks_ + kHandOverInterval * config_.election_ticks;
+  }
+}
+
+// A leader whose quorum needs a snapshot that it cannot make can neither commit nor hand over. Its
+// heartbeats would keep those followers from electing a member that it does not reach.
+void Driver::StepDownWithoutSnapshot() {
+  const auto can_follow = [this](NodeId id) -> std::uint64_t {
+    const auto peer = std::ranges::find(raft_->peers(), id, &PeerProgress::id);
+    const bool is_served =
+        peer->next >= log().FirstIndex() || peer->state == ReplicationState::kSnapshot;
+    return id == config_.id || (IsActive(id) && is_served) ? 1 : 0;
+  };
+  const bool is_blocked = raft_->is_leader() && (store_damage() || disk_.IsLowOnSpace()) &&
+                          QuorumValue(raft_->membership(), can_follow) == 0;
+  snapshotless_ticks_ = is_blocked ? snapshotless_ticks_ + 1 : 0;
+  if (snapshotless_ticks_ >= kHandOverInterval * config_.election_ticks) {
+    raft_->StepDown();
   }
 }
 

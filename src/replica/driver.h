@@ -147,7 +147,7 @@ class Driver final : private RaftHost {
  private:
   struct PendingChange {
     NodeId node;
-    std::optional<LogIndex> index;  // The reply waits for this entry. See RecordRemoval.
+    std::optional<LogIndex> index;  // The reply waits for this entry. See RecordChange.
     std::function<void(const MembershipReply&)> reply;  // Null if nobody waits.
     std::uint64_t ticks = 0;
   };
@@ -185,13 +185,14 @@ class Driver final : private RaftHost {
   void TickRaft();
   void WatchApplying();
   void HandOverIfUnfit(bool lacks_space);
+  void StepDownWithoutSnapshot();
   LeaderStatus DescribeLeader() const;
 
   // After each call that may change Raft's role or term.
   void NoteState();
   // Replies to the pending membership change, if any.
   void FinishChange(CommandStatus status);
-  void RecordRemoval();
+  void RecordChange();
 
   void BeginWrite();
   // Asserts that the write undoes nothing that this node has promised or applied.
@@ -249,9 +250,10 @@ class Driver final : private RaftHost {
   std::optional<PendingChange> change_;
 
   LogIndex applied_at_tick_;
-  std::uint64_t apply_stall_ticks_ = 0;  // Since committed entries were last applied.
-  std::uint64_t next_hand_over_ = 0;     // A tick.
-  NodeId predecessor_;                   // See LeaderStatus.
+  std::uint64_t apply_stall_ticks_ = 0;   // Since committed entries were last applied.
+  std::uint64_t next_hand_over_ = 0;      // A tick.
+  NodeId predecessor_;                    // See LeaderStatus.
+  std::uint64_t snapshotless_ticks_ = 0;  // See StepDownWithoutSnapshot.
   bool is_maintenance_due_ = false;
 
   Applier applier_{context_, node_};
