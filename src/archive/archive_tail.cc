@@ -103,7 +103,7 @@ Result<TailChunk> ArchiveTail::Read(const ArchiveBase& base, SequenceNumber sequ
       return true;
     });
     if (!visited) {
-      const Error error = store_.At(PieceObject(piece_), visited.error());
+      Error error = store_.At(PieceObject(piece_), visited.error());
       MoveTo(0);
       return error;
     }

@@ -61,7 +61,7 @@ const PermittedKeys* PermissionIndex::Find(const User& user, Permission::Kind ki
 const PermittedKeys& PermissionIndex::Add(const User& user, Permission::Kind kind,
                                           PermittedKeys keys) {
   MutexLock lock(mutex_);
-  return keys_.try_emplace({&user, kind}, std::move(keys)).first->second;
+  return keys_.emplace(std::pair(&user, kind), std::move(keys)).first->second;
 }
 
 }  // namespace firn::etcd

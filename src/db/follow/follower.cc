@@ -215,7 +215,7 @@ std::shared_ptr<DirectoryWatch> Follower::ArmWatch() {
 }
 
 Result<bool> Follower::Advance(bool refreshes, const std::function<bool()>& gives_up) {
-  const Error closed{ErrorCode::kClosed, "the database is closed"};
+  Error closed{ErrorCode::kClosed, "the database is closed"};
   if (is_stopped_) {
     return closed;
   }

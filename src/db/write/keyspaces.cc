@@ -48,8 +48,8 @@ Result<std::optional<Row>> ReadRow(const ReadPath& reads, std::string_view name)
   if (!read.value) {
     return std::optional<Row>();
   }
-  const Error wrong{ErrorCode::kCorruption,
-                    "keyspace \"" + Printable(name, 64) + "\": malformed metadata"};
+  Error wrong{ErrorCode::kCorruption,
+              "keyspace \"" + Printable(name, 64) + "\": malformed metadata"};
   Decoder in(*read.value);
   const std::uint64_t number = in.Varint();
   if (!in.ok() || number == 0 || number >= kChangesNumber) {

@@ -36,7 +36,7 @@ Result<void> WriteNew(const std::string& path, const std::string& text, mode_t m
   const ssize_t written = ::write(descriptor, text.data(), text.size());
   const int error = written == static_cast<ssize_t>(text.size()) ? 0 : written < 0 ? errno : ENOSPC;
   if (::close(descriptor) != 0 || error != 0) {
-    const Error failed = SystemFailed(path, error != 0 ? error : errno);
+    Error failed = SystemFailed(path, error != 0 ? error : errno);
     ::unlink(path.c_str());
     return failed;
   }

@@ -34,7 +34,7 @@ Result<void> UnfinishedNode::Claim(std::uint64_t former) {
     names = std::vector<std::string>();
   }
   FIRN_TRY_ASSIGN(const auto present, std::move(names));
-  const Error taken{ErrorCode::kAlreadyExists, setup_.directory + ": directory is not empty"};
+  Error taken{ErrorCode::kAlreadyExists, setup_.directory + ": directory is not empty"};
   if (std::ranges::find(present, kRecoveredFileName) == present.end() &&
       !std::ranges::all_of(present, IsIgnoredEntry)) {
     return taken;

@@ -158,7 +158,7 @@ Result<void> FaultyObjectStore::Apply(const Mutation& mutation) {
 
 Result<void> FaultyObjectStore::Mutate(StoreRequest request, Mutation mutation) {
   const StoreFault fault = Begin(request, mutation.name);
-  const Error failure = ErrorAt(ErrorCode::kIo, mutation.name, "injected failure");
+  Error failure = ErrorAt(ErrorCode::kIo, mutation.name, "injected failure");
   MutexLock lock(mutex_);
   if (fault == StoreFault::kFail) {
     return failure;
