@@ -66,12 +66,18 @@ std::optional<std::string> YamlText(yaml_document_t& document, int index, bool m
   return list;
 }
 
-// "!!str null" is no null. libyaml gives that tag to every scalar without one, so only the extent
-// of the node shows it, and an anchor looks the same.
-bool MayBeTaggedAsText(const yaml_node_t& node) {
-  return node.type == YAML_SCALAR_NODE && node.data.scalar.length > 0 &&
-         node.end_mark.index - node.start_mark.index > node.data.scalar.length &&
-         std::string_view(reinterpret_cast<const char*>(node.tag)) == YAML_STR_TAG;
+// With another tag than !!null, "null" is text for etcd. libyaml gives !!str to every scalar
+// without a tag, so only the extent of the node shows that one, and an anchor looks the same.
+bool MayHaveTaggedNull(yaml_document_t& document, int index) {
+  const auto is_one = [&document](int item) {
+    const yaml_node_t& node = *yaml_document_get_node(&document, item);
+    return YamlText(document, item, false) == "" && node.data.scalar.length > 0 &&
+           node.end_mark.index - node.start_mark.index > node.data.scalar.length &&
+           std::string_view(reinterpret_cast<const char*>(node.tag)) != YAML_NULL_TAG;
+  };
+  const yaml_node_t& value = *yaml_document_get_node(&document, index);
+  return value.type == YAML_SEQUENCE_NODE ? std::ranges::any_of(ItemsOf(value), is_one)
+                                          : is_one(index);
 }
 
 // The node of each value by its key.
@@ -212,8 +218,10 @@ class YamlFlattener {
       flags_.emplace_back(flag, "");
       return {};
     }
-    if (!text || (text->empty() && flag.ends_with("-file") &&
-                  MayBeTaggedAsText(*yaml_document_get_node(&document_, value)))) {
+    const bool restricts_access = lists_names || flag.ends_with("-file") ||
+                                  flag.starts_with("tls-") ||
+                                  IsAmong(flag, "cipher-suites host-whitelist");
+    if (!text || (restricts_access && MayHaveTaggedNull(document_, value))) {
       return BadFlag(written + ": unexpected value");
     }
     if (lists_names && !HasOnlyPlainNames(value)) {
