@@ -84,15 +84,11 @@ CertificateStack FindIntermediates(X509_STORE_CTX& store) {
   return found;
 }
 
-bool BuildChain(X509_STORE_CTX& store, CertificateRules rules) {
+bool BuildChain(X509_STORE_CTX& store) {
   X509_VERIFY_PARAM* const options = X509_STORE_CTX_get0_param(&store);
   X509_VERIFY_PARAM_set_flags(options, X509_V_FLAG_PARTIAL_CHAIN);
   X509_VERIFY_PARAM_set_hostflags(options, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
   X509_VERIFY_PARAM_set_purpose(options, X509_PURPOSE_ANY);
-  if (rules == CertificateRules::kEtcd) {
-    X509_VERIFY_PARAM_set_flags(options, X509_V_FLAG_POLICY_CHECK);
-    X509_VERIFY_PARAM_add0_policy(options, OBJ_nid2obj(NID_any_policy));
-  }
   int checks_left = kSignatureChecksMax;
   X509_STORE_CTX_set_app_data(&store, &checks_left);
   const CertificateStack intermediates = FindIntermediates(store);
@@ -103,9 +99,55 @@ bool BuildChain(X509_STORE_CTX& store, CertificateRules rules) {
   return is_valid;
 }
 
+// Whether the certificate demands a policy of a chain that has `below` certificates under it.
+// A malformed constraint does.
+bool RequiresPolicy(const X509* certificate, int below) {
+  int found = 0;
+  auto* const constraints = static_cast<POLICY_CONSTRAINTS*>(
+      X509_get_ext_d2i(certificate, NID_policy_constraints, &found, nullptr));
+  if (constraints == nullptr) {
+    return found != -1;
+  }
+  const ASN1_INTEGER* const exempt = constraints->requireExplicitPolicy;
+  const bool is_required = exempt != nullptr && ASN1_INTEGER_get(exempt) <= below;
+  POLICY_CONSTRAINTS_free(constraints);
+  return is_required;
+}
+
+// OpenSSL 3.0 leaks the constraints of a certificate that has no policies. Such a chain has no
+// valid policy, so it passes only if none is required (RFC 5280, 6.1). The trusted certificate is
+// ignored.
+bool MeetsPolicyConstraints(STACK_OF(X509) * chain) {
+  bool has_policies = true;
+  bool is_required = false;
+  for (int i = 0, below = 0; i < sk_X509_num(chain) - 1; ++i) {
+    X509* const each = sk_X509_value(chain, i);
+    has_policies = has_policies && X509_get_ext_by_NID(each, NID_certificate_policies, -1) >= 0;
+    is_required = is_required || RequiresPolicy(each, below);
+    below += i == 0 || (X509_get_extension_flags(each) & EXFLAG_SI) == 0 ? 1 : 0;
+  }
+  if (!has_policies) {
+    return !is_required;
+  }
+  STACK_OF(ASN1_OBJECT)* const accepted = sk_ASN1_OBJECT_new_null();
+  X509_POLICY_TREE* tree = nullptr;
+  int is_explicit = 0;
+  const bool is_valid =
+      accepted != nullptr && sk_ASN1_OBJECT_push(accepted, OBJ_nid2obj(NID_any_policy)) > 0 &&
+      X509_policy_check(&tree, &is_explicit, chain, accepted, 0) == X509_PCY_TREE_VALID;
+  X509_policy_tree_free(tree);
+  sk_ASN1_OBJECT_free(accepted);
+  return is_valid;
+}
+
 // Only extended key usages count, and those of the authorities too.
 bool VerifyChain(X509_STORE_CTX& store, CertificateUse use, CertificateRules rules) {
-  if (!BuildChain(store, rules)) {
+  if (!BuildChain(store)) {
+    return false;
+  }
+  if (rules == CertificateRules::kEtcd &&
+      !MeetsPolicyConstraints(X509_STORE_CTX_get0_chain(&store))) {
+    X509_STORE_CTX_set_error(&store, X509_V_ERR_NO_EXPLICIT_POLICY);
     return false;
   }
   const std::uint32_t wanted =
