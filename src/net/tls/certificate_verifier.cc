@@ -118,15 +118,16 @@ bool RequiresPolicy(const X509* certificate, int below) {
 // valid policy, so it passes only if none is required (RFC 5280, 6.1). The trusted certificate is
 // ignored.
 bool MeetsPolicyConstraints(STACK_OF(X509) * chain) {
-  bool has_policies = true;
+  bool would_leak = false;
   bool is_required = false;
   for (int i = 0, below = 0; i < sk_X509_num(chain) - 1; ++i) {
     X509* const each = sk_X509_value(chain, i);
-    has_policies = has_policies && X509_get_ext_by_NID(each, NID_certificate_policies, -1) >= 0;
+    would_leak = would_leak || (X509_get_ext_by_NID(each, NID_policy_constraints, -1) >= 0 &&
+                                X509_get_ext_by_NID(each, NID_certificate_policies, -1) < 0);
     is_required = is_required || RequiresPolicy(each, below);
     below += i == 0 || (X509_get_extension_flags(each) & EXFLAG_SI) == 0 ? 1 : 0;
   }
-  if (!has_policies) {
+  if (would_leak) {
     return !is_required;
   }
   STACK_OF(ASN1_OBJECT)* const accepted = sk_ASN1_OBJECT_new_null();
