@@ -157,36 +157,20 @@ TEST(HttpServer, Returns500WhenWriterIsDropped) {
 }
 
 TEST(HttpServer, CancelsStreamOfStalledReader) {
-  TestHttpServer server;
+  // More than the kernel buffers, so that only the client's reads count as progress.
+  const HttpLimits limits{.send_bytes_min = std::size_t{4} << 20};
+  Signal cancelled;
+  TestHttpServer server(limits);
   const net::RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write(kLater));
   const std::shared_ptr<ResponseWriter> writer = server.Take().writer;
-  Signal cancelled;
-  Signal has_room;
-  writer->Listen(
-      {.has_room_again = [&] { has_room.Set(); }, .cancelled = [&] { cancelled.Set(); }});
-  writer->Begin({});
-  const std::string part(std::size_t{64} << 10, 'x');
-  std::size_t written = 0;
-  const auto fill = [&] {
-    for (; writer->HasRoom(); written += part.size()) {
-      writer->Write(part);
-    }
-  };
-  fill();
-  has_room.Await();  // The socket has accepted some data.
-  server.Advance(HttpLimits().send_time - milliseconds(1));
+  writer->Listen({.has_room_again = {}, .cancelled = [&] { cancelled.Set(); }});
+  writer->Begin({.body = std::string(2 * limits.send_bytes_min, 'x')});
   EXPECT_EQ(ReadHttp(client).status, 200);
-  // The client stops reading here.
-  while (true) {
-    fill();
-    server.Advance(milliseconds(0));
-    if (!writer->HasRoom()) {
-      break;
-    }
-  }
-  server.Advance(HttpLimits().send_time);
-  server.Advance(HttpLimits().send_time);
+  server.Advance(limits.send_time - milliseconds(1));
+  server.Advance({});
+  EXPECT_FALSE(cancelled.is_set());
+  server.Advance(milliseconds(1));
   cancelled.Await();
 }
 

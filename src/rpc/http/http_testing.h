@@ -160,6 +160,10 @@ class Signal {
     is_set_ = true;
     changed_.NotifyAll();
   }
+  bool is_set() {
+    MutexLock lock(mutex_);
+    return is_set_;
+  }
   void Await() {
     MutexLock lock(mutex_);
     while (!is_set_) {
