@@ -12,6 +12,7 @@
 #include "base/list_items.h"
 #include "net/tls/certificate_features.h"
 #include "net/tls/certificate_names.h"
+#include "net/tls/certificate_policies.h"
 #include "net/tls/revocation_list.h"
 
 namespace firn::net {
@@ -99,61 +100,20 @@ bool BuildChain(X509_STORE_CTX& store) {
   return is_valid;
 }
 
-// Whether the certificate demands a policy of a chain that has `below` certificates under it.
-// A malformed constraint does.
-bool RequiresPolicy(const X509* certificate, int below) {
-  int found = 0;
-  auto* const constraints = static_cast<POLICY_CONSTRAINTS*>(
-      X509_get_ext_d2i(certificate, NID_policy_constraints, &found, nullptr));
-  if (constraints == nullptr) {
-    return found != -1;
-  }
-  const ASN1_INTEGER* const exempt = constraints->requireExplicitPolicy;
-  const bool is_required = exempt != nullptr && ASN1_INTEGER_get(exempt) <= below;
-  POLICY_CONSTRAINTS_free(constraints);
-  return is_required;
-}
-
-// OpenSSL 3.0 leaks the constraints of a certificate that has no policies. Such a chain has no
-// valid policy, so it passes only if none is required (RFC 5280, 6.1). The trusted certificate is
-// ignored.
-bool MeetsPolicyConstraints(STACK_OF(X509) * chain) {
-  bool would_leak = false;
-  bool is_required = false;
-  for (int i = 0, below = 0; i < sk_X509_num(chain) - 1; ++i) {
-    X509* const each = sk_X509_value(chain, i);
-    would_leak = would_leak || (X509_get_ext_by_NID(each, NID_policy_constraints, -1) >= 0 &&
-                                X509_get_ext_by_NID(each, NID_certificate_policies, -1) < 0);
-    is_required = is_required || RequiresPolicy(each, below);
-    below += i == 0 || (X509_get_extension_flags(each) & EXFLAG_SI) == 0 ? 1 : 0;
-  }
-  if (would_leak) {
-    return !is_required;
-  }
-  STACK_OF(ASN1_OBJECT)* const accepted = sk_ASN1_OBJECT_new_null();
-  X509_POLICY_TREE* tree = nullptr;
-  int is_explicit = 0;
-  const bool is_valid =
-      accepted != nullptr && sk_ASN1_OBJECT_push(accepted, OBJ_nid2obj(NID_any_policy)) > 0 &&
-      X509_policy_check(&tree, &is_explicit, chain, accepted, 0) == X509_PCY_TREE_VALID;
-  X509_policy_tree_free(tree);
-  sk_ASN1_OBJECT_free(accepted);
-  return is_valid;
-}
-
 // Only extended key usages count, and those of the authorities too.
 bool VerifyChain(X509_STORE_CTX& store, CertificateUse use, CertificateRules rules) {
   if (!BuildChain(store)) {
     return false;
   }
-  if (rules == CertificateRules::kEtcd &&
-      !MeetsPolicyConstraints(X509_STORE_CTX_get0_chain(&store))) {
-    X509_STORE_CTX_set_error(&store, X509_V_ERR_NO_EXPLICIT_POLICY);
-    return false;
+  STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(&store);
+  if (rules == CertificateRules::kEtcd) {
+    if (const int verdict = CheckCertificatePolicies(*chain); verdict != X509_V_OK) {
+      X509_STORE_CTX_set_error(&store, verdict);
+      return false;
+    }
   }
   const std::uint32_t wanted =
       XKU_ANYEKU | (use == CertificateUse::kClient ? XKU_SSL_CLIENT : XKU_SSL_SERVER);
-  const STACK_OF(X509)* chain = X509_STORE_CTX_get0_chain(&store);
   for (int i = 0; i < sk_X509_num(chain); ++i) {
     X509& each = *sk_X509_value(chain, i);
     const bool is_trusted = i >= X509_STORE_CTX_get_num_untrusted(&store);

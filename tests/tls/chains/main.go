@@ -41,6 +41,7 @@ type plan struct {
 	hasTwin   bool  // Another authority with the name of the first trusted one precedes it.
 	hasKeyIDs bool
 	host      string
+	malformed bool // Go cannot parse one of the certificates, which ends a handshake.
 }
 
 type verdict struct {
@@ -82,7 +83,12 @@ func (p *plan) sign(template, parent x509.Certificate, key, parentKey crypto.Sig
 		parent.SubjectKeyId = nil
 	}
 	der := must(x509.CreateCertificate(rand.Reader, &template, &parent, key.Public(), parentKey))
-	return must(x509.ParseCertificate(der))
+	parsed, err := x509.ParseCertificate(der)
+	if err != nil {
+		p.malformed, template.Raw = true, der
+		return &template
+	}
+	return parsed
 }
 
 // Returns the trusted certificates, and the presented ones from the leaf on.
@@ -148,7 +154,7 @@ func judge(folder string, traits []trait) {
 		"client": x509.ExtKeyUsageClientAuth, "server": x509.ExtKeyUsageServerAuth} {
 		_, err := presented[0].Verify(x509.VerifyOptions{DNSName: p.host, Roots: poolOf(trusted),
 			Intermediates: poolOf(presented[1:]), KeyUsages: []x509.ExtKeyUsage{usage}})
-		check(json.NewEncoder(os.Stdout).Encode(verdict{folder, role, p.host, names, err == nil}))
+		check(json.NewEncoder(os.Stdout).Encode(verdict{folder, role, p.host, names, err == nil && !p.malformed}))
 	}
 }
 

@@ -91,8 +91,36 @@ func policyTraits() []trait {
 			}
 		}
 	}
+	traits = append(traits, oddPolicyTraits()...)
 	return append(traits, trait{"a critical constraint on directory names", permitOnly("leaf", true)},
 		trait{"a constraint on directory names", permitOnly("leaf", false)})
+}
+
+// An authority has an unusual extension, beside a constraint that requires no policy.
+func oddPolicyTraits() []trait {
+	const policy = "\x30\x04\x06\x02\x2a\x03"
+	var traits []trait
+	for _, odd := range []struct {
+		name  string
+		id    int
+		value string
+	}{
+		{"an empty list of policies", 32, "\x30\x00"},
+		{"a repeated policy", 32, "\x30\x0c" + policy + policy},
+		{"malformed policies", 32, "\x05\x00"},
+		{"malformed policy mappings", 33, "\x05\x00"},
+		{"a mapping to any policy", 33, "\x30\x0c\x30\x0a\x06\x02\x2a\x03\x06\x04\x55\x1d\x20\x00"},
+		{"a malformed limit on any policy", 54, "\x05\x00"},
+	} {
+		traits = append(traits, trait{odd.name, func(p *plan) {
+			constraint := pkix.Extension{Id: []int{2, 5, 29, 36}, Value: []byte{0x30, 3, 0x80, 1, 9}}
+			p.templates[upper].Policies = []x509.OID{must(x509.ParseOID("1.2.3"))}
+			p.templates[upper].ExtraExtensions = []pkix.Extension{
+				constraint, {Id: []int{2, 5, 29, odd.id}, Value: []byte(odd.value)}}
+			p.templates[issuer].ExtraExtensions = []pkix.Extension{constraint}
+		}})
+	}
+	return traits
 }
 
 func permitOnly(commonName string, isCritical bool) func(*plan) {
