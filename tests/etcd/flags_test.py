@@ -232,6 +232,8 @@ def test_a_refusal_names_the_flag_variable_or_key_that_the_user_wrote(tmp_path: 
             ("peer-transport-security: {tls-min-version: TLS1.3}", "", {}, "unknown key"),
             ("client-transport-security: {trusted-ca-file: !x null}", "", {}, "unexpected value"),
             ("cipher-suites: [!!str null]", "", {}, "unexpected value"),
+            ("auth-token: !!str null", "", {}, "unexpected value"),
+            ("cipher-suites: ['']", "", {}, "a name must not be blank"),
             ("Name: a\nname: b", "", {}, "Name and name are the same key"),
             ("name: a\n\ndata-dir: \x01", "", {}, "line 3: "),
             ("initial-cluster-state: old", "", {}, ": initial-cluster-state: 'old' is not one of"),

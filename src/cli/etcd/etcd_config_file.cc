@@ -220,11 +220,11 @@ class YamlFlattener {
     }
     const bool restricts_access = lists_names || flag.ends_with("-file") ||
                                   flag.starts_with("tls-") ||
-                                  IsAmong(flag, "cipher-suites host-whitelist");
+                                  IsAmong(flag, "auth-token cipher-suites host-whitelist");
     if (!text || (restricts_access && MayHaveTaggedNull(document_, value))) {
       return BadFlag(written + ": unexpected value");
     }
-    if (lists_names && !HasOnlyPlainNames(value)) {
+    if ((lists_names || flag == "cipher-suites") && !HasOnlyPlainNames(value)) {
       return BadFlag(written + ": a name must not be blank or contain a comma");
     }
     if (const auto [other, is_new] = key_of_flag_.emplace(flag, written);
