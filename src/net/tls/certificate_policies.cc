@@ -1,84 +1,119 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "net/tls/certificate_policies.h"
 
+#include <openssl/err.h>
 #include <openssl/x509_vfy.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
+#include <map>
 #include <memory>
-#include <optional>
 #include <set>
-#include <span>
+#include <string>
 #include <string_view>
-
-#include "net/tls/openssl.h"
 
 namespace firn::net {
 
 namespace {
 
-struct PolicyExtensions {
-  bool has_policies = false;
-  // How many certificates may follow this one before the chain needs a policy.
-  std::optional<long> required_after;
+using PolicySet = std::set<std::string, std::less<>>;  // Encoded object IDs.
+constexpr std::string_view kAnyPolicy("\x55\x1d\x20\x00", 4);
+
+// How many more certificates may follow before each restriction begins.
+struct PolicyCounts {
+  std::int64_t until_required = INT64_MAX;
+  std::int64_t until_no_mapping = INT64_MAX;
+  std::int64_t until_no_any_policy = INT64_MAX;
 };
 
-void FreePolicyMappings(POLICY_MAPPINGS* mappings) {
-  sk_POLICY_MAPPING_pop_free(mappings, POLICY_MAPPING_free);
+struct PolicyExtensions {
+  PolicySet policies;
+  std::multimap<std::string, std::string> mappings;  // From the issuer's policy to the subject's.
+  PolicyCounts counts;
+};
+
+std::string_view ViewOfDer(const unsigned char* bytes, std::size_t size) {
+  return {reinterpret_cast<const char*>(bytes), size};
 }
 
-// Returns null if the extension is absent or invalid.
-template <typename Extension, auto kFree>
-auto DecodeExtension(const X509& certificate, int nid, bool& is_valid) {
-  int found = 0;
-  std::unique_ptr<Extension, openssl::FreeWith<kFree>> extension(
-      static_cast<Extension*>(X509_get_ext_d2i(&certificate, nid, &found, nullptr)));
-  is_valid = is_valid && (extension != nullptr || found == -1);
-  return extension;
+std::string EncodedId(const ASN1_OBJECT* id) {
+  return std::string(ViewOfDer(OBJ_get0_data(id), OBJ_length(id)));
 }
 
-bool RepeatsPolicy(const CERTIFICATEPOLICIES* policies) {
-  std::set<std::string_view> seen;
-  for (int i = 0; i < sk_POLICYINFO_num(policies); ++i) {
-    const ASN1_OBJECT* const id = sk_POLICYINFO_value(policies, i)->policyid;
-    if (!seen.emplace(reinterpret_cast<const char*>(OBJ_get0_data(id)), OBJ_length(id)).second) {
-      return true;
+// Returns null unless `bytes` starts with a value in DER. OpenSSL alone also accepts BER.
+template <typename Value>
+std::shared_ptr<Value> DecodeDer(const ASN1_STRING& bytes, const ASN1_ITEM* type) {
+  const unsigned char* const begin = ASN1_STRING_get0_data(&bytes);
+  const unsigned char* end = begin;
+  const std::shared_ptr<ASN1_VALUE> value(
+      ASN1_item_d2i(nullptr, &end, ASN1_STRING_length(&bytes), type),
+      [type](ASN1_VALUE* decoded) { ASN1_item_free(decoded, type); });
+  unsigned char* der = nullptr;
+  const int size = value == nullptr ? 0 : ASN1_item_i2d(value.get(), &der, type);
+  const bool is_der = size > 0 && std::equal(begin, end, der, der + size);
+  OPENSSL_free(der);
+  return is_der ? std::reinterpret_pointer_cast<Value>(value) : nullptr;
+}
+
+// Qualifiers decide nothing, and some authorities encode them wrongly, so they stay undecoded.
+bool ReadPolicies(const ASN1_STRING& bytes, PolicyExtensions& out) {
+  const ASN1_ITEM* const sequence = ASN1_ITEM_rptr(ASN1_SEQUENCE_ANY);
+  const auto list = DecodeDer<ASN1_SEQUENCE_ANY>(bytes, sequence);
+  for (int i = 0; i < sk_ASN1_TYPE_num(list.get()); ++i) {
+    const ASN1_TYPE& policy = *sk_ASN1_TYPE_value(list.get(), i);
+    const auto fields = policy.type == V_ASN1_SEQUENCE
+                            ? DecodeDer<ASN1_SEQUENCE_ANY>(*policy.value.sequence, sequence)
+                            : nullptr;
+    const ASN1_TYPE* const id = sk_ASN1_TYPE_value(fields.get(), 0);
+    if (id == nullptr || id->type != V_ASN1_OBJECT ||
+        !out.policies.insert(EncodedId(id->value.object)).second) {
+      return false;
     }
   }
-  return false;
+  return list != nullptr;
 }
 
-bool MapsAnyPolicy(const POLICY_MAPPINGS* mappings) {
-  for (int i = 0; i < sk_POLICY_MAPPING_num(mappings); ++i) {
-    const POLICY_MAPPING& mapping = *sk_POLICY_MAPPING_value(mappings, i);
-    if (OBJ_obj2nid(mapping.issuerDomainPolicy) == NID_any_policy ||
-        OBJ_obj2nid(mapping.subjectDomainPolicy) == NID_any_policy) {
-      return true;
-    }
+bool ReadPolicyMappings(const ASN1_STRING& bytes, PolicyExtensions& out) {
+  const auto list = DecodeDer<POLICY_MAPPINGS>(bytes, ASN1_ITEM_rptr(POLICY_MAPPINGS));
+  for (int i = 0; i < sk_POLICY_MAPPING_num(list.get()); ++i) {
+    const POLICY_MAPPING& each = *sk_POLICY_MAPPING_value(list.get(), i);
+    out.mappings.emplace(EncodedId(each.issuerDomainPolicy), EncodedId(each.subjectDomainPolicy));
   }
-  return false;
+  return list != nullptr;
 }
 
-// Returns nullopt if one of them is invalid.
-std::optional<PolicyExtensions> ReadPolicyExtensions(const X509& certificate) {
-  bool is_valid = true;
-  const auto policies = DecodeExtension<CERTIFICATEPOLICIES, CERTIFICATEPOLICIES_free>(
-      certificate, NID_certificate_policies, is_valid);
-  const auto constraints = DecodeExtension<POLICY_CONSTRAINTS, POLICY_CONSTRAINTS_free>(
-      certificate, NID_policy_constraints, is_valid);
-  const auto mappings = DecodeExtension<POLICY_MAPPINGS, FreePolicyMappings>(
-      certificate, NID_policy_mappings, is_valid);
-  DecodeExtension<ASN1_INTEGER, ASN1_INTEGER_free>(certificate, NID_inhibit_any_policy, is_valid);
-  if (!is_valid || RepeatsPolicy(policies.get()) || MapsAnyPolicy(mappings.get())) {
-    return std::nullopt;
-  }
-  PolicyExtensions extensions;
-  extensions.has_policies = sk_POLICYINFO_num(policies.get()) > 0;
-  if (constraints != nullptr && constraints->requireExplicitPolicy != nullptr) {
-    extensions.required_after = ASN1_INTEGER_get(constraints->requireExplicitPolicy);
-  }
-  return extensions;
+bool ReadPolicyCount(const ASN1_INTEGER* optional, std::int64_t& count) {
+  return optional == nullptr || (ASN1_INTEGER_get_int64(&count, optional) == 1 && count >= 0);
+}
+
+bool ReadPolicyConstraints(const ASN1_STRING& bytes, PolicyExtensions& out) {
+  const auto constraints = DecodeDer<POLICY_CONSTRAINTS>(bytes, ASN1_ITEM_rptr(POLICY_CONSTRAINTS));
+  return constraints != nullptr &&
+         ReadPolicyCount(constraints->requireExplicitPolicy, out.counts.until_required) &&
+         ReadPolicyCount(constraints->inhibitPolicyMapping, out.counts.until_no_mapping);
+}
+
+bool ReadInhibitAnyPolicy(const ASN1_STRING& bytes, PolicyExtensions& out) {
+  const auto count = DecodeDer<ASN1_INTEGER>(bytes, ASN1_ITEM_rptr(ASN1_INTEGER));
+  return count != nullptr && ReadPolicyCount(count.get(), out.counts.until_no_any_policy);
+}
+
+// Returns false if one of them is malformed or repeated.
+bool ReadPolicyExtensions(const X509& certificate, PolicyExtensions& out) {
+  const auto read = [&](int nid, bool (*decode)(const ASN1_STRING&, PolicyExtensions&)) {
+    const int at = X509_get_ext_by_NID(&certificate, nid, -1);
+    return at < 0 || (X509_get_ext_by_NID(&certificate, nid, at) < 0 &&
+                      decode(*X509_EXTENSION_get_data(X509_get_ext(&certificate, at)), out));
+  };
+  ERR_set_mark();
+  const bool is_valid = read(NID_certificate_policies, ReadPolicies) &&
+                        read(NID_policy_mappings, ReadPolicyMappings) &&
+                        read(NID_policy_constraints, ReadPolicyConstraints) &&
+                        read(NID_inhibit_any_policy, ReadInhibitAnyPolicy);
+  ERR_pop_to_mark();
+  return is_valid;
 }
 
 // Compares bytes, as Go does. OpenSSL ignores case and the type of string.
@@ -87,45 +122,80 @@ bool IsSelfIssued(const X509& certificate) {
     const unsigned char* bytes = nullptr;
     std::size_t size = 0;
     X509_NAME_get0_der(name, &bytes, &size);
-    return std::span(bytes, size);
+    return ViewOfDer(bytes, size);
   };
-  return std::ranges::equal(encoded(X509_get_subject_name(&certificate)),
-                            encoded(X509_get_issuer_name(&certificate)));
+  return encoded(X509_get_subject_name(&certificate)) ==
+         encoded(X509_get_issuer_name(&certificate));
 }
 
-bool HasValidPolicy(STACK_OF(X509) & chain) {
-  STACK_OF(ASN1_OBJECT)* const accepted = sk_ASN1_OBJECT_new_null();
-  X509_POLICY_TREE* tree = nullptr;
-  int is_explicit = 0;
-  const bool is_valid =
-      accepted != nullptr && sk_ASN1_OBJECT_push(accepted, OBJ_nid2obj(NID_any_policy)) > 0 &&
-      X509_policy_check(&tree, &is_explicit, &chain, accepted, X509_V_FLAG_EXPLICIT_POLICY) ==
-          X509_PCY_TREE_VALID;
-  X509_policy_tree_free(tree);
-  sk_ASN1_OBJECT_free(accepted);
-  return is_valid;
-}
+// Follows a chain downwards. Any policy is acceptable, so of the RFC's tree only the policies that
+// its deepest nodes expect matter.
+class PolicyPath {
+ public:
+  // Returns false for a mapping from or to anyPolicy.
+  bool AddAuthority(const PolicyExtensions& authority, bool is_self_issued) {
+    const PolicySet valid = ValidPolicies(authority, is_self_issued);
+    expected_ = valid;
+    std::erase_if(expected_, [&](const auto& each) { return authority.mappings.contains(each); });
+    for (const auto& [from, to] : authority.mappings) {
+      if (from == kAnyPolicy || to == kAnyPolicy) {
+        return false;
+      }
+      if (counts_.until_no_mapping > 0 && Covers(valid, from)) {
+        expected_.insert(to);
+      }
+    }
+    for (const auto count : {&PolicyCounts::until_required, &PolicyCounts::until_no_mapping,
+                             &PolicyCounts::until_no_any_policy}) {
+      counts_.*count = std::min(counts_.*count - (is_self_issued ? 0 : 1), authority.counts.*count);
+    }
+    return true;
+  }
+
+  bool Admits(const PolicyExtensions& leaf) const {
+    return (counts_.until_required > 1 && leaf.counts.until_required > 0) ||
+           !ValidPolicies(leaf, false).empty();
+  }
+
+ private:
+  static bool Covers(const PolicySet& set, const std::string& policy) {
+    return set.contains(policy) || set.contains(kAnyPolicy);
+  }
+
+  PolicySet ValidPolicies(const PolicyExtensions& next, bool is_self_issued_authority) const {
+    PolicySet valid;
+    for (const std::string& policy : next.policies) {
+      if (policy != kAnyPolicy && Covers(expected_, policy)) {
+        valid.insert(policy);
+      }
+    }
+    if (next.policies.contains(kAnyPolicy) &&
+        (counts_.until_no_any_policy > 0 || is_self_issued_authority)) {
+      valid.insert(expected_.begin(), expected_.end());
+    }
+    return valid;
+  }
+
+  PolicySet expected_{std::string(kAnyPolicy)};
+  PolicyCounts counts_;
+};
 
 }  // namespace
 
-// OpenSSL 3.0 leaks the constraints of a certificate whose policies are absent or invalid. Such a
-// chain has no valid policy, so OpenSSL need not see it.
-int CheckCertificatePolicies(STACK_OF(X509) & chain) {
-  bool all_have_policies = true;
-  bool is_required = false;
-  for (int i = 0, below = 0; i < sk_X509_num(&chain) - 1; ++i) {
+int CheckCertificatePolicies(const STACK_OF(X509) & chain) {
+  PolicyPath path;
+  for (int i = sk_X509_num(&chain) - 2; i >= 0; --i) {
     const X509& each = *sk_X509_value(&chain, i);
-    const std::optional<PolicyExtensions> extensions = ReadPolicyExtensions(each);
-    if (!extensions) {
+    PolicyExtensions extensions;
+    if (!ReadPolicyExtensions(each, extensions) ||
+        (i > 0 && !path.AddAuthority(extensions, IsSelfIssued(each)))) {
       return X509_V_ERR_INVALID_POLICY_EXTENSION;
     }
-    all_have_policies = all_have_policies && extensions->has_policies;
-    is_required = is_required || extensions->required_after.value_or(below + 1) <= below;
-    below += i == 0 || !IsSelfIssued(each) ? 1 : 0;
+    if (i == 0 && !path.Admits(extensions)) {
+      return X509_V_ERR_NO_EXPLICIT_POLICY;
+    }
   }
-  return !is_required || (all_have_policies && HasValidPolicy(chain))
-             ? X509_V_OK
-             : X509_V_ERR_NO_EXPLICIT_POLICY;
+  return X509_V_OK;
 }
 
 }  // namespace firn::net

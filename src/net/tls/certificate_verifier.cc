@@ -105,7 +105,7 @@ bool VerifyChain(X509_STORE_CTX& store, CertificateUse use, CertificateRules rul
   if (!BuildChain(store)) {
     return false;
   }
-  STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(&store);
+  const STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(&store);
   if (rules == CertificateRules::kEtcd) {
     if (const int verdict = CheckCertificatePolicies(*chain); verdict != X509_V_OK) {
       X509_STORE_CTX_set_error(&store, verdict);

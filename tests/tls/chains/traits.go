@@ -9,6 +9,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"fmt"
+	random "math/rand"
 	"net"
 	"time"
 )
@@ -92,6 +93,9 @@ func policyTraits() []trait {
 		}
 	}
 	traits = append(traits, oddPolicyTraits()...)
+	for seed := range int64(300) {
+		traits = append(traits, randomPolicies(seed))
+	}
 	return append(traits, trait{"a critical constraint on directory names", permitOnly("leaf", true)},
 		trait{"a constraint on directory names", permitOnly("leaf", false)})
 }
@@ -107,6 +111,8 @@ func oddPolicyTraits() []trait {
 	}{
 		{"an empty list of policies", 32, "\x30\x00"},
 		{"a repeated policy", 32, "\x30\x0c" + policy + policy},
+		{"policies that are not in DER", 32, "\x30\x81\x06" + policy},
+		{"a malformed qualifier", 32, "\x30\x0a\x30\x08\x06\x02\x2a\x03\x30\x02\x30\x00"},
 		{"malformed policies", 32, "\x05\x00"},
 		{"malformed policy mappings", 33, "\x05\x00"},
 		{"a mapping to any policy", 33, "\x30\x0c\x30\x0a\x06\x02\x2a\x03\x06\x04\x55\x1d\x20\x00"},
@@ -121,6 +127,34 @@ func oddPolicyTraits() []trait {
 		}})
 	}
 	return traits
+}
+
+// Each certificate below the root has some policies, mappings and limits.
+func randomPolicies(seed int64) trait {
+	return trait{fmt.Sprint("random policies ", seed), func(p *plan) {
+		source := random.New(random.NewSource(seed))
+		below := func(limit int) byte { return byte(source.Intn(limit)) }
+		for at := upper; at <= leaf; at++ {
+			template := &p.templates[at]
+			for _, policy := range []string{"1.2.0", "1.2.1", "2.5.29.32.0"} {
+				if below(3) > 0 {
+					template.Policies = append(template.Policies, must(x509.ParseOID(policy)))
+				}
+			}
+			for _, extension := range []pkix.Extension{
+				{Id: []int{2, 5, 29, 33}, Value: []byte{0x30, 10, 0x30, 8, 6, 2, 0x2a, below(2), 6, 2, 0x2a, below(3)}},
+				{Id: []int{2, 5, 29, 36}, Value: []byte{0x30, 6, 0x80, 1, below(4), 0x81, 1, below(2)}},
+				{Id: []int{2, 5, 29, 54}, Value: []byte{2, 1, below(2)}},
+			} {
+				if below(3) > 0 {
+					template.ExtraExtensions = append(template.ExtraExtensions, extension)
+				}
+			}
+		}
+		p.templates[issuer].Subject.CommonName = []string{"issuer", "upper", "UPPER"}[below(3)]
+		// Go omits this ID from a self-issued certificate, which OpenSSL then takes for a root.
+		p.templates[upper].SubjectKeyId, p.templates[issuer].AuthorityKeyId = []byte{1}, []byte{1}
+	}}
 }
 
 func permitOnly(commonName string, isCritical bool) func(*plan) {
