@@ -234,6 +234,8 @@ def test_a_refusal_names_the_flag_variable_or_key_that_the_user_wrote(tmp_path: 
             ("cipher-suites: [!!str null]", "", {}, "unexpected value"),
             ("auth-token: !!str null", "", {}, "unexpected value"),
             ("cipher-suites: ['']", "", {}, "a name must not be blank"),
+            ("auth-token: []", "", {}, "unexpected value"),
+            ("cipher-suites: ','", "", {}, "names no cipher suite"),
             ("Name: a\nname: b", "", {}, "Name and name are the same key"),
             ("name: a\n\ndata-dir: \x01", "", {}, "line 3: "),
             ("initial-cluster-state: old", "", {}, ": initial-cluster-state: 'old' is not one of"),

@@ -207,7 +207,7 @@ class YamlFlattener {
     const bool lists_names = folded.starts_with("allowed-");
     const char* const infix = prefix.empty() ? "client-cert-" : "cert-";
     const std::string flag = prefix + (lists_names ? infix : "") + folded;
-    const std::optional<std::string> text = YamlText(document_, value, true);
+    const std::optional<std::string> text = YamlText(document_, value, flag != "auth-token");
     if (const std::string why = ObjectionTo(section, folded, flag); !why.empty()) {
       if (!text || (!text->empty() && ParseBoolean(*text) != false)) {
         misplaced_.push_back({.flag = flag, .text = text, .objection = written + ": " + why});
@@ -226,6 +226,9 @@ class YamlFlattener {
     }
     if ((lists_names || flag == "cipher-suites") && !HasOnlyPlainNames(value)) {
       return BadFlag(written + ": a name must not be blank or contain a comma");
+    }
+    if (flag == "cipher-suites" && ListItems(*text).empty() && IsQuoted(value)) {
+      return BadFlag(written + ": names no cipher suite: list some, or remove the key");
     }
     if (const auto [other, is_new] = key_of_flag_.emplace(flag, written);
         !is_new && !IsSetTo(flag, text)) {
@@ -255,6 +258,11 @@ class YamlFlattener {
                    "listenpeerurls")
                ? "this internal field of etcd is not supported: use the name of its flag as the key"
                : "";
+  }
+
+  bool IsQuoted(int index) const {
+    const yaml_node_t& node = *yaml_document_get_node(&document_, index);
+    return node.type == YAML_SCALAR_NODE && node.data.scalar.style != YAML_PLAIN_SCALAR_STYLE;
   }
 
   // Whether the items of a list survive being joined by commas.
