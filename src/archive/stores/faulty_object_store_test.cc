@@ -48,4 +48,37 @@ TEST(FaultyObjectStore, MisbehavesOnRequestAndCounts) {
   EXPECT_EQ(store.counts(StoreRequest::kGet).bytes, 2);
 }
 
+TEST(FaultyObjectStore, ThrottlesAndDeniesOnlyTheChosenRequests) {
+  FaultyObjectStore store;
+  store.Throttle(StoreRequest::kPut, 1, "log/");
+  store.Deny(StoreRequest::kDelete);
+  EXPECT_TRUE(PutBytes(store, "a/table", "1"));
+  EXPECT_EQ(PutBytes(store, "a/log/1", "12").error().code, ErrorCode::kIo);
+  EXPECT_EQ(store.Delete("a/table").error().code, ErrorCode::kInvalidArgument);
+  EXPECT_EQ(store.stored_bytes(), 1);
+  store.DenyUnconditionalPuts();
+  EXPECT_EQ(PutBytes(store, "a/log/1", "12").error().code, ErrorCode::kInvalidArgument);
+  EXPECT_TRUE(PutBytes(store, "a/log/1", "12", ObjectStore::Overwrite::kNo));
+  store.ClearFaults();
+  EXPECT_TRUE(store.Delete("a/table"));
+  EXPECT_TRUE(PutBytes(store, "a/log/1", "123"));
+}
+
+TEST(FaultyObjectStore, BringsBackWhatNoRequestHasChanged) {
+  FaultyObjectStore store;
+  for (const char* name : {"damaged", "deleted", "replaced"}) {
+    PutBytes(store, name, "old").value();
+  }
+  store.Damage("damaged", 0);
+  store.DropAll();
+  EXPECT_EQ(store.stored_bytes(), 0);
+  store.Delete("deleted").value();
+  PutBytes(store, "replaced", "new").value();
+  EXPECT_EQ(store.Harmed().size(), 1U);
+  store.BringBack();
+  EXPECT_EQ(GetAll(store, "damaged").value(), "old");
+  EXPECT_EQ(GetAll(store, "replaced").value(), "new");
+  EXPECT_FALSE(GetAll(store, "deleted"));
+}
+
 }  // namespace firn::faulty_object_store_test

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -81,6 +82,7 @@ class TestArchive {
     other.store = store;
     other.options = options;
     other.setup = setup;
+    other.wrap_store = wrap_store;
     other.UseDisk(disk != nullptr ? std::move(disk) : std::make_shared<MemoryFileSystem>());
     return other;
   }
@@ -93,7 +95,7 @@ class TestArchive {
   Environment environment() { return {.files = files, .scheduler = scheduler, .seed = ++seed_}; }
   ArchiveSetup CurrentSetup() const {
     ArchiveSetup current = setup;
-    current.options.store = store;
+    current.options.store = wrap_store(store);
     current.scheduler = scheduler;
     return current;
   }
@@ -143,6 +145,7 @@ class TestArchive {
     other.store = from != nullptr ? std::move(from) : store;
     other.scheduler->Advance(scheduler->clock().Now());
     other.options = options;
+    other.wrap_store = wrap_store;
     other.options.auto_compaction = false;
     FIRN_TRY(RestoreFromArchive(other.environment(), other.CurrentSetup(), kTestDirectory,
                                 {.moment = moment}, tables));
@@ -168,11 +171,11 @@ class TestArchive {
   }
 
   Result<std::vector<HistorySpan>> History() const {
-    ArchiveStore archive(store->Clone());
+    ArchiveStore archive(wrap_store(store->Clone()));
     return ReadHistory(archive);
   }
   Result<ArchiveReport> Verify() const {
-    ArchiveStore archive(store->Clone());
+    ArchiveStore archive(wrap_store(store->Clone()));
     SteppedScheduler own(1);
     return VerifyObjects(archive, own);
   }
@@ -191,6 +194,9 @@ class TestArchive {
 
   std::shared_ptr<SteppedScheduler> scheduler;
   std::shared_ptr<FaultyObjectStore> store;
+  // What each open puts between the archive and the store, such as encryption.
+  std::function<std::shared_ptr<ObjectStore>(std::shared_ptr<ObjectStore>)> wrap_store =
+      [](std::shared_ptr<ObjectStore> plain) { return plain; };
   std::shared_ptr<MemoryFileSystem> memory = std::make_shared<MemoryFileSystem>();
   std::shared_ptr<FaultyFileSystem> files = std::make_shared<FaultyFileSystem>(memory);
   Options options = SmallOptions();

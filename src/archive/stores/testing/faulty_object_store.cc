@@ -24,6 +24,29 @@ void FaultyObjectStore::SetIgnoresConditions(bool ignores) {
   ignores_conditions_ = ignores;
 }
 
+void FaultyObjectStore::Throttle(StoreRequest request, std::uint64_t count, std::string_view part) {
+  MutexLock lock(mutex_);
+  refusals_.push_back({request, std::string(part), StoreFault::kThrottle, count});
+}
+
+void FaultyObjectStore::Deny(StoreRequest request, std::string_view part) {
+  MutexLock lock(mutex_);
+  refusals_.push_back({request, std::string(part), StoreFault::kDeny, UINT64_MAX});
+}
+
+void FaultyObjectStore::DenyUnconditionalPuts() {
+  MutexLock lock(mutex_);
+  denies_unconditional_puts_ = true;
+}
+
+void FaultyObjectStore::ClearFaults() {
+  MutexLock lock(mutex_);
+  rates_ = {};
+  unreachable_ = false;
+  denies_unconditional_puts_ = false;
+  refusals_.clear();
+}
+
 void FaultyObjectStore::SetHook(Hook hook) {
   MutexLock lock(mutex_);
   hook_ = hook ? std::make_shared<const Hook>(std::move(hook)) : nullptr;
@@ -41,33 +64,62 @@ std::shared_ptr<FaultyObjectStore> FaultyObjectStore::Clone(std::uint64_t seed) 
   MutexLock lock(mutex_);
   MutexLock clone_lock(clone->mutex_);
   clone->objects_ = objects_;
+  clone->originals_ = originals_;
   clone->delayed_ = delayed_;
   return clone;
 }
 
-FaultyObjectStore::Bytes& FaultyObjectStore::Existing(std::string_view name) {
+FaultyObjectStore::Bytes& FaultyObjectStore::Harm(std::string_view name) {
   const auto found = objects_.find(name);
   FIRN_CHECK(found != objects_.end(), name);
+  originals_.insert(*found);
   return found->second;
 }
 
 void FaultyObjectStore::Damage(std::string_view name, std::uint64_t offset) {
   MutexLock lock(mutex_);
-  std::string bytes = *Existing(name);
+  Bytes& content = Harm(name);
+  std::string bytes = *content;
   FIRN_CHECK(!bytes.empty(), name);
   bytes[offset % bytes.size()] ^= 1;
-  Existing(name) = std::make_shared<const std::string>(std::move(bytes));
+  content = std::make_shared<const std::string>(std::move(bytes));
 }
 
 void FaultyObjectStore::Truncate(std::string_view name, std::uint64_t bytes) {
   MutexLock lock(mutex_);
-  Bytes& content = Existing(name);
+  Bytes& content = Harm(name);
   content = std::make_shared<const std::string>(content->substr(0, bytes));
 }
 
 void FaultyObjectStore::Drop(std::string_view name) {
   MutexLock lock(mutex_);
-  FIRN_CHECK(objects_.erase(std::string(name)) == 1, name);
+  Harm(name);
+  objects_.erase(std::string(name));
+}
+
+void FaultyObjectStore::DropAll(std::string_view prefix) {
+  MutexLock lock(mutex_);
+  for (const ObjectInfo& object : Find(prefix, {}, SIZE_MAX)) {
+    Harm(object.name);
+    objects_.erase(object.name);
+  }
+}
+
+void FaultyObjectStore::BringBack() {
+  MutexLock lock(mutex_);
+  for (const auto& [name, bytes] : std::exchange(originals_, {})) {
+    objects_[name] = bytes;
+  }
+}
+
+std::vector<std::string> FaultyObjectStore::Harmed() const {
+  MutexLock lock(mutex_);
+  std::vector<std::string> names;
+  names.reserve(originals_.size());
+  for (const auto& [name, bytes] : originals_) {
+    names.push_back(name);
+  }
+  return names;
 }
 
 std::vector<ObjectInfo> FaultyObjectStore::Objects(std::string_view prefix) const {
@@ -107,6 +159,32 @@ Error FaultyObjectStore::ErrorAt(ErrorCode code, std::string_view name,
   return {code, Url().append("/").append(name).append(": ").append(cause)};
 }
 
+Error FaultyObjectStore::ErrorOf(StoreFault fault, std::string_view name) const {
+  if (fault == StoreFault::kDeny) {
+    return ErrorAt(ErrorCode::kInvalidArgument, name, "injected AccessDenied");
+  }
+  return ErrorAt(ErrorCode::kIo, name,
+                 fault == StoreFault::kThrottle ? "injected SlowDown" : "injected failure");
+}
+
+StoreFault FaultyObjectStore::Refuse(StoreRequest request, std::string_view name,
+                                     Overwrite overwrite) {
+  if (unreachable_) {
+    return StoreFault::kFail;
+  }
+  if (denies_unconditional_puts_ && request == StoreRequest::kPut && overwrite == Overwrite::kYes) {
+    return StoreFault::kDeny;
+  }
+  for (Refusal& refusal : refusals_) {
+    if (refusal.request == request && refusal.count > 0 &&
+        name.find(refusal.part) != std::string_view::npos) {
+      --refusal.count;
+      return refusal.fault;
+    }
+  }
+  return StoreFault::kNone;
+}
+
 StoreFault FaultyObjectStore::DrawFault() {
   const std::uint64_t draw = random_.Below(100);
   if (draw < rates_.fail) {
@@ -119,7 +197,8 @@ StoreFault FaultyObjectStore::DrawFault() {
                                                                 : StoreFault::kNone;
 }
 
-StoreFault FaultyObjectStore::Begin(StoreRequest request, std::string_view name) {
+StoreFault FaultyObjectStore::Begin(StoreRequest request, std::string_view name,
+                                    Overwrite overwrite) {
   constexpr std::uint64_t kMeanDelayInRequests = 8;
   std::shared_ptr<const Hook> hook;
   {
@@ -135,8 +214,8 @@ StoreFault FaultyObjectStore::Begin(StoreRequest request, std::string_view name)
       delayed_.push_back(std::move(mutation));
     }
   }
-  if (unreachable_) {
-    fault = StoreFault::kFail;
+  if (const StoreFault refusal = Refuse(request, name, overwrite); refusal != StoreFault::kNone) {
+    fault = refusal;
   } else if (fault == StoreFault::kNone) {
     fault = DrawFault();
   }
@@ -153,14 +232,15 @@ Result<void> FaultyObjectStore::Apply(const Mutation& mutation) {
   } else if (!objects_.emplace(mutation.name, mutation.bytes).second) {
     return ErrorAt(ErrorCode::kAlreadyExists, mutation.name, "the object exists");
   }
+  originals_.erase(mutation.name);
   return {};
 }
 
 Result<void> FaultyObjectStore::Mutate(StoreRequest request, Mutation mutation) {
-  const StoreFault fault = Begin(request, mutation.name);
-  Error failure = ErrorAt(ErrorCode::kIo, mutation.name, "injected failure");
+  const StoreFault fault = Begin(request, mutation.name, mutation.overwrite);
+  Error failure = ErrorOf(fault, mutation.name);
   MutexLock lock(mutex_);
-  if (fault == StoreFault::kFail) {
+  if (fault == StoreFault::kFail || fault == StoreFault::kThrottle || fault == StoreFault::kDeny) {
     return failure;
   }
   CountsOf(request).bytes += mutation.bytes ? mutation.bytes->size() : 0;
@@ -190,8 +270,8 @@ Result<void> FaultyObjectStore::Delete(std::string_view name) {
 Result<std::string> FaultyObjectStore::Get(std::string_view name, std::uint64_t offset,
                                            std::uint64_t length) {
   FIRN_TRY(CheckObjectName(*this, name));
-  if (Begin(StoreRequest::kGet, name) != StoreFault::kNone) {
-    return ErrorAt(ErrorCode::kIo, name, "injected failure");
+  if (const StoreFault fault = Begin(StoreRequest::kGet, name); fault != StoreFault::kNone) {
+    return ErrorOf(fault, name);
   }
   MutexLock lock(mutex_);
   const auto found = objects_.find(name);
@@ -216,8 +296,8 @@ std::vector<ObjectInfo> FaultyObjectStore::Find(std::string_view prefix, std::st
 
 Result<std::vector<ObjectInfo>> FaultyObjectStore::List(std::string_view prefix,
                                                         std::string_view after, std::size_t limit) {
-  if (Begin(StoreRequest::kList, prefix) != StoreFault::kNone) {
-    return ErrorAt(ErrorCode::kIo, prefix, "injected failure");
+  if (const StoreFault fault = Begin(StoreRequest::kList, prefix); fault != StoreFault::kNone) {
+    return ErrorOf(fault, prefix);
   }
   MutexLock lock(mutex_);
   std::vector<ObjectInfo> found = Find(prefix, after, limit);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // An in-memory ObjectStore that misbehaves as a remote one does. One seed decides which requests
-// fail, lose their answers or arrive late. A new store has no faults.
+// fail, lose their answers or arrive late. On request it throttles, denies one kind of request, and
+// loses or damages objects. A new store has no faults.
 //
 // Thread-safe. The hook runs before each request, on the calling thread, with no lock held.
 #pragma once
@@ -24,12 +25,14 @@ namespace firn {
 
 enum class StoreRequest : std::uint8_t { kPut, kGet, kList, kDelete };
 
-// Each fault returns kIo. A Get or List just fails.
+// Each fault but kDeny returns kIo. A Get or List just fails.
 enum class StoreFault : std::uint8_t {
   kNone,
   kFail,        // The request has no effect.
   kLoseAnswer,  // The request is applied.
   kDelay,       // The request times out, and is applied after some later requests.
+  kThrottle,    // Like kFail, with the text "SlowDown".
+  kDeny,        // No effect; kInvalidArgument with the text "AccessDenied".
 };
 
 // The share of requests that meet each fault, in percent.
@@ -55,16 +58,28 @@ class FaultyObjectStore final : public ObjectStore {
   void SetUnreachable(bool unreachable);  // Every request fails.
   // Like some S3-compatible servers, overwrites an object in spite of Overwrite::kNo.
   void SetIgnoresConditions(bool ignores);
+  // Throttles the next `count` requests of a kind whose names contain `part`.
+  void Throttle(StoreRequest request, std::uint64_t count, std::string_view part = {});
+  // Denies all requests of a kind whose names contain `part`, as a bucket policy does.
+  void Deny(StoreRequest request, std::string_view part = {});
+  void DenyUnconditionalPuts();  // A policy that demands If-None-Match.
+  // Ends rates, outage, throttling and denials. The hook and the objects remain as they are.
+  void ClearFaults();
   void SetHook(Hook hook);
   void ApplyDelayed();  // Applies all requests that are still in flight.
-  // Copies the objects and the requests in flight, but no faults, hook or counts. It is cheap,
-  // because the copies share their contents.
+  // Copies the objects, what BringBack needs and the requests in flight, but no faults, hook or
+  // counts. It is cheap, because the copies share their contents.
   std::shared_ptr<FaultyObjectStore> Clone(std::uint64_t seed = 1) const;
 
   // These are not requests: they meet no fault and are not counted. The object must exist.
   void Damage(std::string_view name, std::uint64_t offset);  // Flips a bit, modulo the size.
   void Truncate(std::string_view name, std::uint64_t bytes);
   void Drop(std::string_view name);
+  void DropAll(std::string_view prefix = {});
+  // Undoes Damage, Truncate and Drop, except for objects that a request has changed since.
+  void BringBack();
+  // The objects that BringBack would change.
+  std::vector<std::string> Harmed() const;
   std::vector<ObjectInfo> Objects(std::string_view prefix = {}) const;
 
   StoreCounts counts(StoreRequest request) const;
@@ -88,20 +103,33 @@ class FaultyObjectStore final : public ObjectStore {
     Bytes bytes;  // Null for a Delete.
     Overwrite overwrite = Overwrite::kYes;
   };
+  struct Refusal {
+    StoreRequest request;
+    std::string part;
+    StoreFault fault;
+    std::uint64_t count;
+  };
 
-  StoreFault Begin(StoreRequest request, std::string_view name) FIRN_EXCLUDES(mutex_);
+  StoreFault Begin(StoreRequest request, std::string_view name,
+                   Overwrite overwrite = Overwrite::kNo) FIRN_EXCLUDES(mutex_);
+  StoreFault Refuse(StoreRequest request, std::string_view name, Overwrite overwrite)
+      FIRN_REQUIRES(mutex_);
   StoreFault DrawFault() FIRN_REQUIRES(mutex_);
   Result<void> Mutate(StoreRequest request, Mutation mutation) FIRN_EXCLUDES(mutex_);
   Result<void> Apply(const Mutation& mutation) FIRN_REQUIRES(mutex_);
-  Bytes& Existing(std::string_view name) FIRN_REQUIRES(mutex_);
+  Bytes& Harm(std::string_view name) FIRN_REQUIRES(mutex_);
   StoreCounts& CountsOf(StoreRequest request) FIRN_REQUIRES(mutex_);
   std::vector<ObjectInfo> Find(std::string_view prefix, std::string_view after,
                                std::size_t limit) const FIRN_REQUIRES(mutex_);
   Error ErrorAt(ErrorCode code, std::string_view name, std::string_view cause) const;
+  Error ErrorOf(StoreFault fault, std::string_view name) const;
 
   mutable Mutex mutex_;
   Random random_ FIRN_GUARDED_BY(mutex_);
   std::map<std::string, Bytes, std::less<>> objects_ FIRN_GUARDED_BY(mutex_);
+  std::map<std::string, Bytes, std::less<>> originals_ FIRN_GUARDED_BY(mutex_);  // Before harm.
+  std::vector<Refusal> refusals_ FIRN_GUARDED_BY(mutex_);
+  bool denies_unconditional_puts_ FIRN_GUARDED_BY(mutex_) = false;
   std::vector<Mutation> delayed_ FIRN_GUARDED_BY(mutex_);
   StoreFaultRates rates_ FIRN_GUARDED_BY(mutex_);
   bool unreachable_ FIRN_GUARDED_BY(mutex_) = false;
