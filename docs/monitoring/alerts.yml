@@ -70,6 +70,29 @@ groups:
         annotations:
           summary: "The archive of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
           description: "`firn status` shows the cause. Check the object store and its credentials."
+      - alert: FirnArchiveFailing
+        expr: firn_archive_failing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Archiving fails on {{ $labels.instance }}"
+          description: "`firn status` shows whether uploads, checks, cold reads or deletes fail, and why."
+      - alert: FirnArchiveUnproved
+        expr: firn_archive_proof_age_seconds > 3 * 3600
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} has not passed its check for {{ $value | humanizeDuration }}"
+          description: "A restore may fail. Take a backup; `firn status` shows the cause."
+      # This counter, like that of gaps, can rise before the first scrape after a start.
+      - alert: FirnArchiveLostObjects
+        expr: >-
+          increase(firn_archive_losses_total[1h]) > 0
+          or (firn_archive_losses_total > 0 and firn_uptime_seconds < 3600)
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} had missing or damaged objects"
+          description: "Check the bucket's lifecycle rules, and run `firn archive verify`."
       - alert: FirnArchiveStopped
         expr: firn_archive_stopped == 1
         labels: {severity: critical}
@@ -77,7 +100,9 @@ groups:
           summary: "{{ $labels.instance }} has stopped archiving: another writer has taken over"
           description: "Stop the copy of this member, then restart the node."
       - alert: FirnArchiveGap
-        expr: increase(firn_archive_gaps_total[1h]) > 0
+        expr: >-
+          increase(firn_archive_gaps_total[1h]) > 0
+          or (firn_archive_gaps_total > 0 and firn_uptime_seconds < 3600)
         labels: {severity: warning}
         annotations:
           summary: "The archived history of {{ $labels.instance }} has a gap"

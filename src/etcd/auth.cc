@@ -207,15 +207,18 @@ Result<TxnError> Run(const ChangeAuth& change, RowStore& rows, StoreState& state
   return TxnError::kNone;
 }
 
+RowRange AuthRows() {
+  RowRange rows{.from = AuthRowName({}), .to = AuthRowName({})};
+  ++rows.to.back();
+  return rows;
+}
+
 Result<AuthState> ReadAuth(const RowReader& rows) {
   AuthState state;
   const std::string users = UserRow({});
   const std::string roles = RoleRow({});
-  std::string end = AuthRowName({});
-  ++end.back();
-  FIRN_TRY(rows.Scan(
-      {.from = AuthRowName({}), .to = end},
-      [&](std::string_view name, std::string_view value) -> Result<bool> {
+  FIRN_TRY(
+      rows.Scan(AuthRows(), [&](std::string_view name, std::string_view value) -> Result<bool> {
         if (name.starts_with(users)) {
           FIRN_TRY_ASSIGN(state.users[std::string(name.substr(users.size()))], DecodeUser(value));
         } else if (name.starts_with(roles)) {

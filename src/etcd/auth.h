@@ -79,5 +79,6 @@ struct AuthState {
   bool Permits(const User& user, Permission::Kind kind, const KeyInterval& keys) const;
 };
 Result<AuthState> ReadAuth(const RowReader& rows);
+RowRange AuthRows();
 
 }  // namespace firn::etcd

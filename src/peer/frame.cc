@@ -13,7 +13,7 @@ namespace firn {
 namespace {
 
 constexpr std::size_t kChecksumAt = 5;  // After the length and kind, which it covers.
-constexpr auto kKindMax = static_cast<std::uint8_t>(PeerMessageKind::kPing);
+constexpr auto kKindMax = static_cast<std::uint8_t>(PeerMessageKind::kRowsLoaded);
 
 std::string Encode(std::uint8_t kind, std::string_view payload) {
   std::string frame;

@@ -87,7 +87,7 @@ TEST(FrameDecoder, RejectsAndNamesUnknownKinds) {
   FrameDecoder decoder(1000);
   EXPECT_EQ(Decode(decoder, Crafted(0, 200, "")).error().code, ErrorCode::kUnsupported);
   FrameDecoder another(1000);
-  EXPECT_NE(Decode(another, Crafted(0, 9, "")).error().context.find("kind 9"), std::string::npos);
+  EXPECT_NE(Decode(another, Crafted(0, 12, "")).error().context.find("kind 12"), std::string::npos);
 }
 
 TEST(FrameDecoder, RejectsHeartbeatsWithAPayload) {

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(replica
-  SOURCES applier.cc consistency_checker.cc disk_health.cc driver.cc forwarder.cc lease_keeper.cc
+  SOURCES applier.cc cold_row_gate.cc cold_row_loader.cc consistency_checker.cc disk_health.cc
+    driver.cc entry_clock.cc forwarder.cc lease_keeper.cc
     log_read_ahead.cc log_scrubber.cc log_trimmer.cc member_lags.cc membership_rules.cc
     hand_over.cc node_repair.cc
     proposals.cc read_index_queue.cc replica.cc row_prefetcher.cc store_replacer.cc
@@ -23,4 +24,7 @@ if(FIRN_TESTS)
     LINKS firn_replica
     SLOW DriverStorm.* EtcdDriverTest.DeletesALargeRange*
     CONCURRENT ProcessDurabilityTest.* ReplicaTest.*)
+  firn_test(replica_archive_test
+    SOURCES cold_row_gate_test.cc entry_clock_test.cc
+    LINKS firn_replica firn_stores_testing)
 endif()

@@ -7,8 +7,10 @@
 
 namespace firn {
 
-void Applier::Start(std::vector<StoredEntry> entries) {
-  task_.Start([this, entries = std::move(entries)]() mutable { return Run(entries); });
+void Applier::Start(std::vector<StoredEntry> entries, std::optional<Term> live_since) {
+  task_.Start([this, live_since, entries = std::move(entries)]() mutable {
+    return Run(entries, live_since);
+  });
 }
 
 std::optional<Applier::Batch> Applier::Take() {
@@ -26,7 +28,7 @@ void Applier::Refresh() {
   cluster_level_ = node_.machine->cluster_level();
 }
 
-Applier::Batch Applier::Run(std::vector<StoredEntry>& entries) const {
+Applier::Batch Applier::Run(std::vector<StoredEntry>& entries, std::optional<Term> live_since) {
   const Clock& clock = context_.scheduler.clock();
   Batch batch;
   for (StoredEntry& stored : entries) {
@@ -38,7 +40,8 @@ Applier::Batch Applier::Run(std::vector<StoredEntry>& entries) const {
       break;
     }
     const std::chrono::nanoseconds start = clock.Now();
-    Result<StateMachine::Applied> result = Apply(stored.entry);
+    Result<StateMachine::Applied> result =
+        Apply(stored.entry, live_since && stored.entry.term >= *live_since);
     if (!result) {
       batch.store_error = std::move(result).error();
       break;
@@ -48,16 +51,20 @@ Applier::Batch Applier::Run(std::vector<StoredEntry>& entries) const {
   return batch;
 }
 
-Result<StateMachine::Applied> Applier::Apply(const LogEntry& entry) const {
+Result<StateMachine::Applied> Applier::Apply(const LogEntry& entry, bool is_live) {
   StateMachine& machine = *node_.machine;
   const etcd::StoreState before = machine.state().etcd;
   const std::uint64_t level_before = machine.cluster_level();
   const auto wait_for_store = [this] {
     constexpr std::chrono::milliseconds kRetryDelay{250};
+    awaits_cold_row_ = true;
     context_.scheduler.Pause(kRetryDelay);
     return !is_stopping_;
   };
-  Result<StateMachine::Applied> result = machine.Apply(entry, {wait_for_store});
+  const auto now =
+      is_live ? std::optional(context_.scheduler.clock().ExactUnixNow()) : std::nullopt;
+  Result<StateMachine::Applied> result = machine.Apply(entry, {wait_for_store}, now);
+  awaits_cold_row_.store(false, std::memory_order_relaxed);
   if (!result) {
     machine.AbandonEntry(before);
   } else if (machine.state().etcd != before || machine.cluster_level() != level_before) {

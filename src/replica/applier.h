@@ -44,11 +44,14 @@ class Applier {
     std::optional<Error> store_error;
   };
 
-  // The entries must follow state().index, and hold no membership change.
-  void Start(std::vector<StoredEntry> entries);
+  // The entries must follow state().index, and hold no membership change. See
+  // EntryClock::LiveSince for `live_since`.
+  void Start(std::vector<StoredEntry> entries, std::optional<Term> live_since);
   // Returns the batch once, after it has ended. state() then includes it.
   std::optional<Batch> Take();
   bool is_busy() const { return task_.is_in_flight(); }
+  // Whether an entry waits for the archive's store, which has failed.
+  bool awaits_cold_row() const { return awaits_cold_row_; }
 
   // Call after changing or replacing the idle state machine.
   void Refresh();
@@ -57,14 +60,15 @@ class Applier {
   bool allows_wide_groups() const { return cluster_level_ >= kLevelOfWideGroups; }
 
  private:
-  Batch Run(std::vector<StoredEntry>& entries) const;
-  Result<StateMachine::Applied> Apply(const LogEntry& entry) const;
+  Batch Run(std::vector<StoredEntry>& entries, std::optional<Term> live_since);
+  Result<StateMachine::Applied> Apply(const LogEntry& entry, bool is_live);
 
   const DriverContext& context_;
   const NodeParts& node_;
   ReplicaState state_;
   std::uint64_t cluster_level_ = 0;
   std::atomic<bool> is_stopping_{false};  // Ends a batch that waits for the archive's store.
+  std::atomic<bool> awaits_cold_row_{false};
   LaneTask<Batch> task_{context_, kApplyLane};
 };
 

@@ -109,7 +109,7 @@ Result<void> Driver::StartRaft() {
 
 Driver::~Driver() {
   write_.Await();
-  proposals_.AbortPending();
+  gate_.AbortPending();
   FinishChange(CommandStatus::kUnknown);
   // The lane is FIFO, so this waits until stores have been closed and removed.
   LaneTask<bool>(context_, kWholeStoreLane).Start([] { return true; });
@@ -127,6 +127,8 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   StepDownWithoutSnapshot();
   NoteState();
   proposals_.Tick(elapsed_ms);
+  gate_.Tick();
+  entry_clock_.Tick(engine()->LatestSequence());
   leases_.AdvanceClock();
   reads_.Tick();
   forwarder_.Tick();
@@ -199,6 +201,9 @@ void Driver::Receive(NodeId from, PeerMessageKind kind, std::string_view bytes) 
       }
       return;
     case PeerMessageKind::kPing: return;
+    case PeerMessageKind::kColdTables: gate_.ReceiveAnnouncement(from, bytes); return;
+    case PeerMessageKind::kLoadRows: gate_.ReceiveRequests(from, bytes); return;
+    case PeerMessageKind::kRowsLoaded: gate_.ReceiveAnswers(from, bytes); return;
     case PeerMessageKind::kChecksum:
       if (const Result<ChecksumReport> sum = DecodeChecksumReport(bytes)) {
         checker_.Receive(from, *sum);
@@ -277,7 +282,7 @@ void Driver::SubmitAsLeader(const Command& command, Route route, CommandWaiter& 
   } else if (!range_deletes_.Admit(command, *engine(), clock_)) {
     waiter.OnReply({.status = CommandStatus::kOverloaded});
   } else {
-    proposals_.Add(command, waiter);
+    gate_.Add(command, waiter);
   }
 }
 
@@ -365,7 +370,7 @@ void Driver::NoteState() {
     config_.timings->etcd.NoteLeaderIn(state.hard.term.value);
   }
   if (lost) {
-    proposals_.AbortPending();
+    gate_.AbortPending();
     FinishChange(CommandStatus::kUnknown);
   }
   if (is_new_term) {
@@ -507,12 +512,13 @@ Result<void> Driver::Turn() {
   }
   FIRN_TRY(ApplyCommitted());
   if (repair_.is_store_broken()) {
-    proposals_.AbortPending();
+    gate_.AbortPending();
   } else if (is_leader()) {
     leases_.Turn(disk_.IsFull());
   }
   reads_.CompleteApplied(applied());  // A renewal may become a proposal here.
   reads_.SetUnfit(is_unfit());
+  gate_.Turn();
   RecordChange();
   ProposeGroup();
   BeginWrite();
@@ -537,10 +543,12 @@ void Driver::ProposeGroup() {
   if (IsThrottled()) {
     return;
   }
-  std::string group = proposals_.BuildGroup(applier_.allows_wide_groups());
+  std::string group =
+      proposals_.BuildGroup(applier_.allows_wide_groups(), entry_clock_.ReadForGroup());
   const std::size_t bytes = group.size();
   const ProposalStatus status = raft_->Propose(std::move(group));
   if (status == ProposalStatus::kAppended) {
+    entry_clock_.NoteAppended();
     proposed_bytes_ += bytes;
     Throttle(bytes);
   }
@@ -683,7 +691,7 @@ Result<void> Driver::ApplyCommitted() {
   while (MayApply()) {
     FIRN_INVARIANT("I-R6", !is_installing(), applied());
     if (std::vector<StoredEntry> batch = NextBatch(); !batch.empty()) {
-      applier_.Start(std::move(batch));
+      applier_.Start(std::move(batch), entry_clock_.LiveSince());
     } else if (const Result<LogEntry> change = log().Read(applied().Next())) {
       FIRN_TRY(ApplyChange(*change));
     } else {
@@ -886,9 +894,13 @@ void Driver::HandOverIfUnfit(bool lacks_space) {
   LeaderStatus status = DescribeLeader();
   status.lacks_space = lacks_space;
   if (const NodeId successor = DecideHandOver(status); successor != NodeId{}) {
-    raft_->TransferLeadership(successor);
-    next_hand_over_ = ticks_ + kHandOverInterval * config_.election_ticks;
+    HandOver(successor);
   }
+}
+
+void Driver::HandOver(NodeId successor) {
+  raft_->TransferLeadership(successor);
+  next_hand_over_ = ticks_ + kHandOverInterval * config_.election_ticks;
 }
 
 // A leader whose quorum needs a snapshot that it cannot make can neither commit nor hand over. Its

@@ -33,8 +33,10 @@
 #include "firn/result.h"
 #include "raft/raft.h"
 #include "replica/applier.h"
+#include "replica/cold_row_gate.h"
 #include "replica/consistency_checker.h"
 #include "replica/disk_health.h"
+#include "replica/entry_clock.h"
 #include "replica/forwarder.h"
 #include "replica/hand_over.h"
 #include "replica/lease_keeper.h"
@@ -90,7 +92,7 @@ class Driver final : private RaftHost {
   // 0 picks the most up-to-date voter. A node without a leader that names itself campaigns.
   void TransferLeadership(NodeId to);
   // Fails pending commands. Those already in the log get kUnknown.
-  void GiveUpWaiting() { proposals_.AbortPending(); }
+  void GiveUpWaiting() { gate_.AbortPending(); }
   // Recent messages to the peer may have been lost, but it may well be up.
   void MessagesLost(NodeId peer);
   // The peer is probably down.
@@ -143,6 +145,9 @@ class Driver final : private RaftHost {
   // Whether it refuses all that needs its store, so that clients move to a member that can serve
   // them. A leader that is only stale lets them wait: it hands over if there is such a member.
   bool is_unfit() const;
+  // See ReplicaStatus.
+  std::chrono::milliseconds behind_for() const { return entry_clock_.BehindFor(); }
+  bool awaits_cold_row() const { return applier_.awaits_cold_row(); }
 
  private:
   struct PendingChange {
@@ -185,6 +190,7 @@ class Driver final : private RaftHost {
   void TickRaft();
   void WatchApplying();
   void HandOverIfUnfit(bool lacks_space);
+  void HandOver(NodeId successor);
   void StepDownWithoutSnapshot();
   LeaderStatus DescribeLeader() const;
 
@@ -258,12 +264,30 @@ class Driver final : private RaftHost {
 
   Applier applier_{context_, node_};
   RowPrefetcher prefetcher_{context_};
-  // Outlives the queues, whose destructors reply to forwarded commands.
+  // These two outlive the queues, whose destructors reply to their requests.
+  EntryClock entry_clock_{
+      {.context = context_,
+       .raft = state_,
+       .applier = applier_,
+       .read = [this](ReadCallback reply) { Read(std::move(reply)); },
+       .submit = [this](const Command& command,
+                        CommandWaiter& waiter) { Submit(command, Route::kForwardable, waiter); }}};
   Forwarder forwarder_{context_.peers, config_.boot, durable_vote_.term};
   Proposals proposals_{config_};
+  ColdRowGate gate_{{.context = context_,
+                     .node = node_,
+                     .applier = applier_,
+                     .proposals = proposals_,
+                     .is_active = [this](NodeId peer) { return IsActive(peer); },
+                     .hand_over =
+                         [this](NodeId successor) {
+                           if (ticks_ >= next_hand_over_) {
+                             HandOver(successor);
+                           }
+                         }}};
   RangeDeleteThrottle range_deletes_;
   ReadIndexQueue reads_{context_};
-  LeaseKeeper leases_{{clock_, state_, node_.machine, applier_, proposals_, reads_}};
+  LeaseKeeper leases_{{clock_, state_, node_.machine, applier_, gate_, reads_}};
   ConsistencyChecker checker_{context_};
   CheckpointSource source_{context_};
   LogScrubber scrubber_{context_, node_};

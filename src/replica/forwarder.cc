@@ -85,7 +85,8 @@ Result<ForwardedReply> DecodeForwardedReply(std::string_view bytes) {
   const auto status = static_cast<CommandStatus>(in.Little<std::uint8_t>());
   const auto code = static_cast<Outcome::Code>(in.Little<std::uint8_t>());
   const std::uint64_t revision = in.Varint();
-  if (!in.ok() || status > CommandStatus::kFull || code > Outcome::Code::kAuthChanged) {
+  if (!in.ok() || status > CommandStatus::kColdRows || status == CommandStatus::kUnfit ||
+      code > Outcome::Code::kAuthChanged) {
     return MalformedMessage("forwarded reply", bytes);
   }
   return ForwardedReply{id, {status, {code, revision, std::string(in.rest())}}};

@@ -109,7 +109,7 @@ void LeaseKeeper::RevokeExpired() {
 
 void LeaseKeeper::Propose(const etcd::Command& command, CommandCallback then) {
   const auto bytes = std::make_shared<const std::string>(etcd::Encode(command));
-  setup_.proposals.Add(
+  setup_.gate.Add(
       {.kind = Command::Kind::kEtcd, .operations = *bytes},
       NewWaiter([bytes, then = std::move(then)](const CommandReply& reply) { then(reply); }));
 }

@@ -16,7 +16,7 @@
 #include "etcd/command.h"
 #include "raft/raft.h"
 #include "replica/applier.h"
-#include "replica/proposals.h"
+#include "replica/cold_row_gate.h"
 #include "replica/read_index_queue.h"
 #include "replica/state/state_machine.h"
 #include "replica/types/requests.h"
@@ -31,7 +31,7 @@ class LeaseKeeper {
     const RaftState& raft;
     const std::unique_ptr<StateMachine>& machine;  // A snapshot replaces it.
     const Applier& applier;
-    Proposals& proposals;
+    ColdRowGate& gate;
     ReadIndexQueue& reads;
   };
   explicit LeaseKeeper(const Setup& setup) : setup_(setup) {}

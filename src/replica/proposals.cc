@@ -30,8 +30,7 @@ std::uint64_t OperationsOf(const Command& command, bool is_wide) {
 }  // namespace
 
 void Proposals::Add(const Command& command, CommandWaiter& waiter) {
-  const std::uint64_t bytes = command.operations.size() + command.condition.key.size() +
-                              command.condition.value.size() + 32;
+  const std::uint64_t bytes = command.queued_bytes();
   const bool is_large = bytes > config_.group_bytes_max;
   std::deque<Waiting>& queue = is_large ? large_ : waiting_;
   // Large commands leave a quarter of the budget for small ones.
@@ -56,9 +55,10 @@ std::size_t Proposals::missing_from_batch() const {
   return IsGroupDue() ? 0 : batcher_.Missing(waiting_.size(), proposed_count_);
 }
 
-std::string Proposals::BuildGroup(bool allow_wide) {
-  GroupBuilder group(
-      {.proposal = config_.boot + ++groups_, .elapsed_ms = std::min(elapsed_ms_, kElapsedMax)});
+std::string Proposals::BuildGroup(bool allow_wide, std::optional<LeaderTime> now) {
+  GroupBuilder group({.proposal = config_.boot + ++groups_,
+                      .elapsed_ms = std::min(elapsed_ms_, kElapsedMax),
+                      .proposed_at = now});
   const bool is_turn_of_large = !large_.empty() && (waiting_.empty() || !had_large_);
   std::deque<Waiting>& queue = is_turn_of_large ? large_ : waiting_;
   std::uint64_t operations = 0;

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -39,7 +40,7 @@ class Proposals {
 
   // Dequeues the commands that fit into one entry and encodes them. `allow_wide`: every member can
   // apply wide groups (GroupHeader::is_wide). Call OnProposed next, with Raft's verdict.
-  std::string BuildGroup(bool allow_wide);
+  std::string BuildGroup(bool allow_wide, std::optional<LeaderTime> now = std::nullopt);
   void OnProposed(ProposalStatus status);
   // Call after applying any entry.
   void NoteApplied() { is_throttled_ = false; }

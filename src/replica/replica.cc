@@ -360,6 +360,8 @@ void Replica::Publish(std::optional<Error> failure) {
   status_.is_unfit = driver_->is_unfit();
   const std::optional<Error>& damage = driver_->store_damage();
   status_.store_damage = damage ? std::string_view(damage->context) : "";
+  status_.behind_for = driver_->behind_for();
+  status_.awaits_cold_row = driver_->awaits_cold_row();
   status_.store_repairs = driver_->store_repairs();
   status_.doubt = driver_->doubt() != nullptr ? std::string_view(*driver_->doubt()) : "";
   status_.is_catching_up =

@@ -3,16 +3,21 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
+#include <cstdint>
 #include <filesystem>
 #include <memory>
 #include <string>
 #include <system_error>
 
+#include "archive/encryption/encrypted_store.h"
+#include "archive/s3/settings.h"
 #include "base/check.h"
 #include "firn/archive.h"
 #include "firn/s3.h"
 #include "net/log.h"
 #include "replica/archive/member_archive.h"
+#include "server/keyless_folder.h"
 
 namespace firn::server {
 namespace {
@@ -41,6 +46,18 @@ void LogArchiveNotice(const ArchiveNotice& notice) {
            "archive", {{"what", notice.text}});
 }
 
+Result<encryption::OptionalKey> ReadConfiguredKey(const Config& config) {
+  encryption::OptionalKey key;
+  if (const std::string& path = config.archive.key_file; !path.empty()) {
+    FIRN_TRY_ASSIGN(key, encryption::Key::Read(path));
+    if (IsInside(path, config.data)) {
+      return InvalidConfig("the key file " + path +
+                           " is inside the data directory, and would be lost with it: move it");
+    }
+  }
+  return key;
+}
+
 Result<std::shared_ptr<const MemberArchive>> OpenMemberArchive(const Config& config,
                                                                const MemberFolder& folder,
                                                                const S3Options& requests) {
@@ -57,8 +74,14 @@ Result<std::shared_ptr<const MemberArchive>> OpenMemberArchive(const Config& con
   // The store of a node's cold tables is recorded without parameters.
   const std::string parameters =
       is_directory ? "" : url.substr(std::min(url.find('?'), url.size()));
-  const auto open_store = [parameters, requests](const std::string& other) {
-    return OpenObjectStore(other.starts_with('/') ? other : other + parameters, requests);
+  FIRN_TRY_ASSIGN(const encryption::OptionalKey key, ReadConfiguredKey(config));
+  const auto open_store = [parameters, requests, key](const std::string& other) {
+    const auto opened =
+        OpenObjectStore(other.starts_with('/') ? other : other + parameters, requests);
+    return opened ? encryption::WithKey(*opened, key) : opened;
+  };
+  const auto protect = [&](const std::shared_ptr<ObjectStore>& own) {
+    return key ? encryption::WithKey(own, key) : GuardKeylessFolder(own, store);
   };
   const ArchiveConfig& archive = config.archive;
   return std::make_shared<const MemberArchive>(
@@ -71,7 +94,8 @@ Result<std::shared_ptr<const MemberArchive>> OpenMemberArchive(const Config& con
                       .backlog_bytes_max = archive.backlog_bytes,
                       .close_timeout = kArchiveCloseTimeout},
           .open_store = open_store,
-          .notify = LogArchiveNotice});
+          .notify = LogArchiveNotice},
+      protect);
 }
 
 }  // namespace
@@ -92,10 +116,15 @@ Result<void> AddArchive(const Config& config, const Identity& identity, NodeSetu
   FIRN_TRY_ASSIGN(
       const auto probe,
       OpenMemberArchive(config, folder, {.timeout = kArchiveCheckTimeout, .max_attempts = 1}));
-  // The archiver reports an outage or damage, and neither should keep the member down.
-  if (const Result<void> fit = probe->Check(); !fit &&
-                                               fit.error().code != ErrorCode::kUnavailable &&
-                                               fit.error().code != ErrorCode::kCorruption) {
+  FIRN_TRY_ASSIGN(const auto stores, StoresFrom(setup, kFirstStore));
+  const bool is_known = std::ranges::any_of(stores, [&](std::uint64_t store) {
+    return probe->IsKnownTo(*setup.environment.files, StorePath(setup, store));
+  });
+  // This catches a mistake in a new setting. The archiver reports any other fault, and none should
+  // keep the member down.
+  if (const Result<void> fit = is_known ? Result<void>() : probe->Check();
+      !fit && fit.error().code != ErrorCode::kUnavailable &&
+      fit.error().code != ErrorCode::kCorruption) {
     return InvalidConfig("archive: " + fit.error().context +
                          "; the node needs to read, write, list and delete there, with conditional "
                          "puts: check the URL and the credentials, or start without --archive");
@@ -103,8 +132,35 @@ Result<void> AddArchive(const Config& config, const Identity& identity, NodeSetu
   FIRN_TRY_ASSIGN(setup.archive,
                   OpenMemberArchive(config, folder, {.timeout = kArchiveRequestTimeout}));
   net::Log(net::LogLevel::kInfo, "archiving",
-           {{"url", config.archive.url}, {"folder", folder.name()}});
+           {{"url", config.archive.url},
+            {"folder", folder.name()},
+            {"encrypted", config.archive.key_file.empty() ? "no" : "yes"}});
+  if (const auto warning = s3::PlainHttpWarning(config.archive.url, s3::ProcessEnvironment())) {
+    net::Log(net::LogLevel::kWarning, "archive", {{"what", *warning}});
+  }
   return {};
+}
+
+void WarnOfFormerCluster(const Config& config, const Identity& identity) {
+  constexpr std::size_t kNamesMax = 1'000;
+  const auto store =
+      OpenObjectStore(config.archive.url, {.timeout = kArchiveCheckTimeout, .max_attempts = 1});
+  const auto objects = store ? (*store)->List("", "", kNamesMax) : store.error();
+  if (!objects) {
+    return;  // The archiver reports it.
+  }
+  for (const ObjectInfo& object : *objects) {
+    const auto folder = MemberFolder::Parse(object.name.substr(0, object.name.find('/')));
+    if (folder && folder->cluster != identity.cluster) {
+      return net::Log(net::LogLevel::kWarning,
+                      "founded a new cluster, although the archive has another cluster's data",
+                      {{"folder", folder->name()},
+                       {"advice",
+                        "to serve that data, stop this node, set its directory aside, and run "
+                        "`firn restore URL --from " +
+                            FormatId(folder->cluster) + " --data DIR`"}});
+    }
+  }
 }
 
 }  // namespace firn::server

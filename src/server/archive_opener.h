@@ -13,7 +13,10 @@ namespace firn::server {
 Result<void> CheckArchiveUrl(const Config& config);
 
 // Adds the archive, if there is one, to the setup of an existing node, and has its events logged.
-// Fails if the store refuses what archiving needs, but not if it is unreachable.
+// Fails only if the URL is new to the node, and the store refuses what archiving needs.
 Result<void> AddArchive(const Config& config, const Identity& identity, NodeSetup& setup);
+
+// For a node that has just founded a cluster. Its operator may have expected a restore.
+void WarnOfFormerCluster(const Config& config, const Identity& identity);
 
 }  // namespace firn::server

@@ -153,6 +153,13 @@ NodeReport NodeReporter::ReportWithoutTables() const {
   if (posix::LacksDescriptors()) {
     causes.emplace_back(kDescriptorShortage);
   }
+  std::optional<MemberArchiveStatus> archive;
+  if (sources_->archive) {
+    archive = sources_->archive->StatusOf(*engine, replica);
+    if (runtime().replica.is_auth_enabled()) {
+      archive->Conceal();
+    }
+  }
   return {.version = FIRN_VERSION,
           .durability = DurabilityName(config_),
           .name = config_.name,
@@ -168,8 +175,7 @@ NodeReport NodeReporter::ReportWithoutTables() const {
           .alarms = runtime().replica.etcd().state.alarms,
           .engine = engine->GetStatistics(),
           .disk = DiskUsageOf(config_.data),
-          .archive = sources_->archive ? std::optional(sources_->archive->StatusOf(*engine))
-                                       : std::nullopt,
+          .archive = std::move(archive),
           .activity = activity_.Get(ActivityTotals()),
           .peers = runtime().peers.Statistics(),
           .rpc = {.calls = measured_.counts.All(),

@@ -16,6 +16,7 @@
 #include "base/mutex.h"
 #include "base/random.h"
 #include "cluster/addresses_file.h"
+#include "cluster/member/blocking_replica.h"
 #include "cluster/member/status_queries.h"
 #include "cluster/node_membership.h"
 #include "cluster/peer_port.h"
@@ -30,6 +31,7 @@
 #include "replica/node/node_directory.h"
 #include "replica/replica.h"
 #include "replica/replica_setup.h"
+#include "replica/types/command.h"
 #include "replica/types/lanes.h"
 #include "replica/types/member_addresses.h"
 #include "server/archive_opener.h"
@@ -97,6 +99,7 @@ class RunningServer final : public Server {
   void OnRemoved();
   void StepDown();
   void AwaitCalls();
+  void MarkTime();
 
   const Config config_;
   const cluster::ClusterSettings cluster_ = ClusterSettingsOf(config_);
@@ -268,7 +271,7 @@ Result<std::unique_ptr<Replica>> RunningServer::StartOnceReadable(const ReplicaS
       net::Log(net::LogLevel::kWarning, "waiting for the archive",
                {{"why", replica.error().context}});
     }
-    availability_.SetStartupStatus("waiting for the archive: " + replica.error().context);
+    availability_.SetStartupStatus("waiting for the archive: the node's log says why");
     scheduler_->Pause(kRetryDelay);
   }
 }
@@ -287,6 +290,9 @@ Result<void> RunningServer::StartReplica(const NodeSetup& setup, const std::stri
   replica.driver.timings = &measured_.timings.replica;
   FIRN_TRY(AddArchive(config_, bootstrap_.identity, replica.node));
   archive_ = replica.node.archive;
+  if (archive_ != nullptr && start_kind() == cluster::StartKind::kFounded) {
+    WarnOfFormerCluster(config_, identity());
+  }
   FIRN_TRY_ASSIGN(replica_, StartOnceReadable(replica));
   if (!replica_->notice().empty()) {
     net::Log(net::LogLevel::kWarning, "log recovery", {{"what", replica_->notice()}});
@@ -327,7 +333,8 @@ void RunningServer::CreateRuntime(const std::optional<JwtCodec>& jwt) {
                                 .peer_tls = config_.peer_tls,
                                 .tokens = {clock_, jwt, config_.etcd_token_ttl},
                                 .serves_etcd = cluster_.serves_etcd,
-                                .probe_level = probe});
+                                .probe_level = probe,
+                                .has_archive = archive_ != nullptr});
 }
 
 Result<void> RunningServer::StartFirn(std::unique_ptr<net::ClientListener> listener) {
@@ -463,6 +470,14 @@ void RunningServer::AwaitCalls() {
   }
 }
 
+// Lets the archive prove the moments since the last write. Without a quorum, it cannot.
+void RunningServer::MarkTime() {
+  constexpr std::chrono::seconds kMarkTimeout{1};
+  if (archive_ != nullptr && replica_->engine()->IsOpen()) {
+    cluster::BlockingReplica{*replica_, *scheduler_, kMarkTimeout}.Write(EncodeTimeMark());
+  }
+}
+
 Result<void> RunningServer::Drain() {
   availability_.NoteStopping();
   port_->health().SetServing(false);
@@ -482,6 +497,7 @@ Result<void> RunningServer::Drain() {
   port_->server().BeginDrain();
   AwaitCalls();
   port_->server().Shutdown(kShutdownGrace);
+  MarkTime();
   const Result<FlushResult> flushed = replica_->engine()->Flush();
   if (!flushed && flushed.error().code != ErrorCode::kClosed) {
     return flushed.error();

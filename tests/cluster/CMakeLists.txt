@@ -14,8 +14,8 @@ foreach(file command_line survival)
     firn_cluster_test(${file}.${nodes} ${file} extended --nodes ${nodes})
   endforeach()
 endforeach()
-foreach(file archive_limit archive_restore backup bad_link full_disk history_check random_faults
-    range_delete recover return undo)
+foreach(file archive_fault archive_limit archive_restore backup bad_link full_disk history_check
+    random_faults range_delete recover return undo)
   firn_cluster_test(${file} ${file} extended)
 endforeach()
 firn_cluster_test(partition partition processes)

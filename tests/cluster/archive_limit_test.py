@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs nodes that have more data than their local limit, with and without their store."""
 import concurrent.futures
-import json
 import shutil
 import subprocess
 
@@ -29,9 +28,8 @@ def table_bytes(directory):
     return total
 
 
-def has_waiting_entry(node):
-    status, = json.loads(node.firn("status", "--json").stdout)["nodes"]
-    return status["applied_index"] < status["commit_index"]
+def fails_cold_reads(node):
+    return "cold_reads" in node.archive()["failures"]
 
 
 @pytest.fixture(name="archive")
@@ -60,7 +58,7 @@ def _node(tmp_path, archive, state):
         print(node.log())
 
 
-def test_an_outage_fails_cold_reads_and_holds_back_writes_that_need_them(node, archive, state):
+def test_an_outage_fails_only_the_reads_and_writes_that_need_cold_data(node, archive, state):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         with outage(archive):
             assert str(archive) in node.firn("get", COLD_KEY, "--timeout", 1, exit_code=3).stderr
@@ -73,11 +71,15 @@ def test_an_outage_fails_cold_reads_and_holds_back_writes_that_need_them(node, a
                 for response in wire.stream("Watch/Watch", iter([watch])):
                     assert response.get("created")
             assert failure.value.code() == grpc.StatusCode.UNAVAILABLE
-            node.put({"blind": "1"})
             swap = pool.submit(node.firn, "cas", COLD_KEY, "new", "--if-value", state[0][COLD_KEY],
                                "--timeout", SECONDS_MAX)
-            until(lambda: has_waiting_entry(node), "a waiting entry", node)
-            assert has_waiting_entry(node) and not swap.done()
+            with pytest.raises(grpc.RpcError, match="reads cold data") as failure:
+                node.etcd_put({"k001000": "refused"})
+            assert failure.value.code() == grpc.StatusCode.UNAVAILABLE
+            node.put({"blind": "1"})
+            assert node.firn("get", "blind").stdout == "1\n"
+            until(lambda: fails_cold_reads(node), "the report", node)
+            assert not swap.done()
         swap.result()
     assert node.state() == ({**state[0], "blind": "1", COLD_KEY: "new"}, state[1])
     assert "damage" not in node.log() and "repair" not in node.log()
@@ -87,7 +89,7 @@ def test_a_node_stops_and_starts_during_an_outage(node, archive, state):
     with outage(archive):
         with subprocess.Popen([PROGRAM, "cas", "--endpoints", node.addresses["client"], COLD_KEY,
                                "new", "--if-value", state[0][COLD_KEY]]) as swap:
-            until(lambda: has_waiting_entry(node) and has_waiting_entry(node), "an entry", node)
+            until(lambda: fails_cold_reads(node), "a failed write", node)
             swap.kill()
         assert node.stop() == 0
         node.clear_log()
@@ -95,7 +97,7 @@ def test_a_node_stops_and_starts_during_an_outage(node, archive, state):
         node.await_condition(lambda: node.ready_file.exists() or "waiting for the" in node.log(),
                              "the start")
     node.await_ready()
-    assert node.keys() == {**state[0], COLD_KEY: "new"}
+    assert node.keys() == state[0]
 
 
 def test_cold_tables_are_never_served_as_missing(node, tmp_path):

@@ -14,6 +14,7 @@ import grpc
 import pytest
 
 import firn
+from archiving import moment, restored
 from cluster import Cluster, Loopback, Node
 from firn.v1 import kv_pb2, kv_pb2_grpc
 from program import PROGRAM
@@ -176,6 +177,32 @@ async def test_delete_range_is_refused_until_the_last_node_is_upgraded(grown, re
             return not (await client.Get(key="k", endpoint=last.client_address)).found
 
         await until_async(deletes, "DeleteRange is allowed")
+
+
+@pytest.mark.parametrize("release", ["0.3.0"])
+async def test_an_archive_keeps_its_moments_through_a_rolling_upgrade(grown, tmp_path, release):
+    old = await asyncio.to_thread(build, release)
+    archive = tmp_path / "archive"
+    moments = {}
+    async with (grown(Cluster(program=old, archive=archive), 3) as cluster,
+                cluster.client(timeout=SECONDS_MAX) as client):
+        async def write(value):
+            await client.Put(key="k", value=value)
+            await all_agree(cluster)
+            moments[value] = moment()
+
+        for number, node in enumerate(cluster.nodes):
+            assert await asyncio.to_thread(node.stop) == 0, node.log()
+            node.program = PROGRAM
+            node.start()
+            await node.ready()
+            await write(f"upgraded {number}")
+        await await_in_any_log(cluster, "every member supports entries with the leader's time")
+        await write("stamped")
+        for node in cluster.nodes:
+            assert await asyncio.to_thread(node.stop) == 0, node.log()
+    for value, time in moments.items():
+        assert restored(tmp_path / value, archive, "--at", time) == ({"k": value}, {})
 
 
 def post(node, path, fields):

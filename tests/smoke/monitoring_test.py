@@ -63,14 +63,24 @@ def test_queries_use_only_exported_metrics():
     assert asked - exported == set()
 
 
-def test_archive_alerts_fire_for_lag_a_takeover_and_a_gap(tmp_path):
+def test_archive_alerts_fire_for_each_kind_of_failure(tmp_path):
     series = {'firn_archive_lag_seconds{instance="db1"}': "0+60x10",
               'firn_archive_lag_seconds{instance="db2"}': "1 1 1 1 1 1 1 1 1 90 90",
               'firn_archive_stopped{instance="db1"}': "0+0x10",
               'firn_archive_stopped{instance="db3"}': "1+0x10",
               'firn_archive_gaps_total{instance="db1"}': "0+0x5 1+0x4",
-              'firn_archive_gaps_total{instance="db2"}': "3+0x10"}
-    firing = {"FirnArchiveLags": "db1", "FirnArchiveStopped": "db3", "FirnArchiveGap": "db1"}
+              'firn_archive_gaps_total{instance="db2"}': "3+0x10",
+              'firn_archive_gaps_total{instance="db3"}': "1+0x10",
+              'firn_uptime_seconds{instance="db2"}': "9000+60x10",
+              'firn_uptime_seconds{instance="db3"}': "0+60x10",
+              'firn_archive_failing{instance="db1"}': "0+0x8 1 1",
+              'firn_archive_failing{instance="db2"}': "1+0x10",
+              'firn_archive_proof_age_seconds{instance="db1"}': "3300+60x10",
+              'firn_archive_proof_age_seconds{instance="db2"}': "11000+60x10",
+              'firn_archive_losses_total{instance="db2"}': "0+0x5 1+0x4"}
+    firing = [("FirnArchiveLags", "db1"), ("FirnArchiveStopped", "db3"), ("FirnArchiveGap", "db1"),
+              ("FirnArchiveGap", "db3"), ("FirnArchiveFailing", "db2"),
+              ("FirnArchiveUnproved", "db2"), ("FirnArchiveLostObjects", "db2")]
     (tmp_path / "test.json").write_text(json.dumps({
         "rule_files": [str(MONITORING / "alerts.yml")],
         "tests": [{
@@ -80,6 +90,6 @@ def test_archive_alerts_fire_for_lag_a_takeover_and_a_gap(tmp_path):
                 "expr": 'sum by (alertname, instance) (ALERTS{alertstate="firing"})',
                 "eval_time": "10m",
                 "exp_samples": [{"labels": f'{{alertname="{name}",instance="{node}"}}', "value": 1}
-                                for name, node in firing.items()]}]}]}))
+                                for name, node in firing]}]}]}))
     subprocess.run(["promtool", "test", "rules", tmp_path / "test.json"], check=True,
                    timeout=SECONDS_MAX)

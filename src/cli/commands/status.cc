@@ -101,13 +101,24 @@ JsonObject ToJson(const NodeStatus& node) {
   json.Add("uptime_ms", status.uptime_ms());
   json.Add("failure", status.failure());
   if (const v1::Archive& archive = status.archive(); status.has_archive()) {
-    json.Add("archive", JsonObject{{"url", archive.url()},
-                                   {"name", archive.name()},
-                                   {"lag_ms", archive.lag_ms()},
-                                   {"error", archive.error()},
-                                   {"stopped", archive.is_stopped()},
-                                   {"local_bytes", archive.local_bytes()},
-                                   {"cold_bytes", archive.cold_bytes()}});
+    JsonObject failures;
+    for (const v1::ArchiveFailure& failure : archive.failures()) {
+      failures.Add(failure.duty(), failure.error());
+    }
+    json.Add("archive",
+             JsonObject{{"url", archive.url()},
+                        {"name", archive.name()},
+                        {"lag_ms", archive.lag_ms()},
+                        {"error", archive.error()},
+                        {"stopped", archive.is_stopped()},
+                        {"local_bytes", archive.local_bytes()},
+                        {"cold_bytes", archive.cold_bytes()},
+                        {"failures", std::move(failures)},
+                        {"proof_age_ms",
+                         archive.is_proved() ? JsonValue(archive.proof_age_ms()) : JsonValue()},
+                        {"gaps", archive.gaps()},
+                        {"last_gap", archive.last_gap()},
+                        {"losses", archive.losses()}});
   }
   return json;
 }
@@ -116,13 +127,33 @@ JsonObject ToJson(const NodeStatus& node) {
 std::string ArchiveText(const v1::Archive& archive) {
   const std::uint64_t lag = archive.lag_ms();
   std::string text = (archive.is_stopped() ? " has stopped archiving to " : " archives to ") +
-                     archive.url() + ", lag " + std::to_string(lag / 1000) + "." +
-                     std::to_string(lag / 100 % 10) + "s";
+                     (archive.url().empty() ? "a URL that only users see" : archive.url()) +
+                     ", lag " + std::to_string(lag / 1000) + "." + std::to_string(lag / 100 % 10) +
+                     "s";
   if (archive.cold_bytes() > 0) {
     text += ", " + text::RoundedSize(archive.local_bytes()) + " local and " +
             text::RoundedSize(archive.cold_bytes()) + " cold";
   }
-  return archive.error().empty() ? text : text + ": " + archive.error();
+  if (!archive.error().empty()) {
+    text += ": " + archive.error();
+  }
+  for (const v1::ArchiveFailure& failure : archive.failures()) {
+    if (failure.error() != archive.error()) {
+      text += "\n  " + failure.duty() + ": " + failure.error();
+    }
+  }
+  if (archive.is_proved()) {
+    text += "\n  proved restorable " + std::to_string(archive.proof_age_ms() / 1000) + "s ago";
+  }
+  if (archive.gaps() > 0) {
+    text += "\n  gaps in the history: " + std::to_string(archive.gaps()) +
+            "; the last: " + archive.last_gap();
+  }
+  if (archive.losses() > 0) {
+    text += "\n  losses of objects: " + std::to_string(archive.losses()) +
+            "; run 'firn archive verify'";
+  }
+  return text;
 }
 
 std::string StatusText(const v1::GetStatusResponse& first, const std::vector<NodeStatus>& nodes) {

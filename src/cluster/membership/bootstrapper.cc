@@ -282,9 +282,11 @@ void Bootstrapper::TakePlace(const PeerReply& seen, const std::vector<std::strin
   if (!settings_.etcd && settings_.is_new_cluster &&
       ((seen.cluster ^ Hash64(settings_.initial_cluster_token)) & kTokenBits) != 0) {
     return context_.Fail(
-        {ErrorCode::kInvalidArgument, "cluster ID mismatch: " + addresses.front() +
-                                          " belongs to a cluster with another token; check "
-                                          "--initial-cluster-token and --initial-cluster-state"});
+        {ErrorCode::kInvalidArgument,
+         "cluster ID mismatch: " + addresses.front() +
+             " belongs to a cluster with another token; check "
+             "--initial-cluster-token and --initial-cluster-state; to join a restored cluster, run "
+             "`etcdctl member add` and start with --initial-cluster-state existing"});
   }
   origin_ = seen.origin;
   // A member lists only what is committed, so this needs no leader. The first one needs this vote.

@@ -6,9 +6,11 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string_view>
 
+#include "base/stamp.h"
 #include "base/strong_id.h"
 #include "db/version/version.h"
 #include "firn/event.h"
@@ -23,12 +25,16 @@ struct CommittedRecord {
   std::span<const std::string_view> parts;  // Concatenated, the operations (wal/operations.h).
   std::uint64_t applied_index = 0;          // The AppliedPoint after the record.
   std::string_view applied_state;
+  std::optional<Stamp> stamp{};  // See ReplicaWrite::stamp. Empty for other writes.
 };
 
 // The tables of a database, and the newest write that has left the memtables.
 struct FlushedTree {
   std::shared_ptr<const Version> version;
   SequenceNumber last_sequence;
+  // In OnInstall, what has added data to the tree. A compaction sets neither.
+  std::shared_ptr<const VersionEdit> flush{};
+  bool is_after_bulk_load = false;
 };
 
 class EngineObserver {
@@ -40,6 +46,9 @@ class EngineObserver {
     std::function<Result<void>()> flush_soon;
     std::function<UnixTime()> confirmed_now;
     std::function<void(const Event& event)> report;
+    std::function<Result<void>()> sync_log;  // Does nothing without a WAL.
+    SequenceNumber recovered_sequence;       // Below last_sequence if the open has skipped some.
+    bool was_log_closed = false;             // The previous open had a WAL, and closed it.
   };
 
   virtual ~EngineObserver() = default;
@@ -51,8 +60,9 @@ class EngineObserver {
   virtual void OnCommit(const CommittedRecord& record) = 0;
   // After every change of the tree, and before the next.
   virtual void OnInstall(FlushedTree tree) = 0;
-  // These enclose the installation of a bulk load, whose entries are in no record.
-  virtual void OnIngestBegin() = 0;
+  // These enclose the installation of a bulk load, whose entries are in no record. An error
+  // cancels the load.
+  virtual Result<void> OnIngestBegin() = 0;
   virtual void OnIngestEnd() = 0;
   // Close has begun, and may still flush. Once this returns, do not call `flush_soon`.
   virtual void OnClosing() = 0;

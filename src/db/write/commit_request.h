@@ -12,6 +12,7 @@
 #include <span>
 #include <string_view>
 
+#include "base/stamp.h"
 #include "firn/result.h"
 #include "format/entry.h"
 #include "format/keyspace.h"
@@ -22,6 +23,9 @@ namespace firn {
 struct ReplicaWrite {
   SequenceNumber first_sequence;  // Must exceed all earlier sequences.
   std::string_view state;         // Replica state after the write (AppliedPoint::state).
+  // The leader's. For an entry without one, it is this member's time in era 0, or empty if the
+  // member may have applied the entry late.
+  std::optional<Stamp> stamp{};
 };
 
 // One request for the leader: a single operation, an encoded batch, or something to run while

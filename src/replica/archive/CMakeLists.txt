@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(member_archive
-  SOURCES folder_store.cc member_archive.cc
-  USES archive db base)
+  SOURCES folder_store.cc member_archive.cc member_archive_status.cc
+  USES replica_state archive db replica_types base)
 if(FIRN_TESTS)
   firn_test(member_archive_test
     SOURCES folder_store_test.cc handover_test.cc

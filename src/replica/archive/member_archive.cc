@@ -3,13 +3,17 @@
 
 #include <algorithm>
 #include <charconv>
+#include <chrono>
 #include <utility>
 
 #include "archive/archived_engine.h"
+#include "archive/local_record.h"
 #include "base/hash.h"
 #include "base/text/hex.h"
 #include "db/engine.h"
 #include "replica/archive/folder_store.h"
+#include "replica/state/replica_state.h"
+#include "replica/types/replica_status.h"
 
 namespace firn {
 
@@ -25,11 +29,25 @@ std::string MemberFolder::name() const {
   return text::HexNumber(cluster, 16) + "-" + std::to_string(node);
 }
 
-MemberArchive::MemberArchive(std::string url, const MemberFolder& folder, ArchiveSetup setup)
+MemberArchive::MemberArchive(std::string url, const MemberFolder& folder, ArchiveSetup setup,
+                             const FolderWrapper& wrap)
     : url_(std::move(url)), name_(folder.name()), setup_(std::move(setup)) {
-  setup_.options.store = OpenFolder(setup_.options.store, name_);
+  setup_.options.store = wrap(OpenFolder(setup_.options.store, name_));
   setup_.database_id = Hash64(name_);
   setup_.is_deferred = true;
+  setup_.stamp_of_state = [](const AppliedPoint& applied) {
+    const Result<ReplicaState> state = DecodeReplicaState(applied.state);
+    return state && state->stamp.era != 0 ? std::optional(state->stamp) : std::nullopt;
+  };
+  setup_.is_sole_writer = [self = NodeId{folder.node}](const AppliedPoint& applied) {
+    const Result<ReplicaState> state = DecodeReplicaState(applied.state);
+    return state && state->membership.IsSoleVoter(self) && state->membership.learners.empty();
+  };
+}
+
+bool MemberArchive::IsKnownTo(FileSystem& files, const std::string& directory) const {
+  const auto record = ReadLocalRecord(files, directory);
+  return record && *record && (*record)->url == setup_.options.store->Url();
 }
 
 Result<void> MemberArchive::Check() const {
@@ -44,13 +62,17 @@ Result<std::shared_ptr<Engine>> MemberArchive::OpenEngine(Environment environmen
 
 void MemberArchive::Begin(const Engine& engine) { BeginArchiving(engine); }
 
-MemberArchiveStatus MemberArchive::StatusOf(const Engine& engine) const {
+MemberArchiveStatus MemberArchive::StatusOf(const Engine& engine,
+                                            const ReplicaStatus& replica) const {
   // Of open stores, only the blank one of a damaged member has no archive.
-  const ArchiveStatus absent{
-      .error = engine.IsOpen() ? Error{ErrorCode::kCorruption,
-                                       "the member is waiting for another member's store"}
-                               : Error{ErrorCode::kClosed, "the store is closed"}};
-  return {.url = url_, .name = name_, .progress = ArchiveStatusOf(engine).value_or(absent)};
+  const Error absent = engine.IsOpen() ? Error{ErrorCode::kCorruption,
+                                               "the member is waiting for another member's store"}
+                                       : Error{ErrorCode::kClosed, "the store is closed"};
+  ArchiveHealth health = ArchiveHealthOf(engine).value_or(
+      ArchiveHealth{.status = {.error = absent}, .failures = {{ArchiveDuty::kLog, absent}}});
+  health.status.lag = std::max(health.status.lag, replica.behind_for);
+  const bool is_lagging = health.status.lag > setup_.options.interval + std::chrono::minutes(1);
+  return {.url = url_, .name = name_, .health = std::move(health), .is_lagging = is_lagging};
 }
 
 }  // namespace firn

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,7 +20,9 @@
 namespace firn {
 
 class Engine;
+class FileSystem;
 struct Environment;
+struct ReplicaStatus;
 
 // The name of a member's folder: "5e0c9a7b1f2d3c4b-2". A restored cluster has another id, so it can
 // use the same URL.
@@ -33,18 +36,24 @@ struct MemberFolder {
 
 class MemberArchive {
  public:
-  // `setup.options.store` is the one at `url`. This class sets `database_id` and `is_deferred`.
-  MemberArchive(std::string url, const MemberFolder& folder, ArchiveSetup setup);
+  // Turns the member's folder into the store of its archive, as by encrypting it.
+  using FolderWrapper = std::function<std::shared_ptr<ObjectStore>(std::shared_ptr<ObjectStore>)>;
+
+  // `setup.options.store` is the one at `url`. This class sets what is particular to a replica.
+  MemberArchive(std::string url, const MemberFolder& folder, ArchiveSetup setup,
+                const FolderWrapper& wrap = std::identity());
 
   // See CheckArchiveStore.
   Result<void> Check() const;
+  // Whether the store in `directory` has been opened with this archive before.
+  bool IsKnownTo(FileSystem& files, const std::string& directory) const;
   // The engine reads cold tables, but archives nothing before Begin.
   Result<std::shared_ptr<Engine>> OpenEngine(Environment environment, const std::string& directory,
                                              const Options& options) const;
   // Call once the previous store is closed. Does not wait for the object store.
   static void Begin(const Engine& engine);
 
-  MemberArchiveStatus StatusOf(const Engine& engine) const;
+  MemberArchiveStatus StatusOf(const Engine& engine, const ReplicaStatus& replica) const;
 
  private:
   const std::string url_;

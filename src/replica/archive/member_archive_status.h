@@ -5,14 +5,18 @@
 
 #include <string>
 
-#include "firn/archive.h"
+#include "archive/archive_health.h"
 
 namespace firn {
 
 struct MemberArchiveStatus {
+  // Removes the URL, and the texts that may name it, for a caller who has not logged in.
+  void Conceal();
+
   std::string url;   // As configured, which all members may share.
   std::string name;  // The member's folder below it.
-  ArchiveStatus progress{};
+  ArchiveHealth health{};
+  bool is_lagging = false;  // By a minute more than the interval of uploads.
 };
 
 }  // namespace firn

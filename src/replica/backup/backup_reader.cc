@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/crc.h"
@@ -188,6 +189,9 @@ Error BackupReader::Damaged(const std::string& how) const {
 }
 
 Error BackupReader::NotABackup(std::string_view bytes) const {
+  if (bytes.starts_with(kEncryptedMagic)) {
+    return Failure(ErrorCode::kInvalidArgument, std::string(kKeyIsNeeded));
+  }
   for (const auto& [magic, name] : kCompressed) {
     if (bytes.starts_with(magic)) {
       return Failure(ErrorCode::kInvalidArgument,

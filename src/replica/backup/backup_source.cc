@@ -24,14 +24,14 @@ Result<std::unique_ptr<BackupSource>> BackupSource::Begin(Engine& engine,
   const std::string path =
       JoinPath(directory, std::string(kCheckpointPrefix) + "backup-" + FormatId(EntropySeed()));
   FIRN_TRY_ASSIGN(const StoreCheckpoint checkpoint, CheckpointStore(engine, path));
-  std::unique_ptr<BackupSource> source(new BackupSource(engine.files(), checkpoint.files, path));
+  std::unique_ptr<BackupSource> source(new BackupSource(checkpoint.files));
   FIRN_TRY_ASSIGN(const ReplicaState state, DecodeReplicaState(checkpoint.applied.state));
   source->on_damage_ = std::move(on_damage);
   source->head_.cluster = cluster;
   source->head_.index = state.index.value;
   source->head_.term = state.term.value;
   source->head_.revision = FirstRevisionAfter(state) - 1;
-  FIRN_TRY_ASSIGN(source->listing_, ListFiles(*source->files_, path));
+  FIRN_TRY_ASSIGN(source->listing_, source->files_->List());
   source->head_.files = source->listing_.size();
   for (const ListedFile& file : source->listing_) {
     source->head_.bytes += file.size;
@@ -42,7 +42,7 @@ Result<std::unique_ptr<BackupSource>> BackupSource::Begin(Engine& engine,
 // If the removal fails, the next OpenNode cleans up.
 BackupSource::~BackupSource() {
   file_.reset();
-  static_cast<void>(RemoveDirectory(*disk_, path_));
+  static_cast<void>(RemoveDirectory(*files_->disk, files_->directory));
 }
 
 Result<std::string> BackupSource::Next() {
@@ -59,21 +59,21 @@ Result<std::string> BackupSource::Next() {
   }
   const ListedFile& file = listing_[at_];
   if (file_ == nullptr) {
-    if (Result<void> checked = CheckTable(*files_, path_, file.name); !checked) {
+    if (Result<void> checked = files_->Check(file.name); !checked) {
       const auto table = ParseTableName(file.name);
       if (table && on_damage_ && checked.error().code == ErrorCode::kCorruption) {
         on_damage_(table->number, checked.error());
       }
       return std::move(checked).error();
     }
-    FIRN_TRY_ASSIGN(file_, files_->OpenReadable(JoinPath(path_, file.name)));
+    FIRN_TRY_ASSIGN(file_, files_->Open(file.name));
     return writer_.File(file.name, file.size);
   }
   const std::uint64_t length = std::min<std::uint64_t>(file.size - offset_, kBackupPartBytesMax);
   FIRN_TRY_ASSIGN(const std::string bytes, ReadPart(*file_, offset_, length));
   if (bytes.size() != length) {
     return Error{ErrorCode::kCorruption,
-                 JoinPath(path_, file.name) + ": file was truncated during the backup"};
+                 JoinPath(files_->directory, file.name) + ": file was truncated during the backup"};
   }
   offset_ += length;
   return writer_.Part(bytes);

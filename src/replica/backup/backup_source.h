@@ -45,22 +45,18 @@ class BackupSource {
   Result<std::string> Next();
 
  private:
-  BackupSource(std::shared_ptr<FileSystem> disk, std::shared_ptr<FileSystem> files,
-               std::string path)
-      : disk_(std::move(disk)), files_(std::move(files)), path_(std::move(path)) {}
+  explicit BackupSource(std::shared_ptr<const CheckpointFiles> files) : files_(std::move(files)) {}
 
-  const std::shared_ptr<FileSystem> disk_;
-  const std::shared_ptr<FileSystem> files_;  // With the cold tables.
-  const std::string path_;                   // The checkpoint's directory.
+  const std::shared_ptr<const CheckpointFiles> files_;
   OnDamage on_damage_;
   BackupHead head_;
   std::vector<ListedFile> listing_;
   BackupWriter writer_;
   bool has_begun_ = false;
   bool has_ended_ = false;
-  std::size_t at_ = 0;                  // Index into listing_.
-  std::unique_ptr<ReadableFile> file_;  // Null between files.
-  std::uint64_t offset_ = 0;            // In the file.
+  std::size_t at_ = 0;                        // Index into listing_.
+  std::shared_ptr<const ReadableFile> file_;  // Null between files.
+  std::uint64_t offset_ = 0;                  // In the file.
 };
 
 }  // namespace firn

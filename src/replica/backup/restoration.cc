@@ -39,7 +39,7 @@ Result<void> Restoration::OnFileEnd() {
   FIRN_TRY(file_->Sync());
   FIRN_TRY(file_->Close());
   file_.reset();
-  return CheckTable(*to_.environment.files, target_->store(), name_);
+  return CheckpointFiles{to_.environment.files, target_->store()}.Check(name_);
 }
 
 Result<Identity> Restoration::Finish() {

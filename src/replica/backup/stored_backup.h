@@ -2,7 +2,7 @@
 //
 // Keeps a backup in an object store (docs/format/backup.md). A Put needs its size in advance, so
 // the stream is cut into pieces: NAME, NAME.000001, and so on. NAME is written last, which makes
-// the backup visible. Nothing is ever overwritten. Not thread-safe.
+// the backup visible. An upload never overwrites. Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -39,10 +39,11 @@ class BackupUpload {
   // Each fails like the store, or with kAlreadyExists if the name is taken. Errors are final.
   Result<void> Begin() const;
   Result<void> Append(std::string_view bytes);
+  // Ends the piece early, so that the head of an encrypted backup can be replaced by itself.
+  Result<void> EndPiece();
   Result<void> Finish();
 
  private:
-  Result<void> EndPiece();
   Result<void> PutPiece(std::uint64_t number, std::string_view bytes) const;
 
   const BackupPlace place_;

@@ -294,6 +294,7 @@ Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity
     // An index has too few bits for the whole clock; this part of it wraps every twelve days.
     state.index.value += kUnseenEntriesMax + MillisecondsSince2025(clock) % kUnseenEntriesMax;
     state.revision_floor = 0;
+    state.stamp = {};  // The new cluster's history must not reach back into the old one's.
     Member self = state.members[identity.node];  // Its addresses may still be valid.
     self.directory = FormatId(identity.directory);
     state.members = {{identity.node, self}};

@@ -158,7 +158,8 @@ CheckpointFetcher::ReusableFiles CheckpointFetcher::FindReusable(
   ReusableFiles kept;
   for (const std::uint64_t store : stores) {
     const std::string path = StorePath(context_.node, store);
-    for (const auto& file : ListFiles(context_.files, path).value_or(std::vector<ListedFile>())) {
+    const CheckpointFiles present{context_.node.environment.files, path};
+    for (const auto& file : present.List().value_or(std::vector<ListedFile>())) {
       kept[file.name] = {JoinPath(path, file.name), file};
     }
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "base/check.h"
 #include "base/crc.h"
@@ -12,14 +13,28 @@
 #include "env/file_system.h"
 #include "firn/result.h"
 #include "sstable/table.h"
+#include "sstable/table_sections.h"
 
 namespace firn {
 
-Result<std::vector<ListedFile>> ListFiles(FileSystem& files, const std::string& directory) {
-  FIRN_TRY_ASSIGN(const std::vector<std::string> names, files.List(directory));
+Result<std::shared_ptr<const ReadableFile>> CheckpointFiles::Open(const std::string& name) const {
+  if (const auto table = cold.find(name); table != cold.end()) {
+    return table->second;
+  }
+  FIRN_TRY_ASSIGN(std::shared_ptr<const ReadableFile> file,
+                  disk->OpenReadable(JoinPath(directory, name)));
+  return file;
+}
+
+Result<std::vector<ListedFile>> CheckpointFiles::List() const {
+  FIRN_TRY_ASSIGN(std::vector<std::string> names, disk->List(directory));
+  for (const auto& [name, file] : cold) {
+    names.push_back(name);
+  }
+  std::ranges::sort(names);
   std::vector<ListedFile> listing;
   for (const std::string& name : names) {
-    FIRN_TRY_ASSIGN(const auto file, files.OpenReadable(JoinPath(directory, name)));
+    FIRN_TRY_ASSIGN(const auto file, Open(name));
     FIRN_TRY_ASSIGN(const std::uint64_t size, file->Size());
     const std::uint64_t marked = std::min(size, kMarkBytes);
     FIRN_TRY_ASSIGN(const std::string end, ReadPart(*file, size - marked, marked));
@@ -35,15 +50,16 @@ Result<std::string> ReadPart(const ReadableFile& file, std::uint64_t offset, std
   return bytes;
 }
 
-Result<void> CheckTable(FileSystem& files, const std::string& directory, const std::string& name) {
+Result<void> CheckpointFiles::Check(const std::string& name) const {
   constexpr std::size_t kCacheBytes = std::size_t{1} << 20;
   if (!ParseTableName(name)) {
     return {};
   }
+  FIRN_TRY_ASSIGN(const auto file, Open(name));
   FIRN_TRY_ASSIGN(
-      const std::shared_ptr<const Table> table,
-      Table::Open(files, JoinPath(directory, name), std::make_shared<BlockCache>(kCacheBytes)));
-  FIRN_TRY(table->Verify());
+      TableSections sections,
+      ReadTableSections({.name = name, .file = file}, std::make_shared<BlockCache>(kCacheBytes)));
+  FIRN_TRY(Table::Make(std::move(sections))->Verify());
   return {};
 }
 

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -23,13 +25,22 @@ struct ListedFile {
 
   friend bool operator==(const ListedFile&, const ListedFile&) = default;
 };
-// Fails with kIo.
-Result<std::vector<ListedFile>> ListFiles(FileSystem& files, const std::string& directory);
+
 // Reads `length` bytes at `offset`, or fewer at the end of the file. kIo.
 Result<std::string> ReadPart(const ReadableFile& file, std::uint64_t offset, std::uint64_t length);
 
-// Verifies every block if the file is a table. Tables are copied verbatim, so backups and restores
-// would otherwise propagate corruption. kCorruption names the block.
-Result<void> CheckTable(FileSystem& files, const std::string& directory, const std::string& name);
+// Reads fail with kIo, and those of cold tables with kUnavailable. Thread-safe.
+struct CheckpointFiles {
+  Result<std::shared_ptr<const ReadableFile>> Open(const std::string& name) const;
+  Result<std::vector<ListedFile>> List() const;
+  // Verifies every block if the file is a table. Tables are copied verbatim, so backups and
+  // restores would otherwise propagate corruption. kCorruption names the block.
+  Result<void> Check(const std::string& name) const;
+
+  std::shared_ptr<FileSystem> disk;
+  std::string directory;
+  // The tables that are only in the archive, by name.
+  std::map<std::string, std::shared_ptr<const ReadableFile>> cold{};
+};
 
 }  // namespace firn

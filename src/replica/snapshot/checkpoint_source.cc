@@ -49,7 +49,7 @@ Result<CheckpointSource::Checkpoint> CheckpointSource::Create(const std::shared_
   const std::string path = PathOf(id);
   FIRN_TRY_ASSIGN(const StoreCheckpoint made, CheckpointStore(*engine, path));
   FIRN_TRY_ASSIGN(const ReplicaState state, DecodeReplicaState(made.applied.state));
-  FIRN_TRY_ASSIGN(const std::vector<ListedFile> listing, ListFiles(*made.files, path));
+  FIRN_TRY_ASSIGN(const std::vector<ListedFile> listing, made.files->List());
   std::string bytes = Encode(listing);
   if (bytes.size() > kListingBytesMax) {
     return Error{ErrorCode::kUnsupported,
@@ -219,10 +219,11 @@ void CheckpointSource::SendChunk(NodeId to, const Chunk& chunk) {
 }
 
 // Runs on a lane. An unreadable file is reported as gone.
-Result<std::string> CheckpointSource::ReadChunk(FileSystem& files, const FetchRequest& request,
+Result<std::string> CheckpointSource::ReadChunk(const CheckpointFiles& files,
+                                                const FetchRequest& request,
                                                 std::uint64_t size) const {
   const std::string path = JoinPath(PathOf(request.checkpoint), request.file);
-  FIRN_TRY_ASSIGN(const auto file, files.OpenReadable(path));
+  FIRN_TRY_ASSIGN(const auto file, files.Open(request.file));
   FIRN_TRY_ASSIGN(const std::uint64_t size_now, file->Size());
   if (size_now != size) {
     return Error{ErrorCode::kCorruption, path + ": its size has changed"};

@@ -24,6 +24,7 @@
 #include "raft/progress.h"
 #include "replica/node/driver_context.h"
 #include "replica/node/lane_task.h"
+#include "replica/snapshot/checkpoint_files.h"
 #include "replica/snapshot/checkpoint_transfer.h"
 #include "replica/types/lanes.h"
 
@@ -66,7 +67,7 @@ class CheckpointSource {
     std::string listing;
     std::map<std::string, std::uint64_t> sizes;  // By file name.
     std::weak_ptr<Engine> engine;
-    std::shared_ptr<FileSystem> files;  // See StoreCheckpoint.
+    std::shared_ptr<const CheckpointFiles> files;
   };
   struct Transfer {
     std::uint64_t checkpoint = 0;
@@ -83,7 +84,7 @@ class CheckpointSource {
 
   std::string PathOf(std::uint64_t id) const;
   Result<Checkpoint> Create(const std::shared_ptr<Engine>& engine, std::uint64_t id) const;
-  Result<std::string> ReadChunk(FileSystem& files, const FetchRequest& request,
+  Result<std::string> ReadChunk(const CheckpointFiles& files, const FetchRequest& request,
                                 std::uint64_t size) const;
   void DropCurrent();
   void Distrust(std::uint64_t checkpoint);

@@ -8,15 +8,14 @@
 #include <string>
 
 #include "db/engine.h"
-#include "env/file_system.h"
 #include "firn/result.h"
+#include "replica/snapshot/checkpoint_files.h"
 
 namespace firn {
 
 struct StoreCheckpoint {
   AppliedPoint applied;
-  // Shows the cold tables in the checkpoint's directory. Their reads may fail with kUnavailable.
-  std::shared_ptr<FileSystem> files;
+  std::shared_ptr<const CheckpointFiles> files;
 };
 
 // Fails like Engine::Checkpoint.

@@ -4,11 +4,12 @@
 // Version 2 adds the etcd fields and is written only once the etcd API was used, so that earlier
 // releases can read other clusters. Version 3 is written only while there is a revision floor, and
 // version 4 only during a joint membership change. Version 5 is written while a member has peer
-// URLs.
+// URLs, and version 6 once there is a stamp.
 
 #include "replica/state/replica_state.h"
 
 #include <algorithm>
+#include <chrono>
 
 #include "base/coding.h"
 #include "db/version/live_snapshots.h"
@@ -22,6 +23,7 @@ constexpr std::uint8_t kStateVersionWithEtcd = 2;
 constexpr std::uint8_t kStateVersionWithFloor = 3;
 constexpr std::uint8_t kStateVersionJoint = 4;
 constexpr std::uint8_t kStateVersionWithUrls = 5;
+constexpr std::uint8_t kStateVersionWithStamp = 6;
 
 void PutIds(std::string& out, const std::vector<NodeId>& ids) {
   PutVarint(out, ids.size());
@@ -40,6 +42,9 @@ std::vector<NodeId> TakeIds(Decoder& in) {
 
 // The oldest version that can hold the state.
 std::uint8_t VersionOf(const ReplicaState& state) {
+  if (state.stamp != Stamp{}) {
+    return kStateVersionWithStamp;
+  }
   if (std::ranges::any_of(state.members,
                           [](const auto& entry) { return !entry.second.peer_urls.empty(); })) {
     return kStateVersionWithUrls;
@@ -87,16 +92,20 @@ std::string Encode(const ReplicaState& state) {
     PutIds(out, state.membership.next_learners);
     out.push_back(state.membership.leaves_automatically ? '\1' : '\0');
   }
+  if (version >= kStateVersionWithStamp) {
+    PutVarint(out, state.stamp.era);
+    PutVarint(out, static_cast<std::uint64_t>(state.stamp.time.count()));
+  }
   return out;
 }
 
 Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
   Decoder in(bytes);
   const auto version = in.Little<std::uint8_t>();
-  if (in.ok() && (version < kStateVersion || version > kStateVersionWithUrls)) {
+  if (in.ok() && (version < kStateVersion || version > kStateVersionWithStamp)) {
     return Error{ErrorCode::kUnsupported, "replica state: version " + std::to_string(version) +
                                               ", this program reads version " +
-                                              std::to_string(kStateVersionWithUrls)};
+                                              std::to_string(kStateVersionWithStamp)};
   }
   ReplicaState state;
   state.index = {in.Varint()};
@@ -129,6 +138,9 @@ Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
     state.membership.outgoing_voters = TakeIds(in);
     state.membership.next_learners = TakeIds(in);
     state.membership.leaves_automatically = in.Little<std::uint8_t>() != 0;
+  }
+  if (version >= kStateVersionWithStamp) {
+    state.stamp = {.era = in.Varint(), .time = std::chrono::milliseconds(in.Varint())};
   }
   if (!in.ok() || !in.done()) {
     return Error{ErrorCode::kCorruption, "replica state: truncated or has trailing bytes"};

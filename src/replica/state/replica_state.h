@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/stamp.h"
 #include "base/strong_id.h"
 #include "etcd/store.h"
 #include "firn/result.h"
@@ -32,6 +33,7 @@ struct ReplicaState {
   etcd::StoreState etcd{};
   // The first unused revision while revisions run ahead of the index; otherwise 0.
   std::uint64_t revision_floor = 0;
+  Stamp stamp{};  // Of the last group that had its leader's time. In era 0 before the first.
 
   friend bool operator==(const ReplicaState&, const ReplicaState&) = default;
 };

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/stamp.h"
 #include "etcd/command.h"
 #include "raft/message.h"
 #include "replica/state/etcd_rows.h"
@@ -18,6 +19,15 @@
 #include "wal/operations.h"
 
 namespace firn {
+namespace {
+
+// The era is derived here, because a new leader proposes before it has applied the earlier entries.
+Stamp StampAfter(const Stamp& last, const LeaderTime& now) {
+  const bool starts_era = last.era == 0 || now.has_stepped || now.time < last.time;
+  return {.era = last.era + (starts_era ? 1 : 0), .time = now.time};
+}
+
+}  // namespace
 
 struct StateMachine::Group {
   std::uint64_t NextRevision() const { return first_revision + count; }
@@ -34,6 +44,7 @@ struct StateMachine::Group {
   std::uint64_t first_revision = 0;
   std::uint64_t count = 0;  // Operations so far.
   std::string operations;
+  std::optional<Stamp> stamp;
   bool has_conditions = false;
   bool is_wide = false;
   bool trims_history = false;
@@ -97,7 +108,9 @@ Result<void> StateMachine::FlushWithMinLogSegment(WalNumber segment) {
   return {};
 }
 
-Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry, const ReadRetry& retry) {
+Result<StateMachine::Applied> StateMachine::Apply(
+    const LogEntry& entry, const ReadRetry& retry,
+    std::optional<std::chrono::milliseconds> local_time) {
   FIRN_INVARIANT("I-R4", entry.index == state_.index.Next(), entry.index, state_.index);
   Applied applied;
   Group group;
@@ -112,6 +125,12 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry, const R
     applied.proposal = header.proposal;
     group.is_wide = header.is_wide;
     state_.clock_ms += std::min(header.elapsed_ms, kElapsedMax);
+    if (header.proposed_at) {
+      state_.stamp = StampAfter(state_.stamp, *header.proposed_at);
+      group.stamp = state_.stamp;
+    } else if (local_time && state_.stamp.era == 0) {
+      group.stamp = Stamp{.time = *local_time};
+    }
     applied.outcomes.resize(commands.size());
     for (std::size_t i = 0; i < commands.size(); ++i) {
       FIRN_TRY_ASSIGN(applied.outcomes[i], Run(commands[i], group));
@@ -140,7 +159,8 @@ Result<void> StateMachine::Commit(const Group& group) {
     return NoteApplied();
   }
   const std::string state = Encode(state_);
-  const ReplicaWrite replica{.first_sequence = {group.first_revision}, .state = state};
+  const ReplicaWrite replica{
+      .first_sequence = {group.first_revision}, .state = state, .stamp = group.stamp};
   CommitRequest request;
   request.operations = group.operations;
   request.replica = &replica;

@@ -8,8 +8,10 @@
 // Not thread-safe, but any thread may read the engine.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -41,7 +43,9 @@ class StateMachine {
     bool has_read_disk = false;
   };
   // Applies the next entry, which must be kData. Errors are fatal: an entry cannot be skipped.
-  Result<Applied> Apply(const LogEntry& entry, const ReadRetry& retry = {});
+  // The archive gets `local_time` for an entry of a cluster that has no stamps yet.
+  Result<Applied> Apply(const LogEntry& entry, const ReadRetry& retry = {},
+                        std::optional<std::chrono::milliseconds> local_time = std::nullopt);
   // Applies the next entry, which holds `change`. kCorruption if the change is impossible.
   Result<void> ApplyChange(const LogEntry& entry, const MembershipChange& change);
   // Applies the next entry, of any kind, for a caller that needs no outcomes.

@@ -13,7 +13,16 @@ namespace {
 
 constexpr std::uint8_t kGroupVersion = 1;
 constexpr std::uint8_t kWideGroupVersion = 2;
+constexpr std::uint8_t kTimedGroupVersion = 3;
+constexpr std::uint8_t kTimedWideGroupVersion = 4;
 constexpr std::uint8_t kAuthorKind = 5;  // Prefixes a command; numbered like Command::Kind.
+
+char GroupVersionOf(bool has_time, bool is_wide) {
+  if (has_time) {
+    return static_cast<char>(is_wide ? kTimedWideGroupVersion : kTimedGroupVersion);
+  }
+  return static_cast<char>(is_wide ? kWideGroupVersion : kGroupVersion);
+}
 
 Error Corrupt(std::string_view what) {
   return {ErrorCode::kCorruption, std::string("group: ").append(what)};
@@ -126,13 +135,23 @@ std::uint64_t DecodeClusterLevel(std::string_view value) {
   return in.ok() ? level : 0;
 }
 
-GroupBuilder::GroupBuilder(const GroupHeader& header) {
-  bytes_.push_back(static_cast<char>(header.is_wide ? kWideGroupVersion : kGroupVersion));
-  PutLittle(bytes_, header.proposal);
-  PutVarint(bytes_, header.elapsed_ms);
+std::string EncodeTimeMark() {
+  std::string operations;
+  EncodePut(operations, std::string(kReservedPrefix) + "w", {});
+  return operations;
 }
 
-void GroupBuilder::MakeWide() { bytes_.front() = static_cast<char>(kWideGroupVersion); }
+GroupBuilder::GroupBuilder(const GroupHeader& header) : has_time_(header.proposed_at.has_value()) {
+  bytes_.push_back(GroupVersionOf(has_time_, header.is_wide));
+  PutLittle(bytes_, header.proposal);
+  PutVarint(bytes_, header.elapsed_ms);
+  if (const std::optional<LeaderTime>& at = header.proposed_at) {
+    PutVarint(bytes_,
+              static_cast<std::uint64_t>(at->time.count()) << 1 | (at->has_stepped ? 1 : 0));
+  }
+}
+
+void GroupBuilder::MakeWide() { bytes_.front() = GroupVersionOf(has_time_, true); }
 
 void GroupBuilder::Add(const Command& command) {
   if (command.author != Author{}) {
@@ -157,14 +176,19 @@ Result<GroupHeader> DecodeGroup(std::string_view bytes, std::vector<Command>& co
   GroupHeader header;
   header.proposal = in.Little<std::uint64_t>();
   header.elapsed_ms = in.Varint();
+  if (version == kTimedGroupVersion || version == kTimedWideGroupVersion) {
+    const std::uint64_t time = in.Varint();
+    header.proposed_at = {.time = std::chrono::milliseconds(time >> 1),
+                          .has_stepped = (time & 1) != 0};
+  }
   if (!in.ok()) {
     return Corrupt("truncated header");
   }
-  header.is_wide = version == kWideGroupVersion;
-  if (version != kGroupVersion && !header.is_wide) {
+  header.is_wide = version == kWideGroupVersion || version == kTimedWideGroupVersion;
+  if (version < kGroupVersion || version > kTimedWideGroupVersion) {
     return Error{ErrorCode::kUnsupported, "group: version " + std::to_string(version) +
                                               ", this program reads version " +
-                                              std::to_string(kWideGroupVersion)};
+                                              std::to_string(kTimedWideGroupVersion)};
   }
   if (in.done()) {
     return Corrupt("no commands");

@@ -4,7 +4,9 @@
 // time, and records it in the group.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -65,6 +67,10 @@ struct Command {
   std::string_view operations{};
   Author author{};
 
+  // What it counts against the limit of a queue.
+  std::uint64_t queued_bytes() const {
+    return operations.size() + condition.key.size() + condition.value.size() + 32;
+  }
   friend bool operator==(const Command&, const Command&) = default;
 };
 
@@ -87,17 +93,26 @@ struct Outcome {
   friend bool operator==(const Outcome&, const Outcome&) = default;
 };
 
+// The leader's wall clock when it proposed a group.
+struct LeaderTime {
+  std::chrono::milliseconds time{0};  // As Stamp::time.
+  bool has_stepped = false;           // The clock was set since this leader's previous group.
+
+  friend bool operator==(const LeaderTime&, const LeaderTime&) = default;
+};
+
 struct GroupHeader {
   std::uint64_t proposal = 0;    // Never reused, so the leader recognizes its own proposals.
   std::uint64_t elapsed_ms = 0;  // Leader time since its previous group; capped.
   // Lets etcd commands write more rows than the entry's own revision range allows.
   bool is_wide = false;
+  std::optional<LeaderTime> proposed_at{};  // Requires kLevelOfStamps.
 };
 
 // The cluster level is the feature level that all members support. It is stored in a row (0 if
 // absent), written once every member reports support. From then on the log may use that level's
 // features (docs/format/replica-state.md, "Cluster level").
-inline constexpr std::uint64_t kClusterLevel = 4;  // The highest that this release supports.
+inline constexpr std::uint64_t kClusterLevel = 5;  // The highest that this release supports.
 inline constexpr std::uint64_t kLevelOfAuthors = 1;
 inline constexpr std::uint64_t kLevelOfWideGroups = 1;
 inline constexpr std::uint64_t kLevelOfJointChanges = 1;
@@ -107,6 +122,8 @@ inline constexpr std::uint64_t kLevelOfBlobFiles = ClusterLevelOf(FormatLevel::k
 inline constexpr std::uint64_t kLevelOfRangeDeletes = 3;
 inline constexpr std::uint64_t kLevelOfLeaseAges = 4;
 inline constexpr std::uint64_t kLevelOfUndonePuts = 4;  // Imports may set `marks_undone_puts`.
+inline constexpr std::uint64_t kLevelOfStamps = 5;
+inline constexpr std::uint64_t kLevelOfRowLoads = 5;  // See ColdRowGate.
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"
     "l";
@@ -114,6 +131,9 @@ inline constexpr std::string_view kClusterLevelKey =
 std::string EncodeClusterLevel(std::uint64_t level);
 // Decodes the row's value. Returns 0 if it is malformed.
 std::uint64_t DecodeClusterLevel(std::string_view value);
+
+// Returns an operation whose only purpose is the time of its entry, for a kWrite command.
+std::string EncodeTimeMark();
 
 // Limits the operations in a group, so that each gets its own revision.
 inline constexpr std::uint64_t kGroupOperationsMax = 60'000;
@@ -130,6 +150,7 @@ class GroupBuilder {
 
  private:
   std::string bytes_;
+  bool has_time_;
 };
 
 // Appends the commands of a group; their views point into `bytes`. kCorruption if the group is

@@ -3,6 +3,7 @@
 // The limits, intervals and timeouts of a running node.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 
 #include "raft/types.h"
@@ -29,7 +30,8 @@ struct DriverConfig {
   std::uint64_t row_checksum_interval = std::uint64_t{1} << 20;  // See RowHashInterval.
   std::uint64_t scrub_round_ticks = 200;                         // See LogScrubber.
   std::uint64_t scrub_rounds_per_reread = 5;
-  ReplicaTimings* timings = nullptr;  // Optional. Must outlive the driver.
+  std::chrono::milliseconds mark_interval{60'000};  // See EntryClock.
+  ReplicaTimings* timings = nullptr;                // Optional. Must outlive the driver.
 };
 
 }  // namespace firn

@@ -25,6 +25,9 @@ enum class PeerMessageKind : std::uint8_t {
   kInstalled = 6,     // Whether the checkpoint was installed.
   kChecksum = 7,      // A node's checksum at an index (consistency_checker.h).
   kPing = 8,          // Measures the round-trip time. The transport handles it.
+  kColdTables = 9,    // The sender has cold tables (cold_row_gate.h).
+  kLoadRows = 10,     // The rows that commands will read.
+  kRowsLoaded = 11,   // Whether they could be fetched.
 };
 
 // In order of priority. Control messages travel apart from the others, and overtake them.
@@ -39,10 +42,13 @@ constexpr SendClass ClassOf(PeerMessageKind kind) {
     case PeerMessageKind::kFetch:
     case PeerMessageKind::kInstalled:
     case PeerMessageKind::kPing:
+    case PeerMessageKind::kColdTables:
     case PeerMessageKind::kChecksum: return SendClass::kControl;
     case PeerMessageKind::kRaft: return SendClass::kEntries;
     case PeerMessageKind::kForward:
     case PeerMessageKind::kForwardReply:
+    case PeerMessageKind::kLoadRows:
+    case PeerMessageKind::kRowsLoaded:
     case PeerMessageKind::kChunk: return SendClass::kBulk;
   }
   return SendClass::kBulk;

@@ -3,6 +3,7 @@
 // What a running node reports about itself and its cluster.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -51,6 +52,9 @@ struct ReplicaStatus {
   bool is_apply_stuck = false;
   bool is_unfit = false;
   StoreRepairs store_repairs{};
+  // Only with an archive: for how long the node may have missed the cluster's writes.
+  std::chrono::milliseconds behind_for{0};
+  bool awaits_cold_row = false;  // The next entry waits for the archive's store.
 };
 
 }  // namespace firn

@@ -28,6 +28,7 @@ enum class CommandStatus : std::uint8_t {
   kRefused = 6,     // Certainly not applied: invalid request. The reason is given.
   kFull = 7,        // Certainly not applied: the leader's disk is full. Retry later.
   kUnfit = 8,       // Certainly not applied: this node cannot apply entries. Never sent to another.
+  kColdRows = 9,    // Certainly not applied: it reads rows that the object store does not deliver.
 };
 
 inline std::string_view Name(CommandStatus status) {
@@ -41,6 +42,7 @@ inline std::string_view Name(CommandStatus status) {
     case CommandStatus::kRefused: return "refused";
     case CommandStatus::kFull: return "disk full";
     case CommandStatus::kUnfit: return "unfit";
+    case CommandStatus::kColdRows: return "cold rows";
   }
   return "?";
 }

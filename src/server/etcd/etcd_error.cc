@@ -77,6 +77,7 @@ rpc::RpcStatus EtcdStatusOf(CommandStatus status) {
                  : kErrNoSpace;
     case CommandStatus::kTooStale: return kErrTimeout;
     case CommandStatus::kUnfit: return kErrUnfit;
+    case CommandStatus::kColdRows: return kErrColdRows;
   }
   return kErrUnhealthy;
 }

@@ -48,6 +48,9 @@ inline constexpr ConstStatus kErrNoLeader{rpc::RpcCode::kUnavailable, "etcdserve
 inline constexpr ConstStatus kErrTimeout{rpc::RpcCode::kUnavailable,
                                          "etcdserver: request timed out"};
 inline constexpr ConstStatus kErrStopped{rpc::RpcCode::kUnavailable, "etcdserver: server stopped"};
+inline constexpr ConstStatus kErrColdRows{rpc::RpcCode::kUnavailable,
+                                          "etcdserver: the write had no effect: it reads cold "
+                                          "data, and the archive's store is unavailable"};
 inline constexpr ConstStatus kErrUnfit{
     rpc::RpcCode::kUnavailable,
     "etcdserver: this member cannot apply writes to its store: try another one"};

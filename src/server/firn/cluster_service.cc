@@ -232,8 +232,19 @@ void AnswerTransferLeadership(ClusterService& service, CallContext& call,
   });
 }
 
-void DescribeArchive(const MemberArchiveStatus& archive, v1::Archive& described) {
-  const ArchiveStatus& progress = archive.progress;
+bool MaySeeArchive(const AccessControl& control, const Credentials& caller) {
+  const Result<Access> access = control.is_on() ? control.Identify(caller) : Access();
+  return access && access->IsKnown() == Access::Denial::kNone;
+}
+
+void DescribeArchive(const ClusterService& service, const Credentials& caller,
+                     v1::Archive& described) {
+  MemberArchiveStatus archive =
+      service.facts.archive->StatusOf(*service.replica.engine(), service.replica.Status());
+  if (!MaySeeArchive(service.access, caller)) {
+    archive.Conceal();
+  }
+  const ArchiveStatus& progress = archive.health.status;
   described.set_url(archive.url);
   described.set_name(archive.name);
   described.set_lag_ms(static_cast<std::uint64_t>(progress.lag.count()));
@@ -241,6 +252,17 @@ void DescribeArchive(const MemberArchiveStatus& archive, v1::Archive& described)
   described.set_is_stopped(progress.is_stopped);
   described.set_local_bytes(progress.local_bytes);
   described.set_cold_bytes(progress.cold_bytes);
+  for (const auto& [duty, error] : archive.health.failures) {
+    v1::ArchiveFailure& failure = *described.add_failures();
+    failure.set_duty(std::string(Describe(duty)));
+    failure.set_error(error.context);
+  }
+  described.set_is_proved(archive.health.proof_age.has_value());
+  described.set_proof_age_ms(
+      archive.health.proof_age ? static_cast<std::uint64_t>(archive.health.proof_age->count()) : 0);
+  described.set_gaps(progress.gaps);
+  described.set_last_gap(archive.health.last_gap);
+  described.set_losses(archive.health.losses);
 }
 
 void DescribeNode(const ClusterService& service, v1::GetStatusResponse& response) {
@@ -275,9 +297,6 @@ void DescribeNode(const ClusterService& service, v1::GetStatusResponse& response
   for (const std::string& url : service.facts.etcd_urls) {
     response.add_etcd_urls(url);
   }
-  if (const auto& archive = service.facts.archive) {
-    DescribeArchive(archive->StatusOf(*service.replica.engine()), *response.mutable_archive());
-  }
   if (!service.availability.claimed_by().empty()) {
     response.set_failure(Claimed(service.availability.claimed_by()).text);
   }
@@ -287,6 +306,9 @@ void AnswerGetStatus(ClusterService& service, CallContext& call, const v1::GetSt
                      v1::GetStatusResponse& response) {
   service.workers.Submit([&service, &call, &response] {
     DescribeNode(service, response);
+    if (service.facts.archive) {
+      DescribeArchive(service, call.GetCredentials(), *response.mutable_archive());
+    }
     call.End({});
   });
 }

@@ -14,6 +14,7 @@
 #include "env/owned_lane.h"
 #include "replica/archive/member_archive.h"
 #include "replica/replica.h"
+#include "server/access/access_control.h"
 #include "server/config/limits.h"
 #include "server/member/availability.h"
 #include "server/member/cluster_level.h"
@@ -51,6 +52,7 @@ struct ClusterService {
   const cluster::NodeProofs& proofs;
   cluster::MembershipRunner& membership;
   const Clock& clock;
+  const AccessControl& access;
   const NodeFacts facts;
 };
 

@@ -88,6 +88,7 @@ FirnServices::FirnServices(ApiRuntime& runtime, cluster::MembershipRunner& membe
                .proofs = runtime.proofs,
                .membership = membership,
                .clock = runtime.clock,
+               .access = runtime.access,
                .facts = facts},
       table_({.guard = guard_, .counts = runtime.measured.counts, .limits = runtime.limits}) {
   table_.Add(Methods(), kv_, storage_, cluster_);

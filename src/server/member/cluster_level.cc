@@ -34,6 +34,9 @@ void LogNewFeatures(std::uint64_t level_before, std::uint64_t level) {
   if (is_new(kLevelOfLeaseAges)) {
     net::Log(net::LogLevel::kInfo, "every member supports leases that age across leaders");
   }
+  if (is_new(kLevelOfStamps)) {
+    net::Log(net::LogLevel::kInfo, "every member supports entries with the leader's time");
+  }
 }
 
 void LogObstacle(std::uint64_t level, const ClusterLevel::Obstacle& obstacle) {
@@ -41,7 +44,8 @@ void LogObstacle(std::uint64_t level, const ClusterLevel::Obstacle& obstacle) {
       level < kLevelOfAuthors ? "writes do not record their user, and large deletes are rejected"
       : level < kLevelOfBlobFiles    ? "large values are not stored in blob files"
       : level < kLevelOfRangeDeletes ? "DeleteRange is refused"
-                                     : "each new leader restarts all leases";
+      : level < kLevelOfLeaseAges    ? "each new leader restarts all leases"
+                                     : "archives lack the times at which their member was away";
   net::Log(net::LogLevel::kInfo, "cannot raise the cluster level: " + consequence,
            {{"why", obstacle.member.empty() ? "timed out waiting for a leader" : obstacle.member},
             {"advice", "upgrade every member, and start or remove those that are down"}});
@@ -85,9 +89,11 @@ void ClusterLevel::MaybeRaiseInBackground() {
     return;
   }
   const EtcdNow now = setup_.replica.etcd();
-  if ((setup_.serves_etcd || now.state != etcd::StoreState{} ||
-       setup_.replica.engine()->for_replica().format().requested() > kOldestFormat) &&
-      now.leader == setup_.replica.identity().node) {
+  const bool is_wanted =
+      setup_.serves_etcd || now.state != etcd::StoreState{} ||
+      setup_.replica.engine()->for_replica().format().requested() > kOldestFormat;
+  if ((is_wanted && now.leader == setup_.replica.identity().node) ||
+      (setup_.has_archive && now.leader != NodeId{})) {
     setup_.workers.Submit([this] { RaiseFor(Trigger::kTimer, kClusterLevel); });
   }
 }

@@ -34,6 +34,7 @@ class ClusterLevel {
     std::function<Result<std::uint64_t>(const MemberStatus& member)> ask;
     std::function<bool()> is_stopping;
     bool serves_etcd = false;
+    bool has_archive = false;
   };
   explicit ClusterLevel(Setup setup) : setup_(std::move(setup)) {}
 
@@ -59,7 +60,7 @@ class ClusterLevel {
   }
 
   // Call periodically. The leader raises the level in the background if the etcd API, including
-  // auth, is in use, or if the store has large values.
+  // auth, is in use, or if the store has large values. So does any member with an archive.
   void MaybeRaiseInBackground();
 
  private:

@@ -125,6 +125,11 @@ RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& le
       return {.code = rpc::RpcCode::kFailedPrecondition,
               .reason = Reason::REFUSED,
               .text = std::string(reason)};
+    case CommandStatus::kColdRows:
+      return Overloaded(
+          "the write reads cold data, and the archive's store is unavailable: `firn status` shows "
+          "why",
+          kFullRetryMs);
     case CommandStatus::kFull:
       return Overloaded(posix::LacksDescriptors() ? kDescriptorShortage
                                                   : "the leader's disk is full: free space on it",

@@ -27,7 +27,7 @@ std::string DescribeStatuses(RequestKind kind, const LeaderHint& leader) {
   for (const CommandStatus status :
        {CommandStatus::kNotLeader, CommandStatus::kOverloaded, CommandStatus::kUnknown,
         CommandStatus::kStopped, CommandStatus::kTooStale, CommandStatus::kRefused,
-        CommandStatus::kFull, CommandStatus::kUnfit}) {
+        CommandStatus::kFull, CommandStatus::kUnfit, CommandStatus::kColdRows}) {
     text += std::string(Name(status)) + ": " +
             Describe(RpcErrorOf(status, kind, leader, "node 4 must catch up first; retry later"));
   }

@@ -19,7 +19,8 @@ ApiRuntime::ApiRuntime(const ServedNode& node, const Options& options)
              .workers = workers,
              .ask = options.probe_level,
              .is_stopping = [this] { return availability.is_stopping(); },
-             .serves_etcd = options.serves_etcd}),
+             .serves_etcd = options.serves_etcd,
+             .has_archive = options.has_archive}),
       access(replica, keys, level, options.tokens) {}
 
 ApiRuntime::~ApiRuntime() { DrainLanes(); }

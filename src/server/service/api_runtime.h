@@ -47,6 +47,7 @@ struct ApiRuntime : ServedNode {
     bool serves_etcd;
     // Returns the cluster level that another member supports.
     std::function<Result<std::uint64_t>(const MemberStatus&)> probe_level;
+    bool has_archive = false;
   };
   ApiRuntime(const ServedNode& node, const Options& options);
   ~ApiRuntime();

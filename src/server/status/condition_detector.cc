@@ -68,9 +68,12 @@ std::vector<NodeCondition> ReportedConditions(const NodeReport& report) {
       conditions.push_back(std::move(raised));
     }
   }
-  if (report.archive && report.archive->progress.error) {
-    conditions.push_back(
-        {.kind = kArchiveFailure, .cause = report.archive->progress.error->context});
+  if (report.archive) {
+    for (const auto& [duty, error] : report.archive->health.failures) {
+      conditions.push_back({.kind = kArchiveFailure,
+                            .subject = std::string(Describe(duty)),
+                            .cause = error.context});
+    }
   }
   if (report.replica.failure) {
     conditions.push_back({.kind = kNodeFailure, .cause = report.replica.failure->Describe()});

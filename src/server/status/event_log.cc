@@ -30,7 +30,8 @@ ConditionTexts TextsOf(const NodeCondition& condition) {
       return {"alarm", "the " + subject + " alarm was raised",
               "the " + subject + " alarm was cleared"};
     case kArchiveFailure:
-      return {"archive", "archiving failed: " + condition.cause, "archiving has resumed"};
+      return {"archive", "archiving failed: " + condition.cause + " (" + subject + ")",
+              "archiving has resumed (" + subject + ")"};
     case kNodeFailure: return {"node", "this node failed: " + condition.cause, ""};
     case kOutOfDescriptors: break;
   }
@@ -54,6 +55,12 @@ void EventLog::Note(const NodeReport& report) {
   }
   NoteMembership(*state_, now);
   AddConditionEvents();
+  if (report.archive) {
+    const ArchiveHealth& archive = report.archive->health;
+    if (std::exchange(archive_gaps_, archive.status.gaps) < archive.status.gaps) {
+      Add("archive", true, "the archive's history has a gap: " + archive.last_gap);
+    }
+  }
   const RaftState& raft = report.replica.raft;
   const bool has_leader = raft.leader != NodeId{};
   if (has_leader && (!had_leader_ || raft.hard.term != leader_term_)) {

@@ -50,6 +50,7 @@ class EventLog {
   ConditionChanges pending_;
   std::optional<State> state_;
   Term leader_term_{};  // The last term with a known leader.
+  std::uint64_t archive_gaps_ = 0;
   bool had_leader_ = false;
   std::chrono::milliseconds unix_time_{0};
 };

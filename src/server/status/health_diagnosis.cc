@@ -74,6 +74,11 @@ std::optional<HealthProblem> ReadinessProblem(const NodeReport& report) {
   if (report.is_draining) {
     return HealthProblem{"draining", "the node is draining", "point clients at the other members"};
   }
+  if (report.replica.is_apply_stuck && report.replica.awaits_cold_row) {
+    return HealthProblem{"unavailable",
+                         "the node cannot apply writes to its store: one needs cold data",
+                         "check the object store, and point clients at the other members"};
+  }
   if (report.replica.is_apply_stuck) {
     return HealthProblem{
         "unavailable", "the node cannot apply writes to its store",
@@ -119,13 +124,40 @@ void DiagnoseStorage(const NodeReport& report, std::vector<HealthProblem>& probl
   }
 }
 
-void DiagnoseArchive(const ArchiveStatus& archive, std::vector<HealthProblem>& problems) {
-  if (archive.error) {
+const char* AdviceFor(ArchiveDuty duty) {
+  switch (duty) {
+    case ArchiveDuty::kLog:
+    case ArchiveDuty::kTables: break;
+    case ArchiveDuty::kProof:
+      return "a restore may fail: check the object store and its lifecycle rules; the node uploads "
+             "lost objects again if it has their data";
+    case ArchiveDuty::kColdReads:
+      return "check the object store, and bring back objects that were deleted; the node retries "
+             "by itself";
+    case ArchiveDuty::kRetention:
+      return "expired data stays in the store: check that the node may list and delete there";
+  }
+  return "check the object store and its credentials; the node retries by itself";
+}
+
+void DiagnoseArchive(const MemberArchiveStatus& archive, std::vector<HealthProblem>& problems) {
+  const ArchiveHealth& health = archive.health;
+  for (const auto& [duty, error] : health.failures) {
     problems.push_back(
-        {kDegraded, "archiving fails: " + archive.error->context,
-         archive.is_stopped
+        {kDegraded, "archiving fails: " + error.context,
+         health.status.is_stopped
              ? "stop the other process that runs with this member's data, then restart this one"
-             : "check the object store and its credentials; the node retries by itself"});
+             : AdviceFor(duty)});
+  }
+  if (!health.failures.empty()) {
+    return;
+  }
+  if (!health.proof_age) {
+    problems.push_back({kDegraded, "the archive has not been proved restorable yet",
+                        "wait for the first upload and check; `firn status` shows the lag"});
+  } else if (archive.is_lagging) {
+    problems.push_back({kDegraded, "the archive is more than a minute behind",
+                        "check this node's connections to the object store and to the leader"});
   }
 }
 
@@ -169,7 +201,7 @@ std::vector<HealthProblem> DiagnoseHealth(const NodeReport& report) {
   }
   DiagnoseStorage(report, problems);
   if (report.archive) {
-    DiagnoseArchive(report.archive->progress, problems);
+    DiagnoseArchive(*report.archive, problems);
   }
   DiagnoseMembers(report.activity, problems);
   DiagnoseRequests(report, problems);

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "server/status/metrics_page.h"
 #include "server/status/report_testing.h"
 
 namespace firn::server::health_diagnosis_test {
@@ -34,6 +35,26 @@ TEST(NodeHealth, ListsTheMostUrgentProblemFirst) {
   EXPECT_EQ(first().state, "no_quorum");
   report.replica.failure = Error{ErrorCode::kIo, "sync failed"};
   EXPECT_EQ(first().state, "failed");
+}
+
+TEST(NodeHealth, AnArchiveIsHealthyOnlyIfItIsProvedAndNoDutyFails) {
+  for (const ArchiveDuty duty : kArchiveDuties) {
+    const std::string name(Describe(duty));
+    NodeReport report = ReportOfALeader();
+    report.archive->health.failures.emplace(duty, Error{ErrorCode::kIo, "s3://bucket: denied"});
+    EXPECT_EQ(DiagnoseHealth(report).at(0).reason, "archiving fails: s3://bucket: denied");
+    EXPECT_NE(RenderMetrics(report).find("failing{duty=\"" + name + "\"} 1"), std::string::npos);
+    report.archive->Conceal();
+    EXPECT_TRUE(ChartsOf(report)["archive"]["failures"].contains(name));
+    EXPECT_EQ(ChartsOf(report).dump().find("s3://"), std::string::npos);
+  }
+  NodeReport report = ReportOfALeader();
+  report.archive->is_lagging = true;
+  EXPECT_EQ(DiagnoseHealth(report).at(0).reason, "the archive is more than a minute behind");
+  report.archive->health.proof_age.reset();
+  EXPECT_EQ(DiagnoseHealth(report).at(0).reason, "the archive has not been proved restorable yet");
+  report.replica.is_apply_stuck = report.replica.awaits_cold_row = true;
+  EXPECT_TRUE(DiagnoseHealth(report).at(0).next_step.starts_with("check the object store"));
 }
 
 }  // namespace

@@ -147,13 +147,23 @@ void AddLevels(MetricsText& out, const std::vector<LevelInfo>& levels) {
   }
 }
 
-void AddArchive(MetricsText& out, const ArchiveStatus& archive) {
+void AddArchive(MetricsText& out, const ArchiveHealth& health) {
+  const ArchiveStatus& archive = health.status;
   out.Gauge("firn_archive_lag_seconds", "Age of the oldest write that a restore would miss.")
       .Add(Seconds(archive.lag));
   out.Gauge("firn_archive_failing", "1 while archiving fails.").Add(archive.error ? 1 : 0);
+  out.Gauge("firn_archive_duty_failing", "1 while this part of archiving fails.");
+  for (const ArchiveDuty duty : kArchiveDuties) {
+    out.Add(health.failures.contains(duty) ? 1 : 0, MetricLabel("duty", Describe(duty)));
+  }
+  out.Gauge("firn_archive_proof_age_seconds",
+            "Time since the newest state was proved restorable; the lag before the first proof.")
+      .Add(Seconds(health.proof_age.value_or(archive.lag)));
+  out.Counter("firn_archive_losses_total", "How often objects were found missing or damaged.")
+      .Add(health.losses);
   out.Gauge("firn_archive_stopped", "1 if another writer has taken the archive over.")
       .Add(archive.is_stopped ? 1 : 0);
-  out.Counter("firn_archive_gaps_total", "Gaps in the history because the backlog overflowed.")
+  out.Counter("firn_archive_gaps_total", "Gaps in the history, whatever their cause.")
       .Add(archive.gaps);
   out.Gauge("firn_archive_backlog_bytes", "Size of the writes that await their upload.")
       .Add(archive.backlog_bytes);
@@ -243,7 +253,7 @@ std::string RenderMetrics(const NodeReport& report) {
   AddLevels(out, report.levels);
   AddBlobFiles(out, report.blob_files);
   if (report.archive) {
-    AddArchive(out, report.archive->progress);
+    AddArchive(out, report.archive->health);
   }
   if (report.peers) {
     AddPeers(out, *report.peers);

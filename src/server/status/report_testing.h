@@ -35,7 +35,8 @@ inline NodeReport ReportOfALeader() {
       {.name = "B0_002_002.blob", .size_bytes = 8192, .garbage_bytes = 512});
   report.archive = {.url = "s3://bucket/firn",
                     .name = "0000000000c0ffee-1",
-                    .progress = {.lag = std::chrono::milliseconds(250)}};
+                    .health = {.status = {.lag = std::chrono::milliseconds(250)},
+                               .proof_age = std::chrono::seconds(7)}};
   report.peers.emplace();
   ++report.peers->Incoming(firn::HandshakeError::kOtherCluster);
   ++report.peers->Of(DropCause::kUrgentFull);

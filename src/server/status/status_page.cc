@@ -53,16 +53,26 @@ JsonArray LevelsJson(const std::vector<LevelInfo>& levels, bool with_spans) {
 }
 
 JsonObject ArchiveJson(const MemberArchiveStatus& archive) {
-  const ArchiveStatus& progress = archive.progress;
-  return {{"url", archive.url},
-          {"name", archive.name},
-          {"lag_seconds", Seconds(progress.lag)},
-          {"error", progress.error ? JsonValue(progress.error->Describe()) : JsonValue()},
-          {"is_stopped", progress.is_stopped},
-          {"gaps", progress.gaps},
-          {"backlog_bytes", progress.backlog_bytes},
-          {"local_bytes", progress.local_bytes},
-          {"cold_bytes", progress.cold_bytes}};
+  const ArchiveHealth& health = archive.health;
+  const ArchiveStatus& progress = health.status;
+  JsonObject failures;
+  for (const auto& [duty, error] : health.failures) {
+    failures.Add(std::string(Describe(duty)), error.Describe());
+  }
+  return {
+      {"url", archive.url},
+      {"name", archive.name},
+      {"lag_seconds", Seconds(progress.lag)},
+      {"error", progress.error ? JsonValue(progress.error->Describe()) : JsonValue()},
+      {"is_stopped", progress.is_stopped},
+      {"failures", std::move(failures)},
+      {"proof_age_seconds", health.proof_age ? JsonValue(Seconds(*health.proof_age)) : JsonValue()},
+      {"losses", health.losses},
+      {"gaps", progress.gaps},
+      {"last_gap", health.last_gap},
+      {"backlog_bytes", progress.backlog_bytes},
+      {"local_bytes", progress.local_bytes},
+      {"cold_bytes", progress.cold_bytes}};
 }
 
 JsonObject OperationsJson(const std::vector<OperationTotals>& operations) {

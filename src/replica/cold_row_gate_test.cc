@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+#include "replica/archived_cluster_testing.h"
+
+namespace firn::cold_row_gate_test {
+
+using namespace std::chrono_literals;
+
+// All tables are cold, and no cache has the key "m".
+class ColdRowGateTest : public testing::Test, public ArchivedCluster {
+ protected:
+  ColdRowGateTest() : ArchivedCluster(3, 1) {
+    RaiseLevel();
+    ExecuteEtcd(world, leader(), etcd::Grant{.lease = 7, .seconds = 3'600});
+    for (char letter = 'a'; letter <= 'z'; ++letter) {
+      std::string key(8'000, letter);
+      for (std::size_t i = 1; i < key.size(); ++i) {
+        key[i] = static_cast<char>(world.random().Next());
+      }
+      ExecuteEtcd(world, leader(), PutOf(key));
+    }
+    ExecuteEtcd(world, leader(), TxnWith({etcd::Put{.key = "m", .value = "v", .lease = 7}}));
+    StepFor(1s);
+    for (TestReplica* node : world.hosts()) {
+      node->machine().engine().CompactRange({}).value();
+    }
+    StepFor(3s);
+    Restart();
+  }
+
+  static etcd::Txn PutOf(std::string_view key) {
+    return TxnWith({etcd::Put{.key = key, .value = "v"}});
+  }
+  void SetOutage(bool is_down) {
+    for (const TestReplica* node : world.hosts()) {
+      store(*node)->SetUnreachable(is_down);
+    }
+  }
+  CommandStatus Submit(TestReplica& node, const etcd::Command& command) {
+    const std::string bytes = etcd::Encode(command);
+    std::optional<CommandStatus> status;
+    node.Submit({.kind = Command::Kind::kEtcd, .operations = bytes}, true,
+                [&status](const CommandReply& reply) { status = reply.status; });
+    world.StepUntil([&status] { return status.has_value(); });
+    return status.value();
+  }
+  static bool ReportsColdReads(TestReplica& node) {
+    const MemberArchiveStatus status = node.setup().archive->StatusOf(node.machine().engine(), {});
+    return status.health.failures.contains(ArchiveDuty::kColdReads);
+  }
+  void ExpectAllApply() {
+    EXPECT_EQ(Submit(follower(), PutOf("new")), CommandStatus::kDone);
+    for (const TestReplica* node : world.hosts()) {
+      EXPECT_TRUE(CatchesUp(node->id().value));
+    }
+  }
+};
+
+TEST_F(ColdRowGateTest, AnOutageFailsOnlyTheCommandsThatReadColdRows) {
+  SetOutage(true);
+  const etcd::Command commands[] = {PutOf("m"), etcd::Revoke{.lease = 7},
+                                    TxnWith({etcd::Delete{.keys = {"m", "n"}}})};
+  for (const etcd::Command& command : commands) {
+    EXPECT_EQ(Submit(leader(), command), CommandStatus::kColdRows);
+    EXPECT_EQ(Submit(follower(), command), CommandStatus::kColdRows);
+  }
+  ExpectAllApply();
+  EXPECT_TRUE(ReportsColdReads(leader()));
+
+  SetOutage(false);
+  StepFor(11s);
+  EXPECT_FALSE(ReportsColdReads(leader()));
+  for (const etcd::Command& command : commands) {
+    EXPECT_EQ(Submit(follower(), command), CommandStatus::kDone);
+  }
+}
+
+TEST_F(ColdRowGateTest, ARowThatOnlyTheLeaderHasDoesNotBlockTheFollowers) {
+  ASSERT_TRUE(ValueAt(leader(), etcd::KeyRowName("m")));
+  SetOutage(true);
+  EXPECT_EQ(Submit(leader(), PutOf("m")), CommandStatus::kColdRows);
+  ExpectAllApply();
+  EXPECT_FALSE(ReportsColdReads(leader()));
+}
+
+TEST_F(ColdRowGateTest, ALeaderThatAloneLacksItsStoreHandsOver) {
+  TestReplica& first = leader();
+  store(first)->SetUnreachable(true);
+  EXPECT_EQ(Submit(first, PutOf("m")), CommandStatus::kNotLeader);
+  StepFor(1s);
+  EXPECT_NE(&leader(), &first);
+}
+
+TEST_F(ColdRowGateTest, LostRequestsAreRepeatedAndADeadMemberIsNotAwaited) {
+  follower().Kill();
+  const std::string bytes = etcd::Encode(PutOf("m"));
+  std::optional<CommandStatus> status;
+  leader().Submit({.kind = Command::Kind::kEtcd, .operations = bytes}, false,
+                  [&status](const CommandReply& reply) { status = reply.status; });
+  world.Turn(leader());
+  world.DropMessagesFrom(leader().host());
+  StepFor(300ms);
+  EXPECT_FALSE(status);
+  EXPECT_EQ(Submit(leader(), PutOf("overtakes")), CommandStatus::kDone);
+  StepFor(1s);
+  EXPECT_EQ(status, CommandStatus::kDone);
+}
+
+TEST_F(ColdRowGateTest, MissingObjectsAreNoDamageAndAreAskedForAgain) {
+  for (const TestReplica* node : world.hosts()) {
+    store(*node)->DropAll(FolderOf(*node).name() + "/tables/");
+  }
+  EXPECT_EQ(Submit(leader(), PutOf("m")), CommandStatus::kColdRows);
+  StepFor(2s);
+  for (const TestReplica* node : world.hosts()) {
+    EXPECT_FALSE(node->inspect().store_damage());
+    store(*node)->BringBack();
+  }
+  EXPECT_EQ(Submit(leader(), PutOf("m")), CommandStatus::kDone);
+  ExpectAllApply();
+}
+
+TEST_F(ColdRowGateTest, MalformedMessagesAreIgnored) {
+  std::string request(8, '\1');
+  PutNeededRows(request, {.names = {"", "a"}, .ranges = {{"z", "a"}}, .leases = {UINT64_MAX}});
+  request += std::string(30, '\xff');
+  for (std::size_t size = 0; size <= request.size(); ++size) {
+    for (const auto kind :
+         {PeerMessageKind::kColdTables, PeerMessageKind::kLoadRows, PeerMessageKind::kRowsLoaded}) {
+      leader().replica().Receive(follower().id(), kind, request.substr(0, size));
+    }
+    world.Step();
+  }
+  ExpectAllApply();
+}
+
+}  // namespace firn::cold_row_gate_test

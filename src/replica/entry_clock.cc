@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/entry_clock.h"
+
+#include <algorithm>
+
+#include "etcd/store.h"
+
+namespace firn {
+namespace {
+
+constexpr std::chrono::seconds kConfirmInterval{1};
+constexpr std::chrono::seconds kMarkRetryDelay{5};
+
+}  // namespace
+
+std::optional<LeaderTime> EntryClock::ReadForGroup() {
+  if (setup_.applier.cluster_level() < kLevelOfStamps) {
+    return std::nullopt;
+  }
+  const Stamp now = stamper_.Next();
+  read_era_ = now.era;
+  return LeaderTime{.time = now.time, .has_stepped = read_era_ != appended_era_};
+}
+
+std::optional<Term> EntryClock::LiveSince() const {
+  if (!has_archive() || setup_.applier.state().stamp.era != 0) {
+    return std::nullopt;
+  }
+  if (IsCurrent()) {
+    return Term{};
+  }
+  return setup_.raft.role == RaftRole::kLeader ? std::optional(setup_.raft.hard.term)
+                                               : std::nullopt;
+}
+
+bool EntryClock::IsCurrent() const {
+  return current_at_ && clock_.Now() - *current_at_ <= 2 * kConfirmInterval;
+}
+
+std::chrono::milliseconds EntryClock::BehindFor() const {
+  if (!has_archive() || IsCurrent()) {
+    return {};
+  }
+  const auto unconfirmed = std::chrono::ceil<std::chrono::milliseconds>(
+      clock_.Now() - current_at_.value_or(started_at_));
+  // A restart must not hide how long the member has been away.
+  const Stamp& last = setup_.applier.state().stamp;
+  return current_at_ || last.era == 0 ? unconfirmed
+                                      : std::max(unconfirmed, clock_.UnixNow() - last.time);
+}
+
+void EntryClock::Tick(SequenceNumber latest) {
+  if (!has_archive()) {
+    return;
+  }
+  const std::chrono::nanoseconds now = clock_.Now();
+  if (std::exchange(latest_, latest) != latest) {
+    written_at_ = now;
+  }
+  if (!is_confirming_ && (!current_at_ || now - *current_at_ >= kConfirmInterval)) {
+    Confirm();
+  }
+  const bool lacks_first_stamp =
+      setup_.applier.cluster_level() >= kLevelOfStamps && setup_.applier.state().stamp.era == 0;
+  if ((lacks_first_stamp || now - written_at_ >= setup_.context.config.mark_interval) &&
+      now >= may_mark_at_ && IsCurrent()) {
+    may_mark_at_ = now + kMarkRetryDelay;
+    Mark();
+  }
+}
+
+// A new leader answers no read before its first entry, and a lost round would delay other reads.
+void EntryClock::Confirm() {
+  if (setup_.raft.leader == NodeId{} || setup_.applier.state().term != setup_.raft.hard.term) {
+    return;
+  }
+  is_confirming_ = true;
+  setup_.read([this, began = clock_.Now()](CommandStatus status) {
+    is_confirming_ = false;
+    if (status == CommandStatus::kDone) {
+      current_at_ = began;
+    }
+  });
+}
+
+void EntryClock::Mark() {
+  const etcd::StoreState& etcd = setup_.applier.state().etcd;
+  setup_.submit({.operations = mark_,
+                 .author = {.auth_revision = etcd.auth_enabled ? etcd.auth_revision : 0}},
+                NewWaiter([](const CommandReply&) {}));
+}
+
+}  // namespace firn

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replica/state/needed_rows.h"
+
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include "base/check.h"
+#include "db/engine.h"
+#include "etcd/auth.h"
+#include "etcd/command.h"
+#include "replica/state/historical_reader.h"
+
+namespace firn {
+namespace {
+
+struct RowCollector {
+  // A transaction usually compares the key that it then writes.
+  void Add(std::string name) const {
+    if (rows.names.empty() || rows.names.back() != name) {
+      rows.names.push_back(std::move(name));
+    }
+  }
+  void AddKeys(const etcd::KeyInterval& keys) const {
+    keys.is_one_key() ? Add(etcd::KeyRowName(keys.key))
+                      : rows.ranges.push_back(etcd::KeyRowsOf(keys));
+  }
+  void AddValues(const etcd::KeyInterval& keys) const {
+    keys.is_one_key() ? Add(etcd::ValueRowName(keys.key))
+                      : rows.ranges.push_back(etcd::ValueRowsOf(keys));
+  }
+
+  void operator()(const etcd::Txn& txn) const {
+    for (const etcd::Compare& compare : txn.compares) {
+      if (compare.target == etcd::Compare::Target::kValue) {
+        AddValues(compare.keys);
+      }
+      AddKeys(compare.keys);
+    }
+    for (const std::vector<etcd::Operation>* branch : {&txn.success, &txn.failure}) {
+      for (const etcd::Operation& operation : *branch) {
+        std::visit(*this, operation.what);
+      }
+    }
+  }
+  void operator()(const etcd::Put& put) const {
+    Add(etcd::KeyRowName(put.key));
+    if (put.lease != 0) {
+      Add(etcd::LeaseRowName(put.lease));
+    }
+  }
+  void operator()(const etcd::Delete& deletion) const { AddKeys(deletion.keys); }
+  void operator()(const etcd::Grant& grant) const { Add(etcd::LeaseRowName(grant.lease)); }
+  void operator()(const etcd::Revoke& revoke) const {
+    Add(etcd::LeaseRowName(revoke.lease));
+    Add(etcd::RenewalRowName(revoke.lease));
+    rows.leases.push_back(revoke.lease);
+  }
+  void operator()(const etcd::Compact& compact) const {
+    Add(etcd::HistoryRowName(static_cast<std::uint64_t>(compact.revision)));
+  }
+  void operator()(const etcd::ChangeAuth&) const { rows.ranges.push_back(etcd::AuthRows()); }
+  void operator()(const etcd::Import& imported) const {
+    for (const etcd::Import::Revision& revision : imported.revisions) {
+      for (const etcd::ImportedKey& key : revision.keys) {
+        Add(etcd::KeyRowName(key.key));
+      }
+    }
+  }
+  void operator()(const auto&) const {}
+
+  NeededRows& rows;
+};
+
+Result<void> LoadKeysOfLease(const Engine& engine, std::uint64_t lease) {
+  constexpr std::size_t kKeysAtOnce = 256;
+  const auto attached = OpenRows(engine, etcd::LeaseKeyRowsOf(lease));
+  while (attached->valid()) {
+    NeededRows keys;
+    for (; attached->valid() && keys.names.size() < kKeysAtOnce; attached->Next()) {
+      keys.names.push_back(etcd::KeyRowName(etcd::KeyOfLeaseRow(attached->name())));
+    }
+    FIRN_TRY(keys.LoadNamed(engine));
+  }
+  return attached->status();
+}
+
+}  // namespace
+
+void NeededRows::Add(const Command& command) {
+  const RowCollector collector{*this};
+  if (command.condition.kind != Condition::Kind::kNone) {
+    collector.Add(std::string(command.condition.key));
+  }
+  if (command.kind != Command::Kind::kEtcd) {
+    return;
+  }
+  if (const Result<etcd::Request> request = etcd::DecodeRequest(command.operations)) {
+    std::visit(collector, request->command);
+  }
+}
+
+Result<void> NeededRows::LoadNamed(const Engine& engine) const {
+  const std::vector<std::string_view> views(names.begin(), names.end());
+  FIRN_TRY(engine.MultiGet(views, {}));
+  return {};
+}
+
+Result<void> NeededRows::Load(const Engine& engine) const {
+  FIRN_TRY(LoadNamed(engine));
+  for (const etcd::RowRange& range : ranges) {
+    const auto rows = OpenRows(engine, range);
+    for (; rows->valid(); rows->Next()) {
+      static_cast<void>(rows->value());  // It may be in a blob file.
+    }
+    FIRN_TRY(rows->status());
+  }
+  for (const std::uint64_t lease : leases) {
+    FIRN_TRY(LoadKeysOfLease(engine, lease));
+  }
+  return {};
+}
+
+void PutNeededRows(std::string& out, const NeededRows& rows) {
+  PutVarint(out, rows.names.size());
+  for (const std::string& name : rows.names) {
+    PutString(out, name);
+  }
+  PutVarint(out, rows.ranges.size());
+  for (const etcd::RowRange& range : rows.ranges) {
+    PutString(out, range.from);
+    PutString(out, range.to);
+  }
+  PutVarint(out, rows.leases.size());
+  for (const std::uint64_t lease : rows.leases) {
+    PutVarint(out, lease);
+  }
+}
+
+NeededRows TakeNeededRows(Decoder& in) {
+  NeededRows rows;
+  for (std::uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
+    rows.names.emplace_back(in.String());
+  }
+  for (std::uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
+    rows.ranges.push_back({.from = std::string(in.String()), .to = std::string(in.String())});
+  }
+  for (std::uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
+    rows.leases.push_back(in.Varint());
+  }
+  return rows;
+}
+
+}  // namespace firn

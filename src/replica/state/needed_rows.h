@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The stored rows that applying commands may read, whichever branch a transaction takes.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/coding.h"
+#include "etcd/rows.h"
+#include "firn/result.h"
+#include "replica/types/command.h"
+
+namespace firn {
+
+class Engine;
+
+struct NeededRows {
+  void Add(const Command& command);
+  bool has_scans() const { return !ranges.empty() || !leases.empty(); }
+  bool empty() const { return names.empty() && !has_scans(); }
+
+  // These read rows into the caches. The named ones are read with overlapping requests.
+  Result<void> LoadNamed(const Engine& engine) const;
+  Result<void> Load(const Engine& engine) const;
+
+  std::vector<std::string> names{};
+  std::vector<etcd::RowRange> ranges{};
+  std::vector<std::uint64_t> leases{};  // Each stands for the rows of its keys.
+};
+
+// See docs/protocol/peer.md, "Cold rows".
+void PutNeededRows(std::string& out, const NeededRows& rows);
+NeededRows TakeNeededRows(Decoder& in);
+
+}  // namespace firn
