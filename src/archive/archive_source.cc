@@ -7,12 +7,13 @@
 #include <vector>
 
 #include "archive/archive_tail.h"
-#include "archive/history.h"
+#include "archive/archived_tables.h"
 #include "archive/log_piece.h"
 #include "archive/replay.h"
-#include "archive/tiered_files.h"
+#include "archive/run_chain.h"
 #include "base/check.h"
 #include "db/directory/directory.h"
+#include "env/forwarding_file_system.h"
 #include "env/volatile_file_system.h"
 
 namespace firn {
@@ -21,10 +22,10 @@ namespace {
 class ArchiveSource final : public FollowSource {
  public:
   ArchiveSource(std::shared_ptr<ArchiveStore> store, std::shared_ptr<Scheduler> scheduler,
-                std::shared_ptr<TieredFiles> files)
+                std::shared_ptr<ArchivedTables> files)
       : store_(std::move(store)), scheduler_(std::move(scheduler)), files_(std::move(files)) {}
 
-  std::shared_ptr<FileSystem> table_files() override { return files_; }
+  std::shared_ptr<FileSystem> table_files() override { return files_->shared_disk(); }
 
   // Asking for the next manifest is cheaper than a list, but that may be deleted by now.
   Result<void> Refresh() override {
@@ -114,23 +115,22 @@ class ArchiveSource final : public FollowSource {
         added.push_back(file);
       }
     }
-    files_->AddCold(added, store_);
+    files_->AddRecorded(added, store_);
     files_->Evict();
-    files_->FetchTailsSoon();
+    files_->StartFetching();
     return {};
   }
 
   void ForgetUnusedTables() {
     std::erase_if(tables_, [this](const auto& entry) {
       const auto& [name, table] = entry;
-      return !table.is_live && table.pin.use_count() == 1 &&
-             files_->Delete(JoinPath(files_->directory(), name));
+      return !table.is_live && table.pin.use_count() == 1 && files_->Delete(*ParseTableName(name));
     });
   }
 
   const std::shared_ptr<ArchiveStore> store_;
   const std::shared_ptr<Scheduler> scheduler_;
-  const std::shared_ptr<TieredFiles> files_;
+  const std::shared_ptr<ArchivedTables> files_;
   ArchiveTail tail_{*store_, *scheduler_};
   ArchiveManifest manifest_;
   std::shared_ptr<const VersionEdit> tree_;
@@ -154,7 +154,7 @@ Result<void> EnsureDirectory(FileSystem& files, const std::string& path) {
 }
 
 // Takes the first subdirectory that no other reader uses.
-Result<void> ChooseCacheDirectory(TieredFiles::Setup& setup) {
+Result<void> ChooseCacheDirectory(ArchivedTables::Setup& setup) {
   FileSystem& files = *setup.files;
   const std::string root = files.CanonicalPath(setup.directory);
   FIRN_TRY(EnsureDirectory(files, root));
@@ -182,17 +182,19 @@ Result<Followed> FollowArchive(ArchiveSetup setup, const std::shared_ptr<FileSys
   FIRN_TRY(CompleteSetup(setup));
   const auto store = std::make_shared<ArchiveStore>(setup.options.store);
   const bool is_in_memory = reader_options.cache_directory.empty();
-  TieredFiles::Setup cache{.files = is_in_memory ? std::make_shared<VolatileFileSystem>() : disk,
-                           .directory = is_in_memory ? "archive" : reader_options.cache_directory,
-                           .scheduler = setup.scheduler,
-                           .store = store,
-                           .local_bytes_max = reader_options.cache_bytes,
-                           .memory_budget_bytes = options.memory_budget_bytes};
+  ArchivedTables::Setup cache{
+      .files = is_in_memory ? std::make_shared<VolatileFileSystem>() : disk,
+      .directory = is_in_memory ? "archive" : reader_options.cache_directory,
+      .scheduler = setup.scheduler,
+      .store = store,
+      .local_bytes_max = reader_options.cache_bytes,
+      .memory_budget_bytes = options.memory_budget_bytes};
   FIRN_TRY(ChooseCacheDirectory(cache));
-  const auto files = std::make_shared<TieredFiles>(std::move(cache));
+  const auto files = std::make_shared<ArchivedTables>(std::move(cache));
   FIRN_TRY(files->DeleteLeftovers(kArchiveFilePrefix));
-  return Followed{std::make_unique<ArchiveSource>(store, setup.scheduler, files),
-                  files->directory()};
+  return Followed{.source = std::make_unique<ArchiveSource>(store, setup.scheduler, files),
+                  .directory = files->directory(),
+                  .tier = files};
 }
 
 }  // namespace firn

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/archived_file.h"
 
-#include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "archive/stores/objects.h"
 #include "base/check.h"
 #include "base/printable.h"
 #include "db/version/table_meta.h"
-#include "sstable/block_checker.h"
 #include "sstable/table.h"
 
 namespace firn {
@@ -40,28 +39,17 @@ Result<std::vector<ArchivedFile>> TakeFiles(Decoder& in) {
   return files;
 }
 
-Result<void> CheckTableFile(FileSystem& files, const std::string& path) {
-  constexpr std::size_t kCacheBytes = std::size_t{1} << 20;
-  FIRN_TRY_ASSIGN(const auto table,
-                  Table::Open(files, path, std::make_shared<BlockCache>(kCacheBytes)));
-  FIRN_TRY(table->Verify());
-  return {};
+TableInput InputOf(const ArchivedFile& file, const ReadableFile& bytes) {
+  TableInput input = TableInput::Borrowing(file.name, bytes);
+  input.creation = ParseTableName(file.name)->number.value;
+  return input;
 }
 
-Result<void> CheckTableChecksums(FileSystem& files, const std::string& path, std::uint64_t offset) {
-  constexpr std::uint64_t kPieceBytes = 256 << 10;
+Result<void> CheckTableFile(const TableInput& input) {
+  constexpr std::size_t kCacheBytes = std::size_t{1} << 20;
   FIRN_TRY_ASSIGN(TableSections sections,
-                  ReadTableSections(files, path, std::make_shared<BlockCache>(kPieceBytes)));
-  FIRN_TRY_ASSIGN(const auto file, files.OpenReadable(path));
-  std::string piece;
-  for (BlockChecker blocks(std::move(sections), offset); blocks.remaining_bytes() > 0;) {
-    piece.resize(std::min(kPieceBytes, blocks.remaining_bytes()));
-    FIRN_TRY_ASSIGN(const std::size_t got, file->Read(blocks.offset(), piece));
-    if (got < piece.size()) {
-      return Error{ErrorCode::kCorruption, path + ": truncated"};
-    }
-    FIRN_TRY(blocks.Add(piece));
-  }
+                  ReadTableSections(input, std::make_shared<BlockCache>(kCacheBytes)));
+  FIRN_TRY(Table::Make(std::move(sections))->Verify());
   return {};
 }
 

@@ -11,6 +11,7 @@
 #include "base/coding.h"
 #include "env/file_system.h"
 #include "firn/result.h"
+#include "sstable/table_input.h"
 
 namespace firn {
 
@@ -26,9 +27,9 @@ struct ArchivedFile {
 void PutFiles(std::string& out, const std::vector<ArchivedFile>& files);
 Result<std::vector<ArchivedFile>> TakeFiles(Decoder& in);
 
-// Reads a whole table or blob file, and checks every checksum.
-Result<void> CheckTableFile(FileSystem& files, const std::string& path);
-// Checks the checksums from `offset` to the end of such a file, without decoding its blocks.
-Result<void> CheckTableChecksums(FileSystem& files, const std::string& path, std::uint64_t offset);
+// For checking that `bytes`, which must outlive the result, are this table.
+TableInput InputOf(const ArchivedFile& file, const ReadableFile& bytes);
+// Reads and decodes a whole table or blob file.
+Result<void> CheckTableFile(const TableInput& input);
 
 }  // namespace firn

@@ -7,6 +7,7 @@
 
 #include "archive/frames.h"
 #include "base/check.h"
+#include "base/crc.h"
 
 namespace firn {
 namespace {
@@ -82,15 +83,24 @@ bool ChunkCache::Read(CachedChunkKey key, std::uint64_t offset, std::span<char> 
     file = segments_[index].file;
     is_old = 2 * (index + 1) <= segments_.size() && segments_.front().number > 1;
   }
-  if (!is_old) {
-    return file->Read(place.offset + offset, out).value_or(0) == out.size();
+  const std::uint64_t part = part_bytes();
+  const std::uint64_t begin = is_old ? 0 : offset / part * part;
+  const std::uint64_t end = is_old ? place.bytes : (offset + out.size() + part - 1) / part * part;
+  std::string bytes(std::min(end, place.bytes) - begin, '\0');
+  bool is_intact = file->Read(place.offset + begin, bytes).value_or(0) == bytes.size();
+  for (std::uint64_t at = 0; is_intact && at < bytes.size(); at += part) {
+    is_intact =
+        Crc32c(std::string_view(bytes).substr(at, part)) == place.checksums[(begin + at) / part];
   }
-  std::string chunk(place.bytes, '\0');
-  if (file->Read(place.offset, chunk).value_or(0) != chunk.size()) {
+  if (!is_intact) {
+    MutexLock lock(mutex_);
+    places_.erase(key);
     return false;
   }
-  chunk.copy(out.data(), out.size(), offset);
-  Insert(key, chunk);
+  bytes.copy(out.data(), out.size(), offset - begin);
+  if (is_old) {
+    Insert(key, bytes);
+  }
   return true;
 }
 
@@ -107,6 +117,10 @@ Result<void> ChunkCache::StartSegment() {
 }
 
 void ChunkCache::Insert(CachedChunkKey key, std::string_view chunk) {
+  std::array<std::uint32_t, kParts> checksums{};
+  for (std::uint64_t at = 0; at < chunk.size(); at += part_bytes()) {
+    checksums[at / part_bytes()] = Crc32c(chunk.substr(at, part_bytes()));
+  }
   MutexLock writing(writing_);
   if (chunk.size() > capacity_) {
     return;
@@ -118,7 +132,8 @@ void ChunkCache::Insert(CachedChunkKey key, std::string_view chunk) {
   }
   MutexLock lock(mutex_);
   Segment& newest = segments_.back();
-  places_[key] = {.segment = newest.number, .offset = written_, .bytes = chunk.size()};
+  places_[key] = {
+      .segment = newest.number, .offset = written_, .bytes = chunk.size(), .checksums = checksums};
   newest.keys.push_back(key);
   newest.bytes += chunk.size();
   written_ += chunk.size();

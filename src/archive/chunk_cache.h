@@ -2,9 +2,11 @@
 //
 // A bounded cache on the local disk for chunks of cold tables. Chunks are appended to segment
 // files, and the oldest segment is deleted whole. A chunk that is read in the older half is
-// appended again, so hot ones stay. A failure of the disk is a miss. Thread-safe.
+// appended again, so hot ones stay. A failure of the disk or a wrong checksum is a miss, and drops
+// the chunk. Thread-safe.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -55,12 +57,16 @@ class ChunkCache {
     std::uint64_t bytes = 0;
     std::vector<CachedChunkKey> keys{};
   };
+  // A chunk is checked in parts, so that reading a block does not read all of a large chunk.
+  static constexpr std::size_t kParts = 8;
   struct Place {
     std::uint64_t segment = 0;
     std::uint64_t offset = 0;
     std::uint64_t bytes = 0;
+    std::array<std::uint32_t, kParts> checksums{};
   };
 
+  std::uint64_t part_bytes() const { return chunk_bytes_ / kParts; }
   std::string PathOf(std::uint64_t segment) const;
   Result<void> StartSegment() FIRN_REQUIRES(writing_) FIRN_EXCLUDES(mutex_);
   void ShrinkTo(std::uint64_t bytes) FIRN_REQUIRES(writing_) FIRN_EXCLUDES(mutex_);

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "db/version/local_read_scope.h"
 
 namespace firn {
 namespace {
@@ -22,67 +23,68 @@ std::string TailChecksum(const ArchivedFile& file, std::string_view tail) {
   return out;
 }
 
-Result<std::string> DownloadRange(ArchiveStore& store, const std::string& object,
-                                  std::uint64_t begin, std::uint64_t end) {
-  Result<std::string> bytes = store.GetExactly(object, begin, end - begin);
-  if (!bytes && bytes.error().code != ErrorCode::kCorruption) {
-    return Error{ErrorCode::kUnavailable, bytes.error().context};
+}  // namespace
+
+Error ColdReadError(const Error& error) {
+  return {ErrorCode::kUnavailable,
+          error.code == ErrorCode::kCorruption
+              ? error.context + "; the table is only in the archive, so put that object back"
+              : error.context};
+}
+
+Result<std::string> ColdFile::Download(std::uint64_t begin, std::uint64_t end) const {
+  FIRN_TRY(LocalReadScope::MayAskStore());
+  Result<std::string> bytes = object_->Get({begin, end});
+  if (!bytes) {
+    return ColdReadError(bytes.error());
   }
   return bytes;
 }
 
-}  // namespace
-
-Result<std::string> ColdFile::Download(std::uint64_t begin, std::uint64_t end) const {
-  return DownloadRange(*store_, file_.object, begin, end);
-}
-
-Result<void> ColdFile::DownloadTo(AppendableFile& out) const {
-  constexpr std::uint64_t kPartBytes = 8 << 20;
-  for (std::uint64_t offset = 0; offset < file_.bytes; offset += kPartBytes) {
-    FIRN_TRY_ASSIGN(const std::string part,
-                    Download(offset, std::min(offset + kPartBytes, file_.bytes)));
-    FIRN_TRY(out.Append(part));
+void ColdFile::Forget(FileRange range) const {
+  id_ = ++context_.last_id;
+  if (range.end > tail_offset()) {
+    MutexLock lock(tail_mutex_);
+    tail_ = nullptr;
+    is_stored_tail_bad_ = true;
+    needs_tail_ = true;
   }
-  return {};
-}
-
-std::string ColdFile::TailPath() const {
-  return JoinPath(context_->directory, std::string(kTailFilePrefix) + file_.name);
 }
 
 // The file is never synced, so it has a checksum.
-bool ColdFile::OpenTail() const {
-  if (tail_ == nullptr) {
-    const std::string stored = ReadWholeFile(*context_->files, TailPath()).value_or("");
-    const std::string_view tail = std::string_view(stored).substr(0, file_.tail_bytes);
-    if (std::string_view(stored).substr(tail.size()) == TailChecksum(file_, tail)) {
-      tail_ = context_->files->OpenReadable(TailPath()).value_or(nullptr);
-    }
+void ColdFile::OpenTail() const {
+  const std::string path = JoinPath(context_.directory, TailName());
+  const std::string stored = ReadWholeFile(*context_.disk, path).value_or("");
+  const std::string_view tail = std::string_view(stored).substr(0, file_.tail_bytes);
+  if (std::string_view(stored).substr(tail.size()) == TailChecksum(file_, tail)) {
+    tail_ = context_.disk->OpenReadable(path).value_or(nullptr);
   }
-  return tail_ != nullptr;
 }
 
 Result<void> ColdFile::StoreTail(std::string_view tail) const {
   if (is_deleted_) {
     return {};
   }
-  FileSystem& files = *context_->files;
+  FileSystem& files = *context_.cache_files;
   static_cast<void>(files.Delete(TailPath()));
   FIRN_TRY_ASSIGN(const auto file, files.CreateAppendable(TailPath()));
   FIRN_TRY(file->Append(tail));
   FIRN_TRY(file->Append(TailChecksum(file_, tail)));
   FIRN_TRY(file->Close());
   FIRN_TRY_ASSIGN(tail_, files.OpenReadable(TailPath()));
+  needs_tail_ = false;
   return {};
 }
 
 Result<void> ColdFile::FetchTail() const {
   char last = 0;
-  return ReadTail(file_.bytes - 1, {&last, 1});
+  FIRN_TRY(ReadTail(file_.bytes - 1, {&last, 1}));
+  needs_tail_ = false;
+  return {};
 }
 
 Result<void> ColdFile::CopyTailOf(const ReadableFile& local) const {
+  FIRN_TRY(CheckTableChecksums(InputOf(file_, local), {.begin = tail_offset()}));
   std::string tail(file_.tail_bytes, '\0');
   FIRN_TRY_ASSIGN(const std::size_t got, local.Read(tail_offset(), tail));
   MutexLock lock(tail_mutex_);
@@ -92,26 +94,35 @@ Result<void> ColdFile::CopyTailOf(const ReadableFile& local) const {
 void ColdFile::DeleteTail() const {
   MutexLock lock(tail_mutex_);
   is_deleted_ = true;
-  static_cast<void>(context_->files->Delete(TailPath()));
+  static_cast<void>(context_.cache_files->Delete(TailPath()));
+}
+
+bool ColdFile::ReadLocalTail(std::uint64_t offset, std::span<char> out) const {
+  std::shared_ptr<const ReadableFile> local;
+  {
+    MutexLock lock(tail_mutex_);
+    if (tail_ == nullptr && !is_stored_tail_bad_) {
+      OpenTail();
+    }
+    local = tail_;
+  }
+  return local != nullptr && local->Read(offset, out).value_or(0) == out.size();
 }
 
 // Without a usable local file, each read downloads the tail.
 Result<void> ColdFile::ReadTail(std::uint64_t offset, std::span<char> out) const {
   offset -= tail_offset();
-  std::shared_ptr<const ReadableFile> local;
-  {
-    MutexLock lock(tail_mutex_);
-    local = OpenTail() ? tail_ : nullptr;
-  }
-  if (local != nullptr && local->Read(offset, out).value_or(0) == out.size()) {
+  if (ReadLocalTail(offset, out)) {
     return {};
   }
-  MutexLock lock(tail_mutex_);
-  if (tail_ != nullptr && tail_ != local && tail_->Read(offset, out).value_or(0) == out.size()) {
+  FIRN_TRY(LocalReadScope::MayAskStore());
+  MutexLock fetching(fetching_tail_);
+  if (ReadLocalTail(offset, out)) {
     return {};
   }
-  tail_ = nullptr;
   FIRN_TRY_ASSIGN(const std::string tail, Download(tail_offset(), file_.bytes));
+  MutexLock lock(tail_mutex_);
+  tail_ = nullptr;
   static_cast<void>(StoreTail(tail));
   tail.copy(out.data(), out.size(), offset);
   return {};
@@ -131,7 +142,7 @@ Result<std::size_t> ColdFile::Read(std::uint64_t offset, std::span<char> out) co
 }
 
 std::uint64_t ColdFile::FollowStream(std::uint64_t begin, std::uint64_t end) const {
-  const std::uint64_t slack = context_->cache.chunk_bytes();  // A scan skips cached blocks.
+  const std::uint64_t slack = context_.cache.chunk_bytes();  // A scan skips cached blocks.
   Stream stream;
   {
     MutexLock lock(mutex_);
@@ -150,7 +161,7 @@ std::uint64_t ColdFile::FollowStream(std::uint64_t begin, std::uint64_t end) con
   if (before < kStreamBytesMin) {
     return 0;
   }
-  const std::uint64_t window = std::min(4 * before, context_->read_ahead.WindowBytes());
+  const std::uint64_t window = std::min(4 * before, context_.read_ahead.WindowBytes());
   if (stream.requested_to < end + window / 2) {
     Request(std::max(begin, stream.requested_to), end + window);
     MutexLock lock(mutex_);
@@ -163,45 +174,45 @@ std::uint64_t ColdFile::FollowStream(std::uint64_t begin, std::uint64_t end) con
 
 // Starts downloads for the chunks of the range that are neither cached nor requested.
 void ColdFile::Request(std::uint64_t begin, std::uint64_t end) const {
-  const std::uint64_t chunk = context_->cache.chunk_bytes();
+  const std::uint64_t chunk = context_.cache.chunk_bytes();
   end = std::min(end, tail_offset());
   for (std::uint64_t at = begin / chunk * chunk; begin < end && at < end;) {
-    if (const auto requested_to = context_->read_ahead.EndOfRangeAt(id_, at)) {
+    if (const auto requested_to = context_.read_ahead.EndOfRangeAt(id_, at)) {
       at = *requested_to;
       continue;
     }
     std::uint64_t to = at;
-    while (to < end && to - at < kRequestBytesMax && !context_->cache.Contains({id_, to / chunk}) &&
-           (to == at || !context_->read_ahead.EndOfRangeAt(id_, to))) {
+    while (to < end && to - at < kRequestBytesMax && !context_.cache.Contains({id_, to / chunk}) &&
+           (to == at || !context_.read_ahead.EndOfRangeAt(id_, to))) {
       to = std::min(to + chunk, tail_offset());
     }
     if (to > at) {
-      context_->read_ahead.Start({id_, at, to}, [store = store_, object = file_.object, at, to] {
-        return DownloadRange(*store, object, at, to);
-      });
+      context_.read_ahead.Start({id_, at, to},
+                                [object = object_, at, to] { return object->Get({at, to}); });
     }
     at = std::max(to, at + chunk);
   }
 }
 
 void ColdFile::WillRead(std::uint64_t offset, std::uint64_t length) const {
-  Request(offset, offset + std::min(length, context_->read_ahead.WindowBytes()));
+  Request(offset, offset + std::min(length, context_.read_ahead.WindowBytes()));
 }
 
 bool ColdFile::TryRead(std::uint64_t offset, std::span<char> out) const {
-  const std::uint64_t chunk = context_->cache.chunk_bytes();
+  const std::uint64_t chunk = context_.cache.chunk_bytes();
   const std::uint64_t end = std::min(offset + out.size(), tail_offset());
   for (std::uint64_t at = offset; at < end; at += chunk - at % chunk) {
-    if (!context_->cache.Contains({id_, at / chunk})) {
+    if (!context_.cache.Contains({id_, at / chunk})) {
       WillRead(offset, out.size());
       return false;
     }
   }
+  const LocalReadScope local;
   return Read(offset, out).value_or(0) == out.size();
 }
 
 Result<void> ColdFile::ReadBody(std::uint64_t offset, std::span<char> out) const {
-  ChunkCache& cache = context_->cache;
+  ChunkCache& cache = context_.cache;
   const std::uint64_t chunk = cache.chunk_bytes();
   const std::uint64_t end = offset + out.size();
   const bool fills_cache = FollowStream(offset, end) == 0 || out.size() <= kCachedStreamReadMax;
@@ -210,7 +221,8 @@ Result<void> ColdFile::ReadBody(std::uint64_t offset, std::span<char> out) const
     const CachedChunkKey key{id_, at / chunk};
     const std::span<char> part = out.subspan(at - offset, std::min(chunk - at % chunk, end - at));
     if (ready.bytes == nullptr || at >= ready.begin + ready.bytes->size()) {
-      if (auto ahead = context_->read_ahead.Await({id_, at, end})) {
+      if (auto ahead = LocalReadScope::is_active() ? std::nullopt
+                                                   : context_.read_ahead.Await({id_, at, end})) {
         ready = *std::move(ahead);
       } else if (cache.Read(key, at % chunk, part)) {
         continue;

@@ -2,40 +2,46 @@
 //
 // A table that is only in the store. Its tail, with filter and index, is kept in a local file, so a
 // lookup makes at most one request. The rest is read in chunks through the cache, and ahead of a
-// scan. A failure of the store is kUnavailable. Thread-safe.
+// scan. Every failure of the store is kUnavailable. Thread-safe.
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <span>
 #include <string>
+#include <utility>
 
-#include "archive/archive_store.h"
 #include "archive/archived_file.h"
 #include "archive/chunk_cache.h"
 #include "archive/read_ahead.h"
+#include "archive/table_object.h"
 #include "base/mutex.h"
+#include "db/directory/directory.h"
 #include "env/file_system.h"
 
 namespace firn {
 
-inline constexpr std::string_view kTailFilePrefix = "ARCHIVE-TAIL-";
-
 // What the cold files of a directory share.
 struct ColdContext {
-  const std::shared_ptr<FileSystem> files;
+  const std::shared_ptr<FileSystem> disk;
   const std::string directory;
+  // Where chunks and new tails go: the same place, unless that is read-only.
+  const std::shared_ptr<FileSystem> cache_files;
+  const std::string cache_directory;
+  std::atomic<std::uint64_t> last_id{0};
   ChunkCache cache;
   ReadAhead read_ahead;
 };
 
+// What the reader of a cold table is told when its object fails.
+Error ColdReadError(const Error& error);
+
 class ColdFile final : public ReadableFile {
  public:
-  // `id` distinguishes the files of one context.
-  ColdFile(std::shared_ptr<ColdContext> context, std::shared_ptr<ArchiveStore> store,
-           ArchivedFile file, std::uint64_t id)
-      : context_(std::move(context)), store_(std::move(store)), file_(std::move(file)), id_(id) {}
+  ColdFile(ColdContext& context, std::shared_ptr<TableObject> object)
+      : context_(context), object_(std::move(object)), id_(++context.last_id) {}
 
   Result<std::size_t> Read(std::uint64_t offset, std::span<char> out) const override;
   Result<std::uint64_t> Size() const override { return file_.bytes; }
@@ -46,11 +52,10 @@ class ColdFile final : public ReadableFile {
   Result<void> FetchTail() const FIRN_EXCLUDES(tail_mutex_);
   Result<void> CopyTailOf(const ReadableFile& local) const FIRN_EXCLUDES(tail_mutex_);
   void DeleteTail() const FIRN_EXCLUDES(tail_mutex_);
-  // Appends the whole file, past the cache.
-  Result<void> DownloadTo(AppendableFile& out) const;
-
-  const ArchivedFile& file() const { return file_; }
-  const ArchiveStore& store() const { return *store_; }
+  // Whether neither of the first two has succeeded yet.
+  bool needs_tail() const { return needs_tail_; }
+  // Drops at least the local copies of this range.
+  void Forget(FileRange range) const FIRN_EXCLUDES(tail_mutex_);
 
  private:
   // A series of reads, each of which starts where the previous one ended.
@@ -61,21 +66,26 @@ class ColdFile final : public ReadableFile {
   };
 
   std::uint64_t tail_offset() const { return file_.bytes - file_.tail_bytes; }
-  std::string TailPath() const;
+  std::string TailName() const { return std::string(kTailFilePrefix) + file_.name; }
+  std::string TailPath() const { return JoinPath(context_.cache_directory, TailName()); }
   Result<std::string> Download(std::uint64_t begin, std::uint64_t end) const;
   Result<void> ReadTail(std::uint64_t offset, std::span<char> out) const FIRN_EXCLUDES(tail_mutex_);
-  bool OpenTail() const FIRN_REQUIRES(tail_mutex_);
+  bool ReadLocalTail(std::uint64_t offset, std::span<char> out) const FIRN_EXCLUDES(tail_mutex_);
+  void OpenTail() const FIRN_REQUIRES(tail_mutex_);
   Result<void> StoreTail(std::string_view tail) const FIRN_REQUIRES(tail_mutex_);
   Result<void> ReadBody(std::uint64_t offset, std::span<char> out) const;
   // Returns how far the read extends a stream.
   std::uint64_t FollowStream(std::uint64_t begin, std::uint64_t end) const FIRN_EXCLUDES(mutex_);
   void Request(std::uint64_t begin, std::uint64_t end) const;
 
-  const std::shared_ptr<ColdContext> context_;
-  const std::shared_ptr<ArchiveStore> store_;
-  const ArchivedFile file_;
-  const std::uint64_t id_;
-  mutable Mutex tail_mutex_;  // Held while the tail is fetched, so that it is fetched once.
+  ColdContext& context_;
+  const std::shared_ptr<TableObject> object_;
+  const ArchivedFile& file_ = object_->file();
+  mutable std::atomic<std::uint64_t> id_;  // In the cache and the read-ahead.
+  mutable std::atomic<bool> needs_tail_{true};
+  mutable Mutex fetching_tail_;  // So that it is fetched once. Taken before tail_mutex_.
+  mutable Mutex tail_mutex_;
+  mutable bool is_stored_tail_bad_ FIRN_GUARDED_BY(tail_mutex_) = false;
   mutable std::shared_ptr<const ReadableFile> tail_ FIRN_GUARDED_BY(tail_mutex_);
   mutable bool is_deleted_ FIRN_GUARDED_BY(tail_mutex_) = false;
   mutable Mutex mutex_;

@@ -9,64 +9,15 @@
 #include <vector>
 
 #include "archive/archive_setup.h"
-#include "archive/history.h"
 #include "archive/log_piece.h"
+#include "archive/object_file.h"
 #include "archive/replay.h"
+#include "archive/run_chain.h"
 #include "base/check.h"
-#include "db/directory/read_only_file_system.h"
 #include "env/parallel.h"
 
 namespace firn {
 namespace {
-
-// Reads one object through a window, for a single pass.
-class ObjectReader final : public ReadableFile {
- public:
-  ObjectReader(ArchiveStore& store, const ArchivedFile& file, bool& has_failed)
-      : store_(store), file_(file), has_failed_(has_failed) {}
-
-  Result<std::size_t> Read(std::uint64_t offset, std::span<char> out) const override {
-    constexpr std::uint64_t kWindowBytes = 4 << 20;
-    offset = std::min(offset, file_.bytes);
-    const std::uint64_t end = std::min(offset + out.size(), file_.bytes);
-    if (offset < begin_ || end > begin_ + window_.size()) {
-      const std::uint64_t begin = std::min(offset, file_.bytes - file_.tail_bytes);
-      const std::uint64_t to = std::max(end, std::min(offset + kWindowBytes, file_.bytes));
-      Result<std::string> fetched = store_.GetExactly(file_.object, begin, to - begin);
-      has_failed_ = !fetched;
-      FIRN_TRY_ASSIGN(window_, std::move(fetched));
-      begin_ = begin;
-    }
-    return window_.copy(out.data(), end - offset, offset - begin_);
-  }
-  Result<std::uint64_t> Size() const override { return file_.bytes; }
-
- private:
-  ArchiveStore& store_;
-  const ArchivedFile& file_;
-  bool& has_failed_;
-  mutable std::uint64_t begin_ = 0;
-  mutable std::string window_;
-};
-
-class OneObject final : public ReadOnlyFileSystem {
- public:
-  OneObject(ArchiveStore& store, const ArchivedFile& file)
-      : ReadOnlyFileSystem(nullptr), store_(store), file_(file) {}
-
-  Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string&) override {
-    return std::unique_ptr<ReadableFile>(
-        std::make_unique<ObjectReader>(store_, file_, has_failed_));
-  }
-
-  // Whether the last request failed. The errors of the store name the object.
-  bool has_failed() const { return has_failed_; }
-
- private:
-  ArchiveStore& store_;
-  const ArchivedFile& file_;
-  bool has_failed_ = false;
-};
 
 class Verification {
  public:
@@ -124,18 +75,15 @@ class Verification {
   }
 
   Result<void> CheckTable(const ArchivedFile& file) {
-    OneObject files(store_, file);
-    const Result<void> checked = CheckTableFile(files, file.name);
-    return checked || files.has_failed() ? checked : store_.At(file.object, checked.error());
+    constexpr std::uint64_t kWindowBytes = 4 << 20;
+    const ObjectFile object(store_, file, kWindowBytes);
+    const Result<void> checked = CheckTableFile(InputOf(file, object));
+    return checked ? checked : object.Locate(checked.error());
   }
 
   Result<void> CheckPiece(std::uint64_t number) {
     FIRN_TRY_ASSIGN(const std::string bytes, store_.Get(PieceObject(number)));
-    Decoder in(bytes);
-    const Result<PieceHeader> header = TakePieceHeader(in, number);
-    const Result<bool> visited =
-        header ? VisitRecords(*header, in.rest(), [](const ArchivedRecord&) { return true; })
-               : header.error();
+    const Result<void> visited = CheckWholePiece(bytes, number);
     return visited ? Result<void>() : store_.At(PieceObject(number), visited.error());
   }
 

@@ -36,9 +36,9 @@ std::string NameOf(std::uint64_t number) {
 }
 
 // A table's tail identifies it: it holds the table ID and the metadata checksums.
-std::optional<std::string> EndOf(FileSystem& files, const std::string& path) {
+template <typename FilePointer>
+std::optional<std::string> EndOf(const Result<FilePointer>& file) {
   constexpr std::uint64_t kEndBytes = 4096;
-  const auto file = files.OpenReadable(path);
   const auto size = file ? (*file)->Size() : Result<std::uint64_t>(file.error());
   if (!size) {
     return std::nullopt;
@@ -157,11 +157,12 @@ Result<BackupInfo> MakeBackup(const EngineState& state, const Version& version,
   // On a file system without locks the backup goes ahead, and nothing there counts as abandoned.
   const std::string lock_path = JoinPath(info.directory, kLockFileName);
   const auto lock = files.Lock(lock_path);
-  const auto link = [&](const std::string& from, const std::string& to) -> Result<bool> {
+  const auto link = [&](const TableName& table, const std::string& to) -> Result<bool> {
     ++info.tables;
-    const std::string before = JoinPath(previous, from.substr(from.find_last_of('/') + 1));
-    const auto end = previous.empty() ? std::nullopt : EndOf(files, before);
-    const bool is_shared = end && end == EndOf(state.setup.files(), from) && files.Link(before, to);
+    const std::string before = JoinPath(previous, Describe(table));
+    const auto end = previous.empty() ? std::nullopt : EndOf(files.OpenReadable(before));
+    const bool is_shared =
+        end && end == EndOf(state.tree.tables().OpenFile(table)) && files.Link(before, to);
     info.tables_shared += is_shared ? 1 : 0;
     return is_shared;
   };

@@ -101,10 +101,10 @@ Result<bool> IngestTables(const BulkLoadTarget& target, std::vector<TableMeta>& 
       return DroppedKeyspace(*keyspace);
     }
     change.ingested_at = sequence;
-    std::vector<TableMeta> installed = std::exchange(tables, {});
     if (target.engine->observer() != nullptr) {
-      target.engine->observer()->OnIngestBegin();
+      FIRN_TRY(target.engine->observer()->OnIngestBegin());
     }
+    std::vector<TableMeta> installed = std::exchange(tables, {});
     const Result<bool> outcome = state.tree.Install(change);
     if (target.engine->observer() != nullptr) {
       target.engine->observer()->OnIngestEnd();
@@ -184,7 +184,7 @@ class internal::OpenBulkLoad {
   void End() {
     output_.reset();
     for (const TableMeta& table : std::exchange(tables_, {})) {
-      static_cast<void>(target_.engine->files()->Delete(target_.state.tree.PathOf(table.name)));
+      static_cast<void>(target_.state.tree.tables().Delete(table.name));
     }
     lock_.reset();
   }

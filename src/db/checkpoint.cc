@@ -2,15 +2,56 @@
 #include "db/checkpoint.h"
 
 #include <algorithm>
-#include <atomic>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "db/directory/directory.h"
+#include "sstable/block_checker.h"
 
 namespace firn {
+
+namespace {
+
+// Checks the bytes on their way, and takes the archive's if the local ones are damaged.
+Result<void> CopyArchivedTable(const TableInput& input, FileSystem& files, const std::string& to) {
+  Result<void> written;  // Kept apart, because it says nothing about the table.
+  std::unique_ptr<AppendableFile> copy;
+  const auto append = [&](std::string_view bytes) -> Result<void> {
+    if (copy == nullptr) {
+      FIRN_TRY_ASSIGN(copy, files.CreateAppendable(to));
+    }
+    return copy->Append(bytes);
+  };
+  FIRN_TRY(input.Read([&](const ReadableFile& file) {
+    if (std::exchange(copy, nullptr) != nullptr) {
+      static_cast<void>(files.Delete(to));  // Or creating it fails.
+    }
+    TableInput source = TableInput::Borrowing(input.name, file);
+    source.creation = input.creation;
+    const Result<void> checked = CheckTableChecksums(
+        source, {}, [&](std::string_view bytes) { return written = append(bytes); });
+    return written ? checked : Result<void>();
+  }));
+  FIRN_TRY(written);
+  FIRN_TRY(copy->Sync());
+  return copy->Close();
+}
+
+Result<void> CopyTable(const EngineState& state, const TableName& name, const std::string& to) {
+  const TableDirectory& tables = state.tree.tables();
+  FileSystem& files = *state.setup.environment.copies;
+  if (tables.PlaceOf(name) == TablePlace::kLocal) {
+    FIRN_TRY_ASSIGN(const auto source, tables.OpenFile(name));
+    FIRN_TRY(CopyFile(*source, files, to));
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const TableInput input, tables.OpenInput(name));
+  return CopyArchivedTable(input, files, to);
+}
+
+}  // namespace
 
 Result<AppliedPoint> MakeCheckpoint(const EngineState& state, const VersionToCopy& flush,
                                     const std::string& directory, Engine::ColdTables* cold) {
@@ -21,20 +62,25 @@ Result<AppliedPoint> MakeCheckpoint(const EngineState& state, const VersionToCop
     return Error{ErrorCode::kAlreadyExists,
                  canonical_path + ": a checkpoint needs a new directory"};
   }
-  const auto link = [&](const std::string& from, const std::string& to) -> Result<bool> {
+  const TableDirectory& tables = state.tree.tables();
+  const auto link = [&](const TableName& table, const std::string& to) -> Result<bool> {
     if (state.setup.options.in_memory) {
       return false;
     }
-    const Result<void> linked = files.Link(from, to);
-    if (!linked && linked.error().code != ErrorCode::kNotFound) {
-      return linked.error();
+    if (tables.PlaceOf(table) != TablePlace::kCold) {
+      const Result<void> linked = files.Link(tables.PathOf(table), to);
+      if (linked) {
+        return true;
+      }
+      // A file that has just been evicted, or is lost, may still be readable.
+      if (linked.error().code != ErrorCode::kNotFound) {
+        return linked.error();
+      }
     }
-    if (!linked && cold != nullptr) {
-      FIRN_TRY_ASSIGN((*cold)[from.substr(from.rfind('/') + 1)],
-                      state.setup.files().OpenReadable(from));
-      return true;
+    if (cold != nullptr) {
+      FIRN_TRY_ASSIGN((*cold)[Describe(table)], tables.OpenFile(table));
     }
-    return linked.has_value();  // A table that is only in the archive is downloaded.
+    return cold != nullptr;
   };
   FIRN_TRY_ASSIGN(const std::shared_ptr<const Version> version, flush());
   FIRN_TRY(files.CreateDirectory(canonical_path));
@@ -60,7 +106,7 @@ Result<std::uint64_t> CopyVersion(const EngineState& state, const std::string& d
     FIRN_TRY(state.CheckOpen());  // Close aborts the copy.
     const TableMeta& meta = table->meta();
     FIRN_TRY_ASSIGN(const bool is_linked,
-                    link(state.tree.PathOf(meta.name), JoinPath(directory, Describe(meta.name))));
+                    link(meta.name, JoinPath(directory, Describe(meta.name))));
     if (!is_linked) {
       unlinked.push_back(meta.name);
       unlinked_bytes += meta.bytes();
@@ -69,15 +115,10 @@ Result<std::uint64_t> CopyVersion(const EngineState& state, const std::string& d
     edit.last_sequence = std::max(
         {*edit.last_sequence, meta.properties.largest_sequence, meta.range_deletes_applied_to});
   }
-  std::atomic<std::uint64_t> copied_bytes = 0;
   const auto copy = [&](std::size_t index) -> Result<void> {
     FIRN_TRY(state.CheckOpen());
     const TableName& name = unlinked[index];
-    FIRN_TRY_ASSIGN(const std::uint64_t bytes,
-                    CopyFile(state.setup.files(), state.tree.PathOf(name), *files,
-                             JoinPath(directory, Describe(name))));
-    copied_bytes += bytes;
-    return {};
+    return CopyTable(state, name, JoinPath(directory, Describe(name)));
   };
   const FileJobs jobs{
       .count = unlinked.size(), .total_bytes = unlinked_bytes, .memory_bytes = kCopyBufferBytes};
@@ -86,7 +127,7 @@ Result<std::uint64_t> CopyVersion(const EngineState& state, const std::string& d
   const auto versions = VersionSet::Fresh(
       files, directory, std::make_shared<TableDirectory>(files, directory, state.memory->cache()));
   FIRN_TRY(versions->StartManifestFrom(edit));
-  return copied_bytes.load();
+  return unlinked_bytes;
 }
 
 }  // namespace firn

@@ -22,7 +22,7 @@ Result<AppliedPoint> MakeCheckpoint(const EngineState& state, const VersionToCop
                                     const std::string& directory, Engine::ColdTables* cold);
 
 // Links a table under another path, or returns false to have it copied.
-using TableLinker = std::function<Result<bool>(const std::string& from, const std::string& to)>;
+using TableLinker = std::function<Result<bool>(const TableName& table, const std::string& to)>;
 // Makes `directory` a database with these tables. Returns the bytes of those that it copied.
 Result<std::uint64_t> CopyVersion(const EngineState& state, const std::string& directory,
                                   const Version& version, const TableLinker& link);

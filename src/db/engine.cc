@@ -42,6 +42,11 @@ Result<std::optional<TracedRead>> Engine::GetInMemory(std::string_view key,
   return core_->reads.GetInMemory(key, snapshot);
 }
 
+bool Engine::has_cold_tables() const {
+  const TableTier* const tier = core_->state.tree.tables().tier();
+  return tier != nullptr && tier->has_evicted_tables();
+}
+
 Result<std::optional<PinnedValue>> Engine::GetPinned(std::string_view key,
                                                      const ReadOptions& options) const {
   return core_->reads.GetPinned(key, options);

@@ -50,6 +50,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Like Get, but returns nullopt if the read needs disk I/O.
   Result<std::optional<TracedRead>> GetInMemory(std::string_view key,
                                                 const Snapshot* snapshot = nullptr) const;
+  // Whether any table has left the disk. Does not block.
+  bool has_cold_tables() const;
   Result<std::optional<PinnedValue>> GetPinned(std::string_view key,
                                                const ReadOptions& options) const;
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,

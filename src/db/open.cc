@@ -43,7 +43,11 @@ class Opener {
                .live = MakeLiveOptions(options)},
         memory_(std::make_unique<MemoryBudget>(options, setup_.scheduler())),
         tables_(std::make_shared<TableDirectory>(setup_.environment.files, directory,
-                                                 memory_->cache())) {}
+                                                 memory_->cache(), setup_.environment.tier)) {
+    if (tables_->tier() != nullptr) {
+      setup_.limits.local_bytes_max = tables_->tier()->local_bytes_max();
+    }
+  }
 
   Result<std::shared_ptr<Engine>> Run() {
     Result<std::shared_ptr<Engine>> opened = Open();
@@ -76,6 +80,7 @@ class Opener {
     if (listing_.has_leveldb_guard) {
       FIRN_TRY(RenewLevelDBGuard());
     }
+    AddColdTables();
     FIRN_TRY(RecoverVersionSet());
     // A read-only open tolerates lost tables, but cold ones must not look lost.
     if (!setup_.options.read_only || listing_.has_archive) {
@@ -85,6 +90,8 @@ class Opener {
     const std::chrono::seconds stored_retention = versions_->change_retention();
     const bool skips = !setup_.options.read_only && ChangeRetention().count() > 0 && !is_new_ &&
                        !versions_->clean_end();
+    const SequenceNumber last_before_skip = last_sequence_;
+    const bool was_log_closed = versions_->clean_end().has_value();
     if (skips) {
       last_sequence_ = SkipLostSequences(*active_, last_sequence_, setup_.UnixNow());
     }
@@ -94,9 +101,12 @@ class Opener {
     Recovered recovered{.last_sequence = last_sequence_,
                         .active_ticket = next_ticket_,
                         .log = SetupOfLog(),
+                        .orphan_tables = orphans_,
                         .orphans = Orphans(),
                         .stored_change_retention = stored_retention,
-                        .has_skipped_sequences = skips};
+                        .has_skipped_sequences = skips,
+                        .last_before_skip = last_before_skip,
+                        .was_log_closed = was_log_closed};
     auto engine = ShareEngine(std::make_unique<PrimaryEngine>(TakeState()));
     FIRN_TRY(engine->Start(std::move(recovered)));
     return std::shared_ptr<Engine>(std::move(engine));
@@ -108,6 +118,16 @@ class Opener {
   }
 
   FileSystem& files() { return setup_.files(); }
+
+  // From here on, the listing has every table that can be read.
+  void AddColdTables() {
+    std::vector<TableName>& tables = listing_.tables;
+    if (tables_->tier() != nullptr) {
+      std::ranges::copy(tables_->tier()->ColdTables(), std::back_inserter(tables));
+      std::ranges::sort(tables);
+      tables.erase(std::unique(tables.begin(), tables.end()), tables.end());
+    }
+  }
 
   // A full disk must not prevent opening; the next open retries.
   Result<void> RenewLevelDBGuard() {
@@ -189,7 +209,7 @@ class Opener {
     std::ranges::sort(listing_.tables);
     std::vector<TableName> missing;
     std::ranges::set_difference(live, listing_.tables, std::back_inserter(missing));
-    if (!missing.empty() && listing_.has_archive && setup_.environment.observer == nullptr) {
+    if (!missing.empty() && listing_.has_archive && tables_->tier() == nullptr) {
       return Error{ErrorCode::kInvalidArgument,
                    tables_->PathOf(missing.front()) +
                        ": not on this disk: open the database with its archive, or restore that"};
@@ -425,13 +445,9 @@ class Opener {
             .durable_manifest = {}};
   }
 
-  // Returns the database files that are no longer referenced.
+  // Returns the manifests and log segments that are no longer referenced.
   std::vector<std::string> Orphans() const {
     std::vector<std::string> paths;
-    paths.reserve(orphans_.size());
-    for (const TableName& table : orphans_) {
-      paths.push_back(tables_->PathOf(table));
-    }
     const ManifestNumber current = versions_->durable_position().manifest;
     for (ManifestNumber manifest : listing_.manifests) {
       if (manifest != current) {

@@ -17,6 +17,7 @@ struct Followed {
   std::unique_ptr<FollowSource> source;
   std::string directory;  // Where FollowSource::table_files has the tables. Errors name it.
   ExtendedOptions extended{};
+  std::shared_ptr<TableTier> tier{};  // For the tables of an archive.
 };
 
 // The reader takes `scheduler` for itself. Returns an engine for the constructor of Reader.

@@ -77,6 +77,9 @@ Result<void> PrimaryEngine::Start(Recovered recovered) {
   if (!read_only) {
     // Only after everything above has succeeded, and before background work can change what is
     // live.
+    for (const TableName& table : recovered.orphan_tables) {
+      FIRN_TRY(state_.tree.tables().Delete(table));
+    }
     for (const std::string& path : recovered.orphans) {
       FIRN_TRY(state_.setup.files().Delete(path));
     }
@@ -86,12 +89,15 @@ Result<void> PrimaryEngine::Start(Recovered recovered) {
     state_.snapshots.SetRetention(std::move(retention));
   }
   if (observer() != nullptr) {
-    FIRN_TRY(
-        observer()->OnStart({.tree = state_.tree.flushed(),
-                             .last_sequence = recovered.last_sequence,
-                             .flush_soon = [this] { return FlushSoon(); },
-                             .confirmed_now = [this] { return state_.tree.ConfirmedNow(); },
-                             .report = [this](const Event& event) { events_.Report(event); }}));
+    FIRN_TRY(observer()->OnStart(
+        {.tree = state_.tree.flushed(),
+         .last_sequence = recovered.last_sequence,
+         .flush_soon = [this] { return FlushSoon(); },
+         .confirmed_now = [this] { return state_.tree.ConfirmedNow(); },
+         .report = [this](const Event& event) { events_.Report(event); },
+         .sync_log = [this] { return state_.setup.options.wal ? writes_.Sync() : Result<void>(); },
+         .recovered_sequence = recovered.last_before_skip,
+         .was_log_closed = recovered.was_log_closed}));
   }
   state_.is_open.store(true, std::memory_order_relaxed);
   if (read_only) {
@@ -149,7 +155,10 @@ void PrimaryEngine::AfterInstall(const TreeChange& change) {
     FollowReplica({.index = *change.edit.applied_index, .state = *change.edit.replica_state});
   }
   if (observer() != nullptr) {
-    observer()->OnInstall(state_.tree.flushed());
+    FlushedTree tree = state_.tree.flushed();
+    tree.flush = change.drops_oldest_frozen ? std::make_shared<VersionEdit>(change.edit) : nullptr;
+    tree.is_after_bulk_load = change.ingested_at.has_value();
+    observer()->OnInstall(std::move(tree));
   }
   compactor_.Schedule();
   // A tick may be too late.
@@ -158,8 +167,9 @@ void PrimaryEngine::AfterInstall(const TreeChange& change) {
 
 // Without compactions, no delay would let them catch up.
 void PrimaryEngine::UpdateBackpressure() {
-  controller_.SetSizes(state_.setup.live->auto_compaction ? SizesOf(*state_.tree.version())
-                                                          : LevelSizes{});
+  const std::shared_ptr<const Version> version = state_.tree.version();
+  controller_.SetLimits(state_.setup.limits.For(*version));
+  controller_.SetSizes(state_.setup.live->auto_compaction ? SizesOf(*version) : LevelSizes{});
 }
 
 // After a crash, a replica resumes from its tables and may read history that it had since
@@ -327,6 +337,14 @@ Snapshot PrimaryEngine::TakeSnapshot() const {
 
 Result<void> PrimaryEngine::NoteApplied(AppliedPoint applied) {
   return state_.IsOpen() ? writes_.NoteApplied(std::move(applied)) : state_.ClosedError();
+}
+
+void PrimaryEngine::NoteDamagedTable(TableNumber table, const Error& error) {
+  state_.tree.version()->ForEachFile([&](int, const TableMeta& live) {
+    if (live.name.number == table) {
+      state_.tree.tables().NoteDamage(live.name, error);
+    }
+  });
 }
 
 void PrimaryEngine::NoteStall(std::chrono::nanoseconds waited, bool has_ended) {

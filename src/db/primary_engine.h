@@ -41,10 +41,13 @@ namespace firn {
 struct Recovered {
   SequenceNumber last_sequence;
   std::uint64_t active_ticket = 1;
-  LogSetup log;                      // Continues the replayed log.
-  std::vector<std::string> orphans;  // Files that nothing refers to.
+  LogSetup log;  // Continues the replayed log.
+  std::vector<TableName> orphan_tables;
+  std::vector<std::string> orphans;  // Other files that nothing refers to.
   std::chrono::seconds stored_change_retention{0};
   bool has_skipped_sequences = false;  // See SkipLostSequences.
+  SequenceNumber last_before_skip{};
+  bool was_log_closed = false;
 };
 
 class PrimaryEngine final : public Engine, private EngineForReplica {
@@ -91,9 +94,7 @@ class PrimaryEngine final : public Engine, private EngineForReplica {
     reserve_.AttachLog(std::move(files));
   }
   Result<void> CheckWritable() const override { return state_.background_error.CheckWritable(); }
-  void NoteDamagedTable(TableNumber table, const Error& error) override {
-    state_.tree.damage().NoteTable(table, error);
-  }
+  void NoteDamagedTable(TableNumber table, const Error& error) override;
 
   void StartBackgroundWork();
   Result<void> PersistChangeLog(std::chrono::seconds stored_retention, bool has_skipped);

@@ -59,7 +59,8 @@ Result<std::shared_ptr<Engine>> OpenReader(Followed followed, std::shared_ptr<Sc
                                                .scheduler = std::move(scheduler),
                                                .copies = files,
                                                .merge_operators = reader_options.merge_operators,
-                                               .extended = followed.extended},
+                                               .extended = followed.extended,
+                                               .tier = followed.tier},
                                               followed.directory, options);
   auto engine =
       ShareEngine(std::make_unique<ReaderEngine>(std::move(state), std::move(followed.source)));

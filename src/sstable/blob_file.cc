@@ -51,11 +51,11 @@ Result<void> CopyChunks(const TableSections& from, std::span<const std::uint32_t
       return IndicatesDamage(read.error()) ? table_format::Corrupt(read.error().context)
                                            : read.error();
     }
-    const std::string_view stored = window.Stored(extent);
+    const std::span<char> stored = window.Stored(extent);
     FIRN_TRY_ASSIGN(const Codec codec, reader.CheckBlock(extent, stored));
     const std::string_view chunk(sized.data(), extent.raw_bytes - kChunkOverheadBytes);
     FIRN_TRY(to.CopyBlock(ChunkKey(ordinal).EntryFor(chunk),
-                          {.content = stored.substr(0, stored.size() - table_format::kTrailerBytes),
+                          {.content = {stored.data(), stored.size() - table_format::kTrailerBytes},
                            .codec = codec,
                            .raw_bytes = extent.raw_bytes}));
     if (unpaused += extent.stored_bytes; unpaused >= kCopiedBytesBetweenPauses) {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "sstable/block_checker.h"
+#include "base/check.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 namespace firn {
@@ -44,6 +46,26 @@ Result<void> BlockChecker::Add(std::string_view piece) {
     ++block_;
   }
   return {};
+}
+
+Result<void> CheckTableChecksums(const TableInput& input, FileRange range, const TableSink& sink) {
+  constexpr std::uint64_t kCheckedPieceBytes = 256 << 10;
+  FIRN_TRY_ASSIGN(TableSections sections,
+                  ReadTableSections(input, std::make_shared<BlockCache>(kCheckedPieceBytes)));
+  const std::string tail = std::move(sections.tail);
+  BlockChecker blocks(std::move(sections), range.begin);
+  std::string piece;
+  while (blocks.remaining_bytes() > 0 && blocks.offset() < range.end) {
+    piece.resize(
+        std::min({kCheckedPieceBytes, blocks.remaining_bytes(), range.end - blocks.offset()}));
+    FIRN_TRY_ASSIGN(const std::size_t got, input.file->Read(blocks.offset(), piece));
+    if (got < piece.size()) {
+      return table_format::Corrupt("table " + input.name + ": truncated");
+    }
+    FIRN_TRY(blocks.Add(piece));
+    FIRN_TRY(sink ? sink(piece) : Result<void>());
+  }
+  return sink ? sink(tail) : Result<void>();
 }
 
 }  // namespace firn

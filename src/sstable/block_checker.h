@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,6 +14,7 @@
 #include "base/hash.h"
 #include "firn/result.h"
 #include "sstable/table_index.h"
+#include "sstable/table_input.h"
 #include "sstable/table_sections.h"
 
 namespace firn {
@@ -40,5 +42,18 @@ class BlockChecker {
   std::optional<Hasher64> content_{std::in_place};  // Of the current block, as is trailer_.
   std::string trailer_;
 };
+
+// The bytes in [begin, end). By default, the whole file.
+struct FileRange {
+  std::uint64_t begin = 0;
+  std::uint64_t end = UINT64_MAX;
+};
+
+using TableSink = std::function<Result<void>(std::string_view bytes)>;
+
+// Checks the tail of a table and the blocks that end within `range`, without decoding them. `sink`
+// receives the bytes in their order, and they are intact if the check succeeds.
+Result<void> CheckTableChecksums(const TableInput& input, FileRange range = {},
+                                 const TableSink& sink = nullptr);
 
 }  // namespace firn

@@ -23,30 +23,41 @@ constexpr std::size_t kStackBytes = std::size_t{16} << 10;
 
 }  // namespace
 
+Error BlockReader::Locate(std::uint64_t offset, const Error& error) const {
+  return {error.code, "table " + name() + " @" + std::to_string(offset) + ": " + error.context};
+}
+
 Error BlockReader::At(std::uint64_t offset, const Error& error) const {
-  Error located{error.code,
-                "table " + name_ + " @" + std::to_string(offset) + ": " + error.context};
-  if (on_damage_ && error.code == ErrorCode::kCorruption) {
-    on_damage_(located);
+  Error located = Locate(offset, error);
+  if (input_.on_damage && error.code == ErrorCode::kCorruption) {
+    input_.on_damage(located);
   }
   return located;
+}
+
+Result<void> BlockReader::ReadFrom(const ReadableFile& file, std::uint64_t offset,
+                                   std::span<char> out) const {
+  FIRN_TRY_ASSIGN(const std::size_t got, file.Read(offset, out));
+  if (got != out.size()) [[unlikely]] {
+    return Locate(offset, Corrupt("short read: got " + std::to_string(got) + " bytes, expected " +
+                                  std::to_string(out.size())));
+  }
+  return {};
+}
+
+Result<void> BlockReader::ReadAgain(std::uint64_t offset, std::span<char> out, const Error& damage,
+                                    const std::function<Result<void>()>& check) const {
+  return input_.ReadAgain(damage, [&](const ReadableFile& file) -> Result<void> {
+    FIRN_TRY(ReadFrom(file, offset, out));
+    return check();
+  });
 }
 
 Result<void> BlockReader::Read(std::uint64_t offset, std::span<char> out) const {
   counters_.Add(TableCounter::kFileReads);
   counters_.Add(TableCounter::kFileBytesRead, out.size());
-  Result<std::size_t> got = file_->Read(offset, out);
-  if (!got) [[unlikely]] {
-    if (on_damage_ && IndicatesDamage(got.error())) {
-      if (const auto again = file_->Read(offset, out); !again && IndicatesDamage(again.error())) {
-        on_damage_(again.error());
-      }
-    }
-    return std::move(got).error();
-  }
-  if (*got != out.size()) {
-    return At(offset, Corrupt("short read: got " + std::to_string(*got) + " bytes, expected " +
-                              std::to_string(out.size())));
+  if (const Result<void> read = ReadFrom(*input_.file, offset, out); !read) [[unlikely]] {
+    return ReadAgain(offset, out, read.error(), [] { return Result<void>(); });
   }
   return {};
 }
@@ -56,7 +67,7 @@ Result<bool> BlockReader::Read(std::uint64_t offset, std::span<char> out, OnMiss
     FIRN_TRY(Read(offset, out));
     return true;
   }
-  if (!file_->TryRead(offset, out)) {
+  if (!input_.file->TryRead(offset, out)) {
     return false;
   }
   counters_.Add(TableCounter::kFileReads);
@@ -73,10 +84,14 @@ void BlockReader::ReadAhead(const BlockExtent& extent, bool forward) const {
   }
 }
 
-Result<Codec> BlockReader::CheckBlock(const BlockExtent& extent, std::string_view stored) const {
-  auto codec = table_format::CheckTrailer(stored, table_id_, extent.offset);
-  if (!codec) {
-    return At(extent.offset, codec.error());
+Result<Codec> BlockReader::CheckBlock(const BlockExtent& extent, std::span<char> stored) const {
+  const std::string_view bytes(stored.data(), stored.size());
+  auto codec = table_format::CheckTrailer(bytes, table_id_, extent.offset);
+  if (!codec) [[unlikely]] {
+    FIRN_TRY(ReadAgain(extent.offset, stored, Locate(extent.offset, codec.error()), [&] {
+      codec = table_format::CheckTrailer(bytes, table_id_, extent.offset);
+      return codec ? Result<void>() : Locate(extent.offset, codec.error());
+    }));
   }
   if ((*codec != Codec::kNone) != extent.compressed()) {
     return At(extent.offset, Corrupt("block has codec " + std::to_string(static_cast<int>(*codec)) +
@@ -121,10 +136,10 @@ Result<BlockReference> BlockReader::Load(const BlockExtent& extent, OnMiss on_mi
 }
 
 Result<BlockReference> BlockReader::Unpack(const BlockExtent& extent,
-                                           std::string_view stored) const {
+                                           std::span<char> stored) const {
   FIRN_TRY_ASSIGN(const Codec codec, CheckBlock(extent, stored));
   auto block = CachedBlock::Make(extent.raw_bytes);
-  const std::string_view content = stored.substr(0, stored.size() - kTrailerBytes);
+  const std::string_view content(stored.data(), stored.size() - kTrailerBytes);
   if (codec == Codec::kNone) {
     content.copy(block->room().data(), content.size());
   } else if (auto done = Decompress(codec, content, block->room()); !done) {
@@ -133,10 +148,10 @@ Result<BlockReference> BlockReader::Unpack(const BlockExtent& extent,
   return Finish(extent, std::move(block));
 }
 
-Result<std::string_view> BlockReader::Expand(const BlockExtent& extent, std::string_view stored,
+Result<std::string_view> BlockReader::Expand(const BlockExtent& extent, std::span<char> stored,
                                              std::string& scratch) const {
   FIRN_TRY_ASSIGN(const Codec codec, CheckBlock(extent, stored));
-  const std::string_view content = stored.substr(0, stored.size() - kTrailerBytes);
+  const std::string_view content(stored.data(), stored.size() - kTrailerBytes);
   if (codec == Codec::kNone) {
     return content;
   }
@@ -152,9 +167,9 @@ Result<std::string_view> BlockReader::Expand(const BlockExtent& extent, std::str
 Result<void> BlockWindow::Fill(const BlockReader& reader, std::uint64_t begin, std::uint64_t end) {
   begin_ = end_ = 0;  // Holds nothing if the read fails.
   const auto bytes = static_cast<std::size_t>(end - begin);
-  char* const place = bytes_.MakeRoom(bytes + kSlackBytes);
-  std::memset(place + bytes, 0, kSlackBytes);
-  FIRN_TRY(reader.Read(begin, {place, bytes}));
+  data_ = bytes_.MakeRoom(bytes + kSlackBytes);
+  std::memset(data_ + bytes, 0, kSlackBytes);
+  FIRN_TRY(reader.Read(begin, {data_, bytes}));
   begin_ = begin;
   end_ = end;
   return {};

@@ -17,18 +17,9 @@
 #include "sstable/block_cache.h"
 #include "sstable/block_memory.h"
 #include "sstable/table_format.h"
+#include "sstable/table_input.h"
 
 namespace firn {
-
-// Whether an error from opening or reading a file that must exist points at the file, rather than
-// at a lack of descriptors or memory.
-inline bool IndicatesDamage(const Error& error) {
-  return error.code == ErrorCode::kCorruption || error.code == ErrorCode::kIo ||
-         error.code == ErrorCode::kNotFound;
-}
-
-// Called on a reader's thread when it finds a table corrupt, or fails twice to read it.
-using DamageListener = std::function<void(const Error& error)>;
 
 // What a read does if its data is not in the page cache.
 enum class OnMiss : std::uint8_t {
@@ -42,21 +33,19 @@ inline OnMiss OnMissAt(Suspension::Step step, const ReadContext& read_context) {
 
 class BlockReader {
  public:
-  BlockReader(std::string name, std::unique_ptr<ReadableFile> file, std::uint64_t table_id,
-              TableCounters& counters, DamageListener on_damage = nullptr)
-      : name_(std::move(name)),
-        file_(std::move(file)),
-        table_id_(table_id),
-        counters_(counters),
-        on_damage_(std::move(on_damage)) {}
+  BlockReader(TableInput input, std::uint64_t table_id, TableCounters& counters)
+      : input_(std::move(input)), table_id_(table_id), counters_(counters) {}
 
   // Fills `out`. A short read is kCorruption.
   Result<void> Read(std::uint64_t offset, std::span<char> out) const;
   // Returns whether it filled `out`.
   Result<bool> Read(std::uint64_t offset, std::span<char> out, OnMiss on_miss) const;
+  // Fills `out` from another copy of the table, after its bytes have failed `check` with `damage`.
+  Result<void> ReadAgain(std::uint64_t offset, std::span<char> out, const Error& damage,
+                         const std::function<Result<void>()>& check) const;
   // Hints that this range will be read next.
   void WillRead(std::uint64_t offset, std::uint64_t length) const {
-    file_->WillRead(offset, length);
+    input_.file->WillRead(offset, length);
   }
 
   // For a reader that takes blocks one by one in this direction: hints at the ones that follow.
@@ -67,30 +56,32 @@ class BlockReader {
                               OnMiss on_miss = OnMiss::kWait) const;
   // Builds a block from bytes that were already read.
   Result<BlockReference> Unpack(const table_format::BlockExtent& extent,
-                                std::string_view stored) const;
+                                std::span<char> stored) const;
   // Returns the raw block, either as a view of `stored` or decompressed into `scratch`. Both need
   // kSlackBytes of trailing space; `scratch` grows as needed.
-  Result<std::string_view> Expand(const table_format::BlockExtent& extent, std::string_view stored,
+  Result<std::string_view> Expand(const table_format::BlockExtent& extent, std::span<char> stored,
                                   std::string& scratch) const;
 
-  // Verifies a stored block, and returns its codec.
-  Result<Codec> CheckBlock(const table_format::BlockExtent& extent, std::string_view stored) const;
+  // Verifies a stored block, and returns its codec. Like the two above, it replaces a damaged block
+  // with another copy if there is one.
+  Result<Codec> CheckBlock(const table_format::BlockExtent& extent, std::span<char> stored) const;
 
-  // Prefixes the error with the table name and offset, and passes corruption to the listener.
+  // Prefixes the error with the table name and offset.
+  Error Locate(std::uint64_t offset, const Error& error) const;
+  // Also passes corruption to the listener.
   Error At(std::uint64_t offset, const Error& error) const;
 
   std::uint64_t table_id() const { return table_id_; }
-  const std::string& name() const { return name_; }
+  const std::string& name() const { return input_.name; }
 
  private:
+  Result<void> ReadFrom(const ReadableFile& file, std::uint64_t offset, std::span<char> out) const;
   Result<BlockReference> Finish(const table_format::BlockExtent& extent,
                                 RefPointer<CachedBlock> block) const;
 
-  const std::string name_;
-  const std::unique_ptr<ReadableFile> file_;
+  const TableInput input_;
   const std::uint64_t table_id_;
   TableCounters& counters_;
-  const DamageListener on_damage_;
 };
 
 // Buffers consecutive stored blocks for sequential readers. Not thread-safe.
@@ -100,14 +91,15 @@ class BlockWindow {
     return begin_ <= extent.offset && extent.end() <= end_;
   }
   // Requires Holds. The result is followed by kSlackBytes and is valid until the next Fill.
-  std::string_view Stored(const table_format::BlockExtent& extent) const {
-    return {bytes_.data() + (extent.offset - begin_), extent.stored_bytes};
+  std::span<char> Stored(const table_format::BlockExtent& extent) {
+    return {data_ + (extent.offset - begin_), extent.stored_bytes};
   }
   // Reads the file range [begin, end) in one call.
   Result<void> Fill(const BlockReader& reader, std::uint64_t begin, std::uint64_t end);
 
  private:
   block_memory::Buffer bytes_;
+  char* data_ = nullptr;  // In bytes_.
   std::uint64_t begin_ = 0;
   std::uint64_t end_ = 0;
 };

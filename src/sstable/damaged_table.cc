@@ -18,8 +18,15 @@ using table_format::kTrailerBytes;
 
 Result<std::unique_ptr<DamagedTable>> DamagedTable::Open(FileSystem& files, const std::string& path,
                                                          std::uint64_t readahead_bytes) {
+  FIRN_TRY_ASSIGN(std::unique_ptr<ReadableFile> file, files.OpenReadable(path));
+  FIRN_TRY_ASSIGN(std::unique_ptr<DamagedTable> table, Open(std::move(file)));
+  table->readahead_bytes_ = readahead_bytes;
+  return table;
+}
+
+Result<std::unique_ptr<DamagedTable>> DamagedTable::Open(std::shared_ptr<const ReadableFile> file) {
   std::unique_ptr<DamagedTable> table(new DamagedTable);
-  FIRN_TRY_ASSIGN(table->file_, files.OpenReadable(path));
+  table->file_ = std::move(file);
   FIRN_TRY_ASSIGN(table->file_bytes_, table->file_->Size());
   if (table->file_bytes_ < kFooterBytes) {
     return Corrupt("file is truncated to " + std::to_string(table->file_bytes_) + " bytes");
@@ -34,7 +41,6 @@ Result<std::unique_ptr<DamagedTable>> DamagedTable::Open(FileSystem& files, cons
   } else if (table->description_.error().code != ErrorCode::kCorruption) {
     return table->description_.error();
   }
-  table->readahead_bytes_ = readahead_bytes;
   return table;
 }
 

@@ -35,6 +35,7 @@ class DamagedTable {
   // if the footer is damaged; kUnsupported, kNotFound, kIo.
   static Result<std::unique_ptr<DamagedTable>> Open(FileSystem& files, const std::string& path,
                                                     std::uint64_t readahead_bytes = 0);
+  static Result<std::unique_ptr<DamagedTable>> Open(std::shared_ptr<const ReadableFile> file);
 
   const table_format::Footer& footer() const { return footer_; }
   // The properties including file_bytes, or kCorruption.
@@ -60,7 +61,7 @@ class DamagedTable {
   DamagedTable() = default;
   Result<void> EnterNextBlock();
 
-  std::unique_ptr<ReadableFile> file_;
+  std::shared_ptr<const ReadableFile> file_;
   std::uint64_t file_bytes_ = 0;
   std::uint64_t readahead_bytes_ = 0;
   table_format::Footer footer_;

@@ -133,12 +133,18 @@ Result<bool> PartitionedTable::ReadStored(std::uint64_t at, std::span<char> out,
   if (!is_read) {
     return false;
   }
-  for (std::size_t piece = 0; piece < pieces; ++piece) {
-    if (Crc32c(PieceOf({read, bytes}, piece)) != checksums_[first + piece]) {
-      return source_->reader.At(
-          begin + from + piece * kPieceBytes,
-          {ErrorCode::kCorruption, "filter or index has changed since the table was opened"});
+  const auto check = [&]() -> Result<void> {
+    for (std::size_t piece = 0; piece < pieces; ++piece) {
+      if (Crc32c(PieceOf({read, bytes}, piece)) != checksums_[first + piece]) {
+        return source_->reader.Locate(
+            begin + (first + piece) * kPieceBytes,
+            {ErrorCode::kCorruption, "filter or index has changed since the table was opened"});
+      }
     }
+    return {};
+  };
+  if (const Result<void> checked = check(); !checked) [[unlikely]] {
+    FIRN_TRY(source_->reader.ReadAgain(begin + from, {read, bytes}, checked.error(), check));
   }
   std::copy_n(read + (at - from), out.size(), out.data());
   return true;

@@ -38,7 +38,7 @@ Result<void> CheckTrailer(const BlockReader& reader, const BlockExtent& extent, 
   const auto codec =
       table_format::CheckTrailer(content, trailer, {reader.table_id(), extent.offset});
   if (!codec) {
-    return reader.At(extent.offset, codec.error());
+    return reader.Locate(extent.offset, codec.error());
   }
   if (*codec != Codec::kNone) {
     return reader.At(extent.offset,
@@ -74,8 +74,12 @@ Result<void> CheckInPieces(const BlockReader& reader, const BlockExtent& extent,
 
 Result<BlockWithoutValue> LoadWithoutValue(const BlockReader& reader, const BlockExtent& extent) {
   auto block = CachedBlock::Make(extent.stored_bytes);
-  FIRN_TRY(CheckInPieces(reader, extent, block->room()));
-  if (block->Parse(extent.raw_bytes) && block->block().count() == 1 &&
+  // Only a block that is loaded whole can be replaced with another copy.
+  const Result<void> checked = CheckInPieces(reader, extent, block->room());
+  if (!checked && checked.error().code != ErrorCode::kCorruption) {
+    return checked.error();
+  }
+  if (checked && block->Parse(extent.raw_bytes) && block->block().count() == 1 &&
       OffsetOfValue(*block) <= kFrontBytes) {
     return BlockWithoutValue{.block = BlockReference(std::move(block)), .has_value = false};
   }
@@ -115,7 +119,12 @@ Result<void> StoredValue::CheckRest() {
   FIRN_TRY(reader_.Read(extent_.offset + value_end_, rest));
   const std::size_t padding = rest.size() - kTrailerBytes;
   content_.Add(std::string_view(rest).substr(0, padding));
-  return CheckTrailer(reader_, extent_, content_, std::string_view(rest).substr(padding));
+  Result<void> checked =
+      CheckTrailer(reader_, extent_, content_, std::string_view(rest).substr(padding));
+  if (!checked) {
+    FIRN_TRY(reader_.Load(extent_));  // Too late for this value, but it has the damage handled.
+  }
+  return checked;
 }
 
 }  // namespace firn

@@ -26,8 +26,8 @@ Table::Table(std::shared_ptr<const TableSource> source, TableIndex index, BloomF
 Table::~Table() { cache_->Remove(slots()); }
 
 Result<std::shared_ptr<const Table>> Table::Open(FileSystem& files, const std::string& path,
-                                                 std::shared_ptr<BlockCache> cache) {
-  FIRN_TRY_ASSIGN(TableSections sections, ReadTableSections(files, path, std::move(cache)));
+                                                 const std::shared_ptr<BlockCache>& cache) {
+  FIRN_TRY_ASSIGN(TableSections sections, ReadTableSections(files, path, cache));
   return Make(std::move(sections));
 }
 

@@ -40,7 +40,7 @@ class Table : public std::enable_shared_from_this<Table> {
  public:
   // Reads the footer, properties, index and filter. Errors as for ReadTableSections.
   static Result<std::shared_ptr<const Table>> Open(FileSystem& files, const std::string& path,
-                                                   std::shared_ptr<BlockCache> cache);
+                                                   const std::shared_ptr<BlockCache>& cache);
   static std::shared_ptr<const Table> Make(TableSections sections);
   // `index` may cover a whole table or one partition.
   Table(std::shared_ptr<const TableSource> source, TableIndex index, BloomFilter filter);

@@ -79,7 +79,7 @@ Result<void> Table::Scan::Load(std::uint32_t number) {
     block_ = holder_->block();
     return {};
   }
-  FIRN_TRY_ASSIGN(const std::string_view stored, Stored(number));
+  FIRN_TRY_ASSIGN(const std::span<char> stored, Stored(number));
   FIRN_TRY_ASSIGN(const std::string_view raw, reader.Expand(extent, stored, scratch_));
   auto parsed = Block::Parse(raw);
   if (!parsed) {
@@ -92,7 +92,7 @@ Result<void> Table::Scan::Load(std::uint32_t number) {
   return {};
 }
 
-Result<std::string_view> Table::Scan::Stored(std::uint32_t number) {
+Result<std::span<char>> Table::Scan::Stored(std::uint32_t number) {
   const TableIndex& index = table_->index_;
   const BlockExtent extent = index.extent(number);
   if (!window_.Holds(extent)) {

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -82,7 +83,7 @@ class Table::Scan {
   void EnterBlock(std::uint32_t number);
   Result<void> Load(std::uint32_t number);
   Result<void> LoadWithoutValue(const table_format::BlockExtent& extent);
-  Result<std::string_view> Stored(std::uint32_t number);
+  Result<std::span<char>> Stored(std::uint32_t number);
 
   const std::shared_ptr<const Table> table_;
   Cached cached_;

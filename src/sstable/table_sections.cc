@@ -157,51 +157,69 @@ Result<TableIndex> TailReader::ReadIndex(const Footer& footer, const Description
   return index;
 }
 
+Result<Description> ReadDescriptionOf(const TableInput& input, BlobFileId ordinals_of) {
+  Description description;
+  const auto read = [&](const ReadableFile& file) -> Result<void> {
+    FIRN_TRY_ASSIGN(const std::uint64_t file_bytes, file.Size());
+    TailReader tail(input.name, file, file_bytes);
+    FIRN_TRY_ASSIGN(const Footer footer, tail.ReadFooter());
+    FIRN_TRY_ASSIGN(description, tail.ReadDescription(footer, ordinals_of));
+    return {};
+  };
+  FIRN_TRY(input.Read(read));
+  return description;
+}
+
 }  // namespace
 
-Result<TableSections> ReadTableSections(FileSystem& files, const std::string& path,
-                                        std::shared_ptr<BlockCache> cache,
-                                        DamageListener on_damage) {
-  const std::string name = path.substr(path.rfind('/') + 1);
-  FIRN_TRY_ASSIGN(std::unique_ptr<ReadableFile> file, files.OpenReadable(path));
-  FIRN_TRY_ASSIGN(const std::uint64_t file_bytes, file->Size());
-  TailReader tail(name, *file, file_bytes);
-  FIRN_TRY_ASSIGN(const Footer footer, tail.ReadFooter());
-  FIRN_TRY_ASSIGN(Description description, tail.ReadDescription(footer));
-  std::string().swap(description.sample);
-  FIRN_TRY(tail.ExtendTo(description.filter.offset));
+Result<TableSections> ReadTableSections(const TableInput& input,
+                                        const std::shared_ptr<BlockCache>& cache) {
   TableSections sections;
-  FIRN_TRY_ASSIGN(sections.filter, tail.ReadFilter(footer, description));
-  description.properties.filter_bits = sections.filter.bits();
-  FIRN_TRY_ASSIGN(sections.index, tail.ReadIndex(footer, description));
-  sections.tail = tail.TakeFrom(description.filter.offset);
-  sections.source = std::make_shared<const TableSource>(name, std::move(file), footer.table_id,
-                                                        std::move(description), std::move(cache),
-                                                        std::move(on_damage));
+  const auto read = [&](const ReadableFile& file) -> Result<void> {
+    FIRN_TRY_ASSIGN(const std::uint64_t file_bytes, file.Size());
+    TailReader tail(input.name, file, file_bytes);
+    FIRN_TRY_ASSIGN(const Footer footer, tail.ReadFooter());
+    FIRN_TRY_ASSIGN(Description description, tail.ReadDescription(footer));
+    if (input.creation && *input.creation != description.creation) {
+      return Corrupt("table " + input.name + ": the file contains number " +
+                     std::to_string(description.creation));
+    }
+    std::string().swap(description.sample);
+    FIRN_TRY(tail.ExtendTo(description.filter.offset));
+    FIRN_TRY_ASSIGN(sections.filter, tail.ReadFilter(footer, description));
+    description.properties.filter_bits = sections.filter.bits();
+    FIRN_TRY_ASSIGN(sections.index, tail.ReadIndex(footer, description));
+    sections.tail = tail.TakeFrom(description.filter.offset);
+    sections.source =
+        std::make_shared<const TableSource>(input, footer.table_id, std::move(description), cache);
+    return {};
+  };
+  FIRN_TRY(input.Read(read));
   return sections;
 }
 
-Result<TableSample> ReadTableSample(FileSystem& files, const std::string& path) {
-  FIRN_TRY_ASSIGN(const std::unique_ptr<ReadableFile> file, files.OpenReadable(path));
-  FIRN_TRY_ASSIGN(const std::uint64_t file_bytes, file->Size());
-  TailReader tail(path.substr(path.rfind('/') + 1), *file, file_bytes);
-  FIRN_TRY_ASSIGN(const Footer footer, tail.ReadFooter());
-  FIRN_TRY_ASSIGN(const Description description, tail.ReadDescription(footer));
+Result<TableSections> ReadTableSections(FileSystem& files, const std::string& path,
+                                        const std::shared_ptr<BlockCache>& cache) {
+  FIRN_TRY_ASSIGN(const TableInput input, TableInput::Open(files, path));
+  return ReadTableSections(input, cache);
+}
+
+Result<TableSample> ReadTableSample(const TableInput& input) {
+  FIRN_TRY_ASSIGN(const Description description, ReadDescriptionOf(input, {}));
   return ParseTableSample(description.sample);
 }
 
-Result<void> ReadBlobOrdinals(FileSystem& files, const std::string& path, BlobFileId blob_file,
+Result<void> ReadBlobOrdinals(const TableInput& input, BlobFileId blob_file,
                               std::vector<std::uint32_t>& ordinals) {
-  const std::string name = path.substr(path.rfind('/') + 1);
-  FIRN_TRY_ASSIGN(const std::unique_ptr<ReadableFile> file, files.OpenReadable(path));
-  FIRN_TRY_ASSIGN(const std::uint64_t file_bytes, file->Size());
-  TailReader tail(name, *file, file_bytes);
-  FIRN_TRY_ASSIGN(const Footer footer, tail.ReadFooter());
-  FIRN_TRY_ASSIGN(const Description description, tail.ReadDescription(footer, blob_file));
+  FIRN_TRY_ASSIGN(const Description description, ReadDescriptionOf(input, blob_file));
   if (description.blob_ordinals.empty() ||
       !AppendBlobOrdinals(description.blob_ordinals.front(), ordinals)) {
-    return Corrupt("table " + name + ": does not list its references to blob file " +
-                   std::to_string(blob_file.value));
+    Error error = Corrupt("table " + input.name + ": does not list its references to blob file " +
+                          std::to_string(blob_file.value));
+    if (input.on_damage) {
+      input.on_damage(error);
+    }
+    return error;
   }
   return {};
 }

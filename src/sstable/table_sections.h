@@ -18,16 +18,16 @@
 #include "sstable/bloom_filter.h"
 #include "sstable/table_format.h"
 #include "sstable/table_index.h"
+#include "sstable/table_input.h"
 #include "sstable/table_sample.h"
 
 namespace firn {
 
 // State shared by all readers of an open table. Immutable and thread-safe.
 struct TableSource {
-  TableSource(std::string name, std::unique_ptr<ReadableFile> file, std::uint64_t table_id,
-              table_format::Description what, std::shared_ptr<BlockCache> where,
-              DamageListener on_damage)
-      : reader(std::move(name), std::move(file), table_id, where->counters(), std::move(on_damage)),
+  TableSource(TableInput input, std::uint64_t table_id, table_format::Description what,
+              std::shared_ptr<BlockCache> where)
+      : reader(std::move(input), table_id, where->counters()),
         description(std::move(what)),
         cache(std::move(where)) {}
 
@@ -53,16 +53,16 @@ struct TableSections {
   }
 };
 
-// Errors name the table by the last component of `path`. kCorruption includes the offset, and
-// kUnsupported names the unknown version or feature. `on_damage` is for later reads of the table.
+// kCorruption names the table and the offset, and kUnsupported the unknown version or feature.
+Result<TableSections> ReadTableSections(const TableInput& input,
+                                        const std::shared_ptr<BlockCache>& cache);
 Result<TableSections> ReadTableSections(FileSystem& files, const std::string& path,
-                                        std::shared_ptr<BlockCache> cache,
-                                        DamageListener on_damage = nullptr);
+                                        const std::shared_ptr<BlockCache>& cache);
 
 // Reads only the properties.
-Result<TableSample> ReadTableSample(FileSystem& files, const std::string& path);
+Result<TableSample> ReadTableSample(const TableInput& input);
 // Appends the chunks that the table references in one blob file. Reads only the properties.
-Result<void> ReadBlobOrdinals(FileSystem& files, const std::string& path, BlobFileId blob_file,
+Result<void> ReadBlobOrdinals(const TableInput& input, BlobFileId blob_file,
                               std::vector<std::uint32_t>& ordinals);
 
 }  // namespace firn

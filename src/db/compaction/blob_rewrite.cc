@@ -90,8 +90,9 @@ Result<CompactionOutcome> RewriteBlobFile(std::shared_ptr<const Version> version
     involved.push_back(table->meta().name.number);
   }
   Result<CompactionOutcome> outcome = CopyLiveChunks(std::move(version), *file, setup);
-  if (!outcome && outcome.error().code == ErrorCode::kCorruption &&
-      InvolvesDamage(involved, setup.output.tables.damage())) {
+  if (!outcome &&
+      (IsObjectOverdue(*file) || (outcome.error().code == ErrorCode::kCorruption &&
+                                  InvolvesDamage(involved, setup.output.tables.damage())))) {
     file->MarkDamaged();
   }
   return outcome;

@@ -27,7 +27,7 @@ constexpr std::uint64_t kReadBytesMin = std::uint64_t{16} << 10;
 // Marks the table that failed. A read error becomes kCorruption, because kIo would be mistaken for
 // a write failure.
 Result<void> MarkIfDamaged(const TableFile& table, Result<void> result) {
-  if (result || IsTransient(result.error())) {
+  if (result || IsTransient(result.error(), table)) {
     return result;
   }
   table.MarkDamaged();

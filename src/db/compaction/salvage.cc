@@ -2,6 +2,7 @@
 #include "db/compaction/salvage.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -29,6 +30,9 @@ namespace {
 constexpr std::size_t kBlocksBetweenPauses = 64;
 // Each range becomes a permanent table. Beyond this limit, the closest ranges are joined.
 constexpr std::size_t kDamagedRangesMax = 8;
+
+// An object that has been missing or damaged for this long is not expected back.
+constexpr std::chrono::hours kObjectPatience{24};
 
 struct BlockInfo {
   BlockExtent extent;
@@ -85,10 +89,14 @@ class Salvage {
       : meta_(meta), level_(level), setup_(setup) {}
 
   Result<SalvageOutcome> Run() {
+    if (tables().ObjectLostFor(meta_.name).count() > 0 && MayArchiveHaveIt()) {
+      return Postponed();
+    }
     if (Result<void> opened = Open(); !opened) {
       if (IsTransient(opened.error())) {
         return std::move(opened).error();
       }
+      FIRN_TRY(AcceptLoss(opened.error()));
       return SalvageOutcome{.edit = std::nullopt, .unreadable = std::move(opened).error()};
     }
     if (Result<void> written = WriteAll(); !written) {
@@ -97,6 +105,7 @@ class Salvage {
             setup_.output.files.Delete(setup_.output.tables.PathOf(added.table.name)));
       }
       if (table_->read_error() && !IsTransient(*table_->read_error())) {
+        FIRN_TRY(AcceptLoss(*table_->read_error()));
         return SalvageOutcome{.edit = std::nullopt, .unreadable = table_->read_error()};
       }
       return std::move(written).error();
@@ -106,10 +115,31 @@ class Salvage {
   }
 
  private:
+  const TableDirectory& tables() const { return setup_.output.tables; }
+
+  bool MayArchiveHaveIt() const {
+    return tables().PlaceOf(meta_.name) != TablePlace::kLocal &&
+           tables().ObjectLostFor(meta_.name) < kObjectPatience;
+  }
+
+  Error Postponed() const {
+    return {ErrorCode::kUnavailable,
+            "table " + Describe(meta_.name) + ": waits for its copy in the archive"};
+  }
+
+  // Fails if the damage should be healed instead.
+  Result<void> AcceptLoss(const Error& damage) const {
+    if (!MayArchiveHaveIt()) {
+      return {};
+    }
+    tables().NoteDamage(meta_.name, damage);
+    return Postponed();
+  }
+
   // Reads the properties and the index, which must be intact, and the filter.
   Result<void> Open() {
-    FIRN_TRY_ASSIGN(
-        table_, DamagedTable::Open(setup_.output.files, setup_.output.tables.PathOf(meta_.name)));
+    FIRN_TRY_ASSIGN(auto file, tables().OpenFile(meta_.name));
+    FIRN_TRY_ASSIGN(table_, DamagedTable::Open(std::move(file)));
     FIRN_TRY_ASSIGN(Description description, table_->description());
     description.properties.filter_bits = meta_.properties.filter_bits;
     FIRN_TRY(CheckIdentity(meta_, description.creation, description.properties));
@@ -149,6 +179,7 @@ class Salvage {
       } else if (table_->read_error()) {
         return block.error();
       } else {
+        FIRN_TRY(AcceptLoss(block.error()));
         info.damage = "block was already corrupt in table " + Describe(meta_.name) + " @" +
                       std::to_string(info.extent.offset) + ": " + block.error().context;
         ++damaged_blocks;

@@ -10,6 +10,9 @@
 //
 // A damaged filter loses no data. A table cannot be salvaged if its index, properties or footer are
 // unreadable, or if it does not match the manifest.
+//
+// No block is given up while the archive may have it (I-A8). Such a table is rewritten whole, once
+// it has been healed or its object is back.
 #pragma once
 
 #include <functional>

@@ -140,7 +140,10 @@ Result<std::optional<Entry>> SeparatedValues::Load(const Entry& reference) {
   std::optional<Error> failure;
   value_.resize(parsed->bytes);
   if (!SeparatedValue(blobs_, *parsed, failure).Read(value_)) {
-    return IsTransient(*failure) ? Result<std::optional<Entry>>(*failure) : std::optional<Entry>();
+    const BlobFile* const blob = blobs_.Find(parsed->file);
+    return blob != nullptr && IsTransient(*failure, *blob->file)
+               ? Result<std::optional<Entry>>(*failure)
+               : std::optional<Entry>();
   }
   bytes_read_ += blobs_.Find(parsed->file)->StoredBytes(parsed->bytes);
   return std::optional(Entry{.key = reference.key,
@@ -167,7 +170,8 @@ Result<void> SeparatedValues::AddTo(TableOutput& output, const Entry& reference)
                                                   .kind = LoadedKind(reference.kind),
                                                   .value = {}},
                                                  parsed->bytes, value);
-  return failure && !IsTransient(*failure) ? output.Add(reference) : added;
+  return failure && !IsTransient(*failure, *blobs_.Find(parsed->file)->file) ? output.Add(reference)
+                                                                             : added;
 }
 
 }  // namespace firn

@@ -41,11 +41,16 @@ Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& dir
 Result<std::uint64_t> CopyFile(FileSystem& from_files, const std::string& from,
                                FileSystem& to_files, const std::string& to) {
   FIRN_TRY_ASSIGN(const auto source, from_files.OpenReadable(from));
+  return CopyFile(*source, to_files, to);
+}
+
+Result<std::uint64_t> CopyFile(const ReadableFile& source, FileSystem& to_files,
+                               const std::string& to) {
   FIRN_TRY_ASSIGN(const auto copy, to_files.CreateAppendable(to));
   std::string buffer(kCopyBufferBytes, '\0');
   std::uint64_t offset = 0;
   for (std::size_t got = buffer.size(); got == buffer.size(); offset += got) {
-    FIRN_TRY_ASSIGN(got, source->Read(offset, buffer));
+    FIRN_TRY_ASSIGN(got, source.Read(offset, buffer));
     FIRN_TRY(copy->Append(std::string_view(buffer).substr(0, got)));
   }
   FIRN_TRY(copy->Sync());

@@ -26,6 +26,8 @@ inline constexpr std::string_view kOlderEventsFileName = "EVENTS.old.log";
 inline constexpr std::string_view kScrubFileName = "SCRUB";
 // Starts the names of the archive's local files (docs/format/archive.md).
 inline constexpr std::string_view kArchiveFilePrefix = "ARCHIVE-";
+// Followed by the name of a cold table.
+inline constexpr std::string_view kTailFilePrefix = "ARCHIVE-TAIL-";
 // The numbered files of the SpaceReserve.
 inline constexpr std::string_view kReserveFilePrefix = "RESERVE-";
 inline bool IsReserveFileName(std::string_view name) {
@@ -50,6 +52,8 @@ inline constexpr std::size_t kCopyBufferBytes = std::size_t{1} << 20;
 // Copies and syncs a file, and returns its size. The caller syncs the directory.
 Result<std::uint64_t> CopyFile(FileSystem& from_files, const std::string& from,
                                FileSystem& to_files, const std::string& to);
+Result<std::uint64_t> CopyFile(const ReadableFile& source, FileSystem& to_files,
+                               const std::string& to);
 
 // Cleans up after a failed database copy. Files that cannot be deleted will block a retry.
 void DeleteCopy(FileSystem& files, const std::string& directory);

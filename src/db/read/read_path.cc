@@ -267,7 +267,7 @@ void ReadPath::OpenTablesAt(std::string_view prefix) const {
   FileJobs jobs;
   const auto add_first_of = [&](const SortedRun& run) {
     const std::size_t first = run.LowerBound(prefix);
-    if (first < run.tables().size() &&
+    if (first < run.tables().size() && run.tables()[first]->place() != TablePlace::kCold &&
         run.tables()[first]->meta().smallest_key().substr(0, prefix.size()) <= prefix) {
       const std::size_t bytes =
           tables.emplace_back(run.tables()[first])->meta().EstimatedOpenBytes();

@@ -482,6 +482,7 @@ class Repairer {
         known_.damage +
         ": the set of live tables is unknown, so all table files were combined; "
         "deleted keys may reappear, and later merge operands apply to their old values");
+    ReportColdTables();
     std::vector<RepairInput> inputs;
     for (const TableName& table : listing_.tables) {
       if (table.is_blob_file()) {
@@ -504,6 +505,15 @@ class Repairer {
       FIRN_TRY(request_.files->Delete(tables_->PathOf(table.name)));
     }
     return {};
+  }
+
+  // Without a manifest, only their tails show that there are any.
+  void ReportColdTables() {
+    for (const std::string& name : listing_.notes) {
+      if (name.starts_with(kTailFilePrefix)) {
+        ReportLoss(name.substr(kTailFilePrefix.size()) + ": only in the archive");
+      }
+    }
   }
 
   Result<void> AddInput(FileSystem& files, const std::string& path, const TableName& name,

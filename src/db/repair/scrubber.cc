@@ -133,6 +133,10 @@ bool Scrubber::ContinuePass(std::uint64_t step_bytes) {
     return true;
   }
   const TableNumber number = table->meta().name.number;
+  if (table->place() == TablePlace::kCold) {
+    MoveTo(number.Next());
+    return true;
+  }
   if (number != position_.table) {
     MoveTo(number);
   }
@@ -142,7 +146,7 @@ bool Scrubber::ContinuePass(std::uint64_t step_bytes) {
     return false;
   }
   if (!checked && IndicatesDamage(checked.error())) {
-    tree_.damage().NoteTable(number, checked.error());
+    table->NoteDamage(checked.error());
   }
   if (!checked || blocks_->remaining_bytes() == 0) {
     MoveTo(number.Next());

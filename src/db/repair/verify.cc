@@ -61,6 +61,11 @@ Result<std::uint64_t> VerifyTables(const EngineState& state) {
   Result<void> ordered = CheckVersionOrder(
       {.version = *version, .open = [](const TableFile& table) { return table.Open(); }});
   if (ordered) {
+    // Reads took the archive's bytes in place of damaged ones, but only a writer heals the file.
+    if (std::optional<Error> damage = state.tree.damage().First(*version);
+        damage && state.setup.options.read_only && state.tree.tables().tier() != nullptr) {
+      return *std::move(damage);
+    }
     return bytes.load();
   }
   // Tables report their own damage, so without any the order is wrong.
@@ -85,10 +90,13 @@ Result<void> CheckDirectory(const EngineState& state) {
                   ListDirectory(state.setup.files(), state.setup.directory));
   std::ranges::sort(listing.tables);
   for (const auto& table : view->version->AllFiles()) {
-    if (!std::ranges::binary_search(listing.tables, table->meta().name)) {
+    if (!std::ranges::binary_search(listing.tables, table->meta().name) &&
+        table->place() != TablePlace::kCold) {
       Error missing{ErrorCode::kCorruption, state.tree.PathOf(table->meta().name) + ": missing"};
-      state.tree.damage().NoteTable(table->meta().name.number, missing);
-      return missing;
+      table->NoteDamage(missing);
+      if (table->place() == TablePlace::kLocal) {
+        return missing;
+      }
     }
   }
   return {};

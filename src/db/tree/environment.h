@@ -18,6 +18,7 @@
 namespace firn {
 
 class EngineObserver;
+class TableTier;
 class Version;
 struct VersionEdit;
 
@@ -43,6 +44,7 @@ struct Environment {
   bool holds_reserve = false;                  // Preallocates the files of the SpaceReserve.
   FormatLevel format_level = kNewestFormat;    // What the store may write until it is raised.
   std::shared_ptr<EngineObserver> observer{};  // Not for a read-only database.
+  std::shared_ptr<TableTier> tier{};           // Null without an archive.
 };
 
 }  // namespace firn

@@ -249,7 +249,7 @@ void Tree::DeleteOutputs(const VersionEdit& edit) {
   const std::unordered_set<TableNumber> moved = Removed(edit);
   for (const VersionEdit::Added& added : edit.added) {
     if (!moved.contains(added.table.name.number)) {
-      static_cast<void>(setup_.files().Delete(PathOf(added.table.name)));
+      static_cast<void>(tables_->Delete(added.table.name));
     }
   }
 }

@@ -22,7 +22,7 @@ class DamageRegistry {
   // Each keeps only the first error, as kCorruption. Damage outside tables is never forgotten.
   void NoteTable(TableNumber table, const Error& error) { Note(table, error); }
   void NoteOther(const Error& error) { Note(std::nullopt, error); }
-  // Call when a removed table has lost its last reader.
+  // Call when a table has been healed, or a removed one has lost its last reader.
   void ForgetTable(TableNumber table);
 
   std::optional<Error> OfTable(TableNumber table) const;

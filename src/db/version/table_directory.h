@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Opens and deletes the table files of one directory.
+// Opens and deletes the table files of one directory, wherever they lie.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <string>
@@ -11,6 +12,7 @@
 #include "base/mutex.h"
 #include "db/version/damage_registry.h"
 #include "db/version/table_meta.h"
+#include "db/version/table_tier.h"
 #include "env/file_system.h"
 #include "sstable/partitioned_table.h"
 #include "sstable/table.h"
@@ -33,20 +35,27 @@ class TableDirectory {
   // Tables opened whole may use a sixth of the cache's initial capacity. Opening a table requires a
   // cache.
   TableDirectory(std::shared_ptr<FileSystem> files, std::string directory,
-                 std::shared_ptr<BlockCache> cache)
-      : files_(std::move(files)),
-        directory_(std::move(directory)),
-        cache_(std::move(cache)),
-        whole_bytes_max_(cache_ == nullptr ? 0 : cache_->capacity() / 6) {}
+                 std::shared_ptr<BlockCache> cache, std::shared_ptr<TableTier> tier = nullptr);
 
   std::string PathOf(const TableName& name) const { return JoinPath(directory_, Describe(name)); }
+  // See TableTier.
+  TablePlace PlaceOf(const TableName& name) const {
+    return tier_ != nullptr ? tier_->PlaceOf(name) : TablePlace::kLocal;
+  }
+  std::chrono::nanoseconds ObjectLostFor(const TableName& name) const {
+    return tier_ != nullptr ? tier_->ObjectLostFor(name) : std::chrono::nanoseconds(0);
+  }
+  TableTier* tier() const { return tier_.get(); }  // Null without an archive.
+
+  // Returns the bytes as they are, unchecked.
+  Result<std::shared_ptr<const ReadableFile>> OpenFile(const TableName& name) const;
+  // Returns the file for a reader that fetches damaged bytes again, or records them.
+  Result<TableInput> OpenInput(const TableName& name) const;
   // Opens the table whole, for one reader.
   Result<std::shared_ptr<const Table>> Open(const TableName& name) const;
   // Opens the table for future reads, whole if memory allows.
   Result<OpenTable> OpenForReads(const TableName& name) const;
-  Result<TableSample> ReadSample(const TableName& name) const {
-    return ReadTableSample(*files_, PathOf(name));
-  }
+  Result<TableSample> ReadSample(const TableName& name) const;
   Result<TableSections> ReadSections(const TableName& name) const;
   // See the function in table_sections.h.
   Result<void> ReadBlobOrdinals(const TableName& name, BlobFileId blob_file,
@@ -54,6 +63,11 @@ class TableDirectory {
 
   // Has what opening these tables, and reading them, has found damaged.
   DamageRegistry& damage() const { return *damage_; }
+  // For damage that was found in the table's bytes. Records it unless the archive can heal it.
+  void NoteDamage(const TableName& name, const Error& error) const;
+
+  // Deletes a table that has no readers.
+  Result<void> Delete(const TableName& name) const;
 
   // Queues a file for deletion. Does no I/O, because it may run on any thread and under an epoch.
   void DeleteLater(const TableName& name);
@@ -70,13 +84,11 @@ class TableDirectory {
   void RemoveResident(std::size_t bytes) { cache_->RemoveResident(bytes); }
 
  private:
-  Error NoteFailure(const TableName& name, Error error,
-                    const std::function<Result<void>()>& retry) const;
-
   const std::shared_ptr<DamageRegistry> damage_ = std::make_shared<DamageRegistry>();
   const std::shared_ptr<FileSystem> files_;
   const std::string directory_;
   const std::shared_ptr<BlockCache> cache_;
+  const std::shared_ptr<TableTier> tier_;
   const std::size_t whole_bytes_max_;
   mutable Mutex mutex_;
   std::vector<TableName> noted_ FIRN_GUARDED_BY(mutex_);

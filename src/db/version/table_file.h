@@ -11,6 +11,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <memory>
 #include <vector>
 
@@ -41,6 +42,16 @@ class TableFile {
   const TableMeta& meta() const { return meta_; }
   // The disk space of the table and, as an estimate, of the values that it references.
   std::uint64_t data_bytes() const { return meta_.bytes() + separated_bytes_; }
+
+  // See TableDirectory. The first two do no I/O.
+  TablePlace place() const {
+    return directory_ != nullptr ? directory_->PlaceOf(meta_.name) : TablePlace::kLocal;
+  }
+  std::chrono::nanoseconds ObjectLostFor() const { return directory_->ObjectLostFor(meta_.name); }
+  Result<std::shared_ptr<const ReadableFile>> OpenFile() const {
+    return directory_->OpenFile(meta_.name);
+  }
+  void NoteDamage(const Error& error) const { directory_->NoteDamage(meta_.name, error); }
 
   // Returns null if the table is not open yet or is partitioned. Wait-free.
   const Table* opened() const { return opened_.load(std::memory_order_acquire); }

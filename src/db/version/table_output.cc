@@ -27,6 +27,9 @@ Result<void> KeepAll(std::vector<UnsyncedTable>& tables, FileSystem& files,
 
 Result<std::unique_ptr<TableWriter>> TableOutput::Setup::CreateWriter(
     const TableName& name, std::uint64_t expected_entries) const {
+  if (tables.tier() != nullptr) {
+    tables.tier()->BeforeNewTable();
+  }
   return TableWriter::Create({
       .files = files,
       .path = tables.PathOf(name),

@@ -9,6 +9,7 @@
 #include "base/printable.h"
 #include "db/read/read_path.h"
 #include "db/tree/engine_state.h"
+#include "db/version/local_read_scope.h"
 #include "db/write/change_log.h"
 #include "wal/operations.h"
 
@@ -103,6 +104,7 @@ Result<std::optional<KeyspaceOptions>> Keyspaces::GetOptions(std::string_view na
 
 void Keyspaces::Load() {
   reads_.OpenTablesAt(kKeyspaceMark);
+  const LocalReadScope local;
   ScanOptions options;
   options.prefix = kKeyspaceMark;
   const auto rows = reads_.NewIterator(options);
@@ -112,16 +114,25 @@ void Keyspaces::Load() {
     reads_.ExpectKeyspaces();
   }
   if (rows->valid()) {
-    for (const std::string& name : Names().value_or(std::vector<std::string>())) {
-      const auto row = ReadRow(reads_, name);
-      if (row && *row && merges_ != nullptr) {
-        merges_->BindKeyspace((*row)->number, name);
-      }
-      if (row && *row && (*row)->compression) {
-        codecs_.Set((*row)->number, *(*row)->compression);
-      }
+    BindAll();
+  }
+  is_load_deferred_ = local.has_given_up();
+}
+
+bool Keyspaces::BindAll() {
+  Result<std::vector<std::string>> names = Names();
+  bool is_complete = names.has_value();
+  for (const std::string& name : std::move(names).value_or(std::vector<std::string>())) {
+    const auto row = ReadRow(reads_, name);
+    is_complete = is_complete && row;
+    if (row && *row && merges_ != nullptr) {
+      merges_->BindKeyspace((*row)->number, name);
+    }
+    if (row && *row && (*row)->compression) {
+      codecs_.Set((*row)->number, *(*row)->compression);
     }
   }
+  return is_complete;
 }
 
 Result<Keyspaces::Reference> Keyspaces::Open(std::string_view name) {
@@ -137,6 +148,9 @@ Result<Keyspaces::Reference> Keyspaces::Open(std::string_view name) {
     return found->second;
   }
   FIRN_TRY_ASSIGN(std::optional<Row> row, ReadRow(reads_, name));
+  if (is_load_deferred_ && BindAll()) {
+    is_load_deferred_ = false;
+  }
   if (!row) {
     if (state_.setup.options.read_only) {
       return NoSuchKeyspace(name);

@@ -5,6 +5,7 @@
 // Thread-safe.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -43,7 +44,8 @@ class Keyspaces {
   Result<void> Drop(std::string_view name);
   // For a reader: makes the handles of keyspaces that the writer has dropped return kNotFound.
   Result<void> NoteDropped();
-  // Call once at open, before creating any handle.
+  // Call once at open, before creating any handle. If the rows are only in the archive, the first
+  // Open reads them.
   void Load();
   // Returns an empty string for an unknown number. Read errors are not cached.
   Result<std::string> NameOf(std::uint32_t number);
@@ -53,6 +55,8 @@ class Keyspaces {
   Result<std::vector<std::string>> Names() const;
 
  private:
+  // Binds the merge operators and codecs of all keyspaces. Returns false if a read failed.
+  bool BindAll();
   Result<std::uint32_t> Create(std::string_view name) FIRN_REQUIRES(mutex_);
 
   const EngineState& state_;
@@ -60,6 +64,7 @@ class Keyspaces {
   const Writer write_;
   KeyspaceCodecs& codecs_;
   MergeRegistry* const merges_;  // May be null.
+  std::atomic<bool> is_load_deferred_{false};
   Mutex mutex_;
   std::map<std::string, Reference, std::less<>> opened_ FIRN_GUARDED_BY(mutex_);
   Mutex names_mutex_;

@@ -215,15 +215,6 @@ TEST_F(ColdArchive, AnOldIteratorKeepsItsObjects) {
   EXPECT_LT(machine_.store->stored_bytes(), 100'000U);
 }
 
-TEST_F(ColdArchive, AMissingObjectIsNamed) {
-  for (const ObjectInfo& object : machine_.store->Objects(kTablesPrefix)) {
-    machine_.store->Drop(object.name);
-  }
-  const Error error = machine_.database.Get(KeyOf(2)).error();
-  EXPECT_EQ(error.code, ErrorCode::kCorruption);
-  EXPECT_TRUE(Mentions(error, "/tables/"));
-}
-
 TEST_F(ColdArchive, ACheckpointStandsAlone) {
   ASSERT_ARCHIVE_OK(machine_.database.Checkpoint("/copy"));
   machine_.store->SetUnreachable(true);
