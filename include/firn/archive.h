@@ -29,10 +29,12 @@
 namespace firn {
 
 struct ArchiveOptions {
-  // One database for each store. A second writer takes the archive over from the first.
+  // One database for each store. A directory that is behind its archive catches up, or Open returns
+  // kBusy. With the option "archive_take_over" (OpenOptions::Set), it takes the archive over.
   std::shared_ptr<ObjectStore> store{};
 
-  // How far back a restore can go, up to 100 years. Older objects are deleted.
+  // How far back a restore can go, up to 100 years. Older objects are deleted. The default never
+  // shortens the retention that an archive already has.
   std::chrono::seconds retention{7 * 24 * 3600};
 
   // The longest that a write waits for its upload to start, 10 ms to 1 hour. Each interval with
@@ -54,12 +56,13 @@ struct ArchiveOptions {
 };
 
 struct ArchiveStatus {
-  // The age of the oldest write that a restore would miss, or 0 if there is none.
+  // The age of the oldest write that a restore would miss, or 0 if there is none. It also grows
+  // while the newest state is unproved. The writer checks the store at Open, and every hour.
   std::chrono::milliseconds lag{0};
   std::uint64_t archived_sequence = 0;  // A restore has all writes up to this one.
-  std::optional<Error> error{};         // Why archiving is failing; it is retried unless stopped.
+  std::optional<Error> error{};         // The most urgent failure; it is retried unless stopped.
   bool is_stopped = false;              // For good: another writer has taken the archive over.
-  std::uint64_t gaps = 0;               // How often the backlog has overflowed since Open.
+  std::uint64_t gaps = 0;               // Gaps in the history since Open, whatever their cause.
   std::uint64_t backlog_bytes = 0;      // Writes that await their upload, compressed.
   std::uint64_t local_bytes = 0;        // What local_bytes_max limits.
   std::uint64_t cold_bytes = 0;         // Tables that are only in the store.

@@ -10,7 +10,7 @@
 namespace firn {
 
 struct ArchiveNotice {
-  enum class Kind : std::uint8_t { kFailing, kResumed, kGap, kStopped };
+  enum class Kind : std::uint8_t { kFailing, kResumed, kGap, kStopped, kNote };
 
   Kind kind;
   std::string text;  // The same as the event's.

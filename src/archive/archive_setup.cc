@@ -1,9 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/archive_setup.h"
 
+#include <atomic>
+
+#include "env/parallel.h"
 #include "env/thread_scheduler.h"
 
 namespace firn {
+
+Result<void> TransferInBackground(Scheduler& scheduler, std::size_t count,
+                                  const std::function<Result<void>(std::size_t index)>& run) {
+  constexpr int kHelpersMax = 3;
+  std::atomic<int> helpers = 0;
+  const HelperGate gate{
+      .try_enter = [&helpers] { return ++helpers <= kHelpersMax || (--helpers, false); },
+      .leave = [&helpers] { --helpers; }};
+  return ForEachInParallel(scheduler, [] { return kTransferLane.work; }, count, run, gate);
+}
 
 Result<void> CompleteSetup(ArchiveSetup& setup) {
   using std::chrono::hours;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -11,6 +12,8 @@
 #include <string>
 
 #include "archive/archive_notice.h"
+#include "base/stamp.h"
+#include "db/version/applied_point.h"
 #include "env/scheduler.h"
 #include "firn/archive.h"
 
@@ -29,6 +32,12 @@ struct ArchivePace {
   std::uint64_t backlog_memory_bytes = std::uint64_t{16} << 20;
   // The lowest valid ArchiveOptions::local_bytes_max.
   std::uint64_t local_bytes_min = std::uint64_t{1} << 20;
+  // An idle writer logs the time this often. Any writer checks as often that its manifest exists.
+  std::chrono::milliseconds mark_interval{60'000};
+  // The newest state is proved this often. A proof reads back about this many bytes of tables, and
+  // as many of the log.
+  std::chrono::milliseconds proof_interval{3'600'000};
+  std::uint64_t read_back_bytes = std::uint64_t{64} << 20;
 };
 
 struct ArchiveSetup {
@@ -46,12 +55,20 @@ struct ArchiveSetup {
   ArchivePace pace{};
   // Optional. Runs on the archive's threads, possibly on several at once.
   std::function<void(const ArchiveNotice&)> notify{};
+  // Set if the owner stamps its records. Returns the stamp of a state, if it has one.
+  std::function<std::optional<Stamp>(const AppliedPoint&)> stamp_of_state{};
+  // For such an owner: whether nobody else can write after it has closed with this state.
+  std::function<bool(const AppliedPoint&)> is_sole_writer{};
 };
 
 // Requests to the store, side by side.
 inline constexpr Lane kTransferLane{"firn-transfer", Lane::Work::kOverdue,
                                     Lane::Order::kSideBySide};
 inline constexpr unsigned kTransferThreads = 16;
+
+// Like ForEachInParallel, but leaves most of those threads to cold reads.
+Result<void> TransferInBackground(Scheduler& scheduler, std::size_t count,
+                                  const std::function<Result<void>(std::size_t index)>& run);
 
 // kInvalidArgument names an invalid option. Provides a scheduler if there is none.
 Result<void> CompleteSetup(ArchiveSetup& setup);

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/archive_store.h"
 
+#include <span>
 #include <utility>
 
-#include "archive/stores/objects.h"
+#include "archive/stores/archive_marks.h"
 #include "base/check.h"
 
 namespace firn {
@@ -73,7 +74,8 @@ Result<std::vector<ObjectInfo>> ArchiveStore::List(std::string_view prefix, std:
 
 Result<void> ArchiveStore::Put(std::string_view name, const ObjectContent& content) {
   ++write_requests_;
-  if (Result<void> put = store_->Put(name, content, ObjectStore::Overwrite::kYes); !put) {
+  if (Result<void> put = store_->Put(name, content, ObjectStore::Overwrite::kNo);
+      !put && put.error().code != ErrorCode::kAlreadyExists) {
     return StoreError(std::move(put).error());
   }
   bytes_uploaded_ += content.bytes;
@@ -82,7 +84,15 @@ Result<void> ArchiveStore::Put(std::string_view name, const ObjectContent& conte
 
 Result<bool> ArchiveStore::PutIfAbsent(std::string_view name, std::string_view bytes) {
   ++write_requests_;
-  Result<void> put = PutBytes(*store_, name, bytes, ObjectStore::Overwrite::kNo);
+  const auto read = [this, bytes](std::uint64_t offset, std::span<char> out) -> Result<void> {
+    if (is_cancelled_) {
+      return Error{ErrorCode::kClosed, "the database is closed"};
+    }
+    bytes.copy(out.data(), out.size(), offset);
+    return {};
+  };
+  Result<void> put =
+      store_->Put(name, {.bytes = bytes.size(), .read = read}, ObjectStore::Overwrite::kNo);
   if (!put && put.error().code != ErrorCode::kAlreadyExists) {
     return StoreError(std::move(put).error());
   }
@@ -96,8 +106,11 @@ Result<bool> ArchiveStore::PutOnce(std::string_view name, std::string_view bytes
   if (is_new) {
     return true;
   }
-  FIRN_TRY_ASSIGN(const std::string start, Get(name, 0, kComparedBytes));
-  return start == bytes.substr(0, kComparedBytes);
+  const Result<std::string> start = Get(name, 0, kComparedBytes);
+  if (!start && start.error().code != ErrorCode::kCorruption) {
+    return start.error();
+  }
+  return start && *start == bytes.substr(0, kComparedBytes);
 }
 
 Result<void> ArchiveStore::Delete(std::string_view name) {
@@ -107,11 +120,10 @@ Result<void> ArchiveStore::Delete(std::string_view name) {
 }
 
 Result<void> ArchiveStore::CheckConditionalPuts() {
-  constexpr std::string_view kName = "FIRN-ARCHIVE";
   constexpr std::string_view kText =
       "An archive of a Firn database. 'firn archive list' shows what it can restore.\n";
   for (int attempt = 0; attempt < 2; ++attempt) {
-    FIRN_TRY_ASSIGN(const bool is_new, PutIfAbsent(kName, kText));
+    FIRN_TRY_ASSIGN(const bool is_new, PutIfAbsent(kArchiveMarkerObject, kText));
     if (!is_new) {
       return {};
     }

@@ -34,10 +34,13 @@ class ArchiveStore {
   Result<std::optional<std::string>> GetIfPresent(std::string_view name);
   Result<std::vector<ObjectInfo>> List(std::string_view prefix, std::string_view after = {},
                                        std::size_t limit = SIZE_MAX);
+  // Keeps an existing object, so the name must determine the content.
   Result<void> Put(std::string_view name, const ObjectContent& content);
-  // Returns false if another writer has created the object. May be repeated after an error, so the
+  // Returns false if the object exists with other bytes. May be repeated after an error, so the
   // start of `bytes` must identify the writer.
   Result<bool> PutOnce(std::string_view name, std::string_view bytes);
+  // Ends the puts of PutOnce, now and later, as soon as the store reads their content.
+  void CancelPuts() { is_cancelled_ = true; }
   Result<void> Delete(std::string_view name);
 
   // kUnsupported if the store overwrites an object in spite of Overwrite::kNo.
@@ -51,6 +54,7 @@ class ArchiveStore {
 
   const std::shared_ptr<ObjectStore> store_;
   const std::string url_;
+  std::atomic<bool> is_cancelled_{false};
   std::atomic<std::uint64_t> read_requests_{0};
   std::atomic<std::uint64_t> write_requests_{0};
   std::atomic<std::uint64_t> bytes_downloaded_{0};

@@ -10,8 +10,10 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "db/option_table.h"
+#include "db/shared_resources.h"
 #include "db/version/superblock.h"
 #include "db/version/version_set.h"
+#include "firn/resources.h"
 
 namespace firn {
 namespace {
@@ -26,15 +28,17 @@ class Attachment {
     const auto now = static_cast<std::uint64_t>((clock.UnixNow() + clock.Now()).count());
     result_.writer = Mix64(environment.seed, now);
     result_.store = std::make_shared<ArchiveStore>(setup.options.store);
-    result_.files = std::make_shared<TieredFiles>(
-        TieredFiles::Setup{.files = environment.files,
-                           .directory = environment.files->CanonicalPath(directory),
-                           .scheduler = setup.scheduler,
-                           .store = result_.store,
-                           .local_bytes_max = setup.options.local_bytes_max,
-                           .memory_budget_bytes = options.memory_budget_bytes});
+    result_.files = std::make_shared<ArchivedTables>(
+        ArchivedTables::Setup{.files = environment.files,
+                              .directory = environment.files->CanonicalPath(directory),
+                              .scheduler = setup.scheduler,
+                              .store = result_.store,
+                              .local_bytes_max = setup.options.local_bytes_max,
+                              .memory_budget_bytes = options.memory_budget_bytes});
     result_.archive = std::move(setup);
     result_.change_retention = options.change_retention();
+    result_.has_wal = options.wal;
+    result_.takes_over = environment.extended.archive_take_over;
   }
 
   Result<Archiver::Setup> Run() && {
@@ -76,8 +80,13 @@ class Attachment {
       return Start(Mix64(result_.writer, 1));
     }
     if (!Has(kSuperFileName) && !options_.error_if_exists) {
-      FIRN_TRY(
-          RestoreFromArchive(environment_, result_.archive, path(), {}, RestoredTables::kCold));
+      const RestoreTarget newest_whole{.on_older_run = [this](const Error& refusal) {
+        result_.restore_gap =
+            "the database continues from the last complete state: " + refusal.context;
+      }};
+      FIRN_TRY(RestoreFromArchive(environment_, result_.archive, path(), newest_whole,
+                                  RestoredTables::kCold));
+      result_.is_restored = true;
       FIRN_TRY(ReadDirectory());
     }
     if (!record_ || record_->database_id != newest->database_id) {
@@ -90,7 +99,7 @@ class Attachment {
 
   Result<void> Continue() {
     result_.database_id = record_->database_id;
-    result_.files->AddCold(record_->files, result_.store);
+    result_.files->AddRecorded(record_->files, result_.store);
     result_.record = *std::move(record_);
     return {};
   }
@@ -110,7 +119,7 @@ class Attachment {
                        "and without a local limit"};
     }
     FIRN_TRY_ASSIGN(std::shared_ptr<ObjectStore> source, result_.archive.open_store(record_->url));
-    result_.files->AddCold(record_->files, std::make_shared<ArchiveStore>(std::move(source)));
+    result_.files->AddRecorded(record_->files, std::make_shared<ArchiveStore>(std::move(source)));
     result_.record = *std::move(record_);
     return {};
   }
@@ -146,6 +155,39 @@ Result<Archiver*> ArchiverOf(const Engine& engine) {
   return archiver;
 }
 
+Result<std::shared_ptr<Engine>> OpenWithArchiver(Environment environment,
+                                                 const std::string& directory,
+                                                 const Options& options,
+                                                 const ArchiveSetup& setup) {
+  FIRN_TRY_ASSIGN(Archiver::Setup attached,
+                  Attachment(environment, directory, options, setup).Run());
+  const std::shared_ptr<ArchivedTables> files = attached.files;
+  environment.tier = files;
+  environment.observer = std::make_shared<Archiver>(std::move(attached));
+  FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
+                  Engine::Open(std::move(environment), files->directory(), options));
+  RestoreDirectory::DeleteStaging(files->disk(), files->directory());
+  return engine;
+}
+
+// Returns false if the directory was behind and must be opened again, or an error to refuse it.
+Result<bool> BeginOrCatchUp(Engine& engine) {
+  FIRN_TRY_ASSIGN(Archiver* const archiver, ArchiverOf(engine));
+  std::optional<Shortfall> shortfall = archiver->BeginUnlessBehind();
+  if (!shortfall) {
+    return true;
+  }
+  const Result<void> caught_up = shortfall->pieces ? archiver->CatchUp(engine) : shortfall->refusal;
+  static_cast<void>(engine.Close());  // It repeats the refusal.
+  if (caught_up || (shortfall->is_only_unflushed && !engine.options().wal)) {
+    return false;
+  }
+  return shortfall->pieces
+             ? Error{caught_up.error().code, "cannot catch up: " + caught_up.error().context +
+                                                 "; " + shortfall->refusal.context}
+             : shortfall->refusal;
+}
+
 }  // namespace
 
 Result<std::shared_ptr<Engine>> OpenArchivedEngine(Environment environment,
@@ -156,23 +198,24 @@ Result<std::shared_ptr<Engine>> OpenArchivedEngine(Environment environment,
     return Error{ErrorCode::kInvalidArgument,
                  "a database with an archive cannot have the option read_only or in_memory"};
   }
+  if (setup.scheduler == nullptr && options.resources != nullptr) {
+    setup.scheduler = options.resources->shared().MakeArchiveScheduler();
+  }
   FIRN_TRY(CompleteSetup(setup));
-  FIRN_TRY_ASSIGN(Archiver::Setup attached,
-                  Attachment(environment, directory, options, std::move(setup)).Run());
-  const bool is_deferred = attached.archive.is_deferred;
-  const std::shared_ptr<TieredFiles> files = attached.files;
-  const auto archiver = std::make_shared<Archiver>(std::move(attached));
-  if (environment.copies == nullptr) {
-    environment.copies = environment.files;
-  }
-  environment.files = files;
-  environment.observer = archiver;
   FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
-                  Engine::Open(std::move(environment), files->directory(), options));
-  RestoreDirectory::DeleteStaging(*files, files->directory());
-  if (!is_deferred) {
-    archiver->Begin();
+                  OpenWithArchiver(environment, directory, options, setup));
+  if (setup.is_deferred) {
+    return engine;
   }
+  if (!setup.database_id) {
+    FIRN_TRY_ASSIGN(const bool is_current, BeginOrCatchUp(*engine));
+    if (!is_current) {
+      engine.reset();
+      environment.seed = Mix64(environment.seed, 1);
+      FIRN_TRY_ASSIGN(engine, OpenWithArchiver(std::move(environment), directory, options, setup));
+    }
+  }
+  BeginArchiving(*engine);
   return engine;
 }
 
@@ -184,12 +227,21 @@ void BeginArchiving(const Engine& engine) {
 
 Result<ArchiveStatus> ArchiveStatusOf(const Engine& engine) {
   FIRN_TRY_ASSIGN(const Archiver* const archiver, ArchiverOf(engine));
-  return archiver->status();
+  return archiver->health().status;
 }
 
-Result<void> SyncArchiveOf(const Engine& engine, std::chrono::milliseconds timeout) {
+Result<ArchiveHealth> ArchiveHealthOf(const Engine& engine) {
+  FIRN_TRY_ASSIGN(const Archiver* const archiver, ArchiverOf(engine));
+  return archiver->health();
+}
+
+Result<void> SyncArchiveOf(Engine& engine, std::chrono::milliseconds timeout) {
   constexpr std::chrono::milliseconds kForever = std::chrono::hours(100 * 366 * 24);
   FIRN_TRY_ASSIGN(Archiver* const archiver, ArchiverOf(engine));
+  if (!engine.options().wal) {
+    // A crash then loses no confirmed write, even if the next open cannot reach the store.
+    FIRN_TRY(engine.Sync());
+  }
   return archiver->Sync(std::clamp(timeout, {}, kForever));
 }
 

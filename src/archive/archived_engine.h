@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Opens an engine with an archive. Its files() then read cold tables from the store.
+// Opens an engine with an archive.
 #pragma once
 
 #include <chrono>
 #include <memory>
 #include <string>
 
+#include "archive/archive_health.h"
 #include "archive/archive_setup.h"
 #include "db/engine.h"
 
@@ -23,7 +24,8 @@ void BeginArchiving(const Engine& engine);
 
 // See Database::GetArchiveStatus and Database::SyncArchive.
 Result<ArchiveStatus> ArchiveStatusOf(const Engine& engine);
-Result<void> SyncArchiveOf(const Engine& engine, std::chrono::milliseconds timeout);
+Result<ArchiveHealth> ArchiveHealthOf(const Engine& engine);
+Result<void> SyncArchiveOf(Engine& engine, std::chrono::milliseconds timeout);
 
 // Checks that the store answers, may be written, honours conditional puts, and has no archive of
 // another database.

@@ -3,10 +3,12 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <string>
 #include <utility>
 
 #include "base/check.h"
+#include "db/version/damage.h"
 
 namespace firn {
 namespace {
@@ -14,9 +16,16 @@ namespace {
 // A tick may write an event, or wait for a mutex whose holder waits for the disk.
 constexpr Lane kArchiveTickLane{"firn-arch-tick", Lane::Work::kLong};
 constexpr Lane kPackLane{"firn-arch-pack", Lane::Work::kLong};
-constexpr Lane kArchiveLogLane{"firn-arch-log", Lane::Work::kLong};
-constexpr Lane kBaseLane{"firn-arch-base", Lane::Work::kLong};
+// Shared threads replace one that stalls in a short task. So a store that hangs does not stop the
+// archives of other databases.
+constexpr Lane kArchiveLogLane{"firn-arch-log", Lane::Work::kShort};
+constexpr Lane kBaseLane{"firn-arch-base", Lane::Work::kShort};
 
+// The longest that an open waits for such a store, and that if the archive is probably ahead.
+constexpr std::chrono::seconds kOpenWaitMax{2};
+constexpr std::chrono::seconds kCatchUpWaitMax{30};
+// Lets garbage expire even if every process is short-lived.
+constexpr std::chrono::seconds kCollectionWaitMax{1};
 // The longest that a new table waits for a store that neither answers nor fails.
 constexpr std::chrono::seconds kRoomWaitMax{10};
 
@@ -24,51 +33,121 @@ std::chrono::nanoseconds TickOf(const ArchiveOptions& options) {
   return std::min<std::chrono::nanoseconds>(options.interval, std::chrono::seconds(1));
 }
 
+std::optional<Error> FindLostBlocks(const Version& version) {
+  std::optional<Error> lost;
+  version.ForEachTable([&lost](int, const TableMeta& table) {
+    if (HoldsLostBlocks(table.properties)) {
+      lost = {ErrorCode::kCorruption,
+              Describe(table.name) +
+                  ": has lost blocks, which the archive's newest state lacks too: "
+                  "restore their keys from an earlier moment"};
+    }
+  });
+  return lost;
+}
+
 }  // namespace
 
 Archiver::Archiver(Setup setup)
-    : setup_(std::move(setup)),
-      backlog_(*setup_.files, setup_.files->directory(), scheduler().clock(), setup_.archive),
-      log_(*setup_.store, backlog_),
+    : record_{setup.files->disk(), setup.files->directory(), std::exchange(setup.record, {})},
+      setup_(std::move(setup)),
+      saved_(record_.files, record_.directory),
+      backlog_(record_.files, record_.directory, saved_, setup_.archive),
+      // A power loss then leaves the directory ahead. A failing disk needs its archive all the
+      // more.
+      log_(*setup_.store, backlog_, [this] { static_cast<void>(engine_.sync_log()); }),
+      collector_(setup_.archive, *setup_.store),
       tick_task_(scheduler(), kArchiveTickLane, [this] { Tick(); }),
       pack_task_(scheduler(), kPackLane,
                  [this] {
                    backlog_.Pack();
-                   ScheduleUnlessFailed(log_task_, log_state_);
+                   Schedule(log_task_);
                  }),
-      log_task_(scheduler(), kArchiveLogLane, [this] { EndStep(log_state_, RunLog()); }),
-      base_task_(scheduler(), kBaseLane, [this] { EndStep(base_state_, RunBase()); }) {
+      log_task_(scheduler(), kArchiveLogLane,
+                [this] {
+                  if (MayRun(ArchiveDuty::kLog)) {
+                    EndStep(ArchiveDuty::kLog, RunLog());
+                  }
+                }),
+      base_task_(scheduler(), kBaseLane, [this] { RunBaseLane(); }),
+      planner_(setup_.archive) {
   setup_.files->set_before_new_table([this] { AwaitRoom(); });
+  setup_.files->set_on_healed(
+      [this](const std::string& text) { Report({ArchiveNotice::Kind::kNote, text}); });
+}
+
+Result<void> Archiver::OpenRecord(const Start& start) {
+  LocalRecord& record = record_.current;
+  if (!record.IsOf(setup_.store->url(), setup_.database_id)) {
+    record.common.reset();
+    record.lineage = {};
+  }
+  const bool has_crashed = record.lineage.followed != 0 && !record.lineage.shared;
+  expects_shortfall_ = setup_.is_restored || (has_crashed && !setup_.has_wal);
+  const std::uint64_t limit = setup_.archive.options.local_bytes_max;
+  const bool has_new_limit = std::exchange(record.local_bytes_max, limit) != limit;
+  if (NoteRecovery(record.lineage, start) || has_new_limit || setup_.is_record_new) {
+    // A full disk must not prevent opening. The claim stores the record again.
+    if (Result<void> stored = record_.Store();
+        !stored && (setup_.is_record_new || stored.error().code != ErrorCode::kNoSpace)) {
+      return stored;
+    }
+  }
+  return saved_.Load(record.lineage.saved_end);
 }
 
 Result<void> Archiver::OnStart(Start start) {
   constexpr std::array kLanes = {kArchiveTickLane, kPackLane, kArchiveLogLane, kBaseLane,
                                  kTransferLane};
   FIRN_TRY(scheduler().Start(kLanes));
-  TieredFiles& files = *setup_.files;
+  const ArchiveSetup& archive = setup_.archive;
+  ArchivedTables& files = *setup_.files;
   FIRN_TRY(files.DeleteLeftovers(kBacklogFilePrefix));
-  if (setup_.archive.options.local_bytes_max == 0) {
-    FIRN_TRY(files.DownloadAll());
+  if (archive.options.local_bytes_max == 0) {
+    const Result<void> downloaded = files.DownloadAll();  // StartFetching retries it.
+    FIRN_TRY(setup_.is_restored ? downloaded : Result<void>());
   }
-  if (setup_.is_record_new) {
-    FIRN_TRY(WriteLocalRecord(files, files.directory(), setup_.record));
-  }
+  FIRN_TRY(OpenRecord(start));
   files.NoteTree(*start.tree.version);
-  const StatePoint state{.time = scheduler().clock().UnixNow(),
-                         .sequence = start.last_sequence,
-                         .applied = start.tree.version->applied()};
-  backlog_.Start(state);
-  const bool is_own =
-      setup_.record.url == setup_.store->url() && setup_.record.database_id == setup_.database_id;
-  claim_.emplace(*setup_.store, Claimant{.database_id = setup_.database_id,
-                                         .writer = setup_.writer,
-                                         .record = is_own ? setup_.record : LocalRecord{},
-                                         .state = state});
+  const StatePoint state =
+      backlog_.Start({.sequence = start.last_sequence, .applied = start.tree.version->applied()},
+                     record_.current.common);
+  // A replica catches up from its own log and from the other members.
+  const bool is_replica = archive.database_id.has_value();
+  const bool is_alone =
+      !is_replica || (archive.is_sole_writer && archive.is_sole_writer(state.applied));
+  claim_.emplace(*setup_.store, record_, saved_,
+                 Claimant{.database_id = setup_.database_id,
+                          .writer = setup_.writer,
+                          .state = state,
+                          .retention = archive.options.retention,
+                          .keeps_longer_retention = !is_replica && archive.options.retention ==
+                                                                       ArchiveOptions{}.retention,
+                          .yields_to_successor = is_alone && !setup_.takes_over,
+                          .yields_to_own_log = !is_replica && !setup_.takes_over,
+                          .proceed = [this] { return Proceed(); }});
+  const UnixTime since = record_.current.unarchived_since;
+  const UnixTime lag = since.count() > 0 ? scheduler().clock().ExactUnixNow() - since : UnixTime(0);
   MutexLock lock(mutex_);
   tree_ = std::exchange(start.tree, {});
   engine_ = std::move(start);
   cut_at_ = based_.time = Now();
+  unproved_since_ = Now() - std::max(lag, UnixTime(0));
   return {};
+}
+
+std::optional<Shortfall> Archiver::BeginUnlessBehind() {
+  {
+    MutexLock lock(mutex_);
+    is_open_waiting_ = true;
+  }
+  Begin();
+  MutexLock lock(mutex_);
+  scheduler().WaitFor(
+      mutex_, changed_, expects_shortfall_ ? kCatchUpWaitMax : kOpenWaitMax,
+      [this]() FIRN_REQUIRES(mutex_) { return !is_open_waiting_ || AreUploadsFailing(); });
+  is_open_waiting_ = false;
+  return shortfall_;
 }
 
 void Archiver::Begin() {
@@ -82,7 +161,7 @@ void Archiver::Begin() {
   tick_task_.Start(TickOf(setup_.archive.options));
   is_started_ = true;
   log_task_.Schedule();
-  setup_.files->FetchTailsSoon();
+  setup_.files->StartFetching();
 }
 
 void Archiver::OnCommit(const CommittedRecord& record) {
@@ -95,14 +174,18 @@ void Archiver::OnInstall(FlushedTree tree) {
   setup_.files->NoteTree(*tree.version);
   {
     MutexLock lock(mutex_);
+    planner_.NoteInstall(tree);
     std::swap(tree_, tree);
     ++installs_;
   }
-  ScheduleUnlessFailed(base_task_, base_state_);
+  Schedule(base_task_);
 }
 
-void Archiver::OnIngestBegin() {
+Result<void> Archiver::OnIngestBegin() {
   MutexLock lock(mutex_);
+  if (close_deadline_) {  // The base of its run may need a flush.
+    return Error{ErrorCode::kClosed, "the database is closed"};
+  }
   is_ingesting_ = true;
   if (!unbased_since_) {
     const LogBacklog::Summary backlog = backlog_.summary();
@@ -110,6 +193,7 @@ void Archiver::OnIngestBegin() {
         backlog.run.number == based_run_.number && !backlog.is_dropping ? Now() : backlog.broken_at;
   }
   backlog_.Break(RunCause::kBulkLoad);
+  return {};
 }
 
 void Archiver::OnIngestEnd() {
@@ -117,7 +201,7 @@ void Archiver::OnIngestEnd() {
     MutexLock lock(mutex_);
     is_ingesting_ = false;
   }
-  ScheduleUnlessFailed(base_task_, base_state_);
+  Schedule(base_task_);
 }
 
 void Archiver::Tick() {
@@ -126,7 +210,7 @@ void Archiver::Tick() {
   bool has_overflowed = false;
   {
     MutexLock lock(mutex_);
-    log_state_.awaits_tick = base_state_.awaits_tick = false;
+    duties_.Tick(Now());
     is_due = Now() - cut_at_ + TickOf(options) / 2 >= options.interval;
     cut_at_ = is_due ? Now() : cut_at_;
     const LogBacklog::Summary backlog = backlog_.summary();
@@ -140,11 +224,14 @@ void Archiver::Tick() {
             .text = "the backlog is full, so the history gets a gap; all data is archived "
                     "once the store has caught up"});
   }
+  const std::optional<Error> cold_failure = setup_.files->failure();
+  EndStep(ArchiveDuty::kColdReads, cold_failure ? *cold_failure : Result<void>());
   if (is_due) {
+    backlog_.MarkTime(setup_.archive.pace.mark_interval);
     UploadLog();
   }
-  ScheduleUnlessFailed(log_task_, log_state_);
-  ScheduleUnlessFailed(base_task_, base_state_);
+  Schedule(log_task_);
+  Schedule(base_task_);
 }
 
 BacklogMark Archiver::UploadLog() {
@@ -159,14 +246,20 @@ BacklogMark Archiver::UploadLog() {
   return mark;
 }
 
-void Archiver::ScheduleUnlessFailed(RepeatingTask& task, const TaskState& state) {
+void Archiver::Schedule(RepeatingTask& task) {
   {
     MutexLock lock(mutex_);
-    if (!has_begun_ || state.awaits_tick || (stop_ && &task == &log_task_)) {
+    if (!has_begun_) {
       return;
     }
   }
   task.Schedule();
+}
+
+bool Archiver::MayRun(ArchiveDuty duty) const {
+  MutexLock lock(mutex_);
+  return !stop_ && !is_closed_ && duties_.MayRun(duty) &&
+         (is_claimed_ || duty == ArchiveDuty::kLog);
 }
 
 Result<void> Archiver::Proceed() const {
@@ -177,24 +270,67 @@ Result<void> Archiver::Proceed() const {
   return is_closed_ ? Error{ErrorCode::kClosed, "the database is closed"} : Result<void>();
 }
 
+Result<void> Archiver::RunSeal() {
+  while (true) {
+    FIRN_TRY_ASSIGN(const std::optional<Shortfall> shortfall, claim_->Seal());
+    MutexLock lock(mutex_);
+    const bool was_awaited = std::exchange(is_open_waiting_, false);
+    changed_.NotifyAll();
+    if (!shortfall) {
+      return {};
+    }
+    if (was_awaited) {
+      shortfall_ = shortfall;
+      stop_ = shortfall->refusal;
+      backlog_.Discard();
+    }
+    // Without a WAL, a crash may lose unflushed writes. Sync has confirmed none of them.
+    if (was_awaited || setup_.has_wal || !shortfall->is_only_unflushed) {
+      return shortfall->refusal;
+    }
+    claim_->Forgo(*shortfall);
+  }
+}
+
 Result<void> Archiver::RunClaim() {
-  FIRN_TRY_ASSIGN(Claimed claimed, claim_->Run());
+  FIRN_TRY(RunSeal());
+  FIRN_TRY_ASSIGN(Claimed claimed, claim_->Finish());
   claim_.reset();
+  if (!claimed.gap.empty()) {
+    NoteGap(setup_.restore_gap.empty() ? claimed.gap : setup_.restore_gap);
+  }
+  if (const auto kept = claimed.manifest.retention; kept != setup_.archive.options.retention) {
+    Report({ArchiveNotice::Kind::kNote,
+            "keeping the archive's retention of " + std::to_string(kept.count()) +
+                " s: only an archive_retention other than the default shortens it"});
+  }
   const PieceHeader seal = claimed.seal;
-  log_.Start(seal);
-  setup_.files->NoteArchived(claimed.reusable);
+  log_.Start(seal, claimed.authorship);
+  proof_.emplace(ArchiveProof::Dependencies{.setup = setup_.archive,
+                                            .store = *setup_.store,
+                                            .authorship = claimed.authorship,
+                                            .log_end = [this] { return log_.pieces_end(); },
+                                            .is_closing =
+                                                [this] {
+                                                  MutexLock lock(mutex_);
+                                                  return close_deadline_.has_value();
+                                                }});
   bases_.emplace(BaseUploader::Dependencies{.setup = setup_.archive,
                                             .store = *setup_.store,
                                             .files = *setup_.files,
                                             .log = log_,
+                                            .record = record_,
                                             .change_retention = setup_.change_retention,
                                             .confirmed_now = engine_.confirmed_now,
                                             .proceed = [this] { return Proceed(); }},
-                 std::move(claimed), setup_.record);
+                 std::move(claimed));
   MutexLock lock(mutex_);
   is_claimed_ = true;
   if (seal.run != seal.number) {
     based_run_ = {.start = seal.last.sequence};
+    const UnixTime age = scheduler().clock().UnixNow() - bases_->manifest().base->written_at;
+    // Nothing after the newest base expires, so short-lived processes must write one too.
+    base_requests_ += age >= setup_.archive.pace.collection_interval ? 1 : 0;
     first_piece_ = bases_->manifest().base->first_piece;
     unbased_since_.reset();
   }
@@ -213,11 +349,11 @@ Result<void> Archiver::RunLog() {
       ticket = wanted_ticket_;
       changed_.NotifyAll();
     }
-    ScheduleUnlessFailed(base_task_, base_state_);
+    Schedule(base_task_);
     FIRN_TRY(Proceed());
     FIRN_TRY_ASSIGN(has_uploaded, log_.Upload(ticket));
     if (has_uploaded) {
-      EndStep(log_state_, {});
+      EndStep(ArchiveDuty::kLog, {});
     }
   }
   return {};
@@ -239,6 +375,8 @@ Archiver::BaseStep Archiver::NextBaseStep() const {
   const bool is_log_long = log_.pieces_end() >= first_piece_ + pace.pieces_per_flush;
   const bool is_due =
       backlog.run.number != based_run_.number || age >= pace.collection_interval ||
+      base_requests_ != based_.requests || duties_.IsFailing(ArchiveDuty::kTables) ||
+      (is_log_long && tree_.last_sequence >= backlog.last_sequence) ||
       (has_changed && (is_log_long || wants_last_base_ || age >= pace.base_interval ||
                        backlog.committed_bytes - based_.log_bytes >= pace.base_log_bytes ||
                        setup_.files->needs_upload()));
@@ -257,10 +395,14 @@ Result<void> Archiver::StartBase() {
       return {};
     }
     if (step == BaseStep::kCapture) {
-      // The time comes first, so that the mark covers all records up to it.
-      const UnixTime time = scheduler().clock().UnixNow();
-      captured = {.tree = tree_, .mark = backlog_.Cut(), .time = time};
-      captured_ = {installs_, backlog_.summary().committed_bytes, Now()};
+      const BacklogMark mark = backlog_.Cut();
+      const BasePlanner::Request request{
+          .needs_current_tree =
+              mark.run.number != based_run_.number || setup_.files->needs_upload(),
+          .is_uploaded = [this](const std::string& name) { return bases_->IsUploaded(name); },
+          .now = Now()};
+      captured = {.tree = tree_, .plan = planner_.Plan(tree_, request), .mark = mark};
+      captured_ = {installs_, backlog_.summary().committed_bytes, Now(), base_requests_};
     }
   }
   if (!captured) {
@@ -274,65 +416,156 @@ Result<void> Archiver::StartBase() {
   return bases_->UploadTables(*captured);
 }
 
-Result<void> Archiver::RunBase() {
-  setup_.files->Evict();
-  {
-    MutexLock lock(mutex_);
-    changed_.NotifyAll();
-    if (!is_claimed_ || stop_) {
-      return {};
-    }
-  }
-  FIRN_TRY(Proceed());
+Result<bool> Archiver::RunBase() {
   if (!bases_->is_pending()) {
     FIRN_TRY(StartBase());
   }
   if (!bases_->is_pending()) {
-    return {};
+    return false;
   }
-  Result<std::optional<LocalRun>> committed = bases_->Commit();
-  {
-    MutexLock lock(mutex_);
-    is_record_behind_ = bases_->is_record_behind();
-  }
-  FIRN_TRY_ASSIGN(const std::optional<LocalRun> run, std::move(committed));
+  FIRN_TRY_ASSIGN(const std::optional<LocalRun> run, bases_->Commit(collector_.wanted_horizon()));
   if (!run) {
-    return {};
+    return false;
   }
+  setup_.files->Evict();
+  base_task_.Schedule();  // The tree may have changed meanwhile.
+  MutexLock lock(mutex_);
+  based_ = captured_;
+  based_run_ = *run;
+  first_piece_ = bases_->manifest().base->first_piece;
+  unbased_since_.reset();
+  return true;
+}
+
+void Archiver::RunBaseLane() {
   setup_.files->Evict();
   {
     MutexLock lock(mutex_);
-    based_ = captured_;
-    based_run_ = *run;
-    first_piece_ = bases_->manifest().base->first_piece;
-    unbased_since_.reset();
     changed_.NotifyAll();
   }
-  base_task_.Schedule();  // The tree may have changed meanwhile.
-  return bases_->CollectGarbageIfDue();
+  if (MayRun(ArchiveDuty::kProof)) {
+    RunProof();
+  }
+  if (MayRun(ArchiveDuty::kTables)) {
+    if (const Result<bool> committed = RunBase(); !committed || *committed) {
+      EndStep(ArchiveDuty::kTables, committed ? Result<void>() : committed.error());
+    }
+  }
+  if (MayRun(ArchiveDuty::kRetention)) {
+    RunCollection();
+  }
 }
 
-void Archiver::EndStep(TaskState& state, const Result<void>& result) {
+void Archiver::RunProof() {
+  ProofSubject subject{.manifest = bases_->manifest()};
+  {
+    MutexLock lock(mutex_);
+    const std::optional<RunPlace> place = log_.PlaceOf({.run = based_run_}, {});
+    if (!place || (repair_ ? based_.requests < *repair_ : close_deadline_ && proved_at_)) {
+      return;
+    }
+    subject.pieces_end = place->pieces_end;
+  }
+  if (!proof_->IsDue(subject.manifest)) {
+    return;
+  }
+  for (const TableName& name : setup_.files->ColdTables()) {
+    subject.cold_tables.insert(Describe(name));
+  }
+  const Result<ProofFindings> findings = proof_->Run(subject);
+  if (!findings) {
+    return EndStep(ArchiveDuty::kProof, Error{findings.error().code, "cannot check the archive: " +
+                                                                         findings.error().context});
+  }
+  if (findings->lost_manifest > record_.current.lost_manifest) {
+    record_.current.lost_manifest = findings->lost_manifest;
+    NoteGap(setup_.store->url() + "/" + ManifestObject(findings->lost_manifest) +
+            " is missing, although it is within the retention: check the bucket's lifecycle rules, "
+            "and run 'firn archive verify'");
+  }
+  if (findings->returned_history && !bases_->is_pending()) {
+    bases_->PrependHistory(*findings->returned_history);
+    MutexLock lock(mutex_);
+    ++base_requests_;
+  }
+  findings->loss ? Repair(*findings) : EndStep(ArchiveDuty::kProof, {});
+}
+
+// A new base replaces a manifest and its tables. A new run does without the earlier pieces.
+void Archiver::Repair(const ProofFindings& findings) {
+  bases_->NoteLost(findings.tables);
+  log_.SkipTo(findings.stray_log_end);
+  {
+    MutexLock lock(mutex_);
+    if (findings.is_log_broken) {
+      backlog_.Break(RunCause::kRepair);
+    }
+    ++losses_;
+    repair_ = ++base_requests_;
+    unproved_since_ = proved_at_ ? proved_at_ : unproved_since_;
+  }
+  UploadLog();
+  EndStep(ArchiveDuty::kProof,
+          Error{ErrorCode::kCorruption,
+                findings.loss->context +
+                    ", so the newest state cannot be restored until it is uploaded again"});
+}
+
+// While the newest state is in doubt, the older ones stay.
+void Archiver::RunCollection() {
+  {
+    MutexLock lock(mutex_);
+    if (unproved_since_ || bases_->is_pending() || !collector_.IsDue(bases_->manifest())) {
+      return;
+    }
+  }
+  const Result<bool> is_done = collector_.Run({.committed = bases_->manifest(),
+                                               .horizon_max = bases_->own_manifest(),
+                                               .confirmed_now = engine_.confirmed_now(),
+                                               .in_use = bases_->ObjectsInUse(),
+                                               .proceed = [this] { return Proceed(); }});
+  if (!is_done) {
+    EndStep(ArchiveDuty::kRetention, Error{is_done.error().code, "cannot delete expired history: " +
+                                                                     is_done.error().context});
+  } else if (*is_done) {
+    EndStep(ArchiveDuty::kRetention, {});
+  } else {
+    base_task_.Schedule();
+    MutexLock lock(mutex_);
+    ++base_requests_;
+  }
+}
+
+void Archiver::NoteOutcome(ArchiveDuty duty, const Result<void>& result) {
+  if (duty == ArchiveDuty::kProof && result) {
+    proved_at_ = Now();
+    unproved_since_.reset();
+    repair_.reset();
+  } else if (duty == ArchiveDuty::kProof) {
+    unproved_since_ = unproved_since_.value_or(Now());
+    failures_ += HasDamage(result) ? 0 : 1;  // A repair is worth the wait.
+  } else if (duty == ArchiveDuty::kRetention) {
+    has_tried_collection_ = true;
+  } else if (duty != ArchiveDuty::kColdReads && !result) {
+    ++failures_;
+  }
+}
+
+void Archiver::EndStep(ArchiveDuty duty, const Result<void>& result) {
+  const bool stops = !result && duty != ArchiveDuty::kColdReads && EndsArchiving(result.error());
   std::optional<ArchiveNotice> notice;
-  bool stops = false;
   {
     MutexLock lock(mutex_);
     if (stop_ || is_closed_) {
       return;
     }
-    const bool was_failing = CurrentError().has_value();
-    state = {.error = result ? std::nullopt : std::optional(result.error()),
-             .awaits_tick = !result};
-    failures_ += result ? 0 : 1;
-    stops = !result && EndsArchiving(result.error());
     if (stops) {
       stop_ = result.error();
+      planner_.Reset();
       notice = {ArchiveNotice::Kind::kStopped, "stopped: " + stop_->context};
-    } else if (!result && !was_failing) {
-      notice = {ArchiveNotice::Kind::kFailing,
-                "failing, and retrying: " + result.error().Describe()};
-    } else if (was_failing && !CurrentError()) {
-      notice = {ArchiveNotice::Kind::kResumed, "working again"};
+    } else {
+      NoteOutcome(duty, result);
+      notice = duties_.Note(duty, result, Now());
     }
     changed_.NotifyAll();
   }
@@ -343,6 +576,16 @@ void Archiver::EndStep(TaskState& state, const Result<void>& result) {
   if (notice) {
     Report(*notice);
   }
+}
+
+void Archiver::NoteGap(const std::string& cause) {
+  {
+    MutexLock lock(mutex_);
+    ++gaps_;
+    last_gap_ = cause;
+    backlog_gaps_before_last_ = backlog_.summary().gaps;
+  }
+  Report({ArchiveNotice::Kind::kGap, "the history has a gap: " + cause});
 }
 
 void Archiver::Report(const ArchiveNotice& notice) const {
@@ -358,63 +601,109 @@ void Archiver::AwaitRoom() {
   if (!setup_.files->is_over_limit()) {
     return;
   }
-  ScheduleUnlessFailed(base_task_, base_state_);
+  Schedule(base_task_);
   MutexLock lock(mutex_);
   scheduler().WaitFor(mutex_, changed_, kRoomWaitMax, [this]() FIRN_REQUIRES(mutex_) {
-    return !has_begun_ || close_deadline_ || CurrentError() || !MayCapture(backlog_.summary()) ||
-           !setup_.files->is_over_limit();
+    return !has_begun_ || close_deadline_ || AreUploadsFailing() ||
+           !MayCapture(backlog_.summary()) || !setup_.files->is_over_limit();
   });
 }
 
-std::optional<Error> Archiver::CurrentError() const {
-  return stop_ ? stop_ : log_state_.error ? log_state_.error : base_state_.error;
+bool Archiver::AreUploadsFailing() const {
+  return stop_ || duties_.IsFailing(ArchiveDuty::kLog) || duties_.IsFailing(ArchiveDuty::kTables);
 }
 
 // A base of a later run has all earlier writes in its tables.
 bool Archiver::IsRestorable(const BacklogMark& mark) const {
-  return based_run_.number > mark.run.number ||
-         (based_run_.number == mark.run.number && log_.PlaceOf(mark, {}));
+  return proved_at_ && !repair_ &&
+         (based_run_.number > mark.run.number ||
+          (based_run_.number == mark.run.number && log_.PlaceOf(mark, {})));
+}
+
+// Like IsRestorable, but the log need not reach the mark's time.
+bool Archiver::HasChanges(const BacklogMark& mark) const {
+  return !stop_ && IsRestorable({.run = mark.run, .ticket = mark.change_ticket});
 }
 
 Error Archiver::NotArchived() const {
   if (stop_) {
     return *stop_;
   }
-  const std::optional<Error> error = CurrentError();
-  return {error && error->code != ErrorCode::kUnavailable ? error->code : ErrorCode::kUnavailable,
-          "the newest writes are not archived yet: " +
-              (error ? error->context : setup_.store->url() + ": the upload is still running")};
+  std::map<ArchiveDuty, Error> errors = duties_.errors();
+  errors.erase(ArchiveDuty::kRetention);
+  const Error cause = errors.empty() ? Error{ErrorCode::kUnavailable,
+                                             setup_.store->url() + ": the upload is still running"}
+                                     : errors.begin()->second;
+  return {cause.code, "the newest writes are not archived yet: " + cause.context};
 }
 
 Result<void> Archiver::Sync(std::chrono::milliseconds timeout) {
+  backlog_.MarkTime({});
   const BacklogMark mark = UploadLog();
   MutexLock lock(mutex_);
-  scheduler().WaitFor(mutex_, changed_, timeout, [this, &mark]() FIRN_REQUIRES(mutex_) {
-    return stop_ || is_closed_ || IsRestorable(mark);
+  duties_.ShortenPauses();
+  const auto is_archived = [&]() FIRN_REQUIRES(mutex_) {
+    return !unproved_since_ && HasChanges(mark);
+  };
+  scheduler().WaitFor(mutex_, changed_, timeout, [&]() FIRN_REQUIRES(mutex_) {
+    return stop_ || is_closed_ ||
+           (is_archived() && (IsRestorable(mark) || duties_.IsFailing(ArchiveDuty::kLog)));
   });
-  return !stop_ && IsRestorable(mark) ? Result<void>() : NotArchived();
+  return is_archived() ? Result<void>() : NotArchived();
 }
 
-ArchiveStatus Archiver::status() const {
-  ArchiveStatus status;
-  setup_.store->AddCounts(status);
-  setup_.files->AddUsage(status);
-  MutexLock lock(mutex_);
+Archiver::Time Archiver::Lag() const {
   const LogBacklog::Summary backlog = backlog_.summary();
   const Time now = Now();
-  Time since = std::min(backlog.since.value_or(now), log_.in_flight_since().value_or(now));
+  Time since = std::min({backlog.since.value_or(now), log_.in_flight_since().value_or(now),
+                         unproved_since_.value_or(now)});
   if (backlog.is_dropping || backlog.run.number != based_run_.number) {
     since = std::min(since, unbased_since_.value_or(backlog.broken_at));
   }
-  status.lag = std::chrono::ceil<std::chrono::milliseconds>(now - since);
-  if (const auto place = log_.PlaceOf({.run = based_run_}, {})) {
+  return now - since;
+}
+
+ArchiveHealth Archiver::health() const {
+  using std::chrono::milliseconds;
+  ArchiveHealth health;
+  ArchiveStatus& status = health.status;
+  setup_.store->AddCounts(status);
+  setup_.files->AddUsage(status);
+  const std::optional<Error> cold_failure = setup_.files->failure();
+  MutexLock lock(mutex_);
+  health.failures = duties_.errors();
+  health.failures.erase(ArchiveDuty::kColdReads);
+  if (cold_failure) {
+    health.failures.emplace(ArchiveDuty::kColdReads, *cold_failure);
+  }
+  if (const auto lost = tree_.version != nullptr ? FindLostBlocks(*tree_.version) : std::nullopt) {
+    health.failures.emplace(ArchiveDuty::kProof, *lost);
+  }
+  if (stop_) {
+    health.failures.insert_or_assign(ArchiveDuty::kLog, *stop_);
+  }
+  if (!health.failures.empty()) {
+    status.error = health.failures.begin()->second;
+  }
+  if (proved_at_) {
+    health.proof_age = std::chrono::ceil<milliseconds>(Now() - *proved_at_);
+  }
+  if (const auto place = log_.PlaceOf({.run = based_run_}, {}); place && !repair_) {
     status.archived_sequence = place->last_sequence.value;
   }
-  status.error = CurrentError();
+  const LogBacklog::Summary backlog = backlog_.summary();
+  health.losses = losses_;
+  health.last_gap = backlog.gaps > backlog_gaps_before_last_
+                        ? std::string(Describe(backlog.gap_cause))
+                        : last_gap_;
+  // Only an archive that has everything shows 0, however recent the cause.
+  const bool is_whole =
+      !unproved_since_ && !backlog.is_dropping && backlog.run.number == based_run_.number;
+  status.lag = std::max(std::chrono::ceil<milliseconds>(Lag()), milliseconds(is_whole ? 0 : 1));
   status.is_stopped = stop_.has_value();
-  status.gaps = backlog.overflows;
-  status.backlog_bytes = backlog.packed_bytes;
-  return status;
+  status.gaps = backlog.gaps + gaps_;
+  status.backlog_bytes = backlog.packed_bytes + saved_.bytes();
+  return health;
 }
 
 void Archiver::AwaitAtClose(const std::function<bool()>& done) {
@@ -435,13 +724,18 @@ void Archiver::OnClosing() {
     }
     close_deadline_ = Now() + setup_.archive.options.close_timeout;
     failures_before_close_ = failures_;
-    log_state_.awaits_tick = base_state_.awaits_tick = false;
+    duties_.Tick(Time::max());
     changed_.NotifyAll();
   }
   const BacklogMark mark = UploadLog();
   {
     MutexLock lock(mutex_);
-    AwaitAtClose([this, &mark]() FIRN_REQUIRES(mutex_) { return IsRestorable(mark); });
+    AwaitAtClose([this, &mark]() FIRN_REQUIRES(mutex_) { return HasChanges(mark); });
+    const Time limit = std::clamp<Time>(*close_deadline_ - Now(), Time(0), kCollectionWaitMax);
+    scheduler().WaitFor(mutex_, changed_, limit, [this]() FIRN_REQUIRES(mutex_) {
+      return (has_tried_collection_ && base_requests_ == based_.requests) || unproved_since_ ||
+             AreUploadsFailing();
+    });
   }
   MutexLock lock(flushing_);
   may_flush_ = false;
@@ -454,6 +748,10 @@ Result<void> Archiver::OnClosed(bool are_writes_durable) {
     backlog_.Discard();
     return {};
   }
+  {
+    MutexLock lock(mutex_);
+    backlog_.MarkClosed(tree_.version->applied());
+  }
   const BacklogMark mark = UploadLog();
   {
     MutexLock lock(mutex_);
@@ -462,31 +760,75 @@ Result<void> Archiver::OnClosed(bool are_writes_durable) {
                        backlog_.summary().committed_bytes - based_.log_bytes >=
                            setup_.archive.pace.base_log_bytes / kBaseLogBytesPerLeft;
     AwaitAtClose([this, &mark]() FIRN_REQUIRES(mutex_) {
-      // If the local record stayed behind, readers would take the next open for another history.
-      return IsRestorable(mark) && !is_record_behind_ &&
-             !(wants_last_base_ && installs_ != based_.installs && MayCapture(backlog_.summary()));
+      const LogBacklog::Summary backlog = backlog_.summary();
+      if (IsRestorable(mark)) {
+        return !(wants_last_base_ && installs_ != based_.installs && MayCapture(backlog));
+      }
+      const bool needs_base = backlog.run.number != based_run_.number || repair_;
+      return is_claimed_ && needs_base &&
+             tree_.last_sequence < backlog.run.start;  // No flush follows.
     });
     is_closed_ = true;
     changed_.NotifyAll();
   }
+  setup_.store->CancelPuts();
   tick_task_.Stop();
   pack_task_.Stop();
   log_task_.Stop();
   base_task_.Stop();
-  backlog_.Discard();
-  setup_.files->StopFetchingTails();
+  setup_.files->StopFetching();
   FlushedTree last_tree;
+  Result<void> archived;
+  std::optional<Time> lag;
   {
     MutexLock lock(mutex_);
     std::swap(last_tree, tree_);
-    if (stop_ || !IsRestorable(mark)) {
-      return NotArchived();
-    }
+    planner_.Reset();
+    archived = HasChanges(mark) ? Result<void>() : NotArchived();
+    lag = stop_ ? std::nullopt : std::optional(archived ? Time(0) : Lag());
   }
-  if (const auto end = log_.PlaceOf(mark, {}); end && are_writes_durable) {
-    static_cast<void>(bases_->NoteClosedAt(*end));  // Without it, the next open starts a new run.
+  if (are_writes_durable) {
+    SaveEnd(lag);
   }
-  return {};
+  backlog_.Discard();
+  return archived;
+}
+
+// Returns the state after the saved pieces, if they have every change.
+std::optional<CommonState> Archiver::SaveBacklog() {
+  Lineage& lineage = record_.current.lineage;
+  if (!claim_) {
+    lineage.log_end = log_.pieces_end();
+  } else if (const std::optional<PieceHeader> seal = claim_->ContinuingSeal();
+             seal && saved_.Add(seal->number, Encode(*seal))) {
+    lineage.writers.push_back(setup_.writer);
+    log_.Start(*seal, {});
+  } else {
+    return std::nullopt;
+  }
+  const Stamp stamp = backlog_.Cut().stamp;
+  const ArchiveSetup& archive = setup_.archive;
+  const Result<RunPlace> end =
+      log_.SaveRest(saved_, std::min(archive.options.backlog_bytes_max, UINT64_MAX / 2) +
+                                2 * archive.pace.backlog_memory_bytes);
+  lineage.saved_end = saved_.end();
+  return end && !backlog_.summary().is_dropping
+             ? std::optional(CommonState{end->run, end->pieces_end, end->last_sequence, stamp})
+             : std::nullopt;
+}
+
+void Archiver::SaveEnd(std::optional<Time> lag) {
+  LocalRecord& record = record_.current;
+  if (lag) {
+    record.common = SaveBacklog();
+    record.unarchived_since =
+        *lag > Time(0) ? scheduler().clock().UnixNow() - std::chrono::ceil<UnixTime>(*lag)
+                       : UnixTime(0);
+  }
+  if (!record.lineage.shared) {
+    record.lineage.shared = record.lineage.unchanged_at = backlog_.summary().last_sequence;
+  }
+  static_cast<void>(record_.Store());  // Without it, the next open starts a new run.
 }
 
 }  // namespace firn

@@ -1,21 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keeps the archive of one open engine current. It decides when the log is uploaded and when a new
-// base is due, on one lane each, so that a large table never delays the log. A failed step is
-// retried at the next tick. Thread-safe.
+// Keeps the archive of one open engine current. It decides when the log is uploaded, and when a
+// base, a proof or a collection is due. The log has a lane of its own, so that a large table never
+// delays it. Each duty fails and is retried by itself. Thread-safe.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 
+#include "archive/archive_health.h"
 #include "archive/archive_notice.h"
+#include "archive/archive_proof.h"
+#include "archive/archived_tables.h"
+#include "archive/base_planner.h"
 #include "archive/base_uploader.h"
 #include "archive/claim.h"
+#include "archive/duty_failures.h"
+#include "archive/garbage.h"
 #include "archive/log_backlog.h"
 #include "archive/log_uploader.h"
-#include "archive/tiered_files.h"
 #include "db/tree/engine_observer.h"
 #include "env/periodic_task.h"
 #include "env/repeating_task.h"
@@ -27,25 +34,34 @@ class Archiver final : public EngineObserver {
   struct Setup {
     ArchiveSetup archive;  // With a scheduler.
     std::shared_ptr<ArchiveStore> store;
-    std::shared_ptr<TieredFiles> files;
+    std::shared_ptr<ArchivedTables> files;
     std::uint64_t database_id = 0;
     std::uint64_t writer = 0;
     // The directory's, which may be of another archive. With `is_record_new` it is not stored yet.
     LocalRecord record;
     bool is_record_new = false;
     std::chrono::seconds change_retention{0};
+    bool is_restored = false;  // By this open.
+    std::string restore_gap;   // What that restore had to leave out.
+    bool has_wal = true;
+    bool takes_over = false;  // Even if the directory is behind.
   };
   explicit Archiver(Setup setup);
 
   // Call once the engine is open.
   void Begin() FIRN_EXCLUDES(mutex_);
+  // Like Begin, but waits a bounded time to learn whether the directory is behind. If it is,
+  // archiving has stopped.
+  std::optional<Shortfall> BeginUnlessBehind() FIRN_EXCLUDES(mutex_);
+  // After that. See Claim::CatchUp.
+  Result<void> CatchUp(Engine& engine) { return claim_->CatchUp(engine, scheduler()); }
   Result<void> Sync(std::chrono::milliseconds timeout) FIRN_EXCLUDES(mutex_);
-  ArchiveStatus status() const FIRN_EXCLUDES(mutex_);
+  ArchiveHealth health() const FIRN_EXCLUDES(mutex_);
 
   Result<void> OnStart(Start start) override;
   void OnCommit(const CommittedRecord& record) override;
   void OnInstall(FlushedTree tree) override;
-  void OnIngestBegin() override;
+  Result<void> OnIngestBegin() override;
   void OnIngestEnd() override;
   void OnClosing() override;
   Result<void> OnClosed(bool are_writes_durable) override;
@@ -57,22 +73,31 @@ class Archiver final : public EngineObserver {
     std::uint64_t installs = 0;
     std::uint64_t log_bytes = 0;
     Time time{0};
-  };
-  struct TaskState {
-    std::optional<Error> error;
-    bool awaits_tick = false;  // After a failure.
+    std::uint64_t requests = 0;
   };
   enum class BaseStep : std::uint8_t { kNone, kFlush, kCapture };
 
   void Tick() FIRN_EXCLUDES(mutex_);
   // Has everything that is committed uploaded now.
   BacklogMark UploadLog() FIRN_EXCLUDES(mutex_);
-  void ScheduleUnlessFailed(RepeatingTask& task, const TaskState& state) FIRN_EXCLUDES(mutex_);
+  Result<void> OpenRecord(const Start& start);
+  void Schedule(RepeatingTask& task) FIRN_EXCLUDES(mutex_);
+  bool MayRun(ArchiveDuty duty) const FIRN_EXCLUDES(mutex_);
   Result<void> RunLog() FIRN_EXCLUDES(mutex_);
+  Result<void> RunSeal() FIRN_EXCLUDES(mutex_);
   Result<void> RunClaim() FIRN_EXCLUDES(mutex_);
-  Result<void> RunBase() FIRN_EXCLUDES(mutex_);
+  void RunBaseLane() FIRN_EXCLUDES(mutex_);
+  Result<bool> RunBase() FIRN_EXCLUDES(mutex_);  // Returns whether it has committed one.
   Result<void> StartBase() FIRN_EXCLUDES(mutex_);
-  void EndStep(TaskState& state, const Result<void>& result) FIRN_EXCLUDES(mutex_);
+  void RunProof() FIRN_EXCLUDES(mutex_);
+  void Repair(const ProofFindings& findings) FIRN_EXCLUDES(mutex_);
+  void RunCollection() FIRN_EXCLUDES(mutex_);
+  void EndStep(ArchiveDuty duty, const Result<void>& result) FIRN_EXCLUDES(mutex_);
+  void NoteOutcome(ArchiveDuty duty, const Result<void>& result) FIRN_REQUIRES(mutex_);
+  void NoteGap(const std::string& cause) FIRN_EXCLUDES(mutex_);
+  // Lets the next open continue the run. There is no lag if archiving has stopped.
+  void SaveEnd(std::optional<Time> lag);
+  std::optional<CommonState> SaveBacklog();
   void Report(const ArchiveNotice& notice) const FIRN_EXCLUDES(mutex_);
   void AwaitRoom() FIRN_EXCLUDES(mutex_);
   Result<void> Proceed() const FIRN_EXCLUDES(mutex_);
@@ -82,18 +107,25 @@ class Archiver final : public EngineObserver {
   BaseStep NextBaseStep() const FIRN_REQUIRES(mutex_);
   bool MayCapture(const LogBacklog::Summary& backlog) const FIRN_REQUIRES(mutex_);
   bool IsRestorable(const BacklogMark& mark) const FIRN_REQUIRES(mutex_);
-  std::optional<Error> CurrentError() const FIRN_REQUIRES(mutex_);
+  bool HasChanges(const BacklogMark& mark) const FIRN_REQUIRES(mutex_);
+  bool AreUploadsFailing() const FIRN_REQUIRES(mutex_);
+  Time Lag() const FIRN_REQUIRES(mutex_);
   Error NotArchived() const FIRN_REQUIRES(mutex_);
   Scheduler& scheduler() const { return *setup_.archive.scheduler; }
   Time Now() const { return scheduler().clock().Now(); }
 
+  RecordFile record_;  // The claim's, then that of the lane of the bases.
   const Setup setup_;
+  SavedPieces saved_;
   LogBacklog backlog_;
   LogUploader log_;
   Start engine_;                       // Constant after OnStart, and without its tree.
   std::optional<Claim> claim_;         // The log's lane only.
   std::optional<BaseUploader> bases_;  // Once claimed, the lane of the bases only.
   Progress captured_;                  // Likewise.
+  std::optional<ArchiveProof> proof_;  // Likewise.
+  GarbageCollector collector_;         // Likewise.
+  bool expects_shortfall_ = false;
   bool is_started_ = false;
   PeriodicTask tick_task_;
   RepeatingTask pack_task_;
@@ -105,9 +137,13 @@ class Archiver final : public EngineObserver {
   mutable Mutex mutex_;  // Taken before those of the backlog, the uploader and the files.
   ConditionVariable changed_;
   FlushedTree tree_ FIRN_GUARDED_BY(mutex_);
+  BasePlanner planner_ FIRN_GUARDED_BY(mutex_);
+  std::uint64_t base_requests_ FIRN_GUARDED_BY(mutex_) = 0;  // By proofs and collections.
   std::uint64_t installs_ FIRN_GUARDED_BY(mutex_) = 1;
   bool is_ingesting_ FIRN_GUARDED_BY(mutex_) = false;
   bool has_begun_ FIRN_GUARDED_BY(mutex_) = false;
+  bool is_open_waiting_ FIRN_GUARDED_BY(mutex_) = false;
+  std::optional<Shortfall> shortfall_ FIRN_GUARDED_BY(mutex_);  // For the waiting open.
   bool is_claimed_ FIRN_GUARDED_BY(mutex_) = false;
   std::uint64_t wanted_ticket_ FIRN_GUARDED_BY(mutex_) = 0;
   Time cut_at_ FIRN_GUARDED_BY(mutex_){0};
@@ -117,12 +153,19 @@ class Archiver final : public EngineObserver {
   std::uint64_t first_piece_ FIRN_GUARDED_BY(mutex_) = 0;
   // Since when the current run, or one before it, has had no base.
   std::optional<Time> unbased_since_ FIRN_GUARDED_BY(mutex_);
-  TaskState log_state_;  // Guarded by mutex_.
-  TaskState base_state_;
-  std::uint64_t failures_ FIRN_GUARDED_BY(mutex_) = 0;
+  // Since when a restore may have been impossible, until a proof succeeds.
+  std::optional<Time> unproved_since_ FIRN_GUARDED_BY(mutex_);
+  std::optional<Time> proved_at_ FIRN_GUARDED_BY(mutex_);
+  std::optional<std::uint64_t> repair_ FIRN_GUARDED_BY(mutex_);  // Its request, until it is proved.
+  std::uint64_t losses_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::uint64_t gaps_ FIRN_GUARDED_BY(mutex_) = 0;  // Beside those of the backlog.
+  std::string last_gap_ FIRN_GUARDED_BY(mutex_);
+  std::uint64_t backlog_gaps_before_last_ FIRN_GUARDED_BY(mutex_) = 0;
+  bool has_tried_collection_ FIRN_GUARDED_BY(mutex_) = false;
+  DutyFailures duties_ FIRN_GUARDED_BY(mutex_);
+  std::uint64_t failures_ FIRN_GUARDED_BY(mutex_) = 0;  // Those that Close does not outwait.
   std::uint64_t reported_overflows_ FIRN_GUARDED_BY(mutex_) = 0;
   std::optional<Error> stop_ FIRN_GUARDED_BY(mutex_);
-  bool is_record_behind_ FIRN_GUARDED_BY(mutex_) = false;  // As of the last commit of a base.
   bool wants_last_base_ FIRN_GUARDED_BY(mutex_) = false;
   std::optional<Time> close_deadline_ FIRN_GUARDED_BY(mutex_);
   std::uint64_t failures_before_close_ FIRN_GUARDED_BY(mutex_) = 0;

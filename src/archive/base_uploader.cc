@@ -7,66 +7,118 @@
 #include <vector>
 
 #include "archive/frames.h"
-#include "archive/garbage.h"
 #include "base/check.h"
-#include "env/parallel.h"
+#include "base/mutex.h"
 
 namespace firn {
 namespace {
 
-// Uploads leave the other threads to cold reads.
-constexpr int kUploadHelpersMax = 3;
 // Opening a table reads at least this much.
 constexpr std::uint64_t kTableTailBytes = 8 << 10;
 constexpr std::chrono::minutes kDamageRecheckInterval{1};
 
-// No scrub reads a table once it is cold. The engine notes the damage that its own reader meets.
-Result<void> CheckBeforeUpload(FileSystem& files, const std::string& path, const TableFile& table) {
-  Result<void> checked = CheckTableChecksums(files, path, 0);
-  if (!checked && checked.error().code == ErrorCode::kCorruption) {
-    FIRN_TRY_ASSIGN(const auto opened, table.Open());
-    FIRN_TRY(opened->Verify());
-  }
-  return checked;
-}
-
 }  // namespace
 
-BaseUploader::BaseUploader(Dependencies uses, Claimed claimed, LocalRecord record)
-    : uses_(std::move(uses)), manifest_(std::move(claimed.manifest)), record_(std::move(record)) {
-  for (const ArchivedFile& file : claimed.reusable) {
+BaseUploader::BaseUploader(Dependencies uses, Claimed claimed)
+    : uses_(std::move(uses)),
+      manifest_(std::move(claimed.manifest)),
+      next_number_(manifest_.number + 1),
+      authorship_(std::move(claimed.authorship)),
+      first_run_(claimed.seal.run) {
+  if (const LocalRecord& record = uses_.record.current;
+      record.IsOf(uses_.store.url(), manifest_.database_id)) {
+    own_manifest_ = std::min(record.manifest, manifest_.number);
+  }
+  for (const ArchivedFile& file : claimed.uploaded) {
     uploaded_[file.name] = file;
   }
+  NoteLost(claimed.lost);
+}
+
+void BaseUploader::NoteLost(const LostTables& lost) {
+  for (const ArchivedFile& file : lost.missing) {
+    uploaded_.erase(file.name);
+    missing_[file.name] = file;
+  }
+  for (const ArchivedFile& file : lost.damaged) {
+    uploaded_.erase(file.name);
+    missing_.erase(file.name);
+  }
+  if (pending_ && !pending_->manifest) {
+    pending_.reset();
+  }
+  AllowEviction();
+}
+
+void BaseUploader::PrependHistory(const ArchiveManifest& earlier) {
+  manifest_.runs.front().cause = RunCause::kRepair;
+  manifest_.runs.insert(manifest_.runs.begin(), earlier.runs.begin(), earlier.runs.end());
+  manifest_.revived.insert(manifest_.revived.begin(), earlier.revived.begin(),
+                           earlier.revived.end());
+  manifest_.horizon = earlier.horizon;
+}
+
+void BaseUploader::AllowEviction() {
+  std::vector<ArchivedFile> intact = uses_.record.current.files;
+  std::erase_if(intact, [this](const ArchivedFile& file) {
+    return !IsUploaded(file.name) || uploaded_.at(file.name).object != file.object ||
+           NumberAfter(kTablesPrefix, file.object) > manifest_.number;
+  });
+  uses_.files.NoteArchived(intact);
+}
+
+std::vector<std::string> BaseUploader::ObjectsInUse() const {
+  std::vector<std::string> objects = uses_.files.ArchivedObjects();
+  for (const auto& [name, file] : uploaded_) {
+    objects.push_back(file.object);
+  }
+  return objects;
+}
+
+// With its former name, a missing object also repairs the earlier bases.
+Result<ArchivedFile> BaseUploader::ObjectFor(const TableFile& table) const {
+  const std::string name = Describe(table.meta().name);
+  if (const auto former = missing_.find(name); former != missing_.end()) {
+    return former->second;
+  }
+  FIRN_TRY_ASSIGN(const TableSections sections, table.ReadSections());
+  return ArchivedFile{
+      .name = name,
+      .object = std::string(kTablesPrefix) + SortableNumber(next_number_) + "-" +
+                std::to_string(static_cast<std::uint32_t>(manifest_.writer)) + "-" + name,
+      .bytes = table.meta().bytes(),
+      .tail_bytes = std::min<std::uint64_t>(
+          table.meta().bytes(), std::max<std::uint64_t>(sections.tail.size(), kTableTailBytes))};
 }
 
 Result<ArchivedFile> BaseUploader::UploadFile(const TableFile& table) {
   FIRN_TRY(uses_.proceed());
-  const std::string name = Describe(table.meta().name);
-  FIRN_TRY_ASSIGN(const TableSections sections, table.ReadSections());
-  const ArchivedFile file{
-      .name = name,
-      .object = std::string(kTablesPrefix) + SortableNumber(manifest_.number + 1) + "-" +
-                std::to_string(manifest_.epoch) + "-" + name,
-      .bytes = table.meta().bytes(),
-      .tail_bytes = std::min<std::uint64_t>(
-          table.meta().bytes(), std::max<std::uint64_t>(sections.tail.size(), kTableTailBytes))};
+  FIRN_TRY_ASSIGN(const ArchivedFile file, ObjectFor(table));
+  const std::string& name = file.name;
+  if (missing_.contains(name) && uses_.store.GetExactly(file.object, file.bytes - 1, 1)) {
+    return file;  // It has returned.
+  }
   const std::string path = JoinPath(uses_.files.directory(), name);
-  FIRN_TRY(CheckBeforeUpload(uses_.files, path, table));
-  FIRN_TRY_ASSIGN(const auto source, uses_.files.OpenReadable(path));
+  FIRN_TRY_ASSIGN(const auto source, table.OpenFile());
+  if (Result<void> checked = CheckTableChecksums({name, source}); !checked) {
+    if (checked.error().code == ErrorCode::kCorruption) {
+      table.NoteDamage(checked.error());
+    }
+    return checked.error();
+  }
   const auto read = [&](std::uint64_t offset, std::span<char> out) -> Result<void> {
     FIRN_TRY(uses_.proceed());
     FIRN_TRY_ASSIGN(const std::size_t got, source->Read(offset, out));
     return got == out.size() ? Result<void>() : Error{ErrorCode::kCorruption, path + ": truncated"};
   };
   FIRN_TRY(uses_.store.Put(file.object, {.bytes = file.bytes, .read = read}));
+  uses_.files.NoteUploaded(file);
   return file;
 }
 
 Result<void> BaseUploader::UploadTables(const CapturedTree& captured) {
   const Version& version = *captured.tree.version;
-  TableList missing = version.AllFiles();
-  std::erase_if(missing,
-                [this](auto& it) { return uploaded_.contains(Describe(it->meta().name)); });
+  const TableList& missing = captured.plan.missing;
   const std::chrono::nanoseconds now = uses_.setup.scheduler->clock().Now();
   const auto is_damaged = [this](const auto& it) {
     return it->meta().name.number == damaged_->number;
@@ -76,13 +128,8 @@ Result<void> BaseUploader::UploadTables(const CapturedTree& captured) {
     return damaged_->error;
   }
   Mutex mutex;
-  std::atomic<int> helpers = 0;
-  const HelperGate gate{
-      .try_enter = [&helpers] { return ++helpers <= kUploadHelpersMax || (--helpers, false); },
-      .leave = [&helpers] { --helpers; }};
-  FIRN_TRY(ForEachInParallel(
-      *uses_.setup.scheduler, [] { return kTransferLane.work; }, missing.size(),
-      [&](std::size_t index) -> Result<void> {
+  FIRN_TRY(TransferInBackground(
+      *uses_.setup.scheduler, missing.size(), [&](std::size_t index) -> Result<void> {
         Result<ArchivedFile> sent = UploadFile(*missing[index]);
         MutexLock lock(mutex);
         if (!sent && sent.error().code == ErrorCode::kCorruption) {
@@ -91,18 +138,19 @@ Result<void> BaseUploader::UploadTables(const CapturedTree& captured) {
         FIRN_TRY_ASSIGN(const ArchivedFile file, std::move(sent));
         uploaded_[file.name] = file;
         return {};
-      },
-      gate));
+      }));
 
-  VersionEdit edit = version.Snapshot();
+  VersionEdit edit = captured.plan.tree;
   edit.last_sequence = captured.tree.last_sequence;
   if (uses_.change_retention.count() > 0) {
     edit.change_retention = uses_.change_retention;
   }
-  ArchiveBase base{.point = {captured.time, captured.tree.last_sequence, version.applied()},
-                   .written_at = std::max(captured.time, uses_.confirmed_now()),
-                   .tree = Encode(edit),
-                   .files = {}};
+  ArchiveBase base{
+      .point = {.sequence = captured.tree.last_sequence, .applied = version.applied()},
+      .written_at = std::max(uses_.setup.scheduler->clock().UnixNow(), uses_.confirmed_now()),
+      .tree = Encode(edit),
+      .files = {}};
+  base.point.set_stamp(captured.mark.stamp);
   for (const VersionEdit::Added& added : edit.added) {
     const auto file = uploaded_.find(Describe(added.table.name));
     FIRN_INVARIANT("I-A1", file != uploaded_.end(), Describe(added.table.name));
@@ -112,27 +160,21 @@ Result<void> BaseUploader::UploadTables(const CapturedTree& captured) {
   return {};
 }
 
-// The manifest that the local record has, unless that is of another archive.
-std::uint64_t BaseUploader::OwnManifest() const {
-  const bool is_own = record_.url == uses_.store.url() &&
-                      record_.database_id == manifest_.database_id &&
-                      record_.manifest <= manifest_.number;
-  return is_own ? record_.manifest : 0;
-}
-
 ArchiveManifest BaseUploader::NextManifest(const RunPlace& place) const {
   ArchiveManifest next = manifest_;
-  ++next.number;
+  next.number = next_number_;
   next.base = pending_->base;
   next.base->manifest = next.number;
   next.base->run = place.run;
   next.base->first_piece = place.first_piece;
   next.base->pieces_end = place.pieces_end;
   if (!manifest_.base || manifest_.base->run != place.run) {
-    next.runs.push_back({.id = place.run,
-                         .first_manifest = next.number,
-                         .origin = OwnManifest(),
-                         .cause = manifest_.base ? pending_->mark.run.cause : RunCause::kStart});
+    AddRun(next,
+           {.id = place.run,
+            .first_manifest = next.number,
+            .origin = own_manifest_,
+            .cause = manifest_.base ? pending_->mark.run.cause : RunCause::kStart},
+           manifest_.base && manifest_.base->run >= first_run_);
   }
   std::set<std::string_view> previous;
   if (manifest_.base) {
@@ -154,17 +196,36 @@ Result<void> BaseUploader::PutManifest(const ArchiveManifest& manifest) {
                  manifest.base->point.sequence, pending_->mark.run.start);
   FIRN_INVARIANT("I-A3",
                  manifest.horizon >= manifest_.horizon &&
-                     manifest.horizon <= std::max(manifest_.horizon, OwnManifest()),
-                 manifest.horizon, manifest_.horizon, OwnManifest());
-  FIRN_TRY_ASSIGN(const bool is_own,
-                  uses_.store.PutOnce(ManifestObject(manifest.number), Encode(manifest)));
+                     manifest.horizon <= std::max(manifest_.horizon, own_manifest_),
+                 manifest.horizon, manifest_.horizon, own_manifest_);
+  const std::string object = ManifestObject(manifest.number);
+  FIRN_TRY_ASSIGN(const bool is_own, uses_.store.PutOnce(object, Encode(manifest)));
   // After a long pause, the number may be free only because a later writer has deleted it.
   FIRN_TRY_ASSIGN(const std::uint64_t newest, FindNewestManifest(uses_.store));
-  return is_own && newest <= manifest.number ? Result<void>() : TakenOver(uses_.store);
+  if (is_own && newest <= manifest.number) {
+    return {};
+  }
+  FIRN_TRY(SurveyOwnArchive(uses_.store, authorship_));
+  next_number_ = std::max(newest, manifest.number) + 1;
+  pending_->manifest.reset();
+  return uses_.store.At(object,
+                        {ErrorCode::kCorruption, "a damaged or stray manifest is in its way"});
 }
 
-Result<std::optional<LocalRun>> BaseUploader::Commit() {
-  const ArchiveSetup& setup = uses_.setup;
+// The record comes first. So after a crash, no manifest of this writer is newer than the record.
+Result<void> BaseUploader::RecordAhead(const ArchiveManifest& next) {
+  LocalRecord record = uses_.record.current;
+  record.database_id = next.database_id;
+  record.url = uses_.store.url();
+  record.manifest = next.number;
+  record.files = next.base->files;
+  record.lineage.log_end = uses_.log.pieces_end();
+  record.lineage.newest_manifest = next.number - 1;
+  record.unarchived_since = {};
+  return uses_.record.Replace(std::move(record));
+}
+
+Result<std::optional<LocalRun>> BaseUploader::Commit(std::uint64_t horizon) {
   const LocalRun run = pending_->mark.run;
   if (!pending_->manifest) {
     const bool has_left = uses_.log.HasLeft(run);
@@ -176,53 +237,27 @@ Result<std::optional<LocalRun>> BaseUploader::Commit() {
       return std::optional<LocalRun>();
     }
     ArchiveManifest next = NextManifest(*place);
-    const auto now = setup.scheduler->clock().Now();
-    is_collection_due_ |= !collected_at_ || now - *collected_at_ >= setup.pace.collection_interval;
-    if (is_collection_due_) {
-      const UnixTime cutoff = std::min(uses_.confirmed_now(), pending_->base.point.time) -
-                              setup.options.retention - setup.pace.collection_interval;
-      // Not beyond the local record, whose objects the next open reuses. Damage to an old manifest
-      // must not stop archiving.
-      const Result<void> advanced = AdvanceHorizon(uses_.store, next, OwnManifest(), cutoff);
-      if (!advanced && advanced.error().code != ErrorCode::kCorruption) {
-        return advanced.error();
-      }
-    }
+    SetHorizon(next, std::max(horizon, next.horizon));
+    FIRN_TRY(RecordAhead(next));
     pending_->manifest = std::move(next);
   }
-  const ArchiveManifest& next = *pending_->manifest;
-  FIRN_TRY(PutManifest(next));
-  LocalRecord record{.database_id = next.database_id,
-                     .url = uses_.store.url(),
-                     .manifest = next.number,
-                     .files = next.base->files};
-  FIRN_TRY(WriteLocalRecord(uses_.files, uses_.files.directory(), record));
-  record_ = std::move(record);
+  FIRN_TRY(PutManifest(*pending_->manifest));
   manifest_ = *std::exchange(pending_, std::nullopt)->manifest;
-  uploaded_.clear();
-  for (const ArchivedFile& file : record_.files) {
-    uploaded_[file.name] = file;
+  own_manifest_ = uses_.record.current.lineage.newest_manifest = next_number_++;
+  std::map<std::string, ArchivedFile> uploaded;
+  std::map<std::string, ArchivedFile> missing;
+  for (const ArchivedFile& file : manifest_.base->files) {
+    if (IsUploaded(file.name)) {
+      uploaded[file.name] = file;
+    } else {  // It was lost while the base was pending.
+      missing.insert(missing_.extract(file.name));
+    }
   }
+  uploaded_ = std::move(uploaded);
+  missing_ = std::move(missing);
   uses_.log.Forget(manifest_.base->first_piece);
-  uses_.files.NoteArchived(record_.files);
+  AllowEviction();
   return std::optional(run);
-}
-
-Result<void> BaseUploader::CollectGarbageIfDue() {
-  if (!is_collection_due_) {
-    return {};
-  }
-  FIRN_TRY(CollectGarbage(
-      uses_.store, *uses_.setup.scheduler,
-      {.committed = manifest_, .in_use = uses_.files.ArchivedObjects(), .proceed = uses_.proceed}));
-  is_collection_due_ = false;
-  collected_at_ = uses_.setup.scheduler->clock().Now();
-  return {};
-}
-
-Result<void> BaseUploader::NoteClosedAt(const RunPlace& end) {
-  record_.common = {.run = end.run, .pieces_end = end.pieces_end, .sequence = end.last_sequence};
-  return WriteLocalRecord(uses_.files, uses_.files.directory(), record_);
 }
 
 }  // namespace firn

@@ -10,10 +10,12 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "archive/archived_tables.h"
+#include "archive/base_planner.h"
 #include "archive/claim.h"
 #include "archive/log_uploader.h"
-#include "archive/tiered_files.h"
 #include "db/tree/engine_observer.h"
 
 namespace firn {
@@ -21,8 +23,8 @@ namespace firn {
 // A tree, and the end of the log while it was current.
 struct CapturedTree {
   FlushedTree tree;
+  BasePlan plan;
   BacklogMark mark;
-  UnixTime time{0};
 };
 
 class BaseUploader {
@@ -30,27 +32,31 @@ class BaseUploader {
   struct Dependencies {
     const ArchiveSetup& setup;
     ArchiveStore& store;
-    TieredFiles& files;
+    ArchivedTables& files;
     LogUploader& log;
+    RecordFile& record;
     std::chrono::seconds change_retention;
     std::function<UnixTime()> confirmed_now;
     std::function<Result<void>()> proceed;  // An error ends a long step.
   };
-  BaseUploader(Dependencies uses, Claimed claimed, LocalRecord record);
+  BaseUploader(Dependencies uses, Claimed claimed);
 
   // Afterwards the base is pending, and no longer needs the tree.
   Result<void> UploadTables(const CapturedTree& captured);
   bool is_pending() const { return pending_.has_value(); }
-  // Whether the store may have a manifest that the local record lacks.
-  bool is_record_behind() const { return pending_ && pending_->manifest; }
   // Returns the run that can now be restored. Returns nullopt if the log is still behind the base,
   // or if it will never reach it; the base is then no longer pending.
-  Result<std::optional<LocalRun>> Commit();
-  // Call after Commit has returned a run.
-  Result<void> CollectGarbageIfDue();
-  // Lets the next open continue the run.
-  Result<void> NoteClosedAt(const RunPlace& end);
+  Result<std::optional<LocalRun>> Commit(std::uint64_t horizon);
+  // These tables stay on the disk, and the next base uploads them again.
+  void NoteLost(const LostTables& lost);
+  // The next manifest lists these runs again. No base may be pending.
+  void PrependHistory(const ArchiveManifest& earlier);
 
+  bool IsUploaded(const std::string& name) const { return uploaded_.contains(name); }
+  // The objects that reads or the next base may need.
+  std::vector<std::string> ObjectsInUse() const;
+  // The manifest from which the directory descends, or 0. The next open reuses its objects.
+  std::uint64_t own_manifest() const { return own_manifest_; }
   const ArchiveManifest& manifest() const { return manifest_; }
 
  private:
@@ -66,18 +72,22 @@ class BaseUploader {
   };
 
   Result<ArchivedFile> UploadFile(const TableFile& table);
-  std::uint64_t OwnManifest() const;
+  Result<ArchivedFile> ObjectFor(const TableFile& table) const;
+  void AllowEviction();
   ArchiveManifest NextManifest(const RunPlace& place) const;
+  Result<void> RecordAhead(const ArchiveManifest& next);
   Result<void> PutManifest(const ArchiveManifest& manifest);
 
   const Dependencies uses_;
   ArchiveManifest manifest_;  // The newest.
-  LocalRecord record_;
+  std::uint64_t next_number_;
+  const Authorship authorship_;
+  const std::uint64_t first_run_;
+  std::uint64_t own_manifest_ = 0;
   std::map<std::string, ArchivedFile> uploaded_;  // By name.
+  std::map<std::string, ArchivedFile> missing_;   // They get their former objects again.
   std::optional<Pending> pending_;
-  std::optional<std::chrono::nanoseconds> collected_at_;
   std::optional<DamagedTable> damaged_;  // The last one found.
-  bool is_collection_due_ = false;
 };
 
 }  // namespace firn

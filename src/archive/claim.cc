@@ -2,14 +2,17 @@
 #include "archive/claim.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <utility>
 
+#include "archive/log_reader.h"
 #include "base/check.h"
 
 namespace firn {
 namespace {
 
 constexpr int kClaimAttemptsMax = 20;
+constexpr std::ptrdiff_t kRememberedWritersMax = 16;
 
 Error Outrun(const ArchiveStore& store) {
   return {ErrorCode::kUnavailable, store.url() + ": another writer keeps writing to the archive"};
@@ -17,80 +20,136 @@ Error Outrun(const ArchiveStore& store) {
 
 }  // namespace
 
-Error TakenOver(const ArchiveStore& store) {
-  return {ErrorCode::kBusy,
-          store.url() +
-              ": another writer has taken the archive over, so this database is no longer "
-              "archived: give each database a prefix of its own. Reopening it takes the archive "
-              "back"};
+Authorship Claim::AuthorshipFrom(std::uint64_t log_end) const {
+  Authorship own{claimant_.database_id, opened_.lineage.writers, log_end};
+  own.writers.push_back(claimant_.writer);
+  return own;
 }
 
-Error OfAnotherDatabase(const ArchiveStore& store) {
-  return {ErrorCode::kAlreadyExists,
-          store.url() +
-              ": holds the archive of another database: choose an empty prefix, or open an empty "
-              "directory to continue that database"};
+PieceHeader Claim::FirstPiece(std::uint64_t number, std::uint64_t run) const {
+  return {.number = number, .writer = claimant_.writer, .run = run, .last = claimant_.state};
 }
 
-Result<Claimed> Claim::Run() {
-  if (!is_sealed_) {
-    FIRN_TRY(store_.CheckConditionalPuts());
-    FIRN_TRY(Seal());
-    is_sealed_ = true;
+Result<std::optional<Shortfall>> Claim::Survey() {
+  FIRN_TRY_ASSIGN(survey_, SurveyArchive(store_, AuthorshipFrom(opened_.lineage.log_end)));
+  std::optional<Shortfall> shortfall;
+  if (opened_.lineage.followed == 0) {
+    return shortfall;
   }
-  FIRN_TRY_ASSIGN(ArchiveManifest manifest, WriteManifest());
-  FIRN_TRY_ASSIGN(std::vector<ArchivedFile> reusable, FindReusable(manifest));
-  return Claimed{std::move(manifest), *seal_, std::move(reusable)};
-}
-
-Result<std::optional<ArchiveManifest>> Claim::ReadNewest() {
-  FIRN_TRY_ASSIGN(std::optional<ArchiveManifest> newest, ReadNewestManifest(store_));
-  if (newest && newest->database_id != claimant_.database_id) {
-    return OfAnotherDatabase(store_);
+  if (claimant_.yields_to_successor) {
+    shortfall = ShortfallToSuccessor(store_, survey_, opened_);
   }
-  return newest;
+  if (shortfall || !claimant_.yields_to_own_log) {
+    return shortfall;
+  }
+  return ShortfallToOwnLog(store_, survey_, opened_, claimant_.state.sequence);
 }
 
-// Keeps `seal_` after an error, because its put may have been applied.
-Result<void> Claim::Seal() {
-  FIRN_TRY_ASSIGN(const std::optional<ArchiveManifest> newest, ReadNewest());
-  const ArchiveBase* const base = newest && newest->base ? &*newest->base : nullptr;
-  std::uint64_t end = std::max(newest ? newest->epoch + 1 : 0, base ? base->pieces_end : 0);
-  for (int attempt = 0; attempt < kClaimAttemptsMax; ++attempt) {
+void Claim::Forgo(const Shortfall& shortfall) {
+  claimant_.yields_to_own_log = false;
+  gap_ =
+      "a crash has lost unflushed writes, and the open could not read them from the archive; a "
+      "restore to their time has them, up to sequence " +
+      std::to_string(shortfall.end.sequence.value);
+}
+
+Result<std::optional<Shortfall>> Claim::Seal() {
+  for (int attempt = 0; !is_sealed_; ++attempt) {
+    FIRN_TRY(attempt < kClaimAttemptsMax ? claimant_.proceed() : Outrun(store_));
     if (!seal_) {
-      FIRN_TRY_ASSIGN(end, FindLogEnd(store_, end));
-      const std::optional<CommonState>& common = claimant_.record.common;
-      const bool continues = common && base != nullptr && common->run == base->run &&
-                             common->pieces_end == end &&
-                             common->sequence == claimant_.state.sequence;
-      seal_ = {.number = end,
-               .writer = claimant_.writer,
-               .run = continues ? base->run : end,
-               .last = claimant_.state};
+      FIRN_TRY_ASSIGN(std::optional<Shortfall> shortfall, Survey());
+      if (shortfall) {
+        return shortfall;
+      }
+      FIRN_TRY(store_.CheckConditionalPuts());
+      if (!saved_.empty()) {
+        FIRN_TRY(UploadSavedPieces());
+        continue;
+      }
+      FIRN_TRY(PrepareSeal());
     }
-    FIRN_TRY_ASSIGN(const bool is_own, store_.PutOnce(PieceObject(seal_->number), Encode(*seal_)));
-    if (is_own) {
-      return {};
+    FIRN_TRY_ASSIGN(is_sealed_, store_.PutOnce(PieceObject(seal_->number), Encode(*seal_)));
+    if (!is_sealed_) {
+      seal_.reset();
+      record_.current = opened_;
+      FIRN_TRY(record_.Store());
     }
-    seal_.reset();
   }
-  return Outrun(store_);
+  return std::optional<Shortfall>();
+}
+
+Result<void> Claim::UploadSavedPieces() {
+  FIRN_TRY_ASSIGN(const bool is_whole, saved_.Upload(store_, survey_.log_end, claimant_.proceed));
+  if (!is_whole) {
+    opened_.common.reset();
+    record_.current.common.reset();
+  }
+  return {};
+}
+
+// The record names the writer before any object does, so that no crash makes it look like another.
+Result<void> Claim::PrepareSeal() {
+  const std::optional<CommonState>& common = opened_.common;
+  const std::optional<PieceHeader>& last = survey_.last_piece;
+  const std::uint64_t known = std::max(opened_.lineage.newest_manifest, survey_.newest_manifest);
+  const bool has_lost_manifests = known > (survey_.manifest ? survey_.manifest->number : 0);
+  const bool continues = common && last && survey_.base() != nullptr && !has_lost_manifests &&
+                         common->run == survey_.base()->run && common->run == last->run &&
+                         common->pieces_end == survey_.log_end &&
+                         common->sequence == claimant_.state.sequence;
+  LocalRecord next = opened_;
+  next.common.reset();
+  std::vector<std::uint64_t> writers = AuthorshipFrom(0).writers;
+  writers.erase(writers.begin(),
+                writers.end() - std::min(std::ssize(writers), kRememberedWritersMax));
+  next.lineage = {.writers = std::move(writers),
+                  .followed = claimant_.writer,
+                  .log_end = survey_.log_end,
+                  .newest_manifest = known};
+  if (has_lost_manifests) {
+    // The record may not know of the last one, which may return.
+    next.lineage.newest_manifest += known > survey_.newest_manifest ? 1 : 0;
+    next.lost_manifest = next.lineage.newest_manifest;
+    gap_ = store_.url() + "/" + ManifestObject(known) + " is lost or damaged";
+  } else if (continues) {
+    next.unarchived_since = {};
+  } else if (gap_.empty() && survey_.base() != nullptr &&
+             (!last || last->last.sequence.value > 0)) {
+    gap_ = "this open does not continue the log, as after a crash, a restore or a takeover";
+  }
+  FIRN_TRY(record_.Replace(std::move(next)));
+  seal_ = FirstPiece(survey_.log_end, continues ? common->run : survey_.log_end);
+  return {};
+}
+
+std::optional<PieceHeader> Claim::ContinuingSeal() const {
+  if (seal_) {
+    return seal_->run != seal_->number ? seal_ : std::nullopt;
+  }
+  const std::optional<CommonState>& common = opened_.common;
+  return common && common->sequence == claimant_.state.sequence
+             ? std::optional(FirstPiece(common->pieces_end, common->run))
+             : std::nullopt;
 }
 
 Result<ArchiveManifest> Claim::WriteManifest() {
   for (int attempt = 0; attempt < kClaimAttemptsMax; ++attempt) {
-    FIRN_TRY_ASSIGN(std::optional<ArchiveManifest> newest, ReadNewest());
-    ArchiveManifest manifest = std::move(newest).value_or(ArchiveManifest{});
+    FIRN_TRY_ASSIGN(ArchiveSurvey survey, SurveyOwnArchive(store_, AuthorshipFrom(seal_->number)));
+    ArchiveManifest manifest =
+        std::move(survey.manifest).value_or(survey_.manifest.value_or(ArchiveManifest{}));
     if (manifest.epoch == seal_->number && manifest.writer == claimant_.writer) {
       return manifest;
     }
-    if (manifest.epoch >= seal_->number) {
-      return TakenOver(store_);
+    if (survey_.manifest && survey_.manifest->number > manifest.number) {
+      manifest = *survey_.manifest;  // The store has lost it since.
     }
-    ++manifest.number;
+    manifest.number = std::max(survey.newest_manifest, record_.current.lineage.newest_manifest) + 1;
     manifest.writer = claimant_.writer;
     manifest.epoch = seal_->number;
     manifest.database_id = claimant_.database_id;
+    if (!claimant_.keeps_longer_retention || manifest.retention < claimant_.retention) {
+      manifest.retention = claimant_.retention;
+    }
     FIRN_TRY_ASSIGN(const bool is_own,
                     store_.PutOnce(ManifestObject(manifest.number), Encode(manifest)));
     if (is_own) {
@@ -100,19 +159,57 @@ Result<ArchiveManifest> Claim::WriteManifest() {
   return Outrun(store_);
 }
 
-// The previous writer may still be deleting what is older than the horizon.
-Result<std::vector<ArchivedFile>> Claim::FindReusable(const ArchiveManifest& manifest) {
-  const LocalRecord& record = claimant_.record;
-  if (record.files.empty() || record.manifest < manifest.horizon) {
-    return std::vector<ArchivedFile>();
+Result<Claimed> Claim::Finish() {
+  Claimed claimed{.seal = *seal_, .authorship = AuthorshipFrom(seal_->number), .gap = gap_};
+  FIRN_TRY_ASSIGN(claimed.manifest, WriteManifest());
+  record_.current.lineage.newest_manifest = claimed.manifest.number;
+  // The previous writer may still be deleting what is older than the horizon.
+  if (opened_.IsOf(store_.url(), claimant_.database_id) &&
+      opened_.manifest >= claimed.manifest.horizon) {
+    claimed.uploaded = opened_.files;
+    FIRN_TRY_ASSIGN(claimed.lost, FindUnlistedTables(store_, opened_.files));
   }
-  FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> objects, store_.List(kTablesPrefix));
-  std::vector<ArchivedFile> reusable = record.files;
-  std::erase_if(reusable, [&objects](const ArchivedFile& file) {
-    const auto found = std::ranges::lower_bound(objects, file.object, {}, &ObjectInfo::name);
-    return found == objects.end() || found->name != file.object || found->bytes != file.bytes;
-  });
-  return reusable;
+  return claimed;
+}
+
+// The directory may be a copy whose original still writes.
+Result<Shortfall> Claim::Fence() {
+  record_.current.lineage.writers = AuthorshipFrom(0).writers;
+  FIRN_TRY(record_.Store());
+  for (int attempt = 0; attempt < kClaimAttemptsMax; ++attempt) {
+    FIRN_TRY_ASSIGN(std::optional<Shortfall> shortfall, Survey());
+    if (!shortfall || !shortfall->pieces) {
+      return Error{ErrorCode::kUnavailable, store_.url() + ": the archive has changed meanwhile"};
+    }
+    PieceHeader fence = FirstPiece(survey_.log_end, survey_.log_end);
+    fence.last = shortfall->end;
+    FIRN_TRY_ASSIGN(const bool is_own, store_.PutOnce(PieceObject(fence.number), Encode(fence)));
+    if (is_own) {
+      return *std::move(shortfall);
+    }
+  }
+  return Outrun(store_);
+}
+
+Result<void> Claim::CatchUp(Engine& engine, Scheduler& scheduler) {
+  FIRN_TRY_ASSIGN(const Shortfall shortfall, Fence());
+  Lineage& lineage = record_.current.lineage;
+  SequenceNumber position = *lineage.shared;
+  record_.current.common.reset();
+  if (position == claimant_.state.sequence) {
+    lineage.shared.reset();  // After a crash, the recovered sequence says where to resume.
+  }
+  FIRN_TRY(record_.Store());
+  const Result<std::uint64_t> replayed =
+      ReadRun(store_, scheduler, *shortfall.pieces, CatchUpVisitor(engine, position));
+  FIRN_TRY(engine.Sync());
+  lineage.shared = position;
+  lineage.unchanged_at = engine.LatestSequence();
+  FIRN_TRY(record_.Store());
+  FIRN_TRY(replayed);
+  return position < shortfall.end.sequence
+             ? Error{ErrorCode::kCorruption, store_.url() + ": the log ends before the newest base"}
+             : Result<void>();
 }
 
 }  // namespace firn

@@ -1,56 +1,87 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Makes an open database the archive's only writer. It writes the next piece of the log, and then
-// the next manifest. An earlier writer fails at its next attempt to write either. Not thread-safe.
+// Makes an open database the archive's only writer, unless its directory is behind. It writes the
+// next piece of the log, and then the next manifest. An earlier writer fails at its next attempt to
+// write either. Not thread-safe.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "archive/archive_manifest.h"
+#include "archive/archive_proof.h"
 #include "archive/local_record.h"
 #include "archive/log_piece.h"
+#include "archive/saved_pieces.h"
+#include "archive/shortfall.h"
+#include "archive/survey.h"
 
 namespace firn {
 
 struct Claimant {
   std::uint64_t database_id = 0;
   std::uint64_t writer = 0;
-  LocalRecord record{};  // Without files and common state if it is of another archive.
-  StatePoint state{};    // At the open.
+  StatePoint state{};  // At the open.
+  std::chrono::seconds retention{0};
+  bool keeps_longer_retention = false;  // The archive's own.
+  bool yields_to_successor = true;
+  bool yields_to_own_log = true;
+  std::function<Result<void>()> proceed{};  // An error ends a long step.
 };
 
 struct Claimed {
-  ArchiveManifest manifest;
-  PieceHeader seal;  // The writer's first piece. If its run is older, the base is still valid.
-  std::vector<ArchivedFile> reusable;  // Tables that need no second upload.
+  ArchiveManifest manifest{};
+  PieceHeader seal{};  // The writer's first piece. If its run is older, the base is still valid.
+  Authorship authorship{};
+  std::vector<ArchivedFile> uploaded{};  // Tables that need no second upload, unless they are lost.
+  LostTables lost{};
+  std::string gap{};  // Why the history does not continue, if there is one.
 };
 
 class Claim {
  public:
-  Claim(ArchiveStore& store, Claimant claimant) : store_(store), claimant_(std::move(claimant)) {}
+  Claim(ArchiveStore& store, RecordFile& record, SavedPieces& saved, Claimant claimant)
+      : store_(store),
+        record_(record),
+        saved_(saved),
+        claimant_(std::move(claimant)),
+        opened_(record.current) {}
 
-  // May be repeated after an error, unless EndsArchiving.
-  Result<Claimed> Run();
+  // The two steps. Each may be repeated after an error, unless EndsArchiving.
+  // If the directory is behind, returns that and changes nothing in the store.
+  Result<std::optional<Shortfall>> Seal();
+  Result<Claimed> Finish();
+
+  // Lets Seal start a new run without these writes.
+  void Forgo(const Shortfall& shortfall);
+  // Fences the writer of the log, and applies its records. The database must then be reopened.
+  Result<void> CatchUp(Engine& engine, Scheduler& scheduler);
+  // For a Close before Finish: the piece with which this open would continue the run.
+  std::optional<PieceHeader> ContinuingSeal() const;
 
  private:
-  Result<std::optional<ArchiveManifest>> ReadNewest();
-  Result<void> Seal();
+  Result<std::optional<Shortfall>> Survey();
+  Result<void> UploadSavedPieces();
+  Result<void> PrepareSeal();
+  Result<Shortfall> Fence();
   Result<ArchiveManifest> WriteManifest();
-  Result<std::vector<ArchivedFile>> FindReusable(const ArchiveManifest& manifest);
+  Authorship AuthorshipFrom(std::uint64_t log_end) const;
+  PieceHeader FirstPiece(std::uint64_t number, std::uint64_t run) const;
 
   ArchiveStore& store_;
-  const Claimant claimant_;
-  std::optional<PieceHeader> seal_;
+  RecordFile& record_;
+  SavedPieces& saved_;
+  Claimant claimant_;
+  LocalRecord opened_;  // The record before this claim.
+  ArchiveSurvey survey_;
+  std::optional<PieceHeader> seal_;  // Kept after an error, because its put may have been applied.
   bool is_sealed_ = false;
+  std::string gap_;
 };
-
-Error TakenOver(const ArchiveStore& store);
-Error OfAnotherDatabase(const ArchiveStore& store);
-// Whether it is one of these two.
-inline bool EndsArchiving(const Error& error) {
-  return error.code == ErrorCode::kBusy || error.code == ErrorCode::kAlreadyExists;
-}
 
 }  // namespace firn

@@ -24,28 +24,75 @@ Result<std::vector<std::string>> ListRecords(FileSystem& files, const std::strin
   return names;
 }
 
+void PutLineage(std::string& out, const Lineage& lineage) {
+  for (const std::uint64_t field :
+       {lineage.followed, lineage.log_end, lineage.newest_manifest, lineage.saved_end}) {
+    PutVarint(out, field);
+  }
+  for (const std::optional<SequenceNumber>& sequence : {lineage.shared, lineage.unchanged_at}) {
+    PutVarint(out, sequence ? sequence->value + 1 : 0);
+  }
+  PutVarint(out, lineage.writers.size());
+  for (const std::uint64_t writer : lineage.writers) {
+    PutVarint(out, writer);
+  }
+}
+
+Lineage TakeLineage(Decoder& in) {
+  const auto take_sequence = [&in] {
+    const std::uint64_t next = in.Varint();
+    return next > 0 ? std::optional(SequenceNumber{next - 1}) : std::nullopt;
+  };
+  Lineage lineage{.followed = in.Varint(),
+                  .log_end = in.Varint(),
+                  .newest_manifest = in.Varint(),
+                  .saved_end = in.Varint(),
+                  .shared = take_sequence(),
+                  .unchanged_at = take_sequence()};
+  for (std::uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
+    lineage.writers.push_back(in.Varint());
+  }
+  return lineage;
+}
+
 std::string EncodeLocalRecord(const LocalRecord& record) {
   std::string out;
   PutVarint(out, record.database_id);
   PutString(out, record.url);
   PutVarint(out, record.manifest);
   PutFiles(out, record.files);
+  PutLineage(out, record.lineage);
+  PutVarint(out, static_cast<std::uint64_t>(record.unarchived_since.count()));
+  PutVarint(out, record.lost_manifest);
+  PutVarint(out, record.local_bytes_max);
   if (record.common) {
     PutVarint(out, record.common->run);
     PutVarint(out, record.common->pieces_end);
     PutVarint(out, record.common->sequence.value);
+    PutVarint(out, record.common->stamp.era);
+    PutVarint(out, static_cast<std::uint64_t>(record.common->stamp.time.count()));
   }
   return EncodeObject(kRecordMagic, out);
 }
 
 Result<LocalRecord> DecodeLocalRecord(std::string_view bytes) {
-  FIRN_TRY_ASSIGN(const std::string content, DecodeObject(kRecordMagic, bytes));
-  Decoder in(content);
+  FIRN_TRY_ASSIGN(const DecodedObject object, DecodeObject(kRecordMagic, bytes));
+  Decoder in(object.content);
   LocalRecord record{
       .database_id = in.Varint(), .url = std::string(in.String()), .manifest = in.Varint()};
   FIRN_TRY_ASSIGN(record.files, TakeFiles(in));
+  record.lineage.newest_manifest = record.manifest;
+  if (object.version > 1) {
+    record.lineage = TakeLineage(in);
+    record.unarchived_since = std::chrono::milliseconds(in.Varint());
+    record.lost_manifest = in.Varint();
+    record.local_bytes_max = in.Varint();
+  }
   if (!in.done()) {
     record.common = {.run = in.Varint(), .pieces_end = in.Varint(), .sequence = {in.Varint()}};
+    if (object.version > 1) {
+      record.common->stamp = {.era = in.Varint(), .time = std::chrono::milliseconds(in.Varint())};
+    }
   }
   FIRN_TRY(RequireDecoded(in));
   return record;
@@ -88,6 +135,14 @@ Result<void> WriteLocalRecord(FileSystem& files, const std::string& directory,
   for (const std::string& name : earlier) {
     static_cast<void>(files.Delete(JoinPath(directory, name)));  // The next call retries.
   }
+  return {};
+}
+
+Result<void> RecordFile::Store() const { return WriteLocalRecord(files, directory, current); }
+
+Result<void> RecordFile::Replace(LocalRecord next) {
+  FIRN_TRY(WriteLocalRecord(files, directory, next));
+  current = std::move(next);
   return {};
 }
 

@@ -4,12 +4,14 @@
 // lists may be absent from the directory (docs/format/archive.md).
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "archive/archived_file.h"
+#include "base/stamp.h"
 #include "base/strong_id.h"
 #include "env/file_system.h"
 
@@ -20,14 +22,46 @@ struct CommonState {
   std::uint64_t run = 0;
   std::uint64_t pieces_end = 0;
   SequenceNumber sequence{};
+  Stamp stamp{};  // The newest in the run.
+};
+
+// Where the directory's history is in the archive's log. It tells whether the directory is behind.
+struct Lineage {
+  std::vector<std::uint64_t> writers{};  // The directory's recent opens, oldest first.
+  std::uint64_t followed = 0;  // The writer whose log it has. With 0, it takes over from any.
+  std::uint64_t log_end = 0;   // The pieces below this have existed.
+  std::uint64_t newest_manifest = 0;  // That has existed.
+  std::uint64_t saved_end = 0;        // See SavedPieces.
+  // The directory has that writer's records up to here. Empty while it receives them.
+  std::optional<SequenceNumber> shared{};
+  std::optional<SequenceNumber> unchanged_at{};  // Its own sequence, while it has no other write.
 };
 
 struct LocalRecord {
+  bool IsOf(const std::string& archive_url, std::uint64_t id) const {
+    return url == archive_url && database_id == id;
+  }
+
   std::uint64_t database_id = 0;
   std::string url{};
-  std::uint64_t manifest = 0;  // It names `files`. 0 before the first base.
+  // It names `files`, unless a crash came before its put. 0 before the first base.
+  std::uint64_t manifest = 0;
   std::vector<ArchivedFile> files{};
   std::optional<CommonState> common{};  // Set by Close and by a restore.
+  Lineage lineage{};
+  std::chrono::milliseconds unarchived_since{0};  // Unix time, if Close left a lag.
+  std::uint64_t lost_manifest = 0;                // The newest whose loss has been reported.
+  std::uint64_t local_bytes_max = 0;              // Of the last open.
+};
+
+// The record of an open database. Not thread-safe.
+struct RecordFile {
+  Result<void> Store() const;
+  Result<void> Replace(LocalRecord next);  // Keeps `current` after an error.
+
+  FileSystem& files;
+  std::string directory;
+  LocalRecord current;
 };
 
 // Returns the newest intact record. A crash leaves the previous one.

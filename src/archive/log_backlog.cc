@@ -17,18 +17,34 @@ constexpr std::uint64_t kPieceBytesMax = std::uint64_t{16} << 20;
 
 }  // namespace
 
-void LogBacklog::Start(StatePoint state) {
+StatePoint LogBacklog::Start(StatePoint state, const std::optional<CommonState>& common) {
   MutexLock lock(mutex_);
+  if (setup_.stamp_of_state) {
+    const Stamp left = common && common->sequence == state.sequence ? common->stamp : Stamp{};
+    const Stamp known = std::max(left, setup_.stamp_of_state(state.applied).value_or(Stamp{}));
+    state.set_stamp(known != Stamp{} ? known : Stamp{.time = clock_.ExactUnixNow()});
+  } else if (common) {
+    stamper_.Follow(common->stamp);
+  }
   run_.start = state.sequence;
   last_ = std::move(state);
-  broken_at_ = clock_.Now();
+  Restamp();
+  logged_stamp_ = last_.stamp();
+  logged_at_ = broken_at_ = clock_.Now();
+  return last_;
+}
+
+void LogBacklog::Restamp() {
+  if (!setup_.stamp_of_state) {
+    last_.set_stamp(stamper_.Next());
+  }
 }
 
 bool LogBacklog::Append(const CommittedRecord& record) {
-  const UnixTime now = clock_.UnixNow();
   {
     MutexLock lock(mutex_);
-    last_.time = now;
+    const std::optional<Stamp> stamp = setup_.stamp_of_state ? record.stamp : stamper_.Next();
+    last_.set_stamp(std::max(last_.stamp(), stamp ? *stamp : Stamp{.time = clock_.ExactUnixNow()}));
     last_.sequence = record.last;
     last_.applied.index = record.applied_index;
     if (!record.applied_state.empty()) {
@@ -40,7 +56,7 @@ bool LogBacklog::Append(const CommittedRecord& record) {
     if (open_.bytes().empty()) {
       open_since_ = clock_.Now();
     }
-    open_.Add(record, now);
+    open_.Add(record, stamp.value_or(Stamp{}));
     if (open_.bytes().size() < kBacklogBlockBytes) {
       return false;
     }
@@ -55,45 +71,96 @@ bool LogBacklog::Append(const CommittedRecord& record) {
   return true;
 }
 
+LogBacklog::Block& LogBacklog::AddBlock(std::optional<std::chrono::nanoseconds> since) {
+  ++last_ticket_;
+  change_ticket_ = since ? last_ticket_ : change_ticket_;
+  logged_stamp_ = last_.stamp();
+  logged_at_ = clock_.Now();
+  ended_.push_back({.mark = {run_, last_ticket_}, .last = last_, .since = since});
+  return ended_.back();
+}
+
 void LogBacklog::EndBlock() {
-  if (open_.bytes().empty()) {
-    return;
+  if (!open_.bytes().empty()) {
+    committed_bytes_ += open_.bytes().size();
+    AddBlock(open_since_).records = std::exchange(open_, {});
   }
-  committed_bytes_ += open_.bytes().size();
-  ended_.push_back({.mark = {run_, ++last_ticket_},
-                    .last = last_,
-                    .since = open_since_,
-                    .records = std::exchange(open_, {})});
 }
 
 void LogBacklog::StartRun(RunCause cause) {
   run_ = {.number = run_.number + 1, .cause = cause, .start = last_.sequence};
-  last_.time = clock_.UnixNow();
-  ended_.push_back({.mark = {run_, ++last_ticket_}, .last = last_, .since = clock_.Now()});
+  AddBlock(clock_.Now());
 }
 
 void LogBacklog::Break(RunCause cause) {
   MutexLock lock(mutex_);
   if (!is_dropping_) {
+    Restamp();
     EndBlock();
     StartRun(cause);
     broken_at_ = clock_.Now();
+    ++gaps_;
+    gap_cause_ = cause;
   }
 }
 
 BacklogMark LogBacklog::Cut() {
   MutexLock lock(mutex_);
+  Restamp();
   if (is_dropping_ && !is_discarded_ && packed_.empty()) {
     is_dropping_ = false;
-    StartRun(RunCause::kBacklog);
+    StartRun(gap_cause_);
   }
   EndBlock();
-  return {run_, is_dropping_ ? BacklogMark::kDropped : last_ticket_};
+  return {.run = run_,
+          .ticket = is_dropping_ ? BacklogMark::kDropped : last_ticket_,
+          .change_ticket = is_dropping_ ? BacklogMark::kDropped : change_ticket_,
+          .stamp = last_.stamp()};
 }
 
-void LogBacklog::StartDropping() {
+void LogBacklog::MarkTime(std::chrono::nanoseconds idle_for) {
+  constexpr std::size_t kWaitingMarksMax = 1000;
+  MutexLock lock(mutex_);
+  if (is_closed_ || is_dropping_ || !open_.bytes().empty() ||
+      clock_.Now() - logged_at_ < idle_for || ended_.size() + packed_.size() >= kWaitingMarksMax) {
+    return;
+  }
+  Restamp();
+  if (last_.stamp() != logged_stamp_) {
+    AddBlock(std::nullopt);
+  }
+}
+
+void LogBacklog::MarkClosed(const AppliedPoint& flushed) {
+  MutexLock lock(mutex_);
+  const AppliedPoint& newest = flushed.index > last_.applied.index ? flushed : last_.applied;
+  if (!is_dropping_ &&
+      (setup_.is_sole_writer ? setup_.is_sole_writer(newest) : !setup_.database_id)) {
+    Restamp();
+    EndBlock();
+    AddBlock(std::nullopt).is_closed = is_closed_ = true;
+  }
+}
+
+std::optional<std::chrono::nanoseconds> LogBacklog::OldestChange() const {
+  for (const std::deque<Block>* blocks : {&packed_, &ended_}) {
+    for (const Block& block : *blocks) {
+      if (block.since) {
+        return block.since;
+      }
+    }
+  }
+  return open_.bytes().empty() ? std::nullopt : std::optional(open_since_);
+}
+
+void LogBacklog::StartDropping(RunCause cause) {
   if (!std::exchange(is_dropping_, true)) {
-    broken_at_ = !ended_.empty() ? ended_.front().since : clock_.Now();
+    broken_at_ = (ended_.empty() ? std::nullopt : ended_.front().since).value_or(clock_.Now());
+    if (!is_discarded_) {
+      ++gaps_;
+      overflows_ += cause == RunCause::kBacklog ? 1 : 0;
+      gap_cause_ = cause;
+    }
   }
   ended_.clear();
   open_ = {};
@@ -117,8 +184,7 @@ void LogBacklog::Pack() {
     const bool is_stored = Store(*block);
     MutexLock lock(mutex_);
     if (!is_stored) {
-      ++overflows_;
-      StartDropping();
+      StartDropping(RunCause::kBacklog);
       return;
     }
     packed_bytes_ += block->frame_bytes;
@@ -128,14 +194,14 @@ void LogBacklog::Pack() {
   }
 }
 
-// The files are not synced, because a restart begins a new run.
+// The files are not synced, because a crash begins a new run.
 bool LogBacklog::Store(Block& block) {
   {
     MutexLock lock(mutex_);
     if (packed_bytes_ - file_bytes_ < setup_.pace.backlog_memory_bytes || block.frame.empty()) {
       return true;
     }
-    if (file_bytes_ + block.frame_bytes > setup_.options.backlog_bytes_max) {
+    if (saved_.bytes() + file_bytes_ + block.frame_bytes > setup_.options.backlog_bytes_max) {
       return false;
     }
   }
@@ -179,7 +245,7 @@ std::optional<BacklogBatch> LogBacklog::Take(std::uint64_t ticket) {
         return batch;
       }
       if (!batch) {
-        batch.emplace().since = packed_.front().since;
+        batch.emplace();
         batch->frames.reserve(std::min(packed_bytes_, kPieceBytesMax + kBacklogBlockBytes));
       }
       block = std::move(packed_.front());
@@ -187,25 +253,27 @@ std::optional<BacklogBatch> LogBacklog::Take(std::uint64_t ticket) {
       packed_bytes_ -= block->frame_bytes;
       file_bytes_ -= block->is_in_file ? block->frame_bytes : 0;
     }
+    batch->since = batch->since ? batch->since : block->since;
     if (!MoveFrame(*block, batch->frames)) {
-      DropPacked();
+      DropPacked(RunCause::kBacklog);
       MutexLock lock(mutex_);
-      ++overflows_;
-      broken_at_ = batch->since;
+      broken_at_ = *batch->since;
       return std::nullopt;
     }
     batch->end = block->mark;
+    batch->is_closed = block->is_closed;
     ++batch->blocks;
     batch->last = std::move(block->last);
   }
 }
 
-void LogBacklog::DropPacked() {
+void LogBacklog::DropPacked(RunCause cause) {
   std::deque<Block> dropped;
   {
     MutexLock lock(mutex_);
-    StartDropping();
-    broken_at_ = packed_.empty() ? broken_at_ : packed_.front().since;
+    const std::optional<std::chrono::nanoseconds> oldest = OldestChange();
+    StartDropping(cause);
+    broken_at_ = oldest.value_or(broken_at_);
     dropped.swap(packed_);
     packed_bytes_ = file_bytes_ = 0;
   }
@@ -216,26 +284,31 @@ void LogBacklog::DropPacked() {
   }
 }
 
+void LogBacklog::Restart() {
+  MutexLock packing(packing_);
+  DropPacked(RunCause::kRepair);
+}
+
 void LogBacklog::Discard() {
   MutexLock packing(packing_);
   {
     MutexLock lock(mutex_);
     is_discarded_ = true;
   }
-  DropPacked();
+  DropPacked(RunCause::kOpen);
 }
 
 LogBacklog::Summary LogBacklog::summary() const {
   MutexLock lock(mutex_);
   return {.run = run_,
           .is_dropping = is_dropping_,
+          .last_sequence = last_.sequence,
+          .gaps = gaps_,
+          .gap_cause = gap_cause_,
           .overflows = overflows_,
           .committed_bytes = committed_bytes_,
           .packed_bytes = packed_bytes_,
-          .since = !packed_.empty()         ? std::optional(packed_.front().since)
-                   : !ended_.empty()        ? std::optional(ended_.front().since)
-                   : !open_.bytes().empty() ? std::optional(open_since_)
-                                            : std::nullopt,
+          .since = OldestChange(),
           .broken_at = broken_at_};
 }
 

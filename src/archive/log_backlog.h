@@ -15,9 +15,12 @@
 
 #include "archive/archive_manifest.h"
 #include "archive/archive_setup.h"
+#include "archive/local_record.h"
 #include "archive/log_piece.h"
+#include "archive/saved_pieces.h"
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "base/stamp.h"
 #include "env/file_system.h"
 
 namespace firn {
@@ -36,6 +39,8 @@ struct BacklogMark {
 
   LocalRun run{};
   std::uint64_t ticket = 0;
+  std::uint64_t change_ticket = 0;  // Later blocks up to `ticket` only mark the time.
+  Stamp stamp{};                    // No later record has an earlier one.
 };
 
 // The records for one piece. The first of a run has none.
@@ -43,7 +48,8 @@ struct BacklogBatch {
   BacklogMark end{};
   std::uint64_t blocks = 0;  // Each has one ticket.
   StatePoint last{};
-  std::chrono::nanoseconds since{0};  // When its first record was committed.
+  std::optional<std::chrono::nanoseconds> since{};  // When its first change was committed.
+  bool is_closed = false;
   std::string frames{};
 };
 
@@ -52,6 +58,9 @@ class LogBacklog {
   struct Summary {
     LocalRun run;
     bool is_dropping = false;
+    SequenceNumber last_sequence;
+    std::uint64_t gaps = 0;                // How often a run has ended.
+    RunCause gap_cause = RunCause::kOpen;  // Of the last.
     std::uint64_t overflows = 0;
     std::uint64_t committed_bytes = 0;  // Since the open.
     std::uint64_t packed_bytes = 0;
@@ -59,22 +68,33 @@ class LogBacklog {
     std::chrono::nanoseconds broken_at{0};          // When the previous run lost a change.
   };
 
-  LogBacklog(FileSystem& files, std::string directory, const Clock& clock,
+  LogBacklog(FileSystem& files, std::string directory, const SavedPieces& saved,
              const ArchiveSetup& setup)
-      : files_(files), directory_(std::move(directory)), clock_(clock), setup_(setup) {}
+      : files_(files),
+        directory_(std::move(directory)),
+        saved_(saved),
+        clock_(setup.scheduler->clock()),
+        setup_(setup) {}
 
-  void Start(StatePoint state);
+  // Returns `state` with its stamp. `common` is where the archive was left, if that is known.
+  StatePoint Start(StatePoint state, const std::optional<CommonState>& common);
   // Returns true if a block awaits Pack. Packs by itself if many do.
   bool Append(const CommittedRecord& record) FIRN_EXCLUDES(mutex_, packing_);
   // Starts a new run, because the database changes without a record.
   void Break(RunCause cause) FIRN_EXCLUDES(mutex_);
   // Ends the current block.
   BacklogMark Cut() FIRN_EXCLUDES(mutex_);
+  // Has the log reach the present, if no block has ended for `idle_for`. Only for a sole writer.
+  void MarkTime(std::chrono::nanoseconds idle_for) FIRN_EXCLUDES(mutex_);
+  // Logs that no write follows, unless another member may write. `flushed` is of the last tree.
+  void MarkClosed(const AppliedPoint& flushed) FIRN_EXCLUDES(mutex_);
   // Compresses the ended blocks. Blocks on the local disk only.
   void Pack() FIRN_EXCLUDES(mutex_, packing_);
 
   // Removes the oldest packed blocks of one run, if any is up to `ticket` or they fill a piece.
   std::optional<BacklogBatch> Take(std::uint64_t ticket) FIRN_EXCLUDES(mutex_, packing_);
+  // Drops all records so far, because the log cannot take them. A new run follows.
+  void Restart() FIRN_EXCLUDES(mutex_, packing_);
   // Drops all records, now and later.
   void Discard() FIRN_EXCLUDES(mutex_, packing_);
 
@@ -84,17 +104,21 @@ class LogBacklog {
   struct Block {
     BacklogMark mark;
     StatePoint last;
-    std::chrono::nanoseconds since;
-    RecordBlock records{};  // Until it is packed.
-    std::string frame{};    // Once it is packed, unless it is in a file.
+    std::optional<std::chrono::nanoseconds> since{};  // Empty if it only marks the time.
+    RecordBlock records{};                            // Until it is packed.
+    std::string frame{};                              // Once it is packed, unless it is in a file.
     std::uint64_t frame_bytes = 0;
     bool is_in_file = false;
+    bool is_closed = false;
   };
 
+  void Restamp() FIRN_REQUIRES(mutex_);
+  Block& AddBlock(std::optional<std::chrono::nanoseconds> since) FIRN_REQUIRES(mutex_);
+  std::optional<std::chrono::nanoseconds> OldestChange() const FIRN_REQUIRES(mutex_);
   void EndBlock() FIRN_REQUIRES(mutex_);
   void StartRun(RunCause cause) FIRN_REQUIRES(mutex_);
-  void StartDropping() FIRN_REQUIRES(mutex_, packing_);
-  void DropPacked() FIRN_REQUIRES(packing_) FIRN_EXCLUDES(mutex_);
+  void StartDropping(RunCause cause) FIRN_REQUIRES(mutex_, packing_);
+  void DropPacked(RunCause cause) FIRN_REQUIRES(packing_) FIRN_EXCLUDES(mutex_);
   // Returns false if there is no room.
   bool Store(Block& block) FIRN_REQUIRES(packing_) FIRN_EXCLUDES(mutex_);
   Result<void> MoveFrame(Block& block, std::string& out);
@@ -102,24 +126,32 @@ class LogBacklog {
 
   FileSystem& files_;
   const std::string directory_;
+  const SavedPieces& saved_;  // They count toward the limit.
   const Clock& clock_;
   const ArchiveSetup& setup_;
 
   Mutex packing_;  // Held to remove blocks, and during the I/O for them. Taken before mutex_.
   mutable Mutex mutex_;
   LocalRun run_ FIRN_GUARDED_BY(mutex_);
+  Stamper stamper_ FIRN_GUARDED_BY(mutex_){clock_};  // Unused if the owner stamps.
   StatePoint last_ FIRN_GUARDED_BY(mutex_);
   RecordBlock open_ FIRN_GUARDED_BY(mutex_);
   std::chrono::nanoseconds open_since_ FIRN_GUARDED_BY(mutex_){0};
   std::deque<Block> ended_ FIRN_GUARDED_BY(mutex_);
   std::deque<Block> packed_ FIRN_GUARDED_BY(mutex_);
   std::uint64_t last_ticket_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::uint64_t change_ticket_ FIRN_GUARDED_BY(mutex_) = 0;
+  Stamp logged_stamp_ FIRN_GUARDED_BY(mutex_);  // Of the last block.
+  std::chrono::nanoseconds logged_at_ FIRN_GUARDED_BY(mutex_){0};
+  std::uint64_t gaps_ FIRN_GUARDED_BY(mutex_) = 0;
+  RunCause gap_cause_ FIRN_GUARDED_BY(mutex_) = RunCause::kOpen;
   std::uint64_t committed_bytes_ FIRN_GUARDED_BY(mutex_) = 0;
   std::uint64_t packed_bytes_ FIRN_GUARDED_BY(mutex_) = 0;
   std::uint64_t file_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // Part of packed_bytes_.
   std::uint64_t overflows_ FIRN_GUARDED_BY(mutex_) = 0;
   std::chrono::nanoseconds broken_at_ FIRN_GUARDED_BY(mutex_){0};
   bool is_dropping_ FIRN_GUARDED_BY(mutex_) = false;
+  bool is_closed_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_discarded_ FIRN_GUARDED_BY(mutex_) = false;
 };
 

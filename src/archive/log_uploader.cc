@@ -4,63 +4,109 @@
 #include <algorithm>
 #include <utility>
 
-#include "archive/claim.h"
 #include "base/check.h"
 
 namespace firn {
 
-void LogUploader::Start(const PieceHeader& seal) {
+void LogUploader::Start(const PieceHeader& seal, Authorship authorship) {
   writer_ = seal.writer;
+  authorship_ = std::move(authorship);
+  previous_ = {.number = seal.number,
+               .run = seal.run,
+               .local_run = LocalRun{}.number,
+               .last_sequence = seal.last.sequence};
   MutexLock lock(mutex_);
-  uploaded_ = {{.number = seal.number,
-                .run = seal.run,
-                .local_run = LocalRun{}.number,
-                .last_sequence = seal.last.sequence}};
+  uploaded_ = {previous_};
 }
 
 void LogUploader::Prepare(BacklogBatch batch) {
+  FIRN_INVARIANT("I-A2",
+                 batch.end.run.number > previous_.local_run ||
+                     (batch.end.run.number == previous_.local_run &&
+                      batch.end.ticket == previous_.ticket + batch.blocks),
+                 batch.end.run.number, previous_.local_run, batch.end.ticket, previous_.ticket);
+  const std::uint64_t number = previous_.number + 1;
+  in_flight_ = {.number = number,
+                .run = batch.end.run.number == previous_.local_run ? previous_.run : number,
+                .local_run = batch.end.run.number,
+                .ticket = batch.end.ticket,
+                .last_sequence = batch.last.sequence};
   {
     MutexLock lock(mutex_);
-    const Uploaded& previous = uploaded_.back();
-    FIRN_INVARIANT("I-A2",
-                   batch.end.run.number > previous.local_run ||
-                       (batch.end.run.number == previous.local_run &&
-                        batch.end.ticket == previous.ticket + batch.blocks),
-                   batch.end.run.number, previous.local_run, batch.end.ticket, previous.ticket);
-    const std::uint64_t number = previous.number + 1;
-    in_flight_ = {.number = number,
-                  .run = batch.end.run.number == previous.local_run ? previous.run : number,
-                  .local_run = batch.end.run.number,
-                  .ticket = batch.end.ticket,
-                  .last_sequence = batch.last.sequence};
     in_flight_since_ = batch.since;
   }
   const PieceHeader header{.number = in_flight_.number,
                            .writer = writer_,
                            .run = in_flight_.run,
                            .frames_bytes = batch.frames.size(),
-                           .last = std::move(batch.last)};
+                           .last = std::move(batch.last),
+                           .is_closed = batch.is_closed};
   in_flight_bytes_ = std::move(batch.frames.insert(0, Encode(header)));
+  if (header.frames_bytes > 0) {
+    before_put_();
+  }
+}
+
+bool LogUploader::TakeNext(std::uint64_t ticket) {
+  if (in_flight_bytes_.empty()) {
+    if (std::optional<BacklogBatch> batch = backlog_.Take(ticket)) {
+      Prepare(*std::move(batch));
+    }
+  }
+  return !in_flight_bytes_.empty();
+}
+
+void LogUploader::SkipTo(std::uint64_t number) {
+  MutexLock lock(mutex_);
+  skip_to_ = std::max(skip_to_, number);
+}
+
+void LogUploader::SkipStrayPieces() {
+  {
+    MutexLock lock(mutex_);
+    if (skip_to_ <= previous_.number + 1) {
+      return;
+    }
+    previous_.number = skip_to_ - 1;
+  }
+  backlog_.Restart();
+  std::string().swap(in_flight_bytes_);
+  MutexLock lock(mutex_);
+  in_flight_since_.reset();
 }
 
 Result<bool> LogUploader::Upload(std::uint64_t ticket) {
-  if (in_flight_bytes_.empty()) {
-    std::optional<BacklogBatch> batch = backlog_.Take(ticket);
-    if (!batch) {
-      return false;
-    }
-    Prepare(*std::move(batch));
+  SkipStrayPieces();
+  if (!TakeNext(ticket)) {
+    return false;
   }
   FIRN_TRY_ASSIGN(const bool is_own,
                   store_.PutOnce(PieceObject(in_flight_.number), in_flight_bytes_));
   if (!is_own) {
-    return TakenOver(store_);
+    FIRN_TRY_ASSIGN(const ArchiveSurvey survey, SurveyOwnArchive(store_, authorship_));
+    SkipTo(std::max(survey.log_end, in_flight_.number + 1));
+    SkipStrayPieces();
+    return false;
   }
   std::string().swap(in_flight_bytes_);
+  previous_ = in_flight_;
   MutexLock lock(mutex_);
   uploaded_.push_back(in_flight_);
   in_flight_since_.reset();
   return true;
+}
+
+Result<RunPlace> LogUploader::SaveRest(SavedPieces& saved, std::uint64_t bytes_max) {
+  backlog_.Pack();
+  for (; TakeNext(BacklogMark::kDropped); previous_ = in_flight_) {
+    if (saved.bytes() > bytes_max) {
+      return Error{ErrorCode::kNoSpace, "the backlog is full"};
+    }
+    FIRN_TRY(saved.Add(in_flight_.number, std::exchange(in_flight_bytes_, {})));
+  }
+  return RunPlace{.run = previous_.run,
+                  .pieces_end = previous_.number + 1,
+                  .last_sequence = previous_.last_sequence};
 }
 
 std::optional<RunPlace> LogUploader::PlaceOf(const BacklogMark& mark,

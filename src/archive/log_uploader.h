@@ -1,18 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Turns the backlog into pieces of the log, one after another, and remembers where its blocks went.
-// Start and Upload need one caller at a time; the rest is thread-safe.
+// Start, Upload and SaveRest need one caller at a time; the rest is thread-safe.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "archive/archive_store.h"
 #include "archive/log_backlog.h"
 #include "archive/log_piece.h"
+#include "archive/saved_pieces.h"
+#include "archive/survey.h"
 #include "base/mutex.h"
 
 namespace firn {
@@ -27,11 +31,17 @@ struct RunPlace {
 
 class LogUploader {
  public:
-  LogUploader(ArchiveStore& store, LogBacklog& backlog) : store_(store), backlog_(backlog) {}
+  // `before_put` runs once for each piece with records.
+  LogUploader(ArchiveStore& store, LogBacklog& backlog, std::function<void()> before_put)
+      : store_(store), backlog_(backlog), before_put_(std::move(before_put)) {}
 
-  void Start(const PieceHeader& seal) FIRN_EXCLUDES(mutex_);
+  void Start(const PieceHeader& seal, Authorship authorship) FIRN_EXCLUDES(mutex_);
   // Uploads one piece, if LogBacklog::Take offers one. After an error, it retries the same piece.
   Result<bool> Upload(std::uint64_t ticket) FIRN_EXCLUDES(mutex_);
+  // Saves the pieces that Upload has left, up to about `bytes_max` in all. Returns where they end.
+  Result<RunPlace> SaveRest(SavedPieces& saved, std::uint64_t bytes_max) FIRN_EXCLUDES(mutex_);
+  // The store has stray pieces below `number`, so Upload starts a new run there.
+  void SkipTo(std::uint64_t number) FIRN_EXCLUDES(mutex_);
 
   // Returns nullopt until the log has all records up to `mark`.
   std::optional<RunPlace> PlaceOf(const BacklogMark& mark, SequenceNumber flushed) const
@@ -54,16 +64,23 @@ class LogUploader {
     SequenceNumber last_sequence{};
   };
 
+  // Returns false if no piece is in flight afterwards.
+  bool TakeNext(std::uint64_t ticket) FIRN_EXCLUDES(mutex_);
   void Prepare(BacklogBatch batch) FIRN_EXCLUDES(mutex_);
+  void SkipStrayPieces() FIRN_EXCLUDES(mutex_);
 
   ArchiveStore& store_;
   LogBacklog& backlog_;
+  const std::function<void()> before_put_;
+  Authorship authorship_;
   std::uint64_t writer_ = 0;
+  Uploaded previous_;  // Uploaded, saved or skipped.
   Uploaded in_flight_;
   std::string in_flight_bytes_;
 
   mutable Mutex mutex_;
   std::deque<Uploaded> uploaded_ FIRN_GUARDED_BY(mutex_);
+  std::uint64_t skip_to_ FIRN_GUARDED_BY(mutex_) = 0;
   std::optional<std::chrono::nanoseconds> in_flight_since_ FIRN_GUARDED_BY(mutex_);
 };
 

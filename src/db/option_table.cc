@@ -94,6 +94,10 @@ constexpr OptionRow kOptionTable[] = {
     Option<&ArchiveOptions::backlog_bytes_max>("archive_backlog_bytes_max")
         .For(OptionScope::kArchive),
     Option<&ArchiveOptions::close_timeout>("archive_close_timeout").For(OptionScope::kArchive),
+    Option<&ExtendedOptions::archive_take_over>("archive_take_over")
+        .For(OptionScope::kArchive)
+        .Setting("archive-take-over",
+                 "Archive even if another copy of the data directory has continued the archive"),
     Option<&ExtendedOptions::poll_interval>("poll_interval").For(OptionScope::kReader),
     Option<&ExtendedOptions::cache_directory>("cache_directory").For(OptionScope::kArchiveReader),
     Option<&ExtendedOptions::cache_bytes>("cache_bytes").For(OptionScope::kArchiveReader),

@@ -32,6 +32,8 @@ class SharedResources {
 
   unsigned background_threads() const { return background_threads_; }
   std::shared_ptr<Scheduler> MakeScheduler() { return threads_->MakeScheduler(); }
+  // For archives. They wait for their stores, so they take no thread from flushes and compactions.
+  std::shared_ptr<Scheduler> MakeArchiveScheduler() { return archive_threads_->MakeScheduler(); }
 
   // Resizes a database's budget until Leave. Its memtables never exceed `memtable_bytes_max`.
   void Join(MemoryBudget& memory, std::size_t memtable_bytes_max) FIRN_EXCLUDES(mutex_);
@@ -42,6 +44,8 @@ class SharedResources {
       FIRN_EXCLUDES(mutex_);
 
  private:
+  static constexpr unsigned kArchiveThreads = 16;
+
   struct State {
     std::size_t memtable_bytes_max = 0;
     std::uint64_t operations = 0;
@@ -54,6 +58,7 @@ class SharedResources {
   const std::size_t budget_bytes_;
   const unsigned background_threads_;
   const std::shared_ptr<SharedThreads> threads_;
+  const std::shared_ptr<SharedThreads> archive_threads_ = MakeSharedThreads(kArchiveThreads);
   const ProcessMark mark_;
   std::atomic<std::shared_ptr<Resources>*> replacement_{nullptr};  // Never freed.
   Mutex mutex_;

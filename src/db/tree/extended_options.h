@@ -21,6 +21,9 @@ struct ExtendedOptions {
 
   // Size of that cache, at least 1 MiB.
   std::uint64_t cache_bytes = std::uint64_t{64} << 20;
+
+  // Makes the directory's state the archive's newest, even if the archive has later writes.
+  bool archive_take_over = false;
 };
 
 }  // namespace firn

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The public API, on real files and threads.
+#include <filesystem>
+#include <future>
+#include <iterator>
 #include <thread>
 
 #include "engine/archive/archive_testing.h"
 #include "env/testing/temporary_directory.h"
+#include "firn/resources.h"
 
 namespace firn::archive_testing::threads {
 
@@ -58,6 +62,37 @@ TEST(ArchiveOnThreads, WritersAndReadersRunWhileTablesLeaveTheDisk) {
   EXPECT_EQ(past.Put("key", "value").error().code, ErrorCode::kReadOnly);
   ASSERT_ARCHIVE_OK(Database::Destroy(root.path() + "/db"));
   EXPECT_FALSE(std::filesystem::exists(root.path() + "/db"));
+}
+
+TEST(ArchiveOnThreads, TenantsWithSharedResourcesShareThreads) {
+  constexpr int kTenants = 30;
+  const TemporaryDirectory root;
+  const Options options{.resources = Resources::Make(64 << 20, 2)};
+  std::vector<Database> tenants;
+  for (int tenant = 0; tenant < kTenants; ++tenant) {
+    tenants.push_back(Database::Open(root.path() + "/" + std::to_string(tenant), options, {},
+                                     {.store = std::make_shared<FaultyObjectStore>()})
+                          .value());
+    ASSERT_ARCHIVE_OK(tenants.back().SyncArchive());
+  }
+  // Each would have five of its own.
+  EXPECT_LT(std::distance(std::filesystem::directory_iterator("/proc/self/task"), {}),
+            3 * kTenants);
+}
+
+TEST(ArchiveOnThreads, AStoreThatHangsDoesNotKeepADirectoryFromOpening) {
+  const TemporaryDirectory root;
+  const auto store = std::make_shared<FaultyObjectStore>();
+  ASSERT_ARCHIVE_OK(Database::Open(root.path(), {}, {}, {.store = store})->Close());
+  std::promise<void> opened;
+  store->SetHook([is_open = opened.get_future().share()](StoreRequest, std::string_view) {
+    is_open.wait();
+    return StoreFault::kNone;
+  });
+  Database database = Database::Open(root.path(), {}, {}, {.store = store}).value();
+  EXPECT_TRUE(database.Put("key", "value"));
+  opened.set_value();
+  ASSERT_ARCHIVE_OK(database.Close());
 }
 
 }  // namespace firn::archive_testing::threads

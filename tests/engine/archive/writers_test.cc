@@ -18,6 +18,7 @@ TEST(ArchiveWriters, ACloneTakesOverAndTheFirstStopsLoudly) {
   first.Run(2s);
   const std::uint64_t sequence = first.database.TakeSnapshot().sequence();
   const ArchiveTime before = ArchiveTime(first.History().value().back().last.time);
+  clone.extended.archive_take_over = true;
   ASSERT_ARCHIVE_OK(clone.Open());
   ASSERT_ARCHIVE_OK(clone.database.SyncArchive());
   ASSERT_ARCHIVE_OK(clone.database.Put("clone", "1"));
@@ -53,6 +54,7 @@ TEST(ArchiveWriters, ATakeoverAtAnyRequestDamagesNothing) {
     churn(first, 4);
     TestArchive clone = first.Beside(first.memory->CloneAfterKill());
     clone.scheduler = std::make_shared<SteppedScheduler>(request);
+    clone.extended.archive_take_over = true;
     clone.options.auto_compaction = false;
     std::uint64_t countdown = request;
     first.store->SetHook([&](StoreRequest, std::string_view) {

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/shortfall.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "archive/run_chain.h"
+#include "base/check.h"
+
+namespace firn {
+namespace {
+
+Error BehindItsArchive(const ArchiveStore& store, const std::string& reason) {
+  return {ErrorCode::kBusy,
+          store.url() + ": the directory is behind this archive, because " + reason +
+              ". To continue the archive, restore it into an empty directory. To keep this "
+              "directory's state, give it a new prefix, or set the option archive_take_over once"};
+}
+
+// Whether a successor has only opened and closed the database.
+bool EndsAtCommonState(const ArchiveSurvey& survey, const LocalRecord& record) {
+  const std::optional<PieceHeader>& last = survey.last_piece;
+  return record.common && record.lineage.saved_end == 0 && last && last->is_closed &&
+         last->run == record.common->run && last->last.sequence == record.common->sequence;
+}
+
+// The first piece that the directory's last base needs. Empty if `newest` is of another run.
+Result<std::optional<std::uint64_t>> FirstPieceAfterOwnBase(ArchiveStore& store,
+                                                            const ArchiveBase& newest,
+                                                            const LocalRecord& record) {
+  if (newest.manifest <= record.manifest) {
+    return std::optional(newest.first_piece);
+  }
+  const Result<ArchiveManifest> own = ReadManifestWithBase(store, record.manifest);
+  if (!HasDamage(own)) {
+    FIRN_TRY(own);
+  }
+  return own && own->base->run == newest.run ? std::optional(own->base->first_piece) : std::nullopt;
+}
+
+}  // namespace
+
+bool NoteRecovery(Lineage& lineage, const EngineObserver::Start& start) {
+  if (!lineage.shared) {
+    lineage.shared = start.recovered_sequence;
+    // After the crash, an open without the archive may have written anything.
+    lineage.unchanged_at = start.was_log_closed ? std::nullopt : std::optional(start.last_sequence);
+    return true;
+  }
+  const bool has_only_skipped = lineage.unchanged_at &&
+                                start.last_sequence != start.recovered_sequence &&
+                                (start.recovered_sequence == lineage.unchanged_at ||
+                                 start.recovered_sequence == lineage.shared);
+  if (has_only_skipped) {
+    lineage.unchanged_at = start.last_sequence;
+  }
+  return has_only_skipped;
+}
+
+std::optional<Shortfall> ShortfallToSuccessor(const ArchiveStore& store,
+                                              const ArchiveSurvey& survey,
+                                              const LocalRecord& record) {
+  // A run's first piece without a manifest is a claim that has failed.
+  const bool has_successor =
+      survey.is_manifest_of_successor ||
+      (survey.is_piece_of_successor && survey.last_piece->run != survey.last_piece->number);
+  if (!has_successor || EndsAtCommonState(survey, record)) {
+    return std::nullopt;
+  }
+  return Shortfall{.refusal = BehindItsArchive(store, "another writer has continued it")};
+}
+
+// Ignores the runs without a base, which no restore has.
+Result<std::optional<Shortfall>> ShortfallToOwnLog(ArchiveStore& store, const ArchiveSurvey& survey,
+                                                   const LocalRecord& record,
+                                                   SequenceNumber sequence) {
+  const Lineage& lineage = record.lineage;
+  const ArchiveBase* const base = survey.base();
+  if (base == nullptr) {
+    return std::optional<Shortfall>();
+  }
+  FIRN_TRY_ASSIGN(RunEnd end, FindRunEnd(store, *base, survey.log_end));
+  const bool is_followed = end.piece ? end.piece->writer == lineage.followed
+                                     : survey.manifest->writer == lineage.followed &&
+                                           base->pieces_end > survey.manifest->epoch;
+  if (!is_followed) {
+    return std::optional<Shortfall>();
+  }
+  FIRN_TRY_ASSIGN(const auto first_piece, FirstPieceAfterOwnBase(store, *base, record));
+  if (first_piece && end.point.sequence <= *lineage.shared) {
+    return std::optional<Shortfall>();
+  }
+  const std::string reason =
+      first_piece
+          ? "it lacks the writes from sequence " + std::to_string(lineage.shared->value + 1) +
+                " to " + std::to_string(end.point.sequence.value)
+          : "it is an older copy, and the log does not have all changes since";
+  Shortfall shortfall{.refusal = BehindItsArchive(store, reason),
+                      .end = std::move(end.point),
+                      .is_only_unflushed = base->manifest <= record.manifest};
+  if (first_piece && lineage.unchanged_at == sequence) {
+    shortfall.pieces = {.run = base->run, .begin = *first_piece, .end = end.pieces_end};
+  }
+  return std::optional(std::move(shortfall));
+}
+
+RecordVisitor CatchUpVisitor(Engine& engine, SequenceNumber& position) {
+  return [&engine, &position](const ArchivedRecord& record) -> Result<bool> {
+    if (record.last <= position) {
+      return true;
+    }
+    if (record.first != position.Next()) {
+      return Error{ErrorCode::kCorruption,
+                   "the archived log does not continue sequence " + std::to_string(position.value)};
+    }
+    CommitRequest request;
+    request.operations = record.operations;
+    request.is_replayed = true;
+    WriteOptions options{.durability = Durability::kProcess};
+    if (record.applied_index > 0 && !engine.options().wal) {
+      options.applied_index = record.applied_index;
+    }
+    FIRN_TRY(engine.Write(request, options));
+    position = record.last;
+    return true;
+  };
+}
+
+}  // namespace firn

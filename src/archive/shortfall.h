@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Decides whether a directory is behind its archive, and applies the writes that it lacks.
+#pragma once
+
+#include <optional>
+
+#include "archive/local_record.h"
+#include "archive/log_reader.h"
+#include "archive/survey.h"
+#include "db/engine.h"
+
+namespace firn {
+
+// Changes that the archive has and the directory lacks.
+struct Shortfall {
+  Error refusal;
+  StatePoint end{};                    // The archive's newest state.
+  std::optional<PieceRange> pieces{};  // Set if replaying these catches up.
+  bool is_only_unflushed = false;      // A crash explains it, if the database has no WAL.
+};
+
+// Updates the lineage with what an open has found in the directory. Returns whether it has changed.
+bool NoteRecovery(Lineage& lineage, const EngineObserver::Start& start);
+
+std::optional<Shortfall> ShortfallToSuccessor(const ArchiveStore& store,
+                                              const ArchiveSurvey& survey,
+                                              const LocalRecord& record);
+// `sequence` is the database's at its open.
+Result<std::optional<Shortfall>> ShortfallToOwnLog(ArchiveStore& store, const ArchiveSurvey& survey,
+                                                   const LocalRecord& record,
+                                                   SequenceNumber sequence);
+
+// Writes the records after `position`, a sequence of the log, and advances it.
+RecordVisitor CatchUpVisitor(Engine& engine, SequenceNumber& position);
+
+}  // namespace firn
