@@ -133,6 +133,21 @@ std::optional<std::string> PrefixOfSection(const std::string& key) {
              : std::nullopt;
 }
 
+// The type of a key that restricts access. No choice is written as an empty value.
+enum class Restriction : std::uint8_t { kNone, kText, kList, kChoice };
+
+Restriction RestrictionOf(const std::string& flag) {
+  if (flag.find("-allowed-") != std::string::npos || flag == "cipher-suites") {
+    return Restriction::kList;
+  }
+  if (flag.ends_with("-file") || flag.starts_with("tls-") || flag == "host-whitelist") {
+    return Restriction::kText;
+  }
+  return flag.ends_with("client-cert-auth") || flag.ends_with("auto-tls") || flag == "auth-token"
+             ? Restriction::kChoice
+             : Restriction::kNone;
+}
+
 // Collects the keys of a document under the names of their flags.
 class YamlFlattener {
  public:
@@ -156,7 +171,7 @@ class YamlFlattener {
         flags_.emplace_back(std::string(section).append(".").append(key), "");
       } else if (!section.empty() || !PrefixOfSection(folded)) {
         FIRN_TRY(ReadKey(section, key, value));
-      } else if (YamlText(document_, value, false) != "") {
+      } else if (!IsNull(value)) {
         FIRN_TRY(ReadSection(value, folded));
       }
     }
@@ -207,7 +222,7 @@ class YamlFlattener {
     const bool lists_names = folded.starts_with("allowed-");
     const char* const infix = prefix.empty() ? "client-cert-" : "cert-";
     const std::string flag = prefix + (lists_names ? infix : "") + folded;
-    const std::optional<std::string> text = YamlText(document_, value, flag != "auth-token");
+    const std::optional<std::string> text = YamlText(document_, value, true);
     if (const std::string why = ObjectionTo(section, folded, flag); !why.empty()) {
       if (!text || (!text->empty() && ParseBoolean(*text) != false)) {
         misplaced_.push_back({.flag = flag, .text = text, .objection = written + ": " + why});
@@ -218,17 +233,16 @@ class YamlFlattener {
       flags_.emplace_back(flag, "");
       return {};
     }
-    const bool restricts_access = lists_names || flag.ends_with("-file") ||
-                                  flag.starts_with("tls-") ||
-                                  IsAmong(flag, "auth-token cipher-suites host-whitelist");
-    if (!text || (restricts_access && MayHaveTaggedNull(document_, value))) {
+    const Restriction restriction = RestrictionOf(flag);
+    if (!text || (restriction != Restriction::kNone && MayHaveTaggedNull(document_, value))) {
       return BadFlag(written + ": unexpected value");
     }
     if ((lists_names || flag == "cipher-suites") && !HasOnlyPlainNames(value)) {
       return BadFlag(written + ": a name must not be blank or contain a comma");
     }
-    if (flag == "cipher-suites" && ListItems(*text).empty() && IsQuoted(value)) {
-      return BadFlag(written + ": names no cipher suite: list some, or remove the key");
+    if (ListItems(*text).empty() && FoldCase(written) == YamlKeyOf(flag) &&
+        !MeansUnset(restriction, value)) {
+      return BadFlag(written + " is empty: give it a value, or remove it");
     }
     if (const auto [other, is_new] = key_of_flag_.emplace(flag, written);
         !is_new && !IsSetTo(flag, text)) {
@@ -260,9 +274,19 @@ class YamlFlattener {
                : "";
   }
 
-  bool IsQuoted(int index) const {
+  // A tag or an anchor makes a node longer than its text.
+  bool IsNull(int index) const {
     const yaml_node_t& node = *yaml_document_get_node(&document_, index);
-    return node.type == YAML_SCALAR_NODE && node.data.scalar.style != YAML_PLAIN_SCALAR_STYLE;
+    return YamlText(document_, index, false) == "" &&
+           (std::string_view(reinterpret_cast<const char*>(node.tag)) == YAML_NULL_TAG ||
+            node.end_mark.index - node.start_mark.index == node.data.scalar.length);
+  }
+
+  // Whether etcd reads an empty value as if the key were absent.
+  bool MeansUnset(Restriction restriction, int index) const {
+    const bool is_list = yaml_document_get_node(&document_, index)->type == YAML_SEQUENCE_NODE;
+    return restriction == Restriction::kNone || IsNull(index) ||
+           restriction == (is_list ? Restriction::kList : Restriction::kText);
   }
 
   // Whether the items of a list survive being joined by commas.

@@ -215,10 +215,11 @@ class FlagTranslator {
     return {};
   }
 
-  // For etcd, an empty list of URLs is not the default port, and a blank name allows nobody.
+  // For etcd, an empty list of URLs is not the default port, a blank name allows nobody, and an
+  // empty kind of token turns passwords off.
   Result<void> CheckLists() {
     for (const auto& [name, written] : written_) {
-      const bool needs_items = IsAmong(name, "listen-client-urls listen-peer-urls") ||
+      const bool needs_items = IsAmong(name, "listen-client-urls listen-peer-urls auth-token") ||
                                (Has(name) && name.find("-cert-allowed-") != std::string::npos);
       if (needs_items && ListItems(Get(name)).empty()) {
         return BadFlag(written + " is empty: give it a value, or remove it");
