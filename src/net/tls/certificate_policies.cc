@@ -183,8 +183,12 @@ class PolicyPath {
 }  // namespace
 
 int CheckCertificatePolicies(const STACK_OF(X509) & chain) {
+  const int trusted = sk_X509_num(&chain) - 1;
+  if (PolicyExtensions unused; !ReadPolicyExtensions(*sk_X509_value(&chain, trusted), unused)) {
+    return X509_V_ERR_INVALID_POLICY_EXTENSION;
+  }
   PolicyPath path;
-  for (int i = sk_X509_num(&chain) - 2; i >= 0; --i) {
+  for (int i = trusted - 1; i >= 0; --i) {
     const X509& each = *sk_X509_value(&chain, i);
     PolicyExtensions extensions;
     if (!ReadPolicyExtensions(each, extensions) ||

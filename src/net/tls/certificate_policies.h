@@ -10,7 +10,7 @@ struct stack_st_X509;  // OpenSSL's STACK_OF(X509).
 namespace firn::net {
 
 // Returns X509_V_OK, or the verdict. The chain runs from the leaf to the trusted certificate, whose
-// policies do not count.
+// policies only have to be well-formed.
 int CheckCertificatePolicies(const stack_st_X509& chain);
 
 }  // namespace firn::net

@@ -126,7 +126,10 @@ func oddPolicyTraits() []trait {
 			p.templates[issuer].ExtraExtensions = []pkix.Extension{constraint}
 		}})
 	}
-	return traits
+	return append(traits, trait{"a root with a repeated policy", func(p *plan) {
+		p.templates[root].ExtraExtensions = []pkix.Extension{
+			{Id: []int{2, 5, 29, 32}, Value: []byte("\x30\x0c" + policy + policy)}}
+	}})
 }
 
 // Each certificate below the root has some policies, mappings and limits.
