@@ -132,7 +132,7 @@ void PlacedTable::SetObject(const ArchivedFile& file, const std::shared_ptr<Arch
 void PlacedTable::Distrust() {
   MutexLock moving(moving_);
   MutexLock lock(mutex_);
-  trust_ = Trust::kUploaded;
+  trust_ = std::min(trust_, Trust::kRecorded);
 }
 
 std::shared_ptr<const ColdFile> PlacedTable::MakeCold() const {
@@ -158,6 +158,11 @@ void PlacedTable::NoteAbsent() {
   }
 }
 
+Result<void> PlacedTable::DeleteIfPresent(const std::string& path) const {
+  const Result<void> deleted = disk().Delete(path);
+  return deleted || deleted.error().code == ErrorCode::kNotFound ? Result<void>() : deleted;
+}
+
 bool PlacedTable::Evict() {
   MutexLock moving(moving_);
   if (is_deleted_ || !summary().is_evictable) {
@@ -168,8 +173,7 @@ bool PlacedTable::Evict() {
     static_cast<void>(evicted->CopyTailOf(**local));  // Or it is downloaded.
   }
   SetCold(evicted);
-  if (const Result<void> deleted = disk().Delete(path_);
-      !deleted && deleted.error().code != ErrorCode::kNotFound) {
+  if (!DeleteIfPresent(path_)) {
     SetCold(nullptr);
     evicted->DeleteTail();
     return false;
@@ -283,8 +287,7 @@ Result<void> PlacedTable::ReplaceWith(const std::string& path) {
     FIRN_TRY(CheckRecorded());
     SetCold(MakeCold());
   }
-  if (Result<void> deleted = disk().Delete(path_);
-      !deleted && deleted.error().code != ErrorCode::kNotFound) {
+  if (Result<void> deleted = DeleteIfPresent(path_); !deleted) {
     SetCold(was_local ? nullptr : cold());
     return deleted;
   }
@@ -299,13 +302,14 @@ Result<void> PlacedTable::CheckRecorded() const {
   MutexLock lock(mutex_);
   return trust_ != Trust::kUploaded
              ? Result<void>()
-             : Error{ErrorCode::kBusy, "the archive's newest state does not have it"};
+             : Error{ErrorCode::kCorruption, "the archive's newest state does not have it"};
 }
 
 // The table gets its name only once it is durable and intact.
 Result<void> PlacedTable::Download() {
   const std::string path =
       JoinPath(context_->cold.directory, std::string(kDownloadFilePrefix) + Describe(name_));
+  FIRN_TRY(DeleteIfPresent(path));  // An earlier attempt may have left it.
   Result<void> result = DownloadTo(path, *object());
   if (result) {
     result = ReplaceWith(path);

@@ -73,7 +73,7 @@ class PlacedTable final : public ReadableFile {
 
   void NoteInTree(int level, const TableMeta& meta);
   void SetObject(const ArchivedFile& file, const std::shared_ptr<ArchiveStore>& store, Trust trust);
-  // Lowers the trust to kUploaded.
+  // Prevents eviction. It stays recorded, because every later record lists it while it is live.
   void Distrust();
   // For a table with an object that the directory lacks.
   void NoteAbsent();
@@ -102,6 +102,7 @@ class PlacedTable final : public ReadableFile {
   Result<std::shared_ptr<const ReadableFile>> Source() const FIRN_EXCLUDES(mutex_);
   template <typename Value, typename Call>
   Result<Value> UseSource(const Call& call) const;
+  Result<void> DeleteIfPresent(const std::string& path) const;
   void Touch() const;
   void SetCold(std::shared_ptr<const ColdFile> cold) FIRN_REQUIRES(moving_) FIRN_EXCLUDES(mutex_);
   std::shared_ptr<const ColdFile> MakeCold() const FIRN_EXCLUDES(mutex_);

@@ -395,6 +395,34 @@ TEST_F(TableCopiesOnThreads, ARequestThatHangsBlocksOnlyItsReader) {
   answered.count_down();
 }
 
+// A snapshot transfer does not check blocks as it reads them.
+TEST_F(TableCopiesOnThreads, TheCacheNeverReturnsABadByte) {
+  const std::string intact = BytesOf(PathWith(".sst"));
+  machine_.memory->Delete(PathWith(".sst")).value();
+  const auto tier = MakeTier(1 << 20);
+  const auto file = tier->Open(tier->ColdTables().at(0));
+  std::string bytes(5000, '\0');
+  ASSERT_ARCHIVE_OK(file->Read(3000, bytes));
+  Flip(PathWith("CACHE"), 7999);
+  ASSERT_ARCHIVE_OK(file->Read(3000, bytes));
+  EXPECT_TRUE(bytes == intact.substr(3000, 5000));
+}
+
+TEST_F(TableCopiesOnThreads, APartitionOfTheIndexIsFetchedAgain) {
+  const std::string path = PathWith(".sst");
+  const TableName name = *ParseTableName(path.substr(path.rfind('/') + 1));
+  const TableDirectory tables(machine_.memory, kTestDirectory, std::make_shared<BlockCache>(0),
+                              MakeTier(0));
+  const TableSections sections = tables.ReadSections(name).value();
+  const PartitionedTable table(sections);
+  Flip(path, static_cast<std::int64_t>(sections.source->description.index.offset));
+  ReadContext context;
+  TableReadTrace trace;
+  EXPECT_TRUE(table.Find(Lookup(KeyOf(1), kSequenceMax), context, trace).value()->value ==
+              ValueOf(1));
+  EXPECT_EQ(tables.PlaceOf(name), TablePlace::kCold);
+}
+
 TEST_F(TableCopiesOnThreads, ReadersContinueWhileTheirTableIsHealed) {
   const std::string path = PathWith(".sst");
   const std::string intact = BytesOf(path);
