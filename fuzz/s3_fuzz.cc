@@ -25,11 +25,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     FIRN_CHECK(s3::IsWord(bucket.bucket, "-_.") && !bucket.Describe().ends_with('/'));
   }
   for (const auto& credentials :
-       {s3::ParseProcessCredentials(input), s3::ParseStsCredentials(input)}) {
+       {s3::ParseProcessCredentials(input), s3::ParseStsCredentials(input),
+        s3::ParseContainerCredentials(input)}) {
     FIRN_CHECK(!credentials ||
                (credentials->access_key_id + credentials->session_token).find_first_of("\r\n") ==
                    std::string::npos);
   }
+  FIRN_CHECK(s3::HostOf(input).find_first_of("@/") == std::string::npos);
   static_cast<void>(s3::ParseIni(input));
   static_cast<void>(s3::ParseListPage(input));
   static_cast<void>(firn::text::ParseTimestamp(input));

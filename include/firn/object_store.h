@@ -10,6 +10,7 @@
 //   kNotFound         no such object
 //   kAlreadyExists    from Put with Overwrite::kNo
 //   kInvalidArgument  a retry cannot help: no such bucket, or access denied
+//   kCorruption       from Get, if the store itself detects damage (firn/encryption.h)
 //   kIo, kNoSpace     transient. A Put or Delete that failed this way may have been applied.
 #pragma once
 
@@ -37,7 +38,8 @@ struct ObjectInfo {
 struct ObjectContent {
   std::uint64_t bytes = 0;
   // Fills all of `out` from `offset`. The store may read a range more than once, and from several
-  // threads. An error ends the Put, which returns it.
+  // threads. An error ends the Put, which returns it. A store that waits long for an answer asks
+  // for such an error with an empty `out`.
   std::function<Result<void>(std::uint64_t offset, std::span<char> out)> read{};
 };
 

@@ -25,12 +25,13 @@ struct S3Options {
   std::string profile{};
   std::string ca_bundle{};  // A PEM file that replaces the system's certificate authorities.
 
-  // Fixed credentials. Those from files, a process or a web identity token are renewed.
+  // Fixed credentials. Those from files, a process, a token or a container endpoint are renewed.
   std::string access_key_id{};
   std::string secret_access_key{};
   std::string session_token{};
 
-  // An attempt fails if the connection is silent for this long.
+  // An attempt fails if the connection is silent for this long. The answer to a large upload may
+  // take up to 12 times as long.
   std::chrono::milliseconds timeout = std::chrono::seconds(20);
   // Transient failures are retried with backoff. There is no third attempt after `timeout`.
   unsigned max_attempts = 6;
@@ -40,6 +41,7 @@ struct S3Options {
 
 // Opens the store at one of
 //   s3://BUCKET/PREFIX?endpoint=URL&region=NAME&profile=NAME&addressing=path|virtual&anonymous=true
+//       &owner=ACCOUNT&sse=AES256|aws:kms&sse-kms-key-id=ID
 //   file:///DIRECTORY
 //   DIRECTORY
 // The prefix and the parameters are optional. Makes no request, so a missing bucket shows at the

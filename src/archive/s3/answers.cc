@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "archive/s3/xml.h"
+#include "base/text/percent.h"
 
 namespace firn::s3 {
 
@@ -39,13 +40,19 @@ std::optional<ListPage> ParseListPage(std::string_view xml) {
     return std::nullopt;
   }
   ListPage page;
+  const bool is_encoded = root->TextOf("EncodingType") == "url";  // A server may ignore the wish.
   for (const XmlElement& child : root->children) {
     if (child.name == "Contents") {
       const std::optional<std::uint64_t> bytes = ParseNumber(child.TextOf("Size"));
-      if (!bytes) {
+      std::optional<std::string> key = child.TextOf("Key");
+      if (is_encoded) {
+        std::ranges::replace(*key, '+', ' ');
+        key = text::PercentDecode(*key);
+      }
+      if (!bytes || !key) {
         return std::nullopt;
       }
-      page.objects.push_back({child.TextOf("Key"), *bytes});
+      page.objects.push_back({*std::move(key), *bytes});
     }
   }
   if (root->TextOf("IsTruncated") == "true") {

@@ -33,7 +33,10 @@ ErrorCode CodeOfAnswer(long status, std::string_view code) {
       status < 300 || status == 408 || status == 409 || status == 429 || status == 499 ||
       (status >= 500 && status != 501) || (status == 404 && code.empty()) ||
       IsOneOf(code, {"BadDigest", "IncompleteBody", "InvalidPart", "NoSuchUpload", "RequestTimeout",
-                     "RequestTimeTooSkewed", "SlowDown", "XAmzContentChecksumMismatch"});
+                     "RequestTimeTooSkewed", "SlowDown", "XAmzContentChecksumMismatch"}) ||
+      IsOneOf(code, {"BandwidthLimitExceeded", "KMS.ThrottlingException", "RequestLimitExceeded",
+                     "RequestThrottled", "Throttling", "ThrottlingException",
+                     "TooManyRequestsException"});
   return is_transient ? ErrorCode::kIo : ErrorCode::kInvalidArgument;
 }
 
@@ -43,6 +46,9 @@ std::string_view AdviceFor(long status, std::string_view code, std::string_view 
   }
   if (code == "RequestTimeTooSkewed") {
     return "; set this machine's clock";
+  }
+  if (code == "InvalidObjectState") {
+    return "; restore the object from Glacier, and remove the lifecycle rule that moved it there";
   }
   if (status == 401 || status == 403) {
     return "; check the credentials and their permissions";
@@ -65,6 +71,14 @@ std::chrono::nanoseconds BackoffAfter(unsigned attempts) {
 }
 
 }  // namespace
+
+unsigned AnswerTimeouts(std::uint64_t body_bytes, unsigned number) {
+  constexpr std::uint64_t kBytesPerTimeout = 512 << 10;
+  constexpr std::uint64_t kFirstTimeoutsMax = 6;
+  const auto first =
+      static_cast<unsigned>(std::min(1 + body_bytes / kBytesPerTimeout, kFirstTimeoutsMax));
+  return first > 1 && number > 1 ? 2 * first : first;
+}
 
 BucketClient::BucketClient(Settings settings, std::shared_ptr<Scheduler> scheduler)
     : settings_(std::move(settings)),
@@ -101,6 +115,9 @@ HttpRequest BucketClient::Prepare(const BucketRequest& request, const Credential
   http.headers["x-amz-content-sha256"] = "UNSIGNED-PAYLOAD";
   if (!credentials.session_token.empty()) {
     http.headers["x-amz-security-token"] = credentials.session_token;
+  }
+  if (!settings_.owner.empty()) {
+    http.headers["x-amz-expected-bucket-owner"] = settings_.owner;
   }
   if (request.body != nullptr) {
     http.headers.emplace("content-type", "application/octet-stream");
@@ -148,7 +165,8 @@ BucketClient::Failure BucketClient::Interpret(const HttpResponse& response,
   return failure;
 }
 
-std::optional<BucketClient::Failure> BucketClient::Attempt(const BucketRequest& request) {
+std::optional<BucketClient::Failure> BucketClient::Attempt(const BucketRequest& request,
+                                                           unsigned number) {
   const auto failure_of = [](const Error& error) {
     return Failure{error, error.code == ErrorCode::kIo ? Next::kBackOff : Next::kStop};
   };
@@ -156,7 +174,8 @@ std::optional<BucketClient::Failure> BucketClient::Attempt(const BucketRequest& 
   if (!credentials) {
     return failure_of(credentials.error());
   }
-  const HttpRequest http = Prepare(request, *credentials);
+  HttpRequest http = Prepare(request, *credentials);
+  http.answer_timeouts = AnswerTimeouts(request.body != nullptr ? request.body->bytes : 0, number);
   Result<HttpResponse> response = http_.Send(http);
   if (!response) {
     return failure_of(response.error());
@@ -180,7 +199,7 @@ Result<void> BucketClient::Send(const BucketRequest& request) {
   const unsigned attempts_max = request.is_retried ? settings_.options.max_attempts : 1;
   unsigned attempts = 1;
   unsigned repeats = 0;
-  while (std::optional<Failure> failure = Attempt(request)) {
+  while (std::optional<Failure> failure = Attempt(request, attempts)) {
     if (failure->next == Next::kRepeat && repeats++ < kRepeatsMax) {
       continue;
     }

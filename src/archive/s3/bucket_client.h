@@ -29,6 +29,10 @@ struct BucketRequest {
   std::function<bool(HttpResponse& response)> accept = [](HttpResponse&) { return true; };
 };
 
+// How many timeouts attempt `number`, from 1, waits for the answer to a body. A gateway may take a
+// large body at once, and answer only when it has passed it on.
+unsigned AnswerTimeouts(std::uint64_t body_bytes, unsigned number);
+
 class BucketClient {
  public:
   BucketClient(Settings settings, std::shared_ptr<Scheduler> scheduler);
@@ -46,7 +50,7 @@ class BucketClient {
     Next next;
   };
 
-  std::optional<Failure> Attempt(const BucketRequest& request);
+  std::optional<Failure> Attempt(const BucketRequest& request, unsigned number);
   HttpRequest Prepare(const BucketRequest& request, const Credentials& credentials);
   Failure Interpret(const HttpResponse& response, const BucketRequest& request,
                     const std::string& region, const Credentials& credentials);

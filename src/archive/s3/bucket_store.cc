@@ -144,7 +144,8 @@ class BucketStore final : public ObjectStore {
   Result<ListPage> ReadPage(std::string_view prefix, std::string_view after, std::size_t wanted,
                             const std::string& token) {
     constexpr std::size_t kPageKeysMax = 1000;
-    BucketRequest request{.query = {{"list-type", "2"},
+    BucketRequest request{.query = {{"encoding-type", "url"},  // XML cannot hold every key.
+                                    {"list-type", "2"},
                                     {"max-keys", std::to_string(std::min(wanted, kPageKeysMax))},
                                     {"prefix", url_.prefix + std::string(prefix)}}};
     if (!token.empty()) {

@@ -8,6 +8,7 @@
 #include <latch>
 
 #include "archive/s3/answers.h"
+#include "archive/s3/bucket_client.h"
 #include "archive/s3/bucket_testing.h"
 #include "archive/s3/upload.h"
 #include "env/thread_scheduler.h"
@@ -49,7 +50,8 @@ TEST_F(Bucket, MakesOneRequestForEachCallOverOneConnection) {
   EXPECT_EQ(requests[0].Header("x-amz-checksum-crc32c"), "4waSgw==");
   EXPECT_EQ(requests[0].Header("expect"), "") << "it costs a round trip";
   EXPECT_EQ(requests[1].Header("range"), "bytes=2-4");
-  EXPECT_EQ(requests[2].target, "/bucket/?list-type=2&max-keys=5&prefix=p%2F&start-after=p%2F0");
+  EXPECT_EQ(requests[2].target,
+            "/bucket/?encoding-type=url&list-type=2&max-keys=5&prefix=p%2F&start-after=p%2F0");
   EXPECT_EQ(bucket_.server().connections(), 1);
 }
 
@@ -130,6 +132,7 @@ TEST_F(Bucket, RetriesWhatIsTransient) {
   const auto store = Open();
   for (const MockReply& reply :
        {S3Error(409, "ConditionalRequestConflict"), S3Error(400, "RequestTimeout"),
+        S3Error(400, "ThrottlingException"), S3Error(400, "KMS.ThrottlingException"),
         S3Error(400, "BadDigest"), S3Error(429, "TooManyRequests"), S3Error(200, "InternalError"),
         MockReply{502, "<html>Bad Gateway"}, MockReply{404, "no backend"},
         MockReply{200, "<html>Welcome</html>"}, MockReply{.delivery = kLost}}) {
@@ -176,6 +179,80 @@ TEST_F(Bucket, TimesOutOnASilentServer) {
   options_.max_attempts = 1;
   bucket_.ThenApplyAnd(kSilent);
   EXPECT_EQ(FailureOf(PutBytes(*Open(), "a", "bytes")), kIo);
+}
+
+TEST_F(Bucket, AwaitsTheAnswerToALargePutBeyondTheTimeoutUntilItsOwnerGivesUp) {
+  EXPECT_EQ(AnswerTimeouts(1000, 2), 1U);
+  EXPECT_EQ(AnswerTimeouts(1 << 20, 1), 3U);
+  EXPECT_EQ(AnswerTimeouts(1 << 30, 2), 12U);
+  options_.timeout = 1s;
+  options_.max_attempts = 1;
+  const auto read = [](std::uint64_t, std::span<char> out) {
+    std::ranges::fill(out, 'x');
+    return out.empty() ? Error{kClosed, "given up"} : Result<void>();
+  };
+  const auto put = [&] {
+    bucket_.Then({.delivery = kSilent});
+    return Open()->Put("a", {1 << 20, read}, kIfAbsent).error();
+  };
+  Error error = put();
+  for (int retry = 0; retry < 5 && error.code == kIo;
+       ++retry) {  // A busy machine may stall the body.
+    error = put();
+  }
+  EXPECT_EQ(error.context, "given up");
+
+  HttpClient http({.timeout = 1s});
+  const MockHttpServer silent([](const MockRequest&) { return MockReply{.delivery = kSilent}; });
+  const ObjectContent body = ContentOf("");
+  EXPECT_TRUE(FailsWith(
+      http.Send({.method = "PUT", .url = silent.Url(), .body = &body, .answer_timeouts = 2}), kIo,
+      "stalled for 2000 ms"));
+}
+
+TEST_F(Bucket, ListsBesideKeysThatXmlCannotHold) {
+  bucket_.SetObject("a b+%41/1", "");
+  bucket_.SetObject("a b+%41/notes\x01.txt", "");
+  const auto store = Open("s3://bucket/a b+%41");
+  EXPECT_EQ(NamesOf(ListAll(*store, "").value()), std::vector<std::string>{"1"});
+  bucket_.Then({200,
+                "<ListBucketResult><Contents><Key>a b+%41/2</Key><Size>0</Size></Contents>"
+                "</ListBucketResult>"});
+  EXPECT_EQ(NamesOf(ListAll(*store, "").value()), std::vector<std::string>{"2"});
+}
+
+TEST_F(Bucket, ExplainsAnObjectInGlacier) {
+  bucket_.Then(S3Error(403, "InvalidObjectState"));
+  EXPECT_TRUE(FailsWith(GetAll(*Open(), "a"), kInvalidArgument, "lifecycle rule"));
+}
+
+TEST_F(Bucket, NamesTheOwnerAlwaysAndTheServersEncryptionOnCreation) {
+  options_.part_bytes = 5 << 20;
+  const auto store = Open("s3://bucket/p?owner=111122223333&sse=AES256");
+  PutBytes(*store, "small", "bytes").value();
+  PutBytes(*store, "large", std::string(options_.part_bytes + 1, 'x')).value();
+  GetAll(*store, "small").value();
+  std::vector<std::string> sent;
+  for (const MockRequest& request : bucket_.TakeRequests()) {
+    EXPECT_EQ(request.Header("x-amz-expected-bucket-owner"), "111122223333");
+    sent.push_back(request.Header("x-amz-server-side-encryption"));
+  }
+  EXPECT_EQ(sent, (std::vector<std::string>{"AES256", "AES256", "", "", "", ""}));
+  for (const std::string query : {"owner=1%0A2", "sse=yes", "sse=AES256&sse-kms-key-id=k"}) {
+    EXPECT_TRUE(FailsWith(TryOpen("s3://bucket?" + query), kInvalidArgument, "invalid parameter"));
+  }
+}
+
+TEST_F(Bucket, NamesAKmsKeyOnlyIfLibcurlCanSignIt) {
+  const auto store = TryOpen("s3://bucket/p?sse-kms-key-id=alias/firn");
+  if (!CanSignPrefixedHeaders()) {
+    EXPECT_TRUE(FailsWith(store, kInvalidArgument, "needs libcurl 8.10"));
+    return;
+  }
+  PutBytes(**store, "a", "bytes").value();
+  const MockRequest put = bucket_.TakeRequests().back();
+  EXPECT_EQ(put.Header("x-amz-server-side-encryption"), "aws:kms");
+  EXPECT_EQ(put.Header("x-amz-server-side-encryption-aws-kms-key-id"), "alias/firn");
 }
 
 TEST_F(Bucket, ReturnsOnlyTheRangeThatWasAsked) {

@@ -12,6 +12,7 @@
 
 #include "archive/s3/bucket_store.h"
 #include "archive/s3/mock_s3_testing.h"
+#include "archive/stores/errors_testing.h"
 #include "archive/stores/objects.h"
 #include "archive/stores/objects_testing.h"
 #include "base/check.h"
@@ -19,16 +20,6 @@
 #include "env/testing/temporary_directory.h"
 
 namespace firn::s3 {
-
-template <typename T>
-testing::AssertionResult FailsWith(const Result<T>& result, ErrorCode code, std::string_view text) {
-  if (result) {
-    return testing::AssertionFailure() << "it succeeds";
-  }
-  const Error& error = result.error();
-  return testing::AssertionResult(error.code == code && error.context.find(text) != text.npos)
-         << error.Describe();
-}
 
 class BucketTest : public testing::Test {
  protected:

@@ -2,12 +2,14 @@
 #include "archive/s3/credential_source.h"
 
 #include <algorithm>
+#include <array>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "archive/s3/command_output.h"
 #include "archive/s3/xml.h"
 #include "archive/stores/objects.h"
+#include "archive/stores/small_file.h"
 #include "base/check.h"
 #include "base/printable.h"
 #include "base/text/ascii.h"
@@ -42,6 +44,15 @@ Result<Credentials> CheckedCredentials(Credentials credentials,
     return Error{ErrorCode::kInvalidArgument, "expected an Expiration like 2030-01-31T12:00:00Z"};
   }
   return credentials;
+}
+
+Result<Credentials> CredentialsOf(const nlohmann::json& object, const char* token_name) {
+  const auto text = [&](const char* name) {
+    const auto found = object.find(name);
+    return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
+  };
+  return CheckedCredentials({text("AccessKeyId"), text("SecretAccessKey"), text(token_name)},
+                            text("Expiration"));
 }
 
 Result<CredentialSource> FixedSource(const std::string& origin, Credentials keys) {
@@ -101,6 +112,35 @@ Result<CredentialSource> WebIdentitySource(const WebIdentity& identity, const Se
   });
 }
 
+// Errors quote neither the URL nor the answer: on ECS, the path is the secret.
+Result<Credentials> AskContainerAgent(const std::string& url, const Profile& profile,
+                                      HttpClient& http) {
+  std::string token = profile.Variable("AWS_CONTAINER_AUTHORIZATION_TOKEN");
+  if (const std::string path = profile.Variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+      !path.empty()) {
+    const Result<std::string> file = ReadSmallFile(path);
+    if (!file) {
+      return Error{ErrorCode::kIo, file.error().context};
+    }
+    token = text::Trim(*file);
+  }
+  if (std::ranges::any_of(token, [](unsigned char c) { return c < ' '; })) {
+    return Error{ErrorCode::kInvalidArgument, "the authorization token has a control character"};
+  }
+  HttpRequest request{.url = url, .uses_proxy = false};
+  if (!token.empty()) {
+    request.headers["authorization"] = token;
+  }
+  FIRN_TRY_ASSIGN(const HttpResponse response, http.Send(request));
+  if (response.status == 200) {
+    return ParseContainerCredentials(response.body);
+  }
+  const bool is_transient = response.status >= 500 || response.status == 429;
+  return Error{is_transient ? ErrorCode::kIo : ErrorCode::kInvalidArgument,
+               "HTTP " + std::to_string(response.status) +
+                   (is_transient ? "" : "; check the role of the task or the pod")};
+}
+
 Result<CredentialSource> ProfileSource(const Profile& profile, const Settings& settings,
                                        HttpClient& http) {
   const std::string origin = "profile \"" + Printable(profile.name()) + "\"";
@@ -125,6 +165,13 @@ Result<CredentialSource> ProfileSource(const Profile& profile, const Settings& s
     return FixedSource(origin + " in " + profile.files(), keys);
   }
   if (command.empty()) {
+    FIRN_TRY_ASSIGN(const std::string url, ContainerCredentialsUrl(profile));
+    if (!url.empty()) {
+      return CredentialSource([url, profile, &http] {
+        return FromOrigin("the container endpoint at " + HostOf(url),
+                          AskContainerAgent(url, profile, http));
+      });
+    }
     return Error{
         ErrorCode::kInvalidArgument,
         "no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or add them to " +
@@ -145,12 +192,33 @@ Result<Credentials> ParseProcessCredentials(std::string_view json) {
   if (version == object.end() || *version != 1) {
     return Error{ErrorCode::kInvalidArgument, R"(expected a JSON object with "Version": 1)"};
   }
-  const auto text = [&](const char* name) {
-    const auto found = object.find(name);
-    return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
-  };
-  return CheckedCredentials({text("AccessKeyId"), text("SecretAccessKey"), text("SessionToken")},
-                            text("Expiration"));
+  return CredentialsOf(object, "SessionToken");
+}
+
+Result<Credentials> ParseContainerCredentials(std::string_view json) {
+  return CredentialsOf(nlohmann::json::parse(json, nullptr, /*allow_exceptions=*/false), "Token");
+}
+
+Result<std::string> ContainerCredentialsUrl(const Profile& profile) {
+  constexpr std::array kAgents = {"169.254.170.2", "169.254.170.23", "[fd00:ec2::23]"};
+  const std::string path = profile.Variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
+  if (path.starts_with('/')) {
+    return std::string("http://") + kAgents.front() + path;
+  }
+  if (!path.empty()) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI must start with a slash"};
+  }
+  std::string url = profile.Variable("AWS_CONTAINER_CREDENTIALS_FULL_URI");
+  const std::string host = HostOf(url);
+  const bool is_local = IsLoopbackHost(host) || std::ranges::find(kAgents, host) != kAgents.end();
+  if (url.empty() || (url.starts_with("https://") && !host.empty()) ||
+      (url.starts_with("http://") && is_local)) {
+    return url;
+  }
+  return Error{ErrorCode::kInvalidArgument,
+               "AWS_CONTAINER_CREDENTIALS_FULL_URI must use https, or http to loopback or to the "
+               "agent of ECS or EKS"};
 }
 
 Result<Credentials> ParseStsCredentials(std::string_view xml) {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Where credentials come from. The first source that is configured wins: the options, the keys in
-// variables, a web identity token in variables, and the profile. A profile that the URL or the
-// options name overrides the variables. Instance metadata is never consulted.
+// variables, a web identity token in variables, the profile, and the container endpoint in
+// variables. A profile that the URL or the options name overrides the keys and the token. Instance
+// metadata is never consulted.
 #pragma once
 
 #include <chrono>
@@ -31,7 +32,12 @@ using CredentialSource = std::function<Result<Credentials>()>;
 // Reads the profile, but runs no process and makes no request. The source refers to the arguments.
 Result<CredentialSource> FindCredentialSource(const Settings& settings, HttpClient& http);
 
-// The output of a credential_process, and the answer to AssumeRoleWithWebIdentity.
+// Returns the URL that ECS or EKS Pod Identity names, or an empty string. Without TLS, it must be
+// on loopback or one of their agents' addresses.
+Result<std::string> ContainerCredentialsUrl(const Profile& profile);
+
+// The answers of that URL, of a credential_process, and to AssumeRoleWithWebIdentity.
+Result<Credentials> ParseContainerCredentials(std::string_view json);
 Result<Credentials> ParseProcessCredentials(std::string_view json);
 Result<Credentials> ParseStsCredentials(std::string_view xml);
 

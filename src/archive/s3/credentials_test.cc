@@ -168,6 +168,44 @@ TEST_F(BucketCredentials, NeverAppearInErrors) {
   check(TryOpen());
 }
 
+TEST_F(BucketCredentials, ComeFromTheContainerEndpointAndAreRenewedWithItsCurrentToken) {
+  std::atomic<int> status = 200;
+  const MockHttpServer agent([&](const MockRequest& request) {
+    EXPECT_EQ(request.method + " " + request.target, "GET /v1/HIDDEN");
+    const std::string key = request.Header("authorization");
+    return MockReply{status, R"({"Token": "session", "AccessKeyId": ")" + key +
+                                 R"(", "SecretAccessKey": "secret-)" + key +
+                                 R"(", "Expiration": ")" + InOneHour() + "\"}"};
+  });
+  const MockHttpServer proxy([](const MockRequest&) { return MockReply{502}; });
+  environment_["http_proxy"] = proxy.Url();
+  environment_["no_proxy"] = "127.0.0.1";
+  environment_["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = agent.Url("localhost") + "/v1/HIDDEN";
+  environment_["AWS_CONTAINER_AUTHORIZATION_TOKEN"] = "FIXED";
+  EXPECT_EQ(KeyOf(*Open()), "FIXED");
+  environment_["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] = Write("token", "FIRST\n");
+  const auto store = Open();
+  bucket_.SetKey("FIRST", "session");
+  PutBytes(*store, "a", "signed").value();
+  Write("token", "SECOND");
+  EXPECT_EQ(KeyOf(*store), "FIRST");
+  scheduler_->Pause(56min);
+  EXPECT_EQ(KeyOf(*store), "SECOND");
+  EXPECT_EQ(proxy.connections(), 0);
+
+  Write("token", "HIDDEN");
+  for (const auto& [answer, code] : {std::pair(503, kIo), std::pair(403, kInvalidArgument)}) {
+    status = answer;
+    const Result<void> failed = Open()->Delete("a");
+    ASSERT_TRUE(FailsWith(failed, code, "the container endpoint at localhost"));
+    EXPECT_EQ(failed.error().context.find("HIDDEN"), std::string::npos);
+  }
+  Write("token", "two\nlines");
+  EXPECT_TRUE(FailsWith(Open()->Delete("a"), kInvalidArgument, "control character"));
+  Write(".aws/credentials", "[default]\n" + Keys("FILE"));
+  EXPECT_EQ(KeyOf(*Open()), "FILE");
+}
+
 TEST(CredentialCache, AsksItsSourceOnceForConcurrentCallers) {
   const ManualClock clock;
   std::atomic<int> calls = 0;

@@ -63,7 +63,7 @@ class Transfer {
     Set(CURLOPT_NOSIGNAL, 1L);
     Set(CURLOPT_ERRORBUFFER, message_.data());
     Set(CURLOPT_PROXY, (is_tls ? options_.https_proxy : options_.http_proxy).c_str());
-    Set(CURLOPT_NOPROXY, options_.no_proxy.c_str());
+    Set(CURLOPT_NOPROXY, request_.uses_proxy ? options_.no_proxy.c_str() : "*");
     Set(CURLOPT_CONNECTTIMEOUT_MS,
         static_cast<long>(std::min(options_.timeout, kConnectTimeout).count()));
     Set(CURLOPT_OPENSOCKETFUNCTION, OpenSocket);
@@ -183,6 +183,14 @@ class Transfer {
     return count;
   }
 
+  bool IsBodyWanted() {
+    char unused = 0;
+    if (Result<void> read = request_.body->read(0, std::span(&unused, 0)); !read) {
+      failure_ = std::move(read).error();
+    }
+    return !failure_;
+  }
+
   // libcurl calls this at least once a second. The second limit ends a transfer that only trickles,
   // and leaves S3 minutes to assemble the parts of an upload.
   // NOLINTNEXTLINE(readability-function-size): libcurl sets the parameters.
@@ -196,12 +204,20 @@ class Transfer {
       transfer.moved_at_ = now;
     }
     const std::chrono::seconds earned(transfer.moved_ / kBytesPerSecondMin);
-    if (now - transfer.moved_at_ <= timeout &&
+    const HttpRequest& request = transfer.request_;
+    std::chrono::milliseconds silence_max = timeout;
+    if (request.answer_timeouts > 1 && transfer.sent_ == request.body->bytes) {
+      silence_max *= request.answer_timeouts;
+      if (now - transfer.moved_at_ > timeout && !transfer.IsBodyWanted()) {
+        return 1;
+      }
+    }
+    if (now - transfer.moved_at_ <= silence_max &&
         now - transfer.started_at_ <= kTimeoutsMax * timeout + earned) {
       return 0;
     }
     transfer.failure_ = Error{ErrorCode::kIo, "timed out: the connection stalled for " +
-                                                  std::to_string(timeout.count()) + " ms"};
+                                                  std::to_string(silence_max.count()) + " ms"};
     return 1;
   }
 
@@ -220,6 +236,10 @@ class Transfer {
 };
 
 }  // namespace
+
+bool CanSignPrefixedHeaders() {
+  return curl_version_info(CURLVERSION_NOW)->version_num >= CURL_VERSION_BITS(8, 10, 0);
+}
 
 struct HttpClient::Connection {
   std::unique_ptr<CURL, void (*)(CURL*)> curl{curl_easy_init(), curl_easy_cleanup};

@@ -32,6 +32,10 @@ struct HttpRequest {
   StringMap headers{};
   const ObjectContent* body = nullptr;
   std::uint64_t answer_bytes_max = 16 << 20;
+  // Once the body is sent, the server may be silent for so many timeouts. After the first,
+  // an empty read of the body in each second lets its owner give up.
+  unsigned answer_timeouts = 1;
+  bool uses_proxy = true;
 
   // Without a key the request is not signed.
   std::string access_key_id{};
@@ -44,6 +48,9 @@ struct HttpResponse {
   StringMap headers{};  // By name in lower case.
   std::string body{};
 };
+
+// Before 8.10, libcurl signs in the wrong order if one header's name starts with another's.
+bool CanSignPrefixedHeaders();
 
 class HttpClient {
  public:

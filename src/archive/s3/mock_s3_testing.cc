@@ -15,6 +15,7 @@
 #include "archive/s3/xml.h"
 #include "base/crc.h"
 #include "base/list_items.h"
+#include "base/text/percent.h"
 
 namespace firn::s3 {
 namespace {
@@ -312,7 +313,8 @@ MockReply MockS3::List(Query query) const {
                                 ? query["continuation-token"].substr(token_start.size())
                                 : query["start-after"];
   std::size_t room = std::min<std::size_t>(page_size_, std::stoul(query["max-keys"]));
-  std::string contents;
+  const bool encodes = query["encoding-type"] == "url";
+  std::string contents = encodes ? XmlLeaf("EncodingType", "url") : "";
   std::string last;
   std::string ending = XmlLeaf("IsTruncated", "false");
   for (const auto& [key, bytes] : objects_) {
@@ -324,7 +326,10 @@ MockReply MockS3::List(Query query) const {
           XmlLeaf("IsTruncated", "true") + XmlLeaf("NextContinuationToken", token_start + last);
       break;
     }
-    contents += "<Contents>" + XmlLeaf("Key", last = key) +
+    last = key;
+    std::string encoded = text::PercentEncodeUrl(key, "/ ");
+    std::ranges::replace(encoded, ' ', '+');
+    contents += "<Contents>" + XmlLeaf("Key", encodes ? encoded : key) +
                 XmlLeaf("Size", std::to_string(bytes.size())) + "</Contents>";
   }
   return {200, R"(<ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/">)" + contents +

@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/s3/profile.h"
 
-#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
+#include "archive/stores/small_file.h"
 #include "base/check.h"
 #include "base/printable.h"
 #include "base/text/ascii.h"
-#include "env/posix_descriptor.h"
 
 namespace firn::s3 {
 namespace {
@@ -105,22 +103,6 @@ Environment ProcessEnvironment() {
     }
   }
   return environment;
-}
-
-Result<std::string> ReadSmallFile(const std::string& path) {
-  constexpr std::size_t kBytesMax = 1 << 20;
-  FIRN_TRY_ASSIGN(const posix::Descriptor file, posix::OpenDescriptor("open", path, O_RDONLY));
-  std::string text;
-  std::array<char, 4096> buffer{};
-  while (text.size() <= kBytesMax) {
-    const ssize_t count =
-        posix::RetryOnEintr([&] { return ::read(file.get(), buffer.data(), buffer.size()); });
-    if (count <= 0) {
-      return count == 0 ? Result<std::string>(text) : posix::SystemError("read", path, errno);
-    }
-    text.append(buffer.data(), static_cast<std::size_t>(count));
-  }
-  return Error{ErrorCode::kInvalidArgument, path + ": larger than 1 MiB"};
 }
 
 Result<IniFile> ParseIni(std::string_view text) {

@@ -46,7 +46,4 @@ class Profile {
   StringMap services_;
 };
 
-// Reads a file of settings or a token, which has at most 1 MiB.
-Result<std::string> ReadSmallFile(const std::string& path);
-
 }  // namespace firn::s3

@@ -11,12 +11,21 @@ namespace {
 
 Error BadSetting(std::string cause) { return {ErrorCode::kInvalidArgument, std::move(cause)}; }
 
-std::string AwsEndpoint(std::string_view service, std::string_view region) {
+std::string AwsEndpoint(const Settings& settings, std::string_view service,
+                        std::string_view region) {
+  const bool is_china = region.starts_with("cn-");
+  const bool is_sts = service == "sts";
+  std::string_view domain = is_china ? ".amazonaws.com.cn" : ".amazonaws.com";
+  if (is_sts && settings.uses_dual_stack) {
+    domain = is_china ? ".api.amazonwebservices.com.cn" : ".api.aws";
+  }
+  const bool is_always_fips = is_sts && !settings.uses_dual_stack && region.starts_with("us-gov-");
   return std::string("https://")
       .append(service)
-      .append(".")
+      .append(settings.uses_fips && !is_always_fips ? "-fips" : "")
+      .append(settings.uses_dual_stack && !is_sts ? ".dualstack." : ".")
       .append(region)
-      .append(region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com");
+      .append(domain);
 }
 
 // A name with a dot does not match the wildcard in a server's certificate.
@@ -49,9 +58,11 @@ Result<void> ResolveAddress(const Profile& profile, Settings& settings) {
                   CheckedEndpoint("S3", FirstNonEmpty({ValueOf(parameters, "endpoint"),
                                                        options.endpoint, profile.Endpoint("s3")})));
   FIRN_TRY_ASSIGN(settings.sts_endpoint, CheckedEndpoint("STS", profile.Endpoint("sts")));
+  settings.uses_fips = text::LowerCase(profile.Setting("use_fips_endpoint")) == "true";
+  settings.uses_dual_stack = text::LowerCase(profile.Setting("use_dualstack_endpoint")) == "true";
   const bool is_aws = options.endpoint.empty();
   if (is_aws && settings.sts_endpoint.empty()) {
-    settings.sts_endpoint = AwsEndpoint("sts", options.region);
+    settings.sts_endpoint = AwsEndpoint(settings, "sts", options.region);
   }
   const std::string addressing = FirstNonEmpty(
       {ValueOf(parameters, "addressing"), profile.Key("s3.addressing_style"), "auto"});
@@ -63,12 +74,44 @@ Result<void> ResolveAddress(const Profile& profile, Settings& settings) {
   return {};
 }
 
+Result<void> ResolveHeaders(Settings& settings) {
+  const StringMap& parameters = settings.url.parameters;
+  settings.owner = ValueOf(parameters, "owner");
+  if (!settings.owner.empty() && !IsWord(settings.owner, "")) {
+    return BadSetting("invalid parameter owner: expected an account ID such as 111122223333");
+  }
+  const std::string key = ValueOf(parameters, "sse-kms-key-id");
+  const std::string kind =
+      FirstNonEmpty({ValueOf(parameters, "sse"), key.empty() ? "" : "aws:kms"});
+  if (kind.empty()) {
+    return {};
+  }
+  if (kind != "AES256" && kind != "aws:kms" && kind != "aws:kms:dsse") {
+    return BadSetting("invalid parameter sse: use AES256, aws:kms or aws:kms:dsse");
+  }
+  settings.sse_headers["x-amz-server-side-encryption"] = kind;
+  if (!key.empty()) {
+    if (kind == "AES256" || !IsWord(key, "-_.:/")) {
+      return BadSetting(
+          "invalid parameter sse-kms-key-id: expected an ID, alias or ARN, and sse=aws:kms");
+    }
+    if (!CanSignPrefixedHeaders()) {
+      return BadSetting(
+          "sse-kms-key-id needs libcurl 8.10 or later: upgrade it, or make that key "
+          "the bucket's default and omit both sse parameters");
+    }
+    settings.sse_headers["x-amz-server-side-encryption-aws-kms-key-id"] = key;
+  }
+  return {};
+}
+
 }  // namespace
 
 bool IsRegion(std::string_view name) { return IsWord(name, "-_") && name.size() < 64; }
 
 std::string Settings::BucketAddress(std::string_view region) const {
-  std::string address = options.endpoint.empty() ? AwsEndpoint("s3", region) : options.endpoint;
+  std::string address =
+      options.endpoint.empty() ? AwsEndpoint(*this, "s3", region) : options.endpoint;
   return is_virtual_host ? address.insert(address.find("://") + 3, url.bucket + ".")
                          : address + "/" + url.bucket;
 }
@@ -87,6 +130,7 @@ Result<Settings> ResolveSettings(BucketUrl url, const S3Options& options, Enviro
   FIRN_TRY_ASSIGN(const Profile profile,
                   Profile::Load(settings.environment, settings.options.profile));
   FIRN_TRY(ResolveAddress(profile, settings));
+  FIRN_TRY(ResolveHeaders(settings));
   const std::string anonymous = FirstNonEmpty({ValueOf(parameters, "anonymous"), "false"});
   if (anonymous != "true" && anonymous != "false") {
     return BadSetting("invalid parameter anonymous: use true or false");
@@ -96,6 +140,20 @@ Result<Settings> ResolveSettings(BucketUrl url, const S3Options& options, Enviro
       text::LowerCase(profile.Setting("request_checksum_calculation")) != "when_required";
   settings.http = HttpOptionsOf(options, profile);
   return settings;
+}
+
+std::optional<std::string> PlainHttpWarning(std::string_view url, Environment environment) {
+  const Result<StoreUrl> parsed = ParseStoreUrl(url);
+  const BucketUrl* bucket = parsed ? std::get_if<BucketUrl>(&*parsed) : nullptr;
+  if (bucket == nullptr) {
+    return std::nullopt;
+  }
+  const std::string endpoint =
+      ResolveSettings(*bucket, {}, std::move(environment)).value_or(Settings()).options.endpoint;
+  if (!endpoint.starts_with("http:") || IsLoopbackHost(HostOf(endpoint))) {
+    return std::nullopt;
+  }
+  return endpoint + " has no TLS, so the network can read and change the requests: use https";
 }
 
 }  // namespace firn::s3

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -30,12 +31,19 @@ struct Settings {
   bool is_virtual_host = false;
   bool is_anonymous = false;
   bool sends_checksums = true;
+  bool uses_fips = false;  // These two select among the endpoints of AWS.
+  bool uses_dual_stack = false;
+  std::string owner{};      // The account that must own the bucket, or empty.
+  StringMap sse_headers{};  // For the request that creates an object.
 
   // The URL below which the bucket's objects are, without a final slash.
   std::string BucketAddress(std::string_view region) const;
 };
 
 Result<Settings> ResolveSettings(BucketUrl url, const S3Options& options, Environment environment);
+
+// Set if the store at `url` is on another machine, and is reached without TLS.
+std::optional<std::string> PlainHttpWarning(std::string_view url, Environment environment);
 
 // A region becomes part of a host name and of a signature.
 bool IsRegion(std::string_view name);

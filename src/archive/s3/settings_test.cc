@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "archive/s3/bucket_testing.h"
+#include "archive/s3/credential_source.h"
 #include "base/text/percent.h"
 
 namespace firn::s3::settings_test {
@@ -31,6 +32,45 @@ TEST_F(BucketSettings, AddressAwsByRegion) {
   EXPECT_EQ(AddressOf("s3://b").value(), "https://b.s3.eu-west-3.amazonaws.com");
   EXPECT_EQ(AddressOf("s3://b?region=cn-north-1").value(),
             "https://b.s3.cn-north-1.amazonaws.com.cn");
+}
+
+TEST_F(BucketSettings, SelectFipsAndDualStackEndpoints) {
+  const auto sts = [&] { return ResolveSettings({.bucket = "b"}, {}, environment_)->sts_endpoint; };
+  environment_["AWS_USE_FIPS_ENDPOINT"] = "True";
+  EXPECT_EQ(AddressOf("s3://b").value(), "https://b.s3-fips.us-east-1.amazonaws.com");
+  EXPECT_EQ(sts(), "https://sts-fips.us-east-1.amazonaws.com");
+  Write(".aws/config", "[default]\nuse_dualstack_endpoint = true\n");
+  EXPECT_EQ(AddressOf("s3://b").value(), "https://b.s3-fips.dualstack.us-east-1.amazonaws.com");
+  environment_["AWS_USE_FIPS_ENDPOINT"] = "false";
+  EXPECT_EQ(AddressOf("s3://b").value(), "https://b.s3.dualstack.us-east-1.amazonaws.com");
+  EXPECT_EQ(sts(), "https://sts.us-east-1.api.aws");
+}
+
+TEST_F(BucketSettings, WarnOfPlainHttpToAnotherMachine) {
+  for (const std::string endpoint :
+       {"https://minio.example", "http://127.0.0.2:9", "http://LOCALHOST", "http://[::1]:9/s3"}) {
+    EXPECT_FALSE(PlainHttpWarning("s3://b?endpoint=" + endpoint, environment_)) << endpoint;
+  }
+  environment_["AWS_ENDPOINT_URL"] = "http://127.0.0.1.example:9000";
+  EXPECT_TRUE(PlainHttpWarning("s3://b", environment_));
+  EXPECT_FALSE(PlainHttpWarning("/a/directory", environment_));
+}
+
+TEST_F(BucketSettings, AcceptOnlyAContainerEndpointThatIsLocalOrHasTls) {
+  const auto url_for = [&](const std::string& kind, const std::string& value) {
+    environment_["AWS_CONTAINER_CREDENTIALS_" + kind + "_URI"] = value;
+    return ContainerCredentialsUrl(Profile::Load(environment_, "").value());
+  };
+  for (const char* url :
+       {"", "http://localhost:9/v1", "http://[::1]/v1", "https://agent.example/v1"}) {
+    EXPECT_EQ(url_for("FULL", url).value(), url);
+  }
+  for (const char* url : {"http://agent.example/v1", "http://127.0.0.1:9@agent.example",
+                          "file://localhost/a", "localhost"}) {
+    EXPECT_TRUE(FailsWith(url_for("FULL", url), kInvalidArgument, "must use https")) << url;
+  }
+  EXPECT_TRUE(url_for("RELATIVE", "/v2/id").value().ends_with(".2/v2/id"));
+  EXPECT_TRUE(FailsWith(url_for("RELATIVE", "v2/id"), kInvalidArgument, "slash"));
 }
 
 TEST_F(BucketSettings, PreferTheMostSpecificEndpoint) {

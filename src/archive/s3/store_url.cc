@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/s3/store_url.h"
 
+#include <arpa/inet.h>
+
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -18,12 +20,15 @@ Error BadUrl(std::string_view cause) {
 }
 
 Result<StringMap> ParseUrlParameters(std::string_view query) {
-  constexpr std::array kNames = {"addressing", "anonymous", "endpoint", "profile", "region"};
+  constexpr std::array kNames = {"addressing", "anonymous", "endpoint", "owner",
+                                 "profile",    "region",    "sse",      "sse-kms-key-id"};
   StringMap parameters;
   for (const std::string& item : ListItems(query, '&')) {
     const std::string name = item.substr(0, item.find('='));
     if (std::ranges::find(kNames, name) == kNames.end()) {
-      return BadUrl("unknown parameter: use endpoint, region, profile, addressing or anonymous");
+      return BadUrl(
+          "unknown parameter: use endpoint, region, profile, addressing or anonymous, or "
+          "owner, sse or sse-kms-key-id");
     }
     const auto value = text::PercentDecode(item.substr(std::min(item.size(), name.size() + 1)));
     if (!value || value->empty() || !parameters.emplace(name, *value).second) {
@@ -82,6 +87,23 @@ Result<std::string> CheckedEndpoint(std::string_view service, std::string endpoi
                      ": expected https://HOST[:PORT] or http://HOST[:PORT], without credentials"};
   }
   return scheme + "://" + rest;
+}
+
+std::string HostOf(std::string_view url) {
+  const std::size_t scheme_end = url.find("://");
+  url.remove_prefix(scheme_end == url.npos ? url.size() : scheme_end + 3);
+  std::string_view host = url.substr(0, url.find_first_of("/?#"));
+  if (const std::size_t colon = host.rfind(':');
+      colon != host.npos && ParseNumber(host.substr(colon + 1))) {
+    host = host.substr(0, colon);
+  }
+  return IsWord(host, "-_.:[]") ? text::LowerCase(host) : "";
+}
+
+bool IsLoopbackHost(const std::string& host) {
+  in_addr address{};
+  return host == "localhost" || host == "[::1]" ||
+         (host.starts_with("127.") && ::inet_pton(AF_INET, host.c_str(), &address) == 1);
 }
 
 std::string BucketUrl::Describe() const {

@@ -27,4 +27,8 @@ Result<StoreUrl> ParseStoreUrl(std::string_view url);
 // Returns the endpoint with its scheme in lower case and without a final slash.
 Result<std::string> CheckedEndpoint(std::string_view service, std::string endpoint);
 
+// The host of an HTTP URL, in lower case. Empty if the URL is malformed or has credentials.
+std::string HostOf(std::string_view url);
+bool IsLoopbackHost(const std::string& host);
+
 }  // namespace firn::s3

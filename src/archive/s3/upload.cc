@@ -49,6 +49,7 @@ Result<std::string> StartMultipartUpload(BucketClient& client, const std::string
   const ObjectContent empty = ContentOf("");
   std::string id;
   BucketRequest request{.method = "POST", .key = key, .query = {{"uploads", ""}}, .body = &empty};
+  request.headers = client.settings().sse_headers;
   if (client.settings().sends_checksums) {
     request.headers["x-amz-checksum-algorithm"] = "CRC32C";
   }
@@ -105,6 +106,7 @@ Result<void> Upload(BucketClient& client, const std::string& key, const ObjectCo
   }
   if (content.bytes <= client.settings().options.part_bytes) {
     request.body = &content;
+    request.headers.merge(StringMap(client.settings().sse_headers));
     FIRN_TRY(SendContent(client, std::move(request)));
     return {};
   }
