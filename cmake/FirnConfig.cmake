@@ -6,7 +6,7 @@ find_dependency(Threads)
 # The static libraries need these. If pkg-config cannot find one, leave the search to the linker,
 # which affects only programs that link a static library.
 find_package(PkgConfig QUIET)
-foreach(firn_package liblz4 libzstd libcurl expat)
+foreach(firn_package liblz4 libzstd libcurl expat libcrypto)
   string(REGEX REPLACE "^lib" "" firn_library ${firn_package})
   if(PkgConfig_FOUND)
     pkg_check_modules(${firn_library} QUIET IMPORTED_TARGET ${firn_package})

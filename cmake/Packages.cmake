@@ -84,13 +84,14 @@ set(CPACK_DEBIAN_S3_PACKAGE_DEPENDS "${library_package} (= ${PROJECT_VERSION})")
 set(CPACK_DEBIAN_S3_PACKAGE_RECOMMENDS ca-certificates)
 set(CPACK_DEBIAN_S3_DESCRIPTION "ordered key-value store, library for S3 buckets
 Firn stores sorted keys in a log-structured merge tree. This package contains
-the shared library that keeps an archive in an S3-compatible bucket.")
+the shared library that keeps an archive in an S3-compatible bucket, and
+encrypts it.")
 
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libfirn-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 string(JOIN ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
   "${library_package} (= ${PROJECT_VERSION})" "${s3_package} (= ${PROJECT_VERSION})"
-  liblz4-dev libzstd-dev "libcurl4-openssl-dev | libcurl-dev" libexpat1-dev)
+  liblz4-dev libzstd-dev "libcurl4-openssl-dev | libcurl-dev" libexpat1-dev libssl-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "ordered key-value store, development files
 Firn stores sorted keys in a log-structured merge tree. This package contains
 the headers, the static library, and the CMake and pkg-config files.")

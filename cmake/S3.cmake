@@ -11,6 +11,24 @@ function(firn_link_stores target)
   endif()
 endfunction()
 
+# Buckets work without OpenSSL. Tests encrypt without buckets.
+if(FIRN_SERVER OR FIRN_TESTS)
+  pkg_check_modules(crypto REQUIRED IMPORTED_TARGET libcrypto)
+elseif(NOT DEFINED FIRN_S3 OR FIRN_S3)
+  pkg_check_modules(crypto QUIET IMPORTED_TARGET libcrypto>=1.1.1)
+else()
+  return()
+endif()
+set(FIRN_CRYPTO "")
+set(FIRN_PC_CRYPTO "")
+if(crypto_FOUND)
+  set(FIRN_CRYPTO PkgConfig::crypto)
+  set(FIRN_PC_CRYPTO -lcrypto)
+else()
+  message(STATUS "Firn is built without encrypted archives, which need libssl-dev")
+endif()
+add_subdirectory(src/archive/encryption)
+
 pkg_check_modules(curl QUIET IMPORTED_TARGET libcurl>=7.88)
 pkg_check_modules(expat QUIET IMPORTED_TARGET expat)
 find_package(nlohmann_json QUIET)
@@ -32,12 +50,13 @@ endif()
 add_subdirectory(src/archive/s3)
 
 function(firn_s3_library target name kind)
-  add_library(${target} ${kind} $<TARGET_OBJECTS:firn_s3> $<TARGET_OBJECTS:firn_c_s3>)
+  add_library(${target} ${kind} $<TARGET_OBJECTS:firn_s3> $<TARGET_OBJECTS:firn_c_s3>
+    $<TARGET_OBJECTS:firn_encryption>)
   add_library(firn::${name} ALIAS ${target})
   set_target_properties(${target} PROPERTIES
     OUTPUT_NAME firn_s3 LINKER_LANGUAGE CXX EXPORT_NAME ${name}
     VERSION ${PROJECT_VERSION} SOVERSION ${FIRN_COMPATIBLE_VERSION})
-  target_link_libraries(${target} PRIVATE PkgConfig::curl PkgConfig::expat
+  target_link_libraries(${target} PRIVATE PkgConfig::curl PkgConfig::expat ${FIRN_CRYPTO}
     $<BUILD_INTERFACE:firn_build_flags>)
 endfunction()
 

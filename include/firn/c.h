@@ -325,6 +325,14 @@ FIRN_API firn_error* firn_open_directory_store(const char* directory, firn_store
 FIRN_API firn_error* firn_open_store(const char* url, firn_store** store);
 FIRN_API void firn_store_free(firn_store* store); /* Options and databases keep their store. */
 
+/* Encryption: see firn/encryption.h. These functions are in libfirn_s3. A key has 32 bytes. */
+FIRN_API firn_error* firn_read_archive_key(const char* path, firn_value** key);
+FIRN_API firn_error* firn_open_encrypted_store(const firn_store* store, const char* key,
+                                               size_t key_size, firn_store** encrypted);
+FIRN_API firn_error* firn_rotate_archive_key(const firn_store* store, const char* old_key,
+                                             size_t old_key_size, const char* new_key,
+                                             size_t new_key_size, int keep_old_key);
+
 /* Makes firn_open archive the database in `store`; NULL turns that off. The options
  * archive_retention, archive_interval, local_bytes_max, archive_backlog_bytes_max and
  * archive_close_timeout then apply. */

@@ -89,7 +89,8 @@ class TestLibraryOnly:
     def test_library_for_buckets_exports_only_its_api_and_links_statically(self):
         names = exported(self.prefix / "lib/libfirn_s3.so")
         assert [name for name in names
-                if not name.startswith(("firn::OpenObjectStore(", "firn_"))] == []
+                if not name.startswith(("firn::OpenObjectStore(", "firn::OpenEncryptedStore(",
+                                        "firn::ReadArchiveKey[", "firn::RotateArchiveKey(", "firn_"))] == []
         program = self.prefix.parent / "bucket"
         run("clang++-19", "-std=c++20", "-I", self.prefix / "include",
             ROOT / "tests/install/consumer/bucket.cc", self.prefix / "lib/libfirn_s3.a",

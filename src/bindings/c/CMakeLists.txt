@@ -2,13 +2,15 @@
 # firn/c.h
 firn_part(c SOURCES archive.cc c.cc options.cc USES archive stores db format base)
 target_compile_definitions(firn_c PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
-# Its one function that is in libfirn_s3 (cmake/S3.cmake), and so holds machine code.
-add_library(firn_c_s3 OBJECT EXCLUDE_FROM_ALL s3.cc)
+# Its functions that are in libfirn_s3 (cmake/S3.cmake), and so hold machine code.
+add_library(firn_c_s3 OBJECT EXCLUDE_FROM_ALL encryption.cc s3.cc)
+set_target_properties(firn_c_s3 PROPERTIES UNITY_BUILD OFF)
 target_include_directories(firn_c_s3 PRIVATE $<TARGET_PROPERTY:firn_c,INCLUDE_DIRECTORIES>)
 target_link_libraries(firn_c_s3 PRIVATE firn_build_flags)
 firn_disable_lto(firn_c_s3)
 if(FIRN_TESTS)
   firn_test(c_options_test SOURCES options_test.cc LINKS firn_c)
+  firn_test(c_encryption_test SOURCES encryption.cc encryption_test.cc LINKS firn_encryption)
   enable_language(C)
   add_executable(c_test c_test.c)
   target_include_directories(c_test PRIVATE ${PROJECT_SOURCE_DIR}/include)

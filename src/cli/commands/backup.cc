@@ -5,10 +5,14 @@
 
 #include <cerrno>
 #include <optional>
+#include <type_traits>
 
+#include "archive/encryption/encrypted_stream.h"
+#include "archive/s3/settings.h"
 #include "base/check.h"
 #include "base/text/byte_size.h"
 #include "cli/archive/archive_location.h"
+#include "cli/archive/key_flag.h"
 #include "cli/commands/commands.h"
 #include "cli/common/atomic_file.h"
 #include "cli/common/private_files.h"
@@ -33,6 +37,42 @@ struct BackupPipe {
   std::FILE* out;
 };
 
+// Encrypts what it passes to the output, if there is a key.
+template <typename Output>
+class EncryptedOutput {
+ public:
+  explicit EncryptedOutput(Output& output) : output_(output) {}
+
+  Result<void> Begin(const encryption::OptionalKey& key, std::string_view object) {
+    if (key) {
+      FIRN_TRY_ASSIGN(encryptor_, encryption::StreamEncryptor::Create(*key, object));
+      if constexpr (std::is_same_v<Output, BackupUpload>) {
+        FIRN_TRY(Append(""));  // Writes the head.
+        FIRN_TRY(output_.EndPiece());
+      }
+    }
+    return {};
+  }
+  Result<void> Append(std::string_view bytes) {
+    return encryptor_ ? AppendSealed(encryptor_->Update(bytes)) : output_.Append(bytes);
+  }
+  Result<void> Finish() {
+    if (encryptor_) {
+      FIRN_TRY(AppendSealed(encryptor_->Finish()));
+    }
+    return output_.Finish();
+  }
+
+ private:
+  Result<void> AppendSealed(const Result<std::string>& sealed) {
+    FIRN_TRY(sealed);
+    return sealed->empty() ? Result<void>() : output_.Append(*sealed);
+  }
+
+  Output& output_;
+  std::optional<encryption::StreamEncryptor> encryptor_;
+};
+
 // Streams a backup to a file, a pipe or an upload. `reader` verifies it.
 template <typename Output>
 Outcome DownloadBackup(const ClientContext& context, Output& output, BackupReader& reader,
@@ -53,18 +93,22 @@ Outcome DownloadBackup(const ClientContext& context, Output& output, BackupReade
   return kOk;
 }
 
-int PrintBackup(const ClientContext& context, const std::string& name, const BackupReader& reader) {
+int PrintBackup(const ClientContext& context, const std::string& name, const BackupReader& reader,
+                bool is_encrypted) {
+  const std::uint64_t bytes =
+      is_encrypted ? encryption::kStreamHeadBytes + encryption::SealedBytes(reader.offset())
+                   : reader.offset();
   const BackupHead& head = *reader.head();
   const std::string cluster = ClusterName(head.cluster);
   return context.PrintResult({{"file", name},
-                              {"size_bytes", reader.offset()},
+                              {"size_bytes", bytes},
                               {"cluster_id", cluster},
                               {"index", head.index},
                               {"term", head.term},
                               {"revision", head.revision}},
-                             name + ": " + text::RoundedSize(reader.offset()) + ", cluster " +
-                                 cluster + " up to revision " + std::to_string(head.revision) +
-                                 "\n");
+                             name + ": " + text::RoundedSize(bytes) +
+                                 (is_encrypted ? ", encrypted" : "") + ", cluster " + cluster +
+                                 " up to revision " + std::to_string(head.revision) + "\n");
 }
 
 }  // namespace
@@ -83,30 +127,39 @@ void AddBackupCommand(const ClientRoot& root) {
   const auto& path = command.Required("FILE", "Output file or URL, or - for standard output");
   const bool& force = command.Flag("--force", "Overwrite an existing file");
   const bool& progress = command.Flag("--progress", "Show progress even without a terminal");
-  command.Run([&](const ClientContext& context) -> Outcome {
+  command.Run([&, key_flag = KeyFlag(command)](const ClientContext& context) -> Outcome {
     KeepNewFilesPrivate();
     BackupReader::Visitor discard;
     BackupReader reader("the backup", discard);
-    const auto save = [&](auto& output, const std::string& name) {
-      const int exit_code = context.Report(DownloadBackup(context, output, reader, progress));
-      return exit_code == kOk ? PrintBackup(context, name, reader) : exit_code;
+    FIRN_TRY_ASSIGN(const encryption::OptionalKey key, key_flag.Read());
+    const auto download = [&](auto& output, std::string_view object) -> Outcome {
+      EncryptedOutput encrypted(output);
+      FIRN_TRY(encrypted.Begin(key, object));
+      return DownloadBackup(context, encrypted, reader, progress);
+    };
+    const auto save = [&](auto& output, const std::string& name, std::string_view object) {
+      const int exit_code = context.Report(download(output, object));
+      return exit_code == kOk ? PrintBackup(context, name, reader, key.has_value()) : exit_code;
     };
     if (IsStoreUrl(path)) {
       FIRN_TRY_ASSIGN(const BackupPlace place, OpenBackupPlace(path));
+      if (const auto warning = s3::PlainHttpWarning(path, s3::ProcessEnvironment())) {
+        context.Warn(*warning);
+      }
       BackupUpload upload(place);
       FIRN_TRY(upload.Begin());
-      return save(upload, place.Url());
+      return save(upload, place.Url(), place.name);
     }
     if (path != "-") {
       FIRN_TRY_ASSIGN(AtomicFile file, AtomicFile::Begin(path, force));
-      return save(file, path);
+      return save(file, path, "");
     }
     if (::isatty(::fileno(context.streams.out)) == 1) {
       return Error{ErrorCode::kInvalidArgument,
                    "standard output is a terminal: specify a file or use a pipe"};
     }
     const BackupPipe pipe{context.streams.out};
-    const int exit_code = context.Report(DownloadBackup(context, pipe, reader, progress));
+    const int exit_code = context.Report(download(pipe, ""));
     if (exit_code != kOk && reader.offset() > 0) {
       context.Warn("the output is truncated, and 'firn restore' will reject it");
     }

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/check.h"
+#include "cli/archive/key_flag.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/restore_archive.h"
 #include "cli/commands/restore_sources.h"
@@ -18,7 +19,7 @@ namespace firn::cli {
 namespace {
 
 Result<void> Restore(const RestoreRequest& request) {
-  if (request.source != "-" &&
+  if (!request.key && request.source != "-" &&
       RecognizePath(request.source).value_or(PathKind::kMissing) == PathKind::kEtcdSnapshot) {
     return RestoreEtcdSnapshot(request);
   }
@@ -51,13 +52,16 @@ Exit codes: 0 success, 1 failure (partial output removed), 2 usage error.)");
   const bool& check = command.Flag("--check", "Only verify the backup");
   const bool& progress = command.Flag("--progress", "Show progress even without a terminal");
   const ArchiveRestoreFlags archive(command);
-  command.Run([&, archive]() -> Result<int> {
+  const KeyFlag key_flag(command);
+  command.Run([&, archive, key_flag]() -> Result<int> {
     KeepNewFilesPrivate();
     if (!check && directory.empty()) {
       std::fputs("firn restore: specify --data DIR, or --check to verify the backup\n", stderr);
       return kUsage;
     }
-    FIRN_TRY_ASSIGN(const auto exit_code, archive.RestoreIfArchive(path, check ? "" : directory));
+    FIRN_TRY_ASSIGN(const encryption::OptionalKey key, key_flag.Read());
+    FIRN_TRY_ASSIGN(const auto exit_code,
+                    archive.RestoreIfArchive(path, check ? "" : directory, key));
     if (exit_code) {
       return *exit_code;
     }
@@ -65,7 +69,8 @@ Exit codes: 0 success, 1 failure (partial output removed), 2 usage error.)");
     FIRN_TRY(Restore({.source = path,
                       .directory = check ? "" : directory,
                       .shows_progress = progress,
-                      .signals = signals}));
+                      .signals = signals,
+                      .key = key}));
     return kOk;
   });
 }

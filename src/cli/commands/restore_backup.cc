@@ -6,10 +6,12 @@
 
 #include <cerrno>
 #include <cstdio>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "archive/encryption/encrypted_stream.h"
 #include "base/check.h"
 #include "base/text/byte_size.h"
 #include "cli/archive/archive_location.h"
@@ -54,12 +56,27 @@ struct BackupInput {
   template <typename Sink>
   Result<void> CopyTo(Sink& sink, const BackupReader& reader) const {
     ProgressLine progress(stderr, show_progress);
+    const auto take = [&](std::string_view bytes) -> Result<void> {
+      FIRN_TRY(sink.Take(bytes));
+      if (reader.head()) {
+        progress.Show(reader.file_bytes(), reader.head()->bytes);
+      }
+      return {};
+    };
+    if (!key) {
+      return ReadAll(take);
+    }
+    const auto take_text = [&](const Result<std::string>& text) {
+      return text ? take(*text) : Error{text.error().code, name + ": " + text.error().context};
+    };
+    encryption::StreamDecryptor decryptor(*key, stored ? stored->name : "");
+    FIRN_TRY(ReadAll([&](std::string_view bytes) { return take_text(decryptor.Update(bytes)); }));
+    return take_text(decryptor.Finish());
+  }
+
+  Result<void> ReadAll(const std::function<Result<void>(std::string_view)>& take) const {
     if (stored) {
-      return CopyStoredBackup(*stored, signals, [&](std::string_view bytes) {
-        Result<void> taken = sink.Take(bytes);
-        progress.Show(reader.file_bytes(), reader.head() ? reader.head()->bytes : 0);
-        return taken;
-      });
+      return CopyStoredBackup(*stored, signals, take);
     }
     std::vector<char> buffer(kReadBytes);
     for (bool is_first = true;; is_first = false) {
@@ -75,14 +92,11 @@ struct BackupInput {
         return count == 0 ? Result<void>() : posix::SystemError("read", name, errno);
       }
       const std::string_view bytes(buffer.data(), static_cast<std::size_t>(count));
-      if (is_first && IsEtcdSnapshot(bytes)) {
+      if (is_first && !key && IsEtcdSnapshot(bytes)) {
         return Error{ErrorCode::kInvalidArgument,
                      name + " is an etcd snapshot, which cannot be streamed: save it to a file"};
       }
-      FIRN_TRY(sink.Take(bytes));
-      if (reader.head()) {
-        progress.Show(reader.file_bytes(), reader.head()->bytes);
-      }
+      FIRN_TRY(take(bytes));
     }
   }
 
@@ -90,6 +104,7 @@ struct BackupInput {
   int descriptor;
   const server::StopSignals& signals;
   bool show_progress;
+  const encryption::OptionalKey& key;
   std::optional<BackupPlace> stored{};  // Replaces the descriptor.
 };
 
@@ -125,7 +140,8 @@ Result<void> RestoreBackupTo(const BackupInput& input, const std::string& direct
 Result<void> RestoreBackup(const RestoreRequest& request) {
   if (IsStoreUrl(request.source)) {
     FIRN_TRY_ASSIGN(const BackupPlace place, OpenBackupPlace(request.source));
-    const BackupInput input{place.Url(), -1, request.signals, request.shows_progress, place};
+    const BackupInput input{place.Url(), -1,   request.signals, request.shows_progress,
+                            request.key, place};
     return request.directory.empty() ? CheckBackup(input)
                                      : RestoreBackupTo(input, request.directory);
   }
@@ -133,7 +149,8 @@ Result<void> RestoreBackup(const RestoreRequest& request) {
   const BackupInput input{.name = file.valid() ? request.source : "standard input",
                           .descriptor = file.valid() ? file.get() : STDIN_FILENO,
                           .signals = request.signals,
-                          .show_progress = request.shows_progress};
+                          .show_progress = request.shows_progress,
+                          .key = request.key};
   return request.directory.empty() ? CheckBackup(input) : RestoreBackupTo(input, request.directory);
 }
 

@@ -6,6 +6,7 @@
 
 #include <string>
 
+#include "archive/encryption/key.h"
 #include "firn/result.h"
 #include "server/stop_signals.h"
 
@@ -16,6 +17,7 @@ struct RestoreRequest {
   std::string directory;  // Empty to verify the source only.
   bool shows_progress = false;
   const server::StopSignals& signals;  // A signal aborts the restore with kClosed.
+  encryption::OptionalKey key{};
 };
 
 // From a file, a URL or, for "-", from standard input.

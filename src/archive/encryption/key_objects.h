@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The objects that hold an archive's data keys, each wrapped under a user's key. None is ever
+// overwritten, so writers and rotations need no lock. Each key is stored twice.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "archive/encryption/chunks.h"
+#include "archive/encryption/key.h"
+#include "firn/encryption.h"
+#include "firn/object_store.h"
+
+namespace firn::encryption {
+
+inline constexpr std::string_view kKeyFolder = "FIRN-KEYS/";
+
+using DataKeys = std::map<std::uint64_t, WrappedKey>;  // By id.
+
+// What one user's key sees of the key objects at one moment. Not thread-safe.
+class KeyObjects {
+ public:
+  // The store must outlive the result.
+  static Result<KeyObjects> Read(ObjectStore& store, const Key& user_key);
+
+  bool empty() const { return copies_.empty(); }
+  const DataKeys& opened() const { return opened_; }
+  std::vector<std::uint64_t> ListedIds() const;
+  std::optional<std::uint64_t> FindOtherUserKey() const;
+
+  // kInvalidArgument if the data key, or else any data key, is stored only under other users' keys.
+  Result<void> RequireAccess(std::uint64_t data_key) const;
+  Result<void> RequireAccessToAll() const;
+
+  // Adds copies until two are intact.
+  Result<void> Store(const WrappedKey& data_key, const RandomSource& random) const;
+  // Deletes the copies under this user's key.
+  Result<void> Delete(std::uint64_t data_key) const;
+
+ private:
+  struct Copy {
+    std::string Name() const;
+
+    std::uint64_t data_key = 0;
+    std::uint64_t user_key = 0;
+    std::uint64_t number = 0;
+    bool is_intact = false;
+  };
+
+  KeyObjects(ObjectStore& store, Key user_key) : store_(&store), user_key_(std::move(user_key)) {}
+  Result<void> Add(std::string_view name);
+  std::vector<Copy> OwnCopies(std::uint64_t data_key) const;
+
+  ObjectStore* store_;
+  Key user_key_;
+  std::vector<Copy> copies_;
+  DataKeys opened_;
+};
+
+// `folder` is empty, or ends with a slash.
+Result<bool> HasKeyObjects(ObjectStore& store, const std::string& folder = "");
+
+// kInvalidArgument if they are the same.
+Result<void> RequireAnotherKey(const Key& old_key, const Key& new_key);
+
+// See RotateArchiveKey.
+Result<void> RotateKeyObjects(ObjectStore& store, const Key& old_key, const Key& new_key,
+                              OldKey old);
+
+}  // namespace firn::encryption

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "archive/encryption/key_ring.h"
+
+#include <string>
+
+#include "base/check.h"
+
+namespace firn::encryption {
+
+Result<KeyObjects> KeyRing::Load() {
+  FIRN_TRY_ASSIGN(KeyObjects objects, KeyObjects::Read(store_, user_key_));
+  MutexLock lock(mutex_);
+  keys_.insert(objects.opened().begin(), objects.opened().end());
+  return objects;
+}
+
+OptionalKey KeyRing::FindLoaded(std::uint64_t id) const {
+  MutexLock lock(mutex_);
+  const auto found = keys_.find(id);
+  return found == keys_.end() ? std::nullopt : OptionalKey(found->second.key);
+}
+
+Result<OptionalKey> KeyRing::Find(std::uint64_t id) {
+  if (OptionalKey key = FindLoaded(id)) {
+    return key;
+  }
+  FIRN_TRY_ASSIGN(const KeyObjects objects, Load());
+  FIRN_TRY(objects.RequireAccess(id));
+  return FindLoaded(id);
+}
+
+Result<Key> KeyRing::WritingKey() {
+  if (MutexLock lock(mutex_); writing_key_) {
+    return *writing_key_;
+  }
+  return Repair();
+}
+
+// A data key from before a rotation may have leaked with the old key, so it gets no new objects.
+Result<Key> KeyRing::ChooseWritingKey() {
+  MutexLock lock(mutex_);
+  for (const auto& [id, data_key] : keys_) {
+    if (data_key.origin == user_key_.id) {
+      return data_key.key;
+    }
+  }
+  FIRN_TRY_ASSIGN(Key key, Key::Generate(random_));
+  keys_.emplace(key.id, WrappedKey{key, user_key_.id});
+  return key;
+}
+
+Result<Key> KeyRing::Repair() {
+  FIRN_TRY_ASSIGN(const KeyObjects objects, Load());
+  FIRN_TRY(objects.RequireAccessToAll());  // Also keeps a revoked key from coming back.
+  if (objects.empty()) {
+    FIRN_TRY(RejectPlainArchive());
+  }
+  FIRN_TRY_ASSIGN(Key key, ChooseWritingKey());
+  DataKeys known;
+  {
+    MutexLock lock(mutex_);
+    known = keys_;
+  }
+  // A rotation deletes the old copies one by one, and the last must not bring the others back.
+  const bool is_rotating = objects.FindOtherUserKey().has_value();
+  for (const auto& [id, data_key] : known) {
+    if (!is_rotating || !objects.opened().contains(id)) {
+      FIRN_TRY(objects.Store(data_key, random_));
+    }
+  }
+  MutexLock lock(mutex_);
+  writing_key_ = key;
+  return key;
+}
+
+Result<void> KeyRing::RejectPlainArchive() const {
+  constexpr std::string_view kPlainMagic = "frnarchm";
+  FIRN_TRY_ASSIGN(const auto newest, store_.List("manifest/", "", 1));
+  if (newest.empty()) {
+    return {};
+  }
+  const Result<std::string> start = store_.Get(newest.front().name, 0, kPlainMagic.size());
+  if (!start) {
+    return start.error().code == ErrorCode::kNotFound ? Result<void>() : start.error();
+  }
+  if (*start != kPlainMagic) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const bool is_encrypted, HasKeyObjects(store_));
+  if (is_encrypted) {
+    return {};
+  }
+  return Error{ErrorCode::kInvalidArgument,
+               store_.Url() +
+                   ": a key was given, but this archive is not encrypted: read it without "
+                   "the key if you trust it, and use a new URL for an encrypted one"};
+}
+
+}  // namespace firn::encryption

@@ -1,0 +1,145 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Encrypts the archives and backups of real nodes, and rotates their keys."""
+import json
+import os
+import shutil
+
+import pytest
+
+from archiving import Member, moment, noise, restored
+from program import run
+from servers import NotReady
+from waiting import until
+
+KEY = "--archive-key-file"
+
+
+@pytest.fixture(name="keys")
+def _keys(tmp_path):
+    paths = tmp_path / "old.key", tmp_path / "new.key"
+    for path in paths:
+        path.write_text(os.urandom(32).hex() + "\n")
+    return paths
+
+
+@pytest.fixture(name="node")
+def _node(tmp_path, keys):
+    with Member(tmp_path / "node", tmp_path / "archive", archive_key_file=keys[0],
+                memtable="64KiB") as node:
+        node.start().put({"password": "swordfish", **noise(200, 500)})
+        node.await_archived()
+        yield node
+
+
+def assert_encrypted(folder):
+    contents = [path.read_bytes() for path in folder.rglob("*")
+                if path.is_file() and "~drafts" not in path.parts]
+    assert contents
+    assert all(each.startswith(b"frnenc") and b"swordfish" not in each for each in contents)
+
+
+def rotate(source, keys, *flags, **options):
+    return run("archive", "rotate-key", source, KEY, keys[0], "--new-key-file", keys[1], *flags,
+               **options)
+
+
+def test_every_command_needs_the_right_key(node, keys, tmp_path):
+    archive, state, time = tmp_path / "archive", node.state(), moment()
+    node.delete(["password"])
+    node.await_archived()
+    undo = ["undo", "--endpoints", node.addresses["client"], "--prefix", "pass", "--to", time]
+    for command in (["archive", "list", archive], ["archive", "verify", archive], undo,
+                    ["restore", archive, "--data", tmp_path / "data"]):
+        for flags, text in ([], "no key was given"), ([KEY, keys[1]], "wrong key"), ([KEY, ""], "empty"):
+            assert text in run(*command, *flags, exit_code=2 if command is undo else 1).stderr
+        run(*command, FIRN_ARCHIVE_KEY_FILE=str(keys[0]))
+    assert node.state() == state
+    assert restored(tmp_path / "past", archive, "--at", time, KEY, keys[0]) == state
+    assert keys[0].read_text().strip() not in node.log() + node.firn("status", "--json").stdout
+    node.stop()
+    assert_encrypted(archive)
+    piece = max(archive.glob("*/log/*"), key=lambda path: path.stat().st_size)
+    piece.write_bytes(b"frnarchl, added without the key")
+    said = run("archive", "verify", archive, KEY, keys[0], exit_code=1).stdout
+    assert f"{piece}: is not encrypted" in said
+
+
+def test_a_forgotten_or_wrong_key_uploads_nothing(node, keys, tmp_path):
+    archive = tmp_path / "archive"
+    node.stop()
+    objects = sorted(archive.glob("*/[!~]*/*"))
+    for key, text in ("", "no key was given"), (keys[1], "wrong key"):
+        node.start(archive_key_file=key).put({"later": "swordfish"})
+        until(lambda: text in node.archive()["error"], text, node)
+        node.kill()
+    assert sorted(archive.glob("*/[!~]*/*")) == objects
+    with Member(tmp_path / "other", archive) as other:
+        with pytest.raises(NotReady, match="no key was given"):
+            other.start()
+    assert_encrypted(archive)
+    with pytest.raises(NotReady, match="would be lost with it"):
+        node.start(archive_key_file=shutil.copy(keys[0], node.data / ".key"))
+    node.start().await_archived()
+    assert restored(tmp_path / "new", archive, KEY, keys[0]) == node.state()
+
+
+def test_a_restart_replaces_an_archive_whose_key_objects_are_lost(node, keys, tmp_path):
+    node.stop()
+    shutil.rmtree(next(tmp_path.glob("archive/*/FIRN-KEYS")))
+    node.start().await_archived()
+    assert restored(tmp_path / "new", tmp_path / "archive", KEY, keys[0]) == node.state()
+
+
+def test_a_cluster_with_cold_tables_rotates_its_key(node, keys, tmp_path):
+    archive = tmp_path / "archive"
+    with Member(tmp_path / "cold", archive, archive_local_limit="1MiB", memtable="256KiB") as cold:
+        cold.start(join=node.addresses["client"], archive_key_file=keys[0])
+        node.put(noise(3_000, 1_000, "cold"))
+        until(lambda: cold.archive()["cold_bytes"], "cold tables", cold)
+        assert "wrong key" in rotate(archive, (keys[1], other_key(tmp_path)), exit_code=1).stderr
+        assert rotate(archive, keys, "--keep-old-key").stdout.count("also key") == 2
+        for member in node, cold:
+            member.stop()
+            member.start(archive_key_file=keys[1])
+        node.put({"after": "rotation"})
+        assert rotate(archive, keys).stdout.count("only key") == 2
+        state = cold.state()
+        assert len(state[0]) == 3_202
+        for member in node, cold:
+            member.await_archived()
+    node.kill()
+    assert "wrong key" in run("archive", "list", archive, KEY, keys[0], exit_code=1).stderr
+    with Member(tmp_path / "new", archive, archive_local_limit="1MiB") as new:
+        run("restore", archive, "--cold", "--data", new.data, KEY, keys[1])
+        assert new.start(archive_key_file=keys[1]).state() == state
+        new.await_archived()
+    assert_encrypted(archive)
+
+
+def other_key(folder):
+    (folder / "other.key").write_text(os.urandom(32).hex())
+    return folder / "other.key"
+
+
+@pytest.mark.parametrize("scheme", ["", "file://"])
+def test_backups_are_encrypted_and_rotate(node, keys, tmp_path, scheme):
+    (folder := tmp_path / "backups").mkdir()
+    backup = f"{scheme}{folder}/monday"
+    size = json.loads(node.firn("backup", backup, KEY, keys[0], "--json").stdout)["size_bytes"]
+    assert_encrypted(folder)
+    rotate(backup, keys)
+    for flags, text in ([], "no key was given"), ([KEY, keys[0]], "wrong key"):
+        assert text in run("restore", backup, "--check", *flags, exit_code=1).stderr
+    assert restored(tmp_path / "new", backup, KEY, keys[1]) == node.state()
+
+    joined = b"".join(path.read_bytes() for path in sorted(folder.glob("monday*")))
+    assert len(joined) == size
+    (folder / "friday").write_bytes(joined)
+    run("restore", folder / "friday", "--check", KEY, keys[1])
+    run("restore", (folder / "friday").as_uri(), "--check", KEY, keys[1], exit_code=1 if scheme else 0)
+    (folder / "cut").write_bytes(joined[:-1])
+    node.firn("backup", folder / "plain")
+    for name, text in ("cut", "fails authentication"), ("plain", "is not encrypted"):
+        assert text in run("restore", folder / name, "--data", tmp_path / "no", KEY, keys[1],
+                           exit_code=1).stderr
+        assert not (tmp_path / "no").exists()
