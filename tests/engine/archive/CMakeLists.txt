@@ -18,4 +18,4 @@ firn_test(archive_cold_test
 firn_test(archive_cost_test
   SOURCES commit_path_test.cc transfer_cost_test.cc
   LINKS firn_archive firn_stores_testing
-  EXTENDED Large/TransferCost.*)
+  EXTENDED Large/TransferCost.* MonthlyRequests.*)

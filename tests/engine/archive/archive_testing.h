@@ -92,7 +92,9 @@ class TestArchive {
     files = std::make_shared<FaultyFileSystem>(memory);
   }
 
-  Environment environment() { return {.files = files, .scheduler = scheduler, .seed = ++seed_}; }
+  Environment environment() {
+    return {.files = files, .scheduler = scheduler, .seed = ++seed_, .extended = extended};
+  }
   ArchiveSetup CurrentSetup() const {
     ArchiveSetup current = setup;
     current.options.store = wrap_store(store);
@@ -200,6 +202,7 @@ class TestArchive {
   std::shared_ptr<MemoryFileSystem> memory = std::make_shared<MemoryFileSystem>();
   std::shared_ptr<FaultyFileSystem> files = std::make_shared<FaultyFileSystem>(memory);
   Options options = SmallOptions();
+  ExtendedOptions extended;
   ArchiveSetup setup;
   Database database;
 

@@ -2,6 +2,7 @@
 //
 // Power losses and failures of the local disk, at each operation.
 #include "engine/archive/archive_testing.h"
+#include "engine/archive/variants_testing.h"
 
 namespace firn::archive_testing::crash {
 
@@ -111,5 +112,120 @@ TEST(ArchiveCrash, APowerLossWhileTablesLeaveTheDiskLosesNone) {
     ASSERT_TRUE(ContentOf(after.database).value() == model);
   }
 }
+
+// What a power loss would leave before each request, sync and delete.
+class ArchivePowerLoss : public ::testing::TestWithParam<Variant> {
+ protected:
+  struct Remains {
+    std::shared_ptr<MemoryFileSystem> disk;
+    std::shared_ptr<FaultyObjectStore> store;
+    int confirmed = 0;
+  };
+
+  void Start() {
+    Configure(machine_, GetParam());
+    ASSERT_ARCHIVE_OK(machine_.Open());
+    model_ = WriteHistory(machine_).back().content;
+    Count();
+    machine_.store->SetHook([this](StoreRequest request, std::string_view) {
+      if (request == StoreRequest::kPut || request == StoreRequest::kDelete) {
+        Capture();
+      }
+      return StoreFault::kNone;
+    });
+    machine_.files->SetHook([this](const Operation& operation) {
+      if (operation.kind == OperationKind::kSync || operation.kind == OperationKind::kDelete) {
+        Capture();
+      }
+    });
+  }
+
+  void Capture() {
+    all_.push_back(
+        {machine_.memory->CloneAfterPowerLoss(random_), machine_.store->Clone(), confirmed_});
+  }
+
+  void Count() {
+    ASSERT_ARCHIVE_OK(machine_.database.Put("count", std::to_string(confirmed_ + 1)));
+    ASSERT_ARCHIVE_OK(machine_.database.SyncArchive());
+    ++confirmed_;
+    Capture();
+  }
+
+  void CheckAll() {
+    machine_.Kill();
+    for (std::size_t index = 0; index < all_.size(); index += kPlaceStep) {
+      SCOPED_TRACE(index);
+      ASSERT_NO_FATAL_FAILURE(Check(all_[index], /*is_store_down=*/index % 3 == 2));
+    }
+  }
+
+  void Check(const Remains& remains, bool is_store_down) {
+    TestArchive after = machine_.Beside(remains.disk);
+    after.store = remains.store;
+    after.store->SetUnreachable(is_store_down);
+    ASSERT_ARCHIVE_OK(after.Open());
+    after.store->SetUnreachable(false);
+    const Result<Content> content = ContentOf(after.database);
+    ASSERT_ARCHIVE_OK(content);
+    Content others = *content;
+    const auto count = others.extract("count");
+    ASSERT_GE(count ? std::stoi(count.mapped()) : 0, remains.confirmed)
+        << "a confirmed write is lost";
+    ASSERT_TRUE(others == model_);
+    ASSERT_ARCHIVE_OK(after.database.SyncArchive());
+    const Result<Content> restored = after.Restore();
+    ASSERT_ARCHIVE_OK(restored);
+    ASSERT_TRUE(*restored == ContentOf(after.database).value());
+  }
+
+  Random random_{1};
+  std::vector<Remains> all_;
+  int confirmed_ = 0;
+  Content model_;
+  TestArchive machine_;
+};
+
+TEST_P(ArchivePowerLoss, KeepsWhatSyncArchiveHasConfirmed) {
+  ASSERT_NO_FATAL_FAILURE(Start());
+  Count();
+  ASSERT_ARCHIVE_OK(machine_.database.Flush());
+  Count();
+  ASSERT_ARCHIVE_OK(machine_.Close());
+  ASSERT_ARCHIVE_OK(machine_.Open());
+  Count();
+  CheckAll();
+}
+
+TEST_P(ArchivePowerLoss, KeepsWhatSyncArchiveHasConfirmedWithoutAWal) {
+  machine_.options.wal = false;
+  ASSERT_NO_FATAL_FAILURE(Start());
+  Count();
+  Count();
+  CheckAll();
+}
+
+TEST_P(ArchivePowerLoss, DoesNotEndTheRepairOfAnEmptiedStore) {
+  ASSERT_NO_FATAL_FAILURE(Start());
+  machine_.store->DropAll(GetParam().has_limit ? "log/" : "");
+  machine_.store->DropAll("manifest/");
+  machine_.Run(kNoticedWithin, 1s);
+  Count();
+  CheckAll();
+}
+
+TEST_P(ArchivePowerLoss, DuringAStopWithABacklogLosesNothingConfirmed) {
+  ASSERT_NO_FATAL_FAILURE(Start());
+  machine_.store->Deny(StoreRequest::kPut);
+  ASSERT_ARCHIVE_OK(machine_.database.Put("count", "2"));
+  ASSERT_FALSE(machine_.Close());
+  ASSERT_ARCHIVE_OK(machine_.Open());
+  machine_.store->ClearFaults();
+  Count();
+  CheckAll();
+}
+
+INSTANTIATE_TEST_SUITE_P(Each, ArchivePowerLoss, ::testing::ValuesIn(Variants()),
+                         ::testing::PrintToStringParamName());
 
 }  // namespace firn::archive_testing::crash

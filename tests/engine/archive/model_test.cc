@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Random writes, crashes and lost machines, on a store that fails, delays and loses answers. Every
-// restore must equal the model at its moment.
+// Random writes, crashes and lost machines, on a store that fails, throttles, denies, delays and
+// loses answers. Every restore must equal the model at its moment.
 #include <algorithm>
 #include <optional>
 #include <vector>
 
 #include "base/text/timestamp.h"
 #include "engine/archive/archive_testing.h"
+#include "engine/archive/variants_testing.h"
 
 namespace firn::archive_testing::model {
 
@@ -46,6 +47,9 @@ class Scenario {
                   .pieces_per_flush = 8,
                   .collection_interval = 5s,
                   .backlog_memory_bytes = 8 << 10};
+    if (seed % 3 == 1) {
+      UseKey(machine_);
+    }
   }
 
   void Go(int steps) {
@@ -84,9 +88,16 @@ class Scenario {
     machine_.scheduler->Advance(1ms);
   }
 
-  void Heal() {
-    machine_.store->SetFaultRates({});
-    machine_.store->SetUnreachable(false);
+  void Heal() { machine_.store->ClearFaults(); }
+
+  void ChangeFaults() {
+    Heal();
+    const unsigned rate = random_.OneIn(3) ? 0 : 8;
+    machine_.store->SetFaultRates({.fail = rate, .lose_answer = rate, .delay = rate});
+    machine_.store->SetUnreachable(random_.OneIn(4));
+    const auto request = static_cast<StoreRequest>(random_.Below(4));
+    random_.OneIn(4) ? machine_.store->Deny(request)
+                     : machine_.store->Throttle(request, random_.Below(6));
   }
 
   void Step() {
@@ -96,9 +107,7 @@ class Scenario {
     } else if (choice < 80) {
       machine_.Run(std::chrono::milliseconds(random_.Below(2500)));
     } else if (choice < 84) {
-      const unsigned rate = random_.OneIn(3) ? 0 : 8;
-      machine_.store->SetFaultRates({.fail = rate, .lose_answer = rate, .delay = rate});
-      machine_.store->SetUnreachable(random_.OneIn(4));
+      ChangeFaults();
     } else if (choice < 86) {
       const auto compacted = machine_.database.CompactRange();
       ASSERT_TRUE(compacted || compacted.error().code == ErrorCode::kUnavailable)
@@ -165,35 +174,13 @@ class Scenario {
     }
   }
 
-  // Copies the disk and the store before some request or file operation of the background work.
   void CrashSomewhere() {
     const std::uint64_t kind = random_.Below(3);
-    std::shared_ptr<MemoryFileSystem> disk;
-    std::shared_ptr<FaultyObjectStore> objects;
-    std::uint64_t countdown = random_.Below(40);
-    const auto count = [&] {
-      if (countdown-- == 0) {
-        disk = kind == 0   ? machine_.memory->CloneAfterKill()
-               : kind == 1 ? machine_.memory->CloneAfterPowerLoss(random_)
-                           : std::make_shared<MemoryFileSystem>();
-        objects = machine_.store->Clone(random_.Next());
-      }
-    };
-    machine_.store->SetHook([&](StoreRequest, std::string_view) {
-      count();
-      return StoreFault::kNone;
+    CrashAtStep(machine_, random_.Below(40), 1500ms, [&] {
+      return kind == 0   ? machine_.memory->CloneAfterKill()
+             : kind == 1 ? machine_.memory->CloneAfterPowerLoss(random_)
+                         : std::make_shared<MemoryFileSystem>();
     });
-    machine_.files->SetHook([&](const Operation& operation) {
-      if (operation.kind != OperationKind::kRead) {
-        count();
-      }
-    });
-    machine_.Run(1500ms);
-    if (disk == nullptr) {
-      countdown = 0;
-      count();
-    }
-    machine_.Crash(std::move(disk), std::move(objects));
     Reopen(kind == 0 ? history_.size() - 1 : kind == 1 ? opened_ : archived_, kind == 2);
   }
 

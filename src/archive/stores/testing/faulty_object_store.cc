@@ -69,6 +69,12 @@ std::shared_ptr<FaultyObjectStore> FaultyObjectStore::Clone(std::uint64_t seed) 
   return clone;
 }
 
+void FaultyObjectStore::AddObjectsOf(const FaultyObjectStore& other) {
+  MutexLock other_lock(other.mutex_);
+  MutexLock lock(mutex_);
+  objects_.insert(other.objects_.begin(), other.objects_.end());
+}
+
 FaultyObjectStore::Bytes& FaultyObjectStore::Harm(std::string_view name) {
   const auto found = objects_.find(name);
   FIRN_CHECK(found != objects_.end(), name);

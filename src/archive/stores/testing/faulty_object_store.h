@@ -70,6 +70,7 @@ class FaultyObjectStore final : public ObjectStore {
   // Copies the objects, what BringBack needs and the requests in flight, but no faults, hook or
   // counts. It is cheap, because the copies share their contents.
   std::shared_ptr<FaultyObjectStore> Clone(std::uint64_t seed = 1) const;
+  void AddObjectsOf(const FaultyObjectStore& other);
 
   // These are not requests: they meet no fault and are not counted. The object must exist.
   void Damage(std::string_view name, std::uint64_t offset);  // Flips a bit, modulo the size.
