@@ -142,14 +142,21 @@ TEST(StoredBlobs, OpenWholeAndSurviveCompaction) {
   database.Verify().value();
 }
 
-TEST(StoredArchive, RestoresItsMomentsAndGoesOn) {
+class StoredArchiveFormat : public ::testing::TestWithParam<const char*> {};
+INSTANTIATE_TEST_SUITE_P(Each, StoredArchiveFormat,
+                         ::testing::Values("archive-7614ebb", "archive-format-2"));
+
+TEST_P(StoredArchiveFormat, RestoresItsMomentsAndGoesOn) {
   const TemporaryDirectory directory;
-  ASSERT_NO_FATAL_FAILURE(Unpack("archive-7614ebb", directory.path()));
+  ASSERT_NO_FATAL_FAILURE(Unpack(GetParam(), directory.path()));
   const std::string root = directory.path() + "/";
   const ArchiveOptions archive{.store = OpenDirectoryStore(root + "bucket").value(),
                                .local_bytes_max = std::uint64_t{1} << 20};
   EXPECT_TRUE(VerifyArchive(archive.store).value().damage.empty());
   EXPECT_EQ(ListArchive(archive.store).value().back().cause, "bulk load");
+  const ArchiveTime closed =
+      ListArchive(archive.store)->back().last.time + std::chrono::milliseconds(1);
+  EXPECT_TRUE(RestoreArchive(archive.store, root + "end", {.time = closed}));
   RestoreArchive(archive.store, root + "past", {.sequence = kSequenceOfBlobs}).value();
   ExpectHolds(Database::Open(root + "past").value(), SampleOfBlobs());
 
@@ -232,6 +239,40 @@ TEST(StoredBy030, ReadsAsInThatRelease) {
     EXPECT_EQ(Digest(root + "newest", compacts), "560 16911058213194870410");
     EXPECT_EQ(Digest(root + "first", compacts), "580 15326829320723616346");
     EXPECT_EQ(Digest(root + "second", compacts), "570 14646411871564823354");
+  }
+}
+
+// By its own directory, by an empty one, and by an empty one that leaves the tables cold.
+TEST(StoredBy030, ArchiveIsContinuedAndKeepsItsMoments) {
+  using namespace std::chrono_literals;
+  const ArchiveTime first = std::chrono::sys_days(2026y / 12 / 26) + 19h + 15min + 18'650ms;
+  for (const std::string writer : {"db", "empty", "cold"}) {
+    SCOPED_TRACE(writer);
+    const TemporaryDirectory directory;
+    ASSERT_NO_FATAL_FAILURE(Unpack("engine-0.3.0", directory.path()));
+    const std::string root = directory.path() + "/";
+    const ArchiveOptions archive{.store = OpenDirectoryStore(root + "archive").value(),
+                                 .retention = 100 * 365 * 24h,
+                                 .local_bytes_max = writer == "cold" ? 1U << 20 : 0};
+    RestoreArchive(archive.store, root + "stored").value();
+    Entries expected = Everything(Database::Open(root + "stored").value());
+    for (const std::string turn : {"logged", "compacted"}) {
+      Database database = Database::Open(root + writer, {}, {}, archive).value();
+      database.Put(turn, expected[turn] = "today").value();
+      if (turn == "compacted") {
+        database.CompactRange().value();
+      }
+      database.SyncArchive().value();
+      EXPECT_FALSE(database.GetArchiveStatus()->error);
+      database.Close().value();
+      RestoreArchive(archive.store, root + turn).value();
+      ExpectHolds(Database::Open(root + turn).value(), expected);
+    }
+    EXPECT_TRUE(VerifyArchive(archive.store).value().damage.empty());
+    RestoreArchive(archive.store, root + "first", {.time = first}).value();
+    RestoreArchive(archive.store, root + "second", {.sequence = 902}).value();
+    EXPECT_EQ(Digest(root + "first", false), "580 15326829320723616346");
+    EXPECT_EQ(Digest(root + "second", false), "570 14646411871564823354");
   }
 }
 
