@@ -1,18 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-// The members' archives, in an object store that fails, loses answers and applies requests late.
-// The local limit is so low that most tables are cold.
+// The members' archives, in an object store that fails, throttles, denies, loses answers and
+// applies requests late. The local limit is so low that most tables are cold.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <string>
+#include <string_view>
+#include <vector>
 
 #include "archive/stores/testing/faulty_object_store.h"
 #include "base/random.h"
+#include "replica/archive/member_archive.h"
 #include "replica/replica_testing.h"
 
 namespace firn::simulation {
+
+inline constexpr std::chrono::seconds kProofInterval{8};
+
+MemberFolder FolderOf(const Identity& identity);
 
 class Archives {
  public:
@@ -28,26 +35,22 @@ class Archives {
   // Faults last until the next call, or until the node crashes.
   void ChangeFaults(const TestReplica& node);
   void ClearFaults(const TestReplica& node);
+  // Drops a folder of the node's archive, such as "log/".
+  void LoseFolder(const TestReplica& node, std::string_view folder);
 
-  // Waits for the node's uploads, restores its archive, and compares all rows. Returns what is
-  // wrong, or an empty text.
-  std::string CheckRestore(TestReplica& node);
+  // The bucket as it would be if only these nodes archived, without faults.
+  std::shared_ptr<FaultyObjectStore> CopyOf(const std::vector<TestReplica*>& nodes);
   // Downloads of blocks of cold tables.
   std::uint64_t cold_reads() const { return cold_reads_; }
 
  private:
   // Members share no object, so each has a store of its own, which a crash can cut off.
-  struct Bucket {
-    std::shared_ptr<FaultyObjectStore> store;
-    bool refuses_changes = false;
-  };
-
-  Bucket& BucketOf(const TestReplica& node);
+  std::shared_ptr<FaultyObjectStore>& BucketOf(const TestReplica& node);
   void AttachStore(std::shared_ptr<ObjectStore> store, NodeSetup& setup) const;
 
   Random random_;
   const std::uint64_t local_bytes_max_ = std::uint64_t{8 << 10} << random_.Below(3);
-  std::map<NodeId, Bucket> buckets_;  // By host.
+  std::map<NodeId, std::shared_ptr<FaultyObjectStore>> buckets_;  // By host.
   std::uint64_t cold_reads_ = 0;
 };
 

@@ -4,21 +4,9 @@
 #include <algorithm>
 #include <array>
 
-#include "archive/chunk_cache.h"
-#include "archive/cold_file.h"
 #include "replica/damage_testing.h"
 
 namespace firn::simulation {
-namespace {
-
-// A spare segment, and the local copies of cold tables. Damage to them affects only the running
-// process, so TestReplica::IsIntact would miss it.
-bool IsRebuiltAtStart(const std::string& path, bool is_blank) {
-  return (is_blank && path.ends_with(".wal")) || path.find(kCacheFilePrefix) != std::string::npos ||
-         path.find(kTailFilePrefix) != std::string::npos;
-}
-
-}  // namespace
 
 void DamageInjector::Strike(TestReplica& node, std::size_t victims_max) {
   if (!victims_.contains(node.host()) && victims_.size() >= victims_max &&
@@ -43,8 +31,7 @@ void DamageInjector::StrikeLog(TestReplica& node) {
 void DamageInjector::StrikeTables(TestReplica& node) {
   victims_[node.host()].has_damaged_table = true;
   for (const std::string& path : FilesOf(node, "/store-")) {
-    if (path.ends_with(".sst") && !IsRebuiltAtStart(path, false) &&
-        !ContentOf(node, path).empty()) {
+    if (path.ends_with(".sst") && !ContentOf(node, path).empty()) {
       FlipBit(node, path, 0);
     }
   }
@@ -71,7 +58,8 @@ void DamageInjector::DamageFile(TestReplica& node, Victim& victim) {
   // Most of a segment or a slot is zeros, and the end of what is written matters most.
   const std::string content = ContentOf(node, path);
   const std::uint64_t used = content.find_last_not_of('\0') + 1;
-  if (node.is_up() && IsRebuiltAtStart(path, used == 0)) {
+  // A start rebuilds a spare segment, so TestReplica::IsIntact would miss its damage.
+  if (node.is_up() && used == 0 && path.ends_with(".wal")) {
     return;
   }
   const std::uint64_t span = random_.OneIn(2) ? std::min<std::uint64_t>(used, 200) : used;

@@ -7,6 +7,7 @@
 #include "simulation/administrator.h"
 #include "simulation/liveness.h"
 #include "simulation/random_faults.h"
+#include "simulation/restore_trial.h"
 #include "simulation/scenarios.h"
 #include "simulation/world.h"
 
@@ -61,18 +62,7 @@ void RunRandomFaults(World& world, const SimulationSetup& setup) {
   administrator.Settle();
 }
 
-void CheckData(World& world) {
-  world.workload.CheckHistories(world.Members());
-  world.cluster.Steps(10);  // A store that was just installed begins to archive at the next tick.
-  for (TestReplica* node : world.Members()) {
-    if (node->setup().archive == nullptr) {
-      continue;
-    }
-    if (const std::string fault = world.archives.CheckRestore(*node); !fault.empty()) {
-      world.Violation("the archive of " + NodeLabel(node->id()) + " " + fault);
-    }
-  }
-}
+void CheckHistories(World& world) { world.workload.CheckHistories(world.Members()); }
 
 SimulationReport ReportOf(World& world) {
   SimulationReport report = world.report;
@@ -116,7 +106,8 @@ SimulationReport Simulate(const SimulationSetup& setup) {
   if (setup.damages_files && setup.seed % 7 == 0) {
     run(RepairTables);
   }
-  run(CheckData);
+  run(CheckHistories);
+  run(CheckRestores);
   return ReportOf(world);
 }
 

@@ -64,7 +64,9 @@ void RunSeeds(const Seeds& seeds) {
     EXPECT_GE(sums[event], runs / 2) << event;
   }
   for (const char* event :
-       {"cold reads", "late founders", "lost disks", "moves", "hand-overs with idle leases"}) {
+       {"cold reads", "late founders", "lost disks", "moves", "hand-overs with idle leases",
+        "restores", "refused restores", "restore trials with a removed member", "clock jumps",
+        "lost archive folders"}) {
     EXPECT_GE(sums[event], runs / 30) << event;
   }
 }
