@@ -254,6 +254,7 @@ class Database {
 
   // Waits until a restore from the archive has every acknowledged write. Returns kUnavailable, with
   // the cause, after `timeout`. Both return kInvalidArgument if the database has no archive.
+  // Without a WAL, SyncArchive first flushes.
   Result<void> SyncArchive(std::chrono::milliseconds timeout = std::chrono::minutes(1));
   Result<ArchiveStatus> GetArchiveStatus() const;
 

@@ -29,7 +29,7 @@ class Resources {
   // As above, with a limit on the threads of all the databases together. It replaces their own
   // Options::background_threads and has the same range, which Database::Open checks. A thread that
   // a slow disk holds in a sync is replaced until it returns, so that the other databases still
-  // sync.
+  // sync. Their archives share a second pool, which grows only while requests wait for a store.
   static std::shared_ptr<Resources> Make(std::size_t memory_budget_bytes,
                                          unsigned background_threads);
   ~Resources();
