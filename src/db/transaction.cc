@@ -5,6 +5,7 @@
 // and validated at commit (db/read/read_set.h).
 #include "firn/transaction.h"
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -77,6 +78,40 @@ void WriteOne(internal::OpenTransaction& transaction, Fill&& fill) {
   transaction.Write(batch);
 }
 
+// All writers wait for the commit leader, so it validates against memory, and hands the transaction
+// back to its own thread for the tables, which may be cold. If flushes keep overtaking that, the
+// leader reads the tables after all; their blocks have just been cached.
+Result<void> ValidateAndWrite(const internal::OpenTransaction& state, const WriteOptions& options) {
+  using enum ReadSet::Sources;
+  constexpr int kHandBacksMax = 4;
+  Engine& engine = *state.engine;
+  const SequenceNumber snapshot{state.snapshot.sequence()};
+  std::shared_ptr<const View> validated;
+  for (int round = 0;; ++round) {
+    std::shared_ptr<const View> handed_back;
+    const std::function<Result<void>()> check = [&]() -> Result<void> {
+      std::shared_ptr<const View> view = engine.CurrentViewReference();
+      const bool needs_tables = state.reads->NeedsTables(*view, snapshot, validated.get());
+      if (needs_tables && round < kHandBacksMax) {
+        handed_back = std::move(view);
+        return Error{ErrorCode::kBusy};
+      }
+      return state.reads->Validate(*view, snapshot, engine.UnixNow(),
+                                   needs_tables ? kMemoryAndTables : kMemory);
+    };
+    CommitRequest request;
+    request.operations = state.operations;
+    request.keyspaces = state.keyspaces;
+    request.precondition = &check;
+    Result<void> written = engine.Write(request, options);
+    if (handed_back == nullptr) {
+      return written;
+    }
+    validated = std::move(handed_back);
+    FIRN_TRY(state.reads->Validate(*validated, snapshot, engine.UnixNow(), kMemoryAndTables));
+  }
+}
+
 }  // namespace
 
 Transaction::Transaction(std::unique_ptr<internal::OpenTransaction> implementation)
@@ -131,19 +166,11 @@ Result<void> Transaction::Commit(const WriteOptions& options) {
   if (state.operations.empty()) {
     return {};  // Read-only: all reads came from one snapshot.
   }
-  const std::function<Result<void>()> check = [&state] {
-    return state.reads->Validate(*state.engine->CurrentViewReference(), {state.snapshot.sequence()},
-                                 state.engine->UnixNow());
-  };
-  CommitRequest request;
   if (options.expire_after) {
     state.operations =
         WithLifetimes(state.operations, state.engine->UnixNow(), *options.expire_after);
   }
-  request.operations = state.operations;
-  request.keyspaces = state.keyspaces;
-  request.precondition = &check;
-  return state.engine->Write(request, options);
+  return ValidateAndWrite(state, options);
 }
 
 ScanRange Transaction::Scan(const ScanOptions& options) {

@@ -22,17 +22,20 @@ Error Conflict() {
   return {ErrorCode::kConflict, "another writer changed data that the transaction read: retry it"};
 }
 
+const Memtable* OldestMemtableOf(const View& view) {
+  return view.frozen_newest_first.empty() ? view.active.get()
+                                          : view.frozen_newest_first.back().memtable.get();
+}
+
 // Looks for writes that are newer than a snapshot.
 class ConflictChecker {
  public:
-  ConflictChecker(const View& view, SequenceNumber snapshot) : view_(view), snapshot_(snapshot) {
+  ConflictChecker(const View& view, SequenceNumber snapshot, bool reads_tables)
+      : view_(view), snapshot_(snapshot), reads_tables_(reads_tables) {
     memtables_.push_back(view.active.get());
     for (const FrozenMemtable& frozen : view.frozen_newest_first) {
       memtables_.push_back(frozen.memtable.get());
     }
-    view.version->ForEachTable([this](int, const TableMeta& table) {
-      has_newer_table_ |= !table.empty() && table.properties.largest_sequence > snapshot_;
-    });
   }
 
   Result<void> CheckKey(std::string_view key) const {
@@ -50,7 +53,7 @@ class ConflictChecker {
     View recent;
     recent.active = view_.active;
     recent.frozen_newest_first = view_.frozen_newest_first;
-    recent.version = has_newer_table_ ? view_.version : std::make_shared<const Version>();
+    recent.version = reads_tables_ ? view_.version : std::make_shared<const Version>();
     MergingCursor cursor(recent, bounds, {.as_of = kSequenceMax, .fill_cache = true});
     for (cursor.SeekToFirst(); cursor.valid();) {
       if (ignores_deletes && cursor.state().kind == Kind::kDelete) {
@@ -74,7 +77,7 @@ class ConflictChecker {
     }
     const SequenceNumber deleted =
         view_.version->range_tombstones().Newest(lookup.key, kSequenceMax);
-    if (!has_newer_table_) {
+    if (!reads_tables_) {
       return deleted;
     }
     ReadContext read_context;
@@ -102,8 +105,8 @@ class ConflictChecker {
 
   const View& view_;
   const SequenceNumber snapshot_;
+  const bool reads_tables_;
   std::vector<const Memtable*> memtables_;  // Newest first.
-  bool has_newer_table_ = false;
 };
 
 }  // namespace
@@ -150,12 +153,28 @@ void ReadSet::ExtendToBound(std::size_t index, const ScanBounds& bounds, bool fo
   }
 }
 
-Result<void> ReadSet::Validate(const View& view, SequenceNumber snapshot, UnixTime now) const {
+bool ReadSet::NeedsTables(const View& view, SequenceNumber snapshot, const View* validated) const {
+  // Tables get new writes from a flush, which drops the oldest memtable, or from a bulk load, which
+  // replaces the skip cache.
+  if (validated != nullptr && OldestMemtableOf(*validated) == OldestMemtableOf(view) &&
+      validated->skip_cache == view.skip_cache) {
+    return false;
+  }
+  bool has_newer_table = false;
+  view.version->ForEachTable([&](int, const TableMeta& table) {
+    has_newer_table |= !table.empty() && table.properties.largest_sequence > snapshot;
+  });
+  MutexLock lock(mutex_);
+  return has_newer_table && !(keys_.empty() && ranges_.empty());
+}
+
+Result<void> ReadSet::Validate(const View& view, SequenceNumber snapshot, UnixTime now,
+                               Sources sources) const {
   MutexLock lock(mutex_);
   if (earliest_expiry_ <= now) {
     return Error{ErrorCode::kConflict, "a value that the transaction read has expired: retry it"};
   }
-  const ConflictChecker checker(view, snapshot);
+  const ConflictChecker checker(view, snapshot, sources == Sources::kMemoryAndTables);
   for (const std::string& key : keys_) {
     FIRN_TRY(checker.CheckKey(key));
   }

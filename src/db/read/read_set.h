@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -32,9 +33,14 @@ class ReadSet {
   // Extends the range to the bound that the iterator ran into.
   void ExtendToBound(std::size_t range, const ScanBounds& bounds, bool forward);
 
-  // Fails with kConflict if anything that was read has expired or was written after `snapshot`. The
-  // caller must be the commit leader. Reads tables only if one is newer than the snapshot.
-  Result<void> Validate(const View& view, SequenceNumber snapshot, UnixTime now) const;
+  // Fails with kConflict if anything that was read has expired or was written after `snapshot`.
+  // Only the commit leader sees all such writes.
+  enum class Sources : std::uint8_t { kMemory, kMemoryAndTables };
+  Result<void> Validate(const View& view, SequenceNumber snapshot, UnixTime now,
+                        Sources sources) const;
+  // Whether a table may have a write after `snapshot`. Leaves out the writes in the tables of
+  // `validated`, an earlier View or null.
+  bool NeedsTables(const View& view, SequenceNumber snapshot, const View* validated) const;
 
  private:
   struct Range {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "db/read/merged_value.h"
+#include "db/version/local_read_scope.h"
 #include "format/entry.h"
 #include "format/operand.h"
 #include "wal/operations.h"
@@ -35,13 +36,15 @@ std::optional<Changed> ApplyTo(MergeResult value, std::string_view operand, cons
 }
 
 // A counter whose base value is in a table gains a part with each tick of the clock. Reading the
-// base, at most once for each memtable, turns it into a plain value again.
+// base, at most once for each memtable, turns it into a plain value again. All writers wait for
+// this read, so a base that only the archive has stays unread.
 std::optional<MergeResult> ReadCounter(const FoundOperand& operand, const InsertContext& context) {
   const std::shared_ptr<const View> view = context.view->Get();
   const SequenceNumber first = FirstOf(operand.newest.value, operand.newest.sequence);
   if (view->active->Find(operand.lookup.Before(first))) {
     return std::nullopt;
   }
+  const LocalReadScope local;
   ReadContext read_context;
   read_context.SetOwner(view.get());
   Result<MergeResult> value =
