@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One job of measure.py: firn-bench-archive JOB DIRECTORY URL NUMBER [LOCAL_BYTES]. With the URL
+// One job of measure.py: firn-bench-archive JOB DIRECTORY URL NUMBER [LOCAL_BYTES [KEY_FILE]]. With
+// the URL
 // "-" there is no archive. Prints one line "name value" for each figure.
 #include <unistd.h>
 
 #include <cstdio>
 #include <thread>
 
+#include "archive/stores/testing/table_meter.h"
 #include "firn/archive.h"
+#include "firn/encryption.h"
 #include "firn/s3.h"
 #include "keys.h"
 #include "stats.h"
@@ -26,18 +29,29 @@ struct ArchiveJob {
   std::string url;
   std::uint64_t number;  // Entries, unless the job says otherwise.
   std::uint64_t local_bytes;
+  std::string key_file;
 
+  std::shared_ptr<ObjectStore> Store() const {
+    std::shared_ptr<ObjectStore> store = OpenObjectStore(url).value();
+    return key_file.empty() ? store
+                            : OpenEncryptedStore(store, ReadArchiveKey(key_file).value()).value();
+  }
   Database Open() const {
-    if (url == "-") {
-      return Database::Open(directory).value();
-    }
-    return Database::Open(directory, {}, {},
-                          {.store = OpenObjectStore(url).value(),
-                           .local_bytes_max = local_bytes,
-                           .close_timeout = kArchiveTimeout})
+    return url == "-" ? Database::Open(directory).value() : OpenWith(Store());
+  }
+  Database OpenWith(const std::shared_ptr<ObjectStore>& store) const {
+    return Database::Open(
+               directory, {}, {},
+               {.store = store, .local_bytes_max = local_bytes, .close_timeout = kArchiveTimeout})
         .value();
   }
 };
+
+EntryMaker IncompressibleEntries(const EntryFormat& format = {}) {
+  std::string pool(16 << 20, '\0');
+  FillWithHash(1, pool);
+  return EntryMaker(format, std::move(pool));
+}
 
 double MicrosEach(std::uint64_t count, const auto& operation) {
   const auto start = SteadyClock::now();
@@ -107,17 +121,14 @@ Figures PutAndGet(const ArchiveJob& job) {
 
 // The time of the newest write in the archive.
 Figures ReadNewest(const ArchiveJob& job) {
-  const Database database =
-      OpenArchiveAt(OpenObjectStore(job.url).value(), {}, job.directory).value();
+  const Database database = OpenArchiveAt(job.Store(), {}, job.directory).value();
   return {{"clock_s", std::stod(database.Get(kClockKey).value().value())}};
 }
 
 // Loads incompressible entries in order, archives them, and overwrites one in a hundred at random,
 // so that several levels overlap.
 Figures FillArchive(const ArchiveJob& job) {
-  std::string pool(16 << 20, '\0');
-  FillWithHash(1, pool);
-  EntryMaker maker({}, std::move(pool));
+  EntryMaker maker = IncompressibleEntries();
   Database database = Database::Open(job.directory, {.wal = false}).value();
   for (std::uint64_t i = 0; i < job.number; ++i) {
     database.Put(maker.Key(i), maker.Value(i)).value();
@@ -198,13 +209,49 @@ Figures TimeFirstGet(const ArchiveJob& job) {
           {"downloaded_mb", Divide(status.bytes_downloaded, 1e6)}};
 }
 
+// Loads incompressible entries of 1,000 bytes in order, and overwrites four times as many at
+// random. The log is uploaded once, and is not counted.
+Figures CountTransfers(const ArchiveJob& job) {
+  EntryMaker maker = IncompressibleEntries({.value_bytes = 984});
+  const auto meter = std::make_shared<TableMeter>(job.Store());
+  Database database = job.OpenWith(meter);
+  for (std::uint64_t i = 0; i < job.number; ++i) {
+    database.Put(maker.Key(i), maker.Value(i)).value();
+  }
+  database.SyncArchive(kArchiveTimeout).value();
+  meter->Reset();
+  const std::uint64_t entry_bytes = maker.Key(0).size() + maker.Value(0).size();
+  const std::uint64_t puts = 4 * job.number;
+  std::uint64_t tree_bytes = 0;
+  std::uint64_t local_bytes = 0;
+  Random random(1);
+  for (std::uint64_t i = 0; i < puts; ++i) {
+    database.Put(maker.Key(random.Below(job.number)), maker.Value(i)).value();
+    if (i % 10'000 == 0) {
+      const ArchiveStatus status = database.GetArchiveStatus().value();
+      tree_bytes = std::max(tree_bytes, status.local_bytes + status.cold_bytes);
+      local_bytes = std::max(local_bytes, status.local_bytes);
+    }
+  }
+  while (database.GetStatistics().compactions_pending > 0) {
+    std::this_thread::sleep_for(100ms);
+  }
+  database.Close().value();
+  return {{"uploaded_each", Divide(meter->uploaded(), puts * entry_bytes)},
+          {"downloaded_each", Divide(meter->downloaded(), puts * entry_bytes)},
+          {"tables_peak_each", Divide(tree_bytes, job.number * entry_bytes)},
+          {"local_peak_gb", Divide(local_bytes, 1e9)}};
+}
+
 int RunArchiveJob(const Strings& words) {
   const std::map<std::string, Figures (*)(const ArchiveJob&)> jobs = {
-      {"put-and-get", PutAndGet}, {"write", WriteForEver}, {"newest", ReadNewest},
-      {"fill", FillArchive},      {"cold", ReadCold},      {"first-get", TimeFirstGet}};
+      {"put-and-get", PutAndGet},   {"write", WriteForEver}, {"newest", ReadNewest},
+      {"fill", FillArchive},        {"cold", ReadCold},      {"first-get", TimeFirstGet},
+      {"transfers", CountTransfers}};
   Require<UsageError>(words.size() >= 4 && jobs.contains(words[0]), "run it through measure.py");
   const ArchiveJob job{words[1], words[2], std::stoull(words[3]),
-                       words.size() > 4 ? std::stoull(words[4]) : 0};
+                       words.size() > 4 ? std::stoull(words[4]) : 0,
+                       words.size() > 5 ? words[5] : ""};
   for (const auto& [name, value] : jobs.at(words[0])(job)) {
     std::printf("%s %f\n", name.c_str(), value);
   }

@@ -129,6 +129,34 @@ class Steps:
                 with self._scratch() as (directory, _prefix):
                     self._add(f"{name}, empty machine", self._job("first-get", directory, *arguments))
 
+    def transfers(self) -> None:
+        for megabytes in self._options.megabytes:
+            for row, limit in (("all local", 0), ("a quarter local", megabytes * 250_000)):
+                with self._scratch() as (directory, _prefix):
+                    self._add(f"{megabytes}MB, {row}", self._job(
+                        "transfers", directory / "data", directory / "archive",
+                        megabytes * 1000, limit))
+
+    def _time_with_key(self, key_file: object) -> Figures:
+        entries = self._options.entries
+        with self._scratch("discarding") as (directory, prefix):
+            puts = self._job("put-and-get", directory, self._url(prefix), entries, 0, key_file)
+        with self._scratch() as (directory, prefix):
+            arguments = directory, self._url(prefix), entries // 2, entries * 5, key_file
+            self._job("fill", *arguments)
+            gets = self._job("cold", *arguments)
+        return {"put_us": puts["put_us"], "cold_get_us": gets["cold_get_us"]}
+
+    def key(self) -> None:
+        key_file = self._folder / "key"
+        key_file.write_text(os.urandom(32).hex())
+        for _ in range(self._options.repeats):
+            plain, encrypted = self._time_with_key(""), self._time_with_key(key_file)
+            self._add("without a key", plain)
+            self._add("with a key", encrypted)
+            self._add("speed with a key", {name.removesuffix("_us"): plain[name] / encrypted[name]
+                                           for name in plain})
+
     def python(self) -> None:
         for engine, without in (("firn", "compaction"), ("slatedb", "disk")):
             with self._scratch() as (directory, prefix):
@@ -147,6 +175,7 @@ def main() -> None:
     parser.add_argument("--delay", type=float, default=20, help="milliseconds for each request")
     parser.add_argument("--entries", type=int, default=5_000_000)
     parser.add_argument("--gigabytes", type=float, nargs="+", default=[1, 10])
+    parser.add_argument("--megabytes", type=int, nargs="+", default=[300, 600])
     parser.add_argument("--repeats", type=int, default=3)
     options = parser.parse_args()
     with contextlib.ExitStack() as stack:

@@ -4,7 +4,7 @@ firn_part(compaction
     compactor.cc held_outputs.cc history_accountant.cc history_sample.cc job.cc
     manual_compaction.cc merge_helper.cc picker.cc plan.cc plan_checks.cc plan_fitter.cc
     plan_runner.cc run_scan.cc salvage.cc salvager.cc separated_values.cc slice_merge.cc slices.cc
-    version_order.cc write_controller.cc
+    stack_picker.cc version_order.cc write_controller.cc
   USES db_read db_tree version sstable memtable env format base)
 if(FIRN_TESTS)
   firn_test(compaction_test

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/read_context.h"
+#include "db/version/local_read_scope.h"
 #include "sstable/table_scan.h"
 
 namespace firn {
@@ -57,10 +58,20 @@ std::optional<Kind> KindIn(const TableFile* table, std::string_view key) {
   return found ? std::optional(found->kind) : std::nullopt;
 }
 
+// Without `may_download`, a match of a cold table's filter counts.
+bool MayHaveKey(const TableFile* table, std::string_view key, bool may_download) {
+  if (may_download) {
+    return KindIn(table, key).has_value();
+  }
+  const LocalReadScope local;
+  return KindIn(table, key).has_value() || local.has_given_up();
+}
+
 // The tables of `targets` that are large enough to matter and in which `table` has no key.
 std::vector<TableNumber> UntouchedBy(const TableFile& table, TableSpan targets,
                                      std::uint64_t bytes_min) {
   std::vector<TableNumber> untouched;
+  const LocalReadScope local;
   std::optional<Table::Scan> scan;
   for (const auto& target : targets) {
     const TableMeta& meta = target->meta();
@@ -110,6 +121,18 @@ std::vector<OlderRun> RunsBelow(const Version& version, int level, const TableFi
     }
   }
   return runs;
+}
+
+// Only deletes are worth a download. After a restart, a table that only adds a little to much data
+// is not even opened.
+bool IsWorthSurvey(const Version& version, int level, const TableFile& table,
+                   std::uint64_t bytes_below) {
+  if (table.meta().properties.tombstone_count > 0) {
+    return true;
+  }
+  return table.place() != TablePlace::kCold &&
+         (table.opened() != nullptr || table.partitioned() != nullptr || level == 0 ||
+          8 * table.data_bytes() >= bytes_below || !version.blob_files().empty());
 }
 
 // Counts the range tombstones that the table keeps alive, and finds out if they hide all of it.
@@ -202,13 +225,10 @@ void Accountant::Survey(const Version& version, int level, const TableFile& tabl
       }
     }
   }
-  // After a restart, do not open a table that only adds a little to much data.
-  const TableProperties& about = table.meta().properties;
-  if (table.opened() == nullptr && table.partitioned() == nullptr && level > 0 &&
-      about.tombstone_count == 0 && 8 * table.data_bytes() < data_bytes &&
-      version.blob_files().empty()) {
+  if (!IsWorthSurvey(version, level, table, data_bytes)) {
     return;
   }
+  const TableProperties& about = table.meta().properties;
   const std::size_t stride = sampled / std::clamp(about.entry_count / 4 + 8 * about.tombstone_count,
                                                   kLookupsMin, kLookupsMax) +
                              1;
@@ -221,8 +241,8 @@ void Accountant::Survey(const Version& version, int level, const TableFile& tabl
         continue;
       }
       const Kind kind = KindIn(&table, entry.key).value_or(Kind::kMerge);
-      if (kind != Kind::kMerge && std::none_of(runs.data(), run, [&entry](const OlderRun& above) {
-            return KindIn(above.run->TableFor(entry.key), entry.key).has_value();
+      if (kind != Kind::kMerge && std::none_of(runs.data(), run, [&](const OlderRun& above) {
+            return MayHaveKey(above.run->TableFor(entry.key), entry.key, kind == Kind::kDelete);
           })) {
         (kind == Kind::kDelete ? record.below.deleted : record.below.overwritten) +=
             static_cast<double>(stride) * BytesPerSampled(*other, sample);

@@ -17,6 +17,13 @@
 #include "db/tree/view.h"
 
 namespace firn {
+namespace {
+
+double Level0Fullness(const Version& version, const LevelLimits& limits) {
+  return Fullness(version, 0, limits.For(version));
+}
+
+}  // namespace
 
 Compactor::Compactor(const EngineSetup& setup, Tree& tree, Dependencies uses)
     : setup_(setup),
@@ -41,7 +48,7 @@ void Compactor::Schedule() {
   constexpr double kOverdueFullness = 1.5;
   MutexLock lock(mutex_);
   is_overdue_ = setup_.scheduler().threads() > 1 &&
-                Fullness(*tree_.version(), 0, setup_.limits) >= kOverdueFullness;
+                Level0Fullness(*tree_.version(), setup_.limits) >= kOverdueFullness;
   level0_task_.MoveTo(lane());
   are_accounts_stale_ = true;
   StartTasks();
@@ -212,7 +219,7 @@ std::optional<Decision> Compactor::Pick(Depth depth) const {
     std::ranges::transform(running_, std::back_inserter(blob_files), &RunningJob::blob_file);
     decision = PickCompaction(
         {.version = *version,
-         .limits = setup_.limits,
+         .limits = setup_.limits.For(*version),
          .accounts = accounts_,
          .running = std::move(running),
          .blob_files_in_rewrite = std::move(blob_files),
@@ -275,8 +282,10 @@ JobControl Compactor::ControlFor(RunningJob& job) {
       .try_borrow = [this](std::size_t bytes) { return TryBorrow(bytes); },
       .priority = [this] { return lane().work; },
       .after_part = [this, &job](std::string_view last_key) { NotePartInstalled(job, last_key); }};
-  // When writes resume, they need the CPU more than an optional compaction does.
-  if (job.depth == Depth::kLevel0 && !IsLevel0Full() && !HasRangeDebt()) {
+  // When writes resume, they need the CPU more than an optional compaction does. A tiered level 0
+  // is due before it is full.
+  if (job.depth == Depth::kLevel0 && !IsLevel0Full() && !HasRangeDebt() &&
+      !setup_.limits.For(*tree_.version()).is_tiered) {
     control.must_hurry = [this] { return MustRunFast(); };
   }
   return control;
@@ -489,6 +498,8 @@ bool Compactor::HasRangeDebt() const {
   return tree_.version()->range_tombstones().memory_bytes() > uses_.memory.RangeTombstoneBytesMax();
 }
 
-bool Compactor::IsLevel0Full() const { return Fullness(*tree_.version(), 0, setup_.limits) >= 1; }
+bool Compactor::IsLevel0Full() const {
+  return Level0Fullness(*tree_.version(), setup_.limits) >= 1;
+}
 
 }  // namespace firn

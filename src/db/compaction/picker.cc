@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "db/compaction/stack_picker.h"
+
 namespace firn {
 namespace {
 
@@ -28,18 +30,26 @@ constexpr double kSkippedPrice = 8;
 constexpr double kRangeTombstoneGain = 128 << 10;
 // Small neighbours are combined this many at a time, so that a byte is seldom rewritten.
 constexpr std::size_t kNeighbours = 8;
+// A download takes no space in the bucket, unlike the upload of each byte written.
+constexpr double kDownloadPrice = 0.5;
+// In a tiered level 0, a table is small below this fraction of the mean size that fills the level.
+constexpr double kSmallRunShare = 0.75;
+
+bool IsColdInput(const TableFile& table) { return table.place() == TablePlace::kCold; }
 
 // The size of some tables.
 struct Mass {
   double bytes = 0;   // What a compaction reads.
   double weight = 0;  // See TableMeta::weight.
   double data = 0;    // With separated values.
+  double cold = 0;    // The part of `bytes` that it downloads.
 
   Mass& Add(TableSpan tables) {
     for (const auto& table : tables) {
       bytes += static_cast<double>(table->meta().bytes());
       weight += static_cast<double>(table->meta().weight());
       data += static_cast<double>(table->data_bytes());
+      cold += IsColdInput(*table) ? static_cast<double>(table->meta().bytes()) : 0;
     }
     return *this;
   }
@@ -78,13 +88,17 @@ class Picker {
       all += static_cast<double>(blob.file->meta().bytes());
       garbage += static_cast<double>(blob.garbage_bytes());
     }
-    is_space_scarce_ = garbage > (all - garbage) * (at_rest() ? kGarbageAtRest : kGarbageUnderLoad);
+    is_space_scarce_ =
+        garbage > (all - garbage) * (tidies_up() ? kGarbageAtRest : kGarbageUnderLoad);
   }
 
   std::optional<Decision> Pick() {
     for (int level = in_.first_level; level <= in_.last_level; ++level) {
       OfferObsolete(level);
       level == 0 ? OfferLevel0() : OfferSortedLevel(level);
+    }
+    if (in_.last_level > 0 && is_tiered()) {
+      OfferStackStep();
     }
     if (in_.last_level == kLevelCount - 1 && is_space_scarce_) {
       OfferBlobFiles();
@@ -100,6 +114,9 @@ class Picker {
       const Candidate& best = candidates_[std::get<std::size_t>(rank)];
       std::optional<CompactionPlan> plan = best.plan();
       if (plan && (plan->kind == PlanKind::kBlobRewrite || IsAllowed(plan->bounds()))) {
+        if (is_tiered()) {
+          FitToStacks(*plan, version_);
+        }
         return Decision{best.reason, best.gain, best.cost, *std::move(plan)};
       }
     }
@@ -108,6 +125,9 @@ class Picker {
 
  private:
   bool at_rest() const { return in_.effort == Effort::kAtRest; }
+  bool is_tiered() const { return in_.limits.is_tiered; }
+  // An idle disk is free, but transfers never are.
+  bool tidies_up() const { return at_rest() && !is_tiered(); }
   bool IsAllowed(const PlanBounds& bounds) const {
     return bounds.level >= in_.first_level && bounds.level <= in_.last_level &&
            std::ranges::none_of(in_.running,
@@ -122,7 +142,9 @@ class Picker {
   }
   double GarbageBelow(const TableFile& table) const {
     const TableAccount& account = AccountOf(table);
-    const double replacements = at_rest() ? 0 : static_cast<double>(table.data_bytes());
+    // The sampling errors of many tables must not add up to a reason for downloads.
+    const double margin = is_tiered() ? 2 : 1;
+    const double replacements = tidies_up() ? 0 : margin * static_cast<double>(table.data_bytes());
     return in_.effort == Effort::kLeast
                ? 0
                : account.deleted + std::max(0.0, account.overwritten - replacements);
@@ -157,6 +179,7 @@ class Picker {
       }
     }
     candidate.cost = mass.WrittenWithout(freed + history);
+    candidate.cost += history > 0 ? 0 : kDownloadPrice * mass.cold;  // The quota cannot wait.
     candidate.gain +=
         (is_space_scarce_ ? (freed + history) * kScarceSpacePrice
                           : freed * price + history * history_price) +
@@ -224,7 +247,7 @@ class Picker {
       return;
     }
     const bool is_full = Fullness(version_, 0, in_.limits) >= 1;
-    if (is_full || at_rest()) {
+    if (is_full || at_rest() || is_tiered()) {
       OfferIsolated();
     }
     const TableList tables = MovableTables(version_, 0);
@@ -235,27 +258,66 @@ class Picker {
     };
     const bool is_small = own.weight < 4 * static_cast<double>(in_.limits.small_table_bytes);
     const double gain = own.weight * (is_small ? kSmallLevel0Price : kLevel0Price);
-    if (is_full && (gain >= mass.bytes || !OfferSmallRuns())) {
+    if (is_tiered() ? WeighTieredLevel0(own, mass, is_full)
+                    : is_full && (gain >= mass.bytes || !OfferSmallRuns(version_.tables(0)))) {
       candidates_.push_back({PickReason::kLevel0Full, gain, mass.bytes, plan});
     }
     if (tables.empty()) {
       return;
     }
     OfferGain({0, tables, true}, WithDeeperLevels(mass, 0, tables), plan);
-    if (at_rest()) {
+    if (tidies_up()) {
       const std::uint64_t debt = DebtBelowLevel0(version_, version_.bytes(0), in_.limits);
       Offer({PickReason::kReclaim, gain, mass.bytes + static_cast<double>(debt), plan});
     }
   }
 
-  // As after a sequential fill.
+  // Returns whether level 0 must move down. Until then, small tables are combined before they turn
+  // cold, so that the limit on their number leaves room for enough bytes.
+  bool WeighTieredLevel0(const Mass& own, const Mass& with_targets, bool is_full) {
+    Mass below{.weight = with_targets.weight - own.weight};
+    for (int level = 2; level <= version_.deepest_level(); ++level) {
+      below.Add(OverlapIn(version_, level, RangeOf(version_.tables(0))));
+    }
+    const TableSpan level0 = version_.tables(0);
+    const double tables_max = in_.limits.level0_tables_max;
+    const double goal = kNewBytesPerRewritten * below.weight;
+    if (own.weight >= goal && (is_full || level0.size() > 1)) {
+      return true;
+    }
+    const double share =
+        std::min(goal, static_cast<double>(in_.limits.level0_bytes_max)) / tables_max;
+    const TableSpan small(level0.begin(), std::ranges::find_if(level0, [&](const auto& table) {
+                            return static_cast<double>(table->meta().weight()) >=
+                                       kSmallRunShare * share ||
+                                   (!is_full && IsColdInput(*table));
+                          }));
+    const bool are_many = Mass().Add(small).weight >= 2 * kSmallRunShare * share ||
+                          3 * static_cast<double>(small.size()) >= tables_max;
+    const bool combines = (is_full || are_many) && OfferSmallRuns(small);
+    return is_full && !combines;
+  }
+
+  void OfferStackStep() {
+    const auto is_allowed = [this](const PlanBounds& bounds) { return IsAllowed(bounds); };
+    candidates_.push_back({.reason = PickReason::kLevelFull, .plan = [this, is_allowed] {
+                             return PlanStackStep(version_, in_.limits, is_allowed);
+                           }});
+  }
+
+  // As after a sequential fill. A table that overlaps stacks has to be cut to fit them.
   void OfferIsolated() {
     const TableList& level0 = version_.tables(0);
     TableList tables = WithoutDamaged(level0);
     std::erase_if(tables, [&](const auto& table) {
       const KeyRange range = RangeOf(TableSpan(&table, 1));
       const auto overlaps = [&range](const auto& other) { return range.Overlaps(other->meta()); };
-      return !OverlapIn(version_, 1, range).empty() || std::ranges::count_if(level0, overlaps) > 1;
+      for (int level = 1; level <= (is_tiered() ? version_.deepest_level() : 1); ++level) {
+        if (!OverlapIn(version_, level, range).empty()) {
+          return true;
+        }
+      }
+      return std::ranges::count_if(level0, overlaps) > 1;
     });
     if (!tables.empty()) {
       const CompactionPlan plan{
@@ -268,8 +330,7 @@ class Picker {
 
   // Takes the newest tables, up to one that is much larger than all of them. A byte is thus
   // rewritten a logarithmic number of times. Returns false if level 0 has to move down instead.
-  bool OfferSmallRuns() {
-    const TableSpan level0 = version_.tables(0);
+  bool OfferSmallRuns(TableSpan level0) {
     if (in_.limits.is_fixed || version_.bytes(0) >= in_.limits.level0_bytes_max ||
         !Obstacles(version_, 0).empty()) {
       return false;
@@ -303,7 +364,8 @@ class Picker {
     for (const PlanBounds& job : in_.running) {
       staying -= job.level == level ? static_cast<double>(job.leaving_bytes) : 0;
     }
-    const double fullness = staying / static_cast<double>(TargetBytes(version_, level, in_.limits));
+    const double fullness =
+        is_tiered() ? 0 : staying / static_cast<double>(TargetBytes(version_, level, in_.limits));
     for (std::size_t i = 0; i < all.size(); ++i) {
       if (IsDamaged(*all[i])) {
         continue;
@@ -336,6 +398,9 @@ class Picker {
 
   // No table may outweigh the others, or it would be rewritten for each small newcomer.
   void OfferNeighbours(int level, TableSpan tables) {
+    if (is_tiered() && level < version_.deepest_level()) {
+      return;  // The output would be cut again to fit the stacks.
+    }
     const Mass mass = Mass().Add(tables);
     std::uint64_t entries = 0;
     for (const auto& table : tables) {
@@ -345,7 +410,8 @@ class Picker {
         return;
       }
     }
-    Offer({PickReason::kReclaim, FilesSavedBy(tables.size()), mass.weight,
+    Offer({PickReason::kReclaim, FilesSavedBy(tables.size()),
+           mass.weight + kDownloadPrice * mass.cold,
            [=, this] { return PlanInPlace(version_, level, tables); }});
   }
 
@@ -366,7 +432,8 @@ class Picker {
       if (!IsDamaged(*blob.file) && !pinned.contains(blob.id)) {
         Offer({.reason = PickReason::kReclaim,
                .gain = kScarceSpacePrice * static_cast<double>(blob.garbage_bytes()),
-               .cost = static_cast<double>(blob.live_bytes()),
+               .cost = static_cast<double>(blob.live_bytes()) +
+                       kDownloadPrice * Mass().Add({&blob.file, 1}).cold,
                .plan = [id = blob.id] {
                  return CompactionPlan{.kind = PlanKind::kBlobRewrite, .blob_file = id};
                }});

@@ -3,6 +3,8 @@
 // Decides what to compact. Each candidate has a gain, which is the space that it frees and the read
 // cost that it removes, and a cost, which is the bytes that it writes. A level that is over its
 // limit gives up its best candidate, whatever that costs. Any other must gain at least its cost.
+// A cold input adds its download to the cost. Under tiered limits, overwritten data is no gain:
+// level 0 waits until it outweighs the rest, and deeper levels follow stack_picker.h.
 //
 // Pure: no clock, I/O or state, so golden tests can record every decision. The time is linear in
 // the number of tables, times its logarithm.

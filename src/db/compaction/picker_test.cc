@@ -65,7 +65,7 @@ KeyRange ParseRange(const std::string& word) {
 }
 
 // Builds a tree from text and queries it:
-//   limits tables=N bytes=N [level1=N] [ratio=N] [small=N] [fixed=1]
+//   limits tables=N bytes=N [level1=N] [ratio=N] [small=N] [fixed=1] [local=N]
 //   layout    lines "L1: 4:[a..c]=100 …" (number, bounds, bytes). "=100/20/5" means 20 entries with
 //             5 tombstones; the default is one entry. "@9=500" references 500 bytes of blob file 9,
 //             and '!' marks damage. Higher numbers hold newer writes. "blobs: 9=2000 …"
@@ -83,7 +83,8 @@ class Shape {
                  .level1_bytes_max = std::stoull(command.Get("level1", "10000")),
                  .ratio = static_cast<unsigned>(std::stoul(command.Get("ratio", "10"))),
                  .is_fixed = command.Get("fixed") == "1",
-                 .small_table_bytes = std::stoull(command.Get("small", "0"))};
+                 .small_table_bytes = std::stoull(command.Get("small", "0")),
+                 .local_bytes_max = std::stoull(command.Get("local", "0"))};
       return "ok";
     }
     if (command.name == "layout") {
@@ -135,8 +136,9 @@ class Shape {
 
   std::string Pick(const golden::Command& command) const {
     const std::string effort = command.Get("effort", "load");
+    const LevelLimits limits = limits_.For(*version_);
     PickerInputs inputs{.version = *version_,
-                        .limits = limits_,
+                        .limits = limits,
                         .accounts = accounts_,
                         .effort = effort == "rest"   ? Effort::kAtRest
                                   : effort == "load" ? Effort::kUnderLoad

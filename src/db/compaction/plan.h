@@ -60,6 +60,9 @@ struct CompactionPlan {
   TableList empty_tables{};        // Tables without entries, removed along with the inputs.
   std::vector<HeldRange> holds{};  // Constraints from the damaged tables that the plan skips.
   BlobFileId blob_file{};          // For kBlobRewrite.
+  // Outputs end where the grandparents do, which are then the last level (stack_picker.h). Parts
+  // are installed even if they replace nothing, so that they can leave the disk.
+  bool is_tiered = false;
 
   std::uint64_t input_bytes() const;
   std::vector<TableNumber> input_numbers() const;         // Ascending.

@@ -229,10 +229,11 @@ std::size_t PlanRunner::ReadMemoryBytes() const {
 }
 
 // More slices than threads even out their sizes, and give work to threads that become idle later.
+// But each slice of cold inputs would download beyond its end, and keep outputs on the disk.
 std::size_t PlanRunner::SlicesMax(const CompactionPlan& plan, const JobControl& control) const {
   constexpr std::size_t kSlicesPerThread = 4;
   const unsigned threads = setup_.scheduler().threads();
-  return threads > 1 && control.can_split(plan) ? kSlicesPerThread * threads : 1;
+  return threads > 1 && !plan.is_tiered && control.can_split(plan) ? kSlicesPerThread * threads : 1;
 }
 
 HelperGate PlanRunner::GateFor(const CompactionPlan& plan, const JobControl& control) const {

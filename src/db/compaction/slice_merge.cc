@@ -38,6 +38,8 @@ constexpr std::uint64_t kGrandparentTablesMax = 10;
 constexpr std::size_t kOutputsBetweenParts = 3;
 // A keyspace gets tables of its own if it fills this fraction of one.
 constexpr std::uint64_t kKeyspaceTableShare = 16;
+// A tiered output below this fraction of a table spans several stacks.
+constexpr std::uint64_t kStackedTableShare = 64;
 
 // A table's key range and size. Does not keep the file alive.
 struct Extent {
@@ -116,17 +118,19 @@ class DeeperTables {
 // installed.
 class OutputCutter {
  public:
-  OutputCutter(std::vector<Extent> grandparents, std::uint64_t table_bytes)
-      : grandparents_(std::move(grandparents)), table_bytes_(table_bytes) {}
+  OutputCutter(const CompactionPlan& plan, std::uint64_t table_bytes)
+      : grandparents_(ExtentsOf(plan.grandparents)),
+        table_bytes_(table_bytes),
+        aligned_bytes_min_(table_bytes / (plan.is_tiered ? kStackedTableShare : 2)) {}
 
   // Whether to start a new output at the first entry of `key`. `input_ended`: an input of the
   // target level ended with the previous key.
   bool CutBefore(std::string_view key, std::uint64_t output_bytes, bool input_ended) {
     const std::optional<std::uint64_t> below = grandparents_.PassUntil(key);
     overlapped_ += below.value_or(0);
-    const bool crossed = input_ended || below.has_value();
     const bool cut = output_bytes >= table_bytes_ ||
-                     (crossed && output_bytes >= table_bytes_ / 2) ||
+                     (input_ended && output_bytes >= table_bytes_ / 2) ||
+                     (below && output_bytes >= aligned_bytes_min_) ||
                      overlapped_ > kGrandparentTablesMax * table_bytes_;
     if (cut) {
       overlapped_ = 0;
@@ -137,6 +141,7 @@ class OutputCutter {
  private:
   ExtentCursor grandparents_;
   const std::uint64_t table_bytes_;
+  const std::uint64_t aligned_bytes_min_;
   std::uint64_t overlapped_ = 0;
 };
 
@@ -174,6 +179,7 @@ class Merger final : public SliceMerge {
         lower_(slice.lower),
         upper_(slice.upper),
         target_level_(slice.plan.target_level),
+        installs_early_(slice.plan.is_tiered && slice.plan.kind == PlanKind::kRewriteInParts),
         expected_entries_(ExpectedEntries(slice.plan, setup_.output.options.table_bytes,
                                           setup_.filter_memory_bytes)),
         replaced_(ExtentsOf(slice.plan.ReplacedInParts())),
@@ -186,7 +192,7 @@ class Merger final : public SliceMerge {
                       [this](const Entry& entry) { return Write(entry, false); }),
         deeper_(*setup_.version, slice.plan, RangeOf(slice)),
         left_out_(ExtentsOf(slice.plan.left_out)),
-        cutter_(ExtentsOf(slice.plan.grandparents), setup_.output.options.table_bytes),
+        cutter_(slice.plan, setup_.output.options.table_bytes),
         output_(WithBlobGeneration(setup_.output, values_.generation())),
         held_(slice.plan.holds, setup_.output, slice.plan.inputs.front().level) {
     setup_.version.reset();
@@ -438,12 +444,15 @@ class Merger final : public SliceMerge {
   // after the first operand: the upper level still holds it, so a read would apply it twice, or
   // miss the value that a later compaction folds it into.
   Result<void> InstallPart() {
-    if (has_met_operand_ || replaced_.passed().size() == replaced_count_ ||
-        replaced_.NextBeginsBy(last_key_)) {
+    const std::uint64_t waiting = outcome_.result.bytes_written - installed_bytes_;
+    const bool is_due = replaced_.passed().size() > replaced_count_ ||
+                        (installs_early_ && waiting >= setup_.output.options.table_bytes / 2);
+    if (has_met_operand_ || !is_due || replaced_.NextBeginsBy(last_key_)) {
       return {};
     }
     FIRN_TRY(setup_.output.files.SyncDirectory(setup_.directory));
     Replace(replaced_.passed());
+    installed_bytes_ += waiting;
     return setup_.install(std::exchange(outcome_.edit, {}), last_key_);
   }
 
@@ -460,9 +469,11 @@ class Merger final : public SliceMerge {
   const std::string lower_;
   const std::optional<std::string> upper_;
   const int target_level_;
+  const bool installs_early_;
   const std::uint64_t expected_entries_;
   ExtentCursor replaced_;
   std::size_t replaced_count_ = 0;
+  std::uint64_t installed_bytes_ = 0;
   std::vector<RunScan> sources_;
   LoserTree<EntryOrder> tournament_;
   SeparatedValues values_;

@@ -88,6 +88,11 @@ void WriteController::SetSizes(const LevelSizes& sizes) {
   UpdateLimit();
 }
 
+void WriteController::SetLimits(const LevelLimits& limits) {
+  MutexLock lock(mutex_);
+  limits_ = limits;
+}
+
 // Without a backlog, jobs rest or leave threads idle, which says nothing about their speed.
 void WriteController::Measure(double bytes_read) {
   const nanoseconds now = clock_.Now();

@@ -32,10 +32,12 @@ class WriteController {
   };
   class Job;
 
-  WriteController(const LevelLimits& limits, const Clock& clock) : limits_(limits), clock_(clock) {}
+  WriteController(const LevelLimits& limits, const Clock& clock) : clock_(clock), limits_(limits) {}
 
   // Call after every change to the tree. Empty sizes turn the compaction rate off.
   void SetSizes(const LevelSizes& sizes);
+  // Takes effect with the next sizes.
+  void SetLimits(const LevelLimits& limits);
 
   // Call after each flush, with the time for which it held up the next one.
   void NoteFlushed(std::chrono::nanoseconds took);
@@ -72,10 +74,10 @@ class WriteController {
   LevelSizes CurrentSizes() const FIRN_REQUIRES(mutex_);
   void UpdateLimit() FIRN_REQUIRES(mutex_);
 
-  const LevelLimits limits_;
   const Clock& clock_;
   std::atomic<bool> under_pressure_{false};
   Mutex mutex_;
+  LevelLimits limits_ FIRN_GUARDED_BY(mutex_);
   LevelSizes sizes_ FIRN_GUARDED_BY(mutex_);
   std::list<Progress> jobs_ FIRN_GUARDED_BY(mutex_);
   Backlog backlog_ FIRN_GUARDED_BY(mutex_);

@@ -8,6 +8,29 @@
 
 namespace firn {
 
+// Level 0 counts for less, because it grows under tiered limits and would keep them in force.
+LevelLimits LevelLimits::For(const Version& version) const {
+  constexpr unsigned kTieredLevel0Growth = 3;
+  constexpr unsigned kTieredRatio = 100;  // Stacks bound the deeper levels, not sizes.
+  if (local_bytes_max == 0 || is_fixed) {
+    return *this;
+  }
+  std::uint64_t bytes = 0;
+  for (int level = 1; level <= version.deepest_level(); ++level) {
+    for (const auto& table : version.tables(level)) {
+      bytes += table->data_bytes();
+    }
+  }
+  LevelLimits limits = *this;
+  if (bytes > local_bytes_max / 2 || bytes + version.bytes(0) > local_bytes_max) {
+    limits.is_tiered = true;
+    limits.level0_tables_max = std::max(level0_tables_max, level0_tables_max * kTieredLevel0Growth);
+    limits.level0_bytes_max = std::max(level0_bytes_max, level0_bytes_max * kTieredLevel0Growth);
+    limits.ratio = kTieredRatio;
+  }
+  return limits;
+}
+
 std::uint64_t LevelLimits::MaxBytes(int level) const {
   if (level == 0) {
     return level0_bytes_max;

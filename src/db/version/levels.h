@@ -18,7 +18,12 @@ struct LevelLimits {
   // moves down.
   bool is_fixed = false;
   std::uint64_t small_table_bytes = 0;  // A smaller table is not worth a file of its own.
+  std::uint64_t local_bytes_max = 0;    // The archive's limit on disk space, or 0.
+  // Most tables are cold or soon will be, so compactions save transfers rather than space.
+  bool is_tiered = false;
 
+  // The limits in force for `version`, which are tiered if it is too large for the disk.
+  LevelLimits For(const Version& version) const;
   // The most that `level` should hold. Backpressure counts from here.
   std::uint64_t MaxBytes(int level) const;
 };
