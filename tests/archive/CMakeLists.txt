@@ -16,3 +16,7 @@ add_executable(write_archive write_archive.cc)
 target_link_libraries(write_archive PRIVATE firn_build_flags firn_archive)
 firn_python_test(archive.commands extended PYTEST commands_test.py
   ENVIRONMENT FIRN_WRITE_ARCHIVE=$<TARGET_FILE:write_archive>)
+add_executable(write_cold write_cold.cc)
+target_link_libraries(write_cold PRIVATE firn_build_flags firn::s3)
+firn_python_test(archive.cold_commands processes PYTEST cold_commands_test.py
+  ENVIRONMENT FIRN_WRITE_COLD=$<TARGET_FILE:write_cold>)

@@ -13,12 +13,9 @@
 #include "cli/commands/usage_output.h"
 #include "cli/common/json_output.h"
 #include "cli/common/path_kind.h"
+#include "cli/store/directory_opener.h"
 #include "cli/store/store_command.h"
 #include "db/engine.h"
-#include "db/follow/directory_source.h"
-#include "db/open_reader.h"
-#include "env/posix_file_system.h"
-#include "env/thread_scheduler.h"
 #include "firn/reader.h"
 #include "server/usage/space_usage.h"
 
@@ -46,12 +43,10 @@ struct SpaceReport {
 };
 
 // A reader takes no lock, and keeps the files that a writer deletes.
-Result<SpaceReport> MeasureDirectory(const std::string& directory, server::SpaceQuery query) {
+Result<SpaceReport> MeasureDirectory(const StoreFlags& flags, server::SpaceQuery query) {
+  const std::string& directory = flags.directory;
   FIRN_TRY(RequireSource(directory, PathKind::kDatabase));
-  const std::string path = PosixFileSystem()->CanonicalPath(directory);
-  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> engine,
-                  OpenReader({MakeDirectorySource(PosixFileSystem(), path), path},
-                             MakeThreadScheduler(), {}, {.poll_interval = {}}));
+  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> engine, flags.opener->Follow(directory, {}));
   const Reader closes_engine(engine);
   query.is_node = !engine->Applied().state.empty();
   FIRN_TRY_ASSIGN(std::vector<AreaSpace> areas, MeasureSpace(*engine, query));
@@ -189,10 +184,9 @@ void AddDuCommand(const ClientRoot& root) {
     if (query.prefix.size() > kKeyBytesMax) {
       return Error{ErrorCode::kInvalidArgument, "PREFIX is longer than any key"};
     }
-    FIRN_TRY_ASSIGN(const SpaceReport report,
-                    command.kind() == StoreKind::kDirectory
-                        ? AsReply(MeasureDirectory(store.directory, query))
-                        : MeasureNode(context, query));
+    FIRN_TRY_ASSIGN(const SpaceReport report, command.kind() == StoreKind::kDirectory
+                                                  ? AsReply(MeasureDirectory(store, query))
+                                                  : MeasureNode(context, query));
     return context.PrintResult(SpaceJson(context, report), SpaceText(context, report));
   });
 }

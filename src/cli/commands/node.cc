@@ -14,6 +14,7 @@
 #include "cli/node/data_directory.h"
 #include "cli/node/handlers.h"
 #include "cli/node/stdio_loop.h"
+#include "cli/store/directory_opener.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
 #include "server/stop_signals.h"
@@ -23,15 +24,16 @@ namespace firn::cli {
 namespace {
 
 Result<void> ServeStdio(const std::shared_ptr<FileSystem>& files, const std::string& directory,
-                        int stop) {
+                        const DirectoryOpener& opener, int stop) {
   const Options options = node::NodeOptions();
-  FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> engine,
-                  Engine::Open({.files = files,
-                                .scheduler = MakeThreadScheduler(options.background_threads),
-                                .seed = EntropySeed(),
-                                // The specification reports the sizes of tables, with their values.
-                                .format_level = kOldestFormat},
-                               directory, options));
+  FIRN_TRY_ASSIGN(
+      const std::shared_ptr<Engine> engine,
+      opener.OpenEngine({.files = files,
+                         .scheduler = MakeThreadScheduler(options.background_threads),
+                         .seed = EntropySeed(),
+                         // The specification reports the sizes of tables, with their values.
+                         .format_level = kOldestFormat},
+                        directory, options));
   node::PlainLog log(files, directory);
   node::Node dispatcher;
   AddHandlers(dispatcher, *engine, log);
@@ -57,6 +59,7 @@ Reads one JSON request per line from standard input and writes one reply per lin
 output. Diagnostics go to standard error. Exits at end of input, or on SIGINT, SIGTERM or SIGHUP.
 The directory must not be in use by another process.)");
   const auto& path = command.Option("--data", "Data directory, created if missing");
+  const DirectoryOpener& opener = DirectoryOpener::AddTo(command);
   command.Run([&]() -> Result<int> {
     using node::DataDirectory;
     FIRN_TRY_ASSIGN(const server::StopSignals signals, server::StopSignals::Install());
@@ -67,7 +70,7 @@ The directory must not be in use by another process.)");
     const std::shared_ptr<FileSystem> files = PosixFileSystem();
     FIRN_TRY_ASSIGN(DataDirectory directory,
                     path.empty() ? DataDirectory::Temporary(files) : DataDirectory::Named(path));
-    FIRN_TRY(ServeStdio(files, directory.path(), signals.descriptor()));
+    FIRN_TRY(ServeStdio(files, directory.path(), opener, signals.descriptor()));
     FIRN_TRY(directory.Remove());
     return kOk;
   });

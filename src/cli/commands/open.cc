@@ -20,6 +20,7 @@
 #include "cli/common/command_line.h"
 #include "cli/common/input.h"
 #include "cli/common/path_kind.h"
+#include "cli/store/directory_opener.h"
 #include "cli/store/shell.h"
 #include "cli/store/store_command.h"
 #include "cli/store/stores.h"
@@ -101,7 +102,8 @@ Result<int> RunShell(ShellSession session) {
   return exit_code;
 }
 
-Result<std::unique_ptr<Store>> OpenForShell(const std::string& directory, bool create,
+Result<std::unique_ptr<Store>> OpenForShell(const DirectoryOpener& opener,
+                                            const std::string& directory, bool create,
                                             bool read_only) {
   if (!read_only) {
     FIRN_TRY(RejectNodeDirectory(directory));
@@ -109,12 +111,15 @@ Result<std::unique_ptr<Store>> OpenForShell(const std::string& directory, bool c
   FIRN_TRY(create ? RequireTarget(directory, {PathKind::kDatabase})
                   : RequireSource(directory, PathKind::kDatabase));
   Result<Database> database =
-      Database::Open(directory, {.create_if_missing = create, .read_only = read_only});
+      opener.Open(directory, {.create_if_missing = create, .read_only = read_only});
   if (database) {
     return NewDirectoryStore(*std::move(database));
   }
-  return read_only && database.error().code == ErrorCode::kBusy ? OpenDirectoryReader(directory, {})
-                                                                : database.error();
+  if (!read_only || database.error().code != ErrorCode::kBusy) {
+    return database.error();
+  }
+  FIRN_TRY_ASSIGN(auto followed, opener.Follow(directory, {}));
+  return NewDirectoryStore(Reader(std::move(followed)));
 }
 
 }  // namespace
@@ -130,8 +135,10 @@ process may be writing to the database.)");
   const bool& create = command.Flag("--create", "Create the database if it is missing");
   const bool& read_only = command.Flag("--read-only", "Open the database read-only");
   const bool& is_json = command.Flag("--json", "Print JSON");
+  const DirectoryOpener& opener = DirectoryOpener::AddTo(command);
   command.Run([&]() -> Result<int> {
-    FIRN_TRY_ASSIGN(const std::unique_ptr<Store> store, OpenForShell(directory, create, read_only));
+    FIRN_TRY_ASSIGN(const std::unique_ptr<Store> store,
+                    OpenForShell(opener, directory, create, read_only));
     Result<int> exit_code = RunShell(
         {.context = {.command = "open", .streams = {}, .is_json = is_json}, .store = *store});
     FIRN_TRY(store->database()->Close());

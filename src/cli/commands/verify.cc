@@ -8,6 +8,7 @@
 #include "cli/common/command_line.h"
 #include "cli/common/error_report.h"
 #include "cli/common/path_kind.h"
+#include "cli/store/directory_opener.h"
 #include "firn/database.h"
 
 namespace firn::cli {
@@ -15,7 +16,7 @@ namespace firn::cli {
 namespace {
 
 // Opening replays the log, which checks it; Verify reads the tables.
-int Verify(const std::string& path) {
+int Verify(const std::string& path, const DirectoryOpener& opener) {
   const Result<std::string> found = FindTables(path);
   if (!found) {
     return Fail("verify", found.error());
@@ -27,7 +28,7 @@ int Verify(const std::string& path) {
   Options options;
   options.read_only = true;
   options.create_if_missing = false;
-  const Result<Database> database = Database::Open(directory, options);
+  const Result<Database> database = opener.Open(directory, options);
   if (!database) {
     return fail(database.error());
   }
@@ -54,7 +55,8 @@ Reads every table block and the write-ahead log, without modifying anything. If 
 use, verify a checkpoint of it instead. In a stopped node's directory, it reads the store, but not
 the Raft log.)");
   const auto& directory = verify.Required("DIR", "Directory of a database or a stopped node");
-  verify.Run([&] { return Verify(directory); });
+  const DirectoryOpener& opener = DirectoryOpener::AddTo(verify);
+  verify.Run([&] { return Verify(directory, opener); });
 }
 
 }  // namespace firn::cli

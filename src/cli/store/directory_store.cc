@@ -145,20 +145,8 @@ std::unique_ptr<Store> NewDirectoryStore(Database database) {
   return std::make_unique<DirectoryStore>(std::move(database));
 }
 
-// A reader holds the writer's unflushed writes, so it may need a budget as large as the writer's.
-Result<std::unique_ptr<Store>> OpenDirectoryReader(const std::string& directory, Options options) {
-  constexpr std::size_t kBudgetMax = std::size_t{16} << 30;
-  const ReaderOptions on_demand{.poll_interval = std::chrono::milliseconds(0)};
-  Result<Reader> reader = Reader::Open(directory, options, on_demand);
-  while (!reader && reader.error().code == ErrorCode::kNoSpace &&
-         options.memory_budget_bytes < kBudgetMax) {
-    options.memory_budget_bytes *= 4;
-    reader = Reader::Open(directory, options, on_demand);
-  }
-  if (!reader) {
-    return reader.error();
-  }
-  return std::unique_ptr<Store>(std::make_unique<DirectoryStore>(*std::move(reader)));
+std::unique_ptr<Store> NewDirectoryStore(Reader reader) {
+  return std::make_unique<DirectoryStore>(std::move(reader));
 }
 
 }  // namespace firn::cli

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "cli/common/path_kind.h"
+#include "cli/store/directory_opener.h"
 #include "cli/store/stores.h"
 
 namespace firn::cli {
@@ -17,16 +18,22 @@ namespace {
 constexpr std::chrono::milliseconds kOtherApiTimeout{250};
 
 // A reader refuses some damage that a read-only database reads around.
-Result<std::unique_ptr<Store>> OpenForReading(const std::string& directory, Options options) {
-  FIRN_TRY(RequireSource(directory, PathKind::kDatabase));
-  Result<std::unique_ptr<Store>> store = OpenDirectoryReader(directory, options);
-  if (store || store.error().code != ErrorCode::kCorruption) {
-    return store;
+Result<std::unique_ptr<Store>> OpenForReading(const StoreFlags& flags, Options options) {
+  FIRN_TRY(RequireSource(flags.directory, PathKind::kDatabase));
+  const auto followed = flags.opener->Follow(flags.directory, options);
+  if (followed) {
+    return NewDirectoryStore(Reader(*followed));
+  }
+  if (followed.error().code != ErrorCode::kCorruption) {
+    return followed.error();
   }
   options.create_if_missing = false;
   options.read_only = true;
-  Result<Database> database = Database::Open(directory, options);
-  return database ? NewDirectoryStore(*std::move(database)) : std::move(store);
+  Result<Database> database = flags.opener->Open(flags.directory, options);
+  if (!database) {
+    return followed.error();
+  }
+  return NewDirectoryStore(*std::move(database));
 }
 
 Result<std::unique_ptr<Store>> OpenForWriting(const StoreFlags& flags, Options options) {
@@ -35,7 +42,7 @@ Result<std::unique_ptr<Store>> OpenForWriting(const StoreFlags& flags, Options o
                          : RequireSource(flags.directory, PathKind::kDatabase));
   options.create_if_missing = flags.creates;
   options.read_only = false;
-  FIRN_TRY_ASSIGN(Database database, Database::Open(flags.directory, options));
+  FIRN_TRY_ASSIGN(Database database, flags.opener->Open(flags.directory, options));
   if (flags.creates && !flags.keyspace.empty()) {
     FIRN_TRY(database.Keyspace(flags.keyspace));
   }
@@ -46,7 +53,7 @@ Reply<std::unique_ptr<Store>> OpenDirectoryStore(const StoreFlags& flags, StoreA
                                                  const Options& options) {
   const std::string how_to_create = access == StoreAccess::kCreate ? "; --create creates it" : "";
   Result<std::unique_ptr<Store>> store = access == StoreAccess::kRead
-                                             ? OpenForReading(flags.directory, options)
+                                             ? OpenForReading(flags, options)
                                              : OpenForWriting(flags, options);
   if (!store) {
     client::Failure failure = AsFailure(store.error());
@@ -78,6 +85,7 @@ StoreCommand::StoreCommand(const ClientRoot& root, const std::string& name,
   if (access == StoreAccess::kCreate) {
     Bind("--create", store_flags_.creates, "Create the database and keyspace if missing");
   }
+  store_flags_.opener = &DirectoryOpener::AddTo(*this);
   Bind("--etcd", store_flags_.is_etcd, "Use the keys of etcd's API, not of firn.v1");
   Bind("--etcd-endpoint", store_flags_.etcd_endpoint,
        std::string("Implies --etcd. ") + kEtcdEndpointHelp);
@@ -97,6 +105,9 @@ Result<void> StoreCommand::CheckFlags() const {
     return Error{ErrorCode::kInvalidArgument, text};
   };
   if (!Has("--data")) {
+    if (Has("--archive") || Has(KeyFlag::kName)) {
+      return invalid("--archive and --archive-key-file require --data");
+    }
     const bool has_create = access_ == StoreAccess::kCreate && Has("--create");
     return Has("--keyspace") || has_create ? invalid("--keyspace and --create require --data")
                                            : Result<void>();

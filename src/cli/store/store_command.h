@@ -28,8 +28,11 @@ enum class StoreAccess : std::uint8_t {
   kCreate,  // As kWrite, but --create creates them.
 };
 
+class DirectoryOpener;
+
 struct StoreFlags {
   std::string directory{};
+  const DirectoryOpener* opener = nullptr;
   std::string keyspace{};
   bool creates = false;
   bool is_read_only = false;  // Lowers the access to kRead. Has no flag.

@@ -10,12 +10,12 @@
 #include "cli/store/store.h"
 #include "client/client.h"
 #include "firn/database.h"
+#include "firn/reader.h"
 
 namespace firn::cli {
 
 std::unique_ptr<Store> NewDirectoryStore(Database database);
-// Takes no lock and changes no file.
-Result<std::unique_ptr<Store>> OpenDirectoryReader(const std::string& directory, Options options);
+std::unique_ptr<Store> NewDirectoryStore(Reader reader);
 // `client` must outlive the result.
 std::unique_ptr<Store> NewFirnStore(client::Client& client, client::CallOptions options);
 std::unique_ptr<Store> NewEtcdStore(std::unique_ptr<EtcdConnection> connection);

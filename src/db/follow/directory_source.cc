@@ -20,8 +20,11 @@ namespace {
 
 class DirectorySource final : public FollowSource {
  public:
-  DirectorySource(std::shared_ptr<FileSystem> files, std::string directory)
-      : files_(std::move(files)), directory_(std::move(directory)) {}
+  DirectorySource(std::shared_ptr<FileSystem> files, std::string directory,
+                  ColdTableFinder find_cold)
+      : files_(std::move(files)),
+        directory_(std::move(directory)),
+        find_cold_(std::move(find_cold)) {}
 
   std::shared_ptr<FileSystem> table_files() override { return tables_; }
 
@@ -87,6 +90,10 @@ class DirectorySource final : public FollowSource {
     if (pin || pin.error().code != ErrorCode::kNotFound) {
       return pin;
     }
+    FIRN_TRY_ASSIGN(const bool is_cold, find_cold_ ? find_cold_(name) : Result<bool>(false));
+    if (is_cold) {
+      return std::shared_ptr<const void>();
+    }
     // If the file is lost, only the reads that need it fail.
     FIRN_TRY_ASSIGN(const std::string slots, ReadSlots(*super_));
     const std::shared_ptr<const VersionEdit> before = tree_;
@@ -97,7 +104,7 @@ class DirectorySource final : public FollowSource {
       return pin;
     }
     FIRN_TRY_ASSIGN(const DirectoryListing listing, ListDirectory(*files_, directory_));
-    if (listing.has_archive) {
+    if (listing.has_archive && !find_cold_) {
       return Error{ErrorCode::kInvalidArgument,
                    JoinPath(directory_, Describe(name)) +
                        ": not on this disk: if the writer has a local limit, follow its archive"};
@@ -171,6 +178,7 @@ class DirectorySource final : public FollowSource {
 
   const std::shared_ptr<FileSystem> files_;
   const std::string directory_;
+  const ColdTableFinder find_cold_;
   const std::shared_ptr<PinnedFiles> tables_ = std::make_shared<PinnedFiles>(files_);
 
   std::unique_ptr<ReadableFile> super_;
@@ -188,8 +196,10 @@ class DirectorySource final : public FollowSource {
 }  // namespace
 
 std::unique_ptr<FollowSource> MakeDirectorySource(std::shared_ptr<FileSystem> files,
-                                                  std::string directory) {
-  return std::make_unique<DirectorySource>(std::move(files), std::move(directory));
+                                                  std::string directory,
+                                                  ColdTableFinder find_cold) {
+  return std::make_unique<DirectorySource>(std::move(files), std::move(directory),
+                                           std::move(find_cold));
 }
 
 }  // namespace firn

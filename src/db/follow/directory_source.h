@@ -4,6 +4,7 @@
 // rewrites it after an edit is durable, and before it deletes any file (docs/format/manifest.md).
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -12,8 +13,12 @@
 
 namespace firn {
 
+// Called for a table that the disk lacks. Returns whether the reader's TableTier has it now.
+using ColdTableFinder = std::function<Result<bool>(const TableName& name)>;
+
 // `directory` must be canonical. Only one of the real file system can be watched.
 std::unique_ptr<FollowSource> MakeDirectorySource(std::shared_ptr<FileSystem> files,
-                                                  std::string directory);
+                                                  std::string directory,
+                                                  ColdTableFinder find_cold = {});
 
 }  // namespace firn

@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/store/directory_opener.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "archive/archive_manifest.h"
+#include "archive/archived_engine.h"
+#include "archive/archived_tables.h"
+#include "archive/encryption/encrypted_store.h"
+#include "archive/local_record.h"
+#include "base/check.h"
+#include "db/database_handle.h"
+#include "db/follow/directory_source.h"
+#include "db/open_reader.h"
+#include "db/option_values.h"
+#include "env/posix_file_system.h"
+#include "env/thread_scheduler.h"
+#include "firn/s3.h"
+
+namespace firn::cli {
+namespace {
+
+// The record also lists tables that compactions have deleted, so it cannot tell by itself.
+bool IsRefusedForColdTables(const Result<std::shared_ptr<Engine>>& opened,
+                            const std::string& directory) {
+  return !opened && opened.error().code == ErrorCode::kInvalidArgument &&
+         ReadLocalRecord(*PosixFileSystem(), directory).value_or(std::nullopt).has_value();
+}
+
+// A record has no endpoint, and the credentials for another server must not go to AWS.
+Result<void> CheckRecordedUrl(const std::string& directory, const LocalRecord& record,
+                              bool writes) {
+  const auto ask = [&](const std::string& advice) {
+    return Error{ErrorCode::kInvalidArgument,
+                 directory + ": has tables only in " + record.url + advice};
+  };
+  std::string endpoint;
+  DefaultFromEnvironment("AWS_ENDPOINT_URL_S3", endpoint);
+  DefaultFromEnvironment("AWS_ENDPOINT_URL", endpoint);
+  if (record.url.starts_with("s3://")) {
+    if (endpoint.empty()) {
+      return ask(": pass --archive with that URL and its parameters, such as the endpoint");
+    }
+  } else if (!record.url.starts_with('/') || !PosixFileSystem()->List(record.url)) {
+    return ask(", which cannot be read: mount it, or pass --archive with a copy");
+  }
+  // It may be the view of a past moment.
+  if (writes && record.local_bytes_max == 0) {
+    return ask(": pass --archive to confirm that this directory is that archive's writer");
+  }
+  return {};
+}
+
+// With a wrong URL or key, a read would report damage, and a write would fail only at the end.
+// During an outage, the local keys can still be read.
+Result<void> CheckIsArchiveOf(const LocalRecord& record, const std::shared_ptr<ObjectStore>& store,
+                              bool writes) {
+  ArchiveStore archive(store);
+  const Result<std::optional<ArchiveManifest>> newest = ReadNewestManifest(archive);
+  if (!newest) {
+    return writes || newest.error().code == ErrorCode::kInvalidArgument ? newest.error()
+                                                                        : Result<void>();
+  }
+  if (!*newest || (*newest)->database_id != record.database_id) {
+    return Error{ErrorCode::kInvalidArgument,
+                 store->Url() + ": not the archive of this database: check the URL and endpoint"};
+  }
+  return {};
+}
+
+// Without a recorded limit, cold tables stay cold and local ones stay local.
+std::uint64_t LimitFor(const LocalRecord& record) {
+  constexpr std::uint64_t kNeverReached = std::uint64_t{1} << 60;
+  return record.local_bytes_max > 0 ? record.local_bytes_max : kNeverReached;
+}
+
+}  // namespace
+
+struct DirectoryOpener::Archive {
+  ArchiveSetup setup{};
+  // For reads only.
+  std::shared_ptr<ArchiveStore> store{};
+  std::shared_ptr<ArchivedTables> tables{};
+
+  // A writer records a table before it evicts it.
+  Result<bool> FindCold(const TableName& name) const {
+    if (tables->PlaceOf(name) != TablePlace::kCold) {
+      FIRN_TRY_ASSIGN(const auto record, ReadLocalRecord(tables->disk(), tables->directory()));
+      tables->AddRecorded(record.value_or(LocalRecord{}).files, store);
+    }
+    return tables->PlaceOf(name) == TablePlace::kCold;
+  }
+};
+
+DirectoryOpener::DirectoryOpener(const Command& command)
+    : url_(command.Option("--archive", "URL of the database's archive, for its cold tables")),
+      key_flag_(command) {}
+
+const DirectoryOpener& DirectoryOpener::AddTo(const Command& command) {
+  return command.New(DirectoryOpener(command));
+}
+
+Result<DirectoryOpener::Archive> DirectoryOpener::FindArchive(const std::string& directory,
+                                                              const Options& options) const {
+  const std::shared_ptr<FileSystem> files = PosixFileSystem();
+  FIRN_TRY_ASSIGN(const std::optional<LocalRecord> record, ReadLocalRecord(*files, directory));
+  if (!record) {
+    return Error{ErrorCode::kInvalidArgument, directory + ": has no archive: omit --archive"};
+  }
+  if (url_.empty()) {
+    FIRN_TRY(CheckRecordedUrl(directory, *record, !options.read_only));
+  }
+  if (!key_) {
+    FIRN_TRY_ASSIGN(key_, key_flag_.Read());
+  }
+  FIRN_TRY_ASSIGN(const auto plain, OpenObjectStore(url_.empty() ? record->url : url_));
+  const std::shared_ptr<ObjectStore> store = encryption::WithKey(plain, key_);
+  if (!options.read_only && store->Url() != record->url) {
+    return Error{ErrorCode::kInvalidArgument, directory + ": archives to " + record->url +
+                                                  ", not to " + store->Url() +
+                                                  ": to write, pass that as --archive"};
+  }
+  Archive archive{.setup = {.options = {.store = store, .local_bytes_max = LimitFor(*record)}}};
+  FIRN_TRY(CheckIsArchiveOf(*record, store, !options.read_only));
+  if (options.read_only) {
+    FIRN_TRY(CompleteSetup(archive.setup));
+    archive.store = std::make_shared<ArchiveStore>(store);
+    archive.tables = std::make_shared<ArchivedTables>(
+        ArchivedTables::Setup{.files = files,
+                              .directory = files->CanonicalPath(directory),
+                              .scheduler = archive.setup.scheduler,
+                              .store = archive.store,
+                              .memory_budget_bytes = options.memory_budget_bytes,
+                              .is_read_only = true});
+    archive.tables->AddRecorded(record->files, archive.store);
+  }
+  return archive;
+}
+
+Result<std::shared_ptr<Engine>> DirectoryOpener::OpenEngine(const Environment& environment,
+                                                            const std::string& directory,
+                                                            const Options& options) const {
+  if (url_.empty()) {
+    Result<std::shared_ptr<Engine>> engine = Engine::Open(environment, directory, options);
+    if (!IsRefusedForColdTables(engine, directory)) {
+      return engine;
+    }
+  }
+  FIRN_TRY_ASSIGN(const Archive archive, FindArchive(directory, options));
+  if (!options.read_only) {
+    return OpenArchivedEngine(environment, directory, options, archive.setup);
+  }
+  Environment with_tier = environment;
+  with_tier.tier = archive.tables;
+  return Engine::Open(std::move(with_tier), directory, options);
+}
+
+Result<Database> DirectoryOpener::Open(const std::string& directory, const Options& options) const {
+  OptionValues values;
+  values.options = options;
+  const Environment environment = SystemEnvironment(values);
+  FIRN_TRY_ASSIGN(auto engine, OpenEngine(environment, directory, values.options));
+  return DatabaseOf(std::move(engine));
+}
+
+Result<std::shared_ptr<Engine>> DirectoryOpener::FollowOnce(const std::string& path,
+                                                            const Options& options) const {
+  const auto open = [&](std::shared_ptr<TableTier> tier, ColdTableFinder find_cold) {
+    return OpenReader({.source = MakeDirectorySource(PosixFileSystem(), path, std::move(find_cold)),
+                       .directory = path,
+                       .tier = std::move(tier)},
+                      MakeThreadScheduler(options.background_threads), options,
+                      {.poll_interval = {}});
+  };
+  if (url_.empty()) {
+    Result<std::shared_ptr<Engine>> engine = open(nullptr, nullptr);
+    if (!IsRefusedForColdTables(engine, path)) {
+      return engine;
+    }
+  }
+  FIRN_TRY_ASSIGN(const Archive archive, FindArchive(path, options));
+  return open(archive.tables, [archive](const TableName& name) { return archive.FindCold(name); });
+}
+
+// A reader holds the writer's unflushed writes, so it may need a budget as large as the writer's.
+Result<std::shared_ptr<Engine>> DirectoryOpener::Follow(const std::string& directory,
+                                                        Options options) const {
+  constexpr std::size_t kBudgetMax = std::size_t{16} << 30;
+  const std::string path = PosixFileSystem()->CanonicalPath(directory);
+  options.read_only = true;
+  Result<std::shared_ptr<Engine>> engine = FollowOnce(path, options);
+  while (!engine && engine.error().code == ErrorCode::kNoSpace &&
+         options.memory_budget_bytes < kBudgetMax) {
+    options.memory_budget_bytes *= 4;
+    engine = FollowOnce(path, options);
+  }
+  return engine;
+}
+
+}  // namespace firn::cli
