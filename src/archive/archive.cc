@@ -85,7 +85,7 @@ Result<std::vector<ArchiveSpan>> ListArchive(const std::shared_ptr<ObjectStore>&
   spans.reserve(history.size());
   for (const HistorySpan& span : history) {
     spans.push_back(
-        {span.first.ToPublic(), span.last.ToPublic(), std::string(Describe(span.cause))});
+        {span.first.ToPublic(), span.last.ToPublic(), std::string(span.DescribeCause())});
   }
   return spans;
 }

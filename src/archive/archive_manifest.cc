@@ -24,8 +24,8 @@ void PutBase(std::string& out, const ArchiveBase& base) {
   PutFiles(out, base.files);
 }
 
-Result<ArchiveBase> TakeBase(Decoder& in) {
-  ArchiveBase base{.point = TakePoint(in),
+Result<ArchiveBase> TakeBase(Decoder& in, std::uint64_t version) {
+  ArchiveBase base{.point = TakePoint(in, version),
                    .written_at = UnixTime(static_cast<UnixTime::rep>(in.Varint())),
                    .manifest = in.Varint(),
                    .run = in.Varint(),
@@ -54,6 +54,34 @@ Result<ArchiveManifest> ReadManifest(ArchiveStore& store, std::uint64_t number) 
   return manifest;
 }
 
+// Returns 0 for any other name.
+std::uint64_t ManifestNumberOf(std::string_view name) {
+  const std::uint64_t inverse = NumberAfter(kManifestPrefix, name);
+  return inverse == 0 || inverse > kManifestNumberMax ? 0 : kManifestNumberMax - inverse;
+}
+
+// Searches in either direction. Without success, returns the error of `from`.
+Result<ArchiveManifest> NearestIntactManifest(ArchiveStore& store, std::uint64_t from,
+                                              std::uint64_t to) {
+  Result<ArchiveManifest> wanted = ReadManifestWithBase(store, from);
+  if (!HasDamage(wanted) || from == to) {
+    return wanted;
+  }
+  FIRN_TRY_ASSIGN(std::vector<std::uint64_t> numbers, from < to
+                                                          ? ListManifests(store, from + 1, to)
+                                                          : ListManifests(store, to, from - 1));
+  if (from > to) {
+    std::ranges::reverse(numbers);
+  }
+  numbers.resize(std::min(numbers.size(), kDamagedInARowMax));
+  for (const std::uint64_t number : numbers) {
+    if (Result<ArchiveManifest> other = ReadManifestWithBase(store, number); !HasDamage(other)) {
+      return other;
+    }
+  }
+  return wanted;
+}
+
 }  // namespace
 
 std::string_view Describe(RunCause cause) {
@@ -62,8 +90,25 @@ std::string_view Describe(RunCause cause) {
     case RunCause::kOpen: return "crash, restore or takeover";
     case RunCause::kBulkLoad: return "bulk load";
     case RunCause::kBacklog: return "backlog overflow";
+    case RunCause::kRepair: return "lost or damaged objects";
   }
   return "unknown";
+}
+
+void AddRun(ArchiveManifest& manifest, const ArchiveManifest::Run& run, bool follows_base) {
+  if (manifest.runs.empty() || !follows_base || run.cause != RunCause::kBulkLoad) {
+    manifest.runs.push_back(run);
+  }
+}
+
+void SetHorizon(ArchiveManifest& manifest, std::uint64_t horizon) {
+  manifest.horizon = horizon;
+  const auto later =
+      std::ranges::upper_bound(manifest.runs, horizon, {}, &ArchiveManifest::Run::first_manifest);
+  if (later != manifest.runs.begin()) {
+    manifest.runs.erase(manifest.runs.begin(), later - 1);
+  }
+  std::erase_if(manifest.revived, [horizon](const auto& it) { return it.manifest <= horizon; });
 }
 
 std::string ManifestObject(std::uint64_t number) {
@@ -76,6 +121,7 @@ std::string Encode(const ArchiveManifest& manifest) {
        {manifest.number, manifest.writer, manifest.epoch, manifest.database_id, manifest.horizon}) {
     PutVarint(out, field);
   }
+  PutVarint(out, static_cast<std::uint64_t>(manifest.retention.count()));
   PutVarint(out, manifest.runs.size());
   for (const ArchiveManifest::Run& run : manifest.runs) {
     PutVarint(out, run.id);
@@ -95,13 +141,14 @@ std::string Encode(const ArchiveManifest& manifest) {
 }
 
 Result<ArchiveManifest> DecodeArchiveManifest(std::string_view bytes) {
-  FIRN_TRY_ASSIGN(const std::string content, DecodeObject(kManifestMagic, bytes));
-  Decoder in(content);
+  FIRN_TRY_ASSIGN(const DecodedObject object, DecodeObject(kManifestMagic, bytes));
+  Decoder in(object.content);
   ArchiveManifest manifest{.number = in.Varint(),
                            .writer = in.Varint(),
                            .epoch = in.Varint(),
                            .database_id = in.Varint(),
-                           .horizon = in.Varint()};
+                           .horizon = in.Varint(),
+                           .retention = std::chrono::seconds(object.version > 1 ? in.Varint() : 0)};
   for (std::uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
     manifest.runs.push_back({.id = in.Varint(),
                              .first_manifest = in.Varint(),
@@ -112,7 +159,7 @@ Result<ArchiveManifest> DecodeArchiveManifest(std::string_view bytes) {
     manifest.revived.push_back({.manifest = in.Varint(), .object = std::string(in.String())});
   }
   if (!manifest.runs.empty()) {
-    FIRN_TRY_ASSIGN(manifest.base, TakeBase(in));
+    FIRN_TRY_ASSIGN(manifest.base, TakeBase(in, object.version));
   }
   FIRN_TRY(RequireDecoded(in));
   return manifest;
@@ -122,8 +169,22 @@ Result<std::uint64_t> FindNewestManifest(ArchiveStore& store) {
   // Skips names that sort before any number, such as the markers of folders.
   FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> first,
                   store.List(kManifestPrefix, std::string(kManifestPrefix) + "0", 1));
-  const std::uint64_t inverse = first.empty() ? 0 : NumberAfter(kManifestPrefix, first[0].name);
-  return inverse == 0 || inverse > kManifestNumberMax ? 0 : kManifestNumberMax - inverse;
+  return first.empty() ? 0 : ManifestNumberOf(first[0].name);
+}
+
+Result<std::vector<std::uint64_t>> ListManifests(ArchiveStore& store, std::uint64_t first,
+                                                 std::uint64_t last) {
+  FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> objects,
+                  store.List(kManifestPrefix, ManifestObject(last + 1), last + 1 - first));
+  std::vector<std::uint64_t> numbers;
+  for (const ObjectInfo& object : objects) {
+    if (const std::uint64_t number = ManifestNumberOf(object.name);
+        first <= number && number <= last) {
+      numbers.push_back(number);
+    }
+  }
+  std::ranges::reverse(numbers);
+  return numbers;
 }
 
 Result<std::optional<ArchiveManifest>> ReadNewestManifest(ArchiveStore& store) {
@@ -143,14 +204,27 @@ Result<ArchiveManifest> ReadManifestWithBase(ArchiveStore& store, std::uint64_t 
   return manifest;
 }
 
+Result<ArchiveManifest> OldestIntactManifest(ArchiveStore& store, std::uint64_t first,
+                                             std::uint64_t last) {
+  return NearestIntactManifest(store, first, std::max(first, last));
+}
+
+Result<ArchiveManifest> NewestIntactManifest(ArchiveStore& store, std::uint64_t first,
+                                             std::uint64_t last) {
+  return NearestIntactManifest(store, last, std::min(first, last));
+}
+
 Result<ArchiveManifest> LastManifestWhere(ArchiveStore& store, ArchiveManifest first,
                                           std::uint64_t last,
                                           const std::function<bool(const ArchiveBase&)>& holds) {
   while (first.number < last) {
     const std::uint64_t middle = last - (last - first.number) / 2;
-    FIRN_TRY_ASSIGN(ArchiveManifest manifest, ReadManifestWithBase(store, middle));
-    if (holds(*manifest.base)) {
-      first = std::move(manifest);
+    Result<ArchiveManifest> manifest = OldestIntactManifest(store, middle, last);
+    if (!manifest && !HasDamage(manifest)) {
+      return manifest;
+    }
+    if (manifest && holds(*manifest->base)) {
+      first = *std::move(manifest);
     } else {
       last = middle - 1;
     }

@@ -7,6 +7,7 @@
 // number of its first piece. A base is a tree of tables to which the rest of its run applies.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -22,8 +23,23 @@ namespace firn {
 
 inline constexpr std::string_view kManifestPrefix = "manifest/";
 
+// A search gives up after so many damaged objects in a row. Missing ones do not count.
+inline constexpr std::size_t kDamagedInARowMax = 16;
+
+// Whether an object is damaged or missing, as opposed to a store that fails.
+template <typename T>
+bool HasDamage(const Result<T>& result) {
+  return !result && result.error().code == ErrorCode::kCorruption;
+}
+
 // Why a run does not continue the previous one. Stored; never change these values.
-enum class RunCause : std::uint8_t { kStart = 0, kOpen = 1, kBulkLoad = 2, kBacklog = 3 };
+enum class RunCause : std::uint8_t {
+  kStart = 0,
+  kOpen = 1,
+  kBulkLoad = 2,
+  kBacklog = 3,
+  kRepair = 4
+};
 std::string_view Describe(RunCause cause);
 
 struct ArchiveBase {
@@ -55,11 +71,20 @@ struct ArchiveManifest {
   std::uint64_t writer = 0;  // Random for each open.
   std::uint64_t epoch = 0;   // The number of the writer's first piece.
   std::uint64_t database_id = 0;
-  std::uint64_t horizon = 0;  // Earlier manifests, and what only they need, may be deleted.
-  std::vector<Run> runs{};    // Those with a base from the horizon on, oldest first.
+  std::uint64_t horizon = 0;          // Earlier manifests, and what only they need, may be deleted.
+  std::chrono::seconds retention{0};  // 0 if it is unknown.
+  // Those with a base from the horizon on, oldest first. An entry also stands for the later runs
+  // that only bulk loads have started.
+  std::vector<Run> runs{};
   std::vector<Revived> revived{};
   std::optional<ArchiveBase> base{};  // Absent until the first one is complete.
 };
+
+// Notes a run that gets its first base. `follows_base` says that the writer has logged in the run
+// of the previous base, so that stamps and sequences continue from there.
+void AddRun(ArchiveManifest& manifest, const ArchiveManifest::Run& run, bool follows_base);
+// Also drops the runs and revived objects that only earlier manifests need.
+void SetHorizon(ArchiveManifest& manifest, std::uint64_t horizon);
 
 // The newest manifest sorts first, so that one request finds it.
 std::string ManifestObject(std::uint64_t number);
@@ -69,11 +94,21 @@ Result<ArchiveManifest> DecodeArchiveManifest(std::string_view bytes);
 // Returns 0 if the store has no archive.
 Result<std::uint64_t> FindNewestManifest(ArchiveStore& store);
 Result<std::optional<ArchiveManifest>> ReadNewestManifest(ArchiveStore& store);
+// Returns the numbers from `first` to `last` that the store has, ascending.
+Result<std::vector<std::uint64_t>> ListManifests(ArchiveStore& store, std::uint64_t first,
+                                                 std::uint64_t last);
 // kCorruption unless it has a base.
 Result<ArchiveManifest> ReadManifestWithBase(ArchiveStore& store, std::uint64_t number);
 
+// These return the intact manifest from `first` to `last` that has the lowest or highest number.
+// kCorruption if they find none.
+Result<ArchiveManifest> OldestIntactManifest(ArchiveStore& store, std::uint64_t first,
+                                             std::uint64_t last);
+Result<ArchiveManifest> NewestIntactManifest(ArchiveStore& store, std::uint64_t first,
+                                             std::uint64_t last);
+
 // Searches the manifests from `first` to `last` for the last one whose base satisfies `holds`. That
-// must be true for `first`, and stay false once it is false.
+// must be true for `first`, and stay false once it is false. Skips damaged and missing manifests.
 Result<ArchiveManifest> LastManifestWhere(ArchiveStore& store, ArchiveManifest first,
                                           std::uint64_t last,
                                           const std::function<bool(const ArchiveBase&)>& holds);

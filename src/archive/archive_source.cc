@@ -76,6 +76,9 @@ class ArchiveSource final : public FollowSource {
   // A later run must descend from the tree that the reader has, and keep the writes that it saw.
   Result<void> CheckContinues(const ArchiveManifest& newest) {
     const ArchiveBase& base = *manifest_.base;
+    if (newest.writer == manifest_.writer && newest.number >= manifest_.number) {
+      return {};  // It may have replaced lost or damaged objects, but it has one history.
+    }
     if (newest.database_id != manifest_.database_id || newest.number < manifest_.number ||
         newest.runs.front().id > base.run) {
       return Replaced();
@@ -111,7 +114,7 @@ class ArchiveSource final : public FollowSource {
     for (const ArchivedFile& file : manifest_.base->files) {
       const auto [known, is_new] = tables_.try_emplace(file.name, KnownTable{file.object});
       known->second.is_live = true;
-      if (is_new) {
+      if (is_new || std::exchange(known->second.object, file.object) != file.object) {
         added.push_back(file);
       }
     }

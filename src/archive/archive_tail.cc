@@ -65,6 +65,7 @@ Result<bool> ArchiveTail::NextFrame(const ArchiveBase& base) {
       if (header->run != base.run) {
         return false;
       }
+      version_ = header->version;
     }
     if (!in.done()) {
       Result<std::string> frame = TakeFrame(in);
@@ -95,7 +96,7 @@ Result<TailChunk> ArchiveTail::Read(const ArchiveBase& base, SequenceNumber sequ
       chunk.is_last = true;
       return chunk;
     }
-    const Result<bool> visited = VisitBlock(frame_, [&](const ArchivedRecord& record) {
+    const Result<bool> visited = VisitBlock(frame_, version_, [&](const ArchivedRecord& record) {
       if (record.first > sequence) {
         chunk.records.push_back({.first = record.first, .operations = record.operations});
       }

@@ -36,6 +36,7 @@ class ArchiveTail {
   std::size_t offset_ = 0;          // Of the next frame in the first; 0 before its header.
   std::uint64_t hits_ = 0;          // Pieces downloaded since the end of the log was last seen.
   std::uint64_t largest_ = 1;       // The size of the largest of them.
+  std::uint64_t version_ = 0;       // The format of the first.
   std::string frame_;
   SequenceNumber position_;  // The last sequence of frame_.
   SequenceNumber newest_;

@@ -2,7 +2,9 @@
 #include "archive/frames.h"
 
 #include <charconv>
+#include <utility>
 
+#include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "base/hash.h"
 #include "sstable/compression.h"
@@ -10,15 +12,14 @@
 namespace firn {
 namespace {
 
-constexpr std::uint64_t kArchiveVersion = 1;
 constexpr std::size_t kSortableDigits = 12;
 constexpr std::uint64_t kLz4RatioMax = 256;
 
 }  // namespace
 
-std::string BeginObject(std::string_view magic) {
+std::string BeginObject(std::string_view magic, std::uint64_t version) {
   std::string out(magic);
-  PutVarint(out, kArchiveVersion);
+  PutVarint(out, version);
   PutLittle(out, static_cast<std::uint32_t>(Hash64(out)));
   return out;
 }
@@ -34,8 +35,11 @@ void PutFrame(std::string& out, std::string_view content) {
   PutLittle(out, Hash64(std::string_view(out).substr(start)));
 }
 
-Result<void> TakeMagic(Decoder& in, std::string_view magic) {
+Result<std::uint64_t> TakeMagic(Decoder& in, std::string_view magic) {
   const std::string_view all = in.rest();
+  if (all.starts_with(kEncryptedMagic)) {
+    return Error{ErrorCode::kInvalidArgument, std::string(kKeyIsNeeded)};
+  }
   const bool has_magic = in.Bytes(magic.size()) == magic;
   const std::uint64_t version = in.Varint();
   const auto checksum =
@@ -43,12 +47,12 @@ Result<void> TakeMagic(Decoder& in, std::string_view magic) {
   if (in.Little<std::uint32_t>() != checksum || !in.ok() || !has_magic) {
     return Error{ErrorCode::kCorruption, "damaged start, expected " + std::string(magic)};
   }
-  if (version != kArchiveVersion) {
+  if (version == 0 || version > kArchiveVersion) {
     return Error{ErrorCode::kUnsupported, "archive format " + std::to_string(version) +
-                                              ", but this release reads only format " +
+                                              ", but this release reads only formats 1 to " +
                                               std::to_string(kArchiveVersion)};
   }
-  return {};
+  return version;
 }
 
 Result<std::string> TakeFrame(Decoder& in) {
@@ -81,12 +85,12 @@ std::string EncodeObject(std::string_view magic, std::string_view content) {
   return out;
 }
 
-Result<std::string> DecodeObject(std::string_view magic, std::string_view bytes) {
+Result<DecodedObject> DecodeObject(std::string_view magic, std::string_view bytes) {
   Decoder in(bytes);
-  FIRN_TRY(TakeMagic(in, magic));
+  FIRN_TRY_ASSIGN(const std::uint64_t version, TakeMagic(in, magic));
   FIRN_TRY_ASSIGN(std::string content, TakeFrame(in));
   FIRN_TRY(RequireDecoded(in));
-  return content;
+  return DecodedObject{version, std::move(content)};
 }
 
 Result<void> RequireDecoded(const Decoder& in) {

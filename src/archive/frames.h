@@ -14,17 +14,24 @@
 
 namespace firn {
 
+inline constexpr std::uint64_t kArchiveVersion = 2;
+
+struct DecodedObject {
+  std::uint64_t version = 0;
+  std::string content;
+};
+
 // Returns the start of an object of this kind, which has 8 bytes.
-std::string BeginObject(std::string_view magic);
+std::string BeginObject(std::string_view magic, std::uint64_t version = kArchiveVersion);
 void PutFrame(std::string& out, std::string_view content);
 
-// Consumes what BeginObject wrote. kUnsupported for a later version.
-Result<void> TakeMagic(Decoder& in, std::string_view magic);
+// Consumes what BeginObject wrote, and returns the version. kUnsupported for a later one.
+Result<std::uint64_t> TakeMagic(Decoder& in, std::string_view magic);
 Result<std::string> TakeFrame(Decoder& in);
 
 // For objects of one frame.
 std::string EncodeObject(std::string_view magic, std::string_view content);
-Result<std::string> DecodeObject(std::string_view magic, std::string_view bytes);
+Result<DecodedObject> DecodeObject(std::string_view magic, std::string_view bytes);
 
 // kCorruption unless `in` has been decoded without error, and to its end.
 Result<void> RequireDecoded(const Decoder& in);

@@ -1,164 +1,105 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "archive/history.h"
 
-#include <algorithm>
+#include <cstdint>
 #include <optional>
 #include <utility>
 
-#include "archive/log_piece.h"
+#include "archive/log_search.h"
 #include "base/check.h"
-#include "base/text/timestamp.h"
 
 namespace firn {
 namespace {
 
-// The manifests of one run, and a number beyond its pieces.
-struct RunBounds {
-  std::uint64_t first_manifest = 0;
-  std::uint64_t last_manifest = 0;
-  std::uint64_t pieces_limit = 0;
-};
+class HistoryLister {
+ public:
+  HistoryLister(ArchiveStore& store, std::vector<Error>& damage) : store_(store), damage_(damage) {}
 
-Result<RunBounds> BoundsOf(ArchiveStore& store, const ArchiveManifest& newest, std::size_t index) {
-  const std::uint64_t first = std::max(newest.runs[index].first_manifest, newest.horizon);
-  if (index + 1 < newest.runs.size()) {
-    const ArchiveManifest::Run& next = newest.runs[index + 1];
-    return RunBounds{first, next.first_manifest - 1, next.id};
+  Result<std::vector<HistorySpan>> Run() && {
+    FIRN_TRY_ASSIGN(std::vector<RunChain> chains, RunChain::ReadAll(store_));
+    for (RunChain& chain : chains) {
+      FIRN_TRY(NoteDamage(AddChain(chain)));
+      chain.Release();
+    }
+    if (spans_.empty()) {
+      return damage_.back();
+    }
+    return std::move(spans_);
   }
-  FIRN_TRY_ASSIGN(const std::uint64_t end, FindLogEnd(store, newest.base->pieces_end));
-  return RunBounds{first, newest.number, end};
-}
 
-// Returns the last state of the run whose last base this is. Later runs may have no base.
-Result<StatePoint> EndOfRun(ArchiveStore& store, const ArchiveBase& base, std::uint64_t limit) {
-  FIRN_TRY_ASSIGN(PieceHeader last, ReadPieceHeader(store, limit - 1));
-  if (last.run != base.run) {
-    FIRN_TRY_ASSIGN(last, ReadPieceHeader(store, base.pieces_end - 1));
-    while (last.number + 1 < limit) {
-      FIRN_TRY_ASSIGN(PieceHeader middle,
-                      ReadPieceHeader(store, last.number + (limit - last.number) / 2));
-      if (middle.run == base.run) {
-        last = std::move(middle);
-      } else {
-        limit = middle.number;
+ private:
+  template <typename T>
+  Result<void> NoteDamage(const Result<T>& result) {
+    if (HasDamage(result)) {
+      damage_.push_back(result.error());
+      return {};
+    }
+    return result ? Result<void>() : result.error();
+  }
+
+  Result<void> AddChain(RunChain& chain) {
+    const RunChain::Bounds& bounds = chain.bounds();
+    FIRN_TRY_ASSIGN(ArchiveManifest first, chain.First());
+    FIRN_TRY(chain.End());
+    if (first.number != bounds.first_manifest) {
+      FIRN_TRY(NoteDamage(ReadManifestWithBase(store_, bounds.first_manifest)));
+    }
+    while (first.base->run < chain.Last()->base->run) {
+      ArchiveManifest last = first;
+      FIRN_TRY_ASSIGN(ArchiveManifest next, SkipRun(last, chain.Last()->number));
+      FIRN_TRY_ASSIGN(const RunEnd end, FindRunEnd(store_, *last.base, next.base->run));
+      FIRN_TRY(NoteDamage(AddSpans(*first.base, end, bounds)));
+      first = std::move(next);
+    }
+    return AddSpans(*first.base, *chain.End(), bounds);
+  }
+
+  // Moves `manifest` to the last of its run, and returns the next. Frequent loads make short runs.
+  Result<ArchiveManifest> SkipRun(ArchiveManifest& manifest, std::uint64_t limit) {
+    constexpr int kStepsBeforeBisection = 3;
+    const auto is_same = [run = manifest.base->run](const auto& base) { return base.run == run; };
+    for (int step = 1;; ++step) {
+      FIRN_TRY_ASSIGN(ArchiveManifest next,
+                      OldestIntactManifest(store_, manifest.number + 1, limit));
+      if (!is_same(*next.base)) {
+        return next;
       }
+      const std::uint64_t last = step < kStepsBeforeBisection ? next.number : limit;
+      FIRN_TRY_ASSIGN(manifest, LastManifestWhere(store_, std::move(next), last, is_same));
     }
   }
-  last.last.time = std::max(last.last.time, base.point.time);
-  return std::move(last.last);
-}
 
-bool IsBefore(const RestoreTarget& target, const StatePoint& point) {
-  return target.IsBefore(point.time, point.sequence, point.applied.state);
-}
-
-std::uint64_t NumberOf(const RestoreTarget& target, const StatePoint& point) {
-  return target.revision_of ? target.revision_of(point.applied.state) : point.sequence.value;
-}
-
-std::string DescribePoint(const RestoreTarget& target, const StatePoint& point) {
-  return text::Timestamp(point.time) + " (" + (target.revision_of ? "revision " : "sequence ") +
-         std::to_string(NumberOf(target, point)) + ")";
-}
-
-Error NoSuchMoment(const ArchiveStore& store, const RestoreTarget& target,
-                   const std::optional<StatePoint>& before,
-                   const std::optional<StatePoint>& after) {
-  const Moment& moment = target.moment;
-  std::string text = store.url() + ": cannot restore " +
-                     (moment.time ? text::Timestamp(moment.time->time_since_epoch())
-                                  : (target.revision_of ? "revision " : "sequence ") +
-                                        std::to_string(*moment.sequence));
-  if (before && after) {
-    text += ", which is in a gap of the history: choose " + DescribePoint(target, *before) +
-            " or " + DescribePoint(target, *after);
-  } else {
-    text += before ? ": the history ends at " + DescribePoint(target, *before)
-                   : ": the history starts at " + DescribePoint(target, *after);
+  Result<void> AddSpans(const ArchiveBase& base, const RunEnd& end, const RunChain::Bounds& chain) {
+    if (end.damage) {
+      damage_.push_back(*end.damage);
+    }
+    FIRN_TRY_ASSIGN(
+        const std::vector<StateRange> eras,
+        SplitIntoEras(store_, {base.first_piece, end.pieces_end}, {base.point, end.point}));
+    const RunCause cause = base.run == chain.pieces.begin ? chain.cause : RunCause::kBulkLoad;
+    for (const StateRange& era : eras) {
+      const bool is_later = &era != eras.data();
+      if (is_later && spans_.back().last.era == 0 && spans_.back().last.time >= era.first.time) {
+        HistorySpan& unstamped = spans_.back();
+        unstamped.first = unstamped.first.time <= era.first.time ? unstamped.first : era.first;
+        unstamped.last = era.last;
+      } else {
+        spans_.push_back({era.first, era.last, cause, is_later});
+      }
+    }
+    return {};
   }
-  return {ErrorCode::kNotFound, std::move(text)};
-}
 
-// A time after the newest run is reached, because an idle writer uploads nothing.
-bool Reaches(const StatePoint& end, const RestoreTarget& target, bool is_newest) {
-  return target.moment.time ? is_newest || target.moment.time->time_since_epoch() <= end.time
-                            : *target.moment.sequence <= NumberOf(target, end);
-}
+  ArchiveStore& store_;
+  std::vector<Error>& damage_;
+  std::vector<HistorySpan> spans_;
+};
 
 }  // namespace
 
-bool RestoreTarget::IsBefore(UnixTime time, SequenceNumber sequence,
-                             std::string_view applied_state) const {
-  if (moment.time) {
-    return moment.time->time_since_epoch() < time;
-  }
-  return moment.sequence &&
-         *moment.sequence < (revision_of ? revision_of(applied_state) : sequence.value);
-}
-
-Result<ArchiveManifest> ReadRestorableManifest(ArchiveStore& store) {
-  FIRN_TRY_ASSIGN(std::optional<ArchiveManifest> newest, ReadNewestManifest(store));
-  if (!newest) {
-    return Error{ErrorCode::kNotFound, store.url() + ": no archive found"};
-  }
-  if (!newest->base) {
-    return Error{ErrorCode::kNotFound,
-                 store.url() + ": nothing can be restored, because the first upload is unfinished"};
-  }
-  return *std::move(newest);
-}
-
-Result<std::vector<HistorySpan>> ReadHistory(ArchiveStore& store) {
-  FIRN_TRY_ASSIGN(const ArchiveManifest newest, ReadRestorableManifest(store));
-  std::vector<HistorySpan> spans;
-  for (std::size_t index = 0; index < newest.runs.size(); ++index) {
-    FIRN_TRY_ASSIGN(const RunBounds bounds, BoundsOf(store, newest, index));
-    FIRN_TRY_ASSIGN(const auto first, ReadManifestWithBase(store, bounds.first_manifest));
-    FIRN_TRY_ASSIGN(const auto last, ReadManifestWithBase(store, bounds.last_manifest));
-    FIRN_TRY_ASSIGN(StatePoint end, EndOfRun(store, *last.base, bounds.pieces_limit));
-    spans.push_back({first.base->point, std::move(end), newest.runs[index].cause});
-  }
-  return spans;
-}
-
-// After a takeover by a restored copy, several runs have a sequence. The newest wins.
-Result<RestorePlan> PlanRestore(ArchiveStore& store, const RestoreTarget& target) {
-  if (target.moment.time && target.moment.sequence) {
-    return Error{ErrorCode::kInvalidArgument, "a moment has a time or a sequence, not both"};
-  }
-  FIRN_TRY_ASSIGN(ArchiveManifest newest, ReadRestorableManifest(store));
-  std::optional<StatePoint> before;
-  std::optional<StatePoint> after;
-  for (std::size_t index = newest.runs.size(); index-- > 0;) {
-    FIRN_TRY_ASSIGN(const RunBounds bounds, BoundsOf(store, newest, index));
-    if (!target.moment.time && !target.moment.sequence) {
-      return RestorePlan{std::move(newest), bounds.pieces_limit};
-    }
-    FIRN_TRY_ASSIGN(ArchiveManifest first, ReadManifestWithBase(store, bounds.first_manifest));
-    if (IsBefore(target, first.base->point)) {
-      after = before ? after : first.base->point;
-      continue;
-    }
-    FIRN_TRY_ASSIGN(ArchiveManifest found,
-                    LastManifestWhere(store, std::move(first), bounds.last_manifest,
-                                      [&](const auto& it) { return !IsBefore(target, it.point); }));
-    if (found.number < bounds.last_manifest) {
-      return RestorePlan{std::move(found), bounds.pieces_limit};
-    }
-    // If the last piece is damaged, the replay finds out whether it matters.
-    const Result<StatePoint> end = EndOfRun(store, *found.base, bounds.pieces_limit);
-    if (!end && end.error().code != ErrorCode::kCorruption) {
-      return end.error();
-    }
-    if (!end || Reaches(*end, target, index + 1 == newest.runs.size())) {
-      return RestorePlan{std::move(found), bounds.pieces_limit};
-    }
-    before = before.value_or(*end);
-    if (target.moment.time) {
-      break;
-    }
-  }
-  return NoSuchMoment(store, target, before, after);
+Result<std::vector<HistorySpan>> ReadHistory(ArchiveStore& store, std::vector<Error>* damage) {
+  std::vector<Error> unreported;
+  return HistoryLister(store, damage != nullptr ? *damage : unreported).Run();
 }
 
 }  // namespace firn

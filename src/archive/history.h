@@ -1,46 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds moments in an archive.
+// Lists what an archive can restore.
 #pragma once
 
-#include <cstdint>
-#include <functional>
-#include <string>
 #include <string_view>
 #include <vector>
 
 #include "archive/archive_manifest.h"
 #include "archive/archive_store.h"
+#include "archive/run_chain.h"
 #include "archive/state_point.h"
 
 namespace firn {
 
+// The part of one run that lies in one era.
 struct HistorySpan {
+  std::string_view DescribeCause() const {
+    return follows_clock_step ? "step of the clock" : Describe(cause);
+  }
+
   StatePoint first;
   StatePoint last;
   RunCause cause = RunCause::kStart;
+  bool follows_clock_step = false;
 };
 
-struct RestoreTarget {
-  Moment moment{};
-  // If set, Moment::sequence refers to this number of the replica state, which never decreases.
-  std::function<std::uint64_t(std::string_view applied_state)> revision_of{};
-
-  bool IsBefore(UnixTime time, SequenceNumber sequence, std::string_view applied_state) const;
-};
-
-// A base, and the pieces of the log that may follow it.
-struct RestorePlan {
-  ArchiveManifest manifest;
-  std::uint64_t pieces_end = 0;
-};
-
-// Oldest first.
-Result<std::vector<HistorySpan>> ReadHistory(ArchiveStore& store);
-// kNotFound names the nearest moments that can be restored.
-Result<RestorePlan> PlanRestore(ArchiveStore& store, const RestoreTarget& target);
-
-// The newest manifest, which has a base. kNotFound if there is none.
-Result<ArchiveManifest> ReadRestorableManifest(ArchiveStore& store);
+// Oldest first. Leaves out what damage hides, and adds the damage that it meets to `damage`.
+// kCorruption if nothing is left.
+Result<std::vector<HistorySpan>> ReadHistory(ArchiveStore& store,
+                                             std::vector<Error>* damage = nullptr);
 
 }  // namespace firn

@@ -32,12 +32,13 @@ Result<void> CheckRecord(const ArchivedRecord& record, SequenceNumber previous) 
 
 }  // namespace
 
-Result<bool> VisitBlock(std::string_view block, const RecordVisitor& visit) {
+Result<bool> VisitBlock(std::string_view block, std::uint64_t version, const RecordVisitor& visit) {
   ArchivedRecord record;
   for (Decoder in(block); !in.done();) {
     const SequenceNumber previous = record.last;
-    record.time = UnixTime(
-        static_cast<UnixTime::rep>(static_cast<std::uint64_t>(record.time.count()) + in.Varint()));
+    record.stamp.era += version > 1 ? in.Varint() : 0;
+    record.stamp.time = UnixTime(static_cast<UnixTime::rep>(
+        static_cast<std::uint64_t>(record.stamp.time.count()) + in.Varint()));
     record.first = {previous.value + in.Varint()};
     record.last = {record.first.value + in.Varint()};
     record.applied_index = in.Varint();
@@ -52,13 +53,14 @@ Result<bool> VisitBlock(std::string_view block, const RecordVisitor& visit) {
   return true;
 }
 
-void RecordBlock::Add(const CommittedRecord& record, UnixTime time) {
+void RecordBlock::Add(const CommittedRecord& record, Stamp stamp) {
   std::size_t operations_bytes = 0;
   for (const std::string_view part : record.parts) {
     operations_bytes += part.size();
   }
-  std::array<char, 6 * kVarintBytesMax> head;
-  char* end = StoreVarint(head.data(), static_cast<std::uint64_t>((time - time_).count()));
+  std::array<char, 7 * kVarintBytesMax> head;
+  char* end = StoreVarint(head.data(), stamp.era - stamp_.era);
+  end = StoreVarint(end, static_cast<std::uint64_t>((stamp.time - stamp_.time).count()));
   end = StoreVarint(end, record.first.value - last_.value);
   end = StoreVarint(end, record.last.value - record.first.value);
   end = StoreVarint(end, record.applied_index);
@@ -73,7 +75,7 @@ void RecordBlock::Add(const CommittedRecord& record, UnixTime time) {
   for (const std::string_view part : record.parts) {
     bytes_.append(part);
   }
-  time_ = time;
+  stamp_ = stamp;
   last_ = record.last;
 }
 
@@ -88,18 +90,21 @@ std::string Encode(const PieceHeader& header) {
     PutVarint(out, field);
   }
   PutPoint(out, header.last);
+  PutVarint(out, header.is_closed ? 1 : 0);
   return EncodeObject(kPieceMagic, out);
 }
 
 Result<PieceHeader> TakePieceHeader(Decoder& in, std::uint64_t number) {
-  FIRN_TRY(TakeMagic(in, kPieceMagic));
+  FIRN_TRY_ASSIGN(const std::uint64_t version, TakeMagic(in, kPieceMagic));
   FIRN_TRY_ASSIGN(const std::string content, TakeFrame(in));
   Decoder fields(content);
   PieceHeader header{.number = fields.Varint(),
                      .writer = fields.Varint(),
                      .run = fields.Varint(),
                      .frames_bytes = fields.Varint(),
-                     .last = TakePoint(fields)};
+                     .last = TakePoint(fields, version),
+                     .is_closed = version > 1 && fields.Varint() != 0,
+                     .version = version};
   FIRN_TRY(RequireDecoded(fields));
   if (header.number != number) {
     return Error{ErrorCode::kCorruption, "holds " + PieceObject(header.number)};
@@ -111,7 +116,7 @@ Result<bool> VisitRecords(const PieceHeader& header, std::string_view frames,
                           const RecordVisitor& visit) {
   for (Decoder in(frames); !in.done();) {
     FIRN_TRY_ASSIGN(const std::string block, TakeFrame(in));
-    FIRN_TRY_ASSIGN(const bool continues, VisitBlock(block, visit));
+    FIRN_TRY_ASSIGN(const bool continues, VisitBlock(block, header.version, visit));
     if (!continues) {
       return false;
     }
@@ -124,12 +129,26 @@ Result<bool> VisitRecords(const PieceHeader& header, std::string_view frames,
   return true;
 }
 
+Result<void> CheckWholePiece(std::string_view bytes, std::uint64_t number) {
+  Decoder in(bytes);
+  FIRN_TRY_ASSIGN(const PieceHeader header, TakePieceHeader(in, number));
+  FIRN_TRY(VisitRecords(header, in.rest(), [](const ArchivedRecord&) { return true; }));
+  return {};
+}
+
 Result<PieceHeader> ReadPieceHeader(ArchiveStore& store, std::uint64_t number) {
+  constexpr std::uint64_t kUsualHeaderBytes = 8 << 10;
   constexpr std::uint64_t kHeaderBytesMax = 256 << 10;
   const std::string name = PieceObject(number);
-  FIRN_TRY_ASSIGN(const std::string start, store.Get(name, 0, kHeaderBytesMax));
-  Decoder in(start);
-  Result<PieceHeader> header = TakePieceHeader(in, number);
+  Result<PieceHeader> header = PieceHeader{};
+  for (const std::uint64_t bytes : {kUsualHeaderBytes, kHeaderBytesMax}) {
+    FIRN_TRY_ASSIGN(const std::string start, store.Get(name, 0, bytes));
+    Decoder in(start);
+    header = TakePieceHeader(in, number);
+    if (header || start.size() < bytes) {
+      break;
+    }
+  }
   return header ? header : store.At(name, header.error());
 }
 

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "archive/archive_store.h"
+#include "archive/frames.h"
 #include "archive/state_point.h"
 #include "db/tree/engine_observer.h"
 
@@ -22,12 +23,18 @@ struct PieceHeader {
   std::uint64_t writer = 0;  // As in the manifest.
   std::uint64_t run = 0;
   std::uint64_t frames_bytes = 0;
-  StatePoint last{};  // The state after the piece.
+  StatePoint last{};       // The state after the piece. No later record has an earlier stamp.
+  bool is_closed = false;  // A sole writer has closed the database with this state.
+  std::uint64_t version = kArchiveVersion;  // As read.
 };
 
 // A CommittedRecord, as read back.
 struct ArchivedRecord {
-  UnixTime time{0};
+  StatePoint point() const {
+    return {stamp.time, last, {applied_index, std::string(applied_state)}, stamp.era};
+  }
+
+  Stamp stamp{};  // All 0 if a replica has applied the entry late, and its time is unknown.
   SequenceNumber first{};
   SequenceNumber last{};
   std::uint64_t applied_index = 0;
@@ -40,13 +47,13 @@ using RecordVisitor = std::function<Result<bool>(const ArchivedRecord& record)>;
 // The content of one frame. Not thread-safe.
 class RecordBlock {
  public:
-  void Add(const CommittedRecord& record, UnixTime time);
+  void Add(const CommittedRecord& record, Stamp stamp);
   const std::string& bytes() const { return bytes_; }
   void Reserve(std::size_t bytes) { bytes_.reserve(bytes); }
 
  private:
   std::string bytes_;
-  UnixTime time_{0};
+  Stamp stamp_;
   SequenceNumber last_;
 };
 
@@ -57,10 +64,13 @@ std::string Encode(const PieceHeader& header);
 // Consumes the header of piece `number`.
 Result<PieceHeader> TakePieceHeader(Decoder& in, std::uint64_t number);
 // Visits the records of one frame. Returns false if the visitor has stopped.
-Result<bool> VisitBlock(std::string_view block, const RecordVisitor& visit);
+Result<bool> VisitBlock(std::string_view block, std::uint64_t version, const RecordVisitor& visit);
 // Visits the records that follow `header`. Likewise.
 Result<bool> VisitRecords(const PieceHeader& header, std::string_view frames,
                           const RecordVisitor& visit);
+
+// Checks every checksum and record.
+Result<void> CheckWholePiece(std::string_view bytes, std::uint64_t number);
 
 Result<PieceHeader> ReadPieceHeader(ArchiveStore& store, std::uint64_t number);
 // Returns the number after the newest piece. The log is known to reach `known_end`.

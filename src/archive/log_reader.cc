@@ -13,8 +13,8 @@
 namespace firn {
 namespace {
 
-// Returns false at the end of the run, or if the visitor has stopped.
-Result<bool> VisitPiece(const ArchiveStore& store, const PieceRange& rest, std::string_view bytes,
+// Returns false at the end of the run, or if the visitor has stopped. Applies `rest.until`.
+Result<bool> VisitPiece(const ArchiveStore& store, PieceRange& rest, std::string_view bytes,
                         const RecordVisitor& visit) {
   Decoder in(bytes);
   const Result<PieceHeader> header = TakePieceHeader(in, rest.begin);
@@ -23,6 +23,9 @@ Result<bool> VisitPiece(const ArchiveStore& store, const PieceRange& rest, std::
   }
   if (header->run != rest.run) {
     return false;
+  }
+  if (rest.until && header->last.stamp() > *rest.until) {
+    rest.end = rest.begin + 1;
   }
   bool has_visitor_failed = false;
   Result<bool> visited = VisitRecords(*header, in.rest(), [&](const ArchivedRecord& record) {
@@ -51,10 +54,9 @@ Result<std::uint64_t> ReadRun(ArchiveStore& store, Scheduler& scheduler, const P
       FIRN_TRY_ASSIGN(const std::string bytes, std::move(piece));
       largest = std::max<std::uint64_t>(largest, bytes.size());
       FIRN_TRY_ASSIGN(const bool continues, VisitPiece(store, rest, bytes, visit));
-      if (!continues) {
+      if (!continues || ++rest.begin == rest.end) {
         return rest.begin;
       }
-      ++rest.begin;
     }
     count = std::clamp<std::uint64_t>(kRoundBytes / largest, 1, kTransferThreads);
   }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "archive/archive_store.h"
 #include "archive/log_piece.h"
@@ -15,6 +16,7 @@ struct PieceRange {
   std::uint64_t run = 0;
   std::uint64_t begin = 0;
   std::uint64_t end = 0;
+  std::optional<Stamp> until{};  // Ends the range with the first piece whose stamp is later.
 };
 
 // Stops early where the visitor or the run does. Returns the first piece that it has not visited

@@ -55,7 +55,7 @@ Result<void> Replay::Apply(const ArchivedRecord& record) {
   if (record.first <= engine_->LatestSequence()) {
     return Error{ErrorCode::kIo, directory_ + ": cannot record where the replay starts"};
   }
-  point_.time = std::max(point_.time, record.time);
+  point_.set_stamp(std::max(point_.stamp(), record.stamp));
   point_.sequence = record.last;
   point_.applied.index = record.applied_index;
   point_.applied.state = record.applied_state;

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "archive/archive_setup.h"
-#include "archive/history.h"
+#include "archive/restore_plan.h"
 #include "db/engine.h"
 
 namespace firn {
@@ -22,6 +22,11 @@ enum class RestoredTables : std::uint8_t {
 Result<StatePoint> RestoreFromArchive(const Environment& environment, const ArchiveSetup& setup,
                                       const std::string& directory, const RestoreTarget& target,
                                       RestoredTables tables);
+
+// Likewise, for a moment that PlanRestore has found.
+Result<StatePoint> RestorePlanned(const Environment& environment, const ArchiveSetup& setup,
+                                  const std::string& directory, const RestorePlan& plan,
+                                  RestoredTables tables);
 
 // Opens read-only a directory that was restored with kCold. Changes nothing in the store.
 Result<std::shared_ptr<Engine>> OpenColdEngine(Environment environment,

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "base/coding.h"
+#include "base/stamp.h"
 #include "base/strong_id.h"
 #include "db/version/version_edit.h"
 #include "firn/archive.h"
@@ -15,7 +16,13 @@ struct StatePoint {
   UnixTime time{0};
   SequenceNumber sequence{};
   AppliedPoint applied{};  // Empty unless the database is a replica's.
+  std::uint64_t era = 0;   // Of `time`.
 
+  Stamp stamp() const { return {era, time}; }
+  void set_stamp(Stamp stamp) {
+    era = stamp.era;
+    time = stamp.time;
+  }
   ArchivePoint ToPublic() const { return {.time = ArchiveTime(time), .sequence = sequence.value}; }
 };
 
@@ -24,12 +31,14 @@ inline void PutPoint(std::string& out, const StatePoint& point) {
   PutVarint(out, point.sequence.value);
   PutVarint(out, point.applied.index);
   PutString(out, point.applied.state);
+  PutVarint(out, point.era);
 }
 
-inline StatePoint TakePoint(Decoder& in) {
+inline StatePoint TakePoint(Decoder& in, std::uint64_t version) {
   return {.time = UnixTime(static_cast<UnixTime::rep>(in.Varint())),
           .sequence = {in.Varint()},
-          .applied = {.index = in.Varint(), .state = std::string(in.String())}};
+          .applied = {.index = in.Varint(), .state = std::string(in.String())},
+          .era = version > 1 ? in.Varint() : 0};
 }
 
 }  // namespace firn

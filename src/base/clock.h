@@ -17,6 +17,8 @@ class Clock {
   virtual std::chrono::nanoseconds Now() const = 0;
   // Time since the Unix epoch, accurate to a few milliseconds. Thread-safe.
   virtual std::chrono::milliseconds UnixNow() const = 0;
+  // Like UnixNow, but never behind: exact, and rounded up. Slower.
+  virtual std::chrono::milliseconds ExactUnixNow() const { return UnixNow(); }
 };
 
 class MonotonicClock final : public Clock {
@@ -26,6 +28,10 @@ class MonotonicClock final : public Clock {
   }
   std::chrono::milliseconds UnixNow() const override {
     return std::chrono::duration_cast<std::chrono::milliseconds>(
+        std::chrono::system_clock::now().time_since_epoch());
+  }
+  std::chrono::milliseconds ExactUnixNow() const override {
+    return std::chrono::ceil<std::chrono::milliseconds>(
         std::chrono::system_clock::now().time_since_epoch());
   }
 };

@@ -63,6 +63,16 @@ Result<Entry> WithValue(Entry entry, const BlobSet& blobs, std::string& value) {
   return entry;
 }
 
+// A load takes its sequence when it begins. An archive restores by sequence, so the state with the
+// load gets a new one, which the tables have before the observer copies them.
+void EndObservedIngest(const BulkLoadTarget& target, bool is_installed) {
+  // The load is committed. An error means that the engine has closed or stopped all writes.
+  if (is_installed && target.writes.ReserveSequence()) {
+    static_cast<void>(target.engine->Flush());
+  }
+  target.engine->observer()->OnIngestEnd();
+}
+
 // Flushes first, because older memtable entries would shadow the load. Returns false if the entries
 // must use the normal write path. Clears `tables` once the tree owns their files, or may own them
 // after an error.
@@ -80,7 +90,8 @@ Result<bool> IngestTables(const BulkLoadTarget& target, std::vector<TableMeta>& 
     }
   }
   bool is_installed = false;
-  FIRN_TRY(target.compactor.Run([&]() -> Result<std::optional<CompactionPlan>> {
+  bool is_observed = false;
+  const auto ran = target.compactor.Run([&]() -> Result<std::optional<CompactionPlan>> {
     FIRN_TRY(target.engine->Flush());
     const std::shared_ptr<const Version> version = state.tree.version();
     const std::optional<int> level = LevelFor(*version, range, sequence);
@@ -103,18 +114,19 @@ Result<bool> IngestTables(const BulkLoadTarget& target, std::vector<TableMeta>& 
     change.ingested_at = sequence;
     if (target.engine->observer() != nullptr) {
       FIRN_TRY(target.engine->observer()->OnIngestBegin());
+      is_observed = true;
     }
     std::vector<TableMeta> installed = std::exchange(tables, {});
-    const Result<bool> outcome = state.tree.Install(change);
-    if (target.engine->observer() != nullptr) {
-      target.engine->observer()->OnIngestEnd();
-    }
-    FIRN_TRY_ASSIGN(is_installed, outcome);
+    FIRN_TRY_ASSIGN(is_installed, state.tree.Install(change));
     if (!is_installed) {
       tables = std::move(installed);
     }
     return std::optional<CompactionPlan>();
-  }));
+  });
+  if (is_observed) {  // Only now, because a write may wait for the compactor.
+    EndObservedIngest(target, is_installed);
+  }
+  FIRN_TRY(ran);
   return is_installed;
 }
 

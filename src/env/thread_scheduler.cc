@@ -51,6 +51,9 @@ class BootTimeClock final : public Clock {
     return std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::seconds(now.tv_sec) +
                                                                  nanoseconds(now.tv_nsec));
   }
+  std::chrono::milliseconds ExactUnixNow() const override {
+    return MonotonicClock().ExactUnixNow();
+  }
   nanoseconds Now() const override {
     timespec now{};
     ::clock_gettime(CLOCK_BOOTTIME, &now);

@@ -136,10 +136,68 @@ def test_a_restored_cluster_keeps_leases_skips_revisions_and_shares_the_url(node
         assert int(second.etcd("Lease/LeaseTimeToLive", ID=7)["TTL"]) > 0
         assert second.etcd_put({"new": "2"}) > revision + 10**6
         second.await_archived()
+        second.kill()
+        said = run("restore", archive, "--at", moment(), "--data", tmp_path / "third",
+                   exit_code=1).stderr
+        assert second.addresses["cluster"] in said and "the history ends at" in said
+        second.start().await_archived()
+        assert second.stop() == 0
+    assert "new" in restored(tmp_path / "closed", archive, "--at", moment())[1]
     said = run("restore", archive, "--data", tmp_path / "third", exit_code=1).stderr
     assert all(f"--from {each.addresses['cluster']}" in said for each in (node, second))
     assert "new" in restored(tmp_path / "new", archive, "--from", second.addresses["cluster"])[1]
     assert restored(tmp_path / "old", archive, "--at", before) == ({}, {"leased": "1"})
+
+
+def test_a_member_that_cannot_be_read_is_not_replaced_by_one_that_is_behind(tmp_path, archive):
+    with three_members(tmp_path, archive) as members:
+        members[0].put({"early": "1"})
+        for member in members:
+            member.await_archived()
+        current, other, behind = (archive / member.archive()["name"] for member in members)
+        assert [span["cause"] for span in spans(archive)] == ["start"] * 3
+        members[2].kill()
+        members[0].put({"late": "2"})
+        members[0].await_archived()
+    shutil.rmtree(other)
+
+    def refusal():
+        return run("restore", archive, "--data", tmp_path / "new", exit_code=1).stderr
+
+    with outage(current / "log"):
+        assert current.name in refusal()
+    for manifest in behind.glob("manifest/*"):  # Damage to the one that is behind does not matter.
+        manifest.write_bytes(manifest.read_bytes()[::-1])
+    assert restored(tmp_path / "newest", archive)[0] == {"early": "1", "late": "2"}
+    for manifest in archive.glob("*/manifest/*"):
+        manifest.write_bytes(manifest.read_bytes()[::-1])
+    assert f"--from {behind.name}" in refusal()
+    shutil.rmtree(current / "manifest")
+    assert f"--from {behind.name}" in refusal()
+    assert restored(tmp_path / "named", archive, "--from", behind.name)[0] == {"early": "1"}
+
+
+def test_lost_old_manifests_fail_only_old_moments(node, archive, tmp_path):
+    node.put({"a": "1"})
+    node.await_archived()
+    old = moment()
+    node.put({"a": "2"})
+    node.await_archived()
+    node.firn("flush")
+    node.kill()
+    node.start().await_archived()
+    manifests = sorted(archive.glob("*/manifest/*"))[1:]  # The newest sorts first.
+    node.put({"b": "3"})
+    before = moment()
+    node.delete(["b"])
+    node.await_archived()
+    for manifest in manifests:
+        manifest.unlink()
+    assert restored(tmp_path / "newest", archive)[0] == {"a": "2"}
+    assert "1 recreated" in node.firn("undo", "--prefix", "b", "--to", before).stdout
+    said = run("restore", archive, "--at", old, "--data", tmp_path / "old", exit_code=1).stderr
+    assert "missing" in said and "firn archive verify" in said
+    assert node.archive()["name"] in run("archive", "list", archive, exit_code=1).stdout
 
 
 def test_a_member_continues_its_archive_after_a_state_snapshot(tmp_path, archive):
@@ -176,7 +234,7 @@ def test_a_second_writer_stops_the_first_and_damages_nothing(node, archive, tmp_
         shutil.copytree(node.data, clone.data)
         (clone.data / "ADDRESSES").unlink()
         node.start().await_archived()
-        clone.start().put({"clone": "2"})
+        clone.start(archive_take_over="true").put({"clone": "2"})
         clone.await_archived()
         node.put({"original": "3"})
         until(lambda: node.archive()["stopped"], "stopped", node)

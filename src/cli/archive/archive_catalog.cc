@@ -3,6 +3,8 @@
 
 #include <utility>
 
+#include "archive/archive_manifest.h"
+#include "archive/encryption/encrypted_store.h"
 #include "base/check.h"
 #include "base/text/timestamp.h"
 #include "cli/archive/archive_location.h"
@@ -15,16 +17,12 @@ namespace {
 // Bounds the requests for a URL that holds something else.
 constexpr std::size_t kListedNamesMax = 1'000;
 
-// Adds nothing for a folder without an archive. Fails if the store does.
+// A member's folder counts even without manifests: its log may show that the others are behind.
 Result<void> AddIfArchive(FoundArchive archive, std::vector<FoundArchive>& found) {
   ArchiveStore store(archive.store);
   FIRN_TRY_ASSIGN(const std::uint64_t newest, FindNewestManifest(store));
-  if (newest == 0) {
+  if (newest == 0 && (!archive.member || archive.is_named)) {
     return {};
-  }
-  archive.history = ReadHistory(store);
-  if (archive.history && archive.history->empty()) {
-    archive.history = Error{ErrorCode::kNotFound, store.url() + ": its first upload is unfinished"};
   }
   found.push_back(std::move(archive));
   return {};
@@ -32,15 +30,24 @@ Result<void> AddIfArchive(FoundArchive archive, std::vector<FoundArchive>& found
 
 }  // namespace
 
-Result<std::vector<FoundArchive>> FindArchives(const std::string& url, const std::string& from) {
+Result<std::vector<FoundArchive>> FindArchives(const std::string& url, const std::string& from,
+                                               const encryption::OptionalKey& key) {
   if (const SplitUrl split = SplitStoreUrl(url); from.empty() && MemberFolder::Parse(split.name)) {
-    return FindArchives(split.parent, split.name);
+    return FindArchives(split.parent, split.name, key);
   }
   FIRN_TRY_ASSIGN(const std::shared_ptr<ObjectStore> store, OpenObjectStore(url));
-  const std::vector<HistorySpan> unread;
+  FIRN_TRY_ASSIGN(std::vector<FoundArchive> found, FindArchivesIn(store, url, from));
+  for (FoundArchive& archive : found) {
+    archive.store = encryption::WithKey(archive.store, key);
+  }
+  return found;
+}
+
+Result<std::vector<FoundArchive>> FindArchivesIn(const std::shared_ptr<ObjectStore>& store,
+                                                 const std::string& url, const std::string& from) {
   std::vector<FoundArchive> found;
   if (from.empty()) {
-    FIRN_TRY(AddIfArchive({url, std::nullopt, store, unread}, found));
+    FIRN_TRY(AddIfArchive({url, std::nullopt, store}, found));
   }
   std::vector<std::string> names{from};
   if (found.empty() && !MemberFolder::Parse(from)) {
@@ -48,7 +55,7 @@ Result<std::vector<FoundArchive>> FindArchives(const std::string& url, const std
   }
   for (const std::string& name : names) {
     if (const auto member = MemberFolder::Parse(name); member && name.starts_with(from)) {
-      FIRN_TRY(AddIfArchive({url, member, OpenFolder(store, name), unread}, found));
+      FIRN_TRY(AddIfArchive({url, member, OpenFolder(store, name), name == from}, found));
     }
   }
   if (found.empty()) {
@@ -61,6 +68,11 @@ Result<std::vector<FoundArchive>> FindArchives(const std::string& url, const std
 std::optional<ReplicaState> ReplicaStateAt(const StatePoint& point) {
   Result<ReplicaState> state = DecodeReplicaState(point.applied.state);
   return state ? std::optional(*std::move(state)) : std::nullopt;
+}
+
+bool IsBeforeJoining(const StatePoint& point) {
+  const std::optional<ReplicaState> state = ReplicaStateAt(point);
+  return !state || state->index.value == 0;
 }
 
 std::string DescribePoint(const StatePoint& point) {

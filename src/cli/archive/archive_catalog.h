@@ -9,7 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "archive/history.h"
+#include "archive/encryption/key.h"
+#include "archive/state_point.h"
 #include "firn/object_store.h"
 #include "replica/archive/member_archive.h"
 #include "replica/state/replica_state.h"
@@ -20,13 +21,21 @@ struct FoundArchive {
   std::string url;                     // For a member, the setting `archive` that leads here.
   std::optional<MemberFolder> member;  // Empty if the URL is the archive itself.
   std::shared_ptr<ObjectStore> store;
-  Result<std::vector<HistorySpan>> history;  // Never an empty list.
+  bool is_named = false;  // The user has selected this very member.
 };
 
 // `from`, unless it is empty, selects a cluster by its id, or a member by its folder. So does a URL
-// that ends with a member's folder. kNotFound if there is none.
-Result<std::vector<FoundArchive>> FindArchives(const std::string& url,
-                                               const std::string& from = "");
+// that ends with a member's folder. kNotFound if there is none. With a key, the stores decrypt.
+Result<std::vector<FoundArchive>> FindArchives(const std::string& url, const std::string& from = "",
+                                               const encryption::OptionalKey& key = {});
+
+// Likewise, in the store of `url`.
+Result<std::vector<FoundArchive>> FindArchivesIn(const std::shared_ptr<ObjectStore>& store,
+                                                 const std::string& url,
+                                                 const std::string& from = "");
+
+// Whether this is the empty store with which a new member waits for the cluster's data.
+bool IsBeforeJoining(const StatePoint& point);
 
 // Empty for an archive of the library.
 std::optional<ReplicaState> ReplicaStateAt(const StatePoint& point);

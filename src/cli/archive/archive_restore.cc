@@ -28,11 +28,12 @@ Result<RestoredNode> RestoreNode(const FoundMoment& moment, NodeSetup to, Restor
     FIRN_TRY_ASSIGN(const auto shared, OpenObjectStore(archive.url));
     to.archive = std::make_shared<MemberArchive>(
         archive.url, folder,
-        ArchiveSetup{.options = {.store = shared, .local_bytes_max = kColdCacheBytes}});
+        ArchiveSetup{.options = {.store = shared, .local_bytes_max = kColdCacheBytes}},
+        [&](const auto& /*folder*/) { return archive.store; });
   }
   FIRN_TRY_ASSIGN(const auto node, UnfinishedNode::Begin(to, folder.cluster));
-  FIRN_TRY_ASSIGN(StatePoint point, RestoreFromArchive(StoreEnvironment(to), ReadingSetup(moment),
-                                                       node->store(), moment.target, tables));
+  FIRN_TRY_ASSIGN(StatePoint point, RestorePlanned(StoreEnvironment(to), ReadingSetup(moment),
+                                                   node->store(), moment.plan, tables));
   FIRN_TRY_ASSIGN(const ReplicaState state, DecodeReplicaState(point.applied.state));
   FIRN_TRY_ASSIGN(const Identity identity, node->Bootstrap(state.largest_node.Next()));
   return RestoredNode{identity, std::move(point)};
@@ -45,8 +46,8 @@ Result<std::shared_ptr<Engine>> OpenPastStore(const FoundMoment& moment) {
                        .scheduler = MakeThreadScheduler(),
                        .seed = EntropySeed()};
   const Environment environment = StoreEnvironment(setup);
-  FIRN_TRY(RestoreFromArchive(environment, ReadingSetup(moment), directory, moment.target,
-                              RestoredTables::kCold));
+  FIRN_TRY(RestorePlanned(environment, ReadingSetup(moment), directory, moment.plan,
+                          RestoredTables::kCold));
   Options options;
   options.memory_budget_bytes = 2 * kColdCacheBytes;
   options.memtable_bytes = options.memory_budget_bytes / 4;

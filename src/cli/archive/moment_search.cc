@@ -3,196 +3,235 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
+#include <tuple>
 #include <utility>
 
-#include "archive/archive_setup.h"
-#include "archive/log_reader.h"
+#include "archive/run_chain.h"
 #include "base/check.h"
 #include "base/text/timestamp.h"
-#include "env/thread_scheduler.h"
-#include "etcd/rows.h"
-#include "replica/types/command.h"
+#include "cli/archive/member_search.h"
 #include "replica/types/identity.h"
-#include "wal/operations.h"
 
 namespace firn::cli {
 namespace {
 
-std::uint64_t EtcdRevisionOf(std::string_view applied_state) {
-  const Result<ReplicaState> state = DecodeReplicaState(applied_state);
-  return state ? state->etcd.revision : 0;
+struct MemberAnswer {
+  const FoundArchive* archive = nullptr;
+  Result<FoundMoment> found;
+  Result<StatePoint> log_end;
+  bool is_ambiguous = false;
+};
+
+struct ClusterAnswer {
+  std::uint64_t id = 0;
+  Result<FoundMoment> found;
+  const MemberAnswer* furthest = nullptr;  // Null if no member's log can be read.
+
+  UnixTime end_time() const { return furthest != nullptr ? furthest->log_end->time : UnixTime(0); }
+};
+
+// Any other error is the store's, and says nothing about what the archive holds.
+template <typename T>
+Result<void> RequireAnswer(const Result<T>& result) {
+  return result || HasDamage(result) || result.error().code == ErrorCode::kNotFound
+             ? Result<void>()
+             : result.error();
 }
 
-RestoreTarget TargetOf(const WantedMoment& wanted) {
-  if (wanted.etcd_revision) {
-    return {.moment = {.sequence = wanted.etcd_revision}, .revision_of = EtcdRevisionOf};
+Result<MemberAnswer> AskMember(const FoundArchive& archive, const WantedMoment& wanted) {
+  Result<StatePoint> log_end = ReadLogEnd(archive);  // First, because a live log grows.
+  FIRN_TRY(RequireAnswer(log_end));
+  bool is_ambiguous = false;
+  Result<FoundMoment> found = FindInMember(archive, wanted, is_ambiguous);
+  FIRN_TRY(RequireAnswer(found));
+  return MemberAnswer{&archive, std::move(found), std::move(log_end), is_ambiguous};
+}
+
+bool LogReaches(const StatePoint& end, const WantedMoment& wanted) {
+  if (wanted.revision) {
+    return *wanted.revision <= end.sequence.value;
   }
-  return {.moment = {.time = wanted.time, .sequence = wanted.revision}};
+  return wanted.etcd_revision ? *wanted.etcd_revision <= EtcdRevisionOf(end.applied.state)
+                              : wanted.time && *wanted.time < ArchiveTime(end.time);
 }
 
-// Whether the record has a client's write after `revision`. Session rows follow every write.
-Result<bool> HasWriteAfter(const ArchivedRecord& record, std::uint64_t revision) {
-  bool has_write = false;
-  std::uint64_t sequence = record.first.value;
-  FIRN_TRY(VisitOperations(record.operations, [&](const BatchOperation& operation) {
-    has_write |= sequence++ > revision && (!operation.key.starts_with(kReservedPrefix) ||
-                                           operation.key.starts_with(etcd::kRowPrefix));
-    return Result<void>();
-  }));
-  return has_write;
-}
-
-// Reads the log as a restore would. A restore cannot end within a record.
-Result<FoundMoment> LocateMoment(const FoundArchive& archive, const WantedMoment& wanted) {
-  FIRN_TRY(archive.history);
-  FoundMoment found{.archive = archive, .target = TargetOf(wanted)};
-  found.point = archive.history->back().last;
-  if (wanted.is_newest()) {
-    return found;
+// Whether a member without the moment leaves open that `best` is the wrong state.
+bool Contests(const MemberAnswer& failed, const FoundMoment& best, const WantedMoment& wanted) {
+  if (wanted.revision || wanted.etcd_revision) {
+    return false;
   }
-  ArchiveStore store(archive.store);
-  FIRN_TRY_ASSIGN(const RestorePlan plan, PlanRestore(store, found.target));
-  const ArchiveBase& base = *plan.manifest.base;
-  found.point = base.point;
-  bool is_split = false;
-  const auto visit = [&](const ArchivedRecord& record) -> Result<bool> {
-    if (record.last <= base.point.sequence) {
-      return true;
+  const Result<StatePoint>& end = failed.log_end;
+  if (failed.is_ambiguous) {
+    return true;
+  }
+  if (wanted.time && best.plan.proof == MomentProof::kLog) {
+    if (best.plan.era > 0) {  // Unless the clock went back later, the leader's stamps are proof.
+      return end && end->era > best.plan.era && !LogReaches(*end, wanted);
     }
-    if (archive.member && wanted.revision >= record.first.value &&
-        wanted.revision < record.last.value) {
-      FIRN_TRY_ASSIGN(is_split, HasWriteAfter(record, *wanted.revision));
-      found.target.moment.sequence = is_split ? *wanted.revision : record.last.value;
-    }
-    if (found.target.IsBefore(record.time, record.last, record.applied_state)) {
-      is_split |= wanted.etcd_revision > EtcdRevisionOf(found.point.applied.state);
+    if (!HasDamage(failed.found)) {
       return false;
     }
-    found.point = {
-        record.time, record.last, {record.applied_index, std::string(record.applied_state)}};
-    return true;
-  };
-  FIRN_TRY(ReadRun(store, *MakeThreadScheduler(kTransferThreads),
-                   {.run = base.run, .begin = base.first_piece, .end = plan.pieces_end}, visit));
-  if (is_split) {
-    found.notes.emplace_back(
-        "that revision shares its log entry with later writes, so this state ends before the "
-        "entry");
   }
-  return found;
+  return end ? end->applied.index > best.point.applied.index : HasDamage(end);
 }
 
-// After a crash a member resumes from its tables, and applies the later entries again. Until it has
-// archived those, the span before the crash has the newer state.
-Result<FoundMoment> LocateNewestAt(const FoundArchive& archive, const WantedMoment& wanted) {
-  FIRN_TRY_ASSIGN(FoundMoment found, LocateMoment(archive, wanted));
-  if (wanted.revision || wanted.etcd_revision) {
-    return found;
+Error WithAlternative(Error error, const FoundMoment& other) {
+  error.context += "; --from " + other.archive.member->name() + " takes that member's state of " +
+                   DescribePoint(other.point) + " instead";
+  return error;
+}
+
+Result<void> CheckAgreement(const FoundMoment& best, const FoundMoment& other) {
+  if (other.plan.era == 0 || other.plan.era == best.plan.era ||
+      other.point.sequence == best.point.sequence) {
+    return {};
   }
-  for (const HistorySpan& span : *archive.history) {
-    if (span.last.time <= found.point.time && span.last.applied.index > found.point.applied.index) {
-      found.target = {.moment = {.time = ArchiveTime(span.last.time)}};
-      found.point.applied = span.last.applied;
-      found.point.sequence = span.last.sequence;
+  return Error{ErrorCode::kNotFound, "the clock was set back, so that time may mean " +
+                                         DescribePoint(other.point) + ", or " +
+                                         DescribePoint(best.point) + ": use --revision"};
+}
+
+// The cluster went on without a removed member, so its last state is not the newest.
+Result<void> CheckStillMember(const FoundMoment& found) {
+  const FoundArchive& archive = found.archive;
+  const std::optional<ReplicaState> state = ReplicaStateAt(found.point);
+  if (!archive.member || archive.is_named || !state ||
+      state->largest_node.value < archive.member->node ||
+      state->membership.HasMember(NodeId{archive.member->node})) {
+    return {};
+  }
+  return WithAlternative(
+      {ErrorCode::kNotFound, archive.store->Url() +
+                                 ": this member was removed "
+                                 "from the cluster, and no other has archived the later writes"},
+      found);
+}
+
+// Damage is the better explanation, and then the member that has come furthest.
+Error BestRefusal(std::span<const MemberAnswer> members, const WantedMoment& wanted) {
+  return std::ranges::max_element(
+             members, {},
+             [&wanted](const MemberAnswer& it) {
+               const bool may_have_it = !it.log_end || LogReaches(*it.log_end, wanted);
+               return std::tuple(it.is_ambiguous, may_have_it && HasDamage(it.found),
+                                 it.log_end ? it.log_end->applied.index : 0);
+             })
+      ->found.error();
+}
+
+Result<FoundMoment> ChooseMember(std::span<const MemberAnswer> members,
+                                 const WantedMoment& wanted) {
+  const auto chosen = std::ranges::max_element(members, {}, [](const MemberAnswer& it) {
+    return it.found ? std::tuple(true, it.found->plan.era > 0, it.found->point.applied.index,
+                                 it.found->plan.proof == MomentProof::kLog)
+                    : std::tuple(false, false, std::uint64_t{0}, false);
+  });
+  if (!chosen->found) {
+    return BestRefusal(members, wanted);
+  }
+  FoundMoment best = *chosen->found;
+  for (const MemberAnswer& member : members) {
+    if (member.found) {
+      FIRN_TRY(CheckAgreement(best, *member.found));
+    } else if (Contests(member, best, wanted)) {
+      return WithAlternative(member.found.error(), best);
+    } else if (HasDamage(member.found)) {
+      best.notes.push_back("skipping a member: " + member.found.error().Describe());
     }
   }
-  return found;
+  if (wanted.is_newest() || best.plan.proof != MomentProof::kLog) {
+    FIRN_TRY(CheckStillMember(best));
+  }
+  return best;
 }
 
-// Unless a member that reaches the moment has it, another member's last state would hide a gap.
-Result<FoundMoment> FindInCluster(std::span<const FoundArchive> members,
-                                  const WantedMoment& wanted) {
-  std::optional<FoundMoment> best;
-  std::optional<Error> error;
-  std::vector<std::string> notes;
-  bool is_reached = false;
-  bool is_served = false;
-  for (const FoundArchive& member : members) {
-    Result<FoundMoment> found = LocateNewestAt(member, wanted);
-    const bool reaches = Reaches(member, wanted);
-    is_reached |= reaches;
-    is_served |= reaches && found;
-    if (!found) {
-      error = reaches || !error ? found.error() : *error;
-      if (found.error().code != ErrorCode::kNotFound) {
-        notes.push_back("skipping a member: " + found.error().Describe());
-      }
-    } else if (!best || found->point.applied.index > best->point.applied.index) {
-      best = *std::move(found);
+ClusterAnswer AskCluster(std::uint64_t id, std::span<const MemberAnswer> members,
+                         const WantedMoment& wanted) {
+  ClusterAnswer cluster{.id = id, .found = ChooseMember(members, wanted)};
+  for (const MemberAnswer& member : members) {
+    if (member.log_end &&
+        (cluster.furthest == nullptr ||
+         member.log_end->applied.index > cluster.furthest->log_end->applied.index)) {
+      cluster.furthest = &member;
     }
   }
-  if (!best || (is_reached && !is_served)) {
-    return *error;
-  }
-  if (!is_reached && wanted.time) {
-    notes.emplace_back("the archive has no write after that time, so this is its newest state");
-  }
-  best->notes.insert(best->notes.end(), notes.begin(), notes.end());
-  return *std::move(best);
+  return cluster;
 }
 
-std::uint64_t ClusterOf(const FoundArchive& archive) {
-  return archive.member ? archive.member->cluster : 0;
+std::string DescribeCluster(const ClusterAnswer& cluster) {
+  if (!cluster.found) {
+    return cluster.found.error().context;
+  }
+  ArchiveStore store(cluster.found->archive.store);
+  Result<std::vector<RunChain>> chains = RunChain::ReadAll(store);
+  const bool has_start = chains && chains->front().First();
+  return (has_start ? text::Timestamp(chains->front().First()->base->point.time) : "up") + " to " +
+         DescribePoint(cluster.furthest != nullptr ? *cluster.furthest->log_end
+                                                   : cluster.found->point);
 }
 
 // The newest is no safe guess: an empty machine may have founded it by mistake.
-Error SeveralClusters(std::span<const FoundMoment> candidates) {
+Error SeveralClusters(std::span<const ClusterAnswer> candidates) {
   std::string text = "the archive holds several clusters; choose one:";
-  for (const FoundMoment& candidate : candidates) {
-    const std::vector<HistorySpan>& history = *candidate.archive.history;
-    text += "\n  --from " + FormatId(ClusterOf(candidate.archive)) + "   " +
-            text::Timestamp(history.front().first.time) + " to " +
-            DescribePoint(history.back().last);
+  for (const ClusterAnswer& candidate : candidates) {
+    text += "\n  --from " + FormatId(candidate.id) + "   " + DescribeCluster(candidate);
   }
   return {ErrorCode::kInvalidArgument, text};
 }
 
+// Whether the cluster may be the one that is meant, even if it cannot restore the moment.
+bool IsCandidate(const ClusterAnswer& cluster, const WantedMoment& wanted) {
+  if (cluster.found) {
+    return cluster.found->plan.proof == MomentProof::kLog;
+  }
+  if (cluster.furthest == nullptr) {
+    return HasDamage(cluster.found);
+  }
+  return wanted.is_newest() || cluster.furthest->is_ambiguous ||
+         (HasDamage(cluster.found) && LogReaches(*cluster.furthest->log_end, wanted));
+}
+
+// No log holds the moment, so it is in a gap, between two clusters or after the last.
+const ClusterAnswer& NearestCluster(std::span<const ClusterAnswer> clusters,
+                                    const WantedMoment& wanted) {
+  return *std::ranges::max_element(clusters, {}, [&wanted](const ClusterAnswer& it) {
+    const bool reaches = it.furthest != nullptr && LogReaches(*it.furthest->log_end, wanted);
+    return std::pair(reaches, reaches ? -it.end_time() : it.end_time());
+  });
+}
+
 }  // namespace
 
-bool Reaches(const FoundArchive& archive, const WantedMoment& wanted) {
-  if (!archive.history) {
-    return false;
+Result<bool> Reaches(std::span<const FoundArchive> archives, const WantedMoment& wanted) {
+  bool is_unknown = true;
+  for (const FoundArchive& archive : archives) {
+    const Result<StatePoint> end = ReadLogEnd(archive);
+    FIRN_TRY(RequireAnswer(end));
+    if (end && LogReaches(*end, wanted)) {
+      return true;
+    }
+    is_unknown &= HasDamage(end);
   }
-  const StatePoint& last = archive.history->back().last;
-  if (wanted.revision) {
-    return *wanted.revision <= last.sequence.value;
-  }
-  return wanted.etcd_revision ? *wanted.etcd_revision <= EtcdRevisionOf(last.applied.state)
-                              : wanted.time && *wanted.time <= ArchiveTime(last.time);
+  return is_unknown;
 }
 
 Result<FoundMoment> FindMoment(std::span<const FoundArchive> archives, const WantedMoment& wanted) {
-  std::map<std::uint64_t, std::vector<FoundArchive>> clusters;
-  std::set<std::uint64_t> reaching;
+  std::map<std::uint64_t, std::vector<MemberAnswer>> members;
   for (const FoundArchive& archive : archives) {
-    clusters[ClusterOf(archive)].push_back(archive);
-    if (Reaches(archive, wanted)) {
-      reaching.insert(ClusterOf(archive));
-    }
+    FIRN_TRY_ASSIGN(MemberAnswer answer, AskMember(archive, wanted));
+    members[archive.member ? archive.member->cluster : 0].push_back(std::move(answer));
   }
-  std::vector<FoundMoment> candidates;
-  std::optional<Error> error;
-  for (const auto& [cluster, members] : clusters) {
-    Result<FoundMoment> found = FindInCluster(members, wanted);
-    if (found) {
-      candidates.push_back(*std::move(found));
-    } else if (found.error().code != ErrorCode::kNotFound) {
-      return found.error();
-    } else if (!error || reaching.contains(cluster)) {
-      error = found.error();
-    }
+  std::vector<ClusterAnswer> candidates;
+  std::vector<ClusterAnswer> others;
+  for (const auto& [id, answers] : members) {
+    ClusterAnswer cluster = AskCluster(id, answers, wanted);
+    std::vector<ClusterAnswer>& list = IsCandidate(cluster, wanted) ? candidates : others;
+    list.push_back(std::move(cluster));
   }
-  const auto ends_earlier = [&](const FoundMoment& found) {
-    return !reaching.contains(ClusterOf(found.archive));
-  };
-  if (!std::ranges::all_of(candidates, ends_earlier)) {
-    std::erase_if(candidates, ends_earlier);
+  if (candidates.size() > 1) {
+    return SeveralClusters(candidates);
   }
-  if (candidates.size() != 1) {
-    return candidates.empty() ? *error : SeveralClusters(candidates);
-  }
-  return std::move(candidates.front());
+  return (candidates.empty() ? NearestCluster(others, wanted) : candidates.front()).found;
 }
 
 }  // namespace firn::cli

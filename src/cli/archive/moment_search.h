@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Chooses the archive that serves a moment best, and the state in it.
-//
-// A member stamps a write when it applies it. One that was down or behind therefore has an older
-// state for the same time, so all members are compared.
+// Chooses the cluster and the member whose archive proves a moment. A member that cannot be read is
+// skipped only if it cannot have a better answer.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
+#include "archive/restore_plan.h"
 #include "cli/archive/archive_catalog.h"
+#include "env/scheduler.h"
 
 namespace firn::cli {
 
@@ -23,19 +24,20 @@ struct WantedMoment {
   std::optional<ArchiveTime> time{};
   std::optional<std::uint64_t> revision{};  // Of firn.v1, or the library's sequence.
   std::optional<std::uint64_t> etcd_revision{};
+  std::shared_ptr<Scheduler> scheduler{};  // For the downloads. If null, the search starts threads.
 };
 
 struct FoundMoment {
   FoundArchive archive;
-  RestoreTarget target{};
-  StatePoint point{};                // What a restore to `target` gets.
+  RestorePlan plan{};
+  StatePoint point{};                // What the plan restores.
   std::vector<std::string> notes{};  // What the operator should know about it.
 };
 
-// Whether the archive goes on to that moment or beyond.
-bool Reaches(const FoundArchive& archive, const WantedMoment& wanted);
+// Returns false while the logs end before the moment, so that waiting may help.
+Result<bool> Reaches(std::span<const FoundArchive> archives, const WantedMoment& wanted);
 
-// kNotFound if no archive has the moment; kInvalidArgument if several clusters might.
+// kNotFound if no archive proves the moment; kInvalidArgument if several clusters might.
 Result<FoundMoment> FindMoment(std::span<const FoundArchive> archives, const WantedMoment& wanted);
 
 }  // namespace firn::cli

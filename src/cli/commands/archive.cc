@@ -5,10 +5,14 @@
 #include <string>
 #include <vector>
 
+#include "archive/history.h"
 #include "base/check.h"
 #include "base/text/byte_size.h"
 #include "base/text/timestamp.h"
 #include "cli/archive/archive_catalog.h"
+#include "cli/archive/key_flag.h"
+#include "cli/archive/key_rotation.h"
+#include "cli/archive/member_search.h"
 #include "cli/archive/moment_flags.h"
 #include "cli/commands/commands.h"
 #include "cli/common/json_output.h"
@@ -37,7 +41,15 @@ TextRow SpanRow(const std::string& member, const HistorySpan& span) {
           text::Timestamp(span.last.time),
           range(span.first.sequence.value, span.last.sequence.value),
           first && last ? range(first->etcd.revision, last->etcd.revision) : "-",
-          std::string(Describe(span.cause))};
+          std::string(span.DescribeCause())};
+}
+
+// A member's history starts when it has received the cluster's data.
+void DropTimeBeforeJoining(std::vector<HistorySpan>& history) {
+  const auto is_empty = [](const HistorySpan& span) { return IsBeforeJoining(span.last); };
+  if (std::erase_if(history, is_empty) > 0 && !history.empty()) {
+    history.front().cause = RunCause::kStart;
+  }
 }
 
 int ListArchives(const std::vector<FoundArchive>& archives, bool is_json) {
@@ -45,18 +57,26 @@ int ListArchives(const std::vector<FoundArchive>& archives, bool is_json) {
   JsonArray spans;
   int exit_code = kOk;
   for (const FoundArchive& archive : archives) {
-    if (!archive.history) {
-      std::fprintf(stderr, "firn archive list: %s\n", archive.history.error().Describe().c_str());
-      exit_code = archive.history.error().code == ErrorCode::kNotFound ? exit_code : kFailed;
+    ArchiveStore store(archive.store);
+    std::vector<Error> errors;
+    Result<std::vector<HistorySpan>> history = ReadHistory(store, &errors);
+    for (const Error& error : history ? errors : std::vector{history.error()}) {
+      std::fprintf(stderr, "firn archive list: %s\n", error.Describe().c_str());
+      exit_code = error.code == ErrorCode::kNotFound ? exit_code : kFailed;
+    }
+    if (!history) {
       continue;
     }
+    if (archive.member) {
+      DropTimeBeforeJoining(*history);
+    }
     const std::string member = archive.member ? archive.member->name() : "";
-    for (const HistorySpan& span : *archive.history) {
+    for (const HistorySpan& span : *history) {
       rows.push_back(SpanRow(member, span));
       spans.Append(JsonObject{{"member", member},
                               {"first", PointJson(span.first)},
                               {"last", PointJson(span.last)},
-                              {"cause", Describe(span.cause)}});
+                              {"cause", span.DescribeCause()}});
     }
   }
   std::fputs((is_json ? JsonLine({{"spans", spans}}) : TextTable(rows)).c_str(), stdout);
@@ -67,7 +87,13 @@ Result<int> VerifyArchives(const std::vector<FoundArchive>& archives) {
   int exit_code = kOk;
   for (const FoundArchive& archive : archives) {
     Result<ArchiveReport> report = VerifyArchive(archive.store);
-    if (!report && report.error().code == ErrorCode::kCorruption) {
+    const bool has_no_base = !report && report.error().code == ErrorCode::kNotFound;
+    if (has_no_base && archives.size() > 1) {
+      if (const auto end = ReadLogEnd(archive); !end && end.error().code == ErrorCode::kNotFound) {
+        continue;  // The member has only checked the store.
+      }
+    }
+    if (has_no_base || HasDamage(report)) {
       report = ArchiveReport{.damage = {report.error()}};
     }
     FIRN_TRY(report);
@@ -85,7 +111,7 @@ Result<int> VerifyArchives(const std::vector<FoundArchive>& archives) {
   if (exit_code != kOk) {
     std::fputs(
         "firn archive verify: restores that need these objects fail; use another member (--from), "
-        "and take a backup now\n",
+        "or restart the writer, which then uploads what its newest state lacks\n",
         stderr);
   }
   return exit_code;
@@ -95,11 +121,12 @@ Result<int> VerifyArchives(const std::vector<FoundArchive>& archives) {
 
 void AddArchiveCommand(const Command& firn) {
   constexpr const char* kUrlHelp = "s3://BUCKET/PREFIX or a directory";
-  const Command archive = firn.Add("archive", "List or verify a continuous archive", R"(Examples:
+  const Command archive =
+      firn.Add("archive", "List or verify a continuous archive, or change its key", R"(Examples:
   firn archive list s3://bucket/firn
   firn archive verify /mnt/archive
 
-Reads the archive of 'firn serve --archive' or of the library, and changes nothing in it.
+Works on the archive of 'firn serve --archive' or of the library. Only rotate-key changes it.
 
 Exit codes: 0 success, 1 failure or damage, 2 usage error.)");
 
@@ -107,8 +134,9 @@ Exit codes: 0 success, 1 failure or damage, 2 usage error.)");
   const auto& listed = list.Required("URL", kUrlHelp);
   const auto& listed_from = FromOption(list);
   const bool& is_json = list.Flag("--json", "Print JSON");
-  list.Run([&]() -> Result<int> {
-    FIRN_TRY_ASSIGN(const auto archives, FindArchives(listed, listed_from));
+  list.Run([&, key_flag = KeyFlag(list)]() -> Result<int> {
+    FIRN_TRY_ASSIGN(const auto key, key_flag.Read());
+    FIRN_TRY_ASSIGN(const auto archives, FindArchives(listed, listed_from, key));
     return ListArchives(archives, is_json);
   });
 
@@ -116,10 +144,13 @@ Exit codes: 0 success, 1 failure or damage, 2 usage error.)");
       archive.Add("verify", "Download and check every object that a restore needs");
   const auto& verified = verify.Required("URL", kUrlHelp);
   const auto& verified_from = FromOption(verify);
-  verify.Run([&]() -> Result<int> {
-    FIRN_TRY_ASSIGN(const auto archives, FindArchives(verified, verified_from));
+  verify.Run([&, key_flag = KeyFlag(verify)]() -> Result<int> {
+    FIRN_TRY_ASSIGN(const auto key, key_flag.Read());
+    FIRN_TRY_ASSIGN(const auto archives, FindArchives(verified, verified_from, key));
     return VerifyArchives(archives);
   });
+
+  AddRotateKeyCommand(archive);
 }
 
 }  // namespace firn::cli

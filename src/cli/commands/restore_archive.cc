@@ -7,11 +7,13 @@
 #include <utility>
 #include <vector>
 
+#include "archive/run_chain.h"
 #include "base/check.h"
 #include "cli/archive/archive_location.h"
 #include "cli/archive/archive_restore.h"
 #include "cli/common/file_owner.h"
 #include "cli/common/new_cluster.h"
+#include "cli/common/notation.h"
 #include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
 
@@ -19,12 +21,12 @@ namespace firn::cli {
 
 namespace {
 
-Result<int> RestoreLibraryMoment(const FoundMoment& moment, const std::string& directory) {
+Result<int> RestoreLibraryMoment(const FoundArchive& archive, const Moment& moment,
+                                 const std::string& directory) {
   FIRN_TRY(RejectNodeDirectory(directory));
   const std::string target = ResolvePath(directory).string();
   const auto owner = IntendedOwner(target);
-  FIRN_TRY_ASSIGN(const ArchivePoint point,
-                  RestoreArchive(moment.archive.store, target, moment.target.moment));
+  FIRN_TRY_ASSIGN(const ArchivePoint point, RestoreArchive(archive.store, target, moment));
   FIRN_TRY(TransferOwnership(target, owner));
   const StatePoint state{.time = point.time.time_since_epoch(), .sequence = {point.sequence}};
   std::printf("%s: a database with the state of %s\n", directory.c_str(),
@@ -50,11 +52,24 @@ Result<int> RestoreMemberMoment(const FoundMoment& moment, const std::string& di
   return kOk;
 }
 
+// A member's folder may have been copied to a place with another name.
+Result<bool> IsOfLibrary(const FoundArchive& archive) {
+  if (archive.member) {
+    return false;
+  }
+  ArchiveStore store(archive.store);
+  FIRN_TRY_ASSIGN(std::vector<RunChain> chains, RunChain::ReadAll(store));
+  if (chains.size() > 1 && HasDamage(chains.back().Last())) {
+    chains.pop_back();
+  }
+  FIRN_TRY_ASSIGN(const ArchiveManifest newest, chains.back().Last());
+  return newest.base->point.applied.state.empty();
+}
+
 Result<int> RestoreMoment(const std::vector<FoundArchive>& archives, const WantedMoment& wanted,
                           const std::string& directory, bool is_cold) {
   const FoundArchive& first = archives.front();
-  const bool is_library =
-      !first.member && first.history && first.history->back().last.applied.state.empty();
+  FIRN_TRY_ASSIGN(const bool is_library, IsOfLibrary(first));
   if (is_library && wanted.etcd_revision) {
     return Error{ErrorCode::kInvalidArgument, "an archive of the library has no etcd revisions"};
   }
@@ -65,8 +80,7 @@ Result<int> RestoreMoment(const std::vector<FoundArchive>& archives, const Wante
         "directory, with local_bytes_max"};
   }
   if (is_library) {
-    return RestoreLibraryMoment(
-        {.archive = first, .target = {.moment = {wanted.time, wanted.revision}}}, directory);
+    return RestoreLibraryMoment(first, {wanted.time, wanted.revision}, directory);
   }
   FIRN_TRY_ASSIGN(const FoundMoment moment, FindMoment(archives, wanted));
   for (const std::string& note : moment.notes) {
@@ -83,7 +97,8 @@ ArchiveRestoreFlags::ArchiveRestoreFlags(const Command& command)
           command.Flag("--cold", "Leave the tables in the archive, for --archive-local-limit")) {}
 
 Result<std::optional<int>> ArchiveRestoreFlags::RestoreIfArchive(
-    const std::string& source, const std::string& directory) const {
+    const std::string& source, const std::string& directory,
+    const encryption::OptionalKey& key) const {
   using ExitCode = std::optional<int>;
   const Result<WantedMoment> wanted = moment_.Read();
   if (!wanted) {
@@ -98,7 +113,7 @@ Result<std::optional<int>> ArchiveRestoreFlags::RestoreIfArchive(
     return ExitCode();
   }
   // A backup at a file URL is no directory, and so no store.
-  const Result<std::vector<FoundArchive>> archives = FindArchives(source, moment_.from());
+  const Result<std::vector<FoundArchive>> archives = FindArchives(source, moment_.from(), key);
   if (!archives && !needs_archive && archives.error().code != ErrorCode::kUnavailable &&
       (!is_url || !SplitStoreUrl(source).name.empty())) {
     return ExitCode();
@@ -109,8 +124,14 @@ Result<std::optional<int>> ArchiveRestoreFlags::RestoreIfArchive(
     return ExitCode(kUsage);
   }
   Result<int> restored = RestoreMoment(*archives, *wanted, directory, is_cold_);
-  if (!restored && restored.error().code == ErrorCode::kNotFound && !wanted->is_newest()) {
-    return Error{ErrorCode::kInvalidArgument, restored.error().context};  // The path is right.
+  if (HasDamage(restored) || (!restored && restored.error().code == ErrorCode::kNotFound)) {
+    std::fprintf(stderr, "firn restore: %s\nfirn restore: nothing was restored; %s\n",
+                 EscapeMessage(restored.error().Describe()).c_str(),
+                 HasDamage(restored)
+                     ? "'firn archive verify' lists the damage, which other moments or members "
+                       "(--from) may not need"
+                     : "'firn archive list' shows the moments for --at and --revision");
+    return ExitCode(kFailed);
   }
   FIRN_TRY_ASSIGN(const int exit_code, std::move(restored));
   return ExitCode(exit_code);

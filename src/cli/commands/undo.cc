@@ -10,9 +10,12 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/text/ascii.h"
 #include "base/text/timestamp.h"
 #include "cli/archive/archive_restore.h"
+#include "cli/archive/key_flag.h"
 #include "cli/archive/moment_flags.h"
+#include "cli/archive/reported_url.h"
 #include "cli/commands/commands.h"
 #include "cli/common/json_output.h"
 #include "cli/store/client_command.h"
@@ -41,6 +44,7 @@ struct UndoRequest {
   std::string archive_url{};
   std::string etcd_url{};
   std::string from{};
+  encryption::OptionalKey key{};
 };
 
 void NoteMemberStatus(const v1::GetStatusResponse& status, const std::string& endpoint,
@@ -89,18 +93,34 @@ client::Reply<UndoCluster> DiscoverCluster(const ClientContext& context,
   }
   if (!request.archive_url.empty()) {
     cluster.archive_urls = {request.archive_url};
+    return cluster;
+  }
+  if (cluster.archive_urls.erase("") > 0 && cluster.archive_urls.empty()) {
+    return client::Failure{client::FailureKind::kRefused,
+                           "the nodes name their archive only to a user: get a token with `firn "
+                           "etcd token` and pass it as --token"};
+  }
+  for (const std::string& url : cluster.archive_urls) {
+    if (const Result<void> safe = CheckReportedUrl(url, s3::ProcessEnvironment()); !safe) {
+      return InvalidRequest(safe.error().context);
+    }
   }
   return cluster;
 }
 
 // Members may archive to directories that only their own hosts have.
 Result<std::vector<FoundArchive>> FindClusterArchives(const UndoCluster& cluster,
-                                                      const std::string& from) {
+                                                      const std::string& from,
+                                                      const encryption::OptionalKey& key) {
   Error error{ErrorCode::kInvalidArgument,
               "no member that responds has an archive: pass --archive URL, or restore a backup"};
   std::vector<FoundArchive> own;
   for (const std::string& url : cluster.archive_urls) {
-    const Result<std::vector<FoundArchive>> found = FindArchives(url, from);
+    const Result<std::vector<FoundArchive>> found = FindArchives(url, from, key);
+    if (!found && found.error().code != ErrorCode::kNotFound &&
+        text::LowerCase(url).starts_with("s3:")) {
+      return found.error();
+    }
     if (!found) {
       error = found.error();
       continue;
@@ -124,12 +144,10 @@ Result<std::vector<FoundArchive>> FindClusterArchives(const UndoCluster& cluster
 Result<FoundMoment> AwaitMoment(const UndoCluster& cluster, const UndoRequest& request) {
   constexpr int kAttemptsMax = 12;
   constexpr std::chrono::milliseconds kPollInterval{250};
-  const auto reaches = [&](const FoundArchive& archive) {
-    return Reaches(archive, request.wanted);
-  };
   for (int attempt = 1;; ++attempt) {
-    FIRN_TRY_ASSIGN(const auto archives, FindClusterArchives(cluster, request.from));
-    if (std::ranges::any_of(archives, reaches)) {
+    FIRN_TRY_ASSIGN(const auto archives, FindClusterArchives(cluster, request.from, request.key));
+    FIRN_TRY_ASSIGN(const bool is_reached, Reaches(archives, request.wanted));
+    if (is_reached) {
       return FindMoment(archives, request.wanted);
     }
     if (attempt == kAttemptsMax) {
@@ -241,7 +259,8 @@ void AddUndoCommand(const ClientRoot& root) {
                                                 OneOf({"firn", "etcd"}));
   const auto& archive = command.Option("--archive", "URL of the archive [as the nodes report it]");
   const auto& etcd = command.Option("--etcd-endpoint", "Address of the etcd API [likewise]");
-  command.Run([&, moment](const ClientContext& context) -> Outcome {
+  const KeyFlag key(command);
+  command.Run([&, moment, key](const ClientContext& context) -> Outcome {
     UndoRequest request{.options = {.prefix = "",
                                     .overwrites = overwrites,
                                     .includes_expired = includes_expired,
@@ -251,6 +270,7 @@ void AddUndoCommand(const ClientRoot& root) {
                         .etcd_url = etcd,
                         .from = moment.from()};
     FIRN_TRY_ASSIGN(request.options.prefix, context.Decode(prefix));
+    FIRN_TRY_ASSIGN(request.key, key.Read());
     FIRN_TRY_ASSIGN(request.wanted, moment.Read());
     if (request.wanted.is_newest()) {
       return Error{ErrorCode::kInvalidArgument,

@@ -110,8 +110,8 @@ TEST(ArchiveHistory, AnIdleDatabaseMakesFewRequests) {
   machine.Run(2min, 1s);
   const ArchiveStatus before = machine.Status();
   machine.Run(50min, 1s);
-  EXPECT_EQ(machine.Status().write_requests, before.write_requests);
-  EXPECT_EQ(machine.Status().read_requests, before.read_requests);
+  EXPECT_LE(machine.Status().write_requests, before.write_requests + 50);  // A mark a minute.
+  EXPECT_LE(machine.Status().read_requests, before.read_requests + 50);    // And a probe.
 }
 
 TEST(ArchiveRetention, KeepsEveryMomentWithinItAndBoundsTheStore) {
@@ -214,7 +214,7 @@ TEST(ArchiveDamage, ADamagedPieceSparesEarlierMoments) {
 }
 
 TEST(ArchiveDamage, ALaterFormatIsRefusedAsUnsupported) {
-  std::string later = "frnarchm\x02";
+  std::string later = "frnarchm\x03";
   PutLittle(later, static_cast<std::uint32_t>(Hash64(later)));
   EXPECT_EQ(DecodeArchiveManifest(later).error().code, ErrorCode::kUnsupported);
 }

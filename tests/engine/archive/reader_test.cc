@@ -96,6 +96,52 @@ TEST(ArchiveReader, FollowsAWriterThatCrashed) {
   EXPECT_EQ(ContentOf(reader.database()).value().size(), 3U);
 }
 
+TEST(ArchiveReader, FollowsAWriterThatWasKilledRightAfterAManifest) {
+  TestArchive writer;
+  ASSERT_ARCHIVE_OK(writer.Open());
+  ASSERT_ARCHIVE_OK(writer.database.SyncArchive());
+  std::shared_ptr<MemoryFileSystem> disk;
+  writer.store->SetHook([&](StoreRequest request, std::string_view name) {
+    if (disk != nullptr) {
+      return StoreFault::kThrottle;
+    }
+    if (request == StoreRequest::kPut && name.starts_with(kManifestPrefix)) {
+      disk = writer.memory->CloneAfterKill();
+    }
+    return StoreFault::kNone;
+  });
+  BulkLoad load = writer.database.BeginBulkLoad().value();
+  ASSERT_ARCHIVE_OK(load.Put("before", "1"));
+  ASSERT_ARCHIVE_OK(load.Finish());
+  writer.Run(3s);
+  ASSERT_NE(disk, nullptr);
+  writer.Crash(disk, writer.store->Clone());
+  Reader reader = writer.Beside().OpenReader().value();
+  ASSERT_EQ(reader.database().Get("before").value(), "1");
+  ASSERT_ARCHIVE_OK(writer.Open());
+  ASSERT_ARCHIVE_OK(writer.database.Put("after", "1"));
+  ASSERT_ARCHIVE_OK(writer.database.SyncArchive());
+  ASSERT_ARCHIVE_OK(reader.CatchUp());
+  EXPECT_EQ(ContentOf(reader.database()).value().size(), 2U);
+}
+
+TEST(ArchiveReader, FollowsAWriterThatReplacesADamagedTable) {
+  TestArchive writer;
+  writer.setup.pace.base_interval = 1s;
+  writer.setup.pace.proof_interval = 10s;
+  ASSERT_ARCHIVE_OK(writer.Open());
+  ASSERT_ARCHIVE_OK(writer.database.Put("key", NoiseOf(1, 50'000)));
+  ASSERT_ARCHIVE_OK(writer.database.Flush());
+  writer.Run(3s);
+  Reader reader = writer.Beside().OpenReader().value();
+  for (const ObjectInfo& table : writer.store->Objects(kTablesPrefix)) {
+    writer.store->Damage(table.name, 10);
+  }
+  writer.Run(30s);
+  ASSERT_ARCHIVE_OK(reader.CatchUp());
+  EXPECT_TRUE(reader.database().Get("key").value() == NoiseOf(1, 50'000));
+}
+
 TEST(ArchiveReader, StopsAtAnotherHistory) {
   for (const bool flushes : {false, true}) {
     TestArchive writer;
@@ -106,6 +152,7 @@ TEST(ArchiveReader, StopsAtAnotherHistory) {
     ASSERT_TRUE(!flushes || writer.database.Flush());
     writer.Run(61s, 1s);
     Reader reader = writer.Beside().OpenReader().value();
+    clone.extended.archive_take_over = true;
     ASSERT_ARCHIVE_OK(clone.Open());
     ASSERT_ARCHIVE_OK(clone.database.Put("clone", "1"));
     ASSERT_ARCHIVE_OK(clone.database.Put("clone", "2"));

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/archive/member_search.h"
+
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "archive/archive_setup.h"
+#include "archive/log_reader.h"
+#include "archive/log_search.h"
+#include "archive/restore_planner.h"
+#include "base/check.h"
+#include "env/thread_scheduler.h"
+#include "etcd/rows.h"
+#include "replica/types/command.h"
+#include "wal/operations.h"
+
+namespace firn::cli {
+namespace {
+
+RestoreTarget TargetOf(const WantedMoment& wanted) {
+  if (wanted.etcd_revision) {
+    return {.moment = {.sequence = wanted.etcd_revision}, .revision_of = EtcdRevisionOf};
+  }
+  return {.moment = {.time = wanted.time, .sequence = wanted.revision}};
+}
+
+// Whether the record has a client's write after `revision`. Session rows follow every write.
+Result<bool> HasWriteAfter(const ArchivedRecord& record, std::uint64_t revision) {
+  bool has_write = false;
+  std::uint64_t sequence = record.first.value;
+  FIRN_TRY(VisitOperations(record.operations, [&](const BatchOperation& operation) {
+    has_write |= sequence++ > revision && (!operation.key.starts_with(kReservedPrefix) ||
+                                           operation.key.starts_with(etcd::kRowPrefix));
+    return Result<void>();
+  }));
+  return has_write;
+}
+
+// A restore cannot end within a record.
+Result<void> ReadToRevision(ArchiveStore& store, Scheduler& scheduler, const WantedMoment& wanted,
+                            FoundMoment& found) {
+  RestorePlan& plan = found.plan;
+  const ArchiveBase& base = *plan.manifest.base;
+  bool is_split = false;
+  const auto visit = [&](const ArchivedRecord& record) -> Result<bool> {
+    if (record.last <= base.point.sequence) {
+      return true;
+    }
+    if (found.archive.member && wanted.revision >= record.first.value &&
+        wanted.revision < record.last.value) {
+      FIRN_TRY_ASSIGN(is_split, HasWriteAfter(record, *wanted.revision));
+      plan.target.moment.sequence = is_split ? *wanted.revision : record.last.value;
+    }
+    if (plan.Excludes(record.stamp, record.last, record.applied_state)) {
+      is_split |= wanted.etcd_revision > EtcdRevisionOf(found.point.applied.state);
+      return false;
+    }
+    found.point = record.point();
+    return !wanted.revision || record.last.value < *wanted.revision;
+  };
+  FIRN_TRY(ReadRun(store, scheduler, {base.run, base.first_piece, plan.pieces_end}, visit));
+  if (is_split) {
+    found.notes.emplace_back(
+        "that revision shares its log entry with later writes, so this state ends before the "
+        "entry");
+  }
+  return {};
+}
+
+// In era 0 a time is when the member applied an entry. While it was stopped, the others went on.
+Result<void> CheckWasRunning(ArchiveStore& store, const FoundMoment& found) {
+  const RestorePlan& plan = found.plan;
+  const std::optional<ReplicaState> state = ReplicaStateAt(found.point);
+  if (plan.era > 0 || !state || state->members.size() < 2) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(
+      const std::optional<PieceHeader> before,
+      LastPieceWhere(store, {plan.manifest.base->first_piece - 1, plan.pieces_end},
+                     [&plan](const auto& header) { return !plan.Excludes(header.last); }));
+  if (!before || before->number + 1 == plan.pieces_end) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const PieceHeader after, ReadPieceHeader(store, before->number + 1));
+  if (after.writer == before->writer) {
+    return {};
+  }
+  return plan.target.Refusal(store,
+                             ": this member was away after " + DescribePoint(before->last) +
+                                 ", and the writes that it missed have no time: use --revision");
+}
+
+}  // namespace
+
+std::uint64_t EtcdRevisionOf(std::string_view applied_state) {
+  const Result<ReplicaState> state = DecodeReplicaState(applied_state);
+  return state ? state->etcd.revision : 0;
+}
+
+Result<StatePoint> ReadLogEnd(const FoundArchive& archive) {
+  ArchiveStore store(archive.store);
+  Result<std::optional<ArchiveManifest>> read = ReadNewestManifest(store);
+  if (!read && !HasDamage(read)) {
+    return read.error();
+  }
+  const std::optional<ArchiveManifest> newest = std::move(read).value_or(std::nullopt);
+  FIRN_TRY_ASSIGN(const std::uint64_t end,
+                  FindLogEnd(store, newest && newest->base ? newest->base->pieces_end : 0));
+  if (end == 1) {
+    FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> tables, store.List(kTablesPrefix, {}, 1));
+    return Error{tables.empty() ? ErrorCode::kNotFound : ErrorCode::kCorruption,
+                 store.url() + ": has no log"};
+  }
+  FIRN_TRY_ASSIGN(PieceHeader last, ReadPieceHeader(store, end - 1));
+  const std::uint64_t last_run = last.run;
+  // After a crash, a member's log starts again from its tables.
+  for (std::size_t index = 1; archive.member && newest && index <= newest->runs.size(); ++index) {
+    const std::uint64_t start = index < newest->runs.size() ? newest->runs[index].id : last_run;
+    Result<PieceHeader> before = start > 1 ? ReadPieceHeader(store, start - 1) : last;
+    FIRN_TRY(before || HasDamage(before) ? Result<void>() : before.error());
+    if (before && before->last.applied.index > last.last.applied.index) {
+      last = *std::move(before);
+    }
+  }
+  return std::move(last.last);
+}
+
+Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment& wanted,
+                                 bool& is_ambiguous) {
+  ArchiveStore store(archive.store);
+  FoundMoment found{.archive = archive};
+  FIRN_TRY_ASSIGN(found.plan, PlanRestore(store, TargetOf(wanted), &is_ambiguous));
+  found.point = found.plan.manifest.base->point;
+  const std::shared_ptr<Scheduler> scheduler =
+      wanted.scheduler != nullptr ? wanted.scheduler : MakeThreadScheduler(kTransferThreads);
+  if (wanted.is_newest()) {
+    found.point = found.plan.end;
+  } else if (wanted.time) {
+    FIRN_TRY(ReadPlannedLog(store, *scheduler, found.plan, [&found](const ArchivedRecord& record) {
+      found.point = record.point();
+      return true;
+    }));
+    FIRN_TRY(CheckWasRunning(store, found));
+  } else {
+    FIRN_TRY(ReadToRevision(store, *scheduler, wanted, found));
+  }
+  if (archive.member && IsBeforeJoining(found.point)) {
+    return found.plan.target.Refusal(store,
+                                     ": this member had not received the cluster's data yet");
+  }
+  if (found.plan.proof == MomentProof::kNone) {
+    found.notes.emplace_back(
+        "the archive has no write after that time, so this is its newest state");
+  }
+  return found;
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds a moment in the archive of one member.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "archive/state_point.h"
+#include "cli/archive/archive_catalog.h"
+#include "cli/archive/moment_search.h"
+
+namespace firn::cli {
+
+std::uint64_t EtcdRevisionOf(std::string_view applied_state);
+
+// The furthest state in the log, whether or not it can be restored. kNotFound without a log.
+Result<StatePoint> ReadLogEnd(const FoundArchive& archive);
+
+// Like PlanRestore. Also reads the log up to a past moment, to find its exact state.
+Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment& wanted,
+                                 bool& is_ambiguous);
+
+}  // namespace firn::cli
