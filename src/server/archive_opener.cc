@@ -11,6 +11,7 @@
 #include <system_error>
 
 #include "archive/encryption/encrypted_store.h"
+#include "archive/s3/bucket_store.h"
 #include "archive/s3/settings.h"
 #include "base/check.h"
 #include "firn/archive.h"
@@ -22,8 +23,7 @@
 namespace firn::server {
 namespace {
 
-// A shutdown waits for the last uploads, and then for two attempts of a request. Together they fit
-// the time that `firn serve` allows.
+// A shutdown waits this long for the last uploads.
 constexpr std::chrono::seconds kArchiveCloseTimeout{5};
 constexpr std::chrono::seconds kArchiveRequestTimeout{10};
 // An unreachable store delays the start by this much.
@@ -58,10 +58,11 @@ Result<encryption::OptionalKey> ReadConfiguredKey(const Config& config) {
   return key;
 }
 
-Result<std::shared_ptr<const MemberArchive>> OpenMemberArchive(const Config& config,
-                                                               const MemberFolder& folder,
-                                                               const S3Options& requests) {
-  FIRN_TRY_ASSIGN(const auto store, OpenObjectStore(config.archive.url, requests));
+Result<std::shared_ptr<const MemberArchive>> OpenMemberArchive(
+    const Config& config, const MemberFolder& folder, const S3Options& requests,
+    const std::function<bool()>& is_stopping = [] { return false; }) {
+  FIRN_TRY_ASSIGN(const auto store,
+                  s3::OpenStoppableStore(config.archive.url, requests, is_stopping));
   // Clients learn the URL from the status. A directory's must be absolute, and a bucket's needs its
   // parameters.
   const bool is_directory = store->Url().starts_with('/');
@@ -75,9 +76,9 @@ Result<std::shared_ptr<const MemberArchive>> OpenMemberArchive(const Config& con
   const std::string parameters =
       is_directory ? "" : url.substr(std::min(url.find('?'), url.size()));
   FIRN_TRY_ASSIGN(const encryption::OptionalKey key, ReadConfiguredKey(config));
-  const auto open_store = [parameters, requests, key](const std::string& other) {
-    const auto opened =
-        OpenObjectStore(other.starts_with('/') ? other : other + parameters, requests);
+  const auto open_store = [parameters, requests, key, is_stopping](const std::string& other) {
+    const auto opened = s3::OpenStoppableStore(other.starts_with('/') ? other : other + parameters,
+                                               requests, is_stopping);
     return opened ? encryption::WithKey(*opened, key) : opened;
   };
   const auto protect = [&](const std::shared_ptr<ObjectStore>& own) {
@@ -108,7 +109,8 @@ Result<void> CheckArchiveUrl(const Config& config) {
   return archive ? Result<void>() : InvalidConfig("archive: " + archive.error().context);
 }
 
-Result<void> AddArchive(const Config& config, const Identity& identity, NodeSetup& setup) {
+Result<void> AddArchive(const Config& config, const Identity& identity,
+                        const std::function<bool()>& is_stopping, NodeSetup& setup) {
   if (config.archive.url.empty()) {
     return {};
   }
@@ -129,8 +131,9 @@ Result<void> AddArchive(const Config& config, const Identity& identity, NodeSetu
                          "; the node needs to read, write, list and delete there, with conditional "
                          "puts: check the URL and the credentials, or start without --archive");
   }
-  FIRN_TRY_ASSIGN(setup.archive,
-                  OpenMemberArchive(config, folder, {.timeout = kArchiveRequestTimeout}));
+  FIRN_TRY_ASSIGN(
+      setup.archive,
+      OpenMemberArchive(config, folder, {.timeout = kArchiveRequestTimeout}, is_stopping));
   net::Log(net::LogLevel::kInfo, "archiving",
            {{"url", config.archive.url},
             {"folder", folder.name()},

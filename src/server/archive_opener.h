@@ -3,6 +3,8 @@
 // Turns a server's settings into its archive.
 #pragma once
 
+#include <functional>
+
 #include "firn/result.h"
 #include "replica/node/node_directory.h"
 #include "server/config/config.h"
@@ -14,7 +16,8 @@ Result<void> CheckArchiveUrl(const Config& config);
 
 // Adds the archive, if there is one, to the setup of an existing node, and has its events logged.
 // Fails only if the URL is new to the node, and the store refuses what archiving needs.
-Result<void> AddArchive(const Config& config, const Identity& identity, NodeSetup& setup);
+Result<void> AddArchive(const Config& config, const Identity& identity,
+                        const std::function<bool()>& is_stopping, NodeSetup& setup);
 
 // For a node that has just founded a cluster. Its operator may have expected a restore.
 void WarnOfFormerCluster(const Config& config, const Identity& identity);

@@ -288,7 +288,8 @@ Result<void> RunningServer::StartReplica(const NodeSetup& setup, const std::stri
   replica.driver.log_bytes_kept = config_.log_kept_bytes;
   replica.on_failure = events_.on_failure;
   replica.driver.timings = &measured_.timings.replica;
-  FIRN_TRY(AddArchive(config_, bootstrap_.identity, replica.node));
+  FIRN_TRY(AddArchive(
+      config_, bootstrap_.identity, [this] { return availability_.is_stopping(); }, replica.node));
   archive_ = replica.node.archive;
   if (archive_ != nullptr && start_kind() == cluster::StartKind::kFounded) {
     WarnOfFormerCluster(config_, identity());

@@ -18,6 +18,7 @@ foreach(file archive_fault archive_limit archive_restore backup bad_link full_di
     random_faults range_delete recover return undo)
   firn_cluster_test(${file} ${file} extended)
 endforeach()
+firn_cluster_test(encryption encryption processes)
 firn_cluster_test(partition partition processes)
 firn_cluster_test(repair repair processes)
 firn_cluster_test(upgrade upgrade processes -k 0.3.0)

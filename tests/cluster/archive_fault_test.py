@@ -15,6 +15,12 @@ def page(node: Member, path: str = "/api/v1/status") -> str:
         return answer.read().decode()
 
 
+def auth(node: Member, path: str, **fields: str) -> dict[str, str]:
+    with urllib.request.urlopen(f"http://{node.address}/v3/auth/{path}", json.dumps(fields).encode(),
+                                SECONDS_MAX) as answer:
+        return json.load(answer)
+
+
 def test_a_member_that_was_away_restores_the_moments_that_it_missed(tmp_path: pathlib.Path) -> None:
     archive = tmp_path / "archive"
     with (Member(tmp_path / "leader", etcd_listen="") as leader,
@@ -94,14 +100,14 @@ def test_an_empty_node_warns_of_the_archive_of_a_former_cluster(tmp_path: pathli
 def test_with_users_the_url_needs_a_login(tmp_path: pathlib.Path) -> None:
     archive = tmp_path / "secret-place"
     with Member(tmp_path / "node", archive) as node:
-        node.start().etcd("Auth/UserAdd", name="root", password="password")
-        node.etcd("Auth/UserGrantRole", user="root", role="root")
+        auth(node.start(), "user/add", name="root", password="password")
+        auth(node, "user/grant", user="root", role="root")
         assert archive.name in page(node)
-        node.etcd("Auth/AuthEnable")
-        token = node.etcd("Auth/Authenticate", name="root", password="password")["token"]
+        auth(node, "enable")
+        token = auth(node, "authenticate", name="root", password="password")["token"]
         with outage(archive):
-            node.firn("put", "k", "v", FIRN_TOKEN=token)
+            node.firn("put", "k", "v", "--token", token)
             until(lambda: "archiving fails" in page(node), "the report", node)
             assert archive.name not in page(node) + page(node, "/api/v1/cluster")
             assert archive.name not in node.firn("status").stdout
-            assert archive.name in node.firn("status", FIRN_TOKEN=token).stdout
+            assert archive.name in node.firn("status", "--token", token).stdout

@@ -16,6 +16,7 @@ LIMIT = 1 << 20
 SETTINGS = {"archive_local_limit": LIMIT, "memory": "8MiB", "memtable": "512KiB",
             "log_segment": "1MiB", "log_kept": "1MiB", "drain": "1s"}
 COLD_KEY = "k006000"
+VALUE = 3  # A target of etcd's comparisons.
 
 
 def table_bytes(directory):
@@ -74,7 +75,8 @@ def test_an_outage_fails_only_the_reads_and_writes_that_need_cold_data(node, arc
             swap = pool.submit(node.firn, "cas", COLD_KEY, "new", "--if-value", state[0][COLD_KEY],
                                "--timeout", SECONDS_MAX)
             with pytest.raises(grpc.RpcError, match="reads cold data") as failure:
-                node.etcd_put({"k001000": "refused"})
+                node.etcd("KV/Txn", compare=[{"key": b"k001000", "target": VALUE, "value": b""}],
+                          failure=[{"request_put": {"key": b"refused"}}])
             assert failure.value.code() == grpc.StatusCode.UNAVAILABLE
             node.put({"blind": "1"})
             assert node.firn("get", "blind").stdout == "1\n"

@@ -195,7 +195,7 @@ std::optional<BucketClient::Failure> BucketClient::Attempt(const BucketRequest& 
 Result<void> BucketClient::Send(const BucketRequest& request) {
   constexpr unsigned kRepeatsMax = 2;  // One for the region, one for the credentials.
   const Clock& clock = scheduler_->clock();
-  const std::chrono::nanoseconds deadline = clock.Now() + settings_.options.timeout;
+  const std::chrono::nanoseconds start = clock.Now();
   const unsigned attempts_max = request.is_retried ? settings_.options.max_attempts : 1;
   unsigned attempts = 1;
   unsigned repeats = 0;
@@ -203,8 +203,10 @@ Result<void> BucketClient::Send(const BucketRequest& request) {
     if (failure->next == Next::kRepeat && repeats++ < kRepeatsMax) {
       continue;
     }
+    const std::chrono::nanoseconds spent = clock.Now() - start;
     if (failure->next != Next::kBackOff || attempts >= attempts_max ||
-        (attempts > 1 && clock.Now() >= deadline)) {
+        (attempts > 1 && spent >= settings_.options.timeout) ||
+        (settings_.http.is_stopping() && spent >= kTimeoutWhileStopping)) {
       if (attempts > 1) {
         failure->error.context += " (after " + std::to_string(attempts) + " attempts)";
       }

@@ -166,15 +166,11 @@ class BucketStore final : public ObjectStore {
   ForkSafe<BucketClient> client_;
 };
 
-}  // namespace
-
-Result<std::shared_ptr<ObjectStore>> OpenBucketStore(const BucketUrl& url, const S3Options& options,
-                                                     Environment environment,
-                                                     std::shared_ptr<Scheduler> scheduler) {
+Result<std::shared_ptr<ObjectStore>> OpenResolved(const BucketUrl& url, Result<Settings> settings,
+                                                  std::shared_ptr<Scheduler> scheduler) {
   const auto named = [&](const Error& cause) {
     return Error{ErrorCode::kInvalidArgument, url.Describe() + ": " + cause.context};
   };
-  Result<Settings> settings = ResolveSettings(url, options, std::move(environment));
   if (!settings) {
     return named(settings.error());
   }
@@ -185,18 +181,37 @@ Result<std::shared_ptr<ObjectStore>> OpenBucketStore(const BucketUrl& url, const
   return {std::move(store)};
 }
 
+}  // namespace
+
+Result<std::shared_ptr<ObjectStore>> OpenBucketStore(const BucketUrl& url, const S3Options& options,
+                                                     Environment environment,
+                                                     std::shared_ptr<Scheduler> scheduler) {
+  return OpenResolved(url, ResolveSettings(url, options, std::move(environment)),
+                      std::move(scheduler));
+}
+
+Result<std::shared_ptr<ObjectStore>> OpenStoppableStore(std::string_view url,
+                                                        const S3Options& options,
+                                                        std::function<bool()> is_stopping) {
+  FIRN_TRY_ASSIGN(const StoreUrl parsed, ParseStoreUrl(url));
+  if (const auto* directory = std::get_if<std::string>(&parsed)) {
+    return OpenDirectoryStore(*directory);
+  }
+  const auto& bucket = std::get<BucketUrl>(parsed);
+  Result<Settings> settings = ResolveSettings(bucket, options, ProcessEnvironment());
+  if (settings) {
+    settings->http.is_stopping = std::move(is_stopping);
+  }
+  return OpenResolved(bucket, std::move(settings), MakeThreadScheduler(1));
+}
+
 }  // namespace firn::s3
 
 namespace firn {
 
 Result<std::shared_ptr<ObjectStore>> OpenObjectStore(std::string_view url,
                                                      const S3Options& options) {
-  FIRN_TRY_ASSIGN(const s3::StoreUrl parsed, s3::ParseStoreUrl(url));
-  if (const auto* directory = std::get_if<std::string>(&parsed)) {
-    return OpenDirectoryStore(*directory);
-  }
-  return s3::OpenBucketStore(std::get<s3::BucketUrl>(parsed), options, s3::ProcessEnvironment(),
-                             MakeThreadScheduler(1));
+  return s3::OpenStoppableStore(url, options, [] { return false; });
 }
 
 }  // namespace firn

@@ -3,7 +3,9 @@
 // The ObjectStore below a prefix of a bucket.
 #pragma once
 
+#include <functional>
 #include <memory>
+#include <string_view>
 
 #include "archive/s3/profile.h"
 #include "archive/s3/store_url.h"
@@ -17,5 +19,10 @@ namespace firn::s3 {
 Result<std::shared_ptr<ObjectStore>> OpenBucketStore(const BucketUrl& url, const S3Options& options,
                                                      Environment environment,
                                                      std::shared_ptr<Scheduler> scheduler);
+
+// Like OpenObjectStore, for a process whose shutdown has a deadline. See HttpOptions::is_stopping.
+Result<std::shared_ptr<ObjectStore>> OpenStoppableStore(std::string_view url,
+                                                        const S3Options& options,
+                                                        std::function<bool()> is_stopping);
 
 }  // namespace firn::s3

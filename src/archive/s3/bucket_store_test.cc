@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <latch>
 
 #include "archive/s3/answers.h"
@@ -208,6 +209,20 @@ TEST_F(Bucket, AwaitsTheAnswerToALargePutBeyondTheTimeoutUntilItsOwnerGivesUp) {
   EXPECT_TRUE(FailsWith(
       http.Send({.method = "PUT", .url = silent.Url(), .body = &body, .answer_timeouts = 2}), kIo,
       "stalled for 2000 ms"));
+}
+
+TEST_F(Bucket, AShutdownCutsASilentRequestShortAndDoesNotRetryIt) {
+  std::atomic<int> requests = 0;
+  const MockHttpServer silent([&requests](const MockRequest&) {
+    ++requests;
+    return MockReply{.delivery = kSilent};
+  });
+  options_.endpoint = silent.Url();
+  Settings settings = ResolveSettings({"bucket"}, options_, environment_).value();
+  settings.http.is_stopping = [&requests] { return requests > 0; };
+  BucketClient client(std::move(settings), MakeThreadScheduler(1));
+  EXPECT_TRUE(FailsWith(client.Send({.key = "a"}), kIo, "stalled for 2000 ms"));
+  EXPECT_EQ(requests, 1);
 }
 
 TEST_F(Bucket, ListsBesideKeysThatXmlCannotHold) {

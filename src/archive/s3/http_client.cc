@@ -212,6 +212,9 @@ class Transfer {
         return 1;
       }
     }
+    if (transfer.options_.is_stopping()) {
+      silence_max = std::min(silence_max, kTimeoutWhileStopping);
+    }
     if (now - transfer.moved_at_ <= silence_max &&
         now - transfer.started_at_ <= kTimeoutsMax * timeout + earned) {
       return 0;

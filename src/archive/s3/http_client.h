@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -18,12 +19,16 @@
 
 namespace firn::s3 {
 
+inline constexpr std::chrono::milliseconds kTimeoutWhileStopping{2'000};
+
 struct HttpOptions {
   std::chrono::milliseconds timeout{};
   std::string ca_bundle{};
   std::string http_proxy{};
   std::string https_proxy{};
   std::string no_proxy{};
+  // Once true, silence and retries last at most kTimeoutWhileStopping, also in running requests.
+  std::function<bool()> is_stopping = [] { return false; };
 };
 
 struct HttpRequest {

@@ -20,8 +20,11 @@ TEST(ReplicaStateFormat, RoundTripsAndRejectsMalformedInput) {
     EXPECT_FALSE(DecodeReplicaState(bytes.substr(0, size))) << size;
   }
   EXPECT_FALSE(DecodeReplicaState(bytes + "x"));
+  ReplicaState stamped = kInitial;
+  stamped.stamp = {.era = 3, .time = std::chrono::milliseconds(1'800'000'000'000)};
+  EXPECT_EQ(DecodeReplicaState(Encode(stamped)).value(), stamped);
   std::string newer = bytes;
-  newer[0] = 6;
+  newer[0] = 7;
   EXPECT_EQ(DecodeReplicaState(newer).error().code, ErrorCode::kUnsupported);
 }
 

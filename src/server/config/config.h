@@ -32,7 +32,8 @@ enum class ClusterState : std::uint8_t { kNew, kExisting };
 using Spellings = std::map<std::string, std::string, std::less<>>;
 
 struct ArchiveConfig {
-  std::string url;  // Empty disables the archive.
+  std::string url;       // Empty disables the archive.
+  std::string key_file;  // Empty disables encryption.
   std::chrono::milliseconds retention{std::chrono::days(7)};
   std::chrono::milliseconds interval{1'000};
   std::size_t backlog_bytes = std::size_t{1} << 30;

@@ -143,11 +143,11 @@ const char* AdviceFor(ArchiveDuty duty) {
 void DiagnoseArchive(const MemberArchiveStatus& archive, std::vector<HealthProblem>& problems) {
   const ArchiveHealth& health = archive.health;
   for (const auto& [duty, error] : health.failures) {
-    problems.push_back(
-        {kDegraded, "archiving fails: " + error.context,
-         health.status.is_stopped
-             ? "stop the other process that runs with this member's data, then restart this one"
-             : AdviceFor(duty)});
+    problems.push_back({kDegraded, "archiving fails: " + error.context,
+                        health.status.is_stopped
+                            ? "stop the other process that runs with this member's data, then "
+                              "restart this one; a single node needs --archive-take-over once"
+                            : AdviceFor(duty)});
   }
   if (!health.failures.empty()) {
     return;
