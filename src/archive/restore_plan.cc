@@ -21,7 +21,7 @@ Result<void> CheckUnstampedOrder(ArchiveStore& store, Scheduler& scheduler, cons
       ReadRun(store, scheduler, rest, [&](const ArchivedRecord& record) -> Result<bool> {
         const bool is_later = plan.Excludes(record.stamp, record.last, record.applied_state);
         if (ahead && !is_later && record.stamp != Stamp{}) {
-          return plan.target.Refusal(
+          return plan.target.CannotRestore(
               store, ": the clock went back from " + plan.target.Describe(*ahead) + " to " +
                          plan.target.Describe(record.point()) + ": select the state by its number");
         }
@@ -46,7 +46,7 @@ std::string RestoreTarget::Describe(const StatePoint& point) const {
          std::to_string(NumberOf(point.sequence, point.applied.state)) + ")";
 }
 
-Error RestoreTarget::Refusal(const ArchiveStore& store, const std::string& reason) const {
+Error RestoreTarget::CannotRestore(const ArchiveStore& store, const std::string& reason) const {
   std::string wanted = "the newest state";
   if (moment.time) {
     wanted = text::Timestamp(moment.time->time_since_epoch());
@@ -94,9 +94,10 @@ Result<std::uint64_t> ReadPlannedLog(ArchiveStore& store, Scheduler& scheduler,
   FIRN_TRY_ASSIGN(range.begin, ReadRun(store, scheduler, range, filter));
   if (moment.time && plan.era == 0) {
     if (is_untimed) {
-      return plan.target.Refusal(store,
-                                 ": this member was behind, and the writes that it applied late "
-                                 "have no time: select the state by its revision");
+      return plan.target.CannotRestore(
+          store,
+          ": this member was behind, and the writes that it applied late "
+          "have no time: select the state by its revision");
     }
     FIRN_TRY(CheckUnstampedOrder(store, scheduler, plan, range));
   }

@@ -22,7 +22,7 @@ struct RestoreTarget {
   // "2026-12-26T11:42:43.120Z (sequence 17)"
   std::string Describe(const StatePoint& point) const;
   // kNotFound: "URL: cannot restore MOMENT", and then `reason`.
-  Error Refusal(const ArchiveStore& store, const std::string& reason) const;
+  Error CannotRestore(const ArchiveStore& store, const std::string& reason) const;
 
   Moment moment{};
   // If set, Moment::sequence refers to this number of the replica state, which never decreases.

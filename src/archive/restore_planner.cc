@@ -73,16 +73,17 @@ class RestorePlanner {
 
 Error RestorePlanner::NoSuchMoment() const {
   if (before_ && after_) {
-    return target_.Refusal(store_, ", which is in a gap of the history: choose " +
-                                       target_.Describe(*before_) + " or " +
-                                       target_.Describe(*after_));
+    return target_.CannotRestore(store_, ", which is in a gap of the history: choose " +
+                                             target_.Describe(*before_) + " or " +
+                                             target_.Describe(*after_));
   }
   if (after_) {
-    return target_.Refusal(store_, ": the history starts at " + target_.Describe(*after_));
+    return target_.CannotRestore(store_, ": the history starts at " + target_.Describe(*after_));
   }
-  return target_.Refusal(store_, ": the history ends at " + target_.Describe(*before_) +
-                                     ", and later writes may be missing: name no moment to get the "
-                                     "newest archived state");
+  return target_.CannotRestore(store_,
+                               ": the history ends at " + target_.Describe(*before_) +
+                                   ", and later writes may be missing: name no moment to get the "
+                                   "newest archived state");
 }
 
 Result<RestorePlan> RestorePlanner::PlanEnd(RunChain& chain) {
@@ -139,7 +140,7 @@ Result<void> RestorePlanner::CheckNothingFollows(RunChain& chain, const RunEnd& 
     return {};
   }
   FIRN_TRY(ReadManifestWithBase(store_, chain.bounds().last_manifest));
-  Error refusal = target_.Refusal(
+  Error refusal = target_.CannotRestore(
       store_, ": the log goes on to " + target_.Describe(tail->last) +
                   ", but the store lacks the tables for it: wait for the writer's upload, or name "
                   "the last complete state, " +
@@ -347,7 +348,7 @@ Result<void> RestorePlanner::CheckNotSkipped(const Passage& passage, const Resto
     return {};
   }
   is_ambiguous_ = true;
-  return target_.Refusal(
+  return target_.CannotRestore(
       store_, ": the clock may have jumped over it, from " + target_.Describe(around.first) +
                   " to " + target_.Describe(around.last) + ": select the state by its number");
 }
@@ -377,8 +378,8 @@ Result<RestorePlan> RestorePlanner::PlanAmbiguousTime() {
   if (!is_ambiguous_) {
     return *std::move(common);
   }
-  return target_.Refusal(store_, ": the clock was set back, so that time may mean " + choices +
-                                     ": select the state by its number");
+  return target_.CannotRestore(store_, ": the clock was set back, so that time may mean " +
+                                           choices + ": select the state by its number");
 }
 
 // In era 0, the entries that a replica applies again get new times.

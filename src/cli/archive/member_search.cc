@@ -87,9 +87,9 @@ Result<void> CheckWasRunning(ArchiveStore& store, const FoundMoment& found) {
   if (after.writer == before->writer) {
     return {};
   }
-  return plan.target.Refusal(store,
-                             ": this member was away after " + DescribePoint(before->last) +
-                                 ", and the writes that it missed have no time: use --revision");
+  return plan.target.CannotRestore(
+      store, ": this member was away after " + DescribePoint(before->last) +
+                 ", and the writes that it missed have no time: use --revision");
 }
 
 }  // namespace
@@ -147,8 +147,8 @@ Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment
     FIRN_TRY(ReadToRevision(store, *scheduler, wanted, found));
   }
   if (archive.member && IsBeforeJoining(found.point)) {
-    return found.plan.target.Refusal(store,
-                                     ": this member had not received the cluster's data yet");
+    return found.plan.target.CannotRestore(store,
+                                           ": this member had not received the cluster's data yet");
   }
   if (found.plan.proof == MomentProof::kNone) {
     found.notes.emplace_back(
