@@ -68,10 +68,10 @@ declare class FirnLevel<KDefault = string, VDefault = string>
   static destroy (location: string): Promise<void>
 
   /** Returns the periods in which every moment can be restored, oldest first. */
-  static listArchive (archive: string): Promise<Array<{ first: ArchivePoint, last: ArchivePoint, cause: string }>>
+  static listArchive (archive: string, options?: ArchiveKeyOptions): Promise<Array<{ first: ArchivePoint, last: ArchivePoint, cause: string }>>
 
   /** Reads every object that any restore needs. `damage` names each damaged or missing one. */
-  static verifyArchive (archive: string): Promise<{ objects: number, bytes: number, damage: string[] }>
+  static verifyArchive (archive: string, options?: ArchiveKeyOptions): Promise<{ objects: number, bytes: number, damage: string[] }>
 
   /** Creates a database in a new or empty folder, as it was at a moment, by default the newest. */
   static restoreArchive (archive: string, location: string, moment?: Moment, options?: OpenOptions): Promise<ArchivePoint>
@@ -141,6 +141,10 @@ export interface OpenOptions extends AbstractOpenOptions {
   cacheBytes?: number | undefined
   /** Archive the database continuously in a directory, or at a URL such as s3://bucket/prefix. */
   archive?: string | undefined
+  /** Encrypt the archive with these 32 random bytes. */
+  archiveKey?: Uint8Array | undefined
+  /** Or with the key in this file, which `openssl rand -hex 32` creates. */
+  archiveKeyFile?: string | undefined
   /** How many milliseconds back a restore can go. Defaults to a week. */
   archiveRetention?: number | undefined
   /** The most milliseconds that a write waits for its upload to start. Defaults to 1,000. */
@@ -149,6 +153,8 @@ export interface OpenOptions extends AbstractOpenOptions {
   archiveBacklogBytesMax?: number | undefined
   /** Milliseconds that `close` waits for the last uploads. Defaults to 30,000. */
   archiveCloseTimeout?: number | undefined
+  /** Makes this directory's state the archive's newest, even if the archive has later writes. */
+  archiveTakeOver?: boolean | undefined
   /** Limit on the local bytes of tables; the rest is read from the archive. Defaults to 0: none. */
   localBytesMax?: number | undefined
   /** Open a state of the archive read-only. The location is then a new or empty scratch folder. */
@@ -160,6 +166,8 @@ export interface Moment {
   time?: Date | number | undefined
   sequence?: number | undefined
 }
+
+export type ArchiveKeyOptions = Pick<OpenOptions, 'archiveKey' | 'archiveKeyFile'>
 
 export interface ArchivePoint {
   time: Date

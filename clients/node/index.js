@@ -248,14 +248,14 @@ class FirnLevel extends AbstractLevel {
     return native.destroy(location)
   }
 
-  static async listArchive (archive) {
+  static async listArchive (archive, options) {
     checkArchive(archive)
-    return native.listArchive(archive)
+    return native.listArchive(archive, { ...options })
   }
 
-  static async verifyArchive (archive) {
+  static async verifyArchive (archive, options) {
     checkArchive(archive)
-    return native.verifyArchive(archive)
+    return native.verifyArchive(archive, { ...options })
   }
 
   static async restoreArchive (archive, location, moment = {}, options = {}) {

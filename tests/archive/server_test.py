@@ -59,3 +59,20 @@ def test_undo_backup_and_restore_across_a_restart_of_the_store(bucket, tmp_path)
     with Member(tmp_path / "cold", url, ENVIRONMENT, archive_local_limit="1MiB") as cold:
         run("restore", url, "--cold", "--data", cold.data, **ENVIRONMENT)
         assert cold.start().state() == state
+
+
+def test_an_encrypted_archive_and_backup_rotate_their_key(bucket, tmp_path):
+    old, new = tmp_path / "old.key", tmp_path / "new.key"
+    for path in old, new:
+        path.write_text(os.urandom(32).hex())
+    archive, backup = bucket.url("sealed a+b"), bucket.url("sealed.firn")
+    with Member(tmp_path / "node", archive, {**ENVIRONMENT, "FIRN_ARCHIVE_KEY_FILE": str(old)},
+                archive_local_limit="1MiB", memtable="256KiB") as node:
+        node.start().put(noise(3_000, 1_000))
+        until(lambda: node.archive()["cold_bytes"], "cold tables", node)
+        node.await_archived()
+        node.firn("backup", backup)
+        state = node.state()
+    for name, url in ("archive", archive), ("backup", backup):
+        run("archive", "rotate-key", url, "--archive-key-file", old, "--new-key-file", new, **ENVIRONMENT)
+        assert restored(tmp_path / name, url, "--archive-key-file", new, **ENVIRONMENT) == state

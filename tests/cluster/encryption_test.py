@@ -3,13 +3,14 @@
 import json
 import os
 import shutil
+import subprocess
 
 import pytest
 
 from archiving import Member, moment, noise, restored
-from program import run
+from program import PROGRAM, run
 from servers import NotReady
-from waiting import until
+from waiting import SECONDS_MAX, until
 
 KEY = "--archive-key-file"
 
@@ -143,3 +144,10 @@ def test_backups_are_encrypted_and_rotate(node, keys, tmp_path, scheme):
         assert text in run("restore", folder / name, "--data", tmp_path / "no", KEY, keys[1],
                            exit_code=1).stderr
         assert not (tmp_path / "no").exists()
+
+
+def test_a_backup_to_a_pipe_is_encrypted(node, keys, tmp_path):
+    (tmp_path / "piped").write_bytes(subprocess.check_output(
+        [PROGRAM, "backup", "-", "--endpoints", node.addresses["client"], KEY, keys[0]],
+        timeout=SECONDS_MAX))
+    assert ": whole, " in run("restore", tmp_path / "piped", "--check", KEY, keys[0]).stdout

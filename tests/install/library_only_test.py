@@ -90,7 +90,7 @@ class TestLibraryOnly:
         names = exported(self.prefix / "lib/libfirn_s3.so")
         assert [name for name in names
                 if not name.startswith(("firn::OpenObjectStore(", "firn::OpenEncryptedStore(",
-                                        "firn::ReadArchiveKey[", "firn::RotateArchiveKey(", "firn_"))] == []
+                                        "firn::ReadArchiveKey(", "firn::RotateArchiveKey(", "firn_"))] == []
         program = self.prefix.parent / "bucket"
         run("clang++-19", "-std=c++20", "-I", self.prefix / "include",
             ROOT / "tests/install/consumer/bucket.cc", self.prefix / "lib/libfirn_s3.a",

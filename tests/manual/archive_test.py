@@ -25,3 +25,10 @@ def test_more_data_than_the_disk(tmp_path: pathlib.Path) -> None:
     with Shell(tmp_path) as shell:
         assert " cold\n" in shell.follow("server/cold-data.md")
         assert shell.run("firn scan --keys-only | wc -l") == "4195\n"
+
+
+def test_encryption_and_rotation(tmp_path: pathlib.Path) -> None:
+    with Shell(tmp_path) as shell:
+        said = shell.follow("encryption.md")
+        assert said.count(": only key ") == 2 and ": whole, " in said and ", encrypted, " in said
+        assert shell.run("grep -rl swordfish archive monday.firn || true") == ""

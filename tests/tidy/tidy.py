@@ -49,6 +49,7 @@ GUARDED_HEADERS = [
     ("CLI/", ("src/cli/common/command_line.cc", "bench/")),
     ("asio", ("src/peer/",)),
     ("openssl/", ("src/archive/s3/http_server_testing.", "src/archive/s3/mock_s3_testing.",
+                  "src/archive/encryption/cipher.cc",
                   "src/net/", "src/rpc/", "src/peer/", *SERVICES)),
     ("nghttp2/", ("src/rpc/",)),
     ("llhttp", ("src/rpc/http/",)),

@@ -17,13 +17,14 @@ namespace {
 
 using Store = std::shared_ptr<ObjectStore>;
 
-// Runs `work` on the store that the first argument names.
+// Runs `work` on the store that the first argument names. The last has the options.
 template <typename Work, typename Convert>
 Napi::Value WithStore(const Napi::CallbackInfo& info, Work work, Convert convert) {
   return std::make_shared<WorkQueue>(1)->AddWithValue(
       info.Env(),
-      [url = BytesOf(info[0]), work = std::move(work)] {
-        const Result<Store> store = OpenStore(url);
+      [address = StoreAddressOf(info[0], info[info.Length() - 1].As<Napi::Object>()),
+       work = std::move(work)] {
+        const Result<Store> store = OpenStore(address);
         return store ? work(*store) : store.error();
       },
       std::move(convert));
@@ -49,13 +50,13 @@ Napi::Value SpanOf(Napi::Env env, const ArchiveSpan& span) {
   return object;
 }
 
-Napi::Value ListSpans(const Napi::CallbackInfo& info) {  // URL
+Napi::Value ListSpans(const Napi::CallbackInfo& info) {  // URL, options
   return WithStore(info, &ListArchive, [](Napi::Env env, const std::vector<ArchiveSpan>& spans) {
     return ArrayOf(env, spans, SpanOf);
   });
 }
 
-Napi::Value VerifyObjects(const Napi::CallbackInfo& info) {  // URL
+Napi::Value VerifyObjects(const Napi::CallbackInfo& info) {  // URL, options
   return WithStore(info, &VerifyArchive, [](Napi::Env env, const ArchiveReport& report) {
     const Napi::Object object = Napi::Object::New(env);
     SetCount(object, "objects", report.objects);

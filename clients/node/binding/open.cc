@@ -34,20 +34,20 @@ std::function<Result<Opened>()> OpenerOf(const std::string& location, const Napi
       return is_reader ? OpenedOf(options.OpenReader(location)) : OpenedOf(options.Open(location));
     };
   }
-  const std::string url = BytesOf(given.Get("archive"));
+  const StoreAddress address = StoreAddressOf(given.Get("archive"), given);
   if (is_reader) {
     return [=] {
-      const auto store = OpenStore(url);
+      const auto store = OpenStore(address);
       return store ? OpenedOf(options.OpenArchiveReader(*store)) : store.error();
     };
   }
   if (given.Get("at").IsObject()) {
     return [=, moment = MomentOf(given.Get("at").As<Napi::Object>())] {
-      const auto store = OpenStore(url);
+      const auto store = OpenStore(address);
       return store ? OpenedOf(options.OpenArchiveAt(*store, moment, location)) : store.error();
     };
   }
-  return [=] { return OpenedOf(OpenArchived(location, options, url)); };
+  return [=] { return OpenedOf(OpenArchived(location, options, address)); };
 }
 
 }  // namespace firn::node

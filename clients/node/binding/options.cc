@@ -26,6 +26,10 @@ std::string CamelCase(std::string_view name) {
   return text;
 }
 
+bool IsByteArray(const Napi::Value& value) {
+  return value.IsTypedArray() && value.As<Napi::TypedArray>().TypedArrayType() == napi_uint8_array;
+}
+
 bool Assign(const OptionField& field, const Napi::Value& value) {
   if (value.IsBoolean()) {
     return field.Set(value.ToBoolean().Value());
@@ -43,9 +47,7 @@ bool Assign(const OptionField& field, const Napi::Value& value) {
   if (value.IsNumber()) {
     return field.Set(value.ToNumber().DoubleValue());
   }
-  const bool is_bytes =
-      value.IsTypedArray() && value.As<Napi::TypedArray>().TypedArrayType() == napi_uint8_array;
-  return (value.IsString() || is_bytes) && field.Set(BytesOf(value));
+  return (value.IsString() || IsByteArray(value)) && field.Set(BytesOf(value));
 }
 
 Napi::Error InvalidValue(const OptionRow& row, const OptionField& field, const Napi::Value& value) {
@@ -80,13 +82,32 @@ OpenOptions OpenOptionsOf(const Napi::Object& given) {
   return options;
 }
 
+StoreAddress StoreAddressOf(const Napi::Value& url, const Napi::Object& given) {
+  StoreAddress address{.url = BytesOf(url)};
+  if (const Napi::Value key = given.Get("archiveKey"); !key.IsUndefined()) {
+    if (!IsByteArray(key)) {
+      throw Napi::TypeError::New(given.Env(),
+                                 "The option 'archiveKey' must be a Buffer of 32 bytes");
+    }
+    address.key = BytesOf(key);
+  }
+  if (const Napi::Value path = given.Get("archiveKeyFile"); !path.IsUndefined()) {
+    if (!path.IsString()) {
+      throw Napi::TypeError::New(given.Env(), "The option 'archiveKeyFile' must be a string");
+    }
+    address.key_file = BytesOf(path);
+  }
+  return address;
+}
+
 Napi::Value CheckGivenOptions(const Napi::CallbackInfo& info) {
   const auto given = info[0].As<Napi::Object>();
   OpenOptionsOf(given);
   const bool needs_archive = std::ranges::any_of(OptionTable(), [&](const OptionRow& row) {
     return row.scope == OptionScope::kArchive && !given.Get(CamelCase(row.name)).IsUndefined();
   });
-  return Napi::Boolean::New(info.Env(), needs_archive);
+  const bool has_key = StoreAddressOf(info.Env().Undefined(), given).has_key();
+  return Napi::Boolean::New(info.Env(), needs_archive || has_key);
 }
 
 }  // namespace firn::node

@@ -7,6 +7,7 @@
 #include <napi.h>
 
 #include "firn/open_options.h"
+#include "open_store.h"
 
 namespace firn::node {
 
@@ -15,5 +16,8 @@ OpenOptions OpenOptionsOf(const Napi::Object& given);
 
 // Throws like OpenOptionsOf for its argument. Returns whether one of the options needs an archive.
 Napi::Value CheckGivenOptions(const Napi::CallbackInfo& info);
+
+// The archive at `url`, with the key that the options name. Throws a TypeError.
+StoreAddress StoreAddressOf(const Napi::Value& url, const Napi::Object& given);
 
 }  // namespace firn::node

@@ -101,3 +101,21 @@ test('archives refuse misuse', async function (t) {
   t.throws(() => plain.archiveStatus(), /archive/)
   await plain.close()
 })
+
+test('a key encrypts the archive for every function', async function (t) {
+  const [archive, archiveKey, archiveKeyFile] = [place('sealed'), crypto.randomBytes(32), place('key')]
+  fs.writeFileSync(archiveKeyFile, archiveKey.toString('base64'))
+  const db = new FirnLevel(place('sealed.db'), { archive, archiveKey })
+  await db.put('key', 'secret')
+  await db.close()
+  t.is((await FirnLevel.listArchive(archive, { archiveKeyFile })).at(-1).last.sequence, 1)
+  t.same((await FirnLevel.verifyArchive(archive, { archiveKey })).damage, [])
+  await FirnLevel.restoreArchive(archive, place('unsealed.db'), {}, { archiveKey })
+  t.is(await read(place('unsealed.db')), 'secret')
+  t.is(await read(place('sealed.cache'), { archive, archiveKey, reader: true }), 'secret')
+  t.is(await read(place('sealed.scratch'), { archive, archiveKeyFile, at: {} }), 'secret')
+  for (const [options, text] of [[{}, /no key was given/], [{ archiveKey: Buffer.alloc(32) }, /wrong key/],
+    [{ archiveKey: 'password' }, /must be a Buffer/], [{ archiveKeyFile: null }, /must be a string/]]) {
+    t.match((await failure(FirnLevel.listArchive(archive, options))).message, text)
+  }
+})

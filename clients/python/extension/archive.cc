@@ -24,11 +24,20 @@ using Store = std::shared_ptr<ObjectStore>;
 
 // Runs `work`, which must own everything it uses, on the store.
 template <typename Work>
-auto WithStore(const py::object& archive, Work work) {
-  return Interruptible([url = PathOf(archive), work = std::move(work)] {
-    const Result<Store> store = OpenStore(url);
+auto WithStore(const StoreAddress& address, Work work) {
+  return Interruptible([address, work = std::move(work)] {
+    const Result<Store> store = OpenStore(address);
     return store ? work(*store) : store.error();
   });
+}
+
+// For a function without other options.
+StoreAddress OnlyStoreAddress(const py::object& archive, const py::kwargs& arguments) {
+  StoreAddress address = TakeStoreAddress(archive, arguments);
+  if (!arguments.empty()) {
+    throw py::type_error("unknown option '" + arguments.begin()->first.cast<std::string>() + "'");
+  }
+  return address;
 }
 
 // Accepts a datetime, or seconds since 1970.
@@ -80,17 +89,17 @@ void SyncArchive(const Database& self, const py::object& timeout) {
   });
 }
 
-py::list ListSpans(const py::object& archive) {
+py::list ListSpans(const py::object& archive, const py::kwargs& arguments) {
   py::list spans;
-  for (const ArchiveSpan& span : WithStore(archive, &ListArchive)) {
+  for (const ArchiveSpan& span : WithStore(OnlyStoreAddress(archive, arguments), &ListArchive)) {
     spans.append(py::dict("first"_a = ReportOf(span.first), "last"_a = ReportOf(span.last),
                           "cause"_a = span.cause));
   }
   return spans;
 }
 
-py::dict VerifyObjects(const py::object& archive) {
-  const ArchiveReport report = WithStore(archive, &VerifyArchive);
+py::dict VerifyObjects(const py::object& archive, const py::kwargs& arguments) {
+  const ArchiveReport report = WithStore(OnlyStoreAddress(archive, arguments), &VerifyArchive);
   py::list damage;
   for (const Error& error : report.damage) {
     damage.append(TextOrNone(error));
@@ -103,9 +112,10 @@ py::dict RestoreMoment(const py::object& archive, const py::object& directory,
                        const py::kwargs& arguments) {
   const std::string path = PathOf(directory);
   const Moment moment = MomentOf(time, sequence);
+  const StoreAddress address = TakeStoreAddress(archive, arguments);
   const OpenOptions options = OpenOptionsOf(arguments);
   return ReportOf(WithStore(
-      archive, [=](const Store& store) { return options.RestoreArchive(store, path, moment); }));
+      address, [=](const Store& store) { return options.RestoreArchive(store, path, moment); }));
 }
 
 std::unique_ptr<Database> OpenMoment(const py::object& archive, const py::object& scratch_directory,
@@ -113,22 +123,24 @@ std::unique_ptr<Database> OpenMoment(const py::object& archive, const py::object
                                      const py::kwargs& arguments) {
   const std::string path = PathOf(scratch_directory);
   const Moment moment = MomentOf(time, sequence);
+  const StoreAddress address = TakeStoreAddress(archive, arguments);
   const OpenOptions options = OpenOptionsOf(arguments);
   firn::Database opened = WithStore(
-      archive, [=](const Store& store) { return options.OpenArchiveAt(store, moment, path); });
+      address, [=](const Store& store) { return options.OpenArchiveAt(store, moment, path); });
   return Database::Adopt(OpenDatabase(std::move(opened)), path);
 }
 
 std::unique_ptr<Database> OpenFollowing(const py::object& archive,
                                         const py::object& cache_directory,
                                         const py::kwargs& arguments) {
+  const StoreAddress address = TakeStoreAddress(archive, arguments);
   OpenOptions options =
       OpenOptionsOf(arguments, {OptionScope::kReader, OptionScope::kArchiveReader});
   if (!cache_directory.is_none()) {
     options.Set("cache_directory", PathOf(cache_directory));
   }
   firn::Reader reader =
-      WithStore(archive, [=](const Store& store) { return options.OpenArchiveReader(store); });
+      WithStore(address, [=](const Store& store) { return options.OpenArchiveReader(store); });
   return Database::Adopt(OpenDatabase::Of(std::move(reader)), PathOf(archive));
 }
 

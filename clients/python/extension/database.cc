@@ -403,13 +403,16 @@ void DefineKeyspaces(DatabaseClass& type) {
 std::unique_ptr<Database> Database::Open(const py::object& directory, const py::object& archive,
                                          const py::kwargs& arguments) {
   const std::string path = PathOf(directory);
+  const bool is_archived = !archive.is_none();
+  const StoreAddress address =
+      TakeStoreAddress(is_archived ? archive : py::object(py::str()), arguments);
   const OpenOptions options = OpenOptionsOf(arguments, {OptionScope::kArchive});
-  const auto url = archive.is_none() ? std::nullopt : std::optional(PathOf(archive));
-  if (!url && HasOptionFor(arguments, OptionScope::kArchive)) {
+  if (!is_archived && (address.has_key() || HasOptionFor(arguments, OptionScope::kArchive))) {
     throw py::type_error("local_bytes_max and the archive_ options need the option archive");
   }
   firn::Database opened = Interruptible([=]() -> Result<firn::Database> {
-    Result<firn::Database> database = url ? OpenArchived(path, options, *url) : options.Open(path);
+    Result<firn::Database> database =
+        is_archived ? OpenArchived(path, options, address) : options.Open(path);
     if (!database && database.error().code == ErrorCode::kBusy) {
       Error error = std::move(database).error();
       error.context +=

@@ -11,6 +11,7 @@
 #include "db/option_field.h"
 #include "failure.h"
 #include "gil.h"
+#include "values.h"
 
 namespace firn::python {
 namespace {
@@ -109,6 +110,21 @@ bool HasOptionFor(const py::kwargs& arguments, OptionScope scope) {
   return std::ranges::any_of(OptionTable(), [&](const OptionRow& row) {
     return row.scope == scope && arguments.contains(std::string(row.name));
   });
+}
+
+StoreAddress TakeStoreAddress(const py::object& archive, const py::kwargs& arguments) {
+  StoreAddress address{.url = PathOf(archive)};
+  if (const py::object key = arguments.attr("pop")("archive_key", py::none()); !key.is_none()) {
+    if (!py::isinstance<py::bytes>(key) && !py::isinstance<py::bytearray>(key)) {
+      throw py::type_error("archive_key must be 32 bytes; pass a path as archive_key_file");
+    }
+    address.key = key.cast<std::string>();
+  }
+  if (const py::object path = arguments.attr("pop")("archive_key_file", py::none());
+      !path.is_none()) {
+    address.key_file = PathOf(path);
+  }
+  return address;
 }
 
 MutableOptions MutableOptionsOf(const py::kwargs& arguments) {

@@ -12,6 +12,7 @@
 #include "db/option_table.h"
 #include "firn/open_options.h"
 #include "firn/options.h"
+#include "open_store.h"
 
 namespace firn::python {
 
@@ -23,6 +24,9 @@ std::chrono::milliseconds DurationOf(const py::handle& seconds);
 OpenOptions OpenOptionsOf(const py::kwargs& arguments,
                           std::initializer_list<OptionScope> scopes = {});
 bool HasOptionFor(const py::kwargs& arguments, OptionScope scope);
+
+// Removes archive_key and archive_key_file from `arguments`.
+StoreAddress TakeStoreAddress(const py::object& archive, const py::kwargs& arguments);
 
 MutableOptions MutableOptionsOf(const py::kwargs& arguments);
 ScrubOptions ScrubOptionsOf(const py::kwargs& arguments);

@@ -200,11 +200,14 @@ def open(directory: _Path, *, create_if_missing: bool = True, error_if_exists: b
          compact_when_idle: bool = True, background_bytes_per_second: int = 0,
          change_retention: _Time = 0, keep_changes_for: _Time = 0,
          background_threads: int = 0, archive: _Path | None = None,
+         archive_key: bytes | None = None, archive_key_file: _Path | None = None,
          archive_retention: _Time = ..., archive_interval: _Time = 1, local_bytes_max: int = 0,
-         archive_backlog_bytes_max: int = ..., archive_close_timeout: _Time = 30) -> Database:
+         archive_backlog_bytes_max: int = ..., archive_close_timeout: _Time = 30,
+         archive_take_over: bool = False) -> Database:
     """Opens the database in a directory, by default creating it if it is missing.
     `keep_changes_for` is an alias of `change_retention`. `archive` is a directory, or a URL such as
-    "s3://bucket/prefix", in which the database is archived continuously."""
+    "s3://bucket/prefix", in which the database is archived continuously. `archive_key`, which is 32
+    random bytes, or `archive_key_file` encrypts the archive."""
 
 def open_reader(directory: _Path, *, poll_interval: _Time = 0.002, memory_budget_bytes: int = ...,
                 memtable_bytes: int = ...) -> Database:
@@ -217,24 +220,31 @@ def destroy(directory: _Path) -> None:
 def restore(backup: _Path, directory: _Path) -> None:
     """Creates a database from a backup."""
 
-def list_archive(archive: _Path) -> list[ArchiveSpan]:
+def list_archive(archive: _Path, *, archive_key: bytes | None = None,
+                 archive_key_file: _Path | None = None) -> list[ArchiveSpan]:
     """Returns what can be restored, oldest first."""
 
-def verify_archive(archive: _Path) -> ArchiveReport:
+def verify_archive(archive: _Path, *, archive_key: bytes | None = None,
+                   archive_key_file: _Path | None = None) -> ArchiveReport:
     """Reads every object that any restore needs, and checks every checksum."""
 
 def restore_archive(archive: _Path, directory: _Path, *, time: _Moment | None = None,
-                    sequence: int | None = None, background_threads: int = 0) -> ArchivePoint:
+                    sequence: int | None = None, background_threads: int = 0,
+                    archive_key: bytes | None = None,
+                    archive_key_file: _Path | None = None) -> ArchivePoint:
     """Creates a database as it was at a time or a sequence, by default the newest."""
 
 def open_archive_at(archive: _Path, scratch_directory: _Path, *, time: _Moment | None = None,
                     sequence: int | None = None, memory_budget_bytes: int = ...,
-                    memtable_bytes: int = ...) -> Database:
+                    memtable_bytes: int = ..., archive_key: bytes | None = None,
+                    archive_key_file: _Path | None = None) -> Database:
     """Opens such a state read-only, and downloads only what it reads. Delete `scratch_directory`,
     which must be new or empty, after closing it."""
 
 def open_archive_reader(archive: _Path, *, cache_directory: _Path | None = None,
                         cache_bytes: int = ..., poll_interval: _Time = 1,
-                        memory_budget_bytes: int = ..., memtable_bytes: int = ...) -> Database:
+                        memory_budget_bytes: int = ..., memtable_bytes: int = ...,
+                        archive_key: bytes | None = None,
+                        archive_key_file: _Path | None = None) -> Database:
     """Like `open_reader`, but follows the archive, on any machine. Without `cache_directory`, the
     blocks that it downloads are cached in memory."""

@@ -13,6 +13,7 @@ import pytest
 import firn
 from firn import reports
 from object_stores import SECRET_KEY, client_environment
+from waiting import until
 
 
 @pytest.fixture(name="archive")
@@ -163,3 +164,42 @@ def test_a_program_may_fork_and_exit_with_an_archive_open(tmp_path, archive):
     assert output == b"closed\n0\n"
     with firn.open_archive_reader(archive) as reader:
         assert reader["key"] == b"after the fork"
+
+
+def test_a_key_encrypts_the_archive_for_every_function(tmp_path):
+    archive, key, key_file = tmp_path / "archive", bytes(range(32)), tmp_path / "key"
+    key_file.write_text(key.hex() + "\n")
+    with firn.open(tmp_path / "a.db", archive=archive, archive_key=key) as database:
+        database["key"] = "swordfish"
+    assert not any(b"swordfish" in path.read_bytes() for path in archive.rglob("*") if path.is_file())
+    assert firn.list_archive(archive, archive_key_file=key_file)[-1]["last"]["sequence"] == 1
+    assert firn.verify_archive(archive, archive_key=key)["damage"] == []
+    assert firn.restore_archive(archive, tmp_path / "b.db", archive_key=key)["sequence"] == 1
+    for opened in (firn.open_archive_at(archive, tmp_path / "scratch", archive_key=key),
+                   firn.open_archive_reader(archive, archive_key_file=key_file)):
+        with opened:
+            assert opened["key"] == b"swordfish"
+    for options, text in (({}, "no key was given"), ({"archive_key": bytes(32)}, "wrong key"),
+                          ({"archive_key": b""}, "32 random bytes"),
+                          ({"archive_key_file": ""}, "path is empty"),
+                          ({"archive_key": key, "archive_key_file": key_file}, "not both")):
+        with pytest.raises(firn.InvalidArgument, match=text):
+            firn.open(tmp_path / "c.db", archive=archive, **options)
+    for options in ({"archive_key": "x" * 32}, {"key": key}):
+        with pytest.raises(TypeError):
+            firn.list_archive(archive, **options)
+    with pytest.raises(TypeError, match="need the option archive"):
+        firn.open(tmp_path / "a.db", archive_key=key)
+
+
+def test_a_database_whose_key_was_forgotten_opens_and_uploads_nothing(tmp_path):
+    archive = tmp_path / "archive"
+    with firn.open(tmp_path / "a.db", archive=archive, archive_key=bytes(32)) as database:
+        database["key"] = "old"
+    before = sorted(archive.glob("[!~]*/*"))
+    database = firn.open(tmp_path / "a.db", archive=archive, archive_close_timeout=0)
+    database["key"] = "new"
+    until(lambda: "no key was given" in (database.archive_status()["error"] or ""), "the error")
+    with pytest.raises(firn.InvalidArgument, match="not archived yet"):
+        database.close()
+    assert sorted(archive.glob("[!~]*/*")) == before

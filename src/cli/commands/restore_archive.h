@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "archive/encryption/key.h"
 #include "cli/archive/moment_flags.h"
 #include "replica/backup/stored_backup.h"
 #include "server/stop_signals.h"
@@ -21,7 +22,8 @@ class ArchiveRestoreFlags {
   // Creates a node from a member's archive, or a database from the library's, and returns the exit
   // code. Returns nothing if `source` may be a backup instead. `directory` is empty for --check.
   Result<std::optional<int>> RestoreIfArchive(const std::string& source,
-                                              const std::string& directory) const;
+                                              const std::string& directory,
+                                              const encryption::OptionalKey& key) const;
 
  private:
   const MomentFlags moment_;
