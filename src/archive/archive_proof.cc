@@ -36,12 +36,17 @@ Result<LostTables> FindUnlistedTables(ArchiveStore& store, std::vector<ArchivedF
   return lost;
 }
 
-ArchiveProof::ArchiveProof(Dependencies uses) : uses_(std::move(uses)) {}
+ArchiveProof::ArchiveProof(Dependencies uses) : uses_(std::move(uses)) {
+  const std::chrono::milliseconds interval = uses_.setup.pace.proof_interval;
+  const auto age =
+      uses_.setup.scheduler->clock().UnixNow() - uses_.record.current.proof.cold_read_at;
+  full_proof_at_ = Now() + interval - (age.count() < 0 ? interval : std::min(age, interval));
+}
 
 bool ArchiveProof::IsDue(const ArchiveManifest& newest) {
   const ArchivePace& pace = uses_.setup.pace;
-  if (read_back_at_ && Now() - *read_back_at_ >= pace.proof_interval) {
-    is_due_ = reads_back_ = true;
+  if (Now() >= full_proof_at_) {
+    is_due_ = reads_back_ = reads_cold_tables_ = true;
   }
   if (!is_due_ && Now() - glanced_at_ >= pace.mark_interval) {
     // The newest may have been written after the loss.
@@ -67,18 +72,29 @@ Result<ProofFindings> ArchiveProof::Run(const ProofSubject& subject) {
     FIRN_TRY(CheckTables(subject));
     return CheckLog(subject);
   }();
-  if (findings_.loss) {  // The proof after the repair covers what an error has left out.
-    reads_back_ = true;
+  if (!findings_.loss) {
+    FIRN_TRY(checked);
+    NoteSuccess(subject);
     return std::move(findings_);
   }
-  FIRN_TRY(checked);
-  is_due_ = false;
+  reads_back_ = true;  // The proof after the repair covers what an error has left out.
+  for (const ArchivedFile& file : findings_.tables.damaged) {
+    uses_.record.current.proof.damaged.insert(file.object);
+  }
+  static_cast<void>(uses_.record.Store());  // The next base or Close retries.
+  return std::move(findings_);
+}
+
+void ArchiveProof::NoteSuccess(const ProofSubject& subject) {
+  is_due_ = reads_back_ = false;
   glanced_at_ = Now();
   manifest_at_glance_ = subject.manifest.number;
-  if (std::exchange(reads_back_, false)) {
-    read_back_at_ = Now();
+  ProofNotes& notes = uses_.record.current.proof;
+  notes.damaged.clear();
+  if (std::exchange(reads_cold_tables_, false) && !uses_.is_closing()) {
+    full_proof_at_ = Now() + uses_.setup.pace.proof_interval;
+    notes.cold_read_at = uses_.setup.scheduler->clock().UnixNow();
   }
-  return std::move(findings_);
 }
 
 // A restore starts from the newest manifest, and reads up to the last piece.
@@ -122,12 +138,13 @@ Result<void> ArchiveProof::CheckHistory(const ArchiveManifest& manifest) {
 
 Result<void> ArchiveProof::CheckTables(const ProofSubject& subject) {
   const std::vector<ArchivedFile>& files = subject.manifest.base->files;
+  const std::set<std::string>& suspects = uses_.record.current.proof.damaged;
   LostTables& lost = findings_.tables;
   FIRN_TRY_ASSIGN(lost, FindUnlistedTables(uses_.store, files));
   std::map<std::string, const ArchivedFile*> listed;
   for (const ArchivedFile& file : files) {
-    // A database with a local limit starts without downloading its tables.
-    if (read_back_at_ || !subject.cold_tables.contains(file.name)) {
+    if (reads_cold_tables_ || suspects.contains(file.object) ||
+        !subject.cold_tables.contains(file.name)) {
       listed[file.object] = &file;
     }
   }
@@ -139,16 +156,23 @@ Result<void> ArchiveProof::CheckTables(const ProofSubject& subject) {
     NoteLoss(file.object, "does not have " + std::to_string(file.bytes) + " bytes");
     listed.erase(file.object);
   }
+  const ObjectCheck check = [&](const ObjectInfo& object) {
+    const ArchivedFile& file = *listed.at(object.name);
+    return CheckTableChecksums(InputOf(file, ObjectFile(uses_.store, file)));
+  };
   std::vector<ObjectInfo> objects;
-  objects.reserve(listed.size());
   for (const auto& [object, file] : listed) {
-    objects.push_back({object, file->bytes});
+    if (!suspects.contains(object)) {
+      objects.push_back({object, file->bytes});
+    } else if (const Result<void> checked = check({object}); HasDamage(checked)) {
+      NoteLoss(object, "damaged");
+      lost.damaged.push_back(*file);
+    } else {
+      FIRN_TRY(checked);
+    }
   }
   FIRN_TRY_ASSIGN(const std::set<std::string> damaged,
-                  ReadBack(std::move(objects), tables_, [&](const ObjectInfo& object) {
-                    const ArchivedFile& file = *listed.at(object.name);
-                    return CheckTableChecksums(InputOf(file, ObjectFile(uses_.store, file)));
-                  }));
+                  ReadBack(std::move(objects), tables_, check));
   for (const std::string& object : damaged) {
     lost.damaged.push_back(*listed.at(object));
   }

@@ -14,6 +14,7 @@
 
 #include "archive/archive_manifest.h"
 #include "archive/archive_setup.h"
+#include "archive/local_record.h"
 #include "archive/survey.h"
 
 namespace firn {
@@ -47,6 +48,7 @@ class ArchiveProof {
   struct Dependencies {
     const ArchiveSetup& setup;
     ArchiveStore& store;
+    RecordFile& record;
     Authorship authorship;
     std::function<std::uint64_t()> log_end;  // After the last piece that this writer has uploaded.
     std::function<bool()> is_closing;        // Ends the reading back.
@@ -74,6 +76,7 @@ class ArchiveProof {
   // `objects` are sorted by name. Returns the names of the damaged ones.
   Result<std::set<std::string>> ReadBack(std::vector<ObjectInfo> objects, Rotation& rotation,
                                          const ObjectCheck& check);
+  void NoteSuccess(const ProofSubject& subject);
   void NoteLoss(const std::string& object, const std::string& what);
   Time Now() const { return uses_.setup.scheduler->clock().Now(); }
 
@@ -83,7 +86,8 @@ class ArchiveProof {
   Rotation pieces_;
   bool is_due_ = true;
   bool reads_back_ = true;
-  std::optional<Time> read_back_at_;
+  bool reads_cold_tables_ = false;  // A start does not wait for these, unless they are due.
+  Time full_proof_at_{0};           // When the next is due.
   Time glanced_at_{0};
   std::uint64_t manifest_at_glance_ = 0;
 };

@@ -82,6 +82,9 @@ Result<void> Archiver::OpenRecord(const Start& start) {
     record.common.reset();
     record.lineage = {};
   }
+  if (record.proof.cold_read_at.count() == 0) {
+    record.proof.cold_read_at = scheduler().clock().UnixNow();
+  }
   const bool has_crashed = record.lineage.followed != 0 && !record.lineage.shared;
   expects_shortfall_ = setup_.is_restored || (has_crashed && !setup_.has_wal);
   const std::uint64_t limit = setup_.archive.options.local_bytes_max;
@@ -186,7 +189,7 @@ Result<void> Archiver::OnIngestBegin() {
   if (close_deadline_) {  // The base of its run may need a flush.
     return Error{ErrorCode::kClosed, "the database is closed"};
   }
-  is_ingesting_ = true;
+  ++ingests_;
   if (!unbased_since_) {
     const LogBacklog::Summary backlog = backlog_.summary();
     unbased_since_ =
@@ -199,7 +202,7 @@ Result<void> Archiver::OnIngestBegin() {
 void Archiver::OnIngestEnd() {
   {
     MutexLock lock(mutex_);
-    is_ingesting_ = false;
+    --ingests_;
   }
   Schedule(base_task_);
 }
@@ -308,6 +311,7 @@ Result<void> Archiver::RunClaim() {
   log_.Start(seal, claimed.authorship);
   proof_.emplace(ArchiveProof::Dependencies{.setup = setup_.archive,
                                             .store = *setup_.store,
+                                            .record = record_,
                                             .authorship = claimed.authorship,
                                             .log_end = [this] { return log_.pieces_end(); },
                                             .is_closing =
@@ -360,14 +364,14 @@ Result<void> Archiver::RunLog() {
 }
 
 bool Archiver::MayCapture(const LogBacklog::Summary& backlog) const {
-  return is_claimed_ && !is_ingesting_ && !backlog.is_dropping &&
+  return is_claimed_ && ingests_ == 0 && !backlog.is_dropping &&
          tree_.last_sequence >= backlog.run.start;
 }
 
 Archiver::BaseStep Archiver::NextBaseStep() const {
   const ArchivePace& pace = setup_.archive.pace;
   const LogBacklog::Summary backlog = backlog_.summary();
-  if (is_ingesting_ || backlog.is_dropping) {
+  if (ingests_ > 0 || backlog.is_dropping) {
     return BaseStep::kNone;
   }
   const Time age = Now() - based_.time;

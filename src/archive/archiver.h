@@ -57,6 +57,7 @@ class Archiver final : public EngineObserver {
   Result<void> CatchUp(Engine& engine) { return claim_->CatchUp(engine, scheduler()); }
   Result<void> Sync(std::chrono::milliseconds timeout) FIRN_EXCLUDES(mutex_);
   ArchiveHealth health() const FIRN_EXCLUDES(mutex_);
+  const ArchivedTables& tables() const { return *setup_.files; }
 
   Result<void> OnStart(Start start) override;
   void OnCommit(const CommittedRecord& record) override;
@@ -140,7 +141,7 @@ class Archiver final : public EngineObserver {
   BasePlanner planner_ FIRN_GUARDED_BY(mutex_);
   std::uint64_t base_requests_ FIRN_GUARDED_BY(mutex_) = 0;  // By proofs and collections.
   std::uint64_t installs_ FIRN_GUARDED_BY(mutex_) = 1;
-  bool is_ingesting_ FIRN_GUARDED_BY(mutex_) = false;
+  int ingests_ FIRN_GUARDED_BY(mutex_) = 0;  // Begun and not ended.
   bool has_begun_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_open_waiting_ FIRN_GUARDED_BY(mutex_) = false;
   std::optional<Shortfall> shortfall_ FIRN_GUARDED_BY(mutex_);  // For the waiting open.

@@ -65,6 +65,11 @@ std::string EncodeLocalRecord(const LocalRecord& record) {
   PutVarint(out, static_cast<std::uint64_t>(record.unarchived_since.count()));
   PutVarint(out, record.lost_manifest);
   PutVarint(out, record.local_bytes_max);
+  PutVarint(out, static_cast<std::uint64_t>(record.proof.cold_read_at.count()));
+  PutVarint(out, record.proof.damaged.size());
+  for (const std::string& object : record.proof.damaged) {
+    PutString(out, object);
+  }
   if (record.common) {
     PutVarint(out, record.common->run);
     PutVarint(out, record.common->pieces_end);
@@ -87,6 +92,10 @@ Result<LocalRecord> DecodeLocalRecord(std::string_view bytes) {
     record.unarchived_since = std::chrono::milliseconds(in.Varint());
     record.lost_manifest = in.Varint();
     record.local_bytes_max = in.Varint();
+    record.proof.cold_read_at = std::chrono::milliseconds(in.Varint());
+    for (std::uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
+      record.proof.damaged.emplace(in.String());
+    }
   }
   if (!in.done()) {
     record.common = {.run = in.Varint(), .pieces_end = in.Varint(), .sequence = {in.Varint()}};

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,12 @@ struct Lineage {
   std::optional<SequenceNumber> unchanged_at{};  // Its own sequence, while it has no other write.
 };
 
+// What the proofs of one open hand to those of the next.
+struct ProofNotes {
+  std::chrono::milliseconds cold_read_at{0};  // Unix time of the last that included cold tables.
+  std::set<std::string> damaged{};            // Objects of tables, until a proof succeeds.
+};
+
 struct LocalRecord {
   bool IsOf(const std::string& archive_url, std::uint64_t id) const {
     return url == archive_url && database_id == id;
@@ -52,6 +59,7 @@ struct LocalRecord {
   std::chrono::milliseconds unarchived_since{0};  // Unix time, if Close left a lag.
   std::uint64_t lost_manifest = 0;                // The newest whose loss has been reported.
   std::uint64_t local_bytes_max = 0;              // Of the last open.
+  ProofNotes proof{};
 };
 
 // The record of an open database. Not thread-safe.

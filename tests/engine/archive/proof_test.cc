@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A writer notices what its store loses or refuses, and repairs or reports it.
+#include <algorithm>
 #include <set>
 
 #include "archive/archive_proof.h"
@@ -82,6 +83,22 @@ TEST_F(ArchiveProofs, ColdTablesThatReturnAreNotUploadedAgain) {
   machine_.Run(30s);
   ExpectArchived(machine_);
   EXPECT_LT(store().counts(StoreRequest::kPut).bytes, 10'000U);
+}
+
+TEST_F(ArchiveProofs, RestartsNeitherHideNorForgetADamagedColdTable) {
+  machine_.setup.pace.local_bytes_min = machine_.setup.options.local_bytes_max = 1;
+  Start();
+  WriteTables(2, 40'000);
+  const std::string object =
+      std::ranges::max(Newest().base->files, {}, &ArchivedFile::bytes).object;
+  store().Damage(object, 50);
+  for (int round = 0; round < 5; ++round) {
+    machine_.Kill();
+    machine_.setup.pace.read_back_bytes = round < 3 ? 1 << 20 : 0;
+    ASSERT_ARCHIVE_OK(machine_.Open());
+    machine_.Run(20s, 1s);
+    EXPECT_TRUE(round < 2 || Mentions(machine_.Status().error.value(), object));
+  }
 }
 
 TEST_F(ArchiveProofs, OwnObjectsThatReturnAreNoSuccessor) {
