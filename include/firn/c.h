@@ -334,8 +334,8 @@ FIRN_API firn_error* firn_rotate_archive_key(const firn_store* store, const char
                                              size_t new_key_size, int keep_old_key);
 
 /* Makes firn_open archive the database in `store`; NULL turns that off. The options
- * archive_retention, archive_interval, local_bytes_max, archive_backlog_bytes_max and
- * archive_close_timeout then apply. */
+ * archive_retention, archive_interval, local_bytes_max, archive_backlog_bytes_max,
+ * archive_close_timeout and archive_take_over then apply. */
 FIRN_API void firn_options_set_archive(firn_options* options, const firn_store* store);
 FIRN_API firn_error* firn_sync_archive(firn_database* database, uint64_t timeout_milliseconds);
 /* Returns one "name: value" line per field. There is an "error" line only while archiving fails. */
