@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -42,7 +43,7 @@ class RestoreTrial {
     std::optional<ArchiveTime> time;  // Empty for the newest state.
     StoredState state;
   };
-  enum class Refusal : std::uint8_t { kAllowed, kForbidden };
+  enum class Expected : std::uint8_t { kState, kStateOrError };
 
   static ArchiveTime TimeAt(TestReplica& node) {
     return ArchiveTime(node.scheduler().clock().UnixNow());
@@ -153,13 +154,13 @@ class RestoreTrial {
   }
 
   void Check(const std::string& what, const std::shared_ptr<ObjectStore>& bucket,
-             const NotedMoment& moment, Refusal refusal) {
+             const NotedMoment& moment, Expected expected) {
     const Result<StoredState> restored = RestoreState(bucket, moment.time);
     ++world_.report.counts[restored ? "restores" : "refused restores"];
     const std::string subject =
         what + (moment.time ? " at " + text::Timestamp(moment.time->time_since_epoch()) : "");
     if (!restored) {
-      if (refusal == Refusal::kForbidden) {
+      if (expected == Expected::kState) {
         world_.Violation(subject + " cannot be restored: " + restored.error().Describe());
       }
     } else if (const std::string rows = DifferenceOf(*restored, moment.state); !rows.empty()) {
@@ -171,7 +172,7 @@ class RestoreTrial {
 
   void RestoreMember(TestReplica& node) {
     Check("the archive of " + NodeLabel(node.id()), world_.archives.CopyOf({&node}),
-          {std::nullopt, StoredStateOf(node.machine()).value()}, Refusal::kForbidden);
+          {std::nullopt, StoredStateOf(node.machine()).value()}, Expected::kState);
   }
 
   bool SyncArchive(TestReplica& node) {
@@ -226,13 +227,13 @@ class RestoreTrial {
     }
     const NotedMoment newest{std::nullopt, StoredStateOf(leader_->machine()).value()};
     const auto whole = world_.archives.CopyOf(cluster_.hosts());
-    Check("the cluster", whole, newest, Refusal::kForbidden);
-    Check("the cluster", whole, moments_.back(), Refusal::kForbidden);
+    Check("the cluster", whole, newest, Expected::kState);
+    Check("the cluster", whole, moments_.back(), Expected::kState);
     for (const NotedMoment& moment : moments_) {
       Check("a member that was away", world_.archives.CopyOf({absentee_}), moment,
-            Refusal::kAllowed);
+            Expected::kStateOrError);
       Check("a bucket with a fault", BucketWithFault(), random_.OneIn(2) ? moment : newest,
-            Refusal::kAllowed);
+            Expected::kStateOrError);
     }
   }
 

@@ -26,12 +26,12 @@ void FaultyObjectStore::SetIgnoresConditions(bool ignores) {
 
 void FaultyObjectStore::Throttle(StoreRequest request, std::uint64_t count, std::string_view part) {
   MutexLock lock(mutex_);
-  refusals_.push_back({request, std::string(part), StoreFault::kThrottle, count});
+  rules_.push_back({request, std::string(part), StoreFault::kThrottle, count});
 }
 
 void FaultyObjectStore::Deny(StoreRequest request, std::string_view part) {
   MutexLock lock(mutex_);
-  refusals_.push_back({request, std::string(part), StoreFault::kDeny, UINT64_MAX});
+  rules_.push_back({request, std::string(part), StoreFault::kDeny, UINT64_MAX});
 }
 
 void FaultyObjectStore::DenyUnconditionalPuts() {
@@ -44,7 +44,7 @@ void FaultyObjectStore::ClearFaults() {
   rates_ = {};
   unreachable_ = false;
   denies_unconditional_puts_ = false;
-  refusals_.clear();
+  rules_.clear();
 }
 
 void FaultyObjectStore::SetHook(Hook hook) {
@@ -181,11 +181,11 @@ StoreFault FaultyObjectStore::Refuse(StoreRequest request, std::string_view name
   if (denies_unconditional_puts_ && request == StoreRequest::kPut && overwrite == Overwrite::kYes) {
     return StoreFault::kDeny;
   }
-  for (Refusal& refusal : refusals_) {
-    if (refusal.request == request && refusal.count > 0 &&
-        name.find(refusal.part) != std::string_view::npos) {
-      --refusal.count;
-      return refusal.fault;
+  for (FaultRule& rule : rules_) {
+    if (rule.request == request && rule.count > 0 &&
+        name.find(rule.part) != std::string_view::npos) {
+      --rule.count;
+      return rule.fault;
     }
   }
   return StoreFault::kNone;

@@ -104,7 +104,7 @@ class FaultyObjectStore final : public ObjectStore {
     Bytes bytes;  // Null for a Delete.
     Overwrite overwrite = Overwrite::kYes;
   };
-  struct Refusal {
+  struct FaultRule {
     StoreRequest request;
     std::string part;
     StoreFault fault;
@@ -129,7 +129,7 @@ class FaultyObjectStore final : public ObjectStore {
   Random random_ FIRN_GUARDED_BY(mutex_);
   std::map<std::string, Bytes, std::less<>> objects_ FIRN_GUARDED_BY(mutex_);
   std::map<std::string, Bytes, std::less<>> originals_ FIRN_GUARDED_BY(mutex_);  // Before harm.
-  std::vector<Refusal> refusals_ FIRN_GUARDED_BY(mutex_);
+  std::vector<FaultRule> rules_ FIRN_GUARDED_BY(mutex_);
   bool denies_unconditional_puts_ FIRN_GUARDED_BY(mutex_) = false;
   std::vector<Mutation> delayed_ FIRN_GUARDED_BY(mutex_);
   StoreFaultRates rates_ FIRN_GUARDED_BY(mutex_);
