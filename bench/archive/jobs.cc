@@ -8,7 +8,7 @@
 #include <cstdio>
 #include <thread>
 
-#include "archive/stores/testing/table_meter.h"
+#include "archive/table_meter.h"
 #include "firn/archive.h"
 #include "firn/encryption.h"
 #include "firn/s3.h"
@@ -82,6 +82,10 @@ double TimeGets(const Database& database, const KeyPlan& plan) {
 // Puts each entry once, in random order, and reads at random right afterwards.
 Figures PutAndGet(const ArchiveJob& job) {
   Database database = job.Open();
+  if (job.url != "-") {
+    // The proof at the start would notice a bucket that discards.
+    database.SyncArchive(kArchiveTimeout).value();
+  }
   Figures figures{{"put_us", TimePuts(database, job.number)}};
   figures["put_cpu_us"] = Divide(OwnCpuSeconds() * 1e6, job.number);
   if (job.url != "-") {

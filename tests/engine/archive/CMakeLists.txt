@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_test(archive_test SHARDS 2
-  SOURCES bad_day_test.cc crash_test.cc fault_test.cc model_test.cc
+  SOURCES bad_day_test.cc crash_test.cc fault_test.cc key_test.cc model_test.cc
   LINKS firn_archive firn_encryption firn_stores_testing
   EXTENDED ManySeeds/ArchiveModel.* ArchiveOnABadDay.ManySeeds*
   TIMED ArchiveOnABadDay.Soak)
@@ -19,3 +19,4 @@ firn_test(archive_cost_test
   SOURCES commit_path_test.cc transfer_cost_test.cc
   LINKS firn_archive firn_stores_testing
   EXTENDED Large/TransferCost.* MonthlyRequests.*)
+target_include_directories(archive_cost_test PRIVATE ${PROJECT_SOURCE_DIR}/bench)
