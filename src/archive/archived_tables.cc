@@ -245,6 +245,22 @@ std::optional<Error> ArchivedTables::failure() const {
   return std::nullopt;
 }
 
+std::optional<Error> ArchivedTables::FindLost(std::chrono::nanoseconds patience) const {
+  if (!has_evicted_tables()) {
+    return std::nullopt;
+  }
+  for (const Known& known : All()) {
+    const auto object = known.table->object();
+    if (known.is_live && object != nullptr && object->LostFor() > patience &&
+        known.table->summary().is_evicted) {
+      return Error{ErrorCode::kCorruption,
+                   "the archive's object " + object->file().object +
+                       " is missing or damaged, and its table is cold: put it back if you can"};
+    }
+  }
+  return std::nullopt;
+}
+
 // Blob files and deep levels go first, because compactions read them least often. Within a level,
 // the least recently read table goes first.
 std::vector<std::shared_ptr<PlacedTable>> ArchivedTables::InEvictionOrder() const {

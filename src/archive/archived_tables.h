@@ -74,6 +74,9 @@ class ArchivedTables final : public TableTier {
   void AddUsage(ArchiveStatus& status) const;
   // Why a table cannot be read from the store or healed, until a retry succeeds.
   std::optional<Error> failure() const;
+  // Names an evicted table of the tree whose object has been missing or damaged for longer than
+  // `patience`. The text does not have the store's URL.
+  std::optional<Error> FindLost(std::chrono::nanoseconds patience) const;
   FileSystem& disk() const { return *setup_.files; }
   const std::shared_ptr<FileSystem>& shared_disk() const { return setup_.files; }
   const std::string& directory() const { return setup_.directory; }

@@ -32,6 +32,10 @@ Result<std::shared_ptr<const ReadableFile>> PlacedTable::Source() const {
   }
   if (local_ == nullptr) {
     FIRN_TRY_ASSIGN(local_, context_->engine_files->OpenReadable(path_));
+    if (!context_->has_limit && first_local_ == nullptr) {
+      first_local_ = local_;
+      direct_ = local_.get();
+    }
   }
   return local_;
 }
@@ -39,6 +43,11 @@ Result<std::shared_ptr<const ReadableFile>> PlacedTable::Source() const {
 // A local file that has no descriptor fails if it is evicted or replaced meanwhile.
 template <typename Value, typename Call>
 Result<Value> PlacedTable::UseSource(const Call& call) const {
+  if (const ReadableFile* const direct = direct_) {
+    if (Result<Value> result = call(*direct); result || direct_ != nullptr) [[likely]] {
+      return result;
+    }
+  }
   FIRN_TRY_ASSIGN(const auto source, Source());
   Result<Value> result = call(*source);
   if (result) [[likely]] {
@@ -65,8 +74,9 @@ void PlacedTable::WillRead(std::uint64_t offset, std::uint64_t length) const {
 
 bool PlacedTable::TryRead(std::uint64_t offset, std::span<char> out) const {
   Touch();
-  const auto source = Source();
-  return source && (*source)->TryRead(offset, out);
+  return UseSource<bool>(
+             [&](const ReadableFile& file) -> Result<bool> { return file.TryRead(offset, out); })
+      .value_or(false);
 }
 
 TablePlace PlacedTable::place() const {
@@ -146,6 +156,7 @@ void PlacedTable::SetCold(std::shared_ptr<const ColdFile> cold) {
   context_->evicted_tables -= cold_ != nullptr ? 1 : 0;
   cold_.swap(cold);
   local_ = nullptr;
+  direct_ = nullptr;
   if (cold_ != nullptr && cold_->needs_tail()) {
     context_->has_work = true;
   }
@@ -207,6 +218,7 @@ bool PlacedTable::Heal(const Error& damage) {
   }
   if (evicted != nullptr) {
     evicted->Forget({});
+    is_object_suspect_ = true;
   } else if (!context_->is_fetching) {
     ReportDamage();
   }
@@ -356,6 +368,9 @@ Result<void> PlacedTable::TendNow() {
     }
   }
   FIRN_TRY(object()->Recheck());
+  if (is_object_suspect_.exchange(false)) {
+    FIRN_TRY(object()->Check({}));
+  }
   const std::shared_ptr<const ColdFile> evicted = cold();
   if (evicted == nullptr) {
     return {};
@@ -388,7 +403,7 @@ Result<void> PlacedTable::Tend() {
 
 bool PlacedTable::needs_tending() const {
   MutexLock lock(mutex_);
-  return damage_ || retry_ || (object_ != nullptr && object_->failure()) ||
+  return damage_ || retry_ || is_object_suspect_ || (object_ != nullptr && object_->failure()) ||
          (cold_ != nullptr && (!context_->has_limit || cold_->needs_tail()));
 }
 

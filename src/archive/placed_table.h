@@ -120,11 +120,15 @@ class PlacedTable final : public ReadableFile {
   const std::string path_;
   mutable std::atomic<std::uint64_t> last_read_{0};
   std::atomic<bool> holds_lost_blocks_{false};
+  std::atomic<bool> is_object_suspect_{false};
+  // Without a limit, reads take no mutex until the table is healed. Points to `first_local_`.
+  mutable std::atomic<const ReadableFile*> direct_{nullptr};
 
   Mutex moving_;  // Held while the place changes. Taken before mutex_.
   bool is_deleted_ FIRN_GUARDED_BY(moving_) = false;
   mutable Mutex mutex_;
   mutable std::shared_ptr<const ReadableFile> local_ FIRN_GUARDED_BY(mutex_);  // Opened on demand.
+  mutable std::shared_ptr<const ReadableFile> first_local_ FIRN_GUARDED_BY(mutex_);
   std::shared_ptr<const ColdFile> cold_ FIRN_GUARDED_BY(mutex_);  // Null unless it is evicted.
   std::shared_ptr<TableObject> object_ FIRN_GUARDED_BY(mutex_);
   Trust trust_ FIRN_GUARDED_BY(mutex_) = Trust::kUploaded;

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "archive/archived_tables.h"
+#include "archive/archiver.h"
 #include "archive/local_record.h"
 #include "db/database_handle.h"
 #include "db/repair/repair.h"
@@ -167,6 +168,16 @@ TEST_F(TableCopies, TheScrubHealsWhatItFinds) {
   ExpectNoLoss();
 }
 
+TEST_F(TableCopies, VerifyHealsTheTailOfAnOpenTable) {
+  const std::string path = PathWith(".sst");
+  const std::string intact = BytesOf(path);
+  ASSERT_ARCHIVE_OK(Get(1));
+  Flip(path, -100);
+  ASSERT_ARCHIVE_OK(database().Verify());
+  machine_.Run(3s);
+  EXPECT_TRUE(BytesOf(path) == intact);
+}
+
 TEST_F(TableCopies, OneFailedReadDownloadsOnlyItsBlock) {
   const std::uint64_t before = machine_.Status().bytes_downloaded;
   machine_.files->Plant({.kind = OperationKind::kRead, .name_part = ".sst"});
@@ -283,6 +294,25 @@ TEST_F(TableCopies, ABadObjectIsTheStoresFaultAndIsAskedForAgain) {
     machine_.Run(2s);
     EXPECT_FALSE(machine_.Status().error);
   }
+  ExpectNoLoss();
+}
+
+TEST_F(TableCopies, AColdObjectThatOnlyTheProofFindsDamagedCountsAsLost) {
+  machine_.options.auto_compaction = false;
+  machine_.setup.pace.proof_interval = 20s;
+  MakeCold();
+  ASSERT_ARCHIVE_OK(machine_.Close());
+  const auto engine = OpenArchivedEngine(machine_.environment(), kTestDirectory, machine_.options,
+                                         machine_.CurrentSetup())
+                          .value();
+  database() = DatabaseOf(engine);
+  const ArchivedTables& tables = dynamic_cast<const Archiver&>(*engine->observer()).tables();
+  machine_.store->Damage(ObjectOfTable(), 50'000);
+  machine_.Run(1min, 1s);
+  EXPECT_TRUE(tables.FindLost(10s));
+  machine_.store->BringBack();
+  machine_.Run(2min, 1s);
+  EXPECT_FALSE(tables.FindLost(0s));
   ExpectNoLoss();
 }
 
