@@ -270,6 +270,54 @@ TEST_F(Encryption, SurvivesARotationThatFailsAtAnyRequest) {
   }
 }
 
+TEST_F(Encryption, SurvivesAnOppositeRotationAtAnyRequest) {
+  PutBytes(*store_, "a", "text").value();
+  Rotate(1, 2, OldKey::kKeep).value();
+  const auto before = bucket_;
+  for (int place = 0, requests = 1; place <= requests; ++place) {
+    bucket_ = before->Clone();
+    requests = 0;
+    bucket_->SetHook([&](StoreRequest, std::string_view) {
+      if (requests++ == place) {
+        Rotate(2, 1).value();
+      }
+      return StoreFault::kNone;
+    });
+    static_cast<void>(Rotate(1, 2));
+    bucket_->SetHook(nullptr);
+    ASSERT_TRUE(Rotate(1, 2)) << place;
+    EXPECT_TRUE(!GetAll(*Open(1), "a") && GetAll(*Open(2), "a")) << place;
+  }
+}
+
+TEST_F(Encryption, DoesNotReviveAKeyThatIsRevokedDuringAProof) {
+  PutBytes(*store_, "a", "text").value();
+  bool has_run = false;
+  bucket_->SetHook([&](StoreRequest request, std::string_view) {
+    if (request == kGet && !std::exchange(has_run, true)) {
+      Rotate(1, 2).value();
+    }
+    return StoreFault::kNone;
+  });
+  EXPECT_TRUE(FailsWith(Prove(*store_), kInvalidArgument, "wrong key"));
+  EXPECT_EQ(FailureOf(GetAll(*Open(1), "a")), kInvalidArgument);
+}
+
+TEST_F(Encryption, RotationUnitesWritersThatStartedAtOnceWithDifferentKeys) {
+  bool has_run = false;
+  bucket_->SetHook([&](StoreRequest request, std::string_view) {
+    if (request == kPut && !std::exchange(has_run, true)) {
+      PutBytes(*Open(2), "b", "b").value();
+    }
+    return StoreFault::kNone;
+  });
+  PutBytes(*store_, "a", "a").value();
+  EXPECT_TRUE(FailsWith(Prove(*store_), kInvalidArgument, "rotate-key"));
+  Rotate(2, 1).value();
+  Prove(*store_).value();
+  EXPECT_EQ(GetAll(*Open(), "a").value() + GetAll(*Open(), "b").value(), "ab");
+}
+
 TEST_F(Encryption, RefusesARotationThatWouldLoseAKey) {
   EXPECT_EQ(FailureOf(Rotate(1, 2)), kNotFound);
   Prove(*store_).value();

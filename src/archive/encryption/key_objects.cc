@@ -16,12 +16,21 @@ std::string KeyObjects::Copy::Name() const {
 }
 
 Result<KeyObjects> KeyObjects::Read(ObjectStore& store, const Key& user_key) {
-  KeyObjects objects(store, user_key);
-  FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> listed, ListAll(store, kKeyFolder));
-  for (const ObjectInfo& object : listed) {
-    FIRN_TRY(objects.Add(object.name));
+  constexpr int kListingsMax = 3;
+  for (int listings = 1;; ++listings) {
+    KeyObjects objects(store, user_key);
+    FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> listed, ListAll(store, kKeyFolder));
+    bool is_outdated = false;  // A copy that a rotation has just replaced must not count as lost.
+    for (const ObjectInfo& object : listed) {
+      if (const Result<void> added = objects.Add(object.name); !added) {
+        FIRN_TRY(added.error().code == ErrorCode::kNotFound ? Result<void>() : added);
+        is_outdated = true;
+      }
+    }
+    if (!is_outdated || listings == kListingsMax) {
+      return objects;
+    }
   }
-  return objects;
 }
 
 Result<void> KeyObjects::Add(std::string_view name) {
@@ -35,11 +44,8 @@ Result<void> KeyObjects::Add(std::string_view name) {
     return {};  // Someone else's object.
   }
   if (copy.user_key == user_key_.id) {
-    const Result<std::string> sealed = store_->Get(name, 0, WrappedKey::kBytes + 1);
-    if (!sealed) {
-      return sealed.error().code == ErrorCode::kNotFound ? Result<void>() : sealed.error();
-    }
-    Result<WrappedKey> data_key = WrappedKey::Open(user_key_, name, *sealed);
+    FIRN_TRY_ASSIGN(const std::string sealed, store_->Get(name, 0, WrappedKey::kBytes + 1));
+    Result<WrappedKey> data_key = WrappedKey::Open(user_key_, name, sealed);
     if (data_key) {
       copy.is_intact = true;
       opened_.emplace(copy.data_key, *std::move(data_key));
@@ -152,6 +158,18 @@ Result<void> RevokeAccess(ObjectStore& store, const KeyObjects& revoked, const K
     FIRN_TRY(revoked.Delete(id));
   }
   FIRN_TRY_ASSIGN(const KeyObjects left, KeyObjects::Read(store, new_key));
+  // An opposite rotation deletes the new copies, so memory may have the only ones.
+  bool is_overtaken = false;
+  for (const auto& [id, data_key] : revoked.opened()) {
+    is_overtaken |= !left.opened().contains(id);
+    FIRN_TRY(left.Store(data_key, SecureRandom));
+  }
+  if (is_overtaken) {
+    return Error{
+        ErrorCode::kConflict,
+        store.Url() +
+            ": another rotation ran at the same time: keep all keys, and repeat one rotation"};
+  }
   if (const std::optional<std::uint64_t> other = left.FindOtherUserKey()) {
     return Error{ErrorCode::kInvalidArgument,
                  store.Url() + ": the new key works, but so does key " + KeyIdText(*other) +
