@@ -12,9 +12,10 @@ OUTPUT_SHOWN_MAX = 2000
 
 
 def clean_environment(**more: str) -> dict[str, str]:
-    """Omits the tests' variables, which the program would read as settings."""
+    """Omits the tests' variables, which the program would read as settings, and those that would
+    send it to a container's agent for credentials."""
     kept = {name: value for name, value in os.environ.items()
-            if not name.startswith(("FIRN_", "ETCD", "GRPC_"))}
+            if not name.startswith(("FIRN_", "ETCD", "GRPC_", "AWS_CONTAINER_"))}
     return {**kept, **more}
 
 
