@@ -28,6 +28,8 @@ Result<std::string> ReadArchiveKey(const std::string& path);
 // calls also fail with
 //   kInvalidArgument  if the archive has another key, or is not encrypted
 //   kCorruption       if an object was changed, truncated, renamed or added without the key
+// Its Url() starts with "encrypted:", which a wrapper must pass on: a database that has seen that
+// uploads nothing to a store without it.
 // A forked child must open its own store: that of its parent returns kClosed.
 Result<std::shared_ptr<ObjectStore>> OpenEncryptedStore(std::shared_ptr<ObjectStore> store,
                                                         std::string_view key);

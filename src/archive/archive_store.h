@@ -19,8 +19,7 @@ namespace firn {
 
 class ArchiveStore {
  public:
-  explicit ArchiveStore(std::shared_ptr<ObjectStore> store)
-      : store_(std::move(store)), url_(store_->Url()) {}
+  explicit ArchiveStore(std::shared_ptr<ObjectStore> store);
 
   const std::string& url() const { return url_; }
   // Adds the object's name to an error from decoding it.
@@ -41,6 +40,8 @@ class ArchiveStore {
   Result<bool> PutOnce(std::string_view name, std::string_view bytes);
   // Ends the puts of PutOnce, now and later, as soon as the store reads their content.
   void CancelPuts() { is_cancelled_ = true; }
+  // Fails all puts. Call it before the store is shared.
+  void RefusePuts(const Error& refusal) { may_put_ = refusal; }
   Result<void> Delete(std::string_view name);
 
   // kUnsupported if the store overwrites an object in spite of Overwrite::kNo.
@@ -54,6 +55,7 @@ class ArchiveStore {
 
   const std::shared_ptr<ObjectStore> store_;
   const std::string url_;
+  Result<void> may_put_;
   std::atomic<bool> is_cancelled_{false};
   std::atomic<std::uint64_t> read_requests_{0};
   std::atomic<std::uint64_t> write_requests_{0};

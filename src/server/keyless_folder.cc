@@ -8,8 +8,10 @@
 #include <vector>
 
 #include "archive/encryption/key_objects.h"
+#include "archive/encryption_mark.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
+#include "env/posix_file_system.h"
 #include "replica/archive/folder_store.h"
 #include "replica/archive/member_archive.h"
 
@@ -33,12 +35,17 @@ Result<std::string> FindEncryptedFolder(ObjectStore& shared) {
 
 class KeylessFolder final : public ObjectStore {
  public:
-  KeylessFolder(std::shared_ptr<ObjectStore> folder, std::shared_ptr<ObjectStore> shared)
-      : folder_(std::move(folder)), shared_(std::move(shared)) {}
+  KeylessFolder(std::shared_ptr<ObjectStore> folder, std::shared_ptr<ObjectStore> shared,
+                std::string directory)
+      : folder_(std::move(folder)), shared_(std::move(shared)), directory_(std::move(directory)) {}
 
   Result<void> Put(std::string_view name, const ObjectContent& content,
                    Overwrite overwrite) override {
     if (!may_put_) {
+      FIRN_TRY_ASSIGN(const bool had_key, HasEncryptionMark(*PosixFileSystem(), directory_));
+      if (had_key) {
+        return PlaintextRefusal(directory_);
+      }
       FIRN_TRY_ASSIGN(const std::string encrypted, FindEncrypted());
       if (!encrypted.empty()) {
         return Error{ErrorCode::kInvalidArgument, encrypted + ": " + std::string(kKeyIsNeeded)};
@@ -74,14 +81,26 @@ class KeylessFolder final : public ObjectStore {
 
   const std::shared_ptr<ObjectStore> folder_;
   const std::shared_ptr<ObjectStore> shared_;
+  const std::string directory_;
   std::atomic<bool> may_put_ = false;
 };
 
 }  // namespace
 
 std::shared_ptr<ObjectStore> GuardKeylessFolder(std::shared_ptr<ObjectStore> folder,
-                                                std::shared_ptr<ObjectStore> shared) {
-  return std::make_shared<KeylessFolder>(std::move(folder), std::move(shared));
+                                                std::shared_ptr<ObjectStore> shared,
+                                                const std::string& directory) {
+  return std::make_shared<KeylessFolder>(std::move(folder), std::move(shared), directory);
+}
+
+Result<void> KeepEncryptionMark(const NodeSetup& setup, bool has_key) {
+  FileSystem& files = *setup.environment.files;
+  const std::string store = StorePath(setup, kFirstStore);
+  const bool is_restored = HasEncryptionMark(files, store).value_or(false);  // It may be damaged.
+  if (has_key || is_restored) {
+    FIRN_TRY(WriteEncryptionMark(files, setup.directory));
+  }
+  return is_restored ? files.Delete(JoinPath(store, kEncryptionMarkName)) : Result<void>();
 }
 
 }  // namespace firn::server

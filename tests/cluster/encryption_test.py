@@ -84,6 +84,31 @@ def test_a_forgotten_or_wrong_key_uploads_nothing(node, keys, tmp_path):
     assert restored(tmp_path / "new", archive, KEY, keys[0]) == node.state()
 
 
+def test_a_node_that_had_a_key_uploads_no_plaintext_to_an_emptied_store(node, tmp_path):
+    node.stop()
+    shutil.rmtree(tmp_path / "archive")
+    node.start(archive_key_file="").put({"later": "swordfish"})
+    until(lambda: node.archive()["error"] or list(tmp_path.glob("archive/*/log/*")), "a put", node)
+    assert "no key was given" in node.archive()["error"]
+    assert not list(tmp_path.glob("archive/*/*"))
+
+
+@pytest.mark.parametrize("source", ["archive", "backup", "directory"])
+def test_a_copy_needs_a_key_until_its_mark_is_deleted(node, keys, tmp_path, source):
+    node.firn("backup", tmp_path / "backup", KEY, keys[0])
+    node.stop()
+    with Member(tmp_path / "copy", tmp_path / "elsewhere") as copy:
+        if source == "directory":
+            run("recover", node.data, "--to", copy.data, "--yes")
+        else:
+            run("restore", tmp_path / source, "--data", copy.data, KEY, keys[0])
+        with pytest.raises(NotReady, match="no key was given.*ARCHIVE-ENCRYPTED"):
+            copy.start()
+        assert not list(tmp_path.glob("elsewhere/*/*"))
+        (copy.data / "ARCHIVE-ENCRYPTED").unlink()
+        copy.start().await_archived()
+
+
 def test_a_restart_replaces_an_archive_whose_key_objects_are_lost(node, keys, tmp_path):
     node.stop()
     shutil.rmtree(next(tmp_path.glob("archive/*/FIRN-KEYS")))

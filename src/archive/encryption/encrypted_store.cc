@@ -137,11 +137,11 @@ class EncryptedStore final : public ObjectStore {
     return store_->Delete(name);
   }
 
-  std::string Url() const override { return store_->Url(); }
+  std::string Url() const override { return std::string(kEncryptedUrlPrefix) + store_->Url(); }
 
  private:
   Error At(std::string_view name, const Error& cause) const {
-    return {cause.code, Url() + "/" + std::string(name) + ": " + cause.context};
+    return {cause.code, store_->Url() + "/" + std::string(name) + ": " + cause.context};
   }
 
   Result<void> CheckCall(std::string_view name) const {
@@ -152,7 +152,7 @@ class EncryptedStore final : public ObjectStore {
       return At(name, {ErrorCode::kInvalidArgument,
                        "the name is reserved: is the store encrypted twice?"});
     }
-    return CheckObjectName(*this, name);
+    return CheckObjectName(*store_, name);
   }
 
   Result<std::string> Decrypt(std::string_view name, std::uint64_t first, std::string sealed,

@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "archive/stores/archive_marks.h"
 #include "archive/stores/objects.h"
 #include "archive/stores/objects_testing.h"
 #include "firn/object_store.h"
@@ -43,7 +44,8 @@ TEST_P(ObjectStoreConformance, StartsEmpty) {
   EXPECT_EQ(FailureOf(store_.Delete("log/1")), std::nullopt);
   const Error missing = GetAll(store_, "log/1").error();
   EXPECT_EQ(missing.code, ErrorCode::kNotFound);
-  EXPECT_NE(missing.context.find(store_.Url() + "/log/1"), std::string::npos) << missing.context;
+  EXPECT_NE(missing.context.find(LocationOf(store_) + "/log/1"), std::string::npos)
+      << missing.context;
   EXPECT_EQ(FailureOf(store_.Get("log/1", 0, 0)), ErrorCode::kNotFound);
 }
 

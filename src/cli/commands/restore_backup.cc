@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "archive/encryption/encrypted_stream.h"
+#include "archive/encryption_mark.h"
 #include "base/check.h"
 #include "base/text/byte_size.h"
 #include "cli/archive/archive_location.h"
@@ -22,6 +23,7 @@
 #include "cli/common/path_kind.h"
 #include "cli/common/paths.h"
 #include "cli/common/progress_line.h"
+#include "env/posix_file_system.h"
 #include "replica/backup/backup_reader.h"
 #include "replica/backup/restoration.h"
 #include "server/stop_signals.h"
@@ -130,6 +132,9 @@ Result<void> RestoreBackupTo(const BackupInput& input, const std::string& direct
   Restoration restoration(NewNodeSetup(target), input.name);
   FIRN_TRY(input.CopyTo(restoration, restoration.reader()));
   FIRN_TRY_ASSIGN(const Identity identity, restoration.Finish());
+  if (input.key) {
+    FIRN_TRY(WriteEncryptionMark(*PosixFileSystem(), target));
+  }
   FIRN_TRY(TransferOwnership(target, owner));
   PrintNewCluster(directory, identity, ", with " + Describe(*restoration.reader().head()));
   return {};

@@ -11,6 +11,7 @@
 #include "archive/archived_tables.h"
 #include "archive/encryption/encrypted_store.h"
 #include "archive/local_record.h"
+#include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "db/database_handle.h"
 #include "db/follow/directory_source.h"
@@ -65,8 +66,9 @@ Result<void> CheckIsArchiveOf(const LocalRecord& record, const std::shared_ptr<O
                                                                         : Result<void>();
   }
   if (!*newest || (*newest)->database_id != record.database_id) {
-    return Error{ErrorCode::kInvalidArgument,
-                 store->Url() + ": not the archive of this database: check the URL and endpoint"};
+    return Error{
+        ErrorCode::kInvalidArgument,
+        LocationOf(*store) + ": not the archive of this database: check the URL and endpoint"};
   }
   return {};
 }
@@ -118,12 +120,13 @@ Result<DirectoryOpener::Archive> DirectoryOpener::FindArchive(const std::string&
   }
   FIRN_TRY_ASSIGN(const auto plain, OpenObjectStore(url_.empty() ? record->url : url_));
   const std::shared_ptr<ObjectStore> store = encryption::WithKey(plain, key_);
-  if (!options.read_only && store->Url() != record->url) {
+  if (!options.read_only && LocationOf(*store) != record->url) {
     return Error{ErrorCode::kInvalidArgument, directory + ": archives to " + record->url +
-                                                  ", not to " + store->Url() +
+                                                  ", not to " + LocationOf(*store) +
                                                   ": to write, pass that as --archive"};
   }
-  Archive archive{.setup = {.options = {.store = store, .local_bytes_max = LimitFor(*record)}}};
+  Archive archive{.setup = {.options = {.store = store, .local_bytes_max = LimitFor(*record)},
+                            .retention_choice = RetentionChoice::kNone}};
   FIRN_TRY(CheckIsArchiveOf(*record, store, !options.read_only));
   if (options.read_only) {
     FIRN_TRY(CompleteSetup(archive.setup));

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "archive/encryption_mark.h"
 #include "base/check.h"
 #include "db/directory/directory.h"
 #include "db/directory/directory_lock.h"
@@ -118,6 +119,10 @@ Result<Identity> Recovery::Finish() {
     return Error{ErrorCode::kBusy, from_.directory + ": the node was started during the copy"};
   }
   FIRN_TRY(applied);
+  FIRN_TRY_ASSIGN(const bool had_key, HasEncryptionMark(files, from_.directory));
+  if (had_key) {
+    FIRN_TRY(WriteEncryptionMark(files, target_->store()));
+  }
   return target_->Bootstrap(former_.node);
 }
 

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The empty file with which a directory remembers that its data is archived with a key. The store
+// cannot tell: it may be new, or have lost its objects. A person deletes the file to do without.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "base/check.h"
+#include "env/file_system.h"
+#include "firn/result.h"
+
+namespace firn {
+
+inline constexpr std::string_view kEncryptionMarkName = "ARCHIVE-ENCRYPTED";
+
+inline Result<bool> HasEncryptionMark(FileSystem& files, const std::string& directory) {
+  const auto mark = files.OpenReadable(JoinPath(directory, kEncryptionMarkName));
+  if (!mark && mark.error().code != ErrorCode::kNotFound) {
+    return mark.error();
+  }
+  return mark.has_value();
+}
+
+inline Result<void> WriteEncryptionMark(FileSystem& files, const std::string& directory) {
+  FIRN_TRY_ASSIGN(const bool exists, HasEncryptionMark(files, directory));
+  if (exists) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const auto mark,
+                  files.CreateAppendable(JoinPath(directory, kEncryptionMarkName)));
+  FIRN_TRY(mark->Sync());
+  FIRN_TRY(mark->Close());
+  return files.SyncDirectory(directory);
+}
+
+// The answer to each put of a marked directory that has no key.
+inline Error PlaintextRefusal(const std::string& directory) {
+  return {ErrorCode::kInvalidArgument,
+          directory +
+              ": has had an archive key, but no key was given: pass --archive-key-file, or in "
+              "a program the archive's key; to upload plaintext, delete " +
+              JoinPath(directory, kEncryptionMarkName)};
+}
+
+}  // namespace firn
