@@ -59,7 +59,7 @@ Result<StateMachine::Applied> Applier::Apply(const LogEntry& entry, bool is_live
     constexpr std::chrono::milliseconds kRetryDelay{250};
     awaits_cold_row_ = true;
     context_.scheduler.Pause(kRetryDelay);
-    return !is_stopping_;
+    return !gives_up_;
   };
   const auto now =
       is_live ? std::optional(context_.scheduler.clock().ExactUnixNow()) : std::nullopt;

@@ -29,7 +29,7 @@ class Applier {
   Applier(const DriverContext& context, const NodeParts& node) : context_(context), node_(node) {
     Refresh();
   }
-  ~Applier() { is_stopping_ = true; }
+  ~Applier() { set_gives_up(true); }
 
   struct AppliedEntry {
     LogEntry entry;
@@ -52,6 +52,8 @@ class Applier {
   bool is_busy() const { return task_.is_in_flight(); }
   // Whether an entry waits for the archive's store, which has failed.
   bool awaits_cold_row() const { return awaits_cold_row_; }
+  // While set, such an entry fails with kUnavailable. The state machine can then apply no other.
+  void set_gives_up(bool gives_up) { gives_up_ = gives_up; }
 
   // Call after changing or replacing the idle state machine.
   void Refresh();
@@ -67,7 +69,7 @@ class Applier {
   const NodeParts& node_;
   ReplicaState state_;
   std::uint64_t cluster_level_ = 0;
-  std::atomic<bool> is_stopping_{false};  // Ends a batch that waits for the archive's store.
+  std::atomic<bool> gives_up_{false};
   std::atomic<bool> awaits_cold_row_{false};
   LaneTask<Batch> task_{context_, kApplyLane};
 };

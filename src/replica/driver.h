@@ -292,7 +292,7 @@ class Driver final : private RaftHost {
   CheckpointSource source_{context_};
   LogScrubber scrubber_{context_, node_};
   StoreReplacer replacer_{context_, node_, scrubber_};
-  NodeRepair repair_{{context_, node_, scrubber_, storage_, replacer_, source_}};
+  NodeRepair repair_{{context_, node_, scrubber_, storage_, replacer_, source_, applier_}};
   MemberLags lags_{config_.id, config_.election_ticks};
   DiskHealth disk_{context_, node_};
   LogTrimmer trimmer_{context_, node_};

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "db/engine.h"
+#include "replica/archive/member_archive.h"
 #include "replica/node/node_opener.h"
 
 namespace firn {
@@ -35,11 +36,24 @@ void NodeRepair::Degrade(Part& part, RepairState state, const Error& damage) con
   }
 }
 
+// An entry that needs the object keeps waiting until another store is here and verified. So members
+// that all lack their objects resume once those are back.
+void NodeRepair::WatchColdTables(const Raft& raft) {
+  const bool is_being_replaced = lost_table_ && setup_.replacer.is_fetching();
+  if (ticks_ % setup_.context.config.election_ticks == 0 && !is_being_replaced) {
+    lost_table_ = raft.peers().size() > 1
+                      ? MemberArchive::FindLostTable(engine(), kLostObjectPatience)
+                      : std::nullopt;
+  }
+  setup_.applier.set_gives_up(lost_table_ && setup_.replacer.has_fetched());
+}
+
 Result<void> NodeRepair::Tick(const Raft& raft) {
   ++ticks_;
   offers_.Tick();
   FIRN_TRY(CheckStore(engine().for_replica().CheckWritable(), raft));
-  if (const std::optional<Error> damage = engine().damage()) {
+  WatchColdTables(raft);
+  if (const std::optional<Error> damage = lost_table_ ? lost_table_ : engine().damage()) {
     Degrade(store_, RepairState::kDamaged, *damage);
   } else if (store_.state == RepairState::kDamaged) {
     store_ = {};
@@ -60,6 +74,10 @@ Result<void> NodeRepair::Tick(const Raft& raft) {
 
 // An entry cannot be skipped, so one that needs a damaged file waits for another member's store.
 Result<void> NodeRepair::CheckStore(const Result<void>& result, const Raft& raft) {
+  if (!result && result.error().code == ErrorCode::kUnavailable && raft.peers().size() > 1) {
+    Degrade(store_, RepairState::kBroken, lost_table_.value_or(result.error()));
+    return {};
+  }
   const std::optional<Error> damage = result ? std::nullopt : engine().damage();
   if (!damage) {
     return result;
@@ -91,6 +109,8 @@ void NodeRepair::OnSpareStore(const Raft& raft) {
 }
 
 void NodeRepair::OnStoreReplaced() {
+  lost_table_.reset();
+  setup_.applier.set_gives_up(false);
   if (const Part old = std::exchange(store_, {}); old.damage) {
     store_repairs_ = {.count = store_repairs_.count + 1, .last_damage = old.damage->context};
   }

@@ -6,6 +6,8 @@
 //   from               event                                       to
 //   kIntact            the scrub or a reader finds damage          kDamaged
 //   kDamaged           a compaction drops the damaged table        kIntact
+//   kIntact            the object of a cold table stays lost       kDamaged
+//   kDamaged           the table is healed, or its object is back  kIntact
 //   kIntact, kDamaged  the next entry cannot be applied            kBroken
 //   (start)            the store does not open                     kBlank
 //   any                the store is replaced, or the log reopened  kIntact
@@ -18,6 +20,7 @@
 
 #include "firn/result.h"
 #include "raft/raft.h"
+#include "replica/applier.h"
 #include "replica/log_read_ahead.h"
 #include "replica/log_scrubber.h"
 #include "replica/node/driver_context.h"
@@ -47,6 +50,7 @@ class NodeRepair {
     LogReadAhead& reader;
     StoreReplacer& replacer;
     CheckpointSource& source;
+    Applier& applier;
   };
   explicit NodeRepair(const Setup& setup);
 
@@ -94,11 +98,13 @@ class NodeRepair {
 
   // Only a repair leads back to an earlier state.
   void Degrade(Part& part, RepairState state, const Error& damage) const;
+  void WatchColdTables(const Raft& raft);
   Engine& engine() const { return setup_.node.machine->engine(); }
 
   const Setup setup_;
   Part store_;
   Part log_;
+  std::optional<Error> lost_table_;
   StoreRepair offers_{setup_.context};
   StoreRepairs store_repairs_;
   std::uint64_t ticks_ = 0;

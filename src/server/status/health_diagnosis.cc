@@ -35,8 +35,8 @@ bool IsLogWriteStalled(const ReplicaStatus& status) {
 std::optional<HealthProblem> RepairProblem(const ReplicaStatus& status) {
   if (!status.store_damage.empty()) {
     return HealthProblem{"degraded", "the store is damaged: " + status.store_damage,
-                         "check the disk; the node copies the store of a healthy member by itself; "
-                         "if there is none, restore a backup"};
+                         "check the disk or archive that has it; the node copies the store of a "
+                         "healthy member by itself; if there is none, restore a backup"};
   }
   if (!status.doubt.empty()) {
     return HealthProblem{
