@@ -16,6 +16,7 @@
 #include "replica/log/raft_log.h"
 #include "replica/log/vote_file.h"
 #include "replica/snapshot/checkpoint_transfer.h"
+#include "replica/state/needed_rows.h"
 #include "replica/types/command.h"
 #include "replica/types/identity.h"
 
@@ -64,6 +65,17 @@ void DecodeSlot(std::string_view bytes) {
   }
 }
 
+void DecodeRowsTwice(std::string_view bytes) {
+  const auto copy = [](std::string_view encoded) {
+    firn::Decoder in(encoded);
+    std::string out;
+    PutNeededRows(out, TakeNeededRows(in));
+    return out;
+  };
+  const std::string once = copy(bytes);
+  FIRN_CHECK(copy(once) == once);
+}
+
 std::string Sealed(std::string_view bytes) {
   std::string sealed(bytes);
   firn::PutLittle(sealed, firn::Crc32c(bytes));
@@ -97,6 +109,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     case 10:
       RoundTrip(bytes, firn::DecodeForwardedCommand);
       RoundTrip(bytes, firn::DecodeForwardedReply);
+      DecodeRowsTwice(bytes);
       break;
     default: RoundTrip(bytes, firn::DecodeChecksumReport); break;
   }

@@ -16,11 +16,13 @@ constexpr std::uint64_t kAnnouncementTimeout = 6;
 
 }  // namespace
 
-void ColdRowGate::Add(const Command& command, CommandWaiter& waiter) {
+void ColdRowGate::Add(const Command& command, CommandWaiter& waiter,
+                      const std::function<void()>& on_overdue) {
   if (cold_members_.empty()) {
     return setup_.proposals.Add(command, waiter);
   }
-  HeldCommand held{.command = command, .waiter = &waiter, .rows = {}, .answers = {}};
+  HeldCommand held{
+      .command = command, .waiter = &waiter, .rows = {}, .answers = {}, .on_overdue = on_overdue};
   held.rows.Add(command);
   for (const auto& [member, state] : cold_members_) {
     if (!held.rows.empty() && !state.is_blocked) {
@@ -187,6 +189,9 @@ void ColdRowGate::Tick() {
     if (ticks_ - held.asked_at >= config_.election_ticks) {
       Ask(id, held);
       overdue.push_back(id);
+      if (held.on_overdue) {
+        held.on_overdue();
+      }
     }
   }
   for (const std::uint64_t id : overdue) {

@@ -43,8 +43,10 @@ class ColdRowGate {
   };
   explicit ColdRowGate(Setup setup) : setup_(std::move(setup)) {}
 
-  // Like those of Proposals, which they call.
-  void Add(const Command& command, CommandWaiter& waiter);
+  // Like those of Proposals, which they call. `on_overdue` is called after each election timeout
+  // for which the command is held, and must not call the gate.
+  void Add(const Command& command, CommandWaiter& waiter,
+           const std::function<void()>& on_overdue = {});
   void AbortPending();
 
   void ReceiveAnnouncement(NodeId from, std::string_view bytes);
@@ -62,6 +64,7 @@ class ColdRowGate {
     NeededRows rows;
     Answers answers;
     std::uint64_t asked_at = 0;  // A tick.
+    std::function<void()> on_overdue;
   };
   struct ColdMember {
     std::uint64_t heard_at = 0;  // A tick.

@@ -2,10 +2,15 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "replica/archived_cluster_testing.h"
+#include "replica/state/session_table.h"
 
 namespace firn::cold_row_gate_test {
 
@@ -111,6 +116,24 @@ TEST_F(ColdRowGateTest, LostRequestsAreRepeatedAndADeadMemberIsNotAwaited) {
   EXPECT_EQ(status, CommandStatus::kDone);
 }
 
+TEST_F(ColdRowGateTest, ALeaseExpiresWhileTheKeysOfAnotherAreAwaited) {
+  ExecuteEtcd(world, leader(), etcd::Grant{.lease = 8, .seconds = 3});
+  bool has_hung = false;
+  std::size_t leases_left = 0;
+  store(leader())->SetHook([&](StoreRequest request, std::string_view) {
+    if (request == StoreRequest::kGet && !std::exchange(has_hung, true)) {
+      StepFor(5s);
+      leases_left = leader().machine().lessor().size();
+    }
+    return StoreFault::kNone;
+  });
+  leader().machine().lessor().Grant(7, 0);
+  StepFor(1s);
+  store(leader())->SetHook({});
+  EXPECT_EQ(leases_left, 1U);
+  EXPECT_EQ(leader().machine().lessor().size(), 0U);
+}
+
 TEST_F(ColdRowGateTest, MissingObjectsAreNoDamageAndAreAskedForAgain) {
   for (const TestReplica* node : world.hosts()) {
     store(*node)->DropAll(FolderOf(*node).name() + "/tables/");
@@ -137,6 +160,25 @@ TEST_F(ColdRowGateTest, MalformedMessagesAreIgnored) {
     world.Step();
   }
   ExpectAllApply();
+}
+
+// The gate lets the blind writes of a session overtake its conditional ones, and fetches no
+// results.
+TEST(ColdRowGate, OnlyARepeatedRequestReadsItsResult) {
+  ElectedCluster cluster(1);
+  const auto engine = cluster.leader().machine().shared_engine();
+  cluster.leader().Stop();
+  static_cast<void>(engine->Close());  // Every read fails.
+  SessionTable sessions(*engine);
+  std::string rows;
+  sessions.Open(1, {}, rows);
+  for (const std::uint64_t sequence : {3U, 1U, 1'026U, 1'025U, 4U, 9'000U, 7'977U, 8'999U}) {
+    const auto known = sessions.Check({1, sequence});
+    ASSERT_TRUE(known && !*known) << sequence;
+    sessions.Remember({1, sequence}, {}, {}, rows);
+    sessions.GroupWritten();
+    EXPECT_FALSE(sessions.Check({1, sequence})) << sequence;
+  }
 }
 
 }  // namespace firn::cold_row_gate_test

@@ -2,6 +2,7 @@
 #include "replica/lease_keeper.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -94,24 +95,35 @@ void LeaseKeeper::Turn(bool is_disk_full) {
 
 // The next batch is proposed when the last one is applied, so a writer never queues behind more
 // than one entry of revocations. Without wide groups each revocation needs an entry of its own.
+// Revocations that wait for the archive's store leave their batch, so other leases still expire.
 void LeaseKeeper::RevokeExpired() {
-  if (revocations_in_flight_ > 0) {
+  if (!batch_.empty()) {
     return;
   }
   const bool is_wide = setup_.applier.allows_wide_groups();
   for (const std::uint64_t lease : lessor().TakeExpired(is_wide ? kRevokedAtOnce : 1)) {
     const std::uint64_t sequence = is_wide ? FirstRevisionAfter(setup_.applier.state()) - 1 : 0;
-    ++revocations_in_flight_;
-    Propose(etcd::Revoke{.lease = lease, .has_expired = true, .expired_at = sequence},
-            [this](const CommandReply&) { --revocations_in_flight_; });
+    if (!revoking_.insert(lease).second) {
+      continue;
+    }
+    batch_.insert(lease);
+    Propose(
+        etcd::Revoke{.lease = lease, .has_expired = true, .expired_at = sequence},
+        [this, lease](const CommandReply&) {
+          revoking_.erase(lease);
+          batch_.erase(lease);
+        },
+        [this, lease] { batch_.erase(lease); });
   }
 }
 
-void LeaseKeeper::Propose(const etcd::Command& command, CommandCallback then) {
+void LeaseKeeper::Propose(const etcd::Command& command, CommandCallback then,
+                          const std::function<void()>& on_overdue) {
   const auto bytes = std::make_shared<const std::string>(etcd::Encode(command));
   setup_.gate.Add(
       {.kind = Command::Kind::kEtcd, .operations = *bytes},
-      NewWaiter([bytes, then = std::move(then)](const CommandReply& reply) { then(reply); }));
+      NewWaiter([bytes, then = std::move(then)](const CommandReply& reply) { then(reply); }),
+      on_overdue);
 }
 
 }  // namespace firn

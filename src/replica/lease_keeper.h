@@ -7,9 +7,11 @@
 #pragma once
 
 #include <chrono>
-#include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 
 #include "base/clock.h"
@@ -57,7 +59,8 @@ class LeaseKeeper {
   bool TakeOver();
   void LogRenewal(std::uint64_t lease, CommandWaiter& waiter);
   void RevokeExpired();
-  void Propose(const etcd::Command& command, CommandCallback then);
+  void Propose(const etcd::Command& command, CommandCallback then,
+               const std::function<void()>& on_overdue = {});
   etcd::Lessor& lessor() const { return setup_.machine->lessor(); }
 
   const Setup setup_;
@@ -65,7 +68,8 @@ class LeaseKeeper {
   std::optional<LogIndex> awaited_;  // Until TakeOver succeeds.
   bool is_paused_ = false;
   bool is_disk_full_ = false;
-  std::size_t revocations_in_flight_ = 0;
+  std::set<std::uint64_t> revoking_;  // Expired leases whose revocation has no reply yet.
+  std::set<std::uint64_t> batch_;     // Those of them that the next batch waits for.
 };
 
 }  // namespace firn

@@ -106,6 +106,9 @@ Result<std::optional<Outcome>> SessionTable::Check(const RequestTag& tag) const 
   if (tag.sequence + kResultsMax <= session->second.last_sequence) {
     return std::optional(Outcome{.code = Outcome::Code::kForgotten});
   }
+  if (session->second.overtaken[tag.sequence % kResultsMax]) {
+    return std::optional<Outcome>();
+  }
   const std::string key = ResultKey(tag.session, tag.sequence);
   Remembered stored;
   if (const auto found = unwritten_.find(key); found != unwritten_.end()) {
@@ -168,6 +171,11 @@ std::uint64_t SessionTable::Close(std::uint64_t id, std::string& operations) {
 std::uint64_t SessionTable::Remember(const RequestTag& tag, const Outcome& outcome, const Use& use,
                                      std::string& operations) {
   Session& session = sessions_.at(tag.session);
+  const std::uint64_t ahead = tag.sequence - std::min(tag.sequence, session.last_sequence);
+  for (std::uint64_t back = 1; back < std::min(ahead, kResultsMax); ++back) {
+    session.overtaken.set((tag.sequence - back) % kResultsMax);
+  }
+  session.overtaken.reset(tag.sequence % kResultsMax);
   session.last_sequence = std::max(session.last_sequence, tag.sequence);
   std::string row;
   PutVarint(row, tag.sequence);

@@ -8,6 +8,7 @@
 // Time comes from the replicated clock. Not thread-safe.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -67,6 +68,9 @@ class SessionTable {
     std::uint64_t used_ms = 0;        // As stored in its row.
     std::uint64_t last_sequence = 0;  // The highest with a recorded result.
     std::string owner{};              // Empty if unowned.
+    // The slots of requests that were overtaken since the start and have no result yet. This only
+    // saves reading them, which may need the archive's store.
+    std::bitset<kResultsMax> overtaken{};
   };
   struct Remembered {
     std::uint64_t sequence = 0;
