@@ -9,16 +9,21 @@
 #include <memory>
 #include <string>
 #include <system_error>
+#include <variant>
+#include <vector>
 
 #include "archive/encryption/encrypted_store.h"
 #include "archive/s3/bucket_store.h"
 #include "archive/s3/settings.h"
+#include "archive/s3/store_url.h"
+#include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "firn/archive.h"
 #include "firn/s3.h"
 #include "net/log.h"
 #include "replica/archive/member_archive.h"
 #include "server/keyless_folder.h"
+#include "server/late_store.h"
 
 namespace firn::server {
 namespace {
@@ -46,23 +51,50 @@ void LogArchiveNotice(const ArchiveNotice& notice) {
            "archive", {{"what", notice.text}});
 }
 
-Result<encryption::OptionalKey> ReadConfiguredKey(const Config& config) {
-  encryption::OptionalKey key;
-  if (const std::string& path = config.archive.key_file; !path.empty()) {
-    FIRN_TRY_ASSIGN(key, encryption::Key::Read(path));
-    if (IsInside(path, config.data)) {
-      return InvalidConfig("the key file " + path +
-                           " is inside the data directory, and would be lost with it: move it");
-    }
+// A bucket's credentials and profile may appear later.
+Result<std::shared_ptr<ObjectStore>> OpenArchiveUrl(const std::string& url,
+                                                    const S3Options& requests,
+                                                    const std::function<bool()>& is_stopping) {
+  FIRN_TRY_ASSIGN(const s3::StoreUrl parsed, s3::ParseStoreUrl(url));
+  const StoreFactory open = [url, requests, is_stopping] {
+    return s3::OpenStoppableStore(url, requests, is_stopping);
+  };
+  if (const auto* bucket = std::get_if<s3::BucketUrl>(&parsed)) {
+    return OpenWhenPossible(bucket->Describe(), open);
   }
-  return key;
+  return open();
 }
 
-Result<std::shared_ptr<const MemberArchive>> OpenMemberArchive(
-    const Config& config, const MemberFolder& folder, const S3Options& requests,
+// `key` is that of the file at `path`, unless it was unreadable at the start.
+std::shared_ptr<ObjectStore> WithKeyFile(const std::shared_ptr<ObjectStore>& store,
+                                         const std::string& path,
+                                         const encryption::OptionalKey& key) {
+  if (key || path.empty()) {
+    return encryption::WithKey(store, key);
+  }
+  const auto open = [store, path]() -> Result<std::shared_ptr<ObjectStore>> {
+    FIRN_TRY_ASSIGN(const encryption::Key read, encryption::Key::Read(path));
+    return encryption::WithKey(store, read);
+  };
+  return OpenWhenPossible(std::string(kEncryptedUrlPrefix) + store->Url(), open);
+}
+
+MemberFolder ArchiveFolderOf(const Identity& identity) {
+  return {.cluster = identity.cluster, .node = identity.node.value};
+}
+
+bool HasArchivedTo(const MemberArchive& archive, const NodeSetup& setup) {
+  const Result<std::vector<std::uint64_t>> stores = StoresFrom(setup, kFirstStore);
+  return stores && std::ranges::any_of(*stores, [&](std::uint64_t store) {
+           return archive.IsKnownTo(*setup.environment.files, StorePath(setup, store));
+         });
+}
+
+Result<std::shared_ptr<MemberArchive>> OpenMemberArchive(
+    const CheckedArchive& checked, const MemberFolder& folder, const S3Options& requests,
     const std::function<bool()>& is_stopping = [] { return false; }) {
-  FIRN_TRY_ASSIGN(const auto store,
-                  s3::OpenStoppableStore(config.archive.url, requests, is_stopping));
+  const Config& config = checked.config;
+  FIRN_TRY_ASSIGN(const auto store, OpenArchiveUrl(config.archive.url, requests, is_stopping));
   // Clients learn the URL from the status. A directory's must be absolute, and a bucket's needs its
   // parameters.
   const bool is_directory = store->Url().starts_with('/');
@@ -75,17 +107,19 @@ Result<std::shared_ptr<const MemberArchive>> OpenMemberArchive(
   // The store of a node's cold tables is recorded without parameters.
   const std::string parameters =
       is_directory ? "" : url.substr(std::min(url.find('?'), url.size()));
-  FIRN_TRY_ASSIGN(const encryption::OptionalKey key, ReadConfiguredKey(config));
-  const auto open_store = [parameters, requests, key, is_stopping](const std::string& other) {
-    const auto opened = s3::OpenStoppableStore(other.starts_with('/') ? other : other + parameters,
-                                               requests, is_stopping);
-    return opened ? encryption::WithKey(*opened, key) : opened;
+  const std::string& key_file = config.archive.key_file;
+  const auto open_store = [parameters, requests, key_file, key = checked.key,
+                           is_stopping](const std::string& other) {
+    const auto opened =
+        OpenArchiveUrl(other.starts_with('/') ? other : other + parameters, requests, is_stopping);
+    return opened ? WithKeyFile(*opened, key_file, key) : opened;
   };
   const auto protect = [&](const std::shared_ptr<ObjectStore>& own) {
-    return key ? encryption::WithKey(own, key) : GuardKeylessFolder(own, store);
+    return key_file.empty() ? GuardKeylessFolder(own, store, config.data)
+                            : WithKeyFile(own, key_file, checked.key);
   };
   const ArchiveConfig& archive = config.archive;
-  return std::make_shared<const MemberArchive>(
+  return std::make_shared<MemberArchive>(
       url, folder,
       ArchiveSetup{
           .options = {.store = store,
@@ -99,32 +133,55 @@ Result<std::shared_ptr<const MemberArchive>> OpenMemberArchive(
       protect);
 }
 
-}  // namespace
-
-Result<void> CheckArchiveUrl(const Config& config) {
-  if (config.archive.url.empty()) {
+Result<void> ReadArchiveSettings(CheckedArchive& checked, const NodeSetup& setup) {
+  const Config& config = checked.config;
+  const Identity identity = IdentifyNode(setup).value_or(Identity{});
+  FIRN_TRY_ASSIGN(const auto archive, OpenMemberArchive(checked, ArchiveFolderOf(identity), {}));
+  const bool is_new = !HasArchivedTo(*archive, setup);
+  if (is_new) {
+    FIRN_TRY(OpenObjectStore(config.archive.url, {}));
+  }
+  const std::string& path = config.archive.key_file;
+  if (path.empty()) {
     return {};
   }
-  const auto archive = OpenMemberArchive(config, {}, {});
-  return archive ? Result<void>() : InvalidConfig("archive: " + archive.error().context);
+  const Result<encryption::Key> key = encryption::Key::Read(path);
+  if (!key) {
+    return is_new ? key.error() : Result<void>();
+  }
+  if (IsInside(path, config.data)) {
+    return InvalidConfig("the key file " + path +
+                         " is inside the data directory, and would be lost with it: move it");
+  }
+  checked.key = *key;
+  return {};
 }
 
-Result<void> AddArchive(const Config& config, const Identity& identity,
-                        const std::function<bool()>& is_stopping, NodeSetup& setup) {
+}  // namespace
+
+Result<void> CheckArchiveSettings(CheckedArchive& checked, const NodeSetup& setup) {
+  if (checked.config.archive.url.empty()) {
+    return {};
+  }
+  const Result<void> read = ReadArchiveSettings(checked, setup);
+  return read ? read : InvalidConfig("archive: " + read.error().context);
+}
+
+Result<void> AddArchive(const CheckedArchive& checked, const Identity& identity,
+                        const std::function<bool()>& is_stopping,
+                        const MemberArchive::BlankStartRule& may_start_blank, NodeSetup& setup) {
+  const Config& config = checked.config;
   if (config.archive.url.empty()) {
     return {};
   }
-  const MemberFolder folder{.cluster = identity.cluster, .node = identity.node.value};
+  FIRN_TRY(KeepEncryptionMark(setup, !config.archive.key_file.empty()));
+  const MemberFolder folder = ArchiveFolderOf(identity);
   FIRN_TRY_ASSIGN(
       const auto probe,
-      OpenMemberArchive(config, folder, {.timeout = kArchiveCheckTimeout, .max_attempts = 1}));
-  FIRN_TRY_ASSIGN(const auto stores, StoresFrom(setup, kFirstStore));
-  const bool is_known = std::ranges::any_of(stores, [&](std::uint64_t store) {
-    return probe->IsKnownTo(*setup.environment.files, StorePath(setup, store));
-  });
+      OpenMemberArchive(checked, folder, {.timeout = kArchiveCheckTimeout, .max_attempts = 1}));
   // This catches a mistake in a new setting. The archiver reports any other fault, and none should
   // keep the member down.
-  if (const Result<void> fit = is_known ? Result<void>() : probe->Check();
+  if (const Result<void> fit = HasArchivedTo(*probe, setup) ? Result<void>() : probe->Check();
       !fit && fit.error().code != ErrorCode::kUnavailable &&
       fit.error().code != ErrorCode::kCorruption) {
     return InvalidConfig("archive: " + fit.error().context +
@@ -132,8 +189,10 @@ Result<void> AddArchive(const Config& config, const Identity& identity,
                          "puts: check the URL and the credentials, or start without --archive");
   }
   FIRN_TRY_ASSIGN(
-      setup.archive,
-      OpenMemberArchive(config, folder, {.timeout = kArchiveRequestTimeout}, is_stopping));
+      const auto archive,
+      OpenMemberArchive(checked, folder, {.timeout = kArchiveRequestTimeout}, is_stopping));
+  archive->set_blank_start_rule(may_start_blank);
+  setup.archive = archive;
   net::Log(net::LogLevel::kInfo, "archiving",
            {{"url", config.archive.url},
             {"folder", folder.name()},

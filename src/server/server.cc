@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <optional>
 #include <string>
@@ -84,6 +85,7 @@ class RunningServer final : public Server {
   Result<void> StartMember(BoundPorts& ports);
   Result<void> BootstrapNode(const NodeSetup& setup, const std::string& peer_address,
                              std::unique_ptr<net::ClientListener>& listener);
+  MemberArchive::BlankStartRule BlankStartOnceLed() const;
   Result<std::unique_ptr<Replica>> StartOnceReadable(const ReplicaSetup& setup);
   Result<void> StartReplica(const NodeSetup& setup, const std::string& peer_address);
   void CreateRuntime(const std::optional<JwtCodec>& jwt);
@@ -97,11 +99,13 @@ class RunningServer final : public Server {
   void AwaitMemberRow();
   void OnProgress(const cluster::Progress& progress);
   void OnRemoved();
+  void OnReleased() const;
   void StepDown();
   void AwaitCalls();
   void MarkTime();
 
   const Config config_;
+  CheckedArchive checked_archive_{config_};
   const cluster::ClusterSettings cluster_ = ClusterSettingsOf(config_);
   const Events events_;
   const std::shared_ptr<Scheduler> scheduler_ =
@@ -166,7 +170,7 @@ Result<void> RunningServer::Open() {
   // Check before founding a cluster, which would persist after the mistake is corrected.
   FIRN_TRY(net::CheckTlsFiles(config_.tls));
   FIRN_TRY(net::CheckTlsFiles(config_.peer_tls));
-  FIRN_TRY(CheckArchiveUrl(config_));
+  FIRN_TRY(CheckArchiveSettings(checked_archive_, NodeSetupOf(config_, scheduler_)));
   FIRN_TRY_ASSIGN(const std::optional<JwtCodec> jwt, JwtCodecOf(config_));
   // A running node must not depend on a new thread, which the system may refuse.
   FIRN_TRY(scheduler_->Start(std::array{
@@ -192,7 +196,7 @@ Result<void> RunningServer::Open() {
   availability_.SetStartupStatus("");
   reporter_->observer().Tick();
   FIRN_TRY(cluster::WriteAddressesFile(config_.data, addresses_));
-  membership_->WhenRemoved([this] { OnRemoved(); }, events_.on_removed);
+  membership_->WhenRemoved([this] { OnRemoved(); }, [this] { OnReleased(); });
   return {};
 }
 
@@ -259,6 +263,34 @@ PeerTransportConfig RunningServer::PeerConfigFor(const std::string& peer_address
   return peer_config;
 }
 
+// A blank member never looks at its objects again. So it becomes one only if a majority runs
+// without it, and can send it a snapshot.
+MemberArchive::BlankStartRule RunningServer::BlankStartOnceLed() const {
+  const auto leads = [this](const auto& member) {
+    if (member.first == bootstrap_.identity.node || events_.is_stopping()) {
+      return false;
+    }
+    const std::atomic<bool> is_cancelled = false;
+    const Result<cluster::PeerReply> view = cluster::CallPeerPort(
+        cluster_, {.addresses = cluster::PeerAddressesOf(member.second)}, {}, is_cancelled);
+    return view && view->cluster == bootstrap_.identity.cluster && view->node == member.first &&
+           view->leader == view->node;
+  };
+  return
+      [this, leads, due = clock_.Now() + kLostObjectPatience](const ReplicaState& state) mutable {
+        if (clock_.Now() < due || state.members.size() < 2) {
+          return false;
+        }
+        const bool is_led = std::ranges::any_of(state.members, leads);
+        due = clock_.Now() + kLostObjectPatience;
+        if (!is_led) {
+          net::Log(net::LogLevel::kWarning, "a cold table is lost, and no other member leads",
+                   {{"advice", "put its object back, or start a majority of the other members"}});
+        }
+        return is_led;
+      };
+}
+
 // Opening the store reads its sessions and leases, which may be in cold tables.
 Result<std::unique_ptr<Replica>> RunningServer::StartOnceReadable(const ReplicaSetup& setup) {
   constexpr milliseconds kRetryDelay{1'000};
@@ -289,7 +321,8 @@ Result<void> RunningServer::StartReplica(const NodeSetup& setup, const std::stri
   replica.on_failure = events_.on_failure;
   replica.driver.timings = &measured_.timings.replica;
   FIRN_TRY(AddArchive(
-      config_, bootstrap_.identity, [this] { return availability_.is_stopping(); }, replica.node));
+      checked_archive_, bootstrap_.identity, [this] { return availability_.is_stopping(); },
+      BlankStartOnceLed(), replica.node));
   archive_ = replica.node.archive;
   if (archive_ != nullptr && start_kind() == cluster::StartKind::kFounded) {
     WarnOfFormerCluster(config_, identity());
@@ -434,6 +467,15 @@ void RunningServer::OnRemoved() {
     etcd_->StopAccepting();
     etcd_->Shutdown(kStreamShutdownGrace);
   }
+}
+
+void RunningServer::OnReleased() const {
+  if (const auto recorded = archive_ != nullptr ? archive_->RecordRemoval() : Result<void>();
+      !recorded) {
+    net::Log(net::LogLevel::kWarning, "the archive does not show this node's removal",
+             {{"what", recorded.error().Describe()}});
+  }
+  events_.on_removed();
 }
 
 void RunningServer::StepDown() {

@@ -31,6 +31,27 @@ def test_wrong_credentials_fail_the_start(bucket, tmp_path):
         assert "hunter2" not in node.log()
 
 
+def test_missing_credentials_fail_only_the_first_start(bucket, tmp_path):
+    url, file = bucket.url("late"), tmp_path / "credentials"
+    profile = "[default]\n" + "".join(f"{name.lower()} = {value}\n"
+                                      for name, value in CREDENTIALS.items())
+    unset = [*CREDENTIALS, *(name for name in os.environ if name.startswith("AWS_"))]
+    environment = {**ENVIRONMENT, **dict.fromkeys(unset, ""), "AWS_CONFIG_FILE": os.devnull,
+                   "AWS_SHARED_CREDENTIALS_FILE": str(file)}
+    with Member(tmp_path / "node", url, environment) as node:
+        with pytest.raises(NotReady, match="no credentials"):
+            node.start()
+        file.write_text(profile)
+        node.start().await_archived()
+        assert node.stop() == 0
+        file.unlink()
+        node.start().put({"k": "v"})
+        until(lambda: "no credentials" in node.archive()["error"], "the report", node)
+        file.write_text(profile)
+        node.await_archived()
+    assert restored(tmp_path / "new", url, **ENVIRONMENT) == ({"k": "v"}, {})
+
+
 def test_undo_backup_and_restore_across_a_restart_of_the_store(bucket, tmp_path):
     url, old = bucket.url("firn"), noise(3_000, 1_000)
     with Member(tmp_path / "node", url, ENVIRONMENT, archive_local_limit="1MiB") as node:

@@ -1,11 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a node does and reports when its archive fails, or when it was away."""
 import json
+import os
 import pathlib
 import shutil
+import subprocess
 import urllib.request
 
+import pytest
+
 from archiving import Member, moment, outage, restored
+from servers import NotReady
 from waiting import SECONDS_MAX, until
 
 
@@ -58,6 +63,28 @@ def test_only_a_new_url_that_refuses_the_node_keeps_it_down(tmp_path: pathlib.Pa
         assert "archiving fails" in page(node)
 
 
+def test_a_node_serves_without_its_key_file_until_that_is_back(tmp_path: pathlib.Path) -> None:
+    archive, key, secret = tmp_path / "archive", tmp_path / "key", os.urandom(32).hex()
+    with Member(tmp_path / "node", archive, archive_key_file=key) as node:
+        with pytest.raises(NotReady, match="archive key file"):
+            node.start()
+        os.mkfifo(key)
+        with subprocess.Popen(["sh", "-c", 'echo "$0" >"$1"', secret, key]) as writer:
+            try:
+                node.start().await_archived()
+            finally:
+                writer.kill()
+        assert node.stop() == 0
+        key.unlink()
+        objects = sorted(archive.rglob("*"))
+        node.start().put({"k": "v"})
+        until(lambda: "archive key file" in node.archive()["error"], "the report", node)
+        assert sorted(archive.rglob("*")) == objects
+        key.write_text(secret)
+        node.await_archived()
+    assert restored(tmp_path / "new", archive, "--archive-key-file", key) == ({"k": "v"}, {})
+
+
 def test_lost_objects_are_reported_and_uploaded_again(tmp_path: pathlib.Path) -> None:
     archive = tmp_path / "archive"
     with Member(tmp_path / "node", archive) as node:
@@ -87,6 +114,38 @@ def test_the_backlog_and_its_moments_survive_a_restart(tmp_path: pathlib.Path) -
         assert node.stop() == 0
     assert restored(tmp_path / "first", archive, "--at", between) == ({"k": "first"}, {})
     assert restored(tmp_path / "second", archive, "--at", moment()) == ({"k": "second"}, {})
+
+
+@pytest.mark.parametrize("is_running", [False, True])
+def test_an_outdated_copy_of_a_single_node_leaves_the_archive_alone(tmp_path: pathlib.Path,
+                                                                    is_running: bool) -> None:
+    archive = tmp_path / "archive"
+    with Member(tmp_path / "node", archive) as node, Member(tmp_path / "copy", archive) as copy:
+        node.start().put({"k": "old"})
+        node.await_archived()
+        if is_running:  # Like a snapshot of its disk.
+            node.pause()
+            shutil.copytree(node.data, copy.data)
+            node.resume()
+        else:
+            assert node.stop() == 0
+            shutil.copytree(node.data, copy.data)
+            node.start()
+        (copy.data / "ADDRESSES").unlink()
+        node.put({"k": "new"})
+        node.await_archived()
+        node.kill()
+        for _ in range(2):  # A longer log of its own does not make it current.
+            copy.start()
+            until(lambda: (now := copy.archive())["stopped"] or not now["lag_ms"], "a result", copy)
+            assert "behind this archive" in copy.archive()["error"]
+            for _ in range(5):
+                copy.put({"k": "other"})
+            copy.kill()
+        assert restored(tmp_path / "kept", archive) == ({"k": "new"}, {})
+        node.start().await_archived()
+        copy.start(archive_take_over="true").await_archived()
+        assert restored(tmp_path / "taken", archive) == ({"k": "other"}, {})
 
 
 def test_an_empty_node_warns_of_the_archive_of_a_former_cluster(tmp_path: pathlib.Path) -> None:

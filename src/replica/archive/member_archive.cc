@@ -6,8 +6,13 @@
 #include <chrono>
 #include <utility>
 
+#include "archive/archive_manifest.h"
+#include "archive/archive_store.h"
 #include "archive/archived_engine.h"
+#include "archive/archiver.h"
 #include "archive/local_record.h"
+#include "archive/stores/archive_marks.h"
+#include "base/check.h"
 #include "base/hash.h"
 #include "base/text/hex.h"
 #include "db/engine.h"
@@ -47,7 +52,16 @@ MemberArchive::MemberArchive(std::string url, const MemberFolder& folder, Archiv
 
 bool MemberArchive::IsKnownTo(FileSystem& files, const std::string& directory) const {
   const auto record = ReadLocalRecord(files, directory);
-  return record && *record && (*record)->url == setup_.options.store->Url();
+  return record && *record && (*record)->url == LocationOf(*setup_.options.store);
+}
+
+Result<void> MemberArchive::RecordRemoval() const {
+  ArchiveStore store(setup_.options.store);
+  FIRN_TRY_ASSIGN(const auto newest, ReadNewestManifest(store));  // Fails without the right key.
+  if (newest) {
+    FIRN_TRY(store.PutOnce(kRemovalObject, "This member was removed from its cluster.\n"));
+  }
+  return {};
 }
 
 Result<void> MemberArchive::Check() const {
@@ -60,7 +74,21 @@ Result<std::shared_ptr<Engine>> MemberArchive::OpenEngine(Environment environmen
   return OpenArchivedEngine(std::move(environment), directory, options, setup_);
 }
 
-void MemberArchive::Begin(const Engine& engine) { BeginArchiving(engine); }
+void MemberArchive::Begin(const Engine& engine, std::optional<std::uint64_t> last_index) {
+  BeginArchiving(engine, last_index);
+}
+
+std::optional<Error> MemberArchive::FindLostTable(const Engine& engine,
+                                                  std::chrono::nanoseconds patience) {
+  const auto* const archiver = dynamic_cast<const Archiver*>(engine.observer());
+  return archiver != nullptr ? archiver->tables().FindLost(patience) : std::nullopt;
+}
+
+Error MemberArchive::JudgeFailedStart(const Engine& engine, const Error& error) const {
+  const std::optional<Error> lost = FindLostTable(engine, {});
+  const Result<ReplicaState> state = DecodeReplicaState(engine.Applied().state);
+  return lost && state && may_start_blank_ && may_start_blank_(*state) ? *lost : error;
+}
 
 MemberArchiveStatus MemberArchive::StatusOf(const Engine& engine,
                                             const ReplicaStatus& replica) const {

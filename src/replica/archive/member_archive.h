@@ -5,12 +5,14 @@
 // Thread-safe.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "archive/archive_setup.h"
 #include "firn/archive.h"
@@ -22,7 +24,14 @@ namespace firn {
 class Engine;
 class FileSystem;
 struct Environment;
+struct ReplicaState;
 struct ReplicaStatus;
+
+// How long a member waits for the object of a cold table before it asks for another member's store.
+inline constexpr std::chrono::seconds kLostObjectPatience{10};
+
+// In the folder of a member that has learned of its removal from the cluster.
+inline constexpr std::string_view kRemovalObject = "FIRN-REMOVED";
 
 // The name of a member's folder: "5e0c9a7b1f2d3c4b-2". A restored cluster has another id, so it can
 // use the same URL.
@@ -45,20 +54,33 @@ class MemberArchive {
 
   // See CheckArchiveStore.
   Result<void> Check() const;
+  // Keeps this member's last state from passing for the cluster's newest. Waits for the store.
+  Result<void> RecordRemoval() const;
   // Whether the store in `directory` has been opened with this archive before.
   bool IsKnownTo(FileSystem& files, const std::string& directory) const;
   // The engine reads cold tables, but archives nothing before Begin.
   Result<std::shared_ptr<Engine>> OpenEngine(Environment environment, const std::string& directory,
                                              const Options& options) const;
-  // Call once the previous store is closed. Does not wait for the object store.
-  static void Begin(const Engine& engine);
+  // Call once the previous store is closed. Does not wait for the object store. See BeginArchiving.
+  static void Begin(const Engine& engine, std::optional<std::uint64_t> last_index = {});
 
   MemberArchiveStatus StatusOf(const Engine& engine, const ReplicaStatus& replica) const;
+
+  // See ArchivedTables::FindLost. Returns nothing for an engine without an archive.
+  static std::optional<Error> FindLostTable(const Engine& engine,
+                                            std::chrono::nanoseconds patience);
+  // Decides whether a member whose start needs a lost object starts blank. May block.
+  using BlankStartRule = std::function<bool(const ReplicaState&)>;
+  // Call before the archive is shared.
+  void set_blank_start_rule(BlankStartRule rule) { may_start_blank_ = std::move(rule); }
+  // Turns a failed read at the start into kCorruption if the rule gives the store up.
+  Error JudgeFailedStart(const Engine& engine, const Error& error) const;
 
  private:
   const std::string url_;
   const std::string name_;
   ArchiveSetup setup_;
+  BlankStartRule may_start_blank_;
 };
 
 }  // namespace firn

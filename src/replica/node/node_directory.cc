@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "archive/encryption_mark.h"
 #include "archive/restore_directory.h"
 #include "base/check.h"
 #include "db/engine.h"
@@ -58,7 +59,7 @@ std::optional<std::uint64_t> StoreNumber(std::string_view name) {
 
 bool IsKeptByCreateNode(std::string_view name) {
   return name == kJoinFileName || name == kOriginFileName || name == kOriginCopyFileName ||
-         name == kForcedFileName || IsIgnoredEntry(name);
+         name == kForcedFileName || name == kEncryptionMarkName || IsIgnoredEntry(name);
 }
 
 bool IsStoreOrCheckpoint(std::string_view name) {
@@ -202,7 +203,11 @@ Result<std::unique_ptr<StateMachine>> OpenStore(const NodeSetup& setup, std::uin
     return Error{ErrorCode::kCorruption,
                  StorePath(setup, number) + ": this node's store is missing"};
   }
-  return StateMachine::Open(*std::move(engine), {});
+  Result<std::unique_ptr<StateMachine>> machine = StateMachine::Open(*engine, {});
+  if (!machine && setup.archive != nullptr) {
+    return setup.archive->JudgeFailedStart(**engine, machine.error());
+  }
+  return machine;
 }
 
 Result<std::unique_ptr<StateMachine>> CreateStore(const NodeSetup& setup,
