@@ -7,6 +7,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "db/database_handle.h"
 #include "db/engine_core.h"
 #include "db/read/snapshot_handle.h"
+#include "db/version/local_read_scope.h"
 #include "db/write/insert_operation.h"
 #include "wal/operations.h"
 
@@ -78,9 +80,9 @@ void WriteOne(internal::OpenTransaction& transaction, Fill&& fill) {
   transaction.Write(batch);
 }
 
-// All writers wait for the commit leader, so it validates against memory, and hands the transaction
-// back to its own thread for the tables, which may be cold. If flushes keep overtaking that, the
-// leader reads the tables after all; their blocks have just been cached.
+// All writers wait for the commit leader, so it hands a transaction that needs a download back
+// to its own thread, which validates against the tables. If flushes keep overtaking that, the
+// leader downloads after all.
 Result<void> ValidateAndWrite(const internal::OpenTransaction& state, const WriteOptions& options) {
   using enum ReadSet::Sources;
   constexpr int kHandBacksMax = 4;
@@ -92,12 +94,16 @@ Result<void> ValidateAndWrite(const internal::OpenTransaction& state, const Writ
     const std::function<Result<void>()> check = [&]() -> Result<void> {
       std::shared_ptr<const View> view = engine.CurrentViewReference();
       const bool needs_tables = state.reads->NeedsTables(*view, snapshot, validated.get());
-      if (needs_tables && round < kHandBacksMax) {
-        handed_back = std::move(view);
-        return Error{ErrorCode::kBusy};
+      std::optional<LocalReadScope> local;
+      if (round < kHandBacksMax) {
+        local.emplace();
       }
-      return state.reads->Validate(*view, snapshot, engine.UnixNow(),
-                                   needs_tables ? kMemoryAndTables : kMemory);
+      Result<void> valid = state.reads->Validate(*view, snapshot, engine.UnixNow(),
+                                                 needs_tables ? kMemoryAndTables : kMemory);
+      if (!valid && local && local->has_given_up()) {
+        handed_back = std::move(view);
+      }
+      return valid;
     };
     CommitRequest request;
     request.operations = state.operations;
@@ -108,7 +114,7 @@ Result<void> ValidateAndWrite(const internal::OpenTransaction& state, const Writ
       return written;
     }
     validated = std::move(handed_back);
-    FIRN_TRY(state.reads->Validate(*validated, snapshot, engine.UnixNow(), kMemoryAndTables));
+    FIRN_TRY(state.reads->Validate(*validated, snapshot, engine.UnixNow(), kTables));
   }
 }
 

@@ -36,7 +36,7 @@ std::vector<MergeSource> MergingCursor::SourcesOf(const View& view, RunCursor::S
   if (view.own_writes != nullptr) {
     sources.emplace_back(Memtable::Cursor(*view.own_writes, view.last_own), kSequenceMax);
   }
-  if (!view.active->empty()) {
+  if (view.active != nullptr && !view.active->empty()) {
     sources.emplace_back(Memtable::Cursor(*view.active, setup.as_of), kSequenceMax);
   }
   for (const FrozenMemtable& frozen : view.frozen_newest_first) {

@@ -30,8 +30,11 @@ const Memtable* OldestMemtableOf(const View& view) {
 // Looks for writes that are newer than a snapshot.
 class ConflictChecker {
  public:
-  ConflictChecker(const View& view, SequenceNumber snapshot, bool reads_tables)
-      : view_(view), snapshot_(snapshot), reads_tables_(reads_tables) {
+  ConflictChecker(const View& view, SequenceNumber snapshot, ReadSet::Sources sources)
+      : view_(view), snapshot_(snapshot), reads_tables_(sources != ReadSet::Sources::kMemory) {
+    if (sources == ReadSet::Sources::kTables) {
+      return;
+    }
     memtables_.push_back(view.active.get());
     for (const FrozenMemtable& frozen : view.frozen_newest_first) {
       memtables_.push_back(frozen.memtable.get());
@@ -51,8 +54,10 @@ class ConflictChecker {
       return Conflict();
     }
     View recent;
-    recent.active = view_.active;
-    recent.frozen_newest_first = view_.frozen_newest_first;
+    if (!memtables_.empty()) {
+      recent.active = view_.active;
+      recent.frozen_newest_first = view_.frozen_newest_first;
+    }
     recent.version = reads_tables_ ? view_.version : std::make_shared<const Version>();
     MergingCursor cursor(recent, bounds, {.as_of = kSequenceMax, .fill_cache = true});
     for (cursor.SeekToFirst(); cursor.valid();) {
@@ -174,7 +179,7 @@ Result<void> ReadSet::Validate(const View& view, SequenceNumber snapshot, UnixTi
   if (earliest_expiry_ <= now) {
     return Error{ErrorCode::kConflict, "a value that the transaction read has expired: retry it"};
   }
-  const ConflictChecker checker(view, snapshot, sources == Sources::kMemoryAndTables);
+  const ConflictChecker checker(view, snapshot, sources);
   for (const std::string& key : keys_) {
     FIRN_TRY(checker.CheckKey(key));
   }

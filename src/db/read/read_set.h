@@ -34,8 +34,8 @@ class ReadSet {
   void ExtendToBound(std::size_t range, const ScanBounds& bounds, bool forward);
 
   // Fails with kConflict if anything that was read has expired or was written after `snapshot`.
-  // Only the commit leader sees all such writes.
-  enum class Sources : std::uint8_t { kMemory, kMemoryAndTables };
+  // Only the commit leader may search the memory, because its list of range deletes has no lock.
+  enum class Sources : std::uint8_t { kMemory, kTables, kMemoryAndTables };
   Result<void> Validate(const View& view, SequenceNumber snapshot, UnixTime now,
                         Sources sources) const;
   // Whether a table may have a write after `snapshot`. Leaves out the writes in the tables of

@@ -104,6 +104,24 @@ TEST_F(ColdCommit, AWriteThatIsFlushedDuringTheValidationConflicts) {
   EXPECT_EQ(transaction.Commit().error().code, ErrorCode::kConflict);
 }
 
+TEST_F(ColdCommit, AnInsertDuringTheValidationConflicts) {
+  Transaction transaction = BeginBeforeAColdTable();
+  DuringNextDownload([this] { database().Put("c1", "new").value(); });
+  EXPECT_EQ(transaction.Commit().error().code, ErrorCode::kConflict);
+}
+
+TEST_F(ColdCommit, ARangeDeleteDuringTheValidationConflicts) {
+  Transaction transaction = BeginBeforeAColdTable();
+  DuringNextDownload([this] { database().DeleteRange("a", "b").value(); });
+  EXPECT_EQ(transaction.Commit().error().code, ErrorCode::kConflict);
+}
+
+TEST_F(ColdCommit, AnInsertInAColdTableConflicts) {
+  Transaction transaction = BeginBeforeAColdTable();
+  WriteColdTable("c1", "new");
+  EXPECT_EQ(transaction.Commit().error().code, ErrorCode::kConflict);
+}
+
 TEST_F(ColdCommit, ABulkLoadDuringTheValidationConflicts) {
   Transaction transaction = BeginBeforeAColdTable();
   BulkLoad load = database().BeginBulkLoad().value();
