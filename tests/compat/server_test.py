@@ -29,7 +29,7 @@ STORED = (
     "server-e3138ce",
     "server-c73dd6d",
     "server-bcc6997",
-    "server-3daca7a",
+    "server-level-5",
 )
 
 
