@@ -7,6 +7,7 @@
 
 #include "archive/archive_source.h"
 #include "archive/archived_engine.h"
+#include "archive/exact_archive.h"
 #include "archive/history.h"
 #include "archive/restore.h"
 #include "archive/verification.h"
@@ -29,10 +30,12 @@ Result<ArchiveSetup> SetupFor(const std::shared_ptr<ObjectStore>& store) {
 }
 
 Result<Database> OpenWithArchive(const std::string& directory, OptionValues used) {
+  const RetentionChoice choice =
+      used.is_archive_retention_named ? RetentionChoice::kChosen : RetentionChoice::kUnknown;
   Environment environment = SystemEnvironment(used);
   FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
                   OpenArchivedEngine(std::move(environment), directory, used.options,
-                                     {.options = used.archive}));
+                                     {.options = used.archive, .retention_choice = choice}));
   return DatabaseOf(std::move(engine));
 }
 
@@ -46,10 +49,17 @@ Result<Environment> EnvironmentForRestore(OptionValues& used) {
   return environment;
 }
 
+ExactPoint ExactPointOf(const StatePoint& point) { return {point.time, point.sequence.value}; }
+
+ArchivePoint PublicPointOf(const ExactPoint& point) {
+  return {MillisecondOf(point.time), point.sequence};
+}
+
 }  // namespace
 
 OpenOptions& OpenOptions::SetArchive(const ArchiveOptions& archive) {
   values_->archive = archive;
+  values_->is_archive_retention_named = false;
   values_->open_archived = &OpenWithArchive;
   return *this;
 }
@@ -77,15 +87,25 @@ Result<ArchiveStatus> Database::GetArchiveStatus() const {
   return ArchiveStatusOf(handle().engine());
 }
 
-Result<std::vector<ArchiveSpan>> ListArchive(const std::shared_ptr<ObjectStore>& store) {
+Result<std::vector<ExactSpan>> ListExactSpans(const std::shared_ptr<ObjectStore>& store) {
   FIRN_TRY(SetupFor(store));
   ArchiveStore archive(store);
   FIRN_TRY_ASSIGN(const std::vector<HistorySpan> history, ReadHistory(archive));
-  std::vector<ArchiveSpan> spans;
+  std::vector<ExactSpan> spans;
   spans.reserve(history.size());
   for (const HistorySpan& span : history) {
     spans.push_back(
-        {span.first.ToPublic(), span.last.ToPublic(), std::string(span.DescribeCause())});
+        {ExactPointOf(span.first), ExactPointOf(span.last), std::string(span.DescribeCause())});
+  }
+  return spans;
+}
+
+Result<std::vector<ArchiveSpan>> ListArchive(const std::shared_ptr<ObjectStore>& store) {
+  FIRN_TRY_ASSIGN(const std::vector<ExactSpan> exact, ListExactSpans(store));
+  std::vector<ArchiveSpan> spans;
+  spans.reserve(exact.size());
+  for (const ExactSpan& span : exact) {
+    spans.push_back({PublicPointOf(span.first), PublicPointOf(span.last), span.cause});
   }
   return spans;
 }
@@ -96,28 +116,41 @@ Result<ArchiveReport> VerifyArchive(const std::shared_ptr<ObjectStore>& store) {
   return VerifyObjects(archive, *setup.scheduler);
 }
 
-Result<ArchivePoint> OpenOptions::RestoreArchive(const std::shared_ptr<ObjectStore>& store,
-                                                 const std::string& directory,
-                                                 const Moment& moment) const {
-  OptionValues used = *values_;
+Result<ExactPoint> RestoreExactMoment(OpenOptions options,
+                                      const std::shared_ptr<ObjectStore>& store,
+                                      const std::string& directory, const ExactMoment& moment) {
+  OptionValues& used = options.values();
   FIRN_TRY_ASSIGN(const Environment environment, EnvironmentForRestore(used));
   FIRN_TRY_ASSIGN(const StatePoint point,
                   RestoreFromArchive(environment, {.options = {.store = store}}, directory,
                                      {.moment = moment}, RestoredTables::kDownloaded));
-  return point.ToPublic();
+  return ExactPointOf(point);
 }
 
-Result<Database> OpenOptions::OpenArchiveAt(const std::shared_ptr<ObjectStore>& store,
-                                            const Moment& moment,
-                                            const std::string& scratch_directory) const {
+Result<Database> OpenExactMoment(OpenOptions options, const std::shared_ptr<ObjectStore>& store,
+                                 const ExactMoment& moment, const std::string& scratch_directory) {
   FIRN_TRY_ASSIGN(const ArchiveSetup setup, SetupFor(store));
-  OptionValues used = *values_;
+  OptionValues& used = options.values();
   FIRN_TRY_ASSIGN(Environment environment, EnvironmentForRestore(used));
   FIRN_TRY(RestoreFromArchive(environment, setup, scratch_directory, {.moment = moment},
                               RestoredTables::kCold));
   FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
                   OpenColdEngine(std::move(environment), scratch_directory, used.options, setup));
   return DatabaseOf(std::move(engine));
+}
+
+Result<ArchivePoint> OpenOptions::RestoreArchive(const std::shared_ptr<ObjectStore>& store,
+                                                 const std::string& directory,
+                                                 const Moment& moment) const {
+  FIRN_TRY_ASSIGN(const ExactPoint point,
+                  RestoreExactMoment(*this, store, directory, ExactMoment::Of(moment)));
+  return PublicPointOf(point);
+}
+
+Result<Database> OpenOptions::OpenArchiveAt(const std::shared_ptr<ObjectStore>& store,
+                                            const Moment& moment,
+                                            const std::string& scratch_directory) const {
+  return OpenExactMoment(*this, store, ExactMoment::Of(moment), scratch_directory);
 }
 
 Result<Reader> OpenOptions::OpenArchiveReader(const std::shared_ptr<ObjectStore>& store) const {

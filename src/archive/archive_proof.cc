@@ -180,7 +180,8 @@ Result<void> ArchiveProof::CheckTables(const ProofSubject& subject) {
 }
 
 Result<void> ArchiveProof::CheckLog(const ProofSubject& subject) {
-  const std::uint64_t first = subject.manifest.base->first_piece;
+  // Without the last piece, a restore cannot tell where the log ends.
+  const std::uint64_t first = std::min(subject.manifest.base->first_piece, subject.pieces_end - 1);
   FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> listed,
                   uses_.store.List(kLogPrefix, PieceObject(first - 1)));
   std::vector<ObjectInfo> pieces;

@@ -100,7 +100,7 @@ Result<LocalRecord> DecodeLocalRecord(std::string_view bytes) {
   if (!in.done()) {
     record.common = {.run = in.Varint(), .pieces_end = in.Varint(), .sequence = {in.Varint()}};
     if (object.version > 1) {
-      record.common->stamp = {.era = in.Varint(), .time = std::chrono::milliseconds(in.Varint())};
+      record.common->stamp = {.era = in.Varint(), .time = StampTime(in.Varint())};
     }
   }
   FIRN_TRY(RequireDecoded(in));

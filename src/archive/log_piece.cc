@@ -37,8 +37,8 @@ Result<bool> VisitBlock(std::string_view block, std::uint64_t version, const Rec
   for (Decoder in(block); !in.done();) {
     const SequenceNumber previous = record.last;
     record.stamp.era += version > 1 ? in.Varint() : 0;
-    record.stamp.time = UnixTime(static_cast<UnixTime::rep>(
-        static_cast<std::uint64_t>(record.stamp.time.count()) + in.Varint()));
+    record.stamp.time = StampTime(static_cast<StampTime::rep>(
+        static_cast<std::uint64_t>(record.stamp.time.count()) + TakeMicroseconds(in, version)));
     record.first = {previous.value + in.Varint()};
     record.last = {record.first.value + in.Varint()};
     record.applied_index = in.Varint();

@@ -108,7 +108,7 @@ Result<std::vector<StateRange>> SplitIntoEras(ArchiveStore& store, PieceNumbers 
   std::vector<StateRange> eras;
   while (states.first.era < states.last.era) {
     Result<StateRange> step =
-        StatesAround(store, pieces, states, {states.first.era, UnixTime::max()});
+        StatesAround(store, pieces, states, {states.first.era, StampTime::max()});
     const bool ends_unstamped = states.first.era == 0;  // That is no step of a clock.
     if (ends_unstamped && HasDamage(step)) {
       step = HeadersAroundFirstStamp(store, pieces, states);

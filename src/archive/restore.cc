@@ -4,10 +4,12 @@
 #include <utility>
 
 #include "archive/archived_tables.h"
+#include "archive/encryption_mark.h"
 #include "archive/local_record.h"
 #include "archive/replay.h"
 #include "archive/restore_directory.h"
 #include "archive/restore_planner.h"
+#include "archive/stores/archive_marks.h"
 #include "base/check.h"
 
 namespace firn {
@@ -91,6 +93,9 @@ Result<StatePoint> RestorePlanned(const Environment& environment, const ArchiveS
   FIRN_TRY(restored.Prepare());
   FIRN_TRY_ASSIGN(StatePoint point,
                   Build({environment, complete, store, plan, tables}, restored.staging()));
+  if (Encrypts(*setup.options.store)) {
+    FIRN_TRY(WriteEncryptionMark(*environment.files, restored.staging()));
+  }
   FIRN_TRY(restored.Publish());
   return point;
 }

@@ -6,7 +6,6 @@
 
 #include "archive/log_reader.h"
 #include "base/check.h"
-#include "base/text/timestamp.h"
 
 namespace firn {
 namespace {
@@ -41,15 +40,14 @@ std::uint64_t RestoreTarget::NumberOf(SequenceNumber sequence,
 }
 
 std::string RestoreTarget::Describe(const StatePoint& point) const {
-  return text::Timestamp(point.time) +
-         (point.applied.state.empty() ? " (sequence " : " (revision ") +
+  return DescribeTime(point.time) + (point.applied.state.empty() ? " (sequence " : " (revision ") +
          std::to_string(NumberOf(point.sequence, point.applied.state)) + ")";
 }
 
 Error RestoreTarget::CannotRestore(const ArchiveStore& store, const std::string& reason) const {
   std::string wanted = "the newest state";
   if (moment.time) {
-    wanted = text::Timestamp(moment.time->time_since_epoch());
+    wanted = moment.time->Describe();
   } else if (moment.sequence) {
     wanted = (revision_of ? "revision " : "sequence ") + std::to_string(*moment.sequence);
   }
@@ -58,9 +56,9 @@ Error RestoreTarget::CannotRestore(const ArchiveStore& store, const std::string&
 
 bool RestorePlan::Excludes(Stamp stamp, SequenceNumber sequence,
                            std::string_view applied_state) const {
-  const Moment& moment = target.moment;
+  const ExactMoment& moment = target.moment;
   if (moment.time) {
-    return Stamp{era, moment.time->time_since_epoch()} < stamp;
+    return Stamp{era, moment.time->last} < stamp;
   }
   return moment.sequence && *moment.sequence < target.NumberOf(sequence, applied_state);
 }
@@ -68,7 +66,7 @@ bool RestorePlan::Excludes(Stamp stamp, SequenceNumber sequence,
 Result<std::uint64_t> ReadPlannedLog(ArchiveStore& store, Scheduler& scheduler,
                                      const RestorePlan& plan, const RecordVisitor& visit) {
   const ArchiveBase& base = *plan.manifest.base;
-  const Moment& moment = plan.target.moment;
+  const ExactMoment& moment = plan.target.moment;
   const auto is_wanted = [&](SequenceNumber sequence) {
     return !plan.target.revision_of && moment.sequence == sequence.value;
   };
@@ -77,7 +75,7 @@ Result<std::uint64_t> ReadPlannedLog(ArchiveStore& store, Scheduler& scheduler,
   }
   PieceRange range{base.run, base.first_piece, plan.pieces_end};
   if (moment.time && plan.era > 0) {
-    range.until = Stamp{plan.era, moment.time->time_since_epoch()};
+    range.until = Stamp{plan.era, moment.time->last};
   }
   bool is_untimed = false;
   const auto filter = [&](const ArchivedRecord& record) -> Result<bool> {

@@ -10,6 +10,7 @@
 
 #include "archive/archive_manifest.h"
 #include "archive/archive_store.h"
+#include "archive/exact_moment.h"
 #include "archive/log_piece.h"
 #include "archive/state_point.h"
 #include "env/scheduler.h"
@@ -24,7 +25,7 @@ struct RestoreTarget {
   // kNotFound: "URL: cannot restore MOMENT", and then `reason`.
   Error CannotRestore(const ArchiveStore& store, const std::string& reason) const;
 
-  Moment moment{};
+  ExactMoment moment{};
   // If set, Moment::sequence refers to this number of the replica state, which never decreases.
   std::function<std::uint64_t(std::string_view applied_state)> revision_of{};
   // The newest changes may be in a run that has no base. If this is set, it receives the refusal,

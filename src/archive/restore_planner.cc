@@ -43,10 +43,11 @@ class RestorePlanner {
     std::size_t later_eras = 0;  // How many of era_starts_ follow it in the log.
   };
 
-  UnixTime time() const { return target_.moment.time->time_since_epoch(); }
+  const ClockTick& tick() const { return *target_.moment.time; }
   Result<RestorePlan> PlanEnd(RunChain& chain);
-  Result<RunChain*> FurthestChain(RunChain& from, UnixTime until);
+  Result<RunChain*> FurthestChain(RunChain& from, StampTime until);
   Result<void> CheckNothingFollows(RunChain& chain, const RunEnd& end);
+  Result<void> CheckLogHasItsEnd(const RestorePlan& plan);
   Result<RestorePlan> PlanIn(RunChain& chain, RestorePlan plan);
   Result<void> CheckNotHidden(RunChain& chain);
   Result<void> AddPassages(RunChain& chain);
@@ -64,7 +65,7 @@ class RestorePlanner {
   std::vector<RunChain> chains_;
   std::vector<Passage> passages_;       // Newest first.
   std::vector<StatePoint> era_starts_;  // Those after the wanted time, newest first.
-  std::optional<UnixTime> next_chain_start_;
+  std::optional<StampTime> next_chain_start_;
   bool is_ambiguous_ = false;
   // The nearest states, for the refusal.
   std::optional<StatePoint> before_;
@@ -97,7 +98,7 @@ Result<RestorePlan> RestorePlanner::PlanEnd(RunChain& chain) {
 }
 
 // Of the chains up to `from` that end by `until`, returns the one with the highest applied index.
-Result<RunChain*> RestorePlanner::FurthestChain(RunChain& from, UnixTime until) {
+Result<RunChain*> RestorePlanner::FurthestChain(RunChain& from, StampTime until) {
   RunChain* furthest = nullptr;
   for (RunChain* chain = chains_.data(); chain <= &from; ++chain) {
     const Result<RunEnd>& end = chain->End();
@@ -152,17 +153,34 @@ Result<void> RestorePlanner::CheckNothingFollows(RunChain& chain, const RunEnd& 
   return {};
 }
 
+// The base may need no piece. But if the last one that it knows is gone, later ones may be too.
+Result<void> RestorePlanner::CheckLogHasItsEnd(const RestorePlan& plan) {
+  if (chains_.back().End()->piece) {
+    return {};
+  }
+  const std::uint64_t last = chains_.back().bounds().pieces.end - 1;
+  FIRN_TRY_ASSIGN(const std::uint64_t listed_end, FindLogEnd(store_, last));
+  if (listed_end > last) {
+    return {};
+  }
+  return store_.At(PieceObject(last),
+                   {ErrorCode::kCorruption,
+                    "missing, so later writes may be lost too: name the last known state, " +
+                        target_.Describe(plan.end)});
+}
+
 Result<RestorePlan> RestorePlanner::PlanNewest() {
   RunChain* newest = &chains_.back();
   FIRN_TRY(newest->End());
   const bool is_replica = IsOfReplica(newest->End()->point);
   if (is_replica) {
-    FIRN_TRY_ASSIGN(newest, FurthestChain(*newest, UnixTime::max()));
+    FIRN_TRY_ASSIGN(newest, FurthestChain(*newest, StampTime::max()));
   }
   FIRN_TRY_ASSIGN(RestorePlan plan, PlanEnd(*newest));
   for (std::size_t index = is_replica ? 0 : chains_.size() - 1; index < chains_.size(); ++index) {
     FIRN_TRY(CheckNothingFollows(chains_[index], *newest->End()));
   }
+  FIRN_TRY(CheckLogHasItsEnd(plan));
   plan.is_newest = true;
   return plan;
 }
@@ -184,9 +202,9 @@ Result<RestorePlan> RestorePlanner::PlanIn(RunChain& chain, RestorePlan plan) {
   plan.end = std::move(end.point);
   const bool is_reached =
       target_.moment.time
-          ? Stamp{plan.era, time()} <= plan.end.stamp()
+          ? Stamp{plan.era, tick().first} <= plan.end.stamp()
           : *target_.moment.sequence <= target_.NumberOf(plan.end.sequence, plan.end.applied.state);
-  // A damaged piece may have more records of the same millisecond.
+  // A damaged piece may have more records of the same tick.
   if (end.damage && !(target_.moment.time ? plan.Excludes(plan.end) : is_reached)) {
     return *end.damage;
   }
@@ -274,16 +292,16 @@ Result<void> RestorePlanner::AddPassages(RunChain& chain) {
     return {};
   }
   FIRN_TRY_ASSIGN(const std::vector<StateRange> eras, chain.Eras());
-  const UnixTime limit = next_chain_start_.value_or(UnixTime::max());
+  const StampTime limit = next_chain_start_.value_or(StampTime::max());
   next_chain_start_ = eras.front().first.time;
-  if (eras.back().last.time < time() && time() < limit) {
+  if (eras.back().last.time < tick().first && tick().last < limit) {
     AddTail(chain, eras.back());
   }
   for (auto era = eras.rbegin(); era != eras.rend(); ++era) {
-    if (time() < era->first.time) {
+    if (tick().last < era->first.time) {
       era_starts_.push_back(era->first);
       after_ = after_ && after_->time < era->first.time ? *after_ : era->first;
-    } else if (time() > era->last.time) {
+    } else if (tick().first > era->last.time) {
       before_ = before_ && before_->time >= era->last.time ? *before_ : era->last;
     } else {
       passages_.push_back({.chain = &chain, .states = *era, .later_eras = era_starts_.size()});
@@ -302,8 +320,8 @@ void RestorePlanner::DropRepeatedPassages() {
     if (IsOfReplica(last) && !passage.is_logged && last.era < kept.states.last.era) {
       return true;
     }
-    // One ends in the millisecond in which the next begins.
-    return last.time == time() && kept.states.first.time == time();
+    // One ends in the tick in which the next begins.
+    return tick().Holds(last.time) && tick().Holds(kept.states.first.time);
   };
   if (!passages_.empty() && IsOfReplica(passages_.front().states.last)) {
     std::ranges::sort(passages_, std::greater(), [](const Passage& passage) {
@@ -328,13 +346,13 @@ Result<RestorePlan> RestorePlanner::PlanPassage(const Passage& passage) {
 Result<StateRange> RestorePlanner::Around(const RestorePlan& plan) {
   const ArchiveBase& base = *plan.manifest.base;
   return StatesAround(store_, {base.first_piece, plan.pieces_end}, {base.point, plan.end},
-                      {plan.era, time()});
+                      {plan.era, tick().last});
 }
 
 // A clock that is ahead from a restart or an election on starts no era. It shows only later, when
 // the clock goes back behind the write that follows the wanted time.
 Result<void> RestorePlanner::CheckNotSkipped(const Passage& passage, const RestorePlan& plan) {
-  UnixTime lowest = UnixTime::max();
+  StampTime lowest = StampTime::max();
   for (const StatePoint& start : std::span(era_starts_).first(passage.later_eras)) {
     if (!IsOfReplica(plan.end) || (plan.era > 0 && start.era > plan.era)) {
       lowest = std::min(lowest, start.time);
@@ -344,7 +362,7 @@ Result<void> RestorePlanner::CheckNotSkipped(const Passage& passage, const Resto
     return {};
   }
   FIRN_TRY_ASSIGN(const StateRange around, Around(plan));
-  if (around.last.time <= lowest || around.first.time == time()) {
+  if (around.last.time <= lowest || tick().Holds(around.first.time)) {
     return {};
   }
   is_ambiguous_ = true;
@@ -384,7 +402,7 @@ Result<RestorePlan> RestorePlanner::PlanAmbiguousTime() {
 
 // In era 0, the entries that a replica applies again get new times.
 Result<RestorePlan> RestorePlanner::AllowForUnstampedReplay(RunChain& chain, RestorePlan plan) {
-  FIRN_TRY_ASSIGN(RunChain* const earlier, FurthestChain(chain, time()));
+  FIRN_TRY_ASSIGN(RunChain* const earlier, FurthestChain(chain, tick().last));
   FIRN_TRY_ASSIGN(const StateRange around, Around(plan));
   if (earlier == nullptr || earlier == &chain ||
       earlier->End()->point.applied.index <= around.first.applied.index) {

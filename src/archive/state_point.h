@@ -13,7 +13,7 @@
 namespace firn {
 
 struct StatePoint {
-  UnixTime time{0};
+  StampTime time{0};
   SequenceNumber sequence{};
   AppliedPoint applied{};  // Empty unless the database is a replica's.
   std::uint64_t era = 0;   // Of `time`.
@@ -23,7 +23,6 @@ struct StatePoint {
     era = stamp.era;
     time = stamp.time;
   }
-  ArchivePoint ToPublic() const { return {.time = ArchiveTime(time), .sequence = sequence.value}; }
 };
 
 inline void PutPoint(std::string& out, const StatePoint& point) {
@@ -34,8 +33,13 @@ inline void PutPoint(std::string& out, const StatePoint& point) {
   PutVarint(out, point.era);
 }
 
+// Version 1 counts milliseconds.
+inline std::uint64_t TakeMicroseconds(Decoder& in, std::uint64_t version) {
+  return in.Varint() * (version > 1 ? 1 : 1000);
+}
+
 inline StatePoint TakePoint(Decoder& in, std::uint64_t version) {
-  return {.time = UnixTime(static_cast<UnixTime::rep>(in.Varint())),
+  return {.time = StampTime(static_cast<StampTime::rep>(TakeMicroseconds(in, version))),
           .sequence = {in.Varint()},
           .applied = {.index = in.Varint(), .state = std::string(in.String())},
           .era = version > 1 ? in.Varint() : 0};

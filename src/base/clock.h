@@ -17,8 +17,8 @@ class Clock {
   virtual std::chrono::nanoseconds Now() const = 0;
   // Time since the Unix epoch, accurate to a few milliseconds. Thread-safe.
   virtual std::chrono::milliseconds UnixNow() const = 0;
-  // Like UnixNow, but never behind: exact, and rounded up. Slower.
-  virtual std::chrono::milliseconds ExactUnixNow() const { return UnixNow(); }
+  // Like UnixNow, but exact, and rounded down. Slower.
+  virtual std::chrono::microseconds ExactUnixNow() const { return UnixNow(); }
 };
 
 class MonotonicClock final : public Clock {
@@ -30,8 +30,8 @@ class MonotonicClock final : public Clock {
     return std::chrono::duration_cast<std::chrono::milliseconds>(
         std::chrono::system_clock::now().time_since_epoch());
   }
-  std::chrono::milliseconds ExactUnixNow() const override {
-    return std::chrono::ceil<std::chrono::milliseconds>(
+  std::chrono::microseconds ExactUnixNow() const override {
+    return std::chrono::floor<std::chrono::microseconds>(
         std::chrono::system_clock::now().time_since_epoch());
   }
 };

@@ -13,11 +13,13 @@
 
 namespace firn {
 
+using StampTime = std::chrono::microseconds;  // Since the Unix epoch, rounded down.
+
 struct Stamp {
   friend auto operator<=>(const Stamp&, const Stamp&) = default;
 
-  std::uint64_t era = 0;              // 0 if no Stamper has assigned the time.
-  std::chrono::milliseconds time{0};  // Since the Unix epoch, rounded up.
+  std::uint64_t era = 0;  // 0 if no Stamper has assigned the time.
+  StampTime time{0};
 };
 
 // Not thread-safe. The caller's lock must also order what is stamped.
@@ -34,8 +36,9 @@ class Stamper {
   }
 
   Stamp Next() {
-    std::chrono::milliseconds now = clock_.ExactUnixNow();
-    if (now == last_.time && offset_) {
+    StampTime now = clock_.ExactUnixNow();
+    if (offset_ && last_.time <= now && now - last_.time < std::chrono::milliseconds(1)) {
+      last_.time = now;
       return last_;
     }
     std::chrono::nanoseconds offset = now - clock_.Now();
@@ -57,7 +60,7 @@ class Stamper {
 
   const Clock& clock_;
   Stamp last_;
-  std::optional<std::chrono::nanoseconds> offset_;  // From the monotonic clock, at last_.
+  std::optional<std::chrono::nanoseconds> offset_;  // From the monotonic clock, when last compared.
 };
 
 }  // namespace firn

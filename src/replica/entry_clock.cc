@@ -45,8 +45,10 @@ std::chrono::milliseconds EntryClock::BehindFor() const {
       clock_.Now() - current_at_.value_or(started_at_));
   // A restart must not hide how long the member has been away.
   const Stamp& last = setup_.applier.state().stamp;
-  return current_at_ || last.era == 0 ? unconfirmed
-                                      : std::max(unconfirmed, clock_.UnixNow() - last.time);
+  return current_at_ || last.era == 0
+             ? unconfirmed
+             : std::max(unconfirmed, clock_.UnixNow() -
+                                         std::chrono::floor<std::chrono::milliseconds>(last.time));
 }
 
 void EntryClock::Tick(SequenceNumber latest) {

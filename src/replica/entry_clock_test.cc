@@ -35,7 +35,7 @@ class EntryClockTest : public testing::Test, public ArchivedCluster {
                                .scheduler = copy.environment.scheduler};
     const auto restored =
         RestoreFromArchive(StoreEnvironment(copy), archive, StorePath(copy, kFirstStore),
-                           {.moment = {.time = ArchiveTime(time)}}, RestoredTables::kDownloaded);
+                           {.moment = {.time = ClockTick::Of(time)}}, RestoredTables::kDownloaded);
     if (!restored) {
       return restored.error().code == ErrorCode::kNotFound ? "refused" : restored.error().context;
     }

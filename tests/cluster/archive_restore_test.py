@@ -177,6 +177,21 @@ def test_a_member_that_cannot_be_read_is_not_replaced_by_one_that_is_behind(tmp_
     assert restored(tmp_path / "named", archive, "--from", behind.name)[0] == {"early": "1"}
 
 
+def test_a_removed_member_does_not_pass_for_the_newest(tmp_path, archive):
+    with three_members(tmp_path, archive) as (first, _, third):
+        first.put({"early": "1"})
+        third.await_archived()
+        removed = archive / third.archive()["name"]
+        first.firn("remove-member", third.addresses["node"])
+        until((removed / "FIRN-REMOVED").exists, "the mark of the removal", third)
+    for folder in set(archive.glob("*/")) - {removed}:
+        shutil.rmtree(folder)
+    said = run("restore", archive, "--data", tmp_path / "new", exit_code=1).stderr
+    assert f"--from {removed.name}" in said
+    run("archive", "verify", archive)
+    assert restored(tmp_path / "named", archive, "--from", removed.name)[0] == {"early": "1"}
+
+
 def test_lost_old_manifests_fail_only_old_moments(node, archive, tmp_path):
     node.put({"a": "1"})
     node.await_archived()

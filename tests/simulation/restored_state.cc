@@ -36,7 +36,8 @@ Result<StoredState> RestoreState(const std::shared_ptr<ObjectStore>& bucket,
   const auto scheduler = std::make_shared<SteppedScheduler>(1);
   FIRN_TRY_ASSIGN(const auto archives, cli::FindArchivesIn(bucket, bucket->Url(), ""));
   FIRN_TRY_ASSIGN(const cli::FoundMoment found,
-                  cli::FindMoment(archives, {.time = time, .scheduler = scheduler}));
+                  cli::FindMoment(archives, {.time = ExactMoment::Of({.time = time}).time,
+                                             .scheduler = scheduler}));
   NodeSetup copy;
   copy.environment = {.files = std::make_shared<MemoryFileSystem>(), .scheduler = scheduler};
   copy.engine = SmallOptions();

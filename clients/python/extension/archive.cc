@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "archive/exact_archive.h"
 #include "database.h"
 #include "open_store.h"
 #include "options.h"
@@ -41,7 +42,7 @@ StoreAddress OnlyStoreAddress(const py::object& archive, const py::kwargs& argum
 }
 
 // Accepts a datetime, or seconds since 1970.
-ArchiveTime TimeOf(const py::object& time) {
+ClockTick TimeOf(const py::object& time) {
   constexpr double kSecondsMax = 1e12;
   const py::object given = py::hasattr(time, "timestamp") ? Call(time.attr("timestamp")) : time;
   if (!py::isinstance<py::float_>(given) && !py::isinstance<py::int_>(given)) {
@@ -52,19 +53,18 @@ ArchiveTime TimeOf(const py::object& time) {
   if (!(std::abs(seconds) < kSecondsMax)) {
     throw py::value_error("time is out of range: it counts seconds since 1970");
   }
-  // A double may fall just short of the millisecond that it stands for.
-  const std::chrono::microseconds exact(std::llround(seconds * 1e6));
-  return ArchiveTime(std::chrono::floor<std::chrono::milliseconds>(exact));
+  // A double may fall just short of the microsecond that it stands for.
+  return ClockTick::Of(StampTime(std::llround(std::floor(seconds * 1e6 + 0.25))));
 }
 
-Moment MomentOf(const py::object& time, std::optional<std::uint64_t> sequence) {
+ExactMoment MomentOf(const py::object& time, std::optional<std::uint64_t> sequence) {
   return {.time = time.is_none() ? std::nullopt : std::optional(TimeOf(time)),
           .sequence = sequence};
 }
 
-py::dict ReportOf(const ArchivePoint& point) {
+py::dict ReportOf(const ExactPoint& point) {
   const py::module_ datetime = py::module_::import("datetime");
-  const double seconds = std::chrono::duration<double>(point.time.time_since_epoch()).count();
+  const double seconds = std::chrono::duration<double>(point.time).count();
   return py::dict("time"_a = Call(datetime.attr("datetime").attr("fromtimestamp"), seconds,
                                   datetime.attr("timezone").attr("utc")),
                   "sequence"_a = point.sequence);
@@ -91,7 +91,7 @@ void SyncArchive(const Database& self, const py::object& timeout) {
 
 py::list ListSpans(const py::object& archive, const py::kwargs& arguments) {
   py::list spans;
-  for (const ArchiveSpan& span : WithStore(OnlyStoreAddress(archive, arguments), &ListArchive)) {
+  for (const ExactSpan& span : WithStore(OnlyStoreAddress(archive, arguments), &ListExactSpans)) {
     spans.append(py::dict("first"_a = ReportOf(span.first), "last"_a = ReportOf(span.last),
                           "cause"_a = span.cause));
   }
@@ -111,22 +111,23 @@ py::dict RestoreMoment(const py::object& archive, const py::object& directory,
                        const py::object& time, std::optional<std::uint64_t> sequence,
                        const py::kwargs& arguments) {
   const std::string path = PathOf(directory);
-  const Moment moment = MomentOf(time, sequence);
+  const ExactMoment moment = MomentOf(time, sequence);
   const StoreAddress address = TakeStoreAddress(archive, arguments);
   const OpenOptions options = OpenOptionsOf(arguments);
-  return ReportOf(WithStore(
-      address, [=](const Store& store) { return options.RestoreArchive(store, path, moment); }));
+  return ReportOf(WithStore(address, [=](const Store& store) {
+    return RestoreExactMoment(options, store, path, moment);
+  }));
 }
 
 std::unique_ptr<Database> OpenMoment(const py::object& archive, const py::object& scratch_directory,
                                      const py::object& time, std::optional<std::uint64_t> sequence,
                                      const py::kwargs& arguments) {
   const std::string path = PathOf(scratch_directory);
-  const Moment moment = MomentOf(time, sequence);
+  const ExactMoment moment = MomentOf(time, sequence);
   const StoreAddress address = TakeStoreAddress(archive, arguments);
   const OpenOptions options = OpenOptionsOf(arguments);
   firn::Database opened = WithStore(
-      address, [=](const Store& store) { return options.OpenArchiveAt(store, moment, path); });
+      address, [=](const Store& store) { return OpenExactMoment(options, store, moment, path); });
   return Database::Adopt(OpenDatabase(std::move(opened)), path);
 }
 

@@ -66,6 +66,7 @@ class Batch {
     const std::shared_ptr<OpenDatabase> writer = state_->writer->Use();
     const WriteBatch batch = std::exchange(state_->batch, {});
     state_->target = nullptr;
+    writer->AwaitNextStamp();
     Value(WithoutGil([&] { return (*writer)->Write(batch, options); }));
   }
   void Discard() {
@@ -122,6 +123,9 @@ class HeldTransaction final : public Reader {
   void Commit(const WriteOptions& options = {}) {
     const auto state = state_->Use();
     state_->End();
+    if (!keyspace_->released()) {
+      keyspace_->Use()->AwaitNextStamp();
+    }
     state->Do([&](Transaction& transaction) { return transaction.Commit(options); });
   }
   void Discard() { state_->End(); }

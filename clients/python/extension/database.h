@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "failure.h"
 #include "firn/database.h"
 #include "firn/reader.h"
@@ -118,7 +119,8 @@ class OpenDatabase {
  public:
   explicit OpenDatabase(firn::Database database, std::shared_ptr<firn::Reader> reader = nullptr)
       : database_(std::make_shared<firn::Database>(std::move(database))),
-        reader_(std::move(reader)) {}
+        reader_(std::move(reader)),
+        is_archived_(database_->GetArchiveStatus()) {}
   static OpenDatabase Of(firn::Reader opened) {
     auto reader = std::make_shared<firn::Reader>(std::move(opened));
     return OpenDatabase(std::move(reader->database()), reader);
@@ -139,10 +141,22 @@ class OpenDatabase {
   const std::shared_ptr<firn::Database>& shared() const { return database_; }
   // Null unless this is a reader or one of its keyspaces.
   const std::shared_ptr<firn::Reader>& reader() const { return reader_; }
+  // Call before a write. It is fast enough to get the stamp of a datetime that the program has just
+  // noted, and a restore of that time would have it.
+  void AwaitNextStamp() const {
+    if (is_archived_) {
+      const MonotonicClock clock;
+      constexpr int kReadingsMax = 200;  // A test may have frozen the clock.
+      const auto noted = clock.ExactUnixNow();
+      for (int readings = 0; readings < kReadingsMax && clock.ExactUnixNow() == noted; ++readings) {
+      }
+    }
+  }
 
  private:
   std::shared_ptr<firn::Database> database_;
   std::shared_ptr<firn::Reader> reader_;
+  bool is_archived_;
 };
 
 using HeldDatabase = std::shared_ptr<Held<OpenDatabase>>;
@@ -163,6 +177,7 @@ class Database final : public Reader {
   template <typename Work>
   auto Do(const Work& work) const {
     const std::shared_ptr<OpenDatabase> database = held_->Use();
+    database->AwaitNextStamp();
     return Value(WithoutGil([&] { return work(**database); }));
   }
   // Like Do, for slow work that Ctrl-C can interrupt. `work` must own everything it uses.

@@ -56,6 +56,22 @@ def test_restores_a_sequence_a_time_or_the_newest_state(tmp_path, archive):
         firn.restore_archive(archive, tmp_path / "early", time=last - datetime.timedelta(days=1))
 
 
+def test_a_time_that_is_noted_between_two_writes_separates_them(tmp_path):
+    archive, noted = tmp_path / "archive", []
+    with firn.open(tmp_path / "a.db", archive=archive) as database:
+        database.sync_archive(timeout=60)
+        for _ in range(20):
+            database.put("key", "value")
+            noted.append(datetime.datetime.now())
+            database.delete("key")
+    for index, time in enumerate(noted):
+        point = firn.restore_archive(archive, tmp_path / str(index), time=time)
+        assert point["sequence"] == 2 * index + 1
+    assert firn.restore_archive(archive, tmp_path / "again", time=point["time"]) == point
+    first = firn.list_archive(archive)[0]["first"]
+    assert firn.restore_archive(archive, tmp_path / "first", time=first["time"]) == first
+
+
 def test_an_empty_directory_serves_more_than_its_local_limit(tmp_path):
     rows = {b"%04d" % number: random.Random(number).randbytes(1000) for number in range(3000)}
     options = {"archive": tmp_path / "archive", "local_bytes_max": 1 << 20, "table_bytes": 1 << 18}

@@ -8,6 +8,6 @@ firn_part(archive_commands
     etcd encryption stores env base)
 if(FIRN_TESTS)
   firn_test(archive_commands_test
-    SOURCES archive_location_test.cc reported_url_test.cc time_text_test.cc
-    LINKS firn_archive_commands)
+    SOURCES archive_location_test.cc moment_search_test.cc reported_url_test.cc time_text_test.cc
+    LINKS firn_archive_commands firn_stores_testing)
 endif()

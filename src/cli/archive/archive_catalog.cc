@@ -5,8 +5,8 @@
 
 #include "archive/archive_manifest.h"
 #include "archive/encryption/encrypted_store.h"
+#include "archive/exact_moment.h"
 #include "base/check.h"
-#include "base/text/timestamp.h"
 #include "cli/archive/archive_location.h"
 #include "firn/s3.h"
 #include "replica/archive/folder_store.h"
@@ -77,7 +77,7 @@ bool IsBeforeJoining(const StatePoint& point) {
 
 std::string DescribePoint(const StatePoint& point) {
   const std::optional<ReplicaState> state = ReplicaStateAt(point);
-  return text::Timestamp(point.time) + (state ? " (revision " : " (sequence ") +
+  return DescribeTime(point.time) + (state ? " (revision " : " (sequence ") +
          std::to_string(point.sequence.value) +
          (state ? ", etcd revision " + std::to_string(state->etcd.revision) : "") + ")";
 }

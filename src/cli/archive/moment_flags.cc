@@ -26,8 +26,9 @@ bool MomentFlags::has_any() const {
 Result<WantedMoment> MomentFlags::Read() const {
   WantedMoment wanted;
   if (command_.Has(time_flag_)) {
-    FIRN_TRY_ASSIGN(wanted.time,
-                    ParsePastTime(time_, ArchiveTime(MakeThreadScheduler()->clock().UnixNow())));
+    FIRN_TRY_ASSIGN(
+        wanted.time,
+        ParsePastTime(time_, MillisecondOf(MakeThreadScheduler()->clock().ExactUnixNow())));
   } else if (command_.Has("--revision")) {
     wanted.revision = revision_;
   } else if (command_.Has("--etcd-revision")) {

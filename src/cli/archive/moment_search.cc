@@ -6,9 +6,10 @@
 #include <tuple>
 #include <utility>
 
+#include "archive/exact_moment.h"
 #include "archive/run_chain.h"
+#include "archive/stores/archive_marks.h"
 #include "base/check.h"
-#include "base/text/timestamp.h"
 #include "cli/archive/member_search.h"
 #include "replica/types/identity.h"
 
@@ -20,6 +21,7 @@ struct MemberAnswer {
   Result<FoundMoment> found;
   Result<StatePoint> log_end;
   bool is_ambiguous = false;
+  bool is_removed = false;
 };
 
 struct ClusterAnswer {
@@ -27,7 +29,9 @@ struct ClusterAnswer {
   Result<FoundMoment> found;
   const MemberAnswer* furthest = nullptr;  // Null if no member's log can be read.
 
-  UnixTime end_time() const { return furthest != nullptr ? furthest->log_end->time : UnixTime(0); }
+  StampTime end_time() const {
+    return furthest != nullptr ? furthest->log_end->time : StampTime(0);
+  }
 };
 
 // Any other error is the store's, and says nothing about what the archive holds.
@@ -38,13 +42,27 @@ Result<void> RequireAnswer(const Result<T>& result) {
              : result.error();
 }
 
+Result<bool> WasRemoved(const FoundArchive& archive, const Result<FoundMoment>& found) {
+  if (!archive.member || !found) {
+    return false;
+  }
+  const NodeId self{archive.member->node};
+  if (const std::optional<ReplicaState> state = ReplicaStateAt(found->point);
+      state && self <= state->largest_node && !state->membership.HasMember(self)) {
+    return true;
+  }
+  FIRN_TRY_ASSIGN(const auto marks, ArchiveStore(archive.store).List(kRemovalObject, {}, 1));
+  return !marks.empty();
+}
+
 Result<MemberAnswer> AskMember(const FoundArchive& archive, const WantedMoment& wanted) {
   Result<StatePoint> log_end = ReadLogEnd(archive);  // First, because a live log grows.
   FIRN_TRY(RequireAnswer(log_end));
   bool is_ambiguous = false;
   Result<FoundMoment> found = FindInMember(archive, wanted, is_ambiguous);
   FIRN_TRY(RequireAnswer(found));
-  return MemberAnswer{&archive, std::move(found), std::move(log_end), is_ambiguous};
+  FIRN_TRY_ASSIGN(const bool is_removed, WasRemoved(archive, found));
+  return MemberAnswer{&archive, std::move(found), std::move(log_end), is_ambiguous, is_removed};
 }
 
 bool LogReaches(const StatePoint& end, const WantedMoment& wanted) {
@@ -52,7 +70,7 @@ bool LogReaches(const StatePoint& end, const WantedMoment& wanted) {
     return *wanted.revision <= end.sequence.value;
   }
   return wanted.etcd_revision ? *wanted.etcd_revision <= EtcdRevisionOf(end.applied.state)
-                              : wanted.time && *wanted.time < ArchiveTime(end.time);
+                              : wanted.time && wanted.time->last < end.time;
 }
 
 // Whether a member without the moment leaves open that `best` is the wrong state.
@@ -91,20 +109,32 @@ Result<void> CheckAgreement(const FoundMoment& best, const FoundMoment& other) {
                                          DescribePoint(best.point) + ": use --revision"};
 }
 
-// The cluster went on without a removed member, so its last state is not the newest.
-Result<void> CheckStillMember(const FoundMoment& found) {
-  const FoundArchive& archive = found.archive;
+// For a state that rests only on where a log ends. The cluster may have gone on without the member.
+Result<void> CheckStillMember(std::span<const MemberAnswer> members, const MemberAnswer& chosen,
+                              FoundMoment& found) {
   const std::optional<ReplicaState> state = ReplicaStateAt(found.point);
-  if (!archive.member || archive.is_named || !state ||
-      state->largest_node.value < archive.member->node ||
-      state->membership.HasMember(NodeId{archive.member->node})) {
+  if (!found.archive.member || found.archive.is_named || !state) {
     return {};
   }
-  return WithAlternative(
-      {ErrorCode::kNotFound, archive.store->Url() +
-                                 ": this member was removed "
-                                 "from the cluster, and no other has archived the later writes"},
-      found);
+  if (chosen.is_removed) {
+    return WithAlternative({ErrorCode::kNotFound, LocationOf(*found.archive.store) +
+                                                      ": this member was removed from the cluster, "
+                                                      "and no other has archived the later writes"},
+                           found);
+  }
+  std::vector<NodeId> unseen = state->membership.voters;
+  for (const MemberAnswer& member : members) {
+    if (member.log_end) {
+      std::erase(unseen, NodeId{member.archive->member->node});
+    }
+  }
+  if (2 * unseen.size() >= state->membership.voters.size()) {
+    found.notes.push_back("the archive has no log of " + std::to_string(unseen.size()) +
+                          " of the " + std::to_string(state->membership.voters.size()) +
+                          " voters: if the cluster went on after " +
+                          DescribeTime(found.point.time) + ", those writes are missing");
+  }
+  return {};
 }
 
 // Damage is the better explanation, and then the member that has come furthest.
@@ -123,8 +153,8 @@ Result<FoundMoment> ChooseMember(std::span<const MemberAnswer> members,
                                  const WantedMoment& wanted) {
   const auto chosen = std::ranges::max_element(members, {}, [](const MemberAnswer& it) {
     return it.found ? std::tuple(true, it.found->plan.era > 0, it.found->point.applied.index,
-                                 it.found->plan.proof == MomentProof::kLog)
-                    : std::tuple(false, false, std::uint64_t{0}, false);
+                                 it.found->plan.proof == MomentProof::kLog, !it.is_removed)
+                    : std::tuple(false, false, std::uint64_t{0}, false, false);
   });
   if (!chosen->found) {
     return BestRefusal(members, wanted);
@@ -140,7 +170,7 @@ Result<FoundMoment> ChooseMember(std::span<const MemberAnswer> members,
     }
   }
   if (wanted.is_newest() || best.plan.proof != MomentProof::kLog) {
-    FIRN_TRY(CheckStillMember(best));
+    FIRN_TRY(CheckStillMember(members, *chosen, best));
   }
   return best;
 }
@@ -165,7 +195,7 @@ std::string DescribeCluster(const ClusterAnswer& cluster) {
   ArchiveStore store(cluster.found->archive.store);
   Result<std::vector<RunChain>> chains = RunChain::ReadAll(store);
   const bool has_start = chains && chains->front().First();
-  return (has_start ? text::Timestamp(chains->front().First()->base->point.time) : "up") + " to " +
+  return (has_start ? DescribeTime(chains->front().First()->base->point.time) : "up") + " to " +
          DescribePoint(cluster.furthest != nullptr ? *cluster.furthest->log_end
                                                    : cluster.found->point);
 }

@@ -21,7 +21,7 @@ namespace firn::cli {
 struct WantedMoment {
   bool is_newest() const { return !time && !revision && !etcd_revision; }
 
-  std::optional<ArchiveTime> time{};
+  std::optional<ClockTick> time{};
   std::optional<std::uint64_t> revision{};  // Of firn.v1, or the library's sequence.
   std::optional<std::uint64_t> etcd_revision{};
   std::shared_ptr<Scheduler> scheduler{};  // For the downloads. If null, the search starts threads.

@@ -103,19 +103,29 @@ Error BadTime(std::string_view text, const std::string& what) {
   return {ErrorCode::kInvalidArgument, "'" + std::string(text) + "' " + what};
 }
 
-Result<ArchiveTime> ParseAnyTime(std::string_view typed, ArchiveTime now) {
+// `time` is what `text` means without the decimals after the third.
+ClockTick TickOfText(ArchiveTime time, std::string_view text) {
+  TimeScanner in(text.substr(std::min(text.find_first_of(".,"), text.size())));
+  if (!(in.Skip(".") || in.Skip(",")) || in.digits_ahead() <= 3) {
+    return ClockTick::Of(time);
+  }
+  const std::string rest = std::string(in.TakeAll("0123456789").substr(3)) + "00";
+  return ClockTick::Of(time.time_since_epoch() + StampTime(TimeScanner(rest).TakeNumber(3, 3)));
+}
+
+Result<ClockTick> ParseAnyTime(std::string_view typed, ArchiveTime now) {
   const std::string text = NormalizeTime(typed);
   if (text == "now") {
-    return now;
+    return ClockTick::Of(now);
   }
   if (TimeScanner in(text); in.Skip("@")) {
     const std::int64_t seconds = in.TakeNumber(1, 11);
     if (const milliseconds since(seconds * 1000 + in.TakeFraction()); in.is_complete()) {
-      return ArchiveTime(since);
+      return TickOfText(ArchiveTime(since), text);
     }
   }
   if (const std::optional<milliseconds> age = ReadAge(text)) {
-    return now - *age;
+    return ClockTick::Of(now - *age);
   }
   const std::optional<CivilTime> civil = text::ParseCivilTime(text);
   if (!civil) {
@@ -124,7 +134,7 @@ Result<ArchiveTime> ParseAnyTime(std::string_view typed, ArchiveTime now) {
                    "2026-12-26T11:42:43+01:00 or @UNIX_SECONDS");
   }
   if (const std::optional<ArchiveTime> time = ResolveCivilTime(*civil, now)) {
-    return *time;
+    return TickOfText(*time, text);
   }
   return BadTime(typed,
                  "is skipped or repeated by a change of the clocks: add an offset, as +01:00");
@@ -132,14 +142,14 @@ Result<ArchiveTime> ParseAnyTime(std::string_view typed, ArchiveTime now) {
 
 }  // namespace
 
-Result<ArchiveTime> ParsePastTime(std::string_view text, ArchiveTime now) {
-  FIRN_TRY_ASSIGN(const ArchiveTime time, ParseAnyTime(text, now));
-  if (time.time_since_epoch().count() < 0) {
+Result<ClockTick> ParsePastTime(std::string_view text, ArchiveTime now) {
+  FIRN_TRY_ASSIGN(const ClockTick time, ParseAnyTime(text, now));
+  if (time.first.count() < 0) {
     return BadTime(text, "is before 1970");
   }
-  if (time > now) {
-    return BadTime(text, "is in the future: it means " + text::Timestamp(time.time_since_epoch()) +
-                             ", and now is " + text::Timestamp(now.time_since_epoch()));
+  if (MillisecondOf(time.first) > now) {
+    return BadTime(text, "is in the future: it means " + time.Describe() + ", and now is " +
+                             text::Timestamp(now.time_since_epoch()));
   }
   return time;
 }

@@ -5,6 +5,7 @@
 
 #include <string_view>
 
+#include "archive/exact_moment.h"
 #include "firn/archive.h"
 #include "firn/result.h"
 
@@ -13,7 +14,8 @@ namespace firn::cli {
 // Accepts RFC 3339 and its common relatives ("2026-12-26 11:42", "20261226T114243Z"), a time of
 // today ("11:42"), Unix time ("@1798285363"), "now", and an age ("10m ago", "2 days 3h ago").
 // Without a zone, the time is local. Returns kInvalidArgument for anything else, for a local time
-// that a change of the clocks skips or repeats, and for the future.
-Result<ArchiveTime> ParsePastTime(std::string_view text, ArchiveTime now);
+// that a change of the clocks skips or repeats, and for the future. More than three decimals name a
+// microsecond, and all else a millisecond.
+Result<ClockTick> ParsePastTime(std::string_view text, ArchiveTime now);
 
 }  // namespace firn::cli

@@ -5,8 +5,6 @@
 
 #include <cstdlib>
 
-#include "base/text/timestamp.h"
-
 namespace firn::cli::time_text_test {
 namespace {
 
@@ -15,8 +13,8 @@ std::string Parsed(std::string_view text) {
   ::setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
   const ArchiveTime now =
       std::chrono::sys_days(std::chrono::year(2026) / 12 / 26) + std::chrono::hours(12);
-  const Result<ArchiveTime> time = ParsePastTime(text, now);
-  return time ? text::Timestamp(time->time_since_epoch()) : time.error().context;
+  const Result<ClockTick> time = ParsePastTime(text, now);
+  return time ? time->Describe() : time.error().context;
 }
 
 TEST(TimeText, ReadsOneMomentInManySpellings) {
@@ -26,7 +24,7 @@ TEST(TimeText, ReadsOneMomentInManySpellings) {
                            "2026-12-26T11:30:00+01:00",
                            "2026-12-26 05:00-0530",
                            "2026-12-26 12:30 GMT+2",
-                           "2026-12-26 10:30:00.000000123 +0000 UTC",
+                           "2026-12-26 10:30:00.000 +0000 UTC",
                            "20261226T103000Z",
                            "2026/12/26 11:30",
                            "2026-12-26  11:30:00",
@@ -47,8 +45,10 @@ TEST(TimeText, ReadsOneMomentInManySpellings) {
   }
 }
 
-TEST(TimeText, KeepsMillisecondsAndFollowsTheLocalZone) {
-  EXPECT_EQ(Parsed("2026-12-26T10:30:00.1239Z"), "2026-12-26T10:30:00.123Z");
+TEST(TimeText, KeepsMicrosecondsAndFollowsTheLocalZone) {
+  EXPECT_EQ(Parsed("2026-12-26T10:30:00.1239Z"), "2026-12-26T10:30:00.123900Z");
+  EXPECT_EQ(Parsed("2026-12-26 10:30:00.000000123 +0000 UTC"), "2026-12-26T10:30:00.000000Z");
+  EXPECT_EQ(Parsed("@1798281000,001002999"), "2026-12-26T10:30:00.001002Z");
   EXPECT_EQ(Parsed("2026-12-26 10:30:00,5Z"), "2026-12-26T10:30:00.500Z");
   EXPECT_EQ(Parsed("2026-7-1 12:00"), "2026-07-01T10:00:00.000Z");
   EXPECT_EQ(Parsed("2026-12-26"), "2026-12-25T23:00:00.000Z");

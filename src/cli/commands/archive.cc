@@ -5,10 +5,11 @@
 #include <string>
 #include <vector>
 
+#include "archive/exact_moment.h"
 #include "archive/history.h"
+#include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "base/text/byte_size.h"
-#include "base/text/timestamp.h"
 #include "cli/archive/archive_catalog.h"
 #include "cli/archive/key_flag.h"
 #include "cli/archive/key_rotation.h"
@@ -23,7 +24,7 @@ namespace firn::cli {
 namespace {
 
 JsonObject PointJson(const StatePoint& point) {
-  JsonObject json{{"time", text::Timestamp(point.time)}, {"revision", point.sequence.value}};
+  JsonObject json{{"time", DescribeTime(point.time)}, {"revision", point.sequence.value}};
   if (const std::optional<ReplicaState> state = ReplicaStateAt(point)) {
     json.Add("etcd_revision", state->etcd.revision);
   }
@@ -37,8 +38,8 @@ TextRow SpanRow(const std::string& member, const HistorySpan& span) {
   const std::optional<ReplicaState> first = ReplicaStateAt(span.first);
   const std::optional<ReplicaState> last = ReplicaStateAt(span.last);
   return {member.empty() ? "-" : member,
-          text::Timestamp(span.first.time),
-          text::Timestamp(span.last.time),
+          DescribeTime(span.first.time),
+          DescribeTime(span.last.time),
           range(span.first.sequence.value, span.last.sequence.value),
           first && last ? range(first->etcd.revision, last->etcd.revision) : "-",
           std::string(span.DescribeCause())};
@@ -104,7 +105,7 @@ Result<int> VerifyArchives(const std::vector<FoundArchive>& archives) {
     const std::size_t damaged = report->damage.size();
     const std::string verdict =
         damaged == 0 ? "whole" : std::to_string(damaged) + " damaged or missing";
-    std::printf("%s: %s, %s in %s objects\n", archive.store->Url().c_str(), verdict.c_str(),
+    std::printf("%s: %s, %s in %s objects\n", LocationOf(*archive.store).c_str(), verdict.c_str(),
                 text::RoundedSize(report->bytes).c_str(), std::to_string(report->objects).c_str());
     std::fflush(stdout);
   }

@@ -7,7 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "archive/exact_archive.h"
 #include "archive/run_chain.h"
+#include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "cli/archive/archive_location.h"
 #include "cli/archive/archive_restore.h"
@@ -21,14 +23,15 @@ namespace firn::cli {
 
 namespace {
 
-Result<int> RestoreLibraryMoment(const FoundArchive& archive, const Moment& moment,
+Result<int> RestoreLibraryMoment(const FoundArchive& archive, const ExactMoment& moment,
                                  const std::string& directory) {
   FIRN_TRY(RejectNodeDirectory(directory));
   const std::string target = ResolvePath(directory).string();
   const auto owner = IntendedOwner(target);
-  FIRN_TRY_ASSIGN(const ArchivePoint point, RestoreArchive(archive.store, target, moment));
+  FIRN_TRY_ASSIGN(const ExactPoint point,
+                  RestoreExactMoment(OpenOptions(), archive.store, target, moment));
   FIRN_TRY(TransferOwnership(target, owner));
-  const StatePoint state{.time = point.time.time_since_epoch(), .sequence = {point.sequence}};
+  const StatePoint state{.time = point.time, .sequence = {point.sequence}};
   std::printf("%s: a database with the state of %s\n", directory.c_str(),
               DescribePoint(state).c_str());
   return kOk;
@@ -43,7 +46,7 @@ Result<int> RestoreMemberMoment(const FoundMoment& moment, const std::string& di
                   RestoreNode(moment, NewNodeSetup(target),
                               is_cold ? RestoredTables::kCold : RestoredTables::kDownloaded));
   FIRN_TRY(TransferOwnership(target, owner));
-  const std::string source = moment.archive.store->Url();
+  const std::string source = LocationOf(*moment.archive.store);
   PrintNewCluster(directory, node.identity,
                   ", with the state of " + DescribePoint(node.point) + " from " + source);
   if (is_cold) {

@@ -9,9 +9,10 @@
 #include <utility>
 #include <vector>
 
+#include "archive/exact_moment.h"
+#include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "base/text/ascii.h"
-#include "base/text/timestamp.h"
 #include "cli/archive/archive_restore.h"
 #include "cli/archive/key_flag.h"
 #include "cli/archive/moment_flags.h"
@@ -190,8 +191,8 @@ std::vector<PrefixUndo> PlanUndos(const ClientContext& context, const UndoCluste
 
 void PrintUndoResult(const ClientContext& context, const FoundMoment& moment,
                      const std::vector<PrefixUndo>& undos, bool is_dry_run) {
-  JsonObject json{{"archive", moment.archive.store->Url()},
-                  {"time", text::Timestamp(moment.point.time)},
+  JsonObject json{{"archive", LocationOf(*moment.archive.store)},
+                  {"time", DescribeTime(moment.point.time)},
                   {"revision", moment.point.sequence.value},
                   {"dry_run", is_dry_run}};
   std::string text;
@@ -206,13 +207,12 @@ Outcome RunUndo(const ClientContext& context, const UndoRequest& request) {
   FIRN_TRY_ASSIGN(const UndoCluster cluster, DiscoverCluster(context, request));
   FIRN_TRY_ASSIGN(const FoundMoment moment, AwaitMoment(cluster, request));
   context.Warn("reading the state of " + DescribePoint(moment.point) + " from " +
-               moment.archive.store->Url());
+               LocationOf(*moment.archive.store));
   for (const std::string& note : moment.notes) {
     context.Warn(note);
   }
   if (request.wanted.time) {  // An age would name a later moment the next time.
-    context.Warn("to repeat this undo, use --to " +
-                 text::Timestamp(request.wanted.time->time_since_epoch()));
+    context.Warn("to repeat this undo, use --to " + request.wanted.time->Describe());
   }
   FIRN_TRY_ASSIGN(const std::shared_ptr<Engine> store, OpenPastStore(moment));
   const HistoricalReader past(store, store->TakeSnapshot());

@@ -9,7 +9,6 @@
 #include "replica/state/replica_state.h"
 
 #include <algorithm>
-#include <chrono>
 
 #include "base/coding.h"
 #include "db/version/live_snapshots.h"
@@ -140,7 +139,7 @@ Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
     state.membership.leaves_automatically = in.Little<std::uint8_t>() != 0;
   }
   if (version >= kStateVersionWithStamp) {
-    state.stamp = {.era = in.Varint(), .time = std::chrono::milliseconds(in.Varint())};
+    state.stamp = {.era = in.Varint(), .time = StampTime(in.Varint())};
   }
   if (!in.ok() || !in.done()) {
     return Error{ErrorCode::kCorruption, "replica state: truncated or has trailing bytes"};

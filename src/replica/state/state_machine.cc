@@ -110,7 +110,7 @@ Result<void> StateMachine::FlushWithMinLogSegment(WalNumber segment) {
 
 Result<StateMachine::Applied> StateMachine::Apply(
     const LogEntry& entry, const ReadRetry& retry,
-    std::optional<std::chrono::milliseconds> local_time) {
+    std::optional<std::chrono::microseconds> local_time) {
   FIRN_INVARIANT("I-R4", entry.index == state_.index.Next(), entry.index, state_.index);
   Applied applied;
   Group group;

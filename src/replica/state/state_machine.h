@@ -45,7 +45,7 @@ class StateMachine {
   // Applies the next entry, which must be kData. Errors are fatal: an entry cannot be skipped.
   // The archive gets `local_time` for an entry of a cluster that has no stamps yet.
   Result<Applied> Apply(const LogEntry& entry, const ReadRetry& retry = {},
-                        std::optional<std::chrono::milliseconds> local_time = std::nullopt);
+                        std::optional<std::chrono::microseconds> local_time = std::nullopt);
   // Applies the next entry, which holds `change`. kCorruption if the change is impossible.
   Result<void> ApplyChange(const LogEntry& entry, const MembershipChange& change);
   // Applies the next entry, of any kind, for a caller that needs no outcomes.

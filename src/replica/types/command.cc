@@ -178,7 +178,7 @@ Result<GroupHeader> DecodeGroup(std::string_view bytes, std::vector<Command>& co
   header.elapsed_ms = in.Varint();
   if (version == kTimedGroupVersion || version == kTimedWideGroupVersion) {
     const std::uint64_t time = in.Varint();
-    header.proposed_at = {.time = std::chrono::milliseconds(time >> 1),
+    header.proposed_at = {.time = std::chrono::microseconds(time >> 1),
                           .has_stepped = (time & 1) != 0};
   }
   if (!in.ok()) {

@@ -95,7 +95,7 @@ struct Outcome {
 
 // The leader's wall clock when it proposed a group.
 struct LeaderTime {
-  std::chrono::milliseconds time{0};  // As Stamp::time.
+  std::chrono::microseconds time{0};  // As Stamp::time.
   bool has_stepped = false;           // The clock was set since this leader's previous group.
 
   friend bool operator==(const LeaderTime&, const LeaderTime&) = default;

@@ -150,7 +150,7 @@ class TestArchive {
     other.wrap_store = wrap_store;
     other.options.auto_compaction = false;
     FIRN_TRY(RestoreFromArchive(other.environment(), other.CurrentSetup(), kTestDirectory,
-                                {.moment = moment}, tables));
+                                {.moment = ExactMoment::Of(moment)}, tables));
     if (tables == RestoredTables::kDownloaded) {
       FIRN_TRY(other.OpenWithoutArchive());
     } else {

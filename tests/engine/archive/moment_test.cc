@@ -58,12 +58,14 @@ class ArchiveMoment : public ::testing::Test {
   TestArchive machine_;
 };
 
-TEST(Stamps, AreNeverBeforeATimeThatWasNotedEarlier) {
+TEST(Stamps, LieBetweenTheMicrosecondsThatWereNotedAroundThem) {
   const auto scheduler = MakeThreadScheduler();
   Stamper stamper(scheduler->clock());
   for (int round = 0; round < 1000; ++round) {
-    const auto noted = MonotonicClock().ExactUnixNow();
-    ASSERT_GE(stamper.Next().time, noted);
+    const auto before = MonotonicClock().ExactUnixNow();
+    const StampTime time = stamper.Next().time;
+    ASSERT_LE(time, MonotonicClock().ExactUnixNow());
+    ASSERT_GE(time, before);
   }
 }
 
@@ -104,7 +106,7 @@ TEST(UnstampedLog, RefusesATimeBesideAClockThatWasAheadOrAnEntryThatWasAppliedLa
   plan.manifest.base.emplace().run = 1;
   plan.manifest.base->first_piece = 1;
   const auto read = [&](UnixTime time) {
-    plan.target.moment.time = ArchiveTime(time);
+    plan.target.moment.time = ClockTick::Of(time);
     return ReadPlannedLog(store, *machine.scheduler, plan, [](const auto&) { return true; });
   };
   EXPECT_TRUE(read(15ms));
@@ -169,6 +171,8 @@ TEST_F(ArchiveMoment, ATimeNeedsALaterRecordAMarkOrAClose) {
   EXPECT_EQ(ValueAt({.time = time}), "pending");
   machine_.Close().value();
   EXPECT_EQ(ValueAt({.time = time + 24h}), "pending");
+  EXPECT_EQ(ValueAt({.time = ArchiveTime::max()}), "pending");
+  ExpectRefusal({.time = ArchiveTime::min()}, "the history starts at");
   Open();
   ExpectRefusal({.time = time + 24h}, "the history ends at");
 }
@@ -181,6 +185,21 @@ TEST_F(ArchiveMoment, TheNewestStateIsNeverTheEndOfAnOlderRun) {
   machine_.Run(3s);
   ExpectRefusal({}, "the last complete state");
   EXPECT_EQ(ValueAt({.sequence = 1}), "old");
+}
+
+TEST_F(ArchiveMoment, ABaseWhoseLogIsGoneIsNotTheNewestState) {
+  Write("flushed");
+  Load("loaded");
+  machine_.database.SyncArchive().value();
+  const std::uint64_t based = machine_.database.TakeSnapshot().sequence();
+  machine_.database.Put("key", "logged").value();
+  machine_.database.SyncArchive().value();
+  machine_.Kill();
+  machine_.store->DropAll(std::string(kLogPrefix));
+  EXPECT_NE(ValueAt({}).find("name the last known state"), std::string::npos) << ValueAt({});
+  EXPECT_EQ(ValueAt({.sequence = based}), "loaded");
+  Open();
+  EXPECT_EQ(ValueAt({}), "logged");
 }
 
 TEST_F(ArchiveMoment, TheStatesBeforeAndAfterABulkLoadHaveDifferentSequences) {

@@ -17,7 +17,7 @@ TEST(ArchiveWriters, ACloneTakesOverAndTheFirstStopsLoudly) {
   ASSERT_ARCHIVE_OK(first.database.Put("first", "1"));
   first.Run(2s);
   const std::uint64_t sequence = first.database.TakeSnapshot().sequence();
-  const ArchiveTime before = ArchiveTime(first.History().value().back().last.time);
+  const ArchiveTime before = MillisecondOf(first.History().value().back().last.time);
   clone.extended.archive_take_over = true;
   ASSERT_ARCHIVE_OK(clone.Open());
   ASSERT_ARCHIVE_OK(clone.database.SyncArchive());
