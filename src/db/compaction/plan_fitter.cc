@@ -2,7 +2,10 @@
 #include "db/compaction/plan_fitter.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
+
+#include "db/compaction/stack_picker.h"
 
 namespace firn {
 namespace {
@@ -41,6 +44,49 @@ bool HasTombstones(const Version& version) {
   return has_any;
 }
 
+// A cold input shows that the local limit is reached, so each part displaces other tables. But no
+// part is installed after a merge operand.
+bool DoPartsLeaveTheDisk(const CompactionPlan& plan) {
+  if (!plan.is_tiered || plan.kind != PlanKind::kRewriteInParts) {
+    return false;
+  }
+  bool has_cold_input = false;
+  for (const CompactionInput& input : plan.inputs) {
+    for (const auto& table : input.tables) {
+      if (table->meta().holds_operands) {
+        return false;
+      }
+      has_cold_input |= table->place() == TablePlace::kCold;
+    }
+  }
+  return has_cold_input;
+}
+
+// A part ends only with a table of the target level. Assumes that new keys spread evenly over
+// those.
+std::uint64_t NewBytesInAPart(const CompactionPlan& plan) {
+  std::uint64_t bytes = 0;
+  for (const auto& table : plan.inputs.front().tables) {
+    const KeyRange range = RangeOf(TableSpan(&table, 1));
+    const auto targets = static_cast<std::uint64_t>(std::ranges::count_if(
+        plan.ReplacedInParts(), [&range](const auto& it) { return range.Overlaps(it->meta()); }));
+    bytes += targets > 0 ? table->meta().bytes() / targets : 0;
+  }
+  return bytes;
+}
+
+// Only a compaction into the next level can be installed in parts.
+CompactionPlan TopOfStack(CompactionPlan stack, const Version& version) {
+  const CompactionInput& top = stack.inputs.front();
+  std::optional<CompactionPlan> step = PlanDown(version, top.level, TableSpan(top.tables).first(1));
+  if (!step) {
+    return stack;
+  }
+  step->kind = PlanKind::kRewriteInParts;
+  FitToStacks(*step, version);
+  return *std::move(step);
+}
+
 }  // namespace
 
 std::uint64_t SpaceNeededFor(const CompactionPlan& plan, std::uint64_t table_bytes) {
@@ -59,6 +105,18 @@ PlanFitter::Fitted PlanFitter::Fit(CompactionPlan plan, const Version& version, 
   const auto is_short = [&] { return free < SpaceNeededFor(plan, table_bytes_); };
   const int level = plan.inputs.front().level;
   const std::uint64_t ahead = kOutputsAhead * table_bytes_;
+  if (level == 0 && is_short() && DoPartsLeaveTheDisk(plan)) {
+    // The same oldest table shows that the last try has failed, so the plan shrinks.
+    const std::uint64_t oldest = plan.inputs.front().tables.back()->meta().name.number.value;
+    const std::uint64_t part = ahead + NewBytesInAPart(plan);
+    if (free >= part && tried_whole_.exchange(oldest) != oldest) {
+      return {Verdict::kRun, std::move(plan), part + kManifestEditBytes};
+    }
+  }
+  const bool is_tiered = plan.is_tiered;
+  if (is_tiered && is_short() && level + 1 < plan.target_level) {
+    plan = TopOfStack(std::move(plan), version);
+  }
   if (is_short() && level + 1 == plan.target_level) {
     plan.kind = PlanKind::kRewriteInParts;
     // The oldest tables lack the tombstones. The guess may be wrong, so every other plan shrinks.
@@ -68,6 +126,9 @@ PlanFitter::Fitted PlanFitter::Fit(CompactionPlan plan, const Version& version, 
     }
     if (is_short() && level == 0) {
       plan = OldestOf(plan, version, free - std::min(free, ahead));
+      if (is_tiered) {
+        FitToStacks(plan, version);
+      }
     }
   }
   const std::uint64_t most = SpaceNeededFor(plan, table_bytes_);

@@ -45,6 +45,8 @@ class PlanFitter {
  private:
   const std::uint64_t table_bytes_;
   std::atomic<std::uint64_t> hopeful_plans_{0};  // Those that fit only if tombstones free space.
+  std::atomic<std::uint64_t> tried_whole_{
+      0};  // The oldest input of a plan that relied on eviction.
 };
 
 }  // namespace firn

@@ -66,6 +66,17 @@ TEST_F(PlanFitterTest, NeedsASecondCopyForAPlanAcrossSeveralLevels) {
   EXPECT_EQ(fitted.bytes, 7000u);
 }
 
+TEST_F(PlanFitterTest, TakesTheTopOfAStackThatDoesNotFit) {
+  const std::shared_ptr<const Version> version = FakeVersion(
+      {FakeTable(1, 3, "a", "z"), FakeTable(2, 2, "a", "z"), FakeTable(3, 1, "a", "z")});
+  CompactionPlan stack = *PlanRange(*version, std::nullopt);
+  stack.is_tiered = true;
+  const auto fitted = fitter_.Fit(stack, *version, {1200});
+  EXPECT_EQ(fitted.verdict, Verdict::kRun);
+  EXPECT_EQ(fitted.plan.input_numbers(), (std::vector<TableNumber>{{2}, {3}}));
+  EXPECT_TRUE(fitted.plan.is_tiered);
+}
+
 TEST_F(PlanFitterTest, AlternatesBetweenRelyingOnTombstonesAndShrinking) {
   AddTombstones();
   EXPECT_EQ(Fit(0, {2200}).verdict, Verdict::kRun);  // Even the best case does not fit.
