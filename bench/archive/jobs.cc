@@ -213,8 +213,8 @@ Figures TimeFirstGet(const ArchiveJob& job) {
           {"downloaded_mb", Divide(status.bytes_downloaded, 1e6)}};
 }
 
-// Loads incompressible entries of 1,000 bytes in order, and overwrites four times as many at
-// random. The log is uploaded once, and is not counted.
+// Loads incompressible entries of 1,000 bytes in order, and overwrites eight times as many at
+// random. The first quarter is not counted, since a fresh tree owes no compactions. Nor is the log.
 Figures CountTransfers(const ArchiveJob& job) {
   EntryMaker maker = IncompressibleEntries({.value_bytes = 984});
   const auto meter = std::make_shared<TableMeter>(job.Store());
@@ -222,13 +222,22 @@ Figures CountTransfers(const ArchiveJob& job) {
   for (std::uint64_t i = 0; i < job.number; ++i) {
     database.Put(maker.Key(i), maker.Value(i)).value();
   }
+  Random random(1);
+  for (std::uint64_t i = 0; i < 2 * job.number; ++i) {
+    database.Put(maker.Key(random.Below(job.number)), maker.Value(i)).value();
+  }
+  const auto await_compactions = [&database] {
+    while (database.GetStatistics().compactions_pending > 0) {
+      std::this_thread::sleep_for(100ms);
+    }
+  };
+  await_compactions();
   database.SyncArchive(kArchiveTimeout).value();
   meter->Reset();
   const std::uint64_t entry_bytes = maker.Key(0).size() + maker.Value(0).size();
-  const std::uint64_t puts = 4 * job.number;
+  const std::uint64_t puts = 6 * job.number;
   std::uint64_t tree_bytes = 0;
   std::uint64_t local_bytes = 0;
-  Random random(1);
   for (std::uint64_t i = 0; i < puts; ++i) {
     database.Put(maker.Key(random.Below(job.number)), maker.Value(i)).value();
     if (i % 10'000 == 0) {
@@ -237,9 +246,7 @@ Figures CountTransfers(const ArchiveJob& job) {
       local_bytes = std::max(local_bytes, status.local_bytes);
     }
   }
-  while (database.GetStatistics().compactions_pending > 0) {
-    std::this_thread::sleep_for(100ms);
-  }
+  await_compactions();
   database.Close().value();
   return {{"uploaded_each", Divide(meter->uploaded(), puts * entry_bytes)},
           {"downloaded_each", Divide(meter->downloaded(), puts * entry_bytes)},

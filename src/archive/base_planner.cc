@@ -12,6 +12,10 @@ namespace {
 constexpr double kOutputBytesPerFlushedByte = 1.5;
 // Readers and restored databases search each of these tables.
 constexpr std::size_t kExtensionTablesMax = 100;
+// A restore downloads at most so many times the engine's own tree.
+constexpr std::uint64_t kBaseBytesPerTreeByte = 3;
+// Each manifest repeats the range deletes that compactions have dropped, and readers hold them.
+constexpr std::size_t kExtraRangeBytesMax = 1 << 20;
 // Deleted data outlives the retention by this much.
 constexpr std::chrono::hours kExtensionTimeMax{12};
 // While uploads are slow, flushed tables are held up to the larger of these: so many times the log
@@ -25,6 +29,13 @@ std::uint64_t FileBytesOf(const TableList& files) {
     bytes += file->meta().bytes();
   }
   return bytes;
+}
+
+bool HasOutgrown(const Version& extended, const Version& current) {
+  return FileBytesOf(extended.AllFiles()) >
+             kBaseBytesPerTreeByte * FileBytesOf(current.AllFiles()) ||
+         extended.range_tombstones().memory_bytes() >
+             current.range_tombstones().memory_bytes() + kExtraRangeBytesMax;
 }
 
 }  // namespace
@@ -58,6 +69,7 @@ void BasePlanner::NoteInstall(const FlushedTree& tree) {
   flush.readers = {kSequenceMax};
   extended_ = extended_->Apply(std::move(flush), nullptr).value_or(nullptr);
   if (extended_ == nullptr || extension_tables_ > kExtensionTablesMax ||
+      HasOutgrown(*extended_, *tree.version) ||
       FileBytesOf(flushed_) >
           std::max(held_bytes_min_, FileBytesOf(files) / kTreeBytesPerHeldByte)) {
     Reset();
@@ -105,7 +117,8 @@ BasePlan BasePlanner::Plan(const FlushedTree& current, const Request& request) {
     const double extra = static_cast<double>(FileBytesOf(plan.missing)) -
                          static_cast<double>(FileBytesOf(extended->missing));
     if (extra > std::max(0.0, budget_) && !request.needs_current_tree &&
-        request.now - extended_since_ < extension_time_max_) {
+        request.now - extended_since_ < extension_time_max_ &&
+        !HasOutgrown(*extended_, *current.version)) {
       return *std::move(extended);
     }
     budget_ -= extra;

@@ -18,5 +18,5 @@ firn_test(archive_cold_test
 firn_test(archive_cost_test
   SOURCES commit_path_test.cc transfer_cost_test.cc
   LINKS firn_archive firn_stores_testing
-  EXTENDED Large/TransferCost.* MonthlyRequests.*)
+  EXTENDED Large/TransferCost.* Large/SteadyTransferCost.* MonthlyRequests.*)
 target_include_directories(archive_cost_test PRIVATE ${PROJECT_SOURCE_DIR}/bench)

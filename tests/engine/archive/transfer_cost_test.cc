@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "archive/archive_manifest.h"
 #include "archive/table_meter.h"
 #include "base/random.h"
 #include "engine/archive/archive_testing.h"
@@ -29,6 +30,8 @@ struct Load {
   bool has_limit = false;
   std::uint64_t megabytes_per_flush = 64;  // Less stands for slow writes, which time flushes.
   std::size_t value_bytes = 1000;
+  std::uint64_t spare_megabytes = 1'000'000;  // Of the disk, beyond the limit.
+  double steady_downloads_max = 2;
 };
 
 void PrintTo(const Load& load, std::ostream* out) { *out << load.name; }
@@ -47,15 +50,20 @@ class Overwriter {
     archive.setup.pace.base_log_bytes = archive.setup.pace.read_back_bytes = 64 * kMegabyte;
     archive.setup.pace.pieces_per_flush = load.megabytes_per_flush;
     archive.wrap_store = [this](const auto&) { return meter; };
+    archive.files->SetQuota(archive.setup.options.local_bytes_max +
+                            load.spare_megabytes * kMegabyte);
     archive.Open().value();
     for (std::uint64_t key = 0; key < seeds_.size(); ++key) {
       Put(key);
     }
     archive.Run(2min, 1s);
+    ResetCounts();
+  }
+
+  void ResetCounts() {
     meter->Reset();
     written_ = 0;
   }
-
   void Overwrite(std::uint64_t times) {
     for (std::uint64_t i = 0; i < times * seeds_.size(); ++i) {
       Put(random_.Below(seeds_.size()));
@@ -151,6 +159,40 @@ INSTANTIATE_TEST_SUITE_P(Large, TransferCost,
                                          Load{"Local6000", 6000}, Load{"Cold6000", 6000, true}),
                          NameOf);
 
+// A fresh tree owes no compactions, which flatters the figures above.
+using SteadyTransferCost = TransferCost;
+
+TEST_P(SteadyTransferCost, IsAsTheManualSays) {
+  Overwriter writer(GetParam());
+  writer.Overwrite(2);
+  writer.ResetCounts();
+  for (int round = 0; round < 6; ++round) {
+    writer.Overwrite(1);
+  }
+  const double uploaded = writer.PerByteWritten(writer.meter->uploaded());
+  const double downloaded = writer.PerByteWritten(writer.meter->downloaded());
+  std::printf("uploaded %.2f, downloaded %.2f\n", uploaded, downloaded);
+  EXPECT_LE(uploaded, 3);
+  EXPECT_LE(downloaded, GetParam().steady_downloads_max);
+  EXPECT_TRUE(writer.archive.Restore().value() == writer.Expected());
+}
+
+INSTANTIATE_TEST_SUITE_P(Small, SteadyTransferCost,
+                         testing::Values(Load{"SmallDisk", 300, true, 64, 1000, 300}), NameOf);
+// Stacks miss the goal of 2: a byte is downloaded from level 0, and again from its stack.
+INSTANTIATE_TEST_SUITE_P(Large, SteadyTransferCost,
+                         testing::Values(Load{"Local300", 300}, Load{"Local600", 600},
+                                         Load{"SmallDisk600", 600, true, 64, 1000, 350},
+                                         Load{"LocalAndSlow600", 600, false, 8},
+                                         Load{"ColdAndSlow600", 600, true, 4},
+                                         Load{"LocalBlobs600", 600, false, 64, 8000},
+                                         Load{"ColdBlobs600", 600, true, 64, 8000},
+                                         Load{.name = "Cold3000",
+                                              .megabytes = 3000,
+                                              .has_limit = true,
+                                              .steady_downloads_max = 2.3}),
+                         NameOf);
+
 // The figures of docs/object-stores.md, with the default options but for the retention.
 TEST(MonthlyRequests, OfAnIdleDatabaseAndOfAWriteInEverySecond) {
   for (const bool writes : {false, true}) {
@@ -187,6 +229,21 @@ TEST(TieredCompaction, ADatabaseThatOnlyReadsTransfersNoTables) {
   const std::uint64_t before = writer.meter->uploaded() + writer.meter->downloaded();
   writer.archive.Run(10min, 5s);
   EXPECT_EQ(writer.meter->uploaded() + writer.meter->downloaded(), before);
+}
+
+// No part of their compaction can be installed, and leave the disk, before all of them are written.
+TEST(TieredCompaction, InsertsIntoOneTablesRangeFitASmallDisk) {
+  Overwriter writer({"", 300, true, 64, 1000, 300});
+  Random random(3);
+  for (std::uint64_t i = 1; i <= 700 * kMegabyte / 1000; ++i) {
+    const std::string key = KeyOf(2500) + std::to_string(random.Below(UINT32_MAX));
+    ASSERT_ARCHIVE_OK(writer.archive.database.Put(key, NoiseOf(i, 1000)));
+    if (i % 64 == 0) {
+      writer.archive.Run(1s, 1s);
+    }
+  }
+  EXPECT_EQ(writer.archive.files->faults_hit(), 0u);
+  EXPECT_LT(writer.archive.database.Levels().at(0).total_bytes, 600 * kMegabyte);
 }
 
 TEST(TieredCompaction, ReclaimsDeletedData) {
@@ -286,6 +343,61 @@ TEST_F(ExtendedBase, ServesRestoresAndReaders) {
     ASSERT_TRUE(archive_.Restore().value() == model_) << round;
     ASSERT_ARCHIVE_OK(reader.CatchUp());
     ASSERT_TRUE(ContentOf(reader.database()).value() == model_) << round;
+  }
+}
+
+TEST_F(ExtendedBase, KeepsExpiryDroppedKeyspacesAndBulkLoads) {
+  for (std::uint64_t round = 0; round < 6; ++round) {
+    Database& database = archive_.database;
+    database.Keyspace("space")->Put(KeyOf(round), NoiseOf(round, 5000)).value();
+    database.Put(KeyOf(round), "brief", {.expire_after = 2s}).value();
+    database.Put("counter", "5", {.expire_after = 2s}).value();
+    WriteAndCompact(5);
+    database.Add("counter", 1).value();
+    if (round % 2 == 1) {
+      database.DropKeyspace("space").value();
+    }
+    if (round == 4) {
+      BulkLoad load = database.BeginBulkLoad().value();
+      load.Put(KeyOf(500), "loaded").value();
+      load.Finish().value();
+    }
+    WriteAndCompact(5);
+    EXPECT_EQ(HasUploadedTheTree(), round >= 4);
+    ASSERT_TRUE(archive_.Restore().value() == ContentOf(database).value()) << round;
+  }
+}
+
+TEST_F(ExtendedBase, GivesWayToWhatACompactionFilterChanges) {
+  ASSERT_ARCHIVE_OK(archive_.Close());
+  archive_.options.callbacks.filter = [](auto&&...) {
+    return FilterVerdict{.action = FilterVerdict::Action::kReplace, .value = NoiseOf(1, 300)};
+  };
+  ASSERT_ARCHIVE_OK(archive_.Open());
+  archive_.database.Put("a", "b").value();
+  archive_.database.Flush().value();
+  archive_.Run(3s, 1s);
+  WriteAndCompact(0);
+  EXPECT_TRUE(archive_.Restore().value() == ContentOf(archive_.database).value());
+}
+
+TEST_F(ExtendedBase, GivesWayIfMostOfItIsDeleted) {
+  archive_.database.DeleteRange(KeyOf(0), KeyOf(1600)).value();
+  WriteAndCompact(0);
+  meter_->Reset();
+  ASSERT_ARCHIVE_OK(archive_.Restore());
+  EXPECT_LE(meter_->downloaded(), 3 * archive_.LocalBytes());
+}
+
+TEST_F(ExtendedBase, CollectsFewRangeDeletes) {
+  for (std::uint64_t i = 1; i <= 1200; ++i) {
+    const std::string lower = KeyOf(i) + NoiseOf(i, 1000);
+    archive_.database.DeleteRange(lower, lower + "z").value();
+    if (i % 100 == 0) {
+      WriteAndCompact(0);
+      ArchiveStore store(archive_.store);
+      ASSERT_LE(ReadNewestManifest(store).value()->base->tree.size(), 3u << 19);
+    }
   }
 }
 
