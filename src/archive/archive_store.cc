@@ -6,19 +6,25 @@
 
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
+#include "env/remote_wait.h"
 
 namespace firn {
 namespace {
 
-// The engine takes kIo and kNoSpace for failures of its own disk.
+// The engine takes kIo and kNoSpace for failures of its own disk, and the archiver takes kBusy and
+// kAlreadyExists for another writer.
 Error StoreError(Error error) {
-  if (error.code == ErrorCode::kIo || error.code == ErrorCode::kNoSpace) {
+  if (error.code == ErrorCode::kIo || error.code == ErrorCode::kNoSpace ||
+      error.code == ErrorCode::kBusy || error.code == ErrorCode::kAlreadyExists) {
     error.code = ErrorCode::kUnavailable;
   }
   return error;
 }
 
 }  // namespace
+
+ArchiveStore::ArchiveStore(std::shared_ptr<ObjectStore> store)
+    : store_(std::move(store)), url_(LocationOf(*store_)) {}
 
 Error ArchiveStore::At(std::string_view name, const Error& error) const {
   return {error.code, url_ + "/" + std::string(name) + ": " + error.context};
@@ -27,6 +33,7 @@ Error ArchiveStore::At(std::string_view name, const Error& error) const {
 Result<std::string> ArchiveStore::CountedGet(std::string_view name, std::uint64_t offset,
                                              std::uint64_t length) {
   ++read_requests_;
+  const RemoteWait waiting;
   Result<std::string> bytes = store_->Get(name, offset, length);
   if (!bytes) {
     return StoreError(std::move(bytes).error());
@@ -65,6 +72,7 @@ Result<std::optional<std::string>> ArchiveStore::GetIfPresent(std::string_view n
 Result<std::vector<ObjectInfo>> ArchiveStore::List(std::string_view prefix, std::string_view after,
                                                    std::size_t limit) {
   ++write_requests_;
+  const RemoteWait waiting;
   Result<std::vector<ObjectInfo>> objects = store_->List(prefix, after, limit);
   if (!objects) {
     return StoreError(std::move(objects).error());
@@ -73,7 +81,9 @@ Result<std::vector<ObjectInfo>> ArchiveStore::List(std::string_view prefix, std:
 }
 
 Result<void> ArchiveStore::Put(std::string_view name, const ObjectContent& content) {
+  FIRN_TRY(may_put_);
   ++write_requests_;
+  const RemoteWait waiting;
   if (Result<void> put = store_->Put(name, content, ObjectStore::Overwrite::kNo);
       !put && put.error().code != ErrorCode::kAlreadyExists) {
     return StoreError(std::move(put).error());
@@ -83,7 +93,9 @@ Result<void> ArchiveStore::Put(std::string_view name, const ObjectContent& conte
 }
 
 Result<bool> ArchiveStore::PutIfAbsent(std::string_view name, std::string_view bytes) {
+  FIRN_TRY(may_put_);
   ++write_requests_;
+  const RemoteWait waiting;
   const auto read = [this, bytes](std::uint64_t offset, std::span<char> out) -> Result<void> {
     if (is_cancelled_) {
       return Error{ErrorCode::kClosed, "the database is closed"};
@@ -115,6 +127,7 @@ Result<bool> ArchiveStore::PutOnce(std::string_view name, std::string_view bytes
 
 Result<void> ArchiveStore::Delete(std::string_view name) {
   ++write_requests_;
+  const RemoteWait waiting;
   Result<void> deleted = store_->Delete(name);
   return deleted ? deleted : StoreError(std::move(deleted).error());
 }

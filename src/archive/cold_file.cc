@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "db/version/local_read_scope.h"
+#include "env/remote_wait.h"
 
 namespace firn {
 namespace {
@@ -116,6 +117,7 @@ Result<void> ColdFile::ReadTail(std::uint64_t offset, std::span<char> out) const
     return {};
   }
   FIRN_TRY(LocalReadScope::MayAskStore());
+  const RemoteWait waiting;
   MutexLock fetching(fetching_tail_);
   if (ReadLocalTail(offset, out)) {
     return {};

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "archive/archive_setup.h"
+#include "env/remote_wait.h"
 
 namespace firn {
 namespace {
@@ -48,14 +49,29 @@ void ReadAhead::Start(const Range& range, Download download) {
     }
     bytes_ += range.end - range.begin;
     fetches_.push_back(fetch);
+    if (tasks_ == kTransferThreads) {
+      return;  // Shared threads grow with each request that hangs.
+    }
     ++tasks_;
   }
-  scheduler_->Submit(kTransferLane, [this, fetch] {
-    RunUnlessStarted(*fetch);
+  scheduler_->Submit(kTransferLane, [this] { RunNext(); });
+}
+
+void ReadAhead::RunNext() {
+  std::shared_ptr<Fetch> fetch;
+  {
     MutexLock lock(mutex_);
-    --tasks_;
-    changed_.NotifyAll();
-  });
+    const auto next =
+        std::ranges::find_if(fetches_, [](const auto& it) { return it->download != nullptr; });
+    if (next == fetches_.end()) {
+      --tasks_;
+      changed_.NotifyAll();
+      return;
+    }
+    fetch = *next;
+  }
+  RunUnlessStarted(*fetch);
+  scheduler_->Submit(kTransferLane, [this] { RunNext(); });
 }
 
 void ReadAhead::RunUnlessStarted(Fetch& fetch) {
@@ -94,6 +110,7 @@ std::optional<ReadAhead::Ready> ReadAhead::Await(const Range& read) {
   RunUnlessStarted(*fetch);
   MutexLock lock(mutex_);
   while (!fetch->is_done) {
+    const RemoteWait waiting;
     changed_.Wait(mutex_);  // Another thread is running it.
   }
   if (fetch->bytes == nullptr || read.end >= fetch->range.end) {

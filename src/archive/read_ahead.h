@@ -59,6 +59,7 @@ class ReadAhead {
   Fetches::const_iterator Find(std::uint64_t file, std::uint64_t offset) const
       FIRN_REQUIRES(mutex_);
   void Forget(Fetches::const_iterator fetch) FIRN_REQUIRES(mutex_);
+  void RunNext() FIRN_EXCLUDES(mutex_);
   void RunUnlessStarted(Fetch& fetch) FIRN_EXCLUDES(mutex_);
 
   const std::shared_ptr<Scheduler> scheduler_;

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "base/wait_testing.h"
+#include "env/remote_wait.h"
 #include "env/testing/faulty_file_system.h"
 #include "env/testing/memory_file_system.h"
 #include "env/testing/stepped_scheduler.h"
@@ -198,6 +199,28 @@ TEST(ThreadScheduler, StalledTenantsDoNotStopTheShortTasksOfAnother) {
   EXPECT_TRUE(synced.WaitIn(*healthy, std::chrono::minutes(1)));
   disks_recover.count_down();
   WaitUntil([&] { return thread_count() <= threads_before + 3; });  // The replacements end.
+}
+
+TEST(ThreadScheduler, TenantsInARemoteWaitDoNotStopTheLongTasksOfAnother) {
+  using enum Lane::Work;
+  for (const Lane::Work work : {kLong, kBackground, kOverdue, kOptional}) {
+    const Lane lane{"long", work, Lane::Order::kSideBySide};
+    std::latch store_recovers(1);
+    Event ran;
+    const auto pool = MakeSharedThreads(2);
+    const auto healthy = pool->MakeScheduler();
+    const auto stalled = pool->MakeScheduler();
+    ASSERT_TRUE(healthy->Start({&lane, 1}));
+    for (int task = 0; task < 6; ++task) {
+      stalled->Submit(lane, [&] {
+        const RemoteWait waiting;
+        store_recovers.wait();
+      });
+    }
+    healthy->Submit(lane, [&] { ran.Happen(); });
+    EXPECT_TRUE(ran.WaitIn(*healthy, std::chrono::minutes(1)));
+    store_recovers.count_down();
+  }
 }
 
 TEST(ThreadScheduler, WaitsEndOnEventOrTimeout) {

@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "env/posix_descriptor.h"
+#include "env/remote_wait.h"
 
 namespace firn {
 namespace {
@@ -22,6 +23,8 @@ constexpr std::chrono::seconds kIdleThreadLifetime{10};
 
 // A new thread inherits the priority, and cannot raise it.
 thread_local bool is_low_priority_thread = false;
+// The group that replaces this thread in a RemoteWait. Null during one.
+thread_local ThreadGroup* replacing_group = nullptr;
 
 // Blocks signals in threads started within its scope, leaving them to the application's threads.
 // Fault signals stay unblocked, or the kernel would kill the process without running the
@@ -95,7 +98,7 @@ Result<void> ThreadGroup::AddThread() {
 // If many threads have stalled, many waiting tasks probably will too. Doubling reaches a healthy
 // task behind a thousand of those in eight steps.
 std::size_t ThreadGroup::ThreadLimit() const {
-  if (!policy_.replaces_stalled_threads) {
+  if (!MayReplace()) {
     return policy_.threads_max;
   }
   const std::chrono::nanoseconds cutoff = clock_.Now() - kStallTime;
@@ -111,7 +114,7 @@ bool ThreadGroup::ProvideThread(Signals& signals) {
     return true;
   }
   const bool is_full = threads_.size() >= policy_.threads_max;
-  if (is_stopping_ || (is_full && !policy_.replaces_stalled_threads)) {
+  if (is_stopping_ || (is_full && !MayReplace())) {
     return false;
   }
   if (is_full || (is_low_priority_thread && !HasLowPriority(work()) && on_shortage_)) {
@@ -130,8 +133,37 @@ bool ThreadGroup::AddMissingThreads() {
   const std::size_t wanted = std::min(load() + 1, ThreadLimit());
   while (threads_.size() < wanted && AddThread()) {
   }
-  has_shortage_ = policy_.replaces_stalled_threads && load() > threads_.size();
+  has_shortage_ = MayReplace() && load() > threads_.size();
   return has_shortage_;
+}
+
+RemoteWait::RemoteWait() : group_(std::exchange(replacing_group, nullptr)) {
+  if (group_ != nullptr) {
+    group_->NoteRemoteWait(true);
+  }
+}
+
+RemoteWait::~RemoteWait() {
+  replacing_group = group_;
+  if (group_ != nullptr) {
+    group_->NoteRemoteWait(false);
+  }
+}
+
+void ThreadGroup::NoteRemoteWait(bool is_waiting) {
+  Signals signals;
+  {
+    MutexLock lock(mutex_);
+    waiting_ = is_waiting ? waiting_ + 1 : waiting_ - 1;
+    for (Thread& thread : threads_) {
+      if (thread.handle.get_id() == std::this_thread::get_id()) {
+        thread.busy_since = is_waiting ? std::optional(clock_.Now()) : std::nullopt;
+      }
+    }
+    signals.reports_shortage =
+        is_waiting && load() > threads_.size() && !std::exchange(has_shortage_, true);
+  }
+  Send(signals);
 }
 
 // Threads wake each other in turn, so a burst of tasks costs its submitter one system call.
@@ -200,6 +232,7 @@ std::uint64_t ThreadGroup::Drain(const Strand& strand) {
 
 void ThreadGroup::Serve(Threads::iterator self) {
   pthread_setname_np(pthread_self(), std::string(policy_.name).c_str());
+  replacing_group = policy_.replaces_waiting_threads ? this : nullptr;
   is_low_priority_thread = HasLowPriority(work());
   if (is_low_priority_thread) {
     // On Linux, priority is per thread. Failure only affects performance.
@@ -226,6 +259,9 @@ void ThreadGroup::Serve(Threads::iterator self) {
 
 // Returns false if the thread is to end.
 bool ThreadGroup::AwaitWork() {
+  if (!MayReplace() && threads_.size() > policy_.threads_max && sleeping_ == 0) {
+    return false;  // Once no thread waits, the limit holds again, however much work is left.
+  }
   std::optional<std::chrono::nanoseconds> deadline;
   while (ready_.empty()) {
     if (is_stopping_ ||

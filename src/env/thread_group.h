@@ -39,6 +39,8 @@ class ThreadGroup {
     std::size_t threads_kept = 1;  // The others end after a while without work.
     // A thread whose task has run for kStallTime no longer counts toward threads_max.
     bool replaces_stalled_threads = false;
+    // Likewise, but only the time in a RemoteWait counts.
+    bool replaces_waiting_threads = false;
   };
   static constexpr std::chrono::milliseconds kStallTime{50};
 
@@ -72,6 +74,8 @@ class ThreadGroup {
   std::uint64_t Drain(const Strand& strand) FIRN_EXCLUDES(mutex_);
   // Returns true if tasks still wait for threads that may stall. Call it again soon in that case.
   bool AddMissingThreads() FIRN_EXCLUDES(mutex_);
+  // For RemoteWait, on one of these threads.
+  void NoteRemoteWait(bool is_waiting) FIRN_EXCLUDES(mutex_);
 
   Lane::Work work() const { return policy_.work; }
   // The tasks that run, or are ready to.
@@ -80,7 +84,7 @@ class ThreadGroup {
  private:
   struct Thread {
     std::thread handle;
-    std::optional<std::chrono::nanoseconds> busy_since;  // Only if stalled threads are replaced.
+    std::optional<std::chrono::nanoseconds> busy_since;  // Only while it may be replaced.
   };
   using Threads = std::list<Thread>;
   // What to do after unlocking, so that a woken thread does not block on the mutex.
@@ -92,6 +96,9 @@ class ThreadGroup {
   Result<void> AddThread() FIRN_REQUIRES(mutex_);
   // Returns false if there is no thread for one more task, and the caller cannot start one.
   bool ProvideThread(Signals& signals) FIRN_REQUIRES(mutex_);
+  bool MayReplace() const FIRN_REQUIRES(mutex_) {
+    return policy_.replaces_stalled_threads || waiting_ > 0;
+  }
   std::size_t ThreadLimit() const FIRN_REQUIRES(mutex_);
   void MakeReady(Strand& strand, Signals& signals) FIRN_REQUIRES(mutex_);
   bool ClaimWakeUp() FIRN_REQUIRES(mutex_);
@@ -112,7 +119,8 @@ class ThreadGroup {
   Threads threads_ FIRN_GUARDED_BY(mutex_);
   Threads ended_ FIRN_GUARDED_BY(mutex_);  // The last one, which the next one joins.
   std::size_t sleeping_ FIRN_GUARDED_BY(mutex_) = 0;
-  bool is_waking_ FIRN_GUARDED_BY(mutex_) = false;  // A notified thread has yet to wake.
+  std::size_t waiting_ FIRN_GUARDED_BY(mutex_) = 0;  // In a RemoteWait.
+  bool is_waking_ FIRN_GUARDED_BY(mutex_) = false;   // A notified thread has yet to wake.
   bool has_shortage_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_stopping_ FIRN_GUARDED_BY(mutex_) = false;
 };

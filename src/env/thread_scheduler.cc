@@ -51,7 +51,7 @@ class BootTimeClock final : public Clock {
     return std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::seconds(now.tv_sec) +
                                                                  nanoseconds(now.tv_nsec));
   }
-  std::chrono::milliseconds ExactUnixNow() const override {
+  std::chrono::microseconds ExactUnixNow() const override {
     return MonotonicClock().ExactUnixNow();
   }
   nanoseconds Now() const override {
@@ -141,24 +141,25 @@ void ThreadPool::StopTimers() {
 }
 
 ThreadGroup::Policy ThreadPool::PolicyOf(Lane lane) const {
-  if (lane.work == Lane::Work::kBackground) {
-    return {"firn-compact", threads_max_, lane.work};
-  }
-  if (lane.work == Lane::Work::kOverdue) {
-    return {"firn-overdue", threads_max_, lane.work};
+  if (lane.work == Lane::Work::kBackground || lane.work == Lane::Work::kOverdue) {
+    return {.name = lane.work == Lane::Work::kBackground ? "firn-compact" : "firn-overdue",
+            .threads_max = threads_max_,
+            .work = lane.work,
+            .replaces_waiting_threads = is_shared_};
   }
   if (!is_shared_) {
     return {lane.name, lane.order == Lane::Order::kSerial ? 1 : threads_max_, lane.work};
   }
   if (lane.work == Lane::Work::kOptional) {
-    return {"firn-scrubs", 1, lane.work};
+    return {.name = "firn-scrubs", .work = lane.work, .replaces_waiting_threads = true};
   }
   // These wait for the disk much of the time.
   const bool is_long = lane.work == Lane::Work::kLong;
   return {.name = is_long ? "firn-flushes" : "firn-short",
           .threads_max = std::max(4U, threads_max_),
           .work = lane.work,
-          .replaces_stalled_threads = !is_long};
+          .replaces_stalled_threads = !is_long,
+          .replaces_waiting_threads = is_long};
 }
 
 ThreadGroup& ThreadPool::GroupWith(const ThreadGroup::Policy& policy) {
