@@ -33,8 +33,8 @@ struct ArchiveOptions {
   // kBusy. With the option "archive_take_over" (OpenOptions::Set), it takes the archive over.
   std::shared_ptr<ObjectStore> store{};
 
-  // How far back a restore can go, up to 100 years. Older objects are deleted. The default never
-  // shortens the retention that an archive already has.
+  // How far back a restore can go, up to 100 years. Older objects are deleted. The default shortens
+  // the retention that an archive already has only if it is set by name, as "archive_retention".
   std::chrono::seconds retention{7 * 24 * 3600};
 
   // The longest that a write waits for its upload to start, 10 ms to 1 hour. Each interval with
@@ -73,7 +73,7 @@ struct ArchiveStatus {
   std::uint64_t bytes_uploaded = 0;
 };
 
-// By the wall clock of the archive's writer.
+// By the wall clock of the archive's writer. It includes every write of that millisecond.
 using ArchiveTime = std::chrono::sys_time<std::chrono::milliseconds>;
 
 // Selects the state that has exactly the batches committed up to a time, or up to a sequence

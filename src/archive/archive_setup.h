@@ -40,6 +40,13 @@ struct ArchivePace {
   std::uint64_t read_back_bytes = std::uint64_t{64} << 20;
 };
 
+// Whether ArchiveOptions::retention replaces the one that the archive has.
+enum class RetentionChoice : std::uint8_t {
+  kUnknown,  // It does, unless it equals the default and is shorter.
+  kChosen,
+  kNone,  // It does not. If the archive has none, nothing expires.
+};
+
 struct ArchiveSetup {
   ArchiveOptions options;
   // Runs the transfers, which wait for the store. If null, the archive starts threads of its own.
@@ -59,6 +66,7 @@ struct ArchiveSetup {
   std::function<std::optional<Stamp>(const AppliedPoint&)> stamp_of_state{};
   // For such an owner: whether nobody else can write after it has closed with this state.
   std::function<bool(const AppliedPoint&)> is_sole_writer{};
+  RetentionChoice retention_choice = RetentionChoice::kUnknown;
 };
 
 // Requests to the store, side by side.

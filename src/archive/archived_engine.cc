@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "archive/archiver.h"
+#include "archive/encryption_mark.h"
 #include "archive/restore.h"
 #include "archive/restore_directory.h"
+#include "archive/stores/archive_marks.h"
 #include "base/check.h"
 #include "base/hash.h"
 #include "db/option_table.h"
@@ -38,11 +40,15 @@ class Attachment {
     result_.archive = std::move(setup);
     result_.change_retention = options.change_retention();
     result_.has_wal = options.wal;
+    result_.has_filter = options.callbacks.filter != nullptr;
     result_.takes_over = environment.extended.archive_take_over;
   }
 
   Result<Archiver::Setup> Run() && {
     FIRN_TRY(ReadDirectory());
+    if (Has(kEncryptionMarkName) && !Encrypts(*result_.archive.options.store)) {
+      store().RefusePuts(PlaintextRefusal(path()));
+    }
     if (const std::optional<std::uint64_t> id = result_.archive.database_id) {
       FIRN_TRY(record_ && record_->url == store().url() && record_->database_id == *id
                    ? Continue()
@@ -167,6 +173,10 @@ Result<std::shared_ptr<Engine>> OpenWithArchiver(Environment environment,
   FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
                   Engine::Open(std::move(environment), files->directory(), options));
   RestoreDirectory::DeleteStaging(files->disk(), files->directory());
+  // An owner that replaces this directory keeps the mark in its own.
+  if (!setup.database_id && Encrypts(*setup.options.store)) {
+    FIRN_TRY(WriteEncryptionMark(files->disk(), files->directory()));
+  }
   return engine;
 }
 
@@ -219,9 +229,9 @@ Result<std::shared_ptr<Engine>> OpenArchivedEngine(Environment environment,
   return engine;
 }
 
-void BeginArchiving(const Engine& engine) {
+void BeginArchiving(const Engine& engine, std::optional<std::uint64_t> last_index) {
   if (const Result<Archiver*> archiver = ArchiverOf(engine)) {
-    (*archiver)->Begin();
+    (*archiver)->Begin(last_index);
   }
 }
 

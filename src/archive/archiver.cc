@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "db/version/damage.h"
+#include "env/remote_wait.h"
 
 namespace firn {
 namespace {
@@ -21,7 +22,7 @@ constexpr Lane kPackLane{"firn-arch-pack", Lane::Work::kLong};
 constexpr Lane kArchiveLogLane{"firn-arch-log", Lane::Work::kShort};
 constexpr Lane kBaseLane{"firn-arch-base", Lane::Work::kShort};
 
-// The longest that an open waits for such a store, and that if the archive is probably ahead.
+// The longest that an open waits for the store: as a rule, and if the archive is probably ahead.
 constexpr std::chrono::seconds kOpenWaitMax{2};
 constexpr std::chrono::seconds kCatchUpWaitMax{30};
 // Lets garbage expire even if every process is short-lived.
@@ -89,7 +90,8 @@ Result<void> Archiver::OpenRecord(const Start& start) {
   expects_shortfall_ = setup_.is_restored || (has_crashed && !setup_.has_wal);
   const std::uint64_t limit = setup_.archive.options.local_bytes_max;
   const bool has_new_limit = std::exchange(record.local_bytes_max, limit) != limit;
-  if (NoteRecovery(record.lineage, start) || has_new_limit || setup_.is_record_new) {
+  const bool has_new_lineage = !is_replica() && NoteRecovery(record.lineage, start);
+  if (has_new_lineage || has_new_limit || setup_.is_record_new) {
     // A full disk must not prevent opening. The claim stores the record again.
     if (Result<void> stored = record_.Store();
         !stored && (setup_.is_record_new || stored.error().code != ErrorCode::kNoSpace)) {
@@ -115,27 +117,24 @@ Result<void> Archiver::OnStart(Start start) {
   const StatePoint state =
       backlog_.Start({.sequence = start.last_sequence, .applied = start.tree.version->applied()},
                      record_.current.common);
-  // A replica catches up from its own log and from the other members.
-  const bool is_replica = archive.database_id.has_value();
-  const bool is_alone =
-      !is_replica || (archive.is_sole_writer && archive.is_sole_writer(state.applied));
   claim_.emplace(*setup_.store, record_, saved_,
                  Claimant{.database_id = setup_.database_id,
                           .writer = setup_.writer,
                           .state = state,
                           .retention = archive.options.retention,
-                          .keeps_longer_retention = !is_replica && archive.options.retention ==
-                                                                       ArchiveOptions{}.retention,
-                          .yields_to_successor = is_alone && !setup_.takes_over,
-                          .yields_to_own_log = !is_replica && !setup_.takes_over,
+                          .retention_choice =
+                              is_replica() ? RetentionChoice::kChosen : archive.retention_choice,
+                          .takes_over = setup_.takes_over,
+                          .is_replica = is_replica(),
+                          .is_sole_writer = archive.is_sole_writer,
                           .proceed = [this] { return Proceed(); }});
   const UnixTime since = record_.current.unarchived_since;
-  const UnixTime lag = since.count() > 0 ? scheduler().clock().ExactUnixNow() - since : UnixTime(0);
+  const auto lag = since.count() > 0 ? scheduler().clock().ExactUnixNow() - since : StampTime(0);
   MutexLock lock(mutex_);
   tree_ = std::exchange(start.tree, {});
   engine_ = std::move(start);
   cut_at_ = based_.time = Now();
-  unproved_since_ = Now() - std::max(lag, UnixTime(0));
+  unproved_since_ = Now() - std::max(lag, StampTime(0));
   return {};
 }
 
@@ -153,13 +152,16 @@ std::optional<Shortfall> Archiver::BeginUnlessBehind() {
   return shortfall_;
 }
 
-void Archiver::Begin() {
+void Archiver::Begin(std::optional<std::uint64_t> last_index) {
   MutexLock flushing(flushing_);  // Close may begin on another thread.
   {
     MutexLock lock(mutex_);
     if (!may_flush_ || std::exchange(has_begun_, true)) {
       return;
     }
+  }
+  if (is_replica()) {
+    claim_->NoteReplicaLog(last_index);
   }
   tick_task_.Start(TickOf(setup_.archive.options));
   is_started_ = true;
@@ -177,7 +179,7 @@ void Archiver::OnInstall(FlushedTree tree) {
   setup_.files->NoteTree(*tree.version);
   {
     MutexLock lock(mutex_);
-    planner_.NoteInstall(tree);
+    setup_.has_filter ? planner_.Reset() : planner_.NoteInstall(tree);
     std::swap(tree_, tree);
     ++installs_;
   }
@@ -302,10 +304,12 @@ Result<void> Archiver::RunClaim() {
   if (!claimed.gap.empty()) {
     NoteGap(setup_.restore_gap.empty() ? claimed.gap : setup_.restore_gap);
   }
-  if (const auto kept = claimed.manifest.retention; kept != setup_.archive.options.retention) {
-    Report({ArchiveNotice::Kind::kNote,
-            "keeping the archive's retention of " + std::to_string(kept.count()) +
-                " s: only an archive_retention other than the default shortens it"});
+  if (const auto kept = claimed.manifest.retention;
+      kept != setup_.archive.options.retention &&
+      setup_.archive.retention_choice != RetentionChoice::kNone) {
+    Report({ArchiveNotice::Kind::kNote, "keeping the archive's retention of " +
+                                            std::to_string(kept.count()) +
+                                            " s: to shorten it, set the option archive_retention"});
   }
   const PieceHeader seal = claimed.seal;
   log_.Start(seal, claimed.authorship);
@@ -606,6 +610,7 @@ void Archiver::AwaitRoom() {
     return;
   }
   Schedule(base_task_);
+  const RemoteWait waiting;
   MutexLock lock(mutex_);
   scheduler().WaitFor(mutex_, changed_, kRoomWaitMax, [this]() FIRN_REQUIRES(mutex_) {
     return !has_begun_ || close_deadline_ || AreUploadsFailing() ||
@@ -830,7 +835,8 @@ void Archiver::SaveEnd(std::optional<Time> lag) {
                        : UnixTime(0);
   }
   if (!record.lineage.shared) {
-    record.lineage.shared = record.lineage.unchanged_at = backlog_.summary().last_sequence;
+    record.lineage.shared = record.lineage.unchanged_at =
+        is_replica() ? kSequenceMax : backlog_.summary().last_sequence;
   }
   static_cast<void>(record_.Store());  // Without it, the next open starts a new run.
 }

@@ -44,12 +44,13 @@ class Archiver final : public EngineObserver {
     bool is_restored = false;  // By this open.
     std::string restore_gap;   // What that restore had to leave out.
     bool has_wal = true;
+    bool has_filter = false;  // Compactions change the data, so no base may skip them.
     bool takes_over = false;  // Even if the directory is behind.
   };
   explicit Archiver(Setup setup);
 
-  // Call once the engine is open.
-  void Begin() FIRN_EXCLUDES(mutex_);
+  // Call once the engine is open. See BeginArchiving.
+  void Begin(std::optional<std::uint64_t> last_index = {}) FIRN_EXCLUDES(mutex_);
   // Like Begin, but waits a bounded time to learn whether the directory is behind. If it is,
   // archiving has stopped.
   std::optional<Shortfall> BeginUnlessBehind() FIRN_EXCLUDES(mutex_);
@@ -112,6 +113,7 @@ class Archiver final : public EngineObserver {
   bool AreUploadsFailing() const FIRN_REQUIRES(mutex_);
   Time Lag() const FIRN_REQUIRES(mutex_);
   Error NotArchived() const FIRN_REQUIRES(mutex_);
+  bool is_replica() const { return setup_.archive.database_id.has_value(); }
   Scheduler& scheduler() const { return *setup_.archive.scheduler; }
   Time Now() const { return scheduler().clock().Now(); }
 

@@ -18,6 +18,15 @@ Error Outrun(const ArchiveStore& store) {
   return {ErrorCode::kUnavailable, store.url() + ": another writer keeps writing to the archive"};
 }
 
+std::chrono::seconds RetentionOf(const Claimant& claimant, std::chrono::seconds stored) {
+  if (claimant.retention_choice == RetentionChoice::kNone) {
+    return stored;
+  }
+  const bool may_be_omitted = claimant.retention_choice == RetentionChoice::kUnknown &&
+                              claimant.retention == ArchiveOptions{}.retention;
+  return may_be_omitted ? std::max(stored, claimant.retention) : claimant.retention;
+}
+
 }  // namespace
 
 Authorship Claim::AuthorshipFrom(std::uint64_t log_end) const {
@@ -30,23 +39,41 @@ PieceHeader Claim::FirstPiece(std::uint64_t number, std::uint64_t run) const {
   return {.number = number, .writer = claimant_.writer, .run = run, .last = claimant_.state};
 }
 
+// Only the first open after a crash knows where the log ended, because later ones append to it.
+void Claim::NoteReplicaLog(std::optional<std::uint64_t> last_index) {
+  if (!opened_.lineage.shared) {
+    opened_.lineage.shared = SequenceNumber{last_index.value_or(kSequenceMax.value)};
+    record_.current = opened_;
+    static_cast<void>(record_.Store());  // A full disk must not prevent a start.
+  }
+}
+
+// Whether other members have the writes at the archive's end, so that a replica will get them.
+bool Claim::HasPeers() const {
+  const StatePoint& based = survey_.base() != nullptr ? survey_.base()->point : claimant_.state;
+  const StatePoint& end = survey_.last_piece ? survey_.last_piece->last : based;
+  const AppliedPoint& newest =
+      end.applied.index > based.applied.index ? end.applied : based.applied;
+  return claimant_.is_replica && !(claimant_.is_sole_writer && claimant_.is_sole_writer(newest));
+}
+
 Result<std::optional<Shortfall>> Claim::Survey() {
   FIRN_TRY_ASSIGN(survey_, SurveyArchive(store_, AuthorshipFrom(opened_.lineage.log_end)));
   std::optional<Shortfall> shortfall;
-  if (opened_.lineage.followed == 0) {
+  if (opened_.lineage.followed == 0 || claimant_.takes_over || HasPeers()) {
     return shortfall;
   }
-  if (claimant_.yields_to_successor) {
-    shortfall = ShortfallToSuccessor(store_, survey_, opened_);
-  }
-  if (shortfall || !claimant_.yields_to_own_log) {
+  shortfall = ShortfallToSuccessor(store_, survey_, opened_);
+  if (shortfall || forgoes_own_log_) {
     return shortfall;
   }
-  return ShortfallToOwnLog(store_, survey_, opened_, claimant_.state.sequence);
+  return claimant_.is_replica
+             ? ShortfallOfReplica(store_, survey_, opened_)
+             : ShortfallToOwnLog(store_, survey_, opened_, claimant_.state.sequence);
 }
 
 void Claim::Forgo(const Shortfall& shortfall) {
-  claimant_.yields_to_own_log = false;
+  forgoes_own_log_ = true;
   gap_ =
       "a crash has lost unflushed writes, and the open could not read them from the archive; a "
       "restore to their time has them, up to sequence " +
@@ -147,9 +174,7 @@ Result<ArchiveManifest> Claim::WriteManifest() {
     manifest.writer = claimant_.writer;
     manifest.epoch = seal_->number;
     manifest.database_id = claimant_.database_id;
-    if (!claimant_.keeps_longer_retention || manifest.retention < claimant_.retention) {
-      manifest.retention = claimant_.retention;
-    }
+    manifest.retention = RetentionOf(claimant_, manifest.retention);
     FIRN_TRY_ASSIGN(const bool is_own,
                     store_.PutOnce(ManifestObject(manifest.number), Encode(manifest)));
     if (is_own) {

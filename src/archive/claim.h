@@ -15,6 +15,7 @@
 
 #include "archive/archive_manifest.h"
 #include "archive/archive_proof.h"
+#include "archive/archive_setup.h"
 #include "archive/local_record.h"
 #include "archive/log_piece.h"
 #include "archive/saved_pieces.h"
@@ -28,10 +29,11 @@ struct Claimant {
   std::uint64_t writer = 0;
   StatePoint state{};  // At the open.
   std::chrono::seconds retention{0};
-  bool keeps_longer_retention = false;  // The archive's own.
-  bool yields_to_successor = true;
-  bool yields_to_own_log = true;
-  std::function<Result<void>()> proceed{};  // An error ends a long step.
+  RetentionChoice retention_choice = RetentionChoice::kChosen;
+  bool takes_over = false;  // Even if the directory is behind.
+  bool is_replica = false;
+  std::function<bool(const AppliedPoint&)> is_sole_writer{};  // See ArchiveSetup.
+  std::function<Result<void>()> proceed{};                    // An error ends a long step.
 };
 
 struct Claimed {
@@ -52,6 +54,9 @@ class Claim {
         claimant_(std::move(claimant)),
         opened_(record.current) {}
 
+  // For a replica, before its first write. See BeginArchiving.
+  void NoteReplicaLog(std::optional<std::uint64_t> last_index);
+
   // The two steps. Each may be repeated after an error, unless EndsArchiving.
   // If the directory is behind, returns that and changes nothing in the store.
   Result<std::optional<Shortfall>> Seal();
@@ -66,6 +71,7 @@ class Claim {
 
  private:
   Result<std::optional<Shortfall>> Survey();
+  bool HasPeers() const;
   Result<void> UploadSavedPieces();
   Result<void> PrepareSeal();
   Result<Shortfall> Fence();
@@ -81,6 +87,7 @@ class Claim {
   ArchiveSurvey survey_;
   std::optional<PieceHeader> seal_;  // Kept after an error, because its put may have been applied.
   bool is_sealed_ = false;
+  bool forgoes_own_log_ = false;
   std::string gap_;
 };
 

@@ -88,6 +88,9 @@ UnixTime GarbageCollector::SteadyNow(std::chrono::milliseconds kept_for) {
 // The last base that was written before the retention began.
 Result<std::uint64_t> GarbageCollector::FindHorizon(const Collection& collection) {
   const ArchiveManifest& newest = collection.committed;
+  if (setup_.retention_choice == RetentionChoice::kNone && newest.retention.count() == 0) {
+    return newest.horizon;
+  }
   const UnixTime kept_for = newest.retention + setup_.pace.collection_interval;
   const UnixTime now = std::min(collection.confirmed_now, SteadyNow(kept_for));
   const std::uint64_t first = std::max(newest.horizon, newest.runs.front().first_manifest);

@@ -34,6 +34,7 @@ struct Lineage {
   std::uint64_t newest_manifest = 0;  // That has existed.
   std::uint64_t saved_end = 0;        // See SavedPieces.
   // The directory has that writer's records up to here. Empty while it receives them.
+  // For a replica it is an index of its own log, or kSequenceMax.
   std::optional<SequenceNumber> shared{};
   std::optional<SequenceNumber> unchanged_at{};  // Its own sequence, while it has no other write.
 };

@@ -25,18 +25,40 @@ bool EndsAtCommonState(const ArchiveSurvey& survey, const LocalRecord& record) {
          last->run == record.common->run && last->last.sequence == record.common->sequence;
 }
 
-// The first piece that the directory's last base needs. Empty if `newest` is of another run.
+// The first piece that the directory's last base needs. Empty if the log does not lead from there
+// to the base of `manifest`.
 Result<std::optional<std::uint64_t>> FirstPieceAfterOwnBase(ArchiveStore& store,
-                                                            const ArchiveBase& newest,
+                                                            const ArchiveManifest& manifest,
                                                             const LocalRecord& record) {
+  const ArchiveBase& newest = *manifest.base;
   if (newest.manifest <= record.manifest) {
     return std::optional(newest.first_piece);
+  }
+  // Below the horizon, its cold tables may be gone. With writes of its own, its sequence says
+  // nothing.
+  if (record.manifest < manifest.horizon || !record.lineage.unchanged_at) {
+    return std::optional<std::uint64_t>();
   }
   const Result<ArchiveManifest> own = ReadManifestWithBase(store, record.manifest);
   if (!HasDamage(own)) {
     FIRN_TRY(own);
   }
   return own && own->base->run == newest.run ? std::optional(own->base->first_piece) : std::nullopt;
+}
+
+// The archive's newest state, if the writer that the directory follows has written it. Ignores the
+// runs without a base, which no restore has.
+Result<std::optional<RunEnd>> FindFollowedEnd(ArchiveStore& store, const ArchiveSurvey& survey,
+                                              const Lineage& lineage) {
+  const ArchiveBase* const base = survey.base();
+  if (base == nullptr) {
+    return std::optional<RunEnd>();
+  }
+  FIRN_TRY_ASSIGN(RunEnd end, FindRunEnd(store, *base, survey.log_end));
+  const bool is_followed = end.piece ? end.piece->writer == lineage.followed
+                                     : survey.manifest->writer == lineage.followed &&
+                                           base->pieces_end > survey.manifest->epoch;
+  return is_followed ? std::optional(std::move(end)) : std::nullopt;
 }
 
 }  // namespace
@@ -71,38 +93,42 @@ std::optional<Shortfall> ShortfallToSuccessor(const ArchiveStore& store,
   return Shortfall{.refusal = BehindItsArchive(store, "another writer has continued it")};
 }
 
-// Ignores the runs without a base, which no restore has.
 Result<std::optional<Shortfall>> ShortfallToOwnLog(ArchiveStore& store, const ArchiveSurvey& survey,
                                                    const LocalRecord& record,
                                                    SequenceNumber sequence) {
   const Lineage& lineage = record.lineage;
+  FIRN_TRY_ASSIGN(std::optional<RunEnd> end, FindFollowedEnd(store, survey, lineage));
+  if (!end) {
+    return std::optional<Shortfall>();
+  }
   const ArchiveBase* const base = survey.base();
-  if (base == nullptr) {
+  FIRN_TRY_ASSIGN(const auto first_piece, FirstPieceAfterOwnBase(store, *survey.manifest, record));
+  if (first_piece && end->point.sequence <= *lineage.shared) {
     return std::optional<Shortfall>();
   }
-  FIRN_TRY_ASSIGN(RunEnd end, FindRunEnd(store, *base, survey.log_end));
-  const bool is_followed = end.piece ? end.piece->writer == lineage.followed
-                                     : survey.manifest->writer == lineage.followed &&
-                                           base->pieces_end > survey.manifest->epoch;
-  if (!is_followed) {
-    return std::optional<Shortfall>();
-  }
-  FIRN_TRY_ASSIGN(const auto first_piece, FirstPieceAfterOwnBase(store, *base, record));
-  if (first_piece && end.point.sequence <= *lineage.shared) {
-    return std::optional<Shortfall>();
-  }
-  const std::string reason =
-      first_piece
-          ? "it lacks the writes from sequence " + std::to_string(lineage.shared->value + 1) +
-                " to " + std::to_string(end.point.sequence.value)
-          : "it is an older copy, and the log does not have all changes since";
+  const std::string reason = first_piece
+                                 ? "it lacks the writes from sequence " +
+                                       std::to_string(lineage.shared->value + 1) + " to " +
+                                       std::to_string(end->point.sequence.value)
+                                 : "it is an older copy, which the log cannot bring up to date";
   Shortfall shortfall{.refusal = BehindItsArchive(store, reason),
-                      .end = std::move(end.point),
+                      .end = std::move(end->point),
                       .is_only_unflushed = base->manifest <= record.manifest};
   if (first_piece && lineage.unchanged_at == sequence) {
-    shortfall.pieces = {.run = base->run, .begin = *first_piece, .end = end.pieces_end};
+    shortfall.pieces = {.run = base->run, .begin = *first_piece, .end = end->pieces_end};
   }
   return std::optional(std::move(shortfall));
+}
+
+Result<std::optional<Shortfall>> ShortfallOfReplica(ArchiveStore& store,
+                                                    const ArchiveSurvey& survey,
+                                                    const LocalRecord& record) {
+  FIRN_TRY_ASSIGN(const std::optional<RunEnd> end, FindFollowedEnd(store, survey, record.lineage));
+  if (!end || (survey.base()->manifest <= record.manifest &&
+               end->point.applied.index <= record.lineage.shared->value)) {
+    return std::optional<Shortfall>();
+  }
+  return std::optional(Shortfall{.refusal = BehindItsArchive(store, "it is an older copy")});
 }
 
 RecordVisitor CatchUpVisitor(Engine& engine, SequenceNumber& position) {

@@ -30,6 +30,10 @@ std::optional<Shortfall> ShortfallToSuccessor(const ArchiveStore& store,
 Result<std::optional<Shortfall>> ShortfallToOwnLog(ArchiveStore& store, const ArchiveSurvey& survey,
                                                    const LocalRecord& record,
                                                    SequenceNumber sequence);
+// For a sole replica. It applies only its own log, so it cannot catch up.
+Result<std::optional<Shortfall>> ShortfallOfReplica(ArchiveStore& store,
+                                                    const ArchiveSurvey& survey,
+                                                    const LocalRecord& record);
 
 // Writes the records after `position`, a sequence of the log, and advances it.
 RecordVisitor CatchUpVisitor(Engine& engine, SequenceNumber& position);

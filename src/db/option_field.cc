@@ -82,6 +82,9 @@ bool OptionField::SetReal(double number) const {
 bool OptionField::StoreIf(bool fits, const OptionValue& value) const {
   if (fits) {
     set_(member_, value);
+    if (was_set_ != nullptr) {
+      *was_set_ = true;
+    }
   }
   return fits;
 }

@@ -54,6 +54,13 @@ class OptionField {
     NoteType<T>();
   }
 
+  // Makes a successful Set raise `was_set`, which tells a default from the same value by name.
+  OptionField Noting(bool& was_set) const {
+    OptionField field = *this;
+    field.was_set_ = &was_set;
+    return field;
+  }
+
   OptionType type() const { return type_; }
   bool is_optional() const { return is_optional_; }
   std::span<const std::string_view> enumerators() const { return enumerators_; }
@@ -131,6 +138,7 @@ class OptionField {
   void* member_;
   OptionValue (*get_)(const void* member);
   void (*set_)(void* member, const OptionValue& value);
+  bool* was_set_ = nullptr;
   bool is_optional_ = false;
   OptionType type_ = OptionType::kBoolean;
   std::uint64_t max_ = 0;  // Of an integer or an enumeration.

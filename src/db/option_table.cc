@@ -27,6 +27,11 @@ OptionField FieldOfMember(OptionValues& values) {
   }
 }
 
+template <>
+OptionField FieldOfMember<&ArchiveOptions::retention>(OptionValues& values) {
+  return OptionField(&values.archive.retention).Noting(values.is_archive_retention_named);
+}
+
 template <auto Member>
 constexpr OptionRow Option(std::string_view name) {
   return {.name = name, .field = &FieldOfMember<Member>};

@@ -3,6 +3,7 @@
 // A writer notices what its store loses or refuses, and repairs or reports it.
 #include <algorithm>
 #include <set>
+#include <span>
 
 #include "archive/archive_proof.h"
 #include "archive/stores/objects.h"
@@ -174,6 +175,14 @@ TEST_F(ArchiveProofs, ADamagedLocalTableIsNotUploaded) {
   EXPECT_TRUE(Mentions(machine_.Status().error.value(), "lost blocks"));
 }
 
+TEST_F(ArchiveProofs, NoErrorOfAStorePassesForAnotherWriter) {
+  ArchiveStore archive(machine_.store);
+  const auto busy = [](std::uint64_t, std::span<char>) -> Result<void> {
+    return Error{ErrorCode::kBusy, "too many requests"};
+  };
+  EXPECT_FALSE(EndsArchiving(archive.Put("object", {.bytes = 1, .read = busy}).error()));
+}
+
 TEST_F(ArchiveProofs, APolicyMayDemandConditionalPuts) {
   store().DenyUnconditionalPuts();
   Start();
@@ -253,6 +262,25 @@ TEST_F(ArchiveExpiry, TheDefaultRetentionDoesNotShortenTheStoredOne) {
     EXPECT_EQ(Newest().retention, kept);
   }
   EXPECT_TRUE(HasSaid("keeping the archive's retention"));
+}
+
+// As a command, which does not know the program's options.
+TEST_F(ArchiveExpiry, AnOpenWithoutAChoiceExpiresOnlyByAStoredRetention) {
+  const auto visit_for_hours = [this] {
+    machine_.setup.retention_choice = RetentionChoice::kNone;
+    for (int hour = 0; hour < 12; ++hour) {
+      Visit();
+      machine_.scheduler->Advance(1h);
+    }
+  };
+  visit_for_hours();
+  EXPECT_EQ(Newest().horizon, 0U);
+  machine_.setup.retention_choice = RetentionChoice::kChosen;
+  Visit();
+  const std::uint64_t chosen_at = Newest().number;
+  machine_.setup.options.retention = ArchiveOptions{}.retention;
+  visit_for_hours();
+  EXPECT_GT(Newest().horizon, chosen_at);
 }
 
 TEST_F(ArchiveExpiry, AClockThatIsAheadForAnHourExpiresNothing) {

@@ -149,6 +149,71 @@ TEST_F(ArchiveRestart, ACopyThatCannotCatchUpIsRefused) {
   ExpectArchived(machine_);
 }
 
+TEST_F(ArchiveRestart, AnOlderCopyWithMoreWritesOfItsOwnIsStillBehind) {
+  Start();
+  TestArchive copy = machine_.Beside(machine_.memory->CloneAfterKill());
+  WriteTables(1);
+  ASSERT_ARCHIVE_OK(copy.OpenWithoutArchive());
+  for (int count = 0; count < 5; ++count) {
+    ASSERT_ARCHIVE_OK(copy.database.Put("other", "1"));
+  }
+  ASSERT_ARCHIVE_OK(copy.Close());
+  EXPECT_FALSE(copy.Open());
+  Write(machine_);
+  ExpectArchived(machine_);
+}
+
+TEST_F(ArchiveRestart, ACopyWhoseHistoryIsBeingDeletedDoesNotFenceItsOriginal) {
+  machine_.setup.options.retention = 1s;
+  machine_.setup.pace.collection_interval = 5s;
+  Start();
+  WriteTables(1);
+  const auto disk = machine_.memory->CloneAfterKill();
+  const std::uint64_t copied = Newest().number;
+  const auto early = store().Clone();
+  WriteTables(6);
+  ASSERT_GT(Newest().horizon, copied);
+  early->DropAll(kLogPrefix);
+  store().AddObjectsOf(*early);  // Manifests are deleted last.
+  EXPECT_EQ(machine_.Beside(disk).Open().error().code, ErrorCode::kBusy);
+  Write(machine_);
+  ExpectArchived(machine_);
+}
+
+TEST_F(ArchiveRestart, ACatchUpThatIsKilledAppliesNoWriteTwice) {
+  for (int variant = 0; variant < 4; ++variant) {
+    machine_.options.wal = variant % 2 == 0;
+    machine_.options.keep_changes_for = variant < 2 ? 0h : 1h;
+    Start();
+    TestArchive copy = machine_.Beside(machine_.memory->CloneAfterKill());
+    for (int count = 0; count < 3; ++count) {
+      ASSERT_ARCHIVE_OK(machine_.database.Append("once", "+"));
+      model_["once"] += "+";
+    }
+    WriteTables(1);
+    copy.store = store().Clone();
+    std::vector<TestArchive> killed;
+    copy.files->SetHook([&](const Operation& operation) {
+      if (operation.kind == OperationKind::kSync) {
+        killed.push_back(copy.Beside(copy.memory->CloneAfterKill()));
+        killed.back().store = copy.store->Clone();
+      }
+    });
+    ASSERT_ARCHIVE_OK(copy.Open());
+    copy.files->SetHook(nullptr);
+    for (TestArchive& after : killed) {
+      const Result<void> opened = after.Open();
+      // With a change log, the sequences of the two differ, so it cannot tell where to resume.
+      EXPECT_TRUE(opened ? after.Close().has_value()
+                         : variant >= 2 && opened.error().code == ErrorCode::kBusy)
+          << variant;
+      EXPECT_TRUE(after.Restore().value() == model_) << variant;
+    }
+    ASSERT_ARCHIVE_OK(machine_.database.Flush());
+    ASSERT_ARCHIVE_OK(machine_.Close());
+  }
+}
+
 TEST_F(ArchiveRestart, AReplacedMachineTakesTheArchiveBackOnlyOnRequest) {
   Start();
   Write(machine_);
@@ -192,7 +257,7 @@ TEST_F(ArchiveRestart, OnlyARestoreOfAPastMomentTakesTheArchiveBackInTime) {
   const auto restore = [this](const Moment& moment) {
     TestArchive other = machine_.Beside();
     RestoreFromArchive(other.environment(), other.CurrentSetup(), kTestDirectory,
-                       {.moment = moment}, RestoredTables::kDownloaded)
+                       {.moment = ExactMoment::Of(moment)}, RestoredTables::kDownloaded)
         .value();
     return other;
   };

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The public API, on real files and threads.
+#include <atomic>
 #include <filesystem>
 #include <future>
 #include <iterator>
 #include <thread>
 
+#include "base/wait_testing.h"
 #include "engine/archive/archive_testing.h"
 #include "env/testing/temporary_directory.h"
+#include "firn/open_options.h"
 #include "firn/resources.h"
 
 namespace firn::archive_testing::threads {
@@ -78,6 +81,64 @@ TEST(ArchiveOnThreads, TenantsWithSharedResourcesShareThreads) {
   // Each would have five of its own.
   EXPECT_LT(std::distance(std::filesystem::directory_iterator("/proc/self/task"), {}),
             3 * kTenants);
+}
+
+// An archive with one table.
+std::shared_ptr<FaultyObjectStore> ArchiveOfATable(const std::string& directory) {
+  auto store = std::make_shared<FaultyObjectStore>();
+  Database plain = Database::Open(directory).value();
+  EXPECT_TRUE(plain.Put("key", NoiseOf(1, 20'000)) && plain.Flush() && plain.Close());
+  EXPECT_TRUE(Database::Open(directory, {}, {}, {.store = store})->Close());
+  return store;
+}
+
+TEST(ArchiveOnThreads, StoresThatHangDoNotStopAnotherTenant) {
+  const TemporaryDirectory root;
+  const auto original = ArchiveOfATable(root.path() + "/original");
+  const Options options{.resources = Resources::Make(64 << 20, 1)};
+  const auto open_cold = [&](const std::string& name, const std::shared_ptr<ObjectStore>& store) {
+    return Database::Open(root.path() + "/" + name, options, {},
+                          {.store = store, .local_bytes_max = 1 << 20})
+        .value();
+  };
+  std::promise<void> recovery;
+  std::atomic<unsigned> hanging = 0;
+  const auto hang = [&hanging, recovered = recovery.get_future().share(),
+                     opener = std::this_thread::get_id()](StoreRequest request,
+                                                          std::string_view name) {
+    if (request == StoreRequest::kGet && name.starts_with(kTablesPrefix)) {
+      if (std::this_thread::get_id() == opener) {
+        return StoreFault::kFail;
+      }
+      ++hanging;
+      recovered.wait();
+    }
+    return StoreFault::kNone;
+  };
+  std::vector<Database> stalled;
+  for (unsigned tenant = 0; tenant < kTransferThreads; ++tenant) {
+    const auto store = original->Clone();
+    store->SetHook(hang);
+    stalled.push_back(open_cold(std::to_string(tenant), store));
+  }
+  WaitUntil([&] { return hanging >= kTransferThreads; });
+  Database healthy = open_cold("healthy", original);
+  EXPECT_TRUE(healthy.Put("key", "new") && healthy.CompactRange() && healthy.Close());
+  recovery.set_value();
+}
+
+TEST(ArchiveOnThreads, SevenDaysByNameShortenALongerRetention) {
+  const TemporaryDirectory root;
+  const auto store = std::make_shared<FaultyObjectStore>();
+  const auto retention_after = [&](const OpenOptions& options) {
+    options.Open(root.path()).value().Close().value();
+    ArchiveStore archive(store);
+    return ReadNewestManifest(archive).value()->retention;
+  };
+  OpenOptions options;
+  EXPECT_EQ(retention_after(options.SetArchiveStore(store).Set("archive_retention", 720h)), 720h);
+  EXPECT_EQ(retention_after(options.SetArchive({.store = store})), 720h);
+  EXPECT_EQ(retention_after(options.Set("archive_retention", 168h)), 168h);
 }
 
 TEST(ArchiveOnThreads, AStoreThatHangsDoesNotKeepADirectoryFromOpening) {
