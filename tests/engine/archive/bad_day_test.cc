@@ -10,6 +10,7 @@
 // - Once a fault ends, the archive recovers without help.
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <iostream>
 #include <map>
 #include <optional>
@@ -28,6 +29,7 @@ namespace firn::archive_testing::bad_day {
 using Counts = std::map<std::string, int>;
 
 constexpr std::uint64_t kKeys = 80;
+constexpr std::chrono::seconds kLongRetention = 48h;
 constexpr std::array kFolders = {"", "", "log/", "manifest/", "tables/"};
 
 bool IsOver() { return ::testing::Test::HasFailure(); }
@@ -38,7 +40,7 @@ class BadDay {
       : random_(seed), machine_(seed, seed % 3 == 0 ? 4 : 1), counts_(counts) {
     Configure(machine_, {.has_limit = seed % 2 == 1, .has_key = seed % 4 >= 2});
     machine_.options.wal = seed % 7 != 0;
-    machine_.setup.options.retention = seed % 5 < 2 ? 20s : 48h;
+    machine_.setup.options.retention = seed % 5 < 2 ? 20s : kLongRetention;
     machine_.setup.options.backlog_bytes_max = seed % 3 == 1 ? 16 << 10 : 1 << 20;
   }
 
@@ -119,7 +121,8 @@ class BadDay {
   void Write() {
     Content hashes = timeline_.hashes();
     const auto value_for = [&](const std::string& key) {
-      std::string value = NoiseOf(random_.Next(), random_.OneIn(3) ? 3'000 : 400);
+      const std::size_t bytes = random_.OneIn(3) ? 3'000 : 400;
+      std::string value = NoiseOf(random_.Next(), bytes);
       hashes[key] = HashOf(value);
       return value;
     };
@@ -147,12 +150,20 @@ class BadDay {
     Tick();
   }
 
+  void Confirm() {
+    confirmed_ = archived_ = timeline_.newest();
+    if (is_calm()) {
+      timeline_.AddMark();
+    }
+  }
+
   void Sync() {
     if (const Result<void> synced = machine_.database.SyncArchive(5s); !synced) {
+      EXPECT_FALSE(is_calm()) << "a sync fails without a fault: " << synced.error().Describe();
       return Note("failed sync", synced.error().Describe());
     }
     Note("sync");
-    confirmed_ = archived_ = timeline_.newest();
+    Confirm();
     if (!MayOverlookHarm()) {
       ExpectRestoresCurrentState("SyncArchive has succeeded");
     }
@@ -187,7 +198,9 @@ class BadDay {
     if (kind == 0) {
       Note("clean restart");
       oldest = timeline_.newest();
-      archived_ = machine_.Close() ? oldest : archived_;
+      const Result<void> closed = machine_.Close();
+      EXPECT_TRUE(closed || !is_calm()) << closed.error().Describe();
+      archived_ = closed ? oldest : archived_;
     } else if (kind == 1) {
       Note("kill");
       oldest = machine_.options.wal ? timeline_.newest() : oldest;
@@ -271,7 +284,7 @@ class BadDay {
     }
     const ObjectInfo& object =
         objects[random_.Below(random_.OneIn(4) ? objects.size() : std::min(objects.size(), 4UL))];
-    const std::string ends = NewestObjects();
+    const std::string end = NewestPiece();
     const std::uint64_t way = random_.Below(6);
     if (way < 2) {
       Note("lost folder", folder);
@@ -286,15 +299,14 @@ class BadDay {
       Note("truncated object", object.name);
       store().Truncate(object.name, random_.Below(object.bytes));
     }
-    has_lost_its_end_ |= NewestObjects() != ends;
+    has_lost_its_end_ |= NewestPiece() != end;
     harmed_at_ = machine_.scheduler->clock().Now();
     whole_from_ = timeline_.instants().size();
   }
 
-  std::string NewestObjects() const {
+  std::string NewestPiece() const {
     const std::vector<ObjectInfo> log = store().Objects("log/");
-    const std::vector<ObjectInfo> manifests = store().Objects("manifest/");
-    return (log.empty() ? "" : log.back().name) + (manifests.empty() ? "" : manifests[0].name);
+    return log.empty() ? "" : log.back().name;
   }
 
   // Only files of which the archive has an intact copy.
@@ -364,7 +376,6 @@ class BadDay {
     machine_.Run(kNoticedWithin, 1s);
     ASSERT_ARCHIVE_OK(AwaitHealth(machine_));
     harmed_at_.reset();
-    has_lost_its_end_ = false;
     CheckHealth();
     Read();
     EXPECT_EQ(machine_.database.GetStatistics().damaged_tables, 0U);
@@ -382,12 +393,22 @@ class BadDay {
                               ? Moment{.sequence = Sequence()}
                               : Moment{.time = timeline_.instants().back().time};
     ASSERT_ARCHIVE_OK(machine_.database.SyncArchive());
+    Confirm();
+    const Timeline::Instant instant = timeline_.instants().back();
+    // Harm may have hit an object that records a jump, which every restore by time needs.
+    const bool is_provable = instant.is_logged && !timeline_.IsTimeRepeated() && whole_from_ == 0;
     Write();
     ASSERT_ARCHIVE_OK(machine_.database.SyncArchive());
-    confirmed_ = archived_ = timeline_.newest();
+    Confirm();
     const Result<Content> restored = Restore(moment, store().Clone());
     ASSERT_ARCHIVE_OK(restored);
     EXPECT_TRUE(*restored == hashes) << "a new moment restores " << timeline_.Describe(*restored);
+    if (has_clock_jumped_ && is_provable) {
+      const Result<Content> by_time =
+          machine_.Restore({.time = instant.time}, RestoredTables::kDownloaded, store().Clone());
+      ASSERT_ARCHIVE_OK(by_time);
+      EXPECT_TRUE(HashesOf(*by_time) == hashes) << "a time after a jump restores another state";
+    }
   }
 
   bool MayOverlookHarm() const {
@@ -403,6 +424,7 @@ class BadDay {
   }
 
   void ExpectRestoresCurrentState(const std::string& promise) {
+    has_lost_its_end_ = false;
     const Result<Content> restored = Restore({}, store().Clone());
     ASSERT_TRUE(restored) << promise << ", but a restore fails: " << restored.error().Describe();
     EXPECT_TRUE(*restored == timeline_.hashes())
@@ -420,8 +442,19 @@ class BadDay {
   bool IsStateOfLastClose(const Content& hashes, ArchiveTime time) const {
     ArchiveStore archive(machine_.wrap_store(store().Clone()));
     const Result<PieceHeader> last = ReadPieceHeader(archive, FindLogEnd(archive, 1).value() - 1);
-    return !is_calm() && last && last->is_closed && ArchiveTime(last->last.time) <= time &&
+    return !is_calm() && last && last->is_closed && MillisecondOf(last->last.time) <= time &&
            timeline_.HadAtSequence(hashes, last->last.sequence.value);
+  }
+
+  // Nothing excuses another state for an instant that the archive has.
+  bool IsStateAtInstant(const Content& hashes, std::size_t index) const {
+    const Timeline::Instant& instant = timeline_.instants()[index];
+    const bool is_whole = index >= whole_from_;
+    if (instant.is_logged && is_whole && machine_.setup.options.retention == kLongRetention) {
+      return hashes == timeline_.state(instant.state).hashes;
+    }
+    return timeline_.HadAtTimeOf(hashes, index, is_whole && instant.state < archived_) ||
+           IsStateOfLastClose(hashes, instant.time);
   }
 
   void CheckRestores() {
@@ -434,9 +467,7 @@ class BadDay {
     const Timeline::Instant instant = timeline_.instants()[index];
     const std::uint64_t sequence = timeline_.state(instant.state).sequence;
     if (const Result<Content> restored = Restore({.time = instant.time}, from)) {
-      const bool is_archived = instant.state < archived_ && index >= whole_from_;
-      EXPECT_TRUE(timeline_.HadAtTimeOf(*restored, index, is_archived) ||
-                  IsStateOfLastClose(*restored, instant.time))
+      EXPECT_TRUE(IsStateAtInstant(*restored, index))
           << "a restore of " << text::Timestamp(instant.time.time_since_epoch()) << " (sequence "
           << sequence << ") gives " << timeline_.Describe(*restored);
     }

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "archive/archived_file.h"
 #include "base/hash.h"
 #include "engine/archive/archive_testing.h"
 #include "engine/archive/variants_testing.h"
@@ -113,7 +114,7 @@ TEST_P(ArchiveFault, TheWriterRepairsOrReportsEachHarmedObject) {
       Harm(*machine.store, object, is_lost);
     }
     machine.Run(kNoticedWithin, 1s);
-    if (GetParam().has_limit && machine.Status().error) {
+    if (GetParam().has_limit && object.name.starts_with(kTablesPrefix) && machine.Status().error) {
       machine.store->BringBack();  // It may have been the only copy.
     }
     ExpectRecovers(machine, model());

@@ -39,6 +39,7 @@ class Timeline {
     ArchiveTime time{};
     std::size_t state = 0;
     bool follows_jump = false;  // The clock skipped the times since the previous instant.
+    bool is_logged = false;     // It lies between two marks, with no jump or restart between them.
   };
 
   void AddState(std::uint64_t sequence, Content hashes) {
@@ -46,10 +47,21 @@ class Timeline {
   }
   void AddInstant(ArchiveTime time, bool follows_jump) {
     instants_.push_back({time, newest(), follows_jump});
+    if (follows_jump) {
+      last_mark_.reset();
+    }
+  }
+  // The archive has logged the current time.
+  void AddMark() {
+    for (auto index = last_mark_.value_or(instants_.size()); index < instants_.size(); ++index) {
+      instants_[index].is_logged = true;
+    }
+    last_mark_ = instants_.size();
   }
 
   // Continues from the newest state with `sequence`. False if there is none from `oldest` on.
   bool Recover(std::uint64_t sequence, std::size_t oldest) {
+    last_mark_.reset();
     for (std::size_t found = states_.size(); found-- > oldest;) {
       if (states_[found].sequence == sequence) {
         for (std::size_t lost = found + 1; lost < states_.size(); ++lost) {
@@ -104,6 +116,18 @@ class Timeline {
     return had;
   }
 
+  // Whether the clock has shown the newest instant's time before.
+  bool IsTimeRepeated() const {
+    const ArchiveTime time = instants_.back().time;
+    for (std::size_t next = 1; next + 1 < instants_.size(); ++next) {
+      const Instant& to = instants_[next];
+      if (!to.follows_jump && instants_[next - 1].time - 1ms <= time && time <= to.time + 1ms) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   std::string Describe(const Content& hashes) const {
     const std::optional<std::size_t> found = Find(hashes);
     return found ? "the state at sequence " + std::to_string(states_[*found].sequence)
@@ -118,6 +142,7 @@ class Timeline {
 
   std::vector<State> states_{State{}};
   std::vector<Instant> instants_;
+  std::optional<std::size_t> last_mark_;  // The first instant after it.
 };
 
 }  // namespace firn::archive_testing
