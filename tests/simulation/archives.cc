@@ -73,6 +73,11 @@ void Archives::ChangeFaults(const TestReplica& node) {
   switch (random_.Below(8)) {
     case 0: store.Deny(request, folder); break;
     case 1: store.Throttle(request, UINT64_MAX, folder); break;
+    case 2:
+      for (const StoreRequest each : kRequests) {
+        store.Throttle(each, UINT64_MAX);
+      }
+      break;
     default: break;
   }
 }

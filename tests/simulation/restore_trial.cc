@@ -228,11 +228,14 @@ class RestoreTrial {
     const NotedMoment newest{std::nullopt, StoredStateOf(leader_->machine()).value()};
     const auto whole = world_.archives.CopyOf(cluster_.hosts());
     Check("the cluster", whole, newest, Expected::kState);
-    Check("the cluster", whole, moments_.back(), Expected::kState);
     for (const NotedMoment& moment : moments_) {
+      // The earlier moments may have expired.
+      Check("the cluster", whole, moment,
+            &moment == &moments_.back() ? Expected::kState : Expected::kStateOrError);
       Check("a member that was away", world_.archives.CopyOf({absentee_}), moment,
             Expected::kStateOrError);
-      Check("a bucket with a fault", BucketWithFault(), random_.OneIn(2) ? moment : newest,
+      const auto faulty = BucketWithFault();
+      Check("a bucket with a fault", faulty, random_.OneIn(2) ? moment : newest,
             Expected::kStateOrError);
     }
   }
