@@ -230,7 +230,8 @@ Result<void> WritePath::CommitRecord(Requests requests) {
                         .last = {last_sequence_},
                         .parts = append_parts_,
                         .applied_index = applied_.index,
-                        .applied_state = applied_.state});
+                        .applied_state = applied_.state,
+                        .stamp = replica != nullptr ? replica->stamp : std::nullopt});
   }
   Publish(requests);
   active_is_full_.store(uses_.memory.IsFull(*active_), std::memory_order_relaxed);
