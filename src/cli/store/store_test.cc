@@ -6,6 +6,8 @@
 #include <chrono>
 #include <string>
 
+#include "cli/common/command_line.h"
+#include "cli/store/directory_opener.h"
 #include "cli/store/stores.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/reader.h"
@@ -23,7 +25,9 @@ TEST(DirectoryStore, ReadsBesideAWriterWithALargerBudget) {
   small.memory_budget_bytes = std::size_t{16} << 20;
   small.memtable_bytes = std::size_t{2} << 20;
   ASSERT_FALSE(Reader::Open(folder / "db", small));
-  EXPECT_EQ(OpenDirectoryReader(folder / "db", small).value()->Count({}, {}).value(), 24U);
+  CommandLine line;
+  const auto followed = DirectoryOpener::AddTo(line.program()).Follow(folder / "db", small);
+  EXPECT_EQ(NewDirectoryStore(Reader(followed.value()))->Count({}, {}).value(), 24U);
 }
 
 TEST(DirectoryStore, KeepsAnExpiryAndRefusesALease) {
