@@ -16,6 +16,7 @@
 
 #include "base/clock.h"
 #include "failure.h"
+#include "firn/archive.h"
 #include "firn/database.h"
 #include "firn/reader.h"
 #include "gil.h"
