@@ -87,8 +87,7 @@ def top_until(holds, node, *words, token=""):
     reports = []
 
     def measure():
-        reports.append(ask(node, "top", "--json", "--interval", "0.5",
-                           "--timeout", str(SECONDS_MAX), *words, token=token))
+        reports.append(ask(node, "top", "--json", "--interval", "0.5", *words, token=token))
         return holds(reports[-1])
 
     until(measure, lambda: f"the load in {reports}", node)
