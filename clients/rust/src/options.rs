@@ -402,8 +402,10 @@ mod tests {
         expected.push("change_retention".into());
         let extended =
             fields(include_str!("../../../src/db/tree/extended_options.h"), "ExtendedOptions");
-        // The crate has no reader for archives.
-        expected.extend(extended.into_iter().filter(|name| !name.starts_with("cache_")));
+        // The crate neither reads nor writes archives.
+        let is_for_archives =
+            |name: &str| name.starts_with("cache_") || name.starts_with("archive_");
+        expected.extend(extended.into_iter().filter(|name| !is_for_archives(name)));
         assert_eq!(Options::NAMES, expected);
         assert_eq!(KeyspaceOptions::NAMES, fields(header, "KeyspaceOptions"));
         assert_eq!(WriteOptions::NAMES, fields(header, "WriteOptions"));
