@@ -64,7 +64,7 @@ struct ArchiveSetup {
   std::function<void(const ArchiveNotice&)> notify{};
   // Set if the owner stamps its records. Returns the stamp of a state, if it has one.
   std::function<std::optional<Stamp>(const AppliedPoint&)> stamp_of_state{};
-  // For such an owner: whether nobody else can write after it has closed with this state.
+  // For such an owner: whether no other member can write after it has closed with this state.
   std::function<bool(const AppliedPoint&)> is_sole_writer{};
   RetentionChoice retention_choice = RetentionChoice::kUnknown;
 };

@@ -215,7 +215,7 @@ class FlagTranslator {
     return {};
   }
 
-  // For etcd, an empty list of URLs is not the default port, a blank name allows nobody, and an
+  // For etcd, an empty list of URLs is not the default port, a blank name allows no one, and an
   // empty kind of token turns passwords off.
   Result<void> CheckLists() {
     for (const auto& [name, written] : written_) {

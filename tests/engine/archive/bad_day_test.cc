@@ -362,7 +362,7 @@ class BadDay {
     refusals_.clear();
     store().ClearFaults();
     store().ApplyDelayed();
-    // Nobody can replace a cold table.
+    // A cold table has no other copy.
     if (harmed_at_ && (has_limit() || random_.OneIn(3))) {
       Note("objects that return");
       store().BringBack();
