@@ -124,10 +124,15 @@ void DiagnoseStorage(const NodeReport& report, std::vector<HealthProblem>& probl
   }
 }
 
-const char* AdviceFor(ArchiveDuty duty) {
+const char* AdviceFor(ArchiveDuty duty, const Error& error) {
   switch (duty) {
-    case ArchiveDuty::kLog:
-    case ArchiveDuty::kTables: break;
+    case ArchiveDuty::kLog: break;
+    case ArchiveDuty::kTables:
+      if (error.code == ErrorCode::kCorruption) {
+        return "check the disk that has the damaged file; a cluster repairs the member by itself; "
+               "on a single node, restore the archive or a backup";
+      }
+      break;
     case ArchiveDuty::kProof:
       return "a restore may fail: check the object store and its lifecycle rules; the node uploads "
              "lost objects again if it has their data";
@@ -147,7 +152,7 @@ void DiagnoseArchive(const MemberArchiveStatus& archive, std::vector<HealthProbl
                         health.status.is_stopped
                             ? "stop the other process that runs with this member's data, then "
                               "restart this one; a single node needs --archive-take-over once"
-                            : AdviceFor(duty)});
+                            : AdviceFor(duty, error)});
   }
   if (!health.failures.empty()) {
     return;

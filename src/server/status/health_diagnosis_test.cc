@@ -57,6 +57,15 @@ TEST(NodeHealth, AnArchiveIsHealthyOnlyIfItIsProvedAndNoDutyFails) {
   EXPECT_TRUE(DiagnoseHealth(report).at(0).next_step.starts_with("check the object store"));
 }
 
+TEST(NodeHealth, ADamagedLocalTableIsNoFaultOfTheObjectStore) {
+  NodeReport report = ReportOfALeader();
+  Error& failure = report.archive->health.failures[ArchiveDuty::kTables];
+  failure = {ErrorCode::kCorruption, "L0_001.sst: wrong checksum"};
+  EXPECT_TRUE(DiagnoseHealth(report).at(0).next_step.starts_with("check the disk"));
+  failure = {ErrorCode::kUnavailable, "s3://bucket: timed out"};
+  EXPECT_TRUE(DiagnoseHealth(report).at(0).next_step.starts_with("check the object store"));
+}
+
 }  // namespace
 
 }  // namespace firn::server::health_diagnosis_test
