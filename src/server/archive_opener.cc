@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 #include <system_error>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include "archive/s3/settings.h"
 #include "archive/s3/store_url.h"
 #include "archive/stores/archive_marks.h"
+#include "archive/stores/directory_store.h"
 #include "base/check.h"
 #include "firn/archive.h"
 #include "firn/s3.h"
@@ -51,7 +53,7 @@ void LogArchiveNotice(const ArchiveNotice& notice) {
            "archive", {{"what", notice.text}});
 }
 
-// A bucket's credentials and profile may appear later.
+// A bucket's credentials and profile may appear later, and so may a directory.
 Result<std::shared_ptr<ObjectStore>> OpenArchiveUrl(const std::string& url,
                                                     const S3Options& requests,
                                                     const std::function<bool()>& is_stopping) {
@@ -62,7 +64,8 @@ Result<std::shared_ptr<ObjectStore>> OpenArchiveUrl(const std::string& url,
   if (const auto* bucket = std::get_if<s3::BucketUrl>(&parsed)) {
     return OpenWhenPossible(bucket->Describe(), open);
   }
-  return open();
+  FIRN_TRY_ASSIGN(std::string path, DirectoryStoreUrl(std::get<std::string>(parsed)));
+  return OpenWhenPossible(std::move(path), open);
 }
 
 // `key` is that of the file at `path`, unless it was unreadable at the start.

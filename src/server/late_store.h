@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Lets a node serve while the credentials or the key of its archive are missing.
+// Lets a node serve while the credentials, the key or the directory of its archive are missing.
 #pragma once
 
 #include <functional>

@@ -63,6 +63,24 @@ def test_only_a_new_url_that_refuses_the_node_keeps_it_down(tmp_path: pathlib.Pa
         assert "archiving fails" in page(node)
 
 
+def test_a_file_in_place_of_a_known_directory_does_not_keep_the_node_down(
+        tmp_path: pathlib.Path) -> None:
+    archive, aside = tmp_path / "archive", tmp_path / "aside"
+    with Member(tmp_path / "node", archive) as node:
+        node.start().await_archived()
+        assert node.stop() == 0
+        archive.rename(aside)
+        archive.touch()
+        node.start().put({"k": "v"})
+        until(lambda: "not a directory" in node.archive()["error"], "the report", node)
+        archive.unlink()
+        aside.rename(archive)
+        node.await_archived()
+    assert restored(tmp_path / "restored", archive) == ({"k": "v"}, {})
+    with pytest.raises(NotReady, match="not a directory"), Member(tmp_path / "new", __file__) as new:
+        new.start()
+
+
 def test_a_node_serves_without_its_key_file_until_that_is_back(tmp_path: pathlib.Path) -> None:
     archive, key, secret = tmp_path / "archive", tmp_path / "key", os.urandom(32).hex()
     with Member(tmp_path / "node", archive, archive_key_file=key) as node:

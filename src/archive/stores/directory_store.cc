@@ -315,17 +315,23 @@ Result<void> DirectoryStore::Delete(std::string_view name) {
   return IsAbsent(deleted.error()) || files_->List(path) ? CheckMounted() : std::move(deleted);
 }
 
-Result<std::shared_ptr<ObjectStore>> OpenDirectoryStore(const std::string& directory) {
-  namespace fs = std::filesystem;
+// An absolute path survives a later chdir.
+Result<std::string> DirectoryStoreUrl(const std::string& directory) {
   std::error_code failure;
-  const fs::path absolute = fs::absolute(directory, failure);  // Survives a later chdir.
+  const std::filesystem::path absolute = std::filesystem::absolute(directory, failure);
   if (failure || directory.find('\0') != std::string::npos) {
     return Error{ErrorCode::kInvalidArgument,
                  "object store \"" + directory + "\": expected the path of a directory"};
   }
   std::string path = absolute.string();
   path.erase(std::max<std::size_t>(path.find_last_not_of('/') + 1, 1));
-  if (fs::exists(path, failure) && !fs::is_directory(path, failure)) {
+  return path;
+}
+
+Result<std::shared_ptr<ObjectStore>> OpenDirectoryStore(const std::string& directory) {
+  FIRN_TRY_ASSIGN(std::string path, DirectoryStoreUrl(directory));
+  std::error_code failure;
+  if (std::filesystem::exists(path, failure) && !std::filesystem::is_directory(path, failure)) {
     return Error{ErrorCode::kInvalidArgument, "object store " + path + ": not a directory"};
   }
   const auto rename = [](const std::string& from, const std::string& to) {

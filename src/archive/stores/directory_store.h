@@ -24,6 +24,9 @@
 
 namespace firn {
 
+// The Url() of the store in `directory`, which need not exist.
+Result<std::string> DirectoryStoreUrl(const std::string& directory);
+
 class DirectoryStore final : public ObjectStore {
  public:
   using Rename = std::function<Result<void>(const std::string& from, const std::string& to)>;
