@@ -118,6 +118,8 @@ TEST_F(ColdRowGateTest, LostRequestsAreRepeatedAndADeadMemberIsNotAwaited) {
 
 TEST_F(ColdRowGateTest, ALeaseExpiresWhileTheKeysOfAnotherAreAwaited) {
   ExecuteEtcd(world, leader(), etcd::Grant{.lease = 8, .seconds = 3});
+  // The reader itself must hang: on one thread, it cannot wait for a read-ahead that does.
+  leader().scheduler().HoldLane(kTransferLane, true);
   bool has_hung = false;
   std::size_t leases_left = 0;
   store(leader())->SetHook([&](StoreRequest request, std::string_view) {
@@ -130,6 +132,7 @@ TEST_F(ColdRowGateTest, ALeaseExpiresWhileTheKeysOfAnotherAreAwaited) {
   leader().machine().lessor().Grant(7, 0);
   StepFor(1s);
   store(leader())->SetHook({});
+  leader().scheduler().ReleaseLanes();
   EXPECT_EQ(leases_left, 1U);
   EXPECT_EQ(leader().machine().lessor().size(), 0U);
 }

@@ -37,9 +37,18 @@ bool EntryClock::IsCurrent() const {
   return current_at_ && clock_.Now() - *current_at_ <= 2 * kConfirmInterval;
 }
 
+bool EntryClock::LacksStampSinceStart() const {
+  const Stamp& last = setup_.applier.state().stamp;
+  return setup_.applier.cluster_level() >= kLevelOfStamps &&
+         (last.era == 0 || last == stamp_at_start_);
+}
+
 std::chrono::milliseconds EntryClock::BehindFor() const {
-  if (!has_archive() || IsCurrent()) {
+  if (!has_archive()) {
     return {};
+  }
+  if (IsCurrent()) {
+    return std::chrono::milliseconds(LacksStampSinceStart() ? 1 : 0);
   }
   const auto unconfirmed = std::chrono::ceil<std::chrono::milliseconds>(
       clock_.Now() - current_at_.value_or(started_at_));
@@ -62,9 +71,7 @@ void EntryClock::Tick(SequenceNumber latest) {
   if (!is_confirming_ && (!current_at_ || now - *current_at_ >= kConfirmInterval)) {
     Confirm();
   }
-  const bool lacks_first_stamp =
-      setup_.applier.cluster_level() >= kLevelOfStamps && setup_.applier.state().stamp.era == 0;
-  if ((lacks_first_stamp || now - written_at_ >= setup_.context.config.mark_interval) &&
+  if ((LacksStampSinceStart() || now - written_at_ >= setup_.context.config.mark_interval) &&
       now >= may_mark_at_ && IsCurrent()) {
     may_mark_at_ = now + kMarkRetryDelay;
     Mark();
@@ -81,6 +88,7 @@ void EntryClock::Confirm() {
     is_confirming_ = false;
     if (status == CommandStatus::kDone) {
       current_at_ = began;
+      stamp_at_start_ = stamp_at_start_.value_or(setup_.applier.state().stamp);
     }
   });
 }

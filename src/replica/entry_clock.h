@@ -5,7 +5,7 @@
 //
 // A member with an archive also confirms every second that it has all of the cluster's writes. In
 // an idle cluster it writes a time mark now and then, which proves to a restore that nothing else
-// was written before.
+// was written before. The mark after a start also shows which history the cluster has continued.
 //
 // Runs on the driver's thread.
 #pragma once
@@ -57,6 +57,7 @@ class EntryClock {
  private:
   bool has_archive() const { return setup_.context.node.archive != nullptr; }
   bool IsCurrent() const;
+  bool LacksStampSinceStart() const;
   void Confirm();
   void Mark();
 
@@ -69,6 +70,7 @@ class EntryClock {
   const std::chrono::nanoseconds started_at_ = clock_.Now();
   std::optional<std::chrono::nanoseconds> current_at_;  // All earlier writes are applied.
   bool is_confirming_ = false;
+  std::optional<Stamp> stamp_at_start_;  // When the member was first current.
 
   const std::string mark_ = EncodeTimeMark();
   SequenceNumber latest_;

@@ -101,6 +101,24 @@ TEST_F(EntryClockTest, AnIdleMemberMarksTimeUnlessItIsCutOff) {
   EXPECT_EQ(Restored(cut_off, idle), "v");
 }
 
+TEST_F(EntryClockTest, AMemberLagsAfterAStartUntilItHasMarkedTheTime) {
+  RaiseLevel();
+  Set("v");
+  TestReplica& node = follower();
+  const Stamp before = StampAt(node);
+  node.Stop();
+  node.Start();
+  for (int step = 0; step < 300 && (step < 20 || StampAt(node) <= before); ++step) {
+    ASSERT_TRUE(StampAt(node) > before || node.replica().Status().behind_for > 0s) << step;
+    world.Step();
+  }
+  const Stamp marked = StampAt(node);
+  EXPECT_GT(marked, before);
+  StepFor(2s);
+  EXPECT_EQ(node.replica().Status().behind_for, 0s);
+  EXPECT_EQ(StampAt(node), marked);
+}
+
 TEST_F(EntryClockTest, EachStepOfTheTimeStartsOneEra) {
   RaiseLevel();
   EXPECT_EQ(StampAt(leader()).era, 1U);
