@@ -12,16 +12,13 @@
 #include <utility>
 #include <vector>
 
+#include "archive/forks.h"
 #include "archive/log_search.h"
 #include "archive/run_chain.h"
 #include "base/check.h"
 
 namespace firn {
 namespace {
-
-// All chains of a replica are parts of one history, and overlap: after a crash, it resumes from its
-// tables and applies the later entries again. A new chain of a sole writer may be another history.
-bool IsOfReplica(const StatePoint& point) { return !point.applied.state.empty(); }
 
 class RestorePlanner {
  public:
@@ -31,7 +28,7 @@ class RestorePlanner {
   Result<RestorePlan> PlanNewest();
   Result<RestorePlan> PlanSequence();
   Result<RestorePlan> PlanTime();
-  bool is_ambiguous() const { return is_ambiguous_; }
+  TimeEvidence evidence() const { return {is_ambiguous_, before_}; }
 
  private:
   // An era of a chain in which the clock has shown the wanted time, or may have.
@@ -52,6 +49,10 @@ class RestorePlanner {
   Result<void> CheckNotHidden(RunChain& chain);
   Result<void> AddPassages(RunChain& chain);
   void AddTail(RunChain& chain, const StateRange& last_era);
+  bool IsStampedThroughout(const Passage& passage) const;
+  Result<bool> IsAbandoned(const Passage& passage);
+  Result<void> DropAbandonedPassages();
+  Result<void> CheckOneHistory();
   void DropRepeatedPassages();
   Result<RestorePlan> PlanPassage(const Passage& passage);
   Result<RestorePlan> PlanAmbiguousTime();
@@ -97,20 +98,25 @@ Result<RestorePlan> RestorePlanner::PlanEnd(RunChain& chain) {
       .manifest = *chain.Last(), .pieces_end = end.pieces_end, .end = std::move(end.point)};
 }
 
-// Of the chains up to `from` that end by `until`, returns the one with the highest applied index.
+// Of the chains up to `from` that end by `until`, returns the one that has come furthest in the
+// history of the last.
 Result<RunChain*> RestorePlanner::FurthestChain(RunChain& from, StampTime until) {
   RunChain* furthest = nullptr;
-  for (RunChain* chain = chains_.data(); chain <= &from; ++chain) {
-    const Result<RunEnd>& end = chain->End();
+  for (RunChain* next = &from + 1; next != chains_.data();) {
+    RunChain& chain = *--next;
+    const Result<RunEnd>& end = chain.End();
     if (!end && !HasDamage(end)) {
       return end.error();
     }
-    if (end && end->point.time <= until &&
-        (furthest == nullptr || end->point.applied.index >= furthest->End()->point.applied.index)) {
-      furthest = chain;
+    if (end && end->point.time <= until && furthest == nullptr) {
+      furthest = &chain;
+    } else if (end && end->point.time <= until &&
+               end->point.applied.index > furthest->End()->point.applied.index) {
+      FIRN_TRY_ASSIGN(const bool continues, Continues(chain, furthest->End()->point));
+      furthest = continues ? &chain : furthest;
     }
-    if (chain != &from) {
-      chain->Release();
+    if (&chain != &from) {
+      chain.Release();
     }
   }
   return furthest;
@@ -119,7 +125,9 @@ Result<RunChain*> RestorePlanner::FurthestChain(RunChain& from, StampTime until)
 // Fails if the last piece of `chain` shows a change beyond `end`.
 Result<void> RestorePlanner::CheckNothingFollows(RunChain& chain, const RunEnd& end) {
   const std::uint64_t pieces_end = chain.bounds().pieces.end;
-  if (pieces_end == end.pieces_end) {
+  const Result<RunEnd>& own_end = chain.End();  // FurthestChain has considered it.
+  if (pieces_end == end.pieces_end ||
+      (own_end && own_end->piece && own_end->piece->number + 1 == pieces_end)) {
     return {};
   }
   const Result<PieceHeader> tail = ReadPieceHeader(store_, pieces_end - 1);
@@ -134,7 +142,7 @@ Result<void> RestorePlanner::CheckNothingFollows(RunChain& chain, const RunEnd& 
   }
   FIRN_TRY(tail);
   const bool has_changes = IsOfReplica(end.point)
-                               ? tail->last.applied.index > end.point.applied.index
+                               ? IsNewer(tail->last, end.point)
                                : tail->last.sequence != end.point.sequence ||
                                      (end.piece && end.piece->writer == tail->writer);
   if (!has_changes) {
@@ -310,6 +318,71 @@ Result<void> RestorePlanner::AddPassages(RunChain& chain) {
   return {};
 }
 
+// Whether a replica's log has stamps up to a state after the wanted time.
+bool RestorePlanner::IsStampedThroughout(const Passage& passage) const {
+  const StatePoint& last = passage.states.last;
+  return IsOfReplica(last) && last.era > 0 && tick().last < last.time;
+}
+
+// A chain that starts from a snapshot of the disk looks idle from the snapshot to its first write.
+Result<bool> RestorePlanner::IsAbandoned(const Passage& passage) {
+  const std::span earlier(chains_.data(), passage.chain);
+  const auto overlaps = [&passage](RunChain& chain) {
+    return chain.End() && chain.End()->point.time > passage.states.first.time;
+  };
+  if (!IsStampedThroughout(passage) || std::ranges::none_of(earlier, overlaps)) {
+    return false;
+  }
+  const Result<StateRange> around = passage.chain->Around({passage.states.last.era, tick().last});
+  if (HasDamage(around)) {
+    return false;  // The restore needs that piece too.
+  }
+  FIRN_TRY(around);
+  for (RunChain& chain : earlier) {
+    FIRN_TRY_ASSIGN(const bool is_abandoned, IsAbandonedBetween(chain, *around));
+    if (is_abandoned) {
+      after_ = after_ && after_->time < around->last.time ? *after_ : around->last;
+      return true;
+    }
+  }
+  return false;
+}
+
+Result<void> RestorePlanner::DropAbandonedPassages() {
+  for (auto passage = passages_.begin(); passage != passages_.end();) {
+    FIRN_TRY_ASSIGN(const bool is_abandoned, IsAbandoned(*passage));
+    passage = is_abandoned ? passages_.erase(passage) : passage + 1;
+  }
+  return {};
+}
+
+// If the clock has gone back with the disks, two histories have the time in one era.
+Result<void> RestorePlanner::CheckOneHistory() {
+  for (auto later = passages_.begin(); later != passages_.end(); ++later) {
+    const Stamp wanted{later->states.last.era, tick().last};
+    const auto earlier = std::find_if(later + 1, passages_.end(), [&](const Passage& it) {
+      return it.states.last.era == wanted.era && IsStampedThroughout(it);
+    });
+    if (earlier == passages_.end() || !IsStampedThroughout(*later)) {
+      continue;
+    }
+    const Result<StateRange> one = earlier->chain->Around(wanted);
+    const Result<StateRange> other = one ? later->chain->Around(wanted) : one;
+    if (HasDamage(other)) {
+      continue;
+    }
+    FIRN_TRY(other);
+    if (Disagree(*one, *other)) {
+      is_ambiguous_ = true;
+      return target_.CannotRestore(
+          store_, ": the disks and the clock went back to a snapshot, so that time may mean " +
+                      target_.Describe(one->first) + ", or " + target_.Describe(other->first) +
+                      ": select the state by its number");
+    }
+  }
+  return {};
+}
+
 void RestorePlanner::DropRepeatedPassages() {
   const auto repeats = [this](const Passage& passage, const Passage& kept) {
     const StatePoint& last = passage.states.last;
@@ -427,6 +500,8 @@ Result<RestorePlan> RestorePlanner::PlanTime() {
       chain.Release();
     }
   }
+  FIRN_TRY(DropAbandonedPassages());
+  FIRN_TRY(CheckOneHistory());
   DropRepeatedPassages();
   if (passages_.empty()) {
     return NoSuchMoment();
@@ -445,7 +520,7 @@ Result<RestorePlan> RestorePlanner::PlanTime() {
 }  // namespace
 
 Result<RestorePlan> PlanRestore(ArchiveStore& store, const RestoreTarget& target,
-                                bool* is_ambiguous) {
+                                TimeEvidence* evidence) {
   if (target.moment.time && target.moment.sequence) {
     return Error{ErrorCode::kInvalidArgument, "a moment has a time or a sequence, not both"};
   }
@@ -455,8 +530,8 @@ Result<RestorePlan> PlanRestore(ArchiveStore& store, const RestoreTarget& target
     return target.moment.sequence ? planner.PlanSequence() : planner.PlanNewest();
   }
   Result<RestorePlan> plan = planner.PlanTime();
-  if (is_ambiguous != nullptr) {
-    *is_ambiguous = planner.is_ambiguous();
+  if (evidence != nullptr) {
+    *evidence = planner.evidence();
   }
   return plan;
 }

@@ -3,15 +3,23 @@
 // Finds a moment in an archive, and proves that the log reaches it.
 #pragma once
 
+#include <optional>
+
 #include "archive/archive_store.h"
 #include "archive/restore_plan.h"
+#include "archive/state_point.h"
 
 namespace firn {
 
+// What an archive says about a time that it cannot restore. Another member's may be able to.
+struct TimeEvidence {
+  bool is_ambiguous = false;                // The clock has passed the time more than once.
+  std::optional<StatePoint> last_before{};  // The latest end of a span before it.
+};
+
 // kNotFound if the moment is missing, unproved or ambiguous; the error names the nearest states.
-// kCorruption if a damaged object may hold it. Sets `is_ambiguous` if the clock has passed the
-// time more than once.
+// kCorruption if a damaged object may hold it.
 Result<RestorePlan> PlanRestore(ArchiveStore& store, const RestoreTarget& target,
-                                bool* is_ambiguous = nullptr);
+                                TimeEvidence* evidence = nullptr);
 
 }  // namespace firn

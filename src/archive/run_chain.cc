@@ -100,6 +100,14 @@ Result<std::vector<StateRange>> RunChain::Eras() {
   return SplitIntoEras(*store_, {base.first_piece, End()->pieces_end}, {base.point, End()->point});
 }
 
+Result<StateRange> RunChain::Around(Stamp stamp) {
+  FIRN_TRY(First());
+  FIRN_TRY(End());
+  const ArchiveBase& base = *First()->base;
+  return StatesAround(*store_, {base.first_piece, End()->pieces_end}, {base.point, End()->point},
+                      stamp);
+}
+
 void RunChain::Release() {
   first_.reset();
   last_.reset();

@@ -48,6 +48,8 @@ class RunChain {
   const Result<RunEnd>& End();
   // From First to End.
   Result<std::vector<StateRange>> Eras();
+  // See StatesAround.
+  Result<StateRange> Around(Stamp stamp);
   // Frees the manifests.
   void Release();
 

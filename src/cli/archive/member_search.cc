@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "archive/archive_setup.h"
+#include "archive/forks.h"
 #include "archive/log_reader.h"
 #include "archive/log_search.h"
 #include "archive/restore_planner.h"
@@ -116,11 +117,12 @@ Result<StatePoint> ReadLogEnd(const FoundArchive& archive) {
   FIRN_TRY_ASSIGN(PieceHeader last, ReadPieceHeader(store, end - 1));
   const std::uint64_t last_run = last.run;
   // After a crash, a member's log starts again from its tables.
-  for (std::size_t index = 1; archive.member && newest && index <= newest->runs.size(); ++index) {
+  for (std::size_t index = archive.member && newest ? newest->runs.size() : 0; index > 0; --index) {
     const std::uint64_t start = index < newest->runs.size() ? newest->runs[index].id : last_run;
     Result<PieceHeader> before = start > 1 ? ReadPieceHeader(store, start - 1) : last;
     FIRN_TRY(before || HasDamage(before) ? Result<void>() : before.error());
-    if (before && before->last.applied.index > last.last.applied.index) {
+    if (before && before->last.applied.index > last.last.applied.index &&
+        !AreForked(before->last, last.last)) {
       last = *std::move(before);
     }
   }
@@ -128,10 +130,10 @@ Result<StatePoint> ReadLogEnd(const FoundArchive& archive) {
 }
 
 Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment& wanted,
-                                 bool& is_ambiguous) {
+                                 TimeEvidence& evidence) {
   ArchiveStore store(archive.store);
   FoundMoment found{.archive = archive};
-  FIRN_TRY_ASSIGN(found.plan, PlanRestore(store, TargetOf(wanted), &is_ambiguous));
+  FIRN_TRY_ASSIGN(found.plan, PlanRestore(store, TargetOf(wanted), &evidence));
   found.point = found.plan.manifest.base->point;
   const std::shared_ptr<Scheduler> scheduler =
       wanted.scheduler != nullptr ? wanted.scheduler : MakeThreadScheduler(kTransferThreads);

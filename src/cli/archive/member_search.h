@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "archive/restore_planner.h"
 #include "archive/state_point.h"
 #include "cli/archive/archive_catalog.h"
 #include "cli/archive/moment_search.h"
@@ -14,11 +15,11 @@ namespace firn::cli {
 
 std::uint64_t EtcdRevisionOf(std::string_view applied_state);
 
-// The furthest state in the log, whether or not it can be restored. kNotFound without a log.
+// The newest state in the log, whether or not it can be restored. kNotFound without a log.
 Result<StatePoint> ReadLogEnd(const FoundArchive& archive);
 
 // Like PlanRestore. Also reads the log up to a past moment, to find its exact state.
 Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment& wanted,
-                                 bool& is_ambiguous);
+                                 TimeEvidence& evidence);
 
 }  // namespace firn::cli

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "archive/exact_moment.h"
+#include "archive/forks.h"
+#include "archive/restore_planner.h"
 #include "archive/run_chain.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
@@ -20,7 +22,7 @@ struct MemberAnswer {
   const FoundArchive* archive = nullptr;
   Result<FoundMoment> found;
   Result<StatePoint> log_end;
-  bool is_ambiguous = false;
+  TimeEvidence evidence;
   bool is_removed = false;
 };
 
@@ -58,11 +60,12 @@ Result<bool> WasRemoved(const FoundArchive& archive, const Result<FoundMoment>& 
 Result<MemberAnswer> AskMember(const FoundArchive& archive, const WantedMoment& wanted) {
   Result<StatePoint> log_end = ReadLogEnd(archive);  // First, because a live log grows.
   FIRN_TRY(RequireAnswer(log_end));
-  bool is_ambiguous = false;
-  Result<FoundMoment> found = FindInMember(archive, wanted, is_ambiguous);
+  TimeEvidence evidence;
+  Result<FoundMoment> found = FindInMember(archive, wanted, evidence);
   FIRN_TRY(RequireAnswer(found));
   FIRN_TRY_ASSIGN(const bool is_removed, WasRemoved(archive, found));
-  return MemberAnswer{&archive, std::move(found), std::move(log_end), is_ambiguous, is_removed};
+  return MemberAnswer{&archive, std::move(found), std::move(log_end), std::move(evidence),
+                      is_removed};
 }
 
 bool LogReaches(const StatePoint& end, const WantedMoment& wanted) {
@@ -79,18 +82,22 @@ bool Contests(const MemberAnswer& failed, const FoundMoment& best, const WantedM
     return false;
   }
   const Result<StatePoint>& end = failed.log_end;
-  if (failed.is_ambiguous) {
+  if (failed.evidence.is_ambiguous) {
     return true;
   }
   if (wanted.time && best.plan.proof == MomentProof::kLog) {
-    if (best.plan.era > 0) {  // Unless the clock went back later, the leader's stamps are proof.
-      return end && end->era > best.plan.era && !LogReaches(*end, wanted);
+    // The leader's stamps are proof, unless the clock went back later, or the disks did.
+    if (best.plan.era > 0) {
+      const std::optional<StatePoint>& before = failed.evidence.last_before;
+      return (end && end->era > best.plan.era && !LogReaches(*end, wanted)) ||
+             (before && before->era == best.plan.era && before->time > best.point.time &&
+              before->sequence > best.point.sequence);
     }
     if (!HasDamage(failed.found)) {
       return false;
     }
   }
-  return end ? end->applied.index > best.point.applied.index : HasDamage(end);
+  return end ? IsNewer(*end, best.point) : HasDamage(end);
 }
 
 Error WithAlternative(Error error, const FoundMoment& other) {
@@ -100,8 +107,8 @@ Error WithAlternative(Error error, const FoundMoment& other) {
 }
 
 Result<void> CheckAgreement(const FoundMoment& best, const FoundMoment& other) {
-  if (other.plan.era == 0 || other.plan.era == best.plan.era ||
-      other.point.sequence == best.point.sequence) {
+  if (other.plan.era == 0 || other.point.sequence == best.point.sequence ||
+      (other.plan.era == best.plan.era && !AreForked(other.point, best.point))) {
     return {};
   }
   return Error{ErrorCode::kNotFound, "the clock was set back, so that time may mean " +
@@ -143,19 +150,30 @@ Error BestRefusal(std::span<const MemberAnswer> members, const WantedMoment& wan
              members, {},
              [&wanted](const MemberAnswer& it) {
                const bool may_have_it = !it.log_end || LogReaches(*it.log_end, wanted);
-               return std::tuple(it.is_ambiguous, may_have_it && HasDamage(it.found),
+               return std::tuple(it.evidence.is_ambiguous, may_have_it && HasDamage(it.found),
                                  it.log_end ? it.log_end->applied.index : 0);
              })
       ->found.error();
 }
 
+bool IsWorseAnswer(const MemberAnswer& one, const MemberAnswer& other) {
+  if (!one.found || !other.found) {
+    return !one.found && other.found;
+  }
+  if (AreForked(one.found->point, other.found->point)) {
+    return IsNewer(other.found->point, one.found->point);
+  }
+  const auto rank = [](const MemberAnswer& it) {
+    return std::tuple(it.found->plan.era > 0, it.found->point.applied.index,
+                      it.found->plan.proof == MomentProof::kLog, !it.is_removed,
+                      it.found->point.era > 0 ? it.found->point.time : StampTime(0));
+  };
+  return rank(one) < rank(other);
+}
+
 Result<FoundMoment> ChooseMember(std::span<const MemberAnswer> members,
                                  const WantedMoment& wanted) {
-  const auto chosen = std::ranges::max_element(members, {}, [](const MemberAnswer& it) {
-    return it.found ? std::tuple(true, it.found->plan.era > 0, it.found->point.applied.index,
-                                 it.found->plan.proof == MomentProof::kLog, !it.is_removed)
-                    : std::tuple(false, false, std::uint64_t{0}, false, false);
-  });
+  const auto chosen = std::ranges::max_element(members, IsWorseAnswer);
   if (!chosen->found) {
     return BestRefusal(members, wanted);
   }
@@ -180,8 +198,7 @@ ClusterAnswer AskCluster(std::uint64_t id, std::span<const MemberAnswer> members
   ClusterAnswer cluster{.id = id, .found = ChooseMember(members, wanted)};
   for (const MemberAnswer& member : members) {
     if (member.log_end &&
-        (cluster.furthest == nullptr ||
-         member.log_end->applied.index > cluster.furthest->log_end->applied.index)) {
+        (cluster.furthest == nullptr || IsNewer(*member.log_end, *cluster.furthest->log_end))) {
       cluster.furthest = &member;
     }
   }
@@ -217,7 +234,7 @@ bool IsCandidate(const ClusterAnswer& cluster, const WantedMoment& wanted) {
   if (cluster.furthest == nullptr) {
     return HasDamage(cluster.found);
   }
-  return wanted.is_newest() || cluster.furthest->is_ambiguous ||
+  return wanted.is_newest() || cluster.furthest->evidence.is_ambiguous ||
          (HasDamage(cluster.found) && LogReaches(*cluster.furthest->log_end, wanted));
 }
 
