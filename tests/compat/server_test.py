@@ -17,6 +17,7 @@ import grpc
 import pytest
 
 from firn.v1 import kv_pb2
+from namespaces import private_network
 from program import PROGRAM, clean_environment
 from servers import FirnAsEtcd, FirnWithStubs
 from wire import Wire
@@ -31,6 +32,13 @@ STORED = (
     "server-bcc6997",
     "server-level-5",
 )
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _private_network():
+    """A stored cluster dials its other members, whose ports another program may have by now."""
+    with private_network():
+        yield
 
 
 def sample():

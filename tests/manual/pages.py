@@ -6,23 +6,21 @@
 
 A block that is not meant to run names another language, such as ```text."""
 import contextlib
-import ctypes
 import os
 import pathlib
 import re
 import select
 import shlex
 import subprocess
-from collections.abc import Iterator
 
 import pytest
 
+from namespaces import private_network
 from program import PROGRAM
 from waiting import until
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 BLOCK_SECONDS_MAX = 300
-CLONE_NEWNET = 0x40000000
 SUCCEEDED = "the-command-succeeded"
 HEADING_OR_BLOCK = re.compile(r"^#+ ([^\n]+)|^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
@@ -38,21 +36,6 @@ def sections(page: str) -> dict[str, str]:
             found[current] = found.get(current, "") + commands
     assert found, f"{page} has no sh blocks"
     return found
-
-
-@contextlib.contextmanager
-def private_network() -> Iterator[None]:
-    """Moves this thread, and all that it starts, into a namespace that has only loopback."""
-    libc = ctypes.CDLL(None, use_errno=True)
-    with open("/proc/thread-self/ns/net", "rb") as original:
-        if libc.unshare(CLONE_NEWNET) != 0:
-            pytest.skip("needs root to create network namespaces")
-        try:
-            subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-            yield
-        finally:
-            if libc.setns(original.fileno(), CLONE_NEWNET) != 0:
-                raise OSError(ctypes.get_errno(), "cannot leave the network namespace")
 
 
 class Shell(contextlib.ExitStack):
