@@ -72,6 +72,13 @@ bool ConsumesSpace(const Command& command) {
   return has_puts;
 }
 
+// Only these show that the sender leads and counts the receiver as a member. A leader also answers
+// the reads of a removed node, and asks for votes after it has stepped down.
+bool IsReplication(RaftMessageKind kind) {
+  return kind == RaftMessageKind::kAppend || kind == RaftMessageKind::kHeartbeat ||
+         kind == RaftMessageKind::kSnapshot;
+}
+
 std::optional<etcd::AskLease> LeaseQuestionOf(const Command& command) {
   return command.kind == Command::Kind::kEtcd ? etcd::AskLeaseOf(command.operations) : std::nullopt;
 }
@@ -167,7 +174,7 @@ void Driver::TickRaft() {
   }
   // A campaign does this sooner. A voter that cannot campaign would never ask if it was removed.
   if (state_.leader != NodeId{} && raft_->membership().HasVoter(config_.id) &&
-      !HasHeardFrom(state_.leader, kSilentLeaderTimeout)) {
+      ticks_ - leader_heard_at_ > kSilentLeaderTimeout * config_.election_ticks) {
     raft_->ForgetLeader();
   }
 }
@@ -219,6 +226,9 @@ void Driver::ReceiveRaft(NodeId from, std::string_view bytes) {
     return;
   }
   last_heard_[from] = ticks_;
+  if (IsReplication(message->kind) && message->term >= state_.hard.term) {
+    leader_heard_at_ = ticks_;
+  }
   predecessor_ = message->kind == RaftMessageKind::kTimeoutNow ? from : predecessor_;
   if (message->kind == RaftMessageKind::kAppend &&
       (!repair_.MayAppend() || log().BytesOf(applied().Next(), raft_->AppliableIndex()) >
@@ -458,10 +468,9 @@ void Driver::SuspectLeader() {
   NoteState();
 }
 
-bool Driver::HasHeardFrom(NodeId peer, std::uint64_t election_timeouts) const {
+bool Driver::IsActive(NodeId peer) const {
   const auto heard = last_heard_.find(peer);
-  return heard != last_heard_.end() &&
-         ticks_ - heard->second <= election_timeouts * config_.election_ticks;
+  return heard != last_heard_.end() && ticks_ - heard->second <= config_.election_ticks;
 }
 
 // Raft clears recently_active at each quorum check, so use the driver's own record instead.

@@ -182,10 +182,9 @@ class Driver final : private RaftHost {
   void Throttle(std::uint64_t bytes);
   bool IsThrottled() const { return throttled_until_ && clock_.Now() < *throttled_until_; }
   void SuspectLeader();
-  // Whether the peer sent a Raft message that recently and has not been reported
+  // Whether the peer sent a Raft message within an election timeout and has not been reported
   // unreachable since.
-  bool HasHeardFrom(NodeId peer, std::uint64_t election_timeouts) const;
-  bool IsActive(NodeId peer) const { return HasHeardFrom(peer, 1); }
+  bool IsActive(NodeId peer) const;
 
   void TickRaft();
   void WatchApplying();
@@ -240,6 +239,7 @@ class Driver final : private RaftHost {
   std::unique_ptr<Raft> raft_;
   RaftState state_;
   std::map<NodeId, std::uint64_t> last_heard_;  // Tick of each peer's last Raft message.
+  std::uint64_t leader_heard_at_ = 0;           // Tick of the last append, heartbeat or snapshot.
   std::uint64_t ticks_ = 0;
   std::uint64_t vote_ticks_ = 0;  // How long the last vote took to write; counts down again.
   std::vector<PeerProgress> progress_;

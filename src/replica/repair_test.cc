@@ -372,6 +372,39 @@ TEST_F(RepairTest, AVoterThatCannotCampaignForgetsASilentLeader) {
   EXPECT_EQ(b_.driver().state().leader, NodeId{});
 }
 
+TEST_F(RepairTest, AVoterThatCannotCampaignForgetsALeaderThatAsksForVotes) {
+  c_.Kill();
+  b_.Kill();
+  DeleteFile(b_, "/node/raft/VOTE");
+  b_.Start();
+  ASSERT_TRUE(cluster_.StepUntil([&] { return b_.inspect().state().leader == a_.id(); }));
+  ASSERT_TRUE(cluster_.StepUntil([&] { return !a_.inspect().is_leader(); }));
+  EXPECT_TRUE(cluster_.StepUntil([&] { return b_.inspect().state().leader == NodeId{}; }));
+}
+
+class FiveNodeRepair : public RepairTest {
+ protected:
+  FiveNodeRepair() : RepairTest(5) {}
+};
+
+TEST_F(FiveNodeRepair, ARemovedVoterInDoubtForgetsALeaderThatAnswersItsReads) {
+  c_.Kill();  // So the doubt does not end.
+  b_.Kill();
+  DeleteFile(b_, "/node/raft/VOTE");
+  b_.Start();
+  cluster_.Steps(100);
+  a_.driver().ChangeMembership({MembershipRequest::Kind::kRemove, b_.id(), {}},
+                               [](const MembershipReply&) {});
+  ASSERT_TRUE(
+      cluster_.StepUntil([&] { return !a_.inspect().raft().membership().HasMember(b_.id()); }));
+  ASSERT_TRUE(b_.inspect().raft().membership().HasVoter(b_.id()));
+  ASSERT_EQ(b_.inspect().state().leader, a_.id());
+  EXPECT_TRUE(cluster_.StepUntil([&] {
+    b_.replica().Read([](CommandStatus) {});
+    return b_.inspect().state().leader == NodeId{};
+  }));
+}
+
 TEST_F(RepairTest, TheBootMarkReturnsWithASnapshotAndWithTheScrub) {
   FillTables();
   b_.Kill();
