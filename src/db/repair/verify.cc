@@ -53,12 +53,9 @@ Result<std::uint64_t> VerifyTables(const EngineState& state) {
     if (index >= files.size()) {
       return CheckReferences(*version, version->blob_files()[index - files.size()]);
     }
-    if (files[index]->place() == TablePlace::kArchived) {
-      // An open table has its filter and index in memory, so their damage would not be healed.
-      FIRN_TRY(files[index]->ReadSections());
-    }
-    FIRN_TRY_ASSIGN(const std::shared_ptr<const Table> table, files[index]->Open());
-    FIRN_TRY_ASSIGN(const std::uint64_t table_bytes, table->Verify());
+    // An open table has its filter and index in memory, but a checkpoint takes those in the file.
+    FIRN_TRY_ASSIGN(TableSections sections, files[index]->ReadSections());
+    FIRN_TRY_ASSIGN(const std::uint64_t table_bytes, Table::Make(std::move(sections))->Verify());
     bytes += table_bytes;
     return {};
   }));
