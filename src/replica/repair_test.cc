@@ -271,6 +271,24 @@ TEST_F(RepairTest, ALeaderFindsItsDamageWhenAFollowerRejectsItsSnapshot) {
   EXPECT_TRUE(Mentions(c_.warnings.front(), ".sst")) << c_.warnings.front();
 }
 
+TEST_F(RepairTest, ARejectedSnapshotRevealsDamageToTheTailOfAnOpenTable) {
+  c_.Kill();
+  for (int i = 0; i < 20; ++i) {
+    Put("large", std::string(a_.log_bytes_kept / 10, 'v'));
+  }
+  FillTables();
+  a_.machine().engine().CompactRange({}).value();
+  cluster_.Steps(100);
+  ASSERT_GT(a_.inspect().raft().log().FirstIndex(), c_.durable_last().Next());
+  ASSERT_EQ(ValueAt(a_, "precious"), kPrecious);
+  for (const std::string& path : FilesOf(a_, ".sst")) {
+    FlipBit(a_, path, ContentOf(a_, path).size() - 100);
+  }
+  c_.Start();
+  ASSERT_TRUE(cluster_.StepUntil([&] { return a_.inspect().store_damage().has_value(); }));
+  ExpectHealed();
+}
+
 TEST_F(RepairTest, ADamagedLeaderStepsDownIfItsOnlyFollowerNeedsASnapshot) {
   c_.Kill();
   for (int i = 0; i < 20; ++i) {
