@@ -108,6 +108,10 @@ void SetHorizon(ArchiveManifest& manifest, std::uint64_t horizon) {
   if (later != manifest.runs.begin()) {
     manifest.runs.erase(manifest.runs.begin(), later - 1);
   }
+  if (!manifest.runs.empty()) {
+    const std::uint64_t first = HistoryOf(RewindAt(manifest.rewinds, manifest.runs.front().id));
+    std::erase_if(manifest.rewinds, [first](const Rewind& it) { return it.piece < first; });
+  }
   std::erase_if(manifest.revived, [horizon](const auto& it) { return it.manifest <= horizon; });
 }
 
@@ -137,6 +141,7 @@ std::string Encode(const ArchiveManifest& manifest) {
   if (manifest.base) {
     PutBase(out, *manifest.base);
   }
+  PutRewinds(out, manifest.rewinds);
   return EncodeObject(kManifestMagic, out);
 }
 
@@ -161,6 +166,7 @@ Result<ArchiveManifest> DecodeArchiveManifest(std::string_view bytes) {
   if (!manifest.runs.empty()) {
     FIRN_TRY_ASSIGN(manifest.base, TakeBase(in, object.version));
   }
+  manifest.rewinds = TakeRewinds(in);
   FIRN_TRY(RequireDecoded(in));
   return manifest;
 }

@@ -17,6 +17,7 @@
 
 #include "archive/archive_store.h"
 #include "archive/archived_file.h"
+#include "archive/rewind.h"
 #include "archive/state_point.h"
 
 namespace firn {
@@ -78,12 +79,13 @@ struct ArchiveManifest {
   std::vector<Run> runs{};
   std::vector<Revived> revived{};
   std::optional<ArchiveBase> base{};  // Absent until the first one is complete.
+  std::vector<Rewind> rewinds{};      // Oldest first, from that of the first run on.
 };
 
 // Notes a run that gets its first base. `follows_base` says that the writer has logged in the run
 // of the previous base, so that stamps and sequences continue from there.
 void AddRun(ArchiveManifest& manifest, const ArchiveManifest::Run& run, bool follows_base);
-// Also drops the runs and revived objects that only earlier manifests need.
+// Also drops the runs, rewinds and revived objects that only earlier manifests need.
 void SetHorizon(ArchiveManifest& manifest, std::uint64_t horizon);
 
 // The newest manifest sorts first, so that one request finds it.

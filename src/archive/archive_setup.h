@@ -47,6 +47,12 @@ enum class RetentionChoice : std::uint8_t {
   kNone,  // It does not. If the archive has none, nothing expires.
 };
 
+// A replica's Raft log, as its start has found it.
+struct ReplicaLog {
+  std::uint64_t last_index = 0;
+  bool is_synced = true;  // Otherwise a power loss may have shortened it.
+};
+
 struct ArchiveSetup {
   ArchiveOptions options;
   // Runs the transfers, which wait for the store. If null, the archive starts threads of its own.

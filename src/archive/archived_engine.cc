@@ -229,9 +229,9 @@ Result<std::shared_ptr<Engine>> OpenArchivedEngine(Environment environment,
   return engine;
 }
 
-void BeginArchiving(const Engine& engine, std::optional<std::uint64_t> last_index) {
+void BeginArchiving(const Engine& engine, std::optional<ReplicaLog> log) {
   if (const Result<Archiver*> archiver = ArchiverOf(engine)) {
-    (*archiver)->Begin(last_index);
+    (*archiver)->Begin(log);
   }
 }
 

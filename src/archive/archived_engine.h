@@ -21,8 +21,8 @@ Result<std::shared_ptr<Engine>> OpenArchivedEngine(Environment environment,
                                                    const Options& options, ArchiveSetup setup);
 
 // Starts archiving an engine that was opened with `is_deferred`. Ignores any other, or a closed
-// one. `last_index` ends the owner's own log, if that has kept every write that it ever applied.
-void BeginArchiving(const Engine& engine, std::optional<std::uint64_t> last_index = {});
+// one. A store that replaces another has no `log`.
+void BeginArchiving(const Engine& engine, std::optional<ReplicaLog> log = {});
 
 // See Database::GetArchiveStatus and Database::SyncArchive.
 Result<ArchiveStatus> ArchiveStatusOf(const Engine& engine);

@@ -121,6 +121,7 @@ Result<void> Archiver::OnStart(Start start) {
                  Claimant{.database_id = setup_.database_id,
                           .writer = setup_.writer,
                           .state = state,
+                          .opened_at = scheduler().clock().ExactUnixNow(),
                           .retention = archive.options.retention,
                           .retention_choice =
                               is_replica() ? RetentionChoice::kChosen : archive.retention_choice,
@@ -152,7 +153,7 @@ std::optional<Shortfall> Archiver::BeginUnlessBehind() {
   return shortfall_;
 }
 
-void Archiver::Begin(std::optional<std::uint64_t> last_index) {
+void Archiver::Begin(std::optional<ReplicaLog> log) {
   MutexLock flushing(flushing_);  // Close may begin on another thread.
   {
     MutexLock lock(mutex_);
@@ -161,7 +162,7 @@ void Archiver::Begin(std::optional<std::uint64_t> last_index) {
     }
   }
   if (is_replica()) {
-    claim_->NoteReplicaLog(last_index);
+    claim_->NoteReplicaLog(log);
   }
   tick_task_.Start(TickOf(setup_.archive.options));
   is_started_ = true;

@@ -50,7 +50,7 @@ class Archiver final : public EngineObserver {
   explicit Archiver(Setup setup);
 
   // Call once the engine is open. See BeginArchiving.
-  void Begin(std::optional<std::uint64_t> last_index = {}) FIRN_EXCLUDES(mutex_);
+  void Begin(std::optional<ReplicaLog> log = {}) FIRN_EXCLUDES(mutex_);
   // Like Begin, but waits a bounded time to learn whether the directory is behind. If it is,
   // archiving has stopped.
   std::optional<Shortfall> BeginUnlessBehind() FIRN_EXCLUDES(mutex_);

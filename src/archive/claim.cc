@@ -40,36 +40,56 @@ PieceHeader Claim::FirstPiece(std::uint64_t number, std::uint64_t run) const {
 }
 
 // Only the first open after a crash knows where the log ended, because later ones append to it.
-void Claim::NoteReplicaLog(std::optional<std::uint64_t> last_index) {
+void Claim::NoteReplicaLog(std::optional<ReplicaLog> log) {
+  is_log_synced_ = !log || log->is_synced;
   if (!opened_.lineage.shared) {
-    opened_.lineage.shared = SequenceNumber{last_index.value_or(kSequenceMax.value)};
+    opened_.lineage.shared = log ? SequenceNumber{log->last_index} : kSequenceMax;
     record_.current = opened_;
     static_cast<void>(record_.Store());  // A full disk must not prevent a start.
   }
 }
 
-// Whether other members have the writes at the archive's end, so that a replica will get them.
-bool Claim::HasPeers() const {
+const StatePoint& Claim::LogEnd() const {
   const StatePoint& based = survey_.base() != nullptr ? survey_.base()->point : claimant_.state;
   const StatePoint& end = survey_.last_piece ? survey_.last_piece->last : based;
-  const AppliedPoint& newest =
-      end.applied.index > based.applied.index ? end.applied : based.applied;
-  return claimant_.is_replica && !(claimant_.is_sole_writer && claimant_.is_sole_writer(newest));
+  return end.applied.index > based.applied.index ? end : based;
+}
+
+// Whether other members may have the writes at the archive's end, so that a replica gets them.
+bool Claim::HasPeers() const {
+  return !(claimant_.is_sole_writer && claimant_.is_sole_writer(LogEnd().applied));
+}
+
+Result<std::optional<Shortfall>> Claim::SurveyAsReplica() {
+  if (opened_.lineage.followed == 0) {  // Another member's store, which only its stamp can expose.
+    const StatePoint& own = claimant_.state;
+    rewinds_ = own.applied.index < LogEnd().applied.index && LogEnd().era > 0 &&
+               own.stamp() > LogEnd().stamp();
+    return std::optional<Shortfall>();
+  }
+  std::optional<Shortfall> shortfall = ShortfallToSuccessor(store_, survey_, opened_);
+  if (!shortfall) {
+    FIRN_TRY_ASSIGN(shortfall, ShortfallOfReplica(store_, survey_, opened_));
+  }
+  rewinds_ = shortfall && (claimant_.takes_over || HasPeers() ||
+                           (shortfall->is_only_unflushed && !is_log_synced_));
+  return shortfall && !rewinds_ ? std::optional(Shortfall{.refusal = shortfall->refusal})
+                                : std::nullopt;
 }
 
 Result<std::optional<Shortfall>> Claim::Survey() {
   FIRN_TRY_ASSIGN(survey_, SurveyArchive(store_, AuthorshipFrom(opened_.lineage.log_end)));
-  std::optional<Shortfall> shortfall;
-  if (opened_.lineage.followed == 0 || claimant_.takes_over || HasPeers()) {
-    return shortfall;
+  if (claimant_.is_replica) {
+    return SurveyAsReplica();
   }
-  shortfall = ShortfallToSuccessor(store_, survey_, opened_);
+  if (opened_.lineage.followed == 0 || claimant_.takes_over) {
+    return std::optional<Shortfall>();
+  }
+  std::optional<Shortfall> shortfall = ShortfallToSuccessor(store_, survey_, opened_);
   if (shortfall || forgoes_own_log_) {
     return shortfall;
   }
-  return claimant_.is_replica
-             ? ShortfallOfReplica(store_, survey_, opened_)
-             : ShortfallToOwnLog(store_, survey_, opened_, claimant_.state.sequence);
+  return ShortfallToOwnLog(store_, survey_, opened_, claimant_.state.sequence);
 }
 
 void Claim::Forgo(const Shortfall& shortfall) {
@@ -120,9 +140,9 @@ Result<void> Claim::PrepareSeal() {
   const std::optional<PieceHeader>& last = survey_.last_piece;
   const std::uint64_t known = std::max(opened_.lineage.newest_manifest, survey_.newest_manifest);
   const bool has_lost_manifests = known > (survey_.manifest ? survey_.manifest->number : 0);
-  const bool continues = common && last && survey_.base() != nullptr && !has_lost_manifests &&
-                         common->run == survey_.base()->run && common->run == last->run &&
-                         common->pieces_end == survey_.log_end &&
+  const bool continues = !rewinds_ && common && last && survey_.base() != nullptr &&
+                         !has_lost_manifests && common->run == survey_.base()->run &&
+                         common->run == last->run && common->pieces_end == survey_.log_end &&
                          common->sequence == claimant_.state.sequence;
   LocalRecord next = opened_;
   next.common.reset();
@@ -133,6 +153,12 @@ Result<void> Claim::PrepareSeal() {
                   .followed = claimant_.writer,
                   .log_end = survey_.log_end,
                   .newest_manifest = known};
+  if (rewinds_) {  // Until the manifest has the rewind, the next open must find it again.
+    next.lineage.followed = opened_.lineage.followed;
+    next.lineage.log_end = opened_.lineage.log_end;
+    next.lineage.shared = opened_.lineage.shared;
+    gap_ = "the directory lacks entries that it had archived, as after a return to a snapshot";
+  }
   if (has_lost_manifests) {
     // The record may not know of the last one, which may return.
     next.lineage.newest_manifest += known > survey_.newest_manifest ? 1 : 0;
@@ -159,6 +185,14 @@ std::optional<PieceHeader> Claim::ContinuingSeal() const {
              : std::nullopt;
 }
 
+Rewind Claim::RewindFromSeal(const ArchiveManifest& manifest) const {
+  StampTime end = LogEnd().time;
+  if (!manifest.rewinds.empty() && end < manifest.rewinds.back().opened_at) {  // It wrote nothing.
+    end = std::max(end, manifest.rewinds.back().abandoned_at);
+  }
+  return {seal_->number, claimant_.opened_at, end, claimant_.state};
+}
+
 Result<ArchiveManifest> Claim::WriteManifest() {
   for (int attempt = 0; attempt < kClaimAttemptsMax; ++attempt) {
     FIRN_TRY_ASSIGN(ArchiveSurvey survey, SurveyOwnArchive(store_, AuthorshipFrom(seal_->number)));
@@ -175,6 +209,9 @@ Result<ArchiveManifest> Claim::WriteManifest() {
     manifest.epoch = seal_->number;
     manifest.database_id = claimant_.database_id;
     manifest.retention = RetentionOf(claimant_, manifest.retention);
+    if (rewinds_) {
+      manifest.rewinds.push_back(RewindFromSeal(manifest));
+    }
     FIRN_TRY_ASSIGN(const bool is_own,
                     store_.PutOnce(ManifestObject(manifest.number), Encode(manifest)));
     if (is_own) {
@@ -187,7 +224,14 @@ Result<ArchiveManifest> Claim::WriteManifest() {
 Result<Claimed> Claim::Finish() {
   Claimed claimed{.seal = *seal_, .authorship = AuthorshipFrom(seal_->number), .gap = gap_};
   FIRN_TRY_ASSIGN(claimed.manifest, WriteManifest());
-  record_.current.lineage.newest_manifest = claimed.manifest.number;
+  Lineage& lineage = record_.current.lineage;
+  lineage.newest_manifest = claimed.manifest.number;
+  if (rewinds_) {
+    lineage.followed = claimant_.writer;
+    lineage.log_end = seal_->number;
+    lineage.shared.reset();
+    FIRN_TRY(record_.Store());
+  }
   // The previous writer may still be deleting what is older than the horizon.
   if (opened_.IsOf(store_.url(), claimant_.database_id) &&
       opened_.manifest >= claimed.manifest.horizon) {

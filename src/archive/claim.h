@@ -28,6 +28,7 @@ struct Claimant {
   std::uint64_t database_id = 0;
   std::uint64_t writer = 0;
   StatePoint state{};  // At the open.
+  StampTime opened_at{0};
   std::chrono::seconds retention{0};
   RetentionChoice retention_choice = RetentionChoice::kChosen;
   bool takes_over = false;  // Even if the directory is behind.
@@ -55,7 +56,7 @@ class Claim {
         opened_(record.current) {}
 
   // For a replica, before its first write. See BeginArchiving.
-  void NoteReplicaLog(std::optional<std::uint64_t> last_index);
+  void NoteReplicaLog(std::optional<ReplicaLog> log);
 
   // The two steps. Each may be repeated after an error, unless EndsArchiving.
   // If the directory is behind, returns that and changes nothing in the store.
@@ -71,7 +72,10 @@ class Claim {
 
  private:
   Result<std::optional<Shortfall>> Survey();
+  Result<std::optional<Shortfall>> SurveyAsReplica();
+  const StatePoint& LogEnd() const;
   bool HasPeers() const;
+  Rewind RewindFromSeal(const ArchiveManifest& manifest) const;
   Result<void> UploadSavedPieces();
   Result<void> PrepareSeal();
   Result<Shortfall> Fence();
@@ -88,6 +92,8 @@ class Claim {
   std::optional<PieceHeader> seal_;  // Kept after an error, because its put may have been applied.
   bool is_sealed_ = false;
   bool forgoes_own_log_ = false;
+  bool is_log_synced_ = true;
+  bool rewinds_ = false;  // A replica goes on although its directory is behind.
   std::string gap_;
 };
 

@@ -73,9 +73,8 @@ class HistoryLister {
     if (end.damage) {
       damage_.push_back(*end.damage);
     }
-    FIRN_TRY_ASSIGN(
-        const std::vector<StateRange> eras,
-        SplitIntoEras(store_, {base.first_piece, end.pieces_end}, {base.point, end.point}));
+    FIRN_TRY_ASSIGN(const std::vector<StateRange> eras,
+                    SplitRun(store_, base, end, chain.abandoned_at));
     const RunCause cause = base.run == chain.pieces.begin ? chain.cause : RunCause::kBulkLoad;
     for (const StateRange& era : eras) {
       const bool is_later = &era != eras.data();
@@ -84,7 +83,9 @@ class HistoryLister {
         unstamped.first = unstamped.first.time <= era.first.time ? unstamped.first : era.first;
         unstamped.last = era.last;
       } else {
-        spans_.push_back({era.first, era.last, cause, is_later});
+        const bool has_stepped = is_later && spans_.back().last.era != era.first.era;
+        spans_.push_back({era.first, era.last, cause, has_stepped,
+                          is_later || base.run == HistoryOf(chain.rewind)});
       }
     }
     return {};

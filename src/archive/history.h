@@ -16,13 +16,16 @@ namespace firn {
 // The part of one run that lies in one era.
 struct HistorySpan {
   std::string_view DescribeCause() const {
-    return follows_clock_step ? "step of the clock" : Describe(cause);
+    return follows_clock_step ? "step of the clock"
+           : follows_rewind   ? "older copy of the disk"
+                              : Describe(cause);
   }
 
   StatePoint first;
   StatePoint last;
   RunCause cause = RunCause::kStart;
   bool follows_clock_step = false;
+  bool follows_rewind = false;
 };
 
 // Oldest first. Leaves out what damage hides, and adds the damage that it meets to `damage`.

@@ -12,13 +12,18 @@
 #include <utility>
 #include <vector>
 
-#include "archive/forks.h"
 #include "archive/log_search.h"
+#include "archive/rewind.h"
 #include "archive/run_chain.h"
 #include "base/check.h"
 
 namespace firn {
 namespace {
+
+// The chains of a replica overlap (rewind.h). A new chain of a sole writer may be another history.
+bool IsOfReplica(const StatePoint& point) { return !point.applied.state.empty(); }
+
+HistoryPoint EndOf(RunChain& chain) { return {chain.End()->point, chain.bounds().rewind}; }
 
 class RestorePlanner {
  public:
@@ -29,6 +34,7 @@ class RestorePlanner {
   Result<RestorePlan> PlanSequence();
   Result<RestorePlan> PlanTime();
   TimeEvidence evidence() const { return {is_ambiguous_, before_}; }
+  Error WarnOfRewind(Error refusal) const;
 
  private:
   // An era of a chain in which the clock has shown the wanted time, or may have.
@@ -43,16 +49,13 @@ class RestorePlanner {
   const ClockTick& tick() const { return *target_.moment.time; }
   Result<RestorePlan> PlanEnd(RunChain& chain);
   Result<RunChain*> FurthestChain(RunChain& from, StampTime until);
-  Result<void> CheckNothingFollows(RunChain& chain, const RunEnd& end);
+  Result<void> CheckNothingFollows(RunChain& chain, RunChain& newest);
   Result<void> CheckLogHasItsEnd(const RestorePlan& plan);
   Result<RestorePlan> PlanIn(RunChain& chain, RestorePlan plan);
   Result<void> CheckNotHidden(RunChain& chain);
+  Result<RestorePlan> PlanSequenceIn(std::span<RunChain> history);
   Result<void> AddPassages(RunChain& chain);
   void AddTail(RunChain& chain, const StateRange& last_era);
-  bool IsStampedThroughout(const Passage& passage) const;
-  Result<bool> IsAbandoned(const Passage& passage);
-  Result<void> DropAbandonedPassages();
-  Result<void> CheckOneHistory();
   void DropRepeatedPassages();
   Result<RestorePlan> PlanPassage(const Passage& passage);
   Result<RestorePlan> PlanAmbiguousTime();
@@ -98,8 +101,17 @@ Result<RestorePlan> RestorePlanner::PlanEnd(RunChain& chain) {
       .manifest = *chain.Last(), .pieces_end = end.pieces_end, .end = std::move(end.point)};
 }
 
-// Of the chains up to `from` that end by `until`, returns the one that has come furthest in the
-// history of the last.
+Error RestorePlanner::WarnOfRewind(Error refusal) const {
+  const std::optional<Rewind>& rewind = chains_.back().bounds().last_rewind;
+  if (rewind && refusal.code == ErrorCode::kNotFound) {
+    refusal.context += ". This member went back to " + target_.Describe(rewind->start) + " at " +
+                       DescribeTime(rewind->opened_at) +
+                       ", so only a time selects a state that it had between the two";
+  }
+  return refusal;
+}
+
+// Of the chains up to `from` that end by `until`, returns the one with the newest end.
 Result<RunChain*> RestorePlanner::FurthestChain(RunChain& from, StampTime until) {
   RunChain* furthest = nullptr;
   for (RunChain* next = &from + 1; next != chains_.data();) {
@@ -108,12 +120,9 @@ Result<RunChain*> RestorePlanner::FurthestChain(RunChain& from, StampTime until)
     if (!end && !HasDamage(end)) {
       return end.error();
     }
-    if (end && end->point.time <= until && furthest == nullptr) {
+    if (end && end->point.time <= until &&
+        (furthest == nullptr || IsEarlierOneNewer(EndOf(chain), EndOf(*furthest)))) {
       furthest = &chain;
-    } else if (end && end->point.time <= until &&
-               end->point.applied.index > furthest->End()->point.applied.index) {
-      FIRN_TRY_ASSIGN(const bool continues, Continues(chain, furthest->End()->point));
-      furthest = continues ? &chain : furthest;
     }
     if (&chain != &from) {
       chain.Release();
@@ -122,12 +131,11 @@ Result<RunChain*> RestorePlanner::FurthestChain(RunChain& from, StampTime until)
   return furthest;
 }
 
-// Fails if the last piece of `chain` shows a change beyond `end`.
-Result<void> RestorePlanner::CheckNothingFollows(RunChain& chain, const RunEnd& end) {
+// Fails if the last piece of `chain` shows a change beyond the end of `newest`.
+Result<void> RestorePlanner::CheckNothingFollows(RunChain& chain, RunChain& newest) {
+  const RunEnd& end = *newest.End();
   const std::uint64_t pieces_end = chain.bounds().pieces.end;
-  const Result<RunEnd>& own_end = chain.End();  // FurthestChain has considered it.
-  if (pieces_end == end.pieces_end ||
-      (own_end && own_end->piece && own_end->piece->number + 1 == pieces_end)) {
+  if (pieces_end == end.pieces_end) {
     return {};
   }
   const Result<PieceHeader> tail = ReadPieceHeader(store_, pieces_end - 1);
@@ -141,10 +149,17 @@ Result<void> RestorePlanner::CheckNothingFollows(RunChain& chain, const RunEnd& 
     }
   }
   FIRN_TRY(tail);
-  const bool has_changes = IsOfReplica(end.point)
-                               ? IsNewer(tail->last, end.point)
-                               : tail->last.sequence != end.point.sequence ||
-                                     (end.piece && end.piece->writer == tail->writer);
+  const HistoryPoint last{tail->last, chain.bounds().last_rewind};
+  bool has_changes =
+      last.sequence != end.point.sequence || (end.piece && end.piece->writer == tail->writer);
+  if (IsOfReplica(end.point) && pieces_end < end.pieces_end) {
+    has_changes = IsEarlierOneNewer(last, EndOf(newest));
+  } else if (IsOfReplica(end.point)) {
+    has_changes = !IsEarlierOneNewer(EndOf(newest), last) &&
+                  (last.applied.index != end.point.applied.index ||
+                   (HistoryOf(last.rewind) != HistoryOf(newest.bounds().rewind) &&
+                    last.time > end.point.time));
+  }
   if (!has_changes) {
     return {};
   }
@@ -186,7 +201,7 @@ Result<RestorePlan> RestorePlanner::PlanNewest() {
   }
   FIRN_TRY_ASSIGN(RestorePlan plan, PlanEnd(*newest));
   for (std::size_t index = is_replica ? 0 : chains_.size() - 1; index < chains_.size(); ++index) {
-    FIRN_TRY(CheckNothingFollows(chains_[index], *newest->End()));
+    FIRN_TRY(CheckNothingFollows(chains_[index], *newest));
   }
   FIRN_TRY(CheckLogHasItsEnd(plan));
   plan.is_newest = true;
@@ -253,11 +268,11 @@ Result<void> RestorePlanner::CheckNotHidden(RunChain& chain) {
 }
 
 // After a takeover by a restored copy, several chains have a sequence. The newest wins.
-Result<RestorePlan> RestorePlanner::PlanSequence() {
+Result<RestorePlan> RestorePlanner::PlanSequenceIn(std::span<RunChain> history) {
   const RestorePlan wanted{.target = target_};
   std::optional<Error> refusal;
-  for (std::size_t index = chains_.size(); index-- > 0; chains_[index].Release()) {
-    RunChain& chain = chains_[index];
+  for (std::size_t index = history.size(); index-- > 0; history[index].Release()) {
+    RunChain& chain = history[index];
     const Result<void> visible = CheckNotHidden(chain);
     if (!visible) {
       return HasDamage(visible) ? refusal.value_or(visible.error()) : visible.error();
@@ -276,6 +291,38 @@ Result<RestorePlan> RestorePlanner::PlanSequence() {
     refusal = refusal.value_or(plan.error());
   }
   return refusal ? *refusal : NoSuchMoment();
+}
+
+// An earlier history of a replica counts only below the start of the current one. If two of them
+// have the revision, nothing shows from which the current one descends.
+Result<RestorePlan> RestorePlanner::PlanSequence() {
+  const std::optional<Rewind>& rewind = chains_.back().bounds().last_rewind;
+  const bool precedes_rewind =
+      rewind && *target_.moment.sequence <=
+                    target_.NumberOf(rewind->start.sequence, rewind->start.applied.state);
+  Result<RestorePlan> best = target_.CannotRestore(store_, ": its tables are not uploaded yet");
+  bool is_first = true;
+  for (auto end = chains_.end(); end != chains_.begin();) {
+    const std::uint64_t history = HistoryOf((end - 1)->bounds().rewind);
+    const bool is_current = history == HistoryOf(rewind);
+    if (!is_current && !precedes_rewind) {
+      break;
+    }
+    const auto begin = std::find_if(chains_.begin(), end, [history](const RunChain& it) {
+      return HistoryOf(it.bounds().rewind) == history;
+    });
+    Result<RestorePlan> plan = PlanSequenceIn({begin, std::exchange(end, begin)});
+    if (plan ? is_current : plan.error().code != ErrorCode::kNotFound) {
+      return plan;
+    }
+    if (plan && best) {
+      return target_.CannotRestore(store_, ": several earlier histories have it, so name a time");
+    }
+    if (std::exchange(is_first, false) || plan) {
+      best = std::move(plan);
+    }
+  }
+  return best;
 }
 
 // The wanted time lies after this chain, and before the next if there is one.
@@ -318,75 +365,13 @@ Result<void> RestorePlanner::AddPassages(RunChain& chain) {
   return {};
 }
 
-// Whether a replica's log has stamps up to a state after the wanted time.
-bool RestorePlanner::IsStampedThroughout(const Passage& passage) const {
-  const StatePoint& last = passage.states.last;
-  return IsOfReplica(last) && last.era > 0 && tick().last < last.time;
-}
-
-// A chain that starts from a snapshot of the disk looks idle from the snapshot to its first write.
-Result<bool> RestorePlanner::IsAbandoned(const Passage& passage) {
-  const std::span earlier(chains_.data(), passage.chain);
-  const auto overlaps = [&passage](RunChain& chain) {
-    return chain.End() && chain.End()->point.time > passage.states.first.time;
-  };
-  if (!IsStampedThroughout(passage) || std::ranges::none_of(earlier, overlaps)) {
-    return false;
-  }
-  const Result<StateRange> around = passage.chain->Around({passage.states.last.era, tick().last});
-  if (HasDamage(around)) {
-    return false;  // The restore needs that piece too.
-  }
-  FIRN_TRY(around);
-  for (RunChain& chain : earlier) {
-    FIRN_TRY_ASSIGN(const bool is_abandoned, IsAbandonedBetween(chain, *around));
-    if (is_abandoned) {
-      after_ = after_ && after_->time < around->last.time ? *after_ : around->last;
-      return true;
-    }
-  }
-  return false;
-}
-
-Result<void> RestorePlanner::DropAbandonedPassages() {
-  for (auto passage = passages_.begin(); passage != passages_.end();) {
-    FIRN_TRY_ASSIGN(const bool is_abandoned, IsAbandoned(*passage));
-    passage = is_abandoned ? passages_.erase(passage) : passage + 1;
-  }
-  return {};
-}
-
-// If the clock has gone back with the disks, two histories have the time in one era.
-Result<void> RestorePlanner::CheckOneHistory() {
-  for (auto later = passages_.begin(); later != passages_.end(); ++later) {
-    const Stamp wanted{later->states.last.era, tick().last};
-    const auto earlier = std::find_if(later + 1, passages_.end(), [&](const Passage& it) {
-      return it.states.last.era == wanted.era && IsStampedThroughout(it);
-    });
-    if (earlier == passages_.end() || !IsStampedThroughout(*later)) {
-      continue;
-    }
-    const Result<StateRange> one = earlier->chain->Around(wanted);
-    const Result<StateRange> other = one ? later->chain->Around(wanted) : one;
-    if (HasDamage(other)) {
-      continue;
-    }
-    FIRN_TRY(other);
-    if (Disagree(*one, *other)) {
-      is_ambiguous_ = true;
-      return target_.CannotRestore(
-          store_, ": the disks and the clock went back to a snapshot, so that time may mean " +
-                      target_.Describe(one->first) + ", or " + target_.Describe(other->first) +
-                      ": select the state by its number");
-    }
-  }
-  return {};
-}
-
 void RestorePlanner::DropRepeatedPassages() {
   const auto repeats = [this](const Passage& passage, const Passage& kept) {
     const StatePoint& last = passage.states.last;
-    if (IsOfReplica(last) &&
+    const bool may_differ =
+        passage.is_logged && last.era > 0 &&
+        HistoryOf(passage.chain->bounds().rewind) != HistoryOf(kept.chain->bounds().rewind);
+    if (IsOfReplica(last) && !may_differ &&
         (last.era == 0 ? kept.states.last.era > 0 : last.era == kept.states.last.era)) {
       return true;
     }
@@ -448,7 +433,7 @@ Result<void> RestorePlanner::CheckNotSkipped(const Passage& passage, const Resto
 Result<RestorePlan> RestorePlanner::PlanAmbiguousTime() {
   std::string choices;
   std::optional<RestorePlan> common;
-  std::optional<std::pair<std::uint64_t, SequenceNumber>> run_and_sequence;
+  std::optional<std::pair<std::uint64_t, StatePoint>> previous;  // A run and its state.
   for (auto passage = passages_.rbegin(); passage != passages_.rend(); ++passage) {
     choices += choices.empty() ? "" : ", or ";
     Result<RestorePlan> plan = PlanPassage(*passage);
@@ -462,9 +447,13 @@ Result<RestorePlan> RestorePlanner::PlanAmbiguousTime() {
     FIRN_TRY_ASSIGN(const StateRange around, Around(*common));
     const StatePoint& state = around.first;
     choices += target_.Describe(state);
-    const std::pair found(common->manifest.base->run, state.sequence);
-    is_ambiguous_ = was_ambiguous || run_and_sequence.value_or(found) != found;
-    run_and_sequence = found;
+    const std::uint64_t run = common->manifest.base->run;
+    const bool is_same =
+        !previous || (previous->second.sequence == state.sequence &&
+                      (previous->first == run ||
+                       (IsOfReplica(state) && previous->second.stamp() == state.stamp())));
+    is_ambiguous_ = was_ambiguous || !is_same;
+    previous = {run, state};
   }
   if (!is_ambiguous_) {
     return *std::move(common);
@@ -500,8 +489,6 @@ Result<RestorePlan> RestorePlanner::PlanTime() {
       chain.Release();
     }
   }
-  FIRN_TRY(DropAbandonedPassages());
-  FIRN_TRY(CheckOneHistory());
   DropRepeatedPassages();
   if (passages_.empty()) {
     return NoSuchMoment();
@@ -526,14 +513,14 @@ Result<RestorePlan> PlanRestore(ArchiveStore& store, const RestoreTarget& target
   }
   FIRN_TRY_ASSIGN(std::vector<RunChain> chains, RunChain::ReadAll(store));
   RestorePlanner planner(store, target, std::move(chains));
-  if (!target.moment.time) {
-    return target.moment.sequence ? planner.PlanSequence() : planner.PlanNewest();
+  if (!target.moment.time && !target.moment.sequence) {
+    return planner.PlanNewest();
   }
-  Result<RestorePlan> plan = planner.PlanTime();
-  if (evidence != nullptr) {
+  Result<RestorePlan> plan = target.moment.time ? planner.PlanTime() : planner.PlanSequence();
+  if (evidence != nullptr && target.moment.time) {
     *evidence = planner.evidence();
   }
-  return plan;
+  return plan ? std::move(plan) : planner.WarnOfRewind(plan.error());
 }
 
 }  // namespace firn

@@ -36,6 +36,18 @@ Result<RunEnd> FindRunEnd(ArchiveStore& store, const ArchiveBase& base,
   return end;
 }
 
+Result<std::vector<StateRange>> SplitRun(ArchiveStore& store, const ArchiveBase& base,
+                                         const RunEnd& end,
+                                         std::span<const StampTime> abandoned_at) {
+  const PieceNumbers pieces{base.first_piece, end.pieces_end};
+  FIRN_TRY_ASSIGN(std::vector<StateRange> spans,
+                  SplitIntoEras(store, pieces, {base.point, end.point}));
+  for (const StampTime time : abandoned_at) {
+    FIRN_TRY(CutAbandonedTime(store, pieces, time, spans));
+  }
+  return spans;
+}
+
 Result<std::vector<RunChain>> RunChain::ReadAll(ArchiveStore& store) {
   Result<ArchiveManifest> newest = ReadRestorableManifest(store);
   std::uint64_t damaged = 0;
@@ -56,6 +68,15 @@ Result<std::vector<RunChain>> RunChain::ReadAll(ArchiveStore& store) {
                                       newest->number,
                                       {run.id, log_end},
                                       run.cause});
+  }
+  for (RunChain& chain : chains) {
+    chain.bounds_.rewind = RewindAt(newest->rewinds, chain.bounds_.pieces.begin);
+    chain.bounds_.last_rewind = RewindAt(newest->rewinds, chain.bounds_.pieces.end - 1);
+    for (const Rewind& rewind : newest->rewinds) {
+      if (rewind.piece <= chain.bounds_.pieces.begin) {
+        chain.bounds_.abandoned_at.push_back(rewind.abandoned_at);
+      }
+    }
   }
   const std::uint64_t intact = newest->number;
   chains.back().last_ = std::move(newest);
@@ -96,16 +117,7 @@ const Result<RunEnd>& RunChain::End() {
 Result<std::vector<StateRange>> RunChain::Eras() {
   FIRN_TRY(First());
   FIRN_TRY(End());
-  const ArchiveBase& base = *First()->base;
-  return SplitIntoEras(*store_, {base.first_piece, End()->pieces_end}, {base.point, End()->point});
-}
-
-Result<StateRange> RunChain::Around(Stamp stamp) {
-  FIRN_TRY(First());
-  FIRN_TRY(End());
-  const ArchiveBase& base = *First()->base;
-  return StatesAround(*store_, {base.first_piece, End()->pieces_end}, {base.point, End()->point},
-                      stamp);
+  return SplitRun(*store_, *First()->base, *End(), bounds_.abandoned_at);
 }
 
 void RunChain::Release() {

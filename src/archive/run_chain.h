@@ -7,12 +7,14 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "archive/archive_manifest.h"
 #include "archive/archive_store.h"
 #include "archive/log_piece.h"
 #include "archive/log_search.h"
+#include "archive/rewind.h"
 
 namespace firn {
 
@@ -26,6 +28,11 @@ struct RunEnd {
 // No piece from `pieces_limit` on belongs to the run.
 Result<RunEnd> FindRunEnd(ArchiveStore& store, const ArchiveBase& base, std::uint64_t pieces_limit);
 
+// See RunChain::Eras.
+Result<std::vector<StateRange>> SplitRun(ArchiveStore& store, const ArchiveBase& base,
+                                         const RunEnd& end,
+                                         std::span<const StampTime> abandoned_at);
+
 class RunChain {
  public:
   struct Bounds {
@@ -33,6 +40,9 @@ class RunChain {
     std::uint64_t last_manifest = 0;
     PieceNumbers pieces{};  // They may end with runs that have no base.
     RunCause cause = RunCause::kOpen;
+    std::optional<Rewind> rewind{};         // Of its history.
+    std::optional<Rewind> last_rewind{};    // Of that of its last piece.
+    std::vector<StampTime> abandoned_at{};  // Of all rewinds before it, which it may replay.
   };
 
   // Oldest first, and at least one. kNotFound if the store has no base.
@@ -46,10 +56,8 @@ class RunChain {
   const Result<ArchiveManifest>& Last();
   // The end of the run of Last.
   const Result<RunEnd>& End();
-  // From First to End.
+  // From First to End: one range for each era, and one more for each gap that a rewind has left.
   Result<std::vector<StateRange>> Eras();
-  // See StatesAround.
-  Result<StateRange> Around(Stamp stamp);
   // Frees the manifests.
   void Release();
 

@@ -128,7 +128,8 @@ Result<std::optional<Shortfall>> ShortfallOfReplica(ArchiveStore& store,
                end->point.applied.index <= record.lineage.shared->value)) {
     return std::optional<Shortfall>();
   }
-  return std::optional(Shortfall{.refusal = BehindItsArchive(store, "it is an older copy")});
+  return std::optional(Shortfall{.refusal = BehindItsArchive(store, "it is an older copy"),
+                                 .is_only_unflushed = survey.base()->manifest <= record.manifest});
 }
 
 RecordVisitor CatchUpVisitor(Engine& engine, SequenceNumber& position) {

@@ -17,7 +17,7 @@ struct Shortfall {
   Error refusal;
   StatePoint end{};                    // The archive's newest state.
   std::optional<PieceRange> pieces{};  // Set if replaying these catches up.
-  bool is_only_unflushed = false;      // A crash explains it, if the database has no WAL.
+  bool is_only_unflushed = false;  // A crash explains it, if nothing has logged the writes durably.
 };
 
 // Updates the lineage with what an open has found in the directory. Returns whether it has changed.
@@ -30,7 +30,7 @@ std::optional<Shortfall> ShortfallToSuccessor(const ArchiveStore& store,
 Result<std::optional<Shortfall>> ShortfallToOwnLog(ArchiveStore& store, const ArchiveSurvey& survey,
                                                    const LocalRecord& record,
                                                    SequenceNumber sequence);
-// For a sole replica. It applies only its own log, so it cannot catch up.
+// A replica applies only its own log, so it cannot catch up.
 Result<std::optional<Shortfall>> ShortfallOfReplica(ArchiveStore& store,
                                                     const ArchiveSurvey& survey,
                                                     const LocalRecord& record);

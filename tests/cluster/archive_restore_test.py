@@ -210,6 +210,7 @@ def test_disks_that_go_back_to_a_snapshot_start_another_history(tmp_path, archiv
                 abandoned = moment()
         restart(go_back, **({"archive_take_over": "true"} if size == 1 else {}))
         assert keys("idle") == {"k": "snapshot"}
+        assert "older copy of the disk" in [span["cause"] for span in spans(archive)]
         for number in range(40):
             node.put({"k": f"new{number}"})
             if number in (0, 39):  # Before and after the new log outgrows the abandoned one.

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "archive/archive_setup.h"
-#include "archive/forks.h"
 #include "archive/log_reader.h"
 #include "archive/log_search.h"
 #include "archive/restore_planner.h"
@@ -100,7 +99,7 @@ std::uint64_t EtcdRevisionOf(std::string_view applied_state) {
   return state ? state->etcd.revision : 0;
 }
 
-Result<StatePoint> ReadLogEnd(const FoundArchive& archive) {
+Result<HistoryPoint> ReadLogEnd(const FoundArchive& archive) {
   ArchiveStore store(archive.store);
   Result<std::optional<ArchiveManifest>> read = ReadNewestManifest(store);
   if (!read && !HasDamage(read)) {
@@ -114,19 +113,22 @@ Result<StatePoint> ReadLogEnd(const FoundArchive& archive) {
     return Error{tables.empty() ? ErrorCode::kNotFound : ErrorCode::kCorruption,
                  store.url() + ": has no log"};
   }
-  FIRN_TRY_ASSIGN(PieceHeader last, ReadPieceHeader(store, end - 1));
-  const std::uint64_t last_run = last.run;
+  const auto point_of = [&newest](const PieceHeader& piece) {
+    return HistoryPoint{piece.last,
+                        newest ? RewindAt(newest->rewinds, piece.number) : std::nullopt};
+  };
+  FIRN_TRY_ASSIGN(const PieceHeader last, ReadPieceHeader(store, end - 1));
+  HistoryPoint furthest = point_of(last);
   // After a crash, a member's log starts again from its tables.
   for (std::size_t index = archive.member && newest ? newest->runs.size() : 0; index > 0; --index) {
-    const std::uint64_t start = index < newest->runs.size() ? newest->runs[index].id : last_run;
-    Result<PieceHeader> before = start > 1 ? ReadPieceHeader(store, start - 1) : last;
+    const std::uint64_t start = index < newest->runs.size() ? newest->runs[index].id : last.run;
+    const Result<PieceHeader> before = start > 1 ? ReadPieceHeader(store, start - 1) : last;
     FIRN_TRY(before || HasDamage(before) ? Result<void>() : before.error());
-    if (before && before->last.applied.index > last.last.applied.index &&
-        !AreForked(before->last, last.last)) {
-      last = *std::move(before);
+    if (before && IsEarlierOneNewer(point_of(*before), furthest)) {
+      furthest = point_of(*before);
     }
   }
-  return std::move(last.last);
+  return furthest;
 }
 
 Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment& wanted,

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "archive/restore_planner.h"
-#include "archive/state_point.h"
+#include "archive/rewind.h"
 #include "cli/archive/archive_catalog.h"
 #include "cli/archive/moment_search.h"
 
@@ -16,7 +16,7 @@ namespace firn::cli {
 std::uint64_t EtcdRevisionOf(std::string_view applied_state);
 
 // The newest state in the log, whether or not it can be restored. kNotFound without a log.
-Result<StatePoint> ReadLogEnd(const FoundArchive& archive);
+Result<HistoryPoint> ReadLogEnd(const FoundArchive& archive);
 
 // Like PlanRestore. Also reads the log up to a past moment, to find its exact state.
 Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment& wanted,

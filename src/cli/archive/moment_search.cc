@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "archive/exact_moment.h"
-#include "archive/forks.h"
 #include "archive/restore_planner.h"
+#include "archive/rewind.h"
 #include "archive/run_chain.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
@@ -21,9 +21,10 @@ namespace {
 struct MemberAnswer {
   const FoundArchive* archive = nullptr;
   Result<FoundMoment> found;
-  Result<StatePoint> log_end;
+  Result<HistoryPoint> log_end;
   TimeEvidence evidence;
   bool is_removed = false;
+  bool is_abandoned = false;  // See IsAbandoned.
 };
 
 struct ClusterAnswer {
@@ -58,7 +59,7 @@ Result<bool> WasRemoved(const FoundArchive& archive, const Result<FoundMoment>& 
 }
 
 Result<MemberAnswer> AskMember(const FoundArchive& archive, const WantedMoment& wanted) {
-  Result<StatePoint> log_end = ReadLogEnd(archive);  // First, because a live log grows.
+  Result<HistoryPoint> log_end = ReadLogEnd(archive);  // First, because a live log grows.
   FIRN_TRY(RequireAnswer(log_end));
   TimeEvidence evidence;
   Result<FoundMoment> found = FindInMember(archive, wanted, evidence);
@@ -76,12 +77,35 @@ bool LogReaches(const StatePoint& end, const WantedMoment& wanted) {
                               : wanted.time && wanted.time->last < end.time;
 }
 
+// Whether a log ends before another member's rewind, after which the cluster has written. Its last
+// entries may then be of the abandoned history.
+bool IsAbandoned(const StatePoint& end, const HistoryPoint& other) {
+  return other.rewind && end.era > 0 && end.era <= other.era &&
+         end.time < std::min(other.rewind->opened_at, other.time);
+}
+
+// Such a member still answers for times, and for what precedes the rewind.
+void RefuseIfAbandoned(MemberAnswer& member, std::span<const MemberAnswer> members,
+                       const WantedMoment& wanted) {
+  const auto has_replaced = [&](const MemberAnswer& other) {
+    const Result<HistoryPoint>& end = other.log_end;
+    return end && end->rewind && IsAbandoned(*member.log_end, *end) &&
+           !LogReaches(end->rewind->start, wanted);
+  };
+  if (wanted.time || !member.log_end || std::ranges::none_of(members, has_replaced)) {
+    return;
+  }
+  member.is_abandoned = true;
+  member.found = Error{ErrorCode::kNotFound, LocationOf(*member.archive->store) +
+                                                 ": ends before the cluster's disks went back"};
+}
+
 // Whether a member without the moment leaves open that `best` is the wrong state.
 bool Contests(const MemberAnswer& failed, const FoundMoment& best, const WantedMoment& wanted) {
-  if (wanted.revision || wanted.etcd_revision) {
+  if (wanted.revision || wanted.etcd_revision || failed.is_abandoned) {
     return false;
   }
-  const Result<StatePoint>& end = failed.log_end;
+  const Result<HistoryPoint>& end = failed.log_end;
   if (failed.evidence.is_ambiguous) {
     return true;
   }
@@ -97,7 +121,7 @@ bool Contests(const MemberAnswer& failed, const FoundMoment& best, const WantedM
       return false;
     }
   }
-  return end ? IsNewer(*end, best.point) : HasDamage(end);
+  return end ? end->applied.index > best.point.applied.index : HasDamage(end);
 }
 
 Error WithAlternative(Error error, const FoundMoment& other) {
@@ -107,8 +131,8 @@ Error WithAlternative(Error error, const FoundMoment& other) {
 }
 
 Result<void> CheckAgreement(const FoundMoment& best, const FoundMoment& other) {
-  if (other.plan.era == 0 || other.point.sequence == best.point.sequence ||
-      (other.plan.era == best.plan.era && !AreForked(other.point, best.point))) {
+  if (other.plan.era == 0 || other.plan.era == best.plan.era ||
+      other.point.sequence == best.point.sequence) {
     return {};
   }
   return Error{ErrorCode::kNotFound, "the clock was set back, so that time may mean " +
@@ -146,34 +170,24 @@ Result<void> CheckStillMember(std::span<const MemberAnswer> members, const Membe
 
 // Damage is the better explanation, and then the member that has come furthest.
 Error BestRefusal(std::span<const MemberAnswer> members, const WantedMoment& wanted) {
-  return std::ranges::max_element(
-             members, {},
-             [&wanted](const MemberAnswer& it) {
-               const bool may_have_it = !it.log_end || LogReaches(*it.log_end, wanted);
-               return std::tuple(it.evidence.is_ambiguous, may_have_it && HasDamage(it.found),
-                                 it.log_end ? it.log_end->applied.index : 0);
-             })
+  return std::ranges::max_element(members, {},
+                                  [&wanted](const MemberAnswer& it) {
+                                    const bool may_have_it =
+                                        !it.log_end || LogReaches(*it.log_end, wanted);
+                                    return std::tuple(!it.is_abandoned, it.evidence.is_ambiguous,
+                                                      may_have_it && HasDamage(it.found),
+                                                      it.log_end ? it.log_end->applied.index : 0);
+                                  })
       ->found.error();
-}
-
-bool IsWorseAnswer(const MemberAnswer& one, const MemberAnswer& other) {
-  if (!one.found || !other.found) {
-    return !one.found && other.found;
-  }
-  if (AreForked(one.found->point, other.found->point)) {
-    return IsNewer(other.found->point, one.found->point);
-  }
-  const auto rank = [](const MemberAnswer& it) {
-    return std::tuple(it.found->plan.era > 0, it.found->point.applied.index,
-                      it.found->plan.proof == MomentProof::kLog, !it.is_removed,
-                      it.found->point.era > 0 ? it.found->point.time : StampTime(0));
-  };
-  return rank(one) < rank(other);
 }
 
 Result<FoundMoment> ChooseMember(std::span<const MemberAnswer> members,
                                  const WantedMoment& wanted) {
-  const auto chosen = std::ranges::max_element(members, IsWorseAnswer);
+  const auto chosen = std::ranges::max_element(members, {}, [](const MemberAnswer& it) {
+    return it.found ? std::tuple(true, it.found->plan.era > 0, it.found->point.applied.index,
+                                 it.found->plan.proof == MomentProof::kLog, !it.is_removed)
+                    : std::tuple(false, false, std::uint64_t{0}, false, false);
+  });
   if (!chosen->found) {
     return BestRefusal(members, wanted);
   }
@@ -197,8 +211,9 @@ ClusterAnswer AskCluster(std::uint64_t id, std::span<const MemberAnswer> members
                          const WantedMoment& wanted) {
   ClusterAnswer cluster{.id = id, .found = ChooseMember(members, wanted)};
   for (const MemberAnswer& member : members) {
-    if (member.log_end &&
-        (cluster.furthest == nullptr || IsNewer(*member.log_end, *cluster.furthest->log_end))) {
+    if (member.log_end && !member.is_abandoned &&
+        (cluster.furthest == nullptr ||
+         member.log_end->applied.index > cluster.furthest->log_end->applied.index)) {
       cluster.furthest = &member;
     }
   }
@@ -251,15 +266,20 @@ const ClusterAnswer& NearestCluster(std::span<const ClusterAnswer> clusters,
 
 Result<bool> Reaches(std::span<const FoundArchive> archives, const WantedMoment& wanted) {
   bool is_unknown = true;
+  std::vector<HistoryPoint> ends;
   for (const FoundArchive& archive : archives) {
-    const Result<StatePoint> end = ReadLogEnd(archive);
+    Result<HistoryPoint> end = ReadLogEnd(archive);
     FIRN_TRY(RequireAnswer(end));
-    if (end && LogReaches(*end, wanted)) {
-      return true;
-    }
     is_unknown &= HasDamage(end);
+    if (end) {
+      ends.push_back(*std::move(end));
+    }
   }
-  return is_unknown;
+  return is_unknown || std::ranges::any_of(ends, [&](const HistoryPoint& end) {
+           return LogReaches(end, wanted) && std::ranges::none_of(ends, [&end](const auto& other) {
+                    return IsAbandoned(end, other);
+                  });
+         });
 }
 
 Result<FoundMoment> FindMoment(std::span<const FoundArchive> archives, const WantedMoment& wanted) {
@@ -270,7 +290,10 @@ Result<FoundMoment> FindMoment(std::span<const FoundArchive> archives, const Wan
   }
   std::vector<ClusterAnswer> candidates;
   std::vector<ClusterAnswer> others;
-  for (const auto& [id, answers] : members) {
+  for (auto& [id, answers] : members) {
+    for (MemberAnswer& member : answers) {
+      RefuseIfAbandoned(member, answers, wanted);
+    }
     ClusterAnswer cluster = AskCluster(id, answers, wanted);
     std::vector<ClusterAnswer>& list = IsCandidate(cluster, wanted) ? candidates : others;
     list.push_back(std::move(cluster));

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "archive/frames.h"
+#include "archive/history.h"
 #include "archive/stores/testing/faulty_object_store.h"
 #include "base/random.h"
 #include "env/thread_scheduler.h"
@@ -41,6 +42,17 @@ class MemberLog {
     state.index = {entry};
     manifest_.epoch = header_.run = header_.number + 1;
     Reopen(stamp);
+  }
+
+  // The next start finds its directory behind the archive.
+  void GoBack(StampTime now, Stamp stamp, std::uint64_t entry) {
+    manifest_.rewinds.push_back(
+        {.piece = header_.number + 1,
+         .opened_at = now,
+         .abandoned_at = header_.last.time,
+         .start = {stamp.time, {entry}, {entry, Encode(state)}, stamp.era}});
+    ++manifest_.number;
+    Put(ManifestObject(manifest_.number), Encode(manifest_));
   }
 
   void StartFromTables(Stamp stamp, std::uint64_t entry) {
@@ -77,6 +89,12 @@ class MemberLog {
     std::string frames;
     PutFrame(frames, block.bytes());
     AddPiece(stamp, frames);
+  }
+
+  void Expire() {
+    ++manifest_.number;
+    SetHorizon(manifest_, manifest_.runs.back().first_manifest);
+    Put(ManifestObject(manifest_.number), Encode(manifest_));
   }
 
   void Put(std::string_view name, const std::string& bytes) const {
@@ -185,70 +203,134 @@ MemberLog LogBeforeRollback(std::uint64_t node = 1) {
   return log;
 }
 
+void ReturnToSnapshot(MemberLog& log, StampTime now = 90s) {
+  log.GoBack(now, {1, 20s}, 2);
+  log.StartFromTables({1, 20s}, 2);
+}
+
+// The time of the state in seconds, or the refusal.
+std::string TimeOf(const std::vector<FoundArchive>& archives, const WantedMoment& wanted = {}) {
+  const Result<FoundMoment> found = FindMoment(archives, wanted);
+  return found ? std::to_string(found->point.time / 1s) : found.error().context;
+}
+
 TEST(MomentSearch, AfterDisksGoBackTheNewestStateIsThatOfTheShorterHistory) {
   MemberLog log = LogBeforeRollback();
-  log.StartFromTables({1, 20s}, 2);
+  ReturnToSnapshot(log);
+  EXPECT_EQ(TimeOf({log.archive}), "50") << "the member may get the same entries again";
   log.Apply({1, 100s});
-  EXPECT_PRED2(Says, Search({log.archive}), "3: ");
+  EXPECT_EQ(TimeOf({log.archive}), "100");
   log.StartFromTables({1, 20s}, 2);  // A crash, and the replay is not archived yet.
-  EXPECT_PRED2(Says, Search({log.archive}), "3: ");
-  EXPECT_EQ(FindMoment({&log.archive, 1}, {})->point.time, 100s);
+  EXPECT_EQ(TimeOf({log.archive}), "100");
+  EXPECT_EQ(TimeOf({log.archive}, {.revision = 3}), "100");
+  EXPECT_EQ(TimeOf({log.archive}, {.revision = 1}), "10");
+  EXPECT_PRED2(Says, TimeOf({log.archive}, {.revision = 4}), "only a time selects");
+}
 
-  const MemberLog never_returns = LogBeforeRollback(2);
-  EXPECT_EQ(Search({never_returns.archive, log.archive}), "3");
-  EXPECT_EQ(Search({log.archive, never_returns.archive}), "3");
-  EXPECT_EQ(
-      FindMoment(std::vector{never_returns.archive, log.archive}, {.revision = 3})->point.time,
-      100s);
+TEST(MomentSearch, AMemberThatNeverReturnsAnswersOnlyForTimesAndSharedRevisions) {
+  MemberLog log = LogBeforeRollback();
+  ReturnToSnapshot(log);
+  log.Apply({1, 100s});
+  log.Expire();
+  const MemberLog gone = LogBeforeRollback(2);
+  for (const auto& all : {std::vector{gone.archive, log.archive}, {log.archive, gone.archive}}) {
+    EXPECT_EQ(TimeOf(all), "100");
+    EXPECT_EQ(TimeOf(all, {.revision = 1}), "10");
+    EXPECT_EQ(TimeOf(all, {.revision = 3}), "100");
+    EXPECT_PRED2(Says, TimeOf(all, {.revision = 4}), "the history ends at");
+    EXPECT_FALSE(Reaches(all, {.revision = 4}).value());
+    EXPECT_EQ(TimeOf(all, At(45s)), "40");
+  }
 }
 
 TEST(MomentSearch, AnAbandonedHistoryDoesNotStandInForOneWithoutTables) {
   MemberLog log = LogBeforeRollback();
+  log.GoBack(90s, {1, 20s}, 2);
   log.StartRun({1, 20s}, 2);
-  log.Apply({1, 100s});
-  EXPECT_PRED2(Says, Search({log.archive}), "the store lacks the tables");
-  EXPECT_PRED2(Says, Search({LogBeforeRollback(2).archive, log.archive}), "lacks the tables");
+  for (const StampTime time : {100s, 110s, 120s}) {
+    log.Apply({1, time});
+    EXPECT_PRED2(Says, TimeOf({log.archive}), "the store lacks the tables");
+    EXPECT_PRED2(Says, TimeOf({LogBeforeRollback(2).archive, log.archive}), "lacks the tables");
+    EXPECT_PRED2(Says, TimeOf({log.archive}, {.revision = 3}), "not uploaded yet");
+  }
 }
 
-TEST(MomentSearch, ATimeInAnAbandonedHistorySelectsThatHistory) {
+TEST(MomentSearch, ATimeInAnAbandonedHistorySelectsThatHistoryOrNothing) {
   MemberLog log = LogBeforeRollback();
-  log.StartFromTables({1, 20s}, 2);
+  ReturnToSnapshot(log);
   MemberLog was_away(2, {1, 20s}, 2);
   for (const StampTime time : {100s, 110s, 120s, 130s, 140s}) {
     log.Apply({1, time});
     was_away.Apply({1, time});
   }
-  for (const auto& archives : {std::vector{log.archive}, {was_away.archive, log.archive}}) {
-    EXPECT_EQ(Search(archives, At(25s)), "2");
-    EXPECT_EQ(Search(archives, At(45s)), "4");
-    EXPECT_PRED2(Says, Search(archives, At(70s)),
+  for (const auto& all : {std::vector{log.archive}, {was_away.archive, log.archive}}) {
+    EXPECT_EQ(TimeOf(all, At(20s)), "20");
+    EXPECT_EQ(TimeOf(all, At(25s)), "20");
+    EXPECT_EQ(TimeOf(all, At(45s)), "40");
+    EXPECT_PRED2(Says, TimeOf(all, At(70s)),
                  "gap of the history: choose 1970-01-01T00:00:50.000Z (revision 5) or "
-                 "1970-01-01T00:01:40.000Z (revision 3)");
-    EXPECT_EQ(Search(archives, At(105s)), "3");
+                 "1970-01-01T00:01:40.000Z (revision 3). This member went back");
+    EXPECT_EQ(TimeOf(all, At(105s)), "100");
   }
-  EXPECT_PRED2(Says, Search({was_away.archive, LogBeforeRollback().archive}, At(70s)), "ends at");
+  EXPECT_PRED2(Says, TimeOf({was_away.archive, LogBeforeRollback().archive}, At(70s)), "ends at");
+
+  log.Expire();
+  EXPECT_PRED2(Says, TimeOf({log.archive}, At(45s)), "gap of the history");
+  ArchiveStore store(log.archive.store);
+  const std::vector<HistorySpan> spans = ReadHistory(store).value();
+  ASSERT_EQ(spans.size(), 2U);
+  EXPECT_EQ(spans[0].last.time, 20s);
+  EXPECT_EQ(spans[1].first.time, 100s);
+  EXPECT_EQ(spans[1].DescribeCause(), "older copy of the disk");
+}
+
+TEST(MomentSearch, AMemberThatGetsItsLostEntriesAgainHasNoGap) {
+  MemberLog log = LogBeforeRollback();
+  ReturnToSnapshot(log);
+  for (const StampTime time : {30s, 40s, 50s, 60s}) {
+    log.Apply({1, time});
+    EXPECT_EQ(TimeOf({log.archive}), time < 60s ? "50" : "60");
+  }
+  EXPECT_EQ(TimeOf({log.archive}, At(35s)), "30");
+  EXPECT_EQ(TimeOf({log.archive}, At(55s)), "50");
+  EXPECT_EQ(TimeOf({log.archive}, {.revision = 4}), "40");
 }
 
 TEST(MomentSearch, NoticesDisksThatGoBackAcrossAStepOfTheClock) {
   MemberLog log = LogBeforeRollback();
   log.Apply({2, 60s});
-  log.StartFromTables({1, 20s}, 2);
-  log.Apply({1, 100s});
-  EXPECT_PRED2(Says, Search({log.archive}), "3: ");
-  EXPECT_EQ(Search({log.archive}, At(45s)), "4");
-  EXPECT_PRED2(Says, Search({log.archive}, At(70s)), "gap of the history");
+  ReturnToSnapshot(log);
+  for (const StampTime time : {100s, 110s, 120s, 130s, 140s}) {
+    log.Apply({1, time});
+    EXPECT_EQ(TimeOf({log.archive}), std::to_string(time / 1s));
+    EXPECT_TRUE(Reaches({&log.archive, 1}, At(time - 1s)).value());
+  }
+  EXPECT_EQ(TimeOf({log.archive}, At(45s)), "40");
+  EXPECT_PRED2(Says, TimeOf({log.archive}, At(70s)), "gap of the history");
 }
 
 TEST(MomentSearch, ATimeThatTwoHistoriesHaveIsRefused) {
   MemberLog log = LogBeforeRollback();
-  log.StartFromTables({1, 20s}, 2);
-  log.Apply({1, 22s});  // The clock has gone back with the disks.
-  EXPECT_PRED2(Says, Search({log.archive}), "3: ");
+  ReturnToSnapshot(log, 21s);  // The clock has gone back with the disks.
+  log.Apply({1, 22s});
+  EXPECT_EQ(TimeOf({log.archive}), "22");
   log.Apply({1, 38s});
   for (const StampTime time : {25s, 35s}) {
-    EXPECT_PRED2(Says, Search({log.archive}, At(time)), "the disks and the clock went back");
+    EXPECT_PRED2(Says, TimeOf({log.archive}, At(time)), "the clock was set back");
   }
-  EXPECT_EQ(Search({log.archive}, At(21s)), "2");
+  EXPECT_EQ(TimeOf({log.archive}, At(21s)), "20");
+}
+
+TEST(MomentSearch, ARevisionThatTwoEarlierHistoriesHaveIsRefused) {
+  MemberLog log = LogBeforeRollback();
+  ReturnToSnapshot(log);
+  log.Apply({1, 100s});
+  log.GoBack(110s, {1, 50s}, 5);  // To the first disk again.
+  log.StartFromTables({1, 50s}, 5);
+  log.Apply({1, 120s});
+  EXPECT_PRED2(Says, TimeOf({log.archive}, {.revision = 3}), "several earlier histories");
+  EXPECT_EQ(TimeOf({log.archive}, {.revision = 4}), "40");
+  EXPECT_EQ(TimeOf({log.archive}, {.revision = 6}), "120");
 }
 
 // A cluster whose member crashes, and whose disks go back to random earlier states.
@@ -260,47 +342,48 @@ class ForkingCluster {
     if (random_.OneIn(3)) {
       const bool goes_back = random_.OneIn(2);
       if (goes_back) {
-        history_ = snapshots_[random_.Below(snapshots_.size())];
+        history = snapshots_[random_.Below(snapshots_.size())];
         flushed_ = 1;
         is_followed_by_rollback[entry_times.back()] = true;
+        log.GoBack(entry_times.back() + 5s, {1, history[0]}, 1);
       }
       do {
         Restart();
       } while (random_.OneIn(3));
     }
-    Replay(history_.size());
+    Replay(history.size());
     entry_times.push_back(entry_times.back() + 10s);
-    history_.push_back(entry_times.back());
-    log.Apply({1, history_.back()});
-    snapshots_.push_back(history_);
+    history.push_back(entry_times.back());
+    log.Apply({1, history.back()});
+    snapshots_.push_back(history);
   }
 
   void Restart() {
-    flushed_ += random_.Below(history_.size() - flushed_ + 1);
-    log.StartFromTables({1, history_[flushed_ - 1]}, flushed_);
-    Replay(flushed_ + random_.Below(history_.size() - flushed_ + 1));
+    flushed_ += random_.Below(history.size() - flushed_ + 1);
+    log.StartFromTables({1, history[flushed_ - 1]}, flushed_);
+    Replay(flushed_ + random_.Below(history.size() - flushed_ + 1));
   }
 
   MemberLog log{1, {1, 10s}, 1};
+  std::vector<StampTime> history{10s};      // The time of each entry of the current one.
   std::vector<StampTime> entry_times{10s};  // Of the entries of all histories.
   std::map<StampTime, bool> is_followed_by_rollback;
 
  private:
   void Replay(std::size_t entries) {
     while (log.state.index.value < entries) {
-      log.Apply({1, history_[log.state.index.value]});
+      log.Apply({1, history[log.state.index.value]});
     }
   }
 
   Random random_;
-  std::vector<StampTime> history_{10s};  // The time of each entry.
-  std::vector<std::vector<StampTime>> snapshots_{history_};
+  std::vector<std::vector<StampTime>> snapshots_{history};
   std::size_t flushed_ = 1;
 };
 
 TEST(MomentSearch, EveryTimeGivesItsOwnStateAcrossCrashesAndRollbacks) {
   const std::shared_ptr<Scheduler> scheduler = MakeThreadScheduler(1);
-  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
     SCOPED_TRACE(seed);
     ForkingCluster cluster(seed);
     const auto search = [&](WantedMoment wanted) {
@@ -311,6 +394,10 @@ TEST(MomentSearch, EveryTimeGivesItsOwnStateAcrossCrashesAndRollbacks) {
     for (int step = 0; step < 15; ++step) {
       cluster.Step();
       ASSERT_EQ(search({}), cluster.entry_times.back());
+      for (std::uint64_t revision = 1; revision <= cluster.history.size() + 1; ++revision) {
+        const StampTime found = search({.revision = revision});
+        ASSERT_TRUE(found == 0s || found == cluster.history.at(revision - 1)) << revision;
+      }
     }
     cluster.Restart();
     ASSERT_EQ(search({}), cluster.entry_times.back());

@@ -74,8 +74,8 @@ Result<std::shared_ptr<Engine>> MemberArchive::OpenEngine(Environment environmen
   return OpenArchivedEngine(std::move(environment), directory, options, setup_);
 }
 
-void MemberArchive::Begin(const Engine& engine, std::optional<std::uint64_t> last_index) {
-  BeginArchiving(engine, last_index);
+void MemberArchive::Begin(const Engine& engine, std::optional<ReplicaLog> log) {
+  BeginArchiving(engine, log);
 }
 
 std::optional<Error> MemberArchive::FindLostTable(const Engine& engine,

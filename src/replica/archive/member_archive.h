@@ -62,7 +62,7 @@ class MemberArchive {
   Result<std::shared_ptr<Engine>> OpenEngine(Environment environment, const std::string& directory,
                                              const Options& options) const;
   // Call once the previous store is closed. Does not wait for the object store. See BeginArchiving.
-  static void Begin(const Engine& engine, std::optional<std::uint64_t> last_index = {});
+  static void Begin(const Engine& engine, std::optional<ReplicaLog> log = {});
 
   MemberArchiveStatus StatusOf(const Engine& engine, const ReplicaStatus& replica) const;
 

@@ -113,10 +113,9 @@ Result<void> NodeOpener::Open() {
   FIRN_TRY(MarkDurability(setup_));  // Opening the log synced any writes from before a crash.
   FIRN_TRY(MarkBootOfLog(files_, LogPath(setup_), parts_.store_damage ? "" : setup_.boot_id));
   FIRN_TRY(RemoveLeftovers(setup_, parts_.store_damage ? 0 : record_.store));
-  // Without syncs, a power loss may shorten the log. That must not end the archiving.
-  MemberArchive::Begin(parts_.machine->engine(), setup_.durability == Durability::kDisk
-                                                     ? std::optional(parts_.log->LastIndex().value)
-                                                     : std::nullopt);
+  MemberArchive::Begin(parts_.machine->engine(),
+                       ReplicaLog{.last_index = parts_.log->LastIndex().value,
+                                  .is_synced = setup_.durability == Durability::kDisk});
   return {};
 }
 
