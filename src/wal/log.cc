@@ -55,6 +55,9 @@ Result<void> WriteAgain(FileSystem& files, const std::string& path, std::uint64_
 // Segments below this size are created on demand.
 constexpr std::uint64_t kSmallSegmentBytes = std::uint64_t{1} << 20;
 
+// Each segment holds a descriptor until it is synced or released.
+constexpr std::size_t kOpenSegmentsMax = 8;
+
 // Limits a single LogFile::Lend, which needs that much memory.
 constexpr std::uint64_t kLentBytesMax = std::uint64_t{1} << 20;
 
@@ -160,10 +163,23 @@ Result<void> Log::WriteHeader(const Segment& segment, const wal::SegmentHeader& 
   return segment.file->Commit(0, bytes.size());
 }
 
+// An unsynced segment cannot be closed instead: the kernel may forget a write error of a file that
+// nobody has open.
+Result<void> Log::LimitOpenSegments() {
+  {
+    MutexLock lock(mutex_);
+    if (unsynced_.size() < kOpenSegmentsMax) {
+      return {};
+    }
+  }
+  return Sync();
+}
+
 // The log's state changes only after the new header is written, so a full disk leaves the current
 // segment usable.
 Result<WalNumber> Log::StartSegment(std::uint64_t record_bytes) {
   FIRN_TRY(Failure());
+  FIRN_TRY(LimitOpenSegments());
   wal::SegmentHeader header = {.predecessor = setup_.predecessor,
                                .durable_manifest = setup_.durable_manifest()};
   if (current_ != nullptr) {

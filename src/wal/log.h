@@ -50,7 +50,8 @@ class Log {
   // and Sync fails with the same error. Only one thread at a time, the appender, may call this.
   Result<void> Append(SequenceNumber first, std::span<const std::string_view> parts);
 
-  // Rolls over to a new segment with room for `record_bytes`. Threading and errors as for Append.
+  // Rolls over to a new segment with room for `record_bytes`. Syncs first if eight segments are
+  // open. Threading and errors as for Append.
   Result<WalNumber> StartSegment(std::uint64_t record_bytes = 0);
 
   // Makes every Append that returned before this call durable, across all segments. One sync runs
@@ -110,6 +111,7 @@ class Log {
                             std::span<const std::string_view> parts);
   Result<void> SyncEarlierSegments();
   Result<void> RewriteUnsynced();
+  Result<void> LimitOpenSegments() FIRN_EXCLUDES(mutex_);
   Result<void> WriteHeader(const Segment& segment, const wal::SegmentHeader& header);
   Result<void> WriteRecord(const wal::RecordHeader& header,
                            std::span<const std::string_view> parts);

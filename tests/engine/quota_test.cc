@@ -8,6 +8,7 @@
 #include <cstdio>
 
 #include "base/check.h"
+#include "db/tree/lanes.h"
 #include "engine/cost_meter.h"
 #include "engine/script_runner.h"
 
@@ -305,6 +306,29 @@ TEST_F(SmallVolume, AcceptsDeletesWhenFullAndReclaimsSpace) {
     ASSERT_TRUE(again.has_value()) << again.error().Describe();
   }
   EXPECT_TRUE(ReadAll(engine_.engine()).value() == written_);
+}
+
+// Hundreds of small memtables fit in the budget. Each has a log segment, and each flush two files.
+TEST(Descriptors, StayFewWhileMemtablesQueueUp) {
+  for (const Lane stalled : {kFlushLane, kSyncLane}) {
+    SCOPED_TRACE(stalled.name);
+    TestEngine engine;
+    engine.Open({.memtable_bytes = 32 << 10, .auto_compaction = false}).value();
+    engine.scheduler().HoldLane(stalled, true);
+    engine.files().SetOpenLimit(24);
+    for (std::uint64_t i = 0; i < 200; ++i) {
+      const Result<void> written = engine.Put(ScriptRunner::Key(i), std::string(30'000, 'v'));
+      ASSERT_TRUE(written) << written.error().Describe();
+      engine.scheduler().RunUntilIdle();
+    }
+    EXPECT_GT(engine.engine().CurrentViewReference()->frozen_newest_first.size(), 50u);
+    EXPECT_EQ(engine.files().faults_hit(), 0u);
+    engine.files().SetOpenLimit(std::nullopt);
+    engine.scheduler().ReleaseLanes();
+    engine.scheduler().RunUntilIdle();
+    EXPECT_TRUE(engine.engine().CurrentViewReference()->frozen_newest_first.empty());
+    EXPECT_EQ(ReadAll(engine.engine()).value().size(), 200u);
+  }
 }
 
 TEST(CloseWithoutWal, FailsIfAFrozenMemtableFindsNoSpace) {

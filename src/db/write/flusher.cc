@@ -31,7 +31,11 @@ void Flusher::RecheckFreeSpace() {
 }
 
 std::optional<FrozenMemtable> Flusher::TakeNext() {
+  constexpr int kFlushesInFlightMax = 2;
   MutexLock lock(mutex_);
+  if (std::exchange(is_next_waiting_, false)) {
+    changed_.NotifyAll();
+  }
   if (stopped_ || uses_.background_error.stopped() || !backoff_.IsDue(setup_.Now())) {
     return std::nullopt;
   }
@@ -43,9 +47,21 @@ std::optional<FrozenMemtable> Flusher::TakeNext() {
   if (next == newest_first.rend()) {
     return std::nullopt;
   }
+  if (begun_ == kFlushesInFlightMax) {
+    is_next_waiting_ = true;
+    return std::nullopt;
+  }
   begun_ticket_ = next->ticket;
   ++begun_;
   return *next;
+}
+
+void Flusher::EndFlush() {
+  --begun_;
+  if (is_next_waiting_) {
+    task_.Schedule();
+  }
+  changed_.NotifyAll();
 }
 
 void Flusher::WritePending() {
@@ -73,8 +89,7 @@ void Flusher::SyncAndInstall(Written written) {
   if (!IsOldest(ticket)) {  // An earlier flush failed.
     written.tables.clear();
     MutexLock lock(mutex_);
-    --begun_;
-    changed_.NotifyAll();
+    EndFlush();
     return;
   }
   const std::uint64_t writes_before = uses_.counters.writes.load(std::memory_order_relaxed);
@@ -95,8 +110,7 @@ void Flusher::SyncAndInstall(Written written) {
   if (auto found = expected_.find(ticket); found != expected_.end()) {
     found->second = *std::move(flushed);
   }
-  --begun_;
-  changed_.NotifyAll();
+  EndFlush();
 }
 
 // Marks this memtable and all later ones for retry.
@@ -108,8 +122,7 @@ void Flusher::GiveUp(std::uint64_t ticket, const Error& error) {
   MutexLock lock(mutex_);
   begun_ticket_ = std::min(begun_ticket_, ticket - 1);
   NoteFailure(error);  // Last, so that a later successful flush sees the state above and retries.
-  --begun_;
-  changed_.NotifyAll();
+  EndFlush();
 }
 
 bool Flusher::HoldsWritersBack() const {
@@ -290,7 +303,9 @@ Result<void> Flusher::AwaitFewerThan(std::size_t count) {
 void Flusher::AwaitRunning() {
   task_.Await();
   MutexLock lock(mutex_);
-  setup_.scheduler().Wait(mutex_, changed_, [this]() FIRN_REQUIRES(mutex_) { return begun_ == 0; });
+  setup_.scheduler().Wait(mutex_, changed_, [this]() FIRN_REQUIRES(mutex_) {
+    return begun_ == 0 && (!is_next_waiting_ || stopped_);
+  });
 }
 
 // A manual flush reports exactly one table.

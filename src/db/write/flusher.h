@@ -2,7 +2,8 @@
 //
 // Flushes frozen memtables to level 0 in the background, oldest first; FlushCut decides where to
 // split the output. Two lanes form a pipeline: one memtable's tables are synced while the next
-// one's are written. Flushes are installed in order, so if one fails, later ones restart.
+// one's are written. No third one starts, because files stay open until they are synced. Flushes
+// are installed in order, so if one fails, the later one restarts.
 //
 // A flush that hits a full disk is retried with backoff (backoff.h). Any other failure
 // stops writes.
@@ -87,6 +88,7 @@ class Flusher {
   Result<void> KeepFiles(std::vector<UnsyncedTable>& tables) const;
   bool IsOldest(std::uint64_t ticket) const;
   void GiveUp(std::uint64_t ticket, const Error& error);
+  void EndFlush() FIRN_REQUIRES(mutex_);
   bool HoldsWritersBack() const;
   bool NoWritesSince(std::uint64_t writes) const;
   void NoteFailure(const Error& error);
@@ -106,6 +108,7 @@ class Flusher {
   int writers_waiting_ FIRN_GUARDED_BY(mutex_) = 0;         // Stalled on a flush.
   std::uint64_t begun_ticket_ FIRN_GUARDED_BY(mutex_) = 0;  // The last ticket started.
   int begun_ FIRN_GUARDED_BY(mutex_) = 0;                   // Flushes in flight.
+  bool is_next_waiting_ FIRN_GUARDED_BY(mutex_) = false;    // For one of them to end.
   // Awaited results by ticket, set once flushed.
   std::map<std::uint64_t, std::optional<FlushResult>> expected_ FIRN_GUARDED_BY(mutex_);
 };
