@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "firn/limits.h"
 #include "firn/result.h"
@@ -42,15 +43,15 @@ class ViewedValue final : public ValueSource {
   std::string_view rest_;
 };
 
-// A copy of a value.
-class CopiedValue final : public ValueSource {
+// A value in memory that the source owns.
+class OwnedValue final : public ValueSource {
  public:
-  explicit CopiedValue(std::string_view value) : copy_(value), view_(copy_) {}
+  explicit OwnedValue(std::string value) : value_(std::move(value)), view_(value_) {}
 
   Result<void> Read(std::span<char> out) override { return view_.Read(out); }
 
  private:
-  const std::string copy_;
+  const std::string value_;
   ViewedValue view_;
 };
 

@@ -54,7 +54,7 @@ bool TableWriter::CheckOrder(const Entry& entry) const {
 
 Result<void> TableWriter::Add(const Entry& entry) {
   if (entry.value.size() >= kLargeValueBytes) [[unlikely]] {
-    return AddLarge(entry, std::make_unique<CopiedValue>(entry.value));
+    return AddLarge(entry, std::make_unique<OwnedValue>(std::string(entry.value)));
   }
   const bool new_key = CheckOrder(entry);
   FIRN_TRY(blobs_.Add(entry));

@@ -73,7 +73,8 @@ class TestEngine {
                                       CheckOrder(memory, version, change, checks_all);
                                     },
                                 .merge_operators = merge_operators,
-                                .holds_reserve = true},
+                                .holds_reserve = true,
+                                .format_level = format_level_},
                                kTestDirectory, options);
     if (!engine) {
       return std::move(engine).error();
@@ -145,6 +146,7 @@ class TestEngine {
 
   // These take effect at the next Open.
   void set_manifest_bytes_max(std::uint64_t bytes) { manifest_bytes_max_ = bytes; }
+  void set_format_level(FormatLevel level) { format_level_ = level; }
   void set_retention(std::function<Result<Retention>(const AppliedPoint&)> retention) {
     retention_ = std::move(retention);
   }
@@ -204,6 +206,7 @@ class TestEngine {
   std::uint64_t seed_;
   std::chrono::milliseconds wall_clock_error_{0};
   std::uint64_t manifest_bytes_max_ = VersionSet::kRollOverBytes;
+  FormatLevel format_level_ = kNewestFormat;
   std::function<Result<Retention>(const AppliedPoint&)> retention_;
   std::shared_ptr<MemoryFileSystem> memory_;
   std::shared_ptr<FaultyFileSystem> files_;

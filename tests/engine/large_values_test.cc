@@ -132,6 +132,25 @@ TEST_F(LargeValues, StayWithinTheBudget) {
   ExpectBudgetWasKept("read");
 }
 
+TEST_F(LargeValues, StayWithinTheBudgetWhileOperandsFold) {
+  for (std::uint64_t key = 0; key < kKeys; ++key) {
+    Put(key, 1);
+  }
+  Require(database_->CompactRange());
+  for (std::uint64_t key = 0; key < kKeys; ++key) {
+    Require(database_->Append(Key(key), "!"));
+  }
+  Require(database_->CompactRange());
+  ExpectBudgetWasKept("folded");
+  std::uint64_t entries = 0;
+  for (const LevelInfo& level : database_->Levels()) {
+    for (const TableInfo& table : level.tables) {
+      entries += table.entries;
+    }
+  }
+  EXPECT_EQ(entries, kKeys);
+}
+
 // All writers wait for the same memory, and only one gets it.
 TEST_F(LargeValues, StayWithinTheBudgetWithManyWriters) {
   constexpr std::uint64_t kWriters = 6;

@@ -24,6 +24,7 @@
 #include <string_view>
 
 #include "db/compaction/plan.h"
+#include "db/tree/large_value_memory.h"
 #include "db/version/live_snapshots.h"
 #include "db/version/table_output.h"
 #include "env/parallel.h"
@@ -57,7 +58,8 @@ struct CompactionSetup {
   // The disk space that relocating separated values may take (separated_values.h).
   std::uint64_t relocated_bytes_max = 0;
   const MergeRegistry* merges = nullptr;
-  UnixTime now{0};  // Entries that have expired by this time are dropped.
+  LargeValueMemory* large_values = nullptr;  // May be null.
+  UnixTime now{0};                           // Entries that have expired by this time are dropped.
   // Keeps expired entries that an operand above the inputs may change (docs/invariants.md I-C10).
   std::function<bool(std::string_view key)> has_operand_above{};
   StoredFilter filter{};  // Null keeps everything.

@@ -2,18 +2,20 @@
 //
 // Folds merge operands while a flush or compaction writes a key. It sits between VersionFilter and
 // the output. Operands that no snapshot separates are applied to the value below them, or combined
-// into few entries if that value is elsewhere. Not thread-safe.
+// into few entries if that value is elsewhere. They arrive newest first, so they wait in memory. If
+// there are too many, the newest are written as they are, for a later compaction. Not thread-safe.
 #pragma once
 
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "base/strong_id.h"
+#include "db/tree/large_value_memory.h"
 #include "firn/result.h"
 #include "format/entry.h"
 #include "format/merge_registry.h"
@@ -23,24 +25,28 @@ namespace firn {
 
 class MergeHelper {
  public:
-  using Output = std::function<Result<void>(const Entry&)>;
+  // The entry's value is passed separately, so that a large one need not be copied.
+  using Output = std::function<Result<void>(const Entry& entry, std::string value)>;
+  // Returns a value as it is stored, with any expiry, or nullopt if it is unreadable.
+  using Loader = std::function<Result<std::optional<std::string>>()>;
 
-  // `merges` may be null.
-  MergeHelper(const MergeRegistry* merges, UnixTime now, Output output)
-      : merges_(merges), now_(now), output_(std::move(output)) {}
+  // `merges` may be null. `loan` covers the waiting operands and the value that they change.
+  MergeHelper(const MergeRegistry* merges, UnixTime now, LargeValueMemory::Loan& loan,
+              Output output)
+      : merges_(merges), now_(now), loan_(loan), output_(std::move(output)) {}
 
   // Whether operands are waiting for an older version of key(), or for FinishKey.
   bool has_pending() const { return !pending_.empty(); }
+  std::size_t pending_bytes() const { return pending_bytes_; }
   std::string_view key() const { return key_; }
 
-  // Whether a value in this stripe would have the waiting operands applied to it.
-  bool AwaitsValueIn(std::optional<std::size_t> stripe) const {
-    return has_pending() && stripe == stripe_;
-  }
-  // Takes the next entry, whose value is in memory. `stripe` is VersionFilter::stripe().
-  Result<void> AddEntry(const Entry& entry, std::optional<std::size_t> stripe);
-  // Writes the pending operands without applying them.
-  Result<void> WritePending();
+  // Takes the next operand, which is in memory. `stripe` is VersionFilter::stripe().
+  Result<void> AddOperand(const Entry& operand, std::optional<std::size_t> stripe);
+  // Takes the value or tombstone below the waiting operands. Returns true if it wrote the result,
+  // which replaces `base`. Otherwise it wrote the operands, and the caller writes `base`. `load`
+  // reads a value that is not in memory, and is called only if that is needed.
+  Result<bool> FoldInto(const Entry& base, std::optional<std::size_t> stripe,
+                        const Loader& load = nullptr);
   // Call after the last version of the key. `is_bottom`: no table holds an older one.
   Result<void> FinishKey(bool is_bottom);
 
@@ -48,20 +54,30 @@ class MergeHelper {
   struct Operand {
     SequenceNumber sequence;
     std::string bytes;
+
+    std::size_t memory_bytes() const { return sizeof(Operand) + bytes.size(); }
   };
 
   MergeContext Context() const;
   // Returns false, and writes nothing, if the operator is missing or the result is too large.
   Result<bool> WriteApplied(MergeResult value);
-  Result<void> WriteOperand(SequenceNumber sequence, std::string_view bytes);
-  void CombinePending();
+  // Writes the pending operands without applying them.
+  Result<void> WritePending();
+  Result<void> WriteNewest();
+  Result<void> WriteOperand(Operand operand);
+  void CombineTail();
+  void CloseTail();
 
   const MergeRegistry* const merges_;
   const UnixTime now_;
+  LargeValueMemory::Loan& loan_;
   const Output output_;
   std::string key_;
-  std::vector<Operand> pending_;  // Newest first.
+  std::deque<Operand> pending_;  // Newest first.
   std::size_t pending_bytes_ = 0;
+  // The oldest pending operands, which may still be combined.
+  std::size_t tail_count_ = 0;
+  std::size_t tail_bytes_ = 0;
   std::size_t stripe_ = 0;
   // Operands already written for the key include the effect of those from this sequence on. Their
   // readers continue below it, so nothing may be folded across it.

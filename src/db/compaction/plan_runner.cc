@@ -64,7 +64,8 @@ PlanRunner::PlanRunner(const EngineSetup& setup, Tree& tree, Dependencies uses)
       tree_(tree),
       uses_(std::move(uses)),
       fitter_(setup.options.table_bytes),
-      blobs_(setup, tree, uses_.pacer, uses_.reserve) {}
+      blobs_(setup, tree, uses_.pacer, uses_.reserve),
+      large_values_(uses_.memory, setup.scheduler()) {}
 
 Result<CompactionResult> PlanRunner::Run(CompactionPlan plan, const JobControl& control) {
   FIRN_TRY(uses_.background_error.CheckWritable());
@@ -175,6 +176,7 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobContr
       .relocated_bytes_max =
           tree_.format().Allows(FormatLevel::kBlobFiles) ? setup_.FreeBytes() / 4 : 0,
       .merges = setup_.merges.get(),
+      .large_values = &large_values_,
       .now = now,
       .has_operand_above =
           [this, inputs = plan.input_numbers(),

@@ -14,6 +14,7 @@
 #include "db/compaction/job.h"
 #include "db/compaction/plan.h"
 #include "db/compaction/plan_fitter.h"
+#include "db/tree/large_value_memory.h"
 #include "env/parallel.h"
 #include "firn/result.h"
 #include "firn/statistics.h"
@@ -23,7 +24,6 @@ namespace firn {
 class BackgroundError;
 class CompactionPacer;
 class EventLog;
-class MemoryBudget;
 class Salvager;
 class SnapshotList;
 class SpaceReserve;
@@ -94,6 +94,7 @@ class PlanRunner {
   const Dependencies uses_;
   PlanFitter fitter_;
   BlobCollector blobs_;
+  LargeValueMemory large_values_;
   std::atomic<std::int64_t> duplicated_bytes_{0};
 };
 

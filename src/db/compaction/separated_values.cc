@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -132,24 +133,19 @@ SeparatedValues::SeparatedValues(const std::vector<TableList>& runs, const BlobS
   }
 }
 
-Result<std::optional<Entry>> SeparatedValues::Load(const Entry& reference) {
+Result<bool> SeparatedValues::Load(const Entry& reference, std::string& value) {
   const std::optional<BlobReference> parsed = ParseBlobReference(reference.kind, reference.value);
   if (!parsed) {
-    return std::optional<Entry>();
+    return false;
   }
   std::optional<Error> failure;
-  value_.resize(parsed->bytes);
-  if (!SeparatedValue(blobs_, *parsed, failure).Read(value_)) {
+  value.resize(parsed->bytes);
+  if (!SeparatedValue(blobs_, *parsed, failure).Read(value)) {
     const BlobFile* const blob = blobs_.Find(parsed->file);
-    return blob != nullptr && IsTransient(*failure, *blob->file)
-               ? Result<std::optional<Entry>>(*failure)
-               : std::optional<Entry>();
+    return blob != nullptr && IsTransient(*failure, *blob->file) ? Result<bool>(*failure) : false;
   }
   bytes_read_ += blobs_.Find(parsed->file)->StoredBytes(parsed->bytes);
-  return std::optional(Entry{.key = reference.key,
-                             .sequence = reference.sequence,
-                             .kind = LoadedKind(reference.kind),
-                             .value = value_});
+  return true;
 }
 
 Result<void> SeparatedValues::AddTo(TableOutput& output, const Entry& reference) {
@@ -158,18 +154,19 @@ Result<void> SeparatedValues::AddTo(TableOutput& output, const Entry& reference)
   if (!parsed || !relocated_.contains(parsed->file)) {
     return output.Add(reference);
   }
+  Entry loaded{.key = reference.key,
+               .sequence = reference.sequence,
+               .kind = LoadedKind(reference.kind),
+               .value = {}};
   if (parsed->bytes < kLargeValueBytes) {
-    FIRN_TRY_ASSIGN(const std::optional<Entry> loaded, Load(reference));
-    return output.Add(loaded.value_or(reference));
+    FIRN_TRY_ASSIGN(const bool is_readable, Load(reference, value_));
+    loaded.value = value_;
+    return output.Add(is_readable ? loaded : reference);
   }
   std::optional<Error> failure;
   SeparatedValue value(blobs_, *parsed, failure);
   bytes_read_ += blobs_.Find(parsed->file)->StoredBytes(parsed->bytes);
-  const Result<void> added = output.AddSeparated({.key = reference.key,
-                                                  .sequence = reference.sequence,
-                                                  .kind = LoadedKind(reference.kind),
-                                                  .value = {}},
-                                                 parsed->bytes, value);
+  const Result<void> added = output.AddSeparated(loaded, parsed->bytes, value);
   return failure && !IsTransient(*failure, *blobs_.Find(parsed->file)->file) ? output.Add(reference)
                                                                              : added;
 }

@@ -12,7 +12,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <unordered_set>
 #include <vector>
@@ -39,9 +38,9 @@ class SeparatedValues {
   // The generation of the blob files that the job writes.
   int generation() const { return generation_; }
 
-  // Returns the entry with its value, which is valid until the next call, or nullopt if that is
-  // unreadable. Fails only with kNoSpace, for lack of descriptors.
-  Result<std::optional<Entry>> Load(const Entry& reference);
+  // Reads the value, with any expiry, into `value`. Returns false if it is unreadable. Fails only
+  // if the cause is transient.
+  Result<bool> Load(const Entry& reference, std::string& value);
   // Adds the reference, or the value if it is to be relocated.
   Result<void> AddTo(TableOutput& output, const Entry& reference);
 

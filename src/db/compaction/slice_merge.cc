@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -19,6 +20,7 @@
 #include "db/compaction/plan.h"
 #include "db/compaction/run_scan.h"
 #include "db/compaction/version_filter.h"
+#include "db/tree/large_value_memory.h"
 #include "firn/result.h"
 #include "format/blob_reference.h"
 #include "format/entry.h"
@@ -188,8 +190,9 @@ class Merger final : public SliceMerge {
         values_(std::move(values)),
         filter_(setup_.readers, setup_.version->range_tombstones()),
         seen_by_all_(setup_.readers.SeenByAll(kSequenceMax)),
-        merge_helper_(setup_.merges, setup_.now,
-                      [this](const Entry& entry) { return Write(entry, false); }),
+        loan_(setup_.large_values),
+        merge_helper_(setup_.merges, setup_.now, loan_,
+                      std::bind_front(&Merger::WriteMerged, this)),
         deeper_(*setup_.version, slice.plan, RangeOf(slice)),
         left_out_(ExtentsOf(slice.plan.left_out)),
         cutter_(slice.plan, setup_.output.options.table_bytes),
@@ -245,6 +248,10 @@ class Merger final : public SliceMerge {
     tournament_.Rebuild();
     for (std::uint64_t count = 1; !sources_.empty() && current().valid(); ++count) {
       FIRN_TRY(Take(current().entry()));
+      if (loan_.is_held()) [[unlikely]] {
+        std::string().swap(value_);
+        loan_.Cover(merge_helper_.pending_bytes());
+      }
       FIRN_TRY(current().Next());
       tournament_.Replay();
       if (count % kEntriesBetweenPauses == 0 ||
@@ -279,75 +286,113 @@ class Merger final : public SliceMerge {
     bool is_expired = false;
     FIRN_TRY_ASSIGN(Entry entry, Unexpired(merged, is_expired));
     is_streamed = is_streamed && !is_expired;
-    // Do not filter a value that pending operands are about to change.
-    if (setup_.filter && !is_expired && !merge_helper_.has_pending()) {
-      FIRN_TRY_ASSIGN(entry, Filtered(entry, is_streamed));
+    if (entry.kind == Kind::kMerge && is_streamed) {  // VersionFilter needs its first bytes.
+      FIRN_TRY(Load(entry, value_));
+      entry.value = value_;
+      is_streamed = false;
+    }
+    // If operands are pending, the filter sees their result instead.
+    if (IsFiltered(entry) && !is_expired && !merge_helper_.has_pending()) {
+      FIRN_TRY(FilterInput(entry, is_streamed));
     }
     const bool keep = filter_.Keep(entry, [this](std::string_view key) { return NoneBelow(key); });
     if (!keep) {
       ++outcome_.result.entries_dropped;
       return {};
     }
-    if (!held_.empty() || (entry.kind != Kind::kMerge && !merge_helper_.has_pending())) [[likely]] {
-      return Write(entry, is_streamed);
+    if (entry.kind == Kind::kMerge && held_.empty()) {
+      return merge_helper_.AddOperand(entry, filter_.stripe());
     }
-    return Merge(entry, is_streamed);
+    if (merge_helper_.has_pending()) [[unlikely]] {
+      FIRN_TRY_ASSIGN(const bool is_folded, FoldInto(entry, is_streamed));
+      if (is_folded) {
+        return {};
+      }
+    }
+    return Write(entry, is_streamed);
   }
 
-  // Takes an operand, or the entry below waiting operands. A large value is never folded.
-  Result<void> Merge(const Entry& entry, bool is_streamed) {
-    std::optional<Entry> loaded;
-    if (!IsBlobReference(entry.kind) && !is_streamed) {
-      loaded = entry;
-    } else if (!is_streamed && SeparatedBytes(entry) < kLargeValueBytes &&
-               merge_helper_.AwaitsValueIn(filter_.stripe())) {
-      FIRN_TRY_ASSIGN(loaded, values_.Load(entry));
+  // Reads the streamed or separated value of the current entry. Returns false if it is in a damaged
+  // blob file.
+  Result<bool> Load(const Entry& entry, std::string& value) {
+    loan_.Cover(merge_helper_.pending_bytes() + entry.value.size() + SeparatedBytes(entry));
+    if (IsBlobReference(entry.kind)) {
+      return values_.Load(entry, value);
     }
-    if (loaded) {
-      return merge_helper_.AddEntry(*loaded, filter_.stripe());
+    value.resize(entry.value.size());
+    FIRN_TRY(current().OpenValue()->Read(value));
+    return true;
+  }
+
+  Result<bool> FoldInto(const Entry& base, bool is_streamed) {
+    if (!is_streamed && !IsBlobReference(base.kind)) {
+      return merge_helper_.FoldInto(base, filter_.stripe());
     }
-    FIRN_TRY(merge_helper_.WritePending());
-    return Write(entry, is_streamed);
+    return merge_helper_.FoldInto(
+        base, filter_.stripe(), [this, &base]() -> Result<std::optional<std::string>> {
+          std::string value;
+          FIRN_TRY_ASSIGN(const bool is_readable, Load(base, value));
+          return is_readable ? std::optional(std::move(value)) : std::nullopt;
+        });
+  }
+
+  // Writes an operand, or the result of applying some. Like an input, a result may have expired or
+  // be filtered. It keeps its expiry time for newer operands (I-C10).
+  Result<void> WriteMerged(Entry entry, std::string value) {
+    if (HasExpiry(entry.kind) && IsExpired(value, setup_.now)) {
+      value.resize(kExpiryBytes);
+    } else if (IsFiltered(entry)) {
+      entry.value = value;
+      ApplyFilter(entry, value);
+    }
+    FIRN_TRY_ASSIGN(TableOutput* const output, OutputFor(entry));
+    return output->AddOwned(entry, std::move(value));
   }
 
   bool NoneBelow(std::string_view key) { return !held_.MayBeInDamaged() && deeper_.NoneHolds(key); }
 
   Result<void> FinishMerge() { return merge_helper_.FinishKey(NoneBelow(merge_helper_.key())); }
 
-  // Applies the compaction filter to a value that every reader sees. A large value is read here,
-  // and again if it is kept.
-  Result<Entry> Filtered(const Entry& entry, bool& is_streamed) {
-    if (entry.kind == Kind::kDelete || entry.kind == Kind::kMerge ||
-        entry.sequence > seen_by_all_) {
-      return entry;
-    }
-    const std::size_t head = HasExpiry(entry.kind) ? kExpiryBytes : 0;
-    std::string large;
-    std::string_view value = entry.value;
-    if (is_streamed) {
-      large.resize(value.size());
-      FIRN_TRY(current().OpenValue()->Read(large));
-      value = large;
-    } else if (IsBlobReference(entry.kind)) {
-      FIRN_TRY_ASSIGN(const std::optional<Entry> loaded, values_.Load(entry));
-      if (!loaded) {
-        return entry;
+  // The compaction filter gets the values that every reader sees.
+  bool IsFiltered(const Entry& entry) const {
+    return setup_.filter && entry.kind != Kind::kDelete && entry.kind != Kind::kMerge &&
+           entry.sequence <= seen_by_all_;
+  }
+
+  // A large value is read here, and again if it is kept.
+  Result<void> FilterInput(Entry& entry, bool& is_streamed) {
+    Entry loaded = entry;
+    if (is_streamed || IsBlobReference(entry.kind)) {
+      FIRN_TRY_ASSIGN(const bool is_readable, Load(entry, value_));
+      if (!is_readable) {
+        return {};
       }
-      value = loaded->value;
+      loaded.kind = LoadedKind(entry.kind);
+      loaded.value = value_;
     }
-    FilterVerdict verdict = setup_.filter(entry.key, value.substr(head));
-    Entry filtered = entry;
-    if (verdict.action == FilterVerdict::Action::kDelete) {
-      filtered.kind = Kind::kDelete;
-      filtered.value = {};
-    } else if (verdict.action == FilterVerdict::Action::kReplace &&
-               verdict.value.size() <= kValueBytesMax) {
-      replaced_value_.assign(value, 0, head).append(verdict.value);
-      filtered.kind = LoadedKind(entry.kind);
-      filtered.value = replaced_value_;
+    if (ApplyFilter(loaded, value_)) {
+      entry = loaded;
       is_streamed = false;
     }
-    return filtered;
+    return {};
+  }
+
+  // Returns whether the filter changed the entry. Its new value is then in `storage`, which may
+  // also hold the old one.
+  bool ApplyFilter(Entry& entry, std::string& storage) const {
+    const std::size_t head = HasExpiry(entry.kind) ? kExpiryBytes : 0;
+    FilterVerdict verdict = setup_.filter(entry.key, entry.value.substr(head));
+    if (verdict.action == FilterVerdict::Action::kDelete) {
+      entry.kind = Kind::kDelete;
+      storage.clear();
+    } else if (verdict.action == FilterVerdict::Action::kReplace &&
+               verdict.value.size() <= kValueBytesMax) {
+      storage = std::move(verdict.value.insert(0, entry.value.substr(0, head)));
+    } else {
+      return false;
+    }
+    entry.value = storage;
+    return true;
   }
 
   // Turns an expired entry into a tombstone. If an operand written before the expiry may apply to
@@ -375,9 +420,16 @@ class Merger final : public SliceMerge {
 
   // `is_streamed`: the value is not loaded and must be streamed from the input.
   Result<void> Write(const Entry& entry, bool is_streamed) {
+    FIRN_TRY_ASSIGN(TableOutput* const output, OutputFor(entry));
+    if (is_streamed) {
+      return output->AddLarge(entry, current().OpenValue());
+    }
+    return IsBlobReference(entry.kind) ? values_.AddTo(*output, entry) : output->Add(entry);
+  }
+
+  Result<TableOutput*> OutputFor(const Entry& entry) {
     if (held_.Holds(entry.sequence)) {
-      FIRN_TRY_ASSIGN(TableOutput* const output, held_.OutputFor(entry));
-      return AddTo(*output, entry, is_streamed);
+      return held_.OutputFor(entry);
     }
     // A key's versions stay in one table, and no table spans a damaged one.
     const bool passed_damage = held_.TakePassedTarget();
@@ -389,14 +441,7 @@ class Merger final : public SliceMerge {
       FIRN_TRY(output_.Begin(target_level_, expected_entries_));
     }
     last_key_.assign(entry.key);
-    return AddTo(output_, entry, is_streamed);
-  }
-
-  Result<void> AddTo(TableOutput& output, const Entry& entry, bool is_streamed) {
-    if (is_streamed && entry.kind != Kind::kDelete) {
-      return output.AddLarge(entry, current().OpenValue());
-    }
-    return IsBlobReference(entry.kind) ? values_.AddTo(output, entry) : output.Add(entry);
+    return &output_;
   }
 
   // Whether to cut the output before `key`. Level 0 counts its tables, so it gets only one.
@@ -481,11 +526,12 @@ class Merger final : public SliceMerge {
   CompactionProgress reported_;
   VersionFilter filter_;
   const SequenceNumber seen_by_all_;
+  LargeValueMemory::Loan loan_;
   MergeHelper merge_helper_;
   bool has_met_operand_ = false;
-  std::string operand_key_;     // Key of the last operand.
-  std::string expiry_;          // Encoded expiry of the last expiring entry.
-  std::string replaced_value_;  // Set by the compaction filter.
+  std::string operand_key_;  // Key of the last operand.
+  std::string expiry_;       // Encoded expiry of the last expiring entry.
+  std::string value_;        // Of the current entry, if it was loaded or the filter replaced it.
   DeeperTables deeper_;
   ExtentCursor left_out_;
   OutputCutter cutter_;

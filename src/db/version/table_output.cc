@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "format/blob_reference.h"
+#include "format/value_source.h"
 #include "sstable/blob_file.h"
 
 namespace firn {
@@ -51,6 +52,13 @@ Result<void> TableOutput::BeginNamed(const TableName& name, std::uint64_t expect
   name_ = name;
   FIRN_TRY_ASSIGN(writer_, setup_.CreateWriter(name_, expected_entries));
   return {};
+}
+
+Result<void> TableOutput::AddOwned(Entry entry, std::string value) {
+  entry.value = value;
+  return value.size() < kLargeValueBytes
+             ? Add(entry)
+             : AddLarge(entry, std::make_unique<OwnedValue>(std::move(value)));
 }
 
 Result<void> TableOutput::BeginBlobFile() {

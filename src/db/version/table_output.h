@@ -74,6 +74,8 @@ class TableOutput {
     return Separates(entry) ? AddSeparated(entry, entry.value.size(), *value)
                             : writer_->AddLarge(entry, std::move(value));
   }
+  // Like Add, with `value` in place of the entry's. Does not copy a large one.
+  Result<void> AddOwned(Entry entry, std::string value);
   // Streams a value of `bytes` to the blob file. If it fails to read, the table can continue.
   Result<void> AddSeparated(const Entry& entry, std::size_t bytes, ValueSource& value) {
     return AddChunks(entry, bytes, &value);

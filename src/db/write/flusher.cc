@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <iterator>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "base/check.h"
@@ -147,7 +148,7 @@ void Flusher::NoteFailure(const Error& error) {
   }
 }
 
-Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
+Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) {
   const auto start = setup_.Now();
   LiveSnapshots readers = uses_.snapshots.CurrentSnapshots();
   RangeSet range_tombstones =
@@ -163,8 +164,11 @@ Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
   TableOutput output(setup);
   FIRN_TRY(output.Begin(0, entries));
   VersionFilter filter(readers, range_tombstones);
-  MergeHelper merge_helper(setup_.merges.get(), tree_.ConfirmedNow(),
-                           [&output](const Entry& entry) { return output.Add(entry); });
+  LargeValueMemory::Loan loan(&large_values_);
+  MergeHelper merge_helper(setup_.merges.get(), tree_.ConfirmedNow(), loan,
+                           [&output](const Entry& entry, std::string value) {
+                             return output.AddOwned(entry, std::move(value));
+                           });
   const auto complete = [&]() -> Result<void> {
     FIRN_TRY_ASSIGN(std::vector<UnsyncedTable> files, output.Complete());
     std::ranges::move(files, std::back_inserter(tables));
@@ -182,15 +186,20 @@ Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
     if (!filter.Keep(entry, [](std::string_view) { return false; })) {
       continue;
     }
-    if (entry.value.size() >= kLargeValueBytes) {
-      FIRN_TRY(merge_helper.WritePending());
-      // The memtable outlives the output.
-      FIRN_TRY(output.AddLarge(entry, std::make_unique<ViewedValue>(entry.value)));
-    } else if (entry.kind == Kind::kMerge || merge_helper.has_pending()) {
-      FIRN_TRY(merge_helper.AddEntry(entry, filter.stripe()));
-    } else {
-      FIRN_TRY(output.Add(entry));
+    if (entry.kind == Kind::kMerge) {
+      FIRN_TRY(merge_helper.AddOperand(entry, filter.stripe()));
+      continue;
     }
+    if (merge_helper.has_pending()) {
+      FIRN_TRY_ASSIGN(const bool is_folded, merge_helper.FoldInto(entry, filter.stripe()));
+      if (is_folded) {
+        continue;
+      }
+    }
+    // The memtable outlives the output.
+    FIRN_TRY(entry.value.size() < kLargeValueBytes
+                 ? output.Add(entry)
+                 : output.AddLarge(entry, std::make_unique<ViewedValue>(entry.value)));
   }
   if (merge_helper.has_pending()) {
     FIRN_TRY(merge_helper.FinishKey(false));

@@ -21,6 +21,7 @@
 #include "db/tree/engine_setup.h"
 #include "db/tree/event_log.h"
 #include "db/tree/lanes.h"
+#include "db/tree/large_value_memory.h"
 #include "db/tree/memory_budget.h"
 #include "db/tree/snapshot_list.h"
 #include "db/tree/space_reserve.h"
@@ -81,7 +82,7 @@ class Flusher {
   // Returns the oldest waiting memtable, if a flush may start.
   std::optional<FrozenMemtable> TakeNext();
   // Writes one table, or a few with disjoint ranges (FlushCut).
-  Result<Written> Write(FrozenMemtable frozen) const;
+  Result<Written> Write(FrozenMemtable frozen);
   // The second step, on the sync lane.
   void SyncAndInstall(Written written);
   Result<FlushResult> Install(Written written);
@@ -100,6 +101,8 @@ class Flusher {
   Tree& tree_;
   const Dependencies uses_;
   Backoff backoff_;
+  // Not shared with compactions, so that a flush never waits for one.
+  LargeValueMemory large_values_{uses_.memory, setup_.scheduler()};
   RepeatingTask task_{setup_.scheduler(), kFlushLane, [this] { WritePending(); }};
   std::chrono::nanoseconds last_install_{0};  // Only the sync lane touches it.
   mutable Mutex mutex_;
