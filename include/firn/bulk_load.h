@@ -11,10 +11,13 @@
 // database. If another writer updates a loaded key during the load, either value may win. A load
 // that outlives its database returns kClosed, and keeps the directory locked until it is destroyed.
 //
-// Finish falls back to the slower, normal write path if Options::keep_changes_for is set, or if a
-// snapshot or transaction newer than the load is still open. A load over 64 MiB then blocks other
-// writers until it completes, so that readers still see all or nothing. If the process is killed or
-// the disk fills up before then, part of the load remains.
+// The commit is also atomic for checkpoints, backups, readers, change streams and archives, and
+// after a crash.
+//
+// Finish is slower if Options::keep_changes_for is set, if a snapshot or transaction newer than the
+// load is still open, or if other writes have changed its key range. A load up to the size of a
+// memtable, at most 64 MiB, is then written as one batch. A larger one rewrites its tables, and
+// blocks other writers meanwhile. With an archive, every Finish blocks them for a short flush.
 #pragma once
 
 #include <chrono>

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Implements firn::BulkLoad. All entries share a sequence reserved at the start, so tables can be
-// written incrementally. They are ingested below newer data and above older data. The load falls
-// back to the normal write path if no such level exists, if a snapshot taken meanwhile would see
-// the entries appear, if a newer range delete overlaps it, or if the change log is enabled.
+// written incrementally (load_tables.h). Finish commits them (load_commit.h).
 #pragma once
 
 #include <memory>

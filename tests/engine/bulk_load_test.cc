@@ -7,8 +7,10 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "engine/engine_testing.h"
 #include "env/testing/temporary_directory.h"
@@ -95,7 +97,7 @@ TEST(BulkLoad, ConflictsWithATransactionThatReadTheOldValue) {
   }
 }
 
-// The load exceeds one batch, and the open snapshot forces it through the normal write path.
+// The load exceeds one batch, and the open snapshot forces it to take a new sequence.
 TEST(BulkLoad, LargeLoadIsAtomicWithAnOpenSnapshot) {
   const TemporaryDirectory directory;
   Database database = Database::Open(directory.path()).value();
@@ -122,6 +124,81 @@ TEST(BulkLoad, LargeLoadIsAtomicWithAnOpenSnapshot) {
   EXPECT_EQ(database.Get("100", {.snapshot = &snapshot}).value(), std::nullopt);
   database.Put("after", "it").value();
   EXPECT_EQ(database.Get("after").value(), "it");
+}
+
+TEST(BulkLoad, LargeLoadIsAtomicForCheckpointsBesideAWriter) {
+  const TemporaryDirectory directory;
+  Database database =
+      Database::Open(directory / "db", {.keep_changes_for = std::chrono::hours(1)}).value();
+  BulkLoad load = database.BeginBulkLoad().value();
+  for (int i = 100; i < 172; ++i) {
+    load.Put(std::to_string(i), std::string(std::size_t{1} << 20, 'v')).value();
+  }
+  std::atomic<bool> is_finished{false};
+  int written = 0;
+  std::thread writer([&] {
+    for (; !is_finished; ++written) {
+      database.Add("count", 1).value();
+    }
+  });
+  std::thread copier([&] {
+    for (bool is_last = false; !is_last;) {
+      is_last = is_finished;
+      database.Checkpoint(directory / "copy").value();
+      {
+        const Database copy = Database::Open(directory / "copy", {.read_only = true}).value();
+        const bool has_last = copy.GetPinned("171").value().has_value();
+        EXPECT_EQ(copy.GetPinned("100").value().has_value(), has_last);
+        EXPECT_TRUE(has_last || !is_last);
+      }
+      Database::Destroy(directory / "copy").value();
+    }
+  });
+  load.Finish().value();
+  is_finished = true;
+  writer.join();
+  copier.join();
+  database.Close().value();
+  database = Database::Open(directory / "db").value();
+  EXPECT_EQ(database.Get("count").value().value_or("0"), std::to_string(written));
+}
+
+// Keys on both sides of the change log, values in blob files, and more than one row of changes.
+TEST(BulkLoad, LargeLoadIsOneBatchOfChangesOrNoneAfterAKill) {
+  Options options = SmallOptions();
+  options.table_bytes = 4 << 20;
+  options.keep_changes_for = std::chrono::hours(1);
+  const std::vector<std::string> keys = {"a", "b", "c", "\xFF\xFF"};
+  const std::string value(400'000, 'v');
+  TestEngine engine;
+  engine.Open(options).value();
+  BulkLoad load = engine.Handle().BeginBulkLoad().value();
+  for (const std::string& key : keys) {
+    load.Put(key, value).value();
+  }
+  std::vector<std::shared_ptr<MemoryFileSystem>> disks;
+  engine.files().SetHook([&](const Operation& operation) {
+    if (operation.kind == OperationKind::kSync) {
+      disks.push_back(engine.memory().CloneAfterKill());
+    }
+  });
+  load.Finish().value();
+  engine.files().SetHook(nullptr);
+  std::set<std::string> outcomes;
+  for (const auto& disk : disks) {
+    TestEngine recovered(1, disk);
+    recovered.Open(options).value();
+    recovered.Put("later", "").value();
+    recovered.engine().Verify().value();
+    std::string outcome = recovered.Get("b").value() == value ? "loaded: " : "";
+    ChangeStream changes = recovered.Handle().ChangesSince(0).value();
+    while (const auto change = changes.Next().value()) {
+      EXPECT_EQ(recovered.Get(change->entry.key).value(), change->entry.value);
+      outcome += std::string(change->entry.key) + (change->ends_batch ? ";" : ",");
+    }
+    outcomes.insert(outcome);
+  }
+  EXPECT_EQ(outcomes, (std::set<std::string>{"later;", "loaded: a,b,c,\xFF\xFF;later;"}));
 }
 
 TEST(BulkLoad, IsVisibleInARangeThatAScanFoundEmptyMeanwhile) {

@@ -185,6 +185,32 @@ class ScriptRunner {
     }
   }
 
+  // A bulk load that is larger than a memtable. A snapshot forces it to take a new sequence.
+  void Load(const History::Content& rows, bool has_snapshot) {
+    Result<BulkLoad> load = is_open() ? engine_.engine().BeginBulkLoad(nullptr) : Error{};
+    if (!is_open() || !Note(load)) {
+      return;
+    }
+    History::Write write;
+    for (const auto& [key, value] : rows) {
+      if (!Note(load->Put(key, value))) {
+        return;
+      }
+      write.push_back({key, value});
+    }
+    const std::optional<Snapshot> snapshot =
+        has_snapshot ? std::optional(engine_.engine().TakeSnapshot()) : std::nullopt;
+    history_.Begin(std::move(write));
+    if (const Result<void> finished = load->Finish(); Note(finished)) {
+      history_.Acknowledge();
+      history_.NoteDurable(history_.begun());
+    } else if (engine_.engine().for_replica().CheckWritable()) {
+      history_.TakeBack();
+    } else {
+      write_failed_ = true;
+    }
+  }
+
   void Sync() {
     if (is_open() && Note(engine_.engine().Sync()) && options_.wal) {
       history_.NoteDurable(history_.acknowledged());

@@ -224,6 +224,23 @@ inline void BlobFiles(ScriptRunner& runner, unsigned scale) {
   runner.Compact();
 }
 
+// Large bulk loads keep their sequence or take a new one, and writes follow them in the log.
+inline void BulkLoads(ScriptRunner& runner, unsigned scale) {
+  runner.Open();
+  for (unsigned round = 0; round < 2 * scale; ++round) {
+    WriteSome(runner, 4, 100, 60);
+    History::Content rows;
+    for (std::uint64_t key = round; key < round + 50; ++key) {
+      rows[ScriptRunner::Key(key)] = runner.Value(key % 10 == 0 ? 700 : 400);
+    }
+    runner.Load(rows, round % 2 == 0);
+    WriteSome(runner, 4, 100, 60);
+    if (round % 2 == 0) {
+      runner.KillAndReopen();
+    }
+  }
+}
+
 // Compactions are split, and run beside each other and beside flushes. See SideBySideOptions.
 inline void SideBySide(ScriptRunner& runner, unsigned scale) {
   runner.Open();
@@ -256,6 +273,7 @@ inline std::vector<Script> AllScripts() {
           {"OpeningForLittle", OpeningForLittle},
           {"DeletedRanges", DeletedRanges},
           {"BlobFiles", BlobFiles},
+          {"BulkLoads", BulkLoads},
           {.name = "SideBySide", .run = SideBySide, .is_side_by_side = true},
           {"NoLogButAppliedIndexes", NoLogButAppliedIndexes, false}};
 }

@@ -17,7 +17,7 @@ GLOSSARY = {
     "PatientFile": "ZeroFillingFile", "ReadScope": "ReadContext", "OperandFold": "MergeHelper",
     "PickForgotten": "PickDeleteOnlyCompaction", "half_is_over": "half_expired_at",
     "clean_up_to": "range_deletes_applied_to", "seen_from": "visible_sequence",
-    "lacks_memory": "memtable_full", "ShareBefore": "ApproximateFractionBefore",
+    "lacks_memory": "must_retry", "ShareBefore": "ApproximateFractionBefore",
     "LeftToParent": "ForkSafe", "Gathering": "AdaptiveBatcher", "ReadRounds": "ReadIndexQueue",
     "DiskWatch": "DiskStallDetector", "Auditor": "ConsistencyChecker",
     "PastRows": "HistoricalReader", "ServingNode": "KvService", "Vacancy": "DecideChange",

@@ -23,7 +23,7 @@ class SnapshotList {
  public:
   // The sequence of the latest published write.
   SequenceNumber latest() const { return SequenceNumber{latest_.load(std::memory_order_acquire)}; }
-  // Advanced by the Publisher.
+  // Advanced by the Publisher, and by a bulk load while writes are paused.
   std::atomic<std::uint64_t>& latest_sequence() { return latest_; }
 
   SequenceNumber Take() {

@@ -158,6 +158,10 @@ Result<bool> Tree::Publish(const TreeChange& change, const VersionEdit& edit,
         view.frozen_newest_first.pop_back();
       }
     });
+    // Writes are paused. No snapshot gets the load with the old sequence, or the new one without.
+    if (change.ingested_at && edit.last_sequence) {
+      uses_.snapshots.latest_sequence().store(edit.last_sequence->value, std::memory_order_release);
+    }
   };
   if (!change.ingested_at) {
     publish();

@@ -33,6 +33,7 @@ struct TreeChange {
   // Versions that readers at or above this sequence cannot see may be missing from now on.
   SequenceNumber oldest_readable{};
   // Set for a bulk load, which is rolled back if a snapshot at or above this sequence is open.
+  // If the edit has a last sequence, that becomes visible together with the tables.
   std::optional<SequenceNumber> ingested_at{};
 };
 

@@ -58,7 +58,8 @@ void AssertNoBlobFileLeaks(const Version& before, const Version& after) {
 
 void AssertEditIsSound(const VersionEdit& edit, const VersionSet& before, const Version& after) {
   AssertCountersGrow(edit, before);
-  if (edit.last_sequence) {
+  // A bulk load may have a last sequence too, but no position in a log.
+  if (edit.last_sequence && (edit.min_wal || edit.applied_index)) {
     AssertFlushContinues(edit, before.last_sequence(), after);
   }
   AssertNoBlobFileLeaks(*before.version(), after);

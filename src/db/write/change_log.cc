@@ -18,8 +18,7 @@ struct RowEnd {
 
 // Finds the end of the first row: as many operations as fit, but at least one.
 RowEnd EndOfRow(std::string_view operations) {
-  constexpr std::size_t kRowBytesSoft = std::size_t{1} << 20;
-  if (operations.size() <= kRowBytesSoft) {
+  if (operations.size() <= kChangeRowBytesSoft) {
     return {operations.size(), 0};
   }
   RowEnd row{0, 0};
@@ -27,7 +26,7 @@ RowEnd EndOfRow(std::string_view operations) {
   while (!rest.empty()) {
     FIRN_CHECK(DecodeOperation(rest).has_value());  // The batch is in the log.
     const std::size_t end = operations.size() - rest.size();
-    if (row.operations > 0 && end > kRowBytesSoft) {
+    if (row.operations > 0 && end > kChangeRowBytesSoft) {
       break;
     }
     row = {end, row.operations + 1};
@@ -53,16 +52,20 @@ SequenceNumber FirstSequenceIn(std::string_view key) {
   return first;
 }
 
-void InsertChange(Memtable& memtable, const WrittenBatch& batch, UnixTime now,
-                  std::chrono::seconds retention) {
+std::string ChangeValue(std::string_view operations, UnixTime now, std::chrono::seconds retention) {
   const UnixTime expires =
       EndAfter(now, std::min(retention, std::chrono::floor<std::chrono::seconds>(UnixTime::max())));
+  return WithExpiry(expires, operations);
+}
+
+void InsertChange(Memtable& memtable, const WrittenBatch& batch, UnixTime now,
+                  std::chrono::seconds retention) {
   std::string_view rest = batch.operations;
   SequenceNumber first = batch.first;
   while (!rest.empty()) {
     const RowEnd row = EndOfRow(rest);
     memtable.Insert(batch.last, Kind::kPutWithExpiry, ChangeKey(first),
-                    WithExpiry(expires, rest.substr(0, row.bytes)));
+                    ChangeValue(rest.substr(0, row.bytes), now, retention));
     rest.remove_prefix(row.bytes);
     first.value += row.operations;
   }

@@ -42,7 +42,6 @@ struct CommitRequest {
   // Allows stalls and throttling. If false, memtables may exceed their limit.
   bool may_wait = true;
   bool requires_log_sync = false;  // Invisible until the log is synced.
-  bool defers_visibility = false;  // The writer defers visibility (WritePath::HoldBack).
   bool is_replayed = false;        // Its operands have their write times already.
   const std::function<Result<void>()>* exclusive = nullptr;
 
@@ -57,7 +56,7 @@ struct CommitRequest {
   // Set by the leader.
   Result<void> result;
   std::uint64_t visible_sequence = 0;  // The write is visible from this sequence; 0: already is.
-  bool memtable_full = false;          // Not written: the writer must wait for memory and retry.
+  bool must_retry = false;             // Not written: the memtable is full, or writes are paused.
 
   // Returns null if no keyspace was dropped.
   const internal::Keyspace* FindDropped() const {
@@ -73,7 +72,7 @@ struct CommitRequest {
   }
   // Call before resubmitting a completed request.
   void Renew() {
-    memtable_full = false;
+    must_retry = false;
     state.store(kWaiting, std::memory_order_relaxed);
   }
 

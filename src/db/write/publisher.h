@@ -8,7 +8,6 @@
 // the mutex.
 #pragma once
 
-#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -48,26 +47,6 @@ class Publisher {
     is_holding_back_.store(true, std::memory_order_relaxed);
   }
 
-  // Hides all later commits from readers until the returned token is passed to Release. Leader
-  // only.
-  std::uint64_t HoldBack() FIRN_EXCLUDES(mutex_) {
-    MutexLock lock(mutex_);
-    if (unsynced_.empty()) {
-      committed_ = visible_.load(std::memory_order_relaxed);
-    }
-    const std::uint64_t hold = ++last_hold_;
-    unsynced_.push_back({.log_position = kHeld, .before = committed_, .hold = hold});
-    is_holding_back_.store(true, std::memory_order_relaxed);
-    return hold;
-  }
-  // The log is synced up to `log_position`.
-  void Release(std::uint64_t hold, std::uint64_t log_position) FIRN_EXCLUDES(mutex_) {
-    {
-      MutexLock lock(mutex_);
-      std::ranges::find(unsynced_, hold, &Unsynced::hold)->log_position = 0;
-    }
-    NoteSynced(log_position);
-  }
   bool IsVisible(std::uint64_t sequence) const {
     return visible_.load(std::memory_order_acquire) >= sequence;
   }
@@ -116,9 +95,7 @@ class Publisher {
   struct Unsynced {
     std::uint64_t log_position = 0;
     std::uint64_t before = 0;  // The last sequence before them.
-    std::uint64_t hold = 0;    // HoldBack token; 0 for a sync.
   };
-  static constexpr std::uint64_t kHeld = UINT64_MAX;
 
   std::atomic<std::uint64_t>& visible_;
   std::atomic<bool> is_holding_back_{false};  // Set by the commit leader.
@@ -127,7 +104,6 @@ class Publisher {
   ConditionVariable changed_;
   std::deque<Unsynced> unsynced_ FIRN_GUARDED_BY(mutex_);  // In log order.
   std::uint64_t committed_ FIRN_GUARDED_BY(mutex_) = 0;    // Valid while unsynced_ is not empty.
-  std::uint64_t last_hold_ FIRN_GUARDED_BY(mutex_) = 0;
   int awaiting_ FIRN_GUARDED_BY(mutex_) = 0;
   std::optional<Error> failure_ FIRN_GUARDED_BY(mutex_);
 };

@@ -43,24 +43,6 @@ TEST(Publisher, StopsPublishingAfterFailedSync) {
   EXPECT_EQ(publisher.Await(3).error().context, "sync /db/000001.wal: broken");
 }
 
-TEST(Publisher, HoldsBackUntilEachHoldIsReleased) {
-  std::atomic<std::uint64_t> visible{1};
-  Publisher publisher(visible);
-  const std::uint64_t first = publisher.HoldBack();
-  EXPECT_FALSE(publisher.Publish(2));
-  const std::uint64_t second = publisher.HoldBack();
-  EXPECT_FALSE(publisher.Publish(3));
-  publisher.PublishWhenSynced(4, 100);
-  publisher.NoteSynced(100);
-  EXPECT_EQ(visible, 1u);
-  publisher.Release(second, 100);
-  EXPECT_EQ(visible, 1u);
-  EXPECT_FALSE(publisher.IsVisible(2));
-  publisher.Release(first, 100);
-  EXPECT_EQ(visible, 4u);
-  EXPECT_TRUE(publisher.Publish(5));
-}
-
 // One thread commits while another syncs. Every wait must return, and no durable write may be
 // visible before its sync.
 TEST(Publisher, WakesEveryWaiter) {

@@ -21,6 +21,13 @@ namespace {
 // Requests are appended as one record up to this size, and more follow in the next.
 constexpr std::size_t kRecordBytesSoft = std::size_t{1} << 20;
 
+// Takes a sequence and changes nothing.
+std::string NoOperation() {
+  std::string operation;
+  EncodeRangeDelete(operation, "", "");
+  return operation;
+}
+
 // On failure, stores the error in the request, which is then not written.
 bool MeetsPrecondition(CommitRequest& request) {
   if (request.precondition != nullptr) {
@@ -157,7 +164,10 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
     request.operations = stamps ? std::string_view(stamped) : operations;
     Commit(request);
     request.operations = operations;
-  } while (request.memtable_full);
+    if (request.must_retry) [[unlikely]] {
+      FIRN_TRY(AwaitResume());
+    }
+  } while (request.must_retry);
 
   if (!request.result) [[unlikely]] {
     return request.result;
@@ -165,8 +175,8 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
   if (request.requires_log_sync) {
     FIRN_TRY(SyncLog());
   }
-  if (request.visible_sequence > 0 && !request.defers_visibility &&
-      !publisher_.IsVisible(request.visible_sequence)) [[unlikely]] {
+  if (request.visible_sequence > 0 && !publisher_.IsVisible(request.visible_sequence))
+      [[unlikely]] {
     FIRN_TRY(publisher_.Await(request.visible_sequence));
   }
   if (uses_.controller.under_pressure() && request.may_wait) [[unlikely]] {
@@ -188,6 +198,8 @@ void WritePath::Commit(CommitRequest& own) {
       first.result = Error{ErrorCode::kClosed, "the database is closed"};
     } else if (first.exclusive != nullptr) {
       first.result = (*first.exclusive)();
+    } else if (is_paused_.load(std::memory_order_acquire)) {
+      first.must_retry = true;
     } else if (const auto* dropped = first.FindDropped()) {
       first.result = DroppedKeyspace(*dropped);
     } else if (MeetsPrecondition(first)) {
@@ -206,7 +218,7 @@ void WritePath::Commit(CommitRequest& own) {
 Result<void> WritePath::CommitRecord(Requests requests) {
   FIRN_TRY_ASSIGN(const bool has_room, MakeRoom(requests));
   if (!has_room) [[unlikely]] {
-    requests.front()->memtable_full = true;  // A large request is alone in its record.
+    requests.front()->must_retry = true;  // A large request is alone in its record.
     return {};
   }
   insertion_points_.clear();
@@ -506,26 +518,37 @@ Result<void> WritePath::RunExclusively(const std::function<Result<void>()>& acti
   return std::move(request.result);
 }
 
+Result<std::uint64_t> WritePath::BeginFlush() {
+  FIRN_TRY(uses_.background_error.CheckWritable());
+  const std::uint64_t ticket = active_ticket_;
+  uses_.flusher.Expect(ticket);
+  if (Result<void> switched = SwitchMemtable(); !switched) {
+    uses_.flusher.Forget(ticket);
+    return std::move(switched).error();
+  }
+  return ticket;
+}
+
+// A flush during a pause could take the manifest's last sequence back (I-V5).
 Result<FlushResult> WritePath::FlushActive() {
-  std::uint64_t ticket = 0;
-  FIRN_TRY(RunExclusively([this, &ticket]() -> Result<void> {
-    FIRN_TRY(uses_.background_error.CheckWritable());
-    ticket = active_ticket_;
-    uses_.flusher.Expect(ticket);
-    Result<void> switched = SwitchMemtable();
-    if (!switched) {
-      uses_.flusher.Forget(ticket);
-    }
-    return switched;
-  }));
+  std::optional<std::uint64_t> ticket;
+  while (!ticket) {
+    FIRN_TRY(AwaitResume());
+    FIRN_TRY(RunExclusively([this, &ticket]() -> Result<void> {
+      if (!is_paused_) {
+        FIRN_TRY_ASSIGN(ticket, BeginFlush());
+      }
+      return {};
+    }));
+  }
   uses_.memory.SizeCache();
-  return uses_.flusher.Await(ticket);
+  return uses_.flusher.Await(*ticket);
 }
 
 Result<void> WritePath::FlushSoon() {
   return RunExclusively([this]() -> Result<void> {
     FIRN_TRY(uses_.background_error.CheckWritable());
-    if (tree_.view().Get()->frozen_newest_first.empty()) {
+    if (!is_paused_ && tree_.view().Get()->frozen_newest_first.empty()) {
       FIRN_TRY(SwitchMemtable());
     }
     return {};
@@ -539,8 +562,7 @@ Result<SequenceNumber> WritePath::ReserveSequence() {
     reserved = {last_sequence_ + 1};
     return active_->empty() ? Result<void>() : SwitchMemtable();
   };
-  std::string nothing;
-  EncodeRangeDelete(nothing, "", "");
+  const std::string nothing = NoOperation();
   CommitRequest request;
   request.operations = nothing;
   request.precondition = &note;
@@ -548,24 +570,60 @@ Result<SequenceNumber> WritePath::ReserveSequence() {
   return reserved;
 }
 
-Result<std::uint64_t> WritePath::HoldBack() {
-  std::uint64_t hold = 0;
+Result<void> WritePath::RunPaused(const std::function<Result<void>(SequenceNumber& last)>& action) {
+  std::uint64_t ticket = 0;
+  SequenceNumber last;
   FIRN_TRY(RunExclusively([&]() -> Result<void> {
-    hold = publisher_.HoldBack();
+    FIRN_CHECK(!is_paused_);
+    FIRN_TRY_ASSIGN(ticket, BeginFlush());
+    last = {last_sequence_};
+    is_paused_ = true;
     return {};
   }));
-  return hold;
+  const auto run = [&]() -> Result<void> {
+    FIRN_TRY(uses_.flusher.Await(ticket));
+    FIRN_TRY(publisher_.Await(last.value));
+    return action(last);
+  };
+  Result<void> result = run();
+  Resume(last);
+  return result;
 }
 
-Result<void> WritePath::ReleaseHold(std::uint64_t hold) {
-  std::uint64_t last = 0;
-  const Result<void> ran = RunExclusively([&]() -> Result<void> {
-    last = last_sequence_;
+void WritePath::Resume(SequenceNumber last) {
+  static_cast<void>(RunExclusively([this, last] {  // Fails only if no write can follow.
+    SkipTo(last);
+    return Result<void>();
+  }));
+  MutexLock lock(pause_mutex_);
+  is_paused_ = false;
+  resumed_.NotifyAll();
+}
+
+// The log needs no record, because the manifest has the sequence. The observer gets an empty one.
+void WritePath::SkipTo(SequenceNumber last) {
+  if (std::exchange(last_sequence_, last.value) == last.value || uses_.background_error.stopped()) {
+    return;
+  }
+  if (EngineObserver* const observer = setup_.environment.observer.get()) {
+    const std::string nothing = NoOperation();
+    const std::string_view part = nothing;
+    observer->OnCommit({.first = last,
+                        .last = last,
+                        .parts = {&part, 1},
+                        .applied_index = applied_.index,
+                        .applied_state = applied_.state});
+  }
+  publisher_.Publish(last_sequence_);
+}
+
+Result<void> WritePath::AwaitResume() {
+  MutexLock lock(pause_mutex_);
+  if (!is_paused_) {
     return {};
-  });
-  publisher_.Release(hold, log_ != nullptr ? log_->synced_position() : UINT64_MAX - 1);
-  FIRN_TRY(ran);
-  return publisher_.Await(last);
+  }
+  setup_.scheduler().Wait(pause_mutex_, resumed_, [this] { return !is_paused_; });
+  return uses_.background_error.CheckWritable();
 }
 
 Result<std::uint64_t> WritePath::LastAppliedIndex() {

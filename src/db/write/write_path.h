@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/mutex.h"
 #include "db/compaction/write_controller.h"
 #include "db/tree/background_error.h"
 #include "db/tree/counters.h"
@@ -67,17 +68,16 @@ class WritePath {
 
   // Flushes the active memtable, even if it is empty.
   Result<FlushResult> FlushActive();
-  // Freezes the active memtable unless a flush is pending. Does not wait. kNoSpace leaves the state
-  // unchanged.
+  // Freezes the active memtable unless a flush is pending or writes are paused. Does not wait.
+  // kNoSpace leaves the state unchanged.
   Result<void> FlushSoon();
 
   // Reserves the sequence for all entries of a bulk load.
   Result<SequenceNumber> ReserveSequence();
-  // Hides all later commits until ReleaseHold, which blocks other writers. For atomic writes that
-  // are too large for one batch.
-  Result<std::uint64_t> HoldBack();
-  // Returns once all earlier commits are visible.
-  Result<void> ReleaseHold(std::uint64_t hold);
+  // Blocks all writes and flushes, flushes the memtables, and calls `action` with the last
+  // sequence. The action may raise it by an edit of the manifest, and must then raise the argument
+  // too. One caller at a time.
+  Result<void> RunPaused(const std::function<Result<void>(SequenceNumber& last)>& action);
 
   // How far the writes reflect the external log that replaces the WAL.
   Result<std::uint64_t> LastAppliedIndex();
@@ -101,6 +101,8 @@ class WritePath {
   using Requests = CommitQueue::Group;
   void Commit(CommitRequest& own);
   Result<void> AwaitMemory();
+  Result<void> AwaitResume();
+  void Resume(SequenceNumber last);
   void ThrottleWriter(std::uint64_t bytes);
   void ThrottleRangeDeletes(std::string_view operations);
   void CountDelay(const WriteController::Delay& delay);
@@ -121,6 +123,9 @@ class WritePath {
   void RecordChange(SequenceNumber first, std::string_view operations);
   void Publish(Requests requests);
   Result<void> SwitchMemtable();
+  // Returns the ticket for Flusher::Await.
+  Result<std::uint64_t> BeginFlush();
+  void SkipTo(SequenceNumber last);
   bool WouldOverflow(std::size_t bytes) const;
   std::size_t FreeMemtables() const;  // How many more the memory budget allows.
   bool MayFreeze() const { return FreeMemtables() > 0; }
@@ -151,6 +156,11 @@ class WritePath {
   std::atomic<bool> has_range_debt_{false};
   std::atomic<std::uint64_t> appended_{0};  // Total records appended.
   std::atomic<std::uint64_t> synced_{0};    // appended_ at the start of the last successful sync.
+
+  Mutex pause_mutex_;
+  ConditionVariable resumed_;
+  // Set by the commit leader, and cleared under the mutex.
+  std::atomic<bool> is_paused_{false};
 
   PeriodicTask syncer_{setup_.scheduler(), kWalSyncLane, [this] { SyncInBackground(); }};
 };

@@ -2,6 +2,8 @@
 //
 // A restore proves its moment, or refuses.
 #include <chrono>
+#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -213,6 +215,59 @@ TEST_F(ArchiveMoment, TheStatesBeforeAndAfterABulkLoadHaveDifferentSequences) {
   ASSERT_EQ(machine_.History()->size(), 2U);
   EXPECT_EQ(ValueAt({.sequence = before}), "old");
   EXPECT_EQ(ValueAt({.sequence = after}), "loaded");
+}
+
+TEST_F(ArchiveMoment, TheSequenceOfASnapshotDuringABulkLoadRestoresWhatItSaw) {
+  // The open snapshot forces the second load to rewrite its tables.
+  for (const bool has_open_snapshot : {false, true}) {
+    Write("old");
+    BulkLoad load = machine_.database.BeginBulkLoad().value();
+    load.Put("key", "loaded").value();
+    load.Put("padding", std::string(machine_.options.memtable_bytes, 'p')).value();
+    const std::optional<Snapshot> open =
+        has_open_snapshot ? std::optional(machine_.database.TakeSnapshot()) : std::nullopt;
+    std::set<std::pair<std::uint64_t, std::string>> seen;
+    bool is_reading = false;
+    machine_.files->SetHook([&](const Operation& operation) {
+      if (operation.kind == OperationKind::kSync && !std::exchange(is_reading, true)) {
+        const Snapshot snapshot = machine_.database.TakeSnapshot();
+        seen.emplace(snapshot.sequence(),
+                     *machine_.database.Get("key", {.snapshot = &snapshot}).value());
+        is_reading = false;
+      }
+    });
+    load.Finish().value();
+    machine_.files->SetHook(nullptr);
+    machine_.database.SyncArchive().value();
+    EXPECT_EQ(seen.size(), 2U);
+    for (const auto& [sequence, value] : seen) {
+      EXPECT_EQ(ValueAt({.sequence = sequence}), value);
+    }
+  }
+}
+
+TEST_F(ArchiveMoment, NoSequenceRestoresAPartOfALoadWithChanges) {
+  machine_.Close().value();
+  machine_.options.keep_changes_for = 1h;
+  Open();
+  BulkLoad load = machine_.database.BeginBulkLoad().value();
+  for (std::uint64_t key = 0; key < 5; ++key) {
+    load.Put(KeyOf(key), std::string(machine_.options.memtable_bytes, 'v')).value();
+  }
+  machine_.database.SyncArchive().value();
+  const std::uint64_t before = machine_.database.TakeSnapshot().sequence();
+  load.Finish().value();
+  const std::uint64_t after = machine_.database.TakeSnapshot().sequence();
+  machine_.Close().value();
+  Open();
+  Write("later");
+  EXPECT_EQ(machine_.History()->size(), 2U) << "the reopen continues the log";
+  EXPECT_EQ(machine_.Restore({.sequence = before})->size(), 0U);
+  for (std::uint64_t sequence = before + 1; sequence < after; ++sequence) {
+    EXPECT_EQ(machine_.Restore({.sequence = sequence}).value_or(Content{}).size(), 0U);
+  }
+  EXPECT_EQ(machine_.Restore({.sequence = after})->size(), 5U);
+  EXPECT_EQ(machine_.Restore()->size(), 6U);
 }
 
 TEST_F(ArchiveMoment, AFailureOfAnyRequestNeverSelectsAnotherState) {
