@@ -40,7 +40,8 @@ class ChangeStream {
 
   // Returns the next change, or nullopt if there is none yet. Returns kNotFound if the required
   // changes have expired or were never retained, or if the consumer has seen writes that a restore
-  // or power loss rolled back. The consumer must then copy all keys again.
+  // or power loss rolled back. The consumer must then copy all keys again. A Reader that has not
+  // reached the consumer's sequence has no change yet, and detects a rollback once it has.
   Result<std::optional<Change>> Next();
 
  private:

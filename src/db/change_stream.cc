@@ -30,8 +30,8 @@ Error LostWrite(SequenceNumber seen) {
 
 class internal::ChangeReader {
  public:
-  ChangeReader(std::shared_ptr<Engine> engine, SequenceNumber seen)
-      : engine_(std::move(engine)), seen_(seen), is_ahead_(seen > engine_->LatestSequence()) {}
+  ChangeReader(std::shared_ptr<Engine> engine, SequenceNumber seen, bool is_ahead)
+      : engine_(std::move(engine)), seen_(seen), is_ahead_(is_ahead) {}
 
   Result<std::optional<Change>> Next() {
     if (is_ahead_) {
@@ -64,10 +64,10 @@ class internal::ChangeReader {
  private:
   // Loads the row with the operation after `seen_`. Returns false if there is none yet.
   Result<bool> TakeRow() {
-    const SequenceNumber wanted = seen_.Next();
-    if (engine_->LatestSequence() < wanted) {
+    if (engine_->LatestSequence() <= seen_) {
       return false;
     }
+    const SequenceNumber wanted = seen_.Next();
     ScanOptions options;
     options.prefix = KeyspacePrefix(kChangesNumber);
     const auto rows = engine_->NewSequencedIterator(options);
@@ -168,8 +168,10 @@ class internal::ChangeReader {
 
 Result<ChangeStream> Database::ChangesSince(std::uint64_t sequence) const {
   FIRN_TRY(handle().engine().CheckOpen());
-  return ChangeStream(std::make_unique<internal::ChangeReader>(handle().engine_reference(),
-                                                               SequenceNumber{sequence}));
+  const SequenceNumber seen{sequence};
+  FIRN_TRY_ASSIGN(const bool is_ahead, handle().engine().IsUnassigned(seen));
+  return ChangeStream(
+      std::make_unique<internal::ChangeReader>(handle().engine_reference(), seen, is_ahead));
 }
 
 ChangeStream::ChangeStream(std::unique_ptr<internal::ChangeReader> implementation)

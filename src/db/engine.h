@@ -71,6 +71,9 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::optional<Snapshot> SnapshotAt(SequenceNumber sequence) const;
   // The latest visible sequence.
   virtual SequenceNumber LatestSequence() const = 0;
+  // Whether no write has had this sequence yet, not even one that is still invisible. A reader
+  // cannot know that, and returns false.
+  virtual Result<bool> IsUnassigned(SequenceNumber sequence) = 0;
   Result<RangeEstimate> Estimate(const ScanOptions& range) const;
 
   // A reader fails these with kReadOnly.

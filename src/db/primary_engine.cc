@@ -335,6 +335,15 @@ Snapshot PrimaryEngine::TakeSnapshot() const {
   return SnapshotOf(state_.snapshots.Take(), nullptr);
 }
 
+// A reader in another process sees a durable write before its sync has made it visible here.
+Result<bool> PrimaryEngine::IsUnassigned(SequenceNumber sequence) {
+  if (sequence <= LatestSequence()) {
+    return false;
+  }
+  FIRN_TRY_ASSIGN(const SequenceNumber last, writes_.LastSequence());
+  return sequence > last;
+}
+
 Result<void> PrimaryEngine::NoteApplied(AppliedPoint applied) {
   return state_.IsOpen() ? writes_.NoteApplied(std::move(applied)) : state_.ClosedError();
 }

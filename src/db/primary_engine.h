@@ -71,6 +71,7 @@ class PrimaryEngine final : public Engine, private EngineForReplica {
   Result<void> CheckInvariants() const override;
   Snapshot TakeSnapshot() const override;
   SequenceNumber LatestSequence() const override { return state_.snapshots.latest(); }
+  Result<bool> IsUnassigned(SequenceNumber sequence) override;
 
  private:
   Result<void> Stop() override;

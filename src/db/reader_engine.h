@@ -27,6 +27,7 @@ class ReaderEngine final : public Engine {
 
   Snapshot TakeSnapshot() const override;
   SequenceNumber LatestSequence() const override { return state_.tree.ReadableSequence(); }
+  Result<bool> IsUnassigned(SequenceNumber) override { return false; }
   ScrubStatus GetScrubStatus() const override { return {.damage = damage()}; }
 
   Result<void> Write(CommitRequest&, const WriteOptions&) override { return CannotWrite(); }

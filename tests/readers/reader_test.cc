@@ -186,6 +186,55 @@ TEST_F(Readers, StreamChangesAndRunReadOnlyTransactions) {
   transaction.Commit({}).value();
 }
 
+TEST_F(Readers, HaveNoChangeYetForAConsumerThatIsAhead) {
+  Options options = SmallOptions();
+  options.keep_changes_for = std::chrono::hours(1);
+  Start(options);
+  database.Put("a", "1").value();
+  ChangeStream changes = reader.database().ChangesSince(database.TakeSnapshot().sequence()).value();
+  EXPECT_FALSE(changes.Next().value().has_value());
+  database.Put("b", "2").value();
+  reader.CatchUp().value();
+  EXPECT_EQ(changes.Next().value().value().entry.key, "b");
+  EXPECT_FALSE(reader.database().ChangesSince(UINT64_MAX)->Next().value().has_value());
+}
+
+TEST_F(Readers, ReportLostChangesOnceTheWriterHasRecovered) {
+  Options options = SmallOptions();
+  options.keep_changes_for = std::chrono::hours(1);
+  Start(options);
+  database.Put("synced", "1", {.durability = Durability::kDisk}).value();
+  database.Put("lost", "2").value();
+  Random random(1);
+  TestEngine recovered(1, writer.memory().CloneAfterPowerLoss(random, 0));
+  TestReader late(recovered.shared_memory());
+  late.Open(options).value();
+  ChangeStream changes = late.database().ChangesSince(database.TakeSnapshot().sequence()).value();
+  EXPECT_FALSE(changes.Next().value().has_value());
+  recovered.Open(options).value();
+  late.CatchUp().value();
+  EXPECT_EQ(CodeOf(changes.Next()), ErrorCode::kNotFound);
+}
+
+TEST_F(Readers, GiveSequencesThatTheWriterAcceptsBeforeItsSync) {
+  Options options = SmallOptions();
+  options.keep_changes_for = std::chrono::hours(1);
+  Start(options);
+  std::optional<ChangeStream> changes;
+  writer.files().SetHook([&](const Operation& operation) {
+    if (operation.kind == OperationKind::kSync && !changes) {
+      reader.CatchUp().value();
+      const std::uint64_t seen = reader.database().TakeSnapshot().sequence();
+      EXPECT_GT(seen, database.TakeSnapshot().sequence());
+      changes = database.ChangesSince(seen).value();
+    }
+  });
+  database.Put("a", "1", {.durability = Durability::kDisk}).value();
+  writer.files().SetHook(nullptr);
+  database.Put("b", "2").value();
+  EXPECT_EQ(changes.value().Next().value().value().entry.key, "b");
+}
+
 // A snapshot that the writer takes at the wrong moment makes it roll the load back and write it
 // through the log.
 TEST(ReaderOfABulkLoad, NeverSeesItDisappear) {

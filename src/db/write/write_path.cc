@@ -626,6 +626,15 @@ Result<void> WritePath::AwaitResume() {
   return uses_.background_error.CheckWritable();
 }
 
+Result<SequenceNumber> WritePath::LastSequence() {
+  SequenceNumber last;
+  FIRN_TRY(RunExclusively([&]() -> Result<void> {
+    last = {last_sequence_};
+    return {};
+  }));
+  return last;
+}
+
 Result<std::uint64_t> WritePath::LastAppliedIndex() {
   std::uint64_t index = 0;
   FIRN_TRY(RunExclusively([&]() -> Result<void> {

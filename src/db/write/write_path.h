@@ -78,6 +78,8 @@ class WritePath {
   // sequence. The action may raise it by an edit of the manifest, and must then raise the argument
   // too. One caller at a time.
   Result<void> RunPaused(const std::function<Result<void>(SequenceNumber& last)>& action);
+  // The sequence of the last write, which may not be visible yet.
+  Result<SequenceNumber> LastSequence();
 
   // How far the writes reflect the external log that replaces the WAL.
   Result<std::uint64_t> LastAppliedIndex();
