@@ -17,7 +17,7 @@
 // Finish is slower if Options::keep_changes_for is set, if a snapshot or transaction newer than the
 // load is still open, or if other writes have changed its key range. A load up to the size of a
 // memtable, at most 64 MiB, is then written as one batch. A larger one rewrites its tables, and
-// blocks other writers meanwhile. With an archive, every Finish blocks them for a short flush.
+// blocks other writers meanwhile. With an archive, Finish may also block them for a short flush.
 #pragma once
 
 #include <chrono>

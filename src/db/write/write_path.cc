@@ -131,12 +131,8 @@ void WritePath::StartPeriodicSync() {
   }
 }
 
-Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& options) {
-  FIRN_TRY(CheckRequest(request, options, setup_.options));
-  const std::string_view operations = request.operations;
-  if (!operations.empty()) {
-    FIRN_TRY(CheckOperations(request));
-  }
+// On a nearly full disk, only deletes may use the rest.
+Result<void> WritePath::CheckReserve(const CommitRequest& request) {
   if (uses_.reserve.IsUpdateDueAfter(request.user_bytes())) [[unlikely]] {
     if (log_ != nullptr) {
       log_->ReleaseSpareSegments();  // One large segment could take the room of a flush.
@@ -146,6 +142,16 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
   if (uses_.reserve.refuses_puts() && HasPuts(request)) [[unlikely]] {
     return uses_.reserve.PutError();
   }
+  return {};
+}
+
+Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& options) {
+  FIRN_TRY(CheckRequest(request, options, setup_.options));
+  const std::string_view operations = request.operations;
+  if (!operations.empty()) {
+    FIRN_TRY(CheckOperations(request));
+  }
+  FIRN_TRY(CheckReserve(request));
   FIRN_TRY(uses_.background_error.CheckWritable());
   request.applied_index = options.applied_index;
   request.requires_log_sync =

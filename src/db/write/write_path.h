@@ -101,6 +101,7 @@ class WritePath {
 
  private:
   using Requests = CommitQueue::Group;
+  Result<void> CheckReserve(const CommitRequest& request);
   void Commit(CommitRequest& own);
   Result<void> AwaitMemory();
   Result<void> AwaitResume();
