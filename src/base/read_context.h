@@ -44,6 +44,7 @@ class ReadContext {
   // Sets the owner that LeaveEpoch must keep alive. Call before reading any table, unless the
   // caller itself keeps the table alive.
   void SetOwner(const ReadOwner* owner) { owner_ = owner; }
+  const ReadOwner* owner() const { return owner_; }
 
   // Sets whether to cache the blocks that this read fetches. Defaults to true.
   void SetFillCache(bool fill) { fill_cache_ = fill; }
@@ -147,8 +148,6 @@ class ReadContext {
   BlockReference block() const {
     return looked_at_ != nullptr ? BlockReference::Share(looked_at_) : block_;
   }
-  // Null until LeaveEpoch is called.
-  const std::shared_ptr<const ReadOwner>& owner_reference() const { return owner_reference_; }
 
  private:
   EpochGuard guard_;

@@ -4,8 +4,8 @@
 // ReaderEngine follows another process's writes. Both use one ReadPath, so reads are not virtual.
 //
 // firn::Database and its handles, such as SnapshotHandle, are thin wrappers with shared ownership.
-// A closed database therefore stays readable for remaining iterators, snapshots and pinned values,
-// and its LOCK is held until the last of them is gone. Thread-safe.
+// A closed database therefore stays readable for remaining iterators and snapshots, and its LOCK
+// is held until the last of them is gone. Thread-safe.
 #pragma once
 
 #include <chrono>

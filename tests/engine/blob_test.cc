@@ -89,6 +89,30 @@ class Blobs : public testing::Test {
   History::Content expected_;
 };
 
+TEST_F(Blobs, APinnedValueKeepsNoFile) {
+  Open();
+  PutAndFlush(20, 50'000);
+  const std::string blob_file = JoinPath(kTestDirectory, engine().BlobFiles().front().name);
+  test_.Put("frozen", "first").value();
+  engine().for_replica().FlushSoon().value();
+  test_.Put("active", "second").value();
+  ASSERT_EQ(engine().CurrentViewReference()->frozen_newest_first.size(), 1u);
+  const PinnedValue frozen = *engine().GetPinned("frozen", {}).value();
+  const PinnedValue active = *engine().GetPinned("active", {}).value();
+  const PinnedValue separated = *engine().GetPinned(Key(0), {}).value();
+
+  test_.Handle().DeleteRange("", std::nullopt).value();
+  engine().CompactRange({}).value();
+  test_.scheduler().Advance(seconds(1));
+  test_.scheduler().RunUntilIdle();
+  EXPECT_FALSE(ReadWholeFile(test_.memory(), blob_file));
+  EXPECT_GT(engine().core().state.memory->FrozenBytes(), 0u);
+  test_.Close().value();
+  EXPECT_EQ(frozen.view(), "first");
+  EXPECT_EQ(active.view(), "second");
+  EXPECT_TRUE(separated.view() == expected_[Key(0)]);
+}
+
 TEST_F(Blobs, ValuesOfEverySizeAreCompressed) {
   Open();
   const CostMeter meter(test_);

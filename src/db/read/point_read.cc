@@ -69,6 +69,7 @@ Result<Found> PointRead::Find(ReadContext& read_context, ReadTrace& trace) const
     return found;
   }
   for (const FrozenMemtable& frozen : view_.frozen_newest_first) {
+    ++trace.memtable;
     if (Found found = frozen.memtable->Find(lookup_)) {
       return found;
     }

@@ -17,11 +17,11 @@ namespace firn {
 
 namespace {
 
-// Keeps a value alive beyond its ReadContext. Pins a computed value, a block (independent of cache
-// and table), or the view that owns the memtable. A forked child never releases that view.
-internal::Pin PinOf(ReadContext& read_context) {
+// Keeps a value alive beyond its ReadContext. Pins a computed value, a block or a memtable, none of
+// which keeps a file (docs/invariants.md I-E9). A forked child never releases the memtable.
+internal::Pin PinOf(ReadContext& read_context, const ReadTrace& trace) {
   using Block = ReadContext::BlockReference;
-  using Owner = ForkSafe<std::shared_ptr<const ReadOwner>>;
+  using Owner = ForkSafe<std::shared_ptr<const Memtable>>;
   if (std::unique_ptr<const std::string> value = read_context.TakeValue()) {
     return {
         value.release(), [](const void* holder) {
@@ -33,9 +33,13 @@ internal::Pin PinOf(ReadContext& read_context) {
               const Block last = Block::Adopt(static_cast<const RefCounted*>(holder));
             }};
   }
-  read_context.LeaveEpoch();
-  return {std::make_unique<Owner>(read_context.owner_reference()).release(),
-          [](const void* holder) {
+  FIRN_CHECK(trace.source == ReadTrace::kMemtable, trace.source);
+  const View& view = static_cast<const View&>(*read_context.owner());
+  auto memtable =
+      trace.memtable == 0
+          ? std::make_unique<Owner>(view.active)
+          : std::make_unique<Owner>(view.frozen_newest_first[trace.memtable - 1].memtable);
+  return {memtable.release(), [](const void* holder) {
             const std::unique_ptr<const Owner> last(static_cast<const Owner*>(holder));
           }};
 }
@@ -171,7 +175,7 @@ Result<std::optional<PinnedValue>> ReadPath::GetPinned(std::string_view key,
   if (!*found) {
     return std::optional<PinnedValue>();
   }
-  return std::optional<PinnedValue>(std::in_place, (**found).value, PinOf(read_context));
+  return std::optional<PinnedValue>(std::in_place, (**found).value, PinOf(read_context, trace));
 }
 
 Result<std::vector<std::optional<std::string>>> ReadPath::MultiGet(

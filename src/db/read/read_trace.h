@@ -16,7 +16,9 @@ struct ReadTrace {
 
   int source = kNowhere;   // A level, or one of the above.
   int levels_checked = 0;  // Counted from level 0, including levels without a candidate table.
-  std::size_t level0_table = 0;  // The last one searched, counted from the newest.
+  // The last ones searched, counted from the newest.
+  std::size_t memtable = 0;
+  std::size_t level0_table = 0;
 };
 
 // The result of a point read, with its trace.
