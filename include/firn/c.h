@@ -192,6 +192,15 @@ FIRN_API firn_error* firn_get(const firn_database* database, const char* key, si
 FIRN_API firn_error* firn_multi_get(const firn_database* database, size_t count,
                                     const char* const* keys, const size_t* key_sizes,
                                     const firn_snapshot* snapshot, firn_value** values);
+/* These read only keys. `found` gets a 1 or 0 for each key. */
+FIRN_API firn_error* firn_contains(const firn_database* database, const char* key, size_t key_size,
+                                   const firn_snapshot* snapshot, int* found);
+FIRN_API firn_error* firn_multi_contains(const firn_database* database, size_t count,
+                                         const char* const* keys, const size_t* key_sizes,
+                                         const firn_snapshot* snapshot, int* found);
+FIRN_API firn_error* firn_count(const firn_database* database, const char* lower, size_t lower_size,
+                                const char* upper, size_t upper_size, const firn_snapshot* snapshot,
+                                uint64_t* count);
 
 FIRN_API firn_snapshot* firn_take_snapshot(const firn_database* database);
 FIRN_API uint64_t firn_snapshot_sequence(const firn_snapshot* snapshot);
@@ -251,6 +260,8 @@ FIRN_API firn_iterator* firn_iterator_new(const firn_database* database, const c
                                           size_t lower_size, const char* upper, size_t upper_size,
                                           const firn_snapshot* snapshot);
 FIRN_API void firn_iterator_free(firn_iterator* iterator);
+/* Makes it scan only keys: all values are empty from now on. */
+FIRN_API void firn_iterator_skip_values(firn_iterator* iterator);
 FIRN_API void firn_iterator_seek_to_first(firn_iterator* iterator);
 FIRN_API void firn_iterator_seek_to_last(firn_iterator* iterator);
 FIRN_API void firn_iterator_seek(firn_iterator* iterator, const char* key, size_t key_size);
@@ -272,6 +283,11 @@ FIRN_API void firn_transaction_free(firn_transaction* transaction);
 FIRN_API void firn_transaction_for(firn_transaction* transaction, const firn_database* keyspace);
 FIRN_API firn_error* firn_transaction_get(firn_transaction* transaction, const char* key,
                                           size_t key_size, firn_value** value);
+FIRN_API firn_error* firn_transaction_contains(firn_transaction* transaction, const char* key,
+                                               size_t key_size, int* found);
+FIRN_API firn_error* firn_transaction_count(firn_transaction* transaction, const char* lower,
+                                            size_t lower_size, const char* upper, size_t upper_size,
+                                            uint64_t* count);
 FIRN_API firn_iterator* firn_transaction_iterator(firn_transaction* transaction, const char* lower,
                                                   size_t lower_size, const char* upper,
                                                   size_t upper_size);

@@ -206,6 +206,13 @@ class Database {
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
                                                            const ReadOptions& options = {}) const;
 
+  // These read only keys, like Iterator::SkipValues. Count scans its range; Estimate is faster.
+  // `if (Contains(key))` tests only for an error: the answer is the result's value.
+  Result<bool> Contains(std::string_view key, const ReadOptions& options = {}) const;
+  Result<std::vector<bool>> MultiContains(std::span<const std::string_view> keys,
+                                          const ReadOptions& options = {}) const;
+  Result<std::uint64_t> Count(const ScanOptions& range = {}) const;
+
   // Begins an optimistic transaction (firn/transaction.h).
   Transaction Begin() const;
   // Runs `body` in a transaction and commits it, retrying on conflict. If `body` returns an error,

@@ -37,6 +37,10 @@ class Iterator {
   Iterator& operator=(Iterator&&) noexcept;
   ~Iterator();
 
+  // From now on value() is empty, and moves read no blob file and call no merge operator. The keys
+  // and their expiry stay the same. Call it before the first seek to scan only keys.
+  void SkipValues();
+
   // Each move either lands on a key within the bounds or makes valid() false. In that case,
   // status() distinguishes the end of the range from an error.
   void SeekToFirst();
@@ -87,6 +91,8 @@ class ScanRange {
   ScanRange(ScanRange&& other) noexcept;
   ScanRange& operator=(ScanRange&&) = delete;
   ~ScanRange();
+
+  void SkipValues();  // See Iterator.
 
   Cursor begin();  // Starts or restarts at the first entry.
   std::default_sentinel_t end() const { return {}; }

@@ -49,6 +49,8 @@ class Transaction {
   // those made before its creation. A scan conflicts only with writes to the range it has visited.
   // A value that expires before the commit counts as changed.
   Result<std::optional<std::string>> Get(std::string_view key);
+  Result<bool> Contains(std::string_view key);
+  Result<std::uint64_t> Count(const ScanOptions& range = {});
   Iterator NewIterator(const ScanOptions& options = {});
   ScanRange Scan(const ScanOptions& options = {});
 

@@ -4,7 +4,6 @@
 // translated to stored keys.
 #include "firn/database.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -15,6 +14,7 @@
 #include "db/engine_core.h"
 #include "db/open.h"
 #include "db/option_values.h"
+#include "db/read/count_keys.h"
 #include "db/read/snapshot_handle.h"
 #include "db/shared_resources.h"
 #include "env/posix_file_system.h"
@@ -196,20 +196,29 @@ Result<std::optional<PinnedValue>> Database::GetPinned(std::string_view key,
 
 Result<std::vector<std::optional<std::string>>> Database::MultiGet(
     std::span<const std::string_view> keys, const ReadOptions& options) const {
-  FIRN_TRY(handle().CheckKeyspace());
-  if (handle().keyspace() == nullptr) {
-    if (std::ranges::any_of(keys, IsKeyspaceKey)) {
-      return internal::ReservedKey();
-    }
-    return handle().engine().MultiGet(keys, options);
+  return handle().MultiGet(keys, options, ReadMode::kValues);
+}
+
+Result<bool> Database::Contains(std::string_view key, const ReadOptions& options) const {
+  std::string buffer;
+  FIRN_TRY_ASSIGN(key, handle().StoredKey(key, buffer));
+  FIRN_TRY_ASSIGN(const TracedRead read, handle().engine().Get(key, options, ReadMode::kKeysOnly));
+  return read.value.has_value();
+}
+
+Result<std::vector<bool>> Database::MultiContains(std::span<const std::string_view> keys,
+                                                  const ReadOptions& options) const {
+  FIRN_TRY_ASSIGN(const auto values, handle().MultiGet(keys, options, ReadMode::kKeysOnly));
+  std::vector<bool> found;
+  found.reserve(values.size());
+  for (const std::optional<std::string>& value : values) {
+    found.push_back(value.has_value());
   }
-  std::vector<std::string> stored;
-  stored.reserve(keys.size());
-  for (const std::string_view key : keys) {
-    stored.push_back(handle().keyspace()->prefix + std::string(key));
-  }
-  const std::vector<std::string_view> views(stored.begin(), stored.end());
-  return handle().engine().MultiGet(views, options);
+  return found;
+}
+
+Result<std::uint64_t> Database::Count(const ScanOptions& range) const {
+  return CountKeys(NewIterator(range));
 }
 
 Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>& body,

@@ -170,6 +170,24 @@ Result<PlacedBatch> DatabaseHandle::Place(const WriteBatch& batch,
   return PlacedBatch{.operations = std::move(placement).Take(), .keyspaces = std::move(keyspaces)};
 }
 
+Result<std::vector<std::optional<std::string>>> DatabaseHandle::MultiGet(
+    std::span<const std::string_view> keys, const ReadOptions& options, ReadMode mode) const {
+  FIRN_TRY(CheckKeyspace());
+  if (keyspace_ == nullptr) {
+    if (std::ranges::any_of(keys, IsKeyspaceKey)) {
+      return ReservedKey();
+    }
+    return engine_->MultiGet(keys, options, mode);
+  }
+  std::vector<std::string> stored;
+  stored.reserve(keys.size());
+  for (const std::string_view key : keys) {
+    stored.push_back(keyspace_->prefix + std::string(key));
+  }
+  const std::vector<std::string_view> views(stored.begin(), stored.end());
+  return engine_->MultiGet(views, options, mode);
+}
+
 ScanOptions DatabaseHandle::Stored(const ScanOptions& options) const {
   ScanOptions stored = options;
   if (keyspace_ == nullptr) {

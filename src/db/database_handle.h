@@ -5,6 +5,8 @@
 #pragma once
 
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -71,6 +73,8 @@ class DatabaseHandle {
   [[gnu::visibility("hidden")]] Result<PlacedBatch> Place(
       const WriteBatch& batch,
       std::optional<std::chrono::milliseconds> lifetime = std::nullopt) const;
+  [[gnu::visibility("hidden")]] Result<std::vector<std::optional<std::string>>> MultiGet(
+      std::span<const std::string_view> keys, const ReadOptions& options, ReadMode mode) const;
   ScanScope scope() const {
     return keyspace_ == nullptr ? ScanScope::kAllButKeyspaces : ScanScope::kOneKeyspace;
   }

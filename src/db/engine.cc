@@ -33,13 +33,15 @@ bool Engine::IsOpen() const { return core_->state.IsOpen(); }
 Result<void> Engine::CheckOpen() const { return core_->state.CheckOpen(); }
 bool Engine::is_inherited() const { return core_->state.mark.is_inherited(); }
 
-Result<TracedRead> Engine::Get(std::string_view key, const ReadOptions& options) const {
-  return core_->reads.Get(key, options);
+Result<TracedRead> Engine::Get(std::string_view key, const ReadOptions& options,
+                               ReadMode mode) const {
+  return core_->reads.Get(key, options, mode);
 }
 
 Result<std::optional<TracedRead>> Engine::GetInMemory(std::string_view key,
-                                                      const Snapshot* snapshot) const {
-  return core_->reads.GetInMemory(key, snapshot);
+                                                      const Snapshot* snapshot,
+                                                      ReadMode mode) const {
+  return core_->reads.GetInMemory(key, snapshot, mode);
 }
 
 bool Engine::has_cold_tables() const {
@@ -53,8 +55,8 @@ Result<std::optional<PinnedValue>> Engine::GetPinned(std::string_view key,
 }
 
 Result<std::vector<std::optional<std::string>>> Engine::MultiGet(
-    std::span<const std::string_view> keys, const ReadOptions& options) const {
-  return core_->reads.MultiGet(keys, options);
+    std::span<const std::string_view> keys, const ReadOptions& options, ReadMode mode) const {
+  return core_->reads.MultiGet(keys, options, mode);
 }
 
 Result<std::vector<std::optional<std::string>>> Engine::MultiGetAt(

@@ -21,6 +21,7 @@
 
 #include "base/strong_id.h"
 #include "db/engine_for_replica.h"
+#include "db/read/read_mode.h"
 #include "db/read/read_trace.h"
 #include "db/tree/environment.h"
 #include "db/version/applied_point.h"
@@ -46,16 +47,19 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Whether this process was forked from the one that opened the database.
   bool is_inherited() const;
 
-  Result<TracedRead> Get(std::string_view key, const ReadOptions& options) const;
+  Result<TracedRead> Get(std::string_view key, const ReadOptions& options,
+                         ReadMode mode = ReadMode::kValues) const;
   // Like Get, but returns nullopt if the read needs disk I/O.
   Result<std::optional<TracedRead>> GetInMemory(std::string_view key,
-                                                const Snapshot* snapshot = nullptr) const;
+                                                const Snapshot* snapshot = nullptr,
+                                                ReadMode mode = ReadMode::kValues) const;
   // Whether any table has left the disk. Does not block.
   bool has_cold_tables() const;
   Result<std::optional<PinnedValue>> GetPinned(std::string_view key,
                                                const ReadOptions& options) const;
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
-                                                           const ReadOptions& options) const;
+                                                           const ReadOptions& options,
+                                                           ReadMode mode = ReadMode::kValues) const;
   // Like MultiGet for keys with history, each at its own sequence, which an open snapshot must pin.
   // Returns only the leading values that fit in `bytes_max`, but at least one.
   Result<std::vector<std::optional<std::string>>> MultiGetAt(

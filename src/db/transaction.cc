@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "db/database_handle.h"
 #include "db/engine_core.h"
+#include "db/read/count_keys.h"
 #include "db/read/snapshot_handle.h"
 #include "db/version/local_read_scope.h"
 #include "db/write/insert_operation.h"
@@ -72,6 +73,15 @@ class internal::OpenTransaction {
 };
 
 namespace {
+
+Result<std::optional<std::string>> ReadKey(const internal::OpenTransaction& state,
+                                           std::string_view key, ReadMode mode) {
+  FIRN_TRY(state.failure);
+  std::string buffer;
+  FIRN_TRY_ASSIGN(key, state.handle->StoredKey(key, buffer));
+  return state.engine->core().reads.GetIn(*state.ViewWithOwnWrites(), key,
+                                          {state.snapshot.sequence()}, *state.reads, mode);
+}
 
 template <typename Fill>
 void WriteOne(internal::OpenTransaction& transaction, Fill&& fill) {
@@ -144,12 +154,16 @@ Transaction& Transaction::For(const Database& keyspace) {
 }
 
 Result<std::optional<std::string>> Transaction::Get(std::string_view key) {
-  internal::OpenTransaction& state = *implementation_;
-  FIRN_TRY(state.failure);
-  std::string buffer;
-  FIRN_TRY_ASSIGN(key, state.handle->StoredKey(key, buffer));
-  return state.engine->core().reads.GetIn(*state.ViewWithOwnWrites(), key,
-                                          {state.snapshot.sequence()}, *state.reads);
+  return ReadKey(*implementation_, key, ReadMode::kValues);
+}
+
+Result<bool> Transaction::Contains(std::string_view key) {
+  FIRN_TRY_ASSIGN(const auto value, ReadKey(*implementation_, key, ReadMode::kKeysOnly));
+  return value.has_value();
+}
+
+Result<std::uint64_t> Transaction::Count(const ScanOptions& range) {
+  return CountKeys(NewIterator(range));
 }
 
 Iterator Transaction::NewIterator(const ScanOptions& options) {

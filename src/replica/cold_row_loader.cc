@@ -15,10 +15,14 @@ namespace {
 constexpr std::size_t kRowLoadsMax = 50'000;
 
 bool AreInMemory(const NeededRows& rows, const Engine& engine) {
-  return !rows.has_scans() && std::ranges::all_of(rows.names, [&engine](const std::string& name) {
-    const auto row = engine.GetInMemory(name);
-    return row && row->has_value();
-  });
+  const auto are_cached = [&engine](const std::vector<std::string>& names, ReadMode mode) {
+    return std::ranges::all_of(names, [&](const std::string& name) {
+      const auto row = engine.GetInMemory(name, nullptr, mode);
+      return row && row->has_value();
+    });
+  };
+  return !rows.has_scans() && are_cached(rows.names, ReadMode::kValues) &&
+         are_cached(rows.probed_names, ReadMode::kKeysOnly);
 }
 
 bool AreLocal(const NeededRows& rows, const Engine& engine) {

@@ -33,21 +33,43 @@ auto WriteTo(auto& target, const Operation& write, const auto&... options) {
   }
 }
 
-// `source` is a Database, with a snapshot or null, or a Transaction.
-Rows ReadFrom(auto& source, const Operation& read, auto... snapshot) {
-  if (read.kind == kGet) {
-    const auto value = source.Get(read.key, ReadOptions{snapshot}...).value();
-    return value ? Rows{{read.key, *value}} : Rows{};
-  }
+Rows RowsIn(ScanRange range, std::size_t limit) {
   Rows rows;
-  ScanRange range = source.Scan({read.key, read.upper, "", read.reverse, snapshot...});
   for (const auto [key, value] : range) {
     rows.emplace_back(key, value);
-    if (rows.size() == read.limit) {
+    if (rows.size() == limit) {
       break;
     }
   }
   range.status().value();
+  return rows;
+}
+
+// `source` is a Database, with a snapshot or null, or a Transaction. Expects the same keys from a
+// read that skips values.
+Rows ReadFrom(auto& source, const Operation& read, auto... snapshot) {
+  if (read.kind == kGet) {
+    const auto value = source.Get(read.key, ReadOptions{snapshot}...).value();
+    EXPECT_EQ(source.Contains(read.key, ReadOptions{snapshot}...).value(), value.has_value());
+    if constexpr (sizeof...(snapshot) > 0) {
+      const std::string_view key = read.key;
+      EXPECT_EQ(source.MultiContains({&key, 1}, {snapshot...}).value(),
+                std::vector{value.has_value()});
+    }
+    return value ? Rows{{read.key, *value}} : Rows{};
+  }
+  const ScanOptions options{read.key, read.upper, "", read.reverse, snapshot...};
+  Rows rows = RowsIn(source.Scan(options), read.limit);
+  Rows without_values = rows;
+  for (auto& [key, value] : without_values) {
+    value.clear();
+  }
+  ScanRange keys = source.Scan(options);
+  keys.SkipValues();
+  EXPECT_EQ(RowsIn(std::move(keys), read.limit), without_values);
+  if (rows.size() < read.limit) {
+    EXPECT_EQ(source.Count(options).value(), rows.size());
+  }
   return rows;
 }
 

@@ -105,6 +105,7 @@ class ModelRun {
     std::size_t begin = 0;  // Bounds, as key indices.
     std::size_t end = 0;
     std::optional<std::size_t> position;
+    bool skips_values = false;
   };
 
   void Step(std::uint64_t draw) {
@@ -259,6 +260,14 @@ class ModelRun {
       }
       return;
     }
+    if (random_.OneIn(8)) {
+      const auto probed = engine_.engine().Get(keys_[key], options, ReadMode::kKeysOnly);
+      Require(probed, "probe");
+      if (probed && probed->value.has_value() != (want != 0)) {
+        Complain("probe of " + Printable(keys_[key], 40) + " is wrong");
+      }
+      return;
+    }
     const auto got = engine_.Get(keys_[key], options);
     Require(got, "get");
     if (got) {
@@ -327,7 +336,20 @@ class ModelRun {
       }
     }
     held.iterator.emplace(engine_.engine().NewIterator(options));
+    held.skips_values = random_.OneIn(4);
+    if (held.skips_values) {
+      held.iterator->SkipValues();
+    }
     return held;
+  }
+
+  void ExpectValue(const HeldIterator& held, std::size_t key, std::string_view value,
+                   std::string_view what) {
+    if (!held.skips_values) {
+      Expect(key, held.state[key], value, what);
+    } else if (!value.empty()) {
+      Complain(std::string(what) + " of keys has a value at " + Printable(keys_[key], 40));
+    }
   }
 
   static std::optional<std::size_t> FirstFrom(const HeldIterator& held, std::size_t index) {
@@ -360,7 +382,7 @@ class ModelRun {
                  (want ? Printable(keys_[*want], 40) : "the end"));
         break;
       }
-      Expect(*want, held.state[*want], value, "scan");
+      ExpectValue(held, *want, value, "scan");
       want = reverse ? LastBelow(held, *want) : FirstFrom(held, *want + 1);
       if (--left == 0) {
         break;
@@ -394,7 +416,7 @@ class ModelRun {
         Complain("iterator stands at " + Printable(iterator.key(), 40) + " instead of " +
                  Printable(keys_[*held.position], 40));
       }
-      Expect(*held.position, held.state[*held.position], iterator.value(), "iterator");
+      ExpectValue(held, *held.position, iterator.value(), "iterator");
     }
   }
 

@@ -75,6 +75,9 @@ class Scan final : public Napi::ObjectWrap<Scan> {
                                            .reverse = options.Get("reverse").ToBoolean(),
                                            .keys = options.Get("keys").ToBoolean(),
                                            .values = options.Get("values").ToBoolean()});
+    if (!state_->values) {
+      state_->iterator.SkipValues();
+    }
     queue_ = std::move(queue);
     key_as_text_ = options.Get("keyEncoding").ToString().Utf8Value() == "utf8";
     value_as_text_ = options.Get("valueEncoding").ToString().Utf8Value() == "utf8";
@@ -121,8 +124,7 @@ class Scan final : public Napi::ObjectWrap<Scan> {
     Iterator& iterator = state.iterator;
     std::size_t bytes = 0;
     while (iterator.valid() && entries.size() < count && bytes < kStepBytesMax) {
-      entries.emplace_back(state.keys ? iterator.key() : std::string_view(),
-                           state.values ? iterator.value() : std::string_view());
+      entries.emplace_back(state.keys ? iterator.key() : std::string_view(), iterator.value());
       bytes += entries.back().first.size() + entries.back().second.size();
       state.reverse ? iterator.Prev() : iterator.Next();
     }
@@ -167,6 +169,7 @@ WriteOptions WriteOptionsOf(const Napi::Value& sync) {
 Result<void> ClearSome(Database& database, const ScanOptions& scan, std::int64_t limit) {
   WriteBatch batch;
   Iterator iterator = database.NewIterator(scan);
+  iterator.SkipValues();
   for (scan.reverse ? iterator.SeekToLast() : iterator.SeekToFirst();
        iterator.valid() && limit != 0; scan.reverse ? iterator.Prev() : iterator.Next()) {
     batch.Delete(iterator.key());
@@ -271,8 +274,9 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
     return *got ? ValueOf(info.Env(), (*got)->view(), info[1].ToBoolean()) : info.Env().Undefined();
   }
 
-  template <typename Convert>
-  Napi::Value ReadMany(const Info& info, const Napi::Value& snapshot, Convert convert) {
+  // `read` is Database::MultiGet or Database::MultiContains.
+  template <typename Read, typename Convert>
+  Napi::Value ReadMany(const Info& info, const Napi::Value& snapshot, Read read, Convert convert) {
     const auto given = info[0].As<Napi::Array>();
     std::vector<std::string> keys;
     keys.reserve(given.Length());
@@ -281,19 +285,21 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
     }
     return reads_->AddWithValue(
         Env(),
-        [database = database(), keys = std::move(keys), taken = SnapshotOf(snapshot, *database())] {
+        [read, database = database(), keys = std::move(keys),
+         taken = SnapshotOf(snapshot, *database())] {
           const std::vector<std::string_view> views(keys.begin(), keys.end());
-          return database->MultiGet(views, {.snapshot = &taken});
+          return std::invoke(read, *database, views, ReadOptions{.snapshot = &taken});
         },
         [convert](Napi::Env env, const auto& values) { return ArrayOf(env, values, convert); });
   }
 
   Napi::Value GetMany(const Info& info) {  // keys, as text, snapshot
-    return ReadMany(info, info[2], ValueConverter(info[1].ToBoolean()));
+    return ReadMany(info, info[2], &Database::MultiGet, ValueConverter(info[1].ToBoolean()));
   }
 
   Napi::Value HasMany(const Info& info) {  // keys, snapshot
-    return ReadMany(info, info[1], [](Napi::Env, const auto& value) { return value.has_value(); });
+    return ReadMany(info, info[1], &Database::MultiContains,
+                    [](Napi::Env, bool found) { return found; });
   }
 
   template <typename Work>

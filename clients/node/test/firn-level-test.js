@@ -1,6 +1,7 @@
 'use strict'
 // Behavior that abstract-level's suite does not cover.
 
+const crypto = require('crypto')
 const fs = require('fs')
 const os = require('os')
 const path = require('path')
@@ -113,4 +114,23 @@ test('backgroundThreads takes an integer from 0 to 1,024', async function (t) {
     t.is(error.code, 'FIRN_INVALID_ARGUMENT')
     t.match(error.message, new RegExp(`is ${invalid}, must be .*0 to 1024`))
   }
+})
+
+test('keys, has and a limited clear read no values', async function (t) {
+  const db = new FirnLevel(path.join(folder, 'keys'), { valueEncoding: 'buffer' })
+  const keys = ['a', 'b', 'c', 'd']
+  const size = 100000
+  for (const key of keys) await db.put(key, crypto.randomBytes(size))
+  await db.compactRange('a', 'z')
+  const bytesRead = () => Number(/table_bytes_read: (\d+)/.exec(db.getProperty('leveldb.stats'))[1])
+  const before = bytesRead()
+  t.same(await db.keys().all(), keys)
+  t.same(await db.iterator({ values: false, limit: 1 }).all(), [['a', undefined]])
+  t.ok(await db.has('b'))
+  t.same(await db.hasMany(['c', 'e']), [true, false])
+  await db.clear({ limit: 2 })
+  t.ok(bytesRead() - before < size / 4)
+  t.is((await db.values().all()).length, 2)
+  t.ok(bytesRead() - before >= 2 * size)
+  await db.close()
 })

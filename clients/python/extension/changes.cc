@@ -107,6 +107,9 @@ class HeldTransaction final : public Reader {
   py::object Get(std::string_view key) const override {
     return BytesOrNone(Do([&](Transaction& transaction) { return transaction.Get(key); }));
   }
+  bool Contains(std::string_view key) const override {
+    return Do([&](Transaction& transaction) { return transaction.Contains(key); });
+  }
   Iterator NewIterator(const ScanOptions& options) const override {
     return Do([&](Transaction& transaction) { return Result(transaction.NewIterator(options)); });
   }

@@ -101,10 +101,12 @@ class Reader {
 
   // Returns None if the key does not exist.
   virtual py::object Get(std::string_view key) const = 0;
+  virtual bool Contains(std::string_view key) const = 0;
   virtual Iterator NewIterator(const ScanOptions& options) const = 0;
   // How many entries a scan reads before it yields the first. Each later fetch doubles that.
   virtual std::size_t InitialFetchSize() const { return 16; }
 
+  Iterator NewKeyIterator(const ScanOptions& options) const;
   std::optional<std::string> FirstKey() const;
   const std::shared_ptr<Dependents>& dependents() const { return dependents_; }
 
@@ -112,8 +114,9 @@ class Reader {
   std::shared_ptr<Dependents> dependents_;
 };
 
-// Like Database::Get. Reads the latest state if `snapshot` is null.
+// Like Database::Get and Database::Contains. They read the latest state if `snapshot` is null.
 py::object ReadOne(const firn::Database& database, std::string_view key, const Snapshot* snapshot);
+bool ProbeOne(const firn::Database& database, std::string_view key, const Snapshot* snapshot);
 
 // Closing can be slow, so the last owner releases the GIL first.
 class OpenDatabase {
@@ -170,6 +173,7 @@ class Database final : public Reader {
   static std::unique_ptr<Database> Adopt(OpenDatabase database, std::string name);
 
   py::object Get(std::string_view key) const override { return ReadOne(**held_->Use(), key, {}); }
+  bool Contains(std::string_view key) const override { return ProbeOne(**held_->Use(), key, {}); }
   Iterator NewIterator(const ScanOptions& options) const override {
     return (*held_->Use())->NewIterator(options);
   }

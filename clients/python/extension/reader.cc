@@ -26,7 +26,9 @@ class Scan {
   enum class Yields : std::uint8_t { kEntries, kKeys, kValues };
 
   Scan(const Reader& reader, const ScanOptions& options, Yields yields)
-      : iterator_(reader.dependents()->Add(reader.NewIterator(options), "scan's database")),
+      : iterator_(reader.dependents()->Add(
+            yields == Yields::kKeys ? reader.NewKeyIterator(options) : reader.NewIterator(options),
+            "scan's database")),
         reverse_(options.reverse),
         yields_(yields),
         fetch_size_(reader.InitialFetchSize()) {}
@@ -93,7 +95,7 @@ class Scan {
       }
       bytes_.append(yields_ == Yields::kValues ? std::string_view() : iterator.key());
       const std::size_t key = bytes_.size();
-      bytes_.append(yields_ == Yields::kKeys ? std::string_view() : iterator.value());
+      bytes_.append(iterator.value());
       entries_.push_back({key, bytes_.size()});
     }
     fetch_size_ = std::min(2 * fetch_size_, kFetchMax);
@@ -129,6 +131,10 @@ class HeldSnapshot final : public Reader {
     const std::shared_ptr<Snapshot> snapshot = snapshot_->Use();
     return ReadOne(**database_->Use(), key, snapshot.get());
   }
+  bool Contains(std::string_view key) const override {
+    const std::shared_ptr<Snapshot> snapshot = snapshot_->Use();
+    return ProbeOne(**database_->Use(), key, snapshot.get());
+  }
   Iterator NewIterator(const ScanOptions& options) const override {
     const std::shared_ptr<Snapshot> snapshot = snapshot_->Use();
     ScanOptions with_snapshot = options;
@@ -161,7 +167,7 @@ std::size_t Count(const Reader& reader, const ScanOptions& options) {
     std::shared_ptr<std::atomic<bool>> cancelled = std::make_shared<std::atomic<bool>>(false);
   };
   const Guard guard;
-  const auto iterator = std::make_shared<Iterator>(reader.NewIterator(options));
+  const auto iterator = std::make_shared<Iterator>(reader.NewKeyIterator(options));
   return Interruptible([iterator, cancelled = guard.cancelled]() -> Result<std::size_t> {
     std::size_t count = 0;
     for (iterator->SeekToFirst(); iterator->valid() && !*cancelled; iterator->Next()) {
@@ -174,8 +180,14 @@ std::size_t Count(const Reader& reader, const ScanOptions& options) {
 
 }  // namespace
 
+Iterator Reader::NewKeyIterator(const ScanOptions& options) const {
+  Iterator iterator = NewIterator(options);
+  iterator.SkipValues();
+  return iterator;
+}
+
 std::optional<std::string> Reader::FirstKey() const {
-  Iterator iterator = NewIterator({});
+  Iterator iterator = NewKeyIterator({});
   WithoutGil([&] { iterator.SeekToFirst(); });
   Value(iterator.status());
   return iterator.valid() ? std::optional(std::string(iterator.key())) : std::nullopt;
@@ -185,6 +197,10 @@ py::object ReadOne(const firn::Database& database, std::string_view key, const S
   const std::optional<PinnedValue> found =
       Value(WithoutGil([&] { return database.GetPinned(key, {.snapshot = snapshot}); }));
   return found ? py::object(BytesOf(found->view())) : py::none();
+}
+
+bool ProbeOne(const firn::Database& database, std::string_view key, const Snapshot* snapshot) {
+  return Value(WithoutGil([&] { return database.Contains(key, {.snapshot = snapshot}); }));
 }
 
 void DefineReader(py::module_& module) {
@@ -202,8 +218,7 @@ void DefineReader(py::module_& module) {
              }
              return found;
            })
-      .def("__contains__",
-           [](const Reader& self, const Text& key) { return !self.Get(key).is_none(); })
+      .def("__contains__", [](const Reader& self, const Text& key) { return self.Contains(key); })
       .def(
           "get",
           [](const Reader& self, const Text& key, py::object fallback) {

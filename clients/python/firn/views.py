@@ -41,10 +41,10 @@ class _View(typing.Generic[_Item]):
         return ((lower is None or lower <= key) and (upper is None or key < upper)
                 and key.startswith(_bytes_of(self._prefix) or b""))
 
-    def _value(self, key: object) -> bytes | None:
-        """Returns None if the key is not in the view, whatever its type."""
+    def _key(self, key: object) -> bytes | None:
+        """Returns None if the key is outside the view's range, whatever its type."""
         text = _bytes_of(key)
-        return None if text is None or not self._in_range(text) else self._mapping.get(text)
+        return text if text is not None and self._in_range(text) else None
 
     def __len__(self) -> int:
         return self._mapping._count(*self._range, self._prefix)  # pylint: disable=protected-access
@@ -65,14 +65,16 @@ class Keys(_View[bytes], collections.abc.KeysView[bytes]):
     _method = "_scan_keys"
 
     def __contains__(self, key: object) -> bool:
-        return self._value(key) is not None
+        text = self._key(key)
+        return text is not None and text in self._mapping
 
 
 class Items(_View[tuple[bytes, bytes]], collections.abc.ItemsView[bytes, bytes]):
     def __contains__(self, item: object) -> bool:
         if not isinstance(item, tuple) or len(item) != 2:
             return False
-        value = self._value(item[0])
+        key = self._key(item[0])
+        value = None if key is None else self._mapping.get(key)
         return value is not None and value == _bytes_of(item[1])
 
 

@@ -2,6 +2,7 @@
 """Tests the embedded engine through its Python API."""
 import collections.abc
 import datetime
+import os
 import subprocess
 import sys
 import threading
@@ -138,6 +139,22 @@ def test_transaction_conflicts_with_a_write_to_its_read_set(database):
         return seats
 
     assert database.transact(book) == 10 and calls == [1, 10] and database["seats"] == b"9"
+
+
+def test_keys_cost_no_value_reads(database):
+    size, keys = 100_000, [b"a", b"b", b"c"]
+    database.update({key: os.urandom(size) for key in keys})
+    database.flush()
+    before = database.statistics()["table_bytes_read"]
+    with database.snapshot() as snapshot, database.transaction() as transaction:
+        for reader in database, snapshot, transaction:
+            assert reader and len(reader) == 3 and len(reader.values("b")) == 2
+            assert list(reader) == list(reader.keys()) == keys == list(reversed(reader))[::-1]
+            assert "a" in reader and "d" not in reader
+            assert "b" in reader.keys("b") and "a" not in reader.keys("b")
+    assert database.statistics()["table_bytes_read"] - before < size / 4
+    assert [len(value) for value in database.values()] == [size] * 3
+    assert database.statistics()["table_bytes_read"] - before >= 3 * size
 
 
 def test_close_invalidates_dependent_objects(tmp_path):

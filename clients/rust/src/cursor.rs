@@ -59,6 +59,13 @@ impl<Source> Cursor<'_, Source> {
         Self { handle: unsafe { Handle::new(raw) }, position: Position::New, source: PhantomData }
     }
 
+    /// Makes all values empty from now on, so that moves read no large value and call no merge
+    /// operator.
+    pub fn skip_values(&mut self) {
+        // SAFETY: The iterator is live, and no entry is borrowed.
+        unsafe { ffi::firn_iterator_skip_values(self.handle.raw()) };
+    }
+
     /// Moves to the next entry. A new cursor moves to the first.
     #[inline]
     pub fn move_next(&mut self) -> Result<Option<Entry<'_>>> {

@@ -223,6 +223,11 @@ functions! {
 
     fn firn_get(database: *const firn_database, key: *const u8, key_size: usize,
         snapshot: *const firn_snapshot, value: *mut *mut firn_value) -> *mut firn_error;
+    fn firn_contains(database: *const firn_database, key: *const u8, key_size: usize,
+        snapshot: *const firn_snapshot, found: *mut c_int) -> *mut firn_error;
+    fn firn_count(database: *const firn_database, lower: *const u8, lower_size: usize,
+        upper: *const u8, upper_size: usize, snapshot: *const firn_snapshot, count: *mut u64)
+        -> *mut firn_error;
     fn firn_multi_get(database: *const firn_database, count: usize, keys: *const *const u8,
         key_sizes: *const usize, snapshot: *const firn_snapshot, values: *mut *mut firn_value)
         -> *mut firn_error;
@@ -251,6 +256,7 @@ functions! {
     fn firn_iterator_new(database: *const firn_database, lower: *const u8, lower_size: usize,
         upper: *const u8, upper_size: usize, snapshot: *const firn_snapshot) -> *mut firn_iterator;
     fn firn_iterator_free(iterator: *mut firn_iterator);
+    fn firn_iterator_skip_values(iterator: *mut firn_iterator);
     fn firn_iterator_seek_to_first(iterator: *mut firn_iterator);
     fn firn_iterator_seek_to_last(iterator: *mut firn_iterator);
     fn firn_iterator_seek(iterator: *mut firn_iterator, key: *const u8, key_size: usize);
@@ -268,6 +274,10 @@ functions! {
     fn firn_transaction_for(transaction: *mut firn_transaction, keyspace: *const firn_database);
     fn firn_transaction_get(transaction: *mut firn_transaction, key: *const u8, key_size: usize,
         value: *mut *mut firn_value) -> *mut firn_error;
+    fn firn_transaction_contains(transaction: *mut firn_transaction, key: *const u8,
+        key_size: usize, found: *mut c_int) -> *mut firn_error;
+    fn firn_transaction_count(transaction: *mut firn_transaction, lower: *const u8,
+        lower_size: usize, upper: *const u8, upper_size: usize, count: *mut u64) -> *mut firn_error;
     fn firn_transaction_iterator(transaction: *mut firn_transaction, lower: *const u8,
         lower_size: usize, upper: *const u8, upper_size: usize) -> *mut firn_iterator;
     fn firn_transaction_put(transaction: *mut firn_transaction, key: *const u8, key_size: usize,

@@ -34,6 +34,14 @@ impl<'a, Source> Iter<'a, Source> {
         Self { cursor: Some(cursor), is_at_front: true, other_end: None }
     }
 
+    /// Iterates over the remaining keys, without reading their values.
+    pub fn keys(mut self) -> Keys<'a, Source> {
+        if let Some(cursor) = &mut self.cursor {
+            cursor.skip_values();
+        }
+        Keys(self)
+    }
+
     #[inline]
     fn take_from(&mut self, front: bool) -> Option<Result<Pair>> {
         let item = self.step(front).transpose();
@@ -74,6 +82,11 @@ impl<Source> Iterator for Iter<'_, Source> {
     fn next(&mut self) -> Option<Self::Item> {
         self.take_from(true)
     }
+
+    /// Reads no values. An error counts as an item, so prefer [`Keyspace::count`].
+    fn count(self) -> usize {
+        self.keys().count()
+    }
 }
 
 impl<Source> DoubleEndedIterator for Iter<'_, Source> {
@@ -84,3 +97,34 @@ impl<Source> DoubleEndedIterator for Iter<'_, Source> {
 }
 
 impl<Source> FusedIterator for Iter<'_, Source> {}
+
+/// An [`Iter`] that returns only keys. It reads no large value and calls no merge operator.
+///
+/// ```
+/// # let db = firn::Database::in_memory()?;
+/// db.put("film:1", vec![0; 1 << 20])?;
+/// let names: Vec<_> = db.range(firn::Prefix("film:")).keys().collect::<Result<_, _>>()?;
+/// assert_eq!(names, [b"film:1"]);
+/// # Ok::<(), firn::Error>(())
+/// ```
+#[derive(Debug)]
+#[must_use = "iterators are lazy"]
+pub struct Keys<'a, Source = Keyspace>(Iter<'a, Source>);
+
+impl<Source> Iterator for Keys<'_, Source> {
+    type Item = Result<Vec<u8>>;
+
+    #[inline]
+    fn next(&mut self) -> Option<Self::Item> {
+        Some(self.0.next()?.map(|(key, _)| key))
+    }
+}
+
+impl<Source> DoubleEndedIterator for Keys<'_, Source> {
+    #[inline]
+    fn next_back(&mut self) -> Option<Self::Item> {
+        Some(self.0.next_back()?.map(|(key, _)| key))
+    }
+}
+
+impl<Source> FusedIterator for Keys<'_, Source> {}

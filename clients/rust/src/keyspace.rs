@@ -70,7 +70,18 @@ impl Keyspace {
         self.multi_get_at(None, keys)
     }
 
-    /// Iterates over the keys and values in a range.
+    /// Returns whether the key has a value, without reading that.
+    pub fn contains_key(&self, key: impl AsRef<[u8]>) -> Result<bool> {
+        self.contains_key_at(None, key.as_ref())
+    }
+
+    /// Counts the keys in a range with a scan that reads no values.
+    /// [`estimate`](Self::estimate) is faster.
+    pub fn count(&self, range: impl KeyRange) -> Result<u64> {
+        self.count_at(None, range)
+    }
+
+    /// Iterates over the keys and values in a range, or with [`Iter::keys`] only over its keys.
     pub fn range(&self, range: impl KeyRange) -> Iter<'_> {
         Iter::new(self.cursor(range))
     }
@@ -239,6 +250,23 @@ impl Keyspace {
             check(ffi::firn_get(self.raw(), key.as_ptr(), key.len(), raw_at(at), &mut value))?;
             Ok(Pinned::new(value))
         }
+    }
+
+    pub(crate) fn contains_key_at(&self, at: At<'_>, key: &[u8]) -> Result<bool> {
+        let (raw, mut found) = (self.raw(), 0);
+        // SAFETY: The handles and the result are live, and the key is a slice.
+        unsafe { check(ffi::firn_contains(raw, key.as_ptr(), key.len(), raw_at(at), &mut found)) }?;
+        Ok(found != 0)
+    }
+
+    pub(crate) fn count_at(&self, at: At<'_>, range: impl KeyRange) -> Result<u64> {
+        let mut count = 0;
+        // SAFETY: The handles, the bounds and the result are live.
+        with_bounds(range, |lower, lower_size, upper, upper_size| unsafe {
+            let (raw, at) = (self.raw(), raw_at(at));
+            check(ffi::firn_count(raw, lower, lower_size, upper, upper_size, at, &mut count))
+        })?;
+        Ok(count)
     }
 
     pub(crate) fn multi_get_at(

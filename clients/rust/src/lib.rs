@@ -26,7 +26,7 @@
 //! | types | `Send` | `Sync` |
 //! |---|---|---|
 //! | [`Database`], [`Reader`], [`Keyspace`], [`Snapshot`], [`Pinned`], options | yes | yes |
-//! | [`Iter`], [`Cursor`], [`Batch`], [`Transaction`], [`BulkLoad`], [`Changes`] | yes | no |
+//! | [`Iter`], [`Keys`], [`Cursor`], [`Batch`], [`Transaction`], [`BulkLoad`], [`Changes`] | yes | no |
 //! | [`TransactionView`], and the iterators and cursors of a transaction | no | no |
 //!
 //! # Callbacks
@@ -72,7 +72,7 @@ pub use changes::{Change, Changes, Operation};
 pub use cursor::{Cursor, Entry};
 pub use database::Database;
 pub use error::{Error, ErrorKind, Result};
-pub use iter::Iter;
+pub use iter::{Iter, Keys};
 pub use keyspace::Keyspace;
 pub use option_value::OptionValue;
 pub use options::{

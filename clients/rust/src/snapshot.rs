@@ -62,6 +62,16 @@ impl<'a> Snapshot<'a> {
         self.keyspace.multi_get_at(Some(&self.handle), keys)
     }
 
+    /// See [`Keyspace::contains_key`].
+    pub fn contains_key(&self, key: impl AsRef<[u8]>) -> Result<bool> {
+        self.keyspace.contains_key_at(Some(&self.handle), key.as_ref())
+    }
+
+    /// See [`Keyspace::count`].
+    pub fn count(&self, range: impl KeyRange) -> Result<u64> {
+        self.keyspace.count_at(Some(&self.handle), range)
+    }
+
     /// See [`Keyspace::range`]. The iterator may outlive the snapshot.
     pub fn range(&self, range: impl KeyRange) -> Iter<'a> {
         Iter::new(self.cursor(range))

@@ -86,6 +86,30 @@ impl TransactionView<'_> {
         })
     }
 
+    /// See [`Keyspace::contains_key`].
+    pub fn contains_key(&self, key: impl AsRef<[u8]>) -> Result<bool> {
+        let (key, mut found) = (key.as_ref(), 0);
+        // SAFETY: See `select`. The key is a slice, and the result is live.
+        self.select(|raw| unsafe {
+            check(ffi::firn_transaction_contains(raw, key.as_ptr(), key.len(), &mut found))
+        })?;
+        Ok(found != 0)
+    }
+
+    /// See [`Keyspace::count`].
+    pub fn count(&self, range: impl KeyRange) -> Result<u64> {
+        let mut count = 0;
+        with_bounds(range, |lower, lower_size, upper, upper_size| {
+            // SAFETY: See `select`. The bounds and the result are live.
+            self.select(|raw| unsafe {
+                check(ffi::firn_transaction_count(
+                    raw, lower, lower_size, upper, upper_size, &mut count,
+                ))
+            })
+        })?;
+        Ok(count)
+    }
+
     /// See [`Keyspace::range`]. The iterator sees the writes before its creation, and conflicts only
     /// with writes to the part of the range that it has visited.
     pub fn range(&self, range: impl KeyRange) -> Iter<'_, Self> {

@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/printable.h"
 #include "bindings/c/handles.h"
@@ -48,13 +49,32 @@ namespace firn::c {
 inline std::optional<std::string_view> End(const char* data, std::size_t size) {
   return data == nullptr ? std::nullopt : std::optional(std::string_view(data, size));
 }
+inline ReadOptions At(const firn_snapshot* snapshot) {
+  return {.snapshot = snapshot == nullptr ? nullptr : &snapshot->snapshot};
+}
 inline ScanOptions Range(const char* lower, std::size_t lower_size, const char* upper,
                          std::size_t upper_size, const firn_snapshot* snapshot = nullptr) {
   ScanOptions range;
   range.lower = View(lower, lower_size);
   range.upper = End(upper, upper_size);
-  range.snapshot = snapshot == nullptr ? nullptr : &snapshot->snapshot;
+  range.snapshot = At(snapshot).snapshot;
   return range;
+}
+
+inline std::vector<std::string_view> Views(std::size_t count, const char* const* data,
+                                           const std::size_t* sizes) {
+  std::vector<std::string_view> views;
+  views.reserve(count);
+  for (std::size_t i = 0; i < count; ++i) {
+    views.push_back(View(data[i], sizes[i]));
+  }
+  return views;
+}
+// Sets `*out` to the number, or to 0 on error.
+template <typename T, typename Out>
+firn_error* GiveNumber(const Result<T>& result, Out* out) {
+  *out = result ? Out{*result} : 0;
+  return ErrorOf(result);
 }
 
 inline WriteOptions Or(const firn_write_options* options) {
@@ -198,8 +218,7 @@ firn_error* firn_sync(firn_database* database) { return ErrorOf(database->databa
 
 firn_error* firn_get(const firn_database* database, const char* key, size_t key_size,
                      const firn_snapshot* snapshot, firn_value** value) {
-  const ReadOptions options{.snapshot = snapshot == nullptr ? nullptr : &snapshot->snapshot};
-  return Give(database->database.GetPinned(View(key, key_size), options), value,
+  return Give(database->database.GetPinned(View(key, key_size), At(snapshot)), value,
               [](std::optional<PinnedValue> found) {
                 return found ? new firn_value{*std::move(found)} : nullptr;
               });
@@ -207,13 +226,8 @@ firn_error* firn_get(const firn_database* database, const char* key, size_t key_
 firn_error* firn_multi_get(const firn_database* database, size_t count, const char* const* keys,
                            const size_t* key_sizes, const firn_snapshot* snapshot,
                            firn_value** values) {
-  std::vector<std::string_view> wanted;
-  for (size_t i = 0; i < count; ++i) {
-    wanted.push_back(View(keys[i], key_sizes[i]));
-    values[i] = nullptr;
-  }
-  const ReadOptions options{.snapshot = snapshot == nullptr ? nullptr : &snapshot->snapshot};
-  auto found = database->database.MultiGet(wanted, options);
+  std::fill_n(values, count, nullptr);
+  auto found = database->database.MultiGet(Views(count, keys, key_sizes), At(snapshot));
   if (!found) {
     return ErrorOf(found.error());
   }
@@ -223,6 +237,26 @@ firn_error* firn_multi_get(const firn_database* database, size_t count, const ch
     }
   }
   return nullptr;
+}
+firn_error* firn_contains(const firn_database* database, const char* key, size_t key_size,
+                          const firn_snapshot* snapshot, int* found) {
+  return GiveNumber(database->database.Contains(View(key, key_size), At(snapshot)), found);
+}
+firn_error* firn_multi_contains(const firn_database* database, size_t count,
+                                const char* const* keys, const size_t* key_sizes,
+                                const firn_snapshot* snapshot, int* found) {
+  const auto answers =
+      database->database.MultiContains(Views(count, keys, key_sizes), At(snapshot));
+  for (size_t i = 0; i < count; ++i) {
+    found[i] = answers && (*answers)[i] ? 1 : 0;
+  }
+  return ErrorOf(answers);
+}
+firn_error* firn_count(const firn_database* database, const char* lower, size_t lower_size,
+                       const char* upper, size_t upper_size, const firn_snapshot* snapshot,
+                       uint64_t* count) {
+  return GiveNumber(database->database.Count(Range(lower, lower_size, upper, upper_size, snapshot)),
+                    count);
 }
 
 firn_snapshot* firn_take_snapshot(const firn_database* database) {
@@ -249,9 +283,7 @@ firn_error* firn_backup(firn_database* database, const char* folder, firn_value*
               [](BackupInfo info) { return ValueOf(std::move(info.directory)); });
 }
 firn_error* firn_verify(const firn_database* database, uint64_t* bytes_read) {
-  const Result<std::uint64_t> read = database->database.Verify();
-  *bytes_read = read ? *read : 0;
-  return ErrorOf(read);
+  return GiveNumber(database->database.Verify(), bytes_read);
 }
 firn_error* firn_set_scrub(firn_database* database, uint64_t bytes_per_second,
                            uint64_t pause_milliseconds) {
@@ -470,6 +502,7 @@ firn_iterator* firn_iterator_new(const firn_database* database, const char* lowe
       database->database.NewIterator(Range(lower, lower_size, upper, upper_size, snapshot))};
 }
 void firn_iterator_free(firn_iterator* iterator) { delete iterator; }
+void firn_iterator_skip_values(firn_iterator* iterator) { iterator->iterator.SkipValues(); }
 void firn_iterator_seek_to_first(firn_iterator* iterator) { iterator->iterator.SeekToFirst(); }
 void firn_iterator_seek_to_last(firn_iterator* iterator) { iterator->iterator.SeekToLast(); }
 void firn_iterator_seek(firn_iterator* iterator, const char* key, size_t key_size) {
@@ -511,6 +544,16 @@ firn_error* firn_transaction_get(firn_transaction* transaction, const char* key,
               [](std::optional<std::string> found) {
                 return found ? ValueOf(*std::move(found)) : nullptr;
               });
+}
+firn_error* firn_transaction_contains(firn_transaction* transaction, const char* key,
+                                      size_t key_size, int* found) {
+  return GiveNumber(transaction->transaction.Contains(View(key, key_size)), found);
+}
+firn_error* firn_transaction_count(firn_transaction* transaction, const char* lower,
+                                   size_t lower_size, const char* upper, size_t upper_size,
+                                   uint64_t* count) {
+  return GiveNumber(transaction->transaction.Count(Range(lower, lower_size, upper, upper_size)),
+                    count);
 }
 firn_iterator* firn_transaction_iterator(firn_transaction* transaction, const char* lower,
                                          size_t lower_size, const char* upper, size_t upper_size) {

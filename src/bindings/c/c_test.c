@@ -113,6 +113,56 @@ static firn_error* AddOne(void* context, firn_transaction* transaction) {
   return NULL;
 }
 
+static unsigned long long TableBytesRead(const firn_database* database) {
+  firn_value* statistics = firn_statistics(database);
+  const char* const line = strstr(firn_value_data(statistics), "table_bytes_read: ");
+  const unsigned long long bytes = strtoull(strchr(line, ' '), NULL, 10);
+  firn_value_free(statistics);
+  return bytes;
+}
+
+static void TestKeysCostNoValueReads(void) {
+  static char value[100000];
+  firn_options* options = firn_options_new();
+  OK(firn_options_set(options, "in_memory", 1));
+  OK(firn_options_set(options, "compression", 0));
+  firn_database* database = NULL;
+  OK(firn_open("keys", options, &database));
+  firn_options_free(options);
+  OK(firn_put(database, "a", 1, value, sizeof value, NULL));
+  OK(firn_put(database, "b", 1, value, sizeof value, NULL));
+  OK(firn_flush(database));
+  firn_snapshot* snapshot = firn_take_snapshot(database);
+  OK(firn_delete(database, "b", 1, NULL));
+  const unsigned long long before = TableBytesRead(database);
+
+  int found[2] = {-1, -1};
+  uint64_t count = 0;
+  const char* const keys[] = {"a", "b"};
+  const size_t sizes[] = {1, 1};
+  OK(firn_multi_contains(database, 2, keys, sizes, NULL, found));
+  CHECK(found[0] == 1 && found[1] == 0);
+  OK(firn_contains(database, "b", 1, snapshot, &found[1]));
+  OK(firn_count(database, NULL, 0, NULL, 0, snapshot, &count));
+  CHECK(found[1] == 1 && count == 2);
+  firn_transaction* transaction = firn_begin(database);
+  OK(firn_transaction_contains(transaction, "a", 1, &found[0]));
+  OK(firn_transaction_contains(transaction, "b", 1, &found[1]));
+  OK(firn_transaction_count(transaction, "a", 1, "z", 1, &count));
+  CHECK(found[0] == 1 && found[1] == 0 && count == 1);
+  firn_transaction_free(transaction);
+  firn_iterator* rows = firn_iterator_new(database, NULL, 0, NULL, 0, NULL);
+  firn_iterator_skip_values(rows);
+  firn_iterator_seek_to_first(rows);
+  size_t size = 1;
+  CHECK(firn_iterator_valid(rows) && firn_iterator_value(rows, &size) != NULL && size == 0);
+  firn_iterator_free(rows);
+  CHECK(TableBytesRead(database) - before < sizeof value / 4);
+  CHECK(!Holds(database, "a", "") && TableBytesRead(database) - before >= sizeof value);
+  firn_snapshot_free(snapshot);
+  firn_database_free(database);
+}
+
 static void TestTransactions(firn_database* database, firn_database* users) {
   firn_transaction* transaction = firn_begin(database);
   firn_transaction_put(transaction, "t1", 2, "1", 1);
@@ -201,7 +251,7 @@ static void TestTree(firn_database* database, const char* directory) {
   firn_value* levels = firn_levels(database);
   CHECK(firn_value_size(levels) > 0);
   firn_value_free(levels);
-    static const char large[20000] = "large";
+  static const char large[20000] = "large";
   OK(firn_put(database, "large", 5, large, sizeof large, NULL));
   OK(firn_flush(database));
   firn_value* blob_files = firn_blob_files(database);
@@ -377,7 +427,8 @@ static void TestRestores(const firn_store* store, const char* directory) {
   const uint64_t first = 1;
   firn_archive_point restored = {0, 0};
   firn_database* database = NULL;
-  FAILS(firn_restore_archive(store, Beside(directory, "early"), &first, NULL, NULL), FIRN_NOT_FOUND);
+  FAILS(firn_restore_archive(store, Beside(directory, "early"), &first, NULL, NULL),
+        FIRN_NOT_FOUND);
   OK(firn_restore_archive(store, Beside(directory, "restored"), NULL, &first, &restored));
   OK(firn_open(Beside(directory, "restored"), NULL, &database));
   CHECK(restored.sequence == 1 && Holds(database, "k", "old"));
@@ -477,6 +528,7 @@ int main(int argc, char** argv) {
   TestReads(database);
   TestTree(database, directory);
   TestOptionLimits();
+  TestKeysCostNoValueReads();
   TestFailingMergeKeepsOperands(0);
   TestFailingMergeKeepsOperands(1);
   TestArchive(directory);

@@ -37,12 +37,14 @@ class DirectoryStore final : public Store {
     }
     Iterator iterator = keyspace()->NewIterator(
         {.lower = scan.keys.start, .upper = UpperBound(scan.keys), .fill_cache = false});
+    if (scan.keys_only) {
+      iterator.SkipValues();
+    }
     std::uint64_t visited = 0;
     scan.reverse ? iterator.SeekToLast() : iterator.SeekToFirst();
     while (iterator.valid()) {
-      const StoreEntry entry{.key = iterator.key(),
-                             .value = scan.keys_only ? std::string_view() : iterator.value(),
-                             .expires = iterator.expires()};
+      const StoreEntry entry{
+          .key = iterator.key(), .value = iterator.value(), .expires = iterator.expires()};
       // Reading a value may fail, which must not pass for an empty value.
       FIRN_TRY(AsReply(iterator.status()));
       if (!visit(entry) || ++visited == scan.limit) {
@@ -78,8 +80,8 @@ class DirectoryStore final : public Store {
     if (condition.revision) {
       return InvalidRequest("a directory keeps no revision for a key; compare its value instead");
     }
-    FIRN_TRY_ASSIGN(const auto value, AsReply(keyspace()->Get(entry.key)));
-    return value == condition.value ? Write({&entry, 1}) : WriteOutcome{.applied = false};
+    FIRN_TRY_ASSIGN(const bool holds, AsReply(Holds(entry.key, condition.value)));
+    return holds ? Write({&entry, 1}) : WriteOutcome{.applied = false};
   }
 
   // Damage in the range prevents only the count.
@@ -124,6 +126,15 @@ class DirectoryStore final : public Store {
  private:
   static std::optional<std::string> UpperBound(const KeySpan& keys) {
     return keys.end.empty() ? std::nullopt : std::optional(keys.end);
+  }
+  // Whether the key has this value, or is absent if there is none.
+  Result<bool> Holds(std::string_view key, const std::optional<std::string>& value) {
+    if (!value) {
+      FIRN_TRY_ASSIGN(const bool exists, keyspace()->Contains(key));
+      return !exists;
+    }
+    FIRN_TRY_ASSIGN(const auto stored, keyspace()->Get(key));
+    return stored == value;
   }
   std::uint64_t LastSequence() { return database()->TakeSnapshot().sequence(); }
 

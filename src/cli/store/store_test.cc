@@ -46,6 +46,22 @@ TEST(DirectoryStore, KeepsAnExpiryAndRefusesALease) {
   EXPECT_EQ(visited, 1);
 }
 
+TEST(DirectoryStore, ReadsNoValueToCountListOrDeleteKeys) {
+  constexpr std::size_t kValueBytes = 100'000;
+  const TemporaryDirectory folder;
+  const auto store =
+      NewDirectoryStore(Database::Open(folder / "db", {.compression = Compression::kNone}).value());
+  Database& database = *store->database();
+  database.Put("a", std::string(kValueBytes, 'v')).value();
+  database.Put("b", std::string(kValueBytes, 'v')).value();
+  database.Flush().value();
+  const std::uint64_t before = database.GetStatistics().table_bytes_read;
+  EXPECT_EQ(store->Count({}, {}).value(), 2U);
+  EXPECT_FALSE(store->WriteIf({}, {.key = "a"}).value().applied);
+  EXPECT_EQ(store->DeleteRange({"b", "c"}).value().keys, 1U);
+  EXPECT_LT(database.GetStatistics().table_bytes_read - before, kValueBytes / 4);
+}
+
 TEST(EtcdUrl, NamesTheNodesMachineAndNotOurs) {
   const auto url_of = [](const std::string& advertised, const std::string& endpoint) {
     v1::GetStatusResponse status;

@@ -72,9 +72,10 @@ Result<bool> DatabaseIterator::LoadOwnValue(bool forward) {
     ReadContext read_context;
     read_context.SetOwner(setup_->hold.view.get());
     const Lookup lookup(merge_->key(), setup_->sequence);
+    const ValueContext context{.merges = setup_->merges, .now = setup_->now, .mode = mode_};
     FIRN_TRY_ASSIGN(MergeResult value,
-                    MergedValue(*setup_->hold.view, {lookup, state}, setup_->values, read_context));
-    if (!value.IsLive(setup_->values.now)) {
+                    MergedValue(*setup_->hold.view, {lookup, state}, context, read_context));
+    if (!value.IsLive(setup_->now)) {
       last_expiry_ = std::max(last_expiry_, value.expires.value_or(UnixTime{0}));
       return false;
     }
@@ -83,13 +84,13 @@ Result<bool> DatabaseIterator::LoadOwnValue(bool forward) {
   } else {
     if (HasExpiry(state.kind)) {
       expires = state.value.size() >= kExpiryBytes ? ExpiryOf(state.value) : UnixTime{0};
-      if (IsExpired(state.value, setup_->values.now)) {
+      if (IsExpired(state.value, setup_->now)) {
         last_expiry_ = std::max(last_expiry_, *expires);
         return false;
       }
     }
     own_value_ = state.value;
-    if (IsBlobReference(state.kind)) {
+    if (IsBlobReference(state.kind) && mode_ == ReadMode::kValues) {
       FIRN_TRY_ASSIGN(own_value_, LoadSeparated(state, forward));
     }
     own_value_.remove_prefix(expires ? kExpiryBytes : 0);
@@ -142,7 +143,7 @@ void DatabaseIterator::RequestUpcomingValues(bool forward) {
                           .forward = forward,
                           .bounds = setup_->bounds,
                           .as_of = setup_->sequence,
-                          .now = setup_->values.now};
+                          .now = setup_->now};
   values_requested_ = values_loaded_;
   std::uint64_t bytes = 0;
   for (const BlobReference& value :

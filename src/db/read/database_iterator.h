@@ -40,7 +40,8 @@ class DatabaseIterator {
     std::optional<Snapshot> snapshot;
     bool fill_cache = true;
     ScanScope scope = ScanScope::kAll;
-    ValueContext values{};
+    std::shared_ptr<const MergeRegistry> merges{};  // May be null.
+    UnixTime now{0};
   };
 
   // If `usable` is an error, the iterator is empty and reports it as its status.
@@ -49,7 +50,7 @@ class DatabaseIterator {
         usable_(std::move(usable)),
         horizon_{.complete = std::min(setup_->complete, setup_->sequence),
                  .as_of = setup_->sequence,
-                 .time = setup_->values.now},
+                 .time = setup_->now},
         merge_(*setup_->hold.view, setup_->bounds,
                RunCursor::Setup{.as_of = setup_->sequence, .fill_cache = setup_->fill_cache}),
         ranges_(*setup_->hold.view, setup_->sequence, setup_->scope == ScanScope::kAllButKeyspaces),
@@ -57,6 +58,8 @@ class DatabaseIterator {
 
   // Records in `reads` which keys the iterator passes. Call before the first seek.
   void TrackReads(std::shared_ptr<ReadSet> reads) { reads_ = std::move(reads); }
+
+  void SkipValues() { mode_ = ReadMode::kKeysOnly; }
 
   void SeekToFirst() {
     Move<true>([this](MergingCursor& merge) {
@@ -95,7 +98,12 @@ class DatabaseIterator {
     key.remove_prefix(prefix_bytes_);
     return key;
   }
-  std::string_view value() const { return has_own_value_ ? own_value_ : merge_->value(); }
+  std::string_view value() const {
+    if (mode_ == ReadMode::kKeysOnly) [[unlikely]] {
+      return "";
+    }
+    return has_own_value_ ? own_value_ : merge_->value();
+  }
   std::optional<UnixTime> expires() const { return has_own_value_ ? own_expiry_ : std::nullopt; }
   SequenceNumber sequence() const { return merge_->state().sequence; }
   // A finished scan is complete, unless newer writes are known to be lost.
@@ -194,6 +202,7 @@ class DatabaseIterator {
   ForkSafe<ReadContext::BlockReference> own_block_;
   unsigned values_loaded_ = 0;     // Since the last seek.
   unsigned values_requested_ = 0;  // The value of values_loaded_ after the last requested one.
+  ReadMode mode_ = ReadMode::kValues;
   bool has_own_value_ = false;
   bool lacks_value_ = false;           // usable_ holds the reason until the next move.
   std::uint64_t passed_in_range_ = 0;  // Range-deleted entries skipped one by one.

@@ -17,6 +17,7 @@ Iterator::Iterator(Iterator&&) noexcept = default;
 Iterator& Iterator::operator=(Iterator&&) noexcept = default;
 Iterator::~Iterator() = default;
 
+void Iterator::SkipValues() { implementation_->SkipValues(); }
 void Iterator::SeekToFirst() { implementation_->SeekToFirst(); }
 void Iterator::SeekToLast() { implementation_->SeekToLast(); }
 void Iterator::Seek(std::string_view target) { implementation_->Seek(target); }
@@ -56,6 +57,8 @@ ScanRange::~ScanRange() {
     std::abort();
   }
 }
+
+void ScanRange::SkipValues() { iterator_.SkipValues(); }
 
 ScanRange::Cursor ScanRange::begin() {
   status_was_read_ = false;

@@ -39,10 +39,15 @@ bool OperandChain::AddFrom(const Memtable& memtable) {
 
 Result<MergeResult> OperandChain::ApplyTo(const Found& base, const ValueContext& context) const {
   MergeResult value = base ? MergeResult::Of(base->kind, base->value) : MergeResult{};
-  const MergeContext merge{
-      .key = lookup_.key,
-      .merge_operator = context.merges ? context.merges->FindOperator(lookup_.key) : nullptr,
-      .now = context.now};
+  MergeContext merge{.key = lookup_.key, .now = context.now};
+  MergeOperator discarding;
+  if (context.mode == ReadMode::kKeysOnly) {
+    // No operator can delete a key or change its expiry, so this one finds the same keys.
+    discarding.merge = [](auto&&...) { return std::string(); };
+    merge.merge_operator = &discarding;
+  } else if (context.merges != nullptr) {
+    merge.merge_operator = context.merges->FindOperator(lookup_.key);
+  }
   FIRN_TRY(ApplyOperands(value, operands_, merge));
   return value;
 }
@@ -59,8 +64,8 @@ Result<MergeResult> MergedValue(const View& view, const FoundOperand& operand,
       older_scope.StayInMemory();
     }
     ReadTrace trace;
-    const Result<Found> older =
-        WithLoadedValue(view, FindWithOwnWrites(view, lookup, older_scope, trace), older_scope);
+    const Result<Found> older = WithLoadedValue(
+        view, FindWithOwnWrites(view, lookup, older_scope, trace), context.mode, older_scope);
     if (older_scope.has_given_up()) {
       FIRN_TRY(read_context.PrepareForDisk());
     }

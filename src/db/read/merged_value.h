@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/read_context.h"
+#include "db/read/read_mode.h"
 #include "db/tree/view.h"
 #include "firn/result.h"
 #include "format/entry.h"
@@ -18,10 +19,11 @@
 
 namespace firn {
 
-// The merge operators and time needed to resolve values.
+// What a read needs to resolve values.
 struct ValueContext {
   std::shared_ptr<const MergeRegistry> merges{};  // May be null.
   UnixTime now{0};
+  ReadMode mode = ReadMode::kValues;
 };
 
 // An operand that a lookup found as its key's newest version.
@@ -54,6 +56,7 @@ class OperandChain {
 
 // Reads down to the key's base value and applies all operands to it. The result may have expired.
 // `read_context` belongs to the reader. Fails with kUnsupported if the merge operator is missing.
+// For kKeysOnly, only the result's presence and expiry are meaningful.
 Result<MergeResult> MergedValue(const View& view, const FoundOperand& operand,
                                 const ValueContext& context, ReadContext& read_context);
 

@@ -120,7 +120,7 @@ Result<bool> ReadPath::MultiGetCall::ReadVersion(const PointRead& newest, Progre
   }
   path_.CountRead(progress.trace, found.has_value());
   if (found) {
-    Store(progress.index, read_context.ToString(found->value));
+    Store(progress.index, ValueIn(*found, mode_, read_context));
   }
   return true;
 }
@@ -134,12 +134,11 @@ Result<Found> ReadPath::MultiGetCall::ValueOf(const PointRead& read, const Found
       read_context.SetOrder(ReadContext::Order::kForward);
       read_context.SkipReadahead();
     }
-    return path_.ValueOf(view_, read.lookup(), version, read_context);
+    return path_.ValueOf(view_, read.lookup(), version, mode_, read_context);
   }
-  FIRN_TRY_ASSIGN(const Found base, WithLoadedValue(view_, version, read_context));
+  FIRN_TRY_ASSIGN(const Found base, WithLoadedValue(view_, version, mode_, read_context));
   read_context.LeaveEpoch();
-  const ValueContext context{.merges = path_.state_.setup.merges,
-                             .now = path_.state_.setup.UnixNow()};
+  const ValueContext context = path_.ValueContextFor(mode_);
   FIRN_TRY_ASSIGN(MergeResult merged, progress.operands->chain.ApplyTo(base, context));
   if (!merged.IsLive(context.now)) {
     return Found{};

@@ -33,9 +33,9 @@ class ReadPath::MultiGetCall {
   };
 
   // `path` and `view` must outlive the call.
-  MultiGetCall(const ReadPath& path, const View& view, Caching caching,
+  MultiGetCall(const ReadPath& path, const View& view, ReadMode mode, Caching caching,
                std::size_t bytes_max = SIZE_MAX)
-      : path_(path), view_(view), caching_(caching), bytes_max_(bytes_max) {}
+      : path_(path), view_(view), mode_(mode), caching_(caching), bytes_max_(bytes_max) {}
 
   // Takes a sequence for each key, or one for all. Omits the last values if they exceed
   // `bytes_max`. Fails with the error of the first key, in the order of `keys`, that cannot be
@@ -76,6 +76,7 @@ class ReadPath::MultiGetCall {
 
   const ReadPath& path_;
   const View& view_;
+  const ReadMode mode_;
   const Caching caching_;
   const std::size_t bytes_max_;
   Values values_;

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/check.h"
+#include "format/blob_reference.h"
 
 namespace firn {
 
@@ -178,8 +179,15 @@ Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadCont
   return FindNewest(view, lookup.Within(lookup.reader), read_context, trace);
 }
 
-Result<Found> WithLoadedValue(const View& view, Result<Found> found, ReadContext& read_context) {
+Result<Found> WithLoadedValue(const View& view, Result<Found> found, ReadMode mode,
+                              ReadContext& read_context) {
   if (!found || !*found || !IsBlobReference((**found).kind)) {
+    return found;
+  }
+  if (mode == ReadMode::kKeysOnly) {
+    KeyState& version = **found;
+    version.value = version.value.substr(0, HasExpiry(version.kind) ? kExpiryBytes : 0);
+    version.kind = LoadedKind(version.kind);
     return found;
   }
   FIRN_TRY_ASSIGN(const KeyState loaded, view.version->blobs().Load(**found, read_context));

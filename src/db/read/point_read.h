@@ -9,8 +9,10 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 
 #include "base/read_context.h"
+#include "db/read/read_mode.h"
 #include "db/read/read_trace.h"
 #include "db/tree/view.h"
 #include "firn/options.h"
@@ -77,7 +79,14 @@ class PointRead {
 Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadContext& read_context,
                                 ReadTrace& trace);
 
-// Replaces a blob reference by its value, and passes any other result on.
-Result<Found> WithLoadedValue(const View& view, Result<Found> found, ReadContext& read_context);
+// Replaces a blob reference by its value, and passes any other result on. For kKeysOnly the value
+// is empty, except for its expiry time.
+Result<Found> WithLoadedValue(const View& view, Result<Found> found, ReadMode mode,
+                              ReadContext& read_context);
+
+// The value to return for a resolved version.
+inline std::string ValueIn(const KeyState& version, ReadMode mode, ReadContext& read_context) {
+  return mode == ReadMode::kValues ? read_context.ToString(version.value) : std::string();
+}
 
 }  // namespace firn

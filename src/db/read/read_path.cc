@@ -67,7 +67,7 @@ ViewHold ReadPath::HoldForRead(const Snapshot* snapshot, SequenceNumber& sequenc
   return hold;
 }
 
-Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options,
+Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options, ReadMode mode,
                              ReadContext& read_context, ReadTrace& trace) const {
   read_context.SetFillCache(options.fill_cache);
   // Like HoldForRead, under the caller's epoch.
@@ -84,7 +84,7 @@ Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options,
   Result<Found> found = FindNewest(*view, lookup, read_context, trace);
   bool exists = found.has_value() && found->has_value();
   if (exists && (**found).kind != Kind::kPut) [[unlikely]] {
-    found = ValueOf(*view, lookup, *found, read_context);
+    found = ValueOf(*view, lookup, *found, mode, read_context);
     exists = found.has_value() && found->has_value();
   }
   if (!read_context.has_given_up()) [[likely]] {
@@ -94,7 +94,7 @@ Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options,
 }
 
 [[gnu::cold, gnu::noinline]] Result<Found> ReadPath::ValueOf(const View& view, const Lookup& lookup,
-                                                             const Found& newest,
+                                                             const Found& newest, ReadMode mode,
                                                              ReadContext& read_context) const {
   if (!newest || newest->kind == Kind::kPut) {
     return newest;
@@ -104,12 +104,12 @@ Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options,
     return Found{};
   }
   if (HasExpiry(newest->kind) || IsBlobReference(newest->kind)) {
-    FIRN_TRY_ASSIGN(const Found loaded, WithLoadedValue(view, newest, read_context));
+    FIRN_TRY_ASSIGN(const Found loaded, WithLoadedValue(view, newest, mode, read_context));
     value.value = HasExpiry(loaded->kind) ? WithoutExpiry(loaded->value) : loaded->value;
     return Found(value);
   }
   if (newest->kind == Kind::kMerge) {
-    const ValueContext context{.merges = state_.setup.merges, .now = state_.setup.UnixNow()};
+    const ValueContext context = ValueContextFor(mode);
     FIRN_TRY_ASSIGN(MergeResult merged,
                     MergedValue(view, {lookup, *newest}, context, read_context));
     if (!merged.IsLive(context.now)) {
@@ -119,6 +119,10 @@ Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options,
     return Found(value);
   }
   return Found{};
+}
+
+ValueContext ReadPath::ValueContextFor(ReadMode mode) const {
+  return {.merges = state_.setup.merges, .now = state_.setup.UnixNow(), .mode = mode};
 }
 
 void ReadPath::CountRead(const ReadTrace& trace, bool found) const {
@@ -131,31 +135,33 @@ void ReadPath::CountRead(const ReadTrace& trace, bool found) const {
   }
 }
 
-Result<TracedRead> ReadPath::Get(std::string_view key, const ReadOptions& options) const {
+Result<TracedRead> ReadPath::Get(std::string_view key, const ReadOptions& options,
+                                 ReadMode mode) const {
   FIRN_TRY(CheckReadable(options.snapshot));
   ReadContext read_context;
   TracedRead read;
-  FIRN_TRY_ASSIGN(const Found found, Find(key, options, read_context, read.trace));
+  FIRN_TRY_ASSIGN(const Found found, Find(key, options, mode, read_context, read.trace));
   if (found) {
-    read.value = read_context.ToString(found->value);
+    read.value = ValueIn(*found, mode, read_context);
     read.sequence = found->sequence;
   }
   return read;
 }
 
 Result<std::optional<TracedRead>> ReadPath::GetInMemory(std::string_view key,
-                                                        const Snapshot* snapshot) const {
+                                                        const Snapshot* snapshot,
+                                                        ReadMode mode) const {
   FIRN_TRY(CheckReadable(snapshot));
   ReadContext read_context;
   read_context.StayInMemory();
   TracedRead read;
-  const Result<Found> found = Find(key, {.snapshot = snapshot}, read_context, read.trace);
+  const Result<Found> found = Find(key, {.snapshot = snapshot}, mode, read_context, read.trace);
   if (read_context.has_given_up()) {
     return std::optional<TracedRead>();
   }
   FIRN_TRY(found);
   if (*found) {
-    read.value = read_context.ToString((**found).value);
+    read.value = ValueIn(**found, mode, read_context);
     read.sequence = (**found).sequence;
   }
   return std::optional(std::move(read));
@@ -168,7 +174,7 @@ Result<std::optional<PinnedValue>> ReadPath::GetPinned(std::string_view key,
   }
   ReadContext read_context;
   ReadTrace trace;
-  Result<Found> found = Find(key, options, read_context, trace);
+  Result<Found> found = Find(key, options, ReadMode::kValues, read_context, trace);
   if (!found) [[unlikely]] {
     return std::move(found).error();
   }
@@ -179,13 +185,13 @@ Result<std::optional<PinnedValue>> ReadPath::GetPinned(std::string_view key,
 }
 
 Result<std::vector<std::optional<std::string>>> ReadPath::MultiGet(
-    std::span<const std::string_view> keys, const ReadOptions& options) const {
+    std::span<const std::string_view> keys, const ReadOptions& options, ReadMode mode) const {
   FIRN_TRY(CheckReadable(options.snapshot));
   // One reference serves all keys, since a disk read would leave the epoch anyway.
   SequenceNumber sequence;
   const ViewHold hold = HoldForRead(options.snapshot, sequence);
   using enum MultiGetCall::Caching;
-  return MultiGetCall(*this, *hold.view, options.fill_cache ? kAll : kNothing)
+  return MultiGetCall(*this, *hold.view, mode, options.fill_cache ? kAll : kNothing)
       .Run(keys, {&sequence, 1});
 }
 
@@ -196,12 +202,14 @@ Result<std::vector<std::optional<std::string>>> ReadPath::MultiGetAt(
   FIRN_TRY(state_.CheckOpen());
   const ViewHold hold = state_.tree.view().Hold();
   // Watches and snapshots read each value once.
-  return MultiGetCall(*this, *hold.view, MultiGetCall::Caching::kKeysFirst, bytes_max)
+  return MultiGetCall(*this, *hold.view, ReadMode::kValues, MultiGetCall::Caching::kKeysFirst,
+                      bytes_max)
       .Run(keys, sequences);
 }
 
 Result<std::optional<std::string>> ReadPath::GetIn(const View& view, std::string_view key,
-                                                   SequenceNumber as_of, ReadSet& reads) const {
+                                                   SequenceNumber as_of, ReadSet& reads,
+                                                   ReadMode mode) const {
   FIRN_TRY(state_.CheckOpen());
   reads.AddKey(key);
   ReadContext read_context;
@@ -209,23 +217,22 @@ Result<std::optional<std::string>> ReadPath::GetIn(const View& view, std::string
   ReadTrace trace;
   Lookup lookup(key, kSequenceMax);
   lookup.reader = as_of;
-  FIRN_TRY_ASSIGN(
-      const Found newest,
-      WithLoadedValue(view, FindWithOwnWrites(view, lookup, read_context, trace), read_context));
-  const UnixTime now = state_.setup.UnixNow();
+  FIRN_TRY_ASSIGN(const Found newest,
+                  WithLoadedValue(view, FindWithOwnWrites(view, lookup, read_context, trace), mode,
+                                  read_context));
+  const ValueContext context = ValueContextFor(mode);
   MergeResult value = newest ? MergeResult::Of(newest->kind, newest->value) : MergeResult{};
   if (newest && newest->kind == Kind::kMerge) {
-    FIRN_TRY_ASSIGN(value,
-                    MergedValue(view, {lookup, *newest}, {state_.setup.merges, now}, read_context));
+    FIRN_TRY_ASSIGN(value, MergedValue(view, {lookup, *newest}, context, read_context));
   }
-  CountRead(trace, value.IsLive(now));
-  if (!value.IsLive(now)) {
+  CountRead(trace, value.IsLive(context.now));
+  if (!value.IsLive(context.now)) {
     return std::optional<std::string>();
   }
   if (value.expires) {
     reads.AddExpiry(*newest, *value.expires);
   }
-  return std::move(value.bytes);
+  return mode == ReadMode::kValues ? std::move(value.bytes) : std::string();
 }
 
 std::unique_ptr<internal::DatabaseIterator> ReadPath::NewIterator(
@@ -261,7 +268,8 @@ std::unique_ptr<internal::DatabaseIterator> ReadPath::NewIterator(
           .snapshot = options.snapshot != nullptr ? std::optional(*options.snapshot) : std::nullopt,
           .fill_cache = options.fill_cache,
           .scope = scope,
-          .values = {.merges = state_.setup.merges, .now = state_.setup.UnixNow()}},
+          .merges = state_.setup.merges,
+          .now = state_.setup.UnixNow()},
       std::move(usable));
 }
 

@@ -15,6 +15,7 @@
 
 #include "db/read/database_iterator.h"
 #include "db/read/point_read.h"
+#include "db/read/read_mode.h"
 #include "db/read/read_set.h"
 #include "db/read/read_trace.h"
 #include "db/read/scan_bounds.h"
@@ -29,20 +30,23 @@ class ReadPath {
   explicit ReadPath(const EngineState& state) : state_(state) {}
 
   // See Engine.
-  Result<TracedRead> Get(std::string_view key, const ReadOptions& options) const;
-  Result<std::optional<TracedRead>> GetInMemory(std::string_view key,
-                                                const Snapshot* snapshot) const;
+  Result<TracedRead> Get(std::string_view key, const ReadOptions& options,
+                         ReadMode mode = ReadMode::kValues) const;
+  Result<std::optional<TracedRead>> GetInMemory(std::string_view key, const Snapshot* snapshot,
+                                                ReadMode mode) const;
   Result<std::optional<PinnedValue>> GetPinned(std::string_view key,
                                                const ReadOptions& options) const;
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
-                                                           const ReadOptions& options) const;
+                                                           const ReadOptions& options,
+                                                           ReadMode mode) const;
   Result<std::vector<std::optional<std::string>>> MultiGetAt(
       std::span<const std::string_view> keys, std::span<const SequenceNumber> sequences,
       std::size_t bytes_max) const;
 
   // Reads in a transaction's view, at its snapshot.
   Result<std::optional<std::string>> GetIn(const View& view, std::string_view key,
-                                           SequenceNumber as_of, ReadSet& reads) const;
+                                           SequenceNumber as_of, ReadSet& reads,
+                                           ReadMode mode) const;
   // If `usable` is an error, the iterator is empty and reports it. A transaction passes its own
   // `view`.
   std::unique_ptr<internal::DatabaseIterator> NewIterator(
@@ -63,11 +67,12 @@ class ReadPath {
   Result<void> CheckReadable(const Snapshot* snapshot) const;
   // Returns the View to read, and sets `sequence`.
   ViewHold HoldForRead(const Snapshot* snapshot, SequenceNumber& sequence) const;
-  Result<Found> Find(std::string_view key, const ReadOptions& options, ReadContext& read_context,
-                     ReadTrace& trace) const;
+  Result<Found> Find(std::string_view key, const ReadOptions& options, ReadMode mode,
+                     ReadContext& read_context, ReadTrace& trace) const;
   // Resolves the newest version to a value, or nullopt if it is deleted or expired.
-  Result<Found> ValueOf(const View& view, const Lookup& lookup, const Found& newest,
+  Result<Found> ValueOf(const View& view, const Lookup& lookup, const Found& newest, ReadMode mode,
                         ReadContext& read_context) const;
+  ValueContext ValueContextFor(ReadMode mode) const;
   void CountRead(const ReadTrace& trace, bool found) const;
 
   const EngineState& state_;

@@ -9,10 +9,10 @@
 
 namespace firn {
 
-Result<TracedRead> GroupReader::Get(std::string_view name) {
+Result<TracedRead> GroupReader::Get(std::string_view name, ReadMode mode) {
   if (!has_read_disk_) {
     FIRN_TRY_ASSIGN(std::optional<TracedRead> cached,
-                    retry_.Run([&] { return engine_.GetInMemory(name); }));
+                    retry_.Run([&] { return engine_.GetInMemory(name, nullptr, mode); }));
     if (cached) {
       return *std::move(cached);
     }
@@ -21,7 +21,7 @@ Result<TracedRead> GroupReader::Get(std::string_view name) {
       Prefetch();
     }
   }
-  return retry_.Run([&] { return engine_.Get(name, {}); });
+  return retry_.Run([&] { return engine_.Get(name, {}, mode); });
 }
 
 // A range is scanned, which reads ahead by itself.

@@ -23,7 +23,7 @@ class GroupReader {
   GroupReader(const Engine& engine, std::span<const Command> commands, ReadRetry retry = {})
       : engine_(engine), commands_(commands), retry_(std::move(retry)) {}
 
-  Result<TracedRead> Get(std::string_view name);
+  Result<TracedRead> Get(std::string_view name, ReadMode mode = ReadMode::kValues);
   std::unique_ptr<etcd::RowCursor> Open(const etcd::RowRange& range) const {
     return retry_.Open(engine_, range);
   }

@@ -90,7 +90,8 @@ Result<void> LoadKeysOfLease(const Engine& engine, std::uint64_t lease) {
 void NeededRows::Add(const Command& command) {
   const RowCollector collector{*this};
   if (command.condition.kind != Condition::Kind::kNone) {
-    collector.Add(std::string(command.condition.key));
+    const bool is_probed = ReadModeOf(command.condition) == ReadMode::kKeysOnly;
+    (is_probed ? probed_names : names).emplace_back(command.condition.key);
   }
   if (command.kind != Command::Kind::kEtcd) {
     return;
@@ -103,6 +104,8 @@ void NeededRows::Add(const Command& command) {
 Result<void> NeededRows::LoadNamed(const Engine& engine) const {
   const std::vector<std::string_view> views(names.begin(), names.end());
   FIRN_TRY(engine.MultiGet(views, {}));
+  const std::vector<std::string_view> probed(probed_names.begin(), probed_names.end());
+  FIRN_TRY(engine.MultiGet(probed, {}, ReadMode::kKeysOnly));
   return {};
 }
 
@@ -122,9 +125,11 @@ Result<void> NeededRows::Load(const Engine& engine) const {
 }
 
 void PutNeededRows(std::string& out, const NeededRows& rows) {
-  PutVarint(out, rows.names.size());
-  for (const std::string& name : rows.names) {
-    PutString(out, name);
+  PutVarint(out, rows.names.size() + rows.probed_names.size());
+  for (const std::vector<std::string>* names : {&rows.names, &rows.probed_names}) {
+    for (const std::string& name : *names) {
+      PutString(out, name);
+    }
   }
   PutVarint(out, rows.ranges.size());
   for (const etcd::RowRange& range : rows.ranges) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/coding.h"
+#include "db/read/read_mode.h"
 #include "etcd/rows.h"
 #include "firn/result.h"
 #include "replica/types/command.h"
@@ -16,21 +17,26 @@ namespace firn {
 
 class Engine;
 
+inline ReadMode ReadModeOf(const Condition& condition) {
+  return condition.kind == Condition::Kind::kValue ? ReadMode::kValues : ReadMode::kKeysOnly;
+}
+
 struct NeededRows {
   void Add(const Command& command);
   bool has_scans() const { return !ranges.empty() || !leases.empty(); }
-  bool empty() const { return names.empty() && !has_scans(); }
+  bool empty() const { return names.empty() && probed_names.empty() && !has_scans(); }
 
   // These read rows into the caches. The named ones are read with overlapping requests.
   Result<void> LoadNamed(const Engine& engine) const;
   Result<void> Load(const Engine& engine) const;
 
   std::vector<std::string> names{};
+  std::vector<std::string> probed_names{};  // Rows whose values are not needed.
   std::vector<etcd::RowRange> ranges{};
   std::vector<std::uint64_t> leases{};  // Each stands for the rows of its keys.
 };
 
-// See docs/protocol/peer.md, "Cold rows".
+// See docs/protocol/peer.md, "Cold rows". The encoding does not tell probed names from others.
 void PutNeededRows(std::string& out, const NeededRows& rows);
 NeededRows TakeNeededRows(Decoder& in);
 

@@ -16,6 +16,7 @@
 #include "replica/state/group_reader.h"
 #include "replica/state/group_writes.h"
 #include "replica/state/historical_reader.h"
+#include "replica/state/needed_rows.h"
 #include "wal/operations.h"
 
 namespace firn {
@@ -267,7 +268,7 @@ Result<bool> StateMachine::Holds(const Condition& condition, Group& group) {
     value = written->value;
     revision = written->revision;
   } else {
-    FIRN_TRY_ASSIGN(TracedRead read, group.stored->Get(condition.key));
+    FIRN_TRY_ASSIGN(TracedRead read, group.stored->Get(condition.key, ReadModeOf(condition)));
     value = std::move(read.value);
     revision = read.sequence.value;
   }

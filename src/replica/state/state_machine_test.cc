@@ -50,6 +50,31 @@ TEST_F(StateMachineTest, RevisionConditionChecksTheKeysLastWrite) {
   EXPECT_EQ(ApplyOne(WriteOf(a, {}, at(written.revision))).code, Outcome::Code::kConditionFailed);
 }
 
+TEST(StateMachineConditions, ReadAValueOnlyToCompareIt) {
+  Options options = ReplicaOptions();
+  options.compression = Compression::kNone;
+  Replayer replica(1, options);
+  replica.engine().for_replica().format().Allow(FormatLevel::kBlobFiles);
+  LogWriter log;
+  const std::string value(100'000, 'v');
+  const std::uint64_t revision = replica.Apply(log.Group({WriteOf(PutOf("k", value))}))[0].revision;
+  replica.engine().Flush().value();
+  const auto bytes_read = [&] { return replica.engine().GetStatistics().table_bytes_read; };
+  const std::uint64_t before = bytes_read();
+  const std::string other = PutOf("other", "");
+  const Command if_absent = WriteOf(other, {}, {.kind = Condition::Kind::kAbsent, .key = "k"});
+  const Command if_unchanged =
+      WriteOf(other, {}, {.kind = Condition::Kind::kRevision, .key = "k", .revision = revision});
+  const std::vector<Outcome> outcomes = replica.Apply(log.Group({if_absent, if_unchanged}));
+  EXPECT_EQ(outcomes[0].code, Outcome::Code::kConditionFailed);
+  EXPECT_EQ(outcomes[1].code, Outcome::Code::kApplied);
+  EXPECT_LT(bytes_read() - before, value.size() / 4);
+  const Command if_equal =
+      WriteOf(other, {}, {.kind = Condition::Kind::kValue, .key = "k", .value = value});
+  EXPECT_EQ(replica.Apply(log.Group({if_equal}))[0].code, Outcome::Code::kApplied);
+  EXPECT_GE(bytes_read() - before, value.size());
+}
+
 TEST_F(StateMachineTest, RetryReturnsTheRecordedResultWithoutApplying) {
   const std::uint64_t session = OpenSession();
   const std::string a = PutOf("k", "a");

@@ -73,6 +73,9 @@ Iterator OpenScan(const PinnedState& state, const ScanPlan& plan) {
   options.reverse = plan.reverse;
   options.snapshot = &state.snapshot;
   Iterator iterator = state.engine->NewIterator(options);
+  if (plan.keys_only) {
+    iterator.SkipValues();
+  }
   if (plan.reverse) {
     iterator.SeekToLast();
   } else {
@@ -87,7 +90,7 @@ Result<bool> FillPage(Iterator& iterator, const ScanPlan& plan, std::size_t byte
   std::size_t entries = 0;
   while (iterator.valid()) {
     const std::string_view key = iterator.key();
-    const std::string_view value = plan.keys_only ? std::string_view() : iterator.value();
+    const std::string_view value = iterator.value();
     const std::size_t entry_bytes = key.size() + value.size() + kEntryOverhead;
     const bool is_full = (plan.entries_max != 0 && entries >= plan.entries_max) ||
                          (entries > 0 && bytes + entry_bytes > bytes_max);

@@ -2,6 +2,8 @@
 #include <map>
 
 #include "base/wait_testing.h"
+#include "engine/engine_testing.h"
+#include "server/firn/scan_plan.h"
 #include "server/server_testing.h"
 
 namespace firn::server::scan_test {
@@ -110,6 +112,22 @@ TEST_F(ScanServiceTest, KeysOnlyOmitsValues) {
   ASSERT_TRUE(Scan(request, page).ok());
   ASSERT_EQ(page.entries_size(), 3);
   EXPECT_EQ(page.entries(0).value(), "");
+}
+
+TEST(ScanPlan, KeysOnlyReadsNoValues) {
+  constexpr std::size_t kValueBytes = 100'000;
+  TestEngine test;
+  test.Open({.compression = Compression::kNone}).value();
+  test.Put("a", std::string(kValueBytes, 'v')).value();
+  Engine& engine = test.engine();
+  engine.Flush().value();
+  const std::uint64_t before = engine.GetStatistics().table_bytes_read;
+  const ScanPlan plan{.upper = "z", .keys_only = true};
+  Iterator keys = OpenScan({engine.shared_from_this(), engine.TakeSnapshot()}, plan);
+  v1::ScanResponse page;
+  FillPage(keys, plan, SIZE_MAX, page).value();
+  EXPECT_EQ(page.entries_size(), 1);
+  EXPECT_LT(engine.GetStatistics().table_bytes_read - before, kValueBytes / 4);
 }
 
 TEST_F(ScanServiceTest, SessionsAreNotShown) {

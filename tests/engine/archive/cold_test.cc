@@ -87,6 +87,28 @@ TEST_F(DamagedLocalTable, LeavesNoDamagedTailWhenItIsEvicted) {
   EXPECT_EQ(machine_.database.Get("key").value(), "value");
 }
 
+TEST(ColdBlobFiles, AreNotDownloadedForKeys) {
+  constexpr std::uint64_t kFiles = 100;
+  constexpr std::size_t kFileBytes = 50'000;
+  TestArchive machine;
+  machine.options = Loaded().options;
+  machine.setup.options.local_bytes_max = kLimit;
+  ASSERT_ARCHIVE_OK(machine.Open());
+  for (std::uint64_t i = 0; i < kFiles; ++i) {
+    machine.database.Put(KeyOf(i), NoiseOf(i, kFileBytes)).value();
+  }
+  ASSERT_ARCHIVE_OK(machine.database.CompactRange());
+  machine.Run(10s);
+  const ArchiveStatus before = machine.Status();
+  ASSERT_GT(before.cold_bytes, kFiles * kFileBytes / 2);
+  EXPECT_EQ(machine.database.Count().value(), kFiles);
+  for (std::uint64_t i = 0; i <= kFiles; ++i) {
+    EXPECT_EQ(machine.database.Contains(KeyOf(i)).value(), i < kFiles);
+  }
+  EXPECT_LT(machine.Status().bytes_downloaded - before.bytes_downloaded, kFileBytes);
+  EXPECT_EQ(ContentOf(machine.database).value().size(), kFiles);
+}
+
 class ColdArchive : public ::testing::Test {
  protected:
   // An empty machine.

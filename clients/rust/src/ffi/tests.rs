@@ -16,6 +16,7 @@ const UNUSED: &[&str] = &[
     "firn_blob_files",
     "firn_compact_level",
     "firn_levels",
+    "firn_multi_contains",
     "firn_resources_new",
     "firn_transact",
 ];

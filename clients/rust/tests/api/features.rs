@@ -120,6 +120,33 @@ fn a_transaction_spans_keyspaces_and_writes_while_it_scans() -> Result<()> {
 }
 
 #[test]
+fn keys_cost_no_value_reads() -> Result<()> {
+    const SIZE: u64 = 100_000;
+    let db = in_memory(Options::new().compression(Compression::None));
+    for key in ["a", "b", "c"] {
+        db.put(key, [7; SIZE as usize])?;
+    }
+    db.flush()?;
+    let before = db.statistics().table_bytes_read;
+    let (snapshot, transaction) = (db.snapshot(), db.begin());
+    db.delete("a")?;
+    transaction.delete("c");
+
+    assert_eq!((db.count(..)?, snapshot.count(..)?, transaction.count("b"..)?), (2, 3, 1));
+    assert!(!db.contains_key("a")? && db.contains_key("b")? && snapshot.contains_key("a")?);
+    assert!(transaction.contains_key("a")? && !transaction.contains_key("c")?);
+    assert_eq!(db.range(..).keys().rev().collect::<Result<Vec<_>>>()?, [b"c", b"b"]);
+    assert_eq!(snapshot.range(..).count(), 3);
+    let mut cursor = transaction.cursor(..);
+    cursor.skip_values();
+    assert_eq!(cursor.move_next()?, Some((&b"a"[..], &b""[..])));
+    assert!(db.statistics().table_bytes_read - before < SIZE / 4);
+    db.get("b")?;
+    assert!(db.statistics().table_bytes_read - before >= SIZE);
+    Ok(())
+}
+
+#[test]
 fn transact_retries_conflicts_and_discards_on_error() -> Result<()> {
     let db = Database::in_memory()?;
     let mut attempts = 0;
