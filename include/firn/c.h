@@ -49,6 +49,8 @@ enum {
 };
 
 typedef struct firn_error firn_error;
+/* Creates an error for the body of firn_transact to return. Copies `text`. */
+FIRN_API firn_error* firn_error_new(int code, const char* text);
 FIRN_API int firn_error_code(const firn_error* error);
 FIRN_API const char* firn_error_text(const firn_error* error); /* The full error message. */
 FIRN_API void firn_error_free(firn_error* error);
@@ -306,8 +308,8 @@ FIRN_API void firn_transaction_append(firn_transaction* transaction, const char*
                                       size_t key_size, const char* bytes, size_t size);
 FIRN_API firn_error* firn_transaction_commit(firn_transaction* transaction,
                                              const firn_write_options* options);
-/* Runs `body` in a transaction and commits it, retrying on conflict. If `body` returns an error,
- * nothing is written. */
+/* Runs `body` in a transaction and commits it, retrying on conflict like Database::Transact. If
+ * `body` returns an error, nothing is written, and the call returns that error. */
 FIRN_API firn_error* firn_transact(const firn_database* database,
                                    firn_error* (*body)(void* context, firn_transaction*),
                                    void* context, const firn_write_options* options);

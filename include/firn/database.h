@@ -168,8 +168,9 @@ class Database {
   // their next block.
   Result<void> Close();
 
-  // Writes. They may stall while flushes or compactions are behind; Statistics gives the reason. A
-  // write that failed with kIo may or may not be present after reopening.
+  // Writes. They may stall while flushes or compactions are behind; Statistics gives the reason.
+  // They also wait for a Transact that keeps conflicting. A write that failed with kIo may or may
+  // not be present after reopening.
   Result<void> Put(std::string_view key, std::string_view value, const WriteOptions& options = {});
   Result<void> Delete(std::string_view key, const WriteOptions& options = {});
   // Deletes all keys in [lower, upper) with a single write, regardless of their number. Without
@@ -215,8 +216,13 @@ class Database {
 
   // Begins an optimistic transaction (firn/transaction.h).
   Transaction Begin() const;
-  // Runs `body` in a transaction and commits it, retrying on conflict. If `body` returns an error,
-  // nothing is written.
+  // Runs `body` in a transaction and commits it, retrying on conflict. If `body` returns an error
+  // or throws, nothing is written.
+  //
+  // After four conflicts, the writes of other threads wait while `body` runs, so that it commits.
+  // In case `body` waits for one of them, they go on after a second, or twice its longest run if
+  // that is more. Returns kConflict if that happens three times, or after 32 attempts: `body` then
+  // reads data that keeps expiring, or that it changes outside the transaction.
   Result<void> Transact(const std::function<Result<void>(Transaction&)>& body,
                         const WriteOptions& options = {}) const;
 

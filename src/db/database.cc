@@ -221,18 +221,6 @@ Result<std::uint64_t> Database::Count(const ScanOptions& range) const {
   return CountKeys(NewIterator(range));
 }
 
-Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>& body,
-                                const WriteOptions& options) const {
-  for (;;) {
-    Transaction transaction = Begin();
-    FIRN_TRY(body(transaction));
-    Result<void> committed = transaction.Commit(options);
-    if (committed || committed.error().code != ErrorCode::kConflict) {
-      return committed;
-    }
-  }
-}
-
 Snapshot Database::TakeSnapshot() const { return handle().engine().TakeSnapshot(); }
 
 Iterator Database::NewIterator(const ScanOptions& options) const {

@@ -19,6 +19,7 @@ EngineCore::EngineCore(Engine& engine, EngineState::Start start,
       keyspaces(state, reads, [&engine](std::string_view operations) {
         CommitRequest request;
         request.operations = operations;
+        request.bypasses_gate = true;  // Keyspaces holds a mutex that a transaction may need.
         return engine.Write(request, {});
       }) {}
 

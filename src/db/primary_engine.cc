@@ -235,6 +235,11 @@ Result<void> PrimaryEngine::Write(CommitRequest& request, const WriteOptions& op
   return state_.IsOpen() ? writes_.Write(request, options) : state_.ClosedError();
 }
 
+Result<bool> PrimaryEngine::RunAsOnlyWriter(std::chrono::nanoseconds limit,
+                                            const std::function<void()>& action) {
+  return state_.IsOpen() ? writes_.RunAsOnlyWriter(limit, action) : state_.ClosedError();
+}
+
 Result<void> PrimaryEngine::Sync() {
   return state_.IsOpen() ? writes_.Sync() : state_.ClosedError();
 }

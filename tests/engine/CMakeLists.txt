@@ -10,11 +10,11 @@ firn_test(database_test SHARDS 4
     memory_budget_test.cc memory_cost_test.cc merge_test.cc model_test.cc overlapped_reads_test.cc
     parallel_files_test.cc quota_test.cc range_deletes_test.cc
     reopen_test.cc repair_test.cc retention_test.cc scrub_test.cc side_by_side_test.cc thread_limit_test.cc
-    transaction_test.cc version_order_test.cc visibility_test.cc
+    transact_test.cc transaction_test.cc version_order_test.cc visibility_test.cc
   LINKS firn_db ${ROCKSDB_LIBRARY}
   CONCURRENT */Visibility.* Concurrent.* DeletedRunsOnThreads.* Transactions.*
     ParallelFiles.* ScrubOnThreads.* SharedThreads.* SideBySideOnThreads.* TransactionsWithExpiry.*
-    Backup.RunsConcurrently* BulkLoad.LargeLoadIsAtomic* DatabaseDirectory.ReportsThisProcess*
+    Transact.* TransactOnThreads.* Backup.RunsConcurrently* BulkLoad.LargeLoadIsAtomic* DatabaseDirectory.ReportsThisProcess*
   EXTENDED LongCost.* LongMemoryBudget.* MemoryBudget.* LargeValues.* */KilledProcess.* Shards/Model.*
     Specimens/Damaged.*
   SLOW ColdTables.* Idle.AQueueIs* Queue.ALookDoesNot* Forked.ChildrenAndTheir*

@@ -89,9 +89,9 @@ class Batch {
 
 class HeldTransaction final : public Reader {
  public:
-  explicit HeldTransaction(const Database& database)
+  HeldTransaction(const Database& database, Transaction transaction)
       : Reader(database.dependents()),
-        state_(dependents()->Add(Synchronized((*database.held()->Use())->Begin()), "transaction")),
+        state_(dependents()->Add(State(std::move(transaction)), "transaction")),
         keyspace_(database.held()) {}
   HeldTransaction(const HeldTransaction& other, const Database& keyspace)
       : Reader(other), state_(other.state_), keyspace_(keyspace.held()) {}
@@ -101,7 +101,10 @@ class HeldTransaction final : public Reader {
   auto Do(const Work& work) const {
     const auto state = state_->Use();
     const std::shared_ptr<OpenDatabase> keyspace = keyspace_->Use();
-    return state->Do([&](Transaction& transaction) { return work(transaction.For(**keyspace)); });
+    return state->Do([&](std::optional<Transaction>& transaction) {
+      return transaction ? work(transaction->For(**keyspace))
+                         : Error{ErrorCode::kClosed, "another thread has ended the transaction"};
+    });
   }
 
   py::object Get(std::string_view key) const override {
@@ -124,46 +127,70 @@ class HeldTransaction final : public Reader {
     });
   }
   void Commit(const WriteOptions& options = {}) {
+    Transaction transaction = TakeForCommit();
+    Value(WithoutGil([&] { return transaction.Commit(options); }));
+  }
+  // Ends this object, and all its views.
+  Transaction TakeForCommit() {
     const auto state = state_->Use();
     state_->End();
     if (!keyspace_->released()) {
       keyspace_->Use()->AwaitNextStamp();
     }
-    state->Do([&](Transaction& transaction) { return transaction.Commit(options); });
+    return state->Do([](std::optional<Transaction>& transaction) {
+      return Result(*std::exchange(transaction, std::nullopt));
+    });
   }
   void Discard() { state_->End(); }
   bool has_ended() const { return state_->has_ended(); }
 
  private:
-  std::shared_ptr<Held<Synchronized<Transaction>>> state_;
+  using State = Synchronized<std::optional<Transaction>>;  // Empty once taken.
+
+  std::shared_ptr<Held<State>> state_;
   HeldDatabase keyspace_;
 };
 
-// Runs `body` in a transaction, retrying on conflict. The transaction ends on return, even if the
-// application keeps a reference, for example in a generator.
-py::object Transact(const Database& self, const py::function& body) {
+// Lends `transaction` to `body`. The Python object ends on return, even if the application keeps a
+// reference, for example in a generator. Returns false if `body` has ended the transaction itself.
+bool RunBody(const Database& database, const py::function& body, Transaction& transaction,
+             py::object& result) {
   struct DiscardGuard {
     ~DiscardGuard() { transaction.Discard(); }
     HeldTransaction& transaction;
   };
-  while (true) {
-    const py::object object = py::cast(std::make_unique<HeldTransaction>(self));
-    auto& transaction = object.cast<HeldTransaction&>();
-    const DiscardGuard ended{transaction};
-    py::object result = Call(body, object);
-    if (transaction.has_ended()) {
-      return result;
-    }
-    try {
-      transaction.Commit();
-      return result;
-    } catch (const Failure& failure) {
-      if (failure.error().code != ErrorCode::kConflict) {
-        throw;
-      }
-    }
-    CheckSignals();
+  result = py::none();  // That of an attempt that conflicted.
+  CheckSignals();
+  database.held()->Use();  // Throws if it was closed while this thread waited.
+  const py::object object =
+      py::cast(std::make_unique<HeldTransaction>(database, std::move(transaction)));
+  auto& lent = object.cast<HeldTransaction&>();
+  const DiscardGuard ended{lent};
+  result = Call(body, object);
+  if (lent.has_ended()) {
+    return false;
   }
+  transaction = lent.TakeForCommit();
+  return true;
+}
+
+// The engine's loop runs without the GIL, because it may wait for the body of another thread.
+py::object Transact(const Database& self, const py::function& body) {
+  const std::shared_ptr<OpenDatabase> database = self.held()->Use();
+  py::object result;
+  bool is_open = true;
+  Result<void> committed;
+  {
+    const ReleasedGil released;
+    committed = (*database)->Transact([&](Transaction& transaction) -> Result<void> {
+      is_open = released.WithGil([&] { return RunBody(self, body, transaction, result); });
+      return is_open ? Result<void>() : Error{ErrorCode::kClosed, {}};
+    });
+  }
+  if (is_open) {
+    Value(std::move(committed));
+  }
+  return result;
 }
 
 class HeldBulkLoad {
@@ -322,7 +349,10 @@ void DefineChanges(py::module_& module, DatabaseClass& database) {
       .def("__iter__", [](py::object self) { return self; })
       .def("__next__", &HeldChangeStream::Next);
   database.def("batch", [](const Database& self) { return Batch(self); })
-      .def("transaction", [](const Database& self) { return HeldTransaction(self); })
+      .def("transaction",
+           [](const Database& self) {
+             return HeldTransaction(self, (*self.held()->Use())->Begin());
+           })
       .def("transact", &Transact, py::arg("body"))
       .def("bulk_load", [](const Database& self) { return HeldBulkLoad(self); })
       .def(

@@ -64,11 +64,24 @@ class ReleasedGil {
   ReleasedGil() : thread_(PyEval_SaveThread()) {}
   ReleasedGil(const ReleasedGil&) = delete;
   ReleasedGil& operator=(const ReleasedGil&) = delete;
-  ~ReleasedGil() {
-    SurviveExit([this] { PyEval_RestoreThread(thread_); });
+  ~ReleasedGil() { Acquire(); }
+
+  // For a callback on this thread: runs `work` with the GIL.
+  template <typename Work>
+  auto WithGil(const Work& work) const {
+    struct ReleaseGuard {
+      ~ReleaseGuard() { PyEval_SaveThread(); }
+    };
+    Acquire();
+    const ReleaseGuard guard;
+    return work();
   }
 
  private:
+  void Acquire() const {
+    SurviveExit([this] { PyEval_RestoreThread(thread_); });
+  }
+
   PyThreadState* const thread_;
 };
 

@@ -141,6 +141,53 @@ def test_transaction_conflicts_with_a_write_to_its_read_set(database):
     assert database.transact(book) == 10 and calls == [1, 10] and database["seats"] == b"9"
 
 
+def test_transact_ends_if_its_body_changes_what_it_reads(database):
+    def copy(transaction):
+        transaction["copy"] = transaction.get("n", "")
+        database.add("n", 1)
+
+    with pytest.raises(firn.Conflict, match="held back"):
+        database.transact(copy)
+    assert "copy" not in database and database["n"] == b"32"
+
+
+def test_threads_that_hold_each_other_back_share_the_gil(database):
+    def count(name):
+        attempts = 0
+
+        def increment(transaction):
+            nonlocal attempts
+            attempts += 1
+            transaction["n"] = str(int(transaction.get("n", "0")) + 1)
+            if name not in transaction and attempts < 5:
+                database.delete(name)  # Conflicts, so that the fifth attempt holds the others back.
+
+        for _ in range(50):
+            attempts = 0
+            database.transact(increment)
+
+    threads = [threading.Thread(target=count, args=(name,)) for name in "abc"]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+    assert database["n"] == b"150"
+
+
+def test_the_body_of_transact_may_end_its_transaction_or_close_the_database(database, tmp_path):
+    assert database.transact(lambda t: (t.put("a", "1"), t.commit(), 7)[-1]) == 7
+    assert database.transact(lambda t: (t.put("b", "1"), t.discard(), 8)[-1]) == 8
+
+    def reopen(transaction):
+        transaction["c"] = "1"
+        database.close()
+        with firn.open(tmp_path / "a.db") as again:
+            assert list(again) == [b"a"]
+
+    with pytest.raises(firn.Closed):
+        database.transact(reopen)
+
+
 def test_keys_cost_no_value_reads(database):
     size, keys = 100_000, [b"a", b"b", b"c"]
     database.update({key: os.urandom(size) for key in keys})

@@ -145,11 +145,14 @@ callbacks! {
         key_size: usize, value: *const u8, value_size: usize, result: *mut *mut u8,
         result_size: *mut usize) -> c_int;
     type firn_event_function = fn(context: *mut c_void, kind: *const c_char, text: *const c_char);
+    type transaction_body = fn(context: *mut c_void, transaction: *mut firn_transaction)
+        -> *mut firn_error;
 }
 
 functions! {
     fn malloc(size: usize) -> *mut c_void;
 
+    fn firn_error_new(code: c_int, text: *const c_char) -> *mut firn_error;
     fn firn_error_code(error: *const firn_error) -> c_int;
     fn firn_error_text(error: *const firn_error) -> *const c_char;
     fn firn_error_free(error: *mut firn_error);
@@ -293,6 +296,8 @@ functions! {
     fn firn_transaction_append(transaction: *mut firn_transaction, key: *const u8, key_size: usize,
         bytes: *const u8, size: usize);
     fn firn_transaction_commit(transaction: *mut firn_transaction,
+        options: *const firn_write_options) -> *mut firn_error;
+    fn firn_transact(database: *const firn_database, body: transaction_body, context: *mut c_void,
         options: *const firn_write_options) -> *mut firn_error;
 
     fn firn_begin_bulk_load(database: *mut firn_database, load: *mut *mut firn_bulk_load)

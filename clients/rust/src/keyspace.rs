@@ -2,10 +2,11 @@
 use std::ptr;
 use std::sync::Arc;
 
-use crate::error::{Error, ErrorKind, Result, check};
+use crate::error::{Error, Result, check};
 use crate::handle::Handle;
 use crate::pinned::take_value;
 use crate::range::with_bounds;
+use crate::transact::transact;
 use crate::{
     Batch, Cursor, Estimate, Iter, KeyRange, Pinned, Snapshot, Transaction, WriteOptions, ffi,
 };
@@ -14,8 +15,8 @@ use crate::{
 /// its default keyspace, and can have thousands more. Batches, snapshots and transactions span them.
 ///
 /// The handle is cheap to clone, and does not keep the database open. Calls fail with
-/// [`Closed`](ErrorKind::Closed) once the database is closed, and with
-/// [`NotFound`](ErrorKind::NotFound) once the keyspace is dropped.
+/// [`Closed`](crate::ErrorKind::Closed) once the database is closed, and with
+/// [`NotFound`](crate::ErrorKind::NotFound) once the keyspace is dropped.
 ///
 /// ```
 /// # let db = firn::Database::in_memory()?;
@@ -175,6 +176,10 @@ impl Keyspace {
     /// Runs `body` in a transaction and commits it. On a conflict it runs `body` again, so avoid
     /// side effects in it. If `body` returns an error or panics, nothing is written.
     ///
+    /// After four conflicts, the writes of other threads wait while `body` runs, so that it commits.
+    /// It fails with [`Conflict`](crate::ErrorKind::Conflict) only if what `body` reads keeps
+    /// expiring, or if `body` changes it outside the transaction or through another thread.
+    ///
     /// ```
     /// # let db = firn::Database::in_memory()?;
     /// let is_booked = db.transact(|transaction| {
@@ -194,17 +199,9 @@ impl Keyspace {
     /// Like [`transact`](Self::transact), with the caller's own error type.
     pub fn try_transact<T, E: From<Error>>(
         &self,
-        mut body: impl FnMut(&Transaction<'_>) -> Result<T, E>,
+        body: impl FnMut(&Transaction<'_>) -> Result<T, E>,
     ) -> Result<T, E> {
-        loop {
-            let transaction = self.begin();
-            let value = body(&transaction)?;
-            match transaction.commit() {
-                Ok(()) => return Ok(value),
-                Err(error) if error.kind() == ErrorKind::Conflict => {}
-                Err(error) => return Err(error.into()),
-            }
-        }
+        transact(self, body)
     }
 
     /// Estimates the size of a range without reading its data.

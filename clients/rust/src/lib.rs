@@ -63,6 +63,7 @@ mod reader;
 mod snapshot;
 mod statistics;
 mod time;
+mod transact;
 mod transaction;
 
 pub use batch::{Batch, BatchInKeyspace};

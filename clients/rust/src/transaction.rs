@@ -37,7 +37,16 @@ unsafe impl Send for Transaction<'_> {}
 impl<'a> Transaction<'a> {
     pub(crate) fn new(home: &'a Keyspace) -> Self {
         // SAFETY: The database is live, and the transaction is new.
-        let handle = unsafe { Handle::new(ffi::firn_begin(home.raw())) };
+        unsafe { Self::from_raw(home, ffi::firn_begin(home.raw())) }
+    }
+
+    /// # Safety
+    ///
+    /// `raw` is a transaction that began on `home`. Nothing else uses it while the result lives, or
+    /// frees it if the result is dropped.
+    pub(crate) unsafe fn from_raw(home: &'a Keyspace, raw: *mut ffi::firn_transaction) -> Self {
+        // SAFETY: Guaranteed by the caller.
+        let handle = unsafe { Handle::new(raw) };
         Self { view: TransactionView { raw: handle.raw(), home, keyspace: home }, handle }
     }
 

@@ -118,6 +118,7 @@ using namespace firn::c;
 static_assert(FIRN_UNAVAILABLE == static_cast<int>(ErrorCode::kUnavailable) + 1);
 static_assert(FIRN_REPLACE == static_cast<int>(FilterVerdict::Action::kReplace));
 
+firn_error* firn_error_new(int code, const char* text) { return new firn_error{code, text}; }
 int firn_error_code(const firn_error* error) { return error->code; }
 const char* firn_error_text(const firn_error* error) { return error->text.c_str(); }
 void firn_error_free(firn_error* error) { delete error; }
@@ -591,15 +592,14 @@ firn_error* firn_transaction_commit(firn_transaction* transaction,
 firn_error* firn_transact(const firn_database* database,
                           firn_error* (*body)(void* context, firn_transaction*), void* context,
                           const firn_write_options* options) {
-  for (;;) {
-    firn_transaction transaction{database->database.Begin()};
-    if (firn_error* failed = body(context, &transaction)) {
-      return failed;
-    }
-    firn_error* committed = firn_transaction_commit(&transaction, options);
-    if (committed == nullptr || committed->code != FIRN_CONFLICT) {
-      return committed;
-    }
-    firn_error_free(committed);
-  }
+  firn_error* failed = nullptr;
+  const Result<void> committed = database->database.Transact(
+      [&](Transaction& transaction) -> Result<void> {
+        firn_transaction lent{std::move(transaction)};
+        failed = body(context, &lent);
+        transaction = std::move(lent.transaction);
+        return failed == nullptr ? Result<void>() : Error{ErrorCode::kInvalidArgument, {}};
+      },
+      Or(options));
+  return failed != nullptr ? failed : ErrorOf(committed);
 }

@@ -113,6 +113,18 @@ static firn_error* AddOne(void* context, firn_transaction* transaction) {
   return NULL;
 }
 
+static firn_error* Refuse(void* context, firn_transaction* transaction) {
+  firn_transaction_put(transaction, "refused", 7, "", 0);
+  return *(firn_error**)context = firn_error_new(FIRN_CONFLICT, "sold out");
+}
+
+static firn_error* ChangeWhatItReads(void* database, firn_transaction* transaction) {
+  int found = 0;
+  OK(firn_transaction_contains(transaction, "own", 3, &found));
+  firn_transaction_put(transaction, "refused", 7, "", 0);
+  return firn_delete(database, "own", 3, NULL);
+}
+
 static unsigned long long TableBytesRead(const firn_database* database) {
   firn_value* statistics = firn_statistics(database);
   const char* const line = strstr(firn_value_data(statistics), "table_bytes_read: ");
@@ -184,6 +196,12 @@ static void TestTransactions(firn_database* database, firn_database* users) {
   int calls = 0;
   OK(firn_transact(database, AddOne, &calls, NULL));
   CHECK(Holds(database, "n", "-2"));
+  firn_error* made = NULL;
+  firn_error* const refused = firn_transact(database, Refuse, &made, NULL);
+  CHECK(refused == made && strcmp(firn_error_text(refused), "sold out") == 0);
+  FAILS(refused, FIRN_CONFLICT);
+  FAILS(firn_transact(database, ChangeWhatItReads, database, NULL), FIRN_CONFLICT);
+  CHECK(Holds(database, "refused", NULL));
 }
 
 static void TestReads(firn_database* database) {

@@ -43,6 +43,7 @@ struct CommitRequest {
   bool may_wait = true;
   bool requires_log_sync = false;  // Invisible until the log is synced.
   bool is_replayed = false;        // Its operands have their write times already.
+  bool bypasses_gate = false;      // A transaction cannot hold it back (write_gate.h).
   const std::function<Result<void>()>* exclusive = nullptr;
 
   bool deletes_ranges = false;
@@ -57,6 +58,7 @@ struct CommitRequest {
   Result<void> result;
   std::uint64_t visible_sequence = 0;  // The write is visible from this sequence; 0: already is.
   bool must_retry = false;             // Not written: the memtable is full, or writes are paused.
+  bool is_held_back = false;           // Not written: the writer must pass the WriteGate.
 
   // Returns null if no keyspace was dropped.
   const internal::Keyspace* FindDropped() const {
@@ -70,9 +72,10 @@ struct CommitRequest {
   std::size_t user_bytes() const {
     return operations.empty() ? key.size() + value.size() : operations.size();
   }
+  bool StopsAtGate() const { return may_wait && !bypasses_gate; }
   // Call before resubmitting a completed request.
   void Renew() {
-    must_retry = false;
+    must_retry = is_held_back = false;
     state.store(kWaiting, std::memory_order_relaxed);
   }
 

@@ -169,6 +169,9 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
     }
     request.operations = stamps ? std::string_view(stamped) : operations;
     Commit(request);
+    if (request.is_held_back) [[unlikely]] {
+      CommitThroughGate(request);
+    }
     request.operations = operations;
     if (request.must_retry) [[unlikely]] {
       FIRN_TRY(AwaitResume());
@@ -200,16 +203,19 @@ void WritePath::Commit(CommitRequest& own) {
   while (!requests.empty()) {
     CommitRequest& first = *requests.front();
     std::size_t done = 1;
+    const bool is_gate_closed = gate_.is_closed();
     if (closed_) {
       first.result = Error{ErrorCode::kClosed, "the database is closed"};
     } else if (first.exclusive != nullptr) {
       first.result = (*first.exclusive)();
     } else if (is_paused_.load(std::memory_order_acquire)) {
       first.must_retry = true;
+    } else if (is_gate_closed && first.StopsAtGate()) {
+      first.is_held_back = true;
     } else if (const auto* dropped = first.FindDropped()) {
       first.result = DroppedKeyspace(*dropped);
     } else if (MeetsPrecondition(first)) {
-      done = CountForOneRecord(requests);
+      done = is_gate_closed ? 1 : CountForOneRecord(requests);
       if (Result<void> committed = CommitRecord(requests.first(done)); !committed) {
         for (CommitRequest* request : requests.first(done)) {
           request->result = committed;
@@ -218,6 +224,28 @@ void WritePath::Commit(CommitRequest& own) {
     }
     requests = done < requests.size() ? requests.subspan(done) : queue_.Next(own);
   }
+}
+
+[[gnu::cold, gnu::noinline]] void WritePath::CommitThroughGate(CommitRequest& own) {
+  gate_.Pass([this, &own] {
+    own.Renew();
+    own.bypasses_gate = true;
+    Commit(own);
+    own.bypasses_gate = false;
+  });
+}
+
+Result<bool> WritePath::RunAsOnlyWriter(std::chrono::nanoseconds limit,
+                                        const std::function<void()>& action) {
+  const WriteGate::Hold hold(gate_, limit);
+  std::uint64_t last = 0;
+  FIRN_TRY(RunExclusively([&]() -> Result<void> {  // Every later leader sees the closed gate.
+    last = last_sequence_;
+    return {};
+  }));
+  FIRN_TRY(publisher_.Await(last));
+  action();
+  return !hold.has_timed_out();
 }
 
 // The steps of every write. After an error none of the requests has had any effect.
@@ -678,6 +706,7 @@ Result<void> WritePath::Close() {
   syncer_.Stop();
   return RunExclusively([this]() -> Result<void> {
     closed_ = true;
+    gate_.ForceOpen();
     if (setup_.options.read_only) {
       return {};
     }

@@ -29,6 +29,7 @@
 #include "db/write/commit_queue.h"
 #include "db/write/flusher.h"
 #include "db/write/publisher.h"
+#include "db/write/write_gate.h"
 #include "env/periodic_task.h"
 #include "firn/options.h"
 #include "firn/result.h"
@@ -59,6 +60,8 @@ class WritePath {
   Result<void> Close();
 
   Result<void> Write(CommitRequest& request, const WriteOptions& options);
+  // See Engine.
+  Result<bool> RunAsOnlyWriter(std::chrono::nanoseconds limit, const std::function<void()>& action);
   // Makes all acknowledged writes durable.
   Result<void> Sync();
   // Syncs new writes every sync_interval, until Close.
@@ -103,6 +106,7 @@ class WritePath {
   using Requests = CommitQueue::Group;
   Result<void> CheckReserve(const CommitRequest& request);
   void Commit(CommitRequest& own);
+  void CommitThroughGate(CommitRequest& own);
   Result<void> AwaitMemory();
   Result<void> AwaitResume();
   void Resume(SequenceNumber last);
@@ -142,6 +146,7 @@ class WritePath {
   std::unique_ptr<Log> log_;
   CommitQueue queue_;
   Publisher publisher_{uses_.snapshots.latest_sequence()};
+  WriteGate gate_{setup_.scheduler()};
 
   // Accessed only by the commit leader.
   std::shared_ptr<Memtable> active_;

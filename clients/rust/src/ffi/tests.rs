@@ -18,7 +18,6 @@ const UNUSED: &[&str] = &[
     "firn_levels",
     "firn_multi_contains",
     "firn_resources_new",
-    "firn_transact",
 ];
 
 pub trait CType {

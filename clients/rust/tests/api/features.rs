@@ -147,6 +147,21 @@ fn keys_cost_no_value_reads() -> Result<()> {
 }
 
 #[test]
+fn transact_ends_if_its_body_changes_what_it_reads() -> Result<()> {
+    let db = Database::in_memory()?;
+    let attempts = std::sync::Mutex::new(0);
+    let copied = db.transact(|transaction| {
+        let mut guard = attempts.try_lock().expect("the last result is dropped");
+        *guard += 1;
+        transaction.put("copy", text(transaction.get("n")));
+        db.add("n", 1).map(|()| guard)
+    });
+    assert_eq!(failure(copied), Conflict);
+    assert_eq!((*attempts.lock().unwrap(), db.get("copy")?), (32, None));
+    Ok(())
+}
+
+#[test]
 fn transact_retries_conflicts_and_discards_on_error() -> Result<()> {
     let db = Database::in_memory()?;
     let mut attempts = 0;

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//! Runs a closure in the library's retry loop.
+
+use std::ffi::c_void;
+use std::mem::ManuallyDrop;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::{ptr, thread};
+
+use crate::error::{Error, Result, check};
+use crate::{Keyspace, Transaction, ffi};
+
+/// Runs the body once, and returns whether to commit. It does not unwind.
+type Attempt<'a> = &'a mut dyn FnMut(*mut ffi::firn_transaction) -> bool;
+
+pub(crate) fn transact<T, E: From<Error>>(
+    home: &Keyspace,
+    mut body: impl FnMut(&Transaction<'_>) -> Result<T, E>,
+) -> Result<T, E> {
+    let mut last: Option<thread::Result<Result<T, E>>> = None;
+    let mut attempt: Attempt<'_> = &mut |raw| {
+        let conflicted = last.take();
+        let outcome = catch_unwind(AssertUnwindSafe(|| {
+            drop(conflicted); // It may hold a lock that the body takes.
+            // SAFETY: The library lends the transaction until this returns, and then frees it.
+            let transaction = ManuallyDrop::new(unsafe { Transaction::from_raw(home, raw) });
+            body(&transaction)
+        }));
+        matches!(last.insert(outcome), Ok(Ok(_)))
+    };
+    // SAFETY: The handles are live, and only this thread uses the context, during the call.
+    let committed = unsafe {
+        let context = (&raw mut attempt).cast();
+        check(ffi::firn_transact(home.raw(), call_attempt, context, home.options()))
+    };
+    match (last, committed) {
+        (Some(Err(panic)), _) => resume_unwind(panic),
+        (Some(Ok(Err(error))), _) => Err(error),
+        (Some(Ok(Ok(value))), Ok(())) => Ok(value),
+        (_, committed) => Err(committed.expect_err("libfirn committed without an attempt").into()),
+    }
+}
+
+unsafe extern "C" fn call_attempt(
+    context: *mut c_void,
+    transaction: *mut ffi::firn_transaction,
+) -> *mut ffi::firn_error {
+    // SAFETY: The context is the Attempt of the running `transact`, and the text is a C string.
+    unsafe {
+        if (*context.cast::<Attempt<'_>>())(transaction) {
+            ptr::null_mut()
+        } else {
+            ffi::firn_error_new(ffi::FIRN_INVALID_ARGUMENT, c"the body failed".as_ptr())
+        }
+    }
+}
