@@ -18,6 +18,7 @@ foreach(file archive_fault archive_limit archive_restore backup bad_link full_di
     lost_object random_faults range_delete recover return undo)
   firn_cluster_test(${file} ${file} extended)
 endforeach()
+firn_cluster_test(archive_rewind archive_rewind processes)
 firn_cluster_test(encryption encryption processes)
 firn_cluster_test(partition partition processes)
 firn_cluster_test(repair repair processes)

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Restores the archives of real nodes, which are killed, cloned, left behind and cut off from their
 store. Each restore must equal what clients saw."""
-import contextlib
 import json
 import os
 import shutil
@@ -10,7 +9,7 @@ import urllib.request
 
 import pytest
 
-from archiving import Member, moment, noise, outage, restored
+from archiving import Member, cluster_of, moment, noise, outage, restored, spans
 from program import PROGRAM, run
 from servers import FirnAsEtcd, free_port
 from waiting import SECONDS_MAX, until
@@ -29,22 +28,6 @@ def _node(tmp_path, archive):
     with Member(tmp_path / "node", archive, memtable="64KiB") as node:
         yield node.start()
         print(node.log())
-
-
-@contextlib.contextmanager
-def cluster_of(size, directory, archive):
-    with contextlib.ExitStack() as stack:
-        members = [stack.enter_context(Member(directory / f"node{number}", archive, **SHORT_LOG))
-                   for number in range(1, size + 1)]
-        first = members[0].start()
-        for member in members[1:]:
-            member.start(join=first.addresses["client"])
-        until(lambda: first.firn("members").stdout.count("voter") == size, "the voters", *members)
-        yield members
-
-
-def spans(archive):
-    return json.loads(run("archive", "list", archive, "--json").stdout)["spans"]
 
 
 def page(node, path):
@@ -150,7 +133,7 @@ def test_a_restored_cluster_keeps_leases_skips_revisions_and_shares_the_url(node
 
 
 def test_a_member_that_cannot_be_read_is_not_replaced_by_one_that_is_behind(tmp_path, archive):
-    with cluster_of(3, tmp_path, archive) as members:
+    with cluster_of(3, tmp_path, archive, **SHORT_LOG) as members:
         members[0].put({"early": "1"})
         for member in members:
             member.await_archived()
@@ -177,51 +160,8 @@ def test_a_member_that_cannot_be_read_is_not_replaced_by_one_that_is_behind(tmp_
     assert restored(tmp_path / "named", archive, "--from", behind.name)[0] == {"early": "1"}
 
 
-@pytest.mark.parametrize("size", [1, 3])
-def test_disks_that_go_back_to_a_snapshot_start_another_history(tmp_path, archive, size):
-    with cluster_of(size, tmp_path, archive) as members:
-        def restart(change_disk, **settings):
-            for member in members:
-                member.await_archived()
-            for member in members:
-                member.kill()
-                change_disk(member.data, member.directory / "snapshot")
-            for member in members:
-                member.serve({**member.settings, **settings})
-            for member in members:
-                member.await_ready()
-            for member in members:
-                member.await_archived()
-
-        def go_back(data, snapshot):
-            shutil.rmtree(data)
-            snapshot.rename(data)
-
-        def keys(name, *flags):
-            return restored(tmp_path / name, archive, *flags)[0]
-
-        node = members[0]
-        until(lambda: "cluster level 5" in node.firn("status").stdout, "the level", node)
-        node.put({"k": "snapshot"})
-        restart(shutil.copytree)
-        for number in range(20):
-            node.put({"k": f"abandoned{number}"})
-            if number == 10:
-                abandoned = moment()
-        restart(go_back, **({"archive_take_over": "true"} if size == 1 else {}))
-        assert keys("idle") == {"k": "snapshot"}
-        assert "older copy of the disk" in [span["cause"] for span in spans(archive)]
-        for number in range(40):
-            node.put({"k": f"new{number}"})
-            if number in (0, 39):  # Before and after the new log outgrows the abandoned one.
-                for member in members:
-                    member.await_archived()
-                assert keys(f"newest{number}") == {"k": f"new{number}"}
-                assert keys(f"past{number}", "--at", abandoned) == {"k": "abandoned10"}
-
-
 def test_a_removed_member_does_not_pass_for_the_newest(tmp_path, archive):
-    with cluster_of(3, tmp_path, archive) as (first, _, third):
+    with cluster_of(3, tmp_path, archive, **SHORT_LOG) as (first, _, third):
         first.put({"early": "1"})
         third.await_archived()
         removed = archive / third.archive()["name"]
@@ -259,7 +199,7 @@ def test_lost_old_manifests_fail_only_old_moments(node, archive, tmp_path):
 
 
 def test_a_member_continues_its_archive_after_a_state_snapshot(tmp_path, archive):
-    with cluster_of(3, tmp_path, archive) as (first, second, third):
+    with cluster_of(3, tmp_path, archive, **SHORT_LOG) as (first, second, third):
         first.put({"early": "1"})
         third.await_archived()
         early, folder = moment(), archive / third.archive()["name"]

@@ -118,6 +118,22 @@ class Member(FirnServer):
         until(lambda: (now := self.archive())["lag_ms"] == 0 and not now["error"], "archived", self)
 
 
+@contextlib.contextmanager
+def cluster_of(size, directory, archive, **settings):
+    with contextlib.ExitStack() as stack:
+        members = [stack.enter_context(Member(directory / f"node{number}", archive, **settings))
+                   for number in range(1, size + 1)]
+        first = members[0].start()
+        for member in members[1:]:
+            member.start(join=first.addresses["client"])
+        until(lambda: first.firn("members").stdout.count("voter") == size, "the voters", *members)
+        yield members
+
+
+def spans(archive):
+    return json.loads(run("archive", "list", archive, "--json").stdout)["spans"]
+
+
 def restored(directory, *source, **environment):
     """Restores a node, and returns what its clients see."""
     with Member(directory) as node:

@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Restores the archive of a cluster whose disks have gone back to a snapshot."""
+import shutil
+
+import pytest
+
+from archiving import cluster_of, moment, restored, spans
+from program import run
+from waiting import until
+
+
+@pytest.mark.parametrize("size, durability", [(1, "disk"), (1, "process"), (3, "disk")])
+def test_disks_that_go_back_to_a_snapshot_start_another_history(tmp_path, size, durability):
+    archive = tmp_path / "archive"
+    with cluster_of(size, tmp_path, archive, durability=durability) as members:
+        def restart(change_disk, **settings):
+            for member in members:
+                member.await_archived()
+            for member in members:
+                member.kill()
+                change_disk(member.data, member.directory / "snapshot")
+            for member in members:
+                member.serve({**member.settings, **settings})
+            for member in members:
+                member.await_ready()
+            for member in members:
+                member.await_archived()
+
+        def go_back(data, snapshot):
+            shutil.rmtree(data)
+            snapshot.rename(data)
+
+        def keys(name, *flags):
+            return restored(tmp_path / name, archive, *flags)[0]
+
+        node = members[0]
+        until(lambda: "cluster level 5" in node.firn("status").stdout, "the level", node)
+        node.put({"k": "snapshot"})
+        restart(shutil.copytree)
+        for number in range(20):
+            revision = node.put({"k": f"abandoned{number}"})
+            if number == 10:
+                abandoned = moment()
+        restart(go_back, **({"archive_take_over": "true"} if size == 1 else {}))
+        assert keys("idle") == {"k": "snapshot"}
+        assert "older copy of the disk" in [span["cause"] for span in spans(archive)]
+        said = run("restore", archive, "--revision", revision, "--data", tmp_path / "no", exit_code=1)
+        assert "only a time selects" in said.stderr
+        for number in range(40):
+            node.put({"k": f"new{number}"})
+            if number in (0, 39):  # Before and after the new log outgrows the abandoned one.
+                for member in members:
+                    member.await_archived()
+                assert keys(f"newest{number}") == {"k": f"new{number}"}
+                assert keys(f"past{number}", "--at", abandoned) == {"k": "abandoned10"}
