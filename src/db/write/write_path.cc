@@ -168,10 +168,7 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
       FIRN_TRY(AwaitMemory());
     }
     request.operations = stamps ? std::string_view(stamped) : operations;
-    Commit(request);
-    if (request.is_held_back) [[unlikely]] {
-      CommitThroughGate(request);
-    }
+    CommitThroughGate(request);
     request.operations = operations;
     if (request.must_retry) [[unlikely]] {
       FIRN_TRY(AwaitResume());
@@ -226,7 +223,12 @@ void WritePath::Commit(CommitRequest& own) {
   }
 }
 
-[[gnu::cold, gnu::noinline]] void WritePath::CommitThroughGate(CommitRequest& own) {
+// Like Commit, but waits and tries again if a transaction holds the request back.
+void WritePath::CommitThroughGate(CommitRequest& own) {
+  Commit(own);
+  if (!own.is_held_back) [[likely]] {
+    return;
+  }
   gate_.Pass([this, &own] {
     own.Renew();
     own.bypasses_gate = true;
