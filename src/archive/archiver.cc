@@ -170,6 +170,11 @@ void Archiver::Begin(std::optional<ReplicaLog> log) {
   setup_.files->StartFetching();
 }
 
+std::optional<ReplicaLog> Archiver::UnclaimedLog() const {
+  const std::optional<SequenceNumber>& last = record_.current.lineage.shared;
+  return claim_ && last ? std::optional(ReplicaLog{.last_index = last->value}) : std::nullopt;
+}
+
 void Archiver::OnCommit(const CommittedRecord& record) {
   if (backlog_.Append(record)) {
     pack_task_.Schedule();

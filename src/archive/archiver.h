@@ -56,6 +56,8 @@ class Archiver final : public EngineObserver {
   std::optional<Shortfall> BeginUnlessBehind() FIRN_EXCLUDES(mutex_);
   // After that. See Claim::CatchUp.
   Result<void> CatchUp(Engine& engine) { return claim_->CatchUp(engine, scheduler()); }
+  // After Close: the log with which a replica's next store must be compared, if no claim has.
+  std::optional<ReplicaLog> UnclaimedLog() const;
   Result<void> Sync(std::chrono::milliseconds timeout) FIRN_EXCLUDES(mutex_);
   ArchiveHealth health() const FIRN_EXCLUDES(mutex_);
   const ArchivedTables& tables() const { return *setup_.files; }

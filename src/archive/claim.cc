@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "archive/log_reader.h"
+#include "archive/run_chain.h"
 #include "base/check.h"
 
 namespace firn {
@@ -42,7 +43,7 @@ PieceHeader Claim::FirstPiece(std::uint64_t number, std::uint64_t run) const {
 // Only the first open after a crash knows where the log ended, because later ones append to it.
 void Claim::NoteReplicaLog(std::optional<ReplicaLog> log) {
   is_log_synced_ = !log || log->is_synced;
-  if (!opened_.lineage.shared) {
+  if (opened_.lineage.shared.value_or(kSequenceMax) == kSequenceMax) {
     opened_.lineage.shared = log ? SequenceNumber{log->last_index} : kSequenceMax;
     record_.current = opened_;
     static_cast<void>(record_.Store());  // A full disk must not prevent a start.
@@ -61,20 +62,19 @@ bool Claim::HasPeers() const {
 }
 
 Result<std::optional<Shortfall>> Claim::SurveyAsReplica() {
-  if (opened_.lineage.followed == 0) {  // Another member's store, which only its stamp can expose.
-    const StatePoint& own = claimant_.state;
-    rewinds_ = own.applied.index < LogEnd().applied.index && LogEnd().era > 0 &&
-               own.stamp() > LogEnd().stamp();
-    return std::optional<Shortfall>();
+  std::optional<Shortfall> shortfall;
+  if (opened_.lineage.followed == 0) {
+    shortfall = ShortfallOfNewStore(store_, opened_, claimant_.state, LogEnd());
+  } else {
+    shortfall = ShortfallToSuccessor(store_, survey_, opened_);
+    if (!shortfall) {
+      FIRN_TRY_ASSIGN(shortfall, ShortfallOfReplica(store_, survey_, opened_));
+    }
   }
-  std::optional<Shortfall> shortfall = ShortfallToSuccessor(store_, survey_, opened_);
-  if (!shortfall) {
-    FIRN_TRY_ASSIGN(shortfall, ShortfallOfReplica(store_, survey_, opened_));
-  }
-  rewinds_ = shortfall && (claimant_.takes_over || HasPeers() ||
-                           (shortfall->is_only_unflushed && !is_log_synced_));
-  return shortfall && !rewinds_ ? std::optional(Shortfall{.refusal = shortfall->refusal})
-                                : std::nullopt;
+  is_behind_ = shortfall && (claimant_.takes_over || HasPeers() ||
+                             (shortfall->is_only_unflushed && !is_log_synced_));
+  return shortfall && !is_behind_ ? std::optional(Shortfall{.refusal = shortfall->refusal})
+                                  : std::nullopt;
 }
 
 Result<std::optional<Shortfall>> Claim::Survey() {
@@ -134,13 +134,32 @@ Result<void> Claim::UploadSavedPieces() {
   return {};
 }
 
+// The last piece may be a failed claim, or of a history whose manifests are lost.
+Result<StampTime> Claim::FindAbandonedEnd() {
+  StampTime end = is_behind_ ? LogEnd().time : StampTime(0);
+  if (survey_.base() == nullptr) {
+    return end;
+  }
+  FIRN_TRY_ASSIGN(const RunEnd based, FindRunEnd(store_, *survey_.base(), survey_.log_end));
+  end = std::max(end, based.point.time);
+  const std::vector<Rewind>& rewinds = survey_.manifest->rewinds;
+  const bool has_written_nothing = !rewinds.empty() && end < rewinds.back().opened_at;
+  return has_written_nothing ? std::max(end, rewinds.back().abandoned_at) : end;
+}
+
 // The record names the writer before any object does, so that no crash makes it look like another.
 Result<void> Claim::PrepareSeal() {
   const std::optional<CommonState>& common = opened_.common;
   const std::optional<PieceHeader>& last = survey_.last_piece;
   const std::uint64_t known = std::max(opened_.lineage.newest_manifest, survey_.newest_manifest);
   const bool has_lost_manifests = known > (survey_.manifest ? survey_.manifest->number : 0);
-  const bool continues = !rewinds_ && common && last && survey_.base() != nullptr &&
+  rewind_.reset();
+  // A lost manifest may have had a rewind.
+  if (is_behind_ || (claimant_.is_replica && has_lost_manifests && survey_.base() != nullptr)) {
+    FIRN_TRY_ASSIGN(const StampTime end, FindAbandonedEnd());
+    rewind_ = {.piece = survey_.log_end, .opened_at = claimant_.opened_at, .abandoned_at = end};
+  }
+  const bool continues = !rewind_ && common && last && survey_.base() != nullptr &&
                          !has_lost_manifests && common->run == survey_.base()->run &&
                          common->run == last->run && common->pieces_end == survey_.log_end &&
                          common->sequence == claimant_.state.sequence;
@@ -153,7 +172,7 @@ Result<void> Claim::PrepareSeal() {
                   .followed = claimant_.writer,
                   .log_end = survey_.log_end,
                   .newest_manifest = known};
-  if (rewinds_) {  // Until the manifest has the rewind, the next open must find it again.
+  if (is_behind_) {  // Until the manifest has the rewind, the next open must find it again.
     next.lineage.followed = opened_.lineage.followed;
     next.lineage.log_end = opened_.lineage.log_end;
     next.lineage.shared = opened_.lineage.shared;
@@ -185,14 +204,6 @@ std::optional<PieceHeader> Claim::ContinuingSeal() const {
              : std::nullopt;
 }
 
-Rewind Claim::RewindFromSeal(const ArchiveManifest& manifest) const {
-  StampTime end = LogEnd().time;
-  if (!manifest.rewinds.empty() && end < manifest.rewinds.back().opened_at) {  // It wrote nothing.
-    end = std::max(end, manifest.rewinds.back().abandoned_at);
-  }
-  return {seal_->number, claimant_.opened_at, end, claimant_.state};
-}
-
 Result<ArchiveManifest> Claim::WriteManifest() {
   for (int attempt = 0; attempt < kClaimAttemptsMax; ++attempt) {
     FIRN_TRY_ASSIGN(ArchiveSurvey survey, SurveyOwnArchive(store_, AuthorshipFrom(seal_->number)));
@@ -209,8 +220,8 @@ Result<ArchiveManifest> Claim::WriteManifest() {
     manifest.epoch = seal_->number;
     manifest.database_id = claimant_.database_id;
     manifest.retention = RetentionOf(claimant_, manifest.retention);
-    if (rewinds_) {
-      manifest.rewinds.push_back(RewindFromSeal(manifest));
+    if (rewind_) {
+      manifest.rewinds.push_back(*rewind_);
     }
     FIRN_TRY_ASSIGN(const bool is_own,
                     store_.PutOnce(ManifestObject(manifest.number), Encode(manifest)));
@@ -226,7 +237,7 @@ Result<Claimed> Claim::Finish() {
   FIRN_TRY_ASSIGN(claimed.manifest, WriteManifest());
   Lineage& lineage = record_.current.lineage;
   lineage.newest_manifest = claimed.manifest.number;
-  if (rewinds_) {
+  if (is_behind_) {
     lineage.followed = claimant_.writer;
     lineage.log_end = seal_->number;
     lineage.shared.reset();

@@ -75,7 +75,7 @@ class Claim {
   Result<std::optional<Shortfall>> SurveyAsReplica();
   const StatePoint& LogEnd() const;
   bool HasPeers() const;
-  Rewind RewindFromSeal(const ArchiveManifest& manifest) const;
+  Result<StampTime> FindAbandonedEnd();
   Result<void> UploadSavedPieces();
   Result<void> PrepareSeal();
   Result<Shortfall> Fence();
@@ -93,7 +93,8 @@ class Claim {
   bool is_sealed_ = false;
   bool forgoes_own_log_ = false;
   bool is_log_synced_ = true;
-  bool rewinds_ = false;  // A replica goes on although its directory is behind.
+  bool is_behind_ = false;  // And a replica that goes on nevertheless.
+  std::optional<Rewind> rewind_;
   std::string gap_;
 };
 

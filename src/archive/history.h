@@ -17,7 +17,7 @@ namespace firn {
 struct HistorySpan {
   std::string_view DescribeCause() const {
     return follows_clock_step ? "step of the clock"
-           : follows_rewind   ? "older copy of the disk"
+           : follows_rewind   ? "directory behind the archive"
                               : Describe(cause);
   }
 

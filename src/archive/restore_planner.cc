@@ -104,9 +104,9 @@ Result<RestorePlan> RestorePlanner::PlanEnd(RunChain& chain) {
 Error RestorePlanner::WarnOfRewind(Error refusal) const {
   const std::optional<Rewind>& rewind = chains_.back().bounds().last_rewind;
   if (rewind && refusal.code == ErrorCode::kNotFound) {
-    refusal.context += ". This member went back to " + target_.Describe(rewind->start) + " at " +
+    refusal.context += ". This member was behind its archive at " +
                        DescribeTime(rewind->opened_at) +
-                       ", so only a time selects a state that it had between the two";
+                       ", so select an earlier state by its time: revisions may have been reused";
   }
   return refusal;
 }
@@ -293,36 +293,47 @@ Result<RestorePlan> RestorePlanner::PlanSequenceIn(std::span<RunChain> history) 
   return refusal ? *refusal : NoSuchMoment();
 }
 
-// An earlier history of a replica counts only below the start of the current one. If two of them
-// have the revision, nothing shows from which the current one descends.
-Result<RestorePlan> RestorePlanner::PlanSequence() {
-  const std::optional<Rewind>& rewind = chains_.back().bounds().last_rewind;
-  const bool precedes_rewind =
-      rewind && *target_.moment.sequence <=
-                    target_.NumberOf(rewind->start.sequence, rewind->start.applied.state);
-  Result<RestorePlan> best = target_.CannotRestore(store_, ": its tables are not uploaded yet");
-  bool is_first = true;
-  for (auto end = chains_.end(); end != chains_.begin();) {
-    const std::uint64_t history = HistoryOf((end - 1)->bounds().rewind);
-    const bool is_current = history == HistoryOf(rewind);
-    if (!is_current && !precedes_rewind) {
-      break;
-    }
-    const auto begin = std::find_if(chains_.begin(), end, [history](const RunChain& it) {
-      return HistoryOf(it.bounds().rewind) == history;
-    });
-    Result<RestorePlan> plan = PlanSequenceIn({begin, std::exchange(end, begin)});
-    if (plan ? is_current : plan.error().code != ErrorCode::kNotFound) {
-      return plan;
-    }
-    if (plan && best) {
-      return target_.CannotRestore(store_, ": several earlier histories have it, so name a time");
-    }
-    if (std::exchange(is_first, false) || plan) {
-      best = std::move(plan);
+// Whether the history has the state at which the log had ended before it, and so continues that.
+Result<bool> HasRegainedEnd(std::span<RunChain> history) {
+  const StampTime end = history.front().bounds().rewind->abandoned_at;
+  for (RunChain& chain : history) {
+    FIRN_TRY_ASSIGN(const std::vector<StateRange> spans, chain.Eras());
+    chain.Release();
+    if (std::ranges::any_of(spans, [end](const StateRange& it) {
+          return it.first.era > 0 && it.first.time <= end && end <= it.last.time;
+        })) {
+      return true;  // Otherwise CutAbandonedTime would have left a gap there.
     }
   }
-  return best;
+  return false;
+}
+
+// A revision never selects a history that a replica may have abandoned.
+Result<RestorePlan> RestorePlanner::PlanSequence() {
+  const RunChain::Bounds& last = chains_.back().bounds();
+  if (HistoryOf(last.rewind) != HistoryOf(last.last_rewind)) {
+    return target_.CannotRestore(store_, ": the tables of the current history are not uploaded");
+  }
+  std::optional<Error> refusal;
+  for (auto end = chains_.end();;) {
+    const std::uint64_t number = HistoryOf((end - 1)->bounds().rewind);
+    const auto begin = std::find_if(chains_.begin(), end, [number](const RunChain& it) {
+      return HistoryOf(it.bounds().rewind) == number;
+    });
+    const std::span<RunChain> history(begin, end);
+    const bool has_lower_state = before_.has_value();  // Then the first refusal names the nearest.
+    Result<RestorePlan> plan = PlanSequenceIn(history);
+    if (plan || plan.error().code != ErrorCode::kNotFound) {
+      return plan;
+    }
+    refusal = has_lower_state ? refusal.value_or(plan.error()) : plan.error();
+    FIRN_TRY_ASSIGN(const bool continues,
+                    begin == chains_.begin() ? Result<bool>(false) : HasRegainedEnd(history));
+    if (!continues) {
+      return *refusal;
+    }
+    end = begin;
+  }
 }
 
 // The wanted time lies after this chain, and before the next if there is one.

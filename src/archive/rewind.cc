@@ -13,19 +13,15 @@ void PutRewinds(std::string& out, std::span<const Rewind> rewinds) {
     PutVarint(out, rewind.piece);
     PutVarint(out, static_cast<std::uint64_t>(rewind.opened_at.count()));
     PutVarint(out, static_cast<std::uint64_t>(rewind.abandoned_at.count()));
-    PutPoint(out, rewind.start);
   }
 }
 
 std::vector<Rewind> TakeRewinds(Decoder& in) {
-  constexpr std::uint64_t kVersionWithRewinds = 2;
   const auto take_time = [&in] { return StampTime(static_cast<StampTime::rep>(in.Varint())); };
   std::vector<Rewind> rewinds;
   while (in.ok() && !in.rest().empty()) {
-    rewinds.push_back({.piece = in.Varint(),
-                       .opened_at = take_time(),
-                       .abandoned_at = take_time(),
-                       .start = TakePoint(in, kVersionWithRewinds)});
+    rewinds.push_back(
+        {.piece = in.Varint(), .opened_at = take_time(), .abandoned_at = take_time()});
   }
   return rewinds;
 }

@@ -31,7 +31,6 @@ struct Rewind {
   std::uint64_t piece = 0;    // The first of the new history.
   StampTime opened_at{0};     // By the member's wall clock.
   StampTime abandoned_at{0};  // The stamp at the end of the log.
-  StatePoint start{};         // Of the directory's tables.
 };
 
 void PutRewinds(std::string& out, std::span<const Rewind> rewinds);

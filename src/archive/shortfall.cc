@@ -132,6 +132,17 @@ Result<std::optional<Shortfall>> ShortfallOfReplica(ArchiveStore& store,
                                  .is_only_unflushed = survey.base()->manifest <= record.manifest});
 }
 
+// Another member's store comes without a log, but a later stamp at a lower index exposes it.
+std::optional<Shortfall> ShortfallOfNewStore(const ArchiveStore& store, const LocalRecord& record,
+                                             const StatePoint& state, const StatePoint& end) {
+  const bool is_behind =
+      end.applied.index > record.lineage.shared->value ||
+      (end.applied.index > state.applied.index && end.era > 0 && state.stamp() > end.stamp());
+  return is_behind
+             ? std::optional(Shortfall{.refusal = BehindItsArchive(store, "it is an older copy")})
+             : std::nullopt;
+}
+
 RecordVisitor CatchUpVisitor(Engine& engine, SequenceNumber& position) {
   return [&engine, &position](const ArchivedRecord& record) -> Result<bool> {
     if (record.last <= position) {

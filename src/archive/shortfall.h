@@ -35,6 +35,10 @@ Result<std::optional<Shortfall>> ShortfallOfReplica(ArchiveStore& store,
                                                     const ArchiveSurvey& survey,
                                                     const LocalRecord& record);
 
+// For a replica's store that has never claimed the archive, whose log ends at `end`.
+std::optional<Shortfall> ShortfallOfNewStore(const ArchiveStore& store, const LocalRecord& record,
+                                             const StatePoint& state, const StatePoint& end);
+
 // Writes the records after `position`, a sequence of the log, and advances it.
 RecordVisitor CatchUpVisitor(Engine& engine, SequenceNumber& position);
 

@@ -145,7 +145,7 @@ void StoreReplacer::SweepRetired() {
                                                   successor = std::move(store.successor)] {
         static_cast<void>(engine->Close());
         if (successor != nullptr) {
-          MemberArchive::Begin(*successor);
+          MemberArchive::Continue(*engine, *successor);
         }
       });
     }

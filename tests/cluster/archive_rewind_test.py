@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from archiving import cluster_of, moment, restored, spans
+from archiving import Member, cluster_of, moment, restored, spans
 from program import run
 from waiting import until
 
@@ -43,9 +43,9 @@ def test_disks_that_go_back_to_a_snapshot_start_another_history(tmp_path, size, 
                 abandoned = moment()
         restart(go_back, **({"archive_take_over": "true"} if size == 1 else {}))
         assert keys("idle") == {"k": "snapshot"}
-        assert "older copy of the disk" in [span["cause"] for span in spans(archive)]
+        assert "directory behind the archive" in [span["cause"] for span in spans(archive)]
         said = run("restore", archive, "--revision", revision, "--data", tmp_path / "no", exit_code=1)
-        assert "only a time selects" in said.stderr
+        assert "by its time" in said.stderr
         for number in range(40):
             node.put({"k": f"new{number}"})
             if number in (0, 39):  # Before and after the new log outgrows the abandoned one.
@@ -53,3 +53,32 @@ def test_disks_that_go_back_to_a_snapshot_start_another_history(tmp_path, size, 
                     member.await_archived()
                 assert keys(f"newest{number}") == {"k": f"new{number}"}
                 assert keys(f"past{number}", "--at", abandoned) == {"k": "abandoned10"}
+
+
+def test_a_snapshot_from_before_the_archive_is_behind_it_too(tmp_path):
+    archive, snapshot = tmp_path / "archive", tmp_path / "snapshot"
+    with Member(tmp_path / "node", archive_interval="50ms") as node:
+        node.start().put({"k": "snapshot"})
+        assert node.stop() == 0
+        shutil.copytree(node.data, snapshot)
+        node.start(archive=archive)
+        revisions = [node.put({"k": f"abandoned{number}"}) for number in range(20)]
+        node.await_archived()
+        assert node.stop() == 0
+        shutil.rmtree(node.data)
+        snapshot.rename(node.data)
+        node.start(archive=archive)
+        until(lambda: node.archive()["stopped"], "the refusal", node)
+        for number in range(8):
+            node.put({"k": f"new{number}"})
+        assert node.stop() == 0
+        known = set(archive.glob("*/manifest/*"))
+        node.start(archive=archive, archive_take_over="true").await_archived()
+        assert restored(tmp_path / "newest", archive)[0] == {"k": "new7"}
+        run("restore", archive, "--revision", revisions[3], "--data", tmp_path / "no", exit_code=1)
+
+        node.kill()
+        for manifest in set(archive.glob("*/manifest/*")) - known:
+            manifest.unlink()
+        node.start(archive=archive).await_archived()
+        assert restored(tmp_path / "repaired", archive)[0] == {"k": "new7"}

@@ -84,20 +84,19 @@ bool IsAbandoned(const StatePoint& end, const HistoryPoint& other) {
          end.time < std::min(other.rewind->opened_at, other.time);
 }
 
-// Such a member still answers for times, and for what precedes the rewind.
+// Such a member answers only for times.
 void RefuseIfAbandoned(MemberAnswer& member, std::span<const MemberAnswer> members,
                        const WantedMoment& wanted) {
   const auto has_replaced = [&](const MemberAnswer& other) {
     const Result<HistoryPoint>& end = other.log_end;
-    return end && end->rewind && IsAbandoned(*member.log_end, *end) &&
-           !LogReaches(end->rewind->start, wanted);
+    return end && IsAbandoned(*member.log_end, *end);
   };
   if (wanted.time || !member.log_end || std::ranges::none_of(members, has_replaced)) {
     return;
   }
   member.is_abandoned = true;
   member.found = Error{ErrorCode::kNotFound, LocationOf(*member.archive->store) +
-                                                 ": ends before the cluster's disks went back"};
+                                                 ": ends before another member's disk went back"};
 }
 
 // Whether a member without the moment leaves open that `best` is the wrong state.

@@ -45,12 +45,9 @@ class MemberLog {
   }
 
   // The next start finds its directory behind the archive.
-  void GoBack(StampTime now, Stamp stamp, std::uint64_t entry) {
+  void GoBack(StampTime now) {
     manifest_.rewinds.push_back(
-        {.piece = header_.number + 1,
-         .opened_at = now,
-         .abandoned_at = header_.last.time,
-         .start = {stamp.time, {entry}, {entry, Encode(state)}, stamp.era}});
+        {.piece = header_.number + 1, .opened_at = now, .abandoned_at = header_.last.time});
     ++manifest_.number;
     Put(ManifestObject(manifest_.number), Encode(manifest_));
   }
@@ -204,7 +201,7 @@ MemberLog LogBeforeRollback(std::uint64_t node = 1) {
 }
 
 void ReturnToSnapshot(MemberLog& log, StampTime now = 90s) {
-  log.GoBack(now, {1, 20s}, 2);
+  log.GoBack(now);
   log.StartFromTables({1, 20s}, 2);
 }
 
@@ -223,11 +220,12 @@ TEST(MomentSearch, AfterDisksGoBackTheNewestStateIsThatOfTheShorterHistory) {
   log.StartFromTables({1, 20s}, 2);  // A crash, and the replay is not archived yet.
   EXPECT_EQ(TimeOf({log.archive}), "100");
   EXPECT_EQ(TimeOf({log.archive}, {.revision = 3}), "100");
-  EXPECT_EQ(TimeOf({log.archive}, {.revision = 1}), "10");
-  EXPECT_PRED2(Says, TimeOf({log.archive}, {.revision = 4}), "only a time selects");
+  for (const std::uint64_t revision : {1U, 4U}) {
+    EXPECT_PRED2(Says, TimeOf({log.archive}, {.revision = revision}), "by its time");
+  }
 }
 
-TEST(MomentSearch, AMemberThatNeverReturnsAnswersOnlyForTimesAndSharedRevisions) {
+TEST(MomentSearch, AMemberThatNeverReturnsAnswersOnlyForTimes) {
   MemberLog log = LogBeforeRollback();
   ReturnToSnapshot(log);
   log.Apply({1, 100s});
@@ -235,7 +233,6 @@ TEST(MomentSearch, AMemberThatNeverReturnsAnswersOnlyForTimesAndSharedRevisions)
   const MemberLog gone = LogBeforeRollback(2);
   for (const auto& all : {std::vector{gone.archive, log.archive}, {log.archive, gone.archive}}) {
     EXPECT_EQ(TimeOf(all), "100");
-    EXPECT_EQ(TimeOf(all, {.revision = 1}), "10");
     EXPECT_EQ(TimeOf(all, {.revision = 3}), "100");
     EXPECT_PRED2(Says, TimeOf(all, {.revision = 4}), "the history ends at");
     EXPECT_FALSE(Reaches(all, {.revision = 4}).value());
@@ -245,13 +242,13 @@ TEST(MomentSearch, AMemberThatNeverReturnsAnswersOnlyForTimesAndSharedRevisions)
 
 TEST(MomentSearch, AnAbandonedHistoryDoesNotStandInForOneWithoutTables) {
   MemberLog log = LogBeforeRollback();
-  log.GoBack(90s, {1, 20s}, 2);
+  log.GoBack(90s);
   log.StartRun({1, 20s}, 2);
   for (const StampTime time : {100s, 110s, 120s}) {
     log.Apply({1, time});
     EXPECT_PRED2(Says, TimeOf({log.archive}), "the store lacks the tables");
     EXPECT_PRED2(Says, TimeOf({LogBeforeRollback(2).archive, log.archive}), "lacks the tables");
-    EXPECT_PRED2(Says, TimeOf({log.archive}, {.revision = 3}), "not uploaded yet");
+    EXPECT_PRED2(Says, TimeOf({log.archive}, {.revision = 3}), "not uploaded");
   }
 }
 
@@ -269,7 +266,7 @@ TEST(MomentSearch, ATimeInAnAbandonedHistorySelectsThatHistoryOrNothing) {
     EXPECT_EQ(TimeOf(all, At(45s)), "40");
     EXPECT_PRED2(Says, TimeOf(all, At(70s)),
                  "gap of the history: choose 1970-01-01T00:00:50.000Z (revision 5) or "
-                 "1970-01-01T00:01:40.000Z (revision 3). This member went back");
+                 "1970-01-01T00:01:40.000Z (revision 3). This member was behind");
     EXPECT_EQ(TimeOf(all, At(105s)), "100");
   }
   EXPECT_PRED2(Says, TimeOf({was_away.archive, LogBeforeRollback().archive}, At(70s)), "ends at");
@@ -281,7 +278,7 @@ TEST(MomentSearch, ATimeInAnAbandonedHistorySelectsThatHistoryOrNothing) {
   ASSERT_EQ(spans.size(), 2U);
   EXPECT_EQ(spans[0].last.time, 20s);
   EXPECT_EQ(spans[1].first.time, 100s);
-  EXPECT_EQ(spans[1].DescribeCause(), "older copy of the disk");
+  EXPECT_EQ(spans[1].DescribeCause(), "directory behind the archive");
 }
 
 TEST(MomentSearch, AMemberThatGetsItsLostEntriesAgainHasNoGap) {
@@ -294,6 +291,7 @@ TEST(MomentSearch, AMemberThatGetsItsLostEntriesAgainHasNoGap) {
   EXPECT_EQ(TimeOf({log.archive}, At(35s)), "30");
   EXPECT_EQ(TimeOf({log.archive}, At(55s)), "50");
   EXPECT_EQ(TimeOf({log.archive}, {.revision = 4}), "40");
+  EXPECT_EQ(TimeOf({log.archive}, {.revision = 1}), "10");
 }
 
 TEST(MomentSearch, NoticesDisksThatGoBackAcrossAStepOfTheClock) {
@@ -321,15 +319,14 @@ TEST(MomentSearch, ATimeThatTwoHistoriesHaveIsRefused) {
   EXPECT_EQ(TimeOf({log.archive}, At(21s)), "20");
 }
 
-TEST(MomentSearch, ARevisionThatTwoEarlierHistoriesHaveIsRefused) {
+TEST(MomentSearch, AReturnToTheFirstDiskDoesNotReviveTheRevisionsOfTheSecond) {
   MemberLog log = LogBeforeRollback();
   ReturnToSnapshot(log);
   log.Apply({1, 100s});
-  log.GoBack(110s, {1, 50s}, 5);  // To the first disk again.
+  log.GoBack(110s);  // To the first disk again.
   log.StartFromTables({1, 50s}, 5);
   log.Apply({1, 120s});
-  EXPECT_PRED2(Says, TimeOf({log.archive}, {.revision = 3}), "several earlier histories");
-  EXPECT_EQ(TimeOf({log.archive}, {.revision = 4}), "40");
+  EXPECT_PRED2(Says, TimeOf({log.archive}, {.revision = 3}), "by its time");
   EXPECT_EQ(TimeOf({log.archive}, {.revision = 6}), "120");
 }
 
@@ -345,7 +342,7 @@ class ForkingCluster {
         history = snapshots_[random_.Below(snapshots_.size())];
         flushed_ = 1;
         is_followed_by_rollback[entry_times.back()] = true;
-        log.GoBack(entry_times.back() + 5s, {1, history[0]}, 1);
+        log.GoBack(entry_times.back() + 5s);
       }
       do {
         Restart();

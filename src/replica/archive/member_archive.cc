@@ -74,8 +74,13 @@ Result<std::shared_ptr<Engine>> MemberArchive::OpenEngine(Environment environmen
   return OpenArchivedEngine(std::move(environment), directory, options, setup_);
 }
 
-void MemberArchive::Begin(const Engine& engine, std::optional<ReplicaLog> log) {
+void MemberArchive::Begin(const Engine& engine, const ReplicaLog& log) {
   BeginArchiving(engine, log);
+}
+
+void MemberArchive::Continue(const Engine& closed, const Engine& successor) {
+  const auto* const archiver = dynamic_cast<const Archiver*>(closed.observer());
+  BeginArchiving(successor, archiver != nullptr ? archiver->UnclaimedLog() : std::nullopt);
 }
 
 std::optional<Error> MemberArchive::FindLostTable(const Engine& engine,

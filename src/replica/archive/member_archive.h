@@ -61,8 +61,9 @@ class MemberArchive {
   // The engine reads cold tables, but archives nothing before Begin.
   Result<std::shared_ptr<Engine>> OpenEngine(Environment environment, const std::string& directory,
                                              const Options& options) const;
-  // Call once the previous store is closed. Does not wait for the object store. See BeginArchiving.
-  static void Begin(const Engine& engine, std::optional<ReplicaLog> log = {});
+  // These do not wait for the object store. See BeginArchiving.
+  static void Begin(const Engine& engine, const ReplicaLog& log);
+  static void Continue(const Engine& closed, const Engine& successor);
 
   MemberArchiveStatus StatusOf(const Engine& engine, const ReplicaStatus& replica) const;
 
