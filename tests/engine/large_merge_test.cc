@@ -174,7 +174,7 @@ TEST_F(LargeMerge, FoldsTheOldestOperandsIfAllWouldNotFitInMemory) {
     database_.Append("k", large_ + letter).value();
     expected += large_ + letter;
   }
-  for (const std::uint64_t entries : {6, 3, 1}) {
+  for (const std::uint64_t entries : {6U, 3U, 1U}) {
     Compact();
     EXPECT_EQ(engine_.EntriesInTables(), entries);
     EXPECT_TRUE(Holds(expected));
