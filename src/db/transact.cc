@@ -17,7 +17,7 @@ namespace firn {
 
 namespace {
 
-// These attempts hold nobody back.
+// These attempts hold no writer back.
 constexpr int kOptimisticAttempts = 4;
 // Later ones conflict only if the body changes what it has read, or if that expires.
 constexpr int kTransactAttemptsMax = 32;

@@ -164,7 +164,7 @@ Result<void> Log::WriteHeader(const Segment& segment, const wal::SegmentHeader& 
 }
 
 // An unsynced segment cannot be closed instead: the kernel may forget a write error of a file that
-// nobody has open.
+// no process has open.
 Result<void> Log::LimitOpenSegments() {
   {
     MutexLock lock(mutex_);
