@@ -362,10 +362,12 @@ void HttpConnection::WriteOutput() {
 
 bool HttpConnection::Flush() {
   for (int turn = 0; !is_finished_; ++turn) {
+    const Phase before = phase_;
     if (output_.empty()) {
       TakeResponse();
     }
-    if (output_.empty()) {
+    // A response can end without further output, and no event announces a buffered request.
+    if (output_.empty() && phase_ == before) {
       break;
     }
     WriteOutput();

@@ -33,6 +33,19 @@ TEST(HttpServer, AnswersPipelinedRequestsInOrder) {
   EXPECT_EQ(ReadHttp(client).body, "POST /b [2] by '' at 127.0.0.1");
 }
 
+TEST(HttpServer, ReadsPipelinedRequestAfterResponseEndsWithoutOutput) {
+  TestHttpServer server;
+  const net::RawSocket client = server.Connect();
+  ASSERT_TRUE(client.Write("HEAD /later HTTP/1.1\r\nHost: x\r\n\r\n" + kHealth));
+  const std::shared_ptr<ResponseWriter> writer = server.Take().writer;
+  writer->Begin({});
+  EXPECT_EQ(ReadHttp(client, false).status, 200);
+  writer->End();
+  server.Advance({});
+  server.Advance(HttpLimits{}.idle_time);
+  EXPECT_EQ(ReadHttp(client).status, 200);
+}
+
 TEST(HttpServer, SendsContinueBeforeReadingBody) {
   TestHttpServer server;
   const net::RawSocket client = server.Connect();
