@@ -108,9 +108,11 @@ void SetHorizon(ArchiveManifest& manifest, std::uint64_t horizon) {
   if (later != manifest.runs.begin()) {
     manifest.runs.erase(manifest.runs.begin(), later - 1);
   }
-  if (!manifest.runs.empty()) {
-    const std::uint64_t first = HistoryOf(RewindAt(manifest.rewinds, manifest.runs.front().id));
-    std::erase_if(manifest.rewinds, [first](const Rewind& it) { return it.piece < first; });
+  // A later run or another member may still have the entries around an expired rewind.
+  constexpr std::size_t kExpiredRewindsMax = 64;
+  while (!manifest.runs.empty() && manifest.rewinds.size() > kExpiredRewindsMax &&
+         manifest.rewinds[kExpiredRewindsMax].piece <= manifest.runs.front().id) {
+    manifest.rewinds.erase(manifest.rewinds.begin());
   }
   std::erase_if(manifest.revived, [horizon](const auto& it) { return it.manifest <= horizon; });
 }

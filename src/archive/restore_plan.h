@@ -7,6 +7,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "archive/archive_manifest.h"
 #include "archive/archive_store.h"
@@ -31,6 +32,8 @@ struct RestoreTarget {
   // The newest changes may be in a run that has no base. If this is set, it receives the refusal,
   // and the restore takes the end of the run before.
   std::function<void(const Error& refusal)> on_older_run{};
+  // Of the other members' rewinds. The log of one that missed a whole history only looks idle.
+  std::vector<StampTime> abandoned_at{};
 };
 
 // Why no write up to the moment is missing.

@@ -155,10 +155,11 @@ Result<void> RestorePlanner::CheckNothingFollows(RunChain& chain, RunChain& newe
   if (IsOfReplica(end.point) && pieces_end < end.pieces_end) {
     has_changes = IsEarlierOneNewer(last, EndOf(newest));
   } else if (IsOfReplica(end.point)) {
-    has_changes = !IsEarlierOneNewer(EndOf(newest), last) &&
-                  (last.applied.index != end.point.applied.index ||
-                   (HistoryOf(last.rewind) != HistoryOf(newest.bounds().rewind) &&
-                    last.time > end.point.time));
+    has_changes =
+        !IsEarlierOneNewer(EndOf(newest), last) &&
+        (last.applied.index != end.point.applied.index || IsStampedLater(last, end.point) ||
+         (HistoryOf(last.rewind) != HistoryOf(newest.bounds().rewind) &&
+          last.time > end.point.time));
   }
   if (!has_changes) {
     return {};
@@ -293,9 +294,11 @@ Result<RestorePlan> RestorePlanner::PlanSequenceIn(std::span<RunChain> history) 
   return refusal ? *refusal : NoSuchMoment();
 }
 
-// Whether the history has the state at which the log had ended before it, and so continues that.
-Result<bool> HasRegainedEnd(std::span<RunChain> history) {
-  const StampTime end = history.front().bounds().rewind->abandoned_at;
+// Whether the history has the state at which that of `previous` has ended, and so continues it.
+// Histories without tables may lie between the two.
+Result<bool> HasRegainedEnd(std::span<RunChain> history, const RunChain& previous) {
+  const StampTime end =
+      history.front().bounds().abandoned_at[previous.bounds().abandoned_at.size()];
   for (RunChain& chain : history) {
     FIRN_TRY_ASSIGN(const std::vector<StateRange> spans, chain.Eras());
     chain.Release();
@@ -327,8 +330,9 @@ Result<RestorePlan> RestorePlanner::PlanSequence() {
       return plan;
     }
     refusal = has_lower_state ? refusal.value_or(plan.error()) : plan.error();
-    FIRN_TRY_ASSIGN(const bool continues,
-                    begin == chains_.begin() ? Result<bool>(false) : HasRegainedEnd(history));
+    FIRN_TRY_ASSIGN(const bool continues, begin == chains_.begin()
+                                              ? Result<bool>(false)
+                                              : HasRegainedEnd(history, *(begin - 1)));
     if (!continues) {
       return *refusal;
     }
@@ -357,7 +361,7 @@ Result<void> RestorePlanner::AddPassages(RunChain& chain) {
   if (!chain.First()) {
     return {};
   }
-  FIRN_TRY_ASSIGN(const std::vector<StateRange> eras, chain.Eras());
+  FIRN_TRY_ASSIGN(const std::vector<StateRange> eras, chain.Eras(target_.abandoned_at));
   const StampTime limit = next_chain_start_.value_or(StampTime::max());
   next_chain_start_ = eras.front().first.time;
   if (eras.back().last.time < tick().first && tick().last < limit) {

@@ -34,7 +34,8 @@ std::optional<Rewind> RewindAt(std::span<const Rewind> rewinds, std::uint64_t pi
 bool IsEarlierOneNewer(const HistoryPoint& earlier, const HistoryPoint& later) {
   const bool is_abandoned = later.rewind && later.rewind->piece != HistoryOf(earlier.rewind) &&
                             later.rewind->IsFollowedByWrite(later, earlier);
-  return !is_abandoned && earlier.applied.index > later.applied.index;
+  return !is_abandoned && !IsStampedLater(later, earlier) &&
+         earlier.applied.index > later.applied.index;
 }
 
 Result<void> CutAbandonedTime(ArchiveStore& store, PieceNumbers pieces, StampTime abandoned_at,

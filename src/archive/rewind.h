@@ -30,7 +30,7 @@ struct Rewind {
 
   std::uint64_t piece = 0;    // The first of the new history.
   StampTime opened_at{0};     // By the member's wall clock.
-  StampTime abandoned_at{0};  // The stamp at the end of the log.
+  StampTime abandoned_at{0};  // The latest stamp of the previous history.
 };
 
 void PutRewinds(std::string& out, std::span<const Rewind> rewinds);
@@ -47,6 +47,12 @@ inline std::uint64_t HistoryOf(const std::optional<Rewind>& rewind) {
 struct HistoryPoint : StatePoint {
   std::optional<Rewind> rewind{};
 };
+
+// Within a history, such a state also has the higher index. If it has not, it exposes a rewind even
+// after the loss of the manifests.
+inline bool IsStampedLater(const StatePoint& state, const StatePoint& other) {
+  return other.era > 0 && state.era >= other.era && state.time > other.time;
+}
 
 // Which of two states, in the order of the log, is the member's newer one.
 bool IsEarlierOneNewer(const HistoryPoint& earlier, const HistoryPoint& later);

@@ -69,15 +69,7 @@ Result<std::vector<RunChain>> RunChain::ReadAll(ArchiveStore& store) {
                                       {run.id, log_end},
                                       run.cause});
   }
-  for (RunChain& chain : chains) {
-    chain.bounds_.rewind = RewindAt(newest->rewinds, chain.bounds_.pieces.begin);
-    chain.bounds_.last_rewind = RewindAt(newest->rewinds, chain.bounds_.pieces.end - 1);
-    for (const Rewind& rewind : newest->rewinds) {
-      if (rewind.piece <= chain.bounds_.pieces.begin) {
-        chain.bounds_.abandoned_at.push_back(rewind.abandoned_at);
-      }
-    }
-  }
+  const std::vector<Rewind> rewinds = newest->rewinds;
   const std::uint64_t intact = newest->number;
   chains.back().last_ = std::move(newest);
   if (damaged > intact) {  // Later runs may have their bases in the damaged manifests.
@@ -85,6 +77,15 @@ Result<std::vector<RunChain>> RunChain::ReadAll(ArchiveStore& store) {
     if (end.pieces_end < log_end && !end.damage) {
       chains.back().bounds_.pieces.end = end.pieces_end;
       chains.emplace_back(store, Bounds{intact + 1, damaged, {end.pieces_end, log_end}});
+    }
+  }
+  for (RunChain& chain : chains) {
+    chain.bounds_.rewind = RewindAt(rewinds, chain.bounds_.pieces.begin);
+    chain.bounds_.last_rewind = RewindAt(rewinds, chain.bounds_.pieces.end - 1);
+    for (const Rewind& rewind : rewinds) {
+      if (rewind.piece <= chain.bounds_.pieces.begin) {
+        chain.bounds_.abandoned_at.push_back(rewind.abandoned_at);
+      }
     }
   }
   return chains;
@@ -114,10 +115,11 @@ const Result<RunEnd>& RunChain::End() {
   return *end_;
 }
 
-Result<std::vector<StateRange>> RunChain::Eras() {
+Result<std::vector<StateRange>> RunChain::Eras(std::vector<StampTime> abandoned_at) {
   FIRN_TRY(First());
   FIRN_TRY(End());
-  return SplitRun(*store_, *First()->base, *End(), bounds_.abandoned_at);
+  abandoned_at.insert(abandoned_at.end(), bounds_.abandoned_at.begin(), bounds_.abandoned_at.end());
+  return SplitRun(*store_, *First()->base, *End(), abandoned_at);
 }
 
 void RunChain::Release() {

@@ -57,7 +57,8 @@ class RunChain {
   // The end of the run of Last.
   const Result<RunEnd>& End();
   // From First to End: one range for each era, and one more for each gap that a rewind has left.
-  Result<std::vector<StateRange>> Eras();
+  // See RestoreTarget for `abandoned_at`.
+  Result<std::vector<StateRange>> Eras(std::vector<StampTime> abandoned_at = {});
   // Frees the manifests.
   void Release();
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/archive/member_search.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -10,6 +11,7 @@
 #include "archive/log_reader.h"
 #include "archive/log_search.h"
 #include "archive/restore_planner.h"
+#include "archive/run_chain.h"
 #include "base/check.h"
 #include "env/thread_scheduler.h"
 #include "etcd/rows.h"
@@ -131,11 +133,26 @@ Result<HistoryPoint> ReadLogEnd(const FoundArchive& archive) {
   return furthest;
 }
 
+Result<std::vector<StampTime>> ReadAbandonedEnds(const FoundArchive& archive) {
+  ArchiveStore store(archive.store);
+  Result<ArchiveManifest> newest = ReadRestorableManifest(store);
+  if (HasDamage(newest)) {
+    FIRN_TRY_ASSIGN(const std::uint64_t damaged, FindNewestManifest(store));
+    newest = NewestIntactManifest(store, 1, damaged);
+  }
+  FIRN_TRY(newest);
+  std::vector<StampTime> ends(newest->rewinds.size());
+  std::ranges::transform(newest->rewinds, ends.begin(), &Rewind::abandoned_at);
+  return ends;
+}
+
 Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment& wanted,
-                                 TimeEvidence& evidence) {
+                                 std::vector<StampTime> abandoned_at, TimeEvidence& evidence) {
   ArchiveStore store(archive.store);
   FoundMoment found{.archive = archive};
-  FIRN_TRY_ASSIGN(found.plan, PlanRestore(store, TargetOf(wanted), &evidence));
+  RestoreTarget target = TargetOf(wanted);
+  target.abandoned_at = std::move(abandoned_at);
+  FIRN_TRY_ASSIGN(found.plan, PlanRestore(store, target, &evidence));
   found.point = found.plan.manifest.base->point;
   const std::shared_ptr<Scheduler> scheduler =
       wanted.scheduler != nullptr ? wanted.scheduler : MakeThreadScheduler(kTransferThreads);

@@ -2,6 +2,7 @@
 #include "cli/archive/moment_search.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <map>
 #include <tuple>
 #include <utility>
@@ -58,11 +59,32 @@ Result<bool> WasRemoved(const FoundArchive& archive, const Result<FoundMoment>& 
   return !marks.empty();
 }
 
-Result<MemberAnswer> AskMember(const FoundArchive& archive, const WantedMoment& wanted) {
+std::uint64_t ClusterOf(const FoundArchive& archive) {
+  return archive.member ? archive.member->cluster : 0;
+}
+
+// For each archive, the times at which the other members of its cluster have abandoned a history.
+Result<std::vector<std::vector<StampTime>>> ReadPeersAbandonedEnds(
+    std::span<const FoundArchive> archives) {
+  std::vector<std::vector<StampTime>> all(archives.size());
+  for (const FoundArchive& peer : archives) {
+    const Result<std::vector<StampTime>> ends = ReadAbandonedEnds(peer);
+    FIRN_TRY(RequireAnswer(ends));
+    for (std::size_t index = 0; ends && index < archives.size(); ++index) {
+      if (&archives[index] != &peer && ClusterOf(archives[index]) == ClusterOf(peer)) {
+        all[index].insert(all[index].end(), ends->begin(), ends->end());
+      }
+    }
+  }
+  return all;
+}
+
+Result<MemberAnswer> AskMember(const FoundArchive& archive, const WantedMoment& wanted,
+                               const std::vector<StampTime>& abandoned_at) {
   Result<HistoryPoint> log_end = ReadLogEnd(archive);  // First, because a live log grows.
   FIRN_TRY(RequireAnswer(log_end));
   TimeEvidence evidence;
-  Result<FoundMoment> found = FindInMember(archive, wanted, evidence);
+  Result<FoundMoment> found = FindInMember(archive, wanted, abandoned_at, evidence);
   FIRN_TRY(RequireAnswer(found));
   FIRN_TRY_ASSIGN(const bool is_removed, WasRemoved(archive, found));
   return MemberAnswer{&archive, std::move(found), std::move(log_end), std::move(evidence),
@@ -120,7 +142,8 @@ bool Contests(const MemberAnswer& failed, const FoundMoment& best, const WantedM
       return false;
     }
   }
-  return end ? end->applied.index > best.point.applied.index : HasDamage(end);
+  return end ? end->applied.index > best.point.applied.index || IsStampedLater(*end, best.point)
+             : HasDamage(end);
 }
 
 Error WithAlternative(Error error, const FoundMoment& other) {
@@ -167,16 +190,17 @@ Result<void> CheckStillMember(std::span<const MemberAnswer> members, const Membe
   return {};
 }
 
-// Damage is the better explanation, and then the member that has come furthest.
+// Damage is the better explanation, then the nearest earlier state, and then the longest log.
 Error BestRefusal(std::span<const MemberAnswer> members, const WantedMoment& wanted) {
-  return std::ranges::max_element(members, {},
-                                  [&wanted](const MemberAnswer& it) {
-                                    const bool may_have_it =
-                                        !it.log_end || LogReaches(*it.log_end, wanted);
-                                    return std::tuple(!it.is_abandoned, it.evidence.is_ambiguous,
-                                                      may_have_it && HasDamage(it.found),
-                                                      it.log_end ? it.log_end->applied.index : 0);
-                                  })
+  return std::ranges::max_element(
+             members, {},
+             [&wanted](const MemberAnswer& it) {
+               const bool may_have_it = !it.log_end || LogReaches(*it.log_end, wanted);
+               return std::tuple(!it.is_abandoned, it.evidence.is_ambiguous,
+                                 may_have_it && HasDamage(it.found), it.log_end && may_have_it,
+                                 it.evidence.last_before.value_or(StatePoint{}).time,
+                                 it.log_end ? it.log_end->applied.index : 0);
+             })
       ->found.error();
 }
 
@@ -283,9 +307,13 @@ Result<bool> Reaches(std::span<const FoundArchive> archives, const WantedMoment&
 
 Result<FoundMoment> FindMoment(std::span<const FoundArchive> archives, const WantedMoment& wanted) {
   std::map<std::uint64_t, std::vector<MemberAnswer>> members;
-  for (const FoundArchive& archive : archives) {
-    FIRN_TRY_ASSIGN(MemberAnswer answer, AskMember(archive, wanted));
-    members[archive.member ? archive.member->cluster : 0].push_back(std::move(answer));
+  std::vector<std::vector<StampTime>> abandoned_at(archives.size());
+  if (wanted.time && archives.size() > 1) {
+    FIRN_TRY_ASSIGN(abandoned_at, ReadPeersAbandonedEnds(archives));
+  }
+  for (std::size_t index = 0; index < archives.size(); ++index) {
+    FIRN_TRY_ASSIGN(MemberAnswer answer, AskMember(archives[index], wanted, abandoned_at[index]));
+    members[ClusterOf(archives[index])].push_back(std::move(answer));
   }
   std::vector<ClusterAnswer> candidates;
   std::vector<ClusterAnswer> others;

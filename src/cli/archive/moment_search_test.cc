@@ -330,6 +330,57 @@ TEST(MomentSearch, AReturnToTheFirstDiskDoesNotReviveTheRevisionsOfTheSecond) {
   EXPECT_EQ(TimeOf({log.archive}, {.revision = 6}), "120");
 }
 
+TEST(MomentSearch, AMemberThatMissedAWholeHistoryDoesNotAnswerForItsTimes) {
+  MemberLog log = LogBeforeRollback();
+  ReturnToSnapshot(log);
+  log.Apply({1, 100s});
+  log.Apply({1, 105s});
+  log.GoBack(110s);  // To the first disk again.
+  log.StartFromTables({1, 50s}, 5);
+  log.Apply({1, 120s});
+  MemberLog was_away = LogBeforeRollback(2);
+  was_away.Apply({1, 120s});
+  for (const auto& all :
+       {std::vector{was_away.archive, log.archive}, {log.archive, was_away.archive}}) {
+    EXPECT_EQ(TimeOf(all, At(45s)), "40");
+    EXPECT_EQ(TimeOf(all, At(102s)), "100");
+    EXPECT_PRED2(Says, TimeOf(all, At(107s)), "gap of the history");
+  }
+  log.Expire();
+  EXPECT_PRED2(Says, TimeOf({was_away.archive, log.archive}, At(102s)), "gap of the history");
+}
+
+TEST(MomentSearch, AReplayKeepsTheGapOfAnExpiredRewind) {
+  MemberLog log = LogBeforeRollback();
+  ReturnToSnapshot(log);
+  log.Apply({1, 100s});
+  log.Apply({1, 110s});
+  ReturnToSnapshot(log, 120s);  // This one has the entry of 100 s in its Raft log.
+  log.Apply({1, 100s});
+  log.Apply({1, 130s});
+  log.Expire();
+  EXPECT_PRED2(Says, TimeOf({log.archive}, At(45s)), "gap of the history");
+}
+
+TEST(MomentSearch, RegainingAHistoryWithoutTablesDoesNotReviveTheOneBefore) {
+  MemberLog log = LogBeforeRollback();
+  log.GoBack(90s);
+  log.StartRun({1, 20s}, 2);
+  log.Apply({1, 100s});
+  ReturnToSnapshot(log, 110s);
+  log.Apply({1, 100s});
+  EXPECT_PRED2(Says, TimeOf({log.archive}, {.revision = 4}), "by its time");
+}
+
+TEST(MomentSearch, AnAbandonedHistoryIsNotTheNewestIfTheManifestsWithTheRewindAreLost) {
+  MemberLog log = LogBeforeRollback();
+  log.StartRun({1, 20s}, 2);
+  EXPECT_EQ(TimeOf({log.archive}), "50");
+  log.Apply({1, 100s});
+  EXPECT_PRED2(Says, TimeOf({log.archive}), "the log goes on");
+  EXPECT_PRED2(Says, TimeOf({LogBeforeRollback(2).archive, log.archive}), "the log goes on");
+}
+
 // A cluster whose member crashes, and whose disks go back to random earlier states.
 class ForkingCluster {
  public:
