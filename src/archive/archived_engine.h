@@ -21,7 +21,7 @@ Result<std::shared_ptr<Engine>> OpenArchivedEngine(Environment environment,
                                                    const Options& options, ArchiveSetup setup);
 
 // Starts archiving an engine that was opened with `is_deferred`. Ignores any other, or a closed
-// one. See Archiver::UnclaimedLog for a store that replaces another.
+// one. See Archiver::Begin for a store that replaces another.
 void BeginArchiving(const Engine& engine, std::optional<ReplicaLog> log = {});
 
 // See Database::GetArchiveStatus and Database::SyncArchive.

@@ -153,7 +153,7 @@ std::optional<Shortfall> Archiver::BeginUnlessBehind() {
   return shortfall_;
 }
 
-void Archiver::Begin(std::optional<ReplicaLog> log) {
+void Archiver::Begin(std::optional<ReplicaLog> log, const Archiver* replaced) {
   MutexLock flushing(flushing_);  // Close may begin on another thread.
   {
     MutexLock lock(mutex_);
@@ -161,18 +161,15 @@ void Archiver::Begin(std::optional<ReplicaLog> log) {
       return;
     }
   }
-  if (is_replica()) {
+  if (replaced != nullptr) {
+    claim_->InheritLineage(replaced->record_.current.lineage);
+  } else if (is_replica()) {
     claim_->NoteReplicaLog(log);
   }
   tick_task_.Start(TickOf(setup_.archive.options));
   is_started_ = true;
   log_task_.Schedule();
   setup_.files->StartFetching();
-}
-
-std::optional<ReplicaLog> Archiver::UnclaimedLog() const {
-  const std::optional<SequenceNumber>& last = record_.current.lineage.shared;
-  return claim_ && last ? std::optional(ReplicaLog{.last_index = last->value}) : std::nullopt;
 }
 
 void Archiver::OnCommit(const CommittedRecord& record) {

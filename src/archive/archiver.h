@@ -50,14 +50,14 @@ class Archiver final : public EngineObserver {
   explicit Archiver(Setup setup);
 
   // Call once the engine is open. See BeginArchiving.
-  void Begin(std::optional<ReplicaLog> log = {}) FIRN_EXCLUDES(mutex_);
+  // A replica passes its log, or the closed archiver of the store that this one replaces.
+  void Begin(std::optional<ReplicaLog> log = {}, const Archiver* replaced = nullptr)
+      FIRN_EXCLUDES(mutex_);
   // Like Begin, but waits a bounded time to learn whether the directory is behind. If it is,
   // archiving has stopped.
   std::optional<Shortfall> BeginUnlessBehind() FIRN_EXCLUDES(mutex_);
   // After that. See Claim::CatchUp.
   Result<void> CatchUp(Engine& engine) { return claim_->CatchUp(engine, scheduler()); }
-  // After Close: the log with which a replica's next store must be compared, if no claim has.
-  std::optional<ReplicaLog> UnclaimedLog() const;
   Result<void> Sync(std::chrono::milliseconds timeout) FIRN_EXCLUDES(mutex_);
   ArchiveHealth health() const FIRN_EXCLUDES(mutex_);
   const ArchivedTables& tables() const { return *setup_.files; }

@@ -50,26 +50,30 @@ void Claim::NoteReplicaLog(std::optional<ReplicaLog> log) {
   }
 }
 
-const StatePoint& Claim::LogEnd() const {
-  const StatePoint& based = survey_.base() != nullptr ? survey_.base()->point : claimant_.state;
-  const StatePoint& end = survey_.last_piece ? survey_.last_piece->last : based;
-  return end.applied.index > based.applied.index ? end : based;
+// The new store has no base, so it follows no writer. It needs the list to recognize a successor.
+void Claim::InheritLineage(const Lineage& replaced) {
+  opened_.lineage = {.writers = replaced.writers, .log_end = replaced.log_end};
+  NoteReplicaLog(ReplicaLog{.last_index = replaced.shared.value_or(kSequenceMax).value});
 }
 
 // Whether other members may have the writes at the archive's end, so that a replica gets them.
 bool Claim::HasPeers() const {
-  return !(claimant_.is_sole_writer && claimant_.is_sole_writer(LogEnd().applied));
+  const StatePoint& based = survey_.base() != nullptr ? survey_.base()->point : claimant_.state;
+  const StatePoint& logged = survey_.last_piece ? survey_.last_piece->last : based;
+  const StatePoint& end = logged.applied.index > based.applied.index ? logged : based;
+  return !(claimant_.is_sole_writer && claimant_.is_sole_writer(end.applied));
 }
 
 Result<std::optional<Shortfall>> Claim::SurveyAsReplica() {
   std::optional<Shortfall> shortfall;
-  if (opened_.lineage.followed == 0) {
-    shortfall = ShortfallOfNewStore(store_, opened_, claimant_.state, LogEnd());
-  } else {
+  if (!opened_.lineage.writers.empty()) {
     shortfall = ShortfallToSuccessor(store_, survey_, opened_);
-    if (!shortfall) {
-      FIRN_TRY_ASSIGN(shortfall, ShortfallOfReplica(store_, survey_, opened_));
-    }
+  }
+  if (!shortfall && opened_.lineage.followed == 0) {
+    FIRN_TRY_ASSIGN(const StatePoint end, FindHistoryEnd(store_, survey_, survey_.log_end));
+    shortfall = ShortfallOfNewStore(store_, opened_, claimant_.state, end);
+  } else if (!shortfall) {
+    FIRN_TRY_ASSIGN(shortfall, ShortfallOfReplica(store_, survey_, opened_));
   }
   is_behind_ = shortfall && (claimant_.takes_over || HasPeers() ||
                              (shortfall->is_only_unflushed && !is_log_synced_));
@@ -134,17 +138,14 @@ Result<void> Claim::UploadSavedPieces() {
   return {};
 }
 
-// The last piece may be a failed claim, or of a history whose manifests are lost.
 Result<StampTime> Claim::FindAbandonedEnd() {
-  StampTime end = is_behind_ ? LogEnd().time : StampTime(0);
-  if (survey_.base() == nullptr) {
-    return end;
+  std::uint64_t pieces_end = survey_.log_end;
+  if (!is_behind_) {  // The runs whose manifests are lost may be of the new history.
+    FIRN_TRY_ASSIGN(const RunEnd based, FindRunEnd(store_, *survey_.base(), pieces_end));
+    pieces_end = based.pieces_end;
   }
-  FIRN_TRY_ASSIGN(const RunEnd based, FindRunEnd(store_, *survey_.base(), survey_.log_end));
-  end = std::max(end, based.point.time);
-  const std::vector<Rewind>& rewinds = survey_.manifest->rewinds;
-  const bool has_written_nothing = !rewinds.empty() && end < rewinds.back().opened_at;
-  return has_written_nothing ? std::max(end, rewinds.back().abandoned_at) : end;
+  FIRN_TRY_ASSIGN(const StatePoint end, FindHistoryEnd(store_, survey_, pieces_end));
+  return end.time;
 }
 
 // The record names the writer before any object does, so that no crash makes it look like another.

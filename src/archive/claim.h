@@ -57,6 +57,8 @@ class Claim {
 
   // For a replica, before its first write. See BeginArchiving.
   void NoteReplicaLog(std::optional<ReplicaLog> log);
+  // Instead of that, if the store replaces another. That one may have been behind without knowing.
+  void InheritLineage(const Lineage& replaced);
 
   // The two steps. Each may be repeated after an error, unless EndsArchiving.
   // If the directory is behind, returns that and changes nothing in the store.
@@ -73,7 +75,6 @@ class Claim {
  private:
   Result<std::optional<Shortfall>> Survey();
   Result<std::optional<Shortfall>> SurveyAsReplica();
-  const StatePoint& LogEnd() const;
   bool HasPeers() const;
   Result<StampTime> FindAbandonedEnd();
   Result<void> UploadSavedPieces();

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "archive/log_search.h"
 #include "archive/run_chain.h"
 #include "base/check.h"
 
@@ -123,13 +124,55 @@ Result<std::optional<Shortfall>> ShortfallToOwnLog(ArchiveStore& store, const Ar
 Result<std::optional<Shortfall>> ShortfallOfReplica(ArchiveStore& store,
                                                     const ArchiveSurvey& survey,
                                                     const LocalRecord& record) {
-  FIRN_TRY_ASSIGN(const std::optional<RunEnd> end, FindFollowedEnd(store, survey, record.lineage));
-  if (!end || (survey.base()->manifest <= record.manifest &&
-               end->point.applied.index <= record.lineage.shared->value)) {
+  Lineage lineage = record.lineage;
+  // A claim with a rewind follows its own writer only once it has finished. A copy may be older.
+  if (survey.manifest && survey.manifest->epoch >= lineage.log_end) {
+    lineage.followed = survey.manifest->writer;
+    lineage.log_end = survey.manifest->epoch + 1;
+  }
+  FIRN_TRY_ASSIGN(const std::optional<RunEnd> based, FindFollowedEnd(store, survey, lineage));
+  // A run without a base restores nothing, but its entries have used their indexes.
+  FIRN_TRY_ASSIGN(
+      const std::optional<PieceHeader> logged,
+      LastPieceWhere(store, {lineage.log_end, survey.log_end},
+                     [&lineage](const auto& it) { return it.writer == lineage.followed; }));
+  const std::uint64_t last_index =
+      std::max(based ? based->point.applied.index : 0, logged ? logged->last.applied.index : 0);
+  const bool lacks_base = based && survey.base()->manifest > record.manifest;
+  if (!lacks_base && last_index <= lineage.shared->value) {
     return std::optional<Shortfall>();
   }
   return std::optional(Shortfall{.refusal = BehindItsArchive(store, "it is an older copy"),
-                                 .is_only_unflushed = survey.base()->manifest <= record.manifest});
+                                 .is_only_unflushed = !lacks_base});
+}
+
+Result<StatePoint> FindHistoryEnd(ArchiveStore& store, const ArchiveSurvey& survey,
+                                  std::uint64_t pieces_end) {
+  const ArchiveManifest none;
+  const ArchiveManifest& manifest = survey.manifest ? *survey.manifest : none;
+  PieceNumbers pieces{std::max(HistoryOf(RewindAt(manifest.rewinds, pieces_end - 1)),
+                               manifest.runs.empty() ? 1 : manifest.runs.front().id),
+                      pieces_end};
+  const auto progress = [](const StatePoint& it) {
+    return std::pair(it.era > 0 ? it.stamp() : Stamp{}, it.applied.index);
+  };
+  StatePoint end =
+      manifest.base && manifest.base->run >= pieces.begin ? manifest.base->point : StatePoint{};
+  while (true) {
+    FIRN_TRY_ASSIGN(const std::optional<PieceHeader> piece,
+                    LastPieceWhere(store, pieces, [](const PieceHeader&) { return true; }));
+    if (!piece) {
+      return end;
+    }
+    // The seal of a failed claim may be of any history.
+    const bool is_only_seal =
+        piece->number == piece->run && piece->frames_bytes == 0 &&
+        std::ranges::count(manifest.runs, piece->run, &ArchiveManifest::Run::id) == 0;
+    if (!is_only_seal && progress(piece->last) > progress(end)) {
+      end = piece->last;
+    }
+    pieces.end = std::min(piece->run, piece->number);
+  }
 }
 
 // Another member's store comes without a log, but a later stamp at a lower index exposes it.

@@ -4,6 +4,6 @@ firn_part(member_archive
   USES replica_state archive db replica_types base)
 if(FIRN_TESTS)
   firn_test(member_archive_test
-    SOURCES folder_store_test.cc handover_test.cc
+    SOURCES folder_store_test.cc handover_test.cc rewind_test.cc
     LINKS firn_member_archive firn_stores_testing)
 endif()

@@ -79,8 +79,9 @@ void MemberArchive::Begin(const Engine& engine, const ReplicaLog& log) {
 }
 
 void MemberArchive::Continue(const Engine& closed, const Engine& successor) {
-  const auto* const archiver = dynamic_cast<const Archiver*>(closed.observer());
-  BeginArchiving(successor, archiver != nullptr ? archiver->UnclaimedLog() : std::nullopt);
+  if (auto* const archiver = dynamic_cast<Archiver*>(successor.observer())) {
+    archiver->Begin({}, dynamic_cast<const Archiver*>(closed.observer()));
+  }
 }
 
 std::optional<Error> MemberArchive::FindLostTable(const Engine& engine,
