@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(sstable
   SOURCES blob_census.cc blob_file.cc block.cc block_builder.cc block_cache.cc block_checker.cc
-    block_memory.cc block_reader.cc compression.cc compression_queue.cc damaged_table.cc index_columns.cc page_runs.cc
+    block_memory.cc block_reader.cc compression.cc compression_queue.cc damaged_table.cc
+    free_extents.cc index_columns.cc page_runs.cc
     partition_fences.cc partitioned_table.cc stored_value.cc table.cc table_cursor.cc
     table_format.cc table_index.cc table_sample.cc table_scan.cc table_sections.cc table_writer.cc
   USES format base env
   LINKS PkgConfig::lz4 PkgConfig::zstd)
 if(FIRN_TESTS)
   firn_test(sstable_test SHARDS 2
-    SOURCES block_cache_test.cc block_test.cc bloom_filter_test.cc compression_queue_test.cc page_runs_test.cc
+    SOURCES block_cache_test.cc block_test.cc bloom_filter_test.cc compression_queue_test.cc
+      free_extents_test.cc page_runs_test.cc
       partitioned_table_test.cc table_damage_test.cc table_format_test.cc table_index_test.cc
       table_sample_test.cc table_test.cc
     LINKS firn_sstable

@@ -38,10 +38,21 @@ constexpr std::size_t kMetadataSteps = 16;
 
 using EntryReference = RefPointer<const CacheEntry>;
 
+// malloc hands a thread the memory that it has just freed, without a shared lock. It would map or
+// retain larger blocks.
+bool UsesMalloc(std::size_t bytes, CachedBlock::Use use) {
+  return use == CachedBlock::Use::kOneRead && bytes < (std::size_t{64} << 10);
+}
+
 }  // namespace
 
-RefPointer<CachedBlock> CachedBlock::Make(std::size_t bytes) {
-  auto* block = new (block_memory::Allocate(TotalBytes(bytes))) CachedBlock(bytes);
+RefPointer<CachedBlock> CachedBlock::Make(std::size_t bytes, Use use) {
+  FIRN_CHECK(bytes <= UINT32_MAX, bytes);
+  const std::size_t total = TotalBytes(bytes);
+  void* const memory = UsesMalloc(total, use) ? ::operator new(total)
+                       : use == Use::kSparse  ? block_memory::AllocateSparse(total)
+                                              : block_memory::Allocate(total);
+  auto* block = new (memory) CachedBlock(bytes, use);
   std::memset(block->bytes() + bytes, 0, block_format::kSlackBytes);
   return RefPointer<CachedBlock>::Adopt(block);
 }
@@ -55,12 +66,22 @@ Result<void> CachedBlock::Parse(std::size_t size) {
   return {};
 }
 
-std::size_t CachedBlock::charge() const { return block_memory::Footprint(TotalBytes(size_)); }
+std::size_t CachedBlock::ChargeFor(std::size_t bytes) {
+  return block_memory::Footprint(TotalBytes(bytes));
+}
 
 void CachedBlock::Destroy() const noexcept {
   const std::size_t total = TotalBytes(size_);
+  const Use use = use_;
+  void* const memory = const_cast<CachedBlock*>(this);
   this->~CachedBlock();
-  block_memory::Free(const_cast<CachedBlock*>(this), total);
+  if (UsesMalloc(total, use)) {
+    ::operator delete(memory);
+  } else if (use == Use::kSparse) {
+    block_memory::FreeSparse(memory, total);
+  } else {
+    block_memory::Free(memory, total);
+  }
 }
 
 BlockCache::BlockCache(std::size_t capacity_bytes, std::function<void()> on_growth)
@@ -220,7 +241,7 @@ void BlockCache::RemoveEntries(std::span<Slot> slots) {
       }
     }
   }
-  // Retire in address order, so that whole chunks become free one after another.
+  // Retire in address order, so that whole pages become free one after another.
   std::sort(removed.begin(), removed.end(), std::less<>());
   Retire(removed);
 }

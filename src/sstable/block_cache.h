@@ -70,8 +70,17 @@ using BlockSlot = CacheSlot<CachedBlock>;
 // A block and its bytes in a single allocation. It need not be in the cache.
 class CachedBlock final : public CacheEntry {
  public:
+  // Decides where the memory comes from.
+  enum class Use : std::uint8_t {
+    kCache,
+    kOneRead,  // Freed soon, and best taken from memory that is in the CPU's cache.
+    kSparse,   // Most of it is never written.
+  };
+
   // Allocates a block of `bytes`. Fill room(), then call Parse.
-  static RefPointer<CachedBlock> Make(std::size_t bytes);
+  static RefPointer<CachedBlock> Make(std::size_t bytes, Use use = Use::kCache);
+  static std::size_t ChargeFor(std::size_t bytes);
+  Use use() const { return use_; }
   std::span<char> room() { return {bytes(), size_}; }
   std::span<const char> room() const { return {reinterpret_cast<const char*>(this + 1), size_}; }
   // Parses the first `size` bytes of room().
@@ -80,7 +89,7 @@ class CachedBlock final : public CacheEntry {
   const Block& block() const { return block_; }
   // The size of this object plus its trailing bytes.
   std::size_t memory_bytes() const { return TotalBytes(size_); }
-  std::size_t charge() const override;
+  std::size_t charge() const override { return ChargeFor(size_); }
 
   // Prefetches for a lookup without reading `block`, which may be null. Covers the heads and the
   // pages that a typical block spans, one of which holds the value.
@@ -92,7 +101,7 @@ class CachedBlock final : public CacheEntry {
   }
 
  private:
-  explicit CachedBlock(std::size_t size) : size_(size) {}
+  CachedBlock(std::size_t size, Use use) : size_(static_cast<std::uint32_t>(size)), use_(use) {}
   ~CachedBlock() override = default;
   void Destroy() const noexcept override;
   static std::size_t TotalBytes(std::size_t size) {
@@ -100,7 +109,8 @@ class CachedBlock final : public CacheEntry {
   }
   char* bytes() { return reinterpret_cast<char*>(this + 1); }
 
-  std::size_t size_;
+  std::uint32_t size_;
+  Use use_;
   Block block_;
 };
 

@@ -5,10 +5,12 @@
 #include "sstable/block_cache.h"
 
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 
 #include <algorithm>
 #include <atomic>
 #include <cstring>
+#include <span>
 #include <string>
 #include <thread>
 #include <utility>
@@ -304,6 +306,44 @@ TEST(BlockMemory, TrimsOneSizeClassWhileAnotherGrows) {
   for (void* memory : second) {
     block_memory::Free(memory, kSecond);
   }
+}
+
+// A full cache replaces blocks of 5 to 250 KB at random.
+TEST(BlockMemory, ReusesFreedMemoryForOtherSizes) {
+  constexpr std::size_t kCapacity = std::size_t{20} << 20;
+  const auto page_faults = [] {
+    rusage usage{};
+    ::getrusage(RUSAGE_THREAD, &usage);
+    return static_cast<std::size_t>(usage.ru_minflt);
+  };
+  Random random(3);
+  std::vector<std::span<char>> live;
+  std::size_t live_bytes = 0;
+  const auto evict_to = [&](std::size_t bytes_max) {
+    for (; live_bytes > bytes_max; live.pop_back()) {
+      std::swap(live[random.Below(live.size())], live.back());
+      live_bytes -= live.back().size();
+      block_memory::Free(live.back().data(), live.back().size());
+    }
+  };
+  const auto churn = [&] {
+    for (std::size_t total = 0; total < 10 * kCapacity; total += live.back().size()) {
+      const std::size_t bytes = 5000 + random.Below(250'000u >> random.Below(6));
+      evict_to(kCapacity - bytes);
+      live.emplace_back(static_cast<char*>(block_memory::Allocate(bytes)), bytes);
+      std::memset(live.back().data(), 1, bytes);
+      live_bytes += bytes;
+    }
+  };
+  block_memory::Keep(kCapacity);
+  churn();
+  const std::size_t before = page_faults();
+  churn();
+  if (!kIsSanitized) {
+    EXPECT_LT(page_faults() - before, 10 * kCapacity / kPageBytes / 20);
+  }
+  block_memory::ReduceRetained(kCapacity);
+  evict_to(0);
 }
 
 TEST(BlockMemory, WhatWasPreparedIsTakenFirst) {

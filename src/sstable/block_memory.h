@@ -2,15 +2,15 @@
 //
 // The allocator for cached blocks and similarly sized table I/O buffers. A cache that churns for
 // months must not use more memory than it accounts for, and lookups should avoid TLB misses. Blocks
-// of similar size share 2 MiB chunks, which use huge pages in busy size classes. While more than a
-// sixth of the memory is free, empty chunks and free pages are returned to the OS. Memory that a
-// cache will reuse is exempt, because readers would stall while the OS zeroes it again.
+// of all sizes share one heap, so a miss reuses the memory that it evicts. A large heap uses huge
+// pages. While more than a sixth of the memory is free, free pages are returned to the OS. Memory
+// that a cache will reuse is exempt, because readers would stall while the OS zeroes it again.
 //
-// With block sizes changing every second, a 200 MiB cache used 1.32 times its capacity with malloc,
-// 1.93 times with chunks alone, and 1.14 times when also releasing pages.
+// malloc has no such bound: with block sizes changing every second, a 200 MiB cache used 1.32 times
+// its capacity.
 //
-// The allocator is process-wide, since blocks may outlive their cache. Thread-safe, with one lock
-// per size class. Sanitizer builds use malloc so that every block is tracked.
+// The allocator is process-wide, since blocks may outlive their cache. Thread-safe. Sanitizer
+// builds use malloc so that every block is tracked.
 #pragma once
 
 #include <cstddef>
@@ -23,6 +23,9 @@ namespace firn::block_memory {
 void* Allocate(std::size_t bytes);
 // `bytes` must match the size passed to Allocate.
 void Free(void* memory, std::size_t bytes);
+// The same with a mapping of its own, whose pages take memory only once they are written.
+void* AllocateSparse(std::size_t bytes);
+void FreeSparse(void* memory, std::size_t bytes);
 
 // Raise or lower the total memory retained for caches, which tracks their peak usage. Any excess is
 // released by a later Free, by allocations that grow the heap, or by Trim.
@@ -44,7 +47,7 @@ struct Usage {
 };
 Usage CurrentUsage();
 
-// For large, short-lived vectors. Their memory is released immediately, whereas malloc would cache
+// For large, short-lived vectors. Their memory can serve blocks next, whereas malloc would cache
 // it for the freeing thread.
 template <typename T>
 struct Allocator {

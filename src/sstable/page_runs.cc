@@ -3,39 +3,62 @@
 
 #include <sys/mman.h>
 
-#include <bitset>
+#include <algorithm>
 #include <iterator>
-#include <new>
 
 #include "base/mutex.h"
-#include "sstable/block_memory.h"
+#include "base/page.h"
 
 namespace firn {
 
-char* PageRuns::Allocate(std::size_t bytes) {
+namespace {
+
+char* HugePageDown(char* place) {
+  return place - reinterpret_cast<std::uintptr_t>(place) % PageRuns::kHugePageBytes;
+}
+char* HugePageUp(char* place) { return HugePageDown(place - 1) + PageRuns::kHugePageBytes; }
+
+std::size_t RegionRoom() { return PageRuns::kRegionBytes - SystemPageUp(PageRuns::kHeaderBytes); }
+
+}  // namespace
+
+std::span<char> PageRuns::Allocate(std::size_t bytes, Pages pages) {
   MutexLock lock(mutex_);
-  const auto best = free_by_size_.lower_bound({bytes, nullptr});
-  if (best != free_by_size_.end()) {
-    const auto [size, run] = *best;
-    RemoveFree(run, size);
-    if (size > bytes) {
-      AddFree(run + bytes, size - bytes);
+  if (free_by_size_.empty() || free_by_size_.rbegin()->first < bytes) {
+    char* const region = MapAligned(kRegionBytes);
+    ::madvise(region, kRegionBytes, MADV_NOHUGEPAGE);
+    AddFree(region + kRegionBytes - RegionRoom(), RegionRoom());
+  }
+  const auto [size, run] = *free_by_size_.lower_bound({bytes, nullptr});
+  RemoveFree(run, size);
+  char* end = run + SystemPageUp(bytes);
+  if (pages == Pages::kHuge) {
+    end = std::min(HugePageUp(end), run + size);
+    for (char* page = HugePageUp(run); page < HugePageDown(end); page += kHugePageBytes) {
+      ::madvise(page, kHugePageBytes, MADV_HUGEPAGE);  // Failure only costs performance.
+      huge_pages_.insert(page);
     }
-    return run;
   }
-  void* const memory = ::mmap(nullptr, kMappingBytes, PROT_READ | PROT_WRITE,
-                              MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-  if (memory == MAP_FAILED) {
-    return nullptr;
+  if (end < run + size) {
+    AddFree(end, static_cast<std::size_t>(run + size - end));
   }
-  // A single live run would keep a whole huge page resident.
-  ::madvise(memory, kMappingBytes, MADV_NOHUGEPAGE);
-  auto* const run = static_cast<char*>(memory);
-  AddFree(run + bytes, kMappingBytes - bytes);
-  return run;
+  return {run, end};
 }
 
-void PageRuns::Free(char* run, std::size_t bytes) {
+// Otherwise the kernel might rebuild a huge page, including the released memory.
+void PageRuns::AdviseSmallPages(std::span<char> pages) {
+  MutexLock lock(mutex_);
+  auto page = huge_pages_.lower_bound(HugePageDown(pages.data()));
+  while (page != huge_pages_.end() && *page < pages.data() + pages.size()) {
+    ::madvise(*page, kHugePageBytes, MADV_NOHUGEPAGE);
+    page = huge_pages_.erase(page);
+  }
+}
+
+void PageRuns::Free(std::span<char> pages) {
+  char* run = pages.data();
+  std::size_t bytes = pages.size();
+  AdviseSmallPages(pages);
   ::madvise(run, bytes, MADV_DONTNEED);
   MutexLock lock(mutex_);
   const auto after = free_.lower_bound(run);
@@ -54,7 +77,7 @@ void PageRuns::Free(char* run, std::size_t bytes) {
     }
   }
   // munmap fails if splitting a mapping would exceed the mapping limit. Keep the run in that case.
-  if (bytes < kMappingBytes || ::munmap(run, bytes) != 0) {
+  if (bytes < RegionRoom() || ::munmap(run + bytes - kRegionBytes, kRegionBytes) != 0) {
     AddFree(run, bytes);
   }
 }

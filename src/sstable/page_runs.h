@@ -1,31 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Allocates runs of whole pages from a few large mappings. A process is limited to about 65,000
-// mappings (vm.max_map_count on Linux). With one per value, a cache of tens of gigabytes of 300 KB
-// values would hit that limit. Freeing a run returns its memory to the OS immediately and keeps its
-// addresses for reuse. Thread-safe.
+// The address space of block memory: runs of whole pages in a few large regions. A process is
+// limited to about 65,000 mappings (vm.max_map_count on Linux), so runs cannot have one each.
+// Freeing pages returns their memory to the OS immediately and keeps their addresses for reuse.
+// Thread-safe.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <set>
+#include <span>
 #include <utility>
 
 #include "base/mutex.h"
-#include "sstable/block_memory.h"
 
 namespace firn {
 
 class PageRuns {
  public:
-  // `bytes` must be a multiple of the system page size. Returns null if out of memory.
-  char* Allocate(std::size_t bytes) FIRN_EXCLUDES(mutex_);
-  void Free(char* run, std::size_t bytes) FIRN_EXCLUDES(mutex_);
+  // Regions are aligned to their size. Each starts with a zeroed header, for the caller's use.
+  static constexpr std::size_t kRegionBytes = std::size_t{32} << 20;
+  static constexpr std::size_t kHeaderBytes = std::size_t{64} << 10;
+  static constexpr std::size_t kHugePageBytes = std::size_t{2} << 20;
+
+  enum class Pages : std::uint8_t { kSmall, kHuge };
+  // Returns at least `bytes`, which must fit in a region. With kHuge, the run extends to the end of
+  // a huge page if that is free. Aborts if out of memory.
+  std::span<char> Allocate(std::size_t bytes, Pages pages) FIRN_EXCLUDES(mutex_);
+  // Accepts any allocated system pages, also of several adjacent runs.
+  void Free(std::span<char> pages) FIRN_EXCLUDES(mutex_);
 
  private:
-  // The size of each mapping. A free run this large is unmapped.
-  static constexpr std::size_t kMappingBytes = std::size_t{64} << 20;
-
+  void AdviseSmallPages(std::span<char> pages) FIRN_EXCLUDES(mutex_);
   void AddFree(char* run, std::size_t bytes) FIRN_REQUIRES(mutex_);
   void RemoveFree(char* run, std::size_t bytes) FIRN_REQUIRES(mutex_);
 
@@ -33,6 +40,7 @@ class PageRuns {
   // Free runs by address and by size. Adjacent runs are always coalesced.
   std::map<char*, std::size_t> free_ FIRN_GUARDED_BY(mutex_);
   std::set<std::pair<std::size_t, char*>> free_by_size_ FIRN_GUARDED_BY(mutex_);
+  std::set<char*> huge_pages_ FIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace firn

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <fstream>
 #include <iterator>
+#include <span>
 #include <vector>
 
 #include "base/page.h"
@@ -27,15 +28,15 @@ TEST(PageRuns, UseFewMappings) {
   const std::ptrdiff_t before = Mappings();
   std::vector<char*> all(kRuns);
   for (char*& run : all) {
-    run = runs.Allocate(bytes);
+    run = runs.Allocate(bytes, PageRuns::Pages::kSmall).data();
     ASSERT_NE(run, nullptr);
   }
   for (std::size_t i = 0; i < kRuns; i += 2) {
-    runs.Free(all[i], bytes);
+    runs.Free({all[i], bytes});
   }
   EXPECT_LT(Mappings() - before, 50);
   for (std::size_t i = 1; i < kRuns; i += 2) {
-    runs.Free(all[i], bytes);
+    runs.Free({all[i], bytes});
   }
 }
 
@@ -53,16 +54,18 @@ TEST(PageRuns, NeverOverlapWhenReused) {
     if (run.memory != nullptr) {
       ASSERT_EQ(run.memory[0], run.mark);
       ASSERT_EQ(run.memory[run.bytes - 1], run.mark);
-      runs.Free(run.memory, run.bytes);
+      runs.Free({run.memory, run.bytes});
     }
-    run.bytes = SystemPageUp(1 + random.Below(2'000'000));
-    run.memory = runs.Allocate(run.bytes);
+    const auto pages = random.OneIn(20) ? PageRuns::Pages::kHuge : PageRuns::Pages::kSmall;
+    const std::span<char> allocated = runs.Allocate(1 + random.Below(2'000'000), pages);
+    run.bytes = allocated.size();
+    run.memory = allocated.data();
     run.mark = static_cast<char>(1 + step % 100);
     run.memory[0] = run.memory[run.bytes - 1] = run.mark;
   }
   for (const Run& run : live) {
     if (run.memory != nullptr) {
-      runs.Free(run.memory, run.bytes);
+      runs.Free({run.memory, run.bytes});
     }
   }
 }

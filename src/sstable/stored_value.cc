@@ -73,7 +73,7 @@ Result<void> CheckInPieces(const BlockReader& reader, const BlockExtent& extent,
 }  // namespace
 
 Result<BlockWithoutValue> LoadWithoutValue(const BlockReader& reader, const BlockExtent& extent) {
-  auto block = CachedBlock::Make(extent.stored_bytes);
+  auto block = CachedBlock::Make(extent.stored_bytes, CachedBlock::Use::kSparse);
   // Only a block that is loaded whole can be replaced with another copy.
   const Result<void> checked = CheckInPieces(reader, extent, block->room());
   if (!checked && checked.error().code != ErrorCode::kCorruption) {
