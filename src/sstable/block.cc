@@ -88,6 +88,19 @@ Result<Block> Block::Parse(std::string_view bytes) {
   return block;
 }
 
+std::size_t Block::BytesToParse(std::string_view bytes, std::size_t known) {
+  Block block;
+  if (!block.TakeHeader(bytes).empty() || !block.PlaceColumns(bytes.size()).empty()) {
+    return bytes.size();
+  }
+  if (block.tails_at_ > known) {
+    return block.tails_at_ + std::uint64_t{block.tail_stride_} * block.count_;
+  }
+  const std::uint64_t values_at = block.tails_at_ + block.TailEnd(block.count_);
+  const bool is_padded = values_at + block.ValueEnd(block.count_) != bytes.size();
+  return is_padded ? bytes.size() : values_at;
+}
+
 std::string_view Block::TakeHeader(std::string_view bytes) {
   data_ = bytes.data();
   auto byte = [this](std::size_t at) { return static_cast<std::uint8_t>(data_[at]); };

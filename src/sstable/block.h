@@ -34,6 +34,10 @@ class Block {
   // the caller adds file and offset.
   static Result<Block> Parse(std::string_view bytes);
 
+  // How much of `bytes` Parse and searches read, judged by its first `known` bytes, which must
+  // include the header. A result above `known` is only a lower bound.
+  static std::size_t BytesToParse(std::string_view bytes, std::size_t known);
+
   std::uint32_t count() const { return count_; }
   bool multi_version() const { return (flags_ & block_format::kMultiVersion) != 0; }
   bool has_tombstone() const { return (flags_ & block_format::kHasTombstone) != 0; }

@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/epoch.h"
+#include "base/page.h"
 #include "sstable/block_memory.h"
 
 namespace firn {
@@ -85,7 +86,9 @@ void CachedBlock::Destroy() const noexcept {
 }
 
 BlockCache::BlockCache(std::size_t capacity_bytes, std::function<void()> on_growth)
-    : on_growth_(std::move(on_growth)), capacity_(capacity_bytes) {}
+    : on_growth_(std::move(on_growth)),
+      capacity_(capacity_bytes),
+      rejected_(capacity_bytes / kPageBytes) {}
 
 BlockCache::~BlockCache() {
   FIRN_CHECK(used_bytes() == 0, used_bytes());
@@ -112,9 +115,7 @@ const CacheEntry* BlockCache::InsertEntry(Slot& slot, const CacheEntry& entry,
   }
   entry.is_metadata_ = temperature == kMetadata;
   entry.seen_at_ = insertions_.fetch_add(1, std::memory_order_relaxed);
-  if (!entry.is_metadata_) {
-    block_count_.fetch_add(1, std::memory_order_relaxed);
-  }
+  (entry.is_metadata_ ? metadata_count_ : block_count_).fetch_add(1, std::memory_order_relaxed);
   Ring& ring = shard.RingOf(entry.is_metadata_);
   if (ring.holes.empty()) {
     ring.holes.push_back(static_cast<std::uint32_t>(ring.entries.size()));
@@ -174,6 +175,9 @@ void BlockCache::MakeRoom(std::size_t charge) {
 // unless readers keep setting it.
 bool BlockCache::EvictNext(bool metadata, std::uint32_t age_min, std::size_t steps,
                            std::vector<const CacheEntry*>& victims) {
+  if ((metadata ? metadata_count_ : block_count_).load(std::memory_order_relaxed) == 0) {
+    return false;
+  }
   std::atomic<std::size_t>& clock_shard = metadata ? metadata_shard_ : blocks_shard_;
   for (std::size_t i = 0; i <= 2 * kShards; ++i) {
     const std::size_t turn = clock_shard.load(std::memory_order_relaxed);
@@ -213,9 +217,7 @@ void BlockCache::Unlink(Shard& shard, const CacheEntry& entry) {
   ring.entries[entry.ring_position_] = nullptr;
   ring.holes.push_back(entry.ring_position_);
   used_bytes_.fetch_sub(entry.charge(), std::memory_order_relaxed);
-  if (!entry.is_metadata_) {
-    block_count_.fetch_sub(1, std::memory_order_relaxed);
-  }
+  (entry.is_metadata_ ? metadata_count_ : block_count_).fetch_sub(1, std::memory_order_relaxed);
 }
 
 void BlockCache::Retire(const std::vector<const CacheEntry*>& entries) {

@@ -23,6 +23,7 @@
 #include "base/mutex.h"
 #include "base/ref_counted.h"
 #include "sstable/block.h"
+#include "sstable/recent_misses.h"
 #include "sstable/table_counters.h"
 
 namespace firn {
@@ -144,13 +145,12 @@ class BlockCache {
   // Blocks larger than an eighth of the space for blocks are never cached.
   bool Accepts(std::size_t charge) const { return charge <= Room() / 8; }
 
-  // Whether to cache a large value that a scan has read. A full cache takes one in sixteen, so that
-  // a scan of more than it holds does not evict what the next scan starts with.
-  bool AdmitsScanned(std::size_t charge) {
-    constexpr std::uint32_t kScannedPerAdmitted = 16;
-    return HasRoom(charge) ||
-           scanned_.fetch_add(1, std::memory_order_relaxed) % kScannedPerAdmitted == 0;
+  // Whether to cache a data block that a read has missed. A full cache admits only one that it has
+  // recently rejected, so reads without locality and long scans evict little.
+  bool Admits(std::uint64_t block_hash, std::size_t charge) const {
+    return Accepts(charge) && (HasRoom(charge) || rejected_.Contains(block_hash, MissWindow()));
   }
+  void NoteRejected(std::uint64_t block_hash) { rejected_.Add(block_hash, MissWindow()); }
 
   // A warm block survives the next clock sweep. A cold one, from a sequential read, survives only
   // if used again. Filter and index pieces serve many blocks, so they may stay unused many times
@@ -217,6 +217,7 @@ class BlockCache {
     return all - std::min(resident_bytes(), all / 2);
   }
   bool HasRoom(std::size_t charge) const { return used_bytes() + charge <= Room(); }
+  std::size_t MissWindow() const { return block_count_.load(std::memory_order_relaxed) / 2; }
   void MakeRoom(std::size_t charge);
   // Examines up to `steps` entries for one unused since the last sweep, and evicts it if it has
   // been idle for at least `age_min`. Returns whether it evicted one.
@@ -234,7 +235,8 @@ class BlockCache {
   std::atomic<std::size_t> metadata_shard_{0};
   std::atomic<std::uint32_t> insertions_{0};  // Logical clock for entry ages.
   std::atomic<std::uint32_t> block_count_{0};
-  std::atomic<std::uint32_t> scanned_{0};
+  std::atomic<std::uint32_t> metadata_count_{0};
+  RecentMisses rejected_;
   TableCounters counters_;
   std::array<Shard, kShards> shards_;
 };

@@ -21,6 +21,32 @@ namespace {
 // Compressed blocks up to this size are read onto the stack.
 constexpr std::size_t kStackBytes = std::size_t{16} << 10;
 
+// Decompresses and parses the keys, and then the values up to the one that `lookup` finds: half the
+// block on average. Returns false if that fails or saves nothing.
+bool DecompressFor(const Lookup& lookup, Codec codec, std::string_view content, CachedBlock& out) {
+  constexpr std::size_t kFirstBytes = 256;
+  const std::span<char> raw = out.room();
+  for (std::size_t done = 0, needed = kFirstBytes; done < needed;) {
+    // Each step starts over, so the keys must be a small part.
+    if (needed > raw.size() / 4 || !DecompressStart(codec, content, raw.first(needed))) {
+      return false;
+    }
+    done = needed;
+    needed = Block::BytesToParse({raw.data(), raw.size()}, done);
+  }
+  if (!out.Parse(raw.size())) {
+    return false;
+  }
+  const Block& block = out.block();
+  const std::uint32_t entry = block.Find(lookup.key, lookup.sequence);
+  if (entry == block.count()) {
+    return entry > 0;
+  }
+  const std::string_view value = block.value(entry);
+  const std::size_t end = static_cast<std::size_t>(value.data() - raw.data()) + value.size();
+  return end < raw.size() && DecompressStart(codec, content, raw.first(end));
+}
+
 }  // namespace
 
 Error BlockReader::Locate(std::uint64_t offset, const Error& error) const {
@@ -112,7 +138,8 @@ Result<BlockReference> BlockReader::Finish(const BlockExtent& extent,
   return BlockReference(std::move(block));
 }
 
-Result<BlockReference> BlockReader::Load(const BlockExtent& extent, OnMiss on_miss) const {
+Result<BlockReference> BlockReader::Load(const BlockExtent& extent, OnMiss on_miss,
+                                         Purpose purpose) const {
   if (extent.compressed()) {
     std::array<char, kStackBytes> on_stack;
     std::unique_ptr<char[]> on_heap;
@@ -123,10 +150,10 @@ Result<BlockReference> BlockReader::Load(const BlockExtent& extent, OnMiss on_mi
     }
     FIRN_TRY_ASSIGN(const bool is_read,
                     Read(extent.offset, {stored, extent.stored_bytes}, on_miss));
-    return is_read ? Unpack(extent, {stored, extent.stored_bytes}) : BlockReference();
+    return is_read ? Unpack(extent, {stored, extent.stored_bytes}, purpose) : BlockReference();
   }
   // The trailer is read along with the block and stays in the buffer.
-  auto block = CachedBlock::Make(extent.stored_bytes);
+  auto block = CachedBlock::Make(extent.stored_bytes, purpose.use);
   FIRN_TRY_ASSIGN(const bool is_read, Read(extent.offset, block->room(), on_miss));
   if (!is_read) {
     return BlockReference();
@@ -135,13 +162,15 @@ Result<BlockReference> BlockReader::Load(const BlockExtent& extent, OnMiss on_mi
   return Finish(extent, std::move(block));
 }
 
-Result<BlockReference> BlockReader::Unpack(const BlockExtent& extent,
-                                           std::span<char> stored) const {
+Result<BlockReference> BlockReader::Unpack(const BlockExtent& extent, std::span<char> stored,
+                                           Purpose purpose) const {
   FIRN_TRY_ASSIGN(const Codec codec, CheckBlock(extent, stored));
-  auto block = CachedBlock::Make(extent.raw_bytes);
+  auto block = CachedBlock::Make(extent.raw_bytes, purpose.use);
   const std::string_view content(stored.data(), stored.size() - kTrailerBytes);
   if (codec == Codec::kNone) {
     content.copy(block->room().data(), content.size());
+  } else if (purpose.lookup != nullptr && DecompressFor(*purpose.lookup, codec, content, *block)) {
+    return BlockReference(std::move(block));
   } else if (auto done = Decompress(codec, content, block->room()); !done) {
     return At(extent.offset, done.error());
   }

@@ -14,6 +14,7 @@
 #include "base/read_context.h"
 #include "env/file_system.h"
 #include "firn/result.h"
+#include "format/entry.h"
 #include "sstable/block_cache.h"
 #include "sstable/block_memory.h"
 #include "sstable/table_format.h"
@@ -51,12 +52,18 @@ class BlockReader {
   // For a reader that takes blocks one by one in this direction: hints at the ones that follow.
   void ReadAhead(const table_format::BlockExtent& extent, bool forward) const;
 
+  struct Purpose {
+    CachedBlock::Use use;
+    // If set, only the value that this lookup finds need be defined. Requires Use::kOneRead.
+    const Lookup* lookup;
+  };
   // Reads one block from the file. Returns null if it only requested the block.
   Result<BlockReference> Load(const table_format::BlockExtent& extent,
-                              OnMiss on_miss = OnMiss::kWait) const;
+                              OnMiss on_miss = OnMiss::kWait,
+                              Purpose purpose = {CachedBlock::Use::kOneRead, nullptr}) const;
   // Builds a block from bytes that were already read.
-  Result<BlockReference> Unpack(const table_format::BlockExtent& extent,
-                                std::span<char> stored) const;
+  Result<BlockReference> Unpack(const table_format::BlockExtent& extent, std::span<char> stored,
+                                Purpose purpose) const;
   // Returns the raw block, either as a view of `stored` or decompressed into `scratch`. Both need
   // kSlackBytes of trailing space; `scratch` grows as needed.
   Result<std::string_view> Expand(const table_format::BlockExtent& extent, std::span<char> stored,

@@ -79,6 +79,13 @@ std::size_t Compressor::Compress(std::string_view raw, std::span<char> out) {
   return ZSTD_isError(used) != 0 ? 0 : used;
 }
 
+bool DecompressStart(Codec codec, std::string_view stored, std::span<char> start) {
+  const auto bytes = static_cast<int>(start.size());
+  return codec == Codec::kLz4 &&
+         LZ4_decompress_safe_partial(stored.data(), start.data(), static_cast<int>(stored.size()),
+                                     bytes, bytes) == bytes;
+}
+
 Result<void> Decompress(Codec codec, std::string_view stored, std::span<char> raw) {
   switch (codec) {
     case Codec::kNone:

@@ -46,5 +46,8 @@ class Compressor {
 
 // Returns kCorruption unless `stored` decompresses to exactly raw.size() bytes.
 Result<void> Decompress(Codec codec, std::string_view stored, std::span<char> raw);
+// Fills `start` with the first bytes of the block. Returns false if that fails, or if the codec
+// cannot stop early.
+bool DecompressStart(Codec codec, std::string_view stored, std::span<char> start);
 
 }  // namespace firn

@@ -118,7 +118,7 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
     }
   }
   if (block == nullptr) {
-    FIRN_TRY_ASSIGN(auto pinned, PinBlock(number, read_context, trace));
+    FIRN_TRY_ASSIGN(auto pinned, PinBlock(lookup, number, read_context, trace));
     block = pinned.get();
     read_context.KeepBlock(std::move(pinned));
   }
@@ -132,31 +132,51 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
   return Found{block->block().state(entry)};
 }
 
-Result<BlockReference> Table::PinBlock(std::uint32_t number, ReadContext& read_context,
-                                       TableReadTrace& trace) const {
+Result<BlockReference> Table::PinBlock(const Lookup& lookup, std::uint32_t number,
+                                       ReadContext& read_context, TableReadTrace& trace) const {
   if (auto pinned = BlockCache::Pin(slots_[number])) {
     Count(TableCounter::kCacheHits, read_context);
     return pinned;
   }
   constexpr auto kStep = Suspension::Step::kBlock;
   const ReadContext::Order order = read_context.order();
+  const table_format::BlockExtent extent = index_.extent(number);
   if (read_context.reads_ahead() && read_context.resumed_step() != kStep) {
-    reader_.ReadAhead(index_.extent(number), order == ReadContext::Order::kForward);
+    reader_.ReadAhead(extent, order == ReadContext::Order::kForward);
   }
-  Result<BlockReference> read = reader_.Load(index_.extent(number), OnMissAt(kStep, read_context));
+  const CachedBlock::Use use = UseOf(extent, read_context.fill_cache());
+  const bool needs_all =
+      use == CachedBlock::Use::kCache || properties().entry_count == properties().block_count;
+  Result<BlockReference> read =
+      reader_.Load(extent, OnMissAt(kStep, read_context), {use, needs_all ? nullptr : &lookup});
   if (read && !*read) {
     return read_context.SuspendAt(kStep);
   }
   Count(TableCounter::kCacheMisses, read_context);
   ++trace.file_reads;
   FIRN_TRY_ASSIGN(auto loaded, std::move(read));
-  if (!read_context.fill_cache() ||
-      (order != ReadContext::Order::kRandom && !cache_->AdmitsScanned(loaded->charge()))) {
+  if (!read_context.fill_cache()) {
     return loaded;
   }
-  return cache_->Insert(
-      slots_[number], std::move(loaded),
-      order == ReadContext::Order::kRandom ? BlockCache::kWarm : BlockCache::kCold);
+  return Offer(number, std::move(loaded),
+               order == ReadContext::Order::kRandom ? BlockCache::kWarm : BlockCache::kCold);
+}
+
+CachedBlock::Use Table::UseOf(const table_format::BlockExtent& extent, bool fill_cache) const {
+  const std::size_t charge =
+      CachedBlock::ChargeFor(std::max(extent.raw_bytes, extent.stored_bytes));
+  return fill_cache && cache_->Admits(Mix64(id(), extent.offset), charge)
+             ? CachedBlock::Use::kCache
+             : CachedBlock::Use::kOneRead;
+}
+
+BlockReference Table::Offer(std::uint32_t number, BlockReference loaded,
+                            BlockCache::Temperature temperature) const {
+  if (loaded->use() == CachedBlock::Use::kCache) {
+    return cache_->Insert(slots_[number], std::move(loaded), temperature);
+  }
+  cache_->NoteRejected(Mix64(id(), index_.extent(number).offset));
+  return loaded;
 }
 
 // Checks what checksums cannot: that the parts of an intact file are consistent with each other.

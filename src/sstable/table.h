@@ -114,9 +114,15 @@ class Table : public std::enable_shared_from_this<Table> {
   Block::Range PrefetchIndex(std::string_view key) const;
   Result<Found> FindInBlock(const Lookup& lookup, std::uint32_t number, ReadContext& read_context,
                             TableReadTrace& trace) const;
-  // Loads from the cache or the file. Do not call under an EpochGuard.
-  Result<BlockReference> PinBlock(std::uint32_t number, ReadContext& read_context,
-                                  TableReadTrace& trace) const;
+  // Loads from the cache or the file. A block that is not cached may lack the values that `lookup`
+  // does not find. Do not call under an EpochGuard.
+  Result<BlockReference> PinBlock(const Lookup& lookup, std::uint32_t number,
+                                  ReadContext& read_context, TableReadTrace& trace) const;
+  // Decides before a block is loaded whether it will be cached.
+  CachedBlock::Use UseOf(const table_format::BlockExtent& extent, bool fill_cache) const;
+  // Caches a block that was loaded for the cache, and otherwise notes its rejection.
+  BlockReference Offer(std::uint32_t number, BlockReference loaded,
+                       BlockCache::Temperature temperature) const;
   std::span<BlockSlot> slots() const { return slots_; }
 
   const std::shared_ptr<const TableSource> source_;

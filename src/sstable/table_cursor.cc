@@ -162,8 +162,9 @@ void Table::Cursor::RequestBlock() {
       MayHoldLargeValue(extent)) {
     return;
   }
-  if (auto loaded = table_->reader_.Load(extent, OnMiss::kRequest)) {  // The seek reports errors.
-    read_early_ = *std::move(loaded);
+  const BlockReader::Purpose purpose{table_->UseOf(extent, fill_cache_), nullptr};
+  if (auto loaded = table_->reader_.Load(extent, OnMiss::kRequest, purpose)) {
+    read_early_ = *std::move(loaded);  // The seek reports errors.
   }
 }
 
@@ -295,7 +296,6 @@ void Table::Cursor::LoadValue() {
 }
 
 Result<BlockReference> Table::Cursor::Load(std::uint32_t number, Move move) {
-  BlockSlot& slot = table_->slots_[number];
   const BlockExtent extent = table_->index_.extent(number);
   const BlockReader& reader = table_->reader_;
   if (++misses_in_a_row_ > kMissesBeforeReadahead && !window_.Holds(extent) &&
@@ -304,14 +304,16 @@ Result<BlockReference> Table::Cursor::Load(std::uint32_t number, Move move) {
   }
   BlockReference loaded = std::exchange(read_early_, {});
   if (!loaded) {
-    FIRN_TRY_ASSIGN(loaded, window_.Holds(extent) ? reader.Unpack(extent, window_.Stored(extent))
-                                                  : reader.Load(extent));
+    const BlockReader::Purpose purpose{table_->UseOf(extent, fill_cache_), nullptr};
+    FIRN_TRY_ASSIGN(loaded, window_.Holds(extent)
+                                ? reader.Unpack(extent, window_.Stored(extent), purpose)
+                                : reader.Load(extent, OnMiss::kWait, purpose));
   }
   if (!fill_cache_) {
     return loaded;
   }
-  return table_->cache_->Insert(slot, std::move(loaded),
-                                move == Move::kSeek ? BlockCache::kWarm : BlockCache::kCold);
+  return table_->Offer(number, std::move(loaded),
+                       move == Move::kSeek ? BlockCache::kWarm : BlockCache::kCold);
 }
 
 // Fills the window with block `number` and those that follow in the direction of the move.
