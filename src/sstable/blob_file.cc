@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "format/blob_reference.h"
+#include "sstable/block_builder.h"
 #include "sstable/block_format.h"
 
 namespace firn {
@@ -17,6 +18,18 @@ constexpr std::size_t kChunkOverheadBytes = block_format::kHeaderBytes + sizeof(
 constexpr std::uint64_t kCopiedBytesBetweenPauses = std::uint64_t{1} << 20;
 
 }  // namespace
+
+RefPointer<CachedBlock> MakeValueBlock(const ChunkKey& key, std::size_t bytes) {
+  RefPointer<CachedBlock> block = CachedBlock::Make(kChunkOverheadBytes + bytes);
+  BlockBuilder builder;
+  builder.AddWithoutValue(key.EntryFor({block->room().last(bytes).data(), bytes}));
+  std::string start;
+  builder.Finish(start);
+  FIRN_CHECK(start.size() == kChunkOverheadBytes, start.size());
+  start.copy(block->room().data(), start.size());
+  block->Parse(block->room().size()).value();
+  return block;
+}
 
 Result<table_format::BlockExtent> FindChunk(const TableSections& file, std::uint32_t ordinal) {
   const ChunkKey key(ordinal);

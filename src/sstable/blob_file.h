@@ -14,6 +14,7 @@
 #include "base/coding.h"
 #include "firn/result.h"
 #include "format/entry.h"
+#include "sstable/block_cache.h"
 #include "sstable/table_sections.h"
 #include "sstable/table_writer.h"
 
@@ -38,6 +39,10 @@ class ChunkKey {
  private:
   std::array<char, 4> bytes_{};
 };
+
+// Allocates a block whose only entry has `bytes` under this key. The caller writes them to the end
+// of its room. A value of several chunks is cached in this form, in place of its first chunk.
+RefPointer<CachedBlock> MakeValueBlock(const ChunkKey& key, std::size_t bytes);
 
 // Returns where a chunk is stored. Fails with kCorruption if the file lacks it.
 Result<table_format::BlockExtent> FindChunk(const TableSections& file, std::uint32_t ordinal);

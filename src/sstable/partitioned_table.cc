@@ -270,19 +270,6 @@ Result<PartitionReference> PartitionedTable::Load(std::size_t partition, bool fi
              : std::move(loaded);
 }
 
-bool PartitionedTable::RequestBlock(std::string_view key, bool fill_cache) const {
-  const std::size_t number = LowerBound(key);
-  if (number == partition_count()) {
-    return true;
-  }
-  const Result<PartitionReference> partition = Load(number, fill_cache, OnMiss::kRequest);
-  if (!partition || !*partition) {
-    return false;  // The read that follows reports any error.
-  }
-  (*partition)->table().RequestBlock(key);
-  return true;
-}
-
 Result<PartitionReference> PartitionedTable::PinPartition(std::size_t number,
                                                           ReadContext& read_context) const {
   if (read_context.resumed_step() == Step::kBlock) {

@@ -69,9 +69,6 @@ class PartitionedTable {
   // Returns null if it only requested the partition.
   Result<PartitionReference> Load(std::size_t partition, bool fill_cache,
                                   OnMiss on_miss = OnMiss::kWait) const;
-  // Like Table::RequestBlock. Requests the key's partition instead if the page cache lacks it, and
-  // then returns false. Do not call under an EpochGuard.
-  bool RequestBlock(std::string_view key, bool fill_cache) const;
 
   const TableProperties& properties() const { return source_->description.properties; }
   std::uint64_t creation() const { return source_->description.creation; }

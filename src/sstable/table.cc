@@ -96,12 +96,30 @@ bool Table::PrefetchBlock(const Lookup& lookup, std::optional<Block::Range> near
   return true;
 }
 
-void Table::RequestBlock(std::string_view key) const {
+bool Table::RequestBlock(std::string_view key) const {
   const std::uint32_t number = index_.Find(key, kSequenceMax);
-  if (number < index_.block_count() && slots_[number].address() == nullptr) {
-    const table_format::BlockExtent extent = index_.extent(number);
-    reader_.WillRead(extent.offset, extent.stored_bytes);
+  if (number == index_.block_count()) {
+    return false;
   }
+  if (slots_[number].address() != nullptr) {
+    return true;
+  }
+  const table_format::BlockExtent extent = index_.extent(number);
+  reader_.WillRead(extent.offset, extent.stored_bytes);
+  return false;
+}
+
+bool Table::AdmitsSubstitute(std::string_view key, std::size_t bytes) const {
+  const std::uint64_t hash = Mix64(id(), index_.extent(index_.Find(key, kSequenceMax)).offset);
+  if (cache_->Admits(hash, CachedBlock::ChargeFor(bytes))) {
+    return true;
+  }
+  cache_->NoteRejected(hash);
+  return false;
+}
+
+void Table::CacheSubstitute(std::string_view key, BlockReference block) const {
+  Offer(index_.Find(key, kSequenceMax), std::move(block), BlockCache::kWarm);
 }
 
 Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,

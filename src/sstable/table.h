@@ -74,8 +74,13 @@ class Table : public std::enable_shared_from_this<Table> {
   bool PrefetchBlock(const Lookup& lookup, std::optional<Block::Range> near) const;
   // A cheaper step 1 for a table that is unlikely to hold the key.
   void PrefetchFilter(const Lookup& lookup) const { filter_.Prefetch(lookup.hash); }
-  // Requests the block of the key's newest version from the device, unless it is cached.
-  void RequestBlock(std::string_view key) const;
+  // Requests the block of the key's newest version from the device, unless it is cached. Returns
+  // whether it is.
+  bool RequestBlock(std::string_view key) const;
+  // For a block of `bytes` that is to be cached in place of the one with `key`, which the table
+  // must hold. Do not call under an EpochGuard.
+  bool AdmitsSubstitute(std::string_view key, std::size_t bytes) const;
+  void CacheSubstitute(std::string_view key, BlockReference block) const;
 
   // Estimates the fraction of the table before `key`, from 0 to 1.
   double ApproximateFractionBefore(std::string_view key) const {

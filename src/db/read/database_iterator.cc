@@ -152,8 +152,7 @@ void DatabaseIterator::RequestUpcomingValues(bool forward) {
     if (bytes > kValueBytesAheadMax) {
       break;
     }
-    const std::uint32_t chunks = value.chunk_count();
-    setup_->hold.view->version->blobs().RequestChunks(value, 0, chunks, setup_->fill_cache);
+    setup_->hold.view->version->blobs().Request(value, setup_->fill_cache);
     ++values_requested_;
   }
 }

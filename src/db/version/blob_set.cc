@@ -7,17 +7,19 @@
 #include <utility>
 
 #include "base/check.h"
-#include "sstable/blob_file.h"
+#include "db/version/blob_value.h"
 
 namespace firn {
 
 namespace {
 
-// A value of many chunks keeps this many requests in flight.
-constexpr std::uint32_t kChunksAhead = 16;
-
 Error BlobSetError(const TableName& name, const std::string& what) {
   return {ErrorCode::kCorruption, "version: " + Describe(name) + " " + what};
+}
+
+Error MissingBlobFile(const BlobReference& reference) {
+  return {ErrorCode::kCorruption,
+          "a table references the missing blob file " + std::to_string(reference.file.value)};
 }
 
 }  // namespace
@@ -131,41 +133,15 @@ Result<std::string_view> BlobSet::LoadChunk(const BlobReference& reference, std:
                                             ReadContext& read_context) const {
   const BlobFile* const blob = Find(reference.file);
   if (blob == nullptr) {
-    return Error{ErrorCode::kCorruption, "a table references the missing blob file " +
-                                             std::to_string(reference.file.value)};
+    return MissingBlobFile(reference);
   }
-  // One huge value must not displace the whole cache.
-  read_context.SetFillCache(read_context.fill_cache() && blob->file->IsCacheable(reference.bytes));
-  const ChunkKey key(reference.ordinal + index);
-  FIRN_TRY_ASSIGN(const Found chunk,
-                  blob->file->Find(Lookup(key.view(), kSequenceMax), read_context));
-  const std::size_t bytes = std::min(kBlobChunkBytes, reference.bytes - index * kBlobChunkBytes);
-  if (!chunk || chunk->value.size() != bytes) {
-    return Error{ErrorCode::kCorruption,
-                 "table " + Describe(blob->file->meta().name) + ": lacks chunk " +
-                     std::to_string(reference.ordinal + index) + " of " + std::to_string(bytes) +
-                     " bytes, which a table references"};
-  }
-  return chunk->value;
+  return BlobValue(*blob->file, reference).LoadChunk(index, read_context);
 }
 
-std::uint32_t BlobSet::RequestChunks(const BlobReference& reference, std::uint32_t first,
-                                     std::uint32_t end, bool fill_cache) const {
-  const BlobFile* const blob = Find(reference.file);
-  if (blob == nullptr) {
-    return first;
+void BlobSet::Request(const BlobReference& reference, bool fill_cache) const {
+  if (const BlobFile* const blob = Find(reference.file)) {
+    BlobValue(*blob->file, reference).RequestChunks(0, reference.chunk_count(), fill_cache);
   }
-  const Table* const whole = blob->file->opened();
-  const PartitionedTable* const partitioned = blob->file->partitioned();
-  for (; first < std::min(end, reference.chunk_count()); ++first) {
-    const ChunkKey key(reference.ordinal + first);
-    if (whole != nullptr) {
-      whole->RequestBlock(key.view());
-    } else if (partitioned == nullptr || !partitioned->RequestBlock(key.view(), fill_cache)) {
-      break;
-    }
-  }
-  return first;
 }
 
 Result<KeyState> BlobSet::Load(const KeyState& reference, ReadContext& read_context) const {
@@ -173,27 +149,12 @@ Result<KeyState> BlobSet::Load(const KeyState& reference, ReadContext& read_cont
   if (!parsed) {
     return Error{ErrorCode::kCorruption, "a table holds a malformed blob reference"};
   }
+  const BlobFile* const blob = Find(parsed->file);
+  if (blob == nullptr) {
+    return MissingBlobFile(*parsed);
+  }
   KeyState loaded{.sequence = reference.sequence, .kind = LoadedKind(reference.kind), .value = {}};
-  if (parsed->chunk_count() == 1) {
-    FIRN_TRY_ASSIGN(loaded.value, LoadChunk(*parsed, 0, read_context));
-    return loaded;
-  }
-  const bool fill_cache = read_context.fill_cache();
-  std::uint32_t requested = 0;
-  std::string value;
-  for (std::uint32_t index = 0; index < parsed->chunk_count(); ++index) {
-    // A hint for a chunk in the page cache costs little beside copying the chunk.
-    if (!read_context.stays_in_memory()) {
-      read_context.LeaveEpoch();
-      requested =
-          RequestChunks(*parsed, std::max(requested, index), index + kChunksAhead, fill_cache);
-    }
-    FIRN_TRY_ASSIGN(const std::string_view chunk, LoadChunk(*parsed, index, read_context));
-    read_context.SetSuspension(nullptr);
-    value.reserve(parsed->bytes);
-    value.append(chunk);
-  }
-  loaded.value = read_context.KeepValue(std::move(value));
+  FIRN_TRY_ASSIGN(loaded.value, BlobValue(*blob->file, *parsed).Load(read_context));
   return loaded;
 }
 

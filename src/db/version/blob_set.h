@@ -51,18 +51,12 @@ class BlobSet {
   // Estimates the disk space of the values that the table references.
   std::uint64_t StoredBytesOf(const TableMeta& table) const;
 
-  // Returns the kPut or kPutWithExpiry that a reference stands for. Its value is valid like one
-  // from Table::Find. The set must outlive the call. Fails with kCorruption or kIo. Can suspend
-  // at the first chunk only, after it has requested the following ones.
+  // Returns the kPut or kPutWithExpiry that a reference stands for. The set must outlive the call.
+  // See BlobValue for all three.
   Result<KeyState> Load(const KeyState& reference, ReadContext& read_context) const;
-  // Like Load, for the chunk of the value with this index.
   Result<std::string_view> LoadChunk(const BlobReference& reference, std::uint32_t index,
                                      ReadContext& read_context) const;
-  // Asks the device for the uncached chunks in [first, end) that the value has, without waiting.
-  // Stops early if the file is not open or its index is on disk, and returns where it stopped. Do
-  // not call under an EpochGuard.
-  std::uint32_t RequestChunks(const BlobReference& reference, std::uint32_t first,
-                              std::uint32_t end, bool fill_cache) const;
+  void Request(const BlobReference& reference, bool fill_cache) const;
 
  private:
   std::vector<BlobFile>::iterator LowerBound(BlobFileId id);

@@ -77,8 +77,6 @@ class TableFile {
   // Returns the whole table for a full scan: the shared one if open, otherwise a private one.
   Result<std::shared_ptr<const Table>> Open() const;
 
-  bool IsCacheable(std::size_t bytes) const { return directory_->IsCacheable(bytes); }
-
   // An edit that removed the table is durable: delete the file after the last reader.
   void MarkRemoved() const { removed_.store(true, std::memory_order_relaxed); }
   // A damaged table is left alone by compaction; reads still try it.
