@@ -124,7 +124,7 @@ void Housekeeper::PrepareMemory() {
   if (!view->active->has_large_records()) {
     state_.memory->PrepareChunk();
   }
-  state_.memory->SizeCacheAhead(*view->active);
+  state_.memory->SizeCache();
 }
 
 }  // namespace firn

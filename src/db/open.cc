@@ -420,6 +420,8 @@ class Opener {
     view->version = versions_->version();
     view->oldest_readable = last_sequence_;
     view->unrecovered_writes = std::move(unrecovered_writes_);
+    memory_->NoteActive(*active_);
+    memory_->SizeCache();
     return {.setup = setup_,
             .memory = std::move(memory_),
             .tree = {.tables = std::move(tables_),

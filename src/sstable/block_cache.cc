@@ -255,9 +255,13 @@ void BlockCache::AddResident(std::size_t bytes) {
 }
 
 void BlockCache::SetCapacity(std::size_t bytes) {
-  capacity_.store(bytes, std::memory_order_relaxed);
-  LimitKeptMemory(Room());
+  const std::size_t before = capacity_.exchange(bytes, std::memory_order_relaxed);
   MakeRoom(0);
+  // Last, so that adjacent blocks return to the OS together, and not on a reader's thread.
+  LimitKeptMemory(Room());
+  if (bytes < before) {
+    block_memory::Trim();
+  }
 }
 
 void BlockCache::ReleaseUnused() {

@@ -102,7 +102,6 @@ Follower::Follower(const EngineSetup& setup, Tree& tree, const Dependencies& use
     : setup_(setup), tree_(tree), uses_(uses), source_(std::move(source)) {}
 
 Result<void> Follower::Start(std::chrono::milliseconds poll_interval) {
-  uses_.memory.SizeCache();
   FIRN_TRY(CatchUp(kOpenTimeout));
   poll_interval_ = poll_interval;
   if (poll_interval.count() > 0) {
@@ -329,6 +328,8 @@ Result<void> Follower::Apply(std::span<const TailRecord> records) {
       records = records.subspan(1);
     } while (!records.empty() && !needs_new());
     inserter.Drain();
+    uses_.memory.NoteActive(*active);
+    uses_.memory.MakeRoomForWrite(0);
     may_have_dropped_keyspaces_ = may_have_dropped_keyspaces_ || inserter.drops_keyspace();
     uses_.snapshots.latest_sequence().store(applied_.value, std::memory_order_release);
     if (failure_) {
@@ -378,6 +379,7 @@ Result<bool> Follower::Install(const std::shared_ptr<const VersionEdit>& tree) {
   if (active != before->active) {
     uses_.memory.NoteFrozen(before->active);  // Snapshots may keep it alive.
   }
+  uses_.memory.NoteActive(*active);
   may_have_dropped_keyspaces_ = may_have_dropped_keyspaces_ || flushed > applied_;
   installed_ = tree;
   pins_ = std::make_shared<const Pins>(std::move(pins));

@@ -14,6 +14,10 @@ constexpr std::size_t kCompactionsMax = 2;
 // Fixed overhead: table write buffers, mapped parts of the log, and the heaps of half a dozen
 // threads. Budgets below 36 MiB reserve half for it, which is an underestimate.
 constexpr std::size_t kFixedBytes = std::size_t{18} << 20;
+// Without a writer, the overhead is at most this part of the budget.
+constexpr std::size_t kReadOnlyShare = 8;
+// The cache shrinks this far ahead of the active memtable.
+constexpr std::size_t kHeadroomBytesMax = std::size_t{6} << 20;
 // A memtable uses 9 KiB for its first entry, so smaller limits apply to its data size.
 constexpr std::size_t kMemtableMemoryMin = std::size_t{16} << 10;
 
@@ -28,7 +32,8 @@ std::size_t CacheMin(std::size_t budget) { return budget / 8; }
 }  // namespace
 
 MemoryBudget::MemoryBudget(const Options& options, Scheduler& scheduler)
-    : budget_(BudgetOf(options.memory_budget_bytes, options.memtable_bytes)),
+    : is_read_only_(options.read_only),
+      budget_(BudgetOf(options.memory_budget_bytes, options.memtable_bytes)),
       cache_preparer_(
           std::make_shared<RepeatingTask>(scheduler, kPrepareLane, block_memory::Prepare)),
       cache_(std::make_shared<BlockCache>(budget() - options.memtable_bytes,
@@ -78,8 +83,19 @@ std::size_t MemoryBudget::MemtablesMax() const {
   return std::max<std::size_t>(2, (share - resident) / MemtableMemory());
 }
 
+void MemoryBudget::NoteFrozen(const std::shared_ptr<const Memtable>& frozen) {
+  MutexLock lock(mutex_);
+  frozen_.push_back(frozen);
+  active_bytes_.store(0, std::memory_order_relaxed);
+  active_bytes_max_.store(0, std::memory_order_relaxed);
+}
+
 std::size_t MemoryBudget::FrozenBytes(const Memtable* active) {
   MutexLock lock(mutex_);
+  return FrozenBytesLocked(active);
+}
+
+std::size_t MemoryBudget::FrozenBytesLocked(const Memtable* active) {
   std::erase_if(frozen_, [](const auto& memtable) { return memtable.expired(); });
   std::size_t bytes = 0;
   for (const auto& memtable : frozen_) {
@@ -91,15 +107,24 @@ std::size_t MemoryBudget::FrozenBytes(const Memtable* active) {
   return bytes;
 }
 
-void MemoryBudget::SizeCacheAhead(const Memtable& active) {
-  SizeCache(std::min(active.memory_bytes(), MemtableMemory()));
+// While writes go on, a flush does not lower the claim below one memtable. Memory that moved to the
+// cache and back would be zeroed twice.
+std::size_t MemoryBudget::ClaimForMemtables(std::size_t incoming_bytes) {
+  const std::size_t headroom = std::min(MemtableMemory() / 4, kHeadroomBytesMax);
+  MutexLock lock(mutex_);
+  const std::size_t frozen = FrozenBytesLocked(nullptr);
+  const std::size_t needed = frozen + active_bytes_.load(std::memory_order_relaxed) +
+                             std::max(chunks_->held_bytes(), incoming_bytes + headroom);
+  claimed_bytes_ = std::max(needed, std::min(claimed_bytes_, MemtableMemory() + 2 * headroom));
+  active_bytes_max_.store(claimed_bytes_ - frozen, std::memory_order_relaxed);
+  return claimed_bytes_;
 }
 
-void MemoryBudget::SizeCache(std::size_t next_memtable_bytes) {
-  // Count the active memtable as full, and spare chunks as part of the next one.
-  const std::size_t next = std::max(chunks_->surplus_bytes(), next_memtable_bytes);
-  const std::size_t taken = MemtableMemory() + next + FrozenBytes() + range_tombstone_bytes() +
-                            lent_bytes_ + ReservedBytes(budget());
+void MemoryBudget::SizeCache(std::size_t incoming_bytes) {
+  const std::size_t reserved =
+      std::min(ReservedBytes(budget()), is_read_only_ ? budget() / kReadOnlyShare : SIZE_MAX);
+  const std::size_t taken =
+      ClaimForMemtables(incoming_bytes) + range_tombstone_bytes() + lent_bytes_ + reserved;
   cache_->SetCapacity(std::max(CacheMin(budget()), budget() - std::min(budget(), taken)));
 }
 
@@ -116,6 +141,11 @@ bool MemoryBudget::CanLend(std::size_t bytes) {
 void MemoryBudget::ReleaseSpareMemory() {
   cache_->ReleaseUnused();
   chunks_->ReleaseSpareMemory();
+  {
+    MutexLock lock(mutex_);
+    claimed_bytes_ = 0;
+  }
+  SizeCache();
 }
 
 }  // namespace firn

@@ -4,10 +4,10 @@
 // readahead gets a sixteenth, and fixed overhead 18 MiB. Compactions beyond two borrow up to a
 // quarter. Memtables have first claim on the rest, up to three quarters of the budget, and leave an
 // eighth for the cache. Range tombstones, and the indexes and filters of open tables
-// (BlockCache::AddResident), come next. Cached blocks get the remainder, which varies constantly.
-// Untracked memory must fit in the extra quarter that options.h allows: an eighth for block
-// fragmentation, plus iterators, tables being written, and freed memory that the allocator retains.
-// Thread-safe.
+// (BlockCache::AddResident), come next. Cached blocks get the remainder, also what memtables do not
+// use yet. Untracked memory must fit in the extra quarter that options.h allows: an eighth for
+// block fragmentation, plus iterators, tables being written, and freed memory that the allocator
+// retains. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -41,11 +41,12 @@ class MemoryBudget {
   // Memtables.
 
   std::shared_ptr<Memtable> NewMemtable() const;
-  // The memtable is charged until its last reader releases it.
-  void NoteFrozen(const std::shared_ptr<const Memtable>& frozen) {
-    MutexLock lock(mutex_);
-    frozen_.push_back(frozen);
+  // Call after inserts, and when the active memtable is replaced.
+  void NoteActive(const Memtable& active) {
+    active_bytes_.store(active.memory_bytes(), std::memory_order_relaxed);
   }
+  // The memtable is charged until its last reader releases it.
+  void NoteFrozen(const std::shared_ptr<const Memtable>& frozen);
   // The memory of all memtables but `active`: those that await a flush, and flushed ones that a
   // reader still pins.
   std::size_t FrozenBytes(const Memtable* active = nullptr);
@@ -80,13 +81,17 @@ class MemoryBudget {
   // The cache.
 
   const std::shared_ptr<BlockCache>& cache() const { return cache_; }
-  // Resizes the cache to the budget that memtables leave. Call periodically and after each freeze
-  // or flush. May evict, so do not call under an EpochGuard or as commit leader.
-  void SizeCache(std::size_t next_memtable_bytes = 0);
-  // Like SizeCache, but also reserves the active memtable's current size for the next one. Call
-  // from a background thread while it fills, because evicting a memtable's worth of blocks may take
-  // 0.2 s. The writer calls it once more before freezing.
-  void SizeCacheAhead(const Memtable& active);
+  // Resizes the cache to the budget that memtables leave, with some room for them to grow. Call
+  // periodically, while the active memtable fills, and after each flush. May evict, so do not call
+  // under an EpochGuard or as commit leader.
+  void SizeCache(std::size_t incoming_bytes = 0);
+  // Call before a write. Like SizeCache if background threads have not kept up, and otherwise free.
+  void MakeRoomForWrite(std::size_t bytes) {
+    if (active_bytes_.load(std::memory_order_relaxed) + bytes >
+        active_bytes_max_.load(std::memory_order_relaxed)) [[unlikely]] {
+      SizeCache(bytes);
+    }
+  }
 
   // Compactions.
 
@@ -106,7 +111,11 @@ class MemoryBudget {
 
  private:
   std::size_t MemtableMemory() const;
+  std::size_t FrozenBytesLocked(const Memtable* active) FIRN_REQUIRES(mutex_);
+  // Returns what the cache must leave to memtables, and sets active_bytes_max_ to match.
+  std::size_t ClaimForMemtables(std::size_t incoming_bytes);
 
+  const bool is_read_only_;
   std::atomic<std::size_t> budget_;
   // Prefaults memory for a growing cache, which may outlive this object.
   const std::shared_ptr<RepeatingTask> cache_preparer_;
@@ -115,7 +124,10 @@ class MemoryBudget {
   std::atomic<std::size_t> memtable_bytes_;
   std::atomic<std::size_t> lent_bytes_{0};
   const RangeMemoryCounter range_bytes_ = std::make_shared<std::atomic<std::size_t>>(0);
+  std::atomic<std::size_t> active_bytes_{0};
+  std::atomic<std::size_t> active_bytes_max_{0};  // What the cache has left room for.
   Mutex mutex_;
+  std::size_t claimed_bytes_ FIRN_GUARDED_BY(mutex_) = 0;
   // A flushed memtable leaves the View, but an iterator, pinned value or reader may keep it alive.
   std::vector<std::weak_ptr<const Memtable>> frozen_ FIRN_GUARDED_BY(mutex_);
 };

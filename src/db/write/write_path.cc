@@ -167,6 +167,7 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
         request.may_wait) [[unlikely]] {
       FIRN_TRY(AwaitMemory());
     }
+    uses_.memory.MakeRoomForWrite(bytes);
     request.operations = stamps ? std::string_view(stamped) : operations;
     CommitThroughGate(request);
     request.operations = operations;
@@ -282,6 +283,7 @@ Result<void> WritePath::CommitRecord(Requests requests) {
                         .stamp = replica != nullptr ? replica->stamp : std::nullopt});
   }
   Publish(requests);
+  uses_.memory.NoteActive(*active_);
   active_is_full_.store(uses_.memory.IsFull(*active_), std::memory_order_relaxed);
   return {};
 }
@@ -456,8 +458,6 @@ Result<void> WritePath::SwitchMemtable() {
 Result<void> WritePath::AwaitMemory() {
   const auto start = setup_.Now();
   if (MayFreeze()) {
-    // Cheap if Housekeeper::PrepareMemory has kept up.
-    uses_.memory.SizeCacheAhead(*tree_.view().Get()->active);
     return {};  // The next commit freezes the memtable.
   }
   uses_.flusher.Schedule();
