@@ -30,6 +30,7 @@ constexpr std::size_t kExtentBytesMax = std::size_t{8} << 20;
 constexpr std::size_t kBytesBeforeHugePages = 8 * PageRuns::kHugePageBytes;
 constexpr std::size_t kFreeShareMax = 6;
 constexpr std::size_t kFreeBytesMin = std::size_t{1} << 20;
+constexpr std::size_t kToleratedBytesMax = std::size_t{2} << 20;
 // Releasing less of a large extent would cost a system call for each freed block.
 constexpr std::size_t kReleaseBytesMin = std::size_t{256} << 10;
 // Prepare leaves smaller gaps between blocks alone.
@@ -120,7 +121,11 @@ void Free(void* memory, std::size_t bytes) {
     heap.extents.Add({static_cast<char*>(memory), footprint});
     heap.live_bytes.fetch_sub(footprint, std::memory_order_relaxed);
   }
-  Trim();
+  // With the same limit as for growth, a buffer would be released after each use.
+  const std::size_t kept = heap.kept_bytes.load(std::memory_order_relaxed);
+  if (ExcessBytes(heap) > std::min(kept / kFreeShareMax, kToleratedBytesMax)) {
+    Trim();
+  }
 }
 
 void* AllocateSparse(std::size_t bytes) {
