@@ -142,6 +142,8 @@ class BlockCache {
   // Releases the memory kept from closed tables for reuse. Call when no new blocks are expected.
   void ReleaseUnused();
 
+  // Whether this much fits without an eviction.
+  bool HasRoom(std::size_t charge) const { return used_bytes() + charge <= Room(); }
   // Blocks larger than an eighth of the space for blocks are never cached.
   bool Accepts(std::size_t charge) const { return charge <= Room() / 8; }
 
@@ -216,7 +218,6 @@ class BlockCache {
     const std::size_t all = capacity();
     return all - std::min(resident_bytes(), all / 2);
   }
-  bool HasRoom(std::size_t charge) const { return used_bytes() + charge <= Room(); }
   std::size_t MissWindow() const { return block_count_.load(std::memory_order_relaxed) / 2; }
   void MakeRoom(std::size_t charge);
   // Examines up to `steps` entries for one unused since the last sweep, and evicts it if it has

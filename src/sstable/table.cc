@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/key_head.h"
+#include "format/blob_reference.h"
 #include "sstable/blob_census.h"
 #include "sstable/table_cursor.h"
 #include "sstable/table_scan.h"
@@ -120,6 +121,24 @@ bool Table::AdmitsSubstitute(std::string_view key, std::size_t bytes) const {
 
 void Table::CacheSubstitute(std::string_view key, BlockReference block) const {
   Offer(index_.Find(key, kSequenceMax), std::move(block), BlockCache::kWarm);
+}
+
+void Table::Preload() const {
+  bool is_full_chunk = false;
+  for (std::uint32_t number = 0; number < index_.block_count(); ++number) {
+    const table_format::BlockExtent extent = index_.extent(number);
+    const bool may_continue_value =
+        std::exchange(is_full_chunk, extent.raw_bytes > kBlobChunkBytes);
+    if (is_full_chunk || may_continue_value) {
+      continue;
+    }
+    Result<BlockReference> loaded =
+        reader_.Load(extent, OnMiss::kWait, {CachedBlock::Use::kCache, nullptr});
+    if (!loaded || !cache_->HasRoom((*loaded)->charge())) {
+      return;
+    }
+    cache_->Insert(slots_[number], *std::move(loaded), BlockCache::kCold);
+  }
 }
 
 Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,

@@ -82,6 +82,11 @@ class Table : public std::enable_shared_from_this<Table> {
   bool AdmitsSubstitute(std::string_view key, std::size_t bytes) const;
   void CacheSubstitute(std::string_view key, BlockReference block) const;
 
+  // Caches blocks while the cache has room, but none of a value that may have several chunks.
+  // Leaves errors to readers. Do not call under an EpochGuard.
+  void Preload() const;
+  BlockCache& cache() const { return *cache_; }
+
   // Estimates the fraction of the table before `key`, from 0 to 1.
   double ApproximateFractionBefore(std::string_view key) const {
     return index_.block_count() == 0 ? 0

@@ -40,7 +40,7 @@ std::unordered_set<TableNumber> Removed(const VersionEdit& edit) {
 
 // Opens new tables eagerly. Otherwise the first read would wait for index and filter, ten times the
 // latency of a block. On failure, the first reader retries and reports the error.
-OpenTables OpenAhead(const TableDirectory& tables, const VersionEdit& edit) {
+OpenTables OpenAhead(const TableDirectory& tables, const VersionEdit& edit, CacheWarmer& warmer) {
   const std::unordered_set<TableNumber> moved = Removed(edit);
   OpenTables opened;
   for (const VersionEdit::Added& added : edit.added) {
@@ -48,6 +48,9 @@ OpenTables OpenAhead(const TableDirectory& tables, const VersionEdit& edit) {
       continue;
     }
     if (auto table = tables.OpenForReads(added.table.name)) {
+      if (table->whole != nullptr) {
+        warmer.MaybeWarm(*table->whole);
+      }
       opened.emplace(added.table.name.number, *std::move(table));
     }
   }
@@ -103,7 +106,7 @@ void Tree::Freeze(FrozenMemtable frozen, std::shared_ptr<Memtable> active) {
 }
 
 Result<bool> Tree::Install(const TreeChange& change) {
-  OpenTables opened = OpenAhead(*tables_, change.edit);  // Before blocking other installs.
+  OpenTables opened = OpenAhead(*tables_, change.edit, warmer_);  // Before blocking other installs.
   for (const VersionEdit::Added& added : change.edit.added) {
     NoteLostBlocks(added.table, change.edit.removed);
   }

@@ -16,6 +16,7 @@
 #include "base/strong_id.h"
 #include "db/tree/background_error.h"
 #include "db/tree/backoff.h"
+#include "db/tree/cache_warmer.h"
 #include "db/tree/engine_setup.h"
 #include "db/tree/snapshot_list.h"
 #include "db/tree/view.h"
@@ -125,6 +126,7 @@ class Tree {
   const std::shared_ptr<TableDirectory> tables_;
   const std::unique_ptr<VersionSet> versions_;
   std::unique_ptr<CurrentView> view_;
+  CacheWarmer warmer_;
   Backoff deletion_backoff_;
   mutable FormatGate format_{setup_.environment.format_level};
 
