@@ -53,8 +53,8 @@ TEST(PreparedMemory, IsSkippedForLargeRecords) {
   engine.Close().value();
 }
 
-// Otherwise the writer would have to evict a memtable's worth of blocks before freezing.
-TEST(PreparedMemory, CacheShrinksAheadOfNextMemtable) {
+// Otherwise the writer would have to evict blocks.
+TEST(PreparedMemory, CacheShrinksAheadOfTheMemtable) {
   TestEngine engine;
   Options options;
   options.memtable_bytes = 32 << 20;
@@ -63,10 +63,11 @@ TEST(PreparedMemory, CacheShrinksAheadOfNextMemtable) {
   engine.scheduler().RunUntilIdle();
   const std::size_t before = cache.capacity();
   for (int i = 0; i < 24 << 10; ++i) {
+    const std::size_t capacity = cache.capacity();
     engine.Put(std::to_string(i), std::string(1 << 10, 'v')).value();
+    ASSERT_EQ(cache.capacity(), capacity);
+    engine.scheduler().RunUntilIdle();
   }
-  EXPECT_EQ(cache.capacity(), before);
-  engine.scheduler().RunUntilIdle();
   EXPECT_EQ(engine.engine().GetStatistics().flushes, 0u);
   EXPECT_LE(cache.capacity(), before - (24 << 20));
   engine.Close().value();

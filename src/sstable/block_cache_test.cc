@@ -229,6 +229,29 @@ TEST(BlockCache, ReportsGrowthBeyondItsPreviousPeak) {
   cache.Remove(slots);
 }
 
+// Such reads decompress only a part of each block.
+TEST(BlockCache, RejectedBlocksYieldEveryVersion) {
+  Random random(5);
+  for (const std::size_t value_bytes : {3u, 40u, 300u, 3000u}) {
+    Entries entries = RandomEntries(random, {.count = 400, .versions_max = 3});
+    for (OwnedEntry& entry : entries) {
+      if (entry.kind == Kind::kPut) {
+        entry.value.assign(random.Below(value_bytes), static_cast<char>(random.Next()));
+      }
+    }
+    MemoryFileSystem files;
+    WriteTable(files, entries,
+               {.block_bytes = 8192, .bloom_bits_per_key = 0, .compression = Compression::kLz4});
+    const auto table = Table::Open(files, "/t.sst", std::make_shared<BlockCache>(0)).value();
+    for (int i = 0; i < 1000; ++i) {
+      const OwnedEntry& entry = entries[random.Below(entries.size())];
+      const std::string key = entry.key + (random.OneIn(5) ? "x" : "");
+      ASSERT_EQ(Reading().Find(*table, key, entry.sequence).value(),
+                Expected(entries, key, entry.sequence));
+    }
+  }
+}
+
 TEST(BlockMemory, FootprintIsCloseToTheRequestedSize) {
   for (std::size_t bytes = 1; bytes < 600'000; bytes += 1 + bytes / 50) {
     const std::size_t footprint = block_memory::Footprint(bytes);
