@@ -76,7 +76,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const Written& written = TheTable();
   firn::MemoryFileSystem files;
   files.SetContent(kPath, Damage(written.bytes, {reinterpret_cast<const char*>(data), size}));
-  auto table = firn::Table::Open(files, kPath, std::make_shared<firn::BlockCache>(1 << 20));
+  // Without a cache, gets decompress only a part of each block.
+  const auto cache = std::make_shared<firn::BlockCache>(size % 2 == 0 ? 1 << 20 : 0);
+  auto table = firn::Table::Open(files, kPath, cache);
   if (!table) {
     return 0;
   }

@@ -3,7 +3,6 @@
 // What the engine keeps in its cache, and how much memory it gives it.
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <string>
@@ -84,11 +83,10 @@ TEST_F(CacheUse, AFullCacheFollowsANewWorkingSet) {
   PutAndFlush(2000, 5000);
   MissesOfGets(0, 1500, 5000);
   const std::uint64_t end = 1500 + cache().capacity() / 5000 / 2;
-  std::uint64_t misses = 0;
-  for (int pass = 0; pass < 12; ++pass) {
-    misses = MissesOfGets(1500, std::min<std::uint64_t>(end, 2000), 5000);
+  for (int pass = 0; pass < 10; ++pass) {
+    MissesOfGets(1500, end, 5000);
   }
-  EXPECT_EQ(misses, 0u);
+  EXPECT_EQ(MissesOfGets(1500, end, 5000), 0u);
 }
 
 TEST_F(CacheUse, AValueOfSeveralChunksIsSharedByItsReaders) {

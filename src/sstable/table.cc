@@ -210,6 +210,8 @@ CachedBlock::Use Table::UseOf(const table_format::BlockExtent& extent, bool fill
 BlockReference Table::Offer(std::uint32_t number, BlockReference loaded,
                             BlockCache::Temperature temperature) const {
   if (loaded->use() == CachedBlock::Use::kCache) {
+    // A full cache has admitted it because it was read again.
+    temperature = cache_->HasRoom(loaded->charge()) ? temperature : BlockCache::kWarm;
     return cache_->Insert(slots_[number], std::move(loaded), temperature);
   }
   cache_->NoteRejected(Mix64(id(), index_.extent(number).offset));
