@@ -89,6 +89,17 @@ TEST_F(CacheUse, AFullCacheFollowsANewWorkingSet) {
   EXPECT_EQ(MissesOfGets(1500, end, 5000), 0u);
 }
 
+TEST_F(CacheUse, SmallValuesDisplaceLargeOnes) {
+  Open(16 << 20);
+  PutAndFlush(400, 5000);
+  PutAndFlush(100, 100'000);
+  MissesOfGets(0, 100, 100'000);
+  for (int pass = 0; pass < 10; ++pass) {
+    MissesOfGets(100, 250, 5000);
+  }
+  EXPECT_EQ(MissesOfGets(100, 250, 5000), 0u);
+}
+
 TEST_F(CacheUse, AValueOfSeveralChunksIsSharedByItsReaders) {
   Open(64 << 20);
   for (const std::size_t bytes : {kBlobChunkBytes + 1, 2 * kBlobChunkBytes, std::size_t{999'999}}) {

@@ -13,7 +13,6 @@
 
 #include "base/check.h"
 #include "base/epoch.h"
-#include "base/page.h"
 #include "sstable/block_memory.h"
 
 namespace firn {
@@ -86,13 +85,25 @@ void CachedBlock::Destroy() const noexcept {
 }
 
 BlockCache::BlockCache(std::size_t capacity_bytes, std::function<void()> on_growth)
-    : on_growth_(std::move(on_growth)),
-      capacity_(capacity_bytes),
-      rejected_(capacity_bytes / kPageBytes) {}
+    : on_growth_(std::move(on_growth)), capacity_(capacity_bytes) {}
 
 BlockCache::~BlockCache() {
   FIRN_CHECK(used_bytes() == 0, used_bytes());
   ReleaseUnused();
+}
+
+// Half the capacity, in blocks of the usual size, or of the cached ones if they are smaller.
+std::size_t BlockCache::MissWindow() const {
+  constexpr std::size_t kUsualBlockBytes = 8 << 10;
+  const std::size_t blocks = block_count_.load(std::memory_order_relaxed);
+  return std::max(blocks, capacity() / kUsualBlockBytes) / 2;
+}
+
+void BlockCache::NoteRejected(std::uint64_t block_hash, std::size_t charge) {
+  if (Accepts(charge)) {
+    const std::size_t window = MissWindow();
+    rejected_.Add(block_hash, charge * window / (capacity() / 2 + 1), window);
+  }
 }
 
 // Neighbouring slots go to different shards.

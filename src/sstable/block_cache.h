@@ -152,7 +152,7 @@ class BlockCache {
   bool Admits(std::uint64_t block_hash, std::size_t charge) const {
     return Accepts(charge) && (HasRoom(charge) || rejected_.Contains(block_hash, MissWindow()));
   }
-  void NoteRejected(std::uint64_t block_hash) { rejected_.Add(block_hash, MissWindow()); }
+  void NoteRejected(std::uint64_t block_hash, std::size_t charge);
 
   // A warm block survives the next clock sweep. A cold one, from a sequential read, survives only
   // if used again. Filter and index pieces serve many blocks, so they may stay unused many times
@@ -218,7 +218,7 @@ class BlockCache {
     const std::size_t all = capacity();
     return all - std::min(resident_bytes(), all / 2);
   }
-  std::size_t MissWindow() const { return block_count_.load(std::memory_order_relaxed) / 2; }
+  std::size_t MissWindow() const;
   void MakeRoom(std::size_t charge);
   // Examines up to `steps` entries for one unused since the last sweep, and evicts it if it has
   // been idle for at least `age_min`. Returns whether it evicted one.

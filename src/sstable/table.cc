@@ -115,7 +115,7 @@ bool Table::AdmitsSubstitute(std::string_view key, std::size_t bytes) const {
   if (cache_->Admits(hash, CachedBlock::ChargeFor(bytes))) {
     return true;
   }
-  cache_->NoteRejected(hash);
+  cache_->NoteRejected(hash, CachedBlock::ChargeFor(bytes));
   return false;
 }
 
@@ -214,7 +214,7 @@ BlockReference Table::Offer(std::uint32_t number, BlockReference loaded,
     temperature = cache_->HasRoom(loaded->charge()) ? temperature : BlockCache::kWarm;
     return cache_->Insert(slots_[number], std::move(loaded), temperature);
   }
-  cache_->NoteRejected(Mix64(id(), index_.extent(number).offset));
+  cache_->NoteRejected(Mix64(id(), index_.extent(number).offset), loaded->charge());
   return loaded;
 }
 

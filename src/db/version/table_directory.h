@@ -77,7 +77,6 @@ class TableDirectory {
   Result<void> DeleteRefused();
   std::size_t refused() const;
 
-  // Whether an item of this size may enter the cache.
   // Charges an open table's index and filter to the cache. Do not call under an EpochGuard.
   void AddResident(std::size_t bytes) { cache_->AddResident(bytes); }
   void RemoveResident(std::size_t bytes) { cache_->RemoveResident(bytes); }

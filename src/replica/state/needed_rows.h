@@ -26,7 +26,8 @@ struct NeededRows {
   bool has_scans() const { return !ranges.empty() || !leases.empty(); }
   bool empty() const { return names.empty() && probed_names.empty() && !has_scans(); }
 
-  // These read rows into the caches. The named ones are read with overlapping requests.
+  // These read rows, so that a second read waits for no disk or store. The named ones are read with
+  // overlapping requests.
   Result<void> LoadNamed(const Engine& engine) const;
   Result<void> Load(const Engine& engine) const;
 
