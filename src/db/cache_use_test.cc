@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/page.h"
 #include "db/engine_core.h"
 #include "engine/engine_testing.h"
 #include "format/blob_reference.h"
@@ -53,6 +54,7 @@ class CacheUse : public testing::Test {
 
 TEST_F(CacheUse, ReadsGetTheMemoryThatMemtablesDoNotUse) {
   options_.wal = false;  // No background task follows the writer.
+  options_.block_bytes = 2 * SystemPageBytes();
   Open(256 << 20);
   const std::size_t idle = cache().capacity();
   EXPECT_GT(idle, 210u << 20);

@@ -61,8 +61,14 @@ class LoadCommit {
     if (is_installed_) {
       return {};
     }
-    if (FitsInOneBatch()) {
-      return WriteBatch();
+    MemoryBudget& memory = *state_.memory;
+    if (const std::size_t bytes = BatchBytes();
+        bytes <= std::min(kLoggedBytesMax, memory.memtable_bytes())) {
+      memory.Lend(bytes);
+      memory.SizeCache();
+      Result<void> written = WriteBatch(bytes);
+      memory.TakeBack(bytes);
+      return written;
     }
     FIRN_TRY(WithoutCompactions(
         [this] { return IngestPaused([this](SequenceNumber last) { return MoveAbove(last); }); }));
@@ -193,17 +199,18 @@ class LoadCommit {
     return rows.EndTable();
   }
 
-  bool FitsInOneBatch() const {
+  std::size_t BatchBytes() const {
     std::uint64_t bytes = 0;
     for (const TableMeta& table : tables_.files()) {
       bytes += table.properties.key_bytes + table.properties.value_bytes +
                kOperationHeadBytesMax * table.properties.entry_count;
     }
-    return bytes <= std::min(kLoggedBytesMax, state_.setup.options.memtable_bytes);
+    return bytes;
   }
 
-  Result<void> WriteBatch() const {
+  Result<void> WriteBatch(std::size_t bytes) const {
     std::string operations;
+    operations.reserve(bytes);
     FIRN_TRY(tables_.ForEachEntry([&operations](const Entry& entry) {
       EncodePut(operations, entry.key, entry.value, entry.kind);
       return Result<void>();

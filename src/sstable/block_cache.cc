@@ -121,7 +121,7 @@ const CacheEntry* BlockCache::InsertEntry(Slot& slot, const CacheEntry& entry,
   Shard& shard = shards_[ShardOf(&slot)];
   MutexLock lock(shard.mutex);
   if (const CacheEntry* present = slot.load(std::memory_order_relaxed)) {
-    used_bytes_.fetch_sub(charge, std::memory_order_relaxed);
+    Unreserve(charge);
     return EntryReference::Share(present).Release();
   }
   entry.is_metadata_ = temperature == kMetadata;

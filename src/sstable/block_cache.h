@@ -154,6 +154,11 @@ class BlockCache {
   }
   void NoteRejected(std::uint64_t block_hash, std::size_t charge);
 
+  // Evicts for an entry that is so large that it must count while it is loaded. Returns false if no
+  // room can be made; otherwise call Unreserve before Insert. Do not call under an EpochGuard.
+  bool Reserve(std::size_t charge);
+  void Unreserve(std::size_t charge) { used_bytes_.fetch_sub(charge, std::memory_order_relaxed); }
+
   // A warm block survives the next clock sweep. A cold one, from a sequential read, survives only
   // if used again. Filter and index pieces serve many blocks, so they may stay unused many times
   // longer than blocks before they are evicted.
@@ -209,7 +214,6 @@ class BlockCache {
   void RemoveEntries(std::span<Slot> slots);
   static std::size_t ShardOf(const Slot* slot);
   static void Retire(const std::vector<const CacheEntry*>& entries);
-  bool Reserve(std::size_t charge);
   void KeepMemory(std::size_t bytes_min);
   void LimitKeptMemory(std::size_t bytes_max);
   bool TooMuchIsRetired() const;

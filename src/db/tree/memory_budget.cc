@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/page.h"
 #include "db/tree/lanes.h"
 #include "sstable/block_memory.h"
 
@@ -33,6 +34,7 @@ std::size_t CacheMin(std::size_t budget) { return budget / 8; }
 
 MemoryBudget::MemoryBudget(const Options& options, Scheduler& scheduler)
     : is_read_only_(options.read_only),
+      has_small_blocks_(options.block_bytes < 2 * SystemPageBytes()),
       budget_(BudgetOf(options.memory_budget_bytes, options.memtable_bytes)),
       cache_preparer_(
           std::make_shared<RepeatingTask>(scheduler, kPrepareLane, block_memory::Prepare)),
@@ -116,6 +118,9 @@ std::size_t MemoryBudget::ClaimForMemtables(std::size_t incoming_bytes) {
   const std::size_t needed = frozen + active_bytes_.load(std::memory_order_relaxed) +
                              std::max(chunks_->held_bytes(), incoming_bytes + headroom);
   claimed_bytes_ = std::max(needed, std::min(claimed_bytes_, MemtableMemory() + 2 * headroom));
+  if (has_small_blocks_ && !is_read_only_) {  // Evicting some of them would free few whole pages.
+    claimed_bytes_ = std::max(claimed_bytes_, MemtableMemory());
+  }
   active_bytes_max_.store(claimed_bytes_ - frozen, std::memory_order_relaxed);
   return claimed_bytes_;
 }

@@ -5,7 +5,7 @@
 // quarter. Memtables have first claim on the rest, up to three quarters of the budget, and leave an
 // eighth for the cache. Range tombstones, and the indexes and filters of open tables
 // (BlockCache::AddResident), come next. Cached blocks get the remainder, also what memtables do not
-// use yet. Untracked memory must fit in the extra quarter that options.h allows: an eighth for
+// use yet. Untracked memory must fit in the extra quarter that options.h allows: a sixth for
 // block fragmentation, plus iterators, tables being written, and freed memory that the allocator
 // retains. Thread-safe.
 #pragma once
@@ -116,6 +116,7 @@ class MemoryBudget {
   std::size_t ClaimForMemtables(std::size_t incoming_bytes);
 
   const bool is_read_only_;
+  const bool has_small_blocks_;
   std::atomic<std::size_t> budget_;
   // Prefaults memory for a growing cache, which may outlive this object.
   const std::shared_ptr<RepeatingTask> cache_preparer_;

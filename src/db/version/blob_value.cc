@@ -96,7 +96,8 @@ Result<std::string_view> BlobValue::Join(std::string_view first, bool fill_cache
   read_context.SetSuspension(nullptr);
   const ChunkKey key(reference_.ordinal);
   const ChunkIndex index = fill_cache ? IndexOf(file_, key, true, OnMiss::kWait) : ChunkIndex{};
-  if (index.table == nullptr || !index.table->AdmitsSubstitute(key.view(), reference_.bytes)) {
+  if (index.table == nullptr || !index.table->AdmitsSubstitute(key.view(), reference_.bytes) ||
+      !index.table->cache().Reserve(reference_.bytes)) {
     std::string value;
     value.reserve(reference_.bytes);
     value.append(first);
@@ -108,7 +109,9 @@ Result<std::string_view> BlobValue::Join(std::string_view first, bool fill_cache
   char* end = block->room().last(value.size()).data();
   const auto append = [&end](std::string_view chunk) { end += chunk.copy(end, chunk.size()); };
   append(first);
-  FIRN_TRY(ReadRest(fill_cache, read_context, append));
+  const Result<void> read = ReadRest(fill_cache, read_context, append);
+  index.table->cache().Unreserve(reference_.bytes);
+  FIRN_TRY(read);
   index.table->CacheSubstitute(key.view(), BlockReference::Share(block.get()));
   read_context.KeepBlock(std::move(block));
   return value;

@@ -167,7 +167,8 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
         request.may_wait) [[unlikely]] {
       FIRN_TRY(AwaitMemory());
     }
-    uses_.memory.MakeRoomForWrite(bytes);
+    uses_.memory.MakeRoomForWrite(setup_.options.change_retention().count() > 0 ? 2 * bytes
+                                                                                : bytes);
     request.operations = stamps ? std::string_view(stamped) : operations;
     CommitThroughGate(request);
     request.operations = operations;
