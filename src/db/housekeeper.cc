@@ -48,18 +48,18 @@ void Housekeeper::Tick() {
   }
   state_.memory->SizeCache();
   const bool was_at_rest = load_.is_at_rest();
+  const bool was_silent = load_.is_silent();
   load_.Observe(state_.setup.Now(), writes,
                 uses_.write_counters.user_bytes.load(std::memory_order_relaxed),
                 uses_.controller.under_pressure());
   uses_.compactor.Tick(load_.is_at_rest());  // Also retries compactions that ran out of space.
-  const bool was_silent = is_silent_.exchange(load_.is_silent());
+  is_at_rest_ = load_.is_at_rest();
   if ((load_.is_at_rest() && !was_at_rest) || (load_.is_silent() && !was_silent)) {
     state_.memory->ReleaseSpareMemory();
     ReleaseSpareSegments();
   }
-  may_shrink_log_ = may_shrink_log_ || !load_.is_at_rest();
-  if (load_.is_at_rest() && may_shrink_log_) {
-    may_shrink_log_ = ShrinkLog().has_value();  // On a full disk, try once.
+  if (load_.is_at_rest()) {
+    idle_flusher_.FlushIfDue(load_.time_since_load());
   }
   UpdateReserve();
   uses_.reserve.RefillLog();
@@ -73,22 +73,6 @@ void Housekeeper::ReleaseSpareSegments() {
   }
 }
 
-// The last flush of a load leaves a large segment that is nearly empty. Another flush replaces it
-// with a small one.
-Result<void> Housekeeper::ShrinkLog() {
-  constexpr std::uint64_t kLargeSegmentBytes = std::uint64_t{16} << 20;
-  constexpr std::uint64_t kSegmentBytesPerUsed = 16;
-  const std::uint64_t bytes =
-      uses_.writes.log() != nullptr ? uses_.writes.log()->segment_bytes() : 0;
-  if (bytes >= kLargeSegmentBytes && state_.setup.live->compact_when_idle &&
-      !state_.background_error.no_space() &&
-      UnflushedBytes(*state_.view()) < bytes / kSegmentBytesPerUsed) {
-    ReleaseSpareSegments();
-    return uses_.writes.FlushSoon();
-  }
-  return {};
-}
-
 void Housekeeper::UpdateReserve() {
   if (uses_.reserve.is_nearly_full()) {
     ReleaseSpareSegments();  // Large segments would use up the reserve.
@@ -99,13 +83,13 @@ void Housekeeper::UpdateReserve() {
   const bool is_working = !view->frozen_newest_first.empty() || uses_.compactor.is_running();
   uses_.reserve.Update(ContentsOf(*view), is_working && uses_.reserve.is_nearly_full()
                                               ? Files::kKeep
-                                          : is_silent_ ? Files::kResize
-                                                       : Files::kGrow);
+                                          : is_at_rest_ ? Files::kResize
+                                                        : Files::kGrow);
 }
 
 void Housekeeper::FlushDeletes() {
-  const bool history_trimmed = is_silent_ && history_trimmed_.exchange(false);
-  if (!history_trimmed && !uses_.compactor.IsFlushOfDeletesDue(*state_.view(), is_silent_)) {
+  const bool history_trimmed = load_.is_silent() && history_trimmed_.exchange(false);
+  if (!history_trimmed && !uses_.compactor.IsFlushOfDeletesDue(*state_.view(), load_.is_silent())) {
     return;
   }
   if (const Result<void> frozen = uses_.writes.FlushSoon();

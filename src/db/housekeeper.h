@@ -12,6 +12,7 @@
 #include "db/compaction/load_meter.h"
 #include "db/compaction/write_controller.h"
 #include "db/health_reporter.h"
+#include "db/idle_flusher.h"
 #include "db/tree/counters.h"
 #include "db/tree/engine_state.h"
 #include "db/tree/lanes.h"
@@ -48,7 +49,8 @@ class Housekeeper {
 
   void UpdateReserve();
   void ReleaseSpareSegments();
-  Result<void> ShrinkLog();
+  // Replaces a large segment that is nearly empty. Call only after Stop.
+  void ShrinkLog() { idle_flusher_.FlushIfDue({}); }
 
  private:
   static constexpr std::chrono::milliseconds kInterval{100};
@@ -64,11 +66,11 @@ class Housekeeper {
   PeriodicTask ticker_{state_.setup.scheduler(), kHousekeepingLane, [this] { Tick(); }};
   RepeatingTask preparer_{state_.setup.scheduler(), kPrepareLane, [this] { PrepareMemory(); }};
   std::atomic<bool> history_trimmed_{false};
-  std::atomic<bool> is_silent_{false};
+  std::atomic<bool> is_at_rest_{false};
 
   // Used only by Tick.
   LoadMeter load_;
-  bool may_shrink_log_ = true;
+  IdleFlusher idle_flusher_{state_, uses_.writes};
 };
 
 }  // namespace firn

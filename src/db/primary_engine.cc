@@ -222,7 +222,7 @@ Result<void> PrimaryEngine::FlushBeforeClosing() {
   }
   if (!is_worth_it || state_.view()->active->empty()) {
     flusher_.AwaitRunning();
-    static_cast<void>(housekeeper_.ShrinkLog());  // Only space is at stake.
+    housekeeper_.ShrinkLog();
     flusher_.AwaitRunning();
     return wal ? Result<void>() : flusher_.AwaitFewerThan(1);
   }

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 
 #include "base/random.h"
 #include "engine/engine_testing.h"
@@ -42,16 +43,9 @@ class CostMeter {
   std::uint64_t read() const { return engine_.files().bytes_read() - read_before_; }
 
   // The size of the tables and blob files in the directory, including those not yet deleted.
-  std::uint64_t space() const {
-    std::uint64_t bytes = 0;
-    for (const std::string& name : engine_.memory().List(kTestDirectory).value()) {
-      if (name.ends_with(".sst") || name.ends_with(".blob")) {
-        bytes +=
-            engine_.memory().OpenReadable(JoinPath(kTestDirectory, name)).value()->Size().value();
-      }
-    }
-    return bytes;
-  }
+  std::uint64_t space() const { return BytesOfFiles(".sst") + BytesOfFiles(".blob"); }
+  // Also the log, the reserve and the manifest.
+  std::uint64_t directory_bytes() const { return BytesOfFiles(""); }
 
   // Advances virtual time in ticks of 100 ms and runs all background work after each. Calls
   // `each_tick` first, if set, for example to write a heartbeat.
@@ -67,6 +61,17 @@ class CostMeter {
   }
 
  private:
+  std::uint64_t BytesOfFiles(std::string_view suffix) const {
+    std::uint64_t bytes = 0;
+    for (const std::string& name : engine_.memory().List(kTestDirectory).value()) {
+      if (name.ends_with(suffix)) {
+        bytes +=
+            engine_.memory().OpenReadable(JoinPath(kTestDirectory, name)).value()->Size().value();
+      }
+    }
+    return bytes;
+  }
+
   TestEngine& engine_;
   std::uint64_t written_before_ = 0;
   std::uint64_t read_before_ = 0;

@@ -28,14 +28,7 @@ class Idle : public testing::Test {
     options.compact_when_idle = compact_when_idle;
     engine_.Open(options).value();
   }
-  std::uint64_t DiskBytes() {
-    std::uint64_t bytes = 0;
-    for (const std::string& name : engine_.memory().List(kTestDirectory).value()) {
-      bytes +=
-          engine_.memory().OpenReadable(JoinPath(kTestDirectory, name)).value()->Size().value();
-    }
-    return bytes;
-  }
+  std::uint64_t DiskBytes() { return CostMeter(engine_).directory_bytes(); }
   std::uint64_t TableBytes() {
     std::uint64_t bytes = 0;
     for (const LevelInfo& level : engine_.engine().Levels()) {

@@ -30,7 +30,8 @@ class LoadMeter {
     observed_at_ = now;
   }
 
-  bool is_at_rest() const { return observed_at_ - loaded_at_ >= kQuietTime; }
+  std::chrono::nanoseconds time_since_load() const { return observed_at_ - loaded_at_; }
+  bool is_at_rest() const { return time_since_load() >= kQuietTime; }
   // Not even a trickle.
   bool is_silent() const { return observed_at_ - written_at_ >= kQuietTime; }
 

@@ -38,6 +38,17 @@ Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& dir
   return listing;
 }
 
+std::uint64_t LogBytesIn(FileSystem& files, const std::string& directory) {
+  std::uint64_t bytes = 0;
+  for (const std::string& name : files.List(directory).value_or(std::vector<std::string>())) {
+    if (ParseWalFileName(name)) {
+      const auto file = files.OpenReadable(JoinPath(directory, name));
+      bytes += file ? (*file)->Size().value_or(0) : 0;
+    }
+  }
+  return bytes;
+}
+
 Result<std::uint64_t> CopyFile(FileSystem& from_files, const std::string& from,
                                FileSystem& to_files, const std::string& to) {
   FIRN_TRY_ASSIGN(const auto source, from_files.OpenReadable(from));

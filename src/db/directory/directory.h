@@ -47,6 +47,8 @@ struct DirectoryListing {
   std::vector<std::string> notes;  // LOCK, event logs and others on which no data depends.
 };
 Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& directory);
+// The size of all log segments. Skips those that cannot be opened.
+std::uint64_t LogBytesIn(FileSystem& files, const std::string& directory);
 
 inline constexpr std::size_t kCopyBufferBytes = std::size_t{1} << 20;
 // Copies and syncs a file, and returns its size. The caller syncs the directory.

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Bounds the size of the whole directory: tables, blob files, log and reserve.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <cstdio>
+#include <optional>
+#include <ostream>
+#include <string>
+#include <string_view>
+#include <tuple>
+
+#include "base/random.h"
+#include "engine/cost_meter.h"
+#include "engine/engine_testing.h"
+
+namespace firn::space_test {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr std::uint64_t kMebi = 1 << 20;
+
+std::string Key(std::uint64_t row) { return std::to_string(100'000'000 + row); }
+
+// Its operands cannot be combined without the value.
+std::string KeepLast(std::string_view, std::optional<std::string_view>, std::string_view operand) {
+  return std::string(operand);
+}
+
+struct Store {
+  explicit Store(Options options) {
+    options.callbacks.merge = KeepLast;
+    engine.Open(options).value();
+    database = engine.Handle();
+  }
+
+  std::string Noise(std::size_t bytes) { return IncompressibleBytes(random, bytes); }
+  void Put(std::uint64_t row, std::string_view value, const WriteOptions& options = {}) {
+    database->Put(Key(row), value, options).value();
+    Pace(value.size());
+  }
+  void Fill(std::uint64_t rows, std::size_t bytes) {
+    for (std::uint64_t row = 0; row < rows; ++row) {
+      Put(row, Noise(bytes));
+    }
+  }
+  // Lets background work keep up with the load.
+  void Pace(std::uint64_t bytes) {
+    if (unpaced_bytes += bytes + 64; unpaced_bytes >= kMebi / 8) {
+      unpaced_bytes = 0;
+      meter.Run(milliseconds(100));
+    }
+  }
+  // With a heartbeat.
+  void Rest(seconds time = seconds(6)) {
+    meter.Run(time, [this] { database->Put("heartbeat", "alive").value(); });
+  }
+
+  TestEngine engine;
+  CostMeter meter{engine};
+  Random random{1};
+  std::optional<Database> database;
+  std::uint64_t unpaced_bytes = 0;
+};
+
+void Counters(Store& store) {
+  for (int i = 0; i < 100'000; ++i) {
+    store.database->Add(Key(store.random.Below(5'000)), 1).value();
+    store.Pace(0);
+  }
+}
+
+void Queue(Store& store) {
+  store.Fill(1'000, 2'000);
+  for (std::uint64_t done = 0; done < 5'000; ++done) {
+    store.database->Delete(Key(done)).value();
+    store.Put(done + 1'000, store.Noise(2'000));
+  }
+}
+
+void Expiry(Store& store) {
+  for (std::uint64_t row = 0; row < 6'000; ++row) {
+    store.Put(row, store.Noise(2'000), {.expire_after = seconds(row % 4 == 0 ? 1'000 : 3)});
+  }
+}
+
+void HotSet(Store& store) {
+  store.Fill(2'000, 2'000);
+  for (int i = 0; i < 4'000; ++i) {
+    store.Put(10 * store.random.Below(200), store.Noise(2'000));
+  }
+}
+
+void LargeCompressibleValues(Store& store) {
+  for (int i = 0; i < 200; ++i) {
+    store.Put(store.random.Below(60), store.Noise(30'000) + std::string(70'000, ' '));
+  }
+}
+
+void LargeIncompressibleValues(Store& store) {
+  for (int i = 0; i < 150; ++i) {
+    store.Put(store.random.Below(50), store.Noise(100'000));
+  }
+}
+
+void OneHugeValue(Store& store) {
+  const std::string value = store.Noise(7 * kMebi);
+  for (int i = 0; i < 3; ++i) {
+    store.Put(0, value);
+  }
+}
+
+void RangeDeletes(Store& store) {
+  store.Fill(6'000, 2'000);
+  for (std::uint64_t row = 0; row < 6'000; row += 100) {
+    store.database->DeleteRange(Key(row), Key(row + 70)).value();
+  }
+}
+
+struct Workload {
+  const char* name;
+  void (*run)(Store&);
+
+  friend std::ostream& operator<<(std::ostream& out, const Workload& it) { return out << it.name; }
+};
+
+constexpr auto kWorkloads = std::to_array<Workload>({
+    {"Counters", Counters},
+    {"Queue", Queue},
+    {"Expiry", Expiry},
+    {"HotSet", HotSet},
+    {"LargeCompressibleValues", LargeCompressibleValues},
+    {"LargeIncompressibleValues", LargeIncompressibleValues},
+    {"OneHugeValue", OneHugeValue},
+    {"RangeDeletes", RangeDeletes},
+});
+
+// The number is the size of memtables and tables in MiB. The default holds a whole workload.
+class SpaceAtRest : public testing::TestWithParam<std::tuple<Workload, unsigned>> {};
+
+INSTANTIATE_TEST_SUITE_P(Workloads, SpaceAtRest,
+                         testing::Combine(testing::ValuesIn(kWorkloads), testing::Values(1u, 64u)),
+                         [](const auto& test) {
+                           return std::get<0>(test.param).name +
+                                  std::to_string(std::get<1>(test.param));
+                         });
+
+TEST_P(SpaceAtRest, ReturnsToTheLiveDataAndThenNothingIsWritten) {
+  const auto& [workload, mebibytes] = GetParam();
+  Store store({.memtable_bytes = mebibytes * kMebi, .table_bytes = mebibytes * kMebi});
+  workload.run(store);
+  store.Rest();
+  const std::uint64_t directory = store.meter.directory_bytes();
+  const std::uint64_t tables = store.meter.space();
+  store.meter.Reset();
+  store.Rest();
+  EXPECT_EQ(store.meter.written(), 0u);
+  EXPECT_EQ(store.meter.read(), 0u);
+
+  store.database->CompactRange().value();
+  store.Rest();
+  const std::uint64_t live = store.meter.space();
+  std::printf("%.1f MB hold %.1f MB\n", static_cast<double>(directory) / 1e6,
+              static_cast<double>(live) / 1e6);
+  EXPECT_LE(tables, live * 13 / 10 + kMebi);
+  EXPECT_LE(directory, live * 13 / 10 + 5 * kMebi);
+}
+
+TEST(Space, ATrickleIsSeldomFlushedAndTakesLittle) {
+  Store store({});
+  std::uint64_t peak = 0;
+  store.meter.Run(seconds(60), [&] {
+    store.database->Put("state", store.Noise(10'000)).value();
+    peak = std::max(peak, store.meter.directory_bytes());
+  });
+  EXPECT_LE(store.database->GetStatistics().flushes, 5u);
+  EXPECT_LE(peak, 9 * kMebi);
+}
+
+TEST(Space, ShortPausesCauseNoFlush) {
+  Store store({});
+  for (int burst = 0; burst < 3; ++burst) {
+    store.Fill(20, 100'000);
+    store.Rest(seconds(1));
+  }
+  EXPECT_EQ(store.database->GetStatistics().flushes, 0u);
+}
+
+TEST(Space, ALargeSegmentOfAKilledProcessIsReleased) {
+  Store store({});
+  store.Fill(20, 100'000);
+  store.database->Flush().value();
+  store.database->Put("last", "write").value();
+  store.database.reset();
+  store.engine.CrashByKill();
+  store.engine.Open({}).value();
+  ASSERT_GT(store.meter.directory_bytes(), 10 * kMebi);
+  store.meter.Run(seconds(3));
+  EXPECT_LT(store.meter.directory_bytes(), 4 * kMebi);
+}
+
+}  // namespace
+}  // namespace firn::space_test
