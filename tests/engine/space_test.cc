@@ -15,6 +15,7 @@
 #include <tuple>
 
 #include "base/random.h"
+#include "db/compaction/separated_values.h"
 #include "engine/cost_meter.h"
 #include "engine/engine_testing.h"
 
@@ -203,6 +204,28 @@ TEST(Space, ALargeSegmentOfAKilledProcessIsReleased) {
   ASSERT_GT(store.meter.directory_bytes(), 10 * kMebi);
   store.meter.Run(seconds(3));
   EXPECT_LT(store.meter.directory_bytes(), 4 * kMebi);
+}
+
+// Each blob file has enough values to be referenced by every table.
+TEST(Space, InsertsOfLargeValuesAreRelocatedInSteps) {
+  constexpr std::uint64_t kValueBytes = 2'000;
+  std::uint64_t largest_job = 0;
+  Options options{.memtable_bytes = 128 << 10, .table_bytes = 128 << 10};
+  options.block_bytes = 2 << 10;
+  options.callbacks.event = [&](const Event& event) {
+    largest_job = std::max(largest_job, event.bytes);
+  };
+  Store store(options);
+  for (int i = 0; i < 12'000; ++i) {
+    store.Put(store.random.Below(100'000'000), store.Noise(kValueBytes));
+  }
+  store.Rest();
+  EXPECT_LT(largest_job, store.meter.space() / 7);
+  EXPECT_LT(store.meter.written(), store.meter.space() * 9 / 4);
+  store.engine.engine().CurrentViewReference()->version->ForEachTable(
+      [](int, const TableMeta& table) {
+        EXPECT_LE(table.properties.blob_uses.size(), kBlobFilesPerTableMax);
+      });
 }
 
 }  // namespace

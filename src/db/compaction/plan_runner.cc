@@ -173,8 +173,7 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobContr
       .readers = readers,
       .read_memory_bytes = ReadMemoryBytes(),
       .filter_memory_bytes = uses_.memory.CompactionBufferBytes(),
-      .relocated_bytes_max =
-          tree_.format().Allows(FormatLevel::kBlobFiles) ? setup_.FreeBytes() / 4 : 0,
+      .relocated_bytes_max = RelocatedBytesMax(),
       .merges = setup_.merges.get(),
       .large_values = &large_values_,
       .now = now,
@@ -208,6 +207,25 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobContr
   FIRN_TRY_ASSIGN(CompactionOutcome outcome, RunCompaction(std::move(plan), std::move(setup)));
   FIRN_TRY(install(std::move(outcome.edit)));
   return outcome.result;
+}
+
+// Relocated values take their space twice until the job ends. Steps that grow with the store keep
+// the number of files that a table references logarithmic.
+std::uint64_t PlanRunner::RelocatedBytesMax() const {
+  constexpr std::uint64_t kStoredBytesPerRelocated = 8;
+  constexpr std::uint64_t kFilesMin = 12;
+  if (!tree_.format().Allows(FormatLevel::kBlobFiles)) {
+    return 0;
+  }
+  std::uint64_t bytes = 0;
+  tree_.version()->ForEachFile([&bytes](int, const TableMeta& file) { bytes += file.bytes(); });
+  bytes /= kStoredBytesPerRelocated;
+  if (setup_.limits.local_bytes_max > 0) {
+    bytes = std::min(bytes, setup_.limits.local_bytes_max / 2);
+  }
+  const std::uint64_t file_bytes =
+      std::max<std::uint64_t>(setup_.options.table_bytes, setup_.options.memtable_bytes);
+  return std::min(std::max(bytes, kFilesMin * file_bytes), setup_.FreeBytes() / 4);
 }
 
 TableOutput::Setup PlanRunner::OutputFor(const JobControl& control) const {

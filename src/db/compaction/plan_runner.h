@@ -84,6 +84,7 @@ class PlanRunner {
   Result<CompactionResult> MoveOrDrop(const CompactionPlan& plan);
   Result<CompactionResult> Rewrite(CompactionPlan plan, const JobControl& control);
   Result<CompactionPlan> MakeRoomFor(CompactionPlan plan);
+  std::uint64_t RelocatedBytesMax() const;
   TableOutput::Setup OutputFor(const JobControl& control) const;
   std::size_t ReadMemoryBytes() const;
   std::size_t SlicesMax(const CompactionPlan& plan, const JobControl& control) const;

@@ -21,7 +21,7 @@ namespace {
 // A blob file below this fraction of a table is small. Combining several at a time keeps the number
 // of rewrites logarithmic.
 constexpr std::uint64_t kSmallBlobFileShare = 64;
-constexpr std::size_t kSmallBlobFilesCombined = 8;
+constexpr std::size_t kBlobFilesCombinedMin = 8;
 
 // Streams a separated value without filling the cache, and stores the first error in `failure`.
 class SeparatedValue final : public ValueSource {
@@ -118,15 +118,22 @@ SeparatedValues::SeparatedValues(const std::vector<TableList>& runs, const BlobS
   std::uint64_t bytes = 0;
   for (int generation = 0; generation < kLevelCount; ++generation) {
     std::vector<BlobFileId> chosen;
+    std::uint64_t chosen_bytes = 0;
+    bool is_whole = true;
     for (const BlobFile& blob : blobs_.files()) {
       const bool is_small = blob.file->meta().bytes() < limits.table_bytes / kSmallBlobFileShare;
       if (GenerationOf(blob) == generation && (generation < crowded || is_small)) {
-        chosen.push_back(blob.id);
-        bytes += blob.StoredBytes(referenced[blob.id]);
+        const std::uint64_t more = blob.StoredBytes(referenced[blob.id]);
+        if (bytes + chosen_bytes + more < limits.relocated_bytes_max) {
+          chosen.push_back(blob.id);
+          chosen_bytes += more;
+        } else {
+          is_whole = false;
+        }
       }
     }
-    if (bytes < limits.relocated_bytes_max &&
-        (generation < crowded || chosen.size() >= kSmallBlobFilesCombined)) {
+    if (chosen.size() >= kBlobFilesCombinedMin || (generation < crowded && is_whole)) {
+      bytes += chosen_bytes;
       relocated_.insert(chosen.begin(), chosen.end());
       generation_ = std::min(generation + 1, kLevelCount - 1);
     }

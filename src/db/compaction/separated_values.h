@@ -3,8 +3,9 @@
 // How a compaction treats separated values. It normally moves only their references. But each flush
 // adds a blob file that a key range may reference, and a scan reads from all of them in turn. So
 // when the inputs reference too many, the job relocates the values of the youngest generations into
-// a new file, in key order. A value is relocated once for each hundredfold growth of the data.
-// Small blob files of one generation are relocated too, several at a time.
+// new files, in key order, as many as its limit allows. A value is relocated once for each
+// hundredfold growth of the data. Small blob files of one generation are relocated too, several at
+// a time.
 //
 // A value that cannot be read keeps its reference, so a damaged blob file stops no compaction.
 // Not thread-safe.
@@ -30,7 +31,7 @@ class SeparatedValues {
  public:
   struct Limits {
     std::uint64_t table_bytes = 0;
-    std::uint64_t relocated_bytes_max = 0;  // A larger relocation is left to a later compaction.
+    std::uint64_t relocated_bytes_max = 0;  // The other files are left to later compactions.
   };
   // `runs` are the sorted runs of the inputs.
   SeparatedValues(const std::vector<TableList>& runs, const BlobSet& blobs, const Limits& limits);
