@@ -77,6 +77,14 @@ void Counters(Store& store) {
   }
 }
 
+// In key order, so that the tables move down unread.
+void Merges(Store& store) {
+  for (std::uint64_t i = 0; i < 5'000; ++i) {
+    store.database->Merge(Key(i / 10), store.Noise(2'000)).value();
+    store.Pace(2'000);
+  }
+}
+
 void Queue(Store& store) {
   store.Fill(1'000, 2'000);
   for (std::uint64_t done = 0; done < 5'000; ++done) {
@@ -133,6 +141,7 @@ struct Workload {
 
 constexpr auto kWorkloads = std::to_array<Workload>({
     {"Counters", Counters},
+    {"Merges", Merges},
     {"Queue", Queue},
     {"Expiry", Expiry},
     {"HotSet", HotSet},
@@ -226,6 +235,34 @@ TEST(Space, InsertsOfLargeValuesAreRelocatedInSteps) {
       [](int, const TableMeta& table) {
         EXPECT_LE(table.properties.blob_uses.size(), kBlobFilesPerTableMax);
       });
+}
+
+TEST(Space, OperandsMoveDownToTheirValuesOnceASnapshotIsReleased) {
+  Store store({});
+  store.Fill(200, 1'000);
+  store.database->CompactRange().value();
+  store.database->CompactLevel(1).value();
+  std::optional<Snapshot> snapshot = store.database->TakeSnapshot();
+  for (std::uint64_t row = 0; row < 200; ++row) {
+    store.database->Merge(Key(row), store.Noise(1'000)).value();
+  }
+  store.database->Flush().value();
+  store.meter.Run(seconds(3));
+  EXPECT_EQ(store.engine.EntriesInTables(), 400u);
+  snapshot.reset();
+  store.meter.Run(seconds(3));
+  EXPECT_EQ(store.engine.EntriesInTables(), 200u);
+}
+
+TEST(Space, OperandsWithoutAnOperatorAreRewrittenOnlyOnce) {
+  Store store({.auto_compaction = false});
+  store.database->Merge("key", store.Noise(2'000)).value();
+  store.database->Flush().value();
+  store.database.reset();
+  store.engine.Close().value();
+  store.engine.Open({}).value();
+  store.meter.Run(seconds(5));
+  EXPECT_EQ(store.engine.engine().GetStatistics().compactions, 2u);  // The first only moves it.
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 
 #include "base/read_context.h"
 #include "db/version/local_read_scope.h"
+#include "format/value_source.h"
 #include "sstable/table_scan.h"
 
 namespace firn {
@@ -47,15 +48,32 @@ double BytesPerSampled(const TableFile& table, const TableSample& sample) {
 }
 
 // Returns the kind of the key's newest version in the table, if it has one and can be read.
-std::optional<Kind> KindIn(const TableFile* table, std::string_view key) {
+std::optional<Kind> KindIn(const TableFile* table, std::string_view key,
+                           SequenceNumber as_of = kSequenceMax) {
   if (table == nullptr || IsDamaged(*table)) {
     return std::nullopt;
   }
   ReadContext context;  // The caller's Version keeps the table alive.
   context.SetFillCache(false);
   context.SetUncounted();
-  const Found found = table->Find(Lookup(key, kSequenceMax), context).value_or(std::nullopt);
+  const Found found = table->Find(Lookup(key, as_of), context).value_or(std::nullopt);
   return found ? std::optional(found->kind) : std::nullopt;
+}
+
+// A sample does not record kinds, so its entries are looked up. That would load a large operand.
+// But large values are separated, so a large entry counts if the table itself has room for it.
+double OperandBytesIn(const TableFile& table, const TableSample& sample) {
+  if (!table.meta().holds_operands || table.place() == TablePlace::kCold) {
+    return 0;
+  }
+  double bytes = 0;
+  for (const SampledEntry& entry : sample.entries) {
+    const bool is_operand = entry.bytes < kLargeValueBytes
+                                ? KindIn(&table, entry.key, entry.sequence) == Kind::kMerge
+                                : entry.bytes <= table.meta().bytes();
+    bytes += is_operand ? BytesPerSampled(table, sample) : 0;
+  }
+  return std::min(bytes, static_cast<double>(table.meta().bytes()));
 }
 
 // Without `may_download`, a match of a cold table's filter counts.
@@ -172,6 +190,7 @@ Accounts Accountant::Update(const Version& version, const AccountingFacts& facts
   const std::size_t sampled_max =
       std::max<std::size_t>(kSampledPerTableMin, kSampledPerStore / (version.table_count() + 1));
   auto before = std::exchange(records_, {});
+  const Folds folds_before = std::exchange(folds_, {});
   horizon_ = {.ranges_seen = facts.readers.SeenByAll(version.newest_range_tombstone()),
               .history_since = facts.readers.retention.since};
   retention_ = facts.readers.retention;
@@ -200,10 +219,24 @@ Accounts Accountant::Update(const Version& version, const AccountingFacts& facts
       horizon_.wall = std::min(horizon_.wall, record.horizon.wall);
       horizon_.reader = std::min(horizon_.reader, record.horizon.reader);
       sampled_entries_ += record.sample.entries.size();
-      accounts.emplace(number, record.account);
+      TableAccount& account = accounts[number] = record.account;
+      if (account.operand_bytes > 0 && account.is_bottommost &&
+          HasFailedToFold(table->meta(), folds_before)) {
+        account.operand_bytes = 0;
+      }
     }
   }
   return accounts;
+}
+
+// Operands stay if their operator is missing or fails. The rewritten table then has the same
+// entries under a new number, and must not be rewritten again (I-C12).
+bool Accountant::HasFailedToFold(const TableMeta& table, const Folds& before) {
+  const std::pair content(table.properties.largest_sequence, table.properties.entry_count);
+  const auto earlier = before.find(content);
+  const TableNumber first = earlier != before.end() ? earlier->second : table.name.number;
+  folds_.emplace(content, first);
+  return first != table.name.number;
 }
 
 // Looks up the sampled keys of older tables. The result stays right while those are compacted,
@@ -212,7 +245,8 @@ void Accountant::Survey(const Version& version, int level, const TableFile& tabl
                         Record& record) const {
   const std::vector<OlderRun> runs = RunsBelow(version, level, table);
   record.surveyed_in = level;
-  record.below = {.is_bottommost = runs.empty()};
+  record.below = {.operand_bytes = OperandBytesIn(table, record.sample),
+                  .is_bottommost = runs.empty()};
   std::vector<std::pair<const OlderRun*, const TableFile*>> older;
   std::size_t sampled = 0;
   std::uint64_t data_bytes = 0;

@@ -11,9 +11,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/strong_id.h"
@@ -31,6 +33,7 @@ struct TableAccount {
   double garbage = 0;
   double expired = 0;                // Part of the garbage.
   double tombstone_bytes = 0;        // Part of the garbage if the table is bottommost.
+  double operand_bytes = 0;          // Merge operands, unless a rewrite has failed to fold them.
   std::size_t range_tombstones = 0;  // Those that stay in memory until it is rewritten.
   bool is_obsolete = false;          // Certainly holds nothing but garbage.
   bool is_aged = false;              // Due for the compaction filter, or for a first sample.
@@ -98,6 +101,10 @@ class Accountant {
     Horizon horizon{.confirmed = UnixTime{0}};
   };
 
+  // The bottommost tables that are due to fold their operands, by largest sequence and entry count.
+  using Folds = std::map<std::pair<SequenceNumber, std::uint64_t>, TableNumber>;
+
+  bool HasFailedToFold(const TableMeta& table, const Folds& before);
   void Survey(const Version& version, int level, const TableFile& table, Record& record) const;
   void Assess(const Version& version, const AccountingFacts& facts, const TableFile& table,
               Record& record) const;
@@ -105,6 +112,7 @@ class Accountant {
   const std::uint64_t small_table_bytes_;
   const bool has_filter_;
   std::unordered_map<TableNumber, Record> records_;
+  Folds folds_;
   Horizon horizon_;
   Retention retention_;  // As of the last Update.
   std::size_t sampled_entries_ = 0;

@@ -26,6 +26,8 @@ constexpr double kLiveBytesPerHistoryByte = 3;
 constexpr double kLevel0Price = 10;
 constexpr double kSmallLevel0Price = 2;
 constexpr double kSkippedPrice = 8;
+// Reads must apply operands, and folding may free all their bytes.
+constexpr double kOperandPrice = 8;
 // A range tombstone takes memory, and a lookup in every read.
 constexpr double kRangeTombstoneGain = 128 << 10;
 // Small neighbours are combined this many at a time, so that a byte is seldom rewritten.
@@ -154,6 +156,14 @@ class Picker {
     return account.history + (moves_down ? account.history_below : 0);
   }
 
+  // Operands fold where they meet their value, or where nothing lies below them.
+  double OperandGain(const TableFile& table, bool moves_down) const {
+    const TableAccount& account = AccountOf(table);
+    return tidies_up() && (moves_down || account.is_bottommost)
+               ? kOperandPrice * account.operand_bytes
+               : 0;
+  }
+
   // Offers a compaction for what it frees. Only a rewrite applies range tombstones and the filter,
   // and a table of a sorted level may move down without one.
   void OfferGain(const Source& source, const Mass& mass, Planner plan) {
@@ -173,6 +183,7 @@ class Picker {
       history += HistoryFreedBy(*table, source.moves_down);
       range_tombstones += is_rewritten ? static_cast<double>(account.range_tombstones) : 0;
       is_aged = is_aged || (is_rewritten && account.is_aged);
+      candidate.gain += OperandGain(*table, source.moves_down);
       if (source.moves_down && in_.effort != Effort::kLeast &&
           AreTombstonesDense(about.tombstone_count, about.entry_count)) {
         candidate.gain += kSkippedPrice * (account.tombstone_bytes + price * account.deleted);
@@ -390,7 +401,9 @@ class Picker {
       if (fullness > 1) {
         candidates_.push_back({PickReason::kLevelFull, own.bytes, mass.bytes, plan, fullness});
       }
-      if (GarbageBelow(*all[i]) + account.history_below + account.tombstone_bytes > 0) {
+      if (GarbageBelow(*all[i]) + account.history_below + account.tombstone_bytes +
+              account.operand_bytes >
+          0) {
         OfferGain({level, table, true}, WithDeeperLevels(mass, level, table), plan);
       }
     }
