@@ -118,6 +118,18 @@ void LargeIncompressibleValues(Store& store) {
   }
 }
 
+// The deleted values are a tenth of the uncompressed bytes, but most of the stored ones.
+void MixedLargeValues(Store& store) {
+  for (std::uint64_t row = 0; row < 500; ++row) {
+    store.Put(row, row % 10 == 0 ? store.Noise(50'000) : std::string(50'000, ' '));
+  }
+  store.database->Flush().value();
+  store.Rest();
+  for (std::uint64_t row = 0; row < 500; row += 10) {
+    store.database->Delete(Key(row)).value();
+  }
+}
+
 void OneHugeValue(Store& store) {
   const std::string value = store.Noise(7 * kMebi);
   for (int i = 0; i < 3; ++i) {
@@ -147,6 +159,7 @@ constexpr auto kWorkloads = std::to_array<Workload>({
     {"HotSet", HotSet},
     {"LargeCompressibleValues", LargeCompressibleValues},
     {"LargeIncompressibleValues", LargeIncompressibleValues},
+    {"MixedLargeValues", MixedLargeValues},
     {"OneHugeValue", OneHugeValue},
     {"RangeDeletes", RangeDeletes},
 });

@@ -355,18 +355,23 @@ Accountant::Freed Accountant::FreedBy(const Version& version,
         continue;
       }
       freed.of += static_cast<double>(table->data_bytes());
+      double share = 0;
       for (const SampledEntry& entry : record->second.sample.entries) {
         const Found found = find(Lookup(entry.key, oldest_reader));
         if (found && found->kind != Kind::kMerge && !retention_.Keeps(entry.key) &&
             version.range_tombstones().Newest(entry.key, kSequenceMax) <= entry.sequence) {
           const std::size_t left =
               found->kind == Kind::kDelete ? 0 : entry.key.size() + found->value.size();
-          freed.bytes +=
-              BytesPerSampled(*table, record->second.sample) *
+          share +=
               std::max(0.0, 1 - static_cast<double>(left) /
                                     static_cast<double>(std::max<std::uint64_t>(entry.bytes, 1)));
         }
       }
+      share /= static_cast<double>(record->second.sample.entries.size());
+      const TableMeta& meta = table->meta();
+      freed.bytes += share * static_cast<double>(table->data_bytes());
+      freed.bytes_max +=
+          share * static_cast<double>(meta.bytes() + meta.properties.separated_bytes());
     }
   }
   return freed;

@@ -83,7 +83,8 @@ class Accountant {
   // Estimates the bytes in tables that writes which are not yet flushed delete or shrink.
   struct Freed {
     double bytes = 0;
-    double of = 0;  // All bytes in tables.
+    double bytes_max = 0;  // If the separated values among them did not compress.
+    double of = 0;         // All bytes in tables.
   };
   Freed FreedBy(const Version& version, const std::function<Found(const Lookup&)>& find,
                 SequenceNumber oldest_reader) const;

@@ -2,7 +2,6 @@
 #include "db/compaction/blob_collector.h"
 
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <utility>
 
@@ -16,24 +15,27 @@
 
 namespace firn {
 
-Result<CompactionResult> BlobCollector::Collect(BlobFileId id) {
-  std::shared_ptr<const Version> version = tree_.version();
-  if (const BlobFile* const blob = version->blobs().Find(id)) {
-    const std::uint64_t need = blob->live_bytes() + kManifestEditBytes;
-    if (setup_.FreeBytes() + reserve_.held_bytes() < need) {
-      return Error{ErrorCode::kNoSpace, setup_.directory + ": rewriting a blob file needs " +
-                                            std::to_string(need) + " bytes"};
-    }
-    reserve_.MakeRoom(need);
+Result<void> BlobCollector::MakeRoom(std::uint64_t file_bytes) {
+  const std::uint64_t need = file_bytes + kManifestEditBytes;
+  if (setup_.FreeBytes() + reserve_.held_bytes() < need) {
+    return Error{ErrorCode::kNoSpace, setup_.directory + ": rewriting a blob file needs " +
+                                          std::to_string(need) + " bytes"};
   }
+  reserve_.MakeRoom(need);
+  return {};
+}
+
+Result<CompactionResult> BlobCollector::Collect(BlobFileId id) {
   std::uint64_t charged = 0;
-  FIRN_TRY_ASSIGN(CompactionOutcome outcome,
-                  RewriteBlobFile(std::move(version), id,
-                                  {.output = tree_.output_setup(),
-                                   .directory = setup_.directory,
-                                   .pause = [this, &charged](std::uint64_t written) {
-                                     return pacer_.Pause(written - std::exchange(charged, written));
-                                   }}));
+  const auto pause = [this, &charged](std::uint64_t written) {
+    return pacer_.Pause(written - std::exchange(charged, written));
+  };
+  const BlobRewriteSetup setup{
+      .output = tree_.output_setup(),
+      .directory = setup_.directory,
+      .pause = pause,
+      .make_room = [this](std::uint64_t bytes) { return MakeRoom(bytes); }};
+  FIRN_TRY_ASSIGN(CompactionOutcome outcome, RewriteBlobFile(tree_.version(), id, setup));
   FIRN_TRY(tree_.Install({.edit = std::move(outcome.edit)}));
   return outcome.result;
 }

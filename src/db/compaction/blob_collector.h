@@ -4,6 +4,8 @@
 // installs the result. Thread-safe, for different files.
 #pragma once
 
+#include <cstdint>
+
 #include "base/strong_id.h"
 #include "firn/result.h"
 #include "firn/statistics.h"
@@ -24,6 +26,8 @@ class BlobCollector {
   Result<CompactionResult> Collect(BlobFileId id);
 
  private:
+  Result<void> MakeRoom(std::uint64_t file_bytes);
+
   const EngineSetup& setup_;
   Tree& tree_;
   CompactionPacer& pacer_;

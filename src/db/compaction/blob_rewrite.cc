@@ -28,6 +28,10 @@ Result<CompactionOutcome> CopyLiveChunks(std::shared_ptr<const Version> version,
                   WithReadErrorAsCorruption(ReadLiveOrdinals(*version, old_name.blob)));
   version.reset();  // It would pin the inputs of other jobs.
   FIRN_TRY_ASSIGN(const TableSections sections, WithReadErrorAsCorruption(file.ReadSections()));
+  if (setup.make_room) {
+    FIRN_TRY_ASSIGN(const std::uint64_t bytes, BytesAfterRewrite(sections, ordinals));
+    FIRN_TRY(setup.make_room(bytes));
+  }
 
   TableName name = old_name;
   name.number = setup.output.versions.NewTableNumber();
@@ -76,6 +80,17 @@ Result<std::vector<std::uint32_t>> ReadLiveOrdinals(const Version& version, Blob
   std::ranges::sort(ordinals);
   ordinals.erase(std::unique(ordinals.begin(), ordinals.end()), ordinals.end());  // I-C5
   return ordinals;
+}
+
+Result<std::uint64_t> BytesAfterRewrite(const TableSections& file,
+                                        std::span<const std::uint32_t> ordinals) {
+  const table_format::Description& description = file.source->description;
+  std::uint64_t bytes = description.properties.file_bytes - description.filter.offset;
+  for (const std::uint32_t ordinal : ordinals) {
+    FIRN_TRY_ASSIGN(const table_format::BlockExtent extent, FindChunk(file, ordinal));
+    bytes += extent.stored_bytes;
+  }
+  return bytes;
 }
 
 Result<CompactionOutcome> RewriteBlobFile(std::shared_ptr<const Version> version, BlobFileId id,

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include "db/version/table_output.h"
 #include "db/version/version.h"
 #include "firn/result.h"
+#include "sstable/table_sections.h"
 
 namespace firn {
 
@@ -25,10 +27,17 @@ struct BlobRewriteSetup {
   std::string directory;
   // Called about every megabyte with the bytes written so far. An error aborts the job.
   std::function<Result<void>(std::uint64_t written)> pause;
+  // Called with the size of the new file before it is created. An error aborts the job. May be
+  // null.
+  std::function<Result<void>(std::uint64_t bytes)> make_room{};
 };
 
 // Returns the chunks of the blob file that the version's tables reference, in ascending order.
 Result<std::vector<std::uint32_t>> ReadLiveOrdinals(const Version& version, BlobFileId id);
+
+// Returns the size of a copy of the file that has only these chunks, or slightly more.
+Result<std::uint64_t> BytesAfterRewrite(const TableSections& file,
+                                        std::span<const std::uint32_t> ordinals);
 
 // Returns an edit for the caller to install, which is empty if the version lacks the file. A read
 // error is kCorruption. If it points at damage, the blob file is marked as damaged, so that it is

@@ -93,7 +93,8 @@ void Compactor::Tick(bool is_at_rest) {
   const bool comes_to_rest = !std::exchange(is_at_rest_, is_at_rest) && is_at_rest;
   if (comes_to_rest || setup_.Now() >= next_review_) {
     const std::pair readers(facts.readers.sequences.front(), facts.readers.latest());
-    are_accounts_stale_ |= horizon_.IsReached(*view->version, facts);
+    are_accounts_stale_ |= horizon_.IsReached(*view->version, facts) ||
+                           (comes_to_rest && !view->version->blob_files().empty());
     is_memtable_unchecked_ |=
         (std::exchange(checked_readers_, readers) != readers || comes_to_rest) &&
         !view->active->empty();
@@ -113,20 +114,28 @@ AccountingFacts Compactor::CurrentFacts() const {
 }
 
 void Compactor::UpdateAccounts() {
+  std::optional<BlobAccounts> blob_accounts;  // Under load, a measurement would soon be outdated.
   {
     MutexLock lock(mutex_);
     if (stopped_ || !std::exchange(are_accounts_stale_, false)) {
       return;
+    }
+    if (is_at_rest_) {
+      blob_accounts = blob_accounts_;
     }
   }
   const std::shared_ptr<const Version> version = tree_.version();
   const AccountingFacts facts = CurrentFacts();
   Accounts accounts = accountant_.Update(*version, facts);
   history_.Update(accounts);
+  const bool are_blobs_pending = blob_accounts && !UpdateBlobAccounts(*version, *blob_accounts);
   MutexLock lock(mutex_);
   accounts_.swap(accounts);
+  if (blob_accounts) {
+    blob_accounts_.swap(*blob_accounts);
+  }
   horizon_ = accountant_.horizon();
-  are_accounts_stale_ |= horizon_.IsReached(*version, facts);
+  are_accounts_stale_ |= are_blobs_pending || horizon_.IsReached(*version, facts);
   next_review_ = setup_.Now() + accountant_.review_interval();
   StartTasks();  // A level-0 job may hold up this task for long.
 }
@@ -155,7 +164,7 @@ void Compactor::FlushIfThatFreesMuch() {
   const auto memtable_bytes = static_cast<double>(uses_.memory.memtable_bytes());
   const double at_rest =
       std::max(std::min(kFreedBytesMin, memtable_bytes / 16), freed.of / kStoreBytesPerFreed);
-  if (freed.bytes >= memtable_bytes || (is_at_rest && freed.bytes >= at_rest)) {
+  if (freed.bytes >= memtable_bytes || (is_at_rest && freed.bytes_max >= at_rest)) {
     if (const Result<void> frozen = uses_.flush_soon(); !frozen) {
       NoteNoSpaceForFlush();
     }
@@ -221,6 +230,7 @@ std::optional<Decision> Compactor::Pick(Depth depth) const {
         {.version = *version,
          .limits = setup_.limits.For(*version),
          .accounts = accounts_,
+         .blob_accounts = &blob_accounts_,
          .running = std::move(running),
          .blob_files_in_rewrite = std::move(blob_files),
          .first_level = first_level,

@@ -23,6 +23,7 @@
 
 #include "base/mutex.h"
 #include "db/compaction/accounting.h"
+#include "db/compaction/blob_accounts.h"
 #include "db/compaction/compaction_pacer.h"
 #include "db/compaction/history_accountant.h"
 #include "db/compaction/job.h"
@@ -165,6 +166,7 @@ class Compactor {
                          uses_.filter != nullptr};  // Level-0 task.
   HistoryAccountant history_{setup_, tree_, uses_.snapshots, uses_.counters};
   Accounts accounts_ FIRN_GUARDED_BY(mutex_);
+  BlobAccounts blob_accounts_ FIRN_GUARDED_BY(mutex_);
   Accountant::Horizon horizon_ FIRN_GUARDED_BY(mutex_);
   bool are_accounts_stale_ FIRN_GUARDED_BY(mutex_) = true;
   bool is_memtable_unchecked_ FIRN_GUARDED_BY(mutex_) = false;

@@ -88,7 +88,7 @@ class Picker {
     }
     for (const BlobFile& blob : version_.blob_files()) {
       all += static_cast<double>(blob.file->meta().bytes());
-      garbage += static_cast<double>(blob.garbage_bytes());
+      garbage += GarbageIn(blob);
     }
     is_space_scarce_ =
         garbage > (all - garbage) * (tidies_up() ? kGarbageAtRest : kGarbageUnderLoad);
@@ -141,6 +141,13 @@ class Picker {
   }
   double GarbageIn(const TableFile& table) const {
     return in_.effort == Effort::kLeast ? AccountOf(table).expired : AccountOf(table).garbage;
+  }
+  double LiveBytesIn(const BlobFile& blob) const {
+    return static_cast<double>(in_.blob_accounts != nullptr ? LiveBytesOf(blob, *in_.blob_accounts)
+                                                            : blob.live_bytes());
+  }
+  double GarbageIn(const BlobFile& blob) const {
+    return static_cast<double>(blob.file->meta().bytes()) - LiveBytesIn(blob);
   }
   double GarbageBelow(const TableFile& table) const {
     const TableAccount& account = AccountOf(table);
@@ -444,9 +451,8 @@ class Picker {
     for (const BlobFile& blob : version_.blob_files()) {
       if (!IsDamaged(*blob.file) && !pinned.contains(blob.id)) {
         Offer({.reason = PickReason::kReclaim,
-               .gain = kScarceSpacePrice * static_cast<double>(blob.garbage_bytes()),
-               .cost = static_cast<double>(blob.live_bytes()) +
-                       kDownloadPrice * Mass().Add({&blob.file, 1}).cold,
+               .gain = kScarceSpacePrice * GarbageIn(blob),
+               .cost = LiveBytesIn(blob) + kDownloadPrice * Mass().Add({&blob.file, 1}).cold,
                .plan = [id = blob.id] {
                  return CompactionPlan{.kind = PlanKind::kBlobRewrite, .blob_file = id};
                }});

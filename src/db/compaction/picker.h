@@ -16,6 +16,7 @@
 
 #include "base/strong_id.h"
 #include "db/compaction/accounting.h"
+#include "db/compaction/blob_accounts.h"
 #include "db/compaction/plan.h"
 #include "db/version/levels.h"
 
@@ -32,6 +33,7 @@ struct PickerInputs {
   const Version& version;
   const LevelLimits& limits;
   const Accounts& accounts;  // A table without an account gains nothing.
+  const BlobAccounts* blob_accounts = nullptr;
   std::vector<PlanBounds> running{};
   std::vector<BlobFileId> blob_files_in_rewrite{};
   // The levels that the plan may start from. Blob files belong to the last.
