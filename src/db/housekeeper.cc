@@ -88,10 +88,16 @@ void Housekeeper::UpdateReserve() {
 }
 
 void Housekeeper::FlushDeletes() {
+  // While puts are refused, deletes that never pause must free space too.
+  constexpr std::chrono::seconds kDelayMax{1};
+  const std::chrono::nanoseconds now = state_.setup.Now();
+  const bool has_waited = load_.is_silent() || (uses_.reserve.room_bytes() == 0 &&
+                                                now - deletes_flushed_at_ >= kDelayMax);
   const bool history_trimmed = load_.is_silent() && history_trimmed_.exchange(false);
-  if (!history_trimmed && !uses_.compactor.IsFlushOfDeletesDue(*state_.view(), load_.is_silent())) {
+  if (!history_trimmed && !uses_.compactor.IsFlushOfDeletesDue(*state_.view(), has_waited)) {
     return;
   }
+  deletes_flushed_at_ = now;
   if (const Result<void> frozen = uses_.writes.FlushSoon();
       !frozen && frozen.error().code == ErrorCode::kNoSpace) {
     uses_.compactor.NoteNoSpaceForFlush();

@@ -70,6 +70,7 @@ class Housekeeper {
 
   // Used only by Tick.
   LoadMeter load_;
+  std::chrono::nanoseconds deletes_flushed_at_{0};
   IdleFlusher idle_flusher_{state_, uses_.writes};
 };
 

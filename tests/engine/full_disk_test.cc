@@ -6,9 +6,12 @@
 #include <chrono>
 #include <string>
 #include <tuple>
+#include <utility>
 
 #include "base/check.h"
 #include "base/sanitizers.h"
+#include "db/tree/lanes.h"
+#include "engine/cost_meter.h"
 #include "engine/engine_testing.h"
 #include "engine/script_runner.h"
 
@@ -152,6 +155,73 @@ TEST_P(FullDisk, OpensAndLosesNothingAfterAPowerLossWhileItIsFreed) {
   test_.files().SetHook(nullptr);
   EXPECT_GT(crashes, 0);
   EXPECT_LT(test_.EntriesInTables(), 600u);
+}
+
+// A database that has filled its disk with values of one size, with or without idle compactions.
+class FilledDisk : public testing::TestWithParam<std::tuple<unsigned, bool>> {
+ protected:
+  FilledDisk() {
+    options_.compression = Compression::kNone;
+    options_.compact_when_idle = std::get<1>(GetParam());
+    test_.files().SetQuota(6 << 20);
+    test_.Open(options_).value();
+    for (std::uint64_t before = 1; std::exchange(before, rows_) != rows_;) {
+      while (Put()) {
+        meter_.Run(std::chrono::milliseconds(rows_ % (50'000 / value_.size()) == 0 ? 100 : 0));
+      }
+      static_cast<void>(test_.engine().Flush());
+      Rest();
+    }
+  }
+
+  static std::string Key(std::uint64_t row) { return std::to_string(1'000'000 + row); }
+  bool Put() {
+    const bool is_accepted = test_.Put(Key(rows_), value_).has_value();
+    rows_ += is_accepted ? 1 : 0;
+    return is_accepted;
+  }
+  void Rest() { meter_.Run(std::chrono::seconds(5)); }
+
+  const std::string value_ = std::string(std::get<0>(GetParam()), 'v');
+  Options options_{.memtable_bytes = 256 << 10, .table_bytes = 256 << 10};
+  TestEngine test_;
+  CostMeter meter_{test_};
+  std::uint64_t rows_ = 0;
+};
+
+INSTANTIATE_TEST_SUITE_P(Values, FilledDisk,
+                         testing::Combine(testing::Values(2'000u, 10'000u), testing::Bool()));
+
+TEST_P(FilledDisk, OneDeleteGivesSpaceBack) {
+  for (const bool by_range : {false, true}) {
+    const std::uint64_t before = meter_.space();
+    (by_range ? test_.Handle().DeleteRange(Key(7), Key(8)) : test_.Delete(Key(rows_ / 2))).value();
+    Rest();
+    EXPECT_LT(meter_.space(), before - value_.size() / 2) << by_range;
+  }
+  meter_.Reset();
+  Rest();
+  EXPECT_EQ(meter_.written(), 0u);
+}
+
+// On a busy machine, threads of low priority hardly run.
+TEST_P(FilledDisk, DeletingAnEighthMakesRoomOnABusyMachine) {
+  test_.scheduler().HoldLane(kCompactionLane, true);
+  const std::uint64_t before = meter_.space();
+  for (std::uint64_t row = 0; row < rows_; row += 8) {
+    test_.Delete(Key(row)).value();
+  }
+  Rest();
+  EXPECT_LT(meter_.space(), before - before / 12);
+  EXPECT_TRUE(Put());
+  test_.scheduler().ReleaseLanes();
+}
+
+TEST_P(FilledDisk, DeletesThatNeverPauseGiveSpaceBack) {
+  const std::uint64_t before = meter_.space();
+  std::uint64_t row = 0;
+  meter_.Run(std::chrono::seconds(2), [&] { test_.Delete(Key(row++)).value(); });
+  EXPECT_LT(meter_.space(), before - 5 * value_.size());
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 #include "db/compaction/compactor.h"
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 #include <memory>
 #include <string>
@@ -44,14 +45,20 @@ Compactor::Compactor(const EngineSetup& setup, Tree& tree, Dependencies uses)
                .filter = uses_.filter}) {}
 
 void Compactor::Schedule() {
-  // At low priority, compactions get a tenth of a CPU that others want.
-  constexpr double kOverdueFullness = 1.5;
   MutexLock lock(mutex_);
-  is_overdue_ = setup_.scheduler().threads() > 1 &&
-                Level0Fullness(*tree_.version(), setup_.limits) >= kOverdueFullness;
-  level0_task_.MoveTo(lane());
+  ChooseLane();
   are_accounts_stale_ = true;
   StartTasks();
+}
+
+// At low priority, compactions get a tenth of the CPU time of each other busy thread. A running job
+// keeps its priority, so waiting until the disk is full would be too late.
+void Compactor::ChooseLane() {
+  constexpr double kOverdueFullness = 1.5;
+  is_overdue_ = uses_.reserve.is_nearly_full() ||
+                (setup_.scheduler().threads() > 1 &&
+                 Level0Fullness(*tree_.version(), setup_.limits) >= kOverdueFullness);
+  level0_task_.MoveTo(lane());
 }
 
 void Compactor::StartTasks() {
@@ -101,8 +108,11 @@ void Compactor::Tick(bool is_at_rest) {
   }
   const bool retries =
       level0_.backoff.waiting() || deep_.backoff.waiting() || salvager_.has_damaged_tables();
-  if (comes_to_rest || are_accounts_stale_ || is_memtable_unchecked_ || retries ||
+  const std::uint64_t room = std::bit_floor(uses_.reserve.room_bytes());
+  const bool has_less_room = room < std::exchange(rounded_room_bytes_, room);
+  if (comes_to_rest || are_accounts_stale_ || is_memtable_unchecked_ || retries || has_less_room ||
       history_.IsDue() || was_overdrawn != budget_.is_overdrawn()) {
+    ChooseLane();
     StartTasks();
   }
 }
@@ -235,10 +245,14 @@ std::optional<Decision> Compactor::Pick(Depth depth) const {
          .blob_files_in_rewrite = std::move(blob_files),
          .first_level = first_level,
          .last_level = last_level,
-         .effort = setup_.live->compact_when_idle ? effort : Effort::kLeast,
+         .effort = setup_.live->compact_when_idle || uses_.reserve.is_nearly_full()
+                       ? effort
+                       : Effort::kLeast,
          .may_reclaim = !budget_.is_overdrawn(),
          .has_range_debt = HasRangeDebt(),
-         .table_entries_max = uses_.memory.CompactionBufferBytes() / sizeof(std::uint64_t)});
+         .table_entries_max = uses_.memory.CompactionBufferBytes() / sizeof(std::uint64_t),
+         .room_bytes = uses_.reserve.room_bytes(),
+         .available_bytes = uses_.reserve.available_bytes()});
   }
   if (decision && jobs > 0) {
     const RunningJob job = JobFor(*decision, depth);
@@ -408,12 +422,12 @@ void Compactor::RecheckFreeSpace() {
   }
 }
 
-bool Compactor::IsFlushOfDeletesDue(const View& view, bool is_silent) const {
+bool Compactor::IsFlushOfDeletesDue(const View& view, bool has_waited) const {
   constexpr std::uint64_t kManyTombstones = 16'384;
   constexpr std::uint64_t kEntriesPerTombstoneMax = 8;
   const std::uint64_t tombstones = view.active->tombstone_count();
   if ((setup_.options.wal || setup_.environment.holds_reserve) && setup_.live->auto_compaction &&
-      uses_.reserve.is_nearly_full() && is_silent &&
+      uses_.reserve.is_nearly_full() && has_waited &&
       (tombstones > 0 || !view.active->ranges().empty())) {
     return true;  // Any space is worth it, and the flush also frees the log.
   }
@@ -501,7 +515,7 @@ void Compactor::Stop() {
 // Whether the running level-0 compaction is holding anything up, or the CPU is idle anyway.
 bool Compactor::MustRunFast() const {
   MutexLock lock(mutex_);
-  return is_at_rest_ || stopped_ || manual_ > 0 || IsLevel0Full();
+  return is_at_rest_ || stopped_ || manual_ > 0 || IsLevel0Full() || uses_.reserve.is_nearly_full();
 }
 
 bool Compactor::HasRangeDebt() const {

@@ -70,7 +70,7 @@ class Compactor {
   void Schedule();
 
   // Starts the jobs that have become due without a change to the tree: by time, by a released
-  // snapshot, or because the load has ended. Takes constant time if none has.
+  // snapshot, by a fuller disk, or because the load has ended. Takes constant time if none has.
   void Tick(bool is_at_rest);
 
   // Waits for background jobs, calls `plan` (which may flush), and runs the result exclusively on
@@ -84,8 +84,9 @@ class Compactor {
   StoreSize store_size() const;
 
   // Whether to flush the active memtable because its tombstones slow reads, or because the disk is
-  // nearly full. False while level-0 compactions wait for space.
-  bool IsFlushOfDeletesDue(const View& view, bool is_silent) const;
+  // nearly full and the caller `has_waited` for more deletes. False while level-0 compactions wait
+  // for space.
+  bool IsFlushOfDeletesDue(const View& view, bool has_waited) const;
   // Reports that such a flush ran out of space.
   void NoteNoSpaceForFlush();
 
@@ -114,6 +115,7 @@ class Compactor {
   using RunningJobs = std::list<RunningJob>;
 
   Lane lane() const { return is_overdue_ ? kOverdueLane : kCompactionLane; }
+  void ChooseLane() FIRN_REQUIRES(mutex_);
   void RunLevel0Task();
   void RunDeepTask();
   void RunNextJob(Depth depth);
@@ -175,6 +177,7 @@ class Compactor {
   // Ticks leave the accounts and the memtable alone until then; longer for a larger store.
   std::chrono::nanoseconds next_review_ FIRN_GUARDED_BY(mutex_){0};
   ReclaimBudget budget_ FIRN_GUARDED_BY(mutex_){setup_.options.table_bytes};
+  std::uint64_t rounded_room_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // At the last tick.
   int manual_ FIRN_GUARDED_BY(mutex_) = 0;  // Manual compactions, waiting or running.
   bool manual_runs_ FIRN_GUARDED_BY(mutex_) = false;
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;

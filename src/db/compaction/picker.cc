@@ -14,8 +14,8 @@
 namespace firn {
 namespace {
 
-// Above this much garbage for each live byte, space is scarce, and worth many bytes written. Under
-// load, waiting makes it cheaper: more of each file dies meanwhile.
+// Above this much garbage for each live byte, or for each free one, space is scarce, and worth many
+// bytes written. Under load, waiting makes it cheaper: more of each file dies meanwhile.
 constexpr double kGarbageAtRest = 1.0 / 6;
 constexpr double kGarbageUnderLoad = 0.75;
 constexpr double kScarceSpacePrice = 16;
@@ -73,6 +73,7 @@ struct Candidate {
   double cost = 0;
   Planner plan{};  // Called only for the best.
   double fullness = 0;
+  bool frees_local_space = false;
 };
 
 class Picker {
@@ -90,8 +91,10 @@ class Picker {
       all += static_cast<double>(blob.file->meta().bytes());
       garbage += GarbageIn(blob);
     }
-    is_space_scarce_ =
-        garbage > (all - garbage) * (tidies_up() ? kGarbageAtRest : kGarbageUnderLoad);
+    // The garbage of a tiered store is mostly not on this disk.
+    const double room = is_tiered() ? all : static_cast<double>(in_.room_bytes);
+    is_space_scarce_ = garbage > std::min(all - garbage, room) *
+                                     (tidies_up() ? kGarbageAtRest : kGarbageUnderLoad);
   }
 
   std::optional<Decision> Pick() {
@@ -102,14 +105,17 @@ class Picker {
     if (in_.last_level > 0 && is_tiered()) {
       OfferStackStep();
     }
-    if (in_.last_level == kLevelCount - 1 && is_space_scarce_) {
+    if (in_.last_level == kLevelCount - 1 && (is_space_scarce_ || is_disk_full())) {
       OfferBlobFiles();
     }
-    std::vector<std::tuple<PickReason, double, double, std::size_t>> ranks;
+    std::vector<std::tuple<PickReason, bool, double, double, std::size_t>> ranks;
     ranks.reserve(candidates_.size());
     for (const Candidate& each : candidates_) {
-      ranks.emplace_back(each.reason, -each.fullness, -each.gain / std::max(each.cost, 1.0),
-                         ranks.size());
+      // A job that may not fit must not hold up one that would make room for it.
+      const bool may_not_fit = each.reason == PickReason::kReclaim &&
+                               each.cost > static_cast<double>(in_.available_bytes);
+      ranks.emplace_back(each.reason, may_not_fit, -each.fullness,
+                         -each.gain / std::max(each.cost, 1.0), ranks.size());
     }
     std::ranges::sort(ranks);
     for (const auto& rank : ranks) {
@@ -127,6 +133,7 @@ class Picker {
 
  private:
   bool at_rest() const { return in_.effort == Effort::kAtRest; }
+  bool is_disk_full() const { return in_.room_bytes == 0; }
   bool is_tiered() const { return in_.limits.is_tiered; }
   // An idle disk is free, but transfers never are.
   bool tidies_up() const { return at_rest() && !is_tiered(); }
@@ -182,6 +189,7 @@ class Picker {
     double freed = 0;
     double history = 0;
     double range_tombstones = 0;
+    double tombstone_bytes = 0;
     bool is_aged = false;
     for (const auto& table : source.tables) {
       const TableAccount& account = AccountOf(*table);
@@ -189,6 +197,7 @@ class Picker {
       freed += GarbageIn(*table) + (source.moves_down ? GarbageBelow(*table) : 0);
       history += HistoryFreedBy(*table, source.moves_down);
       range_tombstones += is_rewritten ? static_cast<double>(account.range_tombstones) : 0;
+      tombstone_bytes += source.moves_down ? account.tombstone_bytes : 0;
       is_aged = is_aged || (is_rewritten && account.is_aged);
       candidate.gain += OperandGain(*table, source.moves_down);
       if (source.moves_down && in_.effort != Effort::kLeast &&
@@ -196,6 +205,9 @@ class Picker {
         candidate.gain += kSkippedPrice * (account.tombstone_bytes + price * account.deleted);
       }
     }
+    // The samples may have missed what a tombstone deletes.
+    candidate.frees_local_space =
+        mass.cold == 0 && freed + history + range_tombstones + tombstone_bytes > 0;
     candidate.cost = mass.WrittenWithout(freed + history);
     candidate.cost += history > 0 ? 0 : kDownloadPrice * mass.cold;  // The quota cannot wait.
     candidate.gain +=
@@ -212,7 +224,8 @@ class Picker {
   }
 
   void Offer(Candidate candidate) {
-    if (in_.may_reclaim && candidate.gain > 0 && candidate.gain >= candidate.cost) {
+    if ((is_disk_full() && candidate.frees_local_space) ||
+        (in_.may_reclaim && candidate.gain > 0 && candidate.gain >= candidate.cost)) {
       candidates_.push_back(std::move(candidate));
     }
   }
@@ -450,12 +463,14 @@ class Picker {
     }
     for (const BlobFile& blob : version_.blob_files()) {
       if (!IsDamaged(*blob.file) && !pinned.contains(blob.id)) {
+        const auto plan = [id = blob.id] {
+          return CompactionPlan{.kind = PlanKind::kBlobRewrite, .blob_file = id};
+        };
         Offer({.reason = PickReason::kReclaim,
-               .gain = kScarceSpacePrice * GarbageIn(blob),
+               .gain = (is_space_scarce_ ? kScarceSpacePrice : 1) * GarbageIn(blob),
                .cost = LiveBytesIn(blob) + kDownloadPrice * Mass().Add({&blob.file, 1}).cold,
-               .plan = [id = blob.id] {
-                 return CompactionPlan{.kind = PlanKind::kBlobRewrite, .blob_file = id};
-               }});
+               .plan = plan,
+               .frees_local_space = GarbageIn(blob) > 0 && !IsColdInput(*blob.file)});
       }
     }
   }

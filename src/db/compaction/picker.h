@@ -3,6 +3,7 @@
 // Decides what to compact. Each candidate has a gain, which is the space that it frees and the read
 // cost that it removes, and a cost, which is the bytes that it writes. A level that is over its
 // limit gives up its best candidate, whatever that costs. Any other must gain at least its cost.
+// Space is worth more as the disk fills, and any cost once it is full.
 // A cold input adds its download to the cost. Under tiered limits, overwritten data is no gain:
 // level 0 waits until it outweighs the rest, and deeper levels follow stack_picker.h.
 //
@@ -43,6 +44,9 @@ struct PickerInputs {
   bool may_reclaim = true;      // False once reclaiming has used up its share of the bandwidth.
   bool has_range_debt = false;  // Range tombstones exceed their share of the memory.
   std::uint64_t table_entries_max = UINT64_MAX;  // The most that fit in one output.
+  // The disk space that is left for puts, and for a compaction, which may also use the reserve.
+  std::uint64_t room_bytes = UINT64_MAX;
+  std::uint64_t available_bytes = UINT64_MAX;
 };
 
 // In order of precedence.
@@ -53,7 +57,7 @@ enum class PickReason : std::uint8_t {
   kSmallRuns,  // Level 0 has too many tables, but is not yet worth moving down.
   kLevel0Full,
   kRangeDebt,
-  kReclaim,  // The gain is at least the cost.
+  kReclaim,  // The gain is at least the cost, or the disk is full.
   kLevelFull,
 };
 

@@ -86,6 +86,7 @@ void SpaceReserve::Update(const StoreContents& store, Files files) {
   // Hysteresis keeps each put from flipping the state.
   is_store_low_ = (has_wal_ || setup_.environment.holds_reserve) && setup_.live->auto_compaction &&
                   available < (is_store_low_ ? reserve + reserve / 8 : reserve);
+  room_bytes_ = is_store_low_ ? 0 : available - std::min(available, reserve);
   const bool is_in_use =
       files != Files::kFinal && released_at_ && setup_.Now() - *released_at_ < kRefillAfter;
   if (setup_.environment.holds_reserve && files != Files::kKeep && !is_in_use) {
