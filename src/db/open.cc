@@ -61,9 +61,19 @@ class Opener {
             "run 'firn repair " + setup_.directory + " --to NEW' to salvage the readable data"};
   }
 
-  // After Run has failed. Returns whether that freed any space.
-  bool ReleaseReserve() {
-    return lock_ != nullptr && ReserveFiles::DeleteAll(files(), setup_.directory);
+  // After Run has failed. Returns whether that freed any space. The files for opening go last, one
+  // at a time, so that the rest serves the next open.
+  bool ReleaseReserveFor(const Error& error) {
+    if (error.code != ErrorCode::kNoSpace || lock_ == nullptr) {
+      return false;
+    }
+    const std::shared_ptr<FileSystem>& disk = setup_.environment.files;
+    if (ReserveFiles(disk, setup_.directory, ReserveFiles::StoreLayout()).Release()) {
+      return true;
+    }
+    ReserveFiles opening(disk, setup_.directory, ReserveFiles::OpeningLayout());
+    opening.Adopt();
+    return opening.ReleaseOneFor(error);
   }
 
   EngineState::Start MakeEmpty() {
@@ -518,14 +528,14 @@ Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std:
     environment.copies = environment.files;
   }
   if (!options.read_only) {
-    {
+    constexpr int kRetriesMax = 8;
+    for (int retries = 0;; ++retries) {
       Opener opener(environment, path, options);
       Result<std::shared_ptr<Engine>> engine = opener.Run();
-      if (engine || engine.error().code != ErrorCode::kNoSpace || !opener.ReleaseReserve()) {
+      if (engine || retries == kRetriesMax || !opener.ReleaseReserveFor(engine.error())) {
         return engine;
       }
     }
-    return Opener(std::move(environment), path, options).Run();
   }
   const auto state = std::make_shared<UnlockedFiles>(environment.files, path);
   FIRN_TRY(state->Check());

@@ -224,5 +224,25 @@ TEST_P(FilledDisk, DeletesThatNeverPauseGiveSpaceBack) {
   EXPECT_LT(meter_.space(), before - 5 * value_.size());
 }
 
+TEST_P(FilledDisk, OpensAfterDeletesHaveSpentTheReserve) {
+  for (int run = 0; run < 2; ++run) {
+    {
+      const Snapshot snapshot = test_.engine().TakeSnapshot();  // Keeps the tombstones.
+      for (std::uint64_t row = 0; test_.Delete(Key(row) + std::string(2'000, 'k')); ++row) {
+        if (row % 100 == 0) {
+          static_cast<void>(test_.engine().CompactRange({}));
+        }
+      }
+    }
+    test_.files().LeaveFree(kTestDirectory, 0);
+    test_.Close().value();
+    test_.files().LeaveFree(kTestDirectory, 0);
+    const Result<void> opened = test_.Open(options_);
+    ASSERT_TRUE(opened) << run << ": " << opened.error().Describe();
+    EXPECT_EQ(test_.Get(Key(rows_ - 1)).value(), value_);
+    EXPECT_TRUE(test_.Delete(Key(0)));
+  }
+}
+
 }  // namespace
 }  // namespace firn::full_disk_test

@@ -2,6 +2,7 @@
 #include "db/directory/reserve_files.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -10,21 +11,22 @@
 #include "db/directory/directory.h"
 
 namespace firn {
+namespace {
+
+bool HasLeadingZero(std::string_view name) {
+  const std::string_view number = name.substr(kReserveFilePrefix.size());
+  return number.size() > 1 && number.front() == '0';
+}
+
+}  // namespace
 
 ReserveFiles::ReserveFiles(std::shared_ptr<FileSystem> files, std::string directory,
                            const Layout& layout)
     : files_(std::move(files)), directory_(std::move(directory)), layout_(layout) {}
 
-bool ReserveFiles::DeleteAll(FileSystem& files, const std::string& directory) {
-  bool has_deleted = false;
-  for (const std::string& name : files.List(directory).value_or(std::vector<std::string>())) {
-    has_deleted |= IsReserveFileName(name) && files.Delete(JoinPath(directory, name)).has_value();
-  }
-  return has_deleted;
-}
-
 std::string ReserveFiles::PathOf(std::size_t index) const {
-  return JoinPath(directory_, std::string(kReserveFilePrefix) + std::to_string(index));
+  return JoinPath(directory_, std::string(kReserveFilePrefix) +
+                                  (layout_.has_leading_zero ? "0" : "") + std::to_string(index));
 }
 
 std::uint64_t ReserveFiles::BytesOf(std::size_t index) const {
@@ -86,7 +88,13 @@ void ReserveFiles::ShrinkTo(std::uint64_t bytes) {
 
 bool ReserveFiles::Release() {
   MutexLock lock(mutex_);
-  if (count_ == 0 || !DeleteAll(*files_, directory_)) {
+  bool has_deleted = false;
+  for (const std::string& name : files_->List(directory_).value_or(std::vector<std::string>())) {
+    if (IsReserveFileName(name) && HasLeadingZero(name) == layout_.has_leading_zero) {
+      has_deleted |= files_->Delete(JoinPath(directory_, name)).has_value();
+    }
+  }
+  if (!has_deleted) {
     return false;
   }
   count_ = 0;

@@ -24,10 +24,20 @@ class ReserveFiles {
     std::size_t count_max = SIZE_MAX;
     std::uint64_t headroom_bytes = 0;  // A new file leaves this much free.
     bool is_synced = false;
+    bool has_leading_zero = false;  // In its names, which sets two layouts in one directory apart.
   };
   // From 192 KiB to 6 MiB, so that a small store holds little and a large one few files.
   static Layout StoreLayout() {
     return {.first_bytes = 192 << 10, .doublings = 5, .is_synced = true};
+  }
+  // RESERVE-00 and up, which earlier releases also know as reserve files. They leave room for the
+  // log segment and the manifest edit of a flush.
+  static Layout OpeningLayout() {
+    return {.first_bytes = 32 << 10,
+            .doublings = 7,
+            .headroom_bytes = 128 << 10,
+            .is_synced = true,
+            .has_leading_zero = true};
   }
   // Each file covers the smallest segment, and the small files that a start writes.
   static Layout LogLayout(std::size_t count) {
@@ -36,9 +46,6 @@ class ReserveFiles {
   }
 
   ReserveFiles(std::shared_ptr<FileSystem> files, std::string directory, const Layout& layout);
-
-  // Deletes the files, and returns whether there were any. The caller holds the directory lock.
-  static bool DeleteAll(FileSystem& files, const std::string& directory);
 
   // Takes over the files of an earlier process. Call first.
   void Adopt();
@@ -49,8 +56,10 @@ class ReserveFiles {
   void Refill() { static_cast<void>(GrowTo(UINT64_MAX)); }
   // Deletes the files that are not needed to hold `bytes`.
   void ShrinkTo(std::uint64_t bytes);
-  // Deletes all files. Returns whether that freed any space.
+  // Deletes all files, adopted or not. Returns whether that freed any space.
   bool Release();
+  // Deletes the last file. False if more space would not help, or no file is left.
+  bool ReleaseOneFor(const Error& error);
 
   // Runs `attempt`, and again after deleting each file for as long as it finds the disk full. The
   // files do not grow back in between.
@@ -76,8 +85,6 @@ class ReserveFiles {
   std::uint64_t BytesOf(std::size_t index) const;
   bool CreateNext() FIRN_REQUIRES(mutex_);
   void DeleteLast() FIRN_REQUIRES(mutex_);
-  // False if more space would not help, or no file is left.
-  bool ReleaseOneFor(const Error& error);
 
   const std::shared_ptr<FileSystem> files_;
   const std::string directory_;

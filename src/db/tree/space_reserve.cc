@@ -20,16 +20,18 @@ constexpr std::chrono::nanoseconds kRefillAfter = Backoff::kLongest + std::chron
 constexpr std::uint64_t kNearlyFullReserves = 4;
 
 struct SpaceNeeds {
-  std::uint64_t flush;  // Includes a new manifest and new log segments.
+  std::uint64_t opening;  // A failed attempt may leave a manifest behind, so it has room for two.
+  std::uint64_t flush;    // Includes a new manifest and new log segments.
   std::uint64_t compaction;
 };
 
 SpaceNeeds NeedsOf(const StoreContents& store, const Options& options) {
+  constexpr std::uint64_t kSegmentBytes = 64 << 10;
   constexpr std::uint64_t kOpenBytes = 144 << 10;  // Two small log segments and a manifest.
   constexpr std::uint64_t kLogBytesMax = 1 << 20;
   std::uint64_t tables = 0;
   std::uint64_t largest = 0;
-  std::uint64_t manifest = 0;
+  std::uint64_t manifest = store.version.range_tombstones().memory_bytes();
   store.version.ForEachFile([&](int, const TableMeta& table) {
     tables += table.bytes();
     largest = std::max(largest, table.bytes());
@@ -38,6 +40,7 @@ SpaceNeeds NeedsOf(const StoreContents& store, const Options& options) {
   });
   // The share of the tables lets compactions take more than the smallest steps.
   return {
+      .opening = kSegmentBytes + 2 * manifest,
       .flush = kOpenBytes + manifest +
                std::min((tables + store.unflushed_bytes) / 8, kLogBytesMax) +
                SpaceReserve::FlushBytes(store.unflushed_bytes, store.unflushed_entries),
@@ -52,11 +55,13 @@ SpaceReserve::SpaceReserve(const EngineSetup& setup, BackgroundError& background
     : setup_(setup),
       background_error_(background_error),
       has_wal_(setup.options.wal),
-      store_files_(setup.environment.files, setup.directory, ReserveFiles::StoreLayout()) {}
+      store_files_(setup.environment.files, setup.directory, ReserveFiles::StoreLayout()),
+      opening_files_(setup.environment.files, setup.directory, ReserveFiles::OpeningLayout()) {}
 
 void SpaceReserve::AdoptFiles() {
   if (setup_.environment.holds_reserve) {
     store_files_.Adopt();
+    opening_files_.Adopt();
   }
 }
 
@@ -90,7 +95,13 @@ void SpaceReserve::Update(const StoreContents& store, Files files) {
   const bool is_in_use =
       files != Files::kFinal && released_at_ && setup_.Now() - *released_at_ < kRefillAfter;
   if (setup_.environment.holds_reserve && files != Files::kKeep && !is_in_use) {
-    Resize(std::min(available, is_nearly_full_ ? reserve : needs.flush), files != Files::kGrow);
+    const std::uint64_t bytes = std::min(available, is_nearly_full_ ? reserve : needs.flush);
+    Grow(opening_files_, needs.opening);
+    Grow(store_files_, bytes);
+    if (files != Files::kGrow) {
+      opening_files_.ShrinkTo(needs.opening);
+      store_files_.ShrinkTo(bytes);
+    }
   }
 }
 
@@ -101,15 +112,12 @@ void SpaceReserve::RefillLog() {
   }
 }
 
-void SpaceReserve::Resize(std::uint64_t bytes, bool may_shrink) {
-  const Result<bool> grown = store_files_.GrowTo(bytes);
+void SpaceReserve::Grow(ReserveFiles& files, std::uint64_t bytes) {
+  const Result<bool> grown = files.GrowTo(bytes);
   if (!grown) {  // The error may concern other names too, and is reported only once.
     background_error_.NoteFailure(grown.error());
   } else if (!*grown) {
     released_at_ = setup_.Now();  // Delays the next attempt.
-  }
-  if (may_shrink) {
-    store_files_.ShrinkTo(bytes);
   }
 }
 
@@ -119,7 +127,7 @@ bool SpaceReserve::Release() {
   }
   MutexLock lock(mutex_);
   released_at_ = setup_.Now();
-  return store_files_.Release();
+  return held_bytes() > 0 && store_files_.Release();
 }
 
 void SpaceReserve::MakeRoom(std::uint64_t bytes) {

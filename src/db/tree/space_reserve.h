@@ -6,7 +6,8 @@
 // Free space alone is no reserve, because another program can take it. So part of it is held in
 // ReserveFiles, which are deleted when the engine runs out of space. They cover opening and
 // flushing, which is all that a range delete needs. On a nearly full disk they hold the whole
-// reserve.
+// reserve. Work that frees nothing can spend all that, so further files are kept for opening alone.
+// Only an open that fails deletes those (open.cc).
 //
 // An external log has files in its own directory, because it outlives a store that is replaced. The
 // log spends them with ReserveFiles::Retry. The reserve of an open store refills them, and
@@ -94,7 +95,7 @@ class SpaceReserve {
   std::uint64_t held_bytes() const { return store_files_.held_bytes(); }
 
  private:
-  void Resize(std::uint64_t bytes, bool may_shrink) FIRN_REQUIRES(mutex_);
+  void Grow(ReserveFiles& files, std::uint64_t bytes) FIRN_REQUIRES(mutex_);
 
   const EngineSetup& setup_;
   BackgroundError& background_error_;
@@ -106,6 +107,7 @@ class SpaceReserve {
   std::atomic<std::uint64_t> written_bytes_{0};  // While nearly full.
   Mutex mutex_;  // Held during I/O, so that the files and the free space are counted consistently.
   ReserveFiles store_files_;
+  ReserveFiles opening_files_;
   std::shared_ptr<ReserveFiles> log_files_;  // Constant once has_log_files_ is set.
   std::atomic<bool> has_log_files_{false};
   std::optional<std::chrono::nanoseconds> released_at_ FIRN_GUARDED_BY(mutex_);
