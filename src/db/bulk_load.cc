@@ -10,9 +10,19 @@
 #include "db/database_handle.h"
 #include "db/load_commit.h"
 #include "db/load_tables.h"
+#include "db/tree/view.h"
 #include "format/entry.h"
 
 namespace firn {
+namespace {
+
+// Like a put, a load must leave the reserve to deletes.
+Result<void> CheckRoomForLoad(const BulkLoadTarget& target) {
+  target.reserve.Update(ContentsOf(*target.state.view()), SpaceReserve::Files::kKeep);
+  return target.reserve.refuses_puts() ? target.reserve.PutError() : Result<void>();
+}
+
+}  // namespace
 
 class internal::OpenBulkLoad {
  public:
@@ -24,6 +34,10 @@ class internal::OpenBulkLoad {
 
   Result<void> Put(std::string_view key, std::string_view value, std::optional<UnixTime> expires) {
     FIRN_TRY(target_.engine->CheckOpen());
+    if (target_.reserve.IsUpdateDueAfter(key.size() + value.size()) ||
+        target_.reserve.refuses_puts()) {
+      FIRN_TRY(CheckRoomForLoad(target_));
+    }
     std::string stored = (keyspace_ != nullptr ? keyspace_->prefix : "") + std::string(key);
     if (!tables_ || (std::exchange(has_key_, true) && stored <= key_) ||
         stored.size() > kKeyBytesMax || value.size() > kValueBytesMax ||
@@ -57,6 +71,7 @@ class internal::OpenBulkLoad {
   Result<void> Commit() {
     FIRN_TRY(target_.engine->CheckOpen());
     FIRN_TRY(tables_->EndTable());
+    FIRN_TRY(CheckRoomForLoad(target_));
     return tables_->files().empty() ? Result<void>() : CommitLoad(target_, keyspace_, *tables_);
   }
 
@@ -71,6 +86,7 @@ class internal::OpenBulkLoad {
 
 Result<BulkLoad> StartBulkLoad(BulkLoadTarget target, Keyspaces::Reference keyspace) {
   FIRN_TRY(target.state.CheckOpen());
+  FIRN_TRY(CheckRoomForLoad(target));
   FIRN_TRY_ASSIGN(const SequenceNumber sequence, target.writes.ReserveSequence());
   return BulkLoad(
       std::make_unique<internal::OpenBulkLoad>(std::move(target), std::move(keyspace), sequence));

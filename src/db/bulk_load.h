@@ -9,6 +9,7 @@
 #include "db/compaction/compactor.h"
 #include "db/engine.h"
 #include "db/tree/engine_state.h"
+#include "db/tree/space_reserve.h"
 #include "db/write/keyspaces.h"
 #include "db/write/write_path.h"
 #include "firn/bulk_load.h"
@@ -20,6 +21,7 @@ struct BulkLoadTarget {
   EngineState& state;
   WritePath& writes;
   Compactor& compactor;
+  SpaceReserve& reserve;
 };
 
 Result<BulkLoad> StartBulkLoad(BulkLoadTarget target, Keyspaces::Reference keyspace);

@@ -245,9 +245,12 @@ Result<void> PrimaryEngine::Sync() {
 }
 
 Result<BulkLoad> PrimaryEngine::BeginBulkLoad(Keyspaces::Reference keyspace) {
-  return StartBulkLoad(
-      {.engine = shared_from_this(), .state = state_, .writes = writes_, .compactor = compactor_},
-      std::move(keyspace));
+  return StartBulkLoad({.engine = shared_from_this(),
+                        .state = state_,
+                        .writes = writes_,
+                        .compactor = compactor_,
+                        .reserve = reserve_},
+                       std::move(keyspace));
 }
 
 Result<FlushResult> PrimaryEngine::Flush() {

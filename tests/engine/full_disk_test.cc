@@ -244,5 +244,21 @@ TEST_P(FilledDisk, OpensAfterDeletesHaveSpentTheReserve) {
   }
 }
 
+TEST(FullDiskWithABulkLoad, RefusesItLikeAPut) {
+  TestEngine test;
+  test.Open({.compression = Compression::kNone}).value();
+  Database database = test.Handle();
+  database.Put("large", std::string(2 << 20, 'v')).value();
+  database.Flush().value();
+  CostMeter(test).Run(std::chrono::seconds(3));
+  BulkLoad load = database.BeginBulkLoad().value();
+  load.Put("a", "1").value();
+  test.files().LeaveFree(kTestDirectory, 1 << 20);
+  EXPECT_EQ(database.BeginBulkLoad().error().code, ErrorCode::kNoSpace);
+  EXPECT_EQ(load.Put("b", "2").error().code, ErrorCode::kNoSpace);
+  EXPECT_EQ(load.Finish().error().code, ErrorCode::kNoSpace);
+  EXPECT_EQ(test.Get("a").value(), std::nullopt);
+}
+
 }  // namespace
 }  // namespace firn::full_disk_test
