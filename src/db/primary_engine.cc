@@ -267,7 +267,7 @@ Result<CompactionResult> PrimaryEngine::CompactRange(const ScanOptions& options)
                      .largest = bounds.upper.value_or(std::string(kKeyBytesMax, '\xFF'))};
   }
   return compactor_.Run([this, &range]() -> Result<std::optional<CompactionPlan>> {
-    if (!state_.view()->active->empty()) {
+    if (!state_.view()->active->empty() || !state_.view()->frozen_newest_first.empty()) {
       FIRN_TRY(Flush());
     }
     return PlanRange(*state_.view()->version, range);

@@ -138,6 +138,59 @@ TEST_F(Blobs, AKeyspaceKeepsItsOwnCodec) {
   EXPECT_NEAR(static_cast<double>(engine().BlobFiles().at(0).size_bytes), 50'500, 500);
 }
 
+TEST_F(Blobs, CompactRangeLeavesNoDeletedValue) {
+  options_.compression = Compression::kNone;
+  Open();
+  PutAndFlush(100, 10'000);
+  for (const bool is_frozen : {false, true}) {
+    const std::uint64_t row = is_frozen ? 30 : 60;
+    const std::string secret = expected_[Key(row)];
+    Delete(row);
+    if (is_frozen) {
+      test_.scheduler().RunUntilIdle();
+      engine().for_replica().FlushSoon().value();
+    }
+    engine().CompactRange({}).value();
+    for (const std::string& name : test_.memory().List(kTestDirectory).value()) {
+      const std::string bytes =
+          ReadWholeFile(test_.memory(), JoinPath(kTestDirectory, name)).value();
+      EXPECT_EQ(bytes.find(secret), std::string::npos) << name;
+    }
+  }
+  ExpectContent();
+}
+
+// The file ends up as if it had been written with the new codec, around a keyspace that keeps its
+// own.
+TEST_F(Blobs, CompactRangeLeavesNoOldCodec) {
+  const std::string large = Document(600'000);
+  const std::string noise = IncompressibleBytes(random_, 10'000);
+  const auto fill = [&](TestEngine& test) {
+    test.Open(options_).value();
+    test.Put("a", noise).value();
+    test.Put("b", large).value();
+    test.Handle().Keyspace("plain", {.compression = Compression::kNone})->Put("k", large).value();
+    test.Put("\xFF\xFE", large).value();
+    test.engine().Flush().value();
+    return static_cast<double>(test.engine().BlobFiles().at(0).size_bytes);
+  };
+  fill(test_);
+  using enum Compression;
+  for (const Compression compression : {kZstd, kNone, kLz4}) {
+    test_.Close().value();
+    options_.compression = compression;
+    Open();
+    test_.Handle().CompactRange().value();
+    TestEngine fresh;
+    const double bytes = fill(fresh);
+    EXPECT_NEAR(static_cast<double>(engine().BlobFiles().at(0).size_bytes), bytes, 16);
+    EXPECT_NEAR(static_cast<double>(engine().Levels()[1].total_bytes), bytes, 5'000);
+    EXPECT_LT(engine().CompactRange({}).value().bytes_written, 5'000u);
+    EXPECT_TRUE(test_.Get("a").value() == noise && test_.Get("\xFF\xFE").value() == large);
+    engine().Verify().value();
+  }
+}
+
 TEST_F(Blobs, CompactionsNeitherReadNorWriteTheValues) {
   Open();
   PutAndFlush(50, 20'000);
@@ -284,7 +337,7 @@ TEST_F(Blobs, AFilterSeesThemAndKeepsThemInPlace) {
   };
   Open();
   PutAndFlush(100, 10'000);
-  EXPECT_LT(engine().CompactRange({}).value().bytes_written, 10'000u);
+  EXPECT_LT(engine().CompactLevel(0).value().bytes_written, 10'000u);
   expected_.erase(Key(0));
   expected_[Key(1)] = "short";
   ExpectContent();

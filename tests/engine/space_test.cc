@@ -278,5 +278,22 @@ TEST(Space, OperandsWithoutAnOperatorAreRewrittenOnlyOnce) {
   EXPECT_EQ(store.engine.engine().GetStatistics().compactions, 2u);  // The first only moves it.
 }
 
+TEST(Space, CompactRangeInStepsRewritesTheTablesThatItMoves) {
+  Store store({.table_bytes = 64 << 10, .auto_compaction = false});
+  store.Fill(1'000, 1'000);
+  store.database->CompactRange().value();
+  store.database->CompactLevel(1).value();
+  {
+    store.Put(2'000, "deleted");
+    const Snapshot snapshot = store.database->TakeSnapshot();
+    store.database->Delete(Key(2'000)).value();
+    store.database->Flush().value();
+    store.database->CompactLevel(0).value();
+  }
+  store.engine.files().LeaveFree(kTestDirectory, kMebi / 2);
+  store.database->CompactRange().value();
+  EXPECT_EQ(store.engine.EntriesInTables(), 1'000u);
+}
+
 }  // namespace
 }  // namespace firn::space_test

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(compaction
-  SOURCES accounting.cc backlog.cc blob_accounts.cc blob_collector.cc blob_rewrite.cc
+  SOURCES accounting.cc backlog.cc blob_accounts.cc blob_codecs.cc blob_collector.cc blob_rewrite.cc
     compaction_pacer.cc compactor.cc held_outputs.cc history_accountant.cc history_sample.cc job.cc
     manual_compaction.cc merge_helper.cc picker.cc plan.cc plan_checks.cc plan_fitter.cc
     plan_runner.cc run_scan.cc salvage.cc salvager.cc separated_values.cc slice_merge.cc slices.cc

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/compaction/blob_collector.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -25,17 +26,19 @@ Result<void> BlobCollector::MakeRoom(std::uint64_t file_bytes) {
   return {};
 }
 
-Result<CompactionResult> BlobCollector::Collect(BlobFileId id) {
+Result<CompactionResult> BlobCollector::Collect(const CompactionPlan& plan) {
   std::uint64_t charged = 0;
   const auto pause = [this, &charged](std::uint64_t written) {
+    written = std::max(written, charged);  // Both are estimates.
     return pacer_.Pause(written - std::exchange(charged, written));
   };
-  const BlobRewriteSetup setup{
-      .output = tree_.output_setup(),
-      .directory = setup_.directory,
-      .pause = pause,
-      .make_room = [this](std::uint64_t bytes) { return MakeRoom(bytes); }};
-  FIRN_TRY_ASSIGN(CompactionOutcome outcome, RewriteBlobFile(tree_.version(), id, setup));
+  const BlobRewriteSetup setup{.output = tree_.output_setup(),
+                               .directory = setup_.directory,
+                               .pause = pause,
+                               .make_room = [this](std::uint64_t bytes) { return MakeRoom(bytes); },
+                               .recompressed = plan.recompressed};
+  FIRN_TRY_ASSIGN(CompactionOutcome outcome,
+                  RewriteBlobFile(tree_.version(), plan.blob_file, setup));
   FIRN_TRY(tree_.Install({.edit = std::move(outcome.edit)}));
   return outcome.result;
 }

@@ -6,7 +6,6 @@
 
 #include <cstdint>
 
-#include "base/strong_id.h"
 #include "firn/result.h"
 #include "firn/statistics.h"
 
@@ -15,6 +14,7 @@ namespace firn {
 class CompactionPacer;
 class SpaceReserve;
 class Tree;
+struct CompactionPlan;
 struct EngineSetup;
 
 class BlobCollector {
@@ -23,7 +23,7 @@ class BlobCollector {
       : setup_(setup), tree_(tree), pacer_(pacer), reserve_(reserve) {}
 
   // Fails with kNoSpace if the live values do not fit, and otherwise like RewriteBlobFile.
-  Result<CompactionResult> Collect(BlobFileId id);
+  Result<CompactionResult> Collect(const CompactionPlan& plan);
 
  private:
   Result<void> MakeRoom(std::uint64_t file_bytes);

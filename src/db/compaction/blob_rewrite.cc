@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/read_context.h"
 #include "db/compaction/transient_error.h"
 #include "sstable/blob_file.h"
 
@@ -19,6 +20,34 @@ Result<T> WithReadErrorAsCorruption(Result<T> read) {
     return Error{ErrorCode::kCorruption, read.error().context};
   }
   return read;
+}
+
+using Ordinals = std::span<const std::uint32_t>;
+
+// Removes the ordinals below `end` from `rest`, and returns them.
+Ordinals TakeOrdinalsBelow(std::uint32_t end, Ordinals& rest) {
+  const Ordinals taken(rest.begin(), std::ranges::lower_bound(rest, end));
+  rest = rest.subspan(taken.size());
+  return taken;
+}
+
+Result<void> RecompressChunk(const TableFile& file, std::uint32_t ordinal, Compression compression,
+                             TableWriter& to) {
+  const ChunkKey key(ordinal);
+  std::string value;
+  {
+    ReadContext context;  // Must not last while the writer blocks.
+    context.SetFillCache(false);
+    context.SetUncounted();
+    FIRN_TRY_ASSIGN(const Found chunk, WithReadErrorAsCorruption(
+                                           file.Find(Lookup(key.view(), kSequenceMax), context)));
+    if (!chunk) {
+      return Error{ErrorCode::kCorruption,
+                   Describe(file.meta().name) + ": lacks chunk " + std::to_string(ordinal)};
+    }
+    value = chunk->value;
+  }
+  return to.AddBlock(key.EntryFor(value), compression);
 }
 
 Result<CompactionOutcome> CopyLiveChunks(std::shared_ptr<const Version> version,
@@ -36,8 +65,16 @@ Result<CompactionOutcome> CopyLiveChunks(std::shared_ptr<const Version> version,
   TableName name = old_name;
   name.number = setup.output.versions.NewTableNumber();
   FIRN_TRY_ASSIGN(const std::unique_ptr<TableWriter> writer, setup.output.CreateWriter(name, 0));
-  FIRN_TRY(CopyChunks(sections, ordinals, *writer,
-                      [&] { return setup.pause(writer->estimated_file_bytes()); }));
+  const auto pause = [&] { return setup.pause(writer->estimated_file_bytes()); };
+  Ordinals rest = ordinals;
+  for (const ChunkSpan& span : setup.recompressed) {
+    FIRN_TRY(CopyChunks(sections, TakeOrdinalsBelow(span.begin, rest), *writer, pause));
+    for (const std::uint32_t ordinal : TakeOrdinalsBelow(span.end, rest)) {
+      FIRN_TRY(RecompressChunk(file, ordinal, span.compression, *writer));
+      FIRN_TRY(pause());
+    }
+  }
+  FIRN_TRY(CopyChunks(sections, rest, *writer, pause));
   FIRN_TRY_ASSIGN(TableProperties properties, writer->Finish());
   if (Result<void> synced = setup.output.files.SyncDirectory(setup.directory); !synced) {
     static_cast<void>(setup.output.files.Delete(setup.output.tables.PathOf(name)));

@@ -2,7 +2,7 @@
 //
 // Rewrites a blob file without its garbage. The new file has the same id and the same ordinals, so
 // no table changes. The job reads the properties of the tables that reference the file and its live
-// chunks, and copies those as they are stored.
+// chunks, and copies those as they are stored, unless they need another codec.
 //
 // Compactions may run meanwhile, because they only ever drop references (docs/invariants.md I-B2).
 #pragma once
@@ -30,6 +30,7 @@ struct BlobRewriteSetup {
   // Called with the size of the new file before it is created. An error aborts the job. May be
   // null.
   std::function<Result<void>(std::uint64_t bytes)> make_room{};
+  std::span<const ChunkSpan> recompressed{};  // Ascending.
 };
 
 // Returns the chunks of the blob file that the version's tables reference, in ascending order.

@@ -63,6 +63,8 @@ struct CompactionSetup {
   // Keeps expired entries that an operand above the inputs may change (docs/invariants.md I-C10).
   std::function<bool(std::string_view key)> has_operand_above{};
   StoredFilter filter{};  // Null keeps everything.
+  // Gets each blob reference that the job keeps, on any of its threads. May be null.
+  std::function<void(const Entry&)> note_reference{};
   // The most slices, and the threads that may merge them. output.help names the pool.
   std::size_t slices_max = 1;
   HelperGate helpers{};

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/compaction/manual_compaction.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "base/strong_id.h"
+#include "db/compaction/blob_codecs.h"
 #include "db/compaction/job.h"
 #include "db/compaction/plan_fitter.h"
 #include "db/compaction/plan_runner.h"
@@ -19,19 +22,12 @@
 namespace firn {
 namespace {
 
-std::vector<TableNumber> NumbersIn(const Version& version, int level, const KeyRange& range) {
-  std::vector<TableNumber> numbers;
-  for (const auto& table : version.Overlapping(level, range)) {
-    numbers.push_back(table->meta().name.number);
-  }
-  return numbers;
-}
-
-bool IsWorthCollecting(const Version& version, BlobFileId id) {
-  constexpr std::uint64_t kLiveBytesPerGarbageByteMax = 20;
+// The part of the file that is garbage, from 0 to 1.
+double GarbageShareOf(const Version& version, BlobFileId id) {
   const BlobFile* const blob = version.blobs().Find(id);
-  return blob != nullptr &&
-         blob->garbage_bytes() * kLiveBytesPerGarbageByteMax >= blob->live_bytes();
+  return blob == nullptr ? 0
+                         : static_cast<double>(blob->garbage_bytes()) /
+                               static_cast<double>(blob->file->meta().bytes());
 }
 
 class ManualCompaction {
@@ -39,10 +35,14 @@ class ManualCompaction {
   explicit ManualCompaction(const ManualCompactionSetup& setup) : setup_(setup) {}
 
   Result<CompactionResult> Run(CompactionPlan plan) {
-    const std::vector<BlobFileId> blob_files = plan.referenced_blob_files();
+    std::vector<BlobFileId> blob_files = plan.referenced_blob_files();
+    purges_ = plan.purges_blob_files;
+    if (purges_) {
+      control_.note_reference = [this](const Entry& entry) { codecs_.NoteReference(entry); };
+    }
     FIRN_TRY(CompactTables(std::move(plan)));
     setup_.runner.DeleteInputs();
-    FIRN_TRY(CollectGarbage(blob_files));
+    FIRN_TRY(RewriteBlobFiles(std::move(blob_files)));
     return sum_;
   }
 
@@ -63,7 +63,7 @@ class ManualCompaction {
   // Returns false if the job found new damage.
   Result<bool> RunUnlessDamaged(CompactionPlan plan) {
     const std::vector<TableNumber> inputs = plan.input_numbers();
-    Result<CompactionResult> result = setup_.runner.Run(std::move(plan), setup_.control);
+    Result<CompactionResult> result = setup_.runner.Run(std::move(plan), control_);
     if (result) {
       Add(sum_, *result);
     } else if (!setup_.salvager.NoteDamage(result.error(), inputs)) {
@@ -74,8 +74,13 @@ class ManualCompaction {
 
   Result<void> RunInSteps(const KeyRange& range, int level, int target_level) {
     FIRN_TRY(SalvageAll());
-    // Tables of the target level that no step touches are rewritten last.
-    const std::vector<TableNumber> last = NumbersIn(*setup_.tree.version(), target_level, range);
+    // Tables that no step touches, or that only move, are rewritten last.
+    std::vector<TableNumber> last;
+    for (int each = level; each <= target_level; ++each) {
+      for (const auto& table : setup_.tree.version()->Overlapping(each, range)) {
+        last.push_back(table->meta().name.number);
+      }
+    }
     for (; level < target_level; ++level) {
       // Each step moves a table down or finds it damaged. Bound the steps in level 0, because
       // tables flushed later are not part of the request.
@@ -106,33 +111,52 @@ class ManualCompaction {
   Result<void> SalvageAll() {
     for (int level = 0; level < kLevelCount; ++level) {
       while (std::optional<CompactionPlan> plan = setup_.salvager.Pick(level, level, {})) {
-        FIRN_TRY(setup_.runner.Run(*std::exchange(plan, std::nullopt), setup_.control));
+        FIRN_TRY(setup_.runner.Run(*std::exchange(plan, std::nullopt), control_));
         setup_.runner.DeleteInputs();
       }
     }
     return {};
   }
 
-  // A file that is damaged, or does not fit, stays as it is.
-  Result<void> CollectGarbage(const std::vector<BlobFileId>& blob_files) {
-    for (const BlobFileId id : blob_files) {
-      if (!IsWorthCollecting(*setup_.tree.version(), id)) {
+  // The files with the most garbage go first, and make room for the others. A damaged one stays.
+  Result<void> RewriteBlobFiles(std::vector<BlobFileId> ids) {
+    std::ranges::sort(ids, {}, [version = setup_.tree.version()](BlobFileId id) {
+      return std::pair(-GarbageShareOf(*version, id), id);
+    });
+    Result<void> all;
+    for (const BlobFileId id : ids) {
+      const Result<void> result = RewriteIfDue(id);
+      setup_.runner.DeleteInputs();
+      if (result || result.error().code == ErrorCode::kCorruption) {
         continue;
       }
-      const Result<CompactionResult> result =
-          setup_.runner.Run({.kind = PlanKind::kBlobRewrite, .blob_file = id}, setup_.control);
-      if (result) {
-        Add(sum_, *result);
-      } else if (result.error().code != ErrorCode::kCorruption &&
-                 result.error().code != ErrorCode::kNoSpace) {
+      if (result.error().code != ErrorCode::kNoSpace) {
         return result.error();
       }
-      setup_.runner.DeleteInputs();
+      all = result;
+    }
+    return purges_ ? all : Result<void>();
+  }
+
+  Result<void> RewriteIfDue(BlobFileId id) {
+    constexpr double kGarbageShareMin = 0.05;
+    CompactionPlan plan{.kind = PlanKind::kBlobRewrite, .blob_file = id};
+    const std::shared_ptr<const Version> version = setup_.tree.version();
+    if (const BlobFile* const blob = version->blobs().Find(id); blob != nullptr && purges_) {
+      FIRN_TRY_ASSIGN(plan.recompressed, codecs_.FindOutdated(*blob->file));
+    }
+    if (!plan.recompressed.empty() ||
+        GarbageShareOf(*version, id) > (purges_ ? 0 : kGarbageShareMin)) {
+      FIRN_TRY_ASSIGN(const CompactionResult result, setup_.runner.Run(std::move(plan), control_));
+      Add(sum_, result);
     }
     return {};
   }
 
   const ManualCompactionSetup& setup_;
+  JobControl control_ = setup_.control;
+  BlobCodecs codecs_{*setup_.engine.codecs, setup_.engine.options.compression};
+  bool purges_ = false;
   CompactionResult sum_;
 };
 

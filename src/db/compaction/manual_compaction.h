@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A compaction that the program asked for. It runs as one job if it can, and in steps if space is
-// short or a table is damaged. Then it frees the separated values that it dropped.
+// short or a table is damaged. Then it rewrites blob files, one at a time, to free dead values and
+// to replace old codecs.
 #pragma once
 
 #include "db/compaction/plan.h"

@@ -207,6 +207,9 @@ std::optional<CompactionPlan> PlanRange(const Version& version,
   if (plan && MeetsDamage(version, target_level, all)) {
     plan->kind = PlanKind::kInSteps;
   }
+  if (plan) {
+    plan->purges_blob_files = true;
+  }
   return plan;
 }
 

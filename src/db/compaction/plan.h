@@ -13,6 +13,7 @@
 #include "base/strong_id.h"
 #include "db/version/damage.h"
 #include "db/version/version.h"
+#include "firn/options.h"
 
 namespace firn {
 
@@ -51,6 +52,13 @@ enum class PlanKind : std::uint8_t {
   kInSteps,
 };
 
+// The chunks of a blob file with ordinals in [begin, end), and the codec that they should have.
+struct ChunkSpan {
+  std::uint32_t begin = UINT32_MAX;
+  std::uint32_t end = 0;
+  Compression compression = Compression::kNone;
+};
+
 struct CompactionPlan {
   PlanKind kind = PlanKind::kRewrite;
   std::vector<CompactionInput> inputs{};  // Shallowest level first, levels without tables left out.
@@ -60,6 +68,9 @@ struct CompactionPlan {
   TableList empty_tables{};        // Tables without entries, removed along with the inputs.
   std::vector<HeldRange> holds{};  // Constraints from the damaged tables that the plan skips.
   BlobFileId blob_file{};          // For kBlobRewrite.
+  std::vector<ChunkSpan> recompressed{};  // For kBlobRewrite. Ascending.
+  // For a manual compaction: leaves no garbage and no old codec in the inputs' blob files.
+  bool purges_blob_files = false;
   // Outputs end where the grandparents do, which are then the last level (stack_picker.h). Parts
   // are installed even if they replace nothing, so that they can leave the disk.
   bool is_tiered = false;

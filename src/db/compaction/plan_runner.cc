@@ -70,7 +70,7 @@ PlanRunner::PlanRunner(const EngineSetup& setup, Tree& tree, Dependencies uses)
 Result<CompactionResult> PlanRunner::Run(CompactionPlan plan, const JobControl& control) {
   FIRN_TRY(uses_.background_error.CheckWritable());
   if (plan.kind == PlanKind::kBlobRewrite) {  // Counts only with its bytes, and is no event.
-    FIRN_TRY_ASSIGN(const CompactionResult collected, blobs_.Collect(plan.blob_file));
+    FIRN_TRY_ASSIGN(const CompactionResult collected, blobs_.Collect(plan));
     CountWork(collected);
     return collected;
   }
@@ -183,6 +183,7 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobContr
             return HasOperandAbove(*tree_.view().Get(), key, target_level, inputs);
           },
       .filter = uses_.filter,
+      .note_reference = control.note_reference,
       .slices_max = SlicesMax(plan, control),
       .helpers = GateFor(plan, control),
       .pause =

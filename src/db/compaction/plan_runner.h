@@ -46,6 +46,7 @@ struct JobControl {
   std::function<bool()> must_hurry{};
   // Reports that the job is done with the target level up to this key.
   std::function<void(std::string_view last_key)> after_part{};
+  std::function<void(const Entry&)> note_reference{};  // See CompactionSetup.
 };
 
 class PlanRunner {

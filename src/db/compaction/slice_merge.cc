@@ -424,7 +424,13 @@ class Merger final : public SliceMerge {
     if (is_streamed) {
       return output->AddLarge(entry, current().OpenValue());
     }
-    return IsBlobReference(entry.kind) ? values_.AddTo(*output, entry) : output->Add(entry);
+    if (!IsBlobReference(entry.kind)) {
+      return output->Add(entry);
+    }
+    if (setup_.note_reference) {
+      setup_.note_reference(entry);
+    }
+    return values_.AddTo(*output, entry);
   }
 
   Result<TableOutput*> OutputFor(const Entry& entry) {
