@@ -61,12 +61,18 @@ set_target_properties(firn_bench_load PROPERTIES
   OUTPUT_NAME firn-bench-load RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 target_link_libraries(firn_bench_load PRIVATE firn_build_flags firn_bench_parts)
 
+add_executable(firn_bench_records records/main.cc records/record_set.cc records/rows.cc)
+set_target_properties(firn_bench_records PROPERTIES
+  OUTPUT_NAME firn-bench-records RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
+target_link_libraries(firn_bench_records PRIVATE firn_build_flags firn_bench_parts)
+
 if(TARGET firn::s3)
   add_subdirectory(archive)
 endif()
 
 if(FIRN_TESTS)
-  foreach(target bench_parts bench bench_reader bench_load)  # Their tests assert no speed.
+  # Their tests assert no speed.
+  foreach(target bench_parts bench bench_reader bench_load bench_records)
     firn_cold_code(firn_${target})
   endforeach()
   add_test(NAME smoke.bench.reader COMMAND sh -c
@@ -76,6 +82,9 @@ if(FIRN_TESTS)
     PASS_REGULAR_EXPRESSION "unpaced.*gets of the reader.*idle reader.*peak RSS")
   firn_python_test(smoke.bench.load extended SCRIPT load/measure.py ${PROJECT_BINARY_DIR}/bin
     --input 2 --runs 1)
+  firn_python_test(smoke.bench.records quick
+    PYTEST ${PROJECT_SOURCE_DIR}/tests/smoke/bench_records_test.py
+    ENVIRONMENT FIRN_BENCH_PROGRAM=$<TARGET_FILE:firn_bench_records>)
   firn_test(bench_test
     SOURCES documents_test.cc keys_test.cc options_test.cc report_test.cc stats_test.cc
     LINKS firn_bench_parts PkgConfig::lz4 PkgConfig::zstd)

@@ -20,10 +20,12 @@
 #include <lz4.h>
 #include <zstd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
+#include <thread>
 
 #include "firn/database.h"
 #include "stats.h"
@@ -89,6 +91,14 @@ class CursorOver final : public Cursor {
   std::uint64_t ReadBack(std::uint64_t entries, std::uint64_t& digest) override {
     return Read(entries, digest, [this] { it_->Prev(); });
   }
+  void VisitFrom(std::string_view key, std::size_t entries, Visitor& visitor) {
+    for (Seek(key); entries > 0 && Valid();) {
+      visitor.OnEntry(View(it_->key()), View(it_->value()));
+      if (--entries > 0) {
+        it_->Next();
+      }
+    }
+  }
 
  private:
   bool Valid() {
@@ -116,7 +126,7 @@ class CursorOver final : public Cursor {
     return count;
   }
 
-  Pointer it_;  // A unique_ptr, or an optional for iterators that are values.
+  Pointer it_;  // A pointer, or an optional for iterators that are values.
 };
 
 class FirnEngine final : public Engine {
@@ -190,6 +200,16 @@ class FirnEngine final : public Engine {
     Check(db_->Write(native));
   }
   void Flush() override { Check(db_->Flush()); }
+  void Visit(std::string_view key, Visitor& visitor) override {
+    const auto found = db_->GetPinned(key);
+    Check(found);
+    if (*found) {
+      visitor.OnEntry(key, (*found)->view());
+    }
+  }
+  void VisitFrom(std::string_view key, std::size_t entries, Visitor& visitor) override {
+    CursorOver<std::optional<Iterator>>(db_->NewIterator()).VisitFrom(key, entries, visitor);
+  }
 
  private:
   static Options Convert(const EngineOptions& options) {
@@ -199,7 +219,7 @@ class FirnEngine final : public Engine {
       firn.memory_budget_bytes = tuning->memory_budget_bytes;
       firn.memtable_bytes = tuning->memtable_bytes;
       firn.background_threads = tuning->background_threads;
-      firn.compact_when_idle = false;
+      firn.compact_when_idle = options.real_records;
     }
     if (options.default_options) {
       return firn;
@@ -264,8 +284,10 @@ class LevelDbApi : public Engine {
 class RocksEngine final
     : public LevelDbApi<rocksdb::DB, rocksdb::ReadOptions, rocksdb::WriteOptions> {
  public:
-  explicit RocksEngine(const EngineOptions& options) {
-    rocksdb::Options rocks = options.default_options ? Tuned(options) : Equal(options);
+  explicit RocksEngine(const EngineOptions& options) : rewrites_last_level_(!options.real_records) {
+    rocksdb::Options rocks = options.real_records      ? ForRecords(options)
+                             : options.default_options ? Tuned(options)
+                                                       : Equal(options);
     Open(rocks, options);
     families_.push_back(db_->DefaultColumnFamily());
     for (unsigned number = 1; number <= options.keyspaces; ++number) {
@@ -324,7 +346,9 @@ class RocksEngine final
   }
   bool CompactAll() override {
     rocksdb::CompactRangeOptions options;
-    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+    if (rewrites_last_level_) {
+      options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+    }
     for (rocksdb::ColumnFamilyHandle* family : families_) {
       Check(db_->CompactRange(options, family, nullptr, nullptr));
     }
@@ -338,6 +362,17 @@ class RocksEngine final
     Check(db_->Write({}, &native));
   }
   void Flush() override { Check(db_->Flush({}, families_)); }
+  void Visit(std::string_view key, Visitor& visitor) override {
+    rocksdb::PinnableSlice value;
+    if (const auto status = db_->Get(read_, families_[0], key, &value); !status.IsNotFound()) {
+      Check(status);
+      visitor.OnEntry(key, View(value));
+    }
+  }
+  void VisitFrom(std::string_view key, std::size_t entries, Visitor& visitor) override {
+    CursorOver<std::unique_ptr<rocksdb::Iterator>>(db_->NewIterator(read_))
+        .VisitFrom(key, entries, visitor);
+  }
 
  private:
   static rocksdb::CompressionType Convert(Compression codec) {
@@ -384,6 +419,32 @@ class RocksEngine final
     }
     return rocks;
   }
+  static rocksdb::Options ForRecords(const EngineOptions& options) {
+    rocksdb::BlockBasedTableOptions table;
+#if ROCKSDB_MAJOR >= 9  // Earlier versions need to know the size of an entry.
+    table.block_cache =
+        rocksdb::HyperClockCacheOptions(options.tuning->cache_bytes, 0).MakeSharedCache();
+#else
+    table.block_cache = rocksdb::NewLRUCache(options.tuning->cache_bytes);
+#endif
+    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+    rocksdb::Options rocks;
+    rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+    rocks.IncreaseParallelism(static_cast<int>(std::max(2U, std::thread::hardware_concurrency())));
+    rocks.max_write_buffer_number = 3;
+    rocks.write_buffer_size = options.tuning->memtable_bytes;
+    rocks.info_log_level = rocksdb::ERROR_LEVEL;
+    rocks.compression = Convert(options.compression);
+    if (options.blob_files) {
+      EnableBlobFiles(rocks);
+      rocks.blob_cache = table.block_cache;
+    }
+    if (options.compression == Compression::kZstd) {  // Blob files have no dictionaries.
+      rocks.compression_opts.max_dict_bytes = 64 << 10;
+      rocks.compression_opts.zstd_max_train_bytes = 100 * rocks.compression_opts.max_dict_bytes;
+    }
+    return rocks;
+  }
   static void EnableBlobFiles(auto& rocks) {
     rocks.enable_blob_files = rocks.enable_blob_garbage_collection = true;
     rocks.min_blob_size = 4096;
@@ -393,6 +454,7 @@ class RocksEngine final
     }
   }
 
+  const bool rewrites_last_level_;
   std::vector<rocksdb::ColumnFamilyHandle*> families_;  // By keyspace number.
 };
 #endif
@@ -455,6 +517,13 @@ class LmdbIterator {
     mdb_cursor_close(cursor_);
     mdb_txn_abort(txn_);
   }
+  // Ends the snapshot. Renewing it is faster than a new transaction.
+  void Reset() { mdb_txn_reset(txn_); }
+  MDB_txn* RenewTransaction() {
+    CheckMdb(mdb_txn_renew(txn_));
+    return txn_;
+  }
+  void Renew() { CheckMdb(mdb_cursor_renew(RenewTransaction(), cursor_)); }
   void SeekToFirst() { Move(MDB_FIRST); }
   void SeekToLast() { Move(MDB_LAST); }
   void Seek(std::string_view key) {
@@ -485,8 +554,8 @@ class LmdbEngine final : public Engine {
     CheckMdb(mdb_env_create(&env_));
     CheckMdb(mdb_env_set_mapsize(env_, std::size_t{64} << 30));  // Address space, not disk space.
     CheckMdb(mdb_env_set_maxreaders(env_, 256));
-    CheckMdb(mdb_env_open(env_, options.directory.c_str(), MDB_NOSYNC | MDB_NOTLS | MDB_NORDAHEAD,
-                          0644));
+    const unsigned flags = options.real_records ? MDB_WRITEMAP : MDB_NOTLS | MDB_NORDAHEAD;
+    CheckMdb(mdb_env_open(env_, options.directory.c_str(), MDB_NOSYNC | flags, 0644));
     Commit([&](MDB_txn* txn) { return mdb_dbi_open(txn, nullptr, 0, &tree_); });
   }
   LmdbEngine(const LmdbEngine&) = delete;
@@ -500,7 +569,7 @@ class LmdbEngine final : public Engine {
     MDB_val mdb_value = ToMdb(value);
     Commit([&](MDB_txn* txn) { return mdb_put(txn, tree_, &mdb_key, &mdb_value, 0); });
     if (sync) {
-      CheckMdb(mdb_env_sync(env_, 1));
+      Flush();
     }
   }
   void Delete(std::string_view key) override {
@@ -528,8 +597,30 @@ class LmdbEngine final : public Engine {
                                                                      Begin(MDB_RDONLY), tree_);
   }
   bool CompactAll() override { return false; }
+  void Flush() override { CheckMdb(mdb_env_sync(env_, 1)); }
+  void Visit(std::string_view key, Visitor& visitor) override {
+    LmdbIterator& reader = ReaderOfThread();
+    MDB_val mdb_key = ToMdb(key);
+    if (MDB_val value{}; CheckMdb(mdb_get(reader.RenewTransaction(), tree_, &mdb_key, &value))) {
+      visitor.OnEntry(key, FromMdb(value));
+    }
+    reader.Reset();
+  }
+  void VisitFrom(std::string_view key, std::size_t entries, Visitor& visitor) override {
+    LmdbIterator& reader = ReaderOfThread();
+    reader.Renew();
+    CursorOver<LmdbIterator*>(&reader).VisitFrom(key, entries, visitor);
+    reader.Reset();
+  }
 
  private:
+  LmdbIterator& ReaderOfThread() {
+    thread_local std::optional<LmdbIterator> reader;
+    if (!reader) {
+      reader.emplace(Begin(MDB_RDONLY), tree_).Reset();
+    }
+    return *reader;
+  }
   MDB_txn* Begin(unsigned flags) {
     MDB_txn* txn = nullptr;
     CheckMdb(mdb_txn_begin(env_, nullptr, flags, &txn));
@@ -563,6 +654,10 @@ std::string Dotted(auto... numbers) { return Join({std::to_string(numbers)...}, 
 
 void Engine::Write(std::span<const BatchPut>) { Die("this engine's adapter has no batches"); }
 void Engine::Flush() { Die("this engine's adapter has no flush"); }
+void Engine::Visit(std::string_view, Visitor&) { Die("this engine's adapter has no visits"); }
+void Engine::VisitFrom(std::string_view key, std::size_t, Visitor& visitor) {
+  Engine::Visit(key, visitor);
+}
 
 std::string CodecVersions() {
   return Join({"LZ4", LZ4_versionString(), "and Zstd", ZSTD_versionString()}, " ");

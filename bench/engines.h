@@ -39,6 +39,8 @@ struct EngineOptions {
   // with as much memory as Firn's default budget.
   bool default_options = false;
   std::optional<Tuning> tuning{};
+  // With `tuning`: the settings of records/, which README.md lists.
+  bool real_records = false;
   bool blob_files = false;
   unsigned keyspaces = 0;  // In addition to the database itself. Column families in RocksDB.
 };
@@ -47,6 +49,13 @@ struct BatchPut {
   unsigned keyspace;  // 0 is the database itself.
   std::string key;
   std::string_view value;
+};
+
+// Receives entries without a copy.
+class Visitor {
+ public:
+  virtual ~Visitor() = default;
+  virtual void OnEntry(std::string_view key, std::string_view value) = 0;
 };
 
 class Cursor {
@@ -84,10 +93,17 @@ class Engine {
   // Returns false if the engine has no compaction.
   virtual bool CompactAll() = 0;
 
-  // These need EngineKind::has_default_options.
+  // Needs EngineKind::has_default_options.
   virtual void Write(std::span<const BatchPut> batch);
-  // Writes the memtables of all keyspaces to tables, and waits for that.
+
+  // LevelDB's adapter lacks the rest. A thread that visits must end before the engine is closed.
+
+  // Writes the memtables of all keyspaces to tables, and waits for that. LMDB syncs its file.
   virtual void Flush();
+  // Visits the entry of `key`, if it exists.
+  virtual void Visit(std::string_view key, Visitor& visitor);
+  // Visits up to `entries` entries with a new cursor.
+  virtual void VisitFrom(std::string_view key, std::size_t entries, Visitor& visitor);
 };
 
 struct EngineKind {

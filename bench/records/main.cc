@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Compares Firn with RocksDB and LMDB on real records. Each run has a process of its own.
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <cstdlib>
+#include <exception>
+#include <filesystem>
+#include <map>
+#include <sstream>
+#include <string>
+
+#include "comparison.h"
+#include "engines.h"
+#include "record_set.h"
+#include "rows.h"
+#include "system.h"
+
+namespace firn::bench {
+namespace {
+
+constexpr const char* kUsage = R"(usage: firn-bench-records SETS_DIRECTORY [OPTION VALUE]...
+  --sets a,b        Default: every NAME.bin in the directory, which datasets.py fills
+  --engines a,b     Default: firn,firn-zstd,lz4,lz4-blob,zdict,zdict-blob,lmdb
+  --rows 'a|b'      Besides the load, run only rows whose names contain one of these
+  --repeats 3       Interleaved runs of each engine
+  --effort 4        Scales the length of each row
+  --megabytes 0     Copy each set under different prefixes until it has this size
+  --data /var/tmp   Parent directory of the databases)";
+
+using FlagValues = std::map<std::string, std::string>;
+
+// Does without flags.h, which takes longer to compile than this program.
+FlagValues ParseFlags(const Strings& arguments) {
+  FlagValues flags = {{"--sets", ""},        {"--engines", ""}, {"--rows", "hot|5x"},
+                      {"--repeats", "3"},    {"--effort", "4"}, {"--megabytes", "0"},
+                      {"--data", "/var/tmp"}};
+  Require<UsageError>(arguments.size() % 2 == 1 && !arguments[0].starts_with('-'), kUsage);
+  for (std::size_t i = 1; i < arguments.size(); i += 2) {
+    Require<UsageError>(flags.contains(arguments[i]), arguments[i] + " is unknown\n" + kUsage);
+    flags[arguments[i]] = arguments[i + 1];
+  }
+  return flags;
+}
+
+double NumberOf(const FlagValues& flags, const std::string& name) {
+  char* end = nullptr;
+  const double number = std::strtod(flags.at(name).c_str(), &end);
+  Require<UsageError>(*end == '\0' && number >= 0 && number <= 1e6,
+                      name + " needs a number from 0 to a million");
+  return number;
+}
+
+Strings Split(const std::string& text, char separator) {
+  Strings parts;
+  std::istringstream in(text);
+  for (std::string part; std::getline(in, part, separator);) {
+    parts.push_back(part);
+  }
+  return parts;
+}
+
+// Returns `chosen`, or all that are available if it is empty.
+Strings Select(const std::string& chosen, const Strings& available) {
+  const Strings names = Split(chosen, ',');
+  for (const std::string& name : names) {
+    Require<UsageError>(Contains(available, name), name + " is not one of " + Join(available));
+  }
+  return names.empty() ? available : names;
+}
+
+Strings SetsIn(const std::string& directory) {
+  Strings names;
+  for (const auto& file : std::filesystem::directory_iterator(directory)) {
+    if (file.path().extension() == ".bin") {
+      names.push_back(file.path().stem());
+    }
+  }
+  Require<UsageError>(!names.empty(), directory + " has no sets; make them with datasets.py");
+  std::ranges::sort(names);
+  return names;
+}
+
+// Returns null if this build lacks the engine.
+const EngineKind* KindOf(const std::string& engine) {
+  const char* name = engine.starts_with("firn") ? "firn" : engine == "lmdb" ? "lmdb" : "rocksdb";
+  const auto found = std::ranges::find(EngineKinds(), name, &EngineKind::name);
+  return found == EngineKinds().end() ? nullptr : &*found;
+}
+
+std::string MeasureInChild(const RecordSet& set, const std::string& engine,
+                           const FlagValues& flags) {
+  const ScratchDirectory scratch(flags.at("--data"));
+  const bool uses_zstd = engine == "firn-zstd" || engine.starts_with("zdict");
+  const RecordsJob job{
+      .set = set,
+      .engine = *KindOf(engine),
+      .options = {.directory = scratch.path(),
+                  .compression = uses_zstd ? Compression::kZstd : Compression::kLz4,
+                  .blob_files = engine.ends_with(kBlobSuffix)},
+      .rows = Split(flags.at("--rows"), '|'),
+      .effort = NumberOf(flags, "--effort")};
+  const std::string figures = scratch.path() + "/figures";
+  std::fflush(stdout);
+  const pid_t child = ::fork();
+  if (child == 0) {
+    try {
+      WriteFile(figures, MeasureRows(job));
+    } catch (const std::exception& error) {
+      Log(error.what());
+      std::_Exit(1);
+    }
+    std::_Exit(0);
+  }
+  int status = 0;
+  Require(child > 0 && ::waitpid(child, &status, 0) == child && status == 0, engine + " failed");
+  return ReadFile(figures);
+}
+
+int Main(const Strings& arguments) {
+  const FlagValues flags = ParseFlags(arguments);
+  Strings engines = {"firn", "firn-zstd", "lz4", "lz4-blob", "zdict", "zdict-blob", "lmdb"};
+  std::erase_if(engines, [](const std::string& engine) { return KindOf(engine) == nullptr; });
+  engines = Select(flags.at("--engines"), engines);
+  const Strings sets = Select(flags.at("--sets"), SetsIn(arguments[0]));
+  const auto repeats = static_cast<int>(NumberOf(flags, "--repeats"));
+  for (const EngineKind& kind : EngineKinds()) {
+    std::printf("%s %s, ", kind.name.c_str(), kind.version.c_str());
+  }
+  std::printf("%s\n%s\nMedians of %d runs; lower is better. A ratio above 1 favors Firn.\n\n",
+              CodecVersions().c_str(), MachineName().c_str(), repeats);
+  Comparison comparison;
+  for (const std::string& name : sets) {
+    const RecordSet set(arguments[0] + "/" + name + ".bin", NumberOf(flags, "--megabytes") * 1e6);
+    for (int repeat = 0; repeat < repeats; ++repeat) {
+      for (const std::string& engine : engines) {
+        if (!engine.ends_with(kBlobSuffix) || set.blob_bytes() >= set.bytes() / 10) {
+          comparison.AddRun(engine, MeasureInChild(set, engine, flags));
+        }
+      }
+    }
+    const std::string title =
+        name + ": " + std::to_string(set.size()) + " x " + std::to_string(set.mean_bytes()) + " B";
+    std::puts(comparison.FinishSet(title, engines).c_str());
+  }
+  std::fputs(comparison.Summary().c_str(), stdout);
+  return 0;
+}
+
+}  // namespace
+}  // namespace firn::bench
+
+int main(int argc, char** argv) {
+  return firn::bench::RunMain("firn-bench-records", firn::bench::Main, argc, argv);
+}

@@ -1,0 +1,35 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the benchmark of real records on a tiny generated set."""
+import os
+import re
+import struct
+import subprocess
+from pathlib import Path
+
+
+def run(folder: Path, *flags: str, keys: int = 100) -> subprocess.CompletedProcess[str]:
+    fields = [f for i in range(100) for f in (b"key%d" % (i % keys), b"%05d" % i * 10 * i)]
+    (folder / "tiny.bin").write_bytes(b"".join(struct.pack("<I", len(f)) + f for f in fields))
+    return subprocess.run([os.environ["FIRN_BENCH_PROGRAM"], folder, "--data", folder, "--effort",
+                           "0", "--repeats", "1", *flags], capture_output=True, text=True)
+
+
+def test_runs_every_row_on_every_engine(tmp_path: Path) -> None:
+    result = run(tmp_path)
+    assert result.returncode == 0, result.stderr
+    for row in ("load: us", "scan, 5x: us", "YCSB E, hot, 2 threads: p99.9", "YCSB A, 5x: p50"):
+        assert re.search(rf"^{row} +\d", result.stdout, re.M)
+    assert "geometric mean (worst)" in result.stdout
+    assert os.listdir(tmp_path) == ["tiny.bin"]
+
+
+def test_selects_rows_and_copies_a_history(tmp_path: Path) -> None:
+    result = run(tmp_path, "--engines", "firn", "--rows", "scan", "--megabytes", "0.6", keys=7)
+    assert "tiny: 300 x" in result.stdout and "scan, hot" in result.stdout, result.stderr
+    assert "YCSB" not in result.stdout
+
+
+def test_rejects_bad_input(tmp_path: Path) -> None:
+    assert "nosuch is not one of firn" in run(tmp_path, "--engines", "nosuch").stderr
+    (tmp_path / "cut.bin").write_bytes(b"\x09\0\0\0key")
+    assert "cut.bin is missing or truncated" in run(tmp_path).stderr
