@@ -18,7 +18,8 @@ if(FIRN_TESTS)
     LINKS firn_env
     CONCURRENT *
     EXTENDED PreparedLog.* *CannotBeMapped* *Descriptor*)
-  if(NOT FIRN_SANITIZE)  # The test overrides fallocate.
+  if(NOT FIRN_SANITIZE)  # The tests override functions of libc.
     firn_test(posix_log_hole_test SOURCES posix_log_hole_test.cc LINKS firn_env)
+    firn_test(posix_log_sync_test SOURCES posix_log_sync_test.cc LINKS firn_env)
   endif()
 endif()

@@ -357,14 +357,14 @@ class PreparedLog : public PosixFiles {
   void PrepareAt(std::uint64_t part) {
     std::thread([&] { log_->Prepare(part * LogFile::kPartBytes); }).join();
   }
-  long FaultsOfFilling(std::uint64_t part, bool synced = false) {
+  long FaultsOfFilling(std::uint64_t part, std::uint64_t syncs = 0) {
     const long before = PageFaultsOfThisThread();
     constexpr std::size_t kRecord = 128;
     for (std::uint64_t at = 0; at < LogFile::kPartBytes; at += kRecord) {
       const std::uint64_t offset = part * LogFile::kPartBytes + at;
       std::memset(log_->Lend(offset, kRecord).value().data(), 'r', kRecord);
       log_->Commit(offset, kRecord).value();
-      if (synced && at == LogFile::kPartBytes / 2) {
+      if (at >= LogFile::kPartBytes / 2 && at < LogFile::kPartBytes / 2 + syncs * kRecord) {
         log_->Sync().value();
       }
     }
@@ -383,9 +383,16 @@ TEST_F(PreparedLog, AvoidsPageFaultsForTwoParts) {
   EXPECT_GT(FaultsOfFilling(3), kFewFaults) << "unprepared, or this test proves nothing";
 }
 
-// A sync would write out the prepared zeros and write-protect their pages.
-TEST_F(PreparedLog, SkipsPreparationShortlyAfterASync) {
-  FaultsOfFilling(0, true);
+TEST_F(PreparedLog, StaysPreparedAfterARareSync) {
+  FaultsOfFilling(0);
+  PrepareAt(1);
+  FaultsOfFilling(1, /*syncs=*/1);
+  EXPECT_LT(FaultsOfFilling(2), kFewFaults);
+}
+
+// Each sync would write a whole prepared folio.
+TEST_F(PreparedLog, SkipsPreparationShortlyAfterFrequentSyncs) {
+  FaultsOfFilling(0, /*syncs=*/2);
   PrepareAt(1);
   EXPECT_GT(FaultsOfFilling(1), kPagesOfPart / 2);
   PrepareAt(2);

@@ -9,18 +9,21 @@
 // block, and a prewritten segment is cached in large folios, so that each small sync writes 1 MiB
 // instead of 4 KiB.
 //
-// Two kinds of records bypass the mapping and use pwrite. Large records do, because each mapped
-// page costs a fault and is zeroed first. So do the first records after a sync: it write-protects
-// the pages it wrote, so a store would fault and the next sync would have to protect them again.
-// A file's first writes do too. Idle readers rely on both: only a system call wakes them (I-E25).
+// Two kinds of records bypass the mapping and use pwrite. Large records do in unprepared space,
+// where each mapped page costs a fault and is zeroed first. So do the first records after a sync:
+// it write-protects the pages it wrote, so a store would fault and the next sync would have to
+// protect them again. A file's first writes do too. Idle readers rely on both: only a system call
+// wakes them (I-E25).
 //
 // Each new mapped page would stall the writer for about 5 microseconds, so Prepare readies pages
-// ahead of it by writing zeros with pwrite and then touching them. The kernel handles one large
-// write as a unit and can map it as a huge page: 2 MiB takes 0.3 ms instead of 3 ms. A writer that
-// reaches unprepared space zeroes a small piece itself. MADV_POPULATE_WRITE is no faster than plain
-// stores and blocks mmap in all other threads. Prepared pages are dirty, and a sync writes out and
-// write-protects the whole huge page around a record. So after a sync, prepared pages are dropped
-// and preparation pauses.
+// ahead of it by writing zeros with pwrite and then touching them. The kernel caches each write in
+// one folio and maps it in one fault: 2 MiB take 0.7 ms instead of 3 ms. A writer that reaches
+// unprepared space zeroes a small piece itself. MADV_POPULATE_WRITE is no faster than plain stores
+// and blocks mmap in all other threads.
+//
+// Prepared pages are dirty, so a sync covers only the range up to the last record. It still writes
+// the whole folio around that record. If syncs are so frequent that this matters, prepared pages
+// are dropped and preparation pauses.
 //
 // The zeros must never overwrite a record. A mutex-guarded offset bounds the writer's region;
 // Prepare zeroes only beyond it, and a writer that catches up waits. Touching changes no data and
@@ -54,21 +57,24 @@
 namespace firn::posix {
 namespace {
 
-// Size and alignment of each write of zeros: one huge page, which a kernel that supports them in
-// the page cache maps with a single fault.
-constexpr std::uint64_t kZerosBytes = 2 << 20;
+// Size and alignment of each write of zeros. Larger folios save little time, and each sync makes
+// the disk write one folio twice.
+constexpr std::uint64_t kZerosBytes = 128 << 10;
 // The same, for a writer that reaches unprepared space.
 constexpr std::uint64_t kPieceBytes = 64 << 10;
 // How far ahead of the writer to prepare: twice the distance between Prepare calls.
 constexpr std::uint64_t kPrepareAheadBytes = 2 * LogFile::kPartBytes;
-// Preparation pauses for this many bytes after a sync.
+// Syncs are frequent if fewer bytes lie between them.
+constexpr std::uint64_t kFrequentSyncBytes = 8 * kZerosBytes;
+// Preparation pauses for this many bytes after frequent syncs.
 constexpr std::uint64_t kPauseBytes = 2 * LogFile::kPartBytes;
-// Maximum number of times per file that filled pages are unmapped. Each time stalls all threads for
-// 0.1 ms.
-constexpr std::uint64_t kUnmappings = 16;
+// The writer unmaps filled pages itself once Prepare has left this many.
+constexpr std::uint64_t kFilledBytesMax = 2 * LogFile::kPartBytes;
 // Size range of records that use pwrite. The maximum also bounds their buffer.
 constexpr std::size_t kPwriteBytesMin = 2 << 10;
 constexpr std::size_t kPwriteBytesMax = 1 << 20;
+// From this size, pwrite costs no more than writing zeros, so such records ask for no preparation.
+constexpr std::size_t kUnpreparedBytesMin = 64 << 10;
 // Records that use pwrite after a sync: enough to cover the gap between frequent syncs.
 constexpr int kPwritesAfterSync = 32;
 // Writes that use pwrite in a new file: the header, a marker and a record.
@@ -128,13 +134,12 @@ class MappedLogFile final : public LogFile {
 
   Result<std::span<char>> Lend(std::uint64_t offset, std::size_t length) override {
     if (was_synced_.load(std::memory_order_relaxed)) {
-      was_synced_.store(false, std::memory_order_relaxed);
-      pwrites_left_ = kPwritesAfterSync;
-      paused_until_.store(offset + kPauseBytes, std::memory_order_relaxed);
-      DropPrepared(offset);
+      NoteSync(offset);
     }
-    uses_pwrite_ = may_have_hole_ ||
-                   (length <= kPwriteBytesMax && (length >= kPwriteBytesMin || pwrites_left_ > 0));
+    if (length < kUnpreparedBytesMin) {
+      small_record_at_.store(offset, std::memory_order_relaxed);
+    }
+    uses_pwrite_ = may_have_hole_ || (length <= kPwriteBytesMax && pwrites_left_ > 0);
     if (offset + length > claimed_) [[unlikely]] {
       Claim(offset, offset + length);
     }
@@ -150,6 +155,7 @@ class MappedLogFile final : public LogFile {
   }
 
   Result<void> Commit(std::uint64_t offset, std::size_t length) override {
+    committed_.store(offset + length, std::memory_order_relaxed);
     if (uses_pwrite_) {
       return pwrite_file_.Commit(offset, length);
     }
@@ -159,26 +165,49 @@ class MappedLogFile final : public LogFile {
     return {};
   }
   Result<void> Sync() override {
-    FIRN_TRY(pwrite_file_.Sync());
+    FIRN_TRY(has_prepared_.load(std::memory_order_relaxed) ? SyncCommitted() : pwrite_file_.Sync());
     was_synced_.store(true, std::memory_order_relaxed);
     return {};
   }
   std::uint64_t capacity() const override { return pwrite_file_.capacity(); }
 
   void Prepare(std::uint64_t offset) override FIRN_EXCLUDES(mutex_) {
-    const std::uint64_t end = std::min(offset + kPrepareAheadBytes, capacity());
-    while (ShouldPrepare(offset) && PrepareMore(end)) {
+    UnmapFilled(committed_.load(std::memory_order_relaxed), kZerosBytes);
+    while (PrepareMore(offset)) {
     }
   }
 
  private:
   static constexpr std::uint64_t kNowhere = std::numeric_limits<std::uint64_t>::max();
 
-  // Claims all prepared space for the writer, and at least [begin, end).
+  // On Linux this is fdatasync for a range of the file, including what pwrite wrote there.
+  Result<void> SyncCommitted() {
+    const std::uint64_t end = committed_.load(std::memory_order_relaxed);
+    if (RetryOnEintr([&] {
+          return ::msync(memory_, SystemPageUp(std::max<std::uint64_t>(end, 1)), MS_SYNC);
+        }) != 0) {
+      return SyncError("sync", pwrite_file_.path(), errno);
+    }
+    return {};
+  }
+
+  void NoteSync(std::uint64_t offset) {
+    was_synced_.store(false, std::memory_order_relaxed);
+    pwrites_left_ = kPwritesAfterSync;
+    if (offset < std::exchange(frequent_below_, offset + kFrequentSyncBytes) && !may_have_hole_) {
+      paused_until_.store(offset + kPauseBytes, std::memory_order_relaxed);
+      DropPrepared(offset);
+    }
+  }
+
+  // Claims all prepared space for the writer, and at least the record [begin, end). Chooses pwrite
+  // for a large record that is not all in prepared space.
   void Claim(std::uint64_t begin, std::uint64_t end) FIRN_EXCLUDES(mutex_) {
     FIRN_CHECK(end <= capacity(), begin, end);
+    const bool is_large = end - begin >= kPwriteBytesMin && end - begin <= kPwriteBytesMax;
     // At the start of the file, it is not yet known whether the workload syncs.
-    const bool wants_ready = !uses_pwrite_ && begin >= kPieceBytes && ShouldPrepare(begin);
+    const bool wants_ready =
+        !uses_pwrite_ && !is_large && begin >= kPieceBytes && ShouldPrepare(begin);
     std::uint64_t zeros = begin;
     std::uint64_t zeros_end = begin;
     {
@@ -189,17 +218,18 @@ class MappedLogFile final : public LogFile {
       zeros = std::max(begin, ready_);
       if (zeros < end && wants_ready) {
         zeros_end = std::min((zeros / kPieceBytes + 1) * kPieceBytes, capacity());
+      } else if (zeros < end && is_large) {
+        uses_pwrite_ = true;
       }
       ready_ = std::max({ready_, end, zeros_end});
-      uses_mapping_ = !uses_pwrite_;
       claimed_ = ready_;
     }
     WriteZeros(zeros, zeros_end);  // On failure, stores just fault page by page.
-    UnmapFilled(begin);
+    UnmapFilled(begin, kFilledBytesMax);
   }
 
-  // Called after a sync. The writer's position and the prepared space are in huge pages, which
-  // every sync would write whole. Zeroing the range again drops its pages and splits the remaining
+  // The writer's position and the prepared space are in large folios, which every
+  // sync would write whole. Zeroing the range again drops its pages and splits the remaining
   // one. If that is unsupported, syncs just write more. If it fails, as on a full XFS disk, it may
   // leave a hole, where a store raises SIGBUS but pwrite reports ENOSPC.
   void DropPrepared(std::uint64_t offset) FIRN_EXCLUDES(mutex_) {
@@ -212,11 +242,11 @@ class MappedLogFile final : public LogFile {
       }
       end = std::exchange(ready_, std::min(ready_, begin));
       claimed_ = std::min(claimed_, ready_);
+      has_prepared_.store(false, std::memory_order_relaxed);
     }
     if (begin < end && !ZeroAgain(begin, end)) {
       may_have_hole_ = true;
-      MutexLock lock(mutex_);
-      uses_mapping_ = false;
+      paused_until_.store(kNowhere, std::memory_order_relaxed);
     }
   }
 
@@ -230,20 +260,22 @@ class MappedLogFile final : public LogFile {
   }
 
   bool ShouldPrepare(std::uint64_t offset) const {
-    return !was_synced_.load(std::memory_order_relaxed) &&
+    return offset <= small_record_at_.load(std::memory_order_relaxed) + kPartBytes &&
            offset >= paused_until_.load(std::memory_order_relaxed);
   }
 
-  // Prepares up to the next huge page boundary. Returns false if `end` is already reached or no
-  // more can be prepared.
-  bool PrepareMore(std::uint64_t end) FIRN_EXCLUDES(mutex_) {
+  // Prepares one folio. Returns false if no more should or can be prepared for a writer at
+  // `offset`.
+  bool PrepareMore(std::uint64_t offset) FIRN_EXCLUDES(mutex_) {
+    const std::uint64_t end = std::min(offset + kPrepareAheadBytes, capacity());
     std::uint64_t begin = 0;
     {
       MutexLock lock(mutex_);
-      if (!uses_mapping_ || ready_ >= end) {
+      if (!ShouldPrepare(offset) || ready_ >= end) {
         return false;
       }
       zeroing_ = begin = ready_;
+      has_prepared_.store(true, std::memory_order_relaxed);
     }
     const std::uint64_t zeros_end = std::min((begin / kZerosBytes + 1) * kZerosBytes, capacity());
     const bool has_room = WriteZeros(begin, zeros_end);
@@ -266,7 +298,7 @@ class MappedLogFile final : public LogFile {
     __atomic_compare_exchange_n(byte, &zero, '\0', false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
   }
 
-  // Unmaps a large record, which is never accessed again but would count as resident memory.
+  // Unmaps records, which are never accessed again but would count as resident memory.
   void Unmap(std::uint64_t begin, std::uint64_t end) {
     const std::uint64_t first = SystemPageUp(begin);
     const std::uint64_t last = SystemPageDown(end);
@@ -275,13 +307,12 @@ class MappedLogFile final : public LogFile {
     }
   }
 
-  // Unmaps filled pages to limit resident memory. The writer does this because Prepare may lag. It
-  // unmaps only whole huge pages, since a partial unmap would also drop the part still in use.
-  void UnmapFilled(std::uint64_t offset) {
-    const std::uint64_t left = offset / kZerosBytes * kZerosBytes;
-    if (left >= unmapped_ + std::max(kZerosBytes, capacity() / kUnmappings)) {
-      ::madvise(memory_ + unmapped_, left - unmapped_, MADV_DONTNEED);
-      unmapped_ = left;
+  // Unmaps the folios below `offset` to limit resident memory, if they have at least `bytes_min`.
+  void UnmapFilled(std::uint64_t offset, std::uint64_t bytes_min) {
+    const std::uint64_t end = offset / kZerosBytes * kZerosBytes;
+    std::uint64_t begin = unmapped_.load(std::memory_order_relaxed);
+    if (end >= begin + bytes_min && unmapped_.compare_exchange_strong(begin, end)) {
+      Unmap(begin, end);
     }
   }
 
@@ -294,21 +325,24 @@ class MappedLogFile final : public LogFile {
   char* const memory_;
 
   // Accessed only by the writer.
-  bool uses_pwrite_ = false;    // The last lent buffer goes through pwrite.
-  bool may_have_hole_ = false;  // If set, all records use pwrite.
-  int pwrites_left_ = 0;        // Remaining records that use pwrite even if small.
-  std::uint64_t claimed_ = 0;   // The writer owns everything below this offset.
-  std::uint64_t unmapped_ = 0;
+  bool uses_pwrite_ = false;          // The last lent buffer goes through pwrite.
+  bool may_have_hole_ = false;        // If set, all records use pwrite.
+  int pwrites_left_ = 0;              // Remaining records that use pwrite even if small.
+  std::uint64_t claimed_ = 0;         // The writer owns everything below this offset.
+  std::uint64_t frequent_below_ = 0;  // A sync below this offset follows the last one closely.
   int first_pwrites_left_ = kFirstPwrites;
 
   std::atomic<bool> was_synced_{false};  // Since the last Lend.
   std::atomic<std::uint64_t> paused_until_{0};
+  std::atomic<std::uint64_t> small_record_at_{0};  // The last one below kUnpreparedBytesMin.
+  std::atomic<std::uint64_t> committed_{0};        // The end of the last record.
+  std::atomic<std::uint64_t> unmapped_{0};
+  std::atomic<bool> has_prepared_{false};  // Prepare may have left zeros past the last record.
 
   Mutex mutex_;
   ConditionVariable zeroed_;
   std::uint64_t ready_ FIRN_GUARDED_BY(mutex_) = 0;           // End of prepared or claimed space.
   std::uint64_t zeroing_ FIRN_GUARDED_BY(mutex_) = kNowhere;  // Where zeros are being written.
-  bool uses_mapping_ FIRN_GUARDED_BY(mutex_) = true;          // The last Claim used the mapping.
 };
 
 // Maps the whole file. Returns nullptr on failure, such as an address space limit.

@@ -48,6 +48,8 @@ TEST(LogWithAHole, UsesOnlySystemCalls) {
     log->Commit(offset, kRecord).value();
   }
   log->Prepare(offset);
+  log->Sync().value();  // Only frequent syncs drop the prepared pages.
+  log->Lend(offset, kRecord).value();
   disk_is_full = true;
   log->Sync().value();
   // Write more records than normally use pwrite after a sync, and one that is normally too large.
