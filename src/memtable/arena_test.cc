@@ -187,20 +187,20 @@ TEST(ChunkPool, ReleasesChunksWhenMemtablesShrink) {
   EXPECT_EQ(pool.Take(), nullptr);
 }
 
-TEST(ChunkPool, PreparesAChunkForTheActiveOrNextMemtable) {
+TEST(ChunkPool, PreparesTwoChunksForTheActiveOrNextMemtable) {
   ChunkPool pool(64 * kMebi);
   Arena arena(8, &pool);
   Fill(arena, 10 * kMebi);
   EXPECT_EQ(pool.held_bytes(), 0u);
   pool.Prepare();
   pool.Prepare();
-  EXPECT_EQ(pool.held_bytes(), ChunkPool::kChunkBytes);
+  EXPECT_EQ(pool.held_bytes(), 2 * ChunkPool::kChunkBytes);
   EXPECT_EQ(pool.surplus_bytes(), 0u);
-  Fill(arena, 3 * kMebi);
+  Fill(arena, 5 * kMebi);
   EXPECT_EQ(pool.held_bytes(), 0u);
-  Fill(arena, 51 * kMebi);
+  Fill(arena, 49 * kMebi);
   pool.Prepare();
-  EXPECT_EQ(pool.held_bytes(), ChunkPool::kChunkBytes);
+  EXPECT_EQ(pool.held_bytes(), 2 * ChunkPool::kChunkBytes);
   EXPECT_GT(pool.surplus_bytes(), 0u) << "the memtable is about full: the budget pays twice";
   pool.BeginMemtable();
   EXPECT_EQ(pool.surplus_bytes(), 0u);

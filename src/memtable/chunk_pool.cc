@@ -69,16 +69,19 @@ std::size_t ChunkPool::surplus_bytes() const {
 
 void ChunkPool::Prepare() {
   NoteDemand();
-  if (held_bytes() > 0 || held_bytes_max() == 0) {
-    return;
+  // A memtable grows faster than its log and has two arenas, so it may take two chunks between two
+  // calls. A few writes do not justify that much memory.
+  const bool is_growing = taken_bytes_.load(std::memory_order_relaxed) >= 4 * kChunkBytes;
+  const std::size_t wanted = std::min((is_growing ? 2 : 1) * kChunkBytes, held_bytes_max());
+  for (std::size_t held = held_bytes(); held < wanted; held += kChunkBytes) {
+    char* const chunk = Map(Pages::kHuge);
+    // Touch the pages directly. MADV_POPULATE_WRITE would block all other threads that map memory
+    // until the kernel has allocated the huge page.
+    for (std::size_t at = 0; at < kChunkBytes; at += SystemPageBytes()) {
+      chunk[at] = 0;
+    }
+    Keep(chunk);
   }
-  char* const chunk = Map(Pages::kHuge);
-  // Touch the pages directly. MADV_POPULATE_WRITE would block all other threads that map memory
-  // until the kernel has allocated the huge page.
-  for (std::size_t at = 0; at < kChunkBytes; at += SystemPageBytes()) {
-    chunk[at] = 0;
-  }
-  Keep(chunk);
 }
 
 void ChunkPool::Keep(char* chunk) {

@@ -6,7 +6,7 @@
 //
 // The pool uses at most one future memtable's share of the memory budget. Pooled chunks are used
 // before new ones are mapped, so memtables and pool together never exceed the memtables' peak plus
-// one prepared chunk. Thread-safe; a memtable and its pool may outlive the engine.
+// two prepared chunks. Thread-safe; a memtable and its pool may outlive the engine.
 //
 // Small memtables bypass the pool. A full chunk for either of their two arenas (nodes and records)
 // would be most of their memory, so they would count as full after a few entries.
@@ -41,7 +41,7 @@ class ChunkPool {
   char* Take();
   // Accounts for memory that the active memtable allocated outside the pool.
   void CountTaken(std::size_t bytes);
-  // Prefaults a chunk for the active or next memtable, so that the writer does not stall. Blocks.
+  // Prefaults chunks for the active or next memtable, so that the writer does not stall. Blocks.
   void Prepare();
   // Adds a chunk from Map to the pool, or returns it to the OS.
   void Keep(char* chunk);
