@@ -163,7 +163,7 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
 
   do {  // Several large writes may wait for memory that only one of them gets.
     request.Renew();
-    if ((bytes > kRecordBytesSoft || active_is_full_.load(std::memory_order_relaxed)) &&
+    if ((NeedsNewMemtable(bytes) || active_is_full_.load(std::memory_order_relaxed)) &&
         request.may_wait) [[unlikely]] {
       FIRN_TRY(AwaitMemory());
     }
@@ -427,6 +427,12 @@ std::size_t WritePath::FreeMemtables() const {
 bool WritePath::WouldOverflow(std::size_t bytes) const {
   return bytes > kRecordBytesSoft && !active_->empty() &&
          active_->memory_bytes() + bytes > uses_.memory.memtable_bytes();
+}
+
+// Like WouldOverflow, but for any thread, and also for a write that overfills an empty memtable.
+bool WritePath::NeedsNewMemtable(std::size_t bytes) const {
+  return bytes > kRecordBytesSoft &&
+         tree_.view().Get()->active->memory_bytes() + bytes > uses_.memory.memtable_bytes();
 }
 
 Result<void> WritePath::SwitchMemtable() {

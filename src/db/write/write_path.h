@@ -134,6 +134,7 @@ class WritePath {
   Result<std::uint64_t> BeginFlush();
   void SkipTo(SequenceNumber last);
   bool WouldOverflow(std::size_t bytes) const;
+  bool NeedsNewMemtable(std::size_t bytes) const;
   std::size_t FreeMemtables() const;  // How many more the memory budget allows.
   bool MayFreeze() const { return FreeMemtables() > 0; }
   std::uint64_t UserBytes() const {

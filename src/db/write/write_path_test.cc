@@ -86,5 +86,19 @@ TEST_F(Backpressure, PausesWritersBeforeTheyRunOutOfMemtables) {
   EXPECT_GT(statistics().delay_memtables, nanoseconds(0));
 }
 
+TEST_F(Backpressure, LargeWriteWaitsForAFlushOnlyIfItDoesNotFit) {
+  Options options;
+  options.memtable_bytes = 4 << 20;
+  options.memory_budget_bytes = 16 << 20;  // Allows two memtables.
+  engine_.Open(options).value();
+  const std::string value(1'500'000, 'v');
+  for (const char* key : {"a", "b", "c", "d"}) {
+    engine_.Put(key, value).value();
+  }
+  EXPECT_EQ(statistics().flushes, 0u);
+  engine_.Put("e", value).value();
+  EXPECT_EQ(statistics().flushes, 1u);
+}
+
 }  // namespace
 }  // namespace firn::write_path_test
