@@ -4,9 +4,12 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/node_id.h"
@@ -121,11 +124,32 @@ struct EntryView {
   std::string_view data{};
 };
 
+// Immutable bytes that copies of an entry share, also across threads.
+class EntryData {
+ public:
+  EntryData() = default;
+  explicit(false) EntryData(std::string bytes)
+      : bytes_(std::make_shared<const std::string>(std::move(bytes))) {}
+
+  explicit(false) operator std::string_view() const {
+    return bytes_ != nullptr ? std::string_view(*bytes_) : "";
+  }
+  std::size_t size() const { return std::string_view(*this).size(); }
+  bool empty() const { return size() == 0; }
+
+  friend bool operator==(const EntryData& left, const EntryData& right) {
+    return std::string_view(left) == std::string_view(right);
+  }
+
+ private:
+  std::shared_ptr<const std::string> bytes_;
+};
+
 struct LogEntry {
   Term term;
   LogIndex index;
   EntryKind kind = EntryKind::kData;
-  std::string data;
+  EntryData data;
 
   EntryView view() const { return {term, index, kind, data}; }
 

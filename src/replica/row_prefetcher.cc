@@ -27,7 +27,7 @@ void RowPrefetcher::Turn(const std::shared_ptr<Engine>& engine) {
   bytes_ = 0;
   task_.Start([engine, groups = std::exchange(groups_, {})] {
     std::vector<Command> commands;
-    for (const std::string& group : groups) {
+    for (const EntryData& group : groups) {
       static_cast<void>(DecodeGroup(group, commands));  // Applying it reports the error.
     }
     GroupReader(*engine, commands).Prefetch();

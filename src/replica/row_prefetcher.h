@@ -8,7 +8,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <string>
 #include <vector>
 
 #include "db/engine.h"
@@ -34,7 +33,7 @@ class RowPrefetcher {
   static constexpr std::uint64_t kEntriesAfterColdOne = 64;
 
   std::uint64_t entries_to_prefetch_ = 0;
-  std::vector<std::string> groups_;
+  std::vector<EntryData> groups_;
   std::uint64_t bytes_ = 0;  // Of `groups_`.
   LaneTask<bool> task_;
 };

@@ -264,7 +264,7 @@ Result<LogEntry> RaftLog::Read(LogIndex index) const {
 StoredEntry RaftLog::Find(LogIndex index) const {
   FIRN_CHECK(index > start_.index && index <= LastIndex(), index, LastIndex());
   const Slot& slot = At(index);
-  return {.entry = {slot.term, index, slot.kind, slot.data.value_or("")},
+  return {.entry = {slot.term, index, slot.kind, slot.data.value_or(EntryData())},
           .place = slot.data ? std::nullopt : std::optional(slot.place)};
 }
 
@@ -273,7 +273,7 @@ Result<void> RaftLog::Load(StoredEntry& stored) const {
     FIRN_TRY_ASSIGN(const std::string payload,
                     ReadLogRecord(setup_.files, setup_.directory, *stored.place));
     FIRN_TRY_ASSIGN(const RaftLogRecord record, DecodeRaftLogRecord(payload));
-    stored.entry.data = record.data;
+    stored.entry.data = std::string(record.data);
     stored.place.reset();
   }
   return {};

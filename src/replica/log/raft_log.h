@@ -133,8 +133,8 @@ class RaftLog {
     EntryKind kind = EntryKind::kData;
     LogPlace place;
     std::uint64_t size = 0;
-    std::uint64_t end = 0;            // Running total of `size`, including this slot.
-    std::optional<std::string> data;  // Empty if not cached.
+    std::uint64_t end = 0;          // Running total of `size`, including this slot.
+    std::optional<EntryData> data;  // Empty if not cached.
   };
 
   explicit RaftLog(RaftLogSetup setup) : setup_(std::move(setup)) {}

@@ -75,6 +75,16 @@ TEST(RaftLog, JoiningNodeStartsEmpty) {
   EXPECT_EQ(Reopen(files, {})->FirstIndex(), (LogIndex{1}));
 }
 
+TEST(RaftLog, ReadersShareACachedEntryAndKeepItAfterItIsReplaced) {
+  MemoryFileSystem files;
+  const auto log = Create(files);
+  AppendRange(*log, 2, 2, 3);
+  const StoredEntry found = log->Find({2});
+  EXPECT_TRUE(found.entry.view().data.data() == log->ViewCached({2})->data.data());
+  AppendRange(*log, 2, 2, 4);
+  EXPECT_EQ(found.entry, EntryAt(2, 3));
+}
+
 TEST(RaftLog, EntriesAreReadBackFromMemoryAndFromDisk) {
   MemoryFileSystem files;
   auto log = Create(files);

@@ -62,16 +62,17 @@ std::string StateOf(const golden::Command& command) {
 
 // The outcomes and checksum after applying one entry, whose data is the input.
 std::string ChecksumOf(const golden::Command& command) {
-  LogEntry entry{.term = {std::stoull(command.Get("term"))},
-                 .index = {std::stoull(command.Get("index"))},
-                 .kind = EntryKind::kData,
-                 .data = {}};
+  std::string data;
   for (const std::string& line : command.input) {
     std::istringstream bytes(line);
     for (unsigned byte = 0; bytes >> std::hex >> byte;) {
-      entry.data.push_back(static_cast<char>(byte));
+      data.push_back(static_cast<char>(byte));
     }
   }
+  const LogEntry entry{.term = {std::stoull(command.Get("term"))},
+                       .index = {std::stoull(command.Get("index"))},
+                       .kind = EntryKind::kData,
+                       .data = data};
   Replayer replica;
   std::string text;
   for (const Outcome& outcome : replica.Apply(entry)) {

@@ -151,7 +151,7 @@ TEST_F(StateMachineTest, MalformedGroupIsAnError) {
   const LogEntry entry = log_.Group({write});
   for (std::size_t size = 1; size < entry.data.size(); ++size) {
     LogEntry cut = entry;
-    cut.data.resize(size);
+    cut.data = std::string(entry.view().data.substr(0, size));
     EXPECT_FALSE(Replayer().machine().Apply(cut)) << size;
   }
 }
