@@ -62,21 +62,26 @@ std::string Proposals::BuildGroup(bool allow_wide, std::optional<LeaderTime> now
   const bool is_turn_of_large = !large_.empty() && (waiting_.empty() || !had_large_);
   std::deque<Waiting>& queue = is_turn_of_large ? large_ : waiting_;
   std::uint64_t operations = 0;
+  std::size_t bytes = group.size();
   while (!queue.empty()) {
     const Waiting& next = queue.front();
     operations += OperationsOf(next.command, allow_wide);
     const bool is_full =
-        group.size() + next.bytes > config_.group_bytes_max || operations > kGroupOperationsMax;
+        bytes + next.bytes > config_.group_bytes_max || operations > kGroupOperationsMax;
     if (is_full && !group_.empty()) {
       break;
     }
-    group.Add(next.command);
+    bytes += GroupBuilder::BytesOf(next.command);
     if (allow_wide && next.command.kind == Command::Kind::kEtcd) {
       group.MakeWide();
     }
     waiting_bytes_ -= next.bytes;
     group_.push_back(next);
     queue.pop_front();
+  }
+  group.Reserve(bytes);  // The log's cache keeps this buffer, and counts only its size.
+  for (const Waiting& member : group_) {
+    group.Add(member.command);
   }
   return group.Take();
 }

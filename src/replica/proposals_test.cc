@@ -147,6 +147,22 @@ TEST(Proposals, LargeCommandsAlternateWithSmallOnes) {
   proposals.AbortPending();
 }
 
+TEST_P(ProposalsTest, GroupHasNoSpareCapacity) {
+  const std::string text(200, 't');
+  using enum Command::Kind;
+  for (const Command::Kind kind : {kOpenSession, kCloseSession, kWrite, kEtcd, kDeleteRange}) {
+    for (const Condition::Kind condition : {Condition::Kind::kNone, Condition::Kind::kAbsent,
+                                            Condition::Kind::kValue, Condition::Kind::kRevision}) {
+      for (const Author& author : {Author{}, Author{"ann", 300}}) {
+        proposals_.Add({kind, {70'000, 200}, {condition, "key", text, 300}, text, author}, *this);
+      }
+    }
+  }
+  const std::string group = proposals_.BuildGroup(true);
+  EXPECT_EQ(proposals_.waiting_bytes(), 0U);
+  EXPECT_LT(group.capacity(), group.size() + 16);
+}
+
 TEST_P(ProposalsTest, LargeBatchDoesNotWait) {
   Add(100);
   EXPECT_EQ(ProposeIfDue(), 100U);

@@ -41,6 +41,20 @@ void PutCondition(std::string& out, const Condition& condition) {
   }
 }
 
+std::size_t StringBytes(std::string_view bytes) { return VarintBytes(bytes.size()) + bytes.size(); }
+
+std::size_t ConditionBytes(const Condition& condition) {
+  using enum Condition::Kind;
+  return 1 + (condition.kind != kNone ? StringBytes(condition.key) : 0) +
+         (condition.kind == kValue ? StringBytes(condition.value) : 0) +
+         (condition.kind == kRevision ? VarintBytes(condition.revision) : 0);
+}
+
+bool HasOperations(const Command& command) {
+  return command.kind != Command::Kind::kOpenSession &&
+         command.kind != Command::Kind::kCloseSession;
+}
+
 Result<Condition> DecodeCondition(Decoder& in) {
   Condition condition;
   const auto kind = in.Little<std::uint8_t>();
@@ -153,6 +167,17 @@ GroupBuilder::GroupBuilder(const GroupHeader& header) : has_time_(header.propose
 
 void GroupBuilder::MakeWide() { bytes_.front() = GroupVersionOf(has_time_, true); }
 
+std::size_t GroupBuilder::BytesOf(const Command& command) {
+  std::size_t bytes = 1 + VarintBytes(command.tag.session) + VarintBytes(command.tag.sequence);
+  if (command.author != Author{}) {
+    bytes += 1 + StringBytes(command.author.user) + VarintBytes(command.author.auth_revision);
+  }
+  if (command.kind == Command::Kind::kWrite) {
+    bytes += ConditionBytes(command.condition);
+  }
+  return bytes + (HasOperations(command) ? StringBytes(command.operations) : 0);
+}
+
 void GroupBuilder::Add(const Command& command) {
   if (command.author != Author{}) {
     bytes_.push_back(static_cast<char>(kAuthorKind));
@@ -165,7 +190,7 @@ void GroupBuilder::Add(const Command& command) {
   if (command.kind == Command::Kind::kWrite) {
     PutCondition(bytes_, command.condition);
   }
-  if (command.kind != Command::Kind::kOpenSession && command.kind != Command::Kind::kCloseSession) {
+  if (HasOperations(command)) {
     PutString(bytes_, command.operations);
   }
 }

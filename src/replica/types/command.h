@@ -143,6 +143,9 @@ class GroupBuilder {
  public:
   explicit GroupBuilder(const GroupHeader& header);
 
+  // How much Add grows the group.
+  static std::size_t BytesOf(const Command& command);
+  void Reserve(std::size_t bytes) { bytes_.reserve(bytes); }
   void Add(const Command& command);
   void MakeWide();  // See GroupHeader::is_wide.
   std::size_t size() const { return bytes_.size(); }
