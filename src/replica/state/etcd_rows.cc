@@ -40,8 +40,9 @@ etcd::ByteBudget EtcdRows::byte_budget() const {
 Result<std::optional<etcd::RowStore::Row>> EtcdRows::Get(std::string_view name) const {
   if (const auto found = written_.find(name); found != written_.end()) {
     const Written& written = found->second;
-    return written.value ? std::optional(Row{.value = *written.value, .sequence = written.sequence})
-                         : std::nullopt;
+    return written.is_deleted ? std::nullopt
+                              : std::optional(Row{.value = std::string(ValueOf(written)),
+                                                  .sequence = written.sequence});
   }
   FIRN_TRY_ASSIGN(TracedRead read, stored_.Get(name));
   return RowOf(std::move(read));
@@ -50,11 +51,12 @@ Result<std::optional<etcd::RowStore::Row>> EtcdRows::Get(std::string_view name) 
 // Iterates over stored rows and pending writes together. A pending write shadows a stored row.
 class EtcdRows::Cursor final : public etcd::RowCursor {
  public:
-  Cursor(const GroupReader& stored, const WrittenRows& written, const etcd::RowRange& range)
-      : stored_(stored.Open(range)),
-        all_written_(written),
-        written_(written.lower_bound(range.from)),
-        written_end_(written.lower_bound(std::max(range.from, range.to))) {
+  Cursor(const EtcdRows& rows, const etcd::RowRange& range)
+      : rows_(rows),
+        stored_(rows.stored_.Open(range)),
+        all_written_(rows.written_),
+        written_(all_written_.lower_bound(range.from)),
+        written_end_(all_written_.lower_bound(std::max(range.from, range.to))) {
     Settle();
   }
 
@@ -63,7 +65,7 @@ class EtcdRows::Cursor final : public etcd::RowCursor {
     return is_written_ ? std::string_view(written_->first) : stored_->name();
   }
   std::string_view value() const override {
-    return is_written_ ? std::string_view(*written_->second.value) : stored_->value();
+    return is_written_ ? std::string_view(written_value_) : stored_->value();
   }
   std::uint64_t sequence() const override {
     return is_written_ ? written_->second.sequence : stored_->sequence();
@@ -96,34 +98,42 @@ class EtcdRows::Cursor final : public etcd::RowCursor {
       if (is_written_ && stored_->valid() && written_->first == stored_->name()) {
         stored_->Next();
       }
-      if (!is_written_ || written_->second.value) {
+      if (!is_written_) {
+        return;
+      }
+      if (!written_->second.is_deleted) {
+        written_value_ = rows_.ValueOf(written_->second);
         return;
       }
       ++written_;
     }
   }
 
+  const EtcdRows& rows_;
   const std::unique_ptr<etcd::RowCursor> stored_;
   const WrittenRows& all_written_;
   WrittenRows::const_iterator written_;
   const WrittenRows::const_iterator written_end_;
   bool is_written_ = false;
+  std::string written_value_;  // A copy, because a write during the scan may move the batch.
 };
 
 std::unique_ptr<etcd::RowCursor> EtcdRows::Open(const etcd::RowRange& range) const {
-  return std::make_unique<Cursor>(stored_, written_, range);
+  return std::make_unique<Cursor>(*this, range);
 }
 
 void EtcdRows::Put(std::string_view name, std::string_view value) {
   EncodePut(operations_.encoded, name, value);
   ++operations_.count;
-  written_[std::string(name)] = {.value = std::string(value), .sequence = sequence()};
+  written_[std::string(name)] = {.offset = operations_.encoded.size() - value.size(),
+                                 .size = value.size(),
+                                 .sequence = sequence()};
 }
 
 void EtcdRows::Delete(std::string_view name) {
   EncodeDelete(operations_.encoded, name);
   ++operations_.count;
-  written_[std::string(name)] = {.value = std::nullopt, .sequence = sequence()};
+  written_[std::string(name)] = {.is_deleted = true, .sequence = sequence()};
 }
 
 }  // namespace firn

@@ -4,6 +4,7 @@
 // the end, so this class overlays the writes so far on the stored rows.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -48,11 +49,18 @@ class EtcdRows final : public etcd::RowStore {
 
  private:
   struct Written {
-    std::optional<std::string> value;  // Empty if deleted.
+    bool is_deleted = false;
+    std::size_t offset = 0;  // The value's position in the write batch, which only grows.
+    std::size_t size = 0;
     std::uint64_t sequence = 0;
   };
   using WrittenRows = std::map<std::string, Written, std::less<>>;
   class Cursor;
+
+  // Valid until the next write.
+  std::string_view ValueOf(const Written& written) const {
+    return std::string_view(operations_.encoded).substr(written.offset, written.size);
+  }
 
   GroupReader& stored_;
   const Operations operations_;

@@ -22,6 +22,9 @@
 namespace firn {
 namespace {
 
+// Usually covers the rows that a command adds to its own bytes, such as its result or its history.
+constexpr std::size_t kAddedBytesPerCommand = 256;
+
 // The era is derived here, because a new leader proposes before it has applied the earlier entries.
 Stamp StampAfter(const Stamp& last, const LeaderTime& now) {
   const bool starts_era = last.era == 0 || now.has_stepped || now.time < last.time;
@@ -122,6 +125,7 @@ Result<StateMachine::Applied> StateMachine::Apply(
     for (const Command& command : commands) {
       group.Reserve(command);
     }
+    group.operations.reserve(entry.data.size() + commands.size() * kAddedBytesPerCommand);
     group.stored.emplace(*engine_, commands, retry);
     applied.proposal = header.proposal;
     group.is_wide = header.is_wide;
