@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "etcd/txn.h"
 
+#include <cstddef>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "base/check.h"
@@ -32,6 +34,8 @@ KeyInterval TakeKeys(Decoder& in) {
   return keys;
 }
 
+void PutTxn(std::string& out, const Txn& txn);
+
 struct OperationEncoder {
   std::string& out;
 
@@ -54,7 +58,7 @@ struct OperationEncoder {
   }
   void operator()(const Txn& txn) const {
     Begin(OperationTag::kTxn);
-    Encode(out, txn);
+    PutTxn(out, txn);
   }
 };
 
@@ -64,6 +68,28 @@ void PutOperations(std::string& out, const std::vector<Operation>& operations) {
     std::visit(OperationEncoder{out}, operation.what);
   }
 }
+
+// An upper bound on the encoded size.
+struct SizeEstimator {
+  static constexpr std::size_t kNumbersBytesMax = 32;  // Per comparison or operation.
+
+  static std::size_t BytesOf(const KeyInterval& keys) { return keys.key.size() + keys.end.size(); }
+  std::size_t operator()(const Range& range) const { return BytesOf(range.keys); }
+  std::size_t operator()(const Put& put) const { return put.key.size() + put.value.size(); }
+  std::size_t operator()(const Delete& deletion) const { return BytesOf(deletion.keys); }
+  std::size_t operator()(const Txn& txn) const {
+    std::size_t bytes = kNumbersBytesMax;  // Also covers the end of the command.
+    for (const Compare& compare : txn.compares) {
+      bytes += kNumbersBytesMax + BytesOf(compare.keys) + compare.value.size();
+    }
+    for (const std::vector<Operation>* branch : {&txn.success, &txn.failure}) {
+      for (const Operation& operation : *branch) {
+        bytes += kNumbersBytesMax + std::visit(*this, operation.what);
+      }
+    }
+    return bytes;
+  }
+};
 
 Result<Compare> TakeCompare(Decoder& in) {
   Compare compare;
@@ -133,9 +159,7 @@ Result<Txn> TakeTxn(Decoder& in, int depth) {
   return txn;
 }
 
-}  // namespace
-
-void Encode(std::string& out, const Txn& txn) {
+void PutTxn(std::string& out, const Txn& txn) {
   PutVarint(out, txn.compares.size());
   for (const Compare& compare : txn.compares) {
     out.push_back(static_cast<char>(compare.target));
@@ -146,6 +170,14 @@ void Encode(std::string& out, const Txn& txn) {
   }
   PutOperations(out, txn.success);
   PutOperations(out, txn.failure);
+}
+
+}  // namespace
+
+// Without the reservation, the first byte after a large value would copy it and double the buffer.
+void Encode(std::string& out, const Txn& txn) {
+  out.reserve(out.size() + SizeEstimator()(txn));
+  PutTxn(out, txn);
 }
 
 Result<Txn> DecodeTxn(Decoder& in) {

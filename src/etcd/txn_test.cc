@@ -51,6 +51,14 @@ TEST(EtcdTxn, RejectsExcessiveNesting) {
   EXPECT_EQ(DecodeTxn(in).error().code, ErrorCode::kCorruption);
 }
 
+TEST(EtcdCommand, BufferOfALargePutHasLittleSpareCapacity) {
+  const std::string value(100'000, 'v');
+  Txn txn = Sample();
+  std::get<Txn>(txn.failure.front().what).success.push_back({Put{.key = "d", .value = value}});
+  const std::string bytes = Encode(Command(txn), UINT64_MAX);
+  EXPECT_LT(bytes.capacity(), bytes.size() + 1'000);
+}
+
 TEST(EtcdCommand, CommandAndResultRoundTrip) {
   for (const Command& command : {Command(Sample()), Command(Grant{.lease = 1, .seconds = 300}),
                                  Command(Revoke{.lease = 1}), Command(Compact{.revision = -1})}) {
