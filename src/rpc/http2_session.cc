@@ -25,6 +25,7 @@ using namespace std::chrono_literals;
 constexpr std::int32_t kStreamWindowBytes = 1 << 20;
 constexpr std::int32_t kConnectionWindowBytes = 16 << 20;
 constexpr std::size_t kFrameBytes = std::size_t{16} << 10;
+constexpr std::size_t kFrameHeaderBytes = 9;
 constexpr std::size_t kQueuedFramesMax = 2'000;
 // What a call costs besides its metadata and large messages.
 constexpr std::size_t kCallStateBytes = 2'048;
@@ -193,7 +194,8 @@ struct Http2Session::Callbacks {
   }
 
   // nghttp2 pulls only what flow control allows, which is the backpressure on the call's producer.
-  static ssize_t ReadResponse(nghttp2_session*, std::int32_t stream_id, std::uint8_t* out,
+  // The bytes bypass its buffer, and FinishDataFrame follows at once.
+  static ssize_t ReadResponse(nghttp2_session*, std::int32_t stream_id, std::uint8_t*,
                               std::size_t size, std::uint32_t* flags, nghttp2_data_source*,
                               void* session) {
     Http2Session& self = Self(session);
@@ -205,7 +207,9 @@ struct Http2Session::Callbacks {
     }
     ServerCall& call = *found;
     const bool had_room = call.HasRoom();
-    const std::size_t count = call.ReadOutput({reinterpret_cast<char*>(out), size});
+    *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
+    self.output_->append(kFrameHeaderBytes, '\0');
+    const std::size_t count = call.ReadOutput(*self.output_, size);
     self.NoteProgress(call, count);
     self.pace_.NoteRead(count);
     self.state_->is_reader.store(self.pace_.is_reader(), std::memory_order_relaxed);
@@ -221,6 +225,15 @@ struct Http2Session::Callbacks {
       }
     }
     return static_cast<ssize_t>(count);
+  }
+
+  // Fills in the header, and pauses so that Produce can check its limit. Frames are never padded.
+  static int FinishDataFrame(nghttp2_session*, nghttp2_frame*, const std::uint8_t* header,
+                             std::size_t size, nghttp2_data_source*, void* session) {
+    std::string& out = *Self(session).output_;
+    out.replace(out.size() - size - kFrameHeaderBytes, kFrameHeaderBytes,
+                ViewOf(header, kFrameHeaderBytes));
+    return NGHTTP2_ERR_PAUSE;
   }
 
   static bool IsWellFormed(const nghttp2_headers& frame, const RequestHead& head) {
@@ -261,6 +274,7 @@ Http2Session::Http2Session(const SessionOptions& options, std::shared_ptr<Connec
   nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, Callbacks::OnFrameSent);
   nghttp2_session_callbacks_set_on_frame_not_send_callback(callbacks, Callbacks::OnFrameNotSent);
   nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, Callbacks::OnStreamClosed);
+  nghttp2_session_callbacks_set_send_data_callback(callbacks, Callbacks::FinishDataFrame);
   nghttp2_option_set_no_auto_window_update(settings, 1);
   nghttp2_option_set_no_http_messaging(settings, 1);  // HeaderValidator does that.
   nghttp2_option_set_no_closed_streams(settings, 1);
@@ -513,15 +527,18 @@ bool Http2Session::Produce(std::string& out, std::size_t bytes_max) {
         return true;
       }
       const std::uint8_t* frame = nullptr;
+      const std::size_t bytes_before = out.size();
+      output_ = &out;
       const ssize_t size = nghttp2_session_mem_send(session_, &frame);
+      output_ = nullptr;
       if (size < 0) {
         has_failed_ = true;
         return false;
       }
-      if (size == 0) {
+      out.append(ViewOf(frame, static_cast<std::size_t>(size)));
+      if (out.size() == bytes_before) {
         break;
       }
-      out.append(ViewOf(frame, static_cast<std::size_t>(size)));
       has_produced = true;
     }
   }

@@ -158,6 +158,7 @@ class Http2Session {
   std::vector<std::int32_t> writable_;       // Streams that have room again, for output or input.
   std::list<std::function<void()>> parked_;  // Tasks that wait for the backlog to shrink.
 
+  std::string* output_ = nullptr;  // Set while nghttp2 produces a frame.
   ResponseCharge unsent_;
   ReadPace pace_;
   std::chrono::nanoseconds pace_check_at_ = net::EventLoop::kNever;

@@ -313,6 +313,13 @@ TEST_F(Http2, AFullQueueSlowsAStreamAndNeverEndsIt) {
   EXPECT_EQ(client_.Code(stream), RpcCode::kOk);
 }
 
+TEST_F(Http2, OutputStopsWithinAFrameOfItsLimit) {
+  const std::size_t stream = client_.Call("/t/Large");
+  client_.server.session().Receive(Frame(NGHTTP2_WINDOW_UPDATE, 0, stream, Word(1 << 20)));
+  const std::string frame = Frame(NGHTTP2_DATA, 0, stream, std::string(16'384, 'x'));
+  EXPECT_TRUE(client_.server.TakeOutput(frame.size() + 1) == frame + frame);
+}
+
 TEST_F(Http2, FlowControlStopsTheProducerOfAStream) {
   const std::size_t stream = client_.Call("/t/Endless");
   EXPECT_LT(client_.server.handled(), 140U) << "a window and a buffer of 64 KiB each";

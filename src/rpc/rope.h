@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <list>
 #include <memory>
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -45,18 +44,21 @@ class Rope {
       *this = std::move(other);
       return;
     }
-    for (auto& piece : other.pieces_) {
-      AppendShared(std::move(piece));
+    if (!other.pieces_.empty()) {
+      SealTail();
+      size_ += other.size_ - other.tail_.size();
+      pieces_.splice(pieces_.end(), other.pieces_);
     }
     Append(other.tail_);
   }
 
-  // Moves bytes from the front into `out`, and returns how many.
-  std::size_t Read(std::span<char> out) {
-    const std::size_t count = std::min(out.size(), size_);
+  // Moves bytes from the front to the end of `out`, and returns how many.
+  std::size_t Read(std::string& out, std::size_t bytes_max) {
+    const std::size_t count = std::min(bytes_max, size_);
     for (std::size_t done = 0; done < count;) {
       const std::string& front = pieces_.empty() ? tail_ : *pieces_.front();
-      const std::size_t copied = front.copy(out.data() + done, count - done, read_);
+      const std::size_t copied = std::min(count - done, front.size() - read_);
+      out.append(front, read_, copied);
       done += copied;
       read_ += copied;
       if (read_ == front.size()) {
@@ -69,8 +71,9 @@ class Rope {
   }
 
   std::string ReadAll() {
-    std::string all(size_, '\0');
-    Read(all);
+    std::string all;
+    all.reserve(size_);
+    Read(all, size_);
     return all;
   }
 

@@ -69,7 +69,11 @@ void ServerCall::ReceiveData(std::string_view bytes) {
     return OnBody(bytes);
   }
   if (input_.empty()) {
-    input_ = bytes.substr(DeliverMessages(bytes));
+    bytes.remove_prefix(DeliverMessages(bytes));
+    if (!bytes.empty()) {
+      input_.reserve(input_bytes_);  // The whole message, if it has been charged.
+      input_ = bytes;
+    }
   } else if (const std::size_t used = DeliverMessages(input_.append(bytes)); used > 0) {
     input_.substr(used).swap(input_);
   }
@@ -336,8 +340,8 @@ void ServerCall::Abort(RpcStatus status) {
   Finish(std::move(status));
 }
 
-std::size_t ServerCall::ReadOutput(std::span<char> out) {
-  const std::size_t count = output_.Read(out);
+std::size_t ServerCall::ReadOutput(std::string& out, std::size_t bytes_max) {
+  const std::size_t count = output_.Read(out, bytes_max);
   http2_.pace.NoteRead(count);
   if (output_.empty()) {
     http2_.pace.NoteProgress();

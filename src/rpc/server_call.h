@@ -118,8 +118,8 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   void ReceiveData(std::string_view bytes);
   // Answers a request that is not a gRPC call.
   void RefuseHttp(int status, const std::string& reason);
-  // Moves response bytes into `out`, and returns how many.
-  std::size_t ReadOutput(std::span<char> out);
+  // Moves response bytes to the end of `out`, and returns how many.
+  std::size_t ReadOutput(std::string& out, std::size_t bytes_max);
   void NotifyIfWritable();
   void Close();
 
