@@ -51,24 +51,26 @@ void AddToRuns(std::vector<EventRun>& runs, std::uint32_t event) {
   runs.back().end = event + 1;
 }
 
-// Returns nullopt if the key does not exist. The result points into the arguments.
-Result<std::optional<KeyValue>> DecodeKeyValue(
-    std::string_view key, const std::array<std::optional<std::string>, kRowsPerVersion>& rows) {
-  const auto& [key_row, value_row] = rows;
-  if (!key_row) {
+std::shared_ptr<const std::string> ShareRow(std::optional<std::string> row) {
+  return row ? std::make_shared<const std::string>(*std::move(row)) : nullptr;
+}
+
+}  // namespace
+
+Result<std::optional<KeyValue>> EventReader::DecodeKeyValue(std::string_view key,
+                                                            const KeyVersion& version) {
+  if (!version.key_row) {
     return std::optional<KeyValue>();
   }
-  FIRN_TRY_ASSIGN(const KeyRow row, DecodeKeyRow(*key_row));
-  if (row.has_value_row && !value_row) {
+  FIRN_TRY_ASSIGN(const KeyRow row, DecodeKeyRow(*version.key_row));
+  if (row.has_value_row && version.value_row == nullptr) {
     return Error{ErrorCode::kCorruption, "etcd row: the value of a key is missing"};
   }
   return std::optional(
       KeyValue{.key = key,
                .row = row,
-               .value = row.has_value_row ? std::string_view(*value_row) : row.value});
+               .value = row.has_value_row ? std::string_view(*version.value_row) : row.value});
 }
-
-}  // namespace
 
 Result<void> EventReader::FindChanges(std::uint64_t first, std::uint64_t last) {
   found_ = first - 1;
@@ -231,7 +233,11 @@ Result<void> EventReader::ReadAhead() {
   FIRN_TRY_ASSIGN(History::Values values, history_.ReadTogether(rows, kReadAheadBytesMax));
   for (std::size_t i = 0; i < values.size(); ++i) {
     KeyVersion& version = *owners[i];
-    version.rows[kRowsPerVersion - version.missing--] = std::move(values[i]);
+    if (version.missing-- == kRowsPerVersion) {
+      version.key_row = std::move(values[i]);
+    } else {
+      version.value_row = ShareRow(std::move(values[i]));
+    }
   }
   return {};
 }
@@ -252,7 +258,8 @@ bool EventReader::LoadFromMemory(std::string_view key, KeyVersion& version) {
     }
     return row.has_value();
   };
-  auto& [key_row, value_row] = version.rows;
+  std::optional<std::string>& key_row = version.key_row;
+  std::optional<std::string> value_row;
   if (rows == nullptr || !load(KeyRowName(key), key_row)) {
     return false;
   }
@@ -260,6 +267,7 @@ bool EventReader::LoadFromMemory(std::string_view key, KeyVersion& version) {
   if (!decoded || (decoded->has_value_row && !load(ValueRowName(key), value_row))) {
     return false;
   }
+  version.value_row = ShareRow(std::move(value_row));
   version.missing = 0;
   return true;
 }
@@ -304,17 +312,19 @@ Result<SharedEvent> EventReader::Encode(WatchedChange& change, bool with_previou
   }
   if (!change.is_delete) {
     FIRN_TRY_ASSIGN(const std::optional<KeyValue> current,
-                    DecodeKeyValue(change.key, change.current.rows));
+                    DecodeKeyValue(change.key, change.current));
     event.key = current.value_or(KeyValue{.key = change.key});
+    event.value_row = change.current.value_row;
   }
   const bool is_created = !change.is_delete && event.key.row.create_revision == change.revision;
   if (with_previous && !is_created) {
     if (!LoadFromMemory(change.key, change.previous)) {
       return SharedEvent();
     }
-    FIRN_TRY_ASSIGN(event.previous, DecodeKeyValue(change.key, change.previous.rows));
+    FIRN_TRY_ASSIGN(event.previous, DecodeKeyValue(change.key, change.previous));
+    event.previous_value_row = change.previous.value_row;
   }
-  SharedEvent encoded = std::make_shared<const std::string>(encode_(event));
+  SharedEvent encoded = std::make_shared<const EncodedEvent>(encode_(event));
   bytes_ += encoded->size();
   return encoded;
 }

@@ -6,7 +6,6 @@
 // are theirs, so memory grows with the sum of events and watchers. Not thread-safe.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -33,8 +32,11 @@ struct Event {
   bool is_delete = false;  // If set, only the key and its mod revision are valid.
   KeyValue key;
   std::optional<KeyValue> previous{};  // Before the revision.
+  // The buffers of the two values. Each is null if its value has no row of its own.
+  std::shared_ptr<const std::string> value_row{};
+  std::shared_ptr<const std::string> previous_value_row{};
 };
-using EncodeEvent = std::function<std::string(const Event&)>;
+using EncodeEvent = std::function<EncodedEvent(const Event&)>;
 
 // A store's current state and its history.
 struct WatchedStore {
@@ -87,7 +89,8 @@ class EventReader {
   struct KeyVersion {
     std::uint64_t sequence = 0;
     std::size_t missing = 0;  // Rows that are needed, but not loaded yet.
-    std::array<std::optional<std::string>, 2> rows{};
+    std::optional<std::string> key_row{};
+    std::shared_ptr<const std::string> value_row{};
   };
   struct WatchedChange {
     bool is_delete = false;
@@ -106,6 +109,10 @@ class EventReader {
   static bool IsLoaded(const WatchedChange& change) {
     return change.current.missing == 0 && change.previous.missing == 0;
   }
+
+  // Returns nullopt if the key does not exist. The result points into the arguments.
+  static Result<std::optional<KeyValue>> DecodeKeyValue(std::string_view key,
+                                                        const KeyVersion& version);
 
   Result<void> FindInMemory(std::uint64_t last);
   Result<void> FindOnDisk(std::uint64_t last);

@@ -37,7 +37,7 @@ class Listener final : public WatchReceiver {
     }
     heard += std::to_string(notification.watch) + ":";
     for (const SharedEvent& event : notification.events) {
-      heard += " " + *event;
+      heard += " " + event->bytes;
     }
     if (notification.compacted != 0) {
       heard += " compacted " + std::to_string(notification.compacted);
@@ -206,14 +206,14 @@ class WatchHubTest : public testing::Test {
   std::shared_ptr<MemoryHistory> history_ = std::make_shared<MemoryHistory>(rows_, state_, disk_);
   std::shared_ptr<Listener> listener_ = std::make_shared<Listener>();
   const void* identity_ = nullptr;
-  EncodeEvent encode_ = Describe;
+  std::function<std::string(const Event&)> encode_ = Describe;
   WatchHub hub_{{.scheduler = scheduler_,
                  .store =
                      [this] {
                        return WatchedStore{
                            .history = history_, .state = state_, .identity = identity_};
                      },
-                 .encode = [this](const Event& event) { return encode_(event); }}};
+                 .encode = [this](const Event& event) { return EncodedEvent{encode_(event)}; }}};
 };
 
 TEST_F(WatchHubTest, DeliversKeyAndRangeEventsOnce) {
@@ -693,8 +693,8 @@ class RandomWatchTest : public WatchHubTest, public testing::WithParamInterface<
     auto& events = expected_.at(static_cast<std::size_t>(notification.watch)).events;
     EXPECT_FALSE(notification.events.empty());
     for (const SharedEvent& event : notification.events) {
-      ASSERT_FALSE(events.empty()) << *event;
-      EXPECT_EQ(*event, events.begin()->second);
+      ASSERT_FALSE(events.empty()) << event->bytes;
+      EXPECT_EQ(event->bytes, events.begin()->second);
       EXPECT_LE(events.begin()->first, notification.revision);
       last_delivered_ = std::max(last_delivered_, events.begin()->first);
       events.erase(events.begin());

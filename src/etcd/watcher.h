@@ -19,8 +19,27 @@
 
 namespace firn::etcd {
 
+// The encoding of an event is `bytes`, with each of `values` inserted at its offset. Large values
+// thus stay in the buffers that they were read into.
+struct EncodedEvent {
+  struct Value {
+    std::size_t offset = 0;
+    std::shared_ptr<const std::string> bytes;
+  };
+
+  std::size_t size() const {
+    std::size_t total = bytes.size();
+    for (const Value& value : values) {
+      total += value.bytes->size();
+    }
+    return total;
+  }
+
+  std::string bytes;
+  std::vector<Value> values{};  // In order.
+};
 // Encoded once and shared by all recipients.
-using SharedEvent = std::shared_ptr<const std::string>;
+using SharedEvent = std::shared_ptr<const EncodedEvent>;
 
 struct Watcher;
 

@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """etcd guarantees that can only be checked against a running server."""
+import base64
 import contextlib
 import http.client
+import itertools
 import json
+import random
 
 import grpc
 import pytest
@@ -44,6 +47,23 @@ def test_large_watch_responses_are_fragmented_on_request() -> None:
         wire.call("KV/DeleteRange", ALL)
         assert [(len(part["events"]), "fragment" in part)
                 for part in (next(watch), next(watch))] == [(2, True), (1, False)]
+
+
+def test_events_carry_values_of_every_size() -> None:
+    sizes = itertools.chain.from_iterable(itertools.product((1, 257, 4095, 4096, 40_000), repeat=2))
+    values = [random.Random(seed).randbytes(size) for seed, size in enumerate(sizes)]
+    expected = [base64.b64encode(value).decode() for value in values]
+    create = {"create_request": {**ALL, "prev_kv": True, "start_revision": 2}}
+    with Firn() as server, Wire(server.address) as wire:
+        live = wire.stream("Watch/Watch", iter([create]))
+        assert next(live)["created"]
+        for value in values:
+            wire.call("KV/Put", {"key": b"k", "value": value})
+        for watch in (live, wire.stream("Watch/Watch", iter([create]))):
+            arriving = (event for response in watch for event in response.get("events", []))
+            events = list(itertools.islice(arriving, len(values)))
+            assert [event["kv"]["value"] for event in events] == expected
+            assert [event["prev_kv"]["value"] for event in events[1:]] == expected[:-1]
 
 
 def test_a_delete_too_large_for_the_engine_is_refused() -> None:

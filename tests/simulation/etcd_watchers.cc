@@ -102,7 +102,7 @@ class EtcdWatchers::Watcher final : public etcd::WatchReceiver {
   void TakeEvents(const std::vector<etcd::SharedEvent>& events) {
     std::map<std::uint64_t, std::vector<DeliveredEvents::Event>> revisions;
     for (const etcd::SharedEvent& encoded : events) {
-      const DeliveredEvents::Event event = DeliveredEvents::Decode(*encoded);
+      const DeliveredEvents::Event event = DeliveredEvents::Decode(encoded->bytes);
       if (!revisions.empty() && event.revision < revisions.rbegin()->first) {
         Violation("received revisions out of order");
       }
@@ -169,7 +169,10 @@ void EtcdWatchers::BeginHub(TestReplica& node) {
                 .history = std::make_shared<EtcdHistory>(std::move(now.engine), scheduler),
                 .state = now.state};
           },
-      .encode = &DeliveredEvents::Encode,
+      .encode =
+          [](const etcd::Event& event) {
+            return etcd::EncodedEvent{DeliveredEvents::Encode(event)};
+          },
       .progress_interval = kProgressInterval,
       .on_error =
           [this, &node](const Error& error) {

@@ -28,7 +28,7 @@ class Recorder final : public etcd::WatchReceiver {
  public:
   void Take(etcd::WatchNotification notification) override {
     for (const etcd::SharedEvent& event : notification.events) {
-      events.push_back(*event);
+      events.push_back(event->bytes);
     }
   }
   bool HasRoom() const override { return true; }
@@ -112,8 +112,8 @@ class HistoryReads : public testing::TestWithParam<int> {
        .store = [this] { return etcd::WatchedStore{.history = history(), .state = state()}; },
        .encode =
            [](const etcd::Event& event) {
-             return Shown(event.key.value) +
-                    (event.previous ? "<" + Shown(event.previous->value) : "");
+             return etcd::EncodedEvent{Shown(event.key.value) +
+                                       (event.previous ? "<" + Shown(event.previous->value) : "")};
            }}};
 };
 

@@ -41,7 +41,7 @@ using etcdserverpb::WatchResponse;
 
 // Larger responses are fragmented if the client asks for it, as in etcd.
 constexpr std::size_t kFragmentBytesMax = std::size_t{2} << 20;
-// Smaller events are copied; larger ones are shared by all streams that send them.
+// Smaller events and values are copied; larger ones are shared by all streams that send them.
 constexpr std::size_t kSharedBytesMin = std::size_t{4} << 10;
 // Each progress request holds a list of the stream's watchers until the hub has handled it.
 constexpr int kProgressRequestsMax = 4;
@@ -56,33 +56,44 @@ void PutFieldHead(std::string& out, int field, std::size_t bytes) {
   PutVarint(out, bytes);
 }
 
+bool IsValueShared(const etcd::KeyValue& kv) {
+  return kv.row.has_value_row && kv.value.size() >= kSharedBytesMin;
+}
+
 // The value is appended last, which saves copying it into a message first.
-void PutKeyValue(std::string& out, int field, const etcd::KeyValue& kv) {
+void PutKeyValue(etcd::EncodedEvent& out, int field, const etcd::KeyValue& kv,
+                 const std::shared_ptr<const std::string>& value_row) {
   mvccpb::KeyValue proto;
   FillKey({.key = kv.key, .row = kv.row}, proto);
   std::string head = proto.SerializeAsString();
   if (!kv.value.empty()) {
     PutFieldHead(head, mvccpb::KeyValue::kValueFieldNumber, kv.value.size());
   }
-  PutFieldHead(out, field, head.size() + kv.value.size());
-  out.append(head).append(kv.value);
+  PutFieldHead(out.bytes, field, head.size() + kv.value.size());
+  out.bytes += head;
+  if (IsValueShared(kv)) {
+    out.values.push_back({.offset = out.bytes.size(), .bytes = value_row});
+  } else {
+    out.bytes += kv.value;
+  }
 }
 
-std::string EncodeWatchEvent(const etcd::Event& event) {
+etcd::EncodedEvent EncodeWatchEvent(const etcd::Event& event) {
   constexpr std::size_t kNumbersBytesMax = 64;
   const auto bytes_of = [](const etcd::KeyValue& kv) {
-    return kv.key.size() + kv.value.size() + kNumbersBytesMax;
+    return kv.key.size() + (IsValueShared(kv) ? 0 : kv.value.size()) + kNumbersBytesMax;
   };
-  std::string bytes;
-  bytes.reserve(bytes_of(event.key) + (event.previous ? bytes_of(*event.previous) : 0));
+  etcd::EncodedEvent encoded;
+  encoded.bytes.reserve(bytes_of(event.key) + (event.previous ? bytes_of(*event.previous) : 0));
   mvccpb::Event type;
   type.set_type(event.is_delete ? mvccpb::Event::DELETE : mvccpb::Event::PUT);
-  type.AppendToString(&bytes);
-  PutKeyValue(bytes, mvccpb::Event::kKvFieldNumber, event.key);
+  type.AppendToString(&encoded.bytes);
+  PutKeyValue(encoded, mvccpb::Event::kKvFieldNumber, event.key, event.value_row);
   if (event.previous) {
-    PutKeyValue(bytes, mvccpb::Event::kPrevKvFieldNumber, *event.previous);
+    PutKeyValue(encoded, mvccpb::Event::kPrevKvFieldNumber, *event.previous,
+                event.previous_value_row);
   }
-  return bytes;
+  return encoded;
 }
 
 bool Wants(const WatchCreateRequest& request, WatchCreateRequest::FilterType unwanted) {
@@ -138,14 +149,24 @@ std::size_t BytesOfEvents(std::span<const etcd::SharedEvent> events) {
 rpc::Rope EncodeEvents(const WatchResponse& head, std::span<const etcd::SharedEvent> events) {
   rpc::Rope message;
   std::string bytes = head.SerializeAsString();
+  const auto share = [&](std::shared_ptr<const std::string> piece) {
+    message.Append(bytes);
+    bytes.clear();
+    message.AppendShared(std::move(piece));
+  };
   for (const etcd::SharedEvent& event : events) {
     PutFieldHead(bytes, WatchResponse::kEventsFieldNumber, event->size());
-    if (event->size() < kSharedBytesMin) {
-      bytes += *event;
-    } else {
-      message.Append(rpc::Rope(std::exchange(bytes, {})));
-      message.AppendShared(event);
+    if (event->values.empty() && event->size() >= kSharedBytesMin) {
+      share({event, &event->bytes});
+      continue;
     }
+    std::size_t copied = 0;
+    for (const etcd::EncodedEvent::Value& value : event->values) {
+      bytes.append(event->bytes, copied, value.offset - copied);
+      copied = value.offset;
+      share(value.bytes);
+    }
+    bytes.append(event->bytes, copied);
   }
   if (bytes.size() >= kSharedBytesMin) {
     bytes.shrink_to_fit();  // The budget counts only its size.
