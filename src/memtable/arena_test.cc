@@ -129,7 +129,7 @@ TEST(ChunkPool, NeedsAtMostTwoMemtablesOfMemory) {
   }
 }
 
-TEST(ChunkPool, HoldsAtMostOneMemtableAndReportsItsSurplus) {
+TEST(ChunkPool, HoldsAtMostOneMemtable) {
   ChunkPool pool(64 * kMebi);
   std::vector<std::unique_ptr<Arena>> full(3);
   for (auto& arena : full) {
@@ -140,12 +140,8 @@ TEST(ChunkPool, HoldsAtMostOneMemtableAndReportsItsSurplus) {
   pool.BeginMemtable();
   Arena next(8, &pool);
   Fill(next, 20 * kMebi);
-  EXPECT_EQ(pool.surplus_bytes(), 0u);
   full.clear();
   EXPECT_EQ(pool.held_bytes(), 64 * kMebi);
-  EXPECT_EQ(pool.surplus_bytes(), next.allocated_bytes());
-  pool.BeginMemtable();
-  EXPECT_EQ(pool.surplus_bytes(), 0u);
 }
 
 TEST(ChunkPool, IsBypassedBySmallMemtables) {
@@ -195,15 +191,11 @@ TEST(ChunkPool, PreparesTwoChunksForTheActiveOrNextMemtable) {
   pool.Prepare();
   pool.Prepare();
   EXPECT_EQ(pool.held_bytes(), 2 * ChunkPool::kChunkBytes);
-  EXPECT_EQ(pool.surplus_bytes(), 0u);
   Fill(arena, 5 * kMebi);
   EXPECT_EQ(pool.held_bytes(), 0u);
   Fill(arena, 49 * kMebi);
   pool.Prepare();
   EXPECT_EQ(pool.held_bytes(), 2 * ChunkPool::kChunkBytes);
-  EXPECT_GT(pool.surplus_bytes(), 0u) << "the memtable is about full: the budget pays twice";
-  pool.BeginMemtable();
-  EXPECT_EQ(pool.surplus_bytes(), 0u);
 }
 
 long FaultsSoFar() {

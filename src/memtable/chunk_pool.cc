@@ -59,14 +59,6 @@ char* ChunkPool::Take() {
   return chunk;
 }
 
-std::size_t ChunkPool::surplus_bytes() const {
-  const std::size_t memtable_bytes = memtable_bytes_.load(std::memory_order_relaxed);
-  const std::size_t taken = taken_bytes_.load(std::memory_order_relaxed);
-  const std::size_t wanted = memtable_bytes - std::min(taken, memtable_bytes);
-  const std::size_t held = held_bytes();
-  return held - std::min(held, wanted);
-}
-
 void ChunkPool::Prepare() {
   NoteDemand();
   // A memtable grows faster than its log and has two arenas, so it may take two chunks between two

@@ -50,8 +50,6 @@ class ChunkPool {
 
   bool keeps_chunks() const { return held_bytes_max() > 0; }
   std::size_t held_bytes() const { return held_bytes_.load(std::memory_order_relaxed); }
-  // The part of held_bytes() that the active memtable will not need.
-  std::size_t surplus_bytes() const;
 
   enum class Pages : std::uint8_t { kHuge, kSmall };
   // Maps a new chunk, whose pages fault in on first write. Aborts if out of memory.
