@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstdlib>
 #include <cstring>
 #include <span>
 #include <string>
@@ -369,10 +370,7 @@ TEST(BlockMemory, ReusesFreedMemoryForOtherSizes) {
   evict_to(0);
 }
 
-TEST(BlockMemory, WhatWasPreparedIsTakenFirst) {
-  if (kIsSanitized) {
-    GTEST_SKIP() << "blocks come from malloc";
-  }
+void ExpectThatPreparedMemoryIsTakenFirst() {
   constexpr std::size_t kKept = std::size_t{64} << 20;
   constexpr std::size_t kChunkBytes = std::size_t{2} << 20;
   constexpr std::size_t kBlockBytes = 8000;
@@ -400,6 +398,19 @@ TEST(BlockMemory, WhatWasPreparedIsTakenFirst) {
   for (void* block : blocks) {
     block_memory::Free(block, kBlockBytes);
   }
+}
+
+// Runs in a new process, because pages that earlier tests have released come back in other sizes.
+TEST(BlockMemory, WhatWasPreparedIsTakenFirst) {
+  if (kIsSanitized) {
+    GTEST_SKIP() << "blocks come from malloc";
+  }
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  const auto run = [] {
+    ExpectThatPreparedMemoryIsTakenFirst();
+    std::_Exit(HasFailure() ? 1 : 0);
+  };
+  EXPECT_EXIT(run(), testing::ExitedWithCode(0), "");
 }
 
 // Runs point reads, cursors, evictions and table closes concurrently. Run under TSan and ASan.
