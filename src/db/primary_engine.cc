@@ -30,7 +30,8 @@ PrimaryEngine::PrimaryEngine(EngineState::Start start)
                 .controller = controller_,
                 .background_error = state_.background_error,
                 .counters = write_counters_,
-                .events = events_}),
+                .events = events_,
+                .clean_up = std::bind_front(&PrimaryEngine::CleanUpAfterFlush, this)}),
       compactor_(state_.setup, state_.tree,
                  {.snapshots = state_.snapshots,
                   .memory = *state_.memory,
@@ -145,12 +146,6 @@ void PrimaryEngine::AfterInstall(const TreeChange& change) {
   writes_.NoteRangeTombstones(state_.tree.version()->range_tombstones());
   state_.memory->SizeCache();
   UpdateBackpressure();
-  if (change.edit.min_wal && writes_.log() != nullptr) {
-    // These segments are flushed. A cleanup failure surfaces at the next open.
-    if (Result<void> released = writes_.log()->Release(*change.edit.min_wal); !released) {
-      state_.background_error.NoteFailure(released.error());
-    }
-  }
   if (change.edit.replica_state && state_.setup.environment.retention) {
     FollowReplica({.index = *change.edit.applied_index, .state = *change.edit.replica_state});
   }
@@ -160,8 +155,25 @@ void PrimaryEngine::AfterInstall(const TreeChange& change) {
     tree.is_after_bulk_load = change.ingested_at.has_value();
     observer()->OnInstall(std::move(tree));
   }
+  if (!change.drops_oldest_frozen) {  // A flush first releases its log.
+    ReviewSpace();
+  }
+}
+
+void PrimaryEngine::CleanUpAfterFlush(WalNumber min_live) {
+  if (writes_.log() != nullptr) {
+    // The next flush deletes what a full disk has left.
+    if (Result<void> released = writes_.log()->Release(min_live);
+        !released && released.error().code != ErrorCode::kNoSpace) {
+      state_.background_error.NoteFailure(released.error());
+    }
+  }
+  ReviewSpace();
+}
+
+// A tick may be too late.
+void PrimaryEngine::ReviewSpace() {
   compactor_.Schedule();
-  // A tick may be too late.
   reserve_.Update(ContentsOf(*state_.view()), SpaceReserve::Files::kKeep);
 }
 

@@ -104,6 +104,8 @@ class PrimaryEngine final : public Engine, private EngineForReplica {
   Result<void> PersistChangeLog(std::chrono::seconds stored_retention, bool has_skipped);
   // Runs after every change to the tree, on the same thread and before the next change.
   void AfterInstall(const TreeChange& change);
+  void CleanUpAfterFlush(WalNumber min_live);
+  void ReviewSpace();
   void FollowReplica(const AppliedPoint& applied);
   void UpdateBackpressure();
   Result<void> FlushBeforeClosing();

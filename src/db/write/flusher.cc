@@ -93,6 +93,7 @@ void Flusher::SyncAndInstall(Written written) {
     EndFlush();
     return;
   }
+  const WalNumber next_wal = written.frozen.next_wal;
   const std::uint64_t writes_before = uses_.counters.writes.load(std::memory_order_relaxed);
   Result<FlushResult> flushed = Install(std::move(written));
   if (NoWritesSince(writes_before)) {
@@ -107,11 +108,18 @@ void Flusher::SyncAndInstall(Written written) {
     backoff_.NoteSuccess();
     Schedule();  // Retry failed flushes; Tick does so only while no_space() is set.
   }
+  WakeWriters();
+  uses_.clean_up(next_wal);
   MutexLock lock(mutex_);
   if (auto found = expected_.find(ticket); found != expected_.end()) {
     found->second = *std::move(flushed);
   }
   EndFlush();
+}
+
+void Flusher::WakeWriters() {
+  MutexLock lock(mutex_);
+  changed_.NotifyAll();
 }
 
 // Marks this memtable and all later ones for retry.

@@ -11,6 +11,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <vector>
@@ -42,6 +43,9 @@ class Flusher {
     BackgroundError& background_error;
     WriteCounters& counters;
     EventLog& events;
+    // Called after each flush, with the first log segment that is still needed. May block for long:
+    // only a caller of Await waits for it.
+    std::function<void(WalNumber min_live)> clean_up;
   };
   Flusher(const EngineSetup& setup, Tree& tree, const Dependencies& uses)
       : setup_(setup), tree_(tree), uses_(uses) {}
@@ -88,6 +92,7 @@ class Flusher {
   Result<FlushResult> Install(Written written);
   Result<void> KeepFiles(std::vector<UnsyncedTable>& tables) const;
   bool IsOldest(std::uint64_t ticket) const;
+  void WakeWriters() FIRN_EXCLUDES(mutex_);
   void GiveUp(std::uint64_t ticket, const Error& error);
   void EndFlush() FIRN_REQUIRES(mutex_);
   bool HoldsWritersBack() const;
