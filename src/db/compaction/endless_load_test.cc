@@ -154,10 +154,14 @@ class EndlessLoad {
   }
 
   bool MakeRoom() {
-    if (active_bytes_ < kTableBytes) {
+    const bool is_full = active_bytes_ >= kTableBytes;
+    if (is_full) {
+      ++frozen_;
+      active_bytes_ = 0;
+    } else if (stall_ == nanoseconds(0)) {
       return true;
     }
-    if (frozen_ + 1 == machine_.memtables) {
+    if (frozen_ == machine_.memtables) {
       stall_ += kStep;
       outcome_.longest_stall = std::max(outcome_.longest_stall, stall_);
       return false;
@@ -165,10 +169,9 @@ class EndlessLoad {
     if (std::exchange(stall_, {}) > nanoseconds(0)) {
       controller_.NoteStall();
     }
-    if (++frozen_ + 1 == machine_.memtables) {
-      controller_.NoteLastFreeze(active_bytes_);
+    if (frozen_ + 1 == machine_.memtables) {
+      controller_.NoteLastMemtable(kTableBytes);
     }
-    active_bytes_ = 0;
     return true;
   }
 

@@ -144,13 +144,19 @@ void WriteController::NoteFlushed(nanoseconds took) {
   UpdateLimit();
 }
 
+void WriteController::EndFlushLimit() {
+  MutexLock lock(mutex_);
+  flush_limit_.reset();
+  UpdateLimit();
+}
+
 void WriteController::NoteStall() {
   MutexLock lock(mutex_);
   held_at_ = clock_.Now();
 }
 
 // The first memtables of a burst are not paced, because it may end before it runs out of memory.
-void WriteController::NoteLastFreeze(std::uint64_t user_bytes) {
+void WriteController::NoteLastMemtable(std::uint64_t user_bytes) {
   MutexLock lock(mutex_);
   if (flush_took_ > kFlushLead && held_at_ && clock_.Now() - *held_at_ < flush_took_) {
     const double rate =

@@ -43,8 +43,10 @@ class WriteController {
   void NoteFlushed(std::chrono::nanoseconds took);
   // Call after a writer has waited for a flush.
   void NoteStall();
-  // Call before freezing a full memtable of `user_bytes`, if no other can be frozen after it.
-  void NoteLastFreeze(std::uint64_t user_bytes);
+  // Call when writers begin the last memtable that the budget allows. A full one has `user_bytes`.
+  void NoteLastMemtable(std::uint64_t user_bytes);
+  // Undoes that, as NoteFlushed does.
+  void EndFlushLimit();
 
   bool under_pressure() const { return under_pressure_.load(std::memory_order_relaxed); }
   // Charges a write of `bytes`; returns how long its writer has to pause, if at all.

@@ -139,13 +139,13 @@ TEST_F(WriteControllerTest, InstalledPartsCountOnce) {
 
 TEST_F(WriteControllerTest, PacesAgainstFlushesOnlyWhileWritersOutrunThem) {
   controller_.NoteFlushed(seconds(1));
-  controller_.NoteLastFreeze(100'000'000);
+  controller_.NoteLastMemtable(100'000'000);
   EXPECT_FALSE(controller_.under_pressure());
 
   controller_.NoteFlushed(seconds(1));
   controller_.NoteStall();
   for (int flush = 0; flush < 3; ++flush) {  // Being paced counts like a stall.
-    controller_.NoteLastFreeze(100'000'000);
+    controller_.NoteLastMemtable(100'000'000);
     for (int write = 0; write < 10; ++write) {
       EXPECT_NEAR(RateInMegabytes(), 100 / 0.85, 1);
     }
@@ -154,7 +154,7 @@ TEST_F(WriteControllerTest, PacesAgainstFlushesOnlyWhileWritersOutrunThem) {
   }
 
   clock_.Advance(seconds(2));
-  controller_.NoteLastFreeze(100'000'000);
+  controller_.NoteLastMemtable(100'000'000);
   EXPECT_FALSE(controller_.under_pressure());
 }
 
@@ -182,7 +182,7 @@ TEST_F(WriteControllerTest, OneSlowFlushDoesNotSetThePace) {
   controller_.NoteFlushed(seconds(1));
   controller_.NoteFlushed(seconds(5));
   controller_.NoteStall();
-  controller_.NoteLastFreeze(100'000'000);
+  controller_.NoteLastMemtable(100'000'000);
   EXPECT_NEAR(RateInMegabytes(), 100 / 0.85, 1);
 }
 

@@ -163,9 +163,9 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
 
   do {  // Several large writes may wait for memory that only one of them gets.
     request.Renew();
-    if ((NeedsNewMemtable(bytes) || active_is_full_.load(std::memory_order_relaxed)) &&
+    if ((bytes > kRecordBytesSoft || lacks_memory_.load(std::memory_order_relaxed)) &&
         request.may_wait) [[unlikely]] {
-      FIRN_TRY(AwaitMemory());
+      FIRN_TRY(AwaitMemory(bytes));
     }
     uses_.memory.MakeRoomForWrite(setup_.options.change_retention().count() > 0 ? 2 * bytes
                                                                                 : bytes);
@@ -285,26 +285,30 @@ Result<void> WritePath::CommitRecord(Requests requests) {
   }
   Publish(requests);
   uses_.memory.NoteActive(*active_);
-  active_is_full_.store(uses_.memory.IsFull(*active_), std::memory_order_relaxed);
   return {};
 }
 
-// Switches a full memtable, or lets it exceed its limit if too many await a flush. Returns false if
-// a single large request would overshoot too far and must wait.
+// Switches a full memtable even if that spends the budget, so that its flush can begin while
+// writers stall. A request that is already queued goes on, unless it is large: then returns false.
 Result<bool> WritePath::MakeRoom(Requests requests) {
-  const bool would_overflow = requests.size() == 1 && WouldOverflow(requests.front()->user_bytes());
-  if (!would_overflow && !uses_.memory.IsFull(*active_)) [[likely]] {
+  const std::size_t bytes = requests.size() == 1 ? requests.front()->user_bytes() : 0;
+  const bool is_full = WouldOverflow(bytes) || uses_.memory.IsFull(*active_);
+  if (!is_full && !lacks_memory_.load(std::memory_order_relaxed)) [[likely]] {
     return true;
   }
+  if (is_full && FreeMemtables() > 0) {
+    last_memtable_user_bytes_ = UserBytes() - user_bytes_at_switch_;
+    FIRN_TRY(SwitchMemtable());
+  }
   const std::size_t free_memtables = FreeMemtables();
-  if (free_memtables == 0) {
-    return !would_overflow || !requests.front()->may_wait;
-  }
+  lacks_memory_.store(free_memtables == 0, std::memory_order_relaxed);
   if (free_memtables == 1) {
-    uses_.controller.NoteLastFreeze(UserBytes() - user_bytes_at_switch_);
+    uses_.controller.NoteLastMemtable(last_memtable_user_bytes_);
+    if (tree_.view().Get()->frozen_newest_first.empty()) {  // No flush is left to end the pacing.
+      uses_.controller.EndFlushLimit();
+    }
   }
-  FIRN_TRY(SwitchMemtable());
-  return true;
+  return free_memtables > 0 || bytes <= kRecordBytesSoft || !requests.front()->may_wait;
 }
 
 void WritePath::Publish(Requests requests) {
@@ -419,20 +423,14 @@ void WritePath::StopUnlessFull(const Error& error) {
 }
 
 std::size_t WritePath::FreeMemtables() const {
-  const std::size_t used = tree_.view().Get()->frozen_newest_first.size() + 1;
-  return std::max(used, uses_.memory.MemtablesMax()) - used;
+  const std::size_t frozen = tree_.view().Get()->frozen_newest_first.size();
+  return std::max(frozen, uses_.memory.MemtablesMax()) - frozen;
 }
 
 // Whether a large write would take the memtable far beyond its limit.
 bool WritePath::WouldOverflow(std::size_t bytes) const {
   return bytes > kRecordBytesSoft && !active_->empty() &&
          active_->memory_bytes() + bytes > uses_.memory.memtable_bytes();
-}
-
-// Like WouldOverflow, but for any thread, and also for a write that overfills an empty memtable.
-bool WritePath::NeedsNewMemtable(std::size_t bytes) const {
-  return bytes > kRecordBytesSoft &&
-         tree_.view().Get()->active->memory_bytes() + bytes > uses_.memory.memtable_bytes();
 }
 
 Result<void> WritePath::SwitchMemtable() {
@@ -455,20 +453,21 @@ Result<void> WritePath::SwitchMemtable() {
   uses_.memory.NoteFrozen(active_);
   active_ = uses_.memory.NewMemtable();
   tree_.Freeze(std::move(frozen), active_);
-  active_is_full_.store(false, std::memory_order_relaxed);
   uses_.flusher.Schedule();
   ++active_ticket_;
   user_bytes_at_switch_ = UserBytes();
   return {};
 }
 
-Result<void> WritePath::AwaitMemory() {
+Result<void> WritePath::AwaitMemory(std::size_t bytes) {
   const auto start = setup_.Now();
-  if (MayFreeze()) {
-    return {};  // The next commit freezes the memtable.
+  const bool exceeds_memtable = bytes > std::max(kRecordBytesSoft, uses_.memory.memtable_bytes());
+  const std::size_t needed = exceeds_memtable ? 2 : 1;
+  if (FreeMemtables() >= needed) {
+    return {};
   }
   uses_.flusher.Schedule();
-  Result<void> room = uses_.flusher.AwaitFewerThan(uses_.memory.MemtablesMax() - 1);
+  Result<void> room = uses_.flusher.AwaitFewerThan(uses_.memory.MemtablesMax() + 1 - needed);
   uses_.controller.NoteStall();
   CountDelay({.duration = setup_.Now() - start, .cause = DelayCause::kMemtables});
   return room;

@@ -89,7 +89,9 @@ class WritePath {
   Result<void> NoteApplied(AppliedPoint applied);
 
   // Whether a non-blocking write would fit in memory.
-  bool HasRoom() const { return !active_is_full_.load(std::memory_order_relaxed) || MayFreeze(); }
+  bool HasRoom() const {
+    return !lacks_memory_.load(std::memory_order_relaxed) || FreeMemtables() > 0;
+  }
   // See EngineForReplica::ChargeNonBlockingWrite.
   std::optional<std::chrono::nanoseconds> ChargeNonBlockingWrite(std::uint64_t bytes);
 
@@ -107,7 +109,7 @@ class WritePath {
   Result<void> CheckReserve(const CommitRequest& request);
   void Commit(CommitRequest& own);
   void CommitThroughGate(CommitRequest& own);
-  Result<void> AwaitMemory();
+  Result<void> AwaitMemory(std::size_t bytes);
   Result<void> AwaitResume();
   void Resume(SequenceNumber last);
   void ThrottleWriter(std::uint64_t bytes);
@@ -134,9 +136,8 @@ class WritePath {
   Result<std::uint64_t> BeginFlush();
   void SkipTo(SequenceNumber last);
   bool WouldOverflow(std::size_t bytes) const;
-  bool NeedsNewMemtable(std::size_t bytes) const;
-  std::size_t FreeMemtables() const;  // How many more the memory budget allows.
-  bool MayFreeze() const { return FreeMemtables() > 0; }
+  // How many the memory budget allows beside the frozen ones. For any thread.
+  std::size_t FreeMemtables() const;
   std::uint64_t UserBytes() const {
     return uses_.counters.user_bytes.load(std::memory_order_relaxed);
   }
@@ -153,6 +154,7 @@ class WritePath {
   std::shared_ptr<Memtable> active_;
   std::uint64_t active_ticket_ = 1;
   std::uint64_t user_bytes_at_switch_ = 0;
+  std::uint64_t last_memtable_user_bytes_ = 0;  // In the last one that was full.
   std::uint64_t last_sequence_ = 0;
   AppliedPoint applied_;
   bool closed_ = false;
@@ -161,7 +163,7 @@ class WritePath {
   std::vector<InsertionPoint> insertion_points_;  // One per request in the record.
 
   // Read by writers before they commit.
-  std::atomic<bool> active_is_full_{false};
+  std::atomic<bool> lacks_memory_{false};  // At the last commit, frozen memtables had all of it.
   std::atomic<bool> has_range_debt_{false};
   std::atomic<std::uint64_t> appended_{0};  // Total records appended.
   std::atomic<std::uint64_t> synced_{0};    // appended_ at the start of the last successful sync.
