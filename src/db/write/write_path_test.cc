@@ -5,16 +5,32 @@
 
 #include <chrono>
 #include <cstdint>
+#include <latch>
+#include <memory>
 #include <string>
 
 #include "base/random.h"
 #include "engine/engine_testing.h"
+#include "env/thread_scheduler.h"
+#include "wal/wal_file_name.h"
 
 namespace firn::write_path_test {
 namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
+
+Options WithTwoMemtables() {
+  Options options;
+  options.memtable_bytes = 1 << 20;
+  options.memory_budget_bytes = 4 << 20;
+  options.auto_compaction = false;
+  return options;
+}
+
+bool IsSyncOfTable(const Operation& operation) {
+  return operation.kind == OperationKind::kSync && operation.path.ends_with(".sst");
+}
 
 class Backpressure : public testing::Test {
  protected:
@@ -70,13 +86,9 @@ TEST_F(Backpressure, CountsTheProgressOfARunningCompaction) {
 }
 
 TEST_F(Backpressure, PausesWritersBeforeTheyRunOutOfMemtables) {
-  Options options;
-  options.memtable_bytes = 1 << 20;
-  options.memory_budget_bytes = 4 << 20;
-  options.auto_compaction = false;
-  engine_.Open(options).value();
+  engine_.Open(WithTwoMemtables()).value();
   engine_.files().SetHook([this](const Operation& operation) {
-    if (operation.kind == OperationKind::kSync && operation.path.ends_with(".sst")) {
+    if (IsSyncOfTable(operation)) {
       engine_.scheduler().Advance(milliseconds(500));
     }
   });
@@ -98,6 +110,53 @@ TEST_F(Backpressure, LargeWriteWaitsForAFlushOnlyIfItDoesNotFit) {
   EXPECT_EQ(statistics().flushes, 0u);
   engine_.Put("e", value).value();
   EXPECT_EQ(statistics().flushes, 1u);
+}
+
+TEST_F(Backpressure, FreezesTheLastMemtableBeforeWritersStall) {
+  engine_.Open(WithTwoMemtables()).value();
+  engine_.files().SetHook([this](const Operation& operation) {
+    if (IsSyncOfTable(operation) && statistics().flushes == 0) {
+      const auto view = engine_.engine().CurrentViewReference();
+      EXPECT_EQ(view->frozen_newest_first.size(), 2u);
+      EXPECT_EQ(view->active->entry_count(), 1u);
+      EXPECT_FALSE(engine_.engine().for_replica().HasRoom());
+    }
+  });
+  while (statistics().flushes == 0) {
+    Put(1);
+  }
+}
+
+TEST(BackpressureOnThreads, StalledWritersResumeBeforeTheLogIsReleased) {
+  const auto files = std::make_shared<FaultyFileSystem>(std::make_shared<MemoryFileSystem>());
+  const std::shared_ptr<Engine> engine =
+      Engine::Open({.files = files, .scheduler = MakeThreadScheduler()}, kTestDirectory,
+                   WithTwoMemtables())
+          .value();
+  std::latch stalled(1);
+  std::latch resumed(1);
+  files->SetHook([&](const Operation& operation) {
+    if (IsSyncOfTable(operation)) {
+      stalled.wait();
+    } else if (operation.kind == OperationKind::kDelete &&
+               operation.path.ends_with(WalFileName({1}))) {
+      resumed.wait();
+    }
+  });
+  const std::string value(2'000, 'v');
+  const auto put = [&] {
+    CommitRequest request;
+    request.value = value;
+    engine->Write(request, {}).value();
+  };
+  while (engine->for_replica().HasRoom()) {
+    put();
+  }
+  stalled.count_down();
+  put();
+  EXPECT_FALSE(engine->CurrentViewReference()->version->tables(0).empty());
+  resumed.count_down();
+  engine->Close().value();
 }
 
 }  // namespace
