@@ -29,20 +29,23 @@ constexpr const char* kUsage = R"(usage: firn-bench-records SETS_DIRECTORY [OPTI
   --repeats 3       Interleaved runs of each engine
   --effort 4        Scales the length of each row
   --megabytes 0     Copy each set under different prefixes until it has this size
+  --equal memory    What Firn and RocksDB have equally in the 5x rows: memory or cache
   --data /var/tmp   Parent directory of the databases)";
 
 using FlagValues = std::map<std::string, std::string>;
 
 // Does without flags.h, which takes longer to compile than this program.
 FlagValues ParseFlags(const Strings& arguments) {
-  FlagValues flags = {{"--sets", ""},        {"--engines", ""}, {"--rows", "hot|5x"},
-                      {"--repeats", "3"},    {"--effort", "4"}, {"--megabytes", "0"},
-                      {"--data", "/var/tmp"}};
+  FlagValues flags = {{"--sets", ""},         {"--engines", ""},    {"--rows", "hot|5x"},
+                      {"--repeats", "3"},     {"--effort", "4"},    {"--megabytes", "0"},
+                      {"--data", "/var/tmp"}, {"--equal", "memory"}};
   Require<UsageError>(arguments.size() % 2 == 1 && !arguments[0].starts_with('-'), kUsage);
   for (std::size_t i = 1; i < arguments.size(); i += 2) {
     Require<UsageError>(flags.contains(arguments[i]), arguments[i] + " is unknown\n" + kUsage);
     flags[arguments[i]] = arguments[i + 1];
   }
+  Require<UsageError>(flags["--equal"] == "memory" || flags["--equal"] == "cache",
+                      "--equal needs memory or cache");
   return flags;
 }
 
@@ -102,7 +105,8 @@ std::string MeasureInChild(const RecordSet& set, const std::string& engine,
                   .compression = uses_zstd ? Compression::kZstd : Compression::kLz4,
                   .blob_files = engine.ends_with(kBlobSuffix)},
       .rows = Split(flags.at("--rows"), '|'),
-      .effort = NumberOf(flags, "--effort")};
+      .effort = NumberOf(flags, "--effort"),
+      .has_equal_caches = flags.at("--equal") == "cache"};
   const std::string figures = scratch.path() + "/figures";
   std::fflush(stdout);
   const pid_t child = ::fork();

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "db/tree/memory_budget.h"
 #include "firn/options.h"
 #include "meter.h"
 #include "system.h"
@@ -103,11 +104,13 @@ class RecordRows {
     if (has_cache) {
       // Firn would raise a budget of less than four memtables.
       const std::size_t cache = std::max<std::size_t>(set_.bytes() / 5, 1 << 20);
-      Open("5x", {.memtable_bytes = cache / 4, .memory_budget_bytes = cache, .cache_bytes = cache});
+      Open("5x", {.memtable_bytes = cache / 4,
+                  .memory_budget_bytes = BudgetFor(cache),
+                  .cache_bytes = cache});
       ReadRows();
       const std::size_t memtable = cache * 2 / 5;
       Open("5x", {.memtable_bytes = memtable,
-                  .memory_budget_bytes = cache + 2 * memtable,
+                  .memory_budget_bytes = BudgetFor(cache + 2 * memtable),
                   .cache_bytes = cache});
       Ycsb('B', 1);
       Ycsb('A', 1);
@@ -118,6 +121,15 @@ class RecordRows {
  private:
   std::string PathOf(const std::string& phase) const {
     return job_.options.directory + "/" + phase;
+  }
+
+  // Firn's budget, if RocksDB has `bytes` for its cache and memtables.
+  std::size_t BudgetFor(std::size_t bytes) const {
+    std::size_t budget = bytes;
+    while (job_.has_equal_caches && budget - MemoryBudget::ReservedBytes(budget) < bytes) {
+      budget += bytes / 256;
+    }
+    return budget;
   }
 
   void Open(const char* phase, const Tuning& memory) {

@@ -17,6 +17,7 @@ struct RecordsJob {
   EngineOptions options;  // The codec, blob files, and an empty directory.
   Strings rows;           // Besides the load, runs the rows whose names contain one of these.
   double effort;          // Scales the length of each row.
+  bool has_equal_caches;  // Adds Firn's overhead to its budget, as RocksDB's is not counted either.
 };
 
 // Returns a line for each figure: its name, a tab and its value. Lower values are better.

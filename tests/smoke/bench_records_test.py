@@ -24,12 +24,14 @@ def test_runs_every_row_on_every_engine(tmp_path: Path) -> None:
 
 
 def test_selects_rows_and_copies_a_history(tmp_path: Path) -> None:
-    result = run(tmp_path, "--engines", "firn", "--rows", "scan", "--megabytes", "0.6", keys=7)
+    result = run(tmp_path, "--engines", "firn", "--rows", "scan", "--megabytes", "0.6",
+                 "--equal", "cache", keys=7)
     assert "tiny: 300 x" in result.stdout and "scan, hot" in result.stdout, result.stderr
     assert "YCSB" not in result.stdout
 
 
 def test_rejects_bad_input(tmp_path: Path) -> None:
     assert "nosuch is not one of firn" in run(tmp_path, "--engines", "nosuch").stderr
+    assert "--equal needs memory or cache" in run(tmp_path, "--equal", "disk").stderr
     (tmp_path / "cut.bin").write_bytes(b"\x09\0\0\0key")
     assert "cut.bin is missing or truncated" in run(tmp_path).stderr

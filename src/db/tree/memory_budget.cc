@@ -22,11 +22,6 @@ constexpr std::size_t kHeadroomBytesMax = std::size_t{6} << 20;
 // A memtable uses 9 KiB for its first entry, so smaller limits apply to its data size.
 constexpr std::size_t kMemtableMemoryMin = std::size_t{16} << 10;
 
-// Memory unavailable to memtables and the cache.
-std::size_t ReservedBytes(std::size_t budget) {
-  return std::min(kFixedBytes, budget / 2) + kCompactionsMax * (budget / kCompactionShare);
-}
-
 // Reads need some cache to be of any use, however tight the budget.
 std::size_t CacheMin(std::size_t budget) { return budget / 8; }
 
@@ -42,6 +37,10 @@ MemoryBudget::MemoryBudget(const Options& options, Scheduler& scheduler)
                                           [preparer = cache_preparer_] { preparer->Schedule(); })),
       chunks_(std::make_shared<ChunkPool>(options.memtable_bytes)),
       memtable_bytes_(options.memtable_bytes) {}
+
+std::size_t MemoryBudget::ReservedBytes(std::size_t budget) {
+  return std::min(kFixedBytes, budget / 2) + kCompactionsMax * (budget / kCompactionShare);
+}
 
 std::shared_ptr<Memtable> MemoryBudget::NewMemtable() const {
   return std::make_shared<Memtable>(chunks_, memtable_bytes());

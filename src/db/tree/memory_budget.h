@@ -34,6 +34,8 @@ class MemoryBudget {
   static std::size_t BudgetOf(std::size_t budget_bytes, std::size_t memtable_bytes) {
     return std::max(budget_bytes, 4 * memtable_bytes);
   }
+  // The part of a writer's budget that is unavailable to memtables and the cache.
+  static std::size_t ReservedBytes(std::size_t budget);
   std::size_t budget() const { return budget_.load(std::memory_order_relaxed); }
   // May evict, so do not call under an EpochGuard or as commit leader.
   void Resize(std::size_t budget_bytes, std::size_t memtable_bytes);
