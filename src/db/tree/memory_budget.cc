@@ -116,7 +116,7 @@ std::size_t MemoryBudget::ClaimForMemtables(std::size_t incoming_bytes) {
   const std::size_t frozen = FrozenBytesLocked(nullptr);
   const std::size_t needed = frozen + active_bytes_.load(std::memory_order_relaxed) +
                              std::max(chunks_->held_bytes(), incoming_bytes + headroom);
-  claimed_bytes_ = std::max(needed, std::min(claimed_bytes_, MemtableMemory() + 2 * headroom));
+  claimed_bytes_ = std::max(needed, std::min(claimed_bytes_, MemtableMemory()));
   if (has_small_blocks_ && !is_read_only_) {  // Evicting some of them would free few whole pages.
     claimed_bytes_ = std::max(claimed_bytes_, MemtableMemory());
   }
