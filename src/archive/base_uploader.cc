@@ -55,6 +55,9 @@ void BaseUploader::PrependHistory(const ArchiveManifest& earlier) {
   manifest_.runs.insert(manifest_.runs.begin(), earlier.runs.begin(), earlier.runs.end());
   manifest_.revived.insert(manifest_.revived.begin(), earlier.revived.begin(),
                            earlier.revived.end());
+  // The claim has inferred these from the log.
+  std::erase_if(manifest_.rewinds,
+                [&earlier](const Rewind& it) { return it.piece <= earlier.epoch; });
   manifest_.rewinds.insert(manifest_.rewinds.begin(), earlier.rewinds.begin(),
                            earlier.rewinds.end());
   manifest_.horizon = earlier.horizon;

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "archive/history_end.h"
 #include "archive/log_reader.h"
 #include "archive/run_chain.h"
 #include "base/check.h"
@@ -70,7 +71,8 @@ Result<std::optional<Shortfall>> Claim::SurveyAsReplica() {
     shortfall = ShortfallToSuccessor(store_, survey_, opened_);
   }
   if (!shortfall && opened_.lineage.followed == 0) {
-    FIRN_TRY_ASSIGN(const StatePoint end, FindHistoryEnd(store_, survey_, survey_.log_end));
+    FIRN_TRY_ASSIGN(const StatePoint end,
+                    FindHistoryEnd(store_, SurveyedManifest(), survey_.log_end));
     shortfall = ShortfallOfNewStore(store_, opened_, claimant_.state, end);
   } else if (!shortfall) {
     FIRN_TRY_ASSIGN(shortfall, ShortfallOfReplica(store_, survey_, opened_));
@@ -144,7 +146,7 @@ Result<StampTime> Claim::FindAbandonedEnd() {
     FIRN_TRY_ASSIGN(const RunEnd based, FindRunEnd(store_, *survey_.base(), pieces_end));
     pieces_end = based.pieces_end;
   }
-  FIRN_TRY_ASSIGN(const StatePoint end, FindHistoryEnd(store_, survey_, pieces_end));
+  FIRN_TRY_ASSIGN(const StatePoint end, FindHistoryEnd(store_, SurveyedManifest(), pieces_end));
   return end.time;
 }
 
@@ -155,6 +157,9 @@ Result<void> Claim::PrepareSeal() {
   const std::uint64_t known = std::max(opened_.lineage.newest_manifest, survey_.newest_manifest);
   const bool has_lost_manifests = known > (survey_.manifest ? survey_.manifest->number : 0);
   rewind_.reset();
+  if (claimant_.is_replica) {
+    FIRN_TRY_ASSIGN(lost_rewinds_, FindLostRewinds(store_, SurveyedManifest(), survey_.log_end));
+  }
   // A lost manifest may have had a rewind.
   if (is_behind_ || (claimant_.is_replica && has_lost_manifests && survey_.base() != nullptr)) {
     FIRN_TRY_ASSIGN(const StampTime end, FindAbandonedEnd());
@@ -208,8 +213,7 @@ std::optional<PieceHeader> Claim::ContinuingSeal() const {
 Result<ArchiveManifest> Claim::WriteManifest() {
   for (int attempt = 0; attempt < kClaimAttemptsMax; ++attempt) {
     FIRN_TRY_ASSIGN(ArchiveSurvey survey, SurveyOwnArchive(store_, AuthorshipFrom(seal_->number)));
-    ArchiveManifest manifest =
-        std::move(survey.manifest).value_or(survey_.manifest.value_or(ArchiveManifest{}));
+    ArchiveManifest manifest = std::move(survey.manifest).value_or(SurveyedManifest());
     if (manifest.epoch == seal_->number && manifest.writer == claimant_.writer) {
       return manifest;
     }
@@ -218,9 +222,14 @@ Result<ArchiveManifest> Claim::WriteManifest() {
     }
     manifest.number = std::max(survey.newest_manifest, record_.current.lineage.newest_manifest) + 1;
     manifest.writer = claimant_.writer;
-    manifest.epoch = seal_->number;
+    const std::uint64_t recorded_epoch = std::exchange(manifest.epoch, seal_->number);
     manifest.database_id = claimant_.database_id;
     manifest.retention = RetentionOf(claimant_, manifest.retention);
+    for (const Rewind& lost : lost_rewinds_) {
+      if (lost.piece > recorded_epoch) {  // Otherwise its manifest has returned.
+        manifest.rewinds.push_back(lost);
+      }
+    }
     if (rewind_) {
       manifest.rewinds.push_back(*rewind_);
     }

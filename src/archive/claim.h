@@ -75,6 +75,7 @@ class Claim {
  private:
   Result<std::optional<Shortfall>> Survey();
   Result<std::optional<Shortfall>> SurveyAsReplica();
+  ArchiveManifest SurveyedManifest() const { return survey_.manifest.value_or(ArchiveManifest{}); }
   bool HasPeers() const;
   Result<StampTime> FindAbandonedEnd();
   Result<void> UploadSavedPieces();
@@ -94,7 +95,8 @@ class Claim {
   bool is_sealed_ = false;
   bool forgoes_own_log_ = false;
   bool is_log_synced_ = true;
-  bool is_behind_ = false;  // And a replica that goes on nevertheless.
+  bool is_behind_ = false;            // And a replica that goes on nevertheless.
+  std::vector<Rewind> lost_rewinds_;  // Of earlier opens.
   std::optional<Rewind> rewind_;
   std::string gap_;
 };

@@ -315,7 +315,8 @@ Result<bool> HasRegainedEnd(std::span<RunChain> history, const RunChain& previou
 Result<RestorePlan> RestorePlanner::PlanSequence() {
   const RunChain::Bounds& last = chains_.back().bounds();
   if (HistoryOf(last.rewind) != HistoryOf(last.last_rewind)) {
-    return target_.CannotRestore(store_, ": the tables of the current history are not uploaded");
+    return target_.CannotRestore(
+        store_, ": the tables of the current history are not uploaded, or its manifests are lost");
   }
   std::optional<Error> refusal;
   for (auto end = chains_.end();;) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "archive/history_end.h"
 #include "base/check.h"
 
 namespace firn {
@@ -68,6 +69,9 @@ Result<std::vector<RunChain>> RunChain::ReadAll(ArchiveStore& store) {
                                       newest->number,
                                       {run.id, log_end},
                                       run.cause});
+  }
+  if (!newest->base->point.applied.state.empty()) {
+    FIRN_TRY(AddLostRewinds(store, *newest, log_end));
   }
   const std::vector<Rewind> rewinds = newest->rewinds;
   const std::uint64_t intact = newest->number;

@@ -146,35 +146,6 @@ Result<std::optional<Shortfall>> ShortfallOfReplica(ArchiveStore& store,
                                  .is_only_unflushed = !lacks_base});
 }
 
-Result<StatePoint> FindHistoryEnd(ArchiveStore& store, const ArchiveSurvey& survey,
-                                  std::uint64_t pieces_end) {
-  const ArchiveManifest none;
-  const ArchiveManifest& manifest = survey.manifest ? *survey.manifest : none;
-  PieceNumbers pieces{std::max(HistoryOf(RewindAt(manifest.rewinds, pieces_end - 1)),
-                               manifest.runs.empty() ? 1 : manifest.runs.front().id),
-                      pieces_end};
-  const auto progress = [](const StatePoint& it) {
-    return std::pair(it.era > 0 ? it.stamp() : Stamp{}, it.applied.index);
-  };
-  StatePoint end =
-      manifest.base && manifest.base->run >= pieces.begin ? manifest.base->point : StatePoint{};
-  while (true) {
-    FIRN_TRY_ASSIGN(const std::optional<PieceHeader> piece,
-                    LastPieceWhere(store, pieces, [](const PieceHeader&) { return true; }));
-    if (!piece) {
-      return end;
-    }
-    // The seal of a failed claim may be of any history.
-    const bool is_only_seal =
-        piece->number == piece->run && piece->frames_bytes == 0 &&
-        std::ranges::count(manifest.runs, piece->run, &ArchiveManifest::Run::id) == 0;
-    if (!is_only_seal && progress(piece->last) > progress(end)) {
-      end = piece->last;
-    }
-    pieces.end = std::min(piece->run, piece->number);
-  }
-}
-
 // Another member's store comes without a log, but a later stamp at a lower index exposes it.
 std::optional<Shortfall> ShortfallOfNewStore(const ArchiveStore& store, const LocalRecord& record,
                                              const StatePoint& state, const StatePoint& end) {

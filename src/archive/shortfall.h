@@ -3,7 +3,6 @@
 // Decides whether a directory is behind its archive, and applies the writes that it lacks.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 
 #include "archive/local_record.h"
@@ -35,11 +34,6 @@ Result<std::optional<Shortfall>> ShortfallToOwnLog(ArchiveStore& store, const Ar
 Result<std::optional<Shortfall>> ShortfallOfReplica(ArchiveStore& store,
                                                     const ArchiveSurvey& survey,
                                                     const LocalRecord& record);
-
-// The furthest state of a replica's current history, in the pieces below `pieces_end`. The last
-// piece may have an earlier one, because each run after a crash starts from the tables.
-Result<StatePoint> FindHistoryEnd(ArchiveStore& store, const ArchiveSurvey& survey,
-                                  std::uint64_t pieces_end);
 
 // For a replica's store that has never claimed the archive, whose log ends at `end`.
 std::optional<Shortfall> ShortfallOfNewStore(const ArchiveStore& store, const LocalRecord& record,

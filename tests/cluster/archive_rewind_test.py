@@ -80,5 +80,6 @@ def test_a_snapshot_from_before_the_archive_is_behind_it_too(tmp_path):
         node.kill()
         for manifest in set(archive.glob("*/manifest/*")) - known:
             manifest.unlink()
+        run("restore", archive, "--revision", revisions[3], "--data", tmp_path / "no", exit_code=1)
         node.start(archive=archive).await_archived()
         assert restored(tmp_path / "repaired", archive)[0] == {"k": "new7"}

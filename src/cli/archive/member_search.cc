@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "archive/archive_setup.h"
+#include "archive/history_end.h"
 #include "archive/log_reader.h"
 #include "archive/log_search.h"
 #include "archive/restore_planner.h"
@@ -94,6 +95,28 @@ Result<void> CheckWasRunning(ArchiveStore& store, const FoundMoment& found) {
                  ", and the writes that it missed have no time: use --revision");
 }
 
+struct SurveyedLog {
+  ArchiveManifest newest;  // The newest intact one, or empty. It also has the lost rewinds.
+  std::uint64_t end = 0;
+};
+
+Result<SurveyedLog> SurveyLog(ArchiveStore& store, bool is_member) {
+  Result<std::optional<ArchiveManifest>> intact = ReadNewestManifest(store);
+  if (HasDamage(intact)) {
+    FIRN_TRY_ASSIGN(const std::uint64_t damaged, FindNewestManifest(store));
+    Result<ArchiveManifest> older = NewestIntactManifest(store, 1, damaged);
+    FIRN_TRY(older || HasDamage(older) ? Result<void>() : older.error());
+    intact = std::optional(std::move(older).value_or(ArchiveManifest{}));
+  }
+  FIRN_TRY(intact);
+  SurveyedLog log{.newest = intact->value_or(ArchiveManifest{})};
+  FIRN_TRY_ASSIGN(log.end, FindLogEnd(store, log.newest.base ? log.newest.base->pieces_end : 0));
+  if (is_member) {
+    FIRN_TRY(AddLostRewinds(store, log.newest, log.end));
+  }
+  return log;
+}
+
 }  // namespace
 
 std::uint64_t EtcdRevisionOf(std::string_view applied_state) {
@@ -103,27 +126,21 @@ std::uint64_t EtcdRevisionOf(std::string_view applied_state) {
 
 Result<HistoryPoint> ReadLogEnd(const FoundArchive& archive) {
   ArchiveStore store(archive.store);
-  Result<std::optional<ArchiveManifest>> read = ReadNewestManifest(store);
-  if (!read && !HasDamage(read)) {
-    return read.error();
-  }
-  const std::optional<ArchiveManifest> newest = std::move(read).value_or(std::nullopt);
-  FIRN_TRY_ASSIGN(const std::uint64_t end,
-                  FindLogEnd(store, newest && newest->base ? newest->base->pieces_end : 0));
-  if (end == 1) {
+  FIRN_TRY_ASSIGN(const SurveyedLog log, SurveyLog(store, archive.member.has_value()));
+  const ArchiveManifest& newest = log.newest;
+  if (log.end == 1) {
     FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> tables, store.List(kTablesPrefix, {}, 1));
     return Error{tables.empty() ? ErrorCode::kNotFound : ErrorCode::kCorruption,
                  store.url() + ": has no log"};
   }
   const auto point_of = [&newest](const PieceHeader& piece) {
-    return HistoryPoint{piece.last,
-                        newest ? RewindAt(newest->rewinds, piece.number) : std::nullopt};
+    return HistoryPoint{piece.last, RewindAt(newest.rewinds, piece.number)};
   };
-  FIRN_TRY_ASSIGN(const PieceHeader last, ReadPieceHeader(store, end - 1));
+  FIRN_TRY_ASSIGN(const PieceHeader last, ReadPieceHeader(store, log.end - 1));
   HistoryPoint furthest = point_of(last);
   // After a crash, a member's log starts again from its tables.
-  for (std::size_t index = archive.member && newest ? newest->runs.size() : 0; index > 0; --index) {
-    const std::uint64_t start = index < newest->runs.size() ? newest->runs[index].id : last.run;
+  for (std::size_t index = archive.member ? newest.runs.size() : 0; index > 0; --index) {
+    const std::uint64_t start = index < newest.runs.size() ? newest.runs[index].id : last.run;
     const Result<PieceHeader> before = start > 1 ? ReadPieceHeader(store, start - 1) : last;
     FIRN_TRY(before || HasDamage(before) ? Result<void>() : before.error());
     if (before && IsEarlierOneNewer(point_of(*before), furthest)) {
@@ -135,14 +152,9 @@ Result<HistoryPoint> ReadLogEnd(const FoundArchive& archive) {
 
 Result<std::vector<StampTime>> ReadAbandonedEnds(const FoundArchive& archive) {
   ArchiveStore store(archive.store);
-  Result<ArchiveManifest> newest = ReadRestorableManifest(store);
-  if (HasDamage(newest)) {
-    FIRN_TRY_ASSIGN(const std::uint64_t damaged, FindNewestManifest(store));
-    newest = NewestIntactManifest(store, 1, damaged);
-  }
-  FIRN_TRY(newest);
-  std::vector<StampTime> ends(newest->rewinds.size());
-  std::ranges::transform(newest->rewinds, ends.begin(), &Rewind::abandoned_at);
+  FIRN_TRY_ASSIGN(const SurveyedLog log, SurveyLog(store, archive.member.has_value()));
+  std::vector<StampTime> ends(log.newest.rewinds.size());
+  std::ranges::transform(log.newest.rewinds, ends.begin(), &Rewind::abandoned_at);
   return ends;
 }
 

@@ -42,6 +42,7 @@ class MemberLog {
     state.index = {entry};
     manifest_.epoch = header_.run = header_.number + 1;
     Reopen(stamp);
+    manifest_.writer = header_.writer;
   }
 
   // The next start finds its directory behind the archive.
@@ -96,6 +97,18 @@ class MemberLog {
 
   void Put(std::string_view name, const std::string& bytes) const {
     ArchiveStore(archive.store).PutOnce(name, bytes).value();
+  }
+
+  void LoseManifests(std::uint64_t first) const {
+    for (std::uint64_t number = first; number <= manifest_.number; ++number) {
+      archive.store->Delete(ManifestObject(number)).value();
+    }
+  }
+  void DamageManifests(std::uint64_t first) const {
+    LoseManifests(first);
+    for (std::uint64_t number = first; number <= manifest_.number; ++number) {
+      Put(ManifestObject(number), "damaged");
+    }
   }
 
   FoundArchive archive;
@@ -379,6 +392,49 @@ TEST(MomentSearch, AnAbandonedHistoryIsNotTheNewestIfTheManifestsWithTheRewindAr
   log.Apply({1, 100s});
   EXPECT_PRED2(Says, TimeOf({log.archive}), "the log goes on");
   EXPECT_PRED2(Says, TimeOf({LogBeforeRollback(2).archive, log.archive}), "the log goes on");
+}
+
+TEST(MomentSearch, NoRevisionSelectsAnAbandonedHistoryIfTheManifestsWithTheRewindAreGone) {
+  for (const auto harm : {&MemberLog::LoseManifests, &MemberLog::DamageManifests}) {
+    for (const StampTime write_time : {100s, 35s}) {  // The clock may go back with the disks.
+      for (const int writes : {1, 5}) {
+        MemberLog log = LogBeforeRollback();
+        ReturnToSnapshot(log, write_time - 1s);
+        for (int write = 0; write < writes; ++write) {
+          log.Apply({1, write_time + write * 1s});
+        }
+        (log.*harm)(2);
+        EXPECT_FALSE(FindMoment({&log.archive, 1}, {}));
+        for (std::uint64_t revision = 3; revision <= 5; ++revision) {
+          EXPECT_FALSE(FindMoment({&log.archive, 1}, {.revision = revision})) << revision;
+        }
+        EXPECT_EQ(TimeOf({log.archive}, At(15s)), "10");
+      }
+    }
+  }
+}
+
+TEST(MomentSearch, AMemberThatNeverReturnsDoesNotStandInForOneWithoutManifests) {
+  for (const auto harm : {&MemberLog::LoseManifests, &MemberLog::DamageManifests}) {
+    for (const std::uint64_t first : {1U, 2U, 3U}) {
+      MemberLog log = LogBeforeRollback();
+      ReturnToSnapshot(log);
+      log.Apply({1, 100s});
+      (log.*harm)(first);
+      const std::vector all{LogBeforeRollback(2).archive, log.archive};
+      EXPECT_FALSE(FindMoment(all, {.revision = 4})) << first;
+    }
+  }
+}
+
+TEST(MomentSearch, LostManifestsOfAReplayDoNotFailEarlierRevisions) {
+  MemberLog log = LogBeforeRollback();
+  log.StartFromTables({1, 20s}, 2);
+  log.LoseManifests(2);
+  for (const StampTime time : {30s, 40s, 50s, 60s}) {
+    log.Apply({1, time});
+    EXPECT_EQ(TimeOf({log.archive}, {.revision = 4}), "40");
+  }
 }
 
 // A cluster whose member crashes, and whose disks go back to random earlier states.

@@ -90,10 +90,24 @@ class Member {
     machine_.database.SyncArchive(5min).value();
   }
 
+  std::uint64_t NewestManifest() const {
+    ArchiveStore store(machine_.store);
+    return FindNewestManifest(store).value();
+  }
+  void LoseManifestsAfter(std::uint64_t kept) {
+    has_lost_manifests_ = true;
+    for (std::uint64_t number = NewestManifest(); number > kept; --number) {
+      store().Delete(ManifestObject(number)).value();
+    }
+  }
+  FaultyObjectStore& store() const { return *machine_.store; }
+
   // The value of the key, or "refused".
   std::string Restore(const Moment& moment = {}) {
     const Result<Content> content = machine_.Restore(moment);
-    EXPECT_TRUE(content || content.error().code == ErrorCode::kNotFound) << content.error().context;
+    EXPECT_TRUE(content || content.error().code == ErrorCode::kNotFound ||
+                (has_lost_manifests_ && HasDamage(content)))
+        << content.error().context;
     return content ? content->at("key") : "refused";
   }
   void ExpectOnlyCurrentHistory() {
@@ -155,6 +169,7 @@ class Member {
   TestArchive machine_;
   std::shared_ptr<Engine> engine_;
   std::optional<std::string> denied_;
+  bool has_lost_manifests_ = false;
 };
 
 // The disks are copied after entry 2. Entries 3 to 7 will be abandoned.
@@ -240,6 +255,28 @@ TEST_F(MemberRewind, IsFoundInACopyOfAnUnfinishedClaim) {
   member_.AwaitArchived();
   member_.Write(5);
   member_.GoBack(copy);
+  ExpectBothHistories();
+}
+
+TEST_F(MemberRewind, IsRecordedAgainByANewStoreIfItsManifestsAreLost) {
+  const std::uint64_t kept = member_.NewestManifest();
+  member_.GoBack(copy_);
+  member_.Write(10);
+  member_.LoseManifestsAfter(kept);
+  EXPECT_EQ(member_.Restore({.sequence = 5}), "refused");
+  member_.InstallStateSnapshot(1);
+  ExpectBothHistories();
+}
+
+TEST_F(MemberRewind, OutlivesTheLossOfAllManifestsIfTheEarlierOnesReturn) {
+  const std::uint64_t earlier = member_.NewestManifest();
+  member_.GoBack(copy_);
+  member_.Write(10);
+  member_.LoseManifestsAfter(earlier);
+  member_.store().DropAll(kManifestPrefix);
+  member_.Restart();
+  member_.store().BringBack();
+  member_.Restart();
   ExpectBothHistories();
 }
 
