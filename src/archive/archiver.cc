@@ -153,7 +153,7 @@ std::optional<Shortfall> Archiver::BeginUnlessBehind() {
   return shortfall_;
 }
 
-void Archiver::Begin(std::optional<ReplicaLog> log, const Archiver* replaced) {
+void Archiver::Begin(std::optional<ReplicaLog> log, const Lineage* replaced) {
   MutexLock flushing(flushing_);  // Close may begin on another thread.
   {
     MutexLock lock(mutex_);
@@ -162,7 +162,7 @@ void Archiver::Begin(std::optional<ReplicaLog> log, const Archiver* replaced) {
     }
   }
   if (replaced != nullptr) {
-    claim_->InheritLineage(replaced->record_.current.lineage);
+    claim_->InheritLineage(*replaced);
   } else if (is_replica()) {
     claim_->NoteReplicaLog(log);
   }
@@ -170,6 +170,20 @@ void Archiver::Begin(std::optional<ReplicaLog> log, const Archiver* replaced) {
   is_started_ = true;
   log_task_.Schedule();
   setup_.files->StartFetching();
+}
+
+void Archiver::InheritFrom(std::span<const std::string> replaced_directories) {
+  if (replaced_directories.empty() || lineage().HasBegun()) {
+    return;
+  }
+  for (const std::string& directory : replaced_directories) {
+    const auto record = ReadLocalRecord(record_.files, directory).value_or(std::nullopt);
+    if (record && record->IsOf(setup_.store->url(), setup_.database_id) &&
+        record->lineage.HasBegun()) {
+      return claim_->InheritLineage(record->lineage);
+    }
+  }
+  claim_->InheritLineage(Lineage::OfLostLog());
 }
 
 void Archiver::OnCommit(const CommittedRecord& record) {

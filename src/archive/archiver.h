@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 
 #include "archive/archive_health.h"
@@ -50,9 +51,13 @@ class Archiver final : public EngineObserver {
   explicit Archiver(Setup setup);
 
   // Call once the engine is open. See BeginArchiving.
-  // A replica passes its log, or the closed archiver of the store that this one replaces.
-  void Begin(std::optional<ReplicaLog> log = {}, const Archiver* replaced = nullptr)
+  // A replica passes its log, or the lineage of the store that this one replaces.
+  void Begin(std::optional<ReplicaLog> log = {}, const Lineage* replaced = nullptr)
       FIRN_EXCLUDES(mutex_);
+  // After Close: what the next store of a replica inherits.
+  const Lineage& lineage() const { return record_.current.lineage; }
+  // Before Begin. If this store has never begun, it inherits from the first of these that has.
+  void InheritFrom(std::span<const std::string> replaced_directories);
   // Like Begin, but waits a bounded time to learn whether the directory is behind. If it is,
   // archiving has stopped.
   std::optional<Shortfall> BeginUnlessBehind() FIRN_EXCLUDES(mutex_);

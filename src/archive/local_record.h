@@ -28,6 +28,10 @@ struct CommonState {
 
 // Where the directory's history is in the archive's log. It tells whether the directory is behind.
 struct Lineage {
+  // For a replica that cannot tell which of the archived entries it has had.
+  static Lineage OfLostLog() { return {.shared = SequenceNumber{0}}; }
+  bool HasBegun() const { return shared || !writers.empty(); }
+
   std::vector<std::uint64_t> writers{};  // The directory's recent opens, oldest first.
   std::uint64_t followed = 0;  // The writer whose log it has. With 0, it takes over from any.
   std::uint64_t log_end = 0;   // The pieces below this have existed.

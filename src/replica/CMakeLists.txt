@@ -25,6 +25,6 @@ if(FIRN_TESTS)
     SLOW DriverStorm.* EtcdDriverTest.DeletesALargeRange*
     CONCURRENT ProcessDurabilityTest.* ReplicaTest.*)
   firn_test(replica_archive_test
-    SOURCES cold_row_gate_test.cc cold_snapshot_test.cc entry_clock_test.cc
+    SOURCES archive_handover_test.cc cold_row_gate_test.cc cold_snapshot_test.cc entry_clock_test.cc
     LINKS firn_replica firn_stores_testing)
 endif()

@@ -80,7 +80,16 @@ void MemberArchive::Begin(const Engine& engine, const ReplicaLog& log) {
 
 void MemberArchive::Continue(const Engine& closed, const Engine& successor) {
   if (auto* const archiver = dynamic_cast<Archiver*>(successor.observer())) {
-    archiver->Begin({}, dynamic_cast<const Archiver*>(closed.observer()));
+    // The blank store of a damaged member has no archiver.
+    const auto* const replaced = dynamic_cast<const Archiver*>(closed.observer());
+    const Lineage lineage = replaced != nullptr ? replaced->lineage() : Lineage::OfLostLog();
+    archiver->Begin({}, &lineage);
+  }
+}
+
+void MemberArchive::InheritFrom(const Engine& engine, std::span<const std::string> older_stores) {
+  if (auto* const archiver = dynamic_cast<Archiver*>(engine.observer())) {
+    archiver->InheritFrom(older_stores);
   }
 }
 

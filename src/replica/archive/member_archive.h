@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -64,6 +65,9 @@ class MemberArchive {
   // These do not wait for the object store. See BeginArchiving.
   static void Begin(const Engine& engine, const ReplicaLog& log);
   static void Continue(const Engine& closed, const Engine& successor);
+  // Makes up for a Continue that the end of the process has prevented. Call before Begin, and
+  // before the older stores are removed. Pass their directories, newest first.
+  static void InheritFrom(const Engine& engine, std::span<const std::string> older_stores);
 
   MemberArchiveStatus StatusOf(const Engine& engine, const ReplicaStatus& replica) const;
 

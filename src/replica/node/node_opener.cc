@@ -81,6 +81,7 @@ class NodeOpener {
   Result<void> CheckUnsyncedMarks();
   Result<void> ExcuseInterruptedWrite();
   Result<void> StartLog();
+  Result<void> InheritArchive();
   void AddLoss(const PossibleLoss& loss, const std::string& reason);
 
   const NodeSetup& setup_;
@@ -112,10 +113,27 @@ Result<void> NodeOpener::Open() {
   parts_.machine->engine().for_replica().AttachLogReserve(parts_.log_reserve);
   FIRN_TRY(MarkDurability(setup_));  // Opening the log synced any writes from before a crash.
   FIRN_TRY(MarkBootOfLog(files_, LogPath(setup_), parts_.store_damage ? "" : setup_.boot_id));
+  FIRN_TRY(InheritArchive());
   FIRN_TRY(RemoveLeftovers(setup_, parts_.store_damage ? 0 : record_.store));
   MemberArchive::Begin(parts_.machine->engine(),
                        ReplicaLog{.last_index = parts_.log->LastIndex().value,
                                   .is_synced = setup_.durability == Durability::kDisk});
+  return {};
+}
+
+Result<void> NodeOpener::InheritArchive() {
+  if (setup_.archive == nullptr) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(std::vector<std::uint64_t> numbers, StoresFrom(setup_, kFirstStore));
+  std::ranges::sort(numbers, std::greater());
+  std::vector<std::string> older;
+  for (const std::uint64_t number : numbers) {
+    if (number < record_.store) {
+      older.push_back(StorePath(setup_, number));
+    }
+  }
+  MemberArchive::InheritFrom(parts_.machine->engine(), older);
   return {};
 }
 
