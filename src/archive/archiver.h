@@ -65,6 +65,7 @@ class Archiver final : public EngineObserver {
   Result<void> CatchUp(Engine& engine) { return claim_->CatchUp(engine, scheduler()); }
   Result<void> Sync(std::chrono::milliseconds timeout) FIRN_EXCLUDES(mutex_);
   ArchiveHealth health() const FIRN_EXCLUDES(mutex_);
+  Stamp last_stamp() const { return backlog_.summary().last_stamp; }  // Of the last commit.
   const ArchivedTables& tables() const { return *setup_.files; }
 
   Result<void> OnStart(Start start) override;

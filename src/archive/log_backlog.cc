@@ -303,6 +303,7 @@ LogBacklog::Summary LogBacklog::summary() const {
   return {.run = run_,
           .is_dropping = is_dropping_,
           .last_sequence = last_.sequence,
+          .last_stamp = last_.stamp(),
           .gaps = gaps_,
           .gap_cause = gap_cause_,
           .overflows = overflows_,

@@ -59,6 +59,7 @@ class LogBacklog {
     LocalRun run;
     bool is_dropping = false;
     SequenceNumber last_sequence;
+    Stamp last_stamp;
     std::uint64_t gaps = 0;                // How often a run has ended.
     RunCause gap_cause = RunCause::kOpen;  // Of the last.
     std::uint64_t overflows = 0;

@@ -470,8 +470,9 @@ void RunningServer::OnRemoved() {
 }
 
 void RunningServer::OnReleased() const {
-  if (const auto recorded = archive_ != nullptr ? archive_->RecordRemoval() : Result<void>();
-      !recorded) {
+  const Result<void> recorded =
+      archive_ != nullptr ? archive_->RecordRemoval(*replica_->engine()) : Result<void>();
+  if (!recorded) {
     net::Log(net::LogLevel::kWarning, "the archive does not show this node's removal",
              {{"what", recorded.error().Describe()}});
   }

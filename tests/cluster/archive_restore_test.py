@@ -166,7 +166,7 @@ def test_a_removed_member_does_not_pass_for_the_newest(tmp_path, archive):
         third.await_archived()
         removed = archive / third.archive()["name"]
         first.firn("remove-member", third.addresses["node"])
-        until((removed / "FIRN-REMOVED").exists, "the mark of the removal", third)
+        until(lambda: any(removed.glob("FIRN-REMOVED*")), "the mark of the removal", third)
     for folder in set(archive.glob("*/")) - {removed}:
         shutil.rmtree(folder)
     said = run("restore", archive, "--data", tmp_path / "new", exit_code=1).stderr

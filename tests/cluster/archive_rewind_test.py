@@ -83,3 +83,36 @@ def test_a_snapshot_from_before_the_archive_is_behind_it_too(tmp_path):
         run("restore", archive, "--revision", revisions[3], "--data", tmp_path / "no", exit_code=1)
         node.start(archive=archive).await_archived()
         assert restored(tmp_path / "repaired", archive)[0] == {"k": "new7"}
+
+
+def test_a_member_that_was_removed_in_the_abandoned_history_is_a_member_again(tmp_path):
+    archive = tmp_path / "archive"
+    with cluster_of(3, tmp_path, archive) as members:
+        def restart(change_disk):
+            for member in members:
+                member.end()
+                change_disk(member.data, member.directory / "snapshot")
+            for member in members:
+                member.serve(member.settings)
+            for member in members:
+                member.await_ready()
+
+        def go_back(data, snapshot):
+            shutil.rmtree(data)
+            snapshot.rename(data)
+
+        first, _, third = members
+        until(lambda: "cluster level 5" in first.firn("status").stdout, "the level", first)
+        restart(shutil.copytree)
+        third.await_archived()
+        folder = archive / third.archive()["name"]
+        first.firn("remove-member", third.addresses["node"])
+        until(lambda: any(folder.glob("FIRN-REMOVED*")), "the mark of the removal", third)
+        for member in members:
+            member.end()
+        restart(go_back)
+        first.put({"k": "newest"})
+        third.await_archived()
+    for other in set(archive.glob("*/")) - {folder}:
+        shutil.rmtree(other)
+    assert restored(tmp_path / "newest", archive)[0] == {"k": "newest"}

@@ -55,8 +55,8 @@ Result<bool> WasRemoved(const FoundArchive& archive, const Result<FoundMoment>& 
       state && self <= state->largest_node && !state->membership.HasMember(self)) {
     return true;
   }
-  FIRN_TRY_ASSIGN(const auto marks, ArchiveStore(archive.store).List(kRemovalObject, {}, 1));
-  return !marks.empty();
+  ArchiveStore folder(archive.store);
+  return HasRemovalAfter(folder, found->point.stamp());
 }
 
 std::uint64_t ClusterOf(const FoundArchive& archive) {

@@ -191,7 +191,7 @@ TEST(MomentSearch, ARemovedMemberGivesTheNewestStateOnlyIfItIsNamed) {
   MemberLog removed(1, {1, 10s}, 1);
   removed.Apply({1, 20s});
   EXPECT_PRED2(Says, Search({removed.archive}), "2: the archive has no log of 2 of the 3 voters");
-  removed.Put(kRemovalObject, "text");
+  removed.Put(kRemovalPrefix, "without a time");
   EXPECT_PRED2(Says, Search({removed.archive}), "was removed");
   EXPECT_EQ(Search({removed.archive}, At(15s)), "1");
   MemberLog other(3, {1, 20s}, 2);
@@ -236,6 +236,20 @@ TEST(MomentSearch, AfterDisksGoBackTheNewestStateIsThatOfTheShorterHistory) {
   for (const std::uint64_t revision : {1U, 4U}) {
     EXPECT_PRED2(Says, TimeOf({log.archive}, {.revision = revision}), "by its time");
   }
+}
+
+TEST(MomentSearch, ARemovalEndsWithItsHistory) {
+  MemberLog log = LogBeforeRollback();
+  log.Put(RemovalObject(50s), "text");
+  EXPECT_PRED2(Says, TimeOf({log.archive}), "was removed");
+  ReturnToSnapshot(log);
+  log.Apply({1, 30s});
+  EXPECT_PRED2(Says, TimeOf({log.archive}), "was removed") << "only its own disk has gone back";
+  ReturnToSnapshot(log, 95s);
+  log.Apply({1, 100s});
+  EXPECT_EQ(TimeOf({log.archive}), "100");
+  log.Put(RemovalObject(110s), "text");
+  EXPECT_PRED2(Says, TimeOf({log.archive}), "was removed");
 }
 
 TEST(MomentSearch, AMemberThatNeverReturnsAnswersOnlyForTimes) {

@@ -5,11 +5,13 @@
 #include <charconv>
 #include <chrono>
 #include <utility>
+#include <vector>
 
 #include "archive/archive_manifest.h"
 #include "archive/archive_store.h"
 #include "archive/archived_engine.h"
 #include "archive/archiver.h"
+#include "archive/frames.h"
 #include "archive/local_record.h"
 #include "archive/stores/archive_marks.h"
 #include "base/check.h"
@@ -55,11 +57,29 @@ bool MemberArchive::IsKnownTo(FileSystem& files, const std::string& directory) c
   return record && *record && (*record)->url == LocationOf(*setup_.options.store);
 }
 
-Result<void> MemberArchive::RecordRemoval() const {
+std::string RemovalObject(StampTime removed_at) {
+  return std::string(kRemovalPrefix) + "-" + std::to_string(removed_at.count());
+}
+
+Result<bool> HasRemovalAfter(ArchiveStore& folder, Stamp stamp) {
+  FIRN_TRY_ASSIGN(const std::vector<ObjectInfo> marks, folder.List(kRemovalPrefix));
+  return std::ranges::any_of(marks, [stamp](const ObjectInfo& mark) {
+    const std::uint64_t time = NumberAfter(std::string(kRemovalPrefix) + "-", mark.name);
+    return time == 0 || stamp.era == 0 || std::cmp_less_equal(stamp.time.count(), time);
+  });
+}
+
+Result<void> MemberArchive::RecordRemoval(const Engine& engine) const {
+  // The clock may be behind the leader's, and the engine may have more entries to apply.
+  const auto* const archiver = dynamic_cast<const Archiver*>(engine.observer());
+  const StampTime removed_at =
+      std::max(engine.clock().ExactUnixNow(),
+               archiver != nullptr ? archiver->last_stamp().time : StampTime(0));
   ArchiveStore store(setup_.options.store);
   FIRN_TRY_ASSIGN(const auto newest, ReadNewestManifest(store));  // Fails without the right key.
   if (newest) {
-    FIRN_TRY(store.PutOnce(kRemovalObject, "This member was removed from its cluster.\n"));
+    FIRN_TRY(
+        store.PutOnce(RemovalObject(removed_at), "This member was removed from its cluster.\n"));
   }
   return {};
 }

@@ -22,6 +22,7 @@
 
 namespace firn {
 
+class ArchiveStore;
 class Engine;
 class FileSystem;
 struct Environment;
@@ -31,8 +32,14 @@ struct ReplicaStatus;
 // How long a member waits for the object of a cold table before it asks for another member's store.
 inline constexpr std::chrono::seconds kLostObjectPatience{10};
 
-// In the folder of a member that has learned of its removal from the cluster.
-inline constexpr std::string_view kRemovalObject = "FIRN-REMOVED";
+// Starts a name in the folder of a member that has learned of its removal from the cluster.
+inline constexpr std::string_view kRemovalPrefix = "FIRN-REMOVED";
+
+// No entry that the member has received before its removal is stamped after `removed_at`.
+std::string RemovalObject(StampTime removed_at);
+// Whether the folder records a removal after the state with that stamp. A later stamp shows that
+// the disks have gone back, and that the node is a member again.
+Result<bool> HasRemovalAfter(ArchiveStore& folder, Stamp stamp);
 
 // The name of a member's folder: "5e0c9a7b1f2d3c4b-2". A restored cluster has another id, so it can
 // use the same URL.
@@ -56,7 +63,7 @@ class MemberArchive {
   // See CheckArchiveStore.
   Result<void> Check() const;
   // Keeps this member's last state from passing for the cluster's newest. Waits for the store.
-  Result<void> RecordRemoval() const;
+  Result<void> RecordRemoval(const Engine& engine) const;
   // Whether the store in `directory` has been opened with this archive before.
   bool IsKnownTo(FileSystem& files, const std::string& directory) const;
   // The engine reads cold tables, but archives nothing before Begin.
