@@ -45,6 +45,13 @@ class ArchiveHandoverTest : public testing::Test {
     return revision;
   }
 
+  void DamageStore() {
+    member_.may_be_damaged = true;
+    member_.disk()
+        .Delete(JoinPath(StorePath(member_.setup(), kFirstStore), kSuperFileName))
+        .value();
+  }
+
   void InstallSnapshotDuringOutage() {
     cluster_.store(member_)->SetUnreachable(true);
     cluster_.Fill(200, 1'000, "new");
@@ -96,9 +103,18 @@ TEST_F(ArchiveHandoverTest, AKillRightAfterTheInstallIsNoRewind) {
 
 TEST_F(ArchiveHandoverTest, ARewindIsFoundIfTheCopyOfTheStoreIsDamaged) {
   const std::uint64_t abandoned = ArchiveAbandonedHistory();
-  member_.may_be_damaged = true;
-  member_.disk().Delete(JoinPath(StorePath(member_.setup(), kFirstStore), kSuperFileName)).value();
+  DamageStore();
   InstallSnapshotDuringOutage();
+  EndOutage();
+  EXPECT_FALSE(Restores({.sequence = abandoned}));
+}
+
+TEST_F(ArchiveHandoverTest, ARewindIsFoundAfterAKillRightAfterTheRepairOfADamagedCopy) {
+  const std::uint64_t abandoned = ArchiveAbandonedHistory();
+  DamageStore();
+  InstallSnapshotDuringOutage();
+  member_.Kill();
+  member_.Start();
   EndOutage();
   EXPECT_FALSE(Restores({.sequence = abandoned}));
 }

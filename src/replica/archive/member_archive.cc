@@ -57,6 +57,14 @@ bool MemberArchive::IsKnownTo(FileSystem& files, const std::string& directory) c
   return record && *record && (*record)->url == LocationOf(*setup_.options.store);
 }
 
+void MemberArchive::NoteLostLog(FileSystem& files, const std::string& directory) const {
+  std::optional<LocalRecord> record = ReadLocalRecord(files, directory).value_or(std::nullopt);
+  if (record && record->IsOf(LocationOf(*setup_.options.store), *setup_.database_id)) {
+    record->lineage.shared = Lineage::OfLostLog().shared;
+    static_cast<void>(WriteLocalRecord(files, directory, *record));  // Continue does not need it.
+  }
+}
+
 std::string RemovalObject(StampTime removed_at) {
   return std::string(kRemovalPrefix) + "-" + std::to_string(removed_at.count());
 }

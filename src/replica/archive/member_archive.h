@@ -66,6 +66,8 @@ class MemberArchive {
   Result<void> RecordRemoval(const Engine& engine) const;
   // Whether the store in `directory` has been opened with this archive before.
   bool IsKnownTo(FileSystem& files, const std::string& directory) const;
+  // For a member that gives up that store and its Raft log. Its next store then records a rewind.
+  void NoteLostLog(FileSystem& files, const std::string& directory) const;
   // The engine reads cold tables, but archives nothing before Begin.
   Result<std::shared_ptr<Engine>> OpenEngine(Environment environment, const std::string& directory,
                                              const Options& options) const;

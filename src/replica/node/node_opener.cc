@@ -125,6 +125,10 @@ Result<void> NodeOpener::InheritArchive() {
   if (setup_.archive == nullptr) {
     return {};
   }
+  if (parts_.store_damage) {
+    setup_.archive->NoteLostLog(files_, StorePath(setup_, record_.store));
+    return {};
+  }
   FIRN_TRY_ASSIGN(std::vector<std::uint64_t> numbers, StoresFrom(setup_, kFirstStore));
   std::ranges::sort(numbers, std::greater());
   std::vector<std::string> older;
