@@ -150,12 +150,10 @@ Result<HistoryPoint> ReadLogEnd(const FoundArchive& archive) {
   return furthest;
 }
 
-Result<std::vector<StampTime>> ReadAbandonedEnds(const FoundArchive& archive) {
+Result<std::vector<Rewind>> ReadRewinds(const FoundArchive& archive) {
   ArchiveStore store(archive.store);
   FIRN_TRY_ASSIGN(const SurveyedLog log, SurveyLog(store, archive.member.has_value()));
-  std::vector<StampTime> ends(log.newest.rewinds.size());
-  std::ranges::transform(log.newest.rewinds, ends.begin(), &Rewind::abandoned_at);
-  return ends;
+  return log.newest.rewinds;
 }
 
 Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment& wanted,

@@ -19,8 +19,8 @@ std::uint64_t EtcdRevisionOf(std::string_view applied_state);
 // The newest state in the log, whether or not it can be restored. kNotFound without a log.
 Result<HistoryPoint> ReadLogEnd(const FoundArchive& archive);
 
-// The times at which the member has abandoned a history.
-Result<std::vector<StampTime>> ReadAbandonedEnds(const FoundArchive& archive);
+// Oldest first, including those whose manifests are lost.
+Result<std::vector<Rewind>> ReadRewinds(const FoundArchive& archive);
 
 // Like PlanRestore. Also reads the log up to a past moment, to find its exact state.
 Result<FoundMoment> FindInMember(const FoundArchive& archive, const WantedMoment& wanted,

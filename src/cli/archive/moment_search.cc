@@ -3,7 +3,9 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <iterator>
 #include <map>
+#include <optional>
 #include <tuple>
 #include <utility>
 
@@ -25,7 +27,8 @@ struct MemberAnswer {
   Result<HistoryPoint> log_end;
   TimeEvidence evidence;
   bool is_removed = false;
-  bool is_abandoned = false;  // See IsAbandoned.
+  std::optional<Rewind> rewind_before_damage{};  // The last one, if the log's end is damaged.
+  bool is_abandoned = false;                     // See IsAbandoned.
 };
 
 struct ClusterAnswer {
@@ -68,11 +71,11 @@ Result<std::vector<std::vector<StampTime>>> ReadPeersAbandonedEnds(
     std::span<const FoundArchive> archives) {
   std::vector<std::vector<StampTime>> all(archives.size());
   for (const FoundArchive& peer : archives) {
-    const Result<std::vector<StampTime>> ends = ReadAbandonedEnds(peer);
-    FIRN_TRY(RequireAnswer(ends));
-    for (std::size_t index = 0; ends && index < archives.size(); ++index) {
+    const Result<std::vector<Rewind>> rewinds = ReadRewinds(peer);
+    FIRN_TRY(RequireAnswer(rewinds));
+    for (std::size_t index = 0; rewinds && index < archives.size(); ++index) {
       if (&archives[index] != &peer && ClusterOf(archives[index]) == ClusterOf(peer)) {
-        all[index].insert(all[index].end(), ends->begin(), ends->end());
+        std::ranges::transform(*rewinds, std::back_inserter(all[index]), &Rewind::abandoned_at);
       }
     }
   }
@@ -87,8 +90,16 @@ Result<MemberAnswer> AskMember(const FoundArchive& archive, const WantedMoment& 
   Result<FoundMoment> found = FindInMember(archive, wanted, abandoned_at, evidence);
   FIRN_TRY(RequireAnswer(found));
   FIRN_TRY_ASSIGN(const bool is_removed, WasRemoved(archive, found));
-  return MemberAnswer{&archive, std::move(found), std::move(log_end), std::move(evidence),
+  MemberAnswer answer{&archive, std::move(found), std::move(log_end), std::move(evidence),
                       is_removed};
+  if (archive.member && HasDamage(answer.log_end)) {
+    const Result<std::vector<Rewind>> rewinds = ReadRewinds(archive);
+    FIRN_TRY(RequireAnswer(rewinds));
+    if (rewinds && !rewinds->empty()) {
+      answer.rewind_before_damage = rewinds->back();
+    }
+  }
+  return answer;
 }
 
 bool LogReaches(const StatePoint& end, const WantedMoment& wanted) {
@@ -109,11 +120,18 @@ bool IsAbandoned(const StatePoint& end, const HistoryPoint& other) {
 // Such a member answers only for times.
 void RefuseIfAbandoned(MemberAnswer& member, std::span<const MemberAnswer> members,
                        const WantedMoment& wanted) {
+  if (wanted.time || (!member.log_end && !member.found)) {
+    return;
+  }
+  const StatePoint& end = member.log_end ? *member.log_end : member.found->plan.end;
   const auto has_replaced = [&](const MemberAnswer& other) {
-    const Result<HistoryPoint>& end = other.log_end;
-    return end && IsAbandoned(*member.log_end, *end);
+    // Damage may hide the writes after the rewind.
+    const std::optional<Rewind>& rewind = other.rewind_before_damage;
+    return &other != &member &&
+           (other.log_end ? IsAbandoned(end, *other.log_end)
+                          : rewind && end.era > 0 && end.time < rewind->opened_at);
   };
-  if (wanted.time || !member.log_end || std::ranges::none_of(members, has_replaced)) {
+  if (std::ranges::none_of(members, has_replaced)) {
     return;
   }
   member.is_abandoned = true;

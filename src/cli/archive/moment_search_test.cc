@@ -111,6 +111,11 @@ class MemberLog {
     }
   }
 
+  void DamageLastPiece() const {
+    archive.store->Delete(PieceObject(header_.number)).value();
+    Put(PieceObject(header_.number), "damaged");
+  }
+
   FoundArchive archive;
   ReplicaState state;
 
@@ -438,6 +443,20 @@ TEST(MomentSearch, AMemberThatNeverReturnsDoesNotStandInForOneWithoutManifests) 
       const std::vector all{LogBeforeRollback(2).archive, log.archive};
       EXPECT_FALSE(FindMoment(all, {.revision = 4})) << first;
     }
+  }
+}
+
+TEST(MomentSearch, DamageAtTheEndOfALogDoesNotReviveAMemberThatNeverReturns) {
+  for (const bool is_returned_one_damaged : {true, false}) {
+    SCOPED_TRACE(is_returned_one_damaged);
+    MemberLog log = LogBeforeRollback();
+    ReturnToSnapshot(log);
+    log.Apply({1, 100s});
+    log.Apply({1, 110s});
+    const MemberLog gone = LogBeforeRollback(2);
+    (is_returned_one_damaged ? log : gone).DamageLastPiece();
+    EXPECT_EQ(TimeOf({gone.archive, log.archive}, {.revision = 3}), "100");
+    EXPECT_NE(TimeOf({gone.archive, log.archive}, {.revision = 4}), "40");
   }
 }
 
