@@ -10,6 +10,7 @@
 #include <string>
 
 #include "base/random.h"
+#include "db/tree/lanes.h"
 #include "engine/engine_testing.h"
 #include "env/thread_scheduler.h"
 #include "wal/wal_file_name.h"
@@ -87,12 +88,18 @@ TEST_F(Backpressure, CountsTheProgressOfARunningCompaction) {
 
 TEST_F(Backpressure, PausesWritersBeforeTheyRunOutOfMemtables) {
   engine_.Open(WithTwoMemtables()).value();
-  engine_.files().SetHook([this](const Operation& operation) {
+  SteppedScheduler& scheduler = engine_.scheduler();
+  const TimerId slow_disk =
+      scheduler.Every(milliseconds(500), [&] { scheduler.HoldLane(kSyncLane, false); });
+  engine_.files().SetHook([&](const Operation& operation) {
     if (IsSyncOfTable(operation)) {
-      engine_.scheduler().Advance(milliseconds(500));
+      scheduler.HoldLane(kSyncLane, true);
     }
   });
   Put(40'000);
+  engine_.files().SetHook(nullptr);
+  scheduler.Cancel(slow_disk);
+  scheduler.ReleaseLanes();
   // A writer that is not paced waits at most once for each flush.
   EXPECT_GT(statistics().write_delays, statistics().flushes + 2);
   EXPECT_GT(statistics().delay_memtables, nanoseconds(0));
