@@ -17,6 +17,17 @@ namespace {
 constexpr std::size_t kChunkOverheadBytes = block_format::kHeaderBytes + sizeof(std::uint32_t);
 constexpr std::uint64_t kCopiedBytesBetweenPauses = std::uint64_t{1} << 20;
 
+// The result is valid until the window is filled again.
+Result<std::span<char>> ReadStoredChunk(const BlockReader& reader,
+                                        const table_format::BlockExtent& extent,
+                                        BlockWindow& window) {
+  if (Result<void> read = window.Fill(reader, extent.offset, extent.end()); !read) {
+    return IndicatesDamage(read.error()) ? table_format::Corrupt(read.error().context)
+                                         : read.error();
+  }
+  return window.Stored(extent);
+}
+
 }  // namespace
 
 RefPointer<CachedBlock> MakeValueBlock(const ChunkKey& key, std::size_t bytes) {
@@ -47,6 +58,16 @@ Result<table_format::BlockExtent> FindChunk(const TableSections& file, std::uint
                                                       ", which a table references"));
 }
 
+Result<std::string> ReadChunk(const TableSections& file, std::uint32_t ordinal) {
+  const BlockReader& reader = file.source->reader;
+  FIRN_TRY_ASSIGN(const table_format::BlockExtent extent, FindChunk(file, ordinal));
+  BlockWindow window;
+  FIRN_TRY_ASSIGN(const std::span<char> stored, ReadStoredChunk(reader, extent, window));
+  std::string scratch;
+  FIRN_TRY_ASSIGN(const std::string_view block, reader.Expand(extent, stored, scratch));
+  return std::string(block.substr(kChunkOverheadBytes));
+}
+
 Result<void> CopyChunks(const TableSections& from, std::span<const std::uint32_t> ordinals,
                         TableWriter& to, const std::function<Result<void>()>& pause) {
   const BlockReader& reader = from.source->reader;
@@ -60,11 +81,7 @@ Result<void> CopyChunks(const TableSections& from, std::span<const std::uint32_t
       reader.WillRead(extent.offset, kCopiedBytesBetweenPauses);
       hinted_to = extent.offset + kCopiedBytesBetweenPauses;
     }
-    if (Result<void> read = window.Fill(reader, extent.offset, extent.end()); !read) {
-      return IndicatesDamage(read.error()) ? table_format::Corrupt(read.error().context)
-                                           : read.error();
-    }
-    const std::span<char> stored = window.Stored(extent);
+    FIRN_TRY_ASSIGN(const std::span<char> stored, ReadStoredChunk(reader, extent, window));
     FIRN_TRY_ASSIGN(const Codec codec, reader.CheckBlock(extent, stored));
     const std::string_view chunk(sized.data(), extent.raw_bytes - kChunkOverheadBytes);
     FIRN_TRY(to.CopyBlock(ChunkKey(ordinal).EntryFor(chunk),

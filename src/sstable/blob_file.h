@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "base/coding.h"
@@ -46,6 +47,10 @@ RefPointer<CachedBlock> MakeValueBlock(const ChunkKey& key, std::size_t bytes);
 
 // Returns where a chunk is stored. Fails with kCorruption if the file lacks it.
 Result<table_format::BlockExtent> FindChunk(const TableSections& file, std::uint32_t ordinal);
+
+// Reads one chunk from the file. Bypasses the cache, which may hold a whole value in its place.
+// Read errors become kCorruption.
+Result<std::string> ReadChunk(const TableSections& file, std::uint32_t ordinal);
 
 // Verifies the chunks and copies them as they are stored. `ordinals` must ascend. Calls `pause`
 // about every megabyte, and stops at its error. Read errors become kCorruption.

@@ -191,6 +191,36 @@ TEST_F(Blobs, CompactRangeLeavesNoOldCodec) {
   }
 }
 
+// The cache holds a value of several chunks in the slot of its first chunk.
+TEST_F(Blobs, CachedValuesSurviveRecompressionRelocationAndFilters) {
+  options_.memory_budget_bytes = 64 << 20;
+  Open();
+  PutAndFlush(2, 600'000);
+  test_.Close().value();
+  options_.compression = Compression::kZstd;
+  options_.callbacks.filter = [](std::string_view, std::string_view key, std::string_view value) {
+    EXPECT_EQ(value.size(), 600'000u) << key;
+    return FilterVerdict{};
+  };
+  Open();
+  for (const std::size_t files : {1u, 9u}) {
+    while (engine().BlobFiles().size() < files) {
+      Put(expected_.size(), 600'000);
+      engine().Flush().value();
+    }
+    const std::string first_file = engine().BlobFiles().at(0).name;
+    ExpectContent();
+    const CostMeter meter(test_);
+    test_.Get(Key(0)).value();
+    ASSERT_EQ(meter.read(), 0u);
+    engine().CompactRange({}).value();
+    ASSERT_EQ(engine().BlobFiles().size(), 1u);
+    EXPECT_NE(engine().BlobFiles().at(0).name, first_file);
+    engine().Verify().value();
+    ExpectContent();
+  }
+}
+
 TEST_F(Blobs, CompactionsNeitherReadNorWriteTheValues) {
   Open();
   PutAndFlush(50, 20'000);

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/read_context.h"
 #include "db/compaction/transient_error.h"
 #include "sstable/blob_file.h"
 
@@ -31,25 +30,6 @@ Ordinals TakeOrdinalsBelow(std::uint32_t end, Ordinals& rest) {
   return taken;
 }
 
-Result<void> RecompressChunk(const TableFile& file, std::uint32_t ordinal, Compression compression,
-                             TableWriter& to) {
-  const ChunkKey key(ordinal);
-  std::string value;
-  {
-    ReadContext context;  // Must not last while the writer blocks.
-    context.SetFillCache(false);
-    context.SetUncounted();
-    FIRN_TRY_ASSIGN(const Found chunk, WithReadErrorAsCorruption(
-                                           file.Find(Lookup(key.view(), kSequenceMax), context)));
-    if (!chunk) {
-      return Error{ErrorCode::kCorruption,
-                   Describe(file.meta().name) + ": lacks chunk " + std::to_string(ordinal)};
-    }
-    value = chunk->value;
-  }
-  return to.AddBlock(key.EntryFor(value), compression);
-}
-
 Result<CompactionOutcome> CopyLiveChunks(std::shared_ptr<const Version> version,
                                          const TableFile& file, const BlobRewriteSetup& setup) {
   const TableName& old_name = file.meta().name;
@@ -70,7 +50,8 @@ Result<CompactionOutcome> CopyLiveChunks(std::shared_ptr<const Version> version,
   for (const ChunkSpan& span : setup.recompressed) {
     FIRN_TRY(CopyChunks(sections, TakeOrdinalsBelow(span.begin, rest), *writer, pause));
     for (const std::uint32_t ordinal : TakeOrdinalsBelow(span.end, rest)) {
-      FIRN_TRY(RecompressChunk(file, ordinal, span.compression, *writer));
+      FIRN_TRY_ASSIGN(const std::string chunk, ReadChunk(sections, ordinal));
+      FIRN_TRY(writer->AddBlock(ChunkKey(ordinal).EntryFor(chunk), span.compression));
       FIRN_TRY(pause());
     }
   }
