@@ -20,9 +20,9 @@ class FaultTrial {
  public:
   FaultTrial(const Script& script, WalAppend way, const Fault& fault)
       : fault_(fault), runner_(script.OptionsFor(way)) {
-    runner_.engine().files().Plant(fault);
+    runner_.Plant(fault);
     script.run(runner_, 1);
-    hit_ = runner_.engine().files().faults_hit() > 0;
+    hit_ = runner_.has_hit_fault();
     if (hit_) {
       Judge();
     }
@@ -160,6 +160,19 @@ TEST_P(FaultDuring, KeepsSyncedWritesAndInventsNoData) {
 
 INSTANTIATE_TEST_SUITE_P(Scripts, FaultDuring, testing::ValuesIn(ScriptsToTry()),
                          [](const auto& test) { return test.param.name; });
+
+// Otherwise the trials of a script would end at its first kill.
+TEST(Fault, StaysPlantedAndCountedAcrossKills) {
+  ScriptRunner runner(SmallOptions());
+  runner.Plant({.kind = OperationKind::kLink, .nth = 2});
+  runner.Open();
+  runner.Put("key", "value");
+  for (const int copy : {1, 2, 3}) {
+    runner.Checkpoint("/copy" + std::to_string(copy));  // Links the only table.
+    runner.KillAndReopen();
+    EXPECT_EQ(runner.has_hit_fault(), copy >= 2) << copy;
+  }
+}
 
 TEST(Fault, AFullDiskBlocksOnlyWritesUntilSpaceIsFreed) {
   for (const WalAppend way : {WalAppend::kWrite, WalAppend::kMapped}) {

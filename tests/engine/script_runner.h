@@ -132,6 +132,14 @@ class ScriptRunner {
     engine_.files().SetHook(hook_);
   }
 
+  // Like FaultyFileSystem::Plant, for a fault that matches all names. Its count continues across
+  // kills, and the first kill after it has hit removes it.
+  void Plant(const Fault& fault) {
+    fault_ = fault;
+    engine_.files().Plant(fault);
+  }
+  bool has_hit_fault() { return has_hit_before_kill_ || engine_.files().faults_hit() > 0; }
+
   // Makes the script keep its files across kills.
   void ExpectReaders() { has_readers_ = true; }
 
@@ -261,8 +269,17 @@ class ScriptRunner {
   }
   void KillAndReopen() {
     if (is_open()) {
+      has_hit_before_kill_ = has_hit_fault();
+      if (has_hit_before_kill_) {
+        fault_.reset();
+      } else if (fault_) {
+        fault_->nth -= engine_.files().Count(fault_->kind);
+      }
       has_readers_ ? engine_.CrashInPlace() : engine_.CrashByKill();
       engine_.files().SetHook(hook_);
+      if (fault_) {
+        engine_.files().Plant(*fault_);
+      }
       Open();
     }
   }
@@ -326,6 +343,8 @@ class ScriptRunner {
   const Options options_;
   Random random_;
   std::function<void(const Operation&)> hook_;
+  std::optional<Fault> fault_;  // Counts from the last kill.
+  bool has_hit_before_kill_ = false;
   TestEngine engine_;
   History history_;
   std::vector<Error> errors_;
