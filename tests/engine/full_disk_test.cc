@@ -4,7 +4,9 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <tuple>
 #include <utility>
 
@@ -242,6 +244,111 @@ TEST_P(FilledDisk, OpensAfterDeletesHaveSpentTheReserve) {
     EXPECT_EQ(test_.Get(Key(rows_ - 1)).value(), value_);
     EXPECT_TRUE(test_.Delete(Key(0)));
   }
+}
+
+// Rows in a scattered order, so that each flush overlaps all older tables.
+class ScatteredRows : public testing::Test {
+ protected:
+  static std::string Key(std::uint64_t row) { return std::to_string(row * 7'919 % 100'003); }
+  void Open() {
+    options_.callbacks.merge = [](std::string_view, std::optional<std::string_view> value,
+                                  std::string_view operand) {
+      return std::string(value.value_or("")).append(operand);
+    };
+    test_.Open(options_).value();
+    database_ = test_.Handle();
+  }
+  bool Put(std::size_t bytes) {
+    std::string value = IncompressibleBytes(random_, bytes);
+    const bool is_accepted = database_->Put(Key(rows_), value).has_value();
+    if (is_accepted) {
+      expected_[Key(rows_++)] = std::move(value);
+    }
+    meter_.Run(std::chrono::milliseconds(!is_accepted || rows_ % (100'000 / bytes) == 0 ? 100 : 0));
+    return is_accepted;
+  }
+  void Append(std::uint64_t row) {
+    if (database_->Merge(Key(row), "+")) {
+      expected_[Key(row)] += "+";
+    }
+  }
+  void ExpectDeletesToFreeSpace() {
+    meter_.Run(std::chrono::seconds(5));
+    const std::uint64_t before = meter_.space();
+    for (std::uint64_t row = 0; row < rows_; row += 3) {
+      database_->Delete(Key(row)).value();
+      expected_.erase(Key(row));
+    }
+    meter_.Run(std::chrono::seconds(15));
+    EXPECT_LT(meter_.space(), before * 5 / 6);
+    meter_.Reset();
+    meter_.Run(std::chrono::seconds(5));
+    EXPECT_EQ(meter_.written(), 0u);
+  }
+  void ExpectContent() {
+    EXPECT_TRUE(ReadAll(test_.engine()).value() == expected_);
+    test_.engine().Verify().value();
+  }
+
+  Options options_{.memtable_bytes = 256 << 10, .table_bytes = 256 << 10};
+  TestEngine test_;
+  CostMeter meter_{test_};
+  Random random_{1};
+  std::optional<Database> database_;
+  History::Content expected_;
+  std::uint64_t rows_ = 0;
+};
+
+TEST_F(ScatteredRows, DeletesFreeADiskThatWasFilledWithOperands) {
+  options_.level0_bytes_max = 2 << 20;
+  test_.files().SetQuota(8 << 20);
+  Open();
+  for (int refused = 0; refused < 30;) {
+    refused = Put(1'000) ? 0 : refused + 1;
+    Append(random_.Below(rows_));
+  }
+  ExpectDeletesToFreeSpace();
+  ExpectContent();
+}
+
+TEST_F(ScatteredRows, CompactRangeFoldsOperandsWithoutRoomForASecondCopy) {
+  options_.auto_compaction = false;
+  Open();
+  while (rows_ < 3'000) {
+    Put(1'000);
+  }
+  database_->CompactRange().value();
+  for (const bool moves_down : {false, true}) {
+    if (moves_down) {
+      test_.files().SetQuota(std::nullopt);
+      database_->CompactLevel(1).value();
+    }
+    for (std::uint64_t row = 0; row < rows_; row += 2) {
+      Append(row);
+    }
+    database_->Flush().value();
+    test_.files().LeaveFree(kTestDirectory, 600 << 10);
+    database_->CompactRange().value();
+    EXPECT_EQ(test_.EntriesInTables(), rows_);
+    ExpectContent();
+  }
+}
+
+// The new rows shift the boundaries of the outputs against those of the inputs.
+TEST_F(ScatteredRows, ACompactionInPartsNeedsRoomForOnlyTwoOutputs) {
+  options_.auto_compaction = false;
+  Open();
+  while (rows_ < 3'100) {
+    Put(1'000);
+    if (rows_ == 3'000) {
+      database_->CompactRange().value();
+    }
+  }
+  database_->Flush().value();
+  meter_.Run(std::chrono::seconds(3));
+  test_.files().LeaveFree(kTestDirectory, 700 << 10);
+  database_->CompactLevel(0).value();
+  ExpectContent();
 }
 
 TEST(FullDiskWithABulkLoad, RefusesItLikeAPut) {

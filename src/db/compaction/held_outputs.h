@@ -3,7 +3,8 @@
 // Writes the entries that stay in the source level because they must not pass a damaged table
 // (damage.h). The outputs lie within the damaged range. Level 0 gets one per layer between
 // overlapping damaged tables, so that no output holds entries both newer and older than a damaged
-// table. Not thread-safe.
+// table. A target table that the plan has no room for acts like a damaged one (FirstKeysOf). Not
+// thread-safe.
 #pragma once
 
 #include <cstddef>

@@ -30,6 +30,17 @@ double GarbageShareOf(const Version& version, BlobFileId id) {
                                static_cast<double>(blob->file->meta().bytes());
 }
 
+SequenceNumber NewestInLevel0(const Version& version) {
+  const TableList& tables = version.tables(0);
+  return tables.empty() ? SequenceNumber{} : tables.front()->meta().properties.largest_sequence;
+}
+
+bool HasMovableTableUpTo(const Version& version, SequenceNumber newest) {
+  return std::ranges::any_of(MovableTables(version, 0), [newest](const auto& table) {
+    return table->meta().properties.smallest_sequence <= newest;
+  });
+}
+
 class ManualCompaction {
  public:
   explicit ManualCompaction(const ManualCompactionSetup& setup) : setup_(setup) {}
@@ -81,12 +92,11 @@ class ManualCompaction {
         last.push_back(table->meta().name.number);
       }
     }
+    const SequenceNumber newest = NewestInLevel0(*setup_.tree.version());
     for (; level < target_level; ++level) {
-      // Each step moves a table down or finds it damaged. Bound the steps in level 0, because
-      // tables flushed later are not part of the request.
-      std::size_t steps_left =
-          level == 0 ? 2 * setup_.tree.version()->tables(0).size() + 1 : SIZE_MAX;
-      for (; steps_left > 0; --steps_left) {
+      // Each step moves some keys of a table down or finds it damaged. Tables flushed later are not
+      // part of the request.
+      while (level > 0 || HasMovableTableUpTo(*setup_.tree.version(), newest)) {
         auto plan = PlanStep(*setup_.tree.version(), level, range);
         if (!plan) {
           break;

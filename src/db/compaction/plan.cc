@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <set>
+#include <string>
 #include <utility>
 
 #include "base/check.h"
@@ -77,6 +78,13 @@ std::vector<BlobFileId> CompactionPlan::referenced_blob_files() const {
     }
   }
   return {ids.begin(), ids.end()};
+}
+
+bool CompactionPlan::holds_operands() const {
+  return std::ranges::any_of(inputs, [](const CompactionInput& input) {
+    return std::ranges::any_of(input.tables,
+                               [](const auto& table) { return table->meta().holds_operands; });
+  });
 }
 
 KeyRange CompactionPlan::range() const {
@@ -247,6 +255,26 @@ CompactionPlan OldestOf(const CompactionPlan& plan, const Version& version,
     bytes += all[first - 1]->meta().bytes();
   }
   return PlanDown(version, 0, TableSpan(all).subspan(first), plan.left_out).value_or(plan);
+}
+
+CompactionPlan FirstKeysOf(CompactionPlan plan, std::uint64_t bytes_max) {
+  if (plan.inputs.size() != 2 || plan.inputs.front().tables.size() != 1 || !plan.holds.empty()) {
+    return plan;
+  }
+  const TableMeta& moving = plan.inputs.front().tables.front()->meta();
+  TableList& targets = plan.inputs.back().tables;
+  std::uint64_t bytes = moving.bytes() + targets.front()->meta().bytes();
+  std::size_t count = 1;
+  for (; count < targets.size() && bytes + targets[count]->meta().bytes() <= bytes_max; ++count) {
+    bytes += targets[count]->meta().bytes();
+  }
+  if (count < targets.size()) {
+    plan.holds = {{.range = {.smallest = std::string(targets[count]->meta().smallest_key()),
+                             .largest = std::string(moving.largest_key())},
+                   .newest = {}}};
+    targets.resize(count);
+  }
+  return plan;
 }
 
 }  // namespace firn

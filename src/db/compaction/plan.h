@@ -63,21 +63,25 @@ struct CompactionPlan {
   PlanKind kind = PlanKind::kRewrite;
   std::vector<CompactionInput> inputs{};  // Shallowest level first, levels without tables left out.
   int target_level = 0;
-  TableList left_out{};            // Target tables within the range in which no input has a key.
-  TableList grandparents{};        // The level below the target, in key order; guides output cuts.
-  TableList empty_tables{};        // Tables without entries, removed along with the inputs.
-  std::vector<HeldRange> holds{};  // Constraints from the damaged tables that the plan skips.
-  BlobFileId blob_file{};          // For kBlobRewrite.
+  TableList left_out{};      // Target tables within the range in which no input has a key.
+  TableList grandparents{};  // The level below the target, in key order; guides output cuts.
+  TableList empty_tables{};  // Tables without entries, removed along with the inputs.
+  // Constraints from the damaged tables that the plan skips, or the keys that FirstKeysOf leaves.
+  std::vector<HeldRange> holds{};
+  BlobFileId blob_file{};                 // For kBlobRewrite.
   std::vector<ChunkSpan> recompressed{};  // For kBlobRewrite. Ascending.
   // For a manual compaction: leaves no garbage and no old codec in the inputs' blob files.
   bool purges_blob_files = false;
   // Outputs end where the grandparents do, which are then the last level (stack_picker.h). Parts
   // are installed even if they replace nothing, so that they can leave the disk.
   bool is_tiered = false;
+  // An output ends with each input of the target level, so that every part is a single table.
+  bool is_short_of_space = false;
 
   std::uint64_t input_bytes() const;
   std::vector<TableNumber> input_numbers() const;         // Ascending.
   std::vector<BlobFileId> referenced_blob_files() const;  // Ascending.
+  bool holds_operands() const;
   KeyRange range() const;
   PlanBounds bounds() const;
   // The inputs that are replaced as the job proceeds.
@@ -112,5 +116,8 @@ std::optional<CompactionPlan> PlanRewrite(const Version& version, int level, Tab
 // Shrinks the plan to the oldest level-0 tables that fit in `bytes_max`, keeping at least one.
 CompactionPlan OldestOf(const CompactionPlan& plan, const Version& version,
                         std::uint64_t bytes_max);
+// Shrinks a plan that moves one table down to the first target tables that fit in `bytes_max`
+// beside it, keeping at least one. The table's later keys are written back to its level.
+CompactionPlan FirstKeysOf(CompactionPlan plan, std::uint64_t bytes_max);
 
 }  // namespace firn

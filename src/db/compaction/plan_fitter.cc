@@ -12,6 +12,9 @@ namespace {
 
 // Extra outputs that a compaction installed in parts keeps on disk at any time.
 constexpr std::uint64_t kOutputsAhead = 2;
+// Outputs may be a little larger than inputs. Without parts, each retry would fail at the same
+// place.
+constexpr std::uint64_t kInputBytesPerSlack = 16;
 
 std::uint64_t LargestInputBytes(const CompactionPlan& plan) {
   std::uint64_t largest = 0;
@@ -44,18 +47,29 @@ bool HasTombstones(const Version& version) {
   return has_any;
 }
 
+// No part is installed after a merge operand (I-C8), so such a plan must cover fewer keys instead.
+// Stacks have their own boundaries.
+bool NeedsKeySteps(const CompactionPlan& plan) { return !plan.is_tiered && plan.holds_operands(); }
+
+// Takes the oldest tables of level 0 that fit beside their targets, or else the first keys of one.
+CompactionPlan KeyStepOf(CompactionPlan plan, const Version& version, std::uint64_t free) {
+  const std::uint64_t bytes_max = free - free / kInputBytesPerSlack;
+  if (plan.inputs.front().level == 0) {
+    const std::uint64_t targets = plan.input_bytes() - plan.bounds().leaving_bytes;
+    plan = OldestOf(plan, version, bytes_max - std::min(bytes_max, targets));
+  }
+  return FirstKeysOf(std::move(plan), bytes_max);
+}
+
 // A cold input shows that the local limit is reached, so each part displaces other tables. But no
 // part is installed after a merge operand.
 bool DoPartsLeaveTheDisk(const CompactionPlan& plan) {
-  if (!plan.is_tiered || plan.kind != PlanKind::kRewriteInParts) {
+  if (!plan.is_tiered || plan.kind != PlanKind::kRewriteInParts || plan.holds_operands()) {
     return false;
   }
   bool has_cold_input = false;
   for (const CompactionInput& input : plan.inputs) {
     for (const auto& table : input.tables) {
-      if (table->meta().holds_operands) {
-        return false;
-      }
       has_cold_input |= table->place() == TablePlace::kCold;
     }
   }
@@ -90,6 +104,9 @@ CompactionPlan TopOfStack(CompactionPlan stack, const Version& version) {
 }  // namespace
 
 std::uint64_t SpaceNeededFor(const CompactionPlan& plan, std::uint64_t table_bytes) {
+  if (NeedsKeySteps(plan)) {
+    return plan.input_bytes() + plan.input_bytes() / kInputBytesPerSlack;
+  }
   if (plan.kind != PlanKind::kRewriteInParts) {
     return plan.input_bytes();
   }
@@ -122,17 +139,24 @@ PlanFitter::Fitted PlanFitter::Fit(CompactionPlan plan, const Version& version, 
     // The oldest tables lack the tombstones. The guess may be wrong, so every other plan shrinks.
     if (is_short() && free > BytesLeftByTombstones(plan) && HasTombstones(version) &&
         hopeful_plans_++ % 2 == 0) {
+      plan.is_short_of_space = !is_tiered;
       return {Verdict::kRunOnReserve, std::move(plan)};
     }
-    if (is_short() && level == 0) {
+    if (is_short() && NeedsKeySteps(plan)) {
+      plan = KeyStepOf(std::move(plan), version, free);
+    } else if (is_short() && level == 0) {
       plan = OldestOf(plan, version, free - std::min(free, ahead));
       if (is_tiered) {
         FitToStacks(plan, version);
       }
     }
   }
+  plan.is_short_of_space = !is_tiered && free < plan.input_bytes();
   const std::uint64_t most = SpaceNeededFor(plan, table_bytes_);
-  std::uint64_t least = plan.kind == PlanKind::kRewriteInParts ? std::min(ahead, most) : most;
+  std::uint64_t least = plan.input_bytes();
+  if (plan.kind == PlanKind::kRewriteInParts) {
+    least = std::min({ahead, most, least});
+  }
   if (disk.is_nearly_full && HasTombstones(version)) {
     least = std::min(least, LargestInputBytes(plan));  // Nothing else can free space.
   }

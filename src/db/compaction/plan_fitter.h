@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Fits a compaction to the free disk space. If space is short, it is installed in parts, and in
-// level 0 the oldest tables can go first. The smallest plan runs even if it might not fit, because
+// level 0 the oldest tables can go first. Merge operands rule out parts, so a table with operands
+// moves down one key range at a time. The smallest plan runs even if it might not fit, because
 // outputs are often smaller than inputs and a failure is harmless. Does no I/O. Thread-safe.
 #pragma once
 
@@ -17,7 +18,7 @@ namespace firn {
 inline constexpr std::uint64_t kManifestEditBytes = 64 << 10;
 
 // Returns the extra disk space needed. A compaction in parts frees target-level inputs as it goes,
-// so it needs space only for the upper level and a few outputs.
+// so it needs space only for the upper level and a few outputs, unless it has merge operands.
 std::uint64_t SpaceNeededFor(const CompactionPlan& plan, std::uint64_t table_bytes);
 
 class PlanFitter {

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <memory>
+#include <tuple>
 #include <vector>
 
 #include "db/version/version_testing.h"
@@ -50,6 +51,19 @@ TEST_F(PlanFitterTest, InstallsInPartsIfASecondCopyDoesNotFit) {
 TEST_F(PlanFitterTest, TakesTheOldestTablesOfLevel0ThatFit) {
   EXPECT_EQ(Fit(0, {3200}).plan.input_numbers(), (std::vector<TableNumber>{{4}, {5}, {6}}));
   EXPECT_EQ(Fit(0, {3199}).plan.input_numbers(), (std::vector<TableNumber>{{4}, {5}}));
+}
+
+TEST_F(PlanFitterTest, MovesATableWithOperandsDownOneKeyRangeAtATime) {
+  tables_[3].table.holds_operands = true;
+  EXPECT_TRUE(Fit(1, {4250}).plan.holds.empty());
+  for (const auto& [free, targets, first_left] : {std::tuple(4000u, 2u, "e"), {1200u, 1u, "c"}}) {
+    const auto fitted = Fit(1, {free});
+    EXPECT_EQ(fitted.verdict, Verdict::kRun);
+    EXPECT_EQ(fitted.plan.inputs.back().tables.size(), targets);
+    ASSERT_EQ(fitted.plan.holds.size(), 1u);
+    EXPECT_EQ(fitted.plan.holds[0].range.smallest, first_left);
+    EXPECT_EQ(fitted.plan.holds[0].range.largest, "z");
+  }
 }
 
 TEST_F(PlanFitterTest, TriesTheSmallestPlanWhileTwoOutputsFit) {

@@ -182,6 +182,7 @@ class Merger final : public SliceMerge {
         upper_(slice.upper),
         target_level_(slice.plan.target_level),
         installs_early_(slice.plan.is_tiered && slice.plan.kind == PlanKind::kRewriteInParts),
+        cuts_at_each_input_(slice.plan.is_short_of_space),
         expected_entries_(ExpectedEntries(slice.plan, setup_.output.options.table_bytes,
                                           setup_.filter_memory_bytes)),
         replaced_(ExtentsOf(slice.plan.ReplacedInParts())),
@@ -300,7 +301,7 @@ class Merger final : public SliceMerge {
       ++outcome_.result.entries_dropped;
       return {};
     }
-    if (entry.kind == Kind::kMerge && held_.empty()) {
+    if (entry.kind == Kind::kMerge && !held_.MayBeInDamaged()) {
       return merge_helper_.AddOperand(entry, filter_.stripe());
     }
     if (merge_helper_.has_pending()) [[unlikely]] {
@@ -329,7 +330,8 @@ class Merger final : public SliceMerge {
       return merge_helper_.FoldInto(base, filter_.stripe());
     }
     return merge_helper_.FoldInto(
-        base, filter_.stripe(), [this, &base]() -> Result<std::optional<std::string>> {
+        base, filter_.stripe(),
+        [this, &base]() -> Result<std::optional<std::string>> {
           std::string value;
           FIRN_TRY_ASSIGN(const bool is_readable, Load(base, value));
           return is_readable ? std::optional(std::move(value)) : std::nullopt;
@@ -456,7 +458,8 @@ class Merger final : public SliceMerge {
       return false;
     }
     const bool input_ended = replaced_.PassUntil(key).has_value();
-    const bool part_is_late = outcome_.edit.added.size() >= kOutputsBetweenParts;
+    const bool part_is_late = outcome_.edit.added.size() >= kOutputsBetweenParts ||
+                              (cuts_at_each_input_ && !has_met_operand_);
     left_out_.PassUntil(last_key_);
     return cutter_.CutBefore(key, output_.bytes(), input_ended) || (input_ended && part_is_late) ||
            left_out_.NextBeginsBy(key) || SeparatesKeyspaces(key) ||
@@ -521,6 +524,7 @@ class Merger final : public SliceMerge {
   const std::optional<std::string> upper_;
   const int target_level_;
   const bool installs_early_;
+  const bool cuts_at_each_input_;
   const std::uint64_t expected_entries_;
   ExtentCursor replaced_;
   std::size_t replaced_count_ = 0;
