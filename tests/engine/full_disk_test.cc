@@ -351,6 +351,40 @@ TEST_F(ScatteredRows, ACompactionInPartsNeedsRoomForOnlyTwoOutputs) {
   ExpectContent();
 }
 
+TEST_F(ScatteredRows, OperandsOnLargeValuesWaitWhileTheDiskIsFull) {
+  Open();
+  while (rows_ < 200) {
+    Put(30'000);
+  }
+  meter_.Run(std::chrono::seconds(5));
+  for (std::uint64_t row = 0; row < rows_; ++row) {
+    Append(row);
+  }
+  test_.files().LeaveFree(kTestDirectory, 0);
+  ExpectDeletesToFreeSpace();
+  ExpectContent();
+  test_.files().SetQuota(std::nullopt);
+  database_->CompactRange().value();
+  EXPECT_EQ(test_.EntriesInTables(), expected_.size());
+}
+
+TEST_F(ScatteredRows, AFilterThatReplacesLargeValuesWaitsWhileTheDiskIsFull) {
+  bool is_full = false;
+  options_.callbacks.filter = [&is_full](std::string_view, std::string_view, std::string_view old) {
+    using enum FilterVerdict::Action;
+    return FilterVerdict{.action = is_full ? kReplace : kKeep, .value = std::string(old)};
+  };
+  Open();
+  while (rows_ < 200) {
+    Put(30'000);
+  }
+  meter_.Run(std::chrono::seconds(5));
+  is_full = true;
+  test_.files().LeaveFree(kTestDirectory, 0);
+  ExpectDeletesToFreeSpace();
+  ExpectContent();
+}
+
 TEST(FullDiskWithABulkLoad, RefusesItLikeAPut) {
   TestEngine test;
   test.Open({.compression = Compression::kNone}).value();

@@ -305,7 +305,8 @@ JobControl Compactor::ControlFor(RunningJob& job) {
       .can_split = [this](const CompactionPlan& plan) { return CanSplit(plan, 0); },
       .try_borrow = [this](std::size_t bytes) { return TryBorrow(bytes); },
       .priority = [this] { return lane().work; },
-      .after_part = [this, &job](std::string_view last_key) { NotePartInstalled(job, last_key); }};
+      .after_part = [this, &job](std::string_view last_key) { NotePartInstalled(job, last_key); },
+      .may_postpone_values = true};
   // When writes resume, they need the CPU more than an optional compaction does. A tiered level 0
   // is due before it is full.
   if (job.depth == Depth::kLevel0 && !IsLevel0Full() && !HasRangeDebt() &&

@@ -65,6 +65,9 @@ struct CompactionSetup {
   StoredFilter filter{};  // Null keeps everything.
   // Gets each blob reference that the job keeps, on any of its threads. May be null.
   std::function<void(const Entry&)> note_reference{};
+  // Asks for the disk space of a separated value that an operand or the filter has changed. Without
+  // it, the job keeps the old value and its operands. Called on any thread. Null grants everything.
+  std::function<bool(std::uint64_t bytes)> try_take_space{};
   // The most slices, and the threads that may merge them. output.help names the pool.
   std::size_t slices_max = 1;
   HelperGate helpers{};

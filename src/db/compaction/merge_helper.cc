@@ -73,14 +73,14 @@ Result<void> MergeHelper::AddOperand(const Entry& operand, std::optional<std::si
 }
 
 Result<bool> MergeHelper::FoldInto(const Entry& base, std::optional<std::size_t> stripe,
-                                   const Loader& load) {
+                                   const Loader& load, const Admission& admit) {
   bool is_applied = false;
   if (stripe == stripe_) {
     loan_.Cover(pending_bytes_ + base.value.size() + SeparatedBytes(base));
     FIRN_TRY_ASSIGN(std::optional<std::string> stored,
                     load ? load() : std::optional(std::string(base.value)));
     if (stored) {
-      FIRN_TRY_ASSIGN(is_applied, WriteApplied(ValueOf(base.kind, *std::move(stored))));
+      FIRN_TRY_ASSIGN(is_applied, WriteApplied(ValueOf(base.kind, *std::move(stored)), admit));
     }
   }
   FIRN_TRY(WritePending());
@@ -100,14 +100,14 @@ MergeContext MergeHelper::Context() const {
           .now = now_};
 }
 
-Result<bool> MergeHelper::WriteApplied(MergeResult value) {
+Result<bool> MergeHelper::WriteApplied(MergeResult value, const Admission& admit) {
   std::vector<std::string_view> operands;
   operands.reserve(pending_.size());
   for (const Operand& operand : pending_) {
     operands.emplace_back(operand.bytes);
   }
   if (!ApplyOperands(value, operands, Context()) || !value.bytes ||
-      value.bytes->size() > kValueBytesMax) {
+      value.bytes->size() > kValueBytesMax || (admit && !admit(value.bytes->size()))) {
     return false;
   }
   const Entry entry{

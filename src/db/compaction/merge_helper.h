@@ -29,6 +29,8 @@ class MergeHelper {
   using Output = std::function<Result<void>(const Entry& entry, std::string value)>;
   // Returns a value as it is stored, with any expiry, or nullopt if it is unreadable.
   using Loader = std::function<Result<std::optional<std::string>>()>;
+  // Whether a result of this size may be written.
+  using Admission = std::function<bool(std::size_t bytes)>;
 
   // `merges` may be null. `loan` covers the waiting operands and the value that they change.
   MergeHelper(const MergeRegistry* merges, UnixTime now, LargeValueMemory::Loan& loan,
@@ -46,7 +48,7 @@ class MergeHelper {
   // which replaces `base`. Otherwise it wrote the operands, and the caller writes `base`. `load`
   // reads a value that is not in memory, and is called only if that is needed.
   Result<bool> FoldInto(const Entry& base, std::optional<std::size_t> stripe,
-                        const Loader& load = nullptr);
+                        const Loader& load = nullptr, const Admission& admit = nullptr);
   // Call after the last version of the key. `is_bottom`: no table holds an older one.
   Result<void> FinishKey(bool is_bottom);
 
@@ -60,7 +62,7 @@ class MergeHelper {
 
   MergeContext Context() const;
   // Returns false, and writes nothing, if the operator is missing or the result is too large.
-  Result<bool> WriteApplied(MergeResult value);
+  Result<bool> WriteApplied(MergeResult value, const Admission& admit = nullptr);
   // Writes the pending operands without applying them.
   Result<void> WritePending();
   Result<void> WriteNewest();

@@ -184,6 +184,7 @@ Result<CompactionResult> PlanRunner::Rewrite(CompactionPlan plan, const JobContr
           },
       .filter = uses_.filter,
       .note_reference = control.note_reference,
+      .try_take_space = control.may_postpone_values ? ValueSpaceFor(plan) : nullptr,
       .slices_max = SlicesMax(plan, control),
       .helpers = GateFor(plan, control),
       .pause =
@@ -227,6 +228,20 @@ std::uint64_t PlanRunner::RelocatedBytesMax() const {
   const std::uint64_t file_bytes =
       std::max<std::uint64_t>(setup_.options.table_bytes, setup_.options.memtable_bytes);
   return std::min(std::max(bytes, kFilesMin * file_bytes), setup_.FreeBytes() / 4);
+}
+
+// Half of what the tables leave, because relocation and flushes need space too.
+std::function<bool(std::uint64_t)> PlanRunner::ValueSpaceFor(const CompactionPlan& plan) const {
+  const std::uint64_t free = setup_.FreeBytes();
+  const std::uint64_t needed = SpaceNeededFor(plan, setup_.options.table_bytes);
+  const auto left =
+      std::make_shared<std::atomic<std::uint64_t>>((free - std::min(free, needed)) / 2);
+  return [left](std::uint64_t bytes) {
+    std::uint64_t before = *left;
+    while (before >= bytes && !left->compare_exchange_weak(before, before - bytes)) {
+    }
+    return before >= bytes;
+  };
 }
 
 TableOutput::Setup PlanRunner::OutputFor(const JobControl& control) const {

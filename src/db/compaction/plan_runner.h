@@ -46,6 +46,8 @@ struct JobControl {
   std::function<bool()> must_hurry{};
   // Reports that the job is done with the target level up to this key.
   std::function<void(std::string_view last_key)> after_part{};
+  // If space is short, separated values keep their operands, and the filter does not replace them.
+  bool may_postpone_values = false;
   std::function<void(const Entry&)> note_reference{};  // See CompactionSetup.
 };
 
@@ -86,6 +88,7 @@ class PlanRunner {
   Result<CompactionResult> Rewrite(CompactionPlan plan, const JobControl& control);
   Result<CompactionPlan> MakeRoomFor(CompactionPlan plan);
   std::uint64_t RelocatedBytesMax() const;
+  std::function<bool(std::uint64_t)> ValueSpaceFor(const CompactionPlan& plan) const;
   TableOutput::Setup OutputFor(const JobControl& control) const;
   std::size_t ReadMemoryBytes() const;
   std::size_t SlicesMax(const CompactionPlan& plan, const JobControl& control) const;

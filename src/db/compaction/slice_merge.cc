@@ -335,7 +335,14 @@ class Merger final : public SliceMerge {
           std::string value;
           FIRN_TRY_ASSIGN(const bool is_readable, Load(base, value));
           return is_readable ? std::optional(std::move(value)) : std::nullopt;
-        });
+        },
+        [this, &base](std::size_t bytes) { return MayReplace(base, bytes); });
+  }
+
+  // The plan's space covers its tables, but no second copy of their separated values.
+  bool MayReplace(const Entry& stored, std::size_t bytes) const {
+    return !IsBlobReference(stored.kind) || bytes <= stored.value.size() ||
+           !setup_.try_take_space || setup_.try_take_space(bytes);
   }
 
   // Writes an operand, or the result of applying some. Like an input, a result may have expired or
@@ -372,7 +379,7 @@ class Merger final : public SliceMerge {
       loaded.kind = LoadedKind(entry.kind);
       loaded.value = value_;
     }
-    if (ApplyFilter(loaded, value_)) {
+    if (ApplyFilter(loaded, value_) && MayReplace(entry, loaded.value.size())) {
       entry = loaded;
       is_streamed = false;
     }
