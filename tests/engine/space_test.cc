@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <vector>
 
 #include "base/random.h"
 #include "db/compaction/separated_values.h"
@@ -293,6 +294,31 @@ TEST(Space, CompactRangeInStepsRewritesTheTablesThatItMoves) {
   store.engine.files().LeaveFree(kTestDirectory, kMebi / 2);
   store.database->CompactRange().value();
   EXPECT_EQ(store.engine.EntriesInTables(), 1'000u);
+}
+
+// The first step combines eight small blob files, and the second deletes one of their values.
+TEST(Space, CompactRangeInStepsLeavesNoDeletedValueInTheFilesThatItWrites) {
+  Store store({.table_bytes = kMebi, .auto_compaction = false});
+  const auto add_blob_files = [&store](std::uint64_t first_row, std::uint64_t step) {
+    for (std::uint64_t row = first_row; row < first_row + 4 * step; row += step) {
+      store.Put(row, store.Noise(5'000));
+      store.database->Flush().value();
+    }
+  };
+  store.Fill(4'000, 1'000);
+  add_blob_files(100, 100);
+  store.database->CompactRange().value();
+  store.database->CompactLevel(1).value();
+  add_blob_files(10, 1);
+  store.database->CompactLevel(0).value();
+  store.database->Delete(Key(400)).value();
+  store.database->Flush().value();
+  store.database->CompactLevel(0).value();
+  store.engine.files().LeaveFree(kTestDirectory, 3 * kMebi);
+  store.database->CompactRange().value();
+  const std::vector<BlobFileInfo> files = store.engine.engine().BlobFiles();
+  ASSERT_EQ(files.size(), 1u);
+  EXPECT_EQ(files[0].garbage_bytes, 0u);
 }
 
 }  // namespace

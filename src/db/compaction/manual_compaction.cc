@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -46,14 +47,23 @@ class ManualCompaction {
   explicit ManualCompaction(const ManualCompactionSetup& setup) : setup_(setup) {}
 
   Result<CompactionResult> Run(CompactionPlan plan) {
-    std::vector<BlobFileId> blob_files = plan.referenced_blob_files();
+    const std::vector<BlobFileId> referenced = plan.referenced_blob_files();
+    std::set<BlobFileId> blob_files(referenced.begin(), referenced.end());
+    const PlanBounds bounds = plan.bounds();
     purges_ = plan.purges_blob_files;
     if (purges_) {
       control_.note_reference = [this](const Entry& entry) { codecs_.NoteReference(entry); };
     }
     FIRN_TRY(CompactTables(std::move(plan)));
     setup_.runner.DeleteInputs();
-    FIRN_TRY(RewriteBlobFiles(std::move(blob_files)));
+    // One step may drop values from the blob files that an earlier one has written.
+    for (const auto& table :
+         setup_.tree.version()->Overlapping(bounds.target_level, bounds.range)) {
+      for (const BlobUse& use : table->meta().properties.blob_uses) {
+        blob_files.insert(use.file);
+      }
+    }
+    FIRN_TRY(RewriteBlobFiles({blob_files.begin(), blob_files.end()}));
     return sum_;
   }
 
