@@ -35,7 +35,10 @@ declare class FirnLevel<KDefault = string, VDefault = string>
   approximateSize (start: KDefault, end: KDefault): Promise<number>
   approximateSize<K = KDefault> (start: K, end: K, options: RangeOptions<K>): Promise<number>
 
-  /** Compacts the tables that overlap the range. */
+  /**
+   * Flushes, and compacts the tables that overlap the range. Then rewrites each of their blob files
+   * that has a dead value or an old codec.
+   */
   compactRange (start: KDefault, end: KDefault): Promise<void>
   compactRange<K = KDefault> (start: K, end: K, options: RangeOptions<K>): Promise<void>
 

@@ -173,7 +173,7 @@ class FirnLevel extends AbstractLevel {
     return this.#rangeOperation('estimate', start, end, options)
   }
 
-  // Compacts the tables that overlap the range, to reclaim space and speed up reads.
+  // Compacts the range and its blob files, to reclaim space and speed up reads.
   async compactRange (start, end, options) {
     return this.#rangeOperation('compact', start, end, options)
   }

@@ -395,6 +395,8 @@ FIRN_API firn_error* firn_open_archive_reader(const firn_store* store, const cha
 /* Maintenance and inspection. */
 
 FIRN_API firn_error* firn_flush(firn_database* database);
+/* Flushes, and compacts all tables that overlap [lower, upper); a NULL `upper` is no bound. Then
+ * rewrites each of their blob files that has a dead value or an old codec. May take minutes. */
 FIRN_API firn_error* firn_compact_range(firn_database* database, const char* lower,
                                         size_t lower_size, const char* upper, size_t upper_size);
 FIRN_API firn_error* firn_compact_level(firn_database* database, int level);

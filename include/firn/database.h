@@ -237,7 +237,10 @@ class Database {
   // Writes the memtable to a table, even if it is empty. Blocks until done.
   Result<FlushResult> Flush();
   // Flushes, then compacts all tables that overlap [lower, upper) into the deepest level that holds
-  // any of them. Without bounds, compacts everything. Blocks; may take minutes.
+  // any of them. Then rewrites each of their blob files that has a dead value or an old codec.
+  // Without bounds, compacts everything: only what snapshots, iterators, retained changes and
+  // damaged files hold is left of deleted data. Works in steps if disk space is short, and returns
+  // kNoSpace if one does not fit. Blocks; may take minutes.
   Result<CompactionResult> CompactRange(const ScanOptions& range = {});
   // As above, with explicit bounds.
   Result<CompactionResult> CompactRange(std::string_view lower,

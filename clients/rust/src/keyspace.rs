@@ -216,7 +216,8 @@ impl Keyspace {
         Ok(estimate)
     }
 
-    /// Flushes, and compacts all tables that overlap a range. It may block for minutes.
+    /// Flushes, and compacts all tables that overlap a range. Then rewrites each of their blob
+    /// files that has a dead value or an old codec. It may block for minutes.
     pub fn compact_range(&self, range: impl KeyRange) -> Result<()> {
         // SAFETY: The handle and the bounds are live.
         with_bounds(range, |lower, lower_size, upper, upper_size| unsafe {
