@@ -128,7 +128,8 @@ class Driver final : private RaftHost {
   std::uint64_t write_overdue_ticks() const { return disk_.write_ticks(); }
   // Whether the node lacks disk space for its log, its tables or an incoming snapshot.
   bool needs_space() const {
-    return disk_.IsFull() || disk_.IsLowOnSpace() || replacer_.lacks_space();
+    return disk_.IsFull() || disk_.IsLowOnSpace() ||
+           replacer_.lacks_space(applied(), store_damage().has_value());
   }
   // Damage that awaits repair, if any: it names the file.
   const std::optional<Error>& store_damage() const { return repair_.store_damage(); }

@@ -65,6 +65,27 @@ TEST_F(FullDisk, DoesNotFetchASnapshotThatDoesNotFit) {
   EXPECT_EQ(full.installs(), 1u);
 }
 
+TEST_F(FullDisk, NeedsNoSpaceForASnapshotOnceItHasCaughtUpFromALog) {
+  TestReplica& next_leader = cluster.node(full.id().value % 3 + 1);
+  next_leader.Stop();
+  next_leader.log_bytes_kept = 100 << 20;
+  next_leader.Start();
+  full.files().ClearFaults();
+  full.disk().SetFreeBytes(100 << 10);
+  cluster.isolated = {full.id()};
+  Write(1'000);
+  cluster.isolated.clear();
+  ASSERT_TRUE(cluster.StepUntil([&] { return full.driver().needs_space(); }));
+  cluster.isolated = {full.id()};
+  leader.driver().TransferLeadership(next_leader.id());
+  ASSERT_TRUE(cluster.StepUntil([&] { return next_leader.inspect().is_leader(); }));
+  full.disk().SetFreeBytes(100 << 20);
+  cluster.isolated.clear();
+  ASSERT_TRUE(CatchesUp());
+  ASSERT_EQ(full.installs(), 0u);
+  EXPECT_TRUE(cluster.StepUntil([&] { return !full.driver().needs_space(); }, 20));
+}
+
 TEST_F(FullDisk, DropsAFetchedSnapshotToMakeRoomForTheLog) {
   Write(1'000);
   ASSERT_TRUE(cluster.StepUntil([&] { return cluster.chunks() > 0; }));

@@ -80,8 +80,12 @@ class StoreReplacer {
   // Whether the fetched store has all but caught up. Nothing may be applied to the current store
   // meanwhile.
   bool is_about_to_switch(LogIndex applied) const;
-  // Whether the offered store is too large for the free disk space.
-  bool lacks_space() const { return fetcher_.lacks_space(); }
+  // Whether the offered store is too large for the free disk space, and still needed. A node may
+  // also catch up from the longer log of another leader.
+  bool lacks_space(LogIndex applied, bool is_store_damaged) const {
+    const std::optional<LogIndex> index = fetcher_.oversized_snapshot();
+    return index && (applied < *index || is_store_damaged);
+  }
 
  private:
   // A store that was replaced, or that was fetched but not installed.

@@ -168,7 +168,7 @@ CheckpointFetcher::ReusableFiles CheckpointFetcher::FindReusable(
 
 void CheckpointFetcher::Tick() {
   if (!fetch_ && !is_busy() && ++unneeded_ticks_ >= kLeftoverTicks) {
-    lacks_space_ = false;  // No snapshot is on offer any more: the log was enough.
+    oversized_snapshot_.reset();  // No snapshot is on offer any more.
     DropReusable();
   }
   if (!fetch_ || is_busy()) {
@@ -210,7 +210,8 @@ std::optional<CheckpointFetcher::Fetched> CheckpointFetcher::Turn() {
     fetch_->is_aborted = true;
   }
   if (const std::optional<Result<void>> wrote = writing_.Take()) {
-    lacks_space_ = !*wrote && wrote->error().code == ErrorCode::kNoSpace;
+    const bool lacks_space = !*wrote && wrote->error().code == ErrorCode::kNoSpace;
+    oversized_snapshot_ = lacks_space ? std::optional(fetch_->state.index) : std::nullopt;
     if (!*wrote) {
       if (fetch_->download.is_ending && IsReusable(fetch_->file())) {  // Linking it failed.
         DropReusable();

@@ -52,8 +52,8 @@ class CheckpointFetcher {
   // Aborts the fetch and removes all leftovers, to free disk space for the log.
   void FreeDiskSpace();
 
-  // Whether the offered snapshot is too large for the free disk space.
-  bool lacks_space() const { return lacks_space_; }
+  // The index of the snapshot on offer, if that is too large for the free disk space.
+  std::optional<LogIndex> oversized_snapshot() const { return oversized_snapshot_; }
   bool is_fetching() const { return fetch_ != nullptr; }
 
  private:
@@ -85,7 +85,7 @@ class CheckpointFetcher {
   ReusableFiles reusable_;
   std::vector<std::uint64_t> leftover_stores_;
   std::uint64_t unneeded_ticks_ = 0;  // Since a fetch was last active.
-  bool lacks_space_ = false;
+  std::optional<LogIndex> oversized_snapshot_;
   LaneTask<ReusableFiles> scanning_{context_, kWholeStoreLane};
   LaneTask<Result<void>> writing_{context_, kWholeStoreLane};
   LaneTask<Result<std::unique_ptr<StateMachine>>> preparing_{context_, kWholeStoreLane};
