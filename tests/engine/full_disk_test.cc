@@ -325,6 +325,9 @@ TEST_F(ScatteredRows, CompactRangeFoldsOperandsWithoutRoomForASecondCopy) {
     }
     for (std::uint64_t row = 0; row < rows_; row += 2) {
       Append(row);
+      // Tombstones that delete nothing mislead the first plan.
+      database_->Delete(Key(row) + "a").value();
+      database_->Delete(Key(row) + "b").value();
     }
     database_->Flush().value();
     test_.files().LeaveFree(kTestDirectory, 600 << 10);

@@ -104,20 +104,31 @@ class ManualCompaction {
     }
     const SequenceNumber newest = NewestInLevel0(*setup_.tree.version());
     for (; level < target_level; ++level) {
-      // Each step moves some keys of a table down or finds it damaged. Tables flushed later are not
-      // part of the request.
-      while (level > 0 || HasMovableTableUpTo(*setup_.tree.version(), newest)) {
-        auto plan = PlanStep(*setup_.tree.version(), level, range);
-        if (!plan) {
-          break;
-        }
-        FIRN_TRY(RunStep(*std::exchange(plan, std::nullopt)));
-      }
+      FIRN_TRY(MoveDown(level, range, newest));
     }
     for (const TableNumber number : last) {
       if (auto plan = PlanRewrite(*setup_.tree.version(), target_level, number)) {
         FIRN_TRY(RunStep(*std::exchange(plan, std::nullopt)));
       }
+    }
+    return {};
+  }
+
+  // Each step moves some keys of a table down or finds it damaged. Level-0 tables after `newest`
+  // are not part of the request.
+  Result<void> MoveDown(int level, const KeyRange& range, SequenceNumber newest) {
+    bool is_retry = false;
+    while (level > 0 || HasMovableTableUpTo(*setup_.tree.version(), newest)) {
+      auto plan = PlanStep(*setup_.tree.version(), level, range);
+      if (!plan) {
+        break;
+      }
+      Result<void> stepped = RunStep(*std::exchange(plan, std::nullopt));
+      // If tombstones free less than PlanFitter has hoped, its next plan is smaller.
+      if (!stepped && (is_retry || stepped.error().code != ErrorCode::kNoSpace)) {
+        return stepped;
+      }
+      is_retry = !stepped;
     }
     return {};
   }
