@@ -238,9 +238,9 @@ class Database {
   Result<FlushResult> Flush();
   // Flushes, then compacts all tables that overlap [lower, upper) into the deepest level that holds
   // any of them. Then rewrites each of their blob files that has a dead value or an old codec.
-  // Without bounds, compacts everything: only what snapshots, iterators, retained changes and
-  // damaged files hold is left of deleted data. Works in steps if disk space is short, and returns
-  // kNoSpace if one does not fit. Blocks; may take minutes.
+  // Without bounds, compacts everything. Deleted data then remains only for snapshots, iterators,
+  // retained changes and an archive, and in damaged files. Works in steps if disk space is short,
+  // and returns kNoSpace if one does not fit. Blocks; may take minutes.
   Result<CompactionResult> CompactRange(const ScanOptions& range = {});
   // As above, with explicit bounds.
   Result<CompactionResult> CompactRange(std::string_view lower,
