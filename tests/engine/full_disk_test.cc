@@ -9,6 +9,7 @@
 #include <string_view>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/sanitizers.h"
@@ -122,6 +123,26 @@ TEST(FullDiskWithAFastWriter, KeepsRoomForAFlush) {
     const Result<FlushResult> flushed = test.engine().Flush();
     EXPECT_TRUE(flushed.has_value()) << mebibytes << " MiB: " << flushed.error().Describe();
   }
+}
+
+// A segment of full size could take all that is reserved for a compaction.
+TEST(FullDiskWithAFastWriter, KeepsLogSegmentsSmallWithSmallMemtables) {
+  TestEngine test;
+  test.files().SetQuota(4 << 20);
+  test.Open({.memtable_bytes = 128 << 10, .table_bytes = 128 << 10}).value();
+  Random random(1);
+  int row = 0;
+  for (; test.Put(std::to_string(row), IncompressibleBytes(random, 1'000)); ++row) {
+    test.scheduler().RunUntilIdle();
+    const std::vector<std::string> names = test.memory().List(kTestDirectory).value();
+    for (const std::string& name : names) {
+      if (row > 2'000 && name.ends_with(".wal")) {
+        const auto file = test.memory().OpenReadable(JoinPath(kTestDirectory, name)).value();
+        ASSERT_LE(file->Size().value(), 256u << 10) << row;
+      }
+    }
+  }
+  EXPECT_GT(row, 2'500);
 }
 
 TEST_P(FullDisk, IsFreedByDeletesAfterAnotherProgramFilledIt) {

@@ -440,6 +440,9 @@ Result<void> WritePath::SwitchMemtable() {
                         .last_sequence = {last_sequence_},
                         .applied = applied_};
   if (log_ != nullptr) {
+    if (uses_.reserve.is_nearly_full()) {
+      log_->ReleaseSpareSegments();  // Small memtables switch sooner than CheckReserve does this.
+    }
     Result<WalNumber> segment = log_->StartSegment();
     if (!segment && FreeSpaceFor(segment.error())) {
       segment = log_->StartSegment();
