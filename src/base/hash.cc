@@ -6,7 +6,10 @@
 
 namespace firn {
 
-std::uint64_t Hash64(std::string_view bytes) { return XXH3_64bits(bytes.data(), bytes.size()); }
+// Otherwise GCC calls a function for each word of a key at -O1.
+[[gnu::flatten]] std::uint64_t Hash64(std::string_view bytes) {
+  return XXH3_64bits(bytes.data(), bytes.size());
+}
 
 struct Hasher64::State {
   XXH3_state_t xxh3;
