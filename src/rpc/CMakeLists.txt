@@ -11,7 +11,7 @@ target_link_libraries(firn_rpc PRIVATE $<TARGET_NAME_IF_EXISTS:absl::log_initial
 if(FIRN_TESTS)
   firn_test(rpc_test
     SOURCES connection_mux_test.cc field_count_test.cc http2_session_test.cc
-      response_account_test.cc
+      response_account_test.cc rope_test.cc
     LINKS firn_rpc
     CONCURRENT *)
 endif()
