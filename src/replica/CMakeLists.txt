@@ -18,7 +18,8 @@ if(FIRN_TESTS)
       repair_test.cc replica_test.cc state_snapshot_test.cc unfit_member_test.cc
       backup/restoration_test.cc
       log/raft_log_test.cc log/vote_file_test.cc node/recovery_test.cc state/author_test.cc
-      state/count_cost_test.cc state/group_reader_test.cc state/historical_reader_test.cc
+      state/count_cost_test.cc state/etcd_rows_test.cc state/group_reader_test.cc
+      state/historical_reader_test.cc
       state/read_retry_test.cc state/replica_state_test.cc state/state_machine_etcd_test.cc
       state/state_machine_test.cc state/store_size_test.cc types/identity_test.cc
     LINKS firn_replica
