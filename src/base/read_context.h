@@ -49,6 +49,9 @@ class ReadContext {
   // Sets whether to cache the blocks that this read fetches. Defaults to true.
   void SetFillCache(bool fill) { fill_cache_ = fill; }
   bool fill_cache() const { return fill_cache_; }
+  // Keeps data blocks out of the cache, but not the filters and indexes that lead to them.
+  void CacheOnlyMetadata() { caches_only_metadata_ = true; }
+  bool caches_only_metadata() const { return caches_only_metadata_; }
 
   // Keeps a lookup that the engine makes for itself out of the statistics of reads.
   void SetUncounted() { is_counted_ = false; }
@@ -153,6 +156,7 @@ class ReadContext {
   EpochGuard guard_;
   bool in_epoch_ = true;
   bool fill_cache_ = true;
+  bool caches_only_metadata_ = false;
   bool is_counted_ = true;
   Order order_ = Order::kRandom;
   bool skips_readahead_ = false;

@@ -62,8 +62,8 @@ Result<std::vector<std::optional<std::string>>> Engine::MultiGet(
 
 Result<std::vector<std::optional<std::string>>> Engine::MultiGetAt(
     std::span<const std::string_view> keys, std::span<const SequenceNumber> sequences,
-    std::size_t bytes_max) const {
-  return core_->reads.MultiGetAt(keys, sequences, bytes_max);
+    std::size_t bytes_max, ReadCaching caching) const {
+  return core_->reads.MultiGetAt(keys, sequences, bytes_max, caching);
 }
 
 Iterator Engine::NewIterator(const ScanOptions& options) const {

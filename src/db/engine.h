@@ -65,7 +65,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Returns only the leading values that fit in `bytes_max`, but at least one.
   Result<std::vector<std::optional<std::string>>> MultiGetAt(
       std::span<const std::string_view> keys, std::span<const SequenceNumber> sequences,
-      std::size_t bytes_max) const;
+      std::size_t bytes_max, ReadCaching caching) const;
   Iterator NewIterator(const ScanOptions& options) const;
   // Like NewIterator, but also exposes each row's sequence.
   std::unique_ptr<internal::DatabaseIterator> NewSequencedIterator(

@@ -181,7 +181,8 @@ Result<BlockReference> Table::PinBlock(const Lookup& lookup, std::uint32_t numbe
   if (read_context.reads_ahead() && read_context.resumed_step() != kStep) {
     reader_.ReadAhead(extent, order == ReadContext::Order::kForward);
   }
-  const CachedBlock::Use use = UseOf(extent, read_context.fill_cache());
+  const bool fill_cache = read_context.fill_cache() && !read_context.caches_only_metadata();
+  const CachedBlock::Use use = UseOf(extent, fill_cache);
   const bool needs_all =
       use == CachedBlock::Use::kCache || properties().entry_count == properties().block_count;
   Result<BlockReference> read =
@@ -192,7 +193,7 @@ Result<BlockReference> Table::PinBlock(const Lookup& lookup, std::uint32_t numbe
   Count(TableCounter::kCacheMisses, read_context);
   ++trace.file_reads;
   FIRN_TRY_ASSIGN(auto loaded, std::move(read));
-  if (!read_context.fill_cache()) {
+  if (!fill_cache) {
     return loaded;
   }
   return Offer(number, std::move(loaded),

@@ -73,7 +73,7 @@ bool ReadPath::MultiGetCall::Advance(const PointRead& read, Progress& progress) 
   for (;;) {
     ReadContext read_context;
     read_context.SetOwner(&view_);
-    read_context.SetFillCache(caching_ != Caching::kNothing);
+    read_context.SetFillCache(caching_ != ReadCaching::kNothing);
     read_context.SetSuspension(&progress.suspension);
     Result<bool> is_done = ReadVersion(read, progress, read_context);
     if (!is_done) [[unlikely]] {
@@ -130,9 +130,8 @@ Result<Found> ReadPath::MultiGetCall::ValueOf(const PointRead& read, const Found
                                               const Progress& progress,
                                               ReadContext& read_context) const {
   if (progress.operands == nullptr) {
-    if (caching_ == Caching::kKeysFirst) {
-      read_context.SetOrder(ReadContext::Order::kForward);
-      read_context.SkipReadahead();
+    if (caching_ == ReadCaching::kKeys) {
+      read_context.CacheOnlyMetadata();
     }
     return path_.ValueOf(view_, read.lookup(), version, mode_, read_context);
   }

@@ -18,6 +18,7 @@
 #include "base/read_context.h"
 #include "db/read/merged_value.h"
 #include "db/read/point_read.h"
+#include "db/read/read_mode.h"
 #include "db/read/read_path.h"
 
 namespace firn {
@@ -26,14 +27,8 @@ class ReadPath::MultiGetCall {
  public:
   using Values = std::vector<std::optional<std::string>>;
 
-  enum class Caching : std::uint8_t {
-    kNothing,
-    kKeysFirst,  // Separated values count as scanned, so that they displace no block of keys.
-    kAll,
-  };
-
   // `path` and `view` must outlive the call.
-  MultiGetCall(const ReadPath& path, const View& view, ReadMode mode, Caching caching,
+  MultiGetCall(const ReadPath& path, const View& view, ReadMode mode, ReadCaching caching,
                std::size_t bytes_max = SIZE_MAX)
       : path_(path), view_(view), mode_(mode), caching_(caching), bytes_max_(bytes_max) {}
 
@@ -77,7 +72,7 @@ class ReadPath::MultiGetCall {
   const ReadPath& path_;
   const View& view_;
   const ReadMode mode_;
-  const Caching caching_;
+  const ReadCaching caching_;
   const std::size_t bytes_max_;
   Values values_;
   std::size_t bytes_ = 0;               // In `values_`.

@@ -12,4 +12,11 @@ enum class ReadMode : std::uint8_t {
   kKeysOnly,  // Values are empty. Reads no blob file and calls no merge operator.
 };
 
+// What a read of many keys adds to the block cache.
+enum class ReadCaching : std::uint8_t {
+  kNothing,
+  kKeys,  // Everything but separated values. For callers that read each value once.
+  kAll,
+};
+
 }  // namespace firn

@@ -190,20 +190,18 @@ Result<std::vector<std::optional<std::string>>> ReadPath::MultiGet(
   // One reference serves all keys, since a disk read would leave the epoch anyway.
   SequenceNumber sequence;
   const ViewHold hold = HoldForRead(options.snapshot, sequence);
-  using enum MultiGetCall::Caching;
+  using enum ReadCaching;
   return MultiGetCall(*this, *hold.view, mode, options.fill_cache ? kAll : kNothing)
       .Run(keys, {&sequence, 1});
 }
 
 Result<std::vector<std::optional<std::string>>> ReadPath::MultiGetAt(
     std::span<const std::string_view> keys, std::span<const SequenceNumber> sequences,
-    std::size_t bytes_max) const {
+    std::size_t bytes_max, ReadCaching caching) const {
   FIRN_CHECK(keys.size() == sequences.size(), keys.size(), sequences.size());
   FIRN_TRY(state_.CheckOpen());
   const ViewHold hold = state_.tree.view().Hold();
-  // Watches and snapshots read each value once.
-  return MultiGetCall(*this, *hold.view, ReadMode::kValues, MultiGetCall::Caching::kKeysFirst,
-                      bytes_max)
+  return MultiGetCall(*this, *hold.view, ReadMode::kValues, caching, bytes_max)
       .Run(keys, sequences);
 }
 

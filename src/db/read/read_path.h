@@ -41,7 +41,7 @@ class ReadPath {
                                                            ReadMode mode) const;
   Result<std::vector<std::optional<std::string>>> MultiGetAt(
       std::span<const std::string_view> keys, std::span<const SequenceNumber> sequences,
-      std::size_t bytes_max) const;
+      std::size_t bytes_max, ReadCaching caching) const;
 
   // Reads in a transaction's view, at its snapshot.
   Result<std::optional<std::string>> GetIn(const View& view, std::string_view key,

@@ -95,7 +95,9 @@ Result<std::string_view> BlobValue::Join(std::string_view first, bool fill_cache
   FIRN_TRY(read_context.PrepareForDisk());
   read_context.SetSuspension(nullptr);
   const ChunkKey key(reference_.ordinal);
-  const ChunkIndex index = fill_cache ? IndexOf(file_, key, true, OnMiss::kWait) : ChunkIndex{};
+  const ChunkIndex index = fill_cache && !read_context.caches_only_metadata()
+                               ? IndexOf(file_, key, true, OnMiss::kWait)
+                               : ChunkIndex{};
   if (index.table == nullptr || !index.table->AdmitsSubstitute(key.view(), reference_.bytes) ||
       !index.table->cache().Reserve(reference_.bytes)) {
     std::string value;

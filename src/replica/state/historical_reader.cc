@@ -57,7 +57,8 @@ class SharedRead {
   void ReadShares() FIRN_EXCLUDES(mutex_) {
     for (std::size_t i = next_++; i < shares_.size(); i = next_++) {
       Share& share = shares_[i];
-      share.values = engine_.MultiGetAt(share.names, share.sequences, bytes_max_ / shares_.size());
+      share.values = engine_.MultiGetAt(share.names, share.sequences, bytes_max_ / shares_.size(),
+                                        ReadCaching::kKeys);
       MutexLock lock(mutex_);
       ++done_;
       changed_.NotifyOne();

@@ -7,6 +7,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "env/thread_scheduler.h"
@@ -189,6 +190,22 @@ TEST_P(HistoryReads, ThreadsShareTheRowsAndKeepTheirOrder) {
   busy.RunUntilIdle();
 }
 
+TEST_P(HistoryReads, CachesKeyRowsButNoValues) {
+  const std::string large(300'000, 'v');  // Two chunks.
+  const std::string put =
+      etcd::Encode(etcd::Command(TxnWith({etcd::Put{.key = "large", .value = large}})));
+  replica_.Apply(log_.Group({{.kind = Command::Kind::kEtcd, .operations = put}}));
+  replica_.engine().Flush().value();
+  const auto in_memory = history()->InMemoryAt(state().sequence);
+  for (const auto& [key, value] : {std::pair(PodKey(0), PodValue(0, 0)), {"large", large}}) {
+    const std::vector<etcd::History::RowAt> rows = {{etcd::KeyRowName(key), state().sequence},
+                                                    {etcd::ValueRowName(key), state().sequence}};
+    EXPECT_TRUE(history()->ReadTogether(rows, SIZE_MAX).value().back() == value);
+    EXPECT_TRUE(in_memory->Get(rows[0].name).has_value()) << key;
+    EXPECT_FALSE(in_memory->Get(rows[1].name).has_value()) << key;
+  }
+}
+
 INSTANTIATE_TEST_SUITE_P(Pods, HistoryReads, testing::Values(60, 600));
 
 class HistoryReadsInLittleMemory : public HistoryReads {
@@ -196,8 +213,9 @@ class HistoryReadsInLittleMemory : public HistoryReads {
   HistoryReadsInLittleMemory() : HistoryReads(4 << 20) {}
 };
 
-// Each round reads several times as much as the cache holds.
-TEST_P(HistoryReadsInLittleMemory, ValuesRarelyEvictKeyRows) {
+// Each round reads several times as much as the cache holds. A full cache admits a block at its
+// second miss, so each row is read twice.
+TEST_P(HistoryReadsInLittleMemory, ValuesEvictNoKeyRows) {
   constexpr int kRounds = 5;
   const std::unique_ptr<etcd::RowReader> pin = history()->At(state().sequence);
   const std::string key_row = etcd::KeyRowName(PodKey(0));
@@ -205,18 +223,21 @@ TEST_P(HistoryReadsInLittleMemory, ValuesRarelyEvictKeyRows) {
     int evictions = 0;
     for (int round = 0; round < kRounds; ++round) {
       EXPECT_TRUE(pin->Get(key_row).value());
+      EXPECT_TRUE(pin->Get(key_row).value());
       for (int i = round; i < GetParam(); i += kRounds) {
-        EXPECT_TRUE(read_value(etcd::ValueRowName(PodKey(i))) == PodValue(i, 0));
+        for (int read = 0; read < 2; ++read) {
+          EXPECT_TRUE(read_value(etcd::ValueRowName(PodKey(i))) == PodValue(i, 0));
+        }
       }
       evictions += history()->InMemoryAt(state().sequence)->Get(key_row).has_value() ? 0 : 1;
     }
     return evictions;
   };
-  EXPECT_LE(count_evictions([&](const std::string& name) {
+  EXPECT_EQ(count_evictions([&](const std::string& name) {
               const etcd::History::RowAt row{.name = name, .sequence = state().sequence};
               return history()->ReadTogether({&row, 1}, 1).value().front();
             }),
-            2);
+            0);
   EXPECT_EQ(count_evictions([&](const std::string& name) { return pin->Get(name).value()->value; }),
             kRounds);
 }

@@ -158,7 +158,7 @@ Result<void> SnapshotExport::WriteVersions() {
   const auto read = [this](const std::vector<std::string>& rows,
                            std::span<const SequenceNumber> at) {
     return now_.engine->MultiGetAt(std::vector<std::string_view>(rows.begin(), rows.end()), at,
-                                   SIZE_MAX);
+                                   SIZE_MAX, ReadCaching::kKeys);
   };
   FIRN_TRY_ASSIGN(const auto key_rows, read(names, sequences));
   std::vector<etcd::KeyValue> batch;

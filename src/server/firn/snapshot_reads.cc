@@ -47,8 +47,8 @@ std::optional<RpcError> ReadAt(const PinnedState& state, const v1::MultiGetReque
   std::size_t bytes = 0;
   std::size_t step = std::min(kUnreservedBytes, bytes_max);
   for (std::size_t done = 0; done < keys.size();) {
-    auto values = state.engine->MultiGetAt(std::span(keys).subspan(done),
-                                           std::span(sequences).subspan(done), step);
+    auto values = state.engine->MultiGetAt(
+        std::span(keys).subspan(done), std::span(sequences).subspan(done), step, ReadCaching::kAll);
     if (!values) {
       return RpcErrorOf(values.error());
     }
