@@ -107,6 +107,7 @@ class Opener {
     }
     if (!setup_.options.read_only) {
       FIRN_TRY(StartManifest());
+      FIRN_TRY(DeleteOldManifests());
     }
     Recovered recovered{.last_sequence = last_sequence_,
                         .active_ticket = next_ticket_,
@@ -457,15 +458,20 @@ class Opener {
             .durable_manifest = {}};
   }
 
-  // Returns the manifests and log segments that are no longer referenced.
-  std::vector<std::string> Orphans() const {
-    std::vector<std::string> paths;
+  // On a full disk, the new log segment needs their space.
+  Result<void> DeleteOldManifests() {
     const ManifestNumber current = versions_->durable_position().manifest;
     for (ManifestNumber manifest : listing_.manifests) {
       if (manifest != current) {
-        paths.push_back(JoinPath(setup_.directory, ManifestFileName(manifest)));
+        FIRN_TRY(files().Delete(JoinPath(setup_.directory, ManifestFileName(manifest))));
       }
     }
+    return {};
+  }
+
+  // Returns the log segments that are no longer referenced.
+  std::vector<std::string> Orphans() const {
+    std::vector<std::string> paths;
     for (WalNumber segment : listing_.segments) {
       if (segment < versions_->min_wal()) {
         paths.push_back(JoinPath(setup_.directory, WalFileName(segment)));
