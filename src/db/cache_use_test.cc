@@ -127,6 +127,11 @@ TEST_F(CacheUse, NewTablesAreCachedOnlyForADatabaseThatIsRead) {
   engine().CompactRange({}).value();
   EXPECT_EQ(MissesOfGets(0, 3000, 200), 0u);
   PutAndFlush(100, 9000);
+  EXPECT_EQ(MissesOfGets(0, 100, 9000), 100u) << "no separated value had been read";
+  for (int pass = 0; pass < 10; ++pass) {
+    MissesOfGets(0, 100, 9000);
+  }
+  PutAndFlush(100, 9000);
   EXPECT_EQ(MissesOfGets(0, 100, 9000), 0u);
   PutAndFlush(2, 300'000);
   MissesOfGets(0, 2, 300'000);

@@ -14,6 +14,7 @@ enum class TableCounter {
   kBlocksSearched,        // Counts point reads only.
   kCacheHits,
   kCacheMisses,
+  kSeparatedReads,  // Hits and misses of separated values, by readers that fill the cache.
   kFileReads,
   kFileBytesRead,
   kCount,

@@ -8,25 +8,25 @@
 namespace firn {
 
 void CacheWarmer::MaybeWarm(const Table& table) {
-  constexpr std::uint64_t kHitsPerBlock = 2;
-  constexpr std::uint64_t kHitsMin = 1000;
+  constexpr std::uint64_t kReadsPerBlock = 2;
+  constexpr std::uint64_t kReadsMin = 1000;
   const TableProperties& properties = table.properties();
   if (table.cache().HasRoom(properties.key_bytes + properties.value_bytes) &&
-      SpendHits(table.cache(), std::max(kHitsMin, kHitsPerBlock * properties.block_count))) {
+      SpendReads(table.cache(), std::max(kReadsMin, kReadsPerBlock * properties.block_count))) {
     table.Preload();
   }
 }
 
 // Past reads pay for filling the cache about once, however many there were.
-bool CacheWarmer::SpendHits(BlockCache& cache, std::uint64_t hits) {
+bool CacheWarmer::SpendReads(BlockCache& cache, std::uint64_t reads) {
   MutexLock lock(mutex_);
-  const std::uint64_t total = cache.counters().Sum(TableCounter::kCacheHits);
+  const std::uint64_t total = cache.counters().Sum(reads_);
   const std::uint64_t available =
-      std::min<std::uint64_t>(total - std::min(total, spent_hits_), cache.capacity() / kPageBytes);
-  if (available < hits) {
+      std::min<std::uint64_t>(total - std::min(total, spent_reads_), cache.capacity() / kPageBytes);
+  if (available < reads) {
     return false;
   }
-  spent_hits_ = total - available + hits;
+  spent_reads_ = total - available + reads;
   return true;
 }
 

@@ -40,7 +40,7 @@ std::unordered_set<TableNumber> Removed(const VersionEdit& edit) {
 
 // Opens new tables eagerly. Otherwise the first read would wait for index and filter, ten times the
 // latency of a block. On failure, the first reader retries and reports the error.
-OpenTables OpenAhead(const TableDirectory& tables, const VersionEdit& edit, CacheWarmer& warmer) {
+OpenTables OpenAhead(const TableDirectory& tables, const VersionEdit& edit, CacheWarmers& warmers) {
   const std::unordered_set<TableNumber> moved = Removed(edit);
   OpenTables opened;
   for (const VersionEdit::Added& added : edit.added) {
@@ -49,6 +49,7 @@ OpenTables OpenAhead(const TableDirectory& tables, const VersionEdit& edit, Cach
     }
     if (auto table = tables.OpenForReads(added.table.name)) {
       if (table->whole != nullptr) {
+        CacheWarmer& warmer = added.table.name.is_blob_file() ? warmers.blob_files : warmers.tables;
         warmer.MaybeWarm(*table->whole);
       }
       opened.emplace(added.table.name.number, *std::move(table));
@@ -106,7 +107,8 @@ void Tree::Freeze(FrozenMemtable frozen, std::shared_ptr<Memtable> active) {
 }
 
 Result<bool> Tree::Install(const TreeChange& change) {
-  OpenTables opened = OpenAhead(*tables_, change.edit, warmer_);  // Before blocking other installs.
+  OpenTables opened =
+      OpenAhead(*tables_, change.edit, warmers_);  // Before blocking other installs.
   for (const VersionEdit::Added& added : change.edit.added) {
     NoteLostBlocks(added.table, change.edit.removed);
   }

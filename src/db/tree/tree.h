@@ -126,7 +126,7 @@ class Tree {
   const std::shared_ptr<TableDirectory> tables_;
   const std::unique_ptr<VersionSet> versions_;
   std::unique_ptr<CurrentView> view_;
-  CacheWarmer warmer_;
+  CacheWarmers warmers_;
   Backoff deletion_backoff_;
   mutable FormatGate format_{setup_.environment.format_level};
 

@@ -71,6 +71,10 @@ void BlobValue::RequestChunks(std::uint32_t first, std::uint32_t end, bool fill_
 }
 
 Result<std::string_view> BlobValue::Load(ReadContext& read_context) {
+  if (const Table* const table = file_.opened();
+      table != nullptr && read_context.fill_cache() && !read_context.caches_only_metadata()) {
+    table->cache().counters().Add(TableCounter::kSeparatedReads);
+  }
   if (reference_.chunk_count() == 1) [[likely]] {
     return Find(0, read_context);
   }
