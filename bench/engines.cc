@@ -222,6 +222,7 @@ class FirnEngine final : public Engine {
       firn.compact_when_idle = options.real_records;
     }
     if (options.default_options) {
+      firn.sync_interval = options.sync_interval.value_or(firn.sync_interval);
       return firn;
     }
     firn.memory_budget_bytes = options.cache_bytes + 3 * options.memtable_bytes;

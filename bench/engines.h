@@ -4,6 +4,7 @@
 // process. Reads add every byte to `digest`, so zero-copy interfaces still have to touch the data.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -41,6 +42,7 @@ struct EngineOptions {
   std::optional<Tuning> tuning{};
   // With `tuning`: the settings of records/, which README.md lists.
   bool real_records = false;
+  std::optional<std::chrono::milliseconds> sync_interval{};  // For Firn, with `default_options`.
   bool blob_files = false;
   unsigned keyspaces = 0;  // In addition to the database itself. Column families in RocksDB.
 };

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
@@ -30,15 +31,16 @@ constexpr const char* kUsage = R"(usage: firn-bench-records SETS_DIRECTORY [OPTI
   --effort 4        Scales the length of each row
   --megabytes 0     Copy each set under different prefixes until it has this size
   --equal memory    What Firn and RocksDB have equally in the 5x rows: memory or cache
+  --sync 100        Firn's sync_interval in milliseconds. With 0 it never syncs, like the others
   --data /var/tmp   Parent directory of the databases)";
 
 using FlagValues = std::map<std::string, std::string>;
 
 // Does without flags.h, which takes longer to compile than this program.
 FlagValues ParseFlags(const Strings& arguments) {
-  FlagValues flags = {{"--sets", ""},         {"--engines", ""},    {"--rows", "hot|5x"},
-                      {"--repeats", "3"},     {"--effort", "4"},    {"--megabytes", "0"},
-                      {"--data", "/var/tmp"}, {"--equal", "memory"}};
+  FlagValues flags = {{"--sets", ""},         {"--engines", ""},     {"--rows", "hot|5x"},
+                      {"--repeats", "3"},     {"--effort", "4"},     {"--megabytes", "0"},
+                      {"--data", "/var/tmp"}, {"--equal", "memory"}, {"--sync", "100"}};
   Require<UsageError>(arguments.size() % 2 == 1 && !arguments[0].starts_with('-'), kUsage);
   for (std::size_t i = 1; i < arguments.size(); i += 2) {
     Require<UsageError>(flags.contains(arguments[i]), arguments[i] + " is unknown\n" + kUsage);
@@ -103,6 +105,8 @@ std::string MeasureInChild(const RecordSet& set, const std::string& engine,
       .engine = *KindOf(engine),
       .options = {.directory = scratch.path(),
                   .compression = uses_zstd ? Compression::kZstd : Compression::kLz4,
+                  .sync_interval =
+                      std::chrono::milliseconds(static_cast<int>(NumberOf(flags, "--sync"))),
                   .blob_files = engine.ends_with(kBlobSuffix)},
       .rows = Split(flags.at("--rows"), '|'),
       .effort = NumberOf(flags, "--effort"),

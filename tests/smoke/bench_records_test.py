@@ -25,7 +25,7 @@ def test_runs_every_row_on_every_engine(tmp_path: Path) -> None:
 
 def test_selects_rows_and_copies_a_history(tmp_path: Path) -> None:
     result = run(tmp_path, "--engines", "firn", "--rows", "scan", "--megabytes", "0.6",
-                 "--equal", "cache", keys=7)
+                 "--equal", "cache", "--sync", "0", keys=7)
     assert "tiny: 300 x" in result.stdout and "scan, hot" in result.stdout, result.stderr
     assert "YCSB" not in result.stdout
 
