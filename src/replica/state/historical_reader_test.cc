@@ -12,6 +12,7 @@
 
 #include "env/thread_scheduler.h"
 #include "etcd/watch_hub.h"
+#include "replica/client_testing.h"
 #include "replica/state/state_machine_testing.h"
 
 namespace firn::historical_reader_test {
