@@ -121,8 +121,10 @@ void CurrentView::Change(const std::function<void(View&)>& change) {
     current_.store(owner_.get(), std::memory_order_release);
     PublishToStripes(owner_);
   }
-  // The last reference may free a whole memtable, so it counts as one towards the next collection.
-  const std::size_t bytes = old->active->memory_bytes();
+  // The last reference may free the oldest memtable, which counts towards the next collection.
+  const auto& frozen = old->frozen_newest_first;
+  const std::size_t bytes =
+      frozen.empty() ? old->active->memory_bytes() : frozen.back().memtable->memory_bytes();
   RetireInEpoch(bytes, [old = std::move(old)] {});
 }
 

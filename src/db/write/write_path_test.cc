@@ -134,6 +134,17 @@ TEST_F(Backpressure, FreezesTheLastMemtableBeforeWritersStall) {
   }
 }
 
+TEST_F(Backpressure, FreesAFlushedMemtableBeforeWritersResume) {
+  Options options = WithTwoMemtables();
+  options.memtable_bytes = 2 << 20;  // Enough to start a collection of epochs.
+  engine_.Open(options).value();
+  const std::weak_ptr<const Memtable> first = engine_.engine().CurrentViewReference()->active;
+  while (statistics().flushes == 0) {
+    Put(1);
+  }
+  EXPECT_TRUE(first.expired());
+}
+
 TEST(BackpressureOnThreads, StalledWritersResumeBeforeTheLogIsReleased) {
   const auto files = std::make_shared<FaultyFileSystem>(std::make_shared<MemoryFileSystem>());
   const std::shared_ptr<Engine> engine =
