@@ -256,7 +256,9 @@ Result<bool> WritePath::RunAsOnlyWriter(std::chrono::nanoseconds limit,
 Result<void> WritePath::CommitRecord(Requests requests) {
   FIRN_TRY_ASSIGN(const bool has_room, MakeRoom(requests));
   if (!has_room) [[unlikely]] {
-    requests.front()->must_retry = true;  // A large request is alone in its record.
+    for (CommitRequest* request : requests) {
+      request->must_retry = true;
+    }
     return {};
   }
   insertion_points_.clear();
@@ -289,7 +291,7 @@ Result<void> WritePath::CommitRecord(Requests requests) {
 }
 
 // Switches a full memtable even if that spends the budget, so that its flush can begin while
-// writers stall. A request that is already queued goes on, unless it is large: then returns false.
+// writers stall. Returns false if these requests must wait too.
 Result<bool> WritePath::MakeRoom(Requests requests) {
   const std::size_t bytes = requests.size() == 1 ? requests.front()->user_bytes() : 0;
   const bool is_full = WouldOverflow(bytes) || uses_.memory.IsFull(*active_);
@@ -308,7 +310,7 @@ Result<bool> WritePath::MakeRoom(Requests requests) {
       uses_.controller.EndFlushLimit();
     }
   }
-  return free_memtables > 0 || bytes <= kRecordBytesSoft || !requests.front()->may_wait;
+  return free_memtables > 0 || !std::ranges::all_of(requests, &CommitRequest::may_wait);
 }
 
 void WritePath::Publish(Requests requests) {

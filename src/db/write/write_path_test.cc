@@ -125,7 +125,7 @@ TEST_F(Backpressure, FreezesTheLastMemtableBeforeWritersStall) {
     if (IsSyncOfTable(operation) && statistics().flushes == 0) {
       const auto view = engine_.engine().CurrentViewReference();
       EXPECT_EQ(view->frozen_newest_first.size(), 2u);
-      EXPECT_EQ(view->active->entry_count(), 1u);
+      EXPECT_TRUE(view->active->empty());
       EXPECT_FALSE(engine_.engine().for_replica().HasRoom());
     }
   });
@@ -162,16 +162,17 @@ TEST(BackpressureOnThreads, StalledWritersResumeBeforeTheLogIsReleased) {
     }
   });
   const std::string value(2'000, 'v');
-  const auto put = [&] {
+  const auto put = [&](bool may_wait) {
     CommitRequest request;
+    request.may_wait = may_wait;
     request.value = value;
     engine->Write(request, {}).value();
   };
   while (engine->for_replica().HasRoom()) {
-    put();
+    put(false);
   }
   stalled.count_down();
-  put();
+  put(true);
   EXPECT_FALSE(engine->CurrentViewReference()->version->tables(0).empty());
   resumed.count_down();
   engine->Close().value();
