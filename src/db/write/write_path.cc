@@ -21,6 +21,22 @@ namespace {
 // Requests are appended as one record up to this size, and more follow in the next.
 constexpr std::size_t kRecordBytesSoft = std::size_t{1} << 20;
 
+// Others may fill each new memtable until a large write no longer fits.
+constexpr int kAttemptsBeforeClaim = 2;
+
+// Held by a large write that needs a memtable of its own. Stalled writers then wait until two are
+// free, so that they cannot keep it waiting.
+class MemtableClaim {
+ public:
+  explicit MemtableClaim(std::atomic<int>& claims) : claims_(claims) { ++claims_; }
+  ~MemtableClaim() { --claims_; }
+  MemtableClaim(const MemtableClaim&) = delete;
+  MemtableClaim& operator=(const MemtableClaim&) = delete;
+
+ private:
+  std::atomic<int>& claims_;
+};
+
 // Takes a sequence and changes nothing.
 std::string NoOperation() {
   std::string operation;
@@ -161,11 +177,17 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
   const std::string stamped = stamps ? WithWriteTimes(operations, setup_.UnixNow()) : std::string();
   const std::size_t bytes = stamps ? stamped.size() : request.user_bytes();
 
+  std::optional<MemtableClaim> claim;
+  int attempts = 0;
   do {  // Several large writes may wait for memory that only one of them gets.
     request.Renew();
-    if ((bytes > kRecordBytesSoft || lacks_memory_.load(std::memory_order_relaxed)) &&
-        request.may_wait) [[unlikely]] {
-      FIRN_TRY(AwaitMemory(bytes));
+    if (bytes > kRecordBytesSoft && request.may_wait) [[unlikely]] {
+      if (!claim && (++attempts > kAttemptsBeforeClaim || bytes > uses_.memory.memtable_bytes())) {
+        claim.emplace(memtable_claims_);
+      }
+      FIRN_TRY(AwaitMemory());
+    } else if (lacks_memory_.load(std::memory_order_relaxed) && request.may_wait) [[unlikely]] {
+      FIRN_TRY(AwaitMemory());
     }
     uses_.memory.MakeRoomForWrite(setup_.options.change_retention().count() > 0 ? 2 * bytes
                                                                                 : bytes);
@@ -176,6 +198,7 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
       FIRN_TRY(AwaitResume());
     }
   } while (request.must_retry);
+  claim.reset();
 
   if (!request.result) [[unlikely]] {
     return request.result;
@@ -464,10 +487,9 @@ Result<void> WritePath::SwitchMemtable() {
   return {};
 }
 
-Result<void> WritePath::AwaitMemory(std::size_t bytes) {
+Result<void> WritePath::AwaitMemory() {
   const auto start = setup_.Now();
-  const bool exceeds_memtable = bytes > std::max(kRecordBytesSoft, uses_.memory.memtable_bytes());
-  const std::size_t needed = exceeds_memtable ? 2 : 1;
+  const std::size_t needed = memtable_claims_ > 0 ? 2 : 1;
   if (FreeMemtables() >= needed) {
     return {};
   }

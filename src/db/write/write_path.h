@@ -109,7 +109,7 @@ class WritePath {
   Result<void> CheckReserve(const CommitRequest& request);
   void Commit(CommitRequest& own);
   void CommitThroughGate(CommitRequest& own);
-  Result<void> AwaitMemory(std::size_t bytes);
+  Result<void> AwaitMemory();
   Result<void> AwaitResume();
   void Resume(SequenceNumber last);
   void ThrottleWriter(std::uint64_t bytes);
@@ -164,6 +164,7 @@ class WritePath {
 
   // Read by writers before they commit.
   std::atomic<bool> lacks_memory_{false};  // At the last commit, frozen memtables had all of it.
+  std::atomic<int> memtable_claims_{0};
   std::atomic<bool> has_range_debt_{false};
   std::atomic<std::uint64_t> appended_{0};  // Total records appended.
   std::atomic<std::uint64_t> synced_{0};    // appended_ at the start of the last successful sync.

@@ -145,6 +145,28 @@ TEST_F(Backpressure, FreesAFlushedMemtableBeforeWritersResume) {
   EXPECT_TRUE(first.expired());
 }
 
+// The other writer runs while the large one waits.
+TEST_F(Backpressure, StalledWritersWaitBehindAWriteThatNeedsItsOwnMemtable) {
+  engine_.Open(WithTwoMemtables()).value();
+  const auto frozen = [this] {
+    return engine_.engine().CurrentViewReference()->frozen_newest_first.size();
+  };
+  while (frozen() == 0) {
+    Put(1);
+  }
+  SteppedScheduler& scheduler = engine_.scheduler();
+  scheduler.HoldLane(kSyncLane, true);
+  scheduler.Submit({"other-writer"}, [&] {
+    scheduler.ReleaseLanes();
+    while (statistics().write_delays == 0) {
+      Put(1);
+    }
+    EXPECT_EQ(frozen(), 0u);
+  });
+  engine_.Put("large", std::string(2 << 20, 'v')).value();
+  EXPECT_GE(statistics().flushes, 2u);
+}
+
 TEST(BackpressureOnThreads, StalledWritersResumeBeforeTheLogIsReleased) {
   const auto files = std::make_shared<FaultyFileSystem>(std::make_shared<MemoryFileSystem>());
   const std::shared_ptr<Engine> engine =
