@@ -17,5 +17,5 @@ if(FIRN_TESTS)
       write/write_path_test.cc
     LINKS firn_db
     SLOW OpeningAhead.KeepsWholeOnly*
-    CONCURRENT BackpressureOnThreads.* CommitQueue.* CurrentView.* Publisher.*)
+    CONCURRENT BackpressureOnThreads.* BusyWritersOnThreads.* CommitQueue.* CurrentView.* Publisher.*)
 endif()

@@ -202,6 +202,7 @@ Result<void> PrimaryEngine::Stop() {
   if (observer() != nullptr) {
     observer()->OnClosing();
   }
+  writes_.RefuseWrites();  // Without a WAL, the last flush must have every acknowledged write.
   Result<void> result = FlushBeforeClosing();
   compactor_.Stop();
   flusher_.Stop();

@@ -226,7 +226,7 @@ void WritePath::Commit(CommitRequest& own) {
     CommitRequest& first = *requests.front();
     std::size_t done = 1;
     const bool is_gate_closed = gate_.is_closed();
-    if (closed_) {
+    if (closed_ || (is_closing_ && first.exclusive == nullptr)) {
       first.result = Error{ErrorCode::kClosed, "the database is closed"};
     } else if (first.exclusive != nullptr) {
       first.result = (*first.exclusive)();
@@ -735,6 +735,13 @@ void WritePath::MarkIdleLog() {
   if (log_ != nullptr && !uses_.background_error.stopped() && !HasUnsyncedWrites()) {
     static_cast<void>(RunExclusively([this] { return log_->MarkSynced(); }));
   }
+}
+
+void WritePath::RefuseWrites() {
+  static_cast<void>(RunExclusively([this] {  // Fails only after Close.
+    is_closing_ = true;
+    return Result<void>();
+  }));
 }
 
 Result<void> WritePath::Close() {

@@ -56,7 +56,9 @@ class WritePath {
   // Continues behind the recovered writes, in the tree's active memtable, which will be flushed
   // under `ticket`. `log` is null if the database has no WAL or is read-only.
   void Start(std::unique_ptr<Log> log, SequenceNumber last_sequence, std::uint64_t ticket);
-  // Syncs and marks the log, and rejects all later writes.
+  // Fails all later writes with kClosed, including stalled ones. Flushes still work.
+  void RefuseWrites();
+  // Syncs and marks the log, and rejects all later requests.
   Result<void> Close();
 
   Result<void> Write(CommitRequest& request, const WriteOptions& options);
@@ -157,6 +159,7 @@ class WritePath {
   std::uint64_t last_memtable_user_bytes_ = 0;  // In the last one that was full.
   std::uint64_t last_sequence_ = 0;
   AppliedPoint applied_;
+  bool is_closing_ = false;
   bool closed_ = false;
   std::vector<std::string_view> append_parts_;  // The record, for the log and the observer.
   std::vector<char> append_heads_;

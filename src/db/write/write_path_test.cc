@@ -3,11 +3,14 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <latch>
 #include <memory>
 #include <string>
+#include <thread>
+#include <vector>
 
 #include "base/random.h"
 #include "db/tree/lanes.h"
@@ -198,6 +201,60 @@ TEST(BackpressureOnThreads, StalledWritersResumeBeforeTheLogIsReleased) {
   EXPECT_FALSE(engine->CurrentViewReference()->version->tables(0).empty());
   resumed.count_down();
   engine->Close().value();
+}
+
+// Writes on four threads until the database closes.
+class BusyWritersOnThreads : public testing::Test {
+ protected:
+  void Open(const Options& options) {
+    engine_ =
+        Engine::Open({.files = files_, .scheduler = MakeThreadScheduler()}, kTestDirectory, options)
+            .value();
+  }
+  Result<void> Put(const std::string& key, std::size_t bytes) {
+    const std::string value(bytes, 'v');
+    CommitRequest request;
+    request.key = key;
+    request.value = value;
+    return engine_->Write(request, {});
+  }
+  // Returns once they have stalled.
+  void StartWriters() {
+    for (int thread = 0; thread < 4; ++thread) {
+      writers_.emplace_back([this] {
+        while (next_key_ < kPutsMax && Put(std::to_string(next_key_++), 100'000)) {
+          ++acknowledged_;
+        }
+      });
+    }
+    while (engine_->GetStatistics().write_delays == 0 && next_key_ < kPutsMax) {
+      std::this_thread::yield();
+    }
+  }
+
+  static constexpr int kPutsMax = 2'000;
+  const std::shared_ptr<MemoryFileSystem> files_ = std::make_shared<MemoryFileSystem>();
+  std::shared_ptr<Engine> engine_;
+  std::atomic<int> next_key_{0};
+  std::atomic<std::uint64_t> acknowledged_{0};
+  std::vector<std::jthread> writers_;
+};
+
+TEST_F(BusyWritersOnThreads, ACloseWithoutWalKeepsEveryAcknowledgedWrite) {
+  Options options = WithTwoMemtables();
+  options.wal = false;
+  Open(options);
+  StartWriters();
+  engine_->Close().value();
+  writers_.clear();
+  engine_.reset();
+  Open(options);
+  std::uint64_t stored = 0;
+  for (int key = 0; key < next_key_; ++key) {
+    stored += engine_->Get(std::to_string(key), {}).value().value ? 1 : 0;
+  }
+  EXPECT_EQ(stored, acknowledged_);
+  engine_->Close().value();
 }
 
 }  // namespace
