@@ -125,6 +125,22 @@ TEST(FullDiskWithAFastWriter, KeepsRoomForAFlush) {
   }
 }
 
+TEST(FullDiskWithAFastWriter, RefusesALargePutThatCouldNotBeFlushed) {
+  TestEngine test;
+  test.files().SetQuota(40 << 20);
+  test.Open({.compression = Compression::kNone}).value();
+  const std::string value(8 << 20, 'v');
+  int rows = 0;
+  while (test.Put(std::to_string(rows), value)) {
+    ++rows;
+  }
+  EXPECT_EQ(rows, 2);
+  test.Handle().DeleteRange("0", "9").value();
+  test.engine().Flush().value();
+  test.engine().CompactRange({}).value();
+  EXPECT_TRUE(test.Put("again", value));
+}
+
 // A segment of full size could take all that is reserved for a compaction.
 TEST(FullDiskWithAFastWriter, KeepsLogSegmentsSmallWithSmallMemtables) {
   TestEngine test;

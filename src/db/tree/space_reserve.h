@@ -74,6 +74,9 @@ class SpaceReserve {
     return (before + bytes) >> kIntervalBits != before >> kIntervalBits;
   }
 
+  // Deducts a large put from room_bytes until the next Update. Returns false if it does not fit.
+  bool TakeRoomForPut(std::uint64_t bytes);
+
   // Deletes the store's files. Returns whether that freed any space.
   bool Release();
   // Calls Release if fewer than `bytes` are free.

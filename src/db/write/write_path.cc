@@ -161,6 +161,19 @@ Result<void> WritePath::CheckReserve(const CommitRequest& request) {
   return {};
 }
 
+// Large puts that have all passed CheckReserve could spend the reserve together.
+Result<void> WritePath::TakeDiskSpace(const CommitRequest& request) {
+  if (uses_.reserve.TakeRoomForPut(request.user_bytes()) || !HasPuts(request)) {
+    return {};
+  }
+  if (log_ != nullptr) {
+    log_->ReleaseSpareSegments();
+  }
+  uses_.reserve.Update(ContentsOf(*tree_.view().Get()), SpaceReserve::Files::kKeep);
+  return uses_.reserve.TakeRoomForPut(request.user_bytes()) ? Result<void>()
+                                                            : uses_.reserve.PutError();
+}
+
 Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& options) {
   FIRN_TRY(CheckRequest(request, options, setup_.options));
   const std::string_view operations = request.operations;
@@ -283,6 +296,9 @@ Result<void> WritePath::CommitRecord(Requests requests) {
       request->must_retry = true;
     }
     return {};
+  }
+  if (requests.front()->user_bytes() > kRecordBytesSoft) [[unlikely]] {  // It is alone then.
+    FIRN_TRY(TakeDiskSpace(*requests.front()));
   }
   insertion_points_.clear();
   for (const CommitRequest* request : requests) {  // Overlaps cache misses with the log write.

@@ -128,6 +128,7 @@ class WritePath {
   // Commit leader only.
   Result<void> CommitRecord(Requests requests);
   Result<bool> MakeRoom(Requests requests);
+  Result<void> TakeDiskSpace(const CommitRequest& request);
   void EncodeRecord(Requests requests);
   Result<void> AppendToLog();
   void Insert(const CommitRequest& request, const InsertionPoint& expected);
