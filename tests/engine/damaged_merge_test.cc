@@ -249,6 +249,44 @@ TEST(DamagedMerge, ReadErrorsStopNeitherWritesNorCompactions) {
   EXPECT_EQ(CountDamagedTables(database.version()), 0u);
 }
 
+TEST(DamagedMerge, HeldEntriesSpanNoTableThatStaysInTheirLevel) {
+  TestEngine test;
+  Options options;
+  options.block_bytes = 1 << 20;
+  options.compression = Compression::kNone;
+  options.auto_compaction = false;
+  test.Open(options).value();
+  const auto move_to_level1 = [&] {
+    test.engine().Flush().value();
+    test.Handle().CompactLevel(0).value();
+  };
+  for (int key = 2'000; key < 3'000; ++key) {
+    test.Put(std::to_string(key), std::string(200, 'v')).value();
+  }
+  move_to_level1();
+  test.Handle().CompactLevel(1).value();
+  const TableMeta table = test.engine().CurrentViewReference()->version->tables(2).front()->meta();
+  test.Close().value();
+  test.memory()
+      .OpenSlotted(DamagedDatabase::PathOf(table))
+      .value()
+      ->Write(table.bytes() / 3, "damage")
+      .value();
+  test.Open(options).value();
+  test.engine().CompactRange({}).value();  // Finds the damage.
+  const std::vector<std::string> keys = {"1900", "2100", "2500", "2501", "2900", "3100"};
+  for (std::size_t i = 0; i < keys.size(); i += 2) {
+    test.Put(keys[i], "new").value();
+    test.Put(keys[i + 1], "new").value();
+    move_to_level1();
+  }
+  const auto compacted = test.Handle().CompactLevel(1);
+  ASSERT_TRUE(compacted) << compacted.error().Describe();
+  for (const std::string& key : keys) {
+    EXPECT_EQ(test.Get(key).value(), "new") << key;
+  }
+}
+
 TEST(DamagedMerge, RetriesFailedTableDeletions) {
   DamagedDatabase database;
   database.WriteSome(300);

@@ -13,6 +13,26 @@ namespace firn {
 namespace {
 
 // Completes a plan whose inputs are chosen. Damaged tables stay where they are.
+// Held entries return to their sorted level, where no output may span a table that stays.
+void SplitHoldsAtSkippedTables(CompactionPlan& plan, const Version& version) {
+  const CompactionInput& source = plan.inputs.front();
+  if (source.level == 0 || plan.holds.empty()) {
+    return;
+  }
+  for (const auto& table : version.Overlapping(source.level, plan.range())) {
+    const TableMeta& meta = table->meta();
+    const auto around = std::ranges::find_if(plan.holds, [&meta](const HeldRange& hold) {
+      return hold.range.smallest < meta.smallest_key() && meta.largest_key() < hold.range.largest;
+    });
+    if (around != plan.holds.end() && std::ranges::count(source.tables, table) == 0) {
+      HeldRange rest = *around;
+      rest.range.smallest = meta.largest_key();
+      around->range.largest = meta.smallest_key();
+      plan.holds.insert(around + 1, std::move(rest));
+    }
+  }
+}
+
 std::optional<CompactionPlan> CompletePlan(const Version& version,
                                            std::vector<CompactionInput> inputs, int target_level) {
   CompactionPlan plan{.inputs = {}, .target_level = target_level};
@@ -28,6 +48,7 @@ std::optional<CompactionPlan> CompletePlan(const Version& version,
   const int level = plan.inputs.front().level;
   if (level < target_level) {
     plan.holds = Obstacles(version, level).Holds(plan.range());
+    SplitHoldsAtSkippedTables(plan, version);
   }
   if (target_level + 1 < kLevelCount) {
     plan.grandparents = version.Overlapping(target_level + 1, plan.range());
