@@ -44,9 +44,10 @@
 
 #include <algorithm>
 #include <atomic>
+#include <bit>
 #include <limits>
+#include <span>
 #include <utility>
-#include <vector>
 
 #include "base/check.h"
 #include "base/mutex.h"
@@ -96,9 +97,15 @@ class PwriteLogFile final : public LogFile {
   PwriteLogFile(std::string path, Descriptor descriptor, std::uint64_t capacity)
       : path_(std::move(path)), descriptor_(std::move(descriptor)), capacity_(capacity) {}
 
+  ~PwriteLogFile() override { UnmapBuffer(); }
+  PwriteLogFile(const PwriteLogFile&) = delete;
+  PwriteLogFile& operator=(const PwriteLogFile&) = delete;
+
   Result<std::span<char>> Lend(std::uint64_t offset, std::size_t length) override {
     if (buffer_.size() < length) {
-      buffer_.resize(length);
+      UnmapBuffer();
+      const std::size_t bytes = std::bit_ceil(SystemPageUp(length));
+      buffer_ = {MapAligned(bytes), bytes};
     }
     lent_at_ = offset;
     return std::span(buffer_.data(), length);
@@ -116,10 +123,16 @@ class PwriteLogFile final : public LogFile {
   int descriptor() const { return descriptor_.get(); }
 
  private:
+  void UnmapBuffer() {
+    if (!buffer_.empty()) {
+      ::munmap(buffer_.data(), buffer_.size());
+    }
+  }
+
   const std::string path_;
   const Descriptor descriptor_;
   const std::uint64_t capacity_;
-  std::vector<char> buffer_;
+  std::span<char> buffer_;  // Mapped, because malloc would retain one for each writing thread.
   std::uint64_t lent_at_ = 0;
 };
 
