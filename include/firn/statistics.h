@@ -79,7 +79,7 @@ struct Statistics {
   std::uint64_t writes = 0;      // Batches and single operations acknowledged.
   std::uint64_t user_bytes = 0;  // Key and value bytes in those writes.
   std::uint64_t wal_bytes = 0;   // Bytes appended to the log.
-  std::uint64_t wal_syncs = 0;   // syncs on the log.
+  std::uint64_t wal_syncs = 0;   // Syncs of the log.
   // Memory now used by memtables or reserved for the next ones, and by flushed range tombstones.
   // Includes what open iterators and pinned values keep alive, which can exceed the budget.
   std::uint64_t memtable_bytes = 0;
