@@ -149,6 +149,7 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
     if (block != nullptr) [[likely]] {
       CachedBlock::Prefetch(block);
       read_context.LookAt(*block);
+      block->MarkUsed();
       Count(TableCounter::kCacheHits, read_context);
     } else {
       FIRN_TRY(read_context.PrepareForDisk());
@@ -159,7 +160,6 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
     block = pinned.get();
     read_context.KeepBlock(std::move(pinned));
   }
-  block->MarkUsed();
   ++trace.blocks_searched;
   Count(TableCounter::kBlocksSearched, read_context);
   const std::uint32_t entry = block->block().Find(lookup.key, lookup.sequence);
@@ -172,6 +172,7 @@ Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number,
 Result<BlockReference> Table::PinBlock(const Lookup& lookup, std::uint32_t number,
                                        ReadContext& read_context, TableReadTrace& trace) const {
   if (auto pinned = BlockCache::Pin(slots_[number])) {
+    pinned->MarkUsed();
     Count(TableCounter::kCacheHits, read_context);
     return pinned;
   }
