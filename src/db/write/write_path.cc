@@ -24,8 +24,10 @@ constexpr std::size_t kRecordBytesSoft = std::size_t{1} << 20;
 // Others may fill each new memtable until a large write no longer fits.
 constexpr int kAttemptsBeforeClaim = 2;
 
-// Held by a large write that needs a memtable of its own. Stalled writers then wait until two are
-// free, so that they cannot keep it waiting.
+// If no claim is served for this many memtables, other stalled writers wait for two free ones too.
+constexpr int kSwitchesPastClaimMax = 3;
+
+// Held by a large write that needs a memtable of its own, and so waits until two are free.
 class MemtableClaim {
  public:
   explicit MemtableClaim(std::atomic<int>& claims) : claims_(claims) { ++claims_; }
@@ -198,9 +200,9 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
       if (!claim && (++attempts > kAttemptsBeforeClaim || bytes > uses_.memory.memtable_bytes())) {
         claim.emplace(memtable_claims_);
       }
-      FIRN_TRY(AwaitMemory());
+      FIRN_TRY(AwaitMemory(claim.has_value()));
     } else if (lacks_memory_.load(std::memory_order_relaxed) && request.may_wait) [[unlikely]] {
-      FIRN_TRY(AwaitMemory());
+      FIRN_TRY(AwaitMemory(false));
     }
     uses_.memory.MakeRoomForWrite(setup_.options.change_retention().count() > 0 ? 2 * bytes
                                                                                 : bytes);
@@ -211,7 +213,10 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
       FIRN_TRY(AwaitResume());
     }
   } while (request.must_retry);
-  claim.reset();
+  if (claim) [[unlikely]] {
+    switches_past_claim_ = 0;
+    claim.reset();
+  }
 
   if (!request.result) [[unlikely]] {
     return request.result;
@@ -499,13 +504,15 @@ Result<void> WritePath::SwitchMemtable() {
   tree_.Freeze(std::move(frozen), active_);
   uses_.flusher.Schedule();
   ++active_ticket_;
+  switches_past_claim_ = memtable_claims_ > 0 ? switches_past_claim_ + 1 : 0;
   user_bytes_at_switch_ = UserBytes();
   return {};
 }
 
-Result<void> WritePath::AwaitMemory() {
+Result<void> WritePath::AwaitMemory(bool has_claim) {
   const auto start = setup_.Now();
-  const std::size_t needed = memtable_claims_ > 0 ? 2 : 1;
+  const bool must_yield = memtable_claims_ > 0 && switches_past_claim_ >= kSwitchesPastClaimMax;
+  const std::size_t needed = has_claim || must_yield ? 2 : 1;
   if (FreeMemtables() >= needed) {
     return {};
   }

@@ -111,7 +111,7 @@ class WritePath {
   Result<void> CheckReserve(const CommitRequest& request);
   void Commit(CommitRequest& own);
   void CommitThroughGate(CommitRequest& own);
-  Result<void> AwaitMemory();
+  Result<void> AwaitMemory(bool has_claim);
   Result<void> AwaitResume();
   void Resume(SequenceNumber last);
   void ThrottleWriter(std::uint64_t bytes);
@@ -169,6 +169,7 @@ class WritePath {
   // Read by writers before they commit.
   std::atomic<bool> lacks_memory_{false};  // At the last commit, frozen memtables had all of it.
   std::atomic<int> memtable_claims_{0};
+  std::atomic<int> switches_past_claim_{0};  // Since a claim was last served.
   std::atomic<bool> has_range_debt_{false};
   std::atomic<std::uint64_t> appended_{0};  // Total records appended.
   std::atomic<std::uint64_t> synced_{0};    // appended_ at the start of the last successful sync.

@@ -161,10 +161,11 @@ TEST_F(Backpressure, StalledWritersWaitBehindAWriteThatNeedsItsOwnMemtable) {
   scheduler.HoldLane(kSyncLane, true);
   scheduler.Submit({"other-writer"}, [&] {
     scheduler.ReleaseLanes();
-    while (statistics().write_delays == 0) {
+    for (int put = 0; put < 40'000 && frozen() > 0; ++put) {
       Put(1);
     }
     EXPECT_EQ(frozen(), 0u);
+    EXPECT_GE(statistics().flushes, 3u) << "it was not held back at once";
   });
   engine_.Put("large", std::string(2 << 20, 'v')).value();
   EXPECT_GE(statistics().flushes, 2u);
@@ -218,16 +219,17 @@ class BusyWritersOnThreads : public testing::Test {
     request.value = value;
     return engine_->Write(request, {});
   }
-  // Returns once they have stalled.
+  // Returns once they have outrun a flush.
   void StartWriters() {
     for (int thread = 0; thread < 4; ++thread) {
       writers_.emplace_back([this] {
         while (next_key_ < kPutsMax && Put(std::to_string(next_key_++), 100'000)) {
           ++acknowledged_;
         }
+        has_writer_ended_ = true;
       });
     }
-    while (engine_->GetStatistics().write_delays == 0 && next_key_ < kPutsMax) {
+    while (engine_->GetStatistics().write_delays == 0 && !has_writer_ended_) {
       std::this_thread::yield();
     }
   }
@@ -237,6 +239,7 @@ class BusyWritersOnThreads : public testing::Test {
   std::shared_ptr<Engine> engine_;
   std::atomic<int> next_key_{0};
   std::atomic<std::uint64_t> acknowledged_{0};
+  std::atomic<bool> has_writer_ended_{false};
   std::vector<std::jthread> writers_;
 };
 
