@@ -125,6 +125,17 @@ TEST(FullDiskWithAFastWriter, KeepsRoomForAFlush) {
   }
 }
 
+TEST(FullDiskWithAFastWriter, CountsPutsBelowAMebibyteBetweenTwoTicks) {
+  TestEngine test;
+  test.files().SetQuota(20 << 20);
+  test.Open({.memtable_bytes = 4 << 20, .compression = Compression::kNone}).value();
+  const std::string value(500'000, 'v');
+  for (int row = 0; test.Put(std::to_string(row), value); ++row) {
+  }
+  const Result<FlushResult> flushed = test.engine().Flush();
+  EXPECT_TRUE(flushed.has_value()) << flushed.error().Describe();
+}
+
 TEST(FullDiskWithAFastWriter, RefusesALargePutThatCouldNotBeFlushed) {
   TestEngine test;
   test.files().SetQuota(40 << 20);

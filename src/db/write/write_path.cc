@@ -39,6 +39,9 @@ class MemtableClaim {
   std::atomic<int>& claims_;
 };
 
+// A request of this size is counted against the disk space, and has a record of its own.
+constexpr std::size_t kChargedBytesMin = std::size_t{64} << 10;
+
 // Takes a sequence and changes nothing.
 std::string NoOperation() {
   std::string operation;
@@ -63,6 +66,9 @@ std::size_t CountForOneRecord(CommitQueue::Group requests) {
   for (const CommitRequest* request : requests) {
     // Non-durable writes are visible immediately, durable ones only after the sync.
     const bool is_first = count == 0;  // The first precondition is already checked.
+    if (request->user_bytes() >= kChargedBytesMin) {
+      return std::max<std::size_t>(count, 1);
+    }
     if (request->exclusive != nullptr || request->FindDropped() != nullptr ||
         (request->precondition != nullptr && !is_first) ||
         (request->requires_log_sync && !requires_log_sync) ||
@@ -302,7 +308,7 @@ Result<void> WritePath::CommitRecord(Requests requests) {
     }
     return {};
   }
-  if (requests.front()->user_bytes() > kRecordBytesSoft) [[unlikely]] {  // It is alone then.
+  if (requests.front()->user_bytes() >= kChargedBytesMin) [[unlikely]] {
     FIRN_TRY(TakeDiskSpace(*requests.front()));
   }
   insertion_points_.clear();
