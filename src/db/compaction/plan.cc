@@ -12,7 +12,6 @@
 namespace firn {
 namespace {
 
-// Completes a plan whose inputs are chosen. Damaged tables stay where they are.
 // Held entries return to their sorted level, where no output may span a table that stays.
 void SplitHoldsAtSkippedTables(CompactionPlan& plan, const Version& version) {
   const CompactionInput& source = plan.inputs.front();
@@ -33,6 +32,7 @@ void SplitHoldsAtSkippedTables(CompactionPlan& plan, const Version& version) {
   }
 }
 
+// Completes a plan whose inputs are chosen. Damaged tables stay where they are.
 std::optional<CompactionPlan> CompletePlan(const Version& version,
                                            std::vector<CompactionInput> inputs, int target_level) {
   CompactionPlan plan{.inputs = {}, .target_level = target_level};
