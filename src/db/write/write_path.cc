@@ -198,31 +198,10 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
   const std::string stamped = stamps ? WithWriteTimes(operations, setup_.UnixNow()) : std::string();
   const std::size_t bytes = stamps ? stamped.size() : request.user_bytes();
 
-  std::optional<MemtableClaim> claim;
-  int attempts = 0;
-  do {  // Several large writes may wait for memory that only one of them gets.
-    request.Renew();
-    if (bytes > kRecordBytesSoft && request.may_wait) [[unlikely]] {
-      if (!claim && (++attempts > kAttemptsBeforeClaim || bytes > uses_.memory.memtable_bytes())) {
-        claim.emplace(memtable_claims_);
-      }
-      FIRN_TRY(AwaitMemory(claim.has_value()));
-    } else if (lacks_memory_.load(std::memory_order_relaxed) && request.may_wait) [[unlikely]] {
-      FIRN_TRY(AwaitMemory(false));
-    }
-    uses_.memory.MakeRoomForWrite(setup_.options.change_retention().count() > 0 ? 2 * bytes
-                                                                                : bytes);
-    request.operations = stamps ? std::string_view(stamped) : operations;
-    CommitThroughGate(request);
-    request.operations = operations;
-    if (request.must_retry) [[unlikely]] {
-      FIRN_TRY(AwaitResume());
-    }
-  } while (request.must_retry);
-  if (claim) [[unlikely]] {
-    switches_past_claim_ = 0;
-    claim.reset();
-  }
+  request.operations = stamps ? std::string_view(stamped) : operations;
+  const Result<void> committed = CommitWhenRoom(request, bytes);
+  request.operations = operations;
+  FIRN_TRY(committed);
 
   if (!request.result) [[unlikely]] {
     return request.result;
@@ -239,6 +218,34 @@ Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& option
   }
   if (request.deletes_ranges && request.may_wait) [[unlikely]] {
     ThrottleRangeDeletes(operations);
+  }
+  return {};
+}
+
+// Fails if a wait does. Otherwise the request has its result.
+Result<void> WritePath::CommitWhenRoom(CommitRequest& request, std::size_t bytes) {
+  const bool is_large = bytes > kRecordBytesSoft;
+  std::optional<MemtableClaim> claim;
+  for (int attempts = 1;; ++attempts) {  // Several writes may wait for memory that only one gets.
+    request.Renew();
+    if ((is_large || lacks_memory_.load(std::memory_order_relaxed)) && request.may_wait)
+        [[unlikely]] {
+      if (is_large && !claim &&
+          (attempts > kAttemptsBeforeClaim || bytes > uses_.memory.memtable_bytes())) {
+        claim.emplace(memtable_claims_);
+      }
+      FIRN_TRY(AwaitMemory(claim.has_value()));
+    }
+    uses_.memory.MakeRoomForWrite(setup_.options.change_retention().count() > 0 ? 2 * bytes
+                                                                                : bytes);
+    CommitThroughGate(request);
+    if (!request.must_retry) [[likely]] {
+      break;
+    }
+    FIRN_TRY(AwaitResume());
+  }
+  if (claim) [[unlikely]] {
+    switches_past_claim_ = 0;
   }
   return {};
 }

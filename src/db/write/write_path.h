@@ -109,6 +109,7 @@ class WritePath {
  private:
   using Requests = CommitQueue::Group;
   Result<void> CheckReserve(const CommitRequest& request);
+  Result<void> CommitWhenRoom(CommitRequest& request, std::size_t bytes);
   void Commit(CommitRequest& own);
   void CommitThroughGate(CommitRequest& own);
   Result<void> AwaitMemory(bool has_claim);
