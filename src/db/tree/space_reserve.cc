@@ -108,15 +108,10 @@ void SpaceReserve::Update(const StoreContents& store, Files files) {
   }
 }
 
-bool SpaceReserve::TakeRoomForPut(std::uint64_t bytes) {
-  constexpr std::uint64_t kCopies = 2;  // In the log, and in the flush that frees the log.
+void SpaceReserve::DeductRoom(std::uint64_t bytes) {
   std::uint64_t room = room_bytes_;
-  while (room >= kCopies * bytes) {
-    if (room_bytes_.compare_exchange_weak(room, room - kCopies * bytes)) {
-      return true;
-    }
+  while (room > 0 && !room_bytes_.compare_exchange_weak(room, room - std::min(bytes, room - 1))) {
   }
-  return !has_wal_ || !setup_.live->auto_compaction;
 }
 
 // The store comes first: a compaction may be about to use the free space.

@@ -74,8 +74,8 @@ class SpaceReserve {
     return (before + bytes) >> kIntervalBits != before >> kIntervalBits;
   }
 
-  // Deducts a large put from room_bytes until the next Update. Returns false if it does not fit.
-  bool TakeRoomForPut(std::uint64_t bytes);
+  // Lowers room_bytes until the next Update, but not to 0.
+  void DeductRoom(std::uint64_t bytes);
 
   // Deletes the store's files. Returns whether that freed any space.
   bool Release();

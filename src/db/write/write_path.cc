@@ -171,15 +171,26 @@ Result<void> WritePath::CheckReserve(const CommitRequest& request) {
 
 // Large puts that have all passed CheckReserve could spend the reserve together.
 Result<void> WritePath::TakeDiskSpace(const CommitRequest& request) {
-  if (uses_.reserve.TakeRoomForPut(request.user_bytes()) || !HasPuts(request)) {
+  constexpr std::uint64_t kSegmentGrowth = 4;
+  SpaceReserve& reserve = uses_.reserve;
+  if (log_ == nullptr || !setup_.live->auto_compaction) {
     return {};
   }
-  if (log_ != nullptr) {
-    log_->ReleaseSpareSegments();
+  const std::uint64_t needed = 2 * request.user_bytes();  // In the log, and in its flush.
+  const std::uint64_t log_ahead = 2 * std::max(setup_.options.memtable_bytes, kRecordBytesSoft);
+  if (reserve.room_bytes() < needed + log_ahead && HasPuts(request)) {
+    if (reserve.room_bytes() < needed + kSegmentGrowth * log_->segment_bytes()) {
+      log_->ReleaseSpareSegments();
+    }
+    reserve.Update(ContentsOf(*tree_.view().Get()), SpaceReserve::Files::kKeep);
+    // A smaller put may overdraw, so that the disk counts as full and deletes get priority.
+    if (reserve.refuses_puts() ||
+        (request.user_bytes() > kRecordBytesSoft && reserve.room_bytes() < needed)) {
+      return reserve.PutError();
+    }
   }
-  uses_.reserve.Update(ContentsOf(*tree_.view().Get()), SpaceReserve::Files::kKeep);
-  return uses_.reserve.TakeRoomForPut(request.user_bytes()) ? Result<void>()
-                                                            : uses_.reserve.PutError();
+  reserve.DeductRoom(needed);
+  return {};
 }
 
 Result<void> WritePath::Write(CommitRequest& request, const WriteOptions& options) {
@@ -517,7 +528,11 @@ Result<void> WritePath::SwitchMemtable() {
   tree_.Freeze(std::move(frozen), active_);
   uses_.flusher.Schedule();
   ++active_ticket_;
-  switches_past_claim_ = memtable_claims_ > 0 ? switches_past_claim_ + 1 : 0;
+  if (memtable_claims_ > 0) {
+    ++switches_past_claim_;
+  } else {
+    switches_past_claim_ = 0;
+  }
   user_bytes_at_switch_ = UserBytes();
   return {};
 }
