@@ -317,8 +317,10 @@ TEST_F(RaftTest, AllocatesNothingForAMessage) {
       node.outbox.clear();
     }
     ASSERT_EQ(second.reads.size(), 1U);
-    // TestNode copies each message. The first rounds size the buffers.
-    ASSERT_TRUE(round < 5 || allocations == messages) << allocations << " for " << messages;
+    // TestNode copies each message, and each node shares the entry's bytes between its copies. The
+    // first rounds size the buffers.
+    EXPECT_TRUE(round < 5 || allocations == messages + std::size(nodes))
+        << allocations << " for " << messages << " in round " << round;
   }
 }
 
