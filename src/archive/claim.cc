@@ -62,7 +62,12 @@ bool Claim::HasPeers() const {
   const StatePoint& based = survey_.base() != nullptr ? survey_.base()->point : claimant_.state;
   const StatePoint& logged = survey_.last_piece ? survey_.last_piece->last : based;
   const StatePoint& end = logged.applied.index > based.applied.index ? logged : based;
-  return !(claimant_.is_sole_writer && claimant_.is_sole_writer(end.applied));
+  // A member that has lost its log has its store from peers, which may have joined after that end.
+  const bool is_repaired =
+      opened_.lineage.followed == 0 && opened_.lineage.shared == Lineage::OfLostLog().shared;
+  return !claimant_.is_sole_writer || !claimant_.is_sole_writer(end.applied) ||
+         (is_repaired && claimant_.state.applied.index > 0 &&
+          !claimant_.is_sole_writer(claimant_.state.applied));
 }
 
 Result<std::optional<Shortfall>> Claim::SurveyAsReplica() {
