@@ -90,6 +90,8 @@ class Comparison {
 
   const std::vector<Pairing> pairings_ = {
       {"firn:lz4", "firn", {"lz4", "lz4-blob"}},
+      {"firn:firn-lz4", "firn", {"firn-lz4"}},
+      {"firn:zdict", "firn", {"zdict", "zdict-blob"}},
       {"zstd:zdict", "firn-zstd", {"zdict", "zdict-blob"}},
       {"firn:lmdb", "firn", {"lmdb"}},
       {"firn:best", "firn", {"lz4", "lz4-blob", "zdict", "zdict-blob", "lmdb"}}};

@@ -25,7 +25,7 @@ namespace {
 
 constexpr const char* kUsage = R"(usage: firn-bench-records SETS_DIRECTORY [OPTION VALUE]...
   --sets a,b        Default: every NAME.bin in the directory, which datasets.py fills
-  --engines a,b     Default: firn,firn-zstd,lz4,lz4-blob,zdict,zdict-blob,lmdb
+  --engines a,b     Default: firn,firn-lz4,firn-zstd,lz4,lz4-blob,zdict,zdict-blob,lmdb
   --rows 'a|b'      Besides the load, run only rows whose names contain one of these
   --repeats 3       Interleaved runs of each engine
   --effort 4        Scales the length of each row
@@ -96,21 +96,27 @@ const EngineKind* KindOf(const std::string& engine) {
   return found == EngineKinds().end() ? nullptr : &*found;
 }
 
+Compression CodecOf(const std::string& engine) {
+  if (engine == "firn") {
+    return Options().compression;
+  }
+  const bool uses_zstd = engine == "firn-zstd" || engine.starts_with("zdict");
+  return uses_zstd ? Compression::kZstd : Compression::kLz4;
+}
+
 std::string MeasureInChild(const RecordSet& set, const std::string& engine,
                            const FlagValues& flags) {
   const ScratchDirectory scratch(flags.at("--data"));
-  const bool uses_zstd = engine == "firn-zstd" || engine.starts_with("zdict");
-  const RecordsJob job{
-      .set = set,
-      .engine = *KindOf(engine),
-      .options = {.directory = scratch.path(),
-                  .compression = uses_zstd ? Compression::kZstd : Compression::kLz4,
-                  .sync_interval =
-                      std::chrono::milliseconds(static_cast<int>(NumberOf(flags, "--sync"))),
-                  .blob_files = engine.ends_with(kBlobSuffix)},
-      .rows = Split(flags.at("--rows"), '|'),
-      .effort = NumberOf(flags, "--effort"),
-      .has_equal_caches = flags.at("--equal") == "cache"};
+  const RecordsJob job{.set = set,
+                       .engine = *KindOf(engine),
+                       .options = {.directory = scratch.path(),
+                                   .compression = CodecOf(engine),
+                                   .sync_interval = std::chrono::milliseconds(
+                                       static_cast<int>(NumberOf(flags, "--sync"))),
+                                   .blob_files = engine.ends_with(kBlobSuffix)},
+                       .rows = Split(flags.at("--rows"), '|'),
+                       .effort = NumberOf(flags, "--effort"),
+                       .has_equal_caches = flags.at("--equal") == "cache"};
   const std::string figures = scratch.path() + "/figures";
   std::fflush(stdout);
   const pid_t child = ::fork();
@@ -130,7 +136,8 @@ std::string MeasureInChild(const RecordSet& set, const std::string& engine,
 
 int Main(const Strings& arguments) {
   const FlagValues flags = ParseFlags(arguments);
-  Strings engines = {"firn", "firn-zstd", "lz4", "lz4-blob", "zdict", "zdict-blob", "lmdb"};
+  Strings engines = {"firn",     "firn-lz4", "firn-zstd",  "lz4",
+                     "lz4-blob", "zdict",    "zdict-blob", "lmdb"};
   std::erase_if(engines, [](const std::string& engine) { return KindOf(engine) == nullptr; });
   engines = Select(flags.at("--engines"), engines);
   const Strings sets = Select(flags.at("--sets"), SetsIn(arguments[0]));
