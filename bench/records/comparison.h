@@ -28,7 +28,7 @@ class Comparison {
   }
 
   // Returns the table of the runs since the last call.
-  std::string FinishSet(const std::string& title, const Strings& engines) {
+  std::string FinishSet(const std::string& title, const Strings& engines, bool is_in_summary) {
     std::vector<Strings> lines = {Headings(title, engines)};
     for (const std::string& row : rows_) {
       Strings& cells = lines.emplace_back(1, row);
@@ -38,7 +38,7 @@ class Comparison {
       for (const Pairing& pairing : pairings_) {
         const auto ratio = Ratio(Best(pairing.baselines, row), samples_.Median(pairing.firn, row));
         cells.push_back(Rounded(ratio));
-        if (ratio) {
+        if (ratio && is_in_summary) {
           ratios_.Add(pairing.title, {{row, *ratio}});
         }
       }
@@ -48,7 +48,7 @@ class Comparison {
   }
 
   std::string Summary() const {
-    std::vector<Strings> lines = {Headings("all sets: geometric mean (worst)", {})};
+    std::vector<Strings> lines = {Headings("real sets: geometric mean (worst)", {})};
     for (const std::string& row : rows_) {
       Strings& cells = lines.emplace_back(1, row);
       for (const Pairing& pairing : pairings_) {

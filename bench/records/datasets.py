@@ -8,6 +8,7 @@ NAME.bin is a sequence of: key length (4 bytes, little-endian), key, value lengt
 import argparse
 import io
 import json
+import random
 import struct
 import subprocess
 import sys
@@ -71,11 +72,19 @@ def shapes(models: dict[str, bytes]) -> Records:
                     yield f"{service}/{kind}/{name}", compact(shape)
 
 
+def random_values() -> Records:
+    """Yields 60 MB of incompressible values, with log-uniform sizes from 100 B to 30 KB."""
+    generator = random.Random(1)
+    for number in range(11_500):
+        yield f"random:{number:08}", generator.randbytes(round(100 * 300 ** generator.random()))
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("directory", type=Path)
     out = parser.parse_args().directory
     out.mkdir(parents=True, exist_ok=True)
+    write(out / "random.bin", random_values())
     with tempfile.TemporaryDirectory() as folder:
         work = Path(folder)
         prefix = "./usr/lib/python3/dist-packages/botocore/data/"

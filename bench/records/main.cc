@@ -159,7 +159,7 @@ int Main(const Strings& arguments) {
     }
     const std::string title =
         name + ": " + std::to_string(set.size()) + " x " + std::to_string(set.mean_bytes()) + " B";
-    std::puts(comparison.FinishSet(title, engines).c_str());
+    std::puts(comparison.FinishSet(title, engines, /*is_in_summary=*/name != "random").c_str());
   }
   std::fputs(comparison.Summary().c_str(), stdout);
   return 0;

@@ -30,6 +30,14 @@ def test_selects_rows_and_copies_a_history(tmp_path: Path) -> None:
     assert "YCSB" not in result.stdout
 
 
+def test_leaves_random_values_out_of_the_summary(tmp_path: Path) -> None:
+    (tmp_path / "random.bin").write_bytes(b"".join(b"\1\0\0\0%c" % c for c in b"a1b2"))
+    result = run(tmp_path, "--engines", "firn,firn-lz4", "--sets", "random", "--rows", "none")
+    table, _, summary = result.stdout.partition("geometric mean (worst)")
+    assert "random: 2 x" in table and "load: us" in summary, result.stderr
+    assert "(" not in summary
+
+
 def test_rejects_bad_input(tmp_path: Path) -> None:
     assert "nosuch is not one of firn" in run(tmp_path, "--engines", "nosuch").stderr
     assert "--equal needs memory or cache" in run(tmp_path, "--equal", "disk").stderr
