@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Reads of files that are not in the page cache, which show how many requests an engine overlaps.
-#include <filesystem>
-
 #include "families.h"
 #include "testbed.h"
 
@@ -11,13 +9,6 @@ namespace {
 
 constexpr SetSize kColdReadSets[] = {{1'000'000, kHashedFormat}};
 constexpr unsigned kMultiGetKeys = 32;
-
-void EvictFromPageCache(const std::string& directory) {
-  for (const auto& entry : std::filesystem::directory_iterator(directory)) {
-    const posix::Descriptor file(::open(entry.path().c_str(), O_RDONLY | O_CLOEXEC));
-    ::posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED);
-  }
-}
 
 void RunColdReads(const Job& job) {
   Testbed bed(job);

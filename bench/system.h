@@ -106,6 +106,14 @@ inline std::string FileSystemOf(const std::string& directory) {
   }
 }
 
+// Does not evict dirty or mapped pages.
+inline void EvictFromPageCache(const std::string& directory) {
+  for (const auto& entry : std::filesystem::directory_iterator(directory)) {
+    const posix::Descriptor file(::open(entry.path().c_str(), O_RDONLY | O_CLOEXEC));
+    ::posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED);
+  }
+}
+
 // A unique directory under `parent`. The destructor removes it unless `keep` is set.
 class ScratchDirectory {
  public:

@@ -26,11 +26,12 @@ namespace {
 constexpr const char* kUsage = R"(usage: firn-bench-records SETS_DIRECTORY [OPTION VALUE]...
   --sets a,b        Default: every NAME.bin in the directory, which datasets.py fills
   --engines a,b     Default: firn,firn-lz4,firn-zstd,lz4,lz4-blob,zdict,zdict-blob,lmdb
-  --rows 'a|b'      Besides the load, run only rows whose names contain one of these
+  --rows 'a|b'      Besides the load, run only rows whose names contain one of these.
+                    Default: 'hot|5x', which omits 'get, disk' and 'settled'
   --repeats 3       Interleaved runs of each engine
   --effort 4        Scales the length of each row
   --megabytes 0     Copy each set under different prefixes until it has this size
-  --equal memory    What Firn and RocksDB have equally in the 5x rows: memory or cache
+  --equal memory    What Firn and RocksDB have equally in 5x and disk rows: memory or cache
   --sync 100        Firn's sync_interval in milliseconds. With 0 it never syncs, like the others
   --data /var/tmp   Parent directory of the databases)";
 

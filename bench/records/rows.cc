@@ -89,7 +89,7 @@ class RecordRows {
     const Tuning defaults{Options().memtable_bytes, budget, budget};
     const bool has_cache = job_.engine.name != "lmdb";
     Open("hot", defaults);
-    Load();
+    LoadAndCompact();
     if (has_cache) {
       std::filesystem::copy(PathOf("hot"), PathOf("5x"));
     }
@@ -104,10 +104,15 @@ class RecordRows {
     if (has_cache) {
       // Firn would raise a budget of less than four memtables.
       const std::size_t cache = std::max<std::size_t>(set_.bytes() / 5, 1 << 20);
-      Open("5x", {.memtable_bytes = cache / 4,
-                  .memory_budget_bytes = BudgetFor(cache),
-                  .cache_bytes = cache});
+      const Tuning read_only{.memtable_bytes = cache / 4,
+                             .memory_budget_bytes = BudgetFor(cache),
+                             .cache_bytes = cache};
+      Open("5x", read_only);
       ReadRows();
+      if (IsSelected("get, disk")) {
+        Open("disk", read_only);
+        GetsFromDisk();
+      }
       const std::size_t memtable = cache * 2 / 5;
       Open("5x", {.memtable_bytes = memtable,
                   .memory_budget_bytes = BudgetFor(cache + 2 * memtable),
@@ -115,12 +120,20 @@ class RecordRows {
       Ycsb('B', 1);
       Ycsb('A', 1);
     }
+    if (IsSelected("settled")) {
+      Open("settled", defaults);
+      LoadAndSettle();
+    }
     return lines_;
   }
 
  private:
   std::string PathOf(const std::string& phase) const {
-    return job_.options.directory + "/" + phase;
+    return job_.options.directory + "/" + (phase == "disk" ? "5x" : phase);
+  }
+
+  bool IsSelected(const std::string& row) const {
+    return std::ranges::any_of(job_.rows, [&](auto& part) { return row.find(part) != row.npos; });
   }
 
   // Firn's budget, if RocksDB has `bytes` for its cache and memtables.
@@ -146,12 +159,12 @@ class RecordRows {
   // Returns false if the row is not selected. Fills the cache before the first one that is.
   bool BeginRow(const std::string& name, unsigned threads) {
     row_ = name + ", " + phase_ + (threads > 1 ? ", 2 threads" : "");
-    if (std::ranges::none_of(job_.rows, [&](auto& part) { return row_.find(part) != row_.npos; })) {
+    if (!IsSelected(row_)) {
       return false;
     }
     if (!std::exchange(is_warm_, true)) {
       RunThreads(1, [&](unsigned) {
-        const std::size_t gets = phase_ == "hot" ? set_.size() : set_.size() / 2;
+        const std::size_t gets = phase_ == "5x" ? set_.size() / 2 : set_.size();
         for (std::size_t i = 0; i < gets; ++i) {
           store_->Get(set_.load_order()[i]);
         }
@@ -174,19 +187,41 @@ class RecordRows {
     return figures;
   }
 
-  void Load() {
+  // Returns the number of records.
+  std::size_t Load() {
+    for (const std::uint32_t record : set_.load_order()) {
+      store_->engine().Put(set_[record].key, set_[record].value, /*sync=*/false);
+    }
+    store_->engine().Flush();
+    return set_.size();
+  }
+
+  void LoadAndCompact() {
     row_ = "load";
-    const Figures figures = Time(1, [&](unsigned) {
-      for (const std::uint32_t record : set_.load_order()) {
-        store_->engine().Put(set_[record].key, set_[record].value, /*sync=*/false);
-      }
-      store_->engine().Flush();
-      return set_.size();
-    });
+    const Figures figures = Time(1, [&](unsigned) { return Load(); });
     Report("written / data", figures.at("write_amplification"));
     row_ = "load and compaction";
     store_->engine().CompactAll();
     Report("CPU us", meter_.Read(set_.size()).at("cpu_us_per_op"));
+    CloseAndReportSpace();
+  }
+
+  void LoadAndSettle() {
+    row_ = "settled";
+    meter_.Start();
+    Load();
+    // Polling is not the engine's work.
+    const double before_polling = ThreadCpuSeconds();
+    const auto end = AwaitSettled(store_->engine(), std::chrono::seconds(1));
+    const double polling_us = Divide(1e6 * (ThreadCpuSeconds() - before_polling), set_.size());
+    const Figures figures = meter_.Read(set_.size(), set_.bytes(), end);
+    Report("us", figures.at("us_per_op"));
+    Report("CPU us", figures.at("cpu_us_per_op") - polling_us);
+    Report("written / data", figures.at("write_amplification"));
+    CloseAndReportSpace();
+  }
+
+  void CloseAndReportSpace() {
     store_.reset();
     // Firn's reserve for a full disk would distort small sets. The next open restores it.
     for (const auto& file : std::filesystem::directory_iterator(PathOf(phase_))) {
@@ -234,6 +269,36 @@ class RecordRows {
     });
   }
 
+  // Evicts the files from the page cache every few gets, and times only the gets.
+  void GetsFromDisk() {
+    constexpr std::size_t kGetsPerEviction = 8;
+    const std::string directory = PathOf(phase_);
+    const posix::Descriptor handle(::open(directory.c_str(), O_RDONLY | O_CLOEXEC));
+    Require(::syncfs(handle.get()) == 0, "cannot sync " + directory);  // The copy is still dirty.
+    BeginRow("get", 1);
+    Seconds elapsed{};
+    meter_.Start();
+    const std::size_t gets = RunThreads(1, [&](unsigned) {
+      Random random(1);
+      std::size_t count = 0;
+      do {
+        EvictFromPageCache(directory);
+        const auto start = SteadyClock::now();
+        for (std::size_t i = 0; i < kGetsPerEviction; ++i, ++count) {
+          store_->Get(random.Below(set_.size()));
+        }
+        elapsed += SteadyClock::now() - start;
+      } while (SecondsSince(meter_.start()) < 0.25 * job_.effort);
+      return count;
+    });
+    const Figures figures = meter_.Read(gets);
+    Report("us", Divide(Micros(elapsed), gets));
+    Report("KiB read", figures.at("read_bytes_per_op") / 1024);
+    if (figures.contains("device_reads_per_op")) {
+      Report("device reads", figures.at("device_reads_per_op"));
+    }
+  }
+
   void Execute(char workload, const YcsbOperation& operation, std::uint64_t number) {
     if (workload == 'E') {
       return operation.writes ? store_->Insert(operation.record, number)
@@ -279,7 +344,7 @@ class RecordRows {
   const RecordSet& set_ = job_.set;
   Meter meter_;
   std::optional<VerifiedStore> store_;
-  std::string phase_;  // "hot" or "5x". Each has its own copy of the database.
+  std::string phase_;  // "hot", "5x", "disk" or "settled". PathOf names its database.
   bool is_warm_ = false;
   std::string row_;
   std::string lines_;

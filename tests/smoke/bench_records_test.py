@@ -20,6 +20,7 @@ def test_runs_every_row_on_every_engine(tmp_path: Path) -> None:
     for row in ("load: us", "scan, 5x: us", "YCSB E, hot, 2 threads: p99.9", "YCSB A, 5x: p50"):
         assert re.search(rf"^{row} +\d", result.stdout, re.M)
     assert "geometric mean (worst)" in result.stdout
+    assert "get, disk" not in result.stdout and "settled" not in result.stdout
     assert os.listdir(tmp_path) == ["tiny.bin"]
 
 
@@ -28,6 +29,12 @@ def test_selects_rows_and_copies_a_history(tmp_path: Path) -> None:
                  "--equal", "cache", "--sync", "0", keys=7)
     assert "tiny: 300 x" in result.stdout and "scan, hot" in result.stdout, result.stderr
     assert "YCSB" not in result.stdout
+
+
+def test_runs_the_disk_and_settled_rows_on_request(tmp_path: Path) -> None:
+    result = run(tmp_path, "--engines", "firn", "--rows", "disk|settled")
+    for row in ("get, disk: us", "get, disk: KiB read", "settled: space / data"):
+        assert re.search(rf"^{row} +\d", result.stdout, re.M), result.stderr
 
 
 def test_leaves_random_values_out_of_the_summary(tmp_path: Path) -> None:
